@@ -1,4 +1,5 @@
 /** A node on one of the test's hosts, whether it runs as a process of the checkout or in a container. */
+import { Agent } from 'node:http'
 import { S3Client } from '@aws-sdk/client-s3'
 import { until } from '../support/until.ts'
 import type { Host } from './network.ts'
@@ -86,7 +87,9 @@ export function endpoint(node: AnvilNode): string {
 /** The SDK's client, without retries: a test sees each answer as it came. */
 export function s3(node: AnvilNode): S3Client {
   const region = node.settings.env['REGION'] ?? 'local'
-  return new S3Client({ endpoint: endpoint(node), region, credentials: CREDENTIALS, forcePathStyle: true, maxAttempts: 1 })
+  // Only an agent with a timeout follows the Keep-Alive header (docs/limits.md).
+  const httpAgent = new Agent({ keepAlive: true, timeout: 60_000 })
+  return new S3Client({ endpoint: endpoint(node), region, credentials: CREDENTIALS, forcePathStyle: true, maxAttempts: 1, requestHandler: { httpAgent } })
 }
 
 /** @throws Error when it fails */

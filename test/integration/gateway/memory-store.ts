@@ -48,6 +48,7 @@ export class MemoryStore implements ObjectStore {
   releases = 0
   aborted = 0
   /** How a test makes the store slow or broken. */
+  openDelayMs = 1
   writeDelayMs = 0
   readDelayMs = 0
   failReadAfter = Number.POSITIVE_INFINITY
@@ -377,7 +378,7 @@ export class MemoryStore implements ObjectStore {
 
   async #sink<Result>(body: BodySpec, commit: (data: Buffer, checksum: Checksum | null) => Result): Promise<BodySink<Result>> {
     // As the real one, which asks the database and the drives before it takes a byte.
-    await new Promise((done) => setTimeout(done, 1))
+    await new Promise((done) => setTimeout(done, this.openDelayMs))
     if (this.openError !== null) throw this.openError
     this.openSinks++
     let open = true

@@ -17,6 +17,11 @@ import { bufferSource, SourceStream, TLS_CHUNK_BYTES } from './source-stream.ts'
 const NOTHING = new Uint8Array(0)
 /** Time between two pieces of white space while the document of an answer is not known yet. */
 const LATE_INTERVAL_MS = 5_000
+/**
+ * uWS closes an idle connection after 28 to 32 s. A request that is sent at that moment fails with ECONNRESET. This header asks clients
+ * to stop using the connection well before.
+ */
+const KEEP_ALIVE = 'Keep-Alive: timeout=20'
 
 export interface RequestHead {
   method: string
@@ -132,7 +137,7 @@ export class Exchange {
 
   /** No more of the body is read until `release`. */
   hold(): void {
-    if (this.#held || this.#over || this.body.complete) return
+    if (this.#held || this.#answered || this.#over || this.body.complete) return
     this.#held = true
     this.#pace.rest()
     if (!this.#bodyPaused) this.#res.pause()
@@ -199,6 +204,8 @@ export class Exchange {
     }
     this.#answered = true
     this.status = answer.status
+    // After the answer, nobody could resume the socket for the next request.
+    this.release()
     const close = answer.close === true || endIsUncertain(this.head) || !this.#letBodyPass()
     const { body } = answer
     switch (body.kind) {
@@ -214,7 +221,7 @@ export class Exchange {
         break
       default:
         this.#res.cork(() => {
-          this.#writeHead(answer)
+          this.#writeHead(answer, close)
           if (body.kind === 'head') {
             this.#res.endWithoutBody(body.length, close)
           } else if (answer.status === 204 || answer.status === 304 || this.head.method === 'HEAD') {
@@ -235,7 +242,7 @@ export class Exchange {
     let isSent = true
     this.sentBytes = length
     res.cork(() => {
-      this.#writeHead(answer)
+      this.#writeHead(answer, close)
       if (contentType !== undefined) res.writeHeader('Content-Type', contentType)
       if (this.head.method === 'HEAD') res.endWithoutBody(length, close)
       else if (close) res.end(content, true)
@@ -251,34 +258,28 @@ export class Exchange {
   }
 
   /**
-   * Called every few seconds. Cuts off a client that sends or reads its body too slowly. For all others it resets uWS's own
-   * timeout, which is shorter.
+   * Called every few seconds. Cuts off a client that sends or reads its body too slowly. For all other requests it resets uWS's own
+   * timeout. Each `resume` starts that timeout, so it also runs while the client waits for this node.
    */
   tick(): void {
     if (this.#over) return
-    if (!this.#answered) {
-      if (!this.body.waitsForClient) return
-      if (this.#pace.tooSlow()) {
-        this.#options.tooSlow('upload')
-        if (this.#postponed !== null) this.#sendPostponed()
-        else this.body.fail(new AnvilError('RequestTimeout', 'Your socket connection to the server was not read from or written to within the timeout period. Idle connections will be closed.'))
-      } else {
-        this.#putOffTimeout()
-      }
-    } else if (this.#stream !== null) {
-      this.#stream.pump()
-      if (this.#over) return
-      if (this.#stream.pace.tooSlow()) {
-        this.#options.tooSlow('download')
-        this.cut()
-      } else this.#putOffTimeout()
+    if (!this.#answered && this.body.waitsForClient && this.#pace.tooSlow()) {
+      this.#options.tooSlow('upload')
+      if (this.#postponed !== null) this.#sendPostponed()
+      else this.body.fail(new AnvilError('RequestTimeout', 'Your socket connection to the server was not read from or written to within the timeout period. Idle connections will be closed.'))
+      return
     }
+    this.#stream?.pump()
+    if (this.#over) return
+    if (this.#stream?.pace.tooSlow() === true) {
+      this.#options.tooSlow('download')
+      this.cut()
+    } else this.#putOffTimeout()
   }
 
   #putOffTimeout(): void {
     this.#res.pause()
-    this.#res.resume()
-    if (this.#held) this.#res.pause()
+    if (!this.#held && !this.#bodyPaused) this.#res.resume()
   }
 
   /** True when the connection can be used again after the answer. */
@@ -300,8 +301,8 @@ export class Exchange {
     return headers.has('transfer-encoding') ? Number.POSITIVE_INFINITY : 0
   }
 
-  #writeHead(answer: Answer): void {
-    let headers = 'Anvil'
+  #writeHead(answer: Answer, close: boolean): void {
+    let headers = close ? 'Anvil' : `Anvil\r\n${KEEP_ALIVE}`
     for (const [name, value] of answer.headers) headers += `\r\n${name}: ${headerText(value)}`
     this.#res.writeStatus(statusLine(answer.status))
     // All of them in one call, because a call costs more than what it writes.
@@ -316,7 +317,7 @@ export class Exchange {
   #sendSource(answer: Answer, length: number, close: boolean): void {
     if (answer.body.kind !== 'source') return
     this.#stream = this.#streamOf(answer.body.source, length, close, () => {
-      this.#writeHead(answer)
+      this.#writeHead(answer, close)
     })
     this.#stream.start()
   }
@@ -351,7 +352,7 @@ export class Exchange {
   #sendLate(answer: Answer, body: Extract<Answer['body'], { kind: 'late' }>, close: boolean): void {
     const res = this.#res
     res.cork(() => {
-      this.#writeHead(answer)
+      this.#writeHead(answer, close)
       res.writeHeader('Content-Type', body.contentType)
       res.write(body.opening)
     })
