@@ -27,6 +27,8 @@ export class ClientLoad {
   readonly failures: Failure[] = []
   /** How often a node has asked a client to try again. */
   refused = 0
+  /** The longest time that a living node has taken for one request. */
+  slowestMs = 0
   readonly #bucket: string
   readonly #targets = new Map<string, Target>()
   readonly #acknowledged: string[] = []
@@ -57,15 +59,25 @@ export class ClientLoad {
     while ((this.#running.get(node.name) ?? 0) > 0) await sleep(PAUSE_MS)
   }
 
-  /** Requests that are under way there may fail. */
+  /** Ends the requests that are under way there, because a dead host does not. They do not count as failures. */
   killed(node: AnvilNode): void {
     this.#killed.add(node.name)
+    this.#targets.get(node.name)?.client.destroy()
     this.#targets.delete(node.name)
   }
 
   async start(): Promise<void> {
     await this.#any().client.send(new CreateBucketCommand({ Bucket: this.#bucket }))
     this.#clients = Array.from({ length: CLIENTS }, (_, index) => this.#run(index))
+  }
+
+  /** Writes one object through each node in use, without a second try. Resolves with the time that each took, in ms. */
+  writeThroughEach(): Promise<number[]> {
+    return Promise.all([...this.#targets.values()].map(async ({ node, client }) => {
+      const began = performance.now()
+      await this.#write(client, `${node.name}/1`)
+      return performance.now() - began
+    }))
   }
 
   /** Reads everything that was acknowledged, through every node in use. */
@@ -83,10 +95,7 @@ export class ClientLoad {
   async #run(index: number): Promise<void> {
     for (let i = 0; !this.#stopped; i++) {
       const key = `${index}/${String(i).padStart(6, '0')}`
-      await this.#request('PUT', async (client) => {
-        await client.send(new PutObjectCommand({ Bucket: this.#bucket, Key: key, Body: bodyOf(key) }))
-        this.#acknowledged.push(key)
-      })
+      await this.#request('PUT', (client) => this.#write(client, key))
       const older = this.#acknowledged[(i * 7919) % Math.max(1, this.#acknowledged.length)]
       if (older !== undefined) await this.#request('GET', (client) => this.#read(client, older))
       if (i % 10 === 0) await this.#request('LIST', (client) => client.send(new ListObjectsV2Command({ Bucket: this.#bucket, Prefix: `${index}/`, MaxKeys: 50 })))
@@ -102,6 +111,7 @@ export class ClientLoad {
   async #isRefused(what: string, work: (client: S3Client) => Promise<unknown>, began: number): Promise<boolean> {
     const { node: { name }, client } = this.#any()
     this.#running.set(name, (this.#running.get(name) ?? 0) + 1)
+    const sentMs = performance.now()
     try {
       await work(client)
     } catch (error) {
@@ -111,11 +121,17 @@ export class ClientLoad {
         this.refused++
         return true
       }
-      this.failures.push({ beganMs: began, text: `${what} through ${name} failed after ${ms} ms: ${String(error)}` })
+      this.failures.push({ beganMs: began, text: `${what} through ${name} failed ${Math.round(performance.now() - sentMs)} ms after it was sent, ${ms} ms after the first try: ${String(error)}` })
     } finally {
+      if (!this.#killed.has(name)) this.slowestMs = Math.max(this.slowestMs, performance.now() - sentMs)
       this.#running.set(name, this.#running.get(name)! - 1)
     }
     return false
+  }
+
+  async #write(client: S3Client, key: string): Promise<void> {
+    await client.send(new PutObjectCommand({ Bucket: this.#bucket, Key: key, Body: bodyOf(key) }))
+    this.#acknowledged.push(key)
   }
 
   async #read(client: S3Client, key: string): Promise<void> {

@@ -57,6 +57,9 @@ export async function joinHost(owner: number, number: number, families: readonly
   return { label, namespace, address: families.includes('ip4') ? address4 : address6(number) }
 }
 
+/** From now on, the host neither answers nor closes its connections. */
+export const unplug = ({ namespace }: Host): Promise<void> => namespace.ip('link', 'set', 'eth0', 'down')
+
 /** Where the tests' nodes run. */
 export const nodeHost = ({ address, namespace }: Host): NodeHost => ({ address, command: (program, args) => namespace.command(program, args) })
 

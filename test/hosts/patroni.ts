@@ -7,7 +7,7 @@ import { clientConfigOfUrl, withClient } from '../../src/main/postgres/connectio
 import { until } from '../support/until.ts'
 import { isInstalled } from './commands.ts'
 import { composeService } from './compose.ts'
-import type { Host } from './network.ts'
+import { type Host, unplug } from './network.ts'
 
 const files = path.resolve(import.meta.dirname, '../../docker/postgres-ha')
 /** Where docs/development.md installs them. */
@@ -54,9 +54,10 @@ export class PatroniHost {
     process.kill(Number(pid), 'SIGKILL')
   }
 
-  /** Everything on the host ends at once, as in a power failure. */
+  /** Everything on the host ends at once and without a word to the others, as in a power failure. */
   async kill(): Promise<void> {
     const ended = Promise.all([...this.#children].map((child) => once(child, 'exit')))
+    await unplug(this.host)
     await this.host.namespace.kill()
     await ended
   }

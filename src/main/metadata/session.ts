@@ -54,7 +54,6 @@ export class Session {
       ...options.config,
       pipeline: options.pipeline,
       connectionTimeoutMillis: options.connectTimeoutMs,
-      keepAlive: true,
       ...(options.config.host?.startsWith('/') === true ? { stream: localSocket } : {}),
       types: { getTypeParser: typeParser },
     })

@@ -8,16 +8,21 @@
  * can pose as the server, and hosts need not know its certificate. pg itself uses channel binding if the server offers it, but also
  * accepts any other answer, even a request for the plain password.
  */
+import type { Socket } from 'node:net'
 import { callbackify } from 'node:util'
 import pg from 'pg'
 import { urlsOfServers } from '../../shared/database-url.ts'
-import { forgetPrimary, NoPrimaryError, primaryOf, type Server } from './primary.ts'
+import { type Ask, NoPrimaryError, PrimaryFinder, type Server } from './primary.ts'
 
 interface SaslMessage {
   mechanisms: string[]
 }
 
-const IS_STANDBY = 'SELECT pg_is_in_recovery() AS standby'
+/**
+ * The kernel asks whether the server is still there when a connection has been quiet for this long, and ends the connection after ten
+ * more seconds without an answer. By default it would begin after two hours.
+ */
+const KEEP_ALIVE_MS = 5000
 
 export class DatabaseClient extends pg.Client {
   readonly #config: pg.ClientConfig
@@ -27,6 +32,8 @@ export class DatabaseClient extends pg.Client {
   constructor(config: pg.ClientConfig = {}) {
     const urls = config.connectionString === undefined ? [] : urlsOfServers(config.connectionString)
     super(urls.length > 1 ? { ...config, connectionString: urls[0]! } : config)
+    const socket = this.connection.stream as Socket
+    socket.setKeepAlive(true, KEEP_ALIVE_MS)
     this.#config = config
     this.#urls = urls.length > 1 ? urls : []
     if (config.enableChannelBinding !== true) return
@@ -62,31 +69,42 @@ export class DatabaseClient extends pg.Client {
     // If the connection is lost while it is opened, pg throws the error here and also emits it. Without a listener, the emitted error would end the process.
     this.on('error', () => {})
     const servers = this.#urls.map(serverOf)
-    const server = await primaryOf(servers, (one) => this.#isStandby(this.#urls[servers.indexOf(one)]!))
+    const ask: Ask = ({ host, port }) => this.#ask(this.#urls[servers.findIndex((one) => one.host === host && one.port === port)]!)
+    const finder = PrimaryFinder.of(servers)
+    const server = await finder.find(ask)
+    // Callers end a connection that takes too long by destroying its socket. Connecting would open that socket again.
+    if (this.connection.stream.destroyed) throw new NoPrimaryError('no primary was found in time')
     Object.assign(this, server)
+    finder.watch(this)
     try {
       await super.connect()
       // It may have come back as a standby since it was found.
-      const { rows } = await this.query<{ standby: boolean }>(IS_STANDBY)
-      if (rows[0]!.standby) throw new NoPrimaryError(`${server.host} is a standby now`)
+      if ((await timelineOf(this)) === null) throw new NoPrimaryError(`${server.host} is a standby now`)
+      this.once('error', () => finder.lost(this, ask))
       return this
     } catch (error) {
-      forgetPrimary(servers)
+      finder.lost(this, ask)
       void this.end().catch(() => {}) // It is lost, or connected to a standby.
       throw error
     }
   }
 
-  async #isStandby(connectionString: string): Promise<boolean> {
-    const client = new DatabaseClient({ ...this.#config, connectionString })
+  async #ask(connectionString: string): Promise<number | null> {
+    const client = new DatabaseClient({ ...this.#config, connectionString, query_timeout: this.#config.connectionTimeoutMillis })
     client.on('error', () => {}) // The query fails with the same error.
     try {
       await client.connect()
-      return (await client.query<{ standby: boolean }>(IS_STANDBY)).rows[0]!.standby
+      return await timelineOf(client)
     } finally {
       void client.end().catch(() => {}) // It is not needed any more, so nobody waits for its end.
     }
   }
+}
+
+/** null for a standby. The names of WAL files begin with the timeline. */
+async function timelineOf(client: pg.Client): Promise<number | null> {
+  const { rows: [row] } = await client.query<{ file: string }>('SELECT pg_walfile_name(pg_current_wal_lsn()) AS file WHERE NOT pg_is_in_recovery()')
+  return row === undefined ? null : Number.parseInt(row.file.slice(0, 8), 16)
 }
 
 function serverOf(url: string): Server {

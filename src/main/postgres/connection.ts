@@ -18,7 +18,6 @@ export function clientConfigOfUrl(url: string): ClientConfig {
     enableChannelBinding,
     application_name: 'anvil',
     connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
-    keepAlive: true,
   }
 }
 

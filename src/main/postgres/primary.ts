@@ -1,7 +1,11 @@
 /**
  * Finds the primary among the servers of one database URL (`postgres://user@a,b,c/anvil`). All are asked at once, and the answer is
- * kept until a connection there fails or ends at a standby. So a failover costs each node one search.
+ * kept until a connection is lost.
+ *
+ * A host that has lost its power is silent: it neither closes connections nor refuses new ones. So a search does not wait for it, and
+ * when another server has become the primary, all connections to the old one are cut. Otherwise each would cost a request its timeout.
  */
+import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
 
 export interface Server {
@@ -9,42 +13,113 @@ export interface Server {
   port: number
 }
 
-/** Whether the server is a standby. */
-export type Ask = (server: Server) => Promise<boolean>
+/** Resolves with the server's timeline, or with null if it is a standby. */
+export type Ask = (server: Server) => Promise<number | null>
 
 /** No server takes writes now. One of them may be promoted soon. */
 export class NoPrimaryError extends Error {
   override readonly name = 'NoPrimaryError'
 }
 
-const found = new Map<string, Promise<Server>>()
-const nameOf = ({ host, port }: Server): string => `${host}:${port}`
-
-/** @throws NoPrimaryError; pg.DatabaseError if a server refuses the user or the database */
-export function primaryOf(servers: readonly Server[], ask: Ask): Promise<Server> {
-  const name = servers.map(nameOf).join()
-  let search = found.get(name)
-  if (search === undefined) {
-    search = find(servers, ask)
-    found.set(name, search)
-    search.catch(() => found.delete(name))
-  }
-  return search
+interface Found {
+  server: Server
+  timeline: number
 }
 
-/** The next connection searches again. */
-export const forgetPrimary = (servers: readonly Server[]): void => void found.delete(servers.map(nameOf).join())
+/** While a server is silent, the standbys are asked this often. */
+const ASK_AGAIN_MS = 1000
+/** Without an open connection, nobody would notice a failover. Then the last answer is trusted only for this long. */
+const UNWATCHED_MS = 5000
 
-async function find(servers: readonly Server[], ask: Ask): Promise<Server> {
+const finders = new Map<string, PrimaryFinder>()
+const nameOf = ({ host, port }: Server): string => `${host}:${port}`
+
+export class PrimaryFinder {
+  readonly #servers: readonly Server[]
+  /** Connections to `#last`, also those that are still being opened. */
+  readonly #clients = new Set<pg.Client>()
+  #last: Found | null = null
+  #isInDoubt = false
+  #watchedMs = 0
+  #search: Promise<Server> | null = null
+
+  private constructor(servers: readonly Server[]) {
+    this.#servers = servers
+  }
+
+  /** All connections of a thread to the same servers share one. */
+  static of(servers: readonly Server[]): PrimaryFinder {
+    const name = servers.map(nameOf).join()
+    if (!finders.has(name)) finders.set(name, new PrimaryFinder(servers))
+    return finders.get(name)!
+  }
+
+  /** @throws NoPrimaryError; pg.DatabaseError if a server refuses the user or the database */
+  async find(ask: Ask): Promise<Server> {
+    const isWatched = this.#clients.size > 0 || performance.now() - this.#watchedMs < UNWATCHED_MS
+    if (this.#last !== null && isWatched && !this.#isInDoubt) return this.#last.server
+    this.#search ??= search(this.#servers, this.#last, ask).then((found) => this.#adopt(found)).finally(() => (this.#search = null))
+    return this.#search
+  }
+
+  /** Call it before the client connects to the server that `find` has named. */
+  watch(client: pg.Client): void {
+    this.#clients.add(client)
+    client.once('end', () => {
+      this.#clients.delete(client)
+      this.#watchedMs = performance.now()
+    })
+  }
+
+  /** The client's connection has failed. If other connections may be waiting for a silent server, the search begins at once. */
+  lost(client: pg.Client, ask: Ask): void {
+    // A connection to an earlier primary says nothing about this one.
+    if (this.#last === null || nameOf(client) !== nameOf(this.#last.server)) return
+    this.#isInDoubt = true
+    this.#clients.delete(client)
+    if (this.#clients.size > 0) this.find(ask).catch(() => {}) // The next connection searches again, and gets the error.
+  }
+
+  #adopt(found: Found): Server {
+    if (found.server !== this.#last?.server) {
+      for (const client of this.#clients) client.connection.stream.destroy()
+      this.#clients.clear()
+    }
+    this.#last = found
+    this.#isInDoubt = false
+    this.#watchedMs = performance.now()
+    return found.server
+  }
+}
+
+/** Ends when a primary is found, or when each server has answered or failed once. */
+async function search(servers: readonly Server[], last: Found | null, ask: Ask): Promise<Found> {
+  const firstAnswers = new Map(servers.map((server) => [server, ask(server)]))
+  const end = Promise.withResolvers<'end'>()
+  void Promise.allSettled(firstAnswers.values()).then(() => end.resolve('end'))
+
+  const asPrimary = async (server: Server): Promise<Found> => {
+    let timeline = await firstAnswers.get(server)!
+    while (timeline === null) {
+      if ((await Promise.race([end.promise, sleep(ASK_AGAIN_MS, 'again', { ref: false })])) === 'end') throw new NoPrimaryError('is a standby')
+      timeline = await ask(server)
+    }
+    // A promotion raises the timeline. Without one, this may be an old primary that has come back, while the real one is only slow.
+    if (last !== null && server !== last.server && timeline <= last.timeline) {
+      const [answer] = await Promise.allSettled([firstAnswers.get(last.server)!])
+      if (answer.status === 'fulfilled' && answer.value !== null) throw new NoPrimaryError('is an earlier primary')
+    }
+    return { server, timeline }
+  }
+
   try {
-    return await Promise.any(servers.map(async (server) => {
-      if (await ask(server)) throw new NoPrimaryError('is a standby')
-      return server
-    }))
+    return await Promise.any(servers.map(asPrimary))
   } catch (error) {
     const reasons = (error as AggregateError).errors as Error[]
     const refusal = reasons.find((reason) => reason instanceof pg.DatabaseError && /^(28|3D)/.test(reason.code ?? ''))
     if (refusal !== undefined) throw refusal
     throw new NoPrimaryError(`no server is a primary (${servers.map((server, i) => `${nameOf(server)}: ${reasons[i]!.message}`).join('; ')})`, { cause: error })
+  } finally {
+    end.resolve('end')
   }
 }

@@ -59,7 +59,7 @@ export const operatorsDay = (runtime: Runtime): Scenario => ({
     const untilWritten = async (began: number): Promise<void> => {
       const before = load.acknowledged
       await until('objects are written again', () => load.acknowledged > before + SOME, { timeoutMs: PATIENCE_MS, detail: () => JSON.stringify(load.failures) })
-      note(`${SOME} objects were written ${((performance.now() - began) / 1000).toFixed(1)} s later. Until then, clients were asked ${load.refused} times to try again`)
+      note(`${SOME} objects were written ${seconds(performance.now() - began)} later. Until then, clients were asked ${load.refused} times to try again. The slowest answer took ${seconds(load.slowestMs)}`)
       load.refused = 0
       assert.deepEqual(load.failures, [])
     }
@@ -106,11 +106,17 @@ export const operatorsDay = (runtime: Runtime): Scenario => ({
       const index = hosts.findIndex((host) => host.address === address)
       load.killed(nodes[index]!)
       await servers[index]!.kill()
-      await untilWritten(performance.now())
+      const began = performance.now()
+      await untilPrimary(url.replace(/@[^/]+/, `@${Object.values(addresses).filter((other) => other !== address).join()}`), servers)
+      note(`another server took writes ${seconds(performance.now() - began)} later`)
+      note(`then a write through each node took ${(await load.writeThroughEach()).map(seconds).join(', ')}`)
+      await untilWritten(began)
     })
     await step('everything that was acknowledged is there', () => load.stopAndCheck())
   },
 })
+
+const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`
 
 function watch(stage: Stage, node: AnvilNode): ClusterWatch {
   const started = new ClusterWatch(node)
