@@ -3,6 +3,7 @@
  * database knows how far each piece is, so the check goes on after a restart. It removes nothing: with --repair, what is found goes to the
  * repair queue, to orphan collection and into the counters of buckets.
  */
+import { byIdInPieces } from '../../../shared/breath.ts'
 import type { Journal } from '../../../shared/journal.ts'
 import { formatAge } from '../../../shared/amounts.ts'
 import type { CheckPiece, Finding, MetadataPart, RegionCheck } from '../../metadata/contract.ts'
@@ -32,7 +33,7 @@ const LEASE_MS = 30_000
 
 export function regionCheck(options: RegionCheckOptions): BackgroundTask {
   const { metadata, cluster, native, isOwn } = options
-  const groups = remembered(GROUPS_GOOD_MS, async () => new Map((await metadata.groups.list()).map((group) => [group.id, group])))
+  const groups = remembered(GROUPS_GOOD_MS, async () => byIdInPieces(await metadata.groups.list()))
   const driveOptions: DriveCheckOptions = { native, metadata, groups, isOwn, uncommittedMs: options.uncommittedMs ?? 30_000 }
   let scrubbed = ''
   return {

@@ -4,6 +4,7 @@
  * old records by primary key. Suspects are condemned first, judged after every transaction that could still
  * commit them has ended, and then removed.
  */
+import { byIdInPieces } from '../../../shared/breath.ts'
 import { METADATA_GROUP, type BlobId, type BucketId, type DriveId, type PgId } from '../../../shared/ids.ts'
 import { randomPauseMs } from '../../../shared/random-pause.ts'
 import type { Native, ShardRecord } from '../../../shared/native.ts'
@@ -155,7 +156,7 @@ type ClosedGroups = () => Promise<ReadonlyMap<PgId, PlacementGroup>>
  * a group was moved has not heard of it, and its drive may be the last one with a certain shard.
  */
 function closedGroups(metadata: MetadataPart<{ groups: 'list' }>): ClosedGroups {
-  return remembered(GROUPS_GOOD_MS, async () => new Map((await metadata.groups.list({ states: ['closed'] })).map((group) => [group.id, group])))
+  return remembered(GROUPS_GOOD_MS, async () => byIdInPieces(await metadata.groups.list({ states: ['closed'] })))
 }
 
 /** Whether the drive neither is the member at that index nor is about to become it. */
