@@ -116,6 +116,14 @@ describe('a cluster that grows to six in three zones and loses nodes', { timeout
     assert.match((await cluster.node(3).anvil('cluster', 'status')).stdout, /any one drive, node or zone may be lost/)
   })
 
+  test('a node that starts again does not call objects unreadable before it has met the others', async () => {
+    const node = cluster.node(4)
+    await node.stop()
+    await node.start()
+    assert.deepEqual((await clusterStatus(node)).warnings.filter((line) => line.includes('cannot be read')), [])
+    await cluster.untilWhole()
+  })
+
   test('a bucket that is made through one node is there for the others at once', async () => {
     // asked for before, so that its absence is known by heart
     for (const node of cluster.nodes) assert.equal((await signedRequest(node.port, node.credentials, { method: 'HEAD', path: '/told' })).status, 404)

@@ -85,10 +85,9 @@ async function statements(t: TestContext, count: number): Promise<Record<Kind, n
     seeds.start()
     const drives = new LocalDrives({ native: { driveStats: () => [] } as unknown as Native, metadata, logger, stateDir, paths: [], deploymentId: '' as DeploymentId, nodeId: self, news: watch })
     await drives.start()
-    parts.push(
-      watch, work, lease, seeds, drives, new RegisteredNodes({ metadata, logger, news: watch }),
-      new Redundancy({ metadata: { groups: { list: counting('redundancy', []) }, blobs: metadata.blobs }, readable: () => [], nodes: () => count, logger }),
-    )
+    const redundancy = new Redundancy({ metadata: { groups: { list: counting('redundancy', []) }, blobs: metadata.blobs }, readable: () => [], nodes: () => count, logger })
+    redundancy.start()
+    parts.push(watch, work, lease, seeds, drives, redundancy, new RegisteredNodes({ metadata, logger, news: watch }))
   }
   const run = async (seconds: number): Promise<void> => {
     for (let ms = 0; ms < seconds * 1000; ms += STEP_MS) {

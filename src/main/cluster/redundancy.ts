@@ -36,11 +36,15 @@ export class Redundancy {
   #lookedMs = -Infinity
   #lookedAt = ''
   #timer: NodeJS.Timeout | null = null
-  #looking: Promise<void>
+  #looking = Promise.resolve()
   #stopped = false
 
   constructor(options: RedundancyOptions) {
     this.#options = options
+  }
+
+  /** Call it when the node has met the others. Before that, all their drives seem to be away. */
+  start(): void {
     this.#looking = this.#round()
   }
 

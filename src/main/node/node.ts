@@ -330,6 +330,7 @@ async function start(config: Config, options: NodeOptions, began: Began, stopAll
   await iam?.listen()
   await requireFreePort('HTTP_BIND_ADDR', http)
   await waiting(() => joined.waitForOthers())
+  redundancy.start()
   if (copies !== null) await copies.start()
   await others.start()
   await waiting(() => createFirstBuckets(config, storage.directory, common.store, logger))
