@@ -1,4 +1,5 @@
 /** What a start prints for new users: the address, the keys, and commands to try. */
+import { existsSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import type { Config } from '../config/contract.ts'
 import type { RunningNode } from '../node/node.ts'
@@ -41,12 +42,15 @@ function secretLine(app: FirstApp): string {
   return isShown(app) ? `${app.secretKey}\n                printed this once; kept in ${app.file}` : `in ${app.file}`
 }
 
+/** Outside a checkout, `npx anvil` would download and run somebody else's package of that name. */
+const isCheckout = (): boolean => existsSync(new URL('../../../bin/anvil', import.meta.url))
+
 function toTry(config: Config, endpoint: string, firstApp: FirstApp | null): string[] {
   const access = firstApp?.accessKey ?? 'ACCESS_KEY'
   const secret = firstApp !== null && isShown(firstApp) ? firstApp.secretKey : 'SECRET_KEY'
   return [
     '  To try, in another shell:',
-    '    npx anvil mb anvil://photos && npx anvil cp README.md anvil://photos/ && npx anvil ls anvil://photos',
+    isCheckout() ? '    npx anvil mb anvil://photos && npx anvil cp README.md anvil://photos/ && npx anvil ls anvil://photos' : '    anvil mb anvil://photos && anvil ls',
     '  With other clients:',
     `    export AWS_ACCESS_KEY_ID=${access} AWS_SECRET_ACCESS_KEY=${secret} AWS_REGION=${config.region} AWS_DEFAULT_REGION=${config.region} AWS_ENDPOINT_URL=${endpoint}`,
     '    aws s3 ls',

@@ -25,6 +25,11 @@ export const containerAlone: Scenario = {
       assert.equal(code, 0, stderr)
       assert.match(stdout, /\d+\.\d+\.\d+/)
     })
+    await step('the commands that it suggests work in it', async () => {
+      const { code, stdout, stderr } = await node.exec('sh', '-c', /To try.*\n(.*)/.exec(await node.log())![1]!)
+      assert.equal(code, 0, stderr)
+      assert.match(stdout, /photos/)
+    })
     await step('its health check says that it is well', async () => {
       const { code, stdout, stderr } = await node.health()
       assert.equal(code, 0, stdout + stderr)
