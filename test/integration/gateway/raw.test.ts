@@ -151,6 +151,18 @@ test('back-pressure: a slow store holds little of a large body', async () => {
   raw.close()
 })
 
+test('a stranger who never sends the body of a call to IAM is answered and let go', async (t) => {
+  const clock = setInterval(() => (skewMs += 5_000), 20)
+  t.after(() => {
+    clearInterval(clock)
+    skewMs = 0
+  })
+  const raw = await open()
+  raw.send('POST / HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 10\r\n\r\n')
+  await eventually('the connection is closed', () => raw.closed)
+  assert.match((await raw.answer()).body, /<ErrorResponse/)
+})
+
 test('a client that stalls is let go: RequestTimeout for a body, the end for an answer', async () => {
   const raw = await open()
   raw.send(put('/raw/stall', { 'content-length': '10' }), '12345')

@@ -74,6 +74,8 @@ export class Exchange {
   #held = false
   /** An answer that waits for the rest of the body. */
   #postponed: Answer | null = null
+  /** The client was too slow with its body, so nobody waits for the rest. */
+  #timedOut = false
   #aborted = false
   #answered = false
   #over = false
@@ -178,7 +180,7 @@ export class Exchange {
    * the body arrive after that, the kernel resets the connection and the client never sees the error.
    */
   #mustHearOut(answer: Answer): boolean {
-    if (this.body.complete || answer.close === true || answer.body.kind !== 'text') return false
+    if (this.body.complete || this.#timedOut || answer.close === true || answer.body.kind !== 'text') return false
     if (this.head.headers.get('connection')?.toLowerCase() !== 'close' && !endIsUncertain(this.head)) return false
     return this.#announcedBytes() - this.body.received <= MAX_DISCARDED_BYTES
   }
@@ -206,7 +208,7 @@ export class Exchange {
     this.status = answer.status
     // After the answer, nobody could resume the socket for the next request.
     this.release()
-    const close = answer.close === true || endIsUncertain(this.head) || !this.#letBodyPass()
+    const close = answer.close === true || this.#timedOut || endIsUncertain(this.head) || !this.#letBodyPass()
     const { body } = answer
     switch (body.kind) {
       case 'source':
@@ -264,6 +266,7 @@ export class Exchange {
   tick(): void {
     if (this.#over) return
     if (!this.#answered && this.body.waitsForClient && this.#pace.tooSlow()) {
+      this.#timedOut = true
       this.#options.tooSlow('upload')
       if (this.#postponed !== null) this.#sendPostponed()
       else this.body.fail(new AnvilError('RequestTimeout', 'Your socket connection to the server was not read from or written to within the timeout period. Idle connections will be closed.'))
