@@ -81,6 +81,10 @@ export class DatabaseClient extends pg.Client {
       // It may have come back as a standby since it was found.
       if ((await timelineOf(this)) === null) throw new NoPrimaryError(`${server.host} is a standby now`)
       this.once('error', () => finder.lost(this, ask))
+      // If a caller ends the client during a query, pg destroys the socket and emits no error.
+      this.once('end', () => {
+        if (!this.connection.stream.writableEnded) finder.lost(this, ask)
+      })
       return this
     } catch (error) {
       finder.lost(this, ask)

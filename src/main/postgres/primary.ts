@@ -58,7 +58,7 @@ export class PrimaryFinder {
   async find(ask: Ask): Promise<Server> {
     const isWatched = this.#clients.size > 0 || performance.now() - this.#watchedMs < UNWATCHED_MS
     if (this.#last !== null && isWatched && !this.#isInDoubt) return this.#last.server
-    this.#search ??= search(this.#servers, this.#last, ask).then((found) => this.#adopt(found)).finally(() => (this.#search = null))
+    this.#search ??= search(this.#servers, this.#last?.timeline ?? 0, ask).then((found) => this.#adopt(found)).finally(() => (this.#search = null))
     return this.#search
   }
 
@@ -82,7 +82,8 @@ export class PrimaryFinder {
 
   #adopt(found: Found): Server {
     if (found.server !== this.#last?.server) {
-      for (const client of this.#clients) client.connection.stream.destroy()
+      // Without a promotion, both names may lead to the same server.
+      if (found.timeline !== this.#last?.timeline) for (const client of this.#clients) client.connection.stream.destroy()
       this.#clients.clear()
     }
     this.#last = found
@@ -93,7 +94,7 @@ export class PrimaryFinder {
 }
 
 /** Ends when a primary is found, or when each server has answered or failed once. */
-async function search(servers: readonly Server[], last: Found | null, ask: Ask): Promise<Found> {
+async function search(servers: readonly Server[], leastTimeline: number, ask: Ask): Promise<Found> {
   const firstAnswers = new Map(servers.map((server) => [server, ask(server)]))
   const end = Promise.withResolvers<'end'>()
   void Promise.allSettled(firstAnswers.values()).then(() => end.resolve('end'))
@@ -104,11 +105,8 @@ async function search(servers: readonly Server[], last: Found | null, ask: Ask):
       if ((await Promise.race([end.promise, sleep(ASK_AGAIN_MS, 'again', { ref: false })])) === 'end') throw new NoPrimaryError('is a standby')
       timeline = await ask(server)
     }
-    // A promotion raises the timeline. Without one, this may be an old primary that has come back, while the real one is only slow.
-    if (last !== null && server !== last.server && timeline <= last.timeline) {
-      const [answer] = await Promise.allSettled([firstAnswers.get(last.server)!])
-      if (answer.status === 'fulfilled' && answer.value !== null) throw new NoPrimaryError('is an earlier primary')
-    }
+    // Each promotion raises the timeline. What is written to an old primary that has come back would be lost.
+    if (timeline < leastTimeline) throw new NoPrimaryError(`is an earlier primary, on timeline ${timeline} instead of ${leastTimeline}. If you have restored it on purpose, restart this node`)
     return { server, timeline }
   }
 

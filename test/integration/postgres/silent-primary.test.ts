@@ -83,18 +83,22 @@ test('one lost connection is enough to find the new primary, and to end all conn
   assert.equal((await open()).port, second.port)
 })
 
-test('a slow primary keeps its connections, although the one before it is back and takes writes', LIMIT, async (t) => {
+test('a pool that ends a connection in the middle of a query begins the search, too', LIMIT, async (t) => {
+  const { first, second, open } = await startHosts(t)
+  const [late, idle] = [await open(), await open()]
+  first.silent(true)
+  await second.promote()
+  await Promise.all([assert.rejects(late.query('SELECT')), late.end(), once(idle, 'error')])
+})
+
+test('an earlier primary that is back is not used, even while the real one is away', LIMIT, async (t) => {
   const { first, second, open } = await startHosts(t)
   first.silent(true)
   await second.promote()
-  const [late, idle] = [await open(), await open()]
+  const client = await open()
   first.silent(false)
-  await first.untilAsked()
-  second.silent(true)
-  await giveUp(late)
-  const opened = open()
-  await first.untilAsked()
-  second.silent(false)
-  assert.equal((await opened).port, second.port)
-  await idle.query('SELECT')
+  await Promise.all([once(client, 'error'), second.postgres.kill9()])
+  await assert.rejects(open(), /is an earlier primary/)
+  await second.postgres.restart()
+  assert.equal((await open()).port, second.port)
 })
