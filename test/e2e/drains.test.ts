@@ -175,6 +175,7 @@ test('a node that died is missed until it is removed', { timeout: 120_000 }, asy
     await until('it is missed', async () => (await isMissed()) && (await isCounted()), { timeoutMs: 60_000 })
     await first.admin('node', 'remove', nodeId, '--force')
     await until('nobody misses it any more', async () => !(await isMissed()) && !(await isCounted()))
+    await until('the status no longer lists it', async () => (JSON.parse((await first.anvil('cluster', 'status', '--json')).stdout) as { nodes: unknown[] }).nodes.length === 1, { everyMs: 500 })
   } finally {
     await cluster.dispose()
   }

@@ -217,6 +217,7 @@ it('an emptied drive is not filled by itself; `admin drive replace` fills a new 
   const { redundancy } = JSON.parse(stdout) as { redundancy: { objectsBelowFull: number; groupsBelowFull: number } }
   assert.ok(redundancy.objectsBelowFull + redundancy.groupsBelowFull > 0, stdout)
   await untilWhole('it is filled')
+  await until('the status no longer counts the old drive', async () => / 6\/6 /.test((await node.anvil('cluster', 'status')).stdout), { everyMs: 500 })
   await restartWithout(0, 1)
   assert.equal(await readAll(), objects.size)
   await restartWith(0, 1)

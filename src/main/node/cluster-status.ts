@@ -1,5 +1,5 @@
 /** The state of the cluster as this node sees it. Gossip knows the members, the database all other nodes and drives. */
-import { filterInPieces } from '../../shared/breath.ts'
+import { eachInPieces, filterInPieces } from '../../shared/breath.ts'
 import type { DriveId, NodeId } from '../../shared/ids.ts'
 import { windowName, type RateWindow } from '../../shared/rate-window.ts'
 import type { Member } from '../cluster/membership/contract.ts'
@@ -81,11 +81,18 @@ async function assemble(input: ClusterStatusInput, { nodes, drives, groups, back
   const risk = input.risk()
   const there = new Set([...placeable, ...members.filter(isThere).flatMap((member) => member.drives.filter(({ state }) => state !== 'online'))].map(({ driveId }) => driveId as DriveId))
   const weak = await filterInPieces(groups, (group) => belowFull(group, code, there))
+  // What operators have replaced or removed is shown only until its data is rebuilt, and no node announces it any more.
+  const needed = new Set(there)
+  await eachInPieces(weak, (group) => group.members.forEach((driveId) => needed.add(driveId)))
+  const shownDrives = drives.filter(({ driveId, state }) => state !== 'lost' || needed.has(driveId))
+  const shownNodes = new Set([...nodes, ...shownDrives].map(({ nodeId }) => nodeId))
+  // Without any nodes, the database has not answered yet.
+  const shownMembers = members.filter((member) => member.self || isThere(member) || shownNodes.has(member.nodeId) || nodes.length === 0)
   return {
     deploymentId: input.deploymentId,
     region: input.region,
     nodeId: input.nodeId,
-    nodes: nodesOf(members, nodes, drives, input.region, input.problems()),
+    nodes: nodesOf(shownMembers, nodes, shownDrives, input.region, input.problems()),
     redundancy: {
       code: code === null ? '' : `${code.k}+${code.m}`,
       objectsBelowFull: backlog.blobs,
