@@ -32,12 +32,11 @@ export class AnvilContainer implements AnvilNode {
   /** A new container each time, as `docker compose up` after a change; an earlier one's named volumes stay. */
   async launch(): Promise<void> {
     await this.remove()
-    const { namespace, env, args, names = [], user } = this.settings
+    const { namespace, env, args, user } = this.settings
     await podman([
       'run', '--detach', '--name', this.container, `--network=ns:${namespace.path}`, ...LIMITS.flatMap((limit) => ['--ulimit', limit]), ...CONFINED,
       ...Object.entries(env).flatMap(([name, value]) => ['--env', `${name}=${value}`]),
       ...this.#volumes.flatMap(([volume, folder]) => ['--volume', `${volume}:${folder}`]),
-      ...names.flatMap(([name, address]) => ['--add-host', `${name}:${address}`]),
       // With `--passwd=false`, a user id without a name stays without one, as in Docker. Podman would otherwise add a name.
       ...(user === undefined ? [] : ['--user', String(user), '--passwd=false']),
       IMAGE, ...args,

@@ -21,8 +21,6 @@ export interface NodeSettings {
   checkout?: string | undefined
   /** Folders of a container whose content outlives it, in named volumes. @default none */
   volumes?: readonly string[]
-  /** Names of a container's network, with their addresses. @default none */
-  names?: readonly (readonly [name: string, address: string])[]
   /** The user id of a container. @default the image's user */
   user?: number
 }

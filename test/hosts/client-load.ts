@@ -14,7 +14,7 @@ const PATIENCE_MS = 120_000
 const REFUSED = new Set(['ServiceUnavailable', 'SlowDown'])
 
 interface Target {
-  node: AnvilNode
+  name: string
   client: S3Client
 }
 
@@ -30,6 +30,7 @@ export class ClientLoad {
   /** The longest time that a living node has taken for one request. */
   slowestMs = 0
   readonly #bucket: string
+  readonly #pauseMs: number
   readonly #targets = new Map<string, Target>()
   readonly #acknowledged: string[] = []
   /** Requests under way, by node. */
@@ -39,7 +40,9 @@ export class ClientLoad {
   /** Nodes that were killed: their requests may fail. */
   readonly #killed = new Set<string>()
 
-  constructor(bucket: string) {
+  /** @param pauseMs how long each client rests between two writes */
+  constructor(bucket: string, pauseMs = PAUSE_MS) {
+    this.#pauseMs = pauseMs
     this.#bucket = bucket
   }
 
@@ -49,8 +52,12 @@ export class ClientLoad {
 
   /** Clients use this node from now on. */
   use(node: AnvilNode): void {
-    this.#killed.delete(node.name)
-    this.#targets.set(node.name, { node, client: s3(node) })
+    this.useClient(node.name, s3(node))
+  }
+
+  useClient(name: string, client: S3Client): void {
+    this.#killed.delete(name)
+    this.#targets.set(name, { name, client })
   }
 
   /** As an operator takes a host out of the load balancer: no new requests, and those under way end. */
@@ -73,9 +80,9 @@ export class ClientLoad {
 
   /** Writes one object through each node in use, without a second try. Resolves with the time that each took, in ms. */
   writeThroughEach(): Promise<number[]> {
-    return Promise.all([...this.#targets.values()].map(async ({ node, client }) => {
+    return Promise.all([...this.#targets.values()].map(async ({ name, client }) => {
       const began = performance.now()
-      await this.#write(client, `${node.name}/1`)
+      await this.#write(client, `${name}/1`)
       return performance.now() - began
     }))
   }
@@ -99,7 +106,7 @@ export class ClientLoad {
       const older = this.#acknowledged[(i * 7919) % Math.max(1, this.#acknowledged.length)]
       if (older !== undefined) await this.#request('GET', (client) => this.#read(client, older))
       if (i % 10 === 0) await this.#request('LIST', (client) => client.send(new ListObjectsV2Command({ Bucket: this.#bucket, Prefix: `${index}/`, MaxKeys: 50 })))
-      await sleep(PAUSE_MS)
+      await sleep(this.#pauseMs)
     }
   }
 
@@ -109,7 +116,7 @@ export class ClientLoad {
   }
 
   async #isRefused(what: string, work: (client: S3Client) => Promise<unknown>, began: number): Promise<boolean> {
-    const { node: { name }, client } = this.#any()
+    const { name, client } = this.#any()
     this.#running.set(name, (this.#running.get(name) ?? 0) + 1)
     const sentMs = performance.now()
     try {

@@ -49,9 +49,7 @@ export interface StatefulSet {
 
 interface PodSpec {
   enableServiceLinks?: boolean
-  securityContext: { runAsUser: number }
   containers: [{
-    args: string[]
     envFrom: { secretRef: { name: string } }[]
     env: { name: string; value?: string; valueFrom?: { fieldRef?: { fieldPath: string }; secretKeyRef?: { name: string; key: string } } }[]
     volumeMounts: { name: string; mountPath: string }[]

@@ -33,7 +33,6 @@ export const UNRUN: readonly Unrun[] = [
     commands: ['npm test', 'npm install', 'micromamba', '.cache/', 'mkdir -p .cache', 'GOBIN=$PWD/.cache', 'mvn', 'python3 -m venv .cache', '(cd .cache', 'RUNLEVEL=1', 'node scripts/node24.mjs test/support/kubernetes-schemas.ts'],
   },
   { page: 'docs/iam.md', commands: ['aws iam enable-mfa-device'], because: 'The codes come from a phone. test/integration/iam/passwords.test.ts computes them.' },
-  { page: 'docs/kubernetes.md', commands: ['kubectl', 'helm'], because: 'They need Kubernetes. test/integration/chart.test.ts tries the values, and test/hosts/scenarios/kubernetes.ts runs the pods.' },
   { page: 'docs/packages.md', commands: ['npm run package', 'tar', 'anvil-', 'sudo', 'rustup'], because: 'They need a host of their own. test/hosts/scenarios/package.ts does the same on a new Debian.' },
   { page: 'docs/postgres.md', commands: ['HOST='], because: 'It needs three hosts. test/hosts/scenarios/operators-day.ts runs the same services as processes.' },
   { page: 'docs/postgres.md', commands: ['NEW/'], because: 'They need the programs of two major versions of Postgres.' },

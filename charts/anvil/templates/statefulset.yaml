@@ -55,10 +55,19 @@ spec:
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
+      {{- if .Values.onePodPerHost }}
+      # The constraints below only spread pods evenly. With more pods than hosts, two would share one.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {{- include "anvil.selector" . | nindent 18 }}
+      {{- end }}
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
-          whenUnsatisfiable: {{ .Values.onePodPerHost | ternary "DoNotSchedule" "ScheduleAnyway" }}
+          whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {{- include "anvil.selector" . | nindent 14 }}
         - topologyKey: topology.kubernetes.io/zone
