@@ -17,6 +17,8 @@ beforeEach(async () => {
   await rig.database.sql('DELETE FROM usage_changes')
   await rig.database.sql('UPDATE bucket_state SET deleted = true')
   stage = await setStage(rig, OBJECTS)
+  // The stage has closed its groups. A write that began in one of them would leave further shards there.
+  rig.groups.leave()
 })
 
 const task = (more: Partial<RegionCheckOptions> = {}) =>
