@@ -102,6 +102,12 @@ const withoutChangeSequence = async (work: () => Promise<void>): Promise<void> =
   }
 }
 
+/** Each node reads the change sequence now. Otherwise it finds a change up to three seconds later, drops what it has cached, and tells the others again. */
+const readChangeSequence = async (nodes: readonly NodeProcess[]): Promise<void> => {
+  for (const node of nodes) await node.adminSocket('POST', '/directory-changed')
+  await sleep(1000) // time for the messages between the nodes to arrive
+}
+
 test('a node whose region is not registered says which command registers it', async () => {
   const { code, stderr } = await america.first.anvil()
   assert.notEqual(code, 0)
@@ -204,6 +210,7 @@ test('a bucket is replicated to a bucket of the other region, which has another 
 
 test('known buckets and apps work from the cache of each node while the global database is down', async () => {
   const all = [...europe.nodes, ...america.nodes]
+  await readChangeSequence(all)
   for (const node of all) await textOf(node, bucketOf(node), 'k')
   await global.kill9()
   await Promise.all(all.map(async (node, i) => {
@@ -244,9 +251,7 @@ test('a lost event costs no more than METADATA_CACHE_TTL_SECS', async () => {
   assert.deepEqual([await readable(quick), await readable(slow)], [false, false])
   await globalSql(`INSERT INTO bucket_configurations (bucket_id, kind, document) SELECT id, 'policy', '${withPublicAccess(null, 'rockies', true)}' FROM buckets WHERE name = 'rockies'`)
   await heldAfterMs('the public access holds', [quick, slow], readable)
-  // Each node reads the change sequence now. Otherwise a node could find this change later and tell the others again.
-  for (const node of america.nodes) await node.adminSocket('POST', '/directory-changed')
-  await sleep(500) // time for the messages between the nodes to arrive
+  await readChangeSequence(america.nodes)
   assert.equal(await readable(slow), true)
   await withoutChangeSequence(async () => {
     await globalSql("DELETE FROM bucket_configurations WHERE kind = 'policy'")
