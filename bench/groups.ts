@@ -1,41 +1,55 @@
 /**
- * Measures what the placement groups of a large cluster cost each node: memory, and time at the start. The groups are only rows. Their members
- * are the six drives of the one node that runs.
+ * Measures what the placement groups of a large cluster cost one node and the database. The code and Postgres are real. The hosts and their
+ * full drives are only rows.
  *
- *   node scripts/node24.mjs bench/groups.ts              as many groups as 1,000 full drives of 16 TiB have
- *   node scripts/node24.mjs bench/groups.ts --drives 16000
+ *   node scripts/node24.mjs bench/groups.ts              1,000 hosts with 16 drives of 16 TiB
+ *   node scripts/node24.mjs bench/groups.ts --hosts 60
  */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
+import type { BackgroundTask } from '../src/main/maintenance/background.ts'
 import { fullGroupBytes } from '../src/main/placement/slots.ts'
-import { memoryOf, NodeProcess } from '../test/support/node-process.ts'
-import { MIB } from './cases.ts'
+import { DRIVE_BYTES, LargeRegion, nodeOf } from '../test/support/large-region.ts'
+import { startMetadata } from '../test/support/metadata.ts'
 import { aligned } from './report.ts'
 
 const [K, M] = [4, 2]
-const DRIVE_BYTES = 16 * 2 ** 40
-/** Within this time, background work has looked at all groups, and the garbage of the start is collected. */
-const SETTLE_MS = 30_000
+const DRIVES_PER_HOST = 16
 
-const { values: { drives } } = parseArgs({ options: { drives: { type: 'string', default: '1000' } } })
-const fullBytes = fullGroupBytes(Array.from({ length: Number(drives) }, () => ({ driveId: '', nodeId: '', zone: '', totalBytes: DRIVE_BYTES })))
-const groups = Math.round(Number(drives) * DRIVE_BYTES / (fullBytes / K) / (K + M))
-const node = await NodeProcess.started({ drives: K + M })
+const hosts = Number(parseArgs({ options: { hosts: { type: 'string', default: '1000' } } }).values.hosts)
+const drives = hosts * DRIVES_PER_HOST
+const fullBytes = fullGroupBytes(Array.from({ length: drives }, () => ({ driveId: '', nodeId: '', zone: '', totalBytes: DRIVE_BYTES })))
+const count = Math.round(drives * DRIVE_BYTES / (fullBytes / K) / (K + M))
+const round = (task: BackgroundTask): Promise<boolean> => task.round({ now: '', counters: {} }, new AbortController().signal)
+
+const rig = await startMetadata()
 try {
-  const rows = [['groups', 'ready after', 'memory of the node', 'most']]
-  for (const count of [0, groups]) {
-    await node.sql(
-      `WITH made AS (
-         INSERT INTO placement_groups (k, m, members, state, opened_ms)
-         SELECT ${K}, ${M}, ARRAY(SELECT drive_id FROM drives ORDER BY md5(number::text || drive_id::text)), 2, 0 FROM generate_series(1, ${count}) AS number RETURNING id
-       ) INSERT INTO placement_group_sizes SELECT id, ${fullBytes}::int8 FROM made`,
-    )
-    await node.stop()
-    const { readyMs } = await node.start()
-    await sleep(SETTLE_MS)
-    rows.push([String(count), `${(readyMs / 1000).toFixed(1)} s`, ...(['VmRSS', 'VmHWM'] as const).map((field) => `${Math.round(memoryOf(node.pid, field) / MIB)} MiB`)])
+  const region = new LargeRegion(rig, DRIVES_PER_HOST)
+  await region.join(hosts)
+  await region.fill(count, Math.floor(fullBytes))
+  const { groups } = rig.metadata
+  const work = region.work(nodeOf(0), rig.metadata)
+  const rows = [[`${drives} drives, ${count} groups`, 'time', 'groups']]
+  const measure = async (name: string, step: () => Promise<number | undefined>): Promise<void> => {
+    const beganMs = performance.now()
+    const found = await step()
+    rows.push([name, `${Math.round(performance.now() - beganMs)} ms`, String(found ?? '')])
   }
+  const [{ driveId }] = await rig.metadata.drives.list() as unknown as [{ driveId: never }]
+  await measure('a node reads its share', async () => (await groups.ofShare(work.share())).length)
+  await measure('it looks again', async () => (await groups.ofShare(work.share())).length)
+  await measure('it reads the groups of a drive', async () => (await groups.onDrives([driveId])).length)
+  await measure('for comparison: it reads all groups', async () => (await groups.list()).length)
+  await measure('Postgres adds up the bytes of all drives', async () => void (await groups.bytesOnDrives()))
+  await region.join(1)
+  await measure('a host joins: a rebalancing begins, and its first moves are planned', async () => {
+    await round(work.rebalancing(0.2))
+    return (await groups.moving()).length
+  })
+  const lost = await region.lose(nodeOf(1))
+  await measure('a host is lost: the status counts its groups', async () => (await groups.belowFull({ k: K, m: M }, lost)).groups)
+  await measure('a node checks the risk of its share', async () => void (await work.risk()))
+  await measure('a node measures the repair of its share', async () => void (await round(work.repairProgress())))
   process.stdout.write(`${aligned(rows)}\n`)
 } finally {
-  await node.dispose()
+  await rig.stop()
 }

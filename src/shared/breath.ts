@@ -34,10 +34,3 @@ export async function filterInPieces<T>(all: readonly T[], test: (one: T) => boo
   })
   return found
 }
-
-/** The items of a list that may be long, by their ids. */
-export async function byIdInPieces<T extends { id: unknown }>(all: readonly T[]): Promise<Map<T['id'], T>> {
-  const byId = new Map<T['id'], T>()
-  await eachInPieces(all, (one) => void byId.set(one.id, one))
-  return byId
-}

@@ -26,7 +26,7 @@ const logger = { debug() {}, info() {}, warn() {}, error() {} }
 
 /** How many statements a second a thousand nodes may send, by their purpose. */
 const MOST = {
-  leases: 51, looks: 18, notifications: 11, repairs: 1, redundancy: 11, addresses: 1.5, orphans: 4, removals: 4, drives: 4,
+  leases: 51, looks: 18, notifications: 11, repairs: 1, redundancy: 22, addresses: 1.5, orphans: 4, removals: 4, drives: 4,
   /** Only these statements go to the global database. */
   buckets: 22,
 }
@@ -61,7 +61,8 @@ async function statements(t: TestContext, count: number): Promise<Record<Kind, n
     },
     drives: { list: () => Promise.resolve([]), outOfUse: counting('drives', { drained: [], lost: [] }) },
   } as unknown as ObjectMetadata
-  const ofOrphans = { groups: { list: counting('orphans', []) }, leases: { take: counting('orphans', false) } } as unknown as ObjectMetadata
+  const ofRedundancy = { groups: { ofShare: counting('redundancy', []) }, blobs: metadata.blobs, shareReports: { exchange: counting('redundancy', []) } }
+  const ofOrphans = { groups: { getMany: () => Promise.resolve(new Map()) }, leases: { take: counting('orphans', false) } } as unknown as ObjectMetadata
   const guard = { database: counting('orphans', {}) } as unknown as OrphanOptions['guard']
   const directory = { configuredBuckets: counting('buckets', []) }
   const nodes = Array.from({ length: count }, (_, i) => `node ${String(i).padStart(4, '0')}` as NodeId)
@@ -85,7 +86,7 @@ async function statements(t: TestContext, count: number): Promise<Record<Kind, n
     seeds.start()
     const drives = new LocalDrives({ native: { driveStats: () => [] } as unknown as Native, metadata, logger, stateDir, paths: [], deploymentId: '' as DeploymentId, nodeId: self, news: watch })
     await drives.start()
-    const redundancy = new Redundancy({ metadata: { groups: { list: counting('redundancy', []) }, blobs: metadata.blobs }, readable: () => [], nodes: () => count, logger })
+    const redundancy = new Redundancy({ metadata: ofRedundancy, readable: () => [], self, nodes: () => nodes, share: () => ({ from: 0, to: 1 }), logger })
     redundancy.start()
     parts.push(watch, work, lease, seeds, drives, redundancy, new RegisteredNodes({ metadata, logger, news: watch }))
   }

@@ -5,13 +5,14 @@ import { advise } from '../../src/console/pages/overview/advice.ts'
 import { roomWarnings } from '../../src/main/maintenance/repair/room.ts'
 import { type HealthInput, healthReport } from '../../src/main/node/health.ts'
 import { chooseErasureCode } from '../../src/main/placement/erasure-code.ts'
-import { lossRisk, lossWarnings } from '../../src/main/placement/loss-risk.ts'
+import { lossWarnings } from '../../src/main/placement/loss-risk.ts'
 import type { DriveId, PgId } from '../../src/shared/ids.ts'
+import { lossRisk } from '../support/listed-groups.ts'
 
 /** The warnings of a node with one drive on each of these hosts. @param members the drives of the only placement group with data */
 function warnings(hosts: string[], { k = 1, m = 1, members = [] as string[], zone = '', refusesUnprotected = false } = {}): string[] {
   const drives = hosts.map((nodeId, i) => ({ driveId: `d${i}`, nodeId, zone, totalBytes: 1e12 }))
-  const groups = members.length === 0 ? [] : [{ id: 1, k, m, members }]
+  const groups = members.length === 0 ? [] : [{ k, m, members }]
   return lossWarnings({ plan: chooseErasureCode(drives, 'auto'), placeable: drives, risk: lossRisk(groups, drives), nameOf: (id) => id, refusesUnprotected })
 }
 

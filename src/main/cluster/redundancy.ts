@@ -1,19 +1,24 @@
-/** Checks now and then which placement groups with data would be in danger if one more drive, node or zone were lost. */
-import { filterInPieces } from '../../shared/breath.ts'
+/**
+ * Checks now and then which placement groups with data would be in danger if one more drive, node or zone were lost. Each node checks its own
+ * share of the groups, and adds what the others have found in theirs (rule `own-share`).
+ */
+import { eachInPieces } from '../../shared/breath.ts'
 import { AnvilError } from '../../shared/errors.ts'
-import type { PgId } from '../../shared/ids.ts'
+import type { NodeId, PgId } from '../../shared/ids.ts'
 import { randomPauseMs } from '../../shared/random-pause.ts'
-import type { MetadataPart, PlacementGroup } from '../metadata/contract.ts'
+import type { GroupShare, MetadataPart, PlacementGroup } from '../metadata/contract.ts'
 import type { Logger } from '../../shared/logger.ts'
-import { isInDanger, lossRisk, placesOf, type LossRisk, type ReadableDrive } from '../placement/loss-risk.ts'
+import { placesOf, riskOf, sumOfRisks, type LossRisk, type ReadableDrive } from '../placement/loss-risk.ts'
 
 export interface RedundancyOptions {
-  metadata: MetadataPart<{ groups: 'list'; blobs: 'ofGroup' }>
+  metadata: MetadataPart<{ groups: 'ofShare'; blobs: 'ofGroup'; shareReports: 'exchange' }>
   /** Drives that can be read now. */
   readable(): readonly ReadableDrive[]
   logger: Logger
-  /** How many nodes check the groups. @default 1 */
-  nodes?(): number
+  self: NodeId
+  /** Nodes that answer, this one among them. */
+  nodes(): readonly NodeId[]
+  share(): GroupShare
   /** How often to check whether drives have come or gone. In a large cluster, the pause is longer. @default 5 s */
   everyMs?: number
 }
@@ -21,9 +26,10 @@ export interface RedundancyOptions {
 const EVERY_MS = 5000
 /** All nodes together look at most this often, on average. */
 const LOOKS_PER_SECOND = 10
-/** How often all groups are checked if no drive comes or goes. The risk changes slowly then, and there are many groups. */
+/** How often the groups are checked if no drive or node comes or goes. The risk changes slowly then. */
 const LOOK_AGAIN_MS = 30_000
-const NONE: LossRisk = { unreadable: [], nextDrive: [], unprotected: [], nodes: new Map(), zones: new Map() }
+/** After a change, this many rounds in a row look. By the last one, the other nodes have noticed the change, too, and have reported. */
+const LOOKS_AFTER_CHANGE = 4
 /** A round checks at most this many groups for data. Others count as if they had data. With more than MANY_NODES nodes, each checks fewer. */
 const MAX_LOOKED_INTO = 200
 const MANY_NODES = 50
@@ -32,9 +38,10 @@ export class Redundancy {
   readonly #options: RedundancyOptions
   /** Closed groups without a blob. No blob can come into them any more. */
   #empty = new Set<PgId>()
-  #risk = NONE
+  #risk = sumOfRisks([])
   #lookedMs = -Infinity
   #lookedAt = ''
+  #looksLeft = 0
   #timer: NodeJS.Timeout | null = null
   #looking = Promise.resolve()
   #stopped = false
@@ -60,7 +67,7 @@ export class Redundancy {
   }
 
   get #nodes(): number {
-    return this.#options.nodes?.() ?? 1
+    return this.#options.nodes().length
   }
 
   async #round(): Promise<void> {
@@ -77,25 +84,34 @@ export class Redundancy {
   }
 
   async #look(): Promise<void> {
-    const { metadata, readable } = this.#options
-    const now = readable().map(({ driveId, nodeId, zone }) => `${driveId} ${nodeId} ${zone}`).join()
-    if (now === this.#lookedAt && performance.now() - this.#lookedMs < LOOK_AGAIN_MS) return
-    const all = await metadata.groups.list()
-    const drives = readable()
-    const places = placesOf(drives)
+    const { metadata, readable, nodes } = this.#options
+    const now = [...nodes(), ...readable().map(({ driveId, nodeId, zone }) => `${driveId} ${nodeId} ${zone}`)].join()
+    if (now !== this.#lookedAt) this.#looksLeft = LOOKS_AFTER_CHANGE
+    this.#lookedAt = now
+    if (this.#looksLeft === 0 && performance.now() - this.#lookedMs < LOOK_AGAIN_MS) return
+    const risks = await this.#risksOfShare()
+    this.#risk = sumOfRisks(await metadata.shareReports.exchange('risk', this.#options, risks.length === 0 ? null : sumOfRisks(risks)))
+    this.#looksLeft = Math.max(0, this.#looksLeft - 1)
+    this.#lookedMs = performance.now()
+  }
+
+  /** One for each group in danger. */
+  async #risksOfShare(): Promise<Partial<LossRisk>[]> {
+    const { metadata, readable, share } = this.#options
+    const groups = await metadata.groups.ofShare(share())
+    const places = placesOf(readable())
     const before = this.#empty
     this.#empty = new Set()
-    const endangered = await filterInPieces(all, (group) => {
-      if (before.has(group.id)) this.#empty.add(group.id)
-      else return isInDanger(group, places)
-      return false
+    const endangered: { group: PlacementGroup; risk: Partial<LossRisk> }[] = []
+    await eachInPieces(groups, (group) => {
+      if (before.has(group.id)) return void this.#empty.add(group.id)
+      const risk = riskOf(group, places)
+      if (risk !== null) endangered.push({ group, risk })
     })
     const most = MAX_LOOKED_INTO * Math.min(1, MANY_NODES / this.#nodes)
-    const held: PlacementGroup[] = []
-    for (const [looked, group] of endangered.entries()) if (looked >= most || (await this.#holdsData(group))) held.push(group)
-    this.#risk = lossRisk(held, drives)
-    this.#lookedAt = now
-    this.#lookedMs = performance.now()
+    const risks: Partial<LossRisk>[] = []
+    for (const [looked, { group, risk }] of endangered.entries()) if (looked >= most || (await this.#holdsData(group))) risks.push(risk)
+    return risks
   }
 
   async #holdsData(group: PlacementGroup): Promise<boolean> {

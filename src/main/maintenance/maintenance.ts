@@ -65,7 +65,6 @@ import { DamageReports, shardRepair } from './repair/repair.ts'
 import { remembered } from './remembered.ts'
 import { replication, type ReplicationLag } from './replication/replication.ts'
 import { strayQueues } from './replication/stray-queues.ts'
-import { roomWarnings } from './repair/room.ts'
 import { ownShare } from './shares.ts'
 
 /** Within this time, orphan collection has usually checked all drives. */
@@ -169,7 +168,7 @@ export function startMaintenance(options: MaintenanceOptions): Maintenance {
   const pace = new Pace(metadata, { ahead: written, nodes })
   const figures = new MoveFigures()
   const repair = shardRepair({ native, metadata, groups, logger, drives: reachable, share: () => ownShare(cluster), pace })
-  // Moves and re-encoding read the same rows every few seconds. An old identity is safe: if the database has changed since, the work fails.
+  // Moves, re-encoding and their progress read the same rows every few seconds. An old identity is safe: if the database has changed since, the work fails.
   const goodMs = (): number => pauseAmong(nodes(), STATES_GOOD_MS)
   const withStates = {
     ...metadata, database: { identity: remembered(goodMs, () => metadata.database.identity()) },
@@ -180,6 +179,7 @@ export function startMaintenance(options: MaintenanceOptions): Maintenance {
     native, metadata: withStates, groups, cluster, logger, delayMs, pace, moved: groupChanged, noRoom: (pgId) => reencode.noRoom.has(pgId),
   }
   const moves = shardMoves(moving)
+  const repairing = repairProgress({ metadata: withStates, groups, cluster, journal, figures, delayMs, noRoom: reencode.noRoom })
   const waiting = waitingNotifications({ metadata, targets: notificationTargets, limit: notificationsKept, logger })
   const replicating = replication({
     metadata, directory: { configuredBuckets: (...asked) => ownBuckets.configuredBuckets(...asked), bucketWithId: (id) => directory.bucketWithId(id) }, region, store, importer, replicaTargets, holder: cluster.processId, logger,
@@ -192,8 +192,8 @@ export function startMaintenance(options: MaintenanceOptions): Maintenance {
     repair,
     moves,
     reencode,
-    alone(drains({ metadata, groups, cluster, logger, journal, figures, delayMs, noRoom: reencode.noRoom, metadataIsCopied }), () => drives().length > 0),
-    alone(repairProgress({ metadata, groups, cluster, journal, figures, delayMs, noRoom: reencode.noRoom }), () => drives().length > 0),
+    alone(drains({ metadata, groups, cluster, logger, journal, figures, delayMs, noRoom: repairing.noRoom, metadataIsCopied }), () => drives().length > 0),
+    repairing,
     alone(rebalancing({ metadata, groups, cluster, logger, journal, figures, delayMs, beginAt: rebalanceAt }), () => drives().length > 0),
     alone(garbageCollection({ native, metadata, groups, guard, logger, drives: reachable, deletedBeforeMs }), () => drives().length > 0),
     orphanCollection({
@@ -224,7 +224,7 @@ export function startMaintenance(options: MaintenanceOptions): Maintenance {
 
   return {
     status: () => ({ tasks: work.status, damage: { ...damage.counters }, removalPaused: guard.reason, moving: figures.all, replicating: replicating.lags() }),
-    warnings: () => [...roomWarnings(reencode.noRoom), ...waiting.warnings(), ...replicating.warnings()],
+    warnings: () => [...repairing.warnings(), ...waiting.warnings(), ...replicating.warnings()],
     damaged: (one) => damage.add(one),
     driveOnline() {
       repair.retryAll()

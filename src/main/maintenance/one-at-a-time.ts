@@ -26,6 +26,9 @@ export function oneAtATime(task: BackgroundTask, { metadata, holder, able = () =
   let askAgainMs = -Infinity
   return {
     ...task,
+    get idleMs() {
+      return task.idleMs
+    },
     leads: () => leads,
     // The other nodes may rest: if the leading node dies or stops, that is news, and wakes them.
     waitsForNews: () => !leads || task.waitsForNews?.() === true,

@@ -8,7 +8,7 @@ import type { ObjectAcl } from '../../shared/acl.ts'
 import type { BlobId, BucketId, DeploymentId, DriveId, NodeId, PgId, UploadId, VersionId } from '../../shared/ids.ts'
 import type { BucketAccounts, CheckOptions, CheckPiece, Finding, NamedFinding, RegionCheck } from './check-model.ts'
 import type { BucketMoveTable } from './bucket-move-model.ts'
-import type { GroupShare, Rebalancing, RepairProgress } from './data-moves-model.ts'
+import type { GroupShare, Rebalancing, RepairProgress, WeakGroups } from './data-moves-model.ts'
 import type { RateWindow } from '../../shared/rate-window.ts'
 import type { EventOrigin, EventTable } from './event-model.ts'
 import type { AdoptedName, ImportTable } from './import-model.ts'
@@ -176,11 +176,23 @@ export interface BlobTable {
 /** Placement groups. */
 export interface GroupTable {
   get(id: PgId): Promise<PlacementGroup | null>
+  /** Those that exist. */
+  getMany(ids: readonly PgId[]): Promise<Map<PgId, PlacementGroup>>
+  /** Reads all groups in these states. Background work must not read all closed ones (rule `own-share`). */
+  list(filter?: { states?: PgState[] }): Promise<PlacementGroup[]>
   /**
-   * Reads only what has changed since the last call. Then `bytes` may be as old as the last change of the group. With `sizes`, each
-   * call also reads the sizes of the next 5000 groups. So in a larger region, some are older. `incoming`: only groups with a move under way.
+   * The groups that a node works on, in the order of their ids. While the share stays the same, a call reads only what has changed. Then `bytes`
+   * may be as old as the last change of the group. With `sizes`, each call also reads the sizes of the next 5000 groups of the share.
    */
-  list(filter?: { states?: PgState[]; incoming?: true; sizes?: true }): Promise<readonly PlacementGroup[]>
+  ofShare(share: GroupShare, filter?: { states?: PgState[]; sizes?: true }): Promise<readonly PlacementGroup[]>
+  /** Groups with a member on one of the drives, in the order of their ids. @default all of them */
+  onDrives(driveIds: readonly DriveId[], page?: { after: PgId | 0; limit: number }): Promise<PlacementGroup[]>
+  /** Groups with the intent of a move. */
+  moving(): Promise<PlacementGroup[]>
+  /** The bytes of the shards on each drive that is a member of a group. A move that has begun counts as done. Postgres reads all groups for it. */
+  bytesOnDrives(): Promise<Map<DriveId, number>>
+  /** Counts the groups with data that have a narrower code than `code`, or a member on one of the `absent` drives. */
+  belowFull(code: { k: number; m: number } | null, absent: readonly DriveId[]): Promise<WeakGroups>
   /** The open group of exactly this code and these members; made if there is none. */
   open(k: number, m: number, members: DriveId[]): Promise<PlacementGroup>
   seal(id: PgId): Promise<void>
@@ -206,6 +218,12 @@ export interface GroupTable {
    * `beginMove`'s answer. False if it was changed meanwhile, or the intent is another one.
    */
   replaceMember(id: PgId, index: number, from: DriveId, to: DriveId, generation: number, under?: DatabaseIdentity): Promise<boolean>
+}
+
+/** What the nodes have found in their shares of the placement groups. */
+export interface ShareReportTable {
+  /** Saves this node's report, and returns those of all `nodes`. @param own null: there is nothing to report */
+  exchange<Report>(topic: 'risk' | 'repair', cluster: { self: NodeId; nodes(): readonly NodeId[] }, own: Report | null): Promise<Report[]>
 }
 
 /** Groups that were deleted because they held nothing. */
@@ -452,6 +470,7 @@ export interface ObjectMetadata {
   condemned: CondemnedTable
   checks: CheckTable
   workState: WorkStateTable
+  shareReports: ShareReportTable
   bucketMoves: BucketMoveTable
 
   /**

@@ -1,4 +1,5 @@
 /** How far the work is that writes data again. */
+import type { DriveId } from '../../shared/ids.ts'
 
 /** Data moves until all drives are about equally full. */
 export interface Rebalancing {
@@ -27,4 +28,12 @@ export interface RepairProgress {
 export interface GroupShare {
   from: number
   to: number
+}
+
+/** Groups with data that protect less than new groups. */
+export interface WeakGroups {
+  groups: number
+  bytes: number
+  /** Drives that were declared lost, and that such a group still names. */
+  lostDrives: DriveId[]
 }

@@ -30,7 +30,7 @@ function driveOf([driveId, nodeId, path, totalBytes, state, drain, elapsedMs, by
 /** Placement groups that need drive $1. Not a closed group that holds no blob: it never gets one again. */
 const GROUPS_ON = `
   SELECT g.id, g.state, coalesce(s.bytes, 0) / g.k FROM placement_groups AS g LEFT JOIN placement_group_sizes AS s ON s.pg_id = g.id
-  WHERE ($1::uuid = ANY (g.members) OR g.incoming_drive = $1::uuid) AND (
+  WHERE (g.members @> ARRAY[$1::uuid] OR g.incoming_drive = $1::uuid) AND (
     g.state < 2 OR g.incoming_drive = $1::uuid
     OR (SELECT 1 FROM blobs AS b WHERE b.pg_id = g.id AND b.refs > 0 ORDER BY b.bucket_id, b.blob_id LIMIT 1) IS NOT NULL)
   ORDER BY g.id`

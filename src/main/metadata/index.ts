@@ -4,10 +4,10 @@
  *
  * Data model (migrations/regional):
  * - `objects` has the live object of each key. Up to 4 KiB, the bytes are in the row. Otherwise the row names a blob, or the upload
- *   whose `parts` it is made of. `object_versions` is for older versions; nothing writes it yet.
+ *   whose `parts` it is made of. `object_versions` has the older versions and the delete markers.
  * - `blobs` has a row for everything that lies on drives, with its placement group and the number of its references. Without any, the
  *   blob is in `gc_queue`. `manifests` counts the references to the parts of an upload in the same way.
- * - `placement_groups` says which drives hold which shards. `placement_group_sizes` and `deleted_groups` belong to it.
+ * - `placement_groups` says which drives hold which shards. `placement_group_sizes`, `deleted_groups` and `share_reports` belong to it.
  * - `bucket_state` is the row that every commit locks. `bucket_usage` and `usage_changes` count what a bucket holds, `events` has what
  *   happened to its objects.
  * - `uploads`, `completed_uploads`, `renames`; `nodes`, `drives`, `data_moves`, `leases`, `journal`; `repair_queue`, `condemned`, `checks`; `commit_batches`, the outcomes of commits.
@@ -73,6 +73,7 @@ import { Reader, readerSetup } from './reader.ts'
 import { divideConnections } from './purposes.ts'
 import { Renames } from './renames.ts'
 import { Repairs } from './repairs.ts'
+import { ShareReports } from './share-reports.ts'
 import { counts, Health } from './status.ts'
 import { Transactions } from './transaction.ts'
 import { Uploads } from './uploads.ts'
@@ -228,6 +229,7 @@ export function objectMetadata(options: MetadataOptions): ObjectMetadata & { con
   const repairs = new Repairs(background, backgroundTransactions)
   const condemned = new Condemned(background, backgroundTransactions, identity, logger, HORIZON_WAIT_MS)
   const checks = new Checks(background, backgroundTransactions, wholeTables)
+  const shareReports = new ShareReports(background)
   const workState = new WorkState(leasePool)
   const bucketMoves = new BucketMoves(forBackground, groups)
 
@@ -239,6 +241,7 @@ export function objectMetadata(options: MetadataOptions): ObjectMetadata & { con
     await ledger.tidyForAll(background, LEDGER_KEPT_MS)
     await foldUsage(background)
     await groups.tidy()
+    await shareReports.tidy()
     await uploads.tidyAnswers()
     await renames.tidy()
     await manifests.tidy()
@@ -281,7 +284,7 @@ export function objectMetadata(options: MetadataOptions): ObjectMetadata & { con
       expire: (bucketId, row) => objects.expire(bucketId, row),
       list: (request) => listing.list(request),
     },
-    versions, uploads, parts, buckets, events, blobs, groups, deletedGroups, nodes, drives, dataMoves, leases, lifecycle, inventories, imports, journal, manifests, garbage, repairs, condemned, checks, workState, bucketMoves,
+    versions, uploads, parts, buckets, events, blobs, groups, deletedGroups, nodes, drives, dataMoves, leases, lifecycle, inventories, imports, journal, manifests, garbage, repairs, condemned, checks, workState, shareReports, bucketMoves,
     moved,
     database: identity,
 

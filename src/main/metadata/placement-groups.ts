@@ -1,10 +1,10 @@
 /** Placement groups: open, sealed, closed; and the compare-and-sets that move their members (rules `group-lock`, `generations` and `moves`). */
 import { AnvilError } from '../../shared/errors.ts'
 import type { BlobId, BucketId, DriveId, PgId } from '../../shared/ids.ts'
-import type { DatabaseIdentity, GroupTable, PgState, PlacementGroup } from './contract.ts'
+import type { DatabaseIdentity, GroupShare, GroupTable, PgState, PlacementGroup, WeakGroups } from './contract.ts'
 import { EMPTY } from './drives.ts'
 import { requireIdentity, TIMELINE } from './identity.ts'
-import { DELETED_KEPT_MS, KnownGroups } from './known-groups.ts'
+import { DELETED_KEPT_MS, KnownGroups, PAGE } from './known-groups.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { CLOCK_MS, NOW_MS } from './references.ts'
 import type { Session } from './session.ts'
@@ -17,10 +17,20 @@ export const GENERATION_SPAN = 2 ** 32
 /** Ids that an old primary may have given and a promoted standby does not know of. */
 const FAILOVER_ID_GAP = 1_000_000
 
+/** The number of a group, as in maintenance/shares.ts. There are indexes on it. */
+export const numberOf = (pgId: string): string => `((${pgId} & 65535) * 40503 & 65535)`
+/** At most $4 groups of the share from $1 to $2, after the group $3. With a second lower bound, Postgres would read the index from the lower one of the two. */
+const PAGE_OF_SHARE = `FROM placement_groups WHERE (${numberOf('id')}, id) > (greatest($1::int8, ${numberOf('$3::int8')}), $3::int8) AND ${numberOf('id')} < $2
+  ORDER BY ${numberOf('id')}, id LIMIT $4`
+
 /** As nodes and drives see it. The subquery runs once for all rows. */
 const GENERATION = `generation + (SELECT ${TIMELINE})::int8 * ${GENERATION_SPAN}`
 const BYTES = 'coalesce((SELECT bytes FROM placement_group_sizes WHERE pg_id = placement_groups.id), 0)'
+/** The table has 1 for an empty group that has held something. */
+const HELD_BYTES = `coalesce(nullif(${BYTES}, 1), 0)`
 const COLUMNS = `id, k, m, members, state, ${GENERATION}, ${BYTES}, opened_ms, incoming_index, incoming_drive`
+/** For lists, where an empty group has no bytes. */
+const LISTED = COLUMNS.replace(BYTES, HELD_BYTES)
 type Row = [
   id: PgId, k: number, m: number, members: DriveId[], state: number, generation: number, bytes: number, openedMs: number,
   incomingIndex: number | null, incomingDrive: DriveId | null,
@@ -45,19 +55,21 @@ export class PlacementGroups implements GroupTable {
     this.#background = background
     this.#logger = logger
     this.#known = new KnownGroups({
-      changes: async (since) => {
+      changes: async ({ from, to }, since) => {
         // Transactions below `until` have ended, so all that they changed is in this answer or in an earlier one.
+        // With `+ 0`, Postgres finds the rows by their changes, and does not read the whole share.
         const rows = await background.pool.query<[until: string, timeline: number, nowMs: number, deleted: PgId[], ...Row]>(
           `SELECT pg_snapshot_xmin(pg_current_snapshot())::text, ${TIMELINE}, ${NOW_MS}, ARRAY(SELECT id FROM missing_groups WHERE changed_by >= $1::xid8), g.*
-           FROM (VALUES (1)) AS one LEFT JOIN (SELECT ${COLUMNS} FROM placement_groups WHERE changed_by >= $1::xid8) AS g ON true ORDER BY g.id`,
-          [since],
+           FROM (VALUES (1)) AS one LEFT JOIN (
+             SELECT ${LISTED} FROM placement_groups WHERE changed_by >= $1::xid8 AND ${numberOf('id')} + 0 >= $2 AND ${numberOf('id')} + 0 < $3
+           ) AS g ON true ORDER BY g.id`,
+          [since, from, to],
         )
         const [until, timeline, nowMs, deleted] = rows[0]!
         return { until, timeline, nowMs, deleted, rows: rows.flatMap(([, , , , ...row]) => ((row[0] as PgId | null) === null ? [] : groupOf(row))) }
       },
-      page: async (after, limit) =>
-        (await background.pool.query<Row>(`SELECT ${COLUMNS} FROM placement_groups WHERE id > $1 ORDER BY id LIMIT $2`, [after, limit])).map(groupOf),
-      sizes: (after, limit) => background.pool.query<[PgId, number]>('SELECT pg_id, bytes FROM placement_group_sizes WHERE pg_id > $1 ORDER BY pg_id LIMIT $2', [after, limit]),
+      page: ({ from, to }, after, limit) => this.#select(PAGE_OF_SHARE, [from, to, after, limit]),
+      sizes: ({ from, to }, after, limit) => background.pool.query<[PgId, number]>(`SELECT id, ${HELD_BYTES} ${PAGE_OF_SHARE}`, [from, to, after, limit]),
     })
   }
 
@@ -66,13 +78,51 @@ export class PlacementGroups implements GroupTable {
     return row === undefined ? null : groupOf(row)
   }
 
-  async list(filter: { states?: PgState[]; incoming?: true; sizes?: true } = {}): Promise<readonly PlacementGroup[]> {
-    const states = filter.states ?? STATES
-    if (filter.incoming === undefined) return this.#known.look(states, filter.sizes ?? false)
-    const rows = await this.#background.pool.query<Row>(
-      `SELECT ${COLUMNS} FROM placement_groups WHERE state = ANY($1::int2[]) AND incoming_drive IS NOT NULL ORDER BY id`, [states.map((state) => STATES.indexOf(state))],
+  async getMany(ids: readonly PgId[]): Promise<Map<PgId, PlacementGroup>> {
+    const groups = ids.length === 0 ? [] : await this.#select('FROM placement_groups WHERE id = ANY($1::int8[])', [[...new Set(ids)]])
+    return new Map(groups.map((group) => [group.id, group]))
+  }
+
+  async list({ states = STATES }: { states?: PgState[] } = {}): Promise<PlacementGroup[]> {
+    const all: PlacementGroup[] = []
+    for (;;) {
+      const page = await this.#select('FROM placement_groups WHERE state = ANY($1::int2[]) AND id > $2 ORDER BY id LIMIT $3', [states.map((state) => STATES.indexOf(state)), all.at(-1)?.id ?? 0, PAGE])
+      all.push(...page)
+      if (page.length < PAGE) return all
+    }
+  }
+
+  ofShare(share: GroupShare, { states = STATES, sizes }: { states?: PgState[]; sizes?: true } = {}): Promise<readonly PlacementGroup[]> {
+    return this.#known.look(share, states, sizes ?? false)
+  }
+
+  onDrives(driveIds: readonly DriveId[], page?: { after: PgId | 0; limit: number }): Promise<PlacementGroup[]> {
+    // With `+ 0`, Postgres finds the rows by their drives, and does not go through all ids.
+    return this.#select('FROM placement_groups WHERE members && $1::uuid[] AND id + 0 > $2 ORDER BY id + 0 LIMIT $3', [driveIds, page?.after ?? 0, page?.limit ?? null])
+  }
+
+  moving(): Promise<PlacementGroup[]> {
+    return this.#select('FROM placement_groups WHERE incoming_drive IS NOT NULL ORDER BY id + 0', [])
+  }
+
+  async bytesOnDrives(): Promise<Map<DriveId, number>> {
+    return new Map(await this.#background.pool.query<[DriveId, number]>(
+      `WITH sized AS MATERIALIZED (
+         SELECT CASE WHEN incoming_drive IS NULL THEN members ELSE array_replace(members, members[incoming_index + 1], incoming_drive) END AS members, ${HELD_BYTES}::float8 / k AS bytes
+         FROM placement_groups
+       ) SELECT drive_id, sum(bytes) FROM (SELECT unnest(members) AS drive_id, bytes FROM sized) AS shards GROUP BY drive_id`,
+    ))
+  }
+
+  async belowFull(code: { k: number; m: number } | null, absent: readonly DriveId[]): Promise<WeakGroups> {
+    const [row] = await this.#background.pool.query<[number, number, DriveId[]]>(
+      `SELECT count(*), coalesce(sum(bytes), 0)::int8, ARRAY(
+         SELECT drive_id FROM drives WHERE drive_id = ANY($3::uuid[]) AND state = 1 AND EXISTS (SELECT FROM placement_groups WHERE members @> ARRAY[drive_id] AND ${HELD_BYTES} > 0)
+       ) FROM (SELECT ${HELD_BYTES} AS bytes FROM placement_groups WHERE (m, k) < ($1::int2, $2::int2) OR members && $3::uuid[] OFFSET 0) AS weak WHERE bytes > 0`,
+      [code?.m ?? 0, code?.k ?? 0, absent],
     )
-    return rows.map(groupOf)
+    const [groups, bytes, lostDrives] = row!
+    return { groups, bytes, lostDrives }
   }
 
   async open(k: number, m: number, members: DriveId[]): Promise<PlacementGroup> {
@@ -217,6 +267,10 @@ export class PlacementGroups implements GroupTable {
       }
       this.#logger.warn({ err: error }, 'cannot note the sizes of placement groups')
     }
+  }
+
+  async #select(from: string, values: unknown[]): Promise<PlacementGroup[]> {
+    return (await this.#background.pool.query<Row>(`SELECT ${LISTED} ${from}`, values)).map(groupOf)
   }
 
   /** Ids that the old primary gave and lost in a failover must not come again. */

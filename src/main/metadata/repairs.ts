@@ -2,6 +2,7 @@
 import type { BlobId, BucketId, PgId } from '../../shared/ids.ts'
 import type { DatabaseIdentity, GroupShare, RepairEntry, RepairTable } from './contract.ts'
 import { requireIdentity } from './identity.ts'
+import { numberOf } from './placement-groups.ts'
 import type { Pool } from './pool.ts'
 import { NOW_MS } from './references.ts'
 import type { Transactions } from './transaction.ts'
@@ -15,8 +16,6 @@ const REASONS: RepairEntry['reason'][] = ['left-out', 'crc', 'missing', 'io', 'd
  */
 const WORSE_REASON = `CASE WHEN repair_queue.reason IN (${['crc', 'io'].map((reason) => REASONS.indexOf(reason as RepairEntry['reason'])).join()}) THEN repair_queue.reason ELSE excluded.reason END`
 
-/** The number of a group, as in maintenance/shares.ts. There is an index on it. */
-const numberOf = (pgId: string): string => `((${pgId} & 65535) * 40503 & 65535)`
 const ALL_GROUPS: GroupShare = { from: 0, to: 65536 }
 
 export class Repairs implements RepairTable {

@@ -3,14 +3,15 @@
  * nodes and drives, because it decides by itself what may be removed. What is asked of nodes comes from the first one.
  */
 import { AnvilError } from '../../shared/errors.ts'
-import { databaseOf } from '../../shared/ids.ts'
+import { databaseOf, type DriveId } from '../../shared/ids.ts'
 import type { DriveRecord, MetadataPart, ObjectMetadata, Rebalancing, RegionCheck, RepairProgress } from './contract.ts'
 
 export type RegionMetadata = MetadataPart<{
   nodes: 'list' | 'remove' | 'repairWithoutDelay'
   drives: 'list' | 'setState' | 'drain' | 'cancelDrain'
   dataMoves: 'rate' | 'rates' | 'setRate' | 'setWindow' | 'removeWindow' | 'rebalancing' | 'endRebalancing' | 'repair'
-  groups: 'list'
+  groups: 'ofShare' | 'onDrives' | 'bytesOnDrives' | 'belowFull'
+  shareReports: 'exchange'
   blobs: 'ofGroup'
   repairs: 'backlog'
   buckets: 'usage'
@@ -86,11 +87,19 @@ export function wholeRegion(databases: ReadonlyMap<number, { metadata: ObjectMet
       }), null),
     },
     groups: {
-      async list(filter) {
-        const lists = await known(`groups ${JSON.stringify(filter)}`, (metadata) => metadata.groups.list(filter))
-        return lists.length === 1 ? lists[0]! : lists.flat()
+      ofShare: async (share, filter) => (await known(`groups ${JSON.stringify(filter)}`, (metadata) => metadata.groups.ofShare(share, filter))).flat(),
+      // The last answer would be about other drives. So this call fails if a database is away.
+      onDrives: async (driveIds, page) => (await Promise.all([...databases.values()].map(({ metadata }) => metadata.groups.onDrives(driveIds, page))))
+        .flat().sort((a, b) => a.id - b.id).slice(0, page?.limit),
+      async bytesOnDrives() {
+        const sums = new Map<DriveId, number>()
+        for (const one of await known('bytes', (metadata) => metadata.groups.bytesOnDrives())) for (const [driveId, bytes] of one) sums.set(driveId, (sums.get(driveId) ?? 0) + bytes)
+        return sums
       },
+      belowFull: async (code, absent) => (await known('weak groups', (metadata) => metadata.groups.belowFull(code, absent)))
+        .reduce((all, one) => ({ groups: all.groups + one.groups, bytes: all.bytes + one.bytes, lostDrives: [...all.lostDrives, ...one.lostDrives] })),
     },
+    shareReports: first.shareReports,
     blobs: {
       async ofGroup(pgId, after, limit) {
         const { metadata } = databases.get(databaseOf(pgId))!

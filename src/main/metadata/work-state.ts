@@ -6,6 +6,7 @@ const LOOK = `SELECT
   EXISTS (SELECT FROM repair_queue)
     OR EXISTS (SELECT FROM placement_groups WHERE state = 1 OR incoming_drive IS NOT NULL)
     OR EXISTS (SELECT FROM drives WHERE drain IN (1, 2))
+    OR EXISTS (SELECT FROM share_reports WHERE topic = 'repair')
     OR EXISTS (SELECT FROM checks WHERE ended_ms IS NULL)
     OR EXISTS (SELECT FROM data_moves WHERE rebalances OR repairs),
   (SELECT count(*) FROM drives WHERE state = 0),

@@ -1,10 +1,9 @@
 /** The state of the cluster as this node sees it. Gossip knows the members, the database all other nodes and drives. */
-import { eachInPieces, filterInPieces } from '../../shared/breath.ts'
 import type { DriveId, NodeId } from '../../shared/ids.ts'
 import { windowName, type RateWindow } from '../../shared/rate-window.ts'
 import type { Member } from '../cluster/membership/contract.ts'
-import type { DriveRecord, NodeRecord, MetadataPart, ObjectMetadata, PlacementGroup, Rebalancing, RepairProgress } from '../metadata/contract.ts'
-import { isNarrower, type ErasureCode, type PlacementDrive, type PlacementPlan } from '../placement/erasure-code.ts'
+import type { DriveRecord, NodeRecord, MetadataPart, ObjectMetadata, Rebalancing, RepairProgress, WeakGroups } from '../metadata/contract.ts'
+import type { PlacementDrive, PlacementPlan } from '../placement/erasure-code.ts'
 import type { LossRisk } from '../placement/loss-risk.ts'
 import type { ClusterStatus } from '../grpc/generated/anvil/v1/ClusterStatus.ts'
 import type { Drive } from '../grpc/generated/anvil/v1/Drive.ts'
@@ -17,7 +16,7 @@ export interface ClusterStatusInput {
   nodeId: NodeId
   /** Whether the databases are run by this node's own supervisor. */
   embedded: boolean
-  metadata: MetadataPart<{ nodes: 'list'; drives: 'list'; dataMoves: 'rate' | 'rates' | 'rebalancing' | 'repair'; groups: 'list'; repairs: 'backlog' }> & Pick<ObjectMetadata, 'health'>
+  metadata: MetadataPart<{ nodes: 'list'; drives: 'list'; dataMoves: 'rate' | 'rates' | 'rebalancing' | 'repair'; groups: 'belowFull'; repairs: 'backlog' }> & Pick<ObjectMetadata, 'health'>
   globalHealth(): { state: 'ok' | 'away'; reason: string }
   members(): readonly Member[]
   problems(): readonly PeerProblem[]
@@ -31,13 +30,13 @@ export interface ClusterStatusInput {
 
 type Registered = NodeRecord[]
 
-/** The database is asked again after this time. Gossip's part is always up to date. */
+/** The database is asked again after this time, or when drives have come or gone. Gossip's part is always up to date. */
 const DATABASE_FRESH_MS = 2000
 
 interface DatabasePart {
   nodes: NodeRecord[]
   drives: DriveRecord[]
-  groups: readonly PlacementGroup[]
+  weak: WeakGroups
   backlog: { shards: number; blobs: number }
   rebalancing: Rebalancing | null
   repair: RepairProgress | null
@@ -48,20 +47,24 @@ interface DatabasePart {
 /** While the database is away, the answer combines gossip with the database's last answer. */
 export function clusterStatusSource(input: ClusterStatusInput): () => Promise<ClusterStatus> {
   const { metadata } = input
-  let known: DatabasePart = { nodes: [], drives: [], groups: [], backlog: { shards: 0, blobs: 0 }, rebalancing: null, repair: null, moveRate: null, windows: [] }
+  let known: DatabasePart = { nodes: [], drives: [], weak: { groups: 0, bytes: 0, lostDrives: [] }, backlog: { shards: 0, blobs: 0 }, rebalancing: null, repair: null, moveRate: null, windows: [] }
   let askedMs = -Infinity
+  let askedWith = ''
   let asking: Promise<void> | null = null
-  const ask = async (): Promise<void> => {
-    const [nodes, drives, groups, backlog, rebalancing, repair, moveRate, { windows }] = await Promise.all([
-      metadata.nodes.list(), metadata.drives.list(), metadata.groups.list({ sizes: true }), metadata.repairs.backlog(), metadata.dataMoves.rebalancing(),
+  const ask = async (there: ReadonlySet<DriveId>, code: PlacementPlan | null): Promise<void> => {
+    const [nodes, drives, backlog, rebalancing, repair, moveRate, { windows }] = await Promise.all([
+      metadata.nodes.list(), metadata.drives.list(), metadata.repairs.backlog(), metadata.dataMoves.rebalancing(),
       metadata.dataMoves.repair(), metadata.dataMoves.rate(), metadata.dataMoves.rates(),
     ])
-    known = { nodes, drives, groups, backlog, rebalancing, repair, moveRate, windows }
+    const weak = await metadata.groups.belowFull(code, drives.flatMap(({ driveId }) => (there.has(driveId) ? [] : driveId)))
+    known = { nodes, drives, weak, backlog, rebalancing, repair, moveRate, windows }
     askedMs = performance.now()
+    askedWith = viewOf(there, code)
   }
   return async () => {
-    if (metadata.health().state === 'ok' && performance.now() - askedMs > DATABASE_FRESH_MS) {
-      asking ??= ask().finally(() => {
+    const [there, code] = [drivesThere(input), input.code()]
+    if (metadata.health().state === 'ok' && (performance.now() - askedMs > DATABASE_FRESH_MS || viewOf(there, code) !== askedWith)) {
+      asking ??= ask(there, code).finally(() => {
         asking = null
       })
       // While the database is away, its health says why, and its last answer is shown.
@@ -73,17 +76,22 @@ export function clusterStatusSource(input: ClusterStatusInput): () => Promise<Cl
   }
 }
 
-async function assemble(input: ClusterStatusInput, { nodes, drives, groups, backlog, rebalancing, repair, moveRate, windows }: DatabasePart): Promise<ClusterStatus> {
+/** Drives that take new shards, and those that a running node announces in another state. */
+const drivesThere = (input: ClusterStatusInput): Set<DriveId> =>
+  new Set([...input.placeable(), ...input.members().filter(isThere).flatMap((member) => member.drives.filter(({ state }) => state !== 'online'))].map(({ driveId }) => driveId as DriveId))
+
+const viewOf = (there: ReadonlySet<DriveId>, code: PlacementPlan | null): string => `${code?.k}+${code?.m} ${[...there].join()}`
+
+function assemble(input: ClusterStatusInput, { nodes, drives, weak, backlog, rebalancing, repair, moveRate, windows }: DatabasePart): ClusterStatus {
   const { metadata } = input
   const members = input.members()
   const placeable = input.placeable()
   const code = input.code()
   const risk = input.risk()
-  const there = new Set([...placeable, ...members.filter(isThere).flatMap((member) => member.drives.filter(({ state }) => state !== 'online'))].map(({ driveId }) => driveId as DriveId))
-  const weak = await filterInPieces(groups, (group) => belowFull(group, code, there))
+  const needsEachDrive = risk.nextDrive > 0 || risk.unprotected > 0
+  const needsSomeNode = needsEachDrive || Object.keys(risk.nodes).length > 0
   // What operators have replaced or removed is shown only until its data is rebuilt, and no node announces it any more.
-  const needed = new Set(there)
-  await eachInPieces(weak, (group) => group.members.forEach((driveId) => needed.add(driveId)))
+  const needed = new Set([...drivesThere(input), ...weak.lostDrives])
   const shownDrives = drives.filter(({ driveId, state }) => state !== 'lost' || needed.has(driveId))
   const shownNodes = new Set([...nodes, ...shownDrives].map(({ nodeId }) => nodeId))
   // Without any nodes, the database has not answered yet.
@@ -97,11 +105,11 @@ async function assemble(input: ClusterStatusInput, { nodes, drives, groups, back
       code: code === null ? '' : `${code.k}+${code.m}`,
       objectsBelowFull: backlog.blobs,
       shardsToRepair: backlog.shards,
-      groupsBelowFull: weak.length,
-      bytesBelowFull: weak.reduce((sum, group) => sum + group.bytes, 0),
-      singleDriveAtRisk: code === null || code.m === 0 || risk.nextDrive.length > 0 || risk.unprotected.length > 0,
-      singleNodeAtRisk: code === null || code.keeps === 'drive' || risk.nodes.size > 0,
-      singleZoneAtRisk: code === null || code.keeps === 'drive' || (placeable.some(({ zone }) => zone !== '') && code.keeps !== 'zone') || risk.nodes.size > 0 || risk.zones.size > 0,
+      groupsBelowFull: weak.groups,
+      bytesBelowFull: weak.bytes,
+      singleDriveAtRisk: code === null || code.m === 0 || needsEachDrive,
+      singleNodeAtRisk: code === null || code.keeps === 'drive' || needsSomeNode,
+      singleZoneAtRisk: code === null || code.keeps === 'drive' || (placeable.some(({ zone }) => zone !== '') && code.keeps !== 'zone') || needsSomeNode || Object.keys(risk.zones).length > 0,
     },
     metadata: {
       global: { ...input.globalHealth(), embedded: input.embedded },
@@ -122,12 +130,6 @@ async function assemble(input: ClusterStatusInput, { nodes, drives, groups, back
 }
 
 const perSecond = (bytes: number, elapsedMs: number): number => Math.round(bytes * 1000 / Math.max(elapsedMs, 1))
-
-/** Groups with data that protect less than new groups would, or that miss a member. */
-function belowFull(group: PlacementGroup, code: ErasureCode | null, there: ReadonlySet<DriveId>): boolean {
-  if (group.bytes === 0) return false
-  return (code !== null && isNarrower(group, code)) || group.members.some((driveId) => !there.has(driveId))
-}
 
 function nodesOf(
   members: readonly Member[], registered: Registered, drives: readonly DriveRecord[], region: string, problems: readonly PeerProblem[],

@@ -230,6 +230,6 @@ function redundancy(registry: Registry, { risk }: NodeMetricsSources): Refresh {
   const groups = measured(registry, 'anvil_groups_at_risk', 'Placement groups in danger. unreadable: their data cannot be read now. next-drive: they can spare no further drive. unprotected: they have no parity', ['risk'])
   return () => {
     const { unreadable, nextDrive, unprotected } = risk()
-    groups([[{ risk: 'unreadable' }, unreadable.length], [{ risk: 'next-drive' }, nextDrive.length], [{ risk: 'unprotected' }, unprotected.length]])
+    groups([[{ risk: 'unreadable' }, unreadable], [{ risk: 'next-drive' }, nextDrive], [{ risk: 'unprotected' }, unprotected]])
   }
 }

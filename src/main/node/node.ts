@@ -43,6 +43,7 @@ import { Redundancy } from '../cluster/redundancy.ts'
 import type { ClusterEvent, Membership } from '../cluster/membership/contract.ts'
 import { FurtherDatabases, statusOfAll } from './further-databases.ts'
 import { startMaintenance, type Maintenance, type MaintenanceOptions } from '../maintenance/maintenance.ts'
+import { ownShare } from '../maintenance/shares.ts'
 import { wholeRegion, type RegionMetadata } from '../metadata/whole-region.ts'
 import { metadataCopies, type MetadataCopies } from './metadata-copies.ts'
 import { loadIdentity } from './node-id.ts'
@@ -219,7 +220,9 @@ async function start(config: Config, options: NodeOptions, began: Began, stopAll
   cluster.on('change', () => watch.changed())
   noteMembers(membership, journal)
 
-  const redundancy = began('redundancy', new Redundancy({ metadata: region, readable: () => cluster.reachable, nodes: () => nodes().length, logger }), (part) => part.stop())
+  const redundancy = began('redundancy', new Redundancy({
+    metadata: region, readable: () => cluster.reachable, self: nodeId, nodes, share: () => ownShare({ self: nodeId, nodes }), logger,
+  }), (part) => part.stop())
   let draining = false
   let metadata: MetadataCopies | null = null
   const health = new NodeHealth(() => ({

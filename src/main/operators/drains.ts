@@ -34,7 +34,7 @@ export async function beginDrain(region: OperatedRegion, { what, name, drives }:
   const { metadata, erasureCode } = region
   const drained = new Set<string>(drives.map(({ driveId }) => driveId))
   const obstacle = drainObstacle({
-    drives: drivesOf(await region.status()).filter(({ driveId, takesShards }) => takesShards || drained.has(driveId)), drained, groups: await metadata.groups.list({ sizes: true }), erasureCode,
+    drives: drivesOf(await region.status()).filter(({ driveId, takesShards }) => takesShards || drained.has(driveId)), drained, groups: await metadata.groups.onDrives(drives.map(({ driveId }) => driveId)), erasureCode,
   })
   if (obstacle !== null && !(obstacle.kind === 'weaker' && force)) throw new AdminError(`${name} cannot be drained: ${obstacleText(obstacle)}`, obstacle.kind === 'weaker' ? 'NeedsForce' : 'Refused')
   await metadata.drives.drain(what, force)

@@ -1,25 +1,31 @@
 /** Moves data until all drives are about equally full. */
 import { formatBytes } from '../../shared/amounts.ts'
-import type { MetadataPart } from '../metadata/contract.ts'
-import { balancePlan, type BalancePlan } from '../placement/balance.ts'
+import { balancePlan, EVEN, type BalancePlan, type GroupSource } from '../placement/balance.ts'
 import { noteOperator } from './journal.ts'
 import { drivesOf, type OperatedRegion } from './region.ts'
 
-export const planRebalancing = async (region: OperatedRegion): Promise<BalancePlan> => planOf(region.metadata, drivesOf(await region.status()))
+/** A whole plan would read most groups of a large cluster. */
+const MOST_MOVES = 1000
 
-function planOf(metadata: MetadataPart<{ groups: 'list' }>, drives: ReturnType<typeof drivesOf>): Promise<BalancePlan> {
-  const known = new Map(drives.map((drive) => [drive.driveId, drive]))
-  return metadata.groups.list({ sizes: true }).then((groups) => balancePlan(groups, drives.filter(({ takesShards }) => takesShards), known))
+export const planRebalancing = async (region: OperatedRegion): Promise<BalancePlan> => previewOf(region.metadata.groups, drivesOf(await region.status()))
+
+/** If there are very many moves, this returns the goal of the rebalancing: about the least is moved, and the drives are even afterwards. */
+async function previewOf(groups: GroupSource, drives: ReturnType<typeof drivesOf>): Promise<BalancePlan> {
+  const plan = await planOf(groups, drives, MOST_MOVES)
+  return plan.moves.length < MOST_MOVES ? plan : { ...plan, movedBytes: plan.leastBytes, apartAfter: EVEN }
 }
+
+const planOf = (groups: GroupSource, drives: ReturnType<typeof drivesOf>, mostMoves: number): Promise<BalancePlan> =>
+  balancePlan(groups, drives.filter(({ takesShards }) => takesShards), new Map(drives.map((drive) => [drive.driveId, drive])), { mostMoves })
 
 /** Does nothing if no data has to move, or if the rebalancing is already running. Returns the plan. */
 export async function beginRebalancing(region: OperatedRegion): Promise<BalancePlan> {
   const drives = drivesOf(await region.status())
-  const plan = await planOf(region.metadata, drives)
+  const plan = await previewOf(region.metadata.groups, drives)
   let begun = false
   // Each database moves what belongs to it.
   for (const { metadata } of region.each.values()) {
-    const { moves, leastBytes } = await planOf(metadata, drives)
+    const { moves, leastBytes } = await planOf(metadata.groups, drives, 1)
     if (moves.length > 0 && (await metadata.dataMoves.beginRebalancing(leastBytes))) begun = true
   }
   if (begun) {

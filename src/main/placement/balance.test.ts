@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
+import { sourceOf } from '../../../test/support/listed-groups.ts'
 import { GIB, TIB } from '../../shared/limits.ts'
 import { balancePlan, type SizedGroup } from './balance.ts'
 import { chooseErasureCode, type PlacementDrive } from './erasure-code.ts'
@@ -16,7 +17,7 @@ function filled(first: readonly PlacementDrive[], count: number, bytesOf: (i: nu
   return Array.from({ length: count }, (_, i) => ({ id: i + 1, k: plan.k, members: slotWinners(i, first, plan), bytes: bytesOf(i), incoming: null }))
 }
 
-const plannedFor = (groups: readonly SizedGroup[], drives: readonly PlacementDrive[]) => balancePlan(groups, drives, new Map(drives.map((drive) => [drive.driveId, drive])))
+const plannedFor = (groups: readonly SizedGroup[], drives: readonly PlacementDrive[]) => balancePlan(sourceOf(groups), drives, new Map(drives.map((drive) => [drive.driveId, drive])))
 
 test('a newcomer is filled like the others: within 5 %, with no more than must move', async () => {
   for (const [counts, joined] of [[[6], [8]], [[2, 2, 2], [2, 2, 2, 2]], [[4, 4, 4, 4, 4, 4], [4, 4, 4, 4, 4, 4, 4]], [[1, 1, 1, 1, 1, 1], [1, 1, 1, 1, 1, 1, 1]]] as const) {
@@ -25,6 +26,16 @@ test('a newcomer is filled like the others: within 5 %, with no more than must m
     assert.ok(plan.apart > 0.5 && plan.apartAfter <= 0.05, `${joined.join()}: ${plan.apart} to ${plan.apartAfter}`)
     assert.ok(plan.movedBytes <= plan.leastBytes * 1.1 && plan.movedBytes >= plan.leastBytes * 0.8, `${joined.join()}: ${plan.movedBytes / plan.leastBytes} of the least`)
   }
+})
+
+test('a plan of the first moves reads only the groups of the drives that give something away', async () => {
+  const drives = hosts(Array.from({ length: 41 }, () => 1))
+  const groups = sourceOf(filled(drives.slice(1), 2000, () => GIB))
+  const known = new Map(drives.map((drive) => [drive.driveId, drive]))
+  const asked: string[] = []
+  const first = await balancePlan({ ...groups, onDrives: (driveIds) => (asked.push(...driveIds), groups.onDrives(driveIds)) }, drives, known, { mostMoves: 10 })
+  assert.deepEqual(first.moves, (await balancePlan(groups, drives, known)).moves.slice(0, 10))
+  assert.deepEqual(asked, [...new Set(first.moves.map(({ from }) => from))])
 })
 
 test('large drives hold more; what is even stays', async () => {
@@ -47,7 +58,7 @@ test('whatever the drives are: no move protects a group less, and all together a
     const drives = hosts([...counts, ...newcomers], sizes)
     const known = new Map(drives.map((drive) => [drive.driveId, drive]))
     const groups = new Map(filled(hosts(counts, sizes), count, (i) => bytes[i % bytes.length]! * GIB).map((group) => [group.id, group]))
-    const plan = await balancePlan([...groups.values()], drives, known)
+    const plan = await balancePlan(sourceOf([...groups.values()]), drives, known)
     assert.ok(plan.movedBytes <= plan.leastBytes * (1 + 1e-9) && plan.apartAfter <= plan.apart + 1e-9)
     for (const { pgId, index, from, to } of plan.moves) {
       const group = groups.get(pgId)!

@@ -1,5 +1,6 @@
-/** Chooses the shards that move so that all drives are about equally full. Pure: the same groups and drives give every node the same plan. */
-import { Breath, eachInPieces } from '../../shared/breath.ts'
+/** Chooses the shards that move so that all drives are about equally full. It reads only the groups of the drives that give something away. */
+import { Breath } from '../../shared/breath.ts'
+import type { DriveId } from '../../shared/ids.ts'
 import type { PlacementDrive } from './failure-domains.ts'
 import { lossesSurvived, survivesMore } from './losses-survived.ts'
 
@@ -9,8 +10,21 @@ export interface SizedGroup {
   members: readonly string[]
   /** Of its objects, without parity. */
   bytes: number
-  /** A move that has begun counts as done. */
   incoming: { index: number; drive: string } | null
+}
+
+/** Where the plan reads the groups. */
+export interface GroupSource {
+  /** A move that has begun counts as done. */
+  bytesOnDrives(): Promise<ReadonlyMap<string, number>>
+  onDrives(driveIds: readonly DriveId[]): Promise<readonly SizedGroup[]>
+}
+
+export interface BalanceLimits {
+  /** Nothing moves if the drives are no further apart than this share of their size. @default 0 */
+  tolerated?: number
+  /** Only the first moves are planned. @default all */
+  mostMoves?: number
 }
 
 export interface BalanceMove {
@@ -34,7 +48,7 @@ export interface BalancePlan {
 }
 
 /** Drives count as equally full when they are no further apart than this share of what they hold on average. */
-const EVEN = 0.05
+export const EVEN = 0.05
 
 interface Shard {
   group: SizedGroup
@@ -55,17 +69,12 @@ interface Load {
  *
  * @param drives drives that take new shards, with a size
  * @param known all drives whose node is known
- * @param tolerated nothing moves if the drives are no further apart than this share of their size
  */
-export async function balancePlan(groups: readonly SizedGroup[], drives: readonly PlacementDrive[], known: ReadonlyMap<string, PlacementDrive>, tolerated = 0): Promise<BalancePlan> {
-  const loads = new Map<string, Load>(drives.map((drive) => [drive.driveId, { drive, bytes: 0, aim: 0 }]))
-  await eachInPieces(groups, (group) => {
-    for (const driveId of membersOf(group)) {
-      const load = loads.get(driveId)
-      if (load !== undefined) load.bytes += group.bytes / group.k
-    }
-  })
-  const all = [...loads.values()]
+export async function balancePlan(
+  groups: GroupSource, drives: readonly PlacementDrive[], known: ReadonlyMap<string, PlacementDrive>, { tolerated = 0, mostMoves = Infinity }: BalanceLimits = {},
+): Promise<BalancePlan> {
+  const held = await groups.bytesOnDrives()
+  const all = drives.map((drive): Load => ({ drive, bytes: held.get(drive.driveId) ?? 0, aim: 0 }))
   const [total, size] = [sum(all, ({ bytes }) => bytes), sum(all, ({ drive }) => drive.totalBytes)]
   for (const load of all) load.aim = total * load.drive.totalBytes / size
   const order = new Order(all)
@@ -73,29 +82,23 @@ export async function balancePlan(groups: readonly SizedGroup[], drives: readonl
   const plan: BalancePlan = { moves: [], movedBytes: 0, leastBytes: sum(all, ({ bytes, aim }) => Math.max(0, bytes - aim)), apart, apartAfter: apart, apartOfSize: apart * total / size }
   if (apart <= EVEN || plan.apartOfSize <= tolerated) return plan
 
-  /** Of the drives that hold too much. */
-  const shards = new Map<string, Shard[]>(all.flatMap(({ drive, bytes, aim }) => (bytes > aim ? [[drive.driveId, []]] : [])))
-  await eachInPieces(groups, (group) => {
-    if (group.bytes === 0 || group.incoming !== null) return
-    for (const [index, driveId] of group.members.entries()) shards.get(driveId)?.push({ group, index, bytes: group.bytes / group.k })
-  })
+  /** Of the drives that have been the fullest. */
+  const shards = new Map<Load, Shard[]>()
   /** Members of groups that move, after the moves. */
   const members = new Map<number, readonly string[]>()
   const breath = new Breath()
   /** Their shards are too large, or no other drive may have them. */
   const stuck = new Set<Load>()
-  const sorted = new Set<Load>()
-  while (order.apart > EVEN) {
+  while (order.apart > EVEN && plan.moves.length < mostMoves) {
     await breath.take()
     const from = order.fullest(stuck)
     if (from === null || from.bytes <= from.aim) break
-    const left = shards.get(from.drive.driveId)!
-    // The largest come first, so that fewer groups move.
-    if (!sorted.has(from)) left.sort((a, b) => b.bytes - a.bytes || a.group.id - b.group.id)
-    sorted.add(from)
+    const left = shards.get(from) ?? (await shardsOn(groups, from.drive.driveId as DriveId))
+    shards.set(from, left)
     const move = await largestMove({ from, shards: left, order, members, known, breath })
     if (move === null) {
       stuck.add(from)
+      shards.delete(from)
       continue
     }
     const { shard, to } = move
@@ -110,8 +113,12 @@ export async function balancePlan(groups: readonly SizedGroup[], drives: readonl
   return plan
 }
 
-/** With the move that has begun. */
-const membersOf = ({ members, incoming }: SizedGroup): readonly string[] => (incoming === null ? members : members.with(incoming.index, incoming.drive))
+/** The shards that could leave the drive. The largest come first, so that fewer groups move. */
+async function shardsOn(groups: GroupSource, driveId: DriveId): Promise<Shard[]> {
+  return (await groups.onDrives([driveId])).filter(({ bytes, incoming }) => bytes > 0 && incoming === null)
+    .map((group) => ({ group, index: group.members.indexOf(driveId), bytes: group.bytes / group.k }))
+    .sort((a, b) => b.bytes - a.bytes || a.group.id - b.group.id)
+}
 
 interface MoveSearch {
   from: Load

@@ -4,7 +4,6 @@ import { boundsOf, zoneOf, type PlacementDrive } from './failure-domains.ts'
 
 /** A placement group with data in it. */
 export interface GroupAtStake {
-  id: number
   k: number
   m: number
   members: readonly string[]
@@ -13,70 +12,49 @@ export interface GroupAtStake {
 /** A drive whose shards can be read now. */
 export type ReadableDrive = Pick<PlacementDrive, 'driveId' | 'nodeId' | 'zone'>
 
-/** Groups in danger, by reason. */
+/** How many groups are in danger. Each counts only for the first of these reasons that it has. */
 export interface LossRisk {
   /** Fewer than k of their shards can be read now. */
-  unreadable: number[]
-  /** Exactly k of their shards can be read now, fewer than there should be. No further drive may fail. */
-  nextDrive: number[]
+  unreadable: number
   /** They have no parity, and can be read. */
-  unprotected: number[]
+  unprotected: number
+  /** Exactly k of their shards can be read now, fewer than there should be. No further drive may fail. */
+  nextDrive: number
   /** By node: groups that could not be read without it. */
-  nodes: ReadonlyMap<string, number[]>
+  nodes: Record<string, number>
   /** The same for zones with a name. */
-  zones: ReadonlyMap<string, number[]>
-}
-
-/** A quick test whether `lossRisk` would name a group. Nearly all groups of a large cluster are in no danger. @param places readable drives by their ids */
-export function isInDanger({ k, members }: GroupAtStake, places: ReadonlyMap<string, ReadableDrive>): boolean {
-  const there: ReadableDrive[] = []
-  for (const driveId of members) {
-    const drive = places.get(driveId)
-    if (drive !== undefined) there.push(drive)
-  }
-  const spare = there.length - k
-  return spare <= 0 || there.some(({ nodeId, zone }) => {
-    let [onNode, inZone] = [0, 0]
-    for (const other of there) {
-      if (other.nodeId === nodeId) onNode++
-      if (zone !== '' && other.zone === zone) inZone++
-    }
-    return onNode > spare || inZone > spare
-  })
+  zones: Record<string, number>
 }
 
 export const placesOf = (readable: readonly ReadableDrive[]): Map<string, ReadableDrive> => new Map(readable.map((drive) => [drive.driveId, drive]))
 
-/** Finds the groups that are in danger. A member that cannot be read now counts as lost. */
-export function lossRisk(groups: readonly GroupAtStake[], readable: readonly ReadableDrive[]): LossRisk {
-  const places = placesOf(readable)
-  const risk = {
-    unreadable: [] as number[], nextDrive: [] as number[], unprotected: [] as number[], nodes: new Map<string, number[]>(), zones: new Map<string, number[]>(),
-  }
-  for (const { id, k, m, members } of groups) {
-    const there = members.flatMap((driveId) => places.get(driveId) ?? [])
-    if (there.length < k) {
-      risk.unreadable.push(id)
-      continue
-    }
-    if (there.length === k) risk[m === 0 ? 'unprotected' : 'nextDrive'].push(id)
-    const spare = there.length - k
-    addIndispensable(risk.nodes, id, spare, there.map(({ nodeId }) => nodeId))
-    addIndispensable(risk.zones, id, spare, there.flatMap(({ zone }) => (zone === '' ? [] : zone)))
-  }
-  return risk
+/** The risk of one group, or null if it is in no danger. A member that cannot be read now counts as lost. @param places readable drives by their ids */
+export function riskOf({ k, m, members }: GroupAtStake, places: ReadonlyMap<string, ReadableDrive>): Partial<LossRisk> | null {
+  const there = members.flatMap((driveId) => places.get(driveId) ?? [])
+  const spare = there.length - k
+  if (spare < 0) return { unreadable: 1 }
+  if (spare === 0) return m === 0 ? { unprotected: 1 } : { nextDrive: 1 }
+  const nodes = indispensable(there.map(({ nodeId }) => nodeId), spare)
+  if (nodes !== null) return { nodes }
+  const zones = indispensable(there.flatMap(({ zone }) => (zone === '' ? [] : zone)), spare)
+  return zones === null ? null : { zones }
 }
 
-/** @param instances of a domain, one for each shard */
-function addIndispensable(risk: Map<string, number[]>, id: number, spare: number, instances: readonly string[]): void {
-  const held = new Map<string, number>()
-  for (const instance of instances) held.set(instance, (held.get(instance) ?? 0) + 1)
-  for (const [instance, shards] of held) {
-    if (shards <= spare) continue
-    const ids = risk.get(instance)
-    if (ids === undefined) risk.set(instance, [id])
-    else ids.push(id)
+/** Nodes or zones that hold more shards than the group can spare. @param instances one for each shard */
+function indispensable(instances: readonly string[], spare: number): Record<string, number> | null {
+  const found = instances.filter((one) => instances.filter((other) => other === one).length > spare)
+  return found.length === 0 ? null : Object.fromEntries(found.map((one) => [one, 1]))
+}
+
+/** The risk of several groups, or of several shares of the groups. */
+export function sumOfRisks(risks: readonly Partial<LossRisk>[]): LossRisk {
+  const total = (reason: 'unreadable' | 'unprotected' | 'nextDrive'): number => risks.reduce((sum, risk) => sum + (risk[reason] ?? 0), 0)
+  const totals = (domain: 'nodes' | 'zones'): Record<string, number> => {
+    const sums = new Map<string, number>()
+    for (const risk of risks) for (const [name, groups] of Object.entries(risk[domain] ?? {})) sums.set(name, (sums.get(name) ?? 0) + groups)
+    return Object.fromEntries(sums)
   }
+  return { unreadable: total('unreadable'), unprotected: total('unprotected'), nextDrive: total('nextDrive'), nodes: totals('nodes'), zones: totals('zones') }
 }
 
 export interface LossWarningsInput {
@@ -91,18 +69,18 @@ export interface LossWarningsInput {
   refusesUnprotected: boolean
 }
 
-const groupCount = (ids: readonly number[]): string => (ids.length === 1 ? '1 placement group' : `${ids.length} placement groups`)
+const groupCount = (groups: number): string => (groups === 1 ? '1 placement group' : `${groups} placement groups`)
 
 /** One line each for people, the most urgent first. Empty while any single loss would cost no data. */
 export function lossWarnings({ plan, placeable, risk, nameOf, refusesUnprotected }: LossWarningsInput): string[] {
   const warnings: string[] = []
-  if (risk.unreadable.length > 0) warnings.push(`objects in ${groupCount(risk.unreadable)} cannot be read now: too many of their drives are away`)
+  if (risk.unreadable > 0) warnings.push(`objects in ${groupCount(risk.unreadable)} cannot be read now: too many of their drives are away`)
   if (plan === null) warnings.push('no drive takes new shards: writes are refused')
   else if (plan.m === 0 && refusesUnprotected) warnings.push('only one drive takes new shards: writes are refused, since nothing is written without redundancy where there was some')
   else if (plan.m === 0) warnings.push('new objects are kept once, without redundancy: the loss of a drive loses data (give ANVIL_DATA_DIRS more drives, or join more nodes)')
-  if (risk.nextDrive.length > 0) warnings.push(`the loss of one more drive loses data: ${groupCount(risk.nextDrive)} can spare no shard until repaired`)
+  if (risk.nextDrive > 0) warnings.push(`the loss of one more drive loses data: ${groupCount(risk.nextDrive)} can spare no shard until repaired`)
   // If new objects have no redundancy either, the line above has said so.
-  if (plan?.m !== 0 && risk.unprotected.length > 0) warnings.push(`the loss of a drive loses data: what lies in ${groupCount(risk.unprotected)} was written once, and is not re-encoded yet`)
+  if (plan?.m !== 0 && risk.unprotected > 0) warnings.push(`the loss of a drive loses data: what lies in ${groupCount(risk.unprotected)} was written once, and is not re-encoded yet`)
   const { nodes, zones } = beyondBounds(plan, placeable)
   if (plan !== null && plan.m > 0 && nodes.all.size === 1) {
     if (placeable.length > 1) warnings.push('all drives are on one host: the loss of the host loses data')
@@ -111,20 +89,15 @@ export function lossWarnings({ plan, placeable, risk, nameOf, refusesUnprotected
   for (const [nodeId, shards] of nodes.beyond) {
     warnings.push(`${nameOf(nodeId)} is not yet expendable: it holds up to ${shards} of ${plan!.k}+${plan!.m} shards of new objects, the loss of it loses data (more drives on other hosts change that)`)
   }
-  // Groups that are in danger anyway were mentioned above.
-  const said = new Set([...risk.nextDrive, ...risk.unprotected])
-  for (const [nodeId, ids] of risk.nodes) {
-    const more = ids.filter((id) => !said.has(id))
-    if (more.length > 0 && !nodes.beyond.has(nodeId)) warnings.push(`the loss of ${nameOf(nodeId)} loses data: ${groupCount(more)} could not be read without it`)
+  for (const [nodeId, groups] of Object.entries(risk.nodes)) {
+    if (!nodes.beyond.has(nodeId)) warnings.push(`the loss of ${nameOf(nodeId)} loses data: ${groupCount(groups)} could not be read without it`)
   }
   for (const [zone, shards] of zones.beyond) {
     warnings.push(zones.all.size === 1 ? `all drives are in zone ${zone}: the loss of the zone loses data`
       : `zone ${zone} is not yet expendable: it holds up to ${shards} of ${plan!.k}+${plan!.m} shards of new objects, the loss of it loses data (more drives in other zones change that)`)
   }
-  for (const ids of risk.nodes.values()) for (const id of ids) said.add(id)
-  for (const [zone, ids] of risk.zones) {
-    const more = ids.filter((id) => !said.has(id))
-    if (more.length > 0 && !zones.beyond.has(zone)) warnings.push(`the loss of zone ${zone} loses data: ${groupCount(more)} could not be read without it`)
+  for (const [zone, groups] of Object.entries(risk.zones)) {
+    if (!zones.beyond.has(zone)) warnings.push(`the loss of zone ${zone} loses data: ${groupCount(groups)} could not be read without it`)
   }
   return warnings
 }

@@ -86,7 +86,7 @@ test('what is deleted meanwhile, or lies on another member since, is not missing
   await rig.native.deleteShards(driveId, [{ ...row, index: 0 }], [group.generation])
   const other = await rig.addDrive()
   const { groups } = rig.metadata
-  const moved = { ...rig.metadata, groups: { list: () => groups.list(), get: async () => ({ ...group, members: [other, ...group.members.slice(1)] }) } }
+  const moved = { ...rig.metadata, groups: { onDrives: () => groups.onDrives([driveId]), get: async () => ({ ...group, members: [other, ...group.members.slice(1)] }) } }
   const task = inventory({ native: rig.native, metadata: moved, drives: () => [driveId], periodMs: 1, report: () => assert.fail('it is no member any more') })
   task.hurry()
   await run(task)

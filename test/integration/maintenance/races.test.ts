@@ -300,7 +300,7 @@ test('a mover whose blobs take longer than its lease goes on having it', async (
   } satisfies Partial<Native>)
   const moving = run(stage.moves('slow', [AWAY], { native, leaseMs: 1500 }))
   await gate.reachedBy(moving)
-  const [under] = (await rig.metadata.groups.list({ states: ['closed'], incoming: true }))
+  const [under] = (await rig.metadata.groups.moving())
   await sleep(2000)
   assert.equal(await rig.metadata.leases.take(`move of group ${under!.id}`, 'other', 1000), false)
   gate.open()

@@ -4,10 +4,10 @@ import { after, before, beforeEach, test } from 'node:test'
 import { rebalancing } from '../../../src/main/maintenance/repair/rebalancing.ts'
 import { shardRepair } from '../../../src/main/maintenance/repair/repair.ts'
 import type { Rebalancing } from '../../../src/main/metadata/contract.ts'
-import type { NodeId } from '../../../src/shared/ids.ts'
+import type { NodeId, PgId } from '../../../src/shared/ids.ts'
 import { GIB } from '../../../src/shared/limits.ts'
 import { startStorage, type StorageRig } from '../../support/storage.ts'
-import { run, setStage, silent as logger, type MaintenanceStage } from './stage.ts'
+import { HERE, run, setStage, silent as logger, type MaintenanceStage } from './stage.ts'
 
 /** So many objects fill several placement groups. */
 const OBJECTS = 40
@@ -57,19 +57,24 @@ test('a rebalancing neither begins nor goes on while there is something to repai
   await fill(0.25)
   await rig.addDrive()
   const { metadata, native, groups } = rig
-  const [row] = await metadata.blobs.ofGroup(stage.group.id, null, 1)
-  const { bucketId, blobId, pgId } = row!
-  const damage = () => metadata.repairs.report([{ bucketId, blobId, pgId, index: 0, reason: 'crc' }])
+  const damage = async (pgId: PgId, index: number): Promise<void> => {
+    const [row] = await metadata.blobs.ofGroup(pgId, null, 1)
+    await metadata.repairs.report([{ bucketId: row!.bucketId, blobId: row!.blobId, pgId, index, reason: 'crc' }])
+  }
   const repair = () => run(shardRepair({ native, metadata, groups, logger, drives: rig.online }))
 
-  await damage()
+  await damage(stage.group.id, 0)
   assert.equal(await look(), null)
   assert.equal((await repair())['shards rebuilt'], 1)
   assert.equal((await look())!.waitsFor, '')
 
-  await damage()
+  // The repair of a shard that is about to move must not wait for the rebalancing.
+  const [first, ...others] = await metadata.groups.moving()
+  await stage.ofNode(first!.members[first!.incoming!.index]!, HERE, 'held')
+  await damage(first!.id, first!.incoming!.index)
   assert.equal((await look())!.waitsFor, 'repair')
   assert.equal(await movedMembers(), 0)
+  assert.deepEqual(await metadata.groups.moving(), others)
   assert.equal((await repair())['shards rebuilt'], 1)
   assert.equal((await look())!.waitsFor, '')
   assert.ok((await movedMembers()) > 0)

@@ -1,15 +1,17 @@
-/** A look at all placement groups reads only what has changed, and misses no change. */
+/** A look at a share of the placement groups reads only what has changed, and misses no change. */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { DatabaseClient } from '../../../src/main/postgres/client.ts'
 import type { BlobId } from '../../../src/shared/ids.ts'
 import { blobRecord, contentOf, startMetadata, type TestMetadata } from '../../support/metadata.ts'
 
+const ALL = { from: 0, to: 65_536 }
+
 let t: TestMetadata
 before(async () => (t = await startMetadata()))
 after(() => t.stop())
 
-const seen = async (): Promise<Record<string, string>> => Object.fromEntries((await t.metadata.groups.list()).map(({ id, state }) => [id, state]))
+const seen = async (): Promise<Record<string, string>> => Object.fromEntries((await t.metadata.groups.ofShare(ALL)).map(({ id, state }) => [id, state]))
 
 test('a change that is committed after a later one is seen; so is a group that was deleted', async () => {
   const [slow, quick, gone] = [(await t.group()).id, (await t.group()).id, (await t.group()).id]
@@ -29,21 +31,21 @@ test('a change that is committed after a later one is seen; so is a group that w
 
 test('a look after which nothing has changed reads no row', async () => {
   for (let i = 0; i < 20; i++) await t.group()
-  await t.metadata.groups.list()
+  await t.metadata.groups.ofShare(ALL)
   const read = async (): Promise<number> => {
     await t.sql('SELECT pg_stat_force_next_flush()')
     const [[rows]] = await t.sql<[number]>("SELECT (seq_tup_read + idx_tup_fetch)::int FROM pg_stat_user_tables WHERE relname = 'placement_groups'") as [[number]]
     return rows
   }
   const before = await read()
-  for (let i = 0; i < 5; i++) await t.metadata.groups.list()
+  for (let i = 0; i < 5; i++) await t.metadata.groups.ofShare(ALL)
   assert.ok((await read()) - before < 5, `${(await read()) - before} rows`)
 })
 
 test('a group whose data has all gone has no bytes, so nobody is told that it protects them too little', async () => {
   const bucketId = await t.bucket()
   const { id } = await t.group()
-  const bytes = async (): Promise<number | undefined> => (await t.metadata.groups.list({ sizes: true })).find((group) => group.id === id)?.bytes
+  const bytes = async (): Promise<number | undefined> => (await t.metadata.groups.ofShare(ALL, { sizes: true })).find((group) => group.id === id)?.bytes
   const record = blobRecord(bucketId, 'k', id, { size: 12_345 })
   await t.metadata.objects.put(record, {}, [])
   await t.metadata.tidy()

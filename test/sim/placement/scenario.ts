@@ -6,6 +6,7 @@ import { leastSurvived, lossesSurvived } from '../../../src/main/placement/losse
 import { remedyFor, type DriveSituation } from '../../../src/main/placement/remedy.ts'
 import { TIB } from '../../../src/shared/limits.ts'
 import type { DriveId } from '../../../src/shared/ids.ts'
+import { sourceOf } from '../../support/listed-groups.ts'
 import { mulberry32 } from '../../support/random.ts'
 import { lossProbability, neighbours, spreadOf, type Spread } from './figures.ts'
 import { Region } from './region.ts'
@@ -54,9 +55,10 @@ export async function play({ hosts, drivesPerHost, writtenTib, writers, seed }: 
   const wantedMs = time(() => region.writers[0]!.wanted())
   const codeMs = time(() => chooseErasureCode(region.drives, 'auto'))
   const kept = before.filter((group) => region.writers[0]!.slots!.wants(group)).length / before.length
+  const source = sourceOf(groups)
   const beganCpu = process.threadCpuUsage()
   const blocked = longestTurn()
-  const { moves, movedBytes, leastBytes } = await balancePlan(groups, region.drives, new Map(region.drives.map((drive) => [drive.driveId, drive])))
+  const { moves, movedBytes, leastBytes } = await balancePlan(source, region.drives, new Map(region.drives.map((drive) => [drive.driveId, drive])))
   const balanceBlocksMs = blocked()
   const balanceMs = cpuMsSince(beganCpu)
   for (const { pgId, index, to } of moves) replace(region.groups.get(pgId as PlacementGroup['id'])!, index, to)

@@ -38,8 +38,9 @@ const ofDrive = drainRoutes('drive', driveToDrain)
 const ofNode = drainRoutes('node', nodeToDrain)
 
 export const plan = object({
-  apart: number('How far the fullest and the emptiest drive are apart, as a share of what a drive holds on average.'), apartAfter: number(),
-  movedBytes: number(), leastBytes: number('How much must move at least until all drives are equally full.'),
+  apart: number('How far the fullest and the emptiest drive are apart, as a share of what a drive holds on average.'),
+  apartAfter: number('The same after the moves. If more than 1,000 shards move, this is the goal.'),
+  movedBytes: number('If more than 1,000 shards move, this is an estimate.'), leastBytes: number('How much must move at least until all drives are equally full.'),
 })
 const shownPlan = ({ apart, apartAfter, movedBytes, leastBytes }: Awaited<ReturnType<typeof planRebalancing>>) => ({ apart, apartAfter, movedBytes, leastBytes })
 

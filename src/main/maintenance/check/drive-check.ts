@@ -1,18 +1,16 @@
 /** Checks one drive of this node, a step at a time: first its shards against the rows, then the rows against its shards. */
 import { METADATA_GROUP, type BlobId, type BucketId, type DriveId, type PgId } from '../../../shared/ids.ts'
 import type { Native, ShardRecord } from '../../../shared/native.ts'
-import type { BlobRow, CheckPiece, Finding, MetadataPart, PlacementGroup, RegionCheck } from '../../metadata/contract.ts'
+import type { BlobRow, CheckPiece, Finding, MetadataPart, RegionCheck } from '../../metadata/contract.ts'
 import { suspectsOf } from '../collection/orphans.ts'
 import { missingShards } from '../repair/inventory.ts'
 import { shardBytes } from './shard-bytes.ts'
 
 export interface DriveCheckOptions {
   native: Pick<Native, 'driveMark' | 'setDriveMark' | 'driveStats' | 'hasShards' | 'listShards'>
-  metadata: MetadataPart<{ groups: 'get' | 'list'; blobs: 'getMany' | 'ofGroup'; condemned: 'add' | 'among'; repairs: 'report' }>
+  metadata: MetadataPart<{ groups: 'get' | 'getMany' | 'onDrives'; blobs: 'getMany' | 'ofGroup'; condemned: 'add' | 'among'; repairs: 'report' }>
   /** Whether the shard belongs to this database. @default there is only one */
   isOwn?: (shard: ShardRecord) => boolean
-  /** The rows of all groups. They may be some seconds old. */
-  groups(): Promise<ReadonlyMap<PgId, PlacementGroup>>
   /** Shards sealed within this time may still get a row. */
   uncommittedMs: number
 }
@@ -49,23 +47,19 @@ interface Step {
 }
 
 async function shardsStep(options: DriveCheckOptions, check: RegionCheck, driveId: DriveId, cursor: string | null): Promise<Step> {
-  const { native, metadata, groups, uncommittedMs, isOwn = () => true } = options
+  const { native, metadata, uncommittedMs, isOwn = () => true } = options
   const page = await native.listShards(driveId, cursor, SHARDS, Date.now() - uncommittedMs)
   const wanted = page.shards.filter((shard) => shard.sealed && shard.pgId !== METADATA_GROUP && isOwn(shard) && (check.bucketId === null || shard.bucketId === check.bucketId))
   const isPast = check.bucketId !== null && page.shards.some(({ bucketId }) => bucketId > check.bucketId!)
-  const { suspects, named } = await suspectsOf({ metadata }, driveId, wanted, groups)
+  const { suspects, named } = await suspectsOf({ metadata }, driveId, wanted)
   const orphans = await unknownShards(options, suspects, check.repairs)
-  const known = await groups()
-  const misfits = named.filter(({ shard, row }) => {
-    const k = known.get(row.pgId)?.k
-    return row.references > 0 && k !== undefined && shard.bytes !== shardBytes(row, k)
-  })
+  const misfits = named.filter(({ shard, row, group }) => row.references > 0 && group !== undefined && shard.bytes !== shardBytes(row, group.k))
   if (check.repairs && misfits.length > 0) await metadata.repairs.report(misfits.map(({ row: { bucketId, blobId, pgId }, shard }) => ({ bucketId, blobId, pgId, index: shard.index, reason: 'crc' })))
   return {
     looked: wanted.length,
     findings: [
       ...orphans.map((shard) => finding('orphan', shard, `shard ${shard.index} of blob ${shard.blobId} on drive ${driveId} belongs to nothing (${shard.bytes} bytes)`)),
-      ...misfits.map(({ shard, row }) => finding('wrong-size', shard, `shard ${shard.index} on drive ${driveId} has ${shard.bytes} bytes instead of ${shardBytes(row, known.get(row.pgId)!.k)}`)),
+      ...misfits.map(({ shard, row, group }) => finding('wrong-size', shard, `shard ${shard.index} on drive ${driveId} has ${shard.bytes} bytes instead of ${shardBytes(row, group!.k)}`)),
     ],
     next: page.cursor === null || isPast ? { step: 'rows', done: 0 as PgId, after: null } : { step: 'shards', cursor: page.cursor },
   }
@@ -86,8 +80,8 @@ async function unknownShards({ metadata }: DriveCheckOptions, suspects: readonly
 }
 
 async function rowsStep(options: DriveCheckOptions, check: RegionCheck, driveId: DriveId, { done, after }: Extract<Place, { step: 'rows' }>): Promise<Step> {
-  const { metadata, groups } = options
-  const group = [...(await groups()).values()].filter(({ id, members }) => id > done && members.includes(driveId)).toSorted((a, b) => a.id - b.id)[0]
+  const { metadata } = options
+  const [group] = await metadata.groups.onDrives([driveId], { after: done, limit: 1 })
   if (group === undefined) return { looked: 0, findings: [], next: null }
   const from = after ?? (check.bucketId === null ? null : { bucketId: check.bucketId, blobId: NO_BLOB })
   const page = await metadata.blobs.ofGroup(group.id, from, ROWS)

@@ -3,18 +3,16 @@
  * database knows how far each piece is, so the check goes on after a restart. It removes nothing: with --repair, what is found goes to the
  * repair queue, to orphan collection and into the counters of buckets.
  */
-import { byIdInPieces } from '../../../shared/breath.ts'
 import type { Journal } from '../../../shared/journal.ts'
 import { formatAge } from '../../../shared/amounts.ts'
 import type { CheckPiece, Finding, MetadataPart, RegionCheck } from '../../metadata/contract.ts'
 import { count, type BackgroundTask } from '../background.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import { eachDrive } from '../each-drive.ts'
-import { remembered } from '../remembered.ts'
 import { driveStep, type DriveCheckOptions } from './drive-check.ts'
 
 export interface RegionCheckOptions extends Pick<DriveCheckOptions, 'native' | 'isOwn'> {
-  metadata: DriveCheckOptions['metadata'] & MetadataPart<{ drives: 'list' | 'groupsOn'; checks: 'current' | 'progress' | 'ofDrives' | 'openDrives' | 'take' | 'keep' | 'note' | 'finish' | 'accounts' }>
+  metadata: DriveCheckOptions['metadata'] & MetadataPart<{ groups: 'bytesOnDrives' | 'moving'; drives: 'list' | 'groupsOn'; checks: 'current' | 'progress' | 'ofDrives' | 'openDrives' | 'take' | 'keep' | 'note' | 'finish' | 'accounts' }>
   cluster: Pick<ClusterView, 'local' | 'reachable'>
   journal?: Journal
   /** Begins to scrub the drives of this node. */
@@ -28,13 +26,11 @@ export interface RegionCheckOptions extends Pick<DriveCheckOptions, 'native' | '
 const IDLE_MS = 3000
 /** The check pauses as long as it works: so it uses half of a connection to the database and of a thread of each drive. */
 const REST = 1
-const GROUPS_GOOD_MS = 10_000
 const LEASE_MS = 30_000
 
 export function regionCheck(options: RegionCheckOptions): BackgroundTask {
   const { metadata, cluster, native, isOwn } = options
-  const groups = remembered(GROUPS_GOOD_MS, async () => byIdInPieces(await metadata.groups.list()))
-  const driveOptions: DriveCheckOptions = { native, metadata, groups, isOwn, uncommittedMs: options.uncommittedMs ?? 30_000 }
+  const driveOptions: DriveCheckOptions = { native, metadata, isOwn, uncommittedMs: options.uncommittedMs ?? 30_000 }
   let scrubbed = ''
   return {
     name: 'check',
@@ -100,7 +96,8 @@ async function checkRest(
 
 async function lostDrives(metadata: RegionCheckOptions['metadata']): Promise<Finding[]> {
   const there = new Set((await metadata.drives.list()).filter(({ state }) => state === 'active').map(({ driveId }) => driveId))
-  const gone = new Set((await metadata.groups.list()).flatMap(({ members }) => members.filter((driveId) => !there.has(driveId))))
+  const named = [...(await metadata.groups.bytesOnDrives()).keys(), ...(await metadata.groups.moving()).flatMap(({ members }) => members)]
+  const gone = new Set(named.filter((driveId) => !there.has(driveId)))
   const findings: Finding[] = []
   for (const driveId of gone) {
     // Groups that were emptied stay for a while.

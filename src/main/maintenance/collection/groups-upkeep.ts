@@ -79,7 +79,7 @@ async function seal(options: UpkeepOptions, expected: ExpectedDrives, progress: 
   const [unwanted, slots] = [unwantedGroups(options, expected, look), groups.slots]
   const fullBytes = fullGroupBytes(look.known.filter(({ driveId }) => !isDead(driveId, look)))
   // Read after the wanted groups, so that a group which was opened in between is recognised as newer than the nodes' reports.
-  for (const group of await metadata.groups.list({ states: ['open'], sizes: true })) {
+  for (const group of await metadata.groups.list({ states: ['open'] })) {
     const isFull = group.bytes >= fullBytes
     if (!isFull && !(await unwanted(group))) continue
     await metadata.groups.seal(group.id)

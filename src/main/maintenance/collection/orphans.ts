@@ -4,7 +4,6 @@
  * old records by primary key. Suspects are condemned first, judged after every transaction that could still
  * commit them has ended, and then removed.
  */
-import { byIdInPieces } from '../../../shared/breath.ts'
 import { METADATA_GROUP, type BlobId, type BucketId, type DriveId, type PgId } from '../../../shared/ids.ts'
 import { randomPauseMs } from '../../../shared/random-pause.ts'
 import type { Native, ShardRecord } from '../../../shared/native.ts'
@@ -13,7 +12,6 @@ import type { PlacementGroups } from '../../placement/groups.ts'
 import { count, type BackgroundTask, type Progress } from '../background.ts'
 import { eachDrive } from '../each-drive.ts'
 import type { Move } from '../repair/moves.ts'
-import { remembered } from '../remembered.ts'
 import type { RemovalGuard } from './removal-guard.ts'
 import { lostDrives } from './shard-removal.ts'
 
@@ -41,8 +39,6 @@ export interface OrphanOptions {
 }
 
 const PAGE = 1000
-/** How long the rows of all groups are remembered. Otherwise, each page of a pass would read them again. */
-const GROUPS_GOOD_MS = 10_000
 const IDLE_MS = 60_000
 /** While there is little on the drives, all nodes together begin this many rounds at most, on average. */
 const IDLE_ROUNDS_PER_SECOND = 1
@@ -63,7 +59,6 @@ const pairKey = (pair: { blobId: string; pgId: number }): string => `${pair.blob
 export function orphanCollection(options: OrphanOptions): BackgroundTask {
   const { native, metadata, groups, guard, drives, deletedBeforeMs, isOwn = () => true, nodes = () => 1 } = options
   const cursors = new Map<DriveId, string | null>()
-  const closed = closedGroups(metadata)
   const takenBack = new Set<string>()
   return {
     name: 'orphan collection',
@@ -87,7 +82,7 @@ export function orphanCollection(options: OrphanOptions): BackgroundTask {
         more ||= page.cursor !== null
         count(progress, 'records looked at', page.shards.length)
         // An unsealed shard still has a writer, however slow. If the writer goes, so does the shard.
-        const { suspects, superseded } = await suspectsOf(options, driveId, page.shards.filter((shard) => shard.sealed && shard.pgId !== METADATA_GROUP && isOwn(shard)), closed)
+        const { suspects, superseded } = await suspectsOf(options, driveId, page.shards.filter((shard) => shard.sealed && shard.pgId !== METADATA_GROUP && isOwn(shard)))
         for (const move of await removeSuperseded(options, driveId, superseded, database, progress)) {
           // Only once: if the other drive lacked something, too, the two would replace each other for ever.
           const name = `${move.group.id}/${move.index}/${move.to}`
@@ -126,8 +121,8 @@ export function orphanCollection(options: OrphanOptions): BackgroundTask {
  * with their rows.
  */
 export async function suspectsOf(
-  { metadata }: { metadata: MetadataPart<{ blobs: 'getMany' }> }, driveId: DriveId, shards: ShardRecord[], closed: ClosedGroups,
-): Promise<{ suspects: ShardRecord[]; superseded: ShardRecord[]; named: { shard: ShardRecord; row: BlobRow }[] }> {
+  { metadata }: { metadata: MetadataPart<{ blobs: 'getMany'; groups: 'getMany' }> }, driveId: DriveId, shards: ShardRecord[],
+): Promise<{ suspects: ShardRecord[]; superseded: ShardRecord[]; named: NamedShard[] }> {
   const byBucket = new Map<number, ShardRecord[]>()
   for (const shard of shards) {
     const list = byBucket.get(shard.bucketId)
@@ -136,32 +131,30 @@ export async function suspectsOf(
   }
   const suspects: ShardRecord[] = []
   const superseded: ShardRecord[] = []
-  const named: { shard: ShardRecord; row: BlobRow }[] = []
-  const groups = await closed()
+  const named: NamedShard[] = []
+  // This process may not know the present members: a node that was paused or cut off while a group was moved has not heard of it.
+  const groups = await metadata.groups.getMany(shards.map(({ pgId }) => pgId as PgId))
   for (const [bucketId, list] of byBucket) {
     const rows = await metadata.blobs.getMany(bucketId as BucketId, list.map((shard) => shard.blobId as BlobId))
     for (const [i, shard] of list.entries()) {
+      const group = groups.get(shard.pgId as PgId)
       if (isSuspect(shard, rows[i] ?? null)) suspects.push(shard)
-      else if (isFormerMember(groups.get(shard.pgId as PgId), shard.index, driveId)) superseded.push(shard)
-      else named.push({ shard, row: rows[i]! })
+      else if (group?.state === 'closed' && isFormerMember(group, shard.index, driveId)) superseded.push(shard)
+      else named.push({ shard, row: rows[i]!, group })
     }
   }
   return { suspects, superseded, named }
 }
 
-type ClosedGroups = () => Promise<ReadonlyMap<PgId, PlacementGroup>>
-
-/**
- * The closed groups, read from the database. This process may not know their present members: a node that was paused or cut off while
- * a group was moved has not heard of it, and its drive may be the last one with a certain shard.
- */
-function closedGroups(metadata: MetadataPart<{ groups: 'list' }>): ClosedGroups {
-  return remembered(GROUPS_GOOD_MS, async () => byIdInPieces(await metadata.groups.list({ states: ['closed'] })))
+interface NamedShard {
+  shard: ShardRecord
+  row: BlobRow
+  group: PlacementGroup | undefined
 }
 
 /** Whether the drive neither is the member at that index nor is about to become it. */
-const isFormerMember = (group: PlacementGroup | undefined, index: number, driveId: DriveId): boolean =>
-  group !== undefined && group.members[index] !== driveId && !(group.incoming?.index === index && group.incoming.drive === driveId)
+const isFormerMember = (group: PlacementGroup, index: number, driveId: DriveId): boolean =>
+  group.members[index] !== driveId && !(group.incoming?.index === index && group.incoming.drive === driveId)
 
 /**
  * Removes the shards of a former member. The present row of the group decides, and the removal carries its generation. A drive that

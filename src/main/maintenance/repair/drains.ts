@@ -71,8 +71,8 @@ async function reason({ metadata, cluster, noRoom, metadataIsCopied }: DrainOpti
   const closed = left.filter(({ state }) => state === 'closed')
   if (closed.length > 0 && (await lostData.isLeft(situation))) return 'the repair of what lay on drives that are gone'
   if (closed.length > 0) {
-    // Only the first group is asked: each look considers all drives.
-    const group = await metadata.groups.get(closed[0]!.id)
+    // Only one group is asked: each look considers all drives.
+    const group = await metadata.groups.get((closed.find(({ id }) => noRoom.has(id)) ?? closed[0]!).id)
     if (group === null || remedyFor(group, situation, noRoom.has(group.id)).kind !== 'wait') return ''
     return noRoom.has(group.id) ? `free space on other drives, such as ${noRoom.get(group.id)}`
       : `other drives: those that are there cannot protect ${closed.length === 1 ? '1 placement group' : `${closed.length} placement groups`} as well`

@@ -8,13 +8,13 @@ import type { Damage, Native } from '../../../shared/native.ts'
 import type { BlobRow, MetadataPart, PlacementGroup } from '../../metadata/contract.ts'
 import { count, type BackgroundTask, type Progress } from '../background.ts'
 import { eachDrive } from '../each-drive.ts'
-import { remembered } from '../remembered.ts'
+import { remembered, type Remembered } from '../remembered.ts'
 
 export interface InventoryOptions {
   /** Which of the region's databases this is. @default 0 */
   database?: number
   native: Pick<Native, 'driveMark' | 'setDriveMark' | 'driveStats' | 'hasShards'>
-  metadata: MetadataPart<{ groups: 'get' | 'list'; blobs: 'ofGroup' }>
+  metadata: MetadataPart<{ groups: 'get' | 'onDrives'; blobs: 'ofGroup' }>
   /** Drives of this node that can be read. */
   drives(): DriveId[]
   /** Within this time every shard of a drive is asked for once. */
@@ -33,7 +33,7 @@ const BATCH = 500
 const LOOK_MS = 1000
 /** The position, for the database with this number. */
 const cursorMark = (database = 0): string => (database === 0 ? 'inventory-cursor' : `inventory-cursor-${database}`)
-/** How long a list of the groups is used to find the next one. Missing shards are judged by the present rows. */
+/** How long the list of a drive's groups is used to find the next one. Missing shards are judged by the present rows. */
 const GROUPS_GOOD_MS = 60_000
 /** How often the position is saved. */
 const MARK_EVERY_MS = 60_000
@@ -46,20 +46,20 @@ interface Place {
   /** When the next step is due. This spreads a pass over the period. */
   dueMs: number
   markedMs: number
+  /** The groups on the drive, in the order of their ids. */
+  groups: Remembered<PlacementGroup[]>
 }
 
 export function inventory(options: InventoryOptions): Inventory {
-  const { native, metadata, drives, periodMs, batch = BATCH } = options
+  const { native, drives, periodMs, batch = BATCH } = options
   const places = new Map<DriveId, Place>()
-  const groupsInOrder = remembered(GROUPS_GOOD_MS, async () => (await metadata.groups.list()).toSorted((a, b) => a.id - b.id))
   let hurried = new Set<DriveId>()
   return {
     name: 'inventory',
     idleMs: LOOK_MS,
     hurry() {
-      groupsInOrder.forget()
       hurried = new Set(drives())
-      for (const driveId of hurried) places.set(driveId, { done: 0 as PgId, after: null, dueMs: 0, markedMs: Date.now() })
+      for (const driveId of hurried) places.set(driveId, newPlace(options, driveId, 0 as PgId))
     },
     async round(progress) {
       const here = drives()
@@ -67,12 +67,11 @@ export function inventory(options: InventoryOptions): Inventory {
       hurried = new Set(here.filter((driveId) => hurried.has(driveId)))
       const due = here.filter((driveId) => hurried.has(driveId) || (places.get(driveId)?.dueMs ?? 0) <= Date.now())
       if (due.length === 0) return false
-      const groups = await groupsInOrder()
       const shards = new Map(native.driveStats().map((stats) => [stats.driveId, stats.shards]))
       await eachDrive(due, async (driveId) => {
         progress.now = `drive ${driveId}`
         const place = placeOf(places, driveId, options)
-        const mine = groups.filter(({ members }) => members.includes(driveId))
+        const mine = await place.groups()
         place.dueMs = Date.now() + periodMs / (1 + mine.length + (shards.get(driveId) ?? 0) / batch)
         const next = mine.find(({ id }) => id > place.done)
         if (next !== undefined && !(await checkGroup(options, next, driveId, place, progress))) return
@@ -91,14 +90,17 @@ export function inventory(options: InventoryOptions): Inventory {
   }
 }
 
-function placeOf(places: Map<DriveId, Place>, driveId: DriveId, { native, database }: InventoryOptions): Place {
+function placeOf(places: Map<DriveId, Place>, driveId: DriveId, options: InventoryOptions): Place {
   let place = places.get(driveId)
   if (place === undefined) {
-    const done = Number(native.driveMark(driveId, cursorMark(database)) ?? 0) as PgId
-    places.set(driveId, (place = { done, after: null, dueMs: 0, markedMs: Date.now() }))
+    const done = Number(options.native.driveMark(driveId, cursorMark(options.database)) ?? 0) as PgId
+    places.set(driveId, (place = newPlace(options, driveId, done)))
   }
   return place
 }
+
+const newPlace = ({ metadata }: InventoryOptions, driveId: DriveId, done: PgId): Place =>
+  ({ done, after: null, dueMs: 0, markedMs: Date.now(), groups: remembered(GROUPS_GOOD_MS, () => metadata.groups.onDrives([driveId])) })
 
 /** One batch of the group's blobs; true when it was the last. */
 async function checkGroup(
@@ -116,7 +118,7 @@ async function checkGroup(
 
 /** Which blobs of a group lack their shard on this member. Some may have been deleted or moved in this moment: their rows tell. */
 export async function missingShards(
-  { native, metadata }: Pick<InventoryOptions, 'native' | 'metadata'>, group: PlacementGroup, driveId: DriveId, page: readonly BlobRow[],
+  { native, metadata }: { native: Pick<Native, 'hasShards'>; metadata: MetadataPart<{ groups: 'get' }> }, group: PlacementGroup, driveId: DriveId, page: readonly BlobRow[],
 ): Promise<{ asked: number; missing: BlobRow[] }> {
   const index = group.members.indexOf(driveId)
   const rows = page.filter(({ references }) => references > 0)

@@ -2,13 +2,15 @@
  * Tells whether data of dead drives must still be rebuilt on other drives. A list of the dead drives does not show that, because the drives of
  * a dead node stay in the database until an operator removes the node.
  */
-import { filterInPieces } from '../../../shared/breath.ts'
-import type { MetadataPart } from '../../metadata/contract.ts'
-import { isDead, remedyFor } from '../../placement/remedy.ts'
+import type { PgId } from '../../../shared/ids.ts'
+import type { MetadataPart, PlacementGroup } from '../../metadata/contract.ts'
+import { remedyFor } from '../../placement/remedy.ts'
 import { EmptyClosedGroups } from '../collection/empty-groups.ts'
 import type { Situation } from './drive-situation.ts'
 
-export type LostDataTables = MetadataPart<{ groups: 'list'; blobs: 'ofGroup' }>
+export type LostDataTables = MetadataPart<{ groups: 'onDrives'; blobs: 'ofGroup' }>
+
+const PAGE = 200
 
 export class LostData {
   readonly #metadata: LostDataTables
@@ -26,11 +28,15 @@ export class LostData {
       this.#emptied.clear()
       return false
     }
-    for (const group of await filterInPieces(await this.#metadata.groups.list(), ({ members }) => members.some((driveId) => isDead(driveId, situation)))) {
-      if (remedyFor(group, situation).kind === 'none') continue
-      // An open group with a dead member is closed soon, and then rebuilt.
-      if (group.state !== 'closed' || !(await this.#emptied.has(group.id))) return true
+    for (let after: PgId | 0 = 0; ;) {
+      const page: PlacementGroup[] = await this.#metadata.groups.onDrives([...gone, ...lost], { after, limit: PAGE })
+      for (const group of page) {
+        if (remedyFor(group, situation).kind === 'none') continue
+        // An open group with a dead member is closed soon, and then rebuilt.
+        if (group.state !== 'closed' || !(await this.#emptied.has(group.id))) return true
+      }
+      if (page.length < PAGE) return false
+      after = page.at(-1)!.id
     }
-    return false
   }
 }

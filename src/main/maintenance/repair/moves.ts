@@ -14,7 +14,7 @@ import { filterInPieces } from '../../../shared/breath.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import { nativeErrorKind, type Native } from '../../../shared/native.ts'
-import type { BlobRow, DatabaseIdentity, MetadataPart, PlacementGroup } from '../../metadata/contract.ts'
+import type { BlobRow, DatabaseIdentity, GroupShare, MetadataPart, PlacementGroup } from '../../metadata/contract.ts'
 import type { PlacementGroups } from '../../placement/groups.ts'
 import { isDead, membersToSpare, remedyFor } from '../../placement/remedy.ts'
 import { count, pauseAmong, type BackgroundTask, type Progress } from '../background.ts'
@@ -24,18 +24,18 @@ import { EmptyClosedGroups } from '../collection/empty-groups.ts'
 import { LostData } from './lost-data.ts'
 import { storedBytes } from './repair.ts'
 import type { Pace } from './pace.ts'
-import { balanceWaits, ownBalanceMoves } from './rebalancing.ts'
+import { balanceWaits } from './rebalancing.ts'
 import { Room } from './room.ts'
-import { isMine } from '../shares.ts'
+import { isMine, ownShare, shareOf } from '../shares.ts'
 import { tellGeneration } from '../collection/shard-removal.ts'
 
 export interface MoveOptions {
   native: Pick<Native, 'rebuildShardOn' | 'hasShards' | 'deleteShards'>
   metadata: MetadataPart<{
-    database: 'identity'; nodes: 'list'; drives: 'list'; groups: 'list' | 'beginMove' | 'giveUpMove' | 'replaceMember'; blobs: 'ofGroup'; leases: 'take'
+    database: 'identity'; nodes: 'list'; drives: 'list'; groups: 'ofShare' | 'onDrives' | 'beginMove' | 'giveUpMove' | 'replaceMember'; blobs: 'ofGroup'; leases: 'take'
     repairs: 'report' | 'list'; dataMoves: 'rebalancing' | 'noteMoved'
   }>
-  groups: Pick<PlacementGroups, 'reload' | 'code' | 'codeOf' | 'winners' | 'retire'>
+  groups: Pick<PlacementGroups, 'reload' | 'code' | 'codeOf' | 'winners'>
   cluster: ClusterView
   logger: Logger
   /** How long a node must have been gone before its data is rebuilt elsewhere. So a reboot costs nothing. */
@@ -117,16 +117,17 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
           if (remedyFor(group, first, options.noRoom?.(group.id)).kind === 'none') left++
           continue
         }
+        // The share may have changed since the round began.
         if (!isMine(cluster, group.id) || (await emptied.has(group.id))) continue
         // Decide again for each group: the earlier ones may have taken hours, and a node that is back keeps its data.
         const move = planMove(options, group, await situations.now())
         if (move === null) continue
         const urgent = membersToSpare(group, first) <= 0
-        if (await tryMove({ ...move, urgent }, `${waiting.length} groups have members on drives that are gone`, database, progress, signal)) moved = true
+        if (await tryMove({ ...move, urgent }, `${waiting.length} groups of this node have members on drives that are gone`, database, progress, signal)) moved = true
       }
     }
     await Promise.all(Array.from({ length: GROUPS_AT_ONCE }, worker))
-    if (left > 0) progress.now = `${left} groups have a member on a drive that is gone, and the drives that are left can do no better`
+    if (left > 0) progress.now = `${left} groups of this node have a member on a drive that is gone, and the drives that are left can do no better`
     return moved
   }
   const emptyDrained = async (situation: Situation, closed: readonly PlacementGroup[], database: DatabaseIdentity, progress: Progress, signal: AbortSignal): Promise<boolean> => {
@@ -134,33 +135,25 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
     let moved = false
     for (const group of await filterInPieces(closed, ({ members }) => members.some((driveId) => situation.drained.has(driveId)))) {
       if (signal.aborted || monotonicMs() > endMs) return moved
-      if (!isMine(cluster, group.id)) continue
       const move = planMove(options, group, situation)
       if (move?.planned !== true || (await emptied.has(group.id))) continue
       moved = (await tryMove(move, `its drive ${move.from} is drained`, database, progress, signal)) || moved
     }
     return moved
   }
+  /** rebalancing.ts has written the intents of these moves. */
   const rebalance = async (situation: Situation, database: DatabaseIdentity, progress: Progress, signal: AbortSignal): Promise<boolean> => {
-    const rebalancing = await metadata.dataMoves.rebalancing()
-    if (rebalancing === null || (await balanceWaits(situation, metadata, lostData)) !== '') return false
+    if ((await metadata.dataMoves.rebalancing()) === null) return false
+    const takes = new Set(situation.placeable.map(({ driveId }) => driveId))
+    const begun = (await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'], sizes: true })).filter(({ incoming }) => incoming !== null && takes.has(incoming.drive))
+    if (begun.length === 0 || (await balanceWaits(situation, metadata, lostData)) !== '') return false
     const endMs = monotonicMs() + planGoodMs()
-    const all = await metadata.groups.list({ sizes: true })
-    const moves = await ownBalanceMoves({ groups: all, situation, rebalancing, cluster })
-    const ids = new Set(moves.map(({ pgId }) => pgId))
-    const groups = new Map((await filterInPieces(all, ({ id }) => ids.has(id))).map((group) => [group.id, group]))
-    const touched = new Set<PgId>()
     let moved = false
-    for (const { pgId, index, from, to, bytes } of moves) {
+    for (const group of begun) {
       if (signal.aborted || monotonicMs() > endMs) return moved
-      const group = groups.get(pgId as PgId)!
-      // Its slots go on in a new group. It moves once it is closed.
-      if (group.state === 'open' && !touched.has(group.id)) await options.groups.retire(group.id)
-      // A second shard of a group waits for its new row.
-      const isFree = group.state === 'closed' && !touched.has(group.id)
-      touched.add(group.id)
-      if (!isFree || !(await tryMove({ group, index, from: from as DriveId, to: to as DriveId, planned: true }, 'the drives are evened out', database, progress, signal))) continue
-      await metadata.dataMoves.noteMoved(bytes)
+      const { index, drive } = group.incoming!
+      if (!(await tryMove({ group, index, from: group.members[index]!, to: drive, planned: true }, 'the drives are evened out', database, progress, signal))) continue
+      await metadata.dataMoves.noteMoved(group.bytes / group.k)
       moved = true
     }
     return moved
@@ -176,7 +169,7 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
       const { gone, lost, drained } = situation
       if (gone.size === 0 && lost.size === 0 && drained.size === 0) emptied.clear()
       else {
-        const closed = await metadata.groups.list({ states: ['closed'], ...(drained.size > 0 ? { sizes: true } : {}) })
+        const closed = await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'], ...(drained.size > 0 ? { sizes: true } : {}) })
         if (await replaceDead(situation, closed, database, progress, signal)) return true
         if (await untilLoss(situation, signal, (running) => emptyDrained(situation, closed, database, progress, running))) return true
       }
@@ -187,20 +180,23 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
 
 /** Withdraws intents that are not needed any more. Orphan collection removes what the new drive has got. */
 async function withdrawNeedlessMoves({ metadata, groups, cluster, logger, moved }: MoveOptions, emptied: EmptyClosedGroups, progress: Progress): Promise<void> {
-  const begun = (await metadata.groups.list({ states: ['closed'], incoming: true })).filter(({ id }) => isMine(cluster, id))
+  const begun = (await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'] })).filter(({ incoming }) => incoming !== null)
   if (begun.length === 0) return
   const back = new Set((await metadata.nodes.list()).filter((node) => node.lease === 'held' && !cluster.isGone(node.nodeId)).map(({ nodeId }) => nodeId))
   const there = new Set((await metadata.drives.list()).filter(({ nodeId, state, drain }) => state === 'active' && drain === null && back.has(nodeId)).map(({ driveId }) => driveId))
   const rebalances = (await metadata.dataMoves.rebalancing()) !== null
   const placeable = new Set(cluster.placeable().map(({ driveId }) => driveId))
+  const hasRepairs = async (share: GroupShare): Promise<boolean> => (await metadata.repairs.list(1, null, share)).length > 0
+  const repairs = rebalances && (await hasRepairs(ownShare(cluster)))
   for (const { id, generation, members, incoming } of begun) {
-    const isBalanced = rebalances && placeable.has(incoming!.drive)
+    // A rebalancing waits for repair, and repair waits for the move of a damaged shard. So that move must give way.
+    const isBalanced = rebalances && placeable.has(incoming!.drive) && !(repairs && (await hasRepairs(shareOf(id))))
     const needless = (there.has(members[incoming!.index]!) && !isBalanced) || (await emptied.has(id))
     if (!needless || !(await metadata.groups.giveUpMove(id, generation))) continue
     await groups.reload(id)
     moved(id)
     count(progress, 'moves given up')
-    logger.info({ pg: id, ...incoming }, 'a move was given up: the member is back, or the group holds nothing')
+    logger.info({ pg: id, ...incoming }, 'a move was given up: the member is back, repair comes first, or the group holds nothing')
   }
 }
 

@@ -1,16 +1,17 @@
 /**
- * Moves data until all drives are about equally full. This decides when to begin, which shards to move, and when to end; moves.ts moves
- * them. It waits while there is something to repair, or a drive is away (rule `repair-first`).
+ * Moves data until all drives are about equally full. One node decides when to begin, which shards to move next, and when to end. It writes the
+ * intents of these moves into the rows of the groups, and each node moves the shards of its own share (moves.ts).
+ * It waits while there is something to repair, or a drive is away (rule `repair-first`).
  */
 import { formatAge, formatBytes } from '../../../shared/amounts.ts'
-import type { PgId } from '../../../shared/ids.ts'
+import type { DriveId, PgId } from '../../../shared/ids.ts'
 import type { Journal } from '../../../shared/journal.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import type { MetadataPart, PlacementGroup, Rebalancing } from '../../metadata/contract.ts'
-import { balancePlan, type BalanceMove } from '../../placement/balance.ts'
+import { monotonicMs } from '../../../shared/monotonic.ts'
+import type { MetadataPart } from '../../metadata/contract.ts'
+import { balancePlan, type BalanceMove, type BalancePlan } from '../../placement/balance.ts'
 import type { PlacementGroups } from '../../placement/groups.ts'
-import { count, type BackgroundTask } from '../background.ts'
-import { isMine } from '../shares.ts'
+import { count, type BackgroundTask, type Progress } from '../background.ts'
 import { LostData, type LostDataTables } from './lost-data.ts'
 import type { MoveFigures } from './move-figures.ts'
 import { DriveSituations, type Situation, type SituationOptions } from './drive-situation.ts'
@@ -18,6 +19,14 @@ import { DriveSituations, type Situation, type SituationOptions } from './drive-
 /** Together, the moves of a rebalancing are at most this many times the least that must move. New data may change the plan meanwhile. */
 const MOST_MOVED = 1.1
 const LOOK_MS = 10_000
+/** While a rebalancing runs. */
+const RUNNING_LOOK_MS = 2000
+/** Postgres adds up all groups for each plan. So the next plan waits this many times as long as the last one took. */
+const REST = 19
+/** How many moves one plan has at most. */
+const PLANNED_AT_ONCE = 100
+/** No further moves are planned while so many wait: enough that no node runs out of work. */
+const enoughFor = (nodes: number): number => Math.max(50, 2 * nodes)
 
 /** Why a rebalancing waits, for people; '' if it does not. */
 export async function balanceWaits(situation: Situation, metadata: MetadataPart<{ repairs: 'list' }>, lostData: LostData): Promise<string> {
@@ -26,25 +35,11 @@ export async function balanceWaits(situation: Situation, metadata: MetadataPart<
   return [...situation.drained.values()].some(({ state }) => state === 'emptying') ? 'drains' : ''
 }
 
-export interface BalanceMovesInput {
-  groups: readonly PlacementGroup[]
-  situation: Situation
-  rebalancing: Rebalancing
-  cluster: SituationOptions['cluster']
-}
-
-/** The moves of this node's groups. Those that have begun come first. */
-export async function ownBalanceMoves({ groups, situation, rebalancing, cluster }: BalanceMovesInput): Promise<BalanceMove[]> {
-  const left = rebalancing.leastBytes * MOST_MOVED - rebalancing.movedBytes
-  const takes = new Set(situation.placeable.map(({ driveId }) => driveId))
-  const begun = groups.flatMap(({ id, k, bytes, members, incoming }): BalanceMove[] =>
-    (incoming === null || !takes.has(incoming.drive) ? [] : [{ pgId: id, index: incoming.index, from: members[incoming.index]!, to: incoming.drive, bytes: bytes / k }]))
-  return [...begun, ...(await balancePlan(groups, situation.placeable, situation.known)).moves].filter(({ pgId, bytes }) => bytes <= left && isMine(cluster, pgId as PgId))
-}
-
 export interface RebalancingOptions extends SituationOptions {
-  metadata: SituationOptions['metadata'] & LostDataTables & MetadataPart<{ repairs: 'list'; dataMoves: 'rebalancing' | 'beginRebalancing' | 'endRebalancing' | 'noteBalanceWaits' }>
-  groups: SituationOptions['groups'] & Pick<PlacementGroups, 'code'>
+  metadata: SituationOptions['metadata'] & LostDataTables & MetadataPart<{
+    groups: 'getMany' | 'moving' | 'bytesOnDrives' | 'beginMove'; repairs: 'list'; dataMoves: 'rebalancing' | 'beginRebalancing' | 'endRebalancing' | 'noteBalanceWaits'
+  }>
+  groups: SituationOptions['groups'] & Pick<PlacementGroups, 'retire'>
   logger: Logger
   journal?: Journal
   figures?: MoveFigures
@@ -52,17 +47,61 @@ export interface RebalancingOptions extends SituationOptions {
   beginAt: number
 }
 
+const percent = (share: number): string => `${Math.round(share * 100)} %`
+
 export function rebalancing(options: RebalancingOptions): BackgroundTask {
-  const { metadata, logger, journal, figures, beginAt } = options
+  const { metadata, cluster, logger, journal, figures, beginAt } = options
   const situations = new DriveSituations(options)
   const lostData = new LostData(metadata)
+  let isRunning = false
+  let nextPlanMs = -Infinity
+  const planFor = async ({ placeable, known }: Situation, limits: { tolerated?: number; mostMoves: number }): Promise<BalancePlan> => {
+    const beganMs = monotonicMs()
+    const plan = await balancePlan(metadata.groups, placeable, known, limits)
+    nextPlanMs = monotonicMs() + (monotonicMs() - beganMs) * REST
+    return plan
+  }
+  const begin = async (situation: Situation, progress: Progress): Promise<boolean> => {
+    const { moves, leastBytes, apartOfSize } = await planFor(situation, { tolerated: beginAt, mostMoves: 1 })
+    if (moves.length === 0 || !(await metadata.dataMoves.beginRebalancing(leastBytes))) return false
+    count(progress, 'begun')
+    const text = `drives are ${percent(apartOfSize)} of their size apart: data moves until they are equally full`
+    logger.info({ leastBytes }, text)
+    journal?.note({ kind: 'rebalancing-begun', text, details: { leastBytes: Math.ceil(leastBytes) } })
+    return true
+  }
+  const goOn = async (situation: Situation, progress: Progress, signal: AbortSignal): Promise<void> => {
+    const moving = await metadata.groups.moving()
+    // Read after the intents, so that a move which ends in between is not missed.
+    const now = await metadata.dataMoves.rebalancing()
+    if (now === null || moving.length >= enoughFor(cluster.nodes().length)) return
+    const plan = await planFor(situation, { mostMoves: PLANNED_AT_ONCE })
+    let leftBytes = moving.reduce((left, { bytes, k }) => left - bytes / k, now.leastBytes * MOST_MOVED - now.movedBytes)
+    const moves: BalanceMove[] = []
+    for (const move of plan.moves) {
+      if (move.bytes > leftBytes) continue
+      leftBytes -= move.bytes
+      moves.push(move)
+    }
+    if (moves.length > 0 || moving.length > 0) return writeIntents(options, moves, signal)
+    await metadata.dataMoves.endRebalancing()
+    count(progress, 'ended')
+    const text = `rebalancing has ended: drives are ${percent(plan.apart)} apart`
+    logger.info({ ...now, apart: plan.apart }, text)
+    journal?.note({
+      kind: 'rebalancing-ended', text: `${text}, ${formatBytes(now.movedBytes)} moved in ${formatAge(now.elapsedMs)}`, details: { bytes: now.movedBytes, ms: now.elapsedMs },
+    })
+  }
   return {
     name: 'rebalancing',
-    idleMs: LOOK_MS,
-    async round(progress) {
+    get idleMs() {
+      return isRunning ? RUNNING_LOOK_MS : LOOK_MS
+    },
+    async round(progress, signal) {
       const now = await metadata.dataMoves.rebalancing()
+      isRunning = now !== null
       figures?.set('rebalancing', now === null ? null : { ...now, doneBytes: now.movedBytes, leftBytes: Math.max(0, now.leastBytes - now.movedBytes) })
-      if (now === null && beginAt === 0) return false
+      if ((now === null && beginAt === 0) || monotonicMs() < nextPlanMs) return false
       const situation = await situations.now()
       const waitsFor = await balanceWaits(situation, metadata, lostData)
       if (now !== null) await metadata.dataMoves.noteBalanceWaits(waitsFor)
@@ -70,27 +109,24 @@ export function rebalancing(options: RebalancingOptions): BackgroundTask {
         progress.now = `waits for ${waitsFor}`
         return false
       }
-      const groups = await metadata.groups.list({ sizes: true })
-      const plan = await balancePlan(groups, situation.placeable, situation.known, now === null ? beginAt : 0)
-      const percent = (share: number): string => `${Math.round(share * 100)} %`
-      if (now === null) {
-        if (plan.apartOfSize <= beginAt || plan.moves.length === 0 || !(await metadata.dataMoves.beginRebalancing(plan.leastBytes))) return false
-        count(progress, 'begun')
-        const text = `drives are ${percent(plan.apartOfSize)} of their size apart: data moves until they are equally full`
-        logger.info({ leastBytes: plan.leastBytes }, text)
-        journal?.note({ kind: 'rebalancing-begun', text, details: { leastBytes: Math.ceil(plan.leastBytes) } })
-        return false
-      }
-      const smallest = plan.moves.reduce((least, { bytes }) => Math.min(least, bytes), Infinity)
-      if (groups.some(({ incoming }) => incoming !== null) || (plan.moves.length > 0 && now.movedBytes + smallest <= now.leastBytes * MOST_MOVED)) return false
-      await metadata.dataMoves.endRebalancing()
-      count(progress, 'ended')
-      const text = `rebalancing has ended: drives are ${percent(plan.apart)} apart`
-      logger.info({ ...now, apart: plan.apart }, text)
-      journal?.note({
-        kind: 'rebalancing-ended', text: `${text}, ${formatBytes(now.movedBytes)} moved in ${formatAge(now.elapsedMs)}`, details: { bytes: now.movedBytes, ms: now.elapsedMs },
-      })
+      isRunning ||= await begin(situation, progress)
+      if (isRunning) await goOn(situation, progress, signal)
       return false
     },
+  }
+}
+
+/** A move that cannot begin now is planned again later. */
+async function writeIntents({ metadata, groups }: RebalancingOptions, moves: readonly BalanceMove[], signal: AbortSignal): Promise<void> {
+  const rows = await metadata.groups.getMany(moves.map(({ pgId }) => pgId as PgId))
+  for (const { pgId, index, from, to } of moves) {
+    if (signal.aborted) return
+    const group = rows.get(pgId as PgId)
+    // A group moves one shard at a time.
+    rows.delete(pgId as PgId)
+    if (group === undefined || group.incoming !== null || group.members[index] !== from) continue
+    // Its slots go on in a new group. It moves once it is closed.
+    if (group.state === 'open') await groups.retire(group.id)
+    if (group.state === 'closed') await metadata.groups.beginMove(group.id, index, to as DriveId, group.generation)
   }
 }

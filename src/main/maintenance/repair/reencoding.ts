@@ -16,11 +16,11 @@ import { DriveSituations, type Situation } from './drive-situation.ts'
 import type { Pace } from './pace.ts'
 import { storedBytes } from './repair.ts'
 import { Room } from './room.ts'
-import { isMine } from '../shares.ts'
+import { ownShare } from '../shares.ts'
 
 export interface ReencodingOptions {
   native: Pick<Native, 'reencodeBlob'>
-  metadata: MetadataPart<{ database: 'identity'; nodes: 'list'; drives: 'list'; groups: 'list'; blobs: 'ofGroup' | 'get' | 'move' }>
+  metadata: MetadataPart<{ database: 'identity'; nodes: 'list'; drives: 'list'; groups: 'ofShare'; blobs: 'ofGroup' | 'get' | 'move' }>
   groups: PlacementGroups
   cluster: ClusterView
   logger: Logger
@@ -33,7 +33,7 @@ export interface ReencodingOptions {
 }
 
 export interface Reencoding extends BackgroundTask {
-  /** Groups that could not be protected better because a drive had no room, with that drive. */
+  /** Groups of this node's share that could not be protected better because a drive had no room, with that drive. */
   readonly noRoom: ReadonlyMap<PgId, DriveId>
 }
 
@@ -42,8 +42,6 @@ const BATCH = 100
 const CONCURRENCY = 4
 /** When a group that found no room is tried again. Room comes back as old shards are collected. */
 const ROOM_AGAIN_MS = 30_000
-/** How many groups of other nodes one round checks for room. Each check asks the database. */
-const OTHERS_LOOKED_AT = 20
 
 /** A pass visits each blob once, so that blobs which cannot be moved now do not hold up the others. */
 class Pass {
@@ -64,13 +62,13 @@ export function reencoding(options: ReencodingOptions): Reencoding {
   const situations = new DriveSituations(options)
   /** Closed groups without data. They are deleted, not re-encoded. */
   let emptied = new Set<PgId>()
-  /** How many groups must be re-encoded, by this node or by others. */
+  /** How many groups this node must re-encode. */
   let needing = 0
   let pass = new Pass(cluster)
 
   const needy = async (situation: Situation): Promise<PlacementGroup[]> => {
     const reachable = new Set(cluster.reachable())
-    const closed = await metadata.groups.list({ states: ['closed'] })
+    const closed = await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'] })
     const before = emptied
     emptied = new Set()
     const found = await filterInPieces(closed, (group) => {
@@ -80,7 +78,6 @@ export function reencoding(options: ReencodingOptions): Reencoding {
     })
     return found.sort((a, b) => membersToSpare(a, situation) - membersToSpare(b, situation))
   }
-  /** Every node reports which of the neediest groups find no room, whoever re-encodes them, because people may ask any node. */
   const lookForRoom = async (group: PlacementGroup): Promise<void> => {
     roomSeenMs.set(group.id, performance.now())
     const [row] = (await metadata.blobs.ofGroup(group.id, null, batch)).filter(({ references }) => references > 0)
@@ -107,13 +104,10 @@ export function reencoding(options: ReencodingOptions): Reencoding {
         noRoom.delete(id)
       }
       let more = false
-      let others = 0
       for (const group of candidates) {
         if (pass.done.has(group.id)) continue
-        const mine = isMine(cluster, group.id)
-        const due = performance.now() - (roomSeenMs.get(group.id) ?? -Infinity) > ROOM_AGAIN_MS
-        if (due && (mine || others++ < OTHERS_LOOKED_AT)) await lookForRoom(group)
-        if (noRoom.has(group.id) || !mine) continue
+        if (performance.now() - (roomSeenMs.get(group.id) ?? -Infinity) > ROOM_AGAIN_MS) await lookForRoom(group)
+        if (noRoom.has(group.id)) continue
         await groups.ensure(group.id)
         const rows = await metadata.blobs.ofGroup(group.id, pass.reached.get(group.id) ?? null, batch)
         const last = rows.at(-1)
@@ -124,7 +118,7 @@ export function reencoding(options: ReencodingOptions): Reencoding {
         const wanted = rows.filter((row) => row.references > 0)
         more ||= !pass.done.has(group.id)
         if (wanted.length === 0) continue
-        progress.now = `group ${group.id} (${group.k}+${group.m}) into ${situation.code!.k}+${situation.code!.m}: ${candidates.length} groups are to be re-encoded`
+        progress.now = `group ${group.id} (${group.k}+${group.m}) into ${situation.code!.k}+${situation.code!.m}: this node has ${candidates.length} groups to re-encode`
         const full = await new Batch({ options, room: pass.room, from: group, situation, database, progress, signal }).run(wanted)
         if (full !== null) {
           pass.done.add(group.id)

@@ -1,6 +1,7 @@
 /**
  * Follows the repair of the whole region: how much must still be written so that everything is protected as well as the drives allow, and
- * what that waits for. repair.ts, moves.ts and reencoding.ts do the work.
+ * what that waits for. Each node measures its own share of the placement groups, and one of them notes the sum (rule `own-share`).
+ * repair.ts, moves.ts and reencoding.ts do the work.
  */
 import { eachInPieces } from '../../../shared/breath.ts'
 import type { DriveId, PgId } from '../../../shared/ids.ts'
@@ -9,28 +10,56 @@ import type { Journal } from '../../../shared/journal.ts'
 import type { MetadataPart, PlacementGroup, RepairProgress } from '../../metadata/contract.ts'
 import { isDead, remedyFor } from '../../placement/remedy.ts'
 import type { BackgroundTask } from '../background.ts'
+import { oneAtATime } from '../one-at-a-time.ts'
+import { ownShare } from '../shares.ts'
 import { DriveSituations, type Situation, type SituationOptions } from './drive-situation.ts'
 import type { MoveFigures } from './move-figures.ts'
+import { roomWarnings } from './room.ts'
 
 export interface RepairProgressOptions extends SituationOptions {
-  metadata: SituationOptions['metadata'] & MetadataPart<{ groups: 'list'; blobs: 'ofGroup'; repairs: 'bytesLeft'; dataMoves: 'repair' | 'noteRepair' }>
-  /** Groups whose data could not be re-encoded because a drive had no room. */
+  metadata: SituationOptions['metadata'] & MetadataPart<{
+    groups: 'ofShare'; blobs: 'ofGroup'; repairs: 'bytesLeft'; dataMoves: 'repair' | 'noteRepair'; shareReports: 'exchange'; leases: 'take'
+  }>
+  /** Groups of this node's share whose data could not be re-encoded because a drive had no room. */
   noRoom: ReadonlyMap<PgId, DriveId>
   journal?: Journal
   figures?: MoveFigures
 }
 
+export interface RepairProgressTask extends BackgroundTask {
+  /** Groups whose data could not be re-encoded, each with a drive that had no room. Of the other nodes' shares, only some are named. */
+  readonly noRoom: ReadonlyMap<PgId, DriveId>
+  warnings(): string[]
+}
+
+/** What a node has found in its share. */
+interface Report {
+  leftBytes: number
+  /** Whether a group waits for drives that are away. */
+  waits: boolean
+  groupsWithoutRoom: number
+  /** The oldest of them. */
+  noRoom: [PgId, DriveId][]
+}
+
+const NAME = 'repair progress'
 const LOOK_MS = 5000
+/** How many groups without room a report names. */
+const NAMED = 10
 /** The repair of a few shards that a write left out takes less, and is no event. */
 const EVENT_AFTER_MS = 30_000
 /** In each round, this many groups are checked for remaining blobs. The smallest groups come first. */
 const ASKED_AT_ONCE = 20
 
-export function repairProgress(options: RepairProgressOptions): BackgroundTask {
-  const { metadata, journal, figures, noRoom } = options
+export function repairProgress(options: RepairProgressOptions): RepairProgressTask {
+  const { metadata, cluster, journal, figures } = options
   const situations = new DriveSituations(options)
   /** What had been written at the last look. */
   let lastBytes = -1
+  /** These are of the last look. */
+  let reports: Report[] = []
+  let isWhole = true
+  const noRoom = new Map<PgId, DriveId>()
   /** Closed groups whose blobs have all gone. Their sizes are approximate, and seldom 0 then. */
   let emptied = new Set<PgId>()
   const withData = async (found: readonly Need[]): Promise<Need[]> => {
@@ -46,25 +75,43 @@ export function repairProgress(options: RepairProgressOptions): BackgroundTask {
       : `repair has ended: ${formatBytes(doneBytes)} written in ${formatAge(elapsedMs)}`
     journal?.note({ kind, text, details: { bytes: doneBytes, ms: elapsedMs }, once: `${kind} ${sinceMs}` })
   }
+  const look = async (): Promise<void> => {
+    const situation = await situations.now()
+    const found = await withData(await needs(await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'], sizes: true }), situation, options.noRoom))
+    const own: Report | null = found.length === 0 && options.noRoom.size === 0 ? null : {
+      leftBytes: found.reduce((sum, { bytes }) => sum + bytes, 0), waits: found.some(({ waits }) => waits),
+      groupsWithoutRoom: options.noRoom.size, noRoom: [...options.noRoom].sort(([a], [b]) => a - b).slice(0, NAMED),
+    }
+    reports = await metadata.shareReports.exchange('repair', cluster, own)
+    isWhole = situation.whole
+    noRoom.clear()
+    for (const [pgId, driveId] of [...options.noRoom, ...reports.flatMap((report) => report.noRoom)]) noRoom.set(pgId, driveId)
+  }
+  const noteSum = async (): Promise<boolean> => {
+    const before = await metadata.dataMoves.repair()
+    const leftBytes = reports.reduce((sum, report) => sum + report.leftBytes, await metadata.repairs.bytesLeft())
+    let waitsFor = ''
+    if (before !== null && leftBytes > 0 && before.doneBytes === lastBytes) {
+      const [full] = noRoom.values()
+      waitsFor = reports.some(({ waits }) => waits) || !isWhole ? 'drives that are away' : full !== undefined ? `free space on other drives, such as ${full}` : 'shards that could not be rebuilt yet'
+    }
+    lastBytes = before?.doneBytes ?? -1
+    if (before !== null || leftBytes > 0) await metadata.dataMoves.noteRepair(leftBytes, waitsFor)
+    if (before !== null) note(leftBytes > 0 ? 'repair-begun' : 'repair-ended', { ...before, leftBytes, waitsFor })
+    figures?.set('repair', leftBytes === 0 ? null : { doneBytes: before?.doneBytes ?? 0, elapsedMs: before?.elapsedMs ?? 0, leftBytes, waitsFor })
+    return false
+  }
+  const noting = oneAtATime({ name: NAME, idleMs: LOOK_MS, round: noteSum }, {
+    metadata, holder: cluster.processId, able: () => cluster.local().length > 0, nodes: () => cluster.nodes().length,
+  })
   return {
-    name: 'repair progress',
-    idleMs: LOOK_MS,
-    waitsForNews: () => true,
-    async round() {
-      const before = await metadata.dataMoves.repair()
-      const situation = await situations.now()
-      const groups = await withData(await needs(await metadata.groups.list({ states: ['closed'], sizes: true }), situation, noRoom))
-      const leftBytes = groups.reduce((sum, { bytes }) => sum + bytes, await metadata.repairs.bytesLeft())
-      let waitsFor = ''
-      if (before !== null && leftBytes > 0 && before.doneBytes === lastBytes) {
-        const [full] = noRoom.values()
-        waitsFor = groups.some(({ waits }) => waits) || !situation.whole ? 'drives that are away' : full !== undefined ? `free space on other drives, such as ${full}` : 'shards that could not be rebuilt yet'
-      }
-      lastBytes = before?.doneBytes ?? -1
-      if (before !== null || leftBytes > 0) await metadata.dataMoves.noteRepair(leftBytes, waitsFor)
-      if (before !== null) note(leftBytes > 0 ? 'repair-begun' : 'repair-ended', { ...before, leftBytes, waitsFor })
-      figures?.set('repair', leftBytes === 0 ? null : { doneBytes: before?.doneBytes ?? 0, elapsedMs: before?.elapsedMs ?? 0, leftBytes, waitsFor })
-      return false
+    ...noting,
+    noRoom,
+    warnings: () => roomWarnings(noRoom, reports.reduce((sum, report) => sum + report.groupsWithoutRoom, 0)),
+    waitsForNews: () => reports.length === 0,
+    async round(progress, signal) {
+      await look()
+      return noting.round(progress, signal)
     },
   }
 }

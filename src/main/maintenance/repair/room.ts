@@ -40,10 +40,13 @@ export class Room {
 
 export const keptFreeBytes = (totalBytes: number): number => reserveBytes(totalBytes) + totalBytes * KEPT_FREE_SHARE
 
-/** @param noRoom groups that could not be re-encoded, each with a drive that had no room */
-export function roomWarnings(noRoom: ReadonlyMap<PgId, DriveId>): string[] {
+/**
+ * @param noRoom groups that could not be re-encoded, each with a drive that had no room
+ * @param groups how many there are, if `noRoom` names only some
+ */
+export function roomWarnings(noRoom: ReadonlyMap<PgId, DriveId>, groups = noRoom.size): string[] {
   if (noRoom.size === 0) return []
   const drives = [...new Set(noRoom.values())].sort()
-  return [`what lies in ${noRoom.size === 1 ? '1 placement group' : `${noRoom.size} placement groups`} would be protected better if it were re-encoded, `
+  return [`what lies in ${groups === 1 ? '1 placement group' : `${groups} placement groups`} would be protected better if it were re-encoded, `
     + `and there is no room for that on ${drives.length === 1 ? 'drive' : 'drives'} ${drives.join(', ')}: free some space, or add drives`]
 }

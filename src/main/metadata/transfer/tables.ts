@@ -25,10 +25,11 @@ export const TABLES: Record<Side, readonly string[]> = {
  * - Wrong attempts to sign in: they are forgotten soon.
  * - Moves of buckets: a region with several databases cannot be exported.
  * - Missing groups and changes: only the caches of running nodes need them.
+ * - Reports of shares: running nodes write them again.
  * - Pending imports: a view.
  */
 export const LEFT_OUT: Record<Side, readonly string[]> = {
-  regional: ['anvil_migrations', 'regional_marker', 'commit_batches', 'leases', 'missing_groups', 'bucket_changes', 'pending_imports', 'checks', 'check_pieces', 'check_findings'],
+  regional: ['anvil_migrations', 'regional_marker', 'commit_batches', 'leases', 'missing_groups', 'share_reports', 'bucket_changes', 'pending_imports', 'checks', 'check_pieces', 'check_findings'],
   global: ['anvil_migrations', 'changes', 'bucket_moves', 'bucket_sizes', 'bucket_size_times', 'wrong_attempts'],
 }
 
