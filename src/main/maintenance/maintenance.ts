@@ -132,6 +132,8 @@ export interface MaintenancePeriods {
 }
 
 export interface Maintenance {
+  /** Call it when the node has met the others. Before that, all placement groups seem to be its share. */
+  start(): void
   status(): { tasks: readonly TaskStatus[]; damage: Record<string, number>; removalPaused: string; moving: MovingData[]; replicating: readonly ReplicationLag[] }
   /** Reasons why data cannot be protected better, a line each for people. */
   warnings(): string[]
@@ -146,7 +148,7 @@ export interface Maintenance {
   stop(): Promise<void>
 }
 
-export function startMaintenance(options: MaintenanceOptions): Maintenance {
+export function createMaintenance(options: MaintenanceOptions): Maintenance {
   const { native, database = 0, written, metadata, directory, store, importer, replicaTargets, region, groups, logger, journal, cluster, news, inUse, publishNow, groupsSealed, turned, groupChanged, backups, notificationTargets, notificationsKept, deletedBeforeMs, atRisk, metadataIsCopied = () => true, periods, rebalanceAt } = options
   const drives = (): DriveId[] => cluster.local()
   const reachable = (): DriveId[] => cluster.reachable()
@@ -220,9 +222,9 @@ export function startMaintenance(options: MaintenanceOptions): Maintenance {
     task.hurry()
     work.wake(task.name)
   }
-  for (const task of tasks) work.start(task)
 
   return {
+    start: () => tasks.forEach((task) => work.start(task)),
     status: () => ({ tasks: work.status, damage: { ...damage.counters }, removalPaused: guard.reason, moving: figures.all, replicating: replicating.lags() }),
     warnings: () => [...repairing.warnings(), ...waiting.warnings(), ...replicating.warnings()],
     damaged: (one) => damage.add(one),

@@ -22,11 +22,6 @@ export function ownShare({ self, nodes }: Pick<ClusterView, 'self' | 'nodes'>): 
 /** @param piece a placement group, or any other work that has a name */
 export function isMine(cluster: Pick<ClusterView, 'self' | 'nodes'>, piece: PgId | string): boolean {
   const { from, to } = ownShare(cluster)
-  const number = numberOf(typeof piece === 'string' ? seedsOf(piece).one : piece)
+  const number = Math.imul(typeof piece === 'string' ? seedsOf(piece).one : piece, STEP) & (NUMBERS - 1)
   return from <= number && number < to
 }
-
-/** The smallest share that has this group. */
-export const shareOf = (pgId: PgId): GroupShare => ({ from: numberOf(pgId), to: numberOf(pgId) + 1 })
-
-const numberOf = (id: number): number => Math.imul(id, STEP) & (NUMBERS - 1)

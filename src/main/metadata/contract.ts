@@ -176,7 +176,7 @@ export interface BlobTable {
 /** Placement groups. */
 export interface GroupTable {
   get(id: PgId): Promise<PlacementGroup | null>
-  /** Those that exist. */
+  /** Leaves out ids that have no row. */
   getMany(ids: readonly PgId[]): Promise<Map<PgId, PlacementGroup>>
   /** Reads all groups in these states. Background work must not read all closed ones (rule `own-share`). */
   list(filter?: { states?: PgState[] }): Promise<PlacementGroup[]>

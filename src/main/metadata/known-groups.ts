@@ -1,7 +1,7 @@
 /**
  * This node's share of the placement groups, kept in memory. The first look reads the share page by page. Each later one reads the groups that
  * were changed or deleted since the look before, so it costs the database nothing when nothing has changed. When nodes come or go, the share
- * is another one, and is read again.
+ * changes, and is read again.
  */
 import type { PgId } from '../../shared/ids.ts'
 import type { GroupShare, PgState, PlacementGroup } from './contract.ts'

@@ -19,7 +19,7 @@ const FAILOVER_ID_GAP = 1_000_000
 
 /** The number of a group, as in maintenance/shares.ts. There are indexes on it. */
 export const numberOf = (pgId: string): string => `((${pgId} & 65535) * 40503 & 65535)`
-/** At most $4 groups of the share from $1 to $2, after the group $3. With a second lower bound, Postgres would read the index from the lower one of the two. */
+/** At most $4 groups of the share from $1 to $2, after the group $3. A separate `>= $1` would make Postgres scan from the start of the share for each page. */
 const PAGE_OF_SHARE = `FROM placement_groups WHERE (${numberOf('id')}, id) > (greatest($1::int8, ${numberOf('$3::int8')}), $3::int8) AND ${numberOf('id')} < $2
   ORDER BY ${numberOf('id')}, id LIMIT $4`
 

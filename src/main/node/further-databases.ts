@@ -145,6 +145,7 @@ export class FurtherDatabases {
     // Other buckets do not wait for this database, whatever is wrong with it.
     part.begun = whileAway({ what: describe(connection), isAway: () => !signal.aborted, logger, signal }, begin).then(() => {
       part.maintenance = options.maintenance(number, storage, lease, logger)
+      part.maintenance.start()
       logger.info({}, 'this node uses it')
       void this.look()
     }, (error: unknown) => {

@@ -42,7 +42,7 @@ import type { ClusterDrives } from '../cluster/cluster-drives.ts'
 import { Redundancy } from '../cluster/redundancy.ts'
 import type { ClusterEvent, Membership } from '../cluster/membership/contract.ts'
 import { FurtherDatabases, statusOfAll } from './further-databases.ts'
-import { startMaintenance, type Maintenance, type MaintenanceOptions } from '../maintenance/maintenance.ts'
+import { createMaintenance, type Maintenance, type MaintenanceOptions } from '../maintenance/maintenance.ts'
 import { ownShare } from '../maintenance/shares.ts'
 import { wholeRegion, type RegionMetadata } from '../metadata/whole-region.ts'
 import { metadataCopies, type MetadataCopies } from './metadata-copies.ts'
@@ -279,7 +279,7 @@ async function start(config: Config, options: NodeOptions, began: Began, stopAll
     turns.set(database, now)
     cluster.setTurns([...turns.values()].reduce((sum, one) => sum + one))
   }
-  const first = began('background work', startMaintenance({
+  const first = began('background work', createMaintenance({
     ...common, metadata: storage.metadata, groups: storage.groups, publishNow: () => lease.renewNow(), turned: turned(0),
     bucketMoves: { directory: storage.directory, databases: storage.databases },
     backups: copies?.backups.task ?? null,
@@ -289,7 +289,7 @@ async function start(config: Config, options: NodeOptions, began: Began, stopAll
   }), (part) => part.stop())
   const others = further = began('further databases', new FurtherDatabases({
     storage, region: config.region, deploymentId: databases.deploymentId, nodeId, processId, drives, logger, report, first, lease: leaseIn,
-    maintenance: (database, { metadata: own, groups }, furtherLease, log) => startMaintenance({ ...common, database, metadata: own, groups, logger: log, publishNow: () => furtherLease.renewNow(), turned: turned(database), backups: null }),
+    maintenance: (database, { metadata: own, groups }, furtherLease, log) => createMaintenance({ ...common, database, metadata: own, groups, logger: log, publishNow: () => furtherLease.renewNow(), turned: turned(database), backups: null }),
   }), (part) => part.stop())
   native.setDamageListener((one) => others.damaged(one))
   drives.on('online', () => others.driveOnline())
@@ -334,6 +334,7 @@ async function start(config: Config, options: NodeOptions, began: Began, stopAll
   await requireFreePort('HTTP_BIND_ADDR', http)
   await waiting(() => joined.waitForOthers())
   redundancy.start()
+  first.start()
   if (copies !== null) await copies.start()
   await others.start()
   await waiting(() => createFirstBuckets(config, storage.directory, common.store, logger))

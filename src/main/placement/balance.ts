@@ -82,7 +82,7 @@ export async function balancePlan(
   const plan: BalancePlan = { moves: [], movedBytes: 0, leastBytes: sum(all, ({ bytes, aim }) => Math.max(0, bytes - aim)), apart, apartAfter: apart, apartOfSize: apart * total / size }
   if (apart <= EVEN || plan.apartOfSize <= tolerated) return plan
 
-  /** Of the drives that have been the fullest. */
+  /** Movable shards of each source drive, read when first needed. */
   const shards = new Map<Load, Shard[]>()
   /** Members of groups that move, after the moves. */
   const members = new Map<number, readonly string[]>()

@@ -122,6 +122,17 @@ test('the report of a node that is gone does not count, and is deleted', async (
   assert.deepEqual([await reportsOf(0), await reportsOf(9)], [2, 0])
 })
 
+test('a repair does not seem to end when the node that has the rest of it is gone', async () => {
+  const leader = region.work(nodeOf(0), rig.metadata)
+  const task = leader.repairProgress()
+  await region.lose(nodeOf(15))
+  // No other node has looked at its new share yet.
+  await rig.sql('DELETE FROM share_reports')
+  await rig.sql('UPDATE placement_group_sizes SET bytes = 0 WHERE pg_id = ANY($1)', [(await rig.metadata.groups.ofShare(leader.share())).map(({ id }) => id)])
+  await run(task)
+  assert.notEqual(await rig.metadata.dataMoves.repair(), null)
+})
+
 test('each node warns of groups that find no room, whoever re-encodes them', async () => {
   const noRoom = new Map(Array.from({ length: 25 }, (_, i) => [i + 1, 'full']))
   await run(region.work(nodeOf(3), rig.metadata).repairProgress(noRoom))

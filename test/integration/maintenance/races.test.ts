@@ -7,7 +7,7 @@ import { after, before, beforeEach, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { moveShards } from '../../../src/main/maintenance/repair/moves.ts'
 import type { OrphanOptions } from '../../../src/main/maintenance/collection/orphans.ts'
-import { shardRepair } from '../../../src/main/maintenance/repair/repair.ts'
+import { moveLease, shardRepair } from '../../../src/main/maintenance/repair/repair.ts'
 import { tellGeneration } from '../../../src/main/maintenance/collection/shard-removal.ts'
 import type { BlobId, BucketId, DriveId, NodeId } from '../../../src/shared/ids.ts'
 import { GIB } from '../../../src/shared/limits.ts'
@@ -302,7 +302,7 @@ test('a mover whose blobs take longer than its lease goes on having it', async (
   await gate.reachedBy(moving)
   const [under] = (await rig.metadata.groups.moving())
   await sleep(2000)
-  assert.equal(await rig.metadata.leases.take(`move of group ${under!.id}`, 'other', 1000), false)
+  assert.equal(await rig.metadata.leases.take(moveLease(under!.id), 'other', 1000), false)
   gate.open()
   assert.equal((await moving)['members replaced'], stage.groups.length)
   assert.ok((await stage.now(group.id)).members.includes(newcomer))
@@ -314,6 +314,7 @@ test('repair with an old view: an entry is for the member that is, and waits whi
   const old = rig.thread(await rig.database.another()).groups
   for (const { id } of stage.groups) await old.ensure(id)
   const repair = () => run(shardRepair({ native, metadata, groups: old, logger: silent, drives: rig.online }))
+  assert.ok(await metadata.leases.take(moveLease(group.id), 'mover', 600_000))
   const begun = (await metadata.groups.beginMove(group.id, INDEX, newcomer, group.generation))!
   const [row] = await metadata.blobs.ofGroup(group.id, null, 1)
   const entry = { bucketId: row!.bucketId, blobId: row!.blobId, pgId: group.id, index: INDEX, reason: 'left-out' as const }

@@ -7,7 +7,7 @@ import type { Rebalancing } from '../../../src/main/metadata/contract.ts'
 import type { NodeId, PgId } from '../../../src/shared/ids.ts'
 import { GIB } from '../../../src/shared/limits.ts'
 import { startStorage, type StorageRig } from '../../support/storage.ts'
-import { HERE, run, setStage, silent as logger, type MaintenanceStage } from './stage.ts'
+import { run, setStage, silent as logger, type MaintenanceStage } from './stage.ts'
 
 /** So many objects fill several placement groups. */
 const OBJECTS = 40
@@ -70,14 +70,36 @@ test('a rebalancing neither begins nor goes on while there is something to repai
 
   // The repair of a shard that is about to move must not wait for the rebalancing.
   const [first, ...others] = await metadata.groups.moving()
-  await stage.ofNode(first!.members[first!.incoming!.index]!, HERE, 'held')
   await damage(first!.id, first!.incoming!.index)
   assert.equal((await look())!.waitsFor, 'repair')
   assert.equal(await movedMembers(), 0)
-  assert.deepEqual(await metadata.groups.moving(), others)
   assert.equal((await repair())['shards rebuilt'], 1)
+  assert.deepEqual(await metadata.groups.moving(), others)
   assert.equal((await look())!.waitsFor, '')
   assert.ok((await movedMembers()) > 0)
+})
+
+test('a rebalancing ends although its groups are empty by now', async () => {
+  await fill(0.25)
+  await rig.addDrive()
+  await rig.database.sql('DELETE FROM blobs')
+  assert.notEqual(await look(), null)
+  await movedMembers()
+  assert.equal(await look(), null)
+})
+
+test('planned moves are withdrawn when their old and their new drive are both lost', async () => {
+  await fill(0.25)
+  const newcomer = await rig.addDrive()
+  assert.notEqual(await look(), null)
+  const [first] = await rig.metadata.groups.moving()
+  for (const lost of [newcomer, first!.members[first!.incoming!.index]!]) {
+    await rig.closeDrive(lost)
+    await rig.metadata.drives.setState(lost, 'lost')
+  }
+  await movedMembers()
+  assert.deepEqual(await rig.metadata.groups.moving(), [])
+  assert.equal(await look(), null)
 })
 
 test('a drive that was declared lost is replaced first', async () => {

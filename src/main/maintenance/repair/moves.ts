@@ -14,7 +14,7 @@ import { filterInPieces } from '../../../shared/breath.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import { nativeErrorKind, type Native } from '../../../shared/native.ts'
-import type { BlobRow, DatabaseIdentity, GroupShare, MetadataPart, PlacementGroup } from '../../metadata/contract.ts'
+import type { BlobRow, DatabaseIdentity, MetadataPart, PlacementGroup } from '../../metadata/contract.ts'
 import type { PlacementGroups } from '../../placement/groups.ts'
 import { isDead, membersToSpare, remedyFor } from '../../placement/remedy.ts'
 import { count, pauseAmong, type BackgroundTask, type Progress } from '../background.ts'
@@ -22,11 +22,11 @@ import type { ClusterView } from '../cluster-view.ts'
 import { DriveSituations, type Situation } from './drive-situation.ts'
 import { EmptyClosedGroups } from '../collection/empty-groups.ts'
 import { LostData } from './lost-data.ts'
-import { storedBytes } from './repair.ts'
+import { moveLease, storedBytes } from './repair.ts'
 import type { Pace } from './pace.ts'
 import { balanceWaits } from './rebalancing.ts'
 import { Room } from './room.ts'
-import { isMine, ownShare, shareOf } from '../shares.ts'
+import { isMine, ownShare } from '../shares.ts'
 import { tellGeneration } from '../collection/shard-removal.ts'
 
 export interface MoveOptions {
@@ -164,8 +164,8 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
     waitsForNews: () => true,
     async round(progress, signal) {
       const database = await metadata.database.identity()
-      await withdrawNeedlessMoves(options, emptied, progress)
       const situation = await situations.now()
+      await withdrawNeedlessMoves(options, situation, emptied, progress)
       const { gone, lost, drained } = situation
       if (gone.size === 0 && lost.size === 0 && drained.size === 0) emptied.clear()
       else {
@@ -179,24 +179,23 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
 }
 
 /** Withdraws intents that are not needed any more. Orphan collection removes what the new drive has got. */
-async function withdrawNeedlessMoves({ metadata, groups, cluster, logger, moved }: MoveOptions, emptied: EmptyClosedGroups, progress: Progress): Promise<void> {
+async function withdrawNeedlessMoves({ metadata, groups, cluster, logger, moved }: MoveOptions, situation: Situation, emptied: EmptyClosedGroups, progress: Progress): Promise<void> {
   const begun = (await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'] })).filter(({ incoming }) => incoming !== null)
   if (begun.length === 0) return
   const back = new Set((await metadata.nodes.list()).filter((node) => node.lease === 'held' && !cluster.isGone(node.nodeId)).map(({ nodeId }) => nodeId))
   const there = new Set((await metadata.drives.list()).filter(({ nodeId, state, drain }) => state === 'active' && drain === null && back.has(nodeId)).map(({ driveId }) => driveId))
   const rebalances = (await metadata.dataMoves.rebalancing()) !== null
   const placeable = new Set(cluster.placeable().map(({ driveId }) => driveId))
-  const hasRepairs = async (share: GroupShare): Promise<boolean> => (await metadata.repairs.list(1, null, share)).length > 0
-  const repairs = rebalances && (await hasRepairs(ownShare(cluster)))
   for (const { id, generation, members, incoming } of begun) {
-    // A rebalancing waits for repair, and repair waits for the move of a damaged shard. So that move must give way.
-    const isBalanced = rebalances && placeable.has(incoming!.drive) && !(repairs && (await hasRepairs(shareOf(id))))
-    const needless = (there.has(members[incoming!.index]!) && !isBalanced) || (await emptied.has(id))
+    const { index, drive } = incoming!
+    // A rebalancing moves an empty group, too. Otherwise it would plan that move again and again, because sizes are approximate.
+    if (rebalances && placeable.has(drive)) continue
+    const needless = there.has(members[index]!) || isDead(drive, situation) || situation.drained.has(drive) || (await emptied.has(id))
     if (!needless || !(await metadata.groups.giveUpMove(id, generation))) continue
     await groups.reload(id)
     moved(id)
     count(progress, 'moves given up')
-    logger.info({ pg: id, ...incoming }, 'a move was given up: the member is back, repair comes first, or the group holds nothing')
+    logger.info({ pg: id, ...incoming }, 'a move was given up: the member is back, the new drive is out of use, or the group holds nothing')
   }
 }
 
@@ -222,7 +221,7 @@ function planMove(options: MoveOptions, group: PlacementGroup, situation: Situat
 /** Moves one member of one group. Returns whether it was replaced. */
 export async function moveShards(options: MoveOptions, move: Move, database: DatabaseIdentity, progress: Progress, signal: AbortSignal): Promise<boolean> {
   const { metadata, cluster, leaseMs = LEASE_MS } = options
-  const renew = (): Promise<boolean> => metadata.leases.take(`move of group ${move.group.id}`, cluster.processId, leaseMs)
+  const renew = (): Promise<boolean> => metadata.leases.take(moveLease(move.group.id), cluster.processId, leaseMs)
   if (!(await renew())) return false
   // Large blobs take longer than the lease. If a renewal fails, two nodes may do the same work, which does no harm.
   const renewal = setInterval(() => void renew().catch(() => false), leaseMs / 3)

@@ -11,7 +11,7 @@ import { monotonicMs } from '../../../shared/monotonic.ts'
 import type { MetadataPart } from '../../metadata/contract.ts'
 import { balancePlan, type BalanceMove, type BalancePlan } from '../../placement/balance.ts'
 import type { PlacementGroups } from '../../placement/groups.ts'
-import { count, type BackgroundTask, type Progress } from '../background.ts'
+import { count, pauseAmong, type BackgroundTask, type Progress } from '../background.ts'
 import { LostData, type LostDataTables } from './lost-data.ts'
 import type { MoveFigures } from './move-figures.ts'
 import { DriveSituations, type Situation, type SituationOptions } from './drive-situation.ts'
@@ -19,7 +19,7 @@ import { DriveSituations, type Situation, type SituationOptions } from './drive-
 /** Together, the moves of a rebalancing are at most this many times the least that must move. New data may change the plan meanwhile. */
 const MOST_MOVED = 1.1
 const LOOK_MS = 10_000
-/** While a rebalancing runs. */
+/** While a rebalancing runs in a small cluster. */
 const RUNNING_LOOK_MS = 2000
 /** Postgres adds up all groups for each plan. So the next plan waits this many times as long as the last one took. */
 const REST = 19
@@ -95,13 +95,13 @@ export function rebalancing(options: RebalancingOptions): BackgroundTask {
   return {
     name: 'rebalancing',
     get idleMs() {
-      return isRunning ? RUNNING_LOOK_MS : LOOK_MS
+      return isRunning ? Math.min(pauseAmong(cluster.nodes().length, RUNNING_LOOK_MS), LOOK_MS) : LOOK_MS
     },
     async round(progress, signal) {
       const now = await metadata.dataMoves.rebalancing()
       isRunning = now !== null
       figures?.set('rebalancing', now === null ? null : { ...now, doneBytes: now.movedBytes, leftBytes: Math.max(0, now.leastBytes - now.movedBytes) })
-      if ((now === null && beginAt === 0) || monotonicMs() < nextPlanMs) return false
+      if (now === null && beginAt === 0) return false
       const situation = await situations.now()
       const waitsFor = await balanceWaits(situation, metadata, lostData)
       if (now !== null) await metadata.dataMoves.noteBalanceWaits(waitsFor)
@@ -109,6 +109,7 @@ export function rebalancing(options: RebalancingOptions): BackgroundTask {
         progress.now = `waits for ${waitsFor}`
         return false
       }
+      if (monotonicMs() < nextPlanMs) return false
       isRunning ||= await begin(situation, progress)
       if (isRunning) await goOn(situation, progress, signal)
       return false
@@ -125,7 +126,7 @@ async function writeIntents({ metadata, groups }: RebalancingOptions, moves: rea
     // A group moves one shard at a time.
     rows.delete(pgId as PgId)
     if (group === undefined || group.incoming !== null || group.members[index] !== from) continue
-    // Its slots go on in a new group. It moves once it is closed.
+    // Seal an open group first. It can move once it is closed.
     if (group.state === 'open') await groups.retire(group.id)
     if (group.state === 'closed') await metadata.groups.beginMove(group.id, index, to as DriveId, group.generation)
   }

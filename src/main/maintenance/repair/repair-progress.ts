@@ -7,9 +7,10 @@ import { eachInPieces } from '../../../shared/breath.ts'
 import type { DriveId, PgId } from '../../../shared/ids.ts'
 import { formatAge, formatBytes } from '../../../shared/amounts.ts'
 import type { Journal } from '../../../shared/journal.ts'
+import { monotonicMs } from '../../../shared/monotonic.ts'
 import type { MetadataPart, PlacementGroup, RepairProgress } from '../../metadata/contract.ts'
 import { isDead, remedyFor } from '../../placement/remedy.ts'
-import type { BackgroundTask } from '../background.ts'
+import { pauseAmong, type BackgroundTask } from '../background.ts'
 import { oneAtATime } from '../one-at-a-time.ts'
 import { ownShare } from '../shares.ts'
 import { DriveSituations, type Situation, type SituationOptions } from './drive-situation.ts'
@@ -56,7 +57,9 @@ export function repairProgress(options: RepairProgressOptions): RepairProgressTa
   const situations = new DriveSituations(options)
   /** What had been written at the last look. */
   let lastBytes = -1
-  /** These are of the last look. */
+  /** The nodes of the last look, and since when they are the same. */
+  let sharing = { nodes: cluster.nodes().join(), sinceMs: -Infinity }
+  /** Results of the last look. */
   let reports: Report[] = []
   let isWhole = true
   const noRoom = new Map<PgId, DriveId>()
@@ -84,12 +87,16 @@ export function repairProgress(options: RepairProgressOptions): RepairProgressTa
     }
     reports = await metadata.shareReports.exchange('repair', cluster, own)
     isWhole = situation.whole
+    const nodes = cluster.nodes().join()
+    if (nodes !== sharing.nodes) sharing = { nodes, sinceMs: monotonicMs() }
     noRoom.clear()
     for (const [pgId, driveId] of [...options.noRoom, ...reports.flatMap((report) => report.noRoom)]) noRoom.set(pgId, driveId)
   }
   const noteSum = async (): Promise<boolean> => {
     const before = await metadata.dataMoves.repair()
     const leftBytes = reports.reduce((sum, report) => sum + report.leftBytes, await metadata.repairs.bytesLeft())
+    // When nodes come or go, groups change their shares. For a moment, they may be in no report.
+    if (leftBytes === 0 && before !== null && monotonicMs() - sharing.sinceMs < 2 * pauseAmong(cluster.nodes().length, LOOK_MS)) return false
     let waitsFor = ''
     if (before !== null && leftBytes > 0 && before.doneBytes === lastBytes) {
       const [full] = noRoom.values()

@@ -40,6 +40,9 @@ export const storedBytes = (row: BlobRow) => ({
   encrypted: row.encrypted, dataKey: NO_KEY,
 })
 
+/** The name of the lease that a node holds while it moves a shard of this group. */
+export const moveLease = (pgId: PgId): string => `move of group ${pgId}`
+
 export interface ShardRepair extends BackgroundTask {
   /** Call this when a drive came back: failed repairs may succeed now. */
   retryAll(): void
@@ -100,8 +103,8 @@ async function repairOne(
   }
   const driveId = group?.members[entry.index]
   if (driveId === undefined || !online.has(driveId)) return
-  // This member is being replaced. The entry waits for the new member, or for this one if the move is withdrawn.
-  if (group!.incoming?.index === entry.index) return
+  // While this member is being replaced, the entry waits for the new member.
+  if (group!.incoming?.index === entry.index && !(await withdrawWaitingMove(options, group!))) return
   try {
     const shard = { bucketId: entry.bucketId, blobId: entry.blobId, pgId: entry.pgId, index: entry.index }
     if (!MISSING.includes(entry.reason) || !(await native.hasShards(driveId, [shard]))[0]) {
@@ -118,6 +121,13 @@ async function repairOne(
     const level = times === 1 ? 'warn' : 'debug'
     logger[level]({ err: error, blob: entry.blobId, pg: entry.pgId, index: entry.index, times }, 'a shard could not be rebuilt, trying again later')
   }
+}
+
+/** Withdraws the group's move unless a node works on it now. A planned move may wait for hours, and a rebalancing waits for repair (rule `repair-first`). */
+async function withdrawWaitingMove({ metadata, groups }: RepairOptions, { id, generation }: PlacementGroup): Promise<boolean> {
+  if (!(await metadata.leases.take(moveLease(id), 'repair', 0)) || !(await metadata.groups.giveUpMove(id, generation))) return false
+  await groups.reload(id)
+  return true
 }
 
 /** For this long, the same damage is not reported again. */
