@@ -29,7 +29,10 @@ export class ImportCopier implements Importer {
     const name = `${bucket.id}/${key}`
     let copy = this.#running.get(name)
     if (copy === undefined) {
-      copy = this.#bring(bucket, key).finally(() => this.#running.delete(name))
+      copy = this.#bring(bucket, key).catch((error: unknown) => {
+        // BadDigest would tell a client that its own request was wrong.
+        throw AnvilError.is(error, 'BadDigest') ? new AnvilError('SourceUnavailable', `the old store has sent bytes of ${key} that do not match its ETag or checksum`, { cause: error }) : error
+      }).finally(() => this.#running.delete(name))
       this.#running.set(name, copy)
     }
     return copy
