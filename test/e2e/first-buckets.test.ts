@@ -1,4 +1,4 @@
-/** The first start of a deployment: it creates the buckets of ANVIL_BOOTSTRAP_BUCKETS, and a first user whose secret key comes from a file. */
+/** The first start of a deployment: it creates the buckets of ANVIL_BOOTSTRAP_BUCKETS, a first app whose secret key comes from a file, and a user with a policy. */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -9,13 +9,18 @@ import { TestCluster } from '../support/cluster.ts'
 import type { NodeProcess } from '../support/node-process.ts'
 
 const secrets = mkdtempSync(join(tmpdir(), 'anvil-secrets-'))
+const USER = { accessKeyId: 'uploader', secretAccessKey: 'secret-of-uploader' }
+const policy = join(secrets, 'policy.json')
 let cluster: TestCluster
 let nodes: NodeProcess[]
 before(async () => {
   const file = join(secrets, 'secret-key')
   cluster = await TestCluster.created({
     nodes: 3,
-    env: { ANVIL_BOOTSTRAP_BUCKETS: 'photos,logs:download', ANVIL_BOOTSTRAP_SECRET_KEY: '', ANVIL_BOOTSTRAP_SECRET_KEY_FILE: file },
+    env: {
+      ANVIL_BOOTSTRAP_BUCKETS: 'photos,logs:download', ANVIL_BOOTSTRAP_SECRET_KEY: '', ANVIL_BOOTSTRAP_SECRET_KEY_FILE: file,
+      ANVIL_BOOTSTRAP_USER_ACCESS_KEY: USER.accessKeyId, ANVIL_BOOTSTRAP_USER_SECRET_KEY: USER.secretAccessKey, ANVIL_BOOTSTRAP_USER_POLICY_FILE: policy,
+    },
   })
   nodes = await Promise.all([0, 1, 2].map(() => cluster.prepare(['--init-cluster'])))
   writeFileSync(file, `${nodes[0]!.credentials.secretAccessKey}\n`)
@@ -27,7 +32,15 @@ after(async () => {
 
 const statusWithoutKeys = async (node: NodeProcess, bucket: string): Promise<number> => (await fetch(`${node.endpoint}/${bucket}`)).status
 
+test('a policy with a mistake stops the first start', async () => {
+  writeFileSync(policy, '{"Version": "2012-10-17", "Statement": {"Effect": "Maybe", "Action": "s3:*", "Resource": "*"}}')
+  const { code, stderr } = await nodes[0]!.anvil('--init-cluster')
+  assert.notEqual(code, 0)
+  assert.match(stderr, /ANVIL_BOOTSTRAP_USER_POLICY must be an IAM policy: .*Effect/i)
+})
+
 test('nodes that start at once have the first buckets when they are ready, and a later start changes nothing', async () => {
+  writeFileSync(policy, JSON.stringify({ Version: '2012-10-17', Statement: { Effect: 'Allow', Action: 's3:PutObject', Resource: 'arn:aws:s3:::photos/*' } }, null, 2))
   await Promise.all(nodes.map((node) => node.start()))
   for (const node of nodes) {
     const { Buckets } = await node.s3().send(new ListBucketsCommand({}))
@@ -35,11 +48,15 @@ test('nodes that start at once have the first buckets when they are ready, and a
     assert.deepEqual([await statusWithoutKeys(node, 'logs'), await statusWithoutKeys(node, 'photos')], [200, 403])
   }
   const first = nodes[0]!
-  await first.s3().send(new PutObjectCommand({ Bucket: 'photos', Key: 'one', Body: 'one' }))
+  const putAsUser = (Bucket: string) => first.s3({ credentials: USER }).send(new PutObjectCommand({ Bucket, Key: 'one', Body: 'one' }))
+  await putAsUser('photos')
+  await assert.rejects(putAsUser('logs'), { name: 'AccessDenied' })
+  await first.admin('app', 'delete', '--app', 'app')
   await first.admin('bucket', 'set-public-access', '--bucket', 'logs', '--deny')
 
   await first.stop()
   await first.start()
   assert.equal(await statusWithoutKeys(first, 'logs'), 403, 'a restart keeps later changes')
+  await assert.rejects(putAsUser('photos'), { name: 'InvalidAccessKeyId' })
   assert.match((await first.anvil('ls', 'anvil://photos')).stdout, /one/, 'the commands find the secret in its file as well')
 })

@@ -90,6 +90,9 @@ test('an empty environment gives the documented defaults', () => {
     undeleteMs: 3_600_000,
     bootstrapAccessKey: null,
     bootstrapSecretKey: null,
+    bootstrapUserAccessKey: null,
+    bootstrapUserSecretKey: null,
+    bootstrapUserPolicy: null,
     bootstrapBuckets: [],
     tracing: null,
   } satisfies Omit<Config, 'encryptionKeys'>)

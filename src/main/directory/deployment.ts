@@ -1,12 +1,14 @@
 /** The deployment in the global database: its id, its encryption keys (rule `encryption-keys`), its regions, and its first app. */
 import type { Client } from 'pg'
 import { fromUuid, randomId, type DeploymentId } from '../../shared/ids.ts'
+import { parsePolicy, PolicyError } from '../access/index.ts'
 import { inTransaction } from '../postgres/connection.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { createKeyring, keyVerifier, verifierMatches, type EncryptionKey } from '../secrets/keyring.ts'
 import { makeCredentials, type Credentials } from './credentials.ts'
 import { insertApp } from './apps.ts'
 import { firstAppFile } from './first-app-file.ts'
+import { MAX_INLINE_CHARS } from './iam/inline-policies.ts'
 
 /** This node cannot take part in the deployment. The message says why, and what to do. */
 export class DeploymentError extends Error {
@@ -19,6 +21,8 @@ export interface DeploymentOptions {
   encryptionKeys: readonly EncryptionKey[]
   /** Credentials that the operator chose for the first app; null: generated. */
   credentials: Credentials | null
+  /** A second user that the operator wants, with its IAM policy. @default none */
+  user?: (Credentials & { policy: string }) | null
 }
 
 /** The id, or null when there is no deployment yet. */
@@ -83,7 +87,7 @@ export const FIRST_TENANT = 'default'
 /** 'anvilbeg' in ASCII. */
 const BEGIN_LOCK = '0x616e76696c626567'
 
-async function createFirstApp(client: Client, { stateDir, encryptionKeys, credentials }: DeploymentOptions): Promise<Credentials | null> {
+async function createFirstApp(client: Client, { stateDir, encryptionKeys, credentials, user }: DeploymentOptions): Promise<Credentials | null> {
   const apps = await client.query('SELECT FROM apps LIMIT 1')
   if (apps.rowCount) return null
   const tenant = await client.query<{ id: number }>(
@@ -94,5 +98,20 @@ async function createFirstApp(client: Client, { stateDir, encryptionKeys, creden
   await insertApp(client, createKeyring(encryptionKeys), { ...chosen, tenantId: tenant.rows[0]!.id, name: 'first' })
   await client.query(`INSERT INTO grants (client_id, action, resource) VALUES ($1, '*', '*')`, [chosen.accessKey])
   await client.query('UPDATE identities SET root = true WHERE id = (SELECT user_id FROM apps WHERE client_id = $1)', [chosen.accessKey])
+  if (user != null) {
+    if (user.accessKey === chosen.accessKey) throw new DeploymentError('ANVIL_BOOTSTRAP_USER_ACCESS_KEY must differ from the access key of the first app')
+    requirePolicy(user.policy)
+    await insertApp(client, createKeyring(encryptionKeys), { ...user, tenantId: tenant.rows[0]!.id, name: 'app' })
+    await client.query(`INSERT INTO inline_policies (identity_id, name, document) SELECT user_id, 'bootstrap', $2 FROM apps WHERE client_id = $1`, [user.accessKey, user.policy])
+  }
   return chosen
+}
+
+function requirePolicy(document: string): void {
+  if (document.replace(/\s/g, '').length > MAX_INLINE_CHARS.user) throw new DeploymentError(`ANVIL_BOOTSTRAP_USER_POLICY has more than ${MAX_INLINE_CHARS.user} characters`)
+  try {
+    parsePolicy(document, 'identity')
+  } catch (error) {
+    throw error instanceof PolicyError ? new DeploymentError(`ANVIL_BOOTSTRAP_USER_POLICY must be an IAM policy: ${error.message}`) : error
+  }
 }

@@ -95,7 +95,7 @@ async function begin(config: Config, { global, regional }: Servers, { logger, si
   const { bootstrapAccessKey: accessKey, bootstrapSecretKey: secretKey } = config
   const credentials = accessKey !== null && secretKey !== null ? { accessKey, secretKey } : null
   const { id, made } = await whenReachable(global, logger, signal, () => withClient(global, async (client) => {
-    const begun = await ensureDeployment(client, { ...config, credentials }, logger)
+    const begun = await ensureDeployment(client, { ...config, credentials, user: firstUser(config) }, logger)
     await setDefaultEndpoint(client, config.region, s3Endpoint(config))
     return begun
   }))
@@ -140,6 +140,9 @@ async function waitForDeployment(config: Config, { global, embedded }: Servers, 
     await sleep(RETRY_MS, undefined, { signal })
   }
 }
+
+const firstUser = ({ bootstrapUserAccessKey: accessKey, bootstrapUserSecretKey: secretKey, bootstrapUserPolicy: policy }: Config): (Credentials & { policy: string }) | null =>
+  (accessKey === null || secretKey === null || policy === null ? null : { accessKey, secretKey, policy })
 
 /** The URL of S3 on this node: the host of PUBLIC_GRPC_ADDR, and the port that S3 listens on. */
 function s3Endpoint({ publicGrpcAddr, http, tls }: Config): string {

@@ -3,7 +3,7 @@ import { limitExceeded, noSuchEntity } from '../../../shared/iam-error.ts'
 import { type IamOperation, type IdentityKind, NAME, titleOf } from './call.ts'
 
 /** Of all inline policies together, without white space. */
-const MAX_CHARS: Record<IdentityKind, number> = { user: 2048, group: 5120, role: 10_240 }
+export const MAX_INLINE_CHARS: Record<IdentityKind, number> = { user: 2048, group: 5120, role: 10_240 }
 
 export const inlinePolicyOperations: Record<string, IamOperation> = Object.assign({}, ...(['user', 'group', 'role'] as const).map(operationsOf))
 
@@ -14,10 +14,10 @@ function operationsOf(kind: IdentityKind): Record<string, IamOperation> {
     async [`Put${title}Policy`](call) {
       const name = call.required('PolicyName', NAME)
       const { id } = await call.changed(kind)
-      const document = call.document('PolicyDocument', 'identity', MAX_CHARS[kind])
+      const document = call.document('PolicyDocument', 'identity', MAX_INLINE_CHARS[kind])
       await call.client.query('INSERT INTO inline_policies (identity_id, name, document) VALUES ($1, $2, $3) ON CONFLICT (identity_id, name) DO UPDATE SET document = excluded.document', [id, name, document])
       const { rows: [{ chars } = { chars: 0 }] } = await call.client.query<{ chars: number }>(`SELECT sum(length(regexp_replace(document, '\\s', '', 'g')))::integer AS chars FROM inline_policies WHERE identity_id = $1`, [id])
-      if (chars > MAX_CHARS[kind]) throw limitExceeded(`Maximum policy size of ${MAX_CHARS[kind]} bytes exceeded for ${kind} ${call.nameOf(kind)}`)
+      if (chars > MAX_INLINE_CHARS[kind]) throw limitExceeded(`Maximum policy size of ${MAX_INLINE_CHARS[kind]} bytes exceeded for ${kind} ${call.nameOf(kind)}`)
       await call.checkSize([id])
       return {}
     },
