@@ -50,7 +50,18 @@ test('members, drives and operators', { timeout: 180_000 }, async () => {
     assert.equal((await untilEvent(third, 'node-started', nodeId)).length, 1)
     assert.deepEqual((await events(second)).filter(({ kind }) => kind === 'node-back'), [], 'it is another process')
 
-    await first.admin('repair', 'rate', '200MB/s')
+    await untilEvent(second, 'leader')
+
+    let changing: Promise<string> | null = null
+    const endMs = performance.now() + 60_000
+    const followed = await second.anvilKilled((printed) => {
+      changing ??= printed === '' ? null : first.admin('repair', 'rate', '200MB/s')
+      return (printed.includes('rate-changed') && printed.endsWith('}\n')) || performance.now() > endMs
+    }, 'cluster', 'events', '--follow', '--json')
+    await Promise.resolve(changing)
+    const shown = followed.stdout.trim().split('\n').map((one) => JSON.parse(one) as Event)
+    assert.ok(['node-joined', 'rate-changed'].every((kind) => shown.some((event) => event.kind === kind)), 'it shows the earlier events, and then the new one')
+    assert.equal(new Set(shown.map(({ id }) => id)).size, shown.length)
     const [rate] = await untilEvent(third, 'rate-changed')
     assert.match(rate!.text, /at most 191 MiB\/s .* \(by .+@.+\)$/)
     await third.stop()

@@ -92,6 +92,10 @@ test('one of seven drives of a host is emptied and taken out; a new one gets its
     const apart = [...evened.matchAll(/(\d+) % apart/g)].map(([, percent]) => Number(percent))
     assert.ok(apart.length === 3 && apart[2]! < apart[0]!, evened)
     assert.match((await node.anvil('cluster', 'status')).stdout, /each node writes at most 191 MiB\/s/)
+    await until('the events tell of all that', async () => {
+      const kinds = (JSON.parse((await node.anvil('cluster', 'events', '--json')).stdout) as { kind: string }[]).map(({ kind }) => kind)
+      return ['drain-begun', 'groups-sealed', 'drain-ended', 'rebalancing-begun', 'rebalancing-ended'].every((kind) => kinds.includes(kind))
+    }, { everyMs: 500 })
     await readAll(node, load)
     // protected as before: any two may go
     await node.stop()

@@ -46,12 +46,15 @@ test('a node leaves for good: the status, the metrics and the events tell of the
     const left = (await Promise.all(rest.map((node) => metric(node, 'anvil_moving_left_bytes')))).filter((value) => value !== undefined)
     assert.ok(left.length === 1 && left[0]! > OBJECT_BYTES, `one node follows it: ${left.join()}`)
 
+    // Only a repair that takes half a minute is an event.
+    await first.sql('UPDATE data_moves SET repair_since_ms = repair_since_ms - 30000')
     await first.admin('repair', 'rate', 'unlimited')
     await until('the repair has ended', async () => {
       await Promise.all(rest.map(runNow))
       return !/data is repaired/.test(await lines(second))
     }, { everyMs: 1000, timeoutMs: 120_000, detail: () => cluster.logTails() })
     assert.match((await second.anvil('cluster', 'events')).stdout, /what lies on \S+ is rebuilt without waiting \(by/)
+    await until('the end is an event', async () => /repair has ended: .* written in/.test((await second.anvil('cluster', 'events')).stdout), { everyMs: 500 })
   } finally {
     await cluster.dispose()
   }

@@ -34,7 +34,7 @@ interface Migration {
   breaking: boolean
 }
 
-const BREAKING = '-- Older versions cannot use this schema.'
+export const BREAKING = '-- Older versions cannot use this schema.'
 
 const FOLDER = join(import.meta.dirname, '..', '..', '..', 'migrations')
 export const MIGRATIONS = { global: join(FOLDER, 'global'), regional: join(FOLDER, 'regional') } as const

@@ -7,7 +7,10 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { after, before, test } from 'node:test'
 import type { ClientConfig } from 'pg'
+import { openObjectMetadata } from '../../../src/main/metadata/index.ts'
 import { MIGRATIONS, migrate, schemaState } from '../../../src/main/postgres/migrate.ts'
+import type { BucketId } from '../../../src/shared/ids.ts'
+import { blobRecord, drives, silent } from '../../support/metadata.ts'
 import { freePort } from '../../support/ports.ts'
 import { startPostgres, type TestPostgres } from '../../support/postgres.ts'
 import { until } from '../../support/until.ts'
@@ -69,4 +72,14 @@ test('a pooler that shares connections between transactions is refused, with wha
 test('one that gives each client a connection of its own works', { skip }, () => withPooler('session', async (config) => {
   await migrate(config, MIGRATIONS.regional)
   assert.deepEqual(await schemaState(config, MIGRATIONS.regional), { empty: false, pending: [] })
+  const metadata = await openObjectMetadata({ connection: config, logger: silent, tidyEveryMs: 0 })
+  try {
+    const bucketId = 1 as BucketId
+    await metadata.buckets.create(bucketId)
+    const record = blobRecord(bucketId, 'key', (await metadata.groups.open(4, 2, drives(6))).id)
+    await metadata.objects.put(record, {}, [])
+    assert.equal((await metadata.objects.get(bucketId, 'key'))?.etag, record.etag)
+  } finally {
+    await metadata.close()
+  }
 }))
