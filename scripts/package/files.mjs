@@ -10,12 +10,14 @@ const FILES = ['package.json', 'LICENSE', 'README.md', 'CHANGELOG.md']
 const BUILT = ['native/addon/anvil.node', '.cache/uws']
 
 const LAUNCHER = `#!/bin/sh
-# Runs Anvil: ./anvil --init-cluster starts the first node, ./anvil --help shows the rest.
+# Runs Anvil: ./anvil starts a node, ./anvil --help shows the rest.
 root=$(readlink -f -- "$0")
 root=\${root%/anvil}
 if [ -z "\${NODE_COMPILE_CACHE:-}" ] && [ -n "\${HOME:-}" ] && [ -w "$HOME" ]; then
   export NODE_COMPILE_CACHE="$HOME/.cache/anvil"
 fi
+# With the embedded Postgres, only this node can create the deployment.
+[ $# -gt 0 ] || [ -n "\${GLOBAL_DATABASE_URL-}\${GLOBAL_DATABASE_URL_FILE-}\${BOOTSTRAP_ADDRS-}" ] || set -- --init-cluster
 exec "$root/node" "$root/src/main/cli/main.ts" "$@"
 `
 

@@ -34,7 +34,7 @@ export const UNRUN: readonly Unrun[] = [
   },
   { page: 'docs/iam.md', commands: ['aws iam enable-mfa-device'], because: 'The codes come from a phone. test/integration/iam/passwords.test.ts computes them.' },
   { page: 'docs/packages.md', commands: ['npm run package', 'tar', 'anvil-', 'sudo', 'rustup'], because: 'They need a host of their own. test/hosts/scenarios/package.ts does the same on a new Debian.' },
-  { page: 'docs/postgres.md', commands: ['HOST='], because: 'It needs three hosts. test/hosts/scenarios/operators-day.ts runs the same services as processes.' },
+  { page: 'docs/postgres.md', commands: ['HOST='], because: 'It needs three hosts. test/hosts/scenarios/compose-ha.ts runs this file on three.' },
   { page: 'docs/postgres.md', commands: ['NEW/'], because: 'They need the programs of two major versions of Postgres.' },
   { page: 'docs/releasing.md', commands: ['git tag', 'gh'], because: 'They publish a release, and look at it.' },
   { page: 'docs/s3-errors.md', commands: ['node --test'], because: '`npm test` runs this file.' },
