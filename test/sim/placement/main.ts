@@ -13,7 +13,7 @@ const { values } = parseArgs({
     hosts: { type: 'string' },
     drives: { type: 'string', default: '16' },
     /** TiB on the average drive, with parity. Drives have 16 TiB. */
-    written: { type: 'string', default: '1' },
+    written: { type: 'string', default: '4' },
     /** Nodes that write, each to its own slots. More nodes take more time. In a cluster of more than 5,000 drives, all nodes write. */
     writers: { type: 'string', default: '20' },
     seed: { type: 'string', default: '1' },
@@ -42,8 +42,10 @@ const columns: [string, (outcome: Outcome) => string][] = [
   ['a host joins: open groups that stay', ({ joined }) => percent(joined.kept)],
   ['rebalancing: moved, of the least', ({ joined }) => percent(joined.movedOfLeast)],
   ['after it: least / median / most', ({ joined }) => spread(joined)],
+  ['after it: drives that share any group with a drive', ({ joined }) => joined.neighbours.toFixed(0)],
   ['a host dies: moved, of what it held', ({ died }) => percent(died.movedOfLeast)],
   ['after it: least / median / most', ({ died }) => spread(died)],
+  ['after it: drives that share any group with a drive', ({ died }) => died.neighbours.toFixed(0)],
   ['a host is drained: moved, of what it held', ({ drained }) => percent(drained.movedOfLeast)],
   ['CPU time: choice of the code', ({ cpu }) => ms(cpu.codeMs)],
   ['CPU time: what all slots of a node want', ({ cpu }) => ms(cpu.wantedMs)],

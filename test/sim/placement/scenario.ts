@@ -24,6 +24,8 @@ export interface Scenario {
 interface Change {
   movedOfLeast: number
   spread: Spread
+  /** Drives that share a group with a drive afterwards. */
+  neighbours: number
 }
 
 export interface Outcome {
@@ -62,7 +64,7 @@ export async function play({ hosts, drivesPerHost, writtenTib, writers, seed }: 
   const balanceBlocksMs = blocked()
   const balanceMs = cpuMsSince(beganCpu)
   for (const { pgId, index, to } of moves) replace(region.groups.get(pgId as PlacementGroup['id'])!, index, to)
-  const joined = { kept, movedOfLeast: movedBytes / leastBytes, spread: spreadOf(region.bytesOn().values()) }
+  const joined = { kept, movedOfLeast: movedBytes / leastBytes, spread: spreadOf(region.bytesOn().values()), neighbours: neighbours(groups) }
 
   const died = empty(region, 'node0', 'gone')
   const drained = empty(region, 'node1', 'drained')
@@ -100,9 +102,10 @@ function empty(region: Region, nodeId: string, why: 'gone' | 'drained'): Change 
   })
   const held = region.bytesOn()
   for (const id of leaving) held.delete(id)
+  const sharing = neighbours(region.groups.values())
   for (const [i, group] of needy.entries()) group.members = membersBefore[i]!
   region.see(before)
-  return { movedOfLeast: moved / least, spread: spreadOf(held.values()), moveMs: tookMs / Math.max(1, moves) }
+  return { movedOfLeast: moved / least, spread: spreadOf(held.values()), neighbours: sharing, moveMs: tookMs / Math.max(1, moves) }
 }
 
 function replace(group: PlacementGroup, index: number, to: string): void {
