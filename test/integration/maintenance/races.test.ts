@@ -28,13 +28,15 @@ before(async () => {
   rig = await startStorage(0)
 })
 after(() => rig.stop())
-beforeEach(async () => {
-  stage = await setStage(rig, 8)
+beforeEach(() => loseMember(8))
+
+async function loseMember(objects: number): Promise<void> {
+  stage = await setStage(rig, objects)
   lost = stage.group.members[INDEX]!
   await stage.ofNode(lost, AWAY, 'ended')
   await rig.closeDrive(lost)
   newcomer = await rig.addDrive()
-})
+}
 
 /** The same with other methods. */
 const altered = <T extends object>(base: T, methods: Partial<T>): T => Object.assign(Object.create(base) as T, methods)
@@ -216,7 +218,9 @@ test('i6: while fewer than k members answer none is replaced: with the one that 
 })
 
 test('a node that is back in the middle keeps what has not moved yet', async () => {
-  assert.ok(stage.groups.length > 2)
+  // Three drives have six orders. So many objects fill a group of each.
+  await loseMember(60)
+  assert.ok(stage.groups.length > 4)
   const metadata = metadataWith(rig.metadata, {
     groups: {
       async replaceMember(...change) {
@@ -227,7 +231,7 @@ test('a node that is back in the middle keeps what has not moved yet', async () 
     },
   })
   const counters = await run(stage.moves('mover', [AWAY], { metadata }))
-  assert.ok(counters['members replaced']! <= 2, 'at most the two groups that were moving')
+  assert.ok(counters['members replaced']! <= 4, 'at most the four groups that were moving')
 })
 
 test('an intent that a dead mover left is taken up, or given up when the member is back: then nothing of it stays', async () => {

@@ -57,8 +57,8 @@ export interface MoveOptions {
 const IDLE_MS = 5000
 const BATCH = 200
 const CONCURRENCY = 4
-/** The shards of a group are on a few drives. Two groups keep more drives busy. */
-const GROUPS_AT_ONCE = 2
+/** The shards of a group are on a few drives. Several groups keep more drives busy. */
+const GROUPS_AT_ONCE = 4
 const LEASE_MS = 30_000
 const PLAN_GOOD_MS = 5000
 
