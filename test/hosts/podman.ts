@@ -11,7 +11,7 @@ export const checkout = path.resolve(import.meta.dirname, '../..')
 const cache = path.join(checkout, '.cache', 'containers')
 const state = `/run/anvil-test-${createHash('sha256').update(checkout).digest('hex').slice(0, 8)}`
 const storage = ['--root', path.join(cache, 'storage'), '--runroot', path.join(state, 'storage')]
-const podmanOptions = [...storage, '--tmpdir', path.join(state, 'podman'), '--cgroup-manager', 'cgroupfs', '--events-backend', 'file', '--runtime', 'runc']
+const podmanOptions = [...storage, '--tmpdir', path.join(state, 'podman'), '--cgroup-manager', 'cgroupfs', '--events-backend', 'file', '--runtime', 'runc', '--network-backend', 'netavark']
 
 let machinesNetwork: string[] = []
 

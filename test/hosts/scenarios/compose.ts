@@ -25,7 +25,7 @@ export const compose: Scenario = {
     await step('on host A, `docker compose up` starts both databases, and then anvil1', up)
     await step('the databases accept only the role of Anvil, which is no superuser, and only with TLS', () => acceptOnlyAnvil(a))
     const anvil1 = composed(stage, a, 'anvil1')
-    await untilReady(anvil1)
+    await step('anvil1 is ready', () => untilReady(anvil1))
     const objects = new StoredObjects('composed')
     await step('objects of every size class are put and read back', async () => {
       await objects.makeBucket(anvil1)
