@@ -4,7 +4,7 @@ import path from 'node:path'
 import { SetupFailure } from './failure.mjs'
 import { modulesDir, node24, root } from './paths.mjs'
 import { checkNpm } from './prerequisites.mjs'
-import { runStep } from './run.mjs'
+import { environment, runStep } from './run.mjs'
 
 const lockFile = path.join(root, 'package-lock.json')
 /** npm writes it at the end of each installation: what really lies in node_modules. */
@@ -17,9 +17,10 @@ export const dependencies = {
   },
   async run() {
     checkNpm()
+    const env = { ...environment(), NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} --require ${JSON.stringify(path.join(root, 'scripts', 'setup', 'as-node24.cjs'))}` }
     // An outdated node_modules is brought up to date in place, because other processes may be running from it.
-    if (fs.existsSync(installedFile)) await runStep('npm-install', 'updating the npm packages (npm install)', 'npm', ['install', '--no-save', ...flags])
-    if (this.needed()) await runStep('npm-ci', 'installing the npm packages (npm ci)', 'npm', ['ci', ...flags])
+    if (fs.existsSync(installedFile)) await runStep('npm-install', 'updating the npm packages (npm install)', 'npm', ['install', '--no-save', ...flags], env)
+    if (this.needed()) await runStep('npm-ci', 'installing the npm packages (npm ci)', 'npm', ['ci', ...flags], env)
     if (!fs.existsSync(node24)) throw new SetupFailure(`npm did not install ${path.relative(root, node24)}; is npm told to omit optional packages?`)
     if (this.needed()) throw new SetupFailure('node_modules still differs from package-lock.json after npm ci')
   },

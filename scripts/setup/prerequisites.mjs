@@ -7,7 +7,8 @@ import { processors } from './processors.mjs'
 import { environment } from './run.mjs'
 import { root } from './paths.mjs'
 
-const MINIMUM_NODE = 20
+/** Debian 12 and Ubuntu 24.04 have this one. It only runs npm and the setup. */
+const MINIMUM_NODE = 18
 const installers = [
   { tool: 'apt-get', compiler: 'apt-get install -y build-essential' },
   { tool: 'dnf', compiler: 'dnf install -y gcc make' },
