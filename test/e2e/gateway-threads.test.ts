@@ -5,6 +5,9 @@ import { after, before, test } from 'node:test'
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3'
 import { Upload } from '@aws-sdk/lib-storage'
 import { bytes, md5 } from '../support/bytes.ts'
+import { TestCluster } from '../support/cluster.ts'
+import { signedRequest } from '../support/raw-http.ts'
+import { until } from '../support/until.ts'
 import { NodeProcess } from '../support/node-process.ts'
 
 const MIB = 1024 * 1024
@@ -92,3 +95,19 @@ test('a port that is taken stops the start with a clear line, and every thread w
   }
 })
 
+
+test('the threads of a node that starts know the drives of the others when its port opens', async () => {
+  const cluster = await TestCluster.started({ nodes: 2, env: { ANVIL_GATEWAY_THREADS: '1' } })
+  try {
+    const restarted = cluster.node(1)
+    await restarted.s3().send(new CreateBucketCommand({ Bucket: 'early' }))
+    for (let starts = 0; starts < 3; starts++) {
+      await restarted.stop()
+      const put = () => signedRequest(restarted.port, restarted.credentials, { method: 'PUT', path: '/early/first', body: Buffer.alloc(10_000) }).catch(() => null)
+      const [first] = await Promise.all([until('the port is open', put, { everyMs: 5, timeoutMs: 60_000 }), restarted.start()])
+      assert.equal(first.status, 200, first.text)
+    }
+  } finally {
+    await cluster.dispose()
+  }
+})

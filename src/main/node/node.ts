@@ -407,6 +407,8 @@ async function openGateways(
 /** Keeps the gateways' view of drives and health up to date. */
 function watchView(gateways: Gateways, sources: readonly (LocalDrives | ClusterDrives)[], view: () => NodeView): { stop(): Promise<void> } {
   const update = (): void => gateways.update(view())
+  // The view may have changed while the threads started.
+  update()
   for (const source of sources) source.on('change', update)
   const timer = setInterval(update, VIEW_MS)
   return {
