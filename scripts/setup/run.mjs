@@ -39,7 +39,7 @@ export async function runStep(name, title, command, args, env = environment()) {
   running.add(child)
   const heartbeat = setInterval(() => {
     const last = tail(logFile, 4096).trimEnd().split(/[\r\n]/).at(-1)?.trim() ?? ''
-    say(`  ${Math.round((Date.now() - startedMs) / 1000)} s: ${last.slice(0, SHOWN_LINE_CHARS)}`)
+    say(`  ${Math.round((Date.now() - startedMs) / 1000)} s${last === '' ? '' : `: ${last.slice(0, SHOWN_LINE_CHARS)}`}`)
   }, HEARTBEAT_MS)
   let outcome
   try {

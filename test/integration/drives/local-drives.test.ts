@@ -93,6 +93,20 @@ test('a drained drive stays readable, and is known as such from the start on', a
   assert.ok(drives.all[1]!.drained)
 })
 
+test('a drained drive stays out of use while it is replaced', async () => {
+  await drives.start()
+  const drive = drives.all[1]!
+  const driveId = drive.driveId!
+  drained = [driveId]
+  await until('the database was asked', () => drive.drained)
+  let wasOffered = false
+  drives.on('change', () => (wasOffered ||= drive.state === 'online' && !drive.drained))
+  drained = []
+  registered.set(driveId, { ...registered.get(driveId)!, state: 'lost' })
+  await until('the node has given it up', () => drive.driveId === null)
+  assert.equal(wasOffered, false)
+})
+
 test('after somebody has said that a drive is gone for good, its empty folder takes a new one', async () => {
   await drives.start()
   const { driveId, path } = drives.all[0]!

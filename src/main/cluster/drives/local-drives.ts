@@ -104,7 +104,8 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
   async #readOutOfUse(): Promise<void> {
     const { metadata, nodeId, stateDir } = this.#options
     const { drained, lost } = await metadata.drives.outOfUse(nodeId)
-    this.#drained = new Set(drained)
+    // A drained drive that is declared lost stays open for a moment. It must not take new shards again then.
+    this.#drained = new Set([...drained, ...lost.filter((driveId) => this.#drained.has(driveId))])
     for (const drive of this.all) this.#noteDrained(drive)
     const fresh = lost.filter((driveId) => !this.#lost.has(driveId))
     if (fresh.length === 0) return
