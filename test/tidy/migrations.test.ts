@@ -15,7 +15,7 @@ for (const set of ['global', 'regional']) {
 
 /** These are older than the first release, so no node of an earlier version runs beside them. */
 const BEFORE_FIRST_RELEASE = ['global/0003_bucket_configurations.sql', 'regional/0010_placement_group_sizes.sql']
-const TAKES_AWAY = /\b(DROP (TABLE|VIEW|COLUMN)|RENAME (TO|COLUMN)|ALTER COLUMN \w+ (TYPE|SET NOT NULL)|ADD COLUMN (?![^,;]*DEFAULT)[^,;]*NOT NULL)\b/i
+const TAKES_AWAY = /\b(DROP (TABLE|VIEW|COLUMN)|RENAME (TO|COLUMN)|ALTER COLUMN \w+ (TYPE|SET DATA TYPE|SET NOT NULL)|ADD COLUMN (?![^,;]*DEFAULT)[^,;]*NOT NULL)\b/i
 
 test('a migration only adds, or says that older versions cannot use the schema', () => {
   const breaking = globSync('*/*.sql', { cwd: path.join(root, 'migrations') }).sort().filter((file) => {

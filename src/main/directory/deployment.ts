@@ -90,6 +90,7 @@ const BEGIN_LOCK = '0x616e76696c626567'
 async function createFirstApp(client: Client, { stateDir, encryptionKeys, credentials, user }: DeploymentOptions): Promise<Credentials | null> {
   const apps = await client.query('SELECT FROM apps LIMIT 1')
   if (apps.rowCount) return null
+  if (user != null) requirePolicy(user.policy)
   const tenant = await client.query<{ id: number }>(
     'INSERT INTO tenants (name) VALUES ($1) ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING id', [FIRST_TENANT],
   )
@@ -100,7 +101,6 @@ async function createFirstApp(client: Client, { stateDir, encryptionKeys, creden
   await client.query('UPDATE identities SET root = true WHERE id = (SELECT user_id FROM apps WHERE client_id = $1)', [chosen.accessKey])
   if (user != null) {
     if (user.accessKey === chosen.accessKey) throw new DeploymentError('ANVIL_BOOTSTRAP_USER_ACCESS_KEY must differ from the access key of the first app')
-    requirePolicy(user.policy)
     await insertApp(client, createKeyring(encryptionKeys), { ...user, tenantId: tenant.rows[0]!.id, name: 'app' })
     await client.query(`INSERT INTO inline_policies (identity_id, name, document) SELECT user_id, 'bootstrap', $2 FROM apps WHERE client_id = $1`, [user.accessKey, user.policy])
   }

@@ -132,7 +132,7 @@ export interface MaintenancePeriods {
 }
 
 export interface Maintenance {
-  /** Call it when the node has met the others. Before that, all placement groups seem to be its share. */
+  /** Starts the tasks. Call it after the node has found its peers: until then, it takes all placement groups for its own share. */
   start(): void
   status(): { tasks: readonly TaskStatus[]; damage: Record<string, number>; removalPaused: string; moving: MovingData[]; replicating: readonly ReplicationLag[] }
   /** Reasons why data cannot be protected better, a line each for people. */

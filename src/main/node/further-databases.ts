@@ -53,6 +53,7 @@ export class FurtherDatabases {
   readonly #ending = new AbortController()
   #looking: Promise<void> = Promise.resolve()
   #timer: NodeJS.Timeout | null = null
+  #started = false
 
   constructor(options: FurtherDatabasesOptions) {
     this.#options = options
@@ -60,6 +61,7 @@ export class FurtherDatabases {
 
   /** Begins with the databases that are listed now. Those that are away are waited for later. */
   async start(): Promise<void> {
+    this.#started = true
     await this.look()
     await Promise.race([Promise.all([...this.#parts.values()].map(({ begun }) => begun)), sleep(BEGIN_WITHIN_MS, undefined, { ref: false })])
   }
@@ -115,7 +117,7 @@ export class FurtherDatabases {
   }
 
   async #look(): Promise<void> {
-    if (this.#ending.signal.aborted) return
+    if (!this.#started || this.#ending.signal.aborted) return
     const { storage, region } = this.#options
     const listed = await storage.directory.databases(region)
     for (const { link } of listed) if (link !== null && !this.#parts.has(link.number)) this.#begin(link)

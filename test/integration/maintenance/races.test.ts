@@ -218,7 +218,7 @@ test('i6: while fewer than k members answer none is replaced: with the one that 
 })
 
 test('a node that is back in the middle keeps what has not moved yet', async () => {
-  // Three drives have six orders. So many objects fill a group of each.
+  // Three drives can be ordered in six ways. 60 objects are enough to make a group for each order.
   await loseMember(60)
   assert.ok(stage.groups.length > 4)
   const metadata = metadataWith(rig.metadata, {

@@ -6,7 +6,8 @@
  *
  * What is lost comes first, then drains, then rebalancing. Planned moves look at the drives again every few seconds, and stop when a further
  * drive is lost. They continue later, with the shards that the new drive does not have yet.
- * If the old member comes back, or its drain or the rebalancing is cancelled, the intent is withdrawn. Empty groups are deleted instead (empty-groups.ts). What the old drive
+ * The intent is withdrawn if the old member comes back, its drain or the rebalancing is cancelled, or the new drive goes out of use. repair.ts
+ * withdraws one that keeps a damaged shard waiting. Empty groups are deleted instead (empty-groups.ts). What the old drive
  * holds is removed by orphans.ts.
  */
 import type { BlobId, BucketId, DriveId, PgId } from '../../../shared/ids.ts'
@@ -188,7 +189,7 @@ async function withdrawNeedlessMoves({ metadata, groups, cluster, logger, moved 
   const placeable = new Set(cluster.placeable().map(({ driveId }) => driveId))
   for (const { id, generation, members, incoming } of begun) {
     const { index, drive } = incoming!
-    // A rebalancing moves an empty group, too. Otherwise it would plan that move again and again, because sizes are approximate.
+    // Keep the moves of a rebalancing, even for an empty group. Sizes are approximate, so the plan would choose the same move again.
     if (rebalances && placeable.has(drive)) continue
     const needless = there.has(members[index]!) || isDead(drive, situation) || situation.drained.has(drive) || (await emptied.has(id))
     if (!needless || !(await metadata.groups.giveUpMove(id, generation))) continue

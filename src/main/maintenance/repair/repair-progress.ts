@@ -57,7 +57,7 @@ export function repairProgress(options: RepairProgressOptions): RepairProgressTa
   const situations = new DriveSituations(options)
   /** What had been written at the last look. */
   let lastBytes = -1
-  /** The nodes of the last look, and since when they are the same. */
+  /** The nodes at the last look, and when that list last changed. */
   let sharing = { nodes: cluster.nodes().join(), sinceMs: -Infinity }
   /** Results of the last look. */
   let reports: Report[] = []
@@ -95,7 +95,7 @@ export function repairProgress(options: RepairProgressOptions): RepairProgressTa
   const noteSum = async (): Promise<boolean> => {
     const before = await metadata.dataMoves.repair()
     const leftBytes = reports.reduce((sum, report) => sum + report.leftBytes, await metadata.repairs.bytesLeft())
-    // When nodes come or go, groups change their shares. For a moment, they may be in no report.
+    // When nodes come or go, groups pass to other nodes. For a moment, no report may include them.
     if (leftBytes === 0 && before !== null && monotonicMs() - sharing.sinceMs < 2 * pauseAmong(cluster.nodes().length, LOOK_MS)) return false
     let waitsFor = ''
     if (before !== null && leftBytes > 0 && before.doneBytes === lastBytes) {

@@ -104,7 +104,7 @@ async function repairOne(
   const driveId = group?.members[entry.index]
   if (driveId === undefined || !online.has(driveId)) return
   // While this member is being replaced, the entry waits for the new member.
-  if (group!.incoming?.index === entry.index && !(await withdrawWaitingMove(options, group!))) return
+  if (group!.incoming?.index === entry.index && !(await withdrawWaitingMove(options, group!, progress))) return
   try {
     const shard = { bucketId: entry.bucketId, blobId: entry.blobId, pgId: entry.pgId, index: entry.index }
     if (!MISSING.includes(entry.reason) || !(await native.hasShards(driveId, [shard]))[0]) {
@@ -124,9 +124,11 @@ async function repairOne(
 }
 
 /** Withdraws the group's move unless a node works on it now. A planned move may wait for hours, and a rebalancing waits for repair (rule `repair-first`). */
-async function withdrawWaitingMove({ metadata, groups }: RepairOptions, { id, generation }: PlacementGroup): Promise<boolean> {
+async function withdrawWaitingMove({ metadata, groups, logger }: RepairOptions, { id, generation, incoming }: PlacementGroup, progress: Progress): Promise<boolean> {
   if (!(await metadata.leases.take(moveLease(id), 'repair', 0)) || !(await metadata.groups.giveUpMove(id, generation))) return false
   await groups.reload(id)
+  count(progress, 'moves given up')
+  logger.info({ pg: id, ...incoming }, 'a move was given up: its shard must be repaired first')
   return true
 }
 
