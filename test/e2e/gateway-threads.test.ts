@@ -95,7 +95,6 @@ test('a port that is taken stops the start with a clear line, and every thread w
   }
 })
 
-
 test('the threads of a node that starts know the drives of the others when its port opens', async () => {
   const cluster = await TestCluster.started({ nodes: 2, env: { ANVIL_GATEWAY_THREADS: '1' } })
   try {
@@ -103,7 +102,8 @@ test('the threads of a node that starts know the drives of the others when its p
     await restarted.s3().send(new CreateBucketCommand({ Bucket: 'early' }))
     for (let starts = 0; starts < 3; starts++) {
       await restarted.stop()
-      const put = () => signedRequest(restarted.port, restarted.credentials, { method: 'PUT', path: '/early/first', body: Buffer.alloc(10_000) }).catch(() => null)
+      const put = () => signedRequest(restarted.port, restarted.credentials, { method: 'PUT', path: '/early/first', body: Buffer.alloc(10_000) })
+        .catch(() => null) // The port is still closed.
       const [first] = await Promise.all([until('the port is open', put, { everyMs: 5, timeoutMs: 60_000 }), restarted.start()])
       assert.equal(first.status, 200, first.text)
     }

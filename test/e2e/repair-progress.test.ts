@@ -47,7 +47,7 @@ test('a node leaves for good: the status, the metrics and the events tell of the
     assert.ok(left.length === 1 && left[0]! > OBJECT_BYTES, `one node follows it: ${left.join()}`)
 
     // Only a repair that takes half a minute is an event.
-    await first.sql('UPDATE data_moves SET repair_since_ms = repair_since_ms - 30000')
+    await cluster.sql('UPDATE data_moves SET repair_since_ms = repair_since_ms - 30000')
     await first.admin('repair', 'rate', 'unlimited')
     await until('the repair has ended', async () => {
       await Promise.all(rest.map(runNow))

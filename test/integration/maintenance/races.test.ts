@@ -280,7 +280,9 @@ test('an intent for a drive that was declared lost is carried out, though its no
 })
 
 test('groups that can lose the fewest further members come first', async () => {
+  await loseMember(60)
   const { group, groups } = stage
+  assert.ok(groups.length > 4)
   const progress = { now: '', counters: {} }
   const move = { group, index: INDEX, from: lost, to: newcomer }
   assert.ok(await moveShards(stage.moveOptions('mover', [AWAY]), move, await rig.metadata.database.identity(), progress, new AbortController().signal))
@@ -288,9 +290,19 @@ test('groups that can lose the fewest further members come first', async () => {
   await stage.ofNode(dying, dead, 'ended')
   await rig.closeDrive(dying)
   await rig.addDrive()
-  const order: number[] = []
-  await run(stage.moves('mover', [AWAY, dead], { moved: (id) => order.push(id) }))
-  assert.equal(order.indexOf(group.id), groups.length - 1, 'each of the others lacks two')
+  let ended = 0
+  let endedBefore = -1
+  const metadata = metadataWith(rig.metadata, {
+    groups: {
+      beginMove(id, ...rest) {
+        if (id === group.id) endedBefore = ended
+        return rig.metadata.groups.beginMove(id, ...rest)
+      },
+    },
+  })
+  await run(stage.moves('mover', [AWAY, dead], { metadata, moved: () => ended++ }))
+  // Each of the others lacks two members. Four groups move at a time, so the last one begins while up to three are under way.
+  assert.ok(endedBefore >= groups.length - 4, `it began after ${endedBefore} of ${groups.length} groups`)
 })
 
 test('a mover whose blobs take longer than its lease goes on having it', async () => {
