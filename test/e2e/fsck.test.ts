@@ -9,6 +9,7 @@ import { TestCluster } from '../support/cluster.ts'
 import { NodeProcess } from '../support/node-process.ts'
 import { signedRequest } from '../support/raw-http.ts'
 import { s3Path } from '../support/sigv4.ts'
+import { until } from '../support/until.ts'
 import { status, untilStatus } from './status.ts'
 
 const BUCKET = 'checked'
@@ -108,5 +109,26 @@ test('nodes share the work, and a check goes on when its command and a node are 
     assert.ok(tasks.every(({ rounds, failures }) => rounds > 0 && failures === 0), JSON.stringify(tasks))
   } finally {
     await cluster.dispose()
+  }
+})
+
+test('a check that was cancelled does not say that everything is right', { timeout: 240_000 }, async () => {
+  const node = await NodeProcess.started()
+  try {
+    // The pieces look as if another node worked on them. So the check cannot end before it is cancelled.
+    await node.sql(`ALTER TABLE check_pieces ALTER taken_until_ms SET DEFAULT ${Number.MAX_SAFE_INTEGER}`)
+    const waiting = node.anvil('admin', 'fsck')
+    await until('the check has begun', async () => (await node.sql('SELECT FROM checks')).length > 0, { timeoutMs: 60_000 })
+    await node.admin('fsck', '--cancel')
+    for (const { code, stdout } of [await waiting, await node.anvil('admin', 'fsck', '--report')]) {
+      assert.match(stdout, /then the check was cancelled: no findings so far/)
+      assert.equal(code, 1)
+    }
+    assert.partialDeepStrictEqual(JSON.parse((await node.anvil('admin', 'fsck', '--report', '--json')).stdout), { ended: true, cancelled: true })
+
+    await node.sql('ALTER TABLE check_pieces ALTER taken_until_ms SET DEFAULT 0')
+    assert.partialDeepStrictEqual(await fsck(node), { cancelled: false, found: 0 })
+  } finally {
+    await node.dispose()
   }
 })

@@ -42,12 +42,12 @@ export function addFsckCommand(admin: Command): void {
 }
 
 async function fsck(options: FsckOptions): Promise<void> {
-  const found = await withDirectory((client, _, databases) => withRegion(databases, async (metadata) => {
+  const failed = await withDirectory((client, _, databases) => withRegion(databases, async (metadata) => {
     const { config } = databases
     if (options.cancel === true) {
       await metadata.checks.cancel()
       printLine('no check goes on')
-      return 0
+      return false
     }
     if (options.report !== true) {
       const bucket = options.bucket === undefined ? null : await selectBucket(client, options.bucket)
@@ -55,15 +55,15 @@ async function fsck(options: FsckOptions): Promise<void> {
       await beginCheck({ metadata, by: operatorName() }, { repairs: options.repair === true, deep: options.deep === true, bucket })
       if (!options.wait) {
         printLine('the nodes check the region: `anvil admin fsck` shows how far they are, `anvil admin fsck --report` what they have found')
-        return 0
+        return false
       }
     }
     const check = await untilEnded(metadata, options.report === true)
     const { rows } = await client.query<{ id: number; name: string }>('SELECT id, name FROM buckets')
     await report(metadata, check, new Map(rows.map(({ id, name }) => [id as BucketId, name])), options.json === true)
-    return check.found
+    return check.found > 0 || check.cancelled
   }))
-  if (found > 0) throw new ExitError(EXIT_FAILURE)
+  if (failed) throw new ExitError(EXIT_FAILURE)
 }
 
 /** Shows the progress. The check goes on if this command is ended. */
@@ -87,13 +87,15 @@ function progressText({ done, whole, found, elapsedMs }: RegionCheck): string {
 }
 
 async function report(metadata: RegionMetadata, check: RegionCheck, buckets: ReadonlyMap<BucketId, string>, json: boolean): Promise<void> {
-  const { done, found, ended, elapsedMs, repairs } = check
+  const { done, found, ended, cancelled, elapsedMs, repairs } = check
   const bucketOf = ({ bucketId }: NamedFinding): string | null => (bucketId === null ? null : buckets.get(bucketId) ?? `bucket ${bucketId}`)
   if (json) {
     const findings = (await metadata.checks.findings(Number.MAX_SAFE_INTEGER)).map((one) => ({ kind: one.kind, bucket: bucketOf(one), key: one.key, blob: one.blobId, text: one.text }))
-    return printJson({ ended, checked: done, seconds: Math.round(elapsedMs / 1000), found, repairs, findings })
+    return printJson({ ended, cancelled, checked: done, seconds: Math.round(elapsedMs / 1000), found, repairs, findings })
   }
-  printLine(`checked ${done} shards and rows in ${formatAge(elapsedMs)}${ended ? '' : ', and the check goes on'}: ${found === 0 ? 'everything is right' : `${found} findings`}`)
+  const unfinished = cancelled ? ', then the check was cancelled' : ended ? '' : ', and the check goes on'
+  const result = found > 0 ? `${found} findings` : unfinished === '' ? 'everything is right' : 'no findings so far'
+  printLine(`checked ${done} shards and rows in ${formatAge(elapsedMs)}${unfinished}: ${result}`)
   if (found === 0) return
   const findings = await metadata.checks.findings(SHOWN)
   for (const line of tableLines(findings.map((one) => ({ bucket: bucketOf(one), key: one.key, finding: one.text })), ['bucket', 'key', 'finding'])) printLine(line)

@@ -13,6 +13,8 @@ export interface CheckOptions {
 export interface RegionCheck extends CheckOptions {
   id: string
   ended: boolean
+  /** It has ended before everything was checked. */
+  cancelled: boolean
   /** By the database's clock. */
   elapsedMs: number
   /** Shards and rows that were looked at, and about how many there are. */

@@ -54,12 +54,13 @@ export class Checks implements CheckTable {
   }
 
   async current(): Promise<RegionCheck | null> {
-    const [row] = await this.#pool.query<[string, boolean, number, boolean, boolean, BucketId | null]>(
-      `SELECT check_id, ended_ms IS NOT NULL, coalesce(ended_ms, ${CLOCK_MS}) - begun_ms, repairs, deep, bucket_id FROM checks`,
+    const [row] = await this.#pool.query<[string, boolean, boolean, number, boolean, boolean, BucketId | null]>(
+      `SELECT check_id, ended_ms IS NOT NULL, EXISTS (SELECT FROM check_pieces WHERE name = '${REST}' AND NOT ended),
+         coalesce(ended_ms, ${CLOCK_MS}) - begun_ms, repairs, deep, bucket_id FROM checks`,
     )
     if (row === undefined) return null
-    const [id, ended, elapsedMs, repairs, deep, bucketId] = row
-    return { id, ended, elapsedMs, repairs, deep, bucketId, done: 0, whole: 0, found: 0 }
+    const [id, ended, piecesLeft, elapsedMs, repairs, deep, bucketId] = row
+    return { id, ended, cancelled: ended && piecesLeft, elapsedMs, repairs, deep, bucketId, done: 0, whole: 0, found: 0 }
   }
 
   async progress(): Promise<RegionCheck | null> {

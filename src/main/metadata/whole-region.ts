@@ -119,8 +119,8 @@ export function wholeRegion(databases: ReadonlyMap<number, { metadata: ObjectMet
       current: () => first.checks.current(),
       cancel: () => change((metadata) => metadata.checks.cancel()),
       progress: async () => (await known('check', (metadata) => metadata.checks.progress())).reduce<RegionCheck | null>((all, one) => (all === null ? one : {
-        ...all, ended: all.ended && one.ended, elapsedMs: Math.max(all.elapsedMs, one.elapsedMs), done: all.done + one.done, whole: all.whole + one.whole,
-        found: all.found + one.found,
+        ...all, ended: all.ended && one.ended, cancelled: all.cancelled || one.cancelled, elapsedMs: Math.max(all.elapsedMs, one.elapsedMs),
+        done: all.done + one.done, whole: all.whole + one.whole, found: all.found + one.found,
       }), null),
       findings: async (limit) => (await known('findings', (metadata) => metadata.checks.findings(limit))).flat().slice(0, limit),
     },

@@ -34,13 +34,13 @@ export function CheckPage(): VNode {
   )
 }
 
-function Result({ check: { ended, repairs, deep, elapsedMs, done, whole, found, findings } }: { check: Check }): VNode {
+function Result({ check: { ended, cancelled, repairs, deep, elapsedMs, done, whole, found, findings } }: { check: Check }): VNode {
   const part = done / Math.max(1, whole)
   return (
     <div class="stack narrow">
       <section class="card" aria-label="Last check">
         <div class="setting"><div class="about progress">
-          <h2>{!ended ? 'The check is running' : found === 0 ? 'No problems found' : `${count(found, 'problem')} found`}</h2>
+          <h2>{!ended ? 'The check is running' : cancelled ? 'The check was stopped before its end' : found === 0 ? 'No problems found' : `${count(found, 'problem')} found`}</h2>
           <p>{number(done)} {deep ? 'shards and rows were read' : 'shards and rows were compared'} in {duration(elapsedMs / 1000)}{repairs && ', with repairs'}.</p>
           {!ended && <div class="bar" role="progressbar" aria-label="Progress" aria-valuenow={Math.round(part * 100)}><i style={{ width: percent(Math.min(1, part)) }} /></div>}
         </div></div>

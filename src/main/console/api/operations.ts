@@ -58,7 +58,8 @@ const task = object({
 export const background = object({ tasks: list(task), removalPaused: text({ max: 100_000, about: 'Why unused data is not deleted from the drives. Empty if it is deleted.' }) })
 
 export const check = object({
-  ended: flag(), repairs: flag(), deep: flag(), elapsedMs: number(), done: number('Shards and rows that were looked at.'), whole: number('About how many there are.'), found: number(),
+  ended: flag(), cancelled: flag('It was stopped before everything was checked.'), repairs: flag(), deep: flag(), elapsedMs: number(),
+  done: number('Shards and rows that were looked at.'), whole: number('About how many there are.'), found: number(),
   findings: list(object({ kind: text(), bucket: nullable(text()), key: nullable(text({ max: 1024 })), text: text({ max: 100_000 }) })),
 })
 const SHOWN_FINDINGS = 1000
@@ -117,10 +118,10 @@ export const operationRoutes: Routes = {
       const { checks } = regionOf(call).metadata
       const last = await checks.progress()
       if (last === null) return null
-      const { ended, repairs, deep, elapsedMs, done, whole, found } = last
+      const { ended, cancelled, repairs, deep, elapsedMs, done, whole, found } = last
       const findings = await Promise.all((await checks.findings(SHOWN_FINDINGS)).map(async ({ kind, bucketId, key, text: said }) => (
         { kind, bucket: bucketId === null ? null : ((await call.directory.bucketWithId(bucketId))?.name ?? null), key, text: said })))
-      return { ended, repairs, deep, elapsedMs, done, whole, found, findings }
+      return { ended, cancelled, repairs, deep, elapsedMs, done, whole, found, findings }
     },
   }),
   BeginCheck: route({
