@@ -2,8 +2,13 @@
 import assert from 'node:assert/strict'
 import { createServer } from 'node:net'
 import { after, before, test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3'
 import { Upload } from '@aws-sdk/lib-storage'
+import { loadNodeConfig } from '../../src/main/config/load-node-config.ts'
+import { rateLimitMemory } from '../../src/main/gateway/index.ts'
+import { threadGateways } from '../../src/main/gateway/threads/gateways.ts'
+import { EMBEDDED_DATABASES, embeddedClientConfig } from '../../src/main/postgres/supervisor.ts'
 import { bytes, md5 } from '../support/bytes.ts'
 import { TestCluster } from '../support/cluster.ts'
 import { signedRequest } from '../support/raw-http.ts'
@@ -34,6 +39,27 @@ async function get(key: string): Promise<Buffer> {
 
 const acknowledged = new Map<string, Buffer>()
 const readAll = () => Promise.all([...acknowledged].map(async ([key, body]) => assert.equal(md5(await get(key)), md5(body), key)))
+
+// The renewal of the lease asks such a question. If it waited for ever, a node that stops would keep its lease.
+test('a question to a thread that is just ending gets an answer or an error', async () => {
+  const { config } = loadNodeConfig(node.env, { mayGenerate: false, workingDir: node.dir })
+  const health = { ok: true, body: {} }
+  const gateways = await threadGateways(1, {
+    config, global: embeddedClientConfig(node.stateDir, EMBEDDED_DATABASES.global), regional: embeddedClientConfig(node.stateDir, EMBEDDED_DATABASES.regional),
+    view: { drives: { version: 0, drives: [], everTwoDrives: false }, health, ready: health }, rates: rateLimitMemory(),
+  }, { onFailure: assert.ifError, onChange: () => {} })
+  let isClosed = false
+  const closed = gateways.close().then(() => (isClosed = true))
+  let open = 0
+  const settled = (): number => open--
+  while (!isClosed) {
+    open++
+    gateways.report().then(settled, settled)
+    await setImmediate()
+  }
+  await closed
+  assert.equal(open, 0)
+})
 
 test('objects of every way of storing go in and out, over many connections', async () => {
   const bodies = Array.from({ length: 40 }, (_, i) => [`key${i}`, bytes([200, 9000, MIB + 1][i % 3]!, i)] as const)

@@ -162,12 +162,17 @@ class GatewayThread {
   #died(error: Error): void {
     if (this.#dead !== null) return
     this.#dead = error
-    if (!this.#closing) this.#failed(error)
+    if (this.#closing) this.#rejectWaiting(error)
+    else this.#failed(error)
   }
 
   #failed(error: Error): void {
-    for (const list of this.#waiting.values()) for (const { reject } of list.splice(0)) reject(error)
+    this.#rejectWaiting(error)
     this.#onFailure(error)
+  }
+
+  #rejectWaiting(error: Error): void {
+    for (const list of this.#waiting.values()) for (const { reject } of list.splice(0)) reject(error)
   }
 
   #answer<T extends FromThread['type']>(type: T): Promise<Extract<FromThread, { type: T }>> {
