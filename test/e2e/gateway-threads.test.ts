@@ -42,7 +42,9 @@ const readAll = () => Promise.all([...acknowledged].map(async ([key, body]) => a
 
 // The renewal of the lease asks such a question. If it waited for ever, a node that stops would keep its lease.
 test('a question to a thread that is just ending gets an answer or an error', async () => {
-  const { config } = loadNodeConfig(node.env, { mayGenerate: false, workingDir: node.dir })
+  const loaded = loadNodeConfig(node.env, { mayGenerate: false, workingDir: node.dir })
+  assert.ok('config' in loaded)
+  const { config } = loaded
   const health = { ok: true, body: {} }
   const gateways = await threadGateways(1, {
     config, global: embeddedClientConfig(node.stateDir, EMBEDDED_DATABASES.global), regional: embeddedClientConfig(node.stateDir, EMBEDDED_DATABASES.regional),

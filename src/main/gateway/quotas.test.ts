@@ -34,7 +34,8 @@ it('what was written since the measurement counts, and what was written before d
 })
 
 it('the quota of a tenant counts all its buckets', async () => {
-  const quotas = new Quotas({ held: () => Promise.resolve(holding(100, 0)) })
+  // Measured long before the writes of this test, also when the second bucket asks.
+  const quotas = new Quotas({ held: () => Promise.resolve(holding(100, 60_000)) })
   const limit = { bytes: 1000, objects: 4 }
   ;(await quotas.admit(bucket(1, undefined, limit), object(700)))!()
   await assert.rejects(async () => quotas.admit(bucket(2, undefined, limit), object(101)), EXCEEDED)
