@@ -40,7 +40,7 @@ async function get(key: string): Promise<Buffer> {
 const acknowledged = new Map<string, Buffer>()
 const readAll = () => Promise.all([...acknowledged].map(async ([key, body]) => assert.equal(md5(await get(key)), md5(body), key)))
 
-// The renewal of the lease asks such a question. If it waited for ever, a node that stops would keep its lease.
+// A node asks its threads for a report when it renews its lease. Without an answer, it could not release the lease when it stops.
 test('a question to a thread that is just ending gets an answer or an error', async () => {
   const loaded = loadNodeConfig(node.env, { mayGenerate: false, workingDir: node.dir })
   assert.ok('config' in loaded)

@@ -34,7 +34,7 @@ it('what was written since the measurement counts, and what was written before d
 })
 
 it('the quota of a tenant counts all its buckets', async () => {
-  // Measured long before the writes of this test, also when the second bucket asks.
+  // The sizes are a minute old, so they include none of the writes of this test.
   const quotas = new Quotas({ held: () => Promise.resolve(holding(100, 60_000)) })
   const limit = { bytes: 1000, objects: 4 }
   ;(await quotas.admit(bucket(1, undefined, limit), object(700)))!()

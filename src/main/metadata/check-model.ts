@@ -13,7 +13,7 @@ export interface CheckOptions {
 export interface RegionCheck extends CheckOptions {
   id: string
   ended: boolean
-  /** It has ended before everything was checked. */
+  /** An operator stopped the check before everything was checked. */
   cancelled: boolean
   /** By the database's clock. */
   elapsedMs: number
