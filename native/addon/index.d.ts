@@ -148,6 +148,9 @@ export declare function hasShards(driveId: string, shards: Array<ShardName>): Pr
 
 export declare function init(options: NativeInit): void
 
+/** Limits how much uWebSockets.js reads from a socket at a time. The library must be loaded. Idempotent. */
+export declare function limitSocketReads(): void
+
 /**
  * Limits the unsent bytes that the kernel buffers for each client of a TCP port of this process (TCP_NOTSENT_LOWAT). New
  * connections inherit the limit from the listening socket. Bytes already on their way to the client do not count.
@@ -268,6 +271,7 @@ export declare function readCopy(handle: number, target: Uint8Array): number
 export interface ReadOpen {
   offset: number
   length: number
+  admitted?: boolean
   bucketId: number
   blobId: string
   pgId: number

@@ -144,24 +144,33 @@ export const DEFAULT_CLIENT_CONNECTIONS = 10_000
 /** Above this part of the connections, an address with more than its share gets no further ones. The rest is for everybody else. */
 export const CONNECTIONS_SCARCE_ABOVE = 0.75
 /**
- * Above this part of ANVIL_MEMORY_LIMIT, an access key with more requests than its share may not begin another upload or download.
+ * Above this part of ANVIL_MEMORY_LIMIT, a client with more requests than its share may not begin another upload or download.
  * Above 0.75 nobody may (native/engine/src/memory.rs), so the part between the two is for everybody else.
  */
 export const MEMORY_SCARCE_ABOVE = 0.7
+/** How long a new upload or download waits for memory before it is answered 503, and how often it looks. */
+export const MEMORY_WAIT_MS = 10_000
+export const MEMORY_RETRY_MS = 25
+/** Requests beyond their client's share that may wait for memory, in one thread. */
+export const MAX_WAITING_FOR_MEMORY = 1000
 /**
- * While more requests of a thread than this wait for a connection to the regional database, an access key with more requests than its
+ * While more requests of a thread than this wait for a connection to the regional database, a client with more requests than its
  * share is refused. Without this, one client that lists buckets all the time delays everybody. They wait about half a second then.
  */
 export const MANY_REQUESTS_WAITING = 500
 /**
- * Documents that one access key may be sending at a time, in one thread. They are kept in memory until they are complete, so slow
+ * Documents that one user may be sending at a time, in one thread. They are kept in memory until they are complete, so slow
  * clients could fill it with them. This is enough for more than a hundred DeleteObjects of 1000 keys.
  */
 export const MAX_DOCUMENT_BYTES_PER_KEY = 16 * MIB
+/** The same for all users of a tenant together. */
+export const MAX_DOCUMENT_BYTES_PER_TENANT = 64 * MIB
 /** Lines of access logs that a node keeps in memory until they are written. More are dropped. */
 export const MAX_ACCESS_LOG_BYTES = 16 * MIB
 /** So many requests or connections are never more than a client's share: who does a few things at a time is not the greedy one. */
 export const ALWAYS_IN_SHARE = 8
+/** That holds for the users of a tenant only up to so many requests together: a tenant can make any number of users. */
+export const ALWAYS_IN_TENANT_SHARE = 128
 /** Least rate of an upload or download, unless an operator sets it. A phone at 2 KB/s may lose its signal for half of the time. */
 export const DEFAULT_MIN_BODY_BYTES_PER_SEC = 512
 /**

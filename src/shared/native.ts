@@ -254,6 +254,8 @@ export interface BlobSource {
 export interface ReadOpen extends BlobSource {
   offset: number
   length: number
+  /** The read continues a request that is under way. Without free memory, `readReady` waits instead of `openRead` throwing SlowDown. */
+  admitted?: boolean
 }
 
 /** A span that ends now. */
@@ -347,6 +349,8 @@ export interface Native extends NativePlane, NativeWal {
   takeSpans(most: number): { spans: NativeSpan[]; dropped: number }
   /** Limits the unsent bytes that the kernel buffers for each client of a TCP port. Applies to new connections. */
   limitUnsent(port: number, bytes: number): void
+  /** Limits how much uWebSockets.js reads from a socket at a time, so that it obeys a pause. Load it first. */
+  limitSocketReads(): void
   /** The CPU kernels in use, for the log and the benchmark. */
   features(): string[]
 

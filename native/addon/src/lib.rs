@@ -31,6 +31,7 @@ mod plane;
 mod process;
 mod promises;
 mod reads;
+mod socket_reads;
 mod sockets;
 mod spans;
 mod uploads;

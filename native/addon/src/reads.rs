@@ -45,6 +45,7 @@ impl BlobSource {
 pub struct ReadOpen {
     pub offset: f64,
     pub length: f64,
+    pub admitted: Option<bool>,
     pub bucket_id: f64,
     pub blob_id: String,
     pub pg_id: f64,
@@ -79,7 +80,14 @@ impl ReadOpen {
 
 #[napi]
 pub fn open_read(options: ReadOpen) -> napi::Result<f64> {
-    guard::sync(|| Ok(engine()?.open_read(options.options()?)? as f64))
+    guard::sync(|| {
+        let handle = if options.admitted == Some(true) {
+            engine()?.open_admitted_read(options.options()?)
+        } else {
+            engine()?.open_read(options.options()?)
+        };
+        Ok(handle? as f64)
+    })
 }
 
 /// Resolves with the number of verified bytes that wait in native memory, 0 at the end.

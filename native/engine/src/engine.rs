@@ -139,6 +139,11 @@ impl Engine {
         self.context.budget.release(bytes);
     }
 
+    /// The most that a gateway may read from a client's socket at a time now.
+    pub fn socket_read_bytes(&self) -> usize {
+        self.context.budget.socket_read_bytes()
+    }
+
     /// The used part of the memory limit, from 0 to 1.
     pub fn memory_pressure(&self) -> f64 {
         let budget = &self.context.budget;
@@ -224,7 +229,13 @@ impl Engine {
     // ----------------------------------------------------------------------------------------------------------- reads
 
     pub fn open_read(&self, options: ReadOptions) -> Result<u64> {
-        Ok(self.reads.add(Read::open(&self.context, options)?))
+        Ok(self.reads.add(Read::open(&self.context, options, false)?))
+    }
+
+    /// For the next part of a download, and the source of a copy. Never refused for lack of memory: the copies that hold all
+    /// of it could not go on otherwise.
+    pub fn open_admitted_read(&self, options: ReadOptions) -> Result<u64> {
+        Ok(self.reads.add(Read::open(&self.context, options, true)?))
     }
 
     pub fn read(&self, handle: u64) -> Result<Arc<Read>> {
@@ -241,7 +252,7 @@ impl Engine {
     /// Reads a whole range into one vector.
     pub async fn read_all(&self, options: ReadOptions) -> Result<Vec<u8>> {
         let length = options.length as usize;
-        let read = Read::open(&self.context, options)?;
+        let read = Read::open(&self.context, options, false)?;
         let mut all = Vec::with_capacity(length);
         while read.ready().await? > 0 {
             for bytes in read.take_all() {

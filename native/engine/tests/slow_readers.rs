@@ -165,3 +165,24 @@ fn a_released_read_waits_for_memory_and_a_new_one_is_refused() {
         assert!(waiting.await.unwrap().unwrap() > 0);
     });
 }
+
+#[test]
+fn a_read_of_an_admitted_request_goes_on_when_new_ones_are_refused() {
+    let (cluster, sent, blob) = cluster_with_blob(false);
+    let node = small_node(&cluster, 64 << 20);
+    assert!(node.take_memory(48 << 20));
+    assert_eq!(open(&node, &blob).unwrap_err().kind, Kind::SlowDown);
+    let all = ReadOptions {
+        source: blob.clone(),
+        offset: 0,
+        length: blob.size,
+    };
+    let read = node.read(node.open_admitted_read(all).unwrap()).unwrap();
+    node.handle().block_on(async {
+        let mut got = Vec::new();
+        while got.len() < SIZE {
+            got.extend(take(&read, SIZE).await);
+        }
+        assert!(got == sent);
+    });
+}

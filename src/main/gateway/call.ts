@@ -48,7 +48,7 @@ export interface CallComponents {
 
 export interface CallInput {
   /** @throws AnvilError SlowDown when something is scarce and the caller has more running requests than its share */
-  checkShare: () => void
+  checkShare: () => Promise<void>
   /** Counts the request for its access key. @throws AnvilError SlowDown when the key exceeds its rate limit */
   countForKey: (app: App | null) => void
   /** Counts the request's document while it arrives. */
@@ -321,7 +321,7 @@ export class OperationCall implements Call, AskingRequest {
   async upload<Result>(sink: BodySink<Result>): Promise<Result> {
     try {
       // Check again: many requests may have been admitted at once, before any of them used memory.
-      this.#input.checkShare()
+      await this.#input.checkShare()
       await this.#input.body.pipeTo(sink)
     } catch (error) {
       sink.abort()

@@ -1,33 +1,41 @@
 /** Limits the memory of documents that clients are sending, such as the lists of DeleteObjects and CompleteMultipartUpload. */
-import { MAX_DOCUMENT_BYTES_PER_KEY } from '../../shared/limits.ts'
+import { MAX_DOCUMENT_BYTES_PER_TENANT, MAX_DOCUMENT_BYTES_PER_KEY } from '../../shared/limits.ts'
+import { groupOf, type Holder } from './holder.ts'
 import type { KeptBytes } from './http/request-body.ts'
 
 export class DocumentMemory {
-  readonly #bytes = new Map<string, number>()
+  readonly #ofHolders = new Map<Holder, number>()
+  readonly #ofGroups = new Map<string, number>()
   readonly #refused: () => void
 
-  /** @param refused called when an access key has reached its limit */
+  /** @param refused called when a user or a tenant has reached its limit */
   constructor(refused: () => void) {
     this.#refused = refused
   }
 
-  /** Counts the documents of one access key. */
-  of(accessKeyId: string): KeptBytes {
+  /** Counts the documents of one user or address. */
+  of(holder: Holder): KeptBytes {
+    const count = (bytes: number): void => {
+      add(this.#ofHolders, holder, bytes)
+      add(this.#ofGroups, groupOf(holder), bytes)
+    }
     return {
       take: (bytes) => {
-        const sum = (this.#bytes.get(accessKeyId) ?? 0) + bytes
-        if (sum > MAX_DOCUMENT_BYTES_PER_KEY) {
-          this.#refused()
-          return false
-        }
-        this.#bytes.set(accessKeyId, sum)
-        return true
+        const fits = (this.#ofHolders.get(holder) ?? 0) + bytes <= MAX_DOCUMENT_BYTES_PER_KEY
+          && (this.#ofGroups.get(groupOf(holder)) ?? 0) + bytes <= MAX_DOCUMENT_BYTES_PER_TENANT
+        if (fits) count(bytes)
+        else this.#refused()
+        return fits
       },
       free: (bytes) => {
-        const left = (this.#bytes.get(accessKeyId) ?? 0) - bytes
-        if (left === 0) this.#bytes.delete(accessKeyId)
-        else this.#bytes.set(accessKeyId, left)
+        count(-bytes)
       },
     }
   }
+}
+
+function add(sums: Map<string, number>, name: string, bytes: number): void {
+  const sum = (sums.get(name) ?? 0) + bytes
+  if (sum === 0) sums.delete(name)
+  else sums.set(name, sum)
 }

@@ -2,9 +2,7 @@
  * Runs the gateway on a port: limits, and the end of requests. It runs on the main thread, or in any number of worker threads that
  * share the port. A thread must drain its gateway before it ends: if sockets are still open then, libuv aborts the process.
  */
-import { clientNetwork } from '../../shared/client-network.ts'
-import { AnvilError } from '../../shared/errors.ts'
-import { MANY_REQUESTS_WAITING, MAX_ACCESS_LOG_BYTES, MEMORY_SCARCE_ABOVE } from '../../shared/limits.ts'
+import { MANY_REQUESTS_WAITING, MAX_ACCESS_LOG_BYTES, MEMORY_SCARCE_ABOVE, MEMORY_WAIT_MS } from '../../shared/limits.ts'
 import { DAY_MS } from '../../shared/lifecycle.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Config } from '../config/contract.ts'
@@ -19,6 +17,7 @@ import type { Tracer } from '../observability/tracing.ts'
 import { DocumentMemory } from './document-memory.ts'
 import type { Front } from './front.ts'
 import { type Answered, type GatewayHealth, type Outcome, RequestHandler } from './handler.ts'
+import { addressHolder, type Holder, userHolder } from './holder.ts'
 import { callerOf } from './iam/index.ts'
 import { Connections } from './http/connections.ts'
 import { addressOf, Exchange, type RequestHead } from './http/exchange.ts'
@@ -26,12 +25,11 @@ import { IntakeGate, type IntakeMemory } from './http/intake-gate.ts'
 import { loadUws, type HttpRequest, type HttpResponse } from './http/load-uws.ts'
 import { Listener } from './http/listener.ts'
 import { Proxies } from './http/proxies.ts'
-import type { Operation } from './operations/operation.ts'
 import { Quotas } from './quotas.ts'
 import { RateLimits, rateLimitMemory } from './rate-limits.ts'
 import { newHostId, newRequestId } from './request-id.ts'
+import { RequestShares } from './request-shares.ts'
 import { endRequestSpan } from './request-span.ts'
-import { Shares } from './shares.ts'
 
 export type { Answered, GatewayHealth } from './handler.ts'
 
@@ -66,6 +64,8 @@ export interface GatewayOptions {
   ready?: () => GatewayHealth | Promise<GatewayHealth>
   /** The memory that bodies under way share with everything else of the process. @default without bound */
   intake?: IntakeMemory
+  /** How long a client that is alone waits for memory beyond its share. Milliseconds. @default MEMORY_WAIT_MS */
+  memoryWaitMs?: number
   /** @default no limits */
   limits?: GatewayLimits
   /** How many requests of this thread wait for the metadata database. @default none */
@@ -131,12 +131,10 @@ class S3Gateway implements Gateway {
   readonly #exchanges = new Set<Exchange>()
   readonly #intake: IntakeMemory
   readonly #gate: IntakeGate
-  readonly #waiting: () => number
   readonly #limits: GatewayLimits
   readonly #connections: Connections
   readonly #proxies: Proxies
-  /** Running requests of each user, and of each address for anonymous ones. */
-  readonly #shares = new Shares()
+  readonly #shares: RequestShares
   readonly #handler: RequestHandler
   readonly #documentMemory: DocumentMemory
   readonly #front: Front | null
@@ -158,14 +156,13 @@ class S3Gateway implements Gateway {
   constructor({
     front, store, directory, logger, region, listen, tls, s3Domain, websiteDomain = null, answers = 'S3, IAM and STS', defaultObjectOwnership = 'BucketOwnerEnforced', lifecycleDayMs = DAY_MS,
     notificationTargets = [], accessLog = { intervalMs: ACCESS_LOG_MS, maxBytes: MAX_ACCESS_LOG_BYTES }, onLogLines = () => {}, health, ready, clock, tlsPollMs, tickMs, patienceMs, intake = UNBOUNDED, limits = UNLIMITED, waiting = () => 0, rates = rateLimitMemory(),
-    onRequest = () => {}, onLimited = () => {}, onConnection = () => {}, onListening = () => {}, tracer = null,
+    onRequest = () => {}, onLimited = () => {}, onConnection = () => {}, onListening = () => {}, tracer = null, memoryWaitMs = MEMORY_WAIT_MS,
   }: GatewayOptions) {
     this.#front = front ?? null
     this.#region = region
     this.#onRequest = onRequest
     this.#onLimited = onLimited
     this.#tracer = tracer
-    this.#waiting = waiting
     this.#limits = limits
     this.#proxies = new Proxies(limits.trustedProxies)
     this.#connections = new Connections({
@@ -178,6 +175,15 @@ class S3Gateway implements Gateway {
     })
     this.#intake = intake
     this.#gate = new IntakeGate(() => intake.pressure(), this.#exchanges)
+    this.#shares = new RequestShares({
+      scarcity: () => Math.max(this.#connections.scarcity, waiting() / MANY_REQUESTS_WAITING),
+      memoryScarcity: () => intake.pressure() / MEMORY_SCARCE_ABOVE,
+      mayWait: () => !this.#gate.closed,
+      waitMs: memoryWaitMs,
+      refused: () => {
+        onLimited('requests')
+      },
+    })
     this.#logger = logger
     this.#tickMs = tickMs ?? TICK_MS
     this.#now = clock ?? Date.now
@@ -203,8 +209,9 @@ class S3Gateway implements Gateway {
       clientAddress: (head) => this.#clientAddress(head),
       draining: () => this.#draining !== null,
       countFor: (app, head) => this.#countFor(app, head),
-      checkShare: (holder, operation) => {
-        this.#checkShare(holder, operation)
+      checkShare: async (holder, { carriesBytes }) => {
+        if (carriesBytes === true) await this.#shares.checkWithMemory(holder)
+        else this.#shares.check(holder)
       },
       documentMemory: this.#documentMemory,
       health: health ?? (() => ({ ok: true, body: { status: 'ok' } })),
@@ -303,7 +310,7 @@ class S3Gateway implements Gateway {
       },
       admit: (caller) => {
         const holder = outcome.holder = this.#countFor(caller, exchange.head)
-        this.#checkShare(holder, {})
+        this.#shares.check(holder)
         return this.#documentMemory.of(holder)
       },
       permissions: (caller) => callerOf(caller, caller === null ? ANONYMOUS : { ...ANONYMOUS, app: caller, authType: 'REST-HEADER', signedMs: startedMs }, {
@@ -314,20 +321,10 @@ class S3Gateway implements Gateway {
     const handled = span === null ? handle() : this.#tracer!.run(span, handle)
   }
 
-  #countFor(app: App | null, head: RequestHead): string {
-    const holder = app?.userId ?? app?.clientId ?? clientNetwork(this.#clientAddress(head))
+  #countFor(app: App | null, head: RequestHead): Holder {
+    const holder = app === null ? addressHolder(this.#clientAddress(head)) : userHolder(app)
     this.#shares.take(holder)
     return holder
-  }
-
-  /** @throws AnvilError SlowDown when something that the operation needs is scarce and the holder has more running requests than its share */
-  #checkShare(holder: string, { carriesBytes = false }: Pick<Operation, 'carriesBytes'>): void {
-    // Lack of memory refuses only requests that carry an object's bytes: all others need hardly any.
-    const memory = carriesBytes ? this.#intake.pressure() / MEMORY_SCARCE_ABOVE : 0
-    const scarcity = Math.max(this.#connections.scarcity, this.#waiting() / MANY_REQUESTS_WAITING, memory)
-    if (!this.#shares.exceeds(holder, scarcity)) return
-    this.#onLimited('requests')
-    throw new AnvilError('SlowDown', 'this client has too many requests under way')
   }
 
   /** Of the client behind trusted proxies. */

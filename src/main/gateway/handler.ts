@@ -64,7 +64,7 @@ export interface HandlerComponents {
   /** Counts the request for its client until all work for it has ended. Returns the holder: a user or an address. */
   countFor: (app: App | null, head: RequestHead) => string
   /** @throws AnvilError SlowDown when something that the operation needs is scarce and the holder has more than its share */
-  checkShare: (holder: string, operation: Pick<Operation, 'carriesBytes'>) => void
+  checkShare: (holder: string, operation: Pick<Operation, 'carriesBytes'>) => Promise<void>
   documentMemory: DocumentMemory
   health: () => GatewayHealth | Promise<GatewayHealth>
   ready: () => GatewayHealth | Promise<GatewayHealth>
@@ -197,7 +197,7 @@ export class RequestHandler {
     const authentication = operation.authenticates === true ? ANONYMOUS : await authenticate(head, query, signatures)
     this.#countForKey(authentication.app, outcome)
     const holder = outcome.holder = countFor(authentication.app, head)
-    checkShare(holder, operation)
+    await checkShare(holder, operation)
     const call = this.#call(exchange, context, outcome, {
       head: headers === head.headers ? head : { ...head, headers }, query, address, authentication, signatures, operation,
     })
@@ -237,7 +237,7 @@ export class RequestHandler {
     outcome.operation = 'IAM'
     // Until the signature is checked, the body counts for the address.
     const holder = outcome.holder = countFor(null, head)
-    checkShare(holder, {})
+    await checkShare(holder, {})
     return answerIam({
       head, body, directory, region, requestId, onlySts: answers === 'S3 and STS',
       documentMemory: documentMemory.of(holder),
@@ -260,9 +260,7 @@ export class RequestHandler {
     return new OperationCall({
       ...input,
       body: exchange.body,
-      checkShare: () => {
-        checkShare(holder, input.operation)
-      },
+      checkShare: () => checkShare(holder, input.operation),
       countForKey: (app) => {
         this.#countForKey(app, outcome)
       },
@@ -288,7 +286,7 @@ export class RequestHandler {
     const operation = { GET: getObject, HEAD: headObject }[head.method]
     if (operation === undefined) throw new S3Error('MethodNotAllowed', 405, 'The specified method is not allowed against this resource.')
     outcome.operation = 'WebsiteVisit'
-    checkShare(outcome.holder = countFor(null, head), operation)
+    await checkShare(outcome.holder = countFor(null, head), operation)
     const bucket = await directory.bucket(bucketName)
     if (bucket === null) throw noSuchBucket(bucketName)
     const signatures: AuthenticateContext = { directory, keys, region, nowMs: now(), bucketRegion: async () => bucket.region }

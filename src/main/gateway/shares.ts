@@ -23,8 +23,16 @@ export class Shares {
    */
   exceeds(holder: string, scarcity: number): boolean {
     if (scarcity <= 1) return false
-    const held = this.#held.get(holder) ?? 0
-    return held > ALWAYS_IN_SHARE && held > this.#currentLevel(scarcity)
+    const held = this.of(holder)
+    return held > ALWAYS_IN_SHARE && held > this.level(scarcity)
+  }
+
+  of(holder: string): number {
+    return this.#held.get(holder) ?? 0
+  }
+
+  get total(): number {
+    return this.#total
   }
 
   take(holder: string): void {
@@ -41,8 +49,8 @@ export class Shares {
     this.#changesUntilNewLevel--
   }
 
-  /** Computing the share looks at all holders. With n holders it is done once per n changes, so a request costs the same with many. */
-  #currentLevel(scarcity: number): number {
+  /** The fair share. Computing it looks at all holders. With n holders it is done once per n changes, so a request costs the same with many. */
+  level(scarcity: number): number {
     if (this.#changesUntilNewLevel <= 0) {
       this.#level = fairLevel(this.#held.values(), this.#total / scarcity)
       this.#changesUntilNewLevel = this.#held.size

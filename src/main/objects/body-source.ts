@@ -5,6 +5,7 @@ import { nativeError, nativeErrorKind, type Native, type ReadHandle } from '../.
 import type { BlobLayout, ObjectMetadata, ObjectPart } from '../metadata/contract.ts'
 import type { PlacementGroups } from '../placement/groups.ts'
 import type { BodySource } from './contract.ts'
+import { whenMemoryIsFree } from './memory-wait.ts'
 
 export interface BlobReading {
   native: Native
@@ -12,6 +13,8 @@ export interface BlobReading {
   groups: PlacementGroups
   /** The client's request that is answered with it. */
   requestId?: string
+  /** The request has got memory before, so it is not refused half way. @default false */
+  admitted?: boolean
 }
 
 /** Bytes that are in memory already. */
@@ -74,7 +77,7 @@ export class BlobRangeSource implements BodySource {
     for (;;) {
       if (this.#closed || this.#offset === this.#end) return 0
       try {
-        this.#handle ??= await this.#open()
+        this.#handle ??= await this.#open(this.#reading.admitted === true || this.#relocations > 0)
         if (this.#closed) {
           this.close()
           return 0
@@ -124,14 +127,14 @@ export class BlobRangeSource implements BodySource {
     const row = await metadata.blobs.get(this.#bucketId, this.#blob.blobId)
     if (row !== null) this.#blob.pgId = row.pgId
     await groups.reload(this.#blob.pgId)
-    return this.#open()
+    return this.#open(true)
   }
 
-  async #open(): Promise<ReadHandle> {
+  async #open(admitted: boolean): Promise<ReadHandle> {
     const { native, groups, requestId } = this.#reading
     await groups.ensure(this.#blob.pgId)
     try {
-      return native.openRead({
+      return await whenMemoryIsFree(() => native.openRead({
         bucketId: this.#bucketId,
         blobId: this.#blob.blobId,
         pgId: this.#blob.pgId,
@@ -142,7 +145,8 @@ export class BlobRangeSource implements BodySource {
         offset: this.#offset,
         length: this.#end - this.#offset,
         requestId,
-      })
+        admitted,
+      }))
     } catch (error) {
       throw nativeError(error)
     }
@@ -171,7 +175,7 @@ export class BlobRangeSource implements BodySource {
 
 /** A range over several parts, one after the other. The rows of the parts are read page by page, because there may be ten thousand. */
 export class PartsSource implements BodySource {
-  readonly #reading: BlobReading
+  #reading: BlobReading
   readonly #bucketId: BucketId
   readonly #uploadId: UploadId
   readonly #dataKey: Buffer
@@ -239,7 +243,9 @@ export class PartsSource implements BodySource {
     }
     const start = this.#offset - part.offset
     const end = Math.min(part.size, this.#end - part.offset)
-    return partSource(this.#reading, this.#bucketId, part, this.#dataKey, start, end)
+    const source = partSource(this.#reading, this.#bucketId, part, this.#dataKey, start, end)
+    this.#reading = { ...this.#reading, admitted: true }
+    return source
   }
 
   /** A server-side copy has taken these bytes. */

@@ -13,6 +13,7 @@ import type { Body, Checksum, Encryption, MissingShard } from '../metadata/contr
 import type { GroupLease, PlacementGroups } from '../placement/groups.ts'
 import { commitSealed, type SealedPlace } from './commit-sealed.ts'
 import type { BodySpec } from './contract.ts'
+import { whenMemoryIsFree } from './memory-wait.ts'
 
 export interface BodyWriterOptions {
   native: Native
@@ -66,7 +67,7 @@ export async function openBody(
   // AWS promises an MD5 only for some objects. With SSE-C nobody may rely on it.
   const md5 = options.etag === 'md5' && target.encryption !== 'c'
   try {
-    const handle = options.native.openUpload({
+    const handle = await whenMemoryIsFree(() => options.native.openUpload({
       bucketId: target.bucketId,
       blobId,
       pgId: lease?.group.id ?? 0,
@@ -85,7 +86,7 @@ export async function openBody(
       checksumTrailer: spec.checksum?.trailer === true ? `x-amz-checksum-${spec.checksum.algorithm}` : '',
       dataKey: target.dataKey,
       requestId: spec.requestId,
-    })
+    }))
     const place = { bucketId: target.bucketId, encrypted: target.dataKey.length > 0 }
     return new BodyWriter(options, place, handle, blobId, lease, spec.checksum?.algorithm ?? null, md5)
   } catch (error) {

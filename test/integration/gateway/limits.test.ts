@@ -23,7 +23,7 @@ const sockets: RawSocket[] = []
 
 before(async () => {
   harness = await startHarness({
-    clock: () => Date.now() + skewMs, tickMs: 20,
+    clock: () => Date.now() + skewMs, tickMs: 20, memoryWaitMs: 100,
     intake: { pressure: () => pressure, take: () => true, free: () => {} },
     limits: { connections: PLACES, minBodyBytesPerSec: 512, trustedProxies: [PROXY] },
     waiting: () => waiting,

@@ -102,8 +102,13 @@ impl Fetching {
 }
 
 impl Read {
-    /// Reserves memory for one stripe, or less while memory is short. Fails with SlowDown if there is none.
-    pub(crate) fn open(context: &Arc<Context>, options: ReadOptions) -> Result<Arc<Read>> {
+    /// Reserves memory for one stripe, or less while memory is short. Fails with SlowDown if there is none, unless the read
+    /// belongs to a request that was `admitted` before. Such a read waits like one that was released.
+    pub(crate) fn open(
+        context: &Arc<Context>,
+        options: ReadOptions,
+        admitted: bool,
+    ) -> Result<Arc<Read>> {
         let blob = &options.source;
         let end = options
             .offset
@@ -140,10 +145,13 @@ impl Read {
         };
         let fair = budget.free(Level::Admission) / share;
         let fair = (fair / MIN_PIECE_BYTES).max(1) * MIN_PIECE_BYTES;
-        let guarantee = context
-            .budget
-            .reserve(stripe.min(fair), Level::Admission)
-            .ok_or_else(|| Error::new(Kind::SlowDown, "not enough memory for another read now"))?;
+        let guarantee = budget.reserve(stripe.min(fair), Level::Admission);
+        if guarantee.is_none() && !admitted {
+            return Err(Error::new(
+                Kind::SlowDown,
+                "not enough memory for another read now",
+            ));
+        }
         Ok(Arc::new(Read {
             source,
             end,
@@ -156,7 +164,7 @@ impl Read {
                 waiting: VecDeque::new(),
                 waiting_bytes: 0,
                 held: Vec::new(),
-                guarantee: Some(guarantee),
+                guarantee,
                 failed: None,
             }),
         }))

@@ -1,6 +1,6 @@
 /**
- * Pauses all uploads while the memory for bodies is nearly used up. A single upload is paused when its sink is full, but the kernel
- * may then still hand over some MiB for its socket. With a thousand sockets, that would be more than the memory limit. So the gate
+ * Pauses all uploads while the memory for bodies is nearly used up. A single upload is paused when its sink is full, but it must
+ * still take what was read from its socket. With thousands of sockets, that could be more than the memory limit. So the gate
  * looks at the memory after each chunk, and pauses all sockets at once when little is left.
  */
 import type { KeptBytes } from './request-body.ts'

@@ -8,6 +8,7 @@
  *
  * What uWebSockets.js does by itself:
  * - It answers `Expect: 100-continue`.
+ * - It ignores a pause while reads fill its buffer, unless the addon limits them (`limitSocketReads`).
  * - It refuses HTTP/1.0 (505), heads over MAX_HEADERS_BYTES (431), and broken framing, a missing Host, or Transfer-Encoding together with
  *   Content-Length (400). These answers are short HTML pages, not S3's XML.
  * - It closes a connection on which a second request arrives before the first is answered. No S3 client does that.

@@ -2,8 +2,8 @@
  * The body of a request. uWebSockets.js hands over each chunk as it arrives, and reuses its memory when the callback returns. Chunks
  * that arrive before anybody reads the body are copied, and the socket is paused. `kept` counts these copies.
  *
- * A pause takes effect late: while uWS fills its read buffer of 512 KiB, it goes on reading from the same socket, some MiB at worst. So
- * a sink that is full must still take the chunks that come.
+ * A pause takes effect after the current read from the socket (rule `exact-pause`). One read may bring several chunks, so a sink that is
+ * full must still take the chunks that come.
  */
 import { AnvilError } from '../../../shared/errors.ts'
 import type { BodySink } from '../../objects/contract.ts'

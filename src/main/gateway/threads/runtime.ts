@@ -264,6 +264,8 @@ export function createGatewayRuntime(
       },
     },
   })
+  // The gateway has loaded uWebSockets.js (rule `exact-pause`).
+  native.limitSocketReads()
   return {
     inUse: () => [...storage.databases.values()].flatMap(({ groups }) => groups.inUse),
     oldestReadMs: () => runningReads.oldestMs(),

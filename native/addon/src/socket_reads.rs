@@ -1,0 +1,122 @@
+//! Makes uWebSockets.js obey a pause.
+//!
+//! When a `recv` fills its buffer of 512 KiB, uWebSockets.js reads from the same socket again at once, also if the socket
+//! was paused meanwhile. With a fast client, that goes on to the end of the body: all of it comes into memory, and the
+//! thread serves nobody else. The library has no option for this, and it does not tell which descriptor a request has.
+//!
+//! So its calls of `recv` go to [`short_recv`], which never fills the buffer. Only the library's own table of imported
+//! functions is changed. The rest of the process calls the C library as before.
+
+use std::ffi::{CStr, c_char, c_int, c_void};
+use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+
+use anvil_engine::Error;
+use napi_derive::napi;
+
+use crate::engine::engine;
+use crate::guard;
+
+/// Tags of an ELF file's dynamic section (elf.h).
+const DT_NULL: i64 = 0;
+const DT_PLTRELSZ: i64 = 2;
+const DT_STRTAB: i64 = 5;
+const DT_SYMTAB: i64 = 6;
+const DT_JMPREL: i64 = 23;
+
+/// `Elf64_Dyn`.
+#[repr(C)]
+struct Dynamic {
+    tag: i64,
+    value: usize,
+}
+
+/// `Elf64_Rela`.
+#[repr(C)]
+struct Relocation {
+    offset: usize,
+    /// The upper half is the number of the symbol.
+    info: usize,
+    addend: isize,
+}
+
+/// Limits how much uWebSockets.js reads from a socket at a time. The library must be loaded. Idempotent.
+#[napi]
+pub fn limit_socket_reads() -> napi::Result<()> {
+    guard::sync(|| {
+        let mut slot: Option<*mut usize> = None;
+        // SAFETY: the callback gets the type of pointer that it expects, and `slot` outlives the call.
+        unsafe { libc::dl_iterate_phdr(Some(find_in_uws), (&raw mut slot).cast()) };
+        let slot = slot.ok_or_else(|| {
+            Error::internal("uWebSockets.js is not loaded, or its call of recv cannot be replaced")
+        })?;
+        // SAFETY: the slot is an aligned, writable address in a library that the calling thread keeps loaded.
+        unsafe { AtomicUsize::from_ptr(slot) }.store(short_recv as *const () as usize, SeqCst);
+        Ok(())
+    })
+}
+
+unsafe extern "C" fn short_recv(
+    socket: c_int,
+    buffer: *mut c_void,
+    length: usize,
+    flags: c_int,
+) -> isize {
+    let most = engine().map_or(length, |engine| engine.socket_read_bytes());
+    // SAFETY: the caller's arguments, with a length that is not greater.
+    unsafe { libc::recv(socket, buffer, length.min(most), flags) }
+}
+
+/// Called for each loaded library until it returns 1.
+unsafe extern "C" fn find_in_uws(
+    library: *mut libc::dl_phdr_info,
+    _size: usize,
+    found: *mut c_void,
+) -> c_int {
+    // SAFETY: the dynamic linker passes the description of a loaded library, and `found` is the caller's `slot`.
+    unsafe {
+        let path = CStr::from_ptr((*library).dlpi_name).to_bytes();
+        let name = path.rsplit(|byte| *byte == b'/').next().unwrap_or(path);
+        if !(name.starts_with(b"uws") && name.ends_with(b".node")) {
+            return 0;
+        }
+        *found.cast::<Option<*mut usize>>() = import_slot(&*library, c"recv");
+    }
+    1
+}
+
+/// Where a library keeps the address of a function that it imports. `None` if it has no such place, or may not write to it.
+///
+/// # Safety
+/// `library` must describe a loaded library.
+unsafe fn import_slot(library: &libc::dl_phdr_info, function: &CStr) -> Option<*mut usize> {
+    let base = library.dlpi_addr as usize;
+    // SAFETY: all addresses and lengths are those that the dynamic linker itself uses for this library.
+    unsafe {
+        let segments = std::slice::from_raw_parts(library.dlpi_phdr, library.dlpi_phnum.into());
+        let segment = |kind: u32| segments.iter().find(|segment| segment.p_type == kind);
+        let dynamic = (base + segment(libc::PT_DYNAMIC)?.p_vaddr as usize) as *const Dynamic;
+        let value = |tag: i64| {
+            (0..)
+                .map(|index| &*dynamic.add(index))
+                .take_while(|entry| entry.tag != DT_NULL)
+                .find(|entry| entry.tag == tag)
+                .map(|entry| entry.value)
+        };
+        // glibc has added the base already, unless the section is read-only.
+        let address = |tag: i64| value(tag).map(|at| if at < base { base + at } else { at });
+        let symbols = address(DT_SYMTAB)? as *const libc::Elf64_Sym;
+        let names = address(DT_STRTAB)? as *const c_char;
+        let imports = std::slice::from_raw_parts(
+            address(DT_JMPREL)? as *const Relocation,
+            value(DT_PLTRELSZ)? / size_of::<Relocation>(),
+        );
+        let import = imports.iter().find(|import| {
+            let name = (*symbols.add(import.info >> 32)).st_name as usize;
+            CStr::from_ptr(names.add(name)) == function
+        })?;
+        let is_read_only = segment(libc::PT_GNU_RELRO).is_some_and(|part| {
+            (part.p_vaddr..part.p_vaddr + part.p_memsz).contains(&(import.offset as u64))
+        });
+        (!is_read_only).then_some((base + import.offset) as *mut usize)
+    }
+}

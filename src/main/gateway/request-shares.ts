@@ -1,0 +1,92 @@
+/**
+ * The running requests of each client, and who is refused when something gets scarce. Tenants share first, and then the users
+ * of a tenant share what the tenant has. So a tenant gets nothing more by making more users or keys.
+ */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { AnvilError } from '../../shared/errors.ts'
+import {
+  ALWAYS_IN_SHARE, ALWAYS_IN_TENANT_SHARE, MAX_WAITING_FOR_MEMORY, MEMORY_RETRY_MS,
+} from '../../shared/limits.ts'
+import { groupOf, type Holder } from './holder.ts'
+import { Shares } from './shares.ts'
+
+/** Each scarcity is what is in use, divided by the amount above which shares count. */
+export interface RequestSharesOptions {
+  /** Of what all requests need: connections, and the database. */
+  scarcity: () => number
+  /** Of the memory for the bytes of objects. */
+  memoryScarcity: () => number
+  /** False while all uploads are paused: then the memory that waiting requests hold is needed. */
+  mayWait: () => boolean
+  /** How long a request waits for memory. */
+  waitMs: number
+  refused: () => void
+}
+
+export class RequestShares {
+  readonly #options: RequestSharesOptions
+  /** Tenants, and the addresses of anonymous clients. */
+  readonly #groups = new Shares()
+  /** The holders of each group that has running requests. */
+  readonly #members = new Map<string, Shares>()
+  #waiting = 0
+
+  constructor(options: RequestSharesOptions) {
+    this.#options = options
+  }
+
+  take(holder: Holder): void {
+    const group = groupOf(holder)
+    this.#groups.take(group)
+    let members = this.#members.get(group)
+    if (members === undefined) this.#members.set(group, (members = new Shares()))
+    members.take(holder)
+  }
+
+  give(holder: Holder): void {
+    const group = groupOf(holder)
+    this.#groups.give(group)
+    if (this.#groups.of(group) === 0) this.#members.delete(group)
+    else this.#members.get(group)!.give(holder)
+  }
+
+  /** For requests that need hardly any memory. @throws AnvilError SlowDown */
+  check(holder: Holder): void {
+    if (this.#exceeds(holder, this.#options.scarcity())) throw this.#refusal()
+  }
+
+  /**
+   * For requests that carry the bytes of an object. A client that is alone waits for memory instead of being refused (rule
+   * `lone-clients`). A waiting request holds some memory, so it is refused as soon as another client comes.
+   * @throws AnvilError SlowDown
+   */
+  async checkWithMemory(holder: Holder): Promise<void> {
+    this.check(holder)
+    const { memoryScarcity, mayWait, waitMs } = this.#options
+    for (let waitedMs = 0; this.#exceeds(holder, memoryScarcity()); waitedMs += MEMORY_RETRY_MS) {
+      const hasRoom = this.#waiting < MAX_WAITING_FOR_MEMORY && mayWait()
+      if (!hasRoom || !this.#isAlone(holder) || waitedMs >= waitMs) throw this.#refusal()
+      this.#waiting++
+      await sleep(MEMORY_RETRY_MS)
+      this.#waiting--
+    }
+  }
+
+  #isAlone(holder: Holder): boolean {
+    return this.#members.get(groupOf(holder))?.of(holder) === this.#groups.total
+  }
+
+  #exceeds(holder: Holder, scarcity: number): boolean {
+    const group = groupOf(holder)
+    if (!this.#groups.exceeds(group, scarcity)) return false
+    const members = this.#members.get(group)!
+    const held = members.of(holder)
+    if (held <= ALWAYS_IN_SHARE && members.total <= ALWAYS_IN_TENANT_SHARE) return false
+    return held > members.level(members.total / this.#groups.level(scarcity))
+  }
+
+  #refusal(): AnvilError {
+    this.#options.refused()
+    return new AnvilError('SlowDown', 'this client has too many requests under way')
+  }
+}

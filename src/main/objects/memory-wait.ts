@@ -1,0 +1,16 @@
+/** New uploads and reads wait for memory. Most of it is in use only until the drives or the clients have caught up. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { MEMORY_RETRY_MS, MEMORY_WAIT_MS } from '../../shared/limits.ts'
+import { nativeErrorKind } from '../../shared/native.ts'
+
+/** Calls `open` until the addon has memory for it (rule `lone-clients`). @throws what `open` throws; SlowDown after MEMORY_WAIT_MS */
+export async function whenMemoryIsFree<Handle>(open: () => Handle): Promise<Handle> {
+  for (let waitedMs = 0; ; waitedMs += MEMORY_RETRY_MS) {
+    try {
+      return open()
+    } catch (error) {
+      if (nativeErrorKind(error) !== 'SlowDown' || waitedMs >= MEMORY_WAIT_MS) throw error
+    }
+    await sleep(MEMORY_RETRY_MS)
+  }
+}
