@@ -167,6 +167,12 @@ export const MAX_DOCUMENT_BYTES_PER_KEY = 16 * MIB
 export const MAX_DOCUMENT_BYTES_PER_TENANT = 64 * MIB
 /** Lines of access logs that a node keeps in memory until they are written. More are dropped. */
 export const MAX_ACCESS_LOG_BYTES = 16 * MIB
+/** What a line of an access log repeats of the URL, and of a header. */
+export const MAX_LOGGED_URI_CHARS = 8 * KIB
+export const MAX_LOGGED_HEADER_CHARS = 2 * KIB
+/** The log of a node: so many warnings or errors of one kind at once in each thread, and then one in this time. */
+export const LOG_BURST_LINES = 60
+export const LOG_REPEAT_MS = 1000
 /** So many requests or connections are never more than a client's share: who does a few things at a time is not the greedy one. */
 export const ALWAYS_IN_SHARE = 8
 /** That holds for the users of a tenant only up to so many requests together: a tenant can make any number of users. */

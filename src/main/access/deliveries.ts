@@ -16,6 +16,8 @@ export interface Delivery {
   source: Pick<OwnedBucket, 'name' | 'tenantId'>
   target: OwnedBucket
   key: string
+  /** Whoever has set it up could not write to the target. Then the policy must go on allowing it. */
+  byPolicy?: boolean | undefined
 }
 
 /** What the policy of the target says. */
@@ -31,8 +33,8 @@ export function deliveryVerdict({ service, source, target, key }: Delivery): Ver
   }) ?? 'none'
 }
 
-/** Inside a tenant, the policy need not allow a delivery: whoever has set it up could write there. It can still deny it. */
+/** Inside a tenant, the policy need not allow a delivery if whoever has set it up could write there. It can still deny it. */
 export function mayDeliver(delivery: Delivery): boolean {
   const verdict = deliveryVerdict(delivery)
-  return verdict === 'allow' || (verdict !== 'deny' && delivery.source.tenantId === delivery.target.tenantId)
+  return verdict === 'allow' || (verdict !== 'deny' && delivery.byPolicy !== true && delivery.source.tenantId === delivery.target.tenantId)
 }

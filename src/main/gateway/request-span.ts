@@ -1,4 +1,5 @@
 /** The span of a request, with the names that OpenTelemetry has for HTTP and S3: https://opentelemetry.io/docs/specs/semconv/http/http-spans/ */
+import { withoutUrlSecrets } from '../../shared/url-secrets.ts'
 import type { Span } from '../observability/tracing.ts'
 import type { Outcome } from './handler.ts'
 import type { Exchange } from './http/exchange.ts'
@@ -12,10 +13,10 @@ export function endRequestSpan(
   span.end(operation, {
     'http.request.method': head.method,
     // Never add the query or other headers: they have signatures, session tokens and SSE-C keys.
-    'url.path': head.rawPath,
+    'url.path': withoutUrlSecrets(head.rawPath),
     'url.scheme': head.secure ? 'https' : 'http',
     'client.address': clientAddress,
-    'user_agent.original': head.headers.get('user-agent') ?? '',
+    'user_agent.original': withoutUrlSecrets(head.headers.get('user-agent') ?? ''),
     'aws.request_id': requestId,
     ...(bucketName === '' ? {} : { 'aws.s3.bucket': bucketName }),
     ...(tenantId === null ? {} : { 'anvil.tenant': tenantId }),

@@ -42,6 +42,7 @@ import type {
   PartsPage, PutObjectRequest, PutObjectResult, RenameObjectRequest, ReplicaName, Tags, UploadPartCopyRequest, UploadPartRequest, UploadPartResult, VersionLock,
 } from './contract.ts'
 import { newDataKey } from './encryption.ts'
+import { checkNotFull } from './full-bucket.ts'
 import { defaultLock, lockOf } from './object-lock.ts'
 import { MultipartUploads, type MultipartOptions } from './multipart.ts'
 import { headObject, ObjectReader } from './reader.ts'
@@ -150,6 +151,7 @@ export class AnvilObjectStore implements ObjectStore {
   }
 
   async writeObject({ bucket, key, contentType, encryption = { kind: 'bucket-default' } }: OwnObject, chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<PutObjectResult> {
+    await checkNotFull(this.#options.directory, bucket)
     const sink = await this.of(bucket).putObject({
       bucket, key, headers: { 'content-type': contentType }, userMetadata: {}, storageClass: 'STANDARD', encryption, condition: {},
       body: { contentLength: -1, awsChunked: null, expectSha256: '', expectMd5: '', checksum: null },

@@ -1,6 +1,8 @@
 /** The node's log: lines of JSON (pino), or readable lines on a terminal. Secrets are never logged. */
 import { isatty } from 'node:tty'
-import { pino, type Logger } from 'pino'
+import { type DestinationStream, pino, type Logger, type LoggerOptions } from 'pino'
+import { withoutUrlSecrets } from '../../shared/url-secrets.ts'
+import { LogLimit } from './log-limit.ts'
 
 export type { Logger } from 'pino'
 
@@ -18,8 +20,30 @@ export function levelOf(filter: string): string {
 /** Fields that could bring a secret into the log by mistake. */
 const REDACT = ['secret', 'secrets', 'password', 'authorization', 'connectionString', 'jwtSecret', 'encryptionKeys', '*.secret', '*.secrets', '*.password', '*.authorization', '*.connectionString']
 
-export function createLogger(filter: string): Logger {
-  const options = { level: levelOf(filter), redact: { paths: REDACT, censor: '[secret]' }, base: null, timestamp: pino.stdTimeFunctions.isoTime }
+/** pino's number for the level `warn`. */
+const WARN = 40
+const MAX_SENT_CHARS = 2048
+
+/** For fields that repeat what a client has sent. */
+const sent = (value: unknown): unknown => (typeof value === 'string' ? withoutUrlSecrets(value.slice(0, MAX_SENT_CHARS)) : value)
+
+/** @param destination @default standard output */
+export function createLogger(filter: string, destination?: DestinationStream): Logger {
+  const limit = new LogLimit()
+  const options: LoggerOptions = {
+    level: levelOf(filter), redact: { paths: REDACT, censor: '[secret]' }, base: null, timestamp: pino.stdTimeFunctions.isoTime,
+    serializers: { path: sent, resource: sent },
+    hooks: {
+      logMethod(args, write, level) {
+        const [fields, message] = args as unknown as [{ tenantId?: number }, unknown]
+        if (typeof message !== 'string') return write.apply(this, args)
+        const leftOut = level < WARN ? 0 : limit.admit(message, fields.tenantId, performance.now())
+        // A terminal shows the message as it is. A name that a client has chosen must not begin another line there.
+        if (leftOut !== null) write.call(this, leftOut === 0 ? fields : { ...fields, leftOut }, message.replace(/\p{Cc}+/gu, ' '))
+      },
+    },
+  }
+  if (destination !== undefined) return pino(options, destination)
   if (!isatty(1)) return pino(options, pino.destination({ fd: 1, sync: true }))
   return pino({
     ...options,

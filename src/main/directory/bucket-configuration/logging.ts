@@ -10,6 +10,8 @@ export interface Logging {
    * requests or that of the delivery. @default SimplePrefix
    */
   keyFormat?: 'SimplePrefix' | 'EventTime' | 'DeliveryTime'
+  /** Whoever has set it could not write to the target, so only the target's policy allows the log. */
+  byPolicy?: true
 }
 
 export const logging: ConfigurationKind<Logging> = {

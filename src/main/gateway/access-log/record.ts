@@ -1,6 +1,8 @@
 /** One line of an access log: https://docs.aws.amazon.com/AmazonS3/latest/userguide/LogFormat.html */
+import { MAX_LOGGED_HEADER_CHARS, MAX_LOGGED_URI_CHARS } from '../../../shared/limits.ts'
+import { withoutUrlSecrets } from '../../../shared/url-secrets.ts'
 import { canonicalIdOf, principalOf } from '../../access/index.ts'
-import type { App, Bucket } from '../../directory/contract.ts'
+import type { Bucket } from '../../directory/contract.ts'
 import type { Authentication } from '../auth/authenticate.ts'
 import { S3_OPERATIONS, type S3OperationName } from '../catalogue.ts'
 import type { S3Error } from '../errors.ts'
@@ -47,31 +49,52 @@ const NONE = '-'
 export function recordLine(request: LoggedRequest): string {
   const { bucket, head, authentication, status, sentBytes, startedMs, endedMs } = request
   const app = authentication?.app ?? null
-  const query = head.rawQuery === '' ? '' : `?${head.rawQuery.replace(SIGNATURE, '$1REDACTED')}`
+  const { uri, referer, userAgent, host } = fieldsOfHead(head)
   return `${[
-    ownerId(bucket.tenantId), bucket.name, `[${timeText(Math.floor(startedMs / 1000))}]`, request.clientAddress, app === null ? NONE : requester(app), request.requestId,
-    request.operation, orNone(uriEncodePath(request.key)), quoted(`${head.method} ${head.rawPath}${query} HTTP/1.1`), orNone(status), orNone(request.error),
+    ownerId(bucket.tenantId), bucket.name, `[${timeText(Math.floor(startedMs / 1000))}]`, plain(request.clientAddress), app === null ? NONE : plain(principalOf(app).arn), request.requestId,
+    request.operation, orNone(sent(uriEncodePath(request.key), MAX_LOGGED_URI_CHARS)), uri, orNone(status), orNone(request.error),
     orNone(sentBytes), request.objectBytes ?? NONE, Math.max(0, endedMs - startedMs), request.turnAroundMs ?? NONE,
-    quoted(orNone(head.headers.get('referer'))), quoted(orNone(head.headers.get('user-agent'))), orNone(printable(request.versionId)), request.hostId,
+    referer, userAgent, plain(sent(request.versionId)), request.hostId,
     app === null ? NONE : authentication?.version2 === true ? 'SigV2' : 'SigV4',
     // The HTTP server does not tell the cipher suite.
-    NONE, AUTH_TYPES[authentication?.authType ?? 'none'], orNone(printable(head.headers.get('host') ?? '').replaceAll(' ', '%20')),
+    NONE, AUTH_TYPES[authentication?.authType ?? 'none'], host,
     // The version of TLS, an access point, whether an ACL was needed, and AWS's region of the client.
     NONE, NONE, NONE, NONE,
   ].join(' ')}\n`
 }
 
-/** The log can be read by others than the caller, and a signed URL may still be valid then. */
-const SIGNATURE = /((?:^|&)(?:X-Amz-Signature|Signature|X-Amz-Security-Token)=)[^&]*/gi
+let lastHead: { head: RequestHead; fields: Record<'uri' | 'referer' | 'userAgent' | 'host', string> } | null = null
+
+/** One DeleteObjects makes a thousand lines with the same head. */
+function fieldsOfHead(head: RequestHead): NonNullable<typeof lastHead>['fields'] {
+  if (lastHead?.head === head) return lastHead.fields
+  const { method, rawPath, rawQuery, headers } = head
+  const host = headers.get('host') ?? ''
+  const fields = {
+    uri: quoted(`${method} ${sent(rawQuery === '' ? rawPath : `${rawPath}?${rawQuery}`, MAX_LOGGED_URI_CHARS)} HTTP/1.1`),
+    referer: quoted(orNone(sent((headers.get('referer') ?? '').replace(USER_AND_PASSWORD, '$1')))),
+    userAgent: quoted(orNone(sent(headers.get('user-agent') ?? ''))),
+    host: IPV6_HOST.test(host) ? host : plain(sent(host)),
+  }
+  lastHead = { head, fields }
+  return fields
+}
+
+const USER_AND_PASSWORD = /^(\w+:\/\/)[^/?#]*@/
+const IPV6_HOST = /^\[[\da-f:.]{2,45}\](:\d{1,5})?$/i
 
 const AUTH_TYPES = { 'REST-HEADER': 'AuthHeader', 'REST-QUERY-STRING': 'QueryString', POST: NONE, none: NONE }
 
-const requester = (app: App): string => printable(principalOf(app).arn).replaceAll(' ', '%20')
 const orNone = (value: string | number | undefined): string => (value === undefined || value === '' || value === 0 ? NONE : String(value))
-const quoted = (text: string): string => `"${printable(text)}"`
+const sent = (text: string, mostChars = MAX_LOGGED_HEADER_CHARS): string => withoutUrlSecrets(text.slice(0, mostChars))
 
-/** Clients choose much of a line. So no text may end its field or its line. */
-const printable = (text: string): string => (/^[ !#-~]*$/.test(text) ? text : text.replace(/[^ !#-~]/gu, (character) => [...Buffer.from(character)].map((byte) => `%${byte.toString(16).toUpperCase().padStart(2, '0')}`).join('')))
+/**
+ * Clients choose much of a line, so no text may end its field or its line. A backslash would hide the closing quote from
+ * some readers, and a bracket begins a field like that of the time.
+ */
+const quoted = (text: string): string => `"${text.replace(/[^ -~]+|["\\]+/g, percentEncoded)}"`
+const plain = (text: string): string => orNone(text.replace(/[^!-~]+|["\\[\]]+/g, percentEncoded))
+const percentEncoded = (text: string): string => Buffer.from(text).toString('hex').toUpperCase().replace(/../g, '%$&')
 
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec']
 
@@ -103,7 +126,7 @@ export function operationText(name: string, method: string, key: string): string
   const subResource = /\?([\w-]+)(?!=|[\w-])/.exec(request ?? '')?.[1]
   const resource = subResource === undefined ? (ofKey ? 'OBJECT' : 'BUCKET') : (RESOURCES[subResource] ?? subResource.toUpperCase().replaceAll('-', '_'))
   const isCopy = request?.endsWith(' x-amz-copy-source') === true
-  return `REST.${isCopy ? 'COPY' : printable(method)}.${ofKey && resource === 'TAGGING' ? 'OBJECT_TAGGING' : resource}`
+  return `REST.${isCopy ? 'COPY' : plain(method)}.${ofKey && resource === 'TAGGING' ? 'OBJECT_TAGGING' : resource}`
 }
 
 /** The size of the whole object that an answer is about. */

@@ -1,15 +1,13 @@
 /** PutBucketLogging and GetBucketLogging. access-log/ writes the logs. */
 import { MAX_LOG_PREFIX_BYTES } from '../../../shared/limits.ts'
 import { deliveryVerdict } from '../../access/index.ts'
-import type { Bucket } from '../../directory/contract.ts'
-import { logKey, newLogId } from '../access-log/access-log.ts'
+import { logKey } from '../access-log/access-log.ts'
+import { type Logging, newLogId } from '../access-log/waiting-lines.ts'
 import { invalidArgument, malformedXml, notImplemented, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import { child, childText, parseXml, type XmlElement } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import type { Call, Operation } from './operation.ts'
-
-type Logging = NonNullable<Bucket['configuration']['logging']>
 
 export const putBucketLogging: Operation = {
   name: 'PutBucketLogging',
@@ -19,8 +17,7 @@ export const putBucketLogging: Operation = {
     const root = parseXml(await call.readDocument())
     if (root.name !== 'BucketLoggingStatus') throw malformedXml()
     const enabled = child(root, 'LoggingEnabled')
-    const logging = enabled === undefined ? null : parseLogging(enabled)
-    if (logging !== null) await checkTarget(call, logging)
+    const logging = enabled === undefined ? null : await withCheckedTarget(call, parseLogging(enabled))
     await call.directory.configureBucket(call.bucket.id, 'logging', logging === null ? null : JSON.stringify(logging))
     return emptyAnswer(200)
   },
@@ -49,7 +46,7 @@ function parseLogging(enabled: XmlElement): Logging {
 }
 
 /** @throws S3Error InvalidTargetBucketForLogging, CrossLocationLoggingProhibited */
-async function checkTarget(call: Call, logging: Logging): Promise<void> {
+async function withCheckedTarget(call: Call, logging: Logging): Promise<Logging> {
   const { bucket: source } = call
   const target = await call.directory.bucket(logging.target)
   if (target === null) throw invalidTarget('The target bucket for logging does not exist', logging)
@@ -57,9 +54,11 @@ async function checkTarget(call: Call, logging: Logging): Promise<void> {
   if (target.region !== source.region) throw new S3Error('CrossLocationLoggingProhibited', 403, 'Cross S3 location logging not allowed.')
   const key = logKey(logging, source, call.now(), newLogId())
   const verdict = deliveryVerdict({ service: 'logging.s3.amazonaws.com', source, target, key })
-  if (verdict === 'deny' || (verdict !== 'allow' && !call.allows('s3:PutObject', target, key))) {
+  const mayWrite = call.allows('s3:PutObject', target, key)
+  if (verdict === 'deny' || (verdict !== 'allow' && !mayWrite)) {
     throw invalidTarget('You must be allowed to write to the target bucket with this prefix, or its policy must allow logging.s3.amazonaws.com to do it', logging)
   }
+  return mayWrite ? logging : { ...logging, byPolicy: true }
 }
 
 const invalidTarget = (message: string, { target }: Logging): S3Error =>

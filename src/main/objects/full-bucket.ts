@@ -1,0 +1,16 @@
+/** Quotas also hold for what Anvil itself writes into a bucket. Otherwise, a tenant could fill the drives with inventories. */
+import { AnvilError } from '../../shared/errors.ts'
+import type { Bucket, Directory } from '../directory/contract.ts'
+
+/** @throws AnvilError QuotaExceeded if the bucket or its tenant has reached a quota, MetadataUnavailable */
+export async function checkNotFull(directory: Pick<Directory, 'held'>, bucket: Bucket): Promise<void> {
+  const quotas = { bucket: bucket.configuration.quota, tenant: bucket.tenantQuota }
+  if (quotas.bucket === undefined && quotas.tenant === undefined) return
+  const held = await directory.held(bucket)
+  for (const holder of ['bucket', 'tenant'] as const) {
+    for (const limit of ['bytes', 'objects'] as const) {
+      const most = quotas[holder]?.[limit] ?? Infinity
+      if (held[holder][limit] >= most) throw new AnvilError('QuotaExceeded', `The ${holder} may hold ${most} ${limit}, and is full.`)
+    }
+  }
+}
