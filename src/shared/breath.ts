@@ -5,12 +5,16 @@ const LONGEST_MS = 10
 
 export class Breath {
   #beganMs = performance.now()
+  #turn: Promise<void> | null = null
 
-  /** Call it often. It waits for the next turn of the event loop if this one has taken long. */
+  /** Call it often. It waits for the next turn of the event loop if this one has taken long. Several loops may share one. */
   async take(): Promise<void> {
-    if (performance.now() - this.#beganMs < LONGEST_MS) return
-    await turn()
-    this.#beganMs = performance.now()
+    while (performance.now() - this.#beganMs >= LONGEST_MS) {
+      await (this.#turn ??= turn().then(() => {
+        this.#turn = null
+        this.#beganMs = performance.now()
+      }))
+    }
   }
 }
 

@@ -7,13 +7,26 @@ export const INVENTORY_FIELDS = [
 ] as const
 export type InventoryField = (typeof INVENTORY_FIELDS)[number]
 
+export interface InventoryTarget {
+  bucket: string
+  /** As the client gave it. */
+  prefix?: string
+  /** The owner that the client expects. */
+  account?: string
+  /** The tenant that had the bucket when the inventory was set up. Earlier versions did not note it. */
+  owner?: number
+  /** Only without `owner`: the inventory was set up at this time, or earlier. @default when the bucket's inventories were changed last */
+  chosenMs?: number | undefined
+  /** Whoever has set it up could not write to the bucket, so only the bucket's policy allows the inventory. */
+  byPolicy?: true
+}
+
 export interface InventoryConfiguration {
   id: string
   enabled: boolean
   /** Of the keys that are listed. */
   prefix?: string
-  /** `prefix` as the client gave it; `account` is only given back. */
-  target: { bucket: string; prefix?: string; account?: string }
+  target: InventoryTarget
   format: 'CSV' | 'Parquet'
   /** Of the inventory itself. @default that of the target */
   encryption?: { kind: 's3' } | { kind: 'kms'; key: string }

@@ -51,6 +51,8 @@ export const GIVEN_UP_AT_ONCE = 100_000
 export const MAX_NOTIFICATION_RULES = 100
 /** S3: the name that a client gives to a rule. */
 export const MAX_RULE_ID_CHARS = 255
+/** S3: an ARN in a configuration, such as that of a role or a KMS key. */
+export const MAX_ARN_CHARS = 2048
 /** S3: inventories of a bucket, and those of one page of their list. */
 export const MAX_INVENTORIES = 1000
 export const MAX_LISTED_INVENTORIES = 100

@@ -4,6 +4,18 @@ export interface NotificationTarget {
   kind: 'webhook' | 'nats' | 'kafka'
   /** It may contain a secret: never log it. */
   url: string
+  /** Names of the tenants whose buckets may use it, or `*` (ANVIL_NOTIFY_TENANTS). @default the first tenant */
+  tenants?: readonly string[]
+}
+
+/** The tenant that a deployment begins with. Its users are the operators. */
+const FIRST_TENANT = 'default'
+
+/** Whether a bucket may send its events to the target. Where there is only one tenant, the first tenant is that one. */
+export function mayNotify({ tenants }: NotificationTarget, { tenant }: { tenant?: { name: string; isOnly: boolean } }): boolean {
+  if (tenant === undefined) return false
+  if (tenants === undefined) return tenant.name === FIRST_TENANT || tenant.isOnly
+  return tenants.includes('*') || tenants.includes(tenant.name)
 }
 
 /** Whose events they are in the regional database. */

@@ -70,7 +70,7 @@ async function statements(t: TestContext, count: number): Promise<Record<Kind, n
   for (const self of nodes) {
     const watch = new RegionWatch({ databases: () => [metadata], self, nodes: () => nodes, drives: () => count, tell: () => {}, logger, settledMs: 0 })
     const work = new BackgroundWork(logger, () => count, watch)
-    work.start(waitingNotifications({ metadata, targets: [], limit: 1, logger }))
+    work.start(waitingNotifications({ metadata, directory, region: '', targets: [], limit: 1, logger }))
     work.start(shardRepair({ metadata, native: {} as Native, groups: {} as PlacementGroups, logger, drives: () => [] }))
     work.start(orphans({ metadata: ofOrphans, guard, nodes: () => count }))
     work.start(replication({ directory, region: '', logger } as unknown as ReplicationOptions))

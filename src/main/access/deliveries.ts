@@ -1,6 +1,7 @@
 /** S3 itself writes access logs and inventories into buckets. Policies name the service that does it. */
+import type { InventoryTarget } from '../../shared/inventory.ts'
 import type { Policy, Verdict } from './policy.ts'
-import { accountOf } from './principal.ts'
+import { accountOf, canonicalIdOf } from './principal.ts'
 
 export type DeliveringService = 'logging.s3.amazonaws.com' | 's3.amazonaws.com'
 
@@ -37,4 +38,14 @@ export function deliveryVerdict({ service, source, target, key }: Delivery): Ver
 export function mayDeliver(delivery: Delivery): boolean {
   const verdict = deliveryVerdict(delivery)
   return verdict === 'allow' || (verdict !== 'deny' && delivery.byPolicy !== true && delivery.source.tenantId === delivery.target.tenantId)
+}
+
+/** Anybody can take the name of a deleted bucket. Says whether the bucket that has the name now belongs to the tenant that was meant. */
+export function isChosenTarget(
+  { account = '', owner, chosenMs = 0 }: InventoryTarget, source: { tenantId: number }, target: { tenantId: number; createdMs: number },
+): boolean {
+  const { tenantId } = target
+  if (account !== '') return account === accountOf(tenantId) || account === canonicalIdOf(tenantId)
+  if (owner !== undefined) return owner === tenantId
+  return tenantId === source.tenantId || target.createdMs <= chosenMs
 }

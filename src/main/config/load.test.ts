@@ -279,3 +279,10 @@ test('threads follow the cores', () => {
     { gatewayThreads: 8, workers: 12 },
   ])
 })
+
+test('ANVIL_NOTIFY_TENANTS names only targets that there are', () => {
+  const ANVIL_NOTIFY_TARGETS = 'a=http://x.test,b=http://y.test'
+  const { notificationTargets } = config({ ANVIL_NOTIFY_TARGETS, ANVIL_NOTIFY_TENANTS: 'a=shop, a=default, b=*' })
+  assert.deepEqual(notificationTargets.map(({ tenants }) => tenants), [['shop', 'default'], ['*']])
+  for (const text of ['c=shop', 'a', 'a=']) assert.ok(mistakes({ ANVIL_NOTIFY_TARGETS, ANVIL_NOTIFY_TENANTS: text })['ANVIL_NOTIFY_TENANTS'])
+})

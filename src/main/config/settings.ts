@@ -17,6 +17,7 @@
 import { join, resolve } from 'node:path'
 import { OBJECT_OWNERSHIPS, type ObjectOwnership } from '../../shared/acl.ts'
 import { DEFAULT_CLIENT_CONNECTIONS, DEFAULT_MIN_BODY_BYTES_PER_SEC, MAX_DRIVES_PER_NODE, MIB } from '../../shared/limits.ts'
+import type { NotificationTarget } from '../../shared/notification-target.ts'
 import type { OidcClient } from '../../shared/oidc-client.ts'
 import type { GeneratedSecrets } from '../secrets/generated.ts'
 import { publicAddrsOf, publicUrlOf } from './addresses.ts'
@@ -185,10 +186,7 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
       group: 'Security', meaning: 'OpenID Connect providers whose tokens tenants may accept for roles: their issuer URLs, separated by commas, such as `https://id.example.org/realms/main` ([iam](iam.md)). The same on every node.',
       shown: 'none', read: (text) => form.listOf(text, form.issuerUrl), unset: [],
     }), ...oidcClients.map(({ issuer }) => issuer)])],
-    notificationTargets: setting('ANVIL_NOTIFY_TARGETS', {
-      group: 'Network', meaning: 'Where buckets can send notifications: names with URLs, separated by commas, such as `orders=https://SECRET@hooks.example.org/orders` ([notifications](notifications.md)). The same on every node of a region.',
-      shown: 'none', read: form.notificationTargets, unset: [], secret: true,
-    }),
+    notificationTargets: notificationTargets(setting),
     publicGrpcAddr: setting('PUBLIC_GRPC_ADDR', {
       group: 'Network', meaning: 'The URL at which others reach gRPC.', shown: 'the address of this host', read: form.webUrl, unset: publicUrlOf(grpc, tls !== null, facts),
     }),
@@ -322,4 +320,19 @@ const MOST_GATEWAY_THREADS = 16
 export function threadDefaults(cores: number): { gatewayThreads: number; workers: number } {
   const gatewayThreads = cores <= 2 ? 0 : Math.min(MOST_GATEWAY_THREADS, Math.floor(cores / 2))
   return { gatewayThreads, workers: cores - Math.floor(cores / 4) }
+}
+
+function notificationTargets(setting: ReadSetting): NotificationTarget[] {
+  const targets = setting<NotificationTarget[]>('ANVIL_NOTIFY_TARGETS', {
+    group: 'Network', meaning: 'Where buckets can send notifications: names with URLs, separated by commas, such as `orders=https://SECRET@hooks.example.org/orders` ([notifications](notifications.md)). The same on every node of a region.',
+    shown: 'none', read: form.notificationTargets, unset: [], secret: true,
+  })
+  const allowed = setting<{ target: string; tenant: string }[]>('ANVIL_NOTIFY_TENANTS', {
+    group: 'Network', meaning: 'Which tenants may use which notification target, such as `orders=shop,orders=default,audit=*` ([notifications](notifications.md#whose-a-target-is)). The same on every node of a region.',
+    shown: 'each target is for the tenant `default`', read: (text) => form.listOf(text, (item) => form.targetTenant(item, targets)), unset: [],
+  })
+  return targets.map((target) => {
+    const tenants = allowed.filter((one) => one.target === target.name).map(({ tenant }) => tenant)
+    return tenants.length === 0 ? target : { ...target, tenants }
+  })
 }

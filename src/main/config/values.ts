@@ -157,6 +157,13 @@ export function notificationTargets(text: string): Read<NotificationTarget[]> {
   return 'value' in targets && new Set(targets.value.map(({ name }) => name)).size < targets.value.length ? NOTIFICATION_TARGETS : targets
 }
 
+/** `TARGET=TENANT`, for one of these targets. */
+export function targetTenant(text: string, targets: readonly NotificationTarget[]): Read<{ target: string; tenant: string }> {
+  const [, target, tenant] = /^([^=]+)=(\*|[A-Za-z0-9][A-Za-z0-9._-]*)$/.exec(text) ?? []
+  if (target !== undefined && tenant !== undefined && targets.some(({ name }) => name === target)) return { value: { target, tenant } }
+  return { must: 'names of ANVIL_NOTIFY_TARGETS, each with a tenant or *, separated by commas, such as orders=shop,orders=default,audit=*' }
+}
+
 function notificationTarget(text: string): Read<NotificationTarget> {
   const [, name, url] = /^([A-Za-z0-9_-]{1,80})=(.+)$/s.exec(text) ?? []
   const address = URL.parse(url ?? '')

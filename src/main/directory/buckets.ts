@@ -21,18 +21,28 @@ interface ListedRow {
   created_at: Date
 }
 
-interface BucketRow extends ListedRow {
+export interface BucketRow extends ListedRow {
   /** Documents by the names of their kinds. */
   documents: Readonly<Record<string, string>> | null
   kms_keys: KmsKeyRow[] | null
   database: DatabaseLink | null
   tenant_quota: Quota | null
+  tenant: NonNullable<Bucket['tenant']>
+  changed_ms: NonNullable<Bucket['changedMs']> | null
+  document_bytes: number
 }
 
 const LISTED_COLUMNS = 'id, name, tenant_id, region, created_at, (SELECT r.endpoint FROM regions r WHERE r.name = buckets.region) AS region_endpoint'
 const LINKED_COLUMNS = `(SELECT json_agg(k) FROM kms_keys k WHERE k.tenant_id = buckets.tenant_id) AS kms_keys, ${LINK_OF_BUCKET} AS database, (SELECT ${TENANT_QUOTA} FROM tenants t WHERE t.id = buckets.tenant_id) AS tenant_quota`
-const COLUMNS = `${LISTED_COLUMNS}, (SELECT json_object_agg(c.kind, c.document) FROM bucket_configurations c WHERE c.bucket_id = buckets.id) AS documents,
-  ${LINKED_COLUMNS}`
+const OF_BUCKET = 'FROM bucket_configurations c WHERE c.bucket_id = buckets.id'
+export const DOCUMENTS = `(SELECT json_object_agg(c.kind, c.document) ${OF_BUCKET})`
+export const DOCUMENT_BYTES = `(SELECT coalesce(sum(octet_length(c.document)), 0)::float8 ${OF_BUCKET})`
+/** All of a `BucketRow` but its documents. */
+export const UNCONFIGURED_COLUMNS = `${LISTED_COLUMNS}, ${LINKED_COLUMNS}, ${DOCUMENT_BYTES} AS document_bytes,
+  (SELECT json_object_agg(c.kind, extract(epoch FROM c.changed_at) * 1000 ORDER BY c.kind) ${OF_BUCKET}) AS changed_ms,
+  (SELECT json_build_object('name', t.name, 'isOnly', NOT EXISTS (SELECT FROM tenants o WHERE o.id <> t.id))
+   FROM tenants t WHERE t.id = buckets.tenant_id) AS tenant`
+const COLUMNS = `${UNCONFIGURED_COLUMNS}, ${DOCUMENTS} AS documents`
 
 export async function selectNamedBuckets(client: ClientBase, names: string[]): Promise<FoundRows<Bucket>> {
   const { rows } = await client.query<BucketRow>({ name: 'buckets', text: `SELECT ${COLUMNS} FROM buckets WHERE name = ANY($1)`, values: [names] })
@@ -77,7 +87,7 @@ export async function insertBucket(client: ClientBase, { name, tenantId, region,
        ), configured AS (
          INSERT INTO bucket_configurations (bucket_id, kind, document) SELECT made.id, c.key, c.value FROM made, json_each_text($4) AS c
        )
-       SELECT ${LISTED_COLUMNS}, ${LINKED_COLUMNS} FROM made AS buckets`,
+       SELECT ${UNCONFIGURED_COLUMNS} FROM made AS buckets`,
       [name, tenantId, region, JSON.stringify(configuration)],
     )
     if (rows[0]) return bucketOf({ ...rows[0], documents: configuration })
@@ -147,10 +157,13 @@ const listedOf = (row: ListedRow): ListedBucket => ({
   createdMs: row.created_at.getTime(),
 })
 
-const bucketOf = (row: BucketRow): Bucket => ({
+export const bucketOf = (row: BucketRow): Bucket => ({
   ...listedOf(row),
   ...(row.database === null ? {} : { database: row.database }),
   ...(row.tenant_quota === null ? {} : { tenantQuota: row.tenant_quota }),
   kmsKeys: kmsKeysOf(row.tenant_id, row.region, row.kms_keys),
   configuration: compileConfiguration(row.name, row.documents),
+  changedMs: row.changed_ms ?? {},
+  documentBytes: row.document_bytes,
+  tenant: row.tenant,
 })

@@ -153,3 +153,19 @@ test('a heavy value takes the place of many', async () => {
   for (const key of ['a', 'b']) await r.cache.get(key)
   assert.equal(r.loads, 4, 'there is room again')
 })
+
+test('a tenant with many or heavy values pushes out only its own', async () => {
+  let loads = 0
+  const cache = createCache<string>({
+    load: (key) => Promise.resolve(key).finally(() => loads++),
+    isAway: () => false, ttlMs: 60_000, absentTtlMs: 0, maxEntries: 100,
+    weightOf: (value) => (value === 'modest' ? 1 : 10), groupOf: (value) => (value === 'modest' ? 1 : 2),
+  })
+  await cache.get('modest')
+  for (let i = 0; i < 100; i++) await cache.get(`greedy ${i}`)
+  loads = 0
+  await cache.get('modest')
+  assert.equal(loads, 0)
+  await cache.get('greedy 0')
+  assert.equal(loads, 1)
+})

@@ -15,10 +15,12 @@ export interface CacheOptions<V> {
   isAway(error: unknown): boolean
   ttlMs: number
   absentTtlMs: number
-  /** Values kept; absences are bounded by a tenth of it. The oldest go first. */
+  /** Values kept; absences are bounded by a tenth of it. The oldest of the group with the most weight go first. */
   maxEntries: number
   /** How many entries a value counts as, by its memory. @default 1 */
   weightOf?: (value: V) => number
+  /** The tenant of a value. So one tenant cannot push the others out. @default all are in one group */
+  groupOf?: (value: V) => number
   nowMs?: () => number
 }
 
@@ -36,6 +38,7 @@ interface Entry<V> {
   answer: Promise<V | null>
   expiresMs: number
   weight: number
+  group: number
 }
 
 /** How long a request waits for a fresh value when it has an old one. */
@@ -43,12 +46,14 @@ const REFRESH_WAIT_MS = 1000
 /** After a failed refresh the old value is served for this long before the next try. */
 const RETRY_AFTER_MS = 1000
 
-export function createCache<V>({ load, isAway, ttlMs, absentTtlMs, maxEntries, weightOf = () => 1, nowMs = Date.now }: CacheOptions<V>): Cache<V> {
+export function createCache<V>({ load, isAway, ttlMs, absentTtlMs, maxEntries, weightOf = () => 1, groupOf = () => 0, nowMs = Date.now }: CacheOptions<V>): Cache<V> {
   const values = new Map<string, Entry<V>>()
   const absences = new Map<string, number>()
   const loads = new Map<string, Promise<V | null>>()
   /** Of all values. */
   let weight = 0
+  /** The keys of each group, the oldest first. */
+  const groups = new Map<number, { keys: Set<string>; weight: number }>()
 
   const start = (key: string, known: boolean): Promise<V | null> => {
     const loading = loads.get(key)
@@ -71,8 +76,28 @@ export function createCache<V>({ load, isAway, ttlMs, absentTtlMs, maxEntries, w
   }
 
   const drop = (key: string): void => {
-    weight -= values.get(key)?.weight ?? 0
+    const entry = values.get(key)
+    if (entry === undefined) return
+    const group = groups.get(entry.group)!
+    weight -= entry.weight
+    group.weight -= entry.weight
+    group.keys.delete(key)
+    if (group.keys.size === 0) groups.delete(entry.group)
     values.delete(key)
+  }
+
+  const put = (key: string, entry: Entry<V>): void => {
+    drop(key)
+    const group = groups.get(entry.group) ?? { keys: new Set(), weight: 0 }
+    groups.set(entry.group, group)
+    weight += entry.weight
+    group.weight += entry.weight
+    group.keys.add(key)
+    values.set(key, entry)
+    while (weight > maxEntries) {
+      const heaviest = groups.values().reduce((most, one) => (one.weight > most.weight ? one : most))
+      drop(heaviest.keys.values().next().value!)
+    }
   }
 
   const keep = (key: string, value: V | null): void => {
@@ -85,13 +110,7 @@ export function createCache<V>({ load, isAway, ttlMs, absentTtlMs, maxEntries, w
         absences.delete(oldest)
       }
     } else {
-      const entry = { value, answer: Promise.resolve(value), expiresMs: nowMs() + ttlMs, weight: weightOf(value) }
-      values.set(key, entry)
-      weight += entry.weight
-      for (const oldest of values.keys()) {
-        if (weight <= maxEntries) break
-        drop(oldest)
-      }
+      put(key, { value, answer: Promise.resolve(value), expiresMs: nowMs() + ttlMs, weight: weightOf(value), group: groupOf(value) })
     }
   }
 
@@ -120,10 +139,7 @@ export function createCache<V>({ load, isAway, ttlMs, absentTtlMs, maxEntries, w
     },
     invalidate(key) {
       const entry = values.get(key)
-      if (entry !== undefined) {
-        weight += 1 - entry.weight
-        values.set(key, { value: null, answer: NOTHING, expiresMs: 0, weight: 1 })
-      }
+      if (entry !== undefined) put(key, { value: null, answer: NOTHING, expiresMs: 0, weight: 1, group: entry.group })
       absences.delete(key)
       loads.delete(key)
     },

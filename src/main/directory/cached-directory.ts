@@ -7,7 +7,8 @@ import type { Logger } from '../../shared/logger.ts'
 import type { Keyring } from '../secrets/keyring.ts'
 import { selectApps } from './apps.ts'
 import { insertAudit } from './audit-log.ts'
-import { configureBucket, deleteBucket, insertBucket, selectBuckets, selectBucketWithId, selectConfiguredBuckets, selectNamedBuckets } from './buckets.ts'
+import { BucketLoader } from './bucket-loader.ts'
+import { configureBucket, deleteBucket, insertBucket, selectBuckets } from './buckets.ts'
 import { noteBucketMove, selectBucketMoves, setBucketDatabase } from './bucket-moves.ts'
 import { createCache } from './cache.ts'
 import { followChanges, type Change } from './change-feed.ts'
@@ -75,8 +76,8 @@ export interface CachedDirectory extends Directory, BucketOrders {
   close(): Promise<void>
 }
 
-/** A compiled policy takes up to 70 times the memory of its text. A bucket without one takes about a kilobyte, as a lifecycle rule does. */
-const weightOf = ({ configuration: { policy, lifecycle } }: Bucket): number => 1 + Math.ceil((policy?.document.length ?? 0) / 32) + (lifecycle?.length ?? 0)
+/** A compiled policy takes up to 70 times the memory of its text. A bucket without one takes about a kilobyte, as 256 bytes of other documents do. */
+const weightOf = ({ configuration: { policy }, documentBytes = 0 }: Bucket): number => 1 + Math.ceil((policy?.document.length ?? 0) / 32) + Math.floor(documentBytes / 256)
 
 const weightOfApp = ({ policies = [] }: App): number => 1 + Math.ceil(policies.reduce((sum, { length }) => sum + length, 0) / 32)
 
@@ -97,14 +98,16 @@ export async function openDirectory(options: DirectoryOptions): Promise<CachedDi
     ttlMs: cacheTtlMs,
     absentTtlMs: Math.min(ABSENT_TTL_MS, cacheTtlMs),
     maxEntries: MAX_CACHED_NAMES,
+    groupOf: ({ tenantId }: App | Bucket) => tenantId,
   }
-  const loader = <V>(select: (client: ClientBase, names: string[]) => Promise<FoundRows<V>>) => {
-    const known = gatherLookups((names, sinceMs) => pool.read((client) => select(client, names), { sinceMs }))
-    const others = gatherLookups((names, sinceMs) => pool.read((client) => select(client, names), { sinceMs, lane: 'unknown names' }))
+  const loader = <V>(select: (client: ClientBase, names: string[]) => Promise<FoundRows<V | Promise<V | null>>>) => {
+    const known = gatherLookups<V>((names, sinceMs) => pool.read((client) => select(client, names), { sinceMs }))
+    const others = gatherLookups<V>((names, sinceMs) => pool.read((client) => select(client, names), { sinceMs, lane: 'unknown names' }))
     return (name: string, isKnown: boolean): Promise<V | null> => (isKnown ? known : others)(name)
   }
-  const apps = createCache<App>({ ...shared, load: loader((client, clientIds) => selectApps(client, keyring, clientIds)), weightOf: weightOfApp })
-  const buckets = createCache<Bucket>({ ...shared, load: loader(selectNamedBuckets), weightOf })
+  const apps = createCache<App>({ ...shared, load: loader<App>((client, clientIds) => selectApps(client, keyring, clientIds)), weightOf: weightOfApp })
+  const bucketLoader = new BucketLoader(pool)
+  const buckets = createCache<Bucket>({ ...shared, load: loader<Bucket>((client, names) => bucketLoader.named(client, names)), weightOf })
 
   const invalidate = ({ kind, key }: Change): void => (kind === 'app' ? apps : buckets).invalidate(key)
   const onGap = (): void => {
@@ -162,9 +165,9 @@ export async function openDirectory(options: DirectoryOptions): Promise<CachedDi
     session: openSessions({ keyring, find: (key) => apps.get(key) }),
     app: (accessKeyId) => (isAccessKeyId(accessKeyId) ? apps.get(accessKeyId) : Promise.resolve(null)),
     bucket: (name) => (hasBucketNameForm(name) ? buckets.get(name) : Promise.resolve(null)),
-    bucketWithId: (id) => readInBackground((client) => selectBucketWithId(client, id)),
+    bucketWithId: (id) => bucketLoader.withId(id),
     listBuckets: (tenantId, range) => pool.read((client) => selectBuckets(client, tenantId, range)),
-    configuredBuckets: (region, kind) => readInBackground((client) => selectConfiguredBuckets(client, region, kind)),
+    configuredBuckets: (region, kind) => bucketLoader.configured(region, kind),
     limitedBuckets: (of) => readInBackground((client) => selectLimitedBuckets(client, of)),
     noteBucketSizes: (measured) => pool.write((client) => noteBucketSizes(client, measured)),
     held: (bucket) => pool.read((client) => selectHeld(client, bucket)),

@@ -81,6 +81,20 @@ export interface Bucket extends ListedBucket {
   tenantQuota?: Quota
   /** What was set on it, compiled when it was loaded. */
   configuration: BucketConfiguration
+  /** When each part of the configuration was set last, by the clock of the global database. @default not known */
+  changedMs?: Readonly<Partial<Record<ConfigurationName, number>>>
+  /** Of all documents of its configuration. @default 0 */
+  documentBytes?: number
+  /** The name of its tenant, and whether the deployment has no other. @default not known */
+  tenant?: { name: string; isOnly: boolean }
+}
+
+/** A bucket that has some kind of configuration. Without the configuration itself, which may be large. */
+export interface ConfiguredBucket extends Pick<ListedBucket, 'id' | 'name' | 'tenantId'> {
+  /** 0: REGIONAL_DATABASE_URL. */
+  databaseNumber: number
+  /** When that kind was set last. */
+  changedMs: number
 }
 
 /** A bucket that an operator moves to another database of its region. */
@@ -198,7 +212,7 @@ export interface Directory {
   /** By name, all buckets of the tenant. */
   listBuckets(tenantId: TenantId, options?: { prefix?: string; after?: string; limit?: number }): Promise<ListedBucket[]>
   /** Buckets of a region that have such a configuration. Not from the cache. */
-  configuredBuckets(region: string, kind: ConfigurationName): Promise<Bucket[]>
+  configuredBuckets(region: string, kind: ConfigurationName): Promise<ConfiguredBucket[]>
   /** Buckets of a region that have a quota, or whose tenant has a quota. */
   limitedBuckets(region: string): Promise<LimitedBuckets>
   /** Saves the sizes of buckets, for `held`. */

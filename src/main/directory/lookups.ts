@@ -2,6 +2,7 @@
  * Collects lookups of names and runs one query at a time for all of them. So any number of names costs one connection and a few
  * queries a second. A lookup never joins a query that is already running: its answer could be older than the lookup.
  */
+import { Breath } from '../../shared/breath.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import { MAX_LOOKUPS_WAITING, MAX_NAMES_PER_LOOKUP } from '../../shared/limits.ts'
 
@@ -11,12 +12,12 @@ export type FoundRows<V> = Map<string, () => V>
 interface Waiting<V> {
   name: string
   sinceMs: number
-  resolve(value: V | null): void
+  resolve(value: V | null | Promise<V | null>): void
   reject(error: unknown): void
 }
 
 /** @param find `sinceMs` is when the first of the names began to wait, by this host's clock */
-export function gatherLookups<V>(find: (names: string[], sinceMs: number) => Promise<FoundRows<V>>): (name: string) => Promise<V | null> {
+export function gatherLookups<V>(find: (names: string[], sinceMs: number) => Promise<FoundRows<V | Promise<V | null>>>): (name: string) => Promise<V | null> {
   const next: Waiting<V>[] = []
   let busy = false
 
@@ -26,7 +27,10 @@ export function gatherLookups<V>(find: (names: string[], sinceMs: number) => Pro
       const batch = next.splice(0, MAX_NAMES_PER_LOOKUP)
       try {
         const rows = await find([...new Set(batch.map(({ name }) => name))], batch[0]!.sinceMs)
+        const breath = new Breath()
         for (const { name, resolve, reject } of batch) {
+          // Reading a row compiles its policies.
+          await breath.take()
           try {
             resolve(rows.get(name)?.() ?? null)
           } catch (error) {

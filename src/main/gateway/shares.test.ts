@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { fairLevel, Shares } from './shares.ts'
+import { fairLevel } from '../../shared/fair-level.ts'
+import { Shares } from './shares.ts'
 
 test('everybody may have the same, and what some do not use goes to the others', () => {
   assert.equal(fairLevel([1, 1, 100], 50), 48)

@@ -2,6 +2,7 @@
  * Max-min fair shares of something limited, such as connections. While there is enough, anybody may take any number. When it gets
  * scarce, whoever holds more than the others is refused first.
  */
+import { fairLevel } from '../../shared/fair-level.ts'
 import { ALWAYS_IN_SHARE } from '../../shared/limits.ts'
 
 export class Shares {
@@ -57,16 +58,4 @@ export class Shares {
     }
     return this.#level
   }
-}
-
-/** The fair share: the most that each holder may have if all together may have `capacity`. Infinity if they have less than that. */
-export function fairLevel(held: Iterable<number>, capacity: number): number {
-  const ascending = Float64Array.from(held).sort()
-  let left = capacity
-  for (const [i, amount] of ascending.entries()) {
-    const level = left / (ascending.length - i)
-    if (amount > level) return level
-    left -= amount
-  }
-  return Number.POSITIVE_INFINITY
 }

@@ -2,13 +2,15 @@
  * Copies objects into buckets that take over another S3 store (docs/design/bucket-imports.md). One node reads the list of the old store, and compares
  * both stores at the end. All nodes copy objects, each node its share of the keys. After a restart, the work goes on where it was.
  */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { formatBytes } from '../../shared/amounts.ts'
 import { AnvilError } from '../../shared/errors.ts'
+import type { BucketId } from '../../shared/ids.ts'
 import { MAX_KEY_BYTES } from '../../shared/limits.ts'
 import type { Journal } from '../../shared/journal.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { monotonicMs } from '../../shared/monotonic.ts'
-import type { Bucket, Directory } from '../directory/contract.ts'
+import type { Bucket, ConfiguredBucket, Directory } from '../directory/contract.ts'
 import type { ImportComparison, ImportedKey, ImportProgress, MetadataPart, PendingKey } from '../metadata/contract.ts'
 import type { Importer } from '../objects/imports/contract.ts'
 import { count, type BackgroundTask, type Progress } from './background.ts'
@@ -18,7 +20,7 @@ import { isMine } from './shares.ts'
 
 export interface BucketImportOptions {
   metadata: MetadataPart<{ imports: 'begin' | 'note' | 'add' | 'settle' | 'pending' | 'left' | 'noteFailure' | 'failures' | 'compare'; leases: 'take' }>
-  directory: Pick<Directory, 'configuredBuckets' | 'configureBucket'>
+  directory: Pick<Directory, 'configuredBuckets' | 'bucketWithId' | 'configureBucket'>
   region: string
   importer: Importer
   cluster: Pick<ClusterView, 'self' | 'nodes' | 'processId'>
@@ -53,28 +55,43 @@ const isKey = (key: string): boolean => key !== '' && key.isWellFormed() && !key
 
 export function bucketImports(options: BucketImportOptions): BackgroundTask {
   const { directory, region, logger } = options
-  const imports = new Map<string, BucketImport>()
+  const imports = new Map<BucketId, { id: string; work: BucketImport }>()
+  /** Each import goes on by itself. So one with a huge object, or with an old store that hangs, delays no other. */
+  const running = new Map<BucketId, Promise<void>>()
+  let listed = 0
+
+  /** Ends when the import has nothing to do now. Never rejects. */
+  const run = async ({ id: bucketId, name }: ConfiguredBucket, progress: Progress, signal: AbortSignal): Promise<void> => {
+    try {
+      for (let more = true; more && !signal.aborted;) {
+        const bucket = await directory.bucketWithId(bucketId)
+        const id = bucket?.configuration.import?.id
+        if (bucket === null || id === undefined) return
+        if (imports.get(bucketId)?.id !== id) imports.set(bucketId, { id, work: new BucketImport(options) })
+        more = await imports.get(bucketId)!.work.round(bucket, progress, signal)
+      }
+    } catch (error) {
+      if (!signal.aborted) logger.warn({ err: error, bucket: name }, `the import of bucket ${name} was interrupted, trying again: ${error instanceof Error ? error.message : String(error)}`)
+    }
+  }
+
   return {
     name: 'imports of buckets',
     get idleMs() {
-      return imports.size === 0 ? IDLE_MS : AGAIN_MS
+      return listed === 0 ? IDLE_MS : AGAIN_MS
     },
     async round(progress, signal) {
       const buckets = await directory.configuredBuckets(region, 'import')
-      const more = await Promise.all(buckets.map(async (bucket) => {
-        const { id } = bucket.configuration.import!
-        let one = imports.get(id)
-        if (one === undefined) imports.set(id, (one = new BucketImport(options)))
-        try {
-          return await one.round(bucket, progress, signal)
-        } catch (error) {
-          // The other imports go on.
-          if (!signal.aborted) logger.warn({ err: error, bucket: bucket.name }, `the import of bucket ${bucket.name} was interrupted, trying again: ${error instanceof Error ? error.message : String(error)}`)
-          return false
-        }
-      }))
-      for (const id of imports.keys()) if (!buckets.some(({ configuration }) => configuration.import?.id === id)) imports.delete(id)
-      return more.includes(true)
+      listed = buckets.length
+      for (const id of imports.keys()) if (!running.has(id) && !buckets.some((bucket) => bucket.id === id)) imports.delete(id)
+      for (const bucket of buckets.filter(({ id }) => !running.has(id))) {
+        running.set(bucket.id, run(bucket, progress, signal).finally(() => running.delete(bucket.id)))
+      }
+      const runs = Promise.all(running.values())
+      if (running.size > 0) await Promise.race([runs, sleep(AGAIN_MS, undefined, { ref: false })])
+      // When the node stops, it waits for this round. So the round must wait for the copies that are under way.
+      if (signal.aborted) await runs
+      return running.size > 0
     },
   }
 }

@@ -16,6 +16,7 @@
  * - A node that is away for a while costs no placement group, and no data moves (rule `away-is-not-gone`, groups-upkeep.test.ts there).
  * - Only a closed group that nothing names is deleted (rule `empty-groups`, empty-groups.test.ts there).
  * - A notification is sent at least once, those of a key in their order, and no target waits for another (test/e2e/notifications.test.ts).
+ * - One tenant's failing or huge work does not stop that of others (tenant-turns.ts, test/integration/maintenance/tenant-shares.test.ts).
  * - A round that fails is tried again and never ends the node (background.ts).
  *
  * To add a task: a function in one of the folders that returns a `BackgroundTask`, and a line in `tasks` below. Keep a round
@@ -63,6 +64,7 @@ import { reencoding } from './repair/reencoding.ts'
 import { RemovalGuard } from './collection/removal-guard.ts'
 import { DamageReports, shardRepair } from './repair/repair.ts'
 import { remembered } from './remembered.ts'
+import { remoteOwners } from './remote-owners.ts'
 import { replication, type ReplicationLag } from './replication/replication.ts'
 import { strayQueues } from './replication/stray-queues.ts'
 import { ownShare } from './shares.ts'
@@ -158,9 +160,14 @@ export function createMaintenance(options: MaintenanceOptions): Maintenance {
   const work = new BackgroundWork(logger, nodes, news)
   const isOwn = ({ pgId }: { pgId: number }): boolean => databaseOf(pgId) === database
   /** Only the buckets of this database. */
-  const ownBuckets: Pick<Directory, 'configuredBuckets' | 'bucket'> = {
-    configuredBuckets: async (...asked) => (await directory.configuredBuckets(...asked)).filter((bucket) => (bucket.database?.number ?? 0) === database),
+  const ownBuckets: Pick<Directory, 'configuredBuckets' | 'bucket' | 'bucketWithId' | 'configureBucket'> = {
+    configuredBuckets: async (...asked) => (await directory.configuredBuckets(...asked)).filter(({ databaseNumber }) => databaseNumber === database),
     bucket: (name) => directory.bucket(name),
+    async bucketWithId(id) {
+      const bucket = await directory.bucketWithId(id)
+      return (bucket?.database?.number ?? 0) === database ? bucket : null
+    },
+    configureBucket: (...change) => directory.configureBucket(...change),
   }
   const guard = new RemovalGuard({ native, database, metadata, drives, atRisk, journal })
   const damage = new DamageReports(metadata, logger)
@@ -182,7 +189,7 @@ export function createMaintenance(options: MaintenanceOptions): Maintenance {
   }
   const moves = shardMoves(moving)
   const repairing = repairProgress({ metadata: withStates, groups, cluster, journal, figures, delayMs, noRoom: reencode.noRoom })
-  const waiting = waitingNotifications({ metadata, targets: notificationTargets, limit: notificationsKept, logger })
+  const waiting = waitingNotifications({ metadata, directory, region, targets: notificationTargets, limit: notificationsKept, logger })
   const replicating = replication({
     metadata, directory: { configuredBuckets: (...asked) => ownBuckets.configuredBuckets(...asked), bucketWithId: (id) => directory.bucketWithId(id) }, region, store, importer, replicaTargets, holder: cluster.processId, logger,
   })
@@ -206,15 +213,16 @@ export function createMaintenance(options: MaintenanceOptions): Maintenance {
     missed,
     regionCheck({ native, metadata, cluster, journal, isOwn, scrub: () => hurry(scrub) }),
     alone(uploadExpiry(metadata)),
-    alone(lifecycle({ metadata, directory: ownBuckets, region, dayMs: periods.lifecycleDayMs })),
-    alone(inventories({ metadata, directory: ownBuckets, store, region, dayMs: periods.lifecycleDayMs })),
+    alone(lifecycle({ metadata, directory: ownBuckets, region, logger, dayMs: periods.lifecycleDayMs })),
+    alone(inventories({ metadata, directory: ownBuckets, store, region, logger, dayMs: periods.lifecycleDayMs })),
     alone(bucketDeletions(metadata, directory)),
     alone(strayQueues({ metadata, directory })),
-    bucketImports({ metadata, directory: { ...ownBuckets, configureBucket: (...change) => directory.configureBucket(...change) }, region, importer, cluster, logger, journal }),
+    bucketImports({ metadata, directory: ownBuckets, region, importer, cluster, logger, journal }),
+    ...(database === 0 ? [alone(remoteOwners({ directory, region, importer, replicaTargets, logger }))] : []),
     ...(options.bucketMoves === undefined ? [] : [alone(bucketMoves({ ...options.bucketMoves, native, region, pace, logger, journal }))]),
     alone(bucketSizes({ metadata, directory, region, database })),
     ...(backups === null ? [] : [backups]),
-    ...notificationTargets.map((target) => delivery({ metadata, directory, target: target.name, holder: cluster.processId, sender: senderTo(target) })),
+    ...notificationTargets.map((target) => delivery({ metadata, directory, region, target, logger, holder: cluster.processId, sender: senderTo(target) })),
     waiting,
     replicating,
   ]

@@ -56,8 +56,18 @@ export interface EventTable {
   waiting(most: number): Promise<Map<string, number>>
   /** How many events of a bucket wait for one listener, counted up to `most`, and how long the oldest of these events has waited. */
   backlog(bucketId: BucketId, listener: string, most: number): Promise<{ events: number; oldestMs: number }>
-  /** Gives up the oldest events of a listener, so that at most `limit` wait. @returns how many; GIVEN_UP_AT_ONCE: there may be more */
-  giveUpOldest(listener: string, limit: number): Promise<number>
+  /** How many events wait for one listener, in each bucket that has any. */
+  waitingByBucket(listener: string): Promise<Map<BucketId, number>>
+  /**
+   * Gives up the oldest events of a listener, so that at most `limit` wait.
+   * @param bucketIds only events of these buckets count. @default all
+   * @returns how many; GIVEN_UP_AT_ONCE: there may be more
+   */
+  giveUpOldest(listener: string, limit: number, bucketIds?: readonly BucketId[]): Promise<number>
+  /** The buckets whose events `holder` can take now. The one with the oldest event comes first. */
+  ready(listener: string, holder: string): Promise<BucketId[]>
+  /** Like `take`, for one bucket. */
+  takeFrom(bucketId: BucketId, listener: string, holder: string, limit: number, leaseMs: number, without?: readonly string[]): Promise<EventBatch | null>
   /**
    * The oldest events of a bucket, or null if no bucket has any. Nobody else gets events of this bucket until `done`, or until the lease
    * ends. A holder that delivers longer than that may be overtaken: receivers can tell by `eventId`.

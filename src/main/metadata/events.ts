@@ -114,39 +114,52 @@ export class Events implements EventTable {
     return { events: row![0], oldestMs: row![1] ?? 0 }
   }
 
-  async giveUpOldest(listener: string, limit: number): Promise<number> {
+  async waitingByBucket(listener: string): Promise<Map<BucketId, number>> {
+    return new Map(await this.#lane.pool.query<[BucketId, number]>('SELECT bucket_id, count(*) FROM events WHERE listener = $1 GROUP BY bucket_id', [listener]))
+  }
+
+  async giveUpOldest(listener: string, limit: number, bucketIds?: readonly BucketId[]): Promise<number> {
+    const counted = 'FROM events WHERE listener = $1 AND ($3::int8[] IS NULL OR bucket_id = ANY($3))'
     const [row] = await this.#lane.pool.query<[number]>(
       `WITH gone AS (
          DELETE FROM events WHERE (listener, bucket_id, event_id) IN (
-           SELECT listener, bucket_id, event_id FROM events WHERE listener = $1 ORDER BY event_id
-           LIMIT least(${GIVEN_UP_AT_ONCE}, greatest(0, (SELECT count(*) FROM events WHERE listener = $1) - $2::int8))
+           SELECT listener, bucket_id, event_id ${counted} ORDER BY event_id
+           LIMIT least(${GIVEN_UP_AT_ONCE}, greatest(0, (SELECT count(*) ${counted}) - $2::int8))
          ) RETURNING 1
        ) SELECT count(*) FROM gone`,
-      [listener, limit],
+      [listener, limit, bucketIds ?? null],
     )
     return row![0]
   }
 
   async take(listener: string, holder: string, limit: number, leaseMs: number, without: readonly string[] = []): Promise<EventBatch | null> {
-    const { pool } = this.#lane
-    const waiting = await pool.query<[BucketId]>(
+    for (const bucketId of (await this.ready(listener, holder)).slice(0, CANDIDATES)) {
+      const batch = await this.takeFrom(bucketId, listener, holder, limit, leaseMs, without)
+      if (batch !== null) return batch
+    }
+    return null
+  }
+
+  async ready(listener: string, holder: string): Promise<BucketId[]> {
+    const rows = await this.#lane.pool.query<[BucketId]>(
       `SELECT b.bucket_id FROM bucket_state AS b
        CROSS JOIN LATERAL (SELECT event_id FROM events WHERE listener = $1 AND bucket_id = b.bucket_id ORDER BY event_id LIMIT 1) AS oldest
        WHERE b.listeners IS NOT NULL AND b.moved_to IS NULL AND $1 = ANY (b.listeners)
          AND NOT EXISTS (SELECT FROM leases WHERE name = 'events/' || $1::text || '/' || b.bucket_id AND holder <> $2 AND until_ms >= ${CLOCK_MS})
-       ORDER BY oldest.event_id LIMIT ${CANDIDATES}`,
+       ORDER BY oldest.event_id`,
       [listener, holder],
     )
-    for (const [bucketId] of waiting) {
-      if (!(await this.#leases.take(leaseName(listener, bucketId), holder, leaseMs))) continue
-      // Read under the lease: whoever had it before has deleted what it delivered.
-      const rows = await pool.query<Row>(
-        `SELECT event_id, time_ms, size, version_id, kind, key, etag, origin FROM events WHERE listener = $1 AND bucket_id = $2 AND key <> ALL ($4::text[]) ORDER BY event_id LIMIT $3`,
-        [listener, bucketId, limit, without],
-      )
-      if (rows.length > 0) return { listener, holder, bucketId, events: rows.map(eventOf) }
-    }
-    return null
+    return rows.map(([bucketId]) => bucketId)
+  }
+
+  async takeFrom(bucketId: BucketId, listener: string, holder: string, limit: number, leaseMs: number, without: readonly string[] = []): Promise<EventBatch | null> {
+    if (!(await this.#leases.take(leaseName(listener, bucketId), holder, leaseMs))) return null
+    // Read under the lease: whoever had it before has deleted what it delivered.
+    const rows = await this.#lane.pool.query<Row>(
+      `SELECT event_id, time_ms, size, version_id, kind, key, etag, origin FROM events WHERE listener = $1 AND bucket_id = $2 AND key <> ALL ($4::text[]) ORDER BY event_id LIMIT $3`,
+      [listener, bucketId, limit, without],
+    )
+    return rows.length === 0 ? null : { listener, holder, bucketId, events: rows.map(eventOf) }
   }
 
   async delivered({ listener, bucketId, events }: EventBatch): Promise<void> {

@@ -38,7 +38,7 @@ export class Lifecycle implements LifecycleTable {
   async objects(bucketId: BucketId, wanted: readonly OldRows[], from: string, limit: number): Promise<Page<ExpiringObject>> {
     const range = rangeFrom(wanted, from)
     if (range === null) return { rows: [], next: null }
-    const sql = new Conditions([bucketId, range.from, limit])
+    const sql = new Conditions([bucketId, range.from, rowsFor(range, limit)])
     const old = sql.anyOf(range)
     const rows = await this.#pool.query<[string, string, boolean, boolean]>(
       `SELECT key, revision::text, n = $3, ${old} FROM (
@@ -56,7 +56,7 @@ export class Lifecycle implements LifecycleTable {
   async versions(bucketId: BucketId, wanted: readonly OldRows[], from: { key: string; sequence?: number }, limit: number): Promise<Page<ExpiringVersion>> {
     const range = rangeFrom(wanted, from.key)
     if (range === null) return { rows: [], next: null }
-    const sql = new Conditions([bucketId, range.from, limit, range.from === from.key ? (from.sequence ?? Number.MIN_SAFE_INTEGER) : Number.MIN_SAFE_INTEGER])
+    const sql = new Conditions([bucketId, range.from, rowsFor(range, limit), range.from === from.key ? (from.sequence ?? Number.MIN_SAFE_INTEGER) : Number.MIN_SAFE_INTEGER])
     const old = sql.anyOf(range)
     const newestMs = sql.value(Math.max(0, ...range.wanted.flatMap(({ beforeMs, deleteMarkers }) => (deleteMarkers === true ? [] : [beforeMs]))))
     const others = (table: string, condition = ''): string => `FROM ${table} AS o WHERE o.bucket_id = $1 AND o.key = page.key ${condition}`
@@ -109,7 +109,8 @@ interface Range {
 
 /** The first range with keys from `from` on. Prefixes that begin with another one are in its range. */
 function rangeFrom(wanted: readonly OldRows[], from: string): Range | null {
-  const prefixes = [...new Set(wanted.map(({ filter }) => filter.prefix ?? ''))].sort(compareKeys)
+  const prefixes = [...new Set(wanted.map(({ filter }) => filter.prefix ?? ''))]
+    .map((text) => ({ text, bytes: Buffer.from(text) })).sort((a, b) => a.bytes.compare(b.bytes)).map(({ text }) => text)
   let prefix: string | null = null
   for (const next of prefixes) {
     if (prefix !== null && next.startsWith(prefix)) continue
@@ -119,6 +120,16 @@ function rangeFrom(wanted: readonly OldRows[], from: string): Range | null {
     return { prefix, from: compareKeys(from, prefix) > 0 ? from : prefix, upper, wanted: wanted.filter(({ filter }) => (filter.prefix ?? '').startsWith(next)) }
   }
   return null
+}
+
+/** How often one page compares a row with a filter. A filter with tags counts many times, because the row's tags are parsed for it. */
+const MOST_COMPARISONS = 1_000_000
+const TAGS_COUNT_AS = 40
+
+/** With many filters a page is shorter, so that it takes the database about as long as with one. */
+function rowsFor({ wanted }: Range, limit: number): number {
+  const perRow = wanted.reduce((sum, { filter }) => sum + (filter.tags === undefined ? 1 : TAGS_COUNT_AS), 0)
+  return Math.min(limit, Math.ceil(MOST_COMPARISONS / perRow))
 }
 
 const placeAt = (upper: string | null): { key: string } | null => (upper === null ? null : { key: upper })

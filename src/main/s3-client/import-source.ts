@@ -11,6 +11,7 @@ import type { Bucket } from '../directory/contract.ts'
 import type { Checksum, ImportedKey, ListEntry, Retention, StoredHeaders } from '../metadata/contract.ts'
 import type { ImportSource, SourceObject, SourceOf } from '../objects/imports/contract.ts'
 import type { Keyring } from '../secrets/keyring.ts'
+import { expectingOwner, ownerOfBucket } from './bucket-owner.ts'
 import { elements, elementText, mayPass, md5Of, S3Client, S3Failure, type Connection, type S3Answer } from './s3-client.ts'
 
 /** Clients of Anvil wait for these answers. */
@@ -21,14 +22,15 @@ export function importSources(keyring: Keyring): SourceOf {
   const sources = new Map<string, ImportSource>()
   return ({ name, configuration: { import: from } }: Bucket) => {
     if (from === undefined) throw new AnvilError('Internal', `the bucket ${name} has no import`)
-    let source = sources.get(from.id)
-    if (source === undefined) sources.set(from.id, (source = importSource(connectionOf(from, keyring), from.bucket)))
+    const key = `${from.id} ${from.owner ?? ''}`
+    let source = sources.get(key)
+    if (source === undefined) sources.set(key, (source = importSource(connectionOf(from, keyring), from.bucket)))
     return source
   }
 }
 
-const connectionOf = ({ id, endpoint, region, accessKey, secretKey: { keyId, wrapped } }: ImportConfiguration, keyring: Keyring): Connection =>
-  ({ endpoint, region, accessKey, secretKey: keyring.unwrap(keyId, wrapped, importPurpose(id)).toString(), headers: { [IMPORT_HEADER]: id } })
+const connectionOf = ({ id, endpoint, region, accessKey, owner, secretKey: { keyId, wrapped } }: ImportConfiguration, keyring: Keyring): Connection =>
+  ({ endpoint, region, accessKey, secretKey: keyring.unwrap(keyId, wrapped, importPurpose(id)).toString(), headers: { [IMPORT_HEADER]: id, ...expectingOwner(owner) } })
 
 export function importSource(connection: Connection, bucket: string, client = new S3Client(connection, undefined, PATIENCE)): ImportSource {
   const unusable = (why: string): AnvilError => new AnvilError('SourceUnavailable', `${connection.endpoint} ${why}`)
@@ -78,6 +80,7 @@ export function importSource(connection: Connection, bucket: string, client = ne
     return { found, next: placeAfter(text, place, next) }
   }
   return {
+    owner: () => asking(() => ownerOfBucket(client, bucket)),
     async head(key, version) {
       const answer = await head(key, ofVersion(version))
       return answer === null ? null : described(answer)

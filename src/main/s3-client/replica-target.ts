@@ -15,6 +15,7 @@ import { element, parent } from '../gateway/xml/writer.ts'
 import type { ObjectHead } from '../metadata/contract.ts'
 import type { OutgoingReplica, ReplicaTarget, ReplicaTargets } from '../objects/replication/contract.ts'
 import type { Keyring } from '../secrets/keyring.ts'
+import { expectingOwner, ownerOfBucket } from './bucket-owner.ts'
 import { elementText, mayPass, md5Of, S3Client, S3Failure, type Connection, type S3Request } from './s3-client.ts'
 
 /** Two attempts are enough, because the queue sends a failed change again later. */
@@ -36,7 +37,8 @@ export function replicaTargets(keyring: Keyring): ReplicaTargets {
     const document = JSON.stringify(destination)
     const known = targets.get(id)
     if (known?.document === document) return known.target
-    const target = replicaTarget({ endpoint, region, accessKey, secretKey: keyring.unwrap(keyId, wrapped, destinationPurpose(id)).toString() }, bucket)
+    const secretKey = keyring.unwrap(keyId, wrapped, destinationPurpose(id)).toString()
+    const target = replicaTarget({ endpoint, region, accessKey, secretKey, headers: expectingOwner(destination.owner) }, bucket)
     targets.set(id, { document, target })
     return target
   }
@@ -141,6 +143,7 @@ export function replicaTarget(connection: Connection, bucket: string, { largestP
       if (error instanceof S3Failure && error.status === 404) return false
       throw error
     })),
+    owner: () => asking(() => ownerOfBucket(client, bucket)),
     markDeleted: (key, marker) => changing(() => client.text({ method: 'DELETE', bucket, key, headers: { [REPLICA_HEADER]: nameOf(marker) } })),
   }
 }

@@ -1,7 +1,7 @@
 /** A Directory in memory, for tests of the gateway alone. */
 import { canonicalIdOf, principalOf, withPublicAccess, type Grant } from '../../../src/main/access/index.ts'
 import { compileConfiguration, configurationKind, type ConfigurationName } from '../../../src/main/directory/bucket-configuration/index.ts'
-import type { App, Bucket, Directory, NewBucket } from '../../../src/main/directory/contract.ts'
+import type { App, Bucket, ConfiguredBucket, Directory, NewBucket } from '../../../src/main/directory/contract.ts'
 import { kmsKeysOf } from '../../../src/main/directory/kms-keys.ts'
 import { AnvilError } from '../../../src/shared/errors.ts'
 import type { BucketId, TenantId } from '../../../src/shared/ids.ts'
@@ -47,8 +47,9 @@ export class MemoryDirectory implements Directory {
       .sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, limit)
   }
 
-  async configuredBuckets(region: string, kind: ConfigurationName): Promise<Bucket[]> {
+  async configuredBuckets(region: string, kind: ConfigurationName): Promise<ConfiguredBucket[]> {
     return [...this.buckets.values()].filter((bucket) => bucket.region === region && bucket.configuration[kind] !== undefined)
+      .map(({ id, name, tenantId }) => ({ id, name, tenantId, databaseNumber: 0, changedMs: 0 }))
   }
 
   limitedBuckets(): ReturnType<Directory['limitedBuckets']> {
@@ -64,7 +65,8 @@ export class MemoryDirectory implements Directory {
   async createBucket({ name, tenantId, region, configuration = {} }: NewBucket): Promise<Bucket> {
     const taken = this.buckets.get(name)
     if (taken !== undefined) throw new AnvilError(taken.tenantId === tenantId ? 'BucketAlreadyOwnedByYou' : 'BucketAlreadyExists', 'taken')
-    const bucket: Bucket = { id: ++this.#lastId as BucketId, name, tenantId, region, regionEndpoint: region === 'mars' ? 'http://mars.test:9000' : '', createdMs: Date.now(), kmsKeys: kmsKeysOf(tenantId, region, null), configuration: compileConfiguration(name, configuration) }
+    const bucket: Bucket = { id: ++this.#lastId as BucketId, name, tenantId, region, regionEndpoint: region === 'mars' ? 'http://mars.test:9000' : '', createdMs: Date.now(), kmsKeys: kmsKeysOf(tenantId, region, null), configuration: compileConfiguration(name, configuration),
+      tenant: { name: tenantId === 1 ? 'default' : `tenant${tenantId}`, isOnly: false } }
     this.buckets.set(name, bucket)
     return bucket
   }

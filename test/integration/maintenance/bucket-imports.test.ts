@@ -10,6 +10,7 @@ import type { NodeId } from '../../../src/shared/ids.ts'
 import type { Happening } from '../../../src/shared/journal.ts'
 import { inlineRecord, silent, startMetadata, type TestMetadata } from '../../support/metadata.ts'
 import { until } from '../../support/until.ts'
+import { directoryOf } from './listed-buckets.ts'
 
 let t: TestMetadata
 before(async () => (t = await startMetadata()))
@@ -30,7 +31,7 @@ test('refused objects do not stop an import, and it ends when both stores were c
   const task = bucketImports({
     metadata: t.metadata, region: '', logger: silent, cluster: { self: 'node' as NodeId, nodes: () => ['node' as NodeId], processId: randomUUID() },
     journal: { note: (happening) => void happened.push(happening) },
-    directory: { configuredBuckets: () => Promise.resolve(configured), configureBucket: () => Promise.resolve(void (configured = [])) },
+    directory: { ...directoryOf(() => configured), configureBucket: () => Promise.resolve(void (configured = [])) },
     importer: {
       sourceOf: () => ({ keys }) as ImportSource,
       isThere: () => Promise.resolve(true),

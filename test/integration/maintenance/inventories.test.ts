@@ -10,6 +10,7 @@ import type { BucketId, TenantId } from '../../../src/shared/ids.ts'
 import type { InventoryConfiguration } from '../../../src/shared/inventory.ts'
 import { DAY_MS } from '../../../src/shared/lifecycle.ts'
 import { inlineRecord, startMetadata, type TestMetadata } from '../../support/metadata.ts'
+import { directoryOf } from './listed-buckets.ts'
 
 let t: TestMetadata
 before(async () => (t = await startMetadata()))
@@ -24,6 +25,7 @@ const bucketOf = (id: BucketId, name: string, inventory: InventoryConfiguration[
 /** What the task writes. `onWrite` is called before each object. */
 class Written {
   readonly objects = new Map<string, Uint8Array>()
+  readonly warnings: string[] = []
   onWrite: (key: string) => void = () => {}
 
   readonly store: InventoriesOptions['store'] = {
@@ -47,8 +49,8 @@ class Written {
   }
 }
 
-const taskFor = (source: Bucket, { store }: Written): BackgroundTask => inventories({
-  metadata: t.metadata, directory: { configuredBuckets: async () => [source], bucket: async () => bucketOf(99 as BucketId, 'lists') },
+const taskFor = (source: Bucket, { store, warnings }: Written): BackgroundTask => inventories({
+  metadata: t.metadata, directory: directoryOf(() => [source, bucketOf(99 as BucketId, 'lists')]), logger: { warn: (_, message) => warnings.push(message) },
   store, region: 'local', dayMs: DAY_MS, pageRows: 7, fileRows: 20,
 })
 const round = (task: BackgroundTask, signal = new AbortController().signal): Promise<boolean> => task.round({ now: '', counters: {} } satisfies Progress, signal)
@@ -99,7 +101,8 @@ test('leaves nothing of an inventory that is cut off, and begins again', async (
   written.onWrite = (key) => {
     if (key.endsWith('manifest.json')) throw new Error('no room')
   }
-  await assert.rejects(round(taskFor(source, written)), /no room/)
+  await round(taskFor(source, written))
+  assert.match(written.warnings.join(), /no room/)
   assert.deepEqual([...written.objects.keys()].filter((key) => !key.includes('/hive/')), [])
   written.onWrite = () => {}
   await round(taskFor(source, written))

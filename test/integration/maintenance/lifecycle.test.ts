@@ -8,6 +8,7 @@ import type { BucketId, TenantId } from '../../../src/shared/ids.ts'
 import { DAY_MS, type LifecycleFilter, type LifecycleRule } from '../../../src/shared/lifecycle.ts'
 import { inlineRecord, startMetadata, uploadRecord, type TestMetadata } from '../../support/metadata.ts'
 import { checkReferences, checkUsage } from '../metadata/accounts.ts'
+import { directoryOf } from './listed-buckets.ts'
 
 let t: TestMetadata
 before(async () => (t = await startMetadata()))
@@ -48,7 +49,7 @@ function haveEnded(days: number, sinceMs: number, nowMs: number): boolean {
 const bucketWith = (id: BucketId, rules: LifecycleRule[]): Bucket =>
   ({ id, name: `bucket${id}`, tenantId: 1 as TenantId, region: 'local', regionEndpoint: '', createdMs: 0, kmsKeys: [], configuration: { lifecycle: rules } })
 const taskFor = (bucket: Bucket, pageRows = 5): BackgroundTask =>
-  lifecycle({ metadata: t.metadata, directory: { configuredBuckets: () => Promise.resolve([bucket]) }, region: 'local', dayMs: DAY_MS, pageRows })
+  lifecycle({ metadata: t.metadata, directory: directoryOf(() => [bucket]), logger: { warn: (_, message) => assert.fail(message) }, region: 'local', dayMs: DAY_MS, pageRows })
 
 async function pass(task: BackgroundTask, mostRounds = Infinity): Promise<{ progress: Progress; rounds: number }> {
   const progress: Progress = { now: '', counters: {} }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { waitingNotifications } from '../../../src/main/maintenance/notifications/waiting.ts'
 import { inlineRecord, startMetadata, type TestMetadata } from '../../support/metadata.ts'
+import { directoryOf } from './listed-buckets.ts'
 
 let t: TestMetadata
 before(async () => (t = await startMetadata()))
@@ -16,7 +17,7 @@ test('beyond the limit the oldest notifications of a target are given up, and it
   await events.ignore(buckets[0], 'notify/other')
   const logged: string[] = []
   const progress = { now: '', counters: {} }
-  const round = (limit: number) => waitingNotifications({ metadata: t.metadata, targets: [], limit, logger: { warn: (_: object, text: string) => logged.push(text) } })
+  const round = (limit: number) => waitingNotifications({ metadata: t.metadata, directory: directoryOf(() => []), region: '', targets: [], limit, logger: { warn: (_: object, text: string) => logged.push(text) } })
     .round(progress, new AbortController().signal)
   await round(6)
   assert.deepEqual([logged, progress.counters], [[], {}])

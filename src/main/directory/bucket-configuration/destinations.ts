@@ -23,7 +23,9 @@ export function withDestination(
 ): ReplicationDestination[] {
   const known = present.find(({ name }) => name === added.name)
   const id = known?.id ?? randomUUID()
-  return [...present.filter((one) => one !== known), { ...known, ...added, id, secretKey: keyring.wrap(Buffer.from(secretKey), destinationPurpose(id)) }]
+  // The other address may have another owner.
+  const { owner: _owner, ...kept }: Partial<ReplicationDestination> = known ?? {}
+  return [...present.filter((one) => one !== known), { ...kept, ...added, id, secretKey: keyring.wrap(Buffer.from(secretKey), destinationPurpose(id)) }]
 }
 
 export const destinations: ConfigurationKind<readonly ReplicationDestination[]> = {

@@ -39,6 +39,7 @@ export class AccessLog {
   readonly #options: AccessLogOptions
   readonly #timer: NodeJS.Timeout
   readonly #waiting: WaitingLines
+  readonly #breath = new Breath()
   readonly #lanes = new Set<Promise<void>>()
   /** Tenants whose logs have failed in this interval. Each gets one warning. */
   readonly #warned = new Set<TenantId>()
@@ -80,7 +81,6 @@ export class AccessLog {
 
   /** Writes batches until none is due. Never rejects. */
   async #writeFrom(first: Batch, ended: () => void): Promise<void> {
-    const breath = new Breath()
     for (let batch: Batch | undefined = first; batch !== undefined; batch = this.#waiting.take()) {
       try {
         const outcome = await this.#write(batch) ? 'delivered' : 'dropped'
@@ -90,7 +90,7 @@ export class AccessLog {
         this.#waiting.failed(batch)
         this.#warn(batch, error)
       }
-      await breath.take()
+      await this.#breath.take()
     }
     ended()
   }

@@ -1,7 +1,9 @@
 /** Configurations of inventories: put, get, list and delete. src/main/maintenance/inventories writes them. */
+import { randomUUID } from 'node:crypto'
 import { INVENTORY_FIELDS, inventoryFolder, type InventoryConfiguration, type InventoryField } from '../../../shared/inventory.ts'
-import { MAX_INVENTORIES, MAX_INVENTORY_ID_CHARS, MAX_KEY_BYTES, MAX_LISTED_INVENTORIES, MAX_LOG_PREFIX_BYTES } from '../../../shared/limits.ts'
-import { deliveryVerdict } from '../../access/index.ts'
+import { MAX_ARN_CHARS, MAX_INVENTORIES, MAX_INVENTORY_ID_CHARS, MAX_KEY_BYTES, MAX_LISTED_INVENTORIES, MAX_LOG_PREFIX_BYTES } from '../../../shared/limits.ts'
+import { deliveryVerdict, isChosenTarget } from '../../access/index.ts'
+import type { Bucket } from '../../directory/contract.ts'
 import { invalidArgument, malformedXml, notImplemented, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import { child, childText, childTexts, parseXml, type XmlElement } from '../xml/reader.ts'
@@ -19,11 +21,11 @@ export const putBucketInventory: Operation = {
   partly: 'CSV and Parquet, without ORC',
   async run(call) {
     const id = idOf(call)
-    const inventory = parseInventory(parseXml(await call.readDocument()))
-    if (inventory.id !== id) throw new S3Error('IdMismatch', 400, 'Document ID does not match the specified configuration ID.')
-    await checkTarget(call, inventory)
-    await call.directory.configureBucket(call.bucket.id, 'inventory', ({ configuration: { inventory: present = [] } }) => {
-      const others = present.filter((one) => one.id !== id)
+    const asked = parseInventory(parseXml(await call.readDocument()))
+    if (asked.id !== id) throw new S3Error('IdMismatch', 400, 'Document ID does not match the specified configuration ID.')
+    const inventory = await withCheckedTarget(call, asked)
+    await call.directory.configureBucket(call.bucket.id, 'inventory', (present) => {
+      const others = othersThan(id, present)
       if (others.length >= MAX_INVENTORIES) throw new S3Error('TooManyConfigurations', 400, `You are attempting to create a new configuration but have already reached the ${MAX_INVENTORIES}-configuration limit.`)
       return JSON.stringify([...others, inventory])
     })
@@ -63,14 +65,19 @@ export const deleteBucketInventory: Operation = {
   access: 's3:PutInventoryConfiguration',
   async run(call) {
     const id = idOf(call)
-    await call.directory.configureBucket(call.bucket.id, 'inventory', ({ configuration: { inventory: present = [] } }) => {
-      const others = present.filter((one) => one.id !== id)
-      if (others.length === present.length) throw noSuchConfiguration()
+    await call.directory.configureBucket(call.bucket.id, 'inventory', (present) => {
+      const others = othersThan(id, present)
+      if (others.length === (present.configuration.inventory?.length ?? 0)) throw noSuchConfiguration()
       return others.length === 0 ? null : JSON.stringify(others)
     })
     return emptyAnswer(204)
   },
 }
+
+/** Inventories that an earlier version has stored keep their time, which tells whether their target is still the same bucket. */
+const othersThan = (id: string, { configuration: { inventory = [] }, changedMs }: Bucket): InventoryConfiguration[] =>
+  inventory.filter((one) => one.id !== id)
+    .map((one) => (one.target.owner === undefined ? { ...one, target: { chosenMs: changedMs?.inventory, ...one.target } } : one))
 
 const noSuchConfiguration = (): S3Error => new S3Error('NoSuchConfiguration', 404, 'The specified configuration does not exist.')
 
@@ -120,19 +127,30 @@ function parseEncryption(encryption: XmlElement): NonNullable<InventoryConfigura
   if (kms === undefined && child(encryption, 'SSE-S3') !== undefined) return { kind: 's3' }
   const key = kms === undefined ? undefined : childText(kms, 'KeyId')
   if (key === undefined) throw malformedXml()
+  if (key.length > MAX_ARN_CHARS) throw invalidArgument(`A KeyId can have at most ${MAX_ARN_CHARS} characters`, 'KeyId', key)
   return { kind: 'kms', key }
 }
 
 /** @throws S3Error InvalidS3DestinationBucket */
-async function checkTarget(call: Call, inventory: InventoryConfiguration): Promise<void> {
+async function withCheckedTarget(call: Call, inventory: InventoryConfiguration): Promise<InventoryConfiguration> {
   const { bucket: source } = call
   const target = await call.directory.bucket(inventory.target.bucket)
   if (target === null) throw invalidDestination('The destination bucket does not exist.')
   if (target.region !== source.region) throw invalidDestination('The destination bucket must be in the region of the source bucket.')
-  const key = `${inventoryFolder(source, inventory)}/data/`
-  const verdict = deliveryVerdict({ service: 's3.amazonaws.com', source, target, key })
-  if (verdict === 'allow' || (verdict !== 'deny' && target.tenantId === source.tenantId && call.allows('s3:PutObject', target, key))) return
-  throw invalidDestination('You must be allowed to write to the destination bucket with this prefix, or its policy must allow s3.amazonaws.com to do it.')
+  const chosen = { ...inventory.target, owner: target.tenantId }
+  if (!isChosenTarget(chosen, source, target)) throw invalidDestination('The destination bucket does not belong to the account in AccountId.')
+  const time = new Date(call.now()).toISOString().slice(0, 16).replace(':', '-')
+  // One key of each kind that an inventory writes.
+  const keys = [
+    `data/${randomUUID()}.${inventory.format === 'CSV' ? 'csv.gz' : 'parquet'}`, `hive/dt=${time.replace('T', '-')}/symlink.txt`,
+    `${time}Z/manifest.json`, `${time}Z/manifest.checksum`,
+  ].map((name) => `${inventoryFolder(source, inventory)}/${name}`)
+  const verdicts = keys.map((key) => deliveryVerdict({ service: 's3.amazonaws.com', source, target, key }))
+  const mayWrite = target.tenantId === source.tenantId && keys.every((key) => call.allows('s3:PutObject', target, key))
+  if (!verdicts.every((verdict) => verdict === 'allow' || (verdict !== 'deny' && mayWrite))) {
+    throw invalidDestination('You must be allowed to write to the destination bucket with this prefix, or its policy must allow s3.amazonaws.com to do it.')
+  }
+  return { ...inventory, target: mayWrite ? chosen : { ...chosen, byPolicy: true } }
 }
 
 const invalidDestination = (message: string): S3Error => new S3Error('InvalidS3DestinationBucket', 400, message)

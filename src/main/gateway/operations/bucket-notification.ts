@@ -1,6 +1,7 @@
 /** PutBucketNotificationConfiguration, GetBucketNotificationConfiguration. src/main/maintenance/notifications delivers the events. */
 import { randomUUID } from 'node:crypto'
-import { MAX_KEY_BYTES, MAX_NOTIFICATION_RULES, MAX_RULE_ID_CHARS } from '../../../shared/limits.ts'
+import { MAX_ARN_CHARS, MAX_KEY_BYTES, MAX_NOTIFICATION_RULES, MAX_RULE_ID_CHARS } from '../../../shared/limits.ts'
+import { mayNotify } from '../../../shared/notification-target.ts'
 import type { Bucket } from '../../directory/contract.ts'
 import { invalidArgument, malformedXml, notImplemented, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
@@ -49,11 +50,11 @@ export const getBucketNotification: Operation = {
 }
 
 /** @throws S3Error MalformedXML, InvalidArgument, NotImplemented */
-function parseRule(rule: XmlElement, { notificationTargets }: Call): Rule {
+function parseRule(rule: XmlElement, { notificationTargets, bucket }: Call): Rule {
   if (rule.name === 'EventBridgeConfiguration') throw notImplemented('EventBridge')
   const destination = DESTINATIONS[rule.name]
   const arn = destination === undefined ? undefined : childText(rule, destination)
-  const events = childTexts(rule, 'Event')
+  const events = [...new Set(childTexts(rule, 'Event'))]
   if (arn === undefined || events.length === 0) throw malformedXml()
   const unsupported = events.find((event) => UNSUPPORTED.test(event))
   if (unsupported !== undefined) throw notImplemented(`notifications of ${unsupported}`)
@@ -61,7 +62,8 @@ function parseRule(rule: XmlElement, { notificationTargets }: Call): Rule {
   if (unknown !== undefined) throw invalidArgument('A specified event is not supported for notifications.', 'Event', unknown)
   const asked = rule.name === 'QueueConfiguration' ? targetNamed(arn) : null
   const target = notificationTargets.find(({ name, kind }) => name === asked?.name && (asked.kind ?? kind) === kind)
-  if (target === undefined) {
+  // The answer does not tell whether another tenant has such a target.
+  if (target === undefined || !mayNotify(target, bucket)) {
     throw new S3Error('InvalidArgument', 400, 'Unable to validate the following destination configurations', {
       elements: [['ArgumentName1', arn], ['ArgumentValue1', `The destination ${destination!.toLowerCase()} does not exist`]],
     })
@@ -74,7 +76,7 @@ function parseRule(rule: XmlElement, { notificationTargets }: Call): Rule {
 /** `arn:aws:sqs:REGION:ACCOUNT:NAME`, or MinIO's `arn:minio:sqs:REGION:NAME:KIND`. Region and account may be anything. */
 function targetNamed(arn: string): { name: string | undefined; kind?: string | undefined } | null {
   const [scheme, partition, service, , account, last, ...more] = arn.split(':')
-  if (scheme !== 'arn' || service !== 'sqs' || more.length > 0) return null
+  if (arn.length > MAX_ARN_CHARS || scheme !== 'arn' || service !== 'sqs' || more.length > 0) return null
   if (partition === 'aws') return { name: last }
   return partition === 'minio' ? { name: account, kind: last } : null
 }
@@ -100,8 +102,8 @@ function parseFilter(rule: XmlElement): Pick<Rule, 'prefix' | 'suffix'> {
 function overlap(one: Rule, other: Rule): boolean {
   const within = (a: string, b: string): boolean => a === b || (a.endsWith('*') && b.startsWith(a.slice(0, -1)))
   const [a, b] = [one, other].map(({ prefix = '', suffix = '' }) => ({ prefix, suffix })) as [{ prefix: string; suffix: string }, { prefix: string; suffix: string }]
-  return one.events.some((event) => other.events.some((same) => within(event, same) || within(same, event))) &&
-    (a.prefix.startsWith(b.prefix) || b.prefix.startsWith(a.prefix)) && (a.suffix.endsWith(b.suffix) || b.suffix.endsWith(a.suffix))
+  return (a.prefix.startsWith(b.prefix) || b.prefix.startsWith(a.prefix)) && (a.suffix.endsWith(b.suffix) || b.suffix.endsWith(a.suffix)) &&
+    one.events.some((event) => other.events.some((same) => within(event, same) || within(same, event)))
 }
 
 function ruleXml({ id, arn, events, prefix, suffix }: Rule): string {

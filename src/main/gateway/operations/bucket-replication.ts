@@ -1,8 +1,9 @@
 /** PutBucketReplication, GetBucketReplication, DeleteBucketReplication. src/main/maintenance/replication does the work. */
 import { randomUUID } from 'node:crypto'
-import { MAX_KEY_BYTES, MAX_REPLICATION_RULES, MAX_RULE_ID_CHARS } from '../../../shared/limits.ts'
+import { Breath } from '../../../shared/breath.ts'
+import { MAX_ARN_CHARS, MAX_KEY_BYTES, MAX_REPLICATION_RULES, MAX_RULE_ID_CHARS } from '../../../shared/limits.ts'
 import type { ReplicationRule } from '../../../shared/replication.ts'
-import { invalidArgument, invalidRequest, malformedXml, notImplemented, S3Error } from '../errors.ts'
+import { accessDenied, invalidArgument, invalidRequest, malformedXml, notImplemented, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import { parseTagSet } from '../request/tags.ts'
 import { child, childText, parseXml, type XmlElement } from '../xml/reader.ts'
@@ -20,14 +21,18 @@ export const putBucketReplication: Operation = {
     if (root.name !== 'ReplicationConfiguration') throw malformedXml()
     const ruleElements = root.children.filter(({ name }) => name === 'Rule')
     if (ruleElements.length === 0 || ruleElements.length > MAX_REPLICATION_RULES) throw malformedXml()
-    const rules = ruleElements.map((rule) => parseRule(rule, call))
-    const twice = rules.find(({ id }, at) => rules.findIndex((other) => other.id === id) !== at)
-    if (twice !== undefined) throw invalidArgument('Rule Id must be unique. Found same Id for more than one rule', 'ID', twice.id)
-    const samePriority = rules.some((one, at) => rules.slice(at + 1).some((other) => one.withoutFilter !== true && one.priority === other.priority && one.destination === other.destination))
-    if (samePriority) throw invalidRequest('Found duplicate priority for the rules of one destination. Priority must be unique.')
+    const rules: ReplicationRule[] = []
+    const breath = new Breath()
+    for (const rule of ruleElements) {
+      await breath.take()
+      rules.push(parseRule(rule, call))
+    }
+    checkUnique(rules)
+    await checkReadable(call, rules)
     const { versioning } = await call.store.bucketVersions(call.bucket)
     if (versioning !== 'Enabled') throw invalidRequest("Versioning must be 'Enabled' on the bucket to apply a replication configuration")
     const role = childText(root, 'Role')
+    if (role !== undefined && role.length > MAX_ARN_CHARS) throw invalidArgument(`A role can have at most ${MAX_ARN_CHARS} characters`, 'Role', role)
     await call.store.setReplication(call.bucket, { ...(role === undefined ? {} : { role }), rules })
     return emptyAnswer(200)
   },
@@ -53,6 +58,35 @@ export const deleteBucketReplication: Operation = {
     return emptyAnswer(204)
   },
 }
+
+/** @throws S3Error InvalidArgument, InvalidRequest */
+function checkUnique(rules: readonly ReplicationRule[]): void {
+  const ids = new Set<string>()
+  const priorities = new Set<string>()
+  for (const { id, priority, destination, withoutFilter } of rules) {
+    if (ids.has(id)) throw invalidArgument('Rule Id must be unique. Found same Id for more than one rule', 'ID', id)
+    if (priorities.has(`${priority} ${destination}`)) throw invalidRequest('Found duplicate priority for the rules of one destination. Priority must be unique.')
+    ids.add(id)
+    if (withoutFilter !== true) priorities.add(`${priority} ${destination}`)
+  }
+}
+
+/**
+ * On AWS, a role reads the objects, and the caller must be allowed to pass that role. Anvil reads them itself. So the caller must
+ * be allowed to read what the rules send: the destination may be a bucket that the caller can read.
+ * @throws S3Error AccessDenied
+ */
+async function checkReadable(call: Call, rules: readonly ReplicationRule[]): Promise<void> {
+  const breath = new Breath()
+  for (const prefix of new Set(rules.filter(({ enabled }) => enabled).map(({ filter }) => filter.prefix ?? ''))) {
+    // Only a permission for all keys with this prefix fits a key that nobody can guess.
+    const key = `${prefix}${randomUUID()}`
+    if (!READS.some((action) => call.allows(action, call.bucket, key))) throw accessDenied()
+    await breath.take()
+  }
+}
+
+const READS = ['s3:GetObject', 's3:GetObjectVersion', 's3:GetObjectVersionForReplication'] as const
 
 /** @throws S3Error MalformedXML, InvalidArgument, InvalidRequest, NotImplemented */
 function parseRule(rule: XmlElement, { bucket, now }: Call): ReplicationRule {
@@ -113,6 +147,7 @@ function parseKmsKey(rule: XmlElement, destination: XmlElement): string | undefi
   const key = encryption === undefined ? undefined : childText(encryption, 'ReplicaKmsKeyID')
   const wanted = criteria !== undefined && isEnabled(criteria, 'SseKmsEncryptedObjects')
   if (wanted !== (key !== undefined)) throw invalidRequest('SseKmsEncryptedObjects and EncryptionConfiguration must be specified together.')
+  if (key !== undefined && (key.length > MAX_ARN_CHARS || !/^[ -~]*$/.test(key))) throw invalidArgument('The ReplicaKmsKeyID is not valid', 'ReplicaKmsKeyID', key)
   return key
 }
 

@@ -4,17 +4,19 @@
  *
  * Deletions take the way of a client's, with one more condition: the row must still be the one that was judged.
  */
-import { createHash } from 'node:crypto'
+import { Breath } from '../../../shared/breath.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import type { BucketId } from '../../../shared/ids.ts'
 import { daysAgoMs, matchesFilter, type LifecycleRule } from '../../../shared/lifecycle.ts'
+import type { Logger } from '../../../shared/logger.ts'
 import type { Bucket, Directory } from '../../directory/contract.ts'
 import type { ExpiringObject, ExpiringVersion, LifecyclePlace, MetadataPart, OldRows, Page } from '../../metadata/contract.ts'
 import { count, type BackgroundTask, type Progress } from '../background.ts'
 import { remembered } from '../remembered.ts'
+import { TenantTurns } from '../tenant-turns.ts'
 
 const IDLE_MS = 60_000
-/** Rules that somebody has deleted are forgotten within this time. */
+/** New rules are noticed within this time. */
 const RULES_KNOWN_MS = 5000
 /** The task pauses this many times as long as a page took, so that requests do not notice it. */
 const REST = 4
@@ -25,39 +27,50 @@ const START: LifecyclePlace = { table: 'objects', key: '' }
 
 export interface LifecycleOptions {
   metadata: MetadataPart<{ lifecycle: 'passes' | 'notePass' | 'objects' | 'versions' | 'uploads'; objects: 'expire'; uploads: 'abort' }>
-  directory: Pick<Directory, 'configuredBuckets'>
+  directory: Pick<Directory, 'configuredBuckets' | 'bucketWithId'>
   region: string
+  logger: Pick<Logger, 'warn'>
   dayMs: number
   /** @default PAGE_ROWS */
   pageRows?: number
 }
 
-export function lifecycle({ metadata, directory, region, dayMs, pageRows = PAGE_ROWS }: LifecycleOptions): BackgroundTask {
-  const configured = remembered(RULES_KNOWN_MS, async () =>
-    // Lifecycle rules wait while a bucket takes over another store. They delete without settling the key, so the import would copy the old object again.
-    (await directory.configuredBuckets(region, 'lifecycle')).filter(({ configuration }) => configuration.import === undefined).map((bucket) => ({ bucket, rules: digest(bucket.configuration.lifecycle) })))
-  let turn = 0
+export function lifecycle({ metadata, directory, region, dayMs, logger, pageRows = PAGE_ROWS }: LifecycleOptions): BackgroundTask {
+  const configured = remembered(RULES_KNOWN_MS, () => directory.configuredBuckets(region, 'lifecycle'))
+  const idleMs = Math.min(IDLE_MS, dayMs / 2)
+  const turns = new TenantTurns()
 
   return {
     name: 'lifecycle rules',
-    idleMs: Math.min(IDLE_MS, dayMs / 2),
+    idleMs,
     rest: REST,
     async round(progress, signal) {
       const buckets = await configured()
-      const { nowMs, passes } = await metadata.lifecycle.passes(buckets.map(({ bucket }) => bucket.id))
-      const open = buckets.flatMap(({ bucket, rules }) => {
-        const name = `${Math.floor(nowMs / dayMs)} ${rules}`
+      const { nowMs, passes } = await metadata.lifecycle.passes(buckets.map(({ id }) => id))
+      const next = turns.next(buckets.flatMap((bucket) => {
+        const pass = `${Math.floor(nowMs / dayMs)} ${bucket.changedMs}`
         const last = passes.get(bucket.id)
         // A pass that takes longer than a day is finished first.
-        if (last !== undefined && last.place !== null) return [{ bucket, name: last.name, place: last.place }]
-        return last?.name === name ? [] : [{ bucket, name, place: START }]
-      })
-      if (open.length === 0) return false
-      // Buckets take turns, so that a large one does not hold up the others.
-      const { bucket, name, place } = open[turn++ % open.length]!
-      progress.now = `${bucket.name}: ${place.table} from ${JSON.stringify(place.key)}`
-      const next = await page(bucket, place, nowMs, progress, signal)
-      if (!signal.aborted) await metadata.lifecycle.notePass(bucket.id, { name, place: next })
+        if (last !== undefined && last.place !== null) return [{ ...bucket, pass: last.name, place: last.place }]
+        return last?.name === pass ? [] : [{ ...bucket, pass, place: START }]
+      }))
+      if (next === undefined) return false
+      progress.now = `${next.name}: ${next.place.table} from ${JSON.stringify(next.place.key)}`
+      try {
+        await turns.run(next, async () => {
+          const bucket = await directory.bucketWithId(next.id)
+          // Lifecycle rules wait while a bucket takes over another store. They delete without settling the key, so the import would copy the old object again.
+          if (bucket === null || bucket.configuration.import !== undefined) return turns.rest(next, Math.min(idleMs, RULES_KNOWN_MS))
+          const place = await page(bucket, next.place, nowMs, progress, signal)
+          if (!signal.aborted) await metadata.lifecycle.notePass(bucket.id, { name: next.pass, place })
+        })
+      } catch (error) {
+        if (signal.aborted) throw error
+        turns.rest(next, idleMs)
+        count(progress, 'failed')
+        const why = error instanceof Error ? error.message : String(error)
+        logger.warn({ err: error, bucket: next.name, tenantId: next.tenantId }, `lifecycle rules failed, trying again later: ${why}`)
+      }
       return true
     },
   }
@@ -76,7 +89,13 @@ export function lifecycle({ metadata, directory, region, dayMs, pageRows = PAGE_
       }
       case 'versions': {
         const found = await metadata.lifecycle.versions(id, expiringVersions(rules, nowMs, ago), place, pageRows)
-        await expire(id, found.rows.filter((version) => rules.some((rule) => expires(rule, version, ago))), 'versions', progress, signal)
+        const expired: ExpiringVersion[] = []
+        const breath = new Breath()
+        for (const version of found.rows) {
+          await breath.take()
+          if (rules.some((rule) => expires(rule, version, ago))) expired.push(version)
+        }
+        await expire(id, expired, 'versions', progress, signal)
         return after(found, 'versions', { table: 'uploads', key: '' })
       }
       case 'uploads': {
@@ -98,8 +117,6 @@ export function lifecycle({ metadata, directory, region, dayMs, pageRows = PAGE_
     }
   }
 }
-
-const digest = (rules: unknown): string => createHash('sha256').update(JSON.stringify(rules)).digest('hex').slice(0, 16)
 
 /** Somebody has finished or aborted the upload meanwhile. */
 function unlessGone(error: unknown): void {

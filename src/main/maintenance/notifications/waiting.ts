@@ -1,9 +1,11 @@
 /**
  * Counts the notifications that wait for each target, and warns if they are many. Beyond the limit, the oldest are deleted, or they would
- * fill the database that also holds the objects.
+ * fill the database that also holds the objects. Only tenants with more than their fair share of the limit lose any.
  */
+import { fairLevel } from '../../../shared/fair-level.ts'
 import { GIVEN_UP_AT_ONCE } from '../../../shared/limits.ts'
 import { listenerOf, type NotificationTarget } from '../../../shared/notification-target.ts'
+import type { Directory } from '../../directory/contract.ts'
 import type { MetadataPart } from '../../metadata/contract.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { count, type BackgroundTask, type Progress } from '../background.ts'
@@ -12,17 +14,27 @@ const IDLE_MS = 30_000
 const MANY = 100_000
 
 export interface WaitingOptions {
-  metadata: MetadataPart<{ events: 'waiting' | 'giveUpOldest' }>
+  metadata: MetadataPart<{ events: 'waiting' | 'waitingByBucket' | 'giveUpOldest' }>
+  directory: Pick<Directory, 'configuredBuckets'>
+  region: string
   targets: readonly NotificationTarget[]
   /** For one target. */
   limit: number
   logger: Pick<Logger, 'warn'>
 }
 
-export function waitingNotifications({ metadata: { events: table }, targets, limit, logger }: WaitingOptions): BackgroundTask & { warnings(): string[] } {
+export function waitingNotifications({ metadata: { events: table }, directory, region, targets, limit, logger }: WaitingOptions): BackgroundTask & { warnings(): string[] } {
   const giveUp = async (target: string, progress: Progress): Promise<void> => {
+    const listener = listenerOf(target)
+    const waiting = await table.waitingByBucket(listener)
+    const tenantOf = new Map((await directory.configuredBuckets(region, 'notification')).map(({ id, tenantId }) => [id, tenantId]))
+    const tenants = [...Map.groupBy(waiting.keys(), (id) => tenantOf.get(id)).values()]
+      .map((bucketIds) => ({ bucketIds, events: bucketIds.reduce((sum, id) => sum + waiting.get(id)!, 0) }))
+    const share = Math.floor(fairLevel(tenants.map(({ events }) => events), limit))
     let given = 0
-    for (let last = GIVEN_UP_AT_ONCE; last === GIVEN_UP_AT_ONCE; given += last) last = await table.giveUpOldest(listenerOf(target), limit)
+    for (const { bucketIds } of tenants.filter(({ events }) => events > share)) {
+      for (let last = GIVEN_UP_AT_ONCE; last === GIVEN_UP_AT_ONCE; given += last) last = await table.giveUpOldest(listener, share, bucketIds)
+    }
     if (given === 0) return
     count(progress, `given up for ${target}`, given)
     logger.warn({ target, given, limit }, `more than ${limit} notifications wait for the target ${target}: the ${given} oldest were given up`)

@@ -3,6 +3,7 @@
  * several keys at once, but the changes of each key one after the other. Changes that fail stay in the queue.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { Breath } from '../../../shared/breath.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import type { BucketId } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
@@ -95,10 +96,13 @@ export class ReplicationQueue {
     let readMs = -Infinity
     let waiting: [string, ObjectEvent[]][] = []
     let bucket: Bucket | null = null
+    // Changes that fit no rule are done without any wait, and each is compared with up to a thousand rules.
+    const breath = new Breath()
 
     const send = async (from: Bucket, key: string, changes: ObjectEvent[]): Promise<void> => {
       try {
         for (const event of changes) {
+          await breath.take()
           if (signal.aborted) return
           const outcome = await this.#send(from, event, progress, signal)
           this.#sent.push({ event, outcome })
@@ -177,14 +181,14 @@ export class ReplicationQueue {
     if (destination.writeBack !== true) return this.#replicate(bucket, destination, event, progress, signal)
     const { store, importer, replicaTargets, logger } = this.#options
     const outcome = await writeBack({ bucket, store: store.of(bucket), importer, target: replicaTargets(destination) }, event, progress, signal)
-    if (outcome === 'UNSENT') logger.warn({ bucket: bucket.name, key: event.key, versionId: event.versionId, destination: destination.name }, `an object cannot be sent to the old store: ${CLIENT_KEY}`)
+    if (outcome === 'UNSENT') logger.warn({ bucket: bucket.name, tenantId: bucket.tenantId, key: event.key, versionId: event.versionId, destination: destination.name }, `an object cannot be sent to the old store: ${CLIENT_KEY}`)
     return outcome
   }
 
   async #replicate(bucket: Bucket, destination: Destination, { kind, key, versionId, timeMs }: ObjectEvent, progress: Progress, signal: AbortSignal): Promise<Outcome | null> {
     const { rules } = bucket.configuration.replication ?? { rules: [] }
     const refused = (what: string, why: string): null => {
-      this.#options.logger.warn({ bucket: bucket.name, key, versionId, destination: destination.name }, `${what} cannot be replicated: ${why}`)
+      this.#options.logger.warn({ bucket: bucket.name, tenantId: bucket.tenantId, key, versionId, destination: destination.name }, `${what} cannot be replicated: ${why}`)
       return null
     }
     if (kind === 'deleteMarker') {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { formatAge } from '../../../shared/amounts.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import { destinationListener, usedDestinations } from '../../../shared/replication.ts'
-import type { Directory } from '../../directory/contract.ts'
+import type { ConfiguredBucket, Directory } from '../../directory/contract.ts'
 import type { MetadataPart } from '../../metadata/contract.ts'
 import type { BackgroundTask, Progress } from '../background.ts'
 import { ReplicationQueue, type QueueOptions } from './queue.ts'
@@ -52,6 +52,10 @@ export function replication(options: ReplicationOptions): BackgroundTask & { lag
       .finally(() => (one.isRunning = false))
   }
 
+  const destinationsOf = async ({ id: bucketId, name: bucket }: ConfiguredBucket) =>
+    usedDestinations((await directory.bucketWithId(bucketId))?.configuration ?? {})
+      .map((to) => ({ id: to.id, name: to.name, listener: destinationListener(to), bucketId, bucket }))
+
   return {
     name: 'replication',
     get idleMs() {
@@ -61,8 +65,8 @@ export function replication(options: ReplicationOptions): BackgroundTask & { lag
     warnings: () => [...lags.values()].flatMap(({ bucket, destination, waiting }) => (waiting < MOST_COUNTED ? []
       : [`${MOST_COUNTED} or more changes of bucket ${bucket} wait for the destination ${destination} and take space in the database: \`anvil admin background\` shows why`])),
     async round(progress, signal) {
-      const wanted = (await directory.configuredBuckets(region, 'destinations')).flatMap(({ id: bucketId, name: bucket, configuration }) =>
-        usedDestinations(configuration).map((to) => ({ id: to.id, name: to.name, listener: destinationListener(to), bucketId, bucket })))
+      const wanted: Awaited<ReturnType<typeof destinationsOf>> = []
+      for (const bucket of await directory.configuredBuckets(region, 'destinations')) wanted.push(...await destinationsOf(bucket))
       for (const to of wanted) {
         let one = queues.get(to.id)
         if (one === undefined) queues.set(to.id, (one = { queue: new ReplicationQueue(options, to.bucketId, to), run: Promise.resolve(), isRunning: false }))

@@ -43,6 +43,8 @@ export interface SourceBody {
 
 /** Every method may throw AnvilError SourceUnavailable. `version` is the name of a SourceVersion. @default the current version */
 export interface ImportSource {
+  /** The owner of the bucket; '' if the store cannot compare owners. */
+  owner(): Promise<string>
   head(key: string, version?: string): Promise<SourceObject | null>
   tags(key: string, version?: string): Promise<Tags>
   /** Reads the whole object if there is no `range`. Returns null if the object is gone, or no longer has this ETag. */

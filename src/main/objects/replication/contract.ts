@@ -21,6 +21,8 @@ export interface ReplicaTarget {
   setTags(object: ObjectHead): Promise<string | null>
   /** Whether the store has an object with this key and this ETag now. */
   has(object: Pick<ObjectHead, 'key' | 'etag'>): Promise<boolean>
+  /** The owner of the bucket; '' if the store cannot compare owners. */
+  owner(): Promise<string>
   /** Makes a delete marker, or deletes the object if the bucket there has no versions. */
   markDeleted(key: string, marker: { versionId: VersionId | null; modifiedMs: number }): Promise<string | null>
 }

@@ -1,0 +1,108 @@
+/**
+ * Loads buckets for the cache and for background work. The configuration of a bucket can have megabytes, and a tenant can have
+ * any number of buckets. So a query for many buckets brings only small configurations. Large ones are loaded one at a time for
+ * each tenant, and kept while they do not change.
+ */
+import type { ClientBase } from 'pg'
+import { Breath } from '../../shared/breath.ts'
+import type { BucketId } from '../../shared/ids.ts'
+import { KIB, MIB } from '../../shared/limits.ts'
+import { type BucketConfiguration, compileConfiguration, type ConfigurationName } from './bucket-configuration/index.ts'
+import { bucketOf, type BucketRow, DOCUMENT_BYTES, DOCUMENTS, UNCONFIGURED_COLUMNS } from './buckets.ts'
+import type { Bucket, ConfiguredBucket } from './contract.ts'
+import type { GlobalPool } from './global-pool.ts'
+import type { FoundRows } from './lookups.ts'
+
+/** Of all documents of a bucket together. */
+const SMALL_BYTES = 16 * KIB
+/** Of the large configurations that are kept. */
+const KEPT_BYTES = 32 * MIB
+
+const COLUMNS = `${UNCONFIGURED_COLUMNS}, CASE WHEN ${DOCUMENT_BYTES} <= ${SMALL_BYTES} THEN ${DOCUMENTS} END AS documents`
+
+type Read = <T>(work: (client: ClientBase) => Promise<T>) => Promise<T>
+
+export class BucketLoader {
+  readonly #forRequests: Read
+  readonly #inBackground: Read
+  /** The one that was used last comes last. `mark` changes with each change of the configuration. */
+  readonly #kept = new Map<number, { mark: string; configuration: BucketConfiguration; bytes: number }>()
+  #keptBytes = 0
+  /** The last large load of each tenant. */
+  readonly #queues = new Map<number, Promise<unknown>>()
+
+  constructor(pool: Pick<GlobalPool, 'read'>) {
+    this.#forRequests = (work) => pool.read(work)
+    this.#inBackground = (work) => pool.read(work, { lane: 'background' })
+  }
+
+  async named(client: ClientBase, names: string[]): Promise<FoundRows<Bucket | Promise<Bucket | null>>> {
+    const { rows } = await client.query<BucketRow>({
+      name: 'cached buckets', text: `SELECT ${COLUMNS} FROM buckets WHERE name = ANY($1)`, values: [names],
+    })
+    return new Map(rows.map((row) => [row.name, () => (isSmall(row) ? bucketOf(row) : this.#queued(row))]))
+  }
+
+  async withId(id: BucketId): Promise<Bucket | null> {
+    const { rows: [row] } = await this.#inBackground((client) =>
+      client.query<BucketRow>(`SELECT ${COLUMNS} FROM buckets WHERE id = $1`, [id]))
+    if (row === undefined) return null
+    return isSmall(row) ? bucketOf(row) : this.#large(row, this.#inBackground)
+  }
+
+  async configured(region: string, kind: ConfigurationName): Promise<ConfiguredBucket[]> {
+    const { rows } = await this.#inBackground((client) => client.query<ConfiguredBucket>(
+      `SELECT id, name, tenant_id AS "tenantId", coalesce(database_number, 0) AS "databaseNumber",
+         (extract(epoch FROM c.changed_at) * 1000)::float8 AS "changedMs"
+       FROM buckets JOIN bucket_configurations c ON c.bucket_id = id WHERE region = $1 AND c.kind = $2 ORDER BY id`,
+      [region, kind],
+    ))
+    return rows
+  }
+
+  #queued(row: BucketRow): Promise<Bucket | null> {
+    const tenant = row.tenant_id
+    const load = (): Promise<Bucket | null> => this.#large(row, this.#forRequests)
+    const loading = (this.#queues.get(tenant) ?? Promise.resolve()).then(load, load)
+    const ended = (): void => void (this.#queues.get(tenant) === loading && this.#queues.delete(tenant))
+    this.#queues.set(tenant, loading)
+    loading.then(ended, ended)
+    return loading
+  }
+
+  /** null: the bucket was deleted meanwhile. */
+  async #large(row: BucketRow, read: Read): Promise<Bucket | null> {
+    const known = this.#kept.get(row.id)
+    if (known?.mark === markOf(row)) return this.#keep(row, known.configuration)
+    // The bucket is read again with its documents. A bucket that is gone must not look like one without a policy.
+    const { rows } = await read((client) => client.query<BucketRow & { kind: string | null; document: string }>(
+      `SELECT b.*, c.kind, c.document FROM (SELECT ${UNCONFIGURED_COLUMNS} FROM buckets WHERE id = $1) AS b
+       LEFT JOIN bucket_configurations c ON c.bucket_id = b.id`,
+      [row.id],
+    ))
+    if (rows[0] === undefined) return null
+    const configuration: BucketConfiguration = {}
+    const breath = new Breath()
+    for (const { kind, document } of rows) {
+      await breath.take()
+      if (kind !== null) Object.assign(configuration, compileConfiguration(row.name, { [kind]: document }))
+    }
+    return this.#keep(rows[0], configuration)
+  }
+
+  #keep(row: BucketRow, configuration: BucketConfiguration): Bucket {
+    this.#forget(row.id)
+    this.#kept.set(row.id, { mark: markOf(row), configuration, bytes: row.document_bytes })
+    this.#keptBytes += row.document_bytes
+    for (const id of this.#kept.keys()) if (this.#keptBytes > KEPT_BYTES) this.#forget(id)
+    return { ...bucketOf({ ...row, documents: null }), configuration }
+  }
+
+  #forget(id: number): void {
+    this.#keptBytes -= this.#kept.get(id)?.bytes ?? 0
+    this.#kept.delete(id)
+  }
+}
+
+const isSmall = (row: BucketRow): boolean => row.document_bytes <= SMALL_BYTES
+const markOf = (row: BucketRow): string => JSON.stringify(row.changed_ms)
