@@ -1,7 +1,7 @@
 /** `npm run generate:s3-table` writes the table of operations in docs/s3-compatibility.md, from S3's catalogue and what Anvil's operations declare. */
 import fs from 'node:fs'
 import path from 'node:path'
-import { INCLUDED_IN, type S3Action } from '../src/main/access/actions.ts'
+import { OWN_ACTIONS, type S3Action } from '../src/main/access/actions.ts'
 import { S3_OPERATIONS } from '../src/main/gateway/catalogue.ts'
 import { operations } from '../src/main/gateway/operations/index.ts'
 
@@ -27,7 +27,7 @@ function table(): string {
     const operation = supported.get(name)
     const status = operation === undefined ? 'no' : operation.partly === undefined ? 'yes' : `partly: ${operation.partly}`
     const access = ASKED_INSIDE[name] ?? operation?.access
-    return `| ${name} | \`${request}\` | ${access == null ? '' : `\`${INCLUDED_IN.get(access) ?? access}\``} | ${status} |\n`
+    return `| ${name} | \`${request}\` | ${access == null ? '' : `\`${OWN_ACTIONS.get(access) ?? access}\``} | ${status} |\n`
   })
   return `| operation | request | action | supported |\n|---|---|---|---|\n${rows.join('')}`
 }

@@ -27,7 +27,9 @@ export const MAX_BUCKET_POLICY_BYTES = 20 * KIB
 export const MAX_IAM_USERS = 5000
 /** All policies of a user and its groups, or of a role. Each request looks at all of them: this many take up to a millisecond. */
 export const MAX_IDENTITY_POLICY_BYTES = 64 * KIB
-/** The same of a session. They are compiled for each session. */
+/** Characters that one decision may compare in patterns and conditions. They take a few ms. Beyond that, it denies. */
+export const MAX_DECISION_STEPS = 1_000_000
+/** All policies of a session. They are compiled for each session. */
 export const MAX_SESSION_POLICY_CHARS = 10 * KIB
 /** IAM and STS: the parameters of a request. The longest policy has 10,240 characters, each of which may take three bytes. */
 export const MAX_IAM_BODY_BYTES = 128 * KIB
@@ -37,6 +39,9 @@ export const MAX_SESSION_TOKEN_CHARS = 8 * KIB
 export const MAX_ACL_GRANTS = 100
 /** S3: rules of a bucket's CORS configuration. */
 export const MAX_CORS_RULES = 100
+export const MAX_CORS_BYTES = 64 * KIB
+/** Headers that one preflight may ask for. Each is compared with all patterns of a rule. */
+export const MAX_PREFLIGHT_HEADERS = 100
 /** S3: rules of a bucket's lifecycle. */
 export const MAX_LIFECYCLE_RULES = 1000
 /** S3: rules of a bucket's replication. */

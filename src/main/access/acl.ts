@@ -15,7 +15,7 @@ const MEANING: Record<'bucket' | 'object', Record<Exclude<AclPermission, 'FULL_C
     WRITE_ACP: ['s3:PutBucketAcl'],
   },
   object: {
-    READ: ['s3:GetObject', 's3:GetObjectVersion', 's3:GetObjectAttributes'],
+    READ: ['s3:GetObject', 's3:GetObjectVersion', 's3:GetObjectAttributes', 's3:GetObjectVersionAttributes'],
     WRITE: [],
     READ_ACP: ['s3:GetObjectAcl', 's3:GetObjectVersionAcl'],
     WRITE_ACP: ['s3:PutObjectAcl', 's3:PutObjectVersionAcl'],

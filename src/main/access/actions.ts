@@ -85,17 +85,36 @@ export const S3_ACTIONS = {
   's3:ReplicateDelete': 'object',
   's3:ReplicateTags': 'object',
   's3:ObjectOwnerOverrideToBucketOwner': 'object',
-  // Anvil's own: see INCLUDED_IN.
+  's3:TagResource': 'bucket',
+  's3:UntagResource': 'bucket',
+  's3:ListTagsForResource': 'bucket',
+  // Anvil's own: see OWN_ACTIONS.
   's3:HeadBucket': 'bucket',
+  's3:PutLifecycleRules': 'bucket',
+  's3:PutLifecycleExpiration': 'bucket',
 } as const satisfies Record<string, 'bucket' | 'object'>
 
 export type S3Action = keyof typeof S3_ACTIONS
 
-/**
- * AWS has no action of its own for asking whether a bucket exists: whoever may list may ask. Grants can allow the question alone, so
- * Anvil has one. A policy that allows or denies the listing also decides about the question.
- */
-export const INCLUDED_IN: ReadonlyMap<string, S3Action> = new Map([['s3:HeadBucket', 's3:ListBucket']])
+/** Parts of AWS's actions that a grant can allow alone, each with the action that it is a part of. */
+export const OWN_ACTIONS: ReadonlyMap<string, S3Action> = new Map([
+  // Asking whether a bucket exists.
+  ['s3:HeadBucket', 's3:ListBucket'],
+  // Changing lifecycle rules, but for those that delete objects or versions.
+  ['s3:PutLifecycleRules', 's3:PutLifecycleConfiguration'],
+  // Setting rules that do what DeleteObject does.
+  ['s3:PutLifecycleExpiration', 's3:PutLifecycleConfiguration'],
+])
+
+/** A policy that allows or denies the second action of a pair also decides about the first. */
+export const INCLUDED_IN: ReadonlyMap<string, S3Action> = new Map([
+  ...OWN_ACTIONS,
+  ['s3:GetObjectAttributes', 's3:GetObject'],
+  ['s3:GetObjectVersionAttributes', 's3:GetObjectVersion'],
+  ['s3:TagResource', 's3:PutBucketTagging'],
+  ['s3:UntagResource', 's3:PutBucketTagging'],
+  ['s3:ListTagsForResource', 's3:GetBucketTagging'],
+])
 
 /** The actions that AWS knows as well, so that a policy can name them. */
-export const AWS_ACTIONS = (Object.keys(S3_ACTIONS) as S3Action[]).filter((action) => !INCLUDED_IN.has(action))
+export const AWS_ACTIONS = (Object.keys(S3_ACTIONS) as S3Action[]).filter((action) => !OWN_ACTIONS.has(action))

@@ -4,6 +4,8 @@
  */
 import { MAX_BUCKET_POLICY_BYTES } from '../../shared/limits.ts'
 import { AWS_ACTIONS, S3_ACTIONS } from './actions.ts'
+import { withinBudget } from './budget.ts'
+import { isWide, parseNetwork } from './networks.ts'
 import { pattern } from './pattern.ts'
 import { listOf, parsePolicy, PolicyError, textsOf, type Fields, type Policy } from './policy.ts'
 
@@ -48,15 +50,19 @@ function checkStatement(statement: Fields, bucketArn: string): void {
   const resources = textsOf(statement['Resource'] ?? statement['NotResource'], 'Resource')
   const outside = resources.find((name) => name !== bucketArn && !name.startsWith(`${bucketArn}/`))
   if (outside !== undefined) throw new PolicyError(`Policy has invalid resource: ${outside} is not in this bucket`)
-  for (const name of textsOf(statement['Action'] ?? statement['NotAction'], 'Action')) {
+  const kinds = new Set(resources.map((resource) => (resource === bucketArn ? 'bucket' : 'object')))
+  for (const name of new Set(textsOf(statement['Action'] ?? statement['NotAction'], 'Action'))) {
+    const context = { values: () => undefined }
     const matches = pattern(name, { variables: false, ignoreCase: true })
-    const meant = AWS_ACTIONS.filter((action) => matches(action, () => undefined))
+    const meant = withinBudget([], () => AWS_ACTIONS.filter((_, i) => matches(LOWER_ACTIONS[i]!, context)))
     if (meant.length === 0) throw new PolicyError(`Policy has invalid action: ${name}`)
     if (statement['Action'] === undefined || statement['Resource'] === undefined) continue
-    const applies = meant.some((action) => resources.some((resource) => (resource === bucketArn) === (S3_ACTIONS[action] === 'bucket')))
+    const applies = meant.some((action) => kinds.has(S3_ACTIONS[action]))
     if (!applies) throw new PolicyError(`Action does not apply to any resource(s) in statement: ${name}`)
   }
 }
+
+const LOWER_ACTIONS = AWS_ACTIONS.map((action) => action.toLowerCase())
 
 function principalsOf(statement: Fields): string[] {
   const value = statement['Principal'] ?? statement['NotPrincipal']
@@ -77,11 +83,10 @@ function isPublic(statement: Fields): boolean {
 }
 
 const LIMITING_OPERATORS: ReadonlySet<string> = new Set(['StringEquals', 'StringEqualsIgnoreCase', 'StringLike', 'ArnEquals', 'ArnLike', 'IpAddress'])
-const LIMITING_KEYS: ReadonlySet<string> = new Set(['aws:sourceip', 'aws:principalarn', 'aws:principalaccount', 'aws:userid'])
+const LIMITING_KEYS: ReadonlySet<string> = new Set(['aws:sourceip', 'aws:principalarn', 'aws:principalaccount', 'aws:userid', 'aws:sourcearn', 'aws:sourceaccount'])
 
-/** Without wildcards and variables; a network must not be wider than /8, or /32 for IPv6. */
+/** Without wildcards and variables, no wide network, and not the value that all anonymous callers have. */
 function isFixed(value: string): boolean {
-  const [, address, bits] = /^([\d.]+|[\da-f:.]*:[\da-f:.]*)\/(\d+)$/i.exec(value) ?? []
-  if (address !== undefined) return Number(bits) >= (address.includes(':') ? 32 : 8)
-  return !/[*?]|\$\{/.test(value)
+  const network = parseNetwork(value)
+  return network === null ? !/[*?]|\$\{|^anonymous$/i.test(value) : !isWide(network)
 }

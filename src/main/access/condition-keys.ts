@@ -12,7 +12,8 @@ export const CONDITION_KEYS = [
   's3:x-amz-acl', 's3:x-amz-grant-full-control', 's3:x-amz-grant-read', 's3:x-amz-grant-read-acp', 's3:x-amz-grant-write', 's3:x-amz-grant-write-acp',
   's3:x-amz-content-sha256', 's3:x-amz-copy-source', 's3:x-amz-metadata-directive', 's3:x-amz-object-ownership',
   's3:x-amz-server-side-encryption', 's3:x-amz-server-side-encryption-aws-kms-key-id', 's3:x-amz-server-side-encryption-customer-algorithm',
-  's3:x-amz-storage-class', 's3:x-amz-website-redirect-location',
+  's3:x-amz-storage-class', 's3:x-amz-website-redirect-location', 's3:ObjectCreationOperation',
+  's3:object-lock-mode', 's3:object-lock-retain-until-date', 's3:object-lock-remaining-retention-days', 's3:object-lock-legal-hold',
 ] as const
 
 export type ConditionKey = (typeof CONDITION_KEYS)[number]

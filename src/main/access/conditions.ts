@@ -1,80 +1,92 @@
 /**
  * Conditions of policies: https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_elements_condition_operators.html
  */
-import { isIP } from 'node:net'
-import { pattern, type Matcher, type PatternOptions, type Values } from './pattern.ts'
+import { spend } from './budget.ts'
+import { addressNumber, contains, parseNetwork } from './networks.ts'
+import { pattern, type Context, type Matcher, type PatternOptions } from './pattern.ts'
 
-export type Condition = (values: Values) => boolean
+/** @throws BudgetExceeded */
+export type Condition = (context: Context) => boolean
 
 type Options = Pick<PatternOptions, 'variables' | 'noValueMatches'>
 
-/** Whether a value of the request matches one of the policy. @throws Error saying what is wrong with a value of the policy */
+/**
+ * Whether a value of the request matches one of the policy. It reads the value of the request once, however many the
+ * policy has. @throws Error saying what is wrong with a value of the policy
+ */
 type Operator = (wanted: readonly string[], options: Options) => Matcher
 
-const anyOf = (one: (value: string, options: Options) => Matcher): Operator => (wanted, options) => {
-  const matchers = wanted.map((value) => one(value, options))
-  return (actual, values) => matchers.some((matches) => matches(actual, values))
+const text = (form: { wildcards: boolean; ignoreCase?: boolean }): Operator => (wanted, options) => {
+  const matchers = wanted.map((value) => pattern(value, { ...form, ...options }))
+  return (actual, context) => {
+    const folded = form.ignoreCase === true ? actual.toLowerCase() : actual
+    return matchers.some((matches) => matches(folded, context))
+  }
 }
 
-const text = (form: { wildcards: boolean; ignoreCase?: boolean }): Operator => anyOf((value, options) => pattern(value, { ...form, ...options }))
+type Comparison = (actual: number, wanted: number) => boolean
 
-const compared = (parse: (text: string) => number, what: string, holds: (actual: number, wanted: number) => boolean): Operator => anyOf((value) => {
-  const wanted = parse(value)
-  if (Number.isNaN(wanted)) throw new Error(`${value} is not ${what}`)
-  return (actual) => holds(parse(actual), wanted) // false for what is no number
-})
+const compared = (parse: (text: string) => number, what: string, holds: Comparison): Operator => (wanted) => {
+  const numbers = wanted.map(parse)
+  const wrong = numbers.findIndex(Number.isNaN)
+  if (wrong >= 0) throw new Error(`${wanted[wrong]} is not ${what}`)
+  return (actual) => {
+    const given = parse(actual)
+    return numbers.some((one) => holds(given, one)) // false for what is no number
+  }
+}
 
-/** Seconds since 1970, or a date as ISO 8601 writes it. */
-const dateMs = (value: string): number => (/^\d+$/.test(value) ? Number(value) * 1000 : /^\d{4}-\d\d-\d\d/.test(value) ? Date.parse(value) : Number.NaN)
+/** Seconds since 1970, or a date as ISO 8601 writes it. Without a zone it is UTC, not the time of the host. */
+function dateMs(value: string): number {
+  if (/^\d+$/.test(value)) return Number(value) * 1000
+  if (!/^\d{4}-\d\d-\d\d/.test(value)) return Number.NaN
+  return Date.parse(/^[\d-]+[T ][\d:.]+$/.test(value) ? `${value}Z` : value)
+}
+
 const number = (value: string): number => (value.trim() === '' ? Number.NaN : Number(value))
 
-/** Not BlockList: it takes kilobytes for each network, and a policy can have a thousand. */
 const address: Operator = (wanted) => {
   const networks = wanted.map((value) => {
-    const [network = '', bits] = value.split('/')
-    const width = network.includes(':') ? 128 : 32
-    const prefix = bits === undefined ? width : /^\d{1,3}$/.test(bits) ? Number(bits) : Number.NaN
-    const first = addressNumber(network)
-    if (first === null || !(prefix <= width)) throw new Error(`${value} is not an address or a range of addresses`)
-    const shift = BigInt(width - prefix)
-    return { shift, start: first >> shift }
+    const network = parseNetwork(value)
+    if (network === null) throw new Error(`${value} is not an address or a range of addresses`)
+    return network
   })
   return (actual) => {
     const client = addressNumber(actual)
-    return client !== null && networks.some(({ shift, start }) => client >> shift === start)
+    return client !== null && networks.some((network) => contains(network, client))
   }
-}
-
-/** 128 bits: an IPv4 address counts as ::ffff:a.b.c.d. */
-function addressNumber(address: string): bigint | null {
-  const family = isIP(address)
-  if (family === 0 || address.includes('%')) return null
-  const hex = (high: string, low: string): string => (Number(high) * 256 + Number(low)).toString(16)
-  const groups = (family === 4 ? `::ffff:${address}` : address).replace(/(\d+)\.(\d+)\.(\d+)\.(\d+)$/, (_, a: string, b: string, c: string, d: string) => `${hex(a, b)}:${hex(c, d)}`)
-  const [front = [], back = []] = groups.split('::').map((part) => part.split(':').filter((group) => group !== ''))
-  const all = [...front, ...Array<string>(8 - front.length - back.length).fill('0'), ...back]
-  return BigInt(`0x${all.map((group) => group.padStart(4, '0')).join('')}`)
 }
 
 /** Each of the six parts of an ARN is a pattern of its own: an asterisk does not reach over a colon, but in the last. */
-const arn: Operator = anyOf((value, options) => {
-  const wanted = arnParts(value).map((part) => pattern(part, options))
-  return (actual, values) => {
+const arn: Operator = (wanted, options) => {
+  const arns = wanted.map((value) => arnParts(value, options.variables).map((part) => pattern(part, options)))
+  return (actual, context) => {
     const parts = arnParts(actual)
-    return parts.length === wanted.length && wanted.every((matches, i) => matches(parts[i]!, values))
+    return arns.some((one) => one.length === parts.length && one.every((matches, i) => matches(parts[i]!, context)))
   }
-})
-
-function arnParts(value: string): string[] {
-  const parts = value.split(':')
-  return parts.length <= 6 ? parts : [...parts.slice(0, 5), parts.slice(5).join(':')]
 }
 
-const truth: Operator = anyOf((value) => {
-  const wanted = value.toLowerCase()
-  if (wanted !== 'true' && wanted !== 'false') throw new Error(`${value} is not true or false`)
-  return (actual) => actual.toLowerCase() === wanted
-})
+/** The colon in a variable, such as `${aws:PrincipalAccount}`, ends no part. */
+function arnParts(value: string, variables = false): string[] {
+  const parts: string[] = []
+  let from = 0
+  for (let at = 0, inVariable = false; at < value.length && parts.length < 5; at++) {
+    if (inVariable) inVariable = value[at] !== '}'
+    else if (variables && value.startsWith('${', at)) inVariable = true
+    else if (value[at] === ':') {
+      parts.push(value.slice(from, at))
+      from = at + 1
+    }
+  }
+  return [...parts, value.slice(from)]
+}
+
+const truth: Operator = (wanted) => {
+  const wrong = wanted.find((value) => !/^(true|false)$/i.test(value))
+  if (wrong !== undefined) throw new Error(`${wrong} is not true or false`)
+  const truths = new Set(wanted.map((value) => value.toLowerCase()))
+  return (actual) => truths.has(actual.toLowerCase())
+}
 
 const comparisons = {
   Equals: (a: number, b: number) => a === b,
@@ -117,20 +129,30 @@ export function condition(name: string, key: string, wanted: readonly string[], 
   const lowerKey = key.toLowerCase()
   if (operatorName === 'Null' && quantifier === undefined && ifExists === undefined) {
     const absent = truth(wanted, {})
-    return (values) => absent(String(values(lowerKey) === undefined), values)
+    return (context) => absent(String(isNull(context.values(lowerKey))), context)
   }
   const isNegated = negated.has(operatorName)
   const operator = operators.get(negated.get(operatorName) ?? operatorName)
   if (operator === undefined) throw new Error(`${name} is not a condition operator`)
   // A variable without a value must not allow anything: `StringNotEquals` of it would hold for every value.
   const matches = operator(wanted, { variables, noValueMatches: isNegated && effect === 'Allow' })
-  const holds = (actual: string, values: Values): boolean => matches(actual, values) !== isNegated
+  const holds = (actual: string, context: Context): boolean => {
+    spend(context, actual.length + wanted.length * VALUE_STEPS)
+    return matches(actual, context) !== isNegated
+  }
   // A value that the request does not have is unlike any other.
   const whenAbsent = ifExists !== undefined || quantifier === 'ForAllValues' || (isNegated && quantifier === undefined)
   const everyValue = quantifier === 'ForAllValues' || (isNegated && quantifier === undefined)
-  return (values) => {
-    const actual = values(lowerKey)
+  return (context) => {
+    const actual = context.values(lowerKey)
     if (actual === undefined || actual.length === 0) return whenAbsent
-    return everyValue ? actual.every((value) => holds(value, values)) : actual.some((value) => holds(value, values))
+    if (quantifier === 'ForAllValues' && isNull(actual)) return true
+    return everyValue ? actual.every((value) => holds(value, context)) : actual.some((value) => holds(value, context))
   }
 }
+
+/** What it costs to try one value of the policy. */
+const VALUE_STEPS = 10
+
+/** AWS calls no value, an empty list and an empty text a "null dataset". */
+const isNull = (values: readonly string[] = []): boolean => values.every((value) => value === '')

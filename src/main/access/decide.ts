@@ -57,3 +57,7 @@ export function isAllowedSomewhere({ principal, action }: Pick<AccessRequest, 'p
 const OWNER_ONLY: ReadonlySet<string> = new Set([
   's3:GetBucketPolicy', 's3:PutBucketPolicy', 's3:DeleteBucketPolicy', 's3:GetBucketPolicyStatus', 's3:GetBucketPublicAccessBlock', 's3:PutBucketPublicAccessBlock',
 ])
+
+/** Whether a policy denies the request explicitly. */
+export const isDenied = (request: AccessRequest, { identity, session, resource }: Policies): boolean =>
+  [identity, session, ...resource].some((policy) => policy?.evaluate(request) === 'deny')

@@ -7,31 +7,38 @@ const READS_OF_BUCKETS = (Object.keys(S3_ACTIONS) as S3Action[]).filter((action)
 
 /** What each short action stands for. What lists keys, or asks whether a bucket is there, is on the bucket. */
 const MEANING = {
-  'bucket:create': { bucket: ['s3:CreateBucket'] },
+  'bucket:create': {
+    bucket: ['s3:CreateBucket'],
+    newBucket: ['s3:PutBucketOwnershipControls', 's3:PutBucketVersioning', 's3:PutBucketObjectLockConfiguration'],
+  },
   'bucket:delete': { bucket: ['s3:DeleteBucket'] },
   'bucket:list': { listing: ['s3:HeadBucket', 's3:GetBucketLocation'], bucket: ['s3:ListAllMyBuckets'] },
   'bucket:read': {
     listing: ['s3:HeadBucket', 's3:GetBucketLocation'],
     bucket: ['s3:ListAllMyBuckets', ...READS_OF_BUCKETS],
   },
-  'bucket:write': { bucket: ['s3:PutEncryptionConfiguration', 's3:PutBucketTagging', 's3:PutBucketCORS', 's3:PutBucketWebsite', 's3:DeleteBucketWebsite', 's3:PutBucketRequestPayment', 's3:PutLifecycleConfiguration'] },
+  'bucket:write': { bucket: ['s3:PutEncryptionConfiguration', 's3:PutBucketTagging', 's3:PutBucketCORS', 's3:PutBucketWebsite', 's3:DeleteBucketWebsite', 's3:PutBucketRequestPayment', 's3:PutLifecycleRules'] },
   'object:read': { object: [
     's3:GetObject', 's3:GetObjectAttributes', 's3:GetObjectAcl', 's3:GetObjectTagging', 's3:GetObjectRetention', 's3:GetObjectLegalHold',
     's3:GetObjectVersion', 's3:GetObjectVersionAttributes', 's3:GetObjectVersionAcl', 's3:GetObjectVersionTagging',
   ] },
   'object:write': { object: [
-    's3:PutObject', 's3:PutObjectTagging', 's3:DeleteObjectTagging', 's3:PutObjectAcl', 's3:AbortMultipartUpload', 's3:ListMultipartUploadParts',
-    's3:PutObjectVersionTagging', 's3:DeleteObjectVersionTagging', 's3:PutObjectVersionAcl',
-  ] },
+    's3:PutObject', 's3:PutObjectTagging', 's3:DeleteObjectTagging', 's3:AbortMultipartUpload', 's3:ListMultipartUploadParts',
+    's3:PutObjectVersionTagging', 's3:DeleteObjectVersionTagging',
+  ], newObject: ['s3:PutObjectAcl'] },
   'object:list': {
     listing: ['s3:ListBucket', 's3:ListBucketVersions', 's3:ListBucketMultipartUploads', 's3:HeadBucket', 's3:GetBucketLocation'],
     object: ['s3:ListMultipartUploadParts'],
   },
-  'object:delete': { object: ['s3:DeleteObject'] },
+  'object:delete': { object: ['s3:DeleteObject'], listing: ['s3:PutLifecycleExpiration'] },
 } as const satisfies Record<string, Meaning>
 
-/** Actions by what they are done to. `listing`: also those that a grant on some of the keys gives for listings of these keys. */
-type Meaning = Partial<Record<'bucket' | 'listing' | 'object', readonly (S3Action | 's3:*')[]>>
+/**
+ * Actions by what they are done to.
+ * - `listing`: a grant on all keys gives them for the bucket, and a grant on some of the keys for listings of these keys.
+ * - `newBucket`, `newObject`: only as a part of the request that creates it.
+ */
+type Meaning = Partial<Record<'bucket' | 'newBucket' | 'listing' | 'object' | 'newObject', readonly (S3Action | 's3:*')[]>>
 
 export type Action = keyof typeof MEANING
 export const ACTIONS = Object.keys(MEANING) as Action[]
@@ -59,13 +66,20 @@ function statements({ action, resource }: Grant): object[] {
     const actions = kinds.flatMap((kind) => meaning[kind] ?? [])
     return actions.length === 0 ? [] : [{ Effect: 'Allow', Action: actions, Resource: on === '*' ? on : `arn:aws:s3:::${on}`, ...more }]
   }
-  if (resource === '*') return allow(['bucket', 'listing', 'object'], '*')
+  // Only requests that create a bucket or an object have a value for these keys.
+  const onBucket = (name: string): object[] =>
+    [...allow(['bucket', 'listing'], name), ...allow(['newBucket'], name, having('s3:LocationConstraint'))]
+  const onObjects = (names: string): object[] =>
+    [...allow(['object'], names), ...allow(['newObject'], names, having('s3:ObjectCreationOperation'))]
+  if (resource === '*') return [...onBucket('*'), ...onObjects('*')]
   const [, bucket, prefix] = /^([^/*]+)(?:\/(.*\/)?\*)?$/s.exec(resource) ?? []
   if (bucket === undefined) return []
-  if (resource === bucket) return [...allow(['bucket', 'listing'], bucket), ...allow(['object'], `${bucket}/*`)]
-  if (prefix === undefined) return [...allow(['listing'], bucket), ...allow(['object'], `${bucket}/*`)]
+  if (resource === bucket) return [...onBucket(bucket), ...onObjects(`${bucket}/*`)]
+  if (prefix === undefined) return [...allow(['listing'], bucket), ...onObjects(`${bucket}/*`)]
   return [
     ...allow(['listing'], bucket, { Condition: { StringLike: { 's3:prefix': `${literal(prefix)}*` } } }),
-    ...allow(['object'], `${bucket}/${literal(prefix)}*`),
+    ...onObjects(`${bucket}/${literal(prefix)}*`),
   ]
 }
+
+const having = (key: string): object => ({ Condition: { Null: { [key]: 'false' } } })

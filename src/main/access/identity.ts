@@ -31,7 +31,7 @@ export function identityOf(app: IdentityDescription): Identity {
   if (identity === undefined) {
     const { base, sessionPolicies = [] } = app
     const policy = base === undefined ? policyOf(app) : identityOf(base).policy
-    compiled.set(app, (identity = { principal: principalOf(app), policy, session: sessionPolicies.length === 0 ? null : allOf(sessionPolicies.map(policyOfText)) }))
+    compiled.set(app, (identity = { principal: (base ?? app).root === true ? { ...principalOf(app), isRoot: true } : principalOf(app), policy, session: sessionPolicies.length === 0 ? null : allOf(sessionPolicies.map(policyOfText)) }))
   }
   return identity
 }

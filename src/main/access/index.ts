@@ -15,7 +15,7 @@
  * - A policy with anything that is not understood is refused when it is written, not ignored when it is used.
  * - A variable without a value allows nothing, and does not weaken a deny.
  * - Other accounts never manage a bucket's policy.
- * - A policy costs a request no more than its own length times that of the longest value, whatever its patterns are.
+ * - A decision takes a bounded number of steps, whatever the patterns and values are (budget.ts). Beyond that, it denies.
  *
  * To add an action: actions.ts, and grants.ts if a grant shall include it. To add a condition key: condition-keys.ts, and its value in
  * gateway/condition-values.ts, which does not compile without it.
@@ -28,7 +28,7 @@ export { S3_ACTIONS, type S3Action } from './actions.ts'
 export { parseBucketPolicy, withPublicAccess, type BucketPolicy } from './bucket-policy.ts'
 export { deliveryVerdict, mayDeliver, type Delivery } from './deliveries.ts'
 export type { ConditionKey } from './condition-keys.ts'
-export { isAllowed, isAllowedSomewhere, mayAssumeRole, type Policies } from './decide.ts'
+export { isAllowed, isAllowedSomewhere, isDenied, mayAssumeRole, type Policies } from './decide.ts'
 export { ACTIONS, type Action, type Grant } from './grants.ts'
 export { identityOf, type Identity, type IdentityDescription } from './identity.ts'
 export { compilePolicy, type AccessRequest, parsePolicy, PolicyError, type Policy, type PolicyKind } from './policy.ts'

@@ -2,19 +2,26 @@
  * Text patterns of policies: `*` stands for any text, `?` for one character, `${key}` for a value of the request, and
  * `${key, 'text'}` for `text` where the request has no such value. `${*}`, `${?}` and `${$}` are those characters themselves.
  */
+import { spend } from './budget.ts'
 import { isConditionKey } from './condition-keys.ts'
 
 /** The values of a condition key in one request; undefined when the request has none. Keys are in lower case. */
 export type Values = (key: string) => readonly string[] | undefined
 
-export type Matcher = (text: string, values: Values) => boolean
+/** The request that is being decided. */
+export interface Context {
+  values: Values
+}
+
+/** @throws BudgetExceeded */
+export type Matcher = (text: string, context: Context) => boolean
 
 export interface PatternOptions {
   /** `*` and `?` stand for other text. @default true */
   wildcards?: boolean
   /** `${…}` stands for a value of the request. @default true */
   variables?: boolean
-  /** @default false */
+  /** The caller passes texts in lower case. @default false */
   ignoreCase?: boolean
   /** Whether a pattern matches when one of its variables has no value in the request. @default false */
   noValueMatches?: boolean
@@ -34,19 +41,21 @@ export class PatternError extends Error {}
 export function pattern(source: string, { wildcards = true, variables = true, ignoreCase = false, noValueMatches = false }: PatternOptions = {}): Matcher {
   const fold = (text: string): string => (ignoreCase ? text.toLowerCase() : text)
   const tokens = tokensOf(source, wildcards, variables).map((token) => (typeof token === 'string' ? fold(token) : token))
-  if (!tokens.some(isVariable)) {
-    const matches = glob(tokens as Exclude<Token, Variable>[])
-    return (text) => matches(fold(text))
-  }
-  return (text, values) => {
+  if (!tokens.some(isVariable)) return glob(tokens as Exclude<Token, Variable>[])
+  return (text, context) => {
     const resolved = tokens.map((token) => {
       if (!isVariable(token)) return token
-      const value = values(token.key)
-      return value?.length === 1 ? fold(value[0]!) : token.fallback === null ? null : fold(token.fallback)
+      const given = context.values(token.key)
+      const value = given?.length === 1 ? given[0]! : token.fallback
+      spend(context, VARIABLE_STEPS + (value?.length ?? 0))
+      return value === null ? null : fold(value)
     })
-    return resolved.includes(null) ? noValueMatches : glob(resolved as Exclude<Token, Variable>[])(fold(text))
+    return resolved.includes(null) ? noValueMatches : glob(resolved as Exclude<Token, Variable>[])(text, context)
   }
 }
+
+/** Looking a value up, and compiling the pattern with it, take about as long as comparing this many characters. */
+const VARIABLE_STEPS = 100
 
 /** Text in which nothing is special to `pattern`. */
 export const literal = (text: string): string => text.replace(/[*?$]/g, '${$&}')
@@ -83,9 +92,9 @@ function variable(inside: string): Token {
 
 /**
  * Text between two asterisks is looked for once, from left to right: the first place where it stands leaves the most room for the
- * rest. So a pattern costs its length times that of the text at most, whatever a client wrote into it.
+ * rest.
  */
-function glob(tokens: readonly Exclude<Token, Variable>[]): (text: string) => boolean {
+function glob(tokens: readonly Exclude<Token, Variable>[]): Matcher {
   const pieces: Piece[] = [{ text: '', wild: [] }]
   for (const token of tokens) {
     const piece = pieces.at(-1)!
@@ -99,12 +108,12 @@ function glob(tokens: readonly Exclude<Token, Variable>[]): (text: string) => bo
   if (pieces.length === 1) return (text) => text.length === first.text.length && standsAt(text, first, 0)
   const last = pieces.at(-1)!
   const between = pieces.slice(1, -1)
-  return (text) => {
+  return (text, context) => {
     const end = text.length - last.text.length
     if (end < first.text.length || !standsAt(text, first, 0) || !standsAt(text, last, end)) return false
     let at = first.text.length
     for (const piece of between) {
-      at = indexOf(text, piece, at)
+      at = indexOf(text, piece, at, context)
       if (at < 0) return false
       at += piece.text.length
     }
@@ -129,8 +138,26 @@ function standsAt(text: string, piece: Piece, at: number): boolean {
   return text.startsWith(piece.text.slice(from), at + from)
 }
 
-function indexOf(text: string, piece: Piece, from: number): number {
-  if (piece.wild.length === 0) return text.indexOf(piece.text, from)
-  for (let at = from; at + piece.text.length <= text.length; at++) if (standsAt(text, piece, at)) return at
-  return -1
+/** Not String's indexOf: that knows no `?`, and its worst case is the product of both lengths, too, but cannot be stopped. */
+function indexOf(text: string, { text: wanted, wild }: Piece, from: number, context: Context): number {
+  let steps = 0
+  let found = -1
+  for (let at = from; found < 0 && at + wanted.length <= text.length; at++) {
+    let same = 0
+    for (let nextWild = 0; same < wanted.length; same++) {
+      if (nextWild < wild.length && wild[nextWild] === same) nextWild++
+      else if (text.charCodeAt(at + same) !== wanted.charCodeAt(same)) break
+    }
+    if (same === wanted.length) found = at
+    steps += same + 1
+    if (steps < STEPS_AT_ONCE) continue
+    spend(context, steps)
+    steps = 0
+  }
+  spend(context, steps + SEARCH_STEPS)
+  return found
 }
+
+const STEPS_AT_ONCE = 10_000
+/** What a search costs before it has compared anything. */
+const SEARCH_STEPS = 10

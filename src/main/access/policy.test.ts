@@ -68,6 +68,10 @@ const operatorCases: [string, unknown, string | string[] | undefined, boolean][]
   ['Null', 'true', undefined, true], ['Null', 'true', 'x', false], ['Null', 'false', 'x', true], ['BinaryEquals', 'QmluYXJ5', 'QmluYXJ5', true],
   ['ForAnyValue:StringEquals', ['a', 'b'], ['x', 'b'], true], ['ForAnyValue:StringEquals', ['a', 'b'], ['x', 'y'], false], ['ForAnyValue:StringEquals', 'a', undefined, false],
   ['ForAllValues:StringEquals', ['a', 'b'], ['a', 'b', 'a'], true], ['ForAllValues:StringEquals', ['a', 'b'], ['a', 'c'], false], ['ForAllValues:StringEquals', 'a', undefined, true],
+  ['Null', 'true', [], true], ['Null', 'true', '', true], ['Null', 'false', '', false], ['ForAllValues:StringEquals', 'a', '', true],
+  ['StringEquals', '', '', true], ['StringEquals', '', undefined, false], ['StringEqualsIfExists', 'a', '', false], ['StringLike', '*', '', true],
+  ['IpAddress', '::/0', '203.0.113.9', false], ['IpAddress', '0.0.0.0/0', '2001:db8::1', false], ['IpAddress', '0.0.0.0/0', '::ffff:203.0.113.9', true],
+  ['DateEquals', '2026-01-01T00:00:00', '2026-01-01T00:00:00Z', true], ['StringLike', '*b?d*', 'abbcde', true], ['StringLike', '*b?d*', 'abbce', false],
   ['ForAnyValue:StringNotEquals', ['a', 'b'], ['a', 'c'], true], ['ForAllValues:StringNotEquals', ['a'], ['a', 'c'], false],
 ]
 
@@ -76,6 +80,47 @@ test('condition operators', () => {
     const statement = { ...read, Condition: { [operator]: { 's3:prefix': wanted } } }
     const verdict = policy(statement).evaluate(request('GetObject', 'docs/a', actual === undefined ? {} : { 's3:prefix': actual }))
     assert.equal(verdict, holds ? 'allow' : 'none', JSON.stringify([operator, wanted, actual]))
+  }
+})
+
+test('every operator, with the key present, empty and absent', () => {
+  /** [operator, its negation, value of the policy, a value that matches, one that does not] */
+  const families = [
+    ['StringEquals', 'StringNotEquals', 'a', 'a', 'b'], ['StringEqualsIgnoreCase', 'StringNotEqualsIgnoreCase', 'a', 'A', 'b'],
+    ['StringLike', 'StringNotLike', 'a*', 'ab', 'b'], ['IpAddress', 'NotIpAddress', '10.0.0.0/8', '10.1.1.1', '11.1.1.1'],
+    ['ArnEquals', 'ArnNotEquals', 'arn:aws:s3:::a*', 'arn:aws:s3:::ab', 'b'], ['ArnLike', 'ArnNotLike', 'arn:aws:s3:::a*', 'arn:aws:s3:::ab', 'b'],
+    ['Bool', null, 'true', 'true', 'false'], ['BinaryEquals', null, 'YQ==', 'YQ==', 'Yg=='],
+    ...['Numeric', 'Date'].flatMap((kind) => [
+      [`${kind}Equals`, `${kind}NotEquals`, '5', '5', '6'], [`${kind}LessThan`, null, '5', '4', '5'], [`${kind}LessThanEquals`, null, '5', '5', '6'],
+      [`${kind}GreaterThan`, null, '5', '6', '5'], [`${kind}GreaterThanEquals`, null, '5', '5', '4'],
+    ]),
+  ] as [string, string | null, string, string, string][]
+  // For a value that matches, one that does not, an empty one, and none.
+  const forms = {
+    '%': ['1000', '0111'], '%IfExists': ['1001', '0111'], 'ForAnyValue:%': ['1000', '0110'], 'ForAllValues:%': ['1011', '0111'],
+  }
+  for (const [positive, negative, wanted, ...given] of families) {
+    for (const [form, expected] of Object.entries(forms)) {
+      for (const [i, name] of (negative === null ? [positive] : [positive, negative]).entries()) {
+        const compiled = policy({ ...read, Condition: { [form.replace('%', name)]: { 's3:prefix': wanted } } })
+        const holds = [...given, '', undefined].map((value) => compiled.evaluate(request('GetObject', 'docs/a', value === undefined ? {} : { 's3:prefix': value })))
+        assert.equal(holds.map((verdict) => Number(verdict === 'allow')).join(''), expected[i], form.replace('%', name))
+      }
+    }
+  }
+})
+
+test('an ARN in a condition may have a variable in any part', () => {
+  const own = policy({ ...read, Condition: { ArnLike: { 'aws:PrincipalArn': 'arn:aws:iam::${aws:ResourceAccount}:user/*' } } })
+  const verdict = (account: string) => own.evaluate(request('GetObject', 'docs/a', { 'aws:PrincipalArn': jane.arn, 'aws:ResourceAccount': account }))
+  assert.deepEqual([verdict(OWNER), verdict(OTHER)], ['allow', 'none'])
+})
+
+test('a decision that needs too many steps denies, and the next one has its own steps', () => {
+  for (const wanted of [`*${'a?'.repeat(3000)}b*`, '${aws:UserAgent}'.repeat(1000), Array.from({ length: 2000 }, (_, i) => `*${i}*`)]) {
+    const costly = policy([read, { ...read, Effect: 'Deny', Condition: { StringLike: { 'aws:UserAgent': wanted } } }])
+    const verdict = (agent: string) => costly.evaluate(request('GetObject', 'docs/a', { 'aws:UserAgent': agent }))
+    assert.deepEqual([verdict('a'.repeat(30_000)), verdict('a'.repeat(200))], ['deny', 'allow'])
   }
 })
 

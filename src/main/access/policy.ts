@@ -3,6 +3,7 @@
  * A policy is read and compiled once; after that a request costs a few comparisons.
  */
 import { INCLUDED_IN } from './actions.ts'
+import { withinBudget } from './budget.ts'
 import { isConditionKey } from './condition-keys.ts'
 import { condition, type Condition } from './conditions.ts'
 import { pattern, type Matcher, type PatternOptions, type Values } from './pattern.ts'
@@ -39,7 +40,7 @@ export type PolicyKind = 'identity' | 'bucket' | 'trust'
 interface Statement {
   effect: 'Allow' | 'Deny'
   principals: ((principal: Principal | null) => 'principal' | 'account' | null) | null
-  actions(action: string): boolean
+  actions: Matcher
   resources: Matcher
   conditions: Condition[]
 }
@@ -47,26 +48,32 @@ interface Statement {
 /** A policy of all these statements. */
 function policyOf(statements: readonly Statement[]): Policy {
   return {
-    evaluate(request) {
-      let verdict: Verdict = 'none'
-      for (const statement of statements) {
-        // what cannot change the verdict is not looked at
-        if (statement.effect === 'Allow' && verdict === 'allow') continue
-        const match = matchOf(statement, request)
-        if (match === null) continue
-        if (statement.effect === 'Deny') return 'deny'
-        verdict = match === 'principal' ? 'allow' : 'account'
-      }
-      return verdict
+    // A statement that the budget did not reach might deny the request.
+    evaluate: (request) => withinBudget<Verdict>('deny', () => verdictOf(statements, request)),
+    allowsSomewhere(action) {
+      const context = { values: noValues }
+      return withinBudget(false, () => statements.some(({ effect, actions }) => effect === 'Allow' && actions(action, context)))
     },
-    allowsSomewhere: (action) => statements.some((statement) => statement.effect === 'Allow' && statement.actions(action)),
   }
 }
 
-function matchOf({ principals, actions, resources, conditions }: Statement, { principal, action, resource, values }: AccessRequest): 'principal' | 'account' | null {
-  if (!actions(action) || !resources(resource, values)) return null
-  const match = principals === null ? 'principal' : principals(principal)
-  return match !== null && conditions.every((holds) => holds(values)) ? match : null
+function verdictOf(statements: readonly Statement[], request: AccessRequest): Verdict {
+  let verdict: Verdict = 'none'
+  for (const statement of statements) {
+    // what cannot change the verdict is not looked at
+    if (statement.effect === 'Allow' && verdict === 'allow') continue
+    const match = matchOf(statement, request)
+    if (match === null) continue
+    if (statement.effect === 'Deny') return 'deny'
+    verdict = match === 'principal' ? 'allow' : 'account'
+  }
+  return verdict
+}
+
+function matchOf({ principals, actions, resources, conditions }: Statement, request: AccessRequest): 'principal' | 'account' | null {
+  if (!actions(request.action, request)) return null
+  const match = principals === null ? 'principal' : principals(request.principal)
+  return match !== null && resources(request.resource, request) && conditions.every((holds) => holds(request)) ? match : null
 }
 
 const VERSIONS = ['2012-10-17', '2008-10-17']
@@ -124,27 +131,29 @@ function oneOf(fields: Fields, name: string, required: boolean): { value: unknow
 }
 
 /** What an action is called does not depend on letter case. */
-function actionsOf(names: readonly string[], not: boolean): (action: string) => boolean {
+function actionsOf(names: readonly string[], not: boolean): Matcher {
   for (const name of names) if (!/^(\*|[\w-]+:[\w*?-]+)$/.test(name)) throw new PolicyError(`Policy has invalid action: ${name}`)
   const matchers = names.map((name) => pattern(name, { variables: false, ignoreCase: true }))
-  // There are only as many actions as Anvil knows.
   const known = new Map<string, boolean>()
-  return (action) => {
+  return (action, context) => {
     let matches = known.get(action)
-    if (matches === undefined) {
-      const names = [action, INCLUDED_IN.get(action) ?? action]
-      known.set(action, (matches = matchers.some((one) => names.some((name) => one(name, noValues))) !== not))
-    }
+    if (matches !== undefined) return matches
+    const names = [action, INCLUDED_IN.get(action) ?? action].map((name) => name.toLowerCase())
+    matches = matchers.some((one) => names.some((name) => one(name, context))) !== not
+    if (known.size < MOST_KNOWN_ACTIONS) known.set(action, matches)
     return matches
   }
 }
+
+/** More than Anvil has. A simulation may ask about any others. */
+const MOST_KNOWN_ACTIONS = 256
 
 const noValues: Values = () => undefined
 
 function resourcesOf(names: readonly string[], not: boolean, options: PatternOptions): Matcher {
   for (const name of names) if (name !== '*' && !/^arn:([^:]*:){4}./.test(name)) throw new PolicyError(`Policy has invalid resource: ${name}`)
   const matchers = names.map((name) => checked(() => pattern(name, options)))
-  return (resource, values) => matchers.some((matches) => matches(resource, values)) !== not
+  return (resource, context) => matchers.some((matches) => matches(resource, context)) !== not
 }
 
 const ACCOUNT = /^\d{12}$/
@@ -167,7 +176,8 @@ function principalsOf(value: unknown, not: boolean): Exclude<Statement['principa
   return (principal) => {
     const named = names.has('*') || (principal !== null && (names.has(principal.arn) || (principal.role !== undefined && names.has(principal.role))))
     const ofAccount = principal !== null && accounts.has(principal.account)
-    if (not) return named || ofAccount ? null : 'principal'
+    // In NotPrincipal, an account stands for its root, not for all its users.
+    if (not) return named || (ofAccount && principal.isRoot === true) ? null : 'principal'
     return named ? 'principal' : ofAccount ? 'account' : null
   }
 }

@@ -9,6 +9,8 @@ export interface Principal {
   arn: string
   /** The role whose session `arn` is. Policies can name either. */
   role?: string
+  /** It is the root of its account. */
+  isRoot?: boolean
 }
 
 export interface PrincipalNames {

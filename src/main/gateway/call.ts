@@ -1,34 +1,35 @@
-/** One call of an operation: what it is given, and its permissions. */
+/** One call of an operation: what it is given, and the checks that come before it runs. */
 import { createHash } from 'node:crypto'
-import type { AclGrant, ObjectAcl, ObjectOwnership } from '../../shared/acl.ts'
-import { MAX_XML_BODY_BYTES } from '../../shared/limits.ts'
-import { IMPORT_HEADER } from '../../shared/names.ts'
+import type { ObjectOwnership } from '../../shared/acl.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import type { VersionId } from '../../shared/ids.ts'
-import {
-  accountOf, aclPolicy, canonicalIdOf, identityOf, isAllowed, isAllowedSomewhere, isPublicGrant, S3_ACTIONS, type Policies, type Policy, type Principal, type S3Action,
-} from '../access/index.ts'
+import { MAX_XML_BODY_BYTES } from '../../shared/limits.ts'
+import type { Logger } from '../../shared/logger.ts'
+import { IMPORT_HEADER } from '../../shared/names.ts'
 import type { NotificationTarget } from '../../shared/notification-target.ts'
+import { regionForClients } from '../../shared/region.ts'
+import { accountOf, canonicalIdOf } from '../access/index.ts'
 import type { App, Bucket, Directory } from '../directory/contract.ts'
 import type { ObjectHead } from '../metadata/contract.ts'
-import type { BodySink, ObjectStore, Tags } from '../objects/contract.ts'
+import type { BodySink, ObjectStore } from '../objects/contract.ts'
 import type { Tracer } from '../observability/tracing.ts'
 import type { LoggedAccess } from './access-log/record.ts'
 import type { AuthenticateContext, Authentication } from './auth/authenticate.ts'
-import { type AskedTags, type AskingRequest, conditionValue } from './condition-values.ts'
 import { type ErrorContext, errorElement } from './error-answer.ts'
 import { accessDenied, invalidArgument, invalidRequest, malformedXml, noSuchBucket, S3Error, toS3Error } from './errors.ts'
-import type { Logger } from '../../shared/logger.ts'
-import type { RequestHead } from './http/exchange.ts'
+import type { Answer } from './http/answer.ts'
+import { ClientGone, type RequestHead } from './http/exchange.ts'
 import type { RequestHeaders } from './http/headers.ts'
 import type { KeptBytes, RequestBody } from './http/request-body.ts'
-import { hasAcls } from './operations/acl.ts'
-import type { AccessedBucket, Call, Operation, ReadDocumentOptions } from './operations/operation.ts'
+import { nullIfMissing } from './operations/object-answer.ts'
+import type { Call, Operation, Plan, ReadDocumentOptions } from './operations/operation.ts'
+import type { AskingRequest } from './permissions/condition-values.ts'
+import { type AccessedBucket, actionOn, type Intent } from './permissions/intent.ts'
+import { Permissions } from './permissions/permissions.ts'
+import type { Quotas, Reservation } from './quotas.ts'
 import type { Address } from './request/address.ts'
 import { checkDigestForm, digestBase64, headerChecksum, parseContentMd5 } from './request/checksum.ts'
-import type { Quotas } from './quotas.ts'
 import type { Query } from './request/query.ts'
-import { regionForClients } from '../../shared/region.ts'
 import { parseVersionId } from './request/version-id.ts'
 
 export interface CallComponents {
@@ -88,10 +89,14 @@ export class OperationCall implements Call, AskingRequest {
   readonly now: () => number
   readonly clientAddress: () => string
   readonly signatures: AuthenticateContext
+  readonly permissions: Permissions
+  /** The document of the request, once it is read. For the audit log. */
+  document: Buffer | null = null
   readonly #input: CallInput
   readonly #components: CallComponents
   #bucket: Bucket | null = null
-  #countWritten: (() => void) | null = null
+  #intent: Intent | null = null
+  #reservation: Reservation | null = null
 
   constructor(input: CallInput, components: CallComponents) {
     this.head = input.head
@@ -115,6 +120,7 @@ export class OperationCall implements Call, AskingRequest {
     this.clientAddress = () => components.clientAddress(input.head)
     this.#input = input
     this.#components = components
+    this.permissions = new Permissions(this, (intent) => this.#existing(intent))
   }
 
   get store(): ObjectStore {
@@ -133,35 +139,71 @@ export class OperationCall implements Call, AskingRequest {
     return this.#bucket
   }
 
-  /** Finds the bucket, and checks that the caller may have the operation. @throws S3Error, AnvilError QuotaExceeded */
-  async admit(): Promise<void> {
+  get intent(): Intent {
+    if (this.#intent === null) throw new Error(`${this.#input.operation.name} has no intent`)
+    return this.#intent
+  }
+
+  /** Runs the operation, if the caller may. @throws S3Error, AnvilError */
+  async run(): Promise<Answer> {
+    const { operation } = this.#input
+    if (operation.plan !== undefined) return this.#runPlan(operation.plan)
+    if (operation.authenticates !== true) await this.#admit(operation.checksAccess === true)
+    return operation.run(this)
+  }
+
+  async #runPlan(parse: (call: Call) => Plan | Promise<Plan>): Promise<Answer> {
+    await this.#admit(true)
+    const { does, also = [], bytes = 0, run } = await parse(this)
+    for (const intent of also) await this.permissions.demand(intent)
+    await this.permissions.demand((this.#intent = { ...does, ...this.intent }))
+    const { adds } = this.#input.operation
+    const limited = adds === undefined ? null : this.#components.quotas.admit(this.bucket, { bytes, objects: adds === 'object' ? 1 : 0 })
+    if (limited === null) return run()
+    const reservation = (this.#reservation = await limited)
+    try {
+      const answer = await run()
+      if (answer.body.kind === 'late') void answer.body.rest.then(() => reservation.end(true))
+      else reservation.end(true)
+      return answer
+    } catch (error) {
+      // After a failure of the server, nobody knows whether the write has happened.
+      reservation.end(!(error instanceof ClientGone) && toS3Error(error).status >= 500)
+      throw error
+    }
+  }
+
+  /**
+   * Finds the bucket, and checks what the operation declares.
+   * @param early the details are not known yet. So this refuses only callers who have the action nowhere
+   */
+  async #admit(early: boolean): Promise<void> {
     const { signed = false, withoutBucket = false, anyRegion = false, versionAccess } = this.#input.operation
     if (signed) this.app()
-    if (withoutBucket) {
-      await this.#demandDeclared({ name: this.bucketName, tenantId: this.app().tenantId })
-      return
-    }
+    if (withoutBucket) return this.#demandDeclared({ name: this.bucketName, tenantId: this.app().tenantId }, early)
     const bucket = await this.bucketNamed(this.bucketName)
     this.#bucket = bucket
     this.#log(bucket, { key: this.key, versionId: this.query.get('versionId') ?? '' })
-    await this.#demandDeclared(bucket)
+    await this.#demandDeclared(bucket, early)
     this.checkOwner('x-amz-expected-bucket-owner', bucket)
     if (bucket.region !== this.region && !anyRegion) throw this.#redirect(bucket)
     if (this.versionId !== undefined && versionAccess === undefined) throw invalidArgument('This operation does not accept a version-id.', 'versionId', this.versionId ?? 'null')
-    const { adds } = this.#input.operation
-    const limited = adds === undefined ? null : this.#components.quotas.admit(bucket, { bytes: this.#bodyBytes(), objects: adds === 'object' ? 1 : 0 })
-    if (limited !== null) this.#countWritten = await limited
   }
 
-  /** Call this when the operation has ended. */
-  ended(): void {
-    this.#countWritten?.()
+  async #demandDeclared(bucket: AccessedBucket, early: boolean): Promise<void> {
+    const { access, versionAccess, checksAccess = false } = this.#input.operation
+    if (access === null) return
+    const { key, versionId, permissions } = this
+    const action = actionOn(bucket, versionId, access, versionAccess ?? access)
+    this.#intent = { action, bucket, key, versionId }
+    if (!early) return permissions.demand(this.#intent)
+    // The document may name versions.
+    const possible = checksAccess && versionAccess !== undefined ? [access, versionAccess] : [action]
+    if (!possible.some((one) => permissions.allowsSomewhere(one, bucket))) throw accessDenied()
   }
 
-  #bodyBytes(): number {
-    if (this.#input.operation.carriesBytes !== true) return 0
-    const bytes = Number(this.headers.get('x-amz-decoded-content-length') ?? this.headers.get('content-length') ?? 0)
-    return Number.isSafeInteger(bytes) && bytes > 0 ? bytes : 0
+  reserve(bytes: number): void {
+    this.#reservation?.grow(bytes)
   }
 
   logAccess(bucket: Bucket, access: Parameters<Call['logAccess']>[1]): void {
@@ -172,95 +214,16 @@ export class OperationCall implements Call, AskingRequest {
     if (bucket.configuration.logging !== undefined) this.#input.logged({ ...access, bucket, authentication: this.authentication })
   }
 
-  /** Of an operation that asks for each key or bucket by itself, this refuses callers who have `access` to none. */
-  async #demandDeclared(bucket: AccessedBucket): Promise<void> {
-    const { checksAccess = false, versionAccess } = this.#input.operation
-    // In a bucket without versions, `null` is the object itself.
-    const namesVersion = this.versionId !== undefined && bucket.configuration?.versioning !== undefined
-    const access = namesVersion && versionAccess !== undefined ? versionAccess : this.#input.operation.access
-    if (access === null) return
-    if (!checksAccess) await this.demand(access, bucket, S3_ACTIONS[access] === 'object' ? this.key : undefined)
-    else if (!isAllowedSomewhere({ principal: this.#principal(), action: access }, accountOf(bucket.tenantId), this.#policies(bucket.configuration))) throw accessDenied()
-  }
-
   app(): App {
     const { app } = this.authentication
     if (app === null) throw accessDenied()
     return app
   }
 
-  allows(action: S3Action, bucket: AccessedBucket, key?: string, versionId = this.versionId): boolean {
-    return this.#allows(action, bucket, key, versionId, {})
-  }
-
-  #allows(action: S3Action, { name, tenantId, configuration }: AccessedBucket, key: string | undefined, versionId: VersionId | null | undefined, tags: AskedTags, acl?: ObjectAcl): boolean {
-    if (configuration?.requestPayment === 'Requester' && !this.#consents(tenantId)) return false
-    const ofObject = S3_ACTIONS[action] === 'object'
-    const prefix = ofObject ? undefined : (key ?? this.query.get('prefix'))
-    const principal = this.#principal()
-    return isAllowed({
-      principal,
-      action,
-      resource: `arn:aws:s3:::${name}${ofObject ? `/${key}` : ''}`,
-      values: (condition) => conditionValue(condition, { principal, action, owner: tenantId, prefix, versionId, request: this, ...tags }),
-    }, accountOf(tenantId), this.#policies(configuration, acl))
-  }
-
-  #principal(): Principal | null {
-    const { app } = this.authentication
-    return app === null ? null : identityOf(app).principal
-  }
-
-  /** To paying for the request. Who is anonymous cannot. */
-  #consents(owner: number): boolean {
-    const { app } = this.authentication
-    return app !== null && (app.tenantId === owner || this.headers.get('x-amz-request-payer') === 'requester')
-  }
-
-  #policies(configuration: AccessedBucket['configuration'] = {}, objectAcl?: ObjectAcl): Policies {
-    const { app } = this.authentication
-    const identity = app === null ? null : identityOf(app)
-    const { policy, publicAccessBlock, acl } = configuration
-    const resource: Policy[] = policy === undefined ? [] : [policy]
-    if (hasAcls({ configuration })) {
-      const counting = (grants: readonly AclGrant[] = []): readonly AclGrant[] => (publicAccessBlock?.ignorePublicAcls === true ? grants.filter((grant) => !isPublicGrant(grant)) : grants)
-      resource.push(aclPolicy(counting(acl), 'bucket'), aclPolicy(counting(objectAcl?.grants), 'object'))
-    }
-    return {
-      identity: identity?.policy ?? null,
-      session: identity?.session ?? null,
-      resource,
-      ownAccountOnly: policy?.isPublic === true && publicAccessBlock?.restrictPublicBuckets === true,
-    }
-  }
-
-  async demand(action: S3Action, bucket: AccessedBucket, key?: string, requestTags?: Tags, versionId = this.versionId): Promise<void> {
-    let tagsWanted = false
-    const noteWanted = (): undefined => {
-      tagsWanted = true
-    }
-    let allowed = this.#allows(action, bucket, key, versionId, { requestTags, existingTags: noteWanted })
-    // A statement asked for the tags of the object, or its ACL may allow the request. Decide again, with both.
-    if (tagsWanted || (!allowed && key !== undefined && bucket.configuration !== undefined && hasAcls({ configuration: bucket.configuration }))) {
-      const record = await this.#existing(bucket, key, versionId)
-      allowed = this.#allows(action, bucket, key, versionId, { requestTags, existingTags: () => record?.tags }, record?.acl)
-    }
-    if (!allowed) throw accessDenied()
-  }
-
-  async #existing(bucket: AccessedBucket, key: string | undefined, versionId: VersionId | null | undefined): Promise<ObjectHead | null> {
+  async #existing({ bucket, key, versionId }: Intent): Promise<ObjectHead | null> {
     // Objects of other regions are not known here.
     if (!isWhole(bucket) || key === undefined || bucket.region !== this.region) return null
-    try {
-      return await this.#storeOf(bucket).describeObject({ bucket, key, versionId })
-    } catch (error) {
-      if (AnvilError.is(error, 'NoSuchKey') || AnvilError.is(error, 'NoSuchVersion') || AnvilError.is(error, 'IsDeleteMarker')) return null
-      throw error
-    }
-  }
-
-  bypassesGovernance(key: string, versionId = this.versionId): boolean {
-    return this.headers.get('x-amz-bypass-governance-retention')?.toLowerCase() === 'true' && this.allows('s3:BypassGovernanceRetention', this.bucket, key, versionId)
+    return this.#storeOf(bucket).describeObject({ bucket, key, versionId }).catch(nullIfMissing)
   }
 
   async bucketNamed(name: string): Promise<Bucket> {
@@ -290,7 +253,7 @@ export class OperationCall implements Call, AskingRequest {
     if (checksum !== null && digestBase64(checksum.algorithm, document) !== checksum.value) {
       throw new AnvilError('BadDigest', `The ${checksum.algorithm.toUpperCase()} you specified did not match the calculated checksum.`)
     }
-    return document
+    return (this.document = document)
   }
 
   lateError(error: unknown): S3Error {
@@ -303,15 +266,11 @@ export class OperationCall implements Call, AskingRequest {
     return errorElement(this.lateError(error), this.#input.errorContext)
   }
 
-  async admittedAs(authentication: Authentication, key: string, headers: RequestHeaders): Promise<Call> {
+  runAs(authentication: Authentication, key: string, headers: RequestHeaders, plan: (call: Call) => Plan): Promise<Answer> {
     this.#input.countForKey(authentication.app)
     const { head, address } = this.#input
-    const call = new OperationCall({ ...this.#input, head: { ...head, headers }, address: { ...address, key }, authentication }, this.#components)
-    this.#countWritten = () => {
-      call.ended()
-    }
-    await call.admit()
-    return call
+    const input = { ...this.#input, head: { ...head, headers }, address: { ...address, key }, authentication }
+    return new OperationCall(input, this.#components).#runPlan(plan)
   }
 
   readUntil(read: (chunk: Uint8Array) => number | null): Promise<void> {
@@ -332,7 +291,7 @@ export class OperationCall implements Call, AskingRequest {
 
   checkOwner(header: string, bucket: Bucket): void {
     const expected = this.headers.get(header)
-    if (expected !== undefined && expected !== canonicalIdOf(bucket.tenantId)) throw accessDenied()
+    if (expected !== undefined && expected !== accountOf(bucket.tenantId) && expected !== canonicalIdOf(bucket.tenantId)) throw accessDenied()
   }
 
   /** If somebody wrote an invalid endpoint into the database, the answer leaves it out. */

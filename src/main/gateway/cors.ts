@@ -1,4 +1,5 @@
 /** CORS: which pages of other sites may read a bucket's answers. https://docs.aws.amazon.com/AmazonS3/latest/userguide/cors.html */
+import { MAX_PREFLIGHT_HEADERS } from '../../shared/limits.ts'
 import type { Bucket } from '../directory/contract.ts'
 import type { RequestHeaders } from './http/headers.ts'
 
@@ -13,10 +14,12 @@ export function corsHeaders(rules: Rules, method: string, headers: RequestHeader
   if (rules === undefined || origin === undefined) return null
   const wanted = headers.get('access-control-request-method') ?? method
   const wantedHeaders = (headers.get('access-control-request-headers') ?? '').toLowerCase().split(',').map((name) => name.trim()).filter((name) => name !== '')
+  if (wantedHeaders.length > MAX_PREFLIGHT_HEADERS) return null
   for (const rule of rules) {
     const allowed = rule.origins.find((pattern) => matches(pattern, origin))
     if (allowed === undefined || !rule.methods.includes(wanted)) continue
-    if (!wantedHeaders.every((name) => rule.headers.some((pattern) => matches(pattern.toLowerCase(), name)))) continue
+    const patterns = wantedHeaders.length === 0 ? [] : [...new Set(rule.headers.map((pattern) => pattern.toLowerCase()))]
+    if (!wantedHeaders.every((name) => patterns.some((pattern) => matches(pattern, name)))) continue
     return [
       ['Access-Control-Allow-Origin', allowed === '*' ? '*' : origin],
       ['Access-Control-Allow-Methods', rule.methods.join(', ')],

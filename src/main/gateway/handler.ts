@@ -12,6 +12,7 @@ import { type LoggedAccess, objectBytesOf } from './access-log/record.ts'
 import { ANONYMOUS, authenticate, type AuthenticateContext, isPresigned } from './auth/authenticate.ts'
 import { isSignedV2 } from './auth/signature-v2.ts'
 import type { SigningKeys } from './auth/signing-key.ts'
+import { auditedParameters } from './audited-parameters.ts'
 import { type CallInput, OperationCall } from './call.ts'
 import { corsHeaders } from './cors.ts'
 import type { DocumentMemory } from './document-memory.ts'
@@ -201,14 +202,9 @@ export class RequestHandler {
     const call = this.#call(exchange, context, outcome, {
       head: headers === head.headers ? head : { ...head, headers }, query, address, authentication, signatures, operation,
     })
-    try {
-      if (operation.authenticates !== true) await call.admit()
-      const answer = await operation.run(call)
-      if (address.bucket !== '' && address.key === '' && (CHANGES_BUCKET.has(head.method) || (control !== null && head.method === 'POST'))) await this.#audit(call, operation.name, head)
-      return answer
-    } finally {
-      call.ended()
-    }
+    const answer = await call.run()
+    if (address.bucket !== '' && address.key === '' && (CHANGES_BUCKET.has(head.method) || (control !== null && head.method === 'POST'))) await this.#audit(call, operation.name, head)
+    return answer
   }
 
   /** @throws AnvilError SlowDown when the access key exceeds its rate limit */
@@ -220,10 +216,12 @@ export class RequestHandler {
   }
 
   /** The change is already made. So if the audit log cannot be written, the request does not fail, and the entry goes to the log of the node. */
-  async #audit({ authentication: { app }, bucketName }: OperationCall, action: string, head: RequestHead): Promise<void> {
+  async #audit(call: OperationCall, action: string, head: RequestHead): Promise<void> {
+    const { authentication: { app }, bucketName } = call
     const { directory, logger, clientAddress } = this.#components
     const entry = {
       tenantId: app?.tenantId ?? null, actor: app === null ? 'anonymous' : (identityOf(app).principal?.arn ?? app.name), address: clientAddress(head), action, resource: `arn:aws:s3:::${bucketName}`,
+      details: auditedParameters(call),
     }
     try {
       await directory.audit(entry)
@@ -299,8 +297,7 @@ export class RequestHandler {
           head: asAsked ? head : { ...head, headers: new RequestHeaders() },
           query: new Query(''), address: { bucket: bucketName, key: openedKey, virtualHost: true }, authentication: ANONYMOUS, signatures, operation,
         })
-        await call.admit()
-        return operation.run(call)
+        return call.run()
       },
     })
   }

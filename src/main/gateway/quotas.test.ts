@@ -23,9 +23,9 @@ it('what was written since the measurement counts, and what was written before d
   const limited = bucket(1, { bytes: 1000 })
   const end = await quotas.admit(limited, object(600))
   await assert.rejects(async () => quotas.admit(limited, object(301)), EXCEEDED)
-  end!()
+  end!.end(true)
   await assert.rejects(async () => quotas.admit(limited, object(301)), EXCEEDED)
-  ;(await quotas.admit(limited, object(300)))!()
+  ;(await quotas.admit(limited, object(300)))!.end(true)
   // Another thread asks later, when the database counts these writes.
   held = holding(1000, 0)
   const later = new Quotas({ held: () => Promise.resolve(held) })
@@ -37,7 +37,7 @@ it('the quota of a tenant counts all its buckets', async () => {
   // The sizes are a minute old, so they include none of the writes of this test.
   const quotas = new Quotas({ held: () => Promise.resolve(holding(100, 60_000)) })
   const limit = { bytes: 1000, objects: 4 }
-  ;(await quotas.admit(bucket(1, undefined, limit), object(700)))!()
+  ;(await quotas.admit(bucket(1, undefined, limit), object(700)))!.end(true)
   await assert.rejects(async () => quotas.admit(bucket(2, undefined, limit), object(101)), EXCEEDED)
   await quotas.admit(bucket(2, undefined, limit), object(100))
   await assert.rejects(async () => quotas.admit(bucket(1, undefined, limit), object(0)), EXCEEDED, 'four objects are there')
@@ -47,6 +47,6 @@ it('the quota of a tenant counts all its buckets', async () => {
 it('writes go on while the global database is away', async () => {
   const quotas = new Quotas({ held: () => Promise.reject(new AnvilError('MetadataUnavailable', 'away')) })
   const limited = bucket(1, { bytes: 1000 })
-  ;(await quotas.admit(limited, object(900)))!()
+  ;(await quotas.admit(limited, object(900)))!.end(true)
   await assert.rejects(async () => quotas.admit(limited, object(101)), EXCEEDED)
 })

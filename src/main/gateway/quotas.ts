@@ -19,10 +19,20 @@ interface Figures {
   atMs: number
 }
 
+/** Room that one request holds. */
+export interface Reservation {
+  /** The request turns out to bring so many bytes in all. @throws AnvilError QuotaExceeded */
+  grow(bytes: number): void
+  /** Call this when the request has ended. If it has written nothing, its room is free at once. */
+  end(hasWritten: boolean): void
+}
+
 export class Quotas {
   readonly #directory: Pick<Directory, 'held'>
   /** By bucket. */
   readonly #known = new Map<number, { askedMs: number; figures: Promise<Figures> }>()
+  /** By bucket: the newest figures that have arrived. */
+  readonly #latest = new Map<number, Figures>()
   /** By `bucket 1` or `tenant 1`. */
   readonly #written = new Map<string, Written>()
 
@@ -32,24 +42,38 @@ export class Quotas {
 
   /**
    * @param brought what the request adds. The bytes are 0 if they are not known in advance
-   * @returns a function to call when the request has ended, or null if the bucket has no quota
+   * @returns null if the bucket has no quota
    */
-  admit(bucket: LimitedBucket, brought: Held): Promise<() => void> | null {
+  admit(bucket: LimitedBucket, brought: Held): Promise<Reservation> | null {
     return bucket.configuration.quota === undefined && bucket.tenantQuota === undefined ? null : this.#admitLimited(bucket, brought)
   }
 
   /** @throws AnvilError QuotaExceeded */
-  async #admitLimited(bucket: LimitedBucket, brought: Held): Promise<() => void> {
+  async #admitLimited(bucket: LimitedBucket, brought: Held): Promise<Reservation> {
     const limited = [
       { holder: 'bucket', quota: bucket.configuration.quota, id: bucket.id },
       { holder: 'tenant', quota: bucket.tenantQuota, id: bucket.tenantId },
     ] as const
-    const { held, atMs } = await this.#figures(bucket)
+    const first = await this.#figures(bucket)
     const written = limited.map(({ holder, id }) => this.#writtenBy(`${holder} ${id}`))
-    for (const [i, { holder, quota }] of limited.entries()) if (quota !== undefined) checkRoom(quota, [held[holder], written[i]!.since(atMs), brought], holder)
-    const ends = written.map((each) => each.begin(brought))
-    return () => {
-      for (const end of ends) end()
+    let taken: Held = { bytes: 0, objects: 0 }
+    const take = (more: Held): void => {
+      // Newer figures make `Written` forget what they include, so a long upload must use them, too.
+      const { held, atMs } = this.#latest.get(bucket.id) ?? first
+      for (const [i, { holder, quota }] of limited.entries()) {
+        if (quota !== undefined) checkRoom(quota, [held[holder], written[i]!.since(atMs), more], holder)
+      }
+      for (const each of written) each.begin(more)
+      taken = plus(taken, more)
+    }
+    take(brought)
+    return {
+      grow(bytes) {
+        if (bytes > taken.bytes) take({ bytes: bytes - taken.bytes, objects: 0 })
+      },
+      end(hasWritten) {
+        for (const each of written) each.end(taken, hasWritten)
+      },
     }
   }
 
@@ -58,7 +82,11 @@ export class Quotas {
     const askedMs = monotonicMs()
     if (last !== undefined && askedMs - last.askedMs < FIGURES_GOOD_MS) return last.figures
     const figures = this.#directory.held(bucket).then(
-      ({ agoMs, ...held }) => ({ held, atMs: askedMs - agoMs }),
+      ({ agoMs, ...held }) => {
+        const measured = { held, atMs: askedMs - agoMs }
+        this.#latest.set(bucket.id, measured)
+        return measured
+      },
       (error: unknown) => {
         if (!AnvilError.is(error, 'MetadataUnavailable')) throw error
         // Writes go on without the global database, with the last known sizes.
@@ -99,16 +127,18 @@ class Written {
   /** Writes that have ended, the latest last. */
   #ended: (Held & { endedMs: number })[] = []
 
-  begin(brought: Held): () => void {
+  begin(brought: Held): void {
     this.#running = plus(this.#running, brought)
-    return () => {
-      this.#running = plus(this.#running, { bytes: -brought.bytes, objects: -brought.objects })
-      const endedMs = monotonicMs()
-      const last = this.#ended.at(-1)
-      const joins = last !== undefined && (endedMs - last.endedMs < TOGETHER_MS || this.#ended.length >= MOST_COUNTED)
-      if (joins) this.#ended[this.#ended.length - 1] = { ...plus(last, brought), endedMs }
-      else this.#ended.push({ ...brought, endedMs })
-    }
+  }
+
+  end(brought: Held, hasWritten: boolean): void {
+    this.#running = plus(this.#running, { bytes: -brought.bytes, objects: -brought.objects })
+    if (!hasWritten) return
+    const endedMs = monotonicMs()
+    const last = this.#ended.at(-1)
+    const joins = last !== undefined && (endedMs - last.endedMs < TOGETHER_MS || this.#ended.length >= MOST_COUNTED)
+    if (joins) this.#ended[this.#ended.length - 1] = { ...plus(last, brought), endedMs }
+    else this.#ended.push({ ...brought, endedMs })
   }
 
   /** Returns the sum of all running writes and of those that ended after this time. Older writes are forgotten. */

@@ -160,15 +160,13 @@ export interface RenameRequest {
   from: string
   to: string
   /** Called inside the transaction with the locked objects. What it throws refuses the rename. */
-  check(source: RenamedObject, destination: RenamedObject | null): void
+  check(source: ObjectHead, destination: ObjectHead | null): void
   /** Of the client: a rename with the token of one that was done does nothing. */
   token?: string
   /** What the client asked for. The same token must come with the same parameters. */
   parameters: string
   origin?: EventOrigin
 }
-
-export type RenamedObject = Pick<ObjectRecord, 'etag' | 'modifiedMs' | 'tags'>
 
 export interface DeleteMarker {
   deleteMarker: true

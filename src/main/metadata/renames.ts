@@ -8,11 +8,11 @@ import { lockBucket } from './buckets.ts'
 import type { RenameRequest } from './contract.ts'
 import { appendEvents, eventKind, noteOrigin } from './events.ts'
 import { checkKey, isStorable } from './keys.ts'
-import { MOVED_COLUMNS } from './object-row.ts'
+import { HEAD, headOf, MOVED_COLUMNS } from './object-row.ts'
 import { refusal } from './objects.ts'
 import { OUTCOME } from './outcome.ts'
 import type { Pool } from './pool.ts'
-import { BODY_INLINE, tagsOf } from './records.ts'
+import { BODY_INLINE } from './records.ts'
 import { CLOCK_MS, DROP_LISTED_REFERENCES, NOW_MS } from './references.ts'
 import type { Session } from './session.ts'
 import { RolledBack, type Lane, type Transactions } from './transaction.ts'
@@ -20,8 +20,6 @@ import { noteUsage } from './usage.ts'
 
 /** How long tokens are kept. */
 const TOKEN_KEPT_MS = 24 * 3_600_000
-
-type Found = [key: string, etag: string, modifiedMs: number, tags: string | null]
 
 export class Renames {
   readonly #transactions: Transactions
@@ -49,12 +47,12 @@ async function attempt(session: Session, { bucketId, from, to, check, token, par
   const { hasVersions } = await lockBucket(session, bucketId)
   if (hasVersions) throw new AnvilError('InvalidBucketState', 'Objects cannot be renamed in a bucket that has, or had, versioning.')
   if (token !== undefined && (await wasDone(session, bucketId, token, parameters))) return true
-  const found = await session.query<Found>(
-    'SELECT key, etag, modified_ms, tags FROM objects WHERE bucket_id = $1 AND key = ANY($2::text[]) ORDER BY key FOR UPDATE', [bucketId, [from, to]], 'lock-names',
+  const found = await session.rows(
+    `SELECT ${HEAD.columns} FROM objects WHERE bucket_id = $1 AND key = ANY($2::text[]) ORDER BY key FOR UPDATE`, [bucketId, [from, to]], 'lock-names', HEAD.read,
   )
-  const [source, destination] = [from, to].map((name) => found.find(([key]) => key === name))
+  const [source, destination] = [from, to].map((name) => found.find(({ key }) => key === name))
   if (source === undefined) throw refusal(OUTCOME.ABSENT, {})
-  check(recordOf(source), destination === undefined ? null : recordOf(destination))
+  check(headOf(bucketId, source), destination === undefined ? null : headOf(bucketId, destination))
   if (from === to) return true
   await noteOrigin(session, bucketId, [from, to], origin)
   const values = [bucketId, from, to, eventKind('copy'), eventKind('delete')]
@@ -68,8 +66,6 @@ async function attempt(session: Session, { bucketId, from, to, check, token, par
 }
 
 type Replaced = [contentId: string | null, body: number | null]
-
-const recordOf = ([, etag, modifiedMs, tags]: Found): { etag: string; modifiedMs: number; tags: Record<string, string> } => ({ etag, modifiedMs, tags: tagsOf(tags) })
 
 /** Notes the token. Whoever has the same one waits here until the first is done. @throws AnvilError IdempotencyParameterMismatch */
 async function wasDone(session: Session, bucketId: BucketId, token: string, parameters: string): Promise<boolean> {

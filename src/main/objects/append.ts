@@ -5,6 +5,7 @@ import type { Native } from '../../shared/native.ts'
 import type { Checksum, ObjectHead } from '../metadata/contract.ts'
 import { DEFAULT_CHECKSUM, isCrc } from './assemble.ts'
 import { openBody, type WrittenBody } from './body-writer.ts'
+import { preconditionFailed } from './conditions.ts'
 import type { BodySink, BodySpec, PutObjectRequest, PutObjectResult } from './contract.ts'
 import { openDataKey } from './encryption.ts'
 import type { MultipartOptions } from './multipart.ts'
@@ -13,7 +14,10 @@ import type { MultipartOptions } from './multipart.ts'
 export async function appendTo(options: MultipartOptions, object: ObjectHead, request: PutObjectRequest, offset: number): Promise<BodySink<PutObjectResult>> {
   const { metadata, native, keys } = options
   const { bucket, key, condition: { ifMatch }, encryption: wanted, userMetadata, tags = {} } = request
+  // The object may have appeared since the condition was checked.
+  if (request.condition.ifNoneMatch !== undefined) throw preconditionFailed('If-None-Match')
   if (offset !== object.size) throw invalidWriteOffset()
+  request.admitAppend?.(object)
   if (Object.keys(userMetadata).length + Object.keys(tags).length > 0) {
     throw new AnvilError('InvalidRequest', 'Cannot specify both a write offset value and user-defined object metadata for existing objects.')
   }

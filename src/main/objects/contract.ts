@@ -89,6 +89,8 @@ export interface PutObjectRequest extends ObjectAttributes, ChangeRequest {
    * a new one.
    */
   writeOffset?: number
+  /** Called with the object that is appended to. It throws to refuse that. */
+  admitAppend?: (object: ObjectHead) => void
 }
 
 export interface OwnObject {
@@ -204,6 +206,8 @@ export interface GetResult extends HeadResult {
 }
 
 export interface CopySource extends ObjectName {
+  /** Called with the object before it is copied. It throws to refuse that. */
+  admit?: (object: ObjectHead) => void
   bucket: Bucket
   conditions: ReadConditions
   readKey: ReadKey
@@ -220,8 +224,6 @@ export interface CopyObjectRequest extends ChangeRequest {
   replace: ObjectAttributes | null
   /** @default those of the source */
   tags?: Tags
-  /** The caller may not read those of the source. @default false */
-  tagsHidden?: boolean
   /** Of the copy. That of the source is never copied. */
   acl?: ObjectAcl
   /** The same for x-amz-website-redirect-location; `replace` has its own. */
@@ -249,8 +251,8 @@ export interface RenameObjectRequest extends ChangeRequest {
   from: string
   to: string
   conditions: { source: ReadConditions; destination: ReadConditions }
-  /** The caller may not read the tags of the object. @default false */
-  tagsHidden?: boolean
+  /** Called with the object before it is renamed. It throws to refuse that. */
+  admit?: (object: ObjectHead) => void
   /** Of the client: a second rename with the same token does nothing. */
   token?: string
 }
@@ -324,9 +326,9 @@ export interface ObjectStore {
   replicateMarker(bucketId: BucketId, key: string, marker: ReplicaName, origin: EventOrigin): Promise<void>
   /** Results in the order of `keys`. */
   deleteObjects(bucketId: BucketId, keys: DeleteRequest[], origin?: EventOrigin): Promise<(DeleteOutcome | { error: unknown })[]>
-  /** @throws NoSuchKey, NoSuchVersion, IsDeleteMarker, AccessDenied (the source has tags that the caller may not read) */
+  /** @throws NoSuchKey, NoSuchVersion, IsDeleteMarker */
   copyObject(request: CopyObjectRequest): Promise<CopyResult>
-  /** @throws NoSuchKey, PreconditionFailed, InvalidBucketState (the bucket has versions), IdempotencyParameterMismatch, AccessDenied (as above) */
+  /** @throws NoSuchKey, PreconditionFailed, InvalidBucketState (the bucket has versions), IdempotencyParameterMismatch */
   renameObject(request: RenameObjectRequest): Promise<void>
   /** Answers the version that was changed, as the next one. @throws NoSuchKey, NoSuchVersion, IsDeleteMarker */
   setObjectTags(name: ObjectName, tags: Tags): Promise<VersionId | null>

@@ -72,9 +72,6 @@ export class ObjectCopier {
         throw new AnvilError('InvalidRequest', `The specified copy source is larger than the maximum allowable size for a copy source: ${MAX_BLOB_BYTES}`)
       }
       refuseIdle(request, record)
-      if (request.tags === undefined && request.tagsHidden === true && Object.keys(record.tags).length > 0) {
-        throw new AnvilError('AccessDenied', 'the caller may not read the tags of the source')
-      }
       if (!this.#canShare(request, record)) {
         try {
           return await this.#copyBytes(request, record, dataKey, running, lock)
@@ -114,6 +111,7 @@ export class ObjectCopier {
   async #source(source: CopySource): Promise<{ record: ObjectRecord; dataKey: Buffer }> {
     if (source.bucket.configuration.import !== undefined) await this.#options.bringSource?.(source)
     const record = await readObject(this.#options.sourceOf(source.bucket).metadata, source)
+    source.admit?.(record)
     checkCopyConditions(source.conditions, record.etag, record.modifiedMs)
     return { record, dataKey: openDataKey(source.bucket, record.encryption, source.readKey, this.#options.keys) }
   }

@@ -4,6 +4,7 @@
  */
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto'
 import { AnvilError, unreachable } from '../../shared/errors.ts'
+import { findKmsKey } from '../../shared/kms-names.ts'
 import type { BucketId } from '../../shared/ids.ts'
 import type { Bucket, KmsKey } from '../directory/contract.ts'
 import type { Encryption } from '../metadata/contract.ts'
@@ -49,6 +50,9 @@ export function newDataKey(requested: RequestedEncryption, bucket: Bucket, keys:
     case 'kms':
       return withKmsKey(requested, bucket, keys)
     case 'c': {
+      if (bucket.configuration.encryption?.blocksCustomerKeys === true) {
+        throw new AnvilError('AccessDenied', 'This bucket has blocked uploads that are encrypted with a key of the client (SSE-C).')
+      }
       const dataKey = randomBytes(32)
       return {
         dataKey,
@@ -77,8 +81,7 @@ const MANAGED_KEY = 'aws/s3'
 
 /** @param name its name, an alias, or an ARN. @throws AnvilError KmsKeyNotFound, KmsKeyDisabled */
 function kmsKey({ kmsKeys }: Bucket, name: string): KmsKey {
-  const plain = name.replace(/^alias\//, '').replace(/^(arn:aws:kms:[^:]*:\d+:)alias\//, '$1key/')
-  const key = kmsKeys.find((one) => one.name === plain || one.arn === plain)
+  const key = findKmsKey(kmsKeys, name)
   if (key === undefined) throw new AnvilError('KmsKeyNotFound', `Key '${name}' does not exist`)
   if (key.disabled) throw new AnvilError('KmsKeyDisabled', `${key.arn} is disabled.`)
   return key

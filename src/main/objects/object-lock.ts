@@ -4,12 +4,13 @@ import { DAY_MS } from '../../shared/lifecycle.ts'
 import type { MetadataPart } from '../metadata/contract.ts'
 import type { VersionLock } from './contract.ts'
 
-/** The default retention of the bucket. Replicas need it from here, because their commit does not apply it. The commits of other writes do. */
-export async function defaultLock(metadata: MetadataPart<{ buckets: 'versions' }>, bucketId: BucketId): Promise<VersionLock> {
+/** Replicas get the default retention of the bucket from here, because their commit does not apply it. The commits of other writes do. */
+export async function withDefaultRetention(metadata: MetadataPart<{ buckets: 'versions' }>, bucketId: BucketId, lock: VersionLock): Promise<VersionLock> {
+  if (lock.retention !== null) return lock
   const { defaultRetention } = await metadata.buckets.versions(bucketId)
-  if (defaultRetention === null) return UNLOCKED
+  if (defaultRetention === null) return lock
   const { mode, days, years } = defaultRetention
-  return { retention: { mode, untilMs: Date.now() + (days ?? years! * 365) * DAY_MS }, legalHold: false }
+  return { ...lock, retention: { mode, untilMs: Date.now() + (days ?? years! * 365) * DAY_MS } }
 }
 
 const UNLOCKED: VersionLock = { retention: null, legalHold: false }

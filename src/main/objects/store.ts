@@ -42,7 +42,7 @@ import type {
   PartsPage, PutObjectRequest, PutObjectResult, RenameObjectRequest, ReplicaName, Tags, UploadPartCopyRequest, UploadPartRequest, UploadPartResult, VersionLock,
 } from './contract.ts'
 import { newDataKey } from './encryption.ts'
-import { defaultLock, lockOf } from './object-lock.ts'
+import { lockOf, withDefaultRetention } from './object-lock.ts'
 import { MultipartUploads, type MultipartOptions } from './multipart.ts'
 import { headObject, ObjectReader } from './reader.ts'
 import type { RunningReads } from './running-reads.ts'
@@ -93,7 +93,8 @@ export class AnvilObjectStore implements ObjectStore {
     const { bucket, key, condition, writeOffset } = request
     // An early look, so that the client need not send a body in vain. The database decides at the end.
     await checkWriteCondition(metadata, bucket.id, key, condition)
-    const lock = await (request.replica !== undefined && request.lock === undefined && bucket.configuration.versioning?.defaultRetention === true ? defaultLock(metadata, bucket.id) : lockOf(metadata, bucket.id, request))
+    const asked = await lockOf(metadata, bucket.id, request)
+    const lock = request.replica?.versionId == null ? asked : await withDefaultRetention(metadata, bucket.id, asked)
     if (writeOffset === undefined) return this.#putObject(request, lock)
     if (bucket.configuration.versioning !== undefined) throw new AnvilError('InvalidBucketState', 'Nothing can be appended to objects of a bucket that has, or had, versioning.')
     const object = await metadata.objects.head(bucket.id, key)
@@ -201,12 +202,12 @@ export class AnvilObjectStore implements ObjectStore {
     return this.#copier.copyObject(request)
   }
 
-  renameObject({ bucket, from, to, conditions, tagsHidden = false, token, origin }: RenameObjectRequest): Promise<void> {
+  renameObject({ bucket, from, to, conditions, admit, token, origin }: RenameObjectRequest): Promise<void> {
     return this.#options.metadata.objects.rename({
       bucketId: bucket.id, from, to, token, origin,
       parameters: JSON.stringify([from, to, conditions]),
       check: (source, destination) => {
-        if (tagsHidden && Object.keys(source.tags).length > 0) throw new AnvilError('AccessDenied', 'the caller may not read the tags of the object')
+        admit?.(source)
         checkCopyConditions(conditions.source, source.etag, source.modifiedMs)
         checkDestination(conditions.destination, destination)
       },

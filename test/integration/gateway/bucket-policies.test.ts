@@ -162,7 +162,7 @@ test('a Deny cannot be escaped with a parameter that only listings have', async 
 })
 
 test('a Deny of a version cannot be escaped with dashes in its id', async () => {
-  await put({ Effect: 'Deny', Condition: { StringEquals: { 's3:VersionId': '018f3c2e5b7a7c3d8e4f0123456789ab' } } })
+  await put({ Effect: 'Deny', Action: 's3:GetObjectVersion', Condition: { StringEquals: { 's3:VersionId': '018f3c2e5b7a7c3d8e4f0123456789ab' } } })
   for (const VersionId of ['018f3c2e5b7a7c3d8e4f0123456789ab', '018f3c2e-5b7a-7c3d-8e4f-0123456789ab']) {
     await assert.rejects(owner.send(new GetObjectCommand({ Bucket, Key: 'a', VersionId })), denied, VersionId)
   }

@@ -137,7 +137,7 @@ export class MemoryStore implements ObjectStore {
     if (this.copyDelayMs > 0) await new Promise((done) => setTimeout(done, this.copyDelayMs))
     if (this.copyError !== null) throw this.copyError
     const { bucket, key, replace } = request
-    if (request.tags === undefined && request.tagsHidden === true && Object.keys(record.tags).length > 0) throw new AnvilError('AccessDenied', 'tags')
+    request.source.admit?.(record)
     this.#checkWrite(bucket.id, key, request.condition)
     const checksum = request.checksumAlgorithm === null
       ? record.checksum

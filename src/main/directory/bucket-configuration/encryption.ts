@@ -6,6 +6,8 @@ export interface DefaultEncryption {
   /** Of aws:kms, as the client named it. @default the key that every tenant has */
   key?: string
   bucketKey?: boolean
+  /** New objects must not use SSE-C. */
+  blocksCustomerKeys?: boolean
 }
 
 const ALGORITHMS = ['AES256', 'aws:kms']

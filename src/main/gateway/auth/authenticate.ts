@@ -284,11 +284,11 @@ function checkScope(claim: SignatureClaim, service: string): void {
   if (credential.terminator !== 'aws4_request') throw malformed(`incorrect terminal "${credential.terminator}". This endpoint uses "aws4_request".`)
 }
 
-/** The signature must cover the host and every x-amz-* header. Otherwise a stolen signature could be used with other headers. */
+/** The signature must cover the host and every x-amz-* and x-anvil-* header. Otherwise a stolen signature could be used with other headers. */
 function checkSignedHeaders({ headers }: AuthenticatedHead, { signedHeaders, presigned }: Claim): void {
   const missing: string[] = []
   for (const name of headers.names()) {
-    const mustBe = name === 'host' || (name.startsWith('x-amz-') && !(presigned && name === 'x-amz-content-sha256'))
+    const mustBe = name === 'host' || name.startsWith('x-anvil-') || (name.startsWith('x-amz-') && !(presigned && name === 'x-amz-content-sha256'))
     if (mustBe && !signedHeaders.names.has(name)) missing.push(name)
   }
   if (missing.length > 0) {

@@ -41,6 +41,8 @@ export function parseSignatureV2(head: Pick<RequestHead, 'method' | 'headers'>, 
   const unsigned = query.entries.find(([name]) => !ownParameters.has(name) && !repeatedHeaders.has(name) && !signedParameters.has(name) && !isHeader(name))
   if (unsigned !== undefined) throw accessDenied('There were parameters present in the request which Signature Version 2 does not sign', { elements: [['ParametersNotSigned', unsigned[0]]] })
   const { method, headers } = head
+  const own = [...headers.names()].find((name) => name.startsWith('x-anvil-'))
+  if (own !== undefined) throw accessDenied('There were headers present in the request which were not signed', { elements: [['HeadersNotSigned', own]] })
   const parameters = signedQuery(query)
   const text = [method, headers.get('content-md5') ?? '', headers.get('content-type') ?? '', expires, `${signedHeaders(head, query)}${resource}${parameters}`].join('\n')
   return { accessKeyId: query.get('AWSAccessKeyId')!, signature: query.get('Signature')!, text }

@@ -11,7 +11,7 @@ import { MAX_IAM_BODY_BYTES } from '../../../shared/limits.ts'
 import type { TenantId } from '../../../shared/ids.ts'
 import type { App, Directory, IamCaller, IamResult } from '../../directory/contract.ts'
 import { ANONYMOUS, authenticate, type AuthenticateContext, type Authentication } from '../auth/authenticate.ts'
-import { conditionValue } from '../condition-values.ts'
+import { conditionValue } from '../permissions/condition-values.ts'
 import { S3Error, toS3Error } from '../errors.ts'
 import { type Answer, xmlAnswer } from '../http/answer.ts'
 import { ClientGone, type RequestHead } from '../http/exchange.ts'
@@ -85,10 +85,10 @@ export function callerOf(
 ): IamCaller {
   const identity = app === null ? null : identityOf(app)
   const policies = { identity: identity?.policy ?? null, session: identity?.session ?? null }
-  const asking = { head, headers: head.headers, query: new Query(''), authentication, region, now: () => signatures.nowMs, clientAddress }
+  const asking = { head, headers: head.headers, authentication, region, now: () => signatures.nowMs, clientAddress }
   const asked = (principal: Principal | null, action: string, resource: string, own: Parameters<IamCaller['mayAssume']>[1] = {}): AccessRequest => ({
     principal, action, resource,
-    values: (key) => own[key] ?? conditionValue(key, { principal, action, owner: Number(/\d{12}/.exec(resource)?.[0]), prefix: undefined, versionId: undefined, request: asking }),
+    values: (key) => own[key] ?? conditionValue(key, { principal, owner: Number(/\d{12}/.exec(resource)?.[0]), request: asking }),
   })
   const principal = identity?.principal ?? null
   const roleSession = app?.roleSession

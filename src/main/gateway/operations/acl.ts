@@ -4,7 +4,8 @@ import { canonicalIdOf, isPublicGrant } from '../../access/index.ts'
 import type { Bucket } from '../../directory/contract.ts'
 import { accessDenied, S3Error } from '../errors.ts'
 import { type Answer, emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { hasAclHeaders, parseAcl, parseAclHeaders } from '../request/acl.ts'
+import type { AclSetting } from '../permissions/intent.ts'
+import { aclOfHeaders, describeAcl, hasAclHeaders, hasAcls, ownerOnly, parseAcl, parseAclHeaders } from '../request/acl.ts'
 import { refuseAcl } from '../request/unsupported.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import { existingObject, versionHeader } from './object-answer.ts'
@@ -13,12 +14,17 @@ import type { Call, Operation } from './operation.ts'
 export const putBucketAcl: Operation = {
   name: 'PutBucketAcl',
   access: 's3:PutBucketAcl',
-  async run(call) {
+  async plan(call) {
     const owner = canonicalIdOf(call.bucket.tenantId)
-    const grants = await requestedGrants(call, owner)
-    if (!isPrivate(grants, owner)) checkAclsEnabled(call.bucket)
-    await call.directory.configureBucket(call.bucket.id, 'acl', isPrivate(grants, owner) ? null : JSON.stringify(grants))
-    return emptyAnswer(200)
+    const { grants, setting } = requestedAcl(call, await aclDocument(call), owner)
+    return {
+      does: { acl: setting },
+      async run() {
+        if (!isPrivate(grants, owner)) checkAclsEnabled(call.bucket)
+        await call.directory.configureBucket(call.bucket.id, 'acl', isPrivate(grants, owner) ? null : JSON.stringify(grants))
+        return emptyAnswer(200)
+      },
+    }
   },
 }
 
@@ -35,14 +41,22 @@ export const putObjectAcl: Operation = {
   name: 'PutObjectAcl',
   access: 's3:PutObjectAcl',
   versionAccess: 's3:PutObjectVersionAcl',
-  async run(call) {
+  async plan(call) {
     const { bucket } = call
-    const record = await existingObject(call)
-    const owner = record.acl?.owner ?? canonicalIdOf(bucket.tenantId)
-    const grants = await requestedGrants(call, owner)
-    if (!isPrivate(grants, owner)) checkAclsEnabled(bucket)
-    checkPublic(bucket, grants)
-    return emptyAnswer(200, versionHeader(bucket, await call.store.setObjectAcl(call, keptAcl(bucket, { owner, grants }))))
+    const document = await aclDocument(call)
+    const bucketOwner = canonicalIdOf(bucket.tenantId)
+    // The true owner is looked up only for a caller who may do this.
+    const claimed = document?.owner ?? bucketOwner
+    return {
+      does: { acl: requestedAcl(call, document, claimed).setting },
+      async run() {
+        const owner = (await existingObject(call)).acl?.owner ?? bucketOwner
+        const { grants } = requestedAcl(call, document, owner)
+        if (!isPrivate(grants, owner)) checkAclsEnabled(bucket)
+        checkPublic(bucket, grants)
+        return emptyAnswer(200, versionHeader(bucket, await call.store.setObjectAcl(call, keptAcl(bucket, { owner, grants }))))
+      },
+    }
   },
 }
 
@@ -59,41 +73,48 @@ export const getObjectAcl: Operation = {
 }
 
 /**
- * The ACL of the object that a request writes; undefined: only the bucket's owner has access. An ACL for others needs a permission of its
- * own, unless the writer is another tenant: that one owns what it writes.
+ * The ACL of the object that a request writes. Without `acl`, only the bucket's owner has access. Without `setting`,
+ * the request asks for none. Another tenant owns what it writes.
  * @throws S3Error AccessControlListNotSupported, AccessDenied, InvalidArgument
  */
-export async function aclToWrite(call: Call): Promise<ObjectAcl | undefined> {
-  const { bucket, headers, authentication: { app } } = call
+export function aclToWrite({ bucket, headers, authentication: { app } }: Call): { acl?: ObjectAcl; setting?: AclSetting } {
   if (!hasAcls(bucket)) {
     refuseAcl(headers)
-    return undefined
+    return headers.has('x-amz-acl') ? { setting: { canned: headers.all('x-amz-acl'), grants: {}, isPrivate: true } } : {}
   }
   const bucketOwner = canonicalIdOf(bucket.tenantId)
   const givenAway = bucket.configuration.ownershipControls === 'BucketOwnerPreferred' && headers.get('x-amz-acl') === 'bucket-owner-full-control'
   const owner = app === null || givenAway ? bucketOwner : canonicalIdOf(app.tenantId)
-  const grants = parseAclHeaders(headers, { owner, bucketOwner }) ?? ownerOnly(owner)
+  const asked = parseAclHeaders(headers, { owner, bucketOwner })
+  const grants = asked ?? ownerOnly(owner)
   checkPublic(bucket, grants)
-  const acl = keptAcl(bucket, { owner, grants })
-  if (acl !== undefined && owner === bucketOwner) await call.demand('s3:PutObjectAcl', bucket, call.key)
-  return acl
+  return {
+    acl: keptAcl(bucket, { owner, grants }),
+    setting: asked === null ? undefined : aclOfHeaders(headers, asked, { owner, bucketOwner }),
+  }
 }
 
-export const hasAcls = ({ configuration: { ownershipControls = 'BucketOwnerEnforced' } }: Pick<Bucket, 'configuration'>): boolean => ownershipControls !== 'BucketOwnerEnforced'
-
-const ownerOnly = (owner: string): AclGrant[] => [{ grantee: owner, permission: 'FULL_CONTROL' }]
 export const isPrivate = (grants: readonly AclGrant[], owner: string): boolean => grants.length === 1 && grants[0]!.grantee === owner && grants[0]!.permission === 'FULL_CONTROL'
 const keptAcl = ({ tenantId }: Bucket, acl: ObjectAcl): ObjectAcl | undefined =>
   acl.owner === canonicalIdOf(tenantId) && isPrivate(acl.grants, acl.owner) ? undefined : acl
 
-/** From the headers, or else from the body. */
-async function requestedGrants(call: Call, owner: string): Promise<AclGrant[]> {
+/** null: the request has no body. */
+async function aclDocument(call: Call): Promise<ObjectAcl | null> {
   const document = await call.readDocument()
   if (!hasAcls(call.bucket)) refuseAcl(call.headers)
-  if (document.length > 0 && hasAclHeaders(call.headers)) throw new S3Error('UnexpectedContent', 400, 'This request does not support content')
-  const grants = parseAclHeaders(call.headers, { owner, bucketOwner: canonicalIdOf(call.bucket.tenantId) })
-  if (grants === null && document.length === 0) throw new S3Error('MissingSecurityHeader', 400, 'Your request was missing a required header')
-  return grants ?? parseAcl(document, owner)
+  if (document.length === 0) return null
+  if (hasAclHeaders(call.headers)) throw new S3Error('UnexpectedContent', 400, 'This request does not support content')
+  return parseAcl(document)
+}
+
+/** From the headers, or else from the body. */
+function requestedAcl({ bucket, headers }: Call, document: ObjectAcl | null, owner: string): { grants: readonly AclGrant[]; setting: AclSetting } {
+  const owners = { owner, bucketOwner: canonicalIdOf(bucket.tenantId) }
+  const inHeaders = parseAclHeaders(headers, owners)
+  if (inHeaders !== null) return { grants: inHeaders, setting: aclOfHeaders(headers, inHeaders, owners) }
+  if (document === null) throw new S3Error('MissingSecurityHeader', 400, 'Your request was missing a required header')
+  if (document.owner !== owner) throw accessDenied('The owner cannot be changed')
+  return { grants: document.grants, setting: describeAcl(document.grants, owners) }
 }
 
 function checkAclsEnabled(bucket: Bucket): void {

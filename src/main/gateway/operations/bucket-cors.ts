@@ -1,5 +1,5 @@
 /** PutBucketCors, GetBucketCors, DeleteBucketCors. */
-import { MAX_CORS_RULES, MAX_RULE_ID_CHARS } from '../../../shared/limits.ts'
+import { MAX_CORS_BYTES, MAX_CORS_RULES, MAX_RULE_ID_CHARS } from '../../../shared/limits.ts'
 import type { Bucket } from '../../directory/contract.ts'
 import { invalidRequest, malformedXml, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
@@ -16,7 +16,9 @@ export const putBucketCors: Operation = {
   name: 'PutBucketCors',
   access: 's3:PutBucketCORS',
   async run(call) {
-    const root = parseXml(await call.readDocument())
+    const document = await call.readDocument()
+    if (document.length > MAX_CORS_BYTES) throw invalidRequest(`A CORS configuration may have at most ${MAX_CORS_BYTES} bytes.`)
+    const root = parseXml(document)
     const rules = root.children.map(parseRule)
     if (root.name !== 'CORSConfiguration' || rules.length === 0 || rules.length > MAX_CORS_RULES) throw malformedXml()
     await call.directory.configureBucket(call.bucket.id, 'cors', JSON.stringify(rules))

@@ -1,7 +1,7 @@
 /** GetBucketEncryption, PutBucketEncryption, DeleteBucketEncryption: SSE-S3 or SSE-KMS as the bucket's default, or none. */
 import { invalidArgument, malformedXml, notImplemented, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { child, childText, parseXml } from '../xml/reader.ts'
+import { child, childText, childTexts, parseXml, type XmlElement } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import type { Operation } from './operation.ts'
 
@@ -15,9 +15,10 @@ export const getBucketEncryption: Operation = {
         elements: [['BucketName', call.bucketName]],
       })
     }
-    const { algorithm, key, bucketKey = false } = encryption
+    const { algorithm, key, bucketKey = false, blocksCustomerKeys = false } = encryption
     return xmlAnswer(s3Document('ServerSideEncryptionConfiguration', parent('Rule',
-      parent('ApplyServerSideEncryptionByDefault', element('SSEAlgorithm', algorithm) + element('KMSMasterKeyID', key)) + element('BucketKeyEnabled', bucketKey))))
+      parent('ApplyServerSideEncryptionByDefault', element('SSEAlgorithm', algorithm) + element('KMSMasterKeyID', key)) + element('BucketKeyEnabled', bucketKey) +
+      (blocksCustomerKeys ? parent('BlockedEncryptionTypes', element('EncryptionType', 'SSE-C')) : ''))))
   },
 }
 
@@ -35,7 +36,8 @@ export const putBucketEncryption: Operation = {
     if (algorithm !== 'AES256' && algorithm !== 'aws:kms') throw malformedXml()
     if (algorithm === 'AES256' && key !== undefined) throw invalidArgument('a KMSMasterKeyID is not applicable if the default sse algorithm is not aws:kms', 'KMSMasterKeyID', key)
     const bucketKey = childText(rules[0]!, 'BucketKeyEnabled')?.toLowerCase() === 'true' || undefined
-    await call.directory.configureBucket(call.bucket.id, 'encryption', JSON.stringify({ algorithm, key, bucketKey }))
+    const blocksCustomerKeys = blocksSseC(rules[0]!) || undefined
+    await call.directory.configureBucket(call.bucket.id, 'encryption', JSON.stringify({ algorithm, key, bucketKey, blocksCustomerKeys }))
     return emptyAnswer(200)
   },
 }
@@ -47,4 +49,12 @@ export const deleteBucketEncryption: Operation = {
     await call.directory.configureBucket(call.bucket.id, 'encryption', null)
     return emptyAnswer(204)
   },
+}
+
+/** @throws S3Error MalformedXML */
+function blocksSseC(rule: XmlElement): boolean {
+  const blocked = child(rule, 'BlockedEncryptionTypes')
+  const types = blocked === undefined ? [] : childTexts(blocked, 'EncryptionType')
+  if (types.some((type) => type !== 'SSE-C' && type !== 'NONE')) throw malformedXml()
+  return types.includes('SSE-C')
 }

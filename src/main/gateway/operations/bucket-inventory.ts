@@ -131,7 +131,7 @@ async function checkTarget(call: Call, inventory: InventoryConfiguration): Promi
   if (target.region !== source.region) throw invalidDestination('The destination bucket must be in the region of the source bucket.')
   const key = `${inventoryFolder(source, inventory)}/data/`
   const verdict = deliveryVerdict({ service: 's3.amazonaws.com', source, target, key })
-  if (verdict === 'allow' || (verdict !== 'deny' && target.tenantId === source.tenantId && call.allows('s3:PutObject', target, key))) return
+  if (verdict === 'allow' || (verdict !== 'deny' && target.tenantId === source.tenantId && call.permissions.allows({ action: 's3:PutObject', bucket: target, key }))) return
   throw invalidDestination('You must be allowed to write to the destination bucket with this prefix, or its policy must allow s3.amazonaws.com to do it.')
 }
 

@@ -5,6 +5,7 @@ import { DAY_MS, type LifecycleFilter, type LifecycleRule } from '../../../share
 import { isoSeconds } from '../dates.ts'
 import { invalidArgument, invalidRequest, malformedXml, notImplemented, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
+import type { Intent } from '../permissions/intent.ts'
 import { parseTagSet } from '../request/tags.ts'
 import { child, childText, parseXml, type XmlElement } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
@@ -16,13 +17,24 @@ const TRANSITION_DEFAULT = 'all_storage_classes_128K'
 
 export const putBucketLifecycle: Operation = {
   name: 'PutBucketLifecycleConfiguration',
-  access: 's3:PutLifecycleConfiguration',
+  access: 's3:PutLifecycleRules',
   partly: 'without transitions to other storage classes',
-  async run(call) {
+  async plan(call) {
+    const { bucket } = call
     if ((call.headers.get(TRANSITION_HEADER) ?? TRANSITION_DEFAULT) !== TRANSITION_DEFAULT) throw notImplemented(TRANSITION_HEADER)
     const rules = parseRules(parseXml(await call.readDocument()))
-    await call.directory.configureBucket(call.bucket.id, 'lifecycle', JSON.stringify(rules))
-    return emptyAnswer(200, [[TRANSITION_HEADER, TRANSITION_DEFAULT]])
+    // On AWS, all three are one action. A grant gives only those that destroy no more than its holder may delete.
+    const also: Intent[] = []
+    if (rules.some(({ expiration }) => expiration !== undefined)) also.push({ action: 's3:PutLifecycleExpiration', bucket })
+    if (rules.some(({ noncurrent }) => noncurrent !== undefined)) also.push({ action: 's3:PutLifecycleConfiguration', bucket })
+    return {
+      does: {},
+      also,
+      async run() {
+        await call.directory.configureBucket(bucket.id, 'lifecycle', JSON.stringify(rules))
+        return emptyAnswer(200, [[TRANSITION_HEADER, TRANSITION_DEFAULT]])
+      },
+    }
   },
 }
 
@@ -40,7 +52,7 @@ export const getBucketLifecycle: Operation = {
 
 export const deleteBucketLifecycle: Operation = {
   name: 'DeleteBucketLifecycle',
-  access: 's3:PutLifecycleConfiguration',
+  access: 's3:PutLifecycleRules',
   async run(call) {
     await call.directory.configureBucket(call.bucket.id, 'lifecycle', null)
     return emptyAnswer(204)

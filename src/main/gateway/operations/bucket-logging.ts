@@ -57,7 +57,7 @@ async function checkTarget(call: Call, logging: Logging): Promise<void> {
   if (target.region !== source.region) throw new S3Error('CrossLocationLoggingProhibited', 403, 'Cross S3 location logging not allowed.')
   const key = logKey(logging, source, call.now(), newLogId())
   const verdict = deliveryVerdict({ service: 'logging.s3.amazonaws.com', source, target, key })
-  if (verdict === 'deny' || (verdict !== 'allow' && !call.allows('s3:PutObject', target, key))) {
+  if (verdict === 'deny' || (verdict !== 'allow' && !call.permissions.allows({ action: 's3:PutObject', bucket: target, key }))) {
     throw invalidTarget('You must be allowed to write to the target bucket with this prefix, or its policy must allow logging.s3.amazonaws.com to do it', logging)
   }
 }

@@ -1,5 +1,5 @@
 /** CreateBucket, HeadBucket, DeleteBucket, GetBucketLocation. */
-import { OBJECT_OWNERSHIPS } from '../../../shared/acl.ts'
+import { type AclGrant, OBJECT_OWNERSHIPS, type ObjectOwnership } from '../../../shared/acl.ts'
 import { isBucketName } from '../../../shared/bucket-name.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import { canonicalIdOf } from '../../access/index.ts'
@@ -7,7 +7,7 @@ import type { NewBucket } from '../../directory/contract.ts'
 import type { Tags } from '../../objects/contract.ts'
 import { accessDenied, invalidArgument, malformedXml, notImplemented, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { parseAclHeaders } from '../request/acl.ts'
+import { aclOfHeaders, parseAclHeaders } from '../request/acl.ts'
 import { regionForClients, US_EAST_1 } from '../../../shared/region.ts'
 import { parseTagSet } from '../request/tags.ts'
 import { refuseUnsupported } from '../request/unsupported.ts'
@@ -21,43 +21,61 @@ export const createBucket: Operation = {
   access: 's3:CreateBucket',
   signed: true,
   withoutBucket: true,
-  async run(call) {
-    if (!isBucketName(call.bucketName)) {
-      throw new S3Error('InvalidBucketName', 400, 'The specified bucket is not valid.', { elements: [['BucketName', call.bucketName]] })
+  async plan(call) {
+    const { bucketName: name, headers, region } = call
+    if (!isBucketName(name)) {
+      throw new S3Error('InvalidBucketName', 400, 'The specified bucket is not valid.', { elements: [['BucketName', name]] })
     }
-    refuseUnsupported(call.headers)
-    const tags = parseConfiguration(await call.readDocument(), call.region)
-    const tenantId = call.app().tenantId
-    const configuration = { ...ownershipAndAcl(call, canonicalIdOf(tenantId)), ...(tags === null ? {} : { tagging: JSON.stringify(tags) }) }
-    const bucket = { name: call.bucketName, tenantId }
-    if (configuration.acl !== undefined) await call.demand('s3:PutBucketAcl', bucket)
-    if (configuration.tagging !== undefined) await call.demand('s3:PutBucketTagging', bucket)
-    try {
-      await call.store.createBucket({ ...bucket, region: call.region, configuration, objectLock: asksForObjectLock(call) })
-    } catch (error) {
-      if (!AnvilError.is(error, 'BucketAlreadyOwnedByYou') || !(await mayBeMadeAgain(call))) throw error
+    refuseUnsupported(headers)
+    if ((headers.get('x-amz-bucket-namespace') ?? 'global') !== 'global') throw notImplemented('x-amz-bucket-namespace')
+    const tags = parseConfiguration(await call.readDocument(), region) ?? undefined
+    const { tenantId } = call.app()
+    const owners = { owner: canonicalIdOf(tenantId), bucketOwner: canonicalIdOf(tenantId) }
+    const ownership = parseOwnership(call)
+    const acl = parseAclHeaders(headers, owners)
+    const configuration = {
+      ...ownershipAndAcl(ownership ?? call.defaultObjectOwnership, acl === null || isPrivate(acl, owners.owner) ? null : acl),
+      ...(tags === undefined ? {} : { tagging: JSON.stringify(tags) }),
     }
-    return emptyAnswer(200, [['Location', `/${call.bucketName}`]])
+    const objectLock = asksForObjectLock(call)
+    return {
+      does: { tags, acl: acl === null ? undefined : aclOfHeaders(headers, acl, owners), newBucket: { ownership, objectLock } },
+      async run() {
+        try {
+          await call.store.createBucket({ name, tenantId, region, configuration, objectLock })
+        } catch (error) {
+          if (!AnvilError.is(error, 'BucketAlreadyOwnedByYou') || !(await mayBeMadeAgain(call, objectLock))) throw error
+        }
+        return emptyAnswer(200, [['Location', `/${name}`]])
+      },
+    }
   },
 }
 
 const asksForObjectLock = ({ headers }: Call): boolean => headers.get('x-amz-bucket-object-lock-enabled')?.toLowerCase() === 'true'
 
-/** @throws S3Error InvalidArgument, InvalidBucketAclWithObjectOwnership */
-function ownershipAndAcl({ headers, defaultObjectOwnership }: Call, owner: string): NonNullable<NewBucket['configuration']> {
-  const asked = headers.get('x-amz-object-ownership') ?? defaultObjectOwnership
+/** @throws S3Error InvalidArgument */
+function parseOwnership({ headers }: Call): ObjectOwnership | undefined {
+  const asked = headers.get('x-amz-object-ownership')
   const ownership = OBJECT_OWNERSHIPS.find((one) => one === asked)
-  if (ownership === undefined) throw invalidArgument('Invalid x-amz-object-ownership header', 'x-amz-object-ownership', asked)
-  const acl = parseAclHeaders(headers, { owner, bucketOwner: owner })
-  const isDefault = acl === null || isPrivate(acl, owner)
-  if (ownership !== 'BucketOwnerEnforced') return { ownershipControls: ownership, ...(isDefault ? {} : { acl: JSON.stringify(acl) }) }
-  if (isDefault) return {}
+  if (asked !== undefined && ownership === undefined) throw invalidArgument('Invalid x-amz-object-ownership header', 'x-amz-object-ownership', asked)
+  return ownership
+}
+
+/** @param acl null: only the owner has access. @throws S3Error InvalidBucketAclWithObjectOwnership */
+function ownershipAndAcl(ownership: ObjectOwnership, acl: readonly AclGrant[] | null): NonNullable<NewBucket['configuration']> {
+  if (ownership !== 'BucketOwnerEnforced') return { ownershipControls: ownership, ...(acl === null ? {} : { acl: JSON.stringify(acl) }) }
+  if (acl === null) return {}
   throw new S3Error('InvalidBucketAclWithObjectOwnership', 400, 'Bucket cannot have ACLs set with ObjectOwnership\'s BucketOwnerEnforced setting')
 }
 
-/** In us-east-1, and only there, S3 answers 200 if the caller has the bucket already. */
-async function mayBeMadeAgain({ directory, bucketName, region }: Call): Promise<boolean> {
-  return regionForClients(region) === US_EAST_1 && (await directory.bucket(bucketName))?.region === region
+/**
+ * In us-east-1, and only there, S3 answers 200 if the caller has the bucket already. But a caller who asks for
+ * Object Lock must not believe that a bucket without it has it.
+ */
+async function mayBeMadeAgain({ directory, store, bucketName, region }: Call, objectLock: boolean): Promise<boolean> {
+  const bucket = regionForClients(region) === US_EAST_1 ? await directory.bucket(bucketName) : null
+  return bucket?.region === region && (!objectLock || (await store.of(bucket).bucketVersions(bucket)).objectLock)
 }
 
 /** The tags of the new bucket. @throws S3Error MalformedXML, IllegalLocationConstraintException, InvalidTag, NotImplemented */
@@ -80,7 +98,7 @@ export const headBucket: Operation = {
   run(call) {
     const region: [string, string] = ['x-amz-bucket-region', regionForClients(call.bucket.region)]
     // SDKs and Terraform ask for the region without a signature, and find it in the refusal.
-    if (!call.allows('s3:HeadBucket', call.bucket)) throw accessDenied('Access Denied', { headers: [region] })
+    if (!call.permissions.allows({ action: 's3:HeadBucket', bucket: call.bucket })) throw accessDenied('Access Denied', { headers: [region] })
     return Promise.resolve(emptyAnswer(200, [region, ['x-amz-access-point-alias', 'false']]))
   },
 }

@@ -8,7 +8,7 @@ import { parseWriteCondition, unquote } from '../request/conditions.ts'
 import { encryptionHeaders } from '../request/encryption.ts'
 import { childText, parseXml, type XmlElement } from '../xml/reader.ts'
 import { element, s3Document } from '../xml/writer.ts'
-import { uploadIdOf } from './create-upload.ts'
+import { settingsOfUpload, uploadIdOf } from './create-upload.ts'
 import { changeOrigin, replicaOrigin } from './event-origin.ts'
 import { answerWhenDone, type LateResult } from './late-answer.ts'
 import { newExpirationHeader, newVersionHeader, quoted, urlOf } from './object-answer.ts'
@@ -19,16 +19,22 @@ export const completeUpload: Operation = {
   name: 'CompleteMultipartUpload',
   adds: 'object',
   access: 's3:PutObject',
-  async run(call) {
+  plan(call) {
     const { bucket, key } = call
-    const uploadId = uploadIdOf(call)
     const condition = parseWriteCondition(call.headers)
-    const checksum = wholeChecksum(call)
-    const objectSize = announcedSize(call)
-    const isReplica = (await replicaOf(call, 's3:ReplicateObject')) !== undefined
-    const parts = parseParts(await documentOf(call))
-    const work = call.store.completeUpload({ bucket, key, uploadId, parts, checksum, objectSize, condition, origin: isReplica ? replicaOrigin(call) : changeOrigin(call) })
-    return answerWhenDone(call, work.then((result) => completeDocument(call, result)))
+    const isReplica = replicaOf(call) !== undefined
+    return {
+      does: { condition, createsObject: true, isReplica, inherited: settingsOfUpload(call) },
+      async run() {
+        const uploadId = uploadIdOf(call)
+        const checksum = wholeChecksum(call)
+        const objectSize = announcedSize(call)
+        const parts = parseParts(await documentOf(call))
+        const origin = isReplica ? replicaOrigin(call) : changeOrigin(call)
+        const work = call.store.completeUpload({ bucket, key, uploadId, parts, checksum, objectSize, condition, origin })
+        return answerWhenDone(call, work.then((result) => completeDocument(call, result)))
+      },
+    }
   },
 }
 

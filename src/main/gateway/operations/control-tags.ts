@@ -31,7 +31,7 @@ const operations: Readonly<Record<string, Operation>> = {
   /** ListTagsForResource */
   GET: {
     name: 'GetBucketTagging',
-    access: 's3:GetBucketTagging',
+    access: 's3:ListTagsForResource',
     run: ({ bucket }) => Promise.resolve(xmlAnswer(
       `${XML_DECLARATION}<ListTagsForResourceResult xmlns="http://awss3control.amazonaws.com/doc/2018-08-20/">${parent('Tags', tagElements(bucket.configuration.tagging ?? {}))}</ListTagsForResourceResult>`,
     )),
@@ -39,7 +39,7 @@ const operations: Readonly<Record<string, Operation>> = {
   /** TagResource: adds tags, and replaces those with the same names. */
   POST: {
     name: 'PutBucketTagging',
-    access: 's3:PutBucketTagging',
+    access: 's3:TagResource',
     async run(call) {
       const root = parseXml(await call.readDocument())
       const set = child(root, 'Tags')
@@ -56,7 +56,7 @@ const operations: Readonly<Record<string, Operation>> = {
   /** UntagResource */
   DELETE: {
     name: 'DeleteBucketTagging',
-    access: 's3:PutBucketTagging',
+    access: 's3:UntagResource',
     async run(call) {
       const removed = call.query.entries.flatMap(([name, value]) => (name === 'tagKeys' ? [value] : []))
       await call.directory.configureBucket(call.bucket.id, 'tagging', ({ configuration }) => {

@@ -1,21 +1,22 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_CopyObject.html */
-import type { CopySource, CopyResult } from '../../objects/contract.ts'
+import type { ObjectHead } from '../../metadata/contract.ts'
+import type { CopyObjectRequest, CopyResult, CopySource } from '../../objects/contract.ts'
 import { isoSeconds } from '../dates.ts'
-import { invalidArgument, invalidRequest, notImplemented } from '../errors.ts'
-import { parseAttributes, parseStorageClass, parseStoredHeaders } from '../request/attributes.ts'
+import { accessDenied, invalidArgument, invalidRequest, notImplemented } from '../errors.ts'
+import type { Answer } from '../http/answer.ts'
+import { actionOn, type Intent } from '../permissions/intent.ts'
 import { checksumElement, parseAlgorithm } from '../request/checksum.ts'
 import { parseReadConditions, parseWriteCondition } from '../request/conditions.ts'
 import { parseCopySource } from '../request/copy-source.ts'
-import { encryptionHeaders, parseCustomerKey, parseEncryption } from '../request/encryption.ts'
-import { parseVersionLock } from '../request/object-lock.ts'
+import { encryptionHeaders, parseCustomerKey } from '../request/encryption.ts'
+import { parseTaggingHeader } from '../request/tags.ts'
 import { refuseUnsupported } from '../request/unsupported.ts'
 import { versionText } from '../request/version-id.ts'
 import { element, s3Document } from '../xml/writer.ts'
-import { aclToWrite } from './acl.ts'
 import { changeOrigin } from './event-origin.ts'
 import { answerWhenDone, type LateResult } from './late-answer.ts'
-import { expirationHeader, hidingMissing, newVersionHeader, quoted, versionHeader } from './object-answer.ts'
-import { tagsToWrite } from './object-tagging.ts'
+import { parseNewObject } from './new-object.ts'
+import { expirationHeader, hidingMissing, newVersionHeader, nullIfMissing, quoted, versionHeader } from './object-answer.ts'
 import type { Call, Operation } from './operation.ts'
 
 export const copyObject: Operation = {
@@ -23,58 +24,92 @@ export const copyObject: Operation = {
   adds: 'object',
   carriesBytes: true,
   access: 's3:PutObject',
-  async run(call) {
+  async plan(call) {
     const { headers, bucket, key } = call
     refuseUnsupported(headers)
-    const source = await copySource(call)
+    const { source, read, name } = await copySource(call)
+    const metadataDirective = directive(call, 'x-amz-metadata-directive')
+    const keepsTags = directive(call, 'x-amz-tagging-directive') !== 'REPLACE'
     // S3 checks the metadata of the request even if it does not use it.
-    const given = parseAttributes(headers)
-    const replace = directive(call, 'x-amz-metadata-directive') === 'REPLACE' ? given : null
-    const tags = directive(call, 'x-amz-tagging-directive') === 'REPLACE' ? await tagsToWrite(call) : undefined
-    const storageClass = parseStorageClass(headers)
-    const encryption = parseEncryption(call.head)
-    const redirectLocation = parseStoredHeaders(headers)['x-amz-website-redirect-location']
-    const ontoItself = source.bucket.id === bucket.id && source.key === key && source.versionId === undefined
-    if (ontoItself && replace === null && storageClass === null && redirectLocation === undefined && encryption.kind === 'bucket-default') {
-      throw invalidRequest("This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.")
-    }
+    const { object: { tags, acl, lock, encryption, ...given }, settings } = parseNewObject(call, keepsTags ? {} : parseTaggingHeader(headers))
     const algorithm = headers.get('x-amz-checksum-algorithm')
-    const work = call.store.copyObject({
-      source, bucket, key, replace, storageClass, encryption,
-      lock: parseVersionLock(headers, call.now()),
-      ...(tags === undefined ? { tagsHidden: !call.allows('s3:GetObjectTagging', source.bucket, source.key, source.versionId) } : { tags }),
-      acl: await aclToWrite(call),
-      redirectLocation,
+    const request: CopyObjectRequest = {
+      source: { ...source, admit },
+      bucket, key, acl, lock, encryption,
+      tags: keepsTags ? undefined : tags,
+      replace: metadataDirective === 'REPLACE' ? given : null,
+      storageClass: settings.storageClass ?? null,
+      redirectLocation: settings.redirectLocation,
       checksumAlgorithm: algorithm === undefined ? null : parseAlgorithm(algorithm, 'x-amz-checksum-algorithm'),
       condition: parseWriteCondition(headers),
       origin: changeOrigin(call),
-    }).catch(hidingMissing(call, source.bucket, source.key))
-    return answerWhenDone(call, work.then((result) => {
-      const { document, headers: more = [] } = copyDocument('CopyObjectResult', result)
-      const versions = [...newVersionHeader(result.versionId), ...versionHeader(source.bucket, result.sourceVersionId, 'x-amz-copy-source-version-id')]
-      return { document, headers: [...versions, ...expirationHeader(call, { key, ...result }), ...more] }
-    }))
+    }
+    function admit(object: ObjectHead): void {
+      call.permissions.confirm(read, object)
+      if (keepsTags) demandTags(call, read, object)
+      // Without versions, an object that is copied onto itself takes no more room.
+      if (!isOntoItself(request) || bucket.configuration.versioning !== undefined) call.reserve(object.size)
+    }
+    const inherited = async (): Promise<{ tags: ObjectHead['tags'] }[]> => {
+      if (!keepsTags || source.bucket.region !== call.region) return []
+      const object = await call.store.of(source.bucket).describeObject(source).catch(nullIfMissing)
+      return object === null ? [] : [{ tags: object.tags }]
+    }
+    return {
+      does: { ...settings, condition: request.condition, createsObject: true, copy: { source: name, metadataDirective }, inherited },
+      also: [read],
+      run: () => copy(call, request),
+    }
   },
 }
 
-/** The source as the headers name it, with the caller's right to read it. @throws S3Error */
-export async function copySource(call: Call): Promise<CopySource> {
+/** The copy gets the tags of its source. So the caller must be allowed to read them there and to set them here. */
+function demandTags({ permissions, intent }: Call, read: Intent, object: ObjectHead): void {
+  const action = actionOn(read.bucket, read.versionId, 's3:GetObjectTagging', 's3:GetObjectVersionTagging')
+  const mayRead = Object.keys(object.tags).length === 0 || permissions.allows({ ...read, action }, object)
+  if (!mayRead || !permissions.allowsWith(intent, [{ tags: object.tags }])) throw accessDenied()
+}
+
+function copy(call: Call, request: CopyObjectRequest): Promise<Answer> {
+  const { source, key, replace, storageClass, redirectLocation, encryption } = request
+  checkSource(call, source)
+  if (isOntoItself(request) && replace === null && storageClass === null && redirectLocation === undefined && encryption.kind === 'bucket-default') {
+    throw invalidRequest("This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.")
+  }
+  const work = call.store.copyObject(request).catch(hidingMissing(call, source.bucket, source.key))
+  return answerWhenDone(call, work.then((result) => {
+    const { document, headers: more = [] } = copyDocument('CopyObjectResult', result)
+    const versions = [...newVersionHeader(result.versionId), ...versionHeader(source.bucket, result.sourceVersionId, 'x-amz-copy-source-version-id')]
+    return { document, headers: [...versions, ...expirationHeader(call, { key, ...result }), ...more] }
+  }))
+}
+
+const isOntoItself = ({ source, bucket, key }: CopyObjectRequest): boolean =>
+  source.bucket.id === bucket.id && source.key === key && source.versionId === undefined
+
+/** The source as the headers name it, the intent to read it, and its name for policies. @throws S3Error */
+export async function copySource(call: Call): Promise<{ source: CopySource; read: Intent; name: string }> {
   const { headers } = call
-  const name = parseCopySource(headers.get('x-amz-copy-source') ?? '')
-  const bucket = await call.bucketNamed(name.bucket)
-  call.logAccess(bucket, { operation: call.query.has('partNumber') ? 'REST.COPY.PART_GET' : 'REST.COPY.OBJECT_GET', key: name.key, versionId: name.versionId === undefined ? '' : versionText(name.versionId) })
-  const action = name.versionId === undefined || bucket.configuration.versioning === undefined ? 's3:GetObject' : 's3:GetObjectVersion'
-  await call.demand(action, bucket, name.key, undefined, name.versionId)
+  const { bucket: bucketName, key, versionId } = parseCopySource(headers.get('x-amz-copy-source') ?? '')
+  const bucket = await call.bucketNamed(bucketName)
+  const operation = call.query.has('partNumber') ? 'REST.COPY.PART_GET' : 'REST.COPY.OBJECT_GET'
+  call.logAccess(bucket, { operation, key, versionId: versionId === undefined ? '' : versionText(versionId) })
+  return {
+    source: {
+      bucket, key, versionId,
+      conditions: parseReadConditions(headers, 'x-amz-copy-source-'),
+      readKey: parseCustomerKey(call.head, true),
+      requestId: call.tracedId,
+    },
+    read: { action: actionOn(bucket, versionId, 's3:GetObject', 's3:GetObjectVersion'), bucket, key, versionId },
+    name: `${bucketName}/${key}`,
+  }
+}
+
+/** @throws S3Error AccessDenied, NotImplemented */
+export function checkSource(call: Call, { bucket }: CopySource): void {
   call.checkOwner('x-amz-source-expected-bucket-owner', bucket)
   if (bucket.region !== call.region) throw notImplemented(`a copy from a bucket of another region (${bucket.region})`)
-  return {
-    bucket,
-    key: name.key,
-    versionId: name.versionId,
-    conditions: parseReadConditions(headers, 'x-amz-copy-source-'),
-    readKey: parseCustomerKey(call.head, true),
-    requestId: call.tracedId,
-  }
 }
 
 export function copyDocument(root: string, result: Pick<CopyResult, 'etag' | 'modifiedMs' | 'checksum' | 'encryption'>): LateResult {
@@ -88,8 +123,8 @@ export function copyDocument(root: string, result: Pick<CopyResult, 'etag' | 'mo
 }
 
 /** @throws S3Error InvalidArgument */
-function directive(call: Call, header: string): 'COPY' | 'REPLACE' {
-  const text = call.headers.get(header) ?? 'COPY'
-  if (text !== 'COPY' && text !== 'REPLACE') throw invalidArgument('Unknown metadata directive.', header, text)
+function directive(call: Call, header: string): 'COPY' | 'REPLACE' | undefined {
+  const text = call.headers.get(header)
+  if (text !== undefined && text !== 'COPY' && text !== 'REPLACE') throw invalidArgument('Unknown metadata directive.', header, text)
   return text
 }

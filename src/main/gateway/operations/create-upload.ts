@@ -3,18 +3,20 @@ import { type ChecksumAlgorithm, CHECKSUMS, type ChecksumType } from '../../../s
 import type { UploadId } from '../../../shared/ids.ts'
 import { isId128 } from '../../../shared/ids.ts'
 import { AnvilError } from '../../../shared/errors.ts'
+import type { UploadRecord } from '../../metadata/contract.ts'
 import { isoSeconds } from '../dates.ts'
 import { invalidRequest } from '../errors.ts'
-import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { parseAttributes } from '../request/attributes.ts'
+import { type Answer, emptyAnswer, xmlAnswer } from '../http/answer.ts'
+import type { Settings } from '../permissions/intent.ts'
+import { storedSettings } from '../permissions/stored-settings.ts'
 import { algorithmName, parseAlgorithm, parseChecksumType } from '../request/checksum.ts'
 import { parseTime } from '../request/conditions.ts'
-import { encryptionHeaders, parseEncryption } from '../request/encryption.ts'
-import { parseVersionLock } from '../request/object-lock.ts'
+import { encryptionHeaders } from '../request/encryption.ts'
+import { parseTaggingHeader } from '../request/tags.ts'
 import { refuseUnsupported } from '../request/unsupported.ts'
 import { element, s3Document } from '../xml/writer.ts'
-import { aclToWrite } from './acl.ts'
-import { tagsToWrite } from './object-tagging.ts'
+import { parseNewObject } from './new-object.ts'
+import { nullIfMissing } from './object-answer.ts'
 import type { Call, Operation } from './operation.ts'
 
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateMultipartUpload.html */
@@ -22,29 +24,26 @@ export const createUpload: Operation = {
   name: 'CreateMultipartUpload',
   access: 's3:PutObject',
   signed: true,
-  async run(call) {
+  plan(call) {
     const { headers, bucket, key } = call
     refuseUnsupported(headers)
-    const upload = await call.store.createUpload({
-      bucket, key,
-      lock: parseVersionLock(headers, call.now()),
-      initiator: call.app().clientId,
-      ...parseAttributes(headers),
-      tags: await tagsToWrite(call),
-      acl: await aclToWrite(call),
-      ...checksumWanted(call),
-      encryption: parseEncryption(call.head),
-    })
-    return xmlAnswer(
-      s3Document('InitiateMultipartUploadResult', element('Bucket', call.bucketName) + element('Key', key) + element('UploadId', upload.uploadId)),
-      [
-        ...(upload.checksumAlgorithm === null ? [] : [['x-amz-checksum-algorithm', algorithmName(upload.checksumAlgorithm)] as [string, string]]),
-        ...(upload.checksumType === null ? [] : [['x-amz-checksum-type', upload.checksumType] as [string, string]]),
-        ...encryptionHeaders(upload.encryption),
-      ],
-    )
+    const { object, settings } = parseNewObject(call, parseTaggingHeader(headers))
+    const request = { bucket, key, initiator: call.app().clientId, ...object, ...checksumWanted(call) }
+    return {
+      does: { ...settings, createsObject: false },
+      run: async () => answerTo(call, await call.store.createUpload(request)),
+    }
   },
 }
+
+const answerTo = ({ bucketName, key }: Call, upload: UploadRecord): Answer => xmlAnswer(
+  s3Document('InitiateMultipartUploadResult', element('Bucket', bucketName) + element('Key', key) + element('UploadId', upload.uploadId)),
+  [
+    ...(upload.checksumAlgorithm === null ? [] : [['x-amz-checksum-algorithm', algorithmName(upload.checksumAlgorithm)] as [string, string]]),
+    ...(upload.checksumType === null ? [] : [['x-amz-checksum-type', upload.checksumType] as [string, string]]),
+    ...encryptionHeaders(upload.encryption),
+  ],
+)
 
 /** @throws S3Error InvalidRequest */
 function checksumWanted({ headers }: Call): { checksumAlgorithm: ChecksumAlgorithm | null; checksumType: ChecksumType | null } {
@@ -84,4 +83,12 @@ export function uploadIdOf(call: Call): UploadId {
   const text = call.query.get('uploadId') ?? ''
   if (!isId128(text)) throw new AnvilError('NoSuchUpload', 'no such upload', { details: { uploadId: text } })
   return text as UploadId
+}
+
+/** For policies: parts and the completion have the settings that their upload began with. */
+export const settingsOfUpload = (call: Call) => async (): Promise<Settings[]> => {
+  const uploadId = call.query.get('uploadId') ?? ''
+  if (!isId128(uploadId)) return []
+  const page = await call.store.listParts(call.bucket.id, call.key, uploadId as UploadId, 0, 1).catch(nullIfMissing)
+  return page === null ? [] : storedSettings(call.bucket, page.upload)
 }

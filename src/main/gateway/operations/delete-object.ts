@@ -2,6 +2,7 @@ import { emptyAnswer } from '../http/answer.ts'
 import { parseDeleteCondition } from '../request/conditions.ts'
 import { versionText } from '../request/version-id.ts'
 import { changeOrigin, replicaOrigin } from './event-origin.ts'
+import { bypassesGovernance } from './object-lock.ts'
 import type { Operation } from './operation.ts'
 import { replicaOf } from './replica.ts'
 
@@ -10,16 +11,22 @@ export const deleteObject: Operation = {
   name: 'DeleteObject',
   access: 's3:DeleteObject',
   versionAccess: 's3:DeleteObjectVersion',
-  async run(call) {
+  plan(call) {
     const { bucket, key, versionId } = call
-    const replica = versionId === undefined ? await replicaOf(call, 's3:ReplicateDelete') : undefined
-    if (replica !== undefined && replica.versionId !== null) {
-      await call.store.replicateMarker(bucket.id, key, replica, replicaOrigin(call))
-      return emptyAnswer(204, [['x-amz-version-id', replica.versionId], ['x-amz-delete-marker', 'true']])
+    const replica = versionId === undefined ? replicaOf(call) : undefined
+    const condition = parseDeleteCondition(call.headers)
+    return {
+      does: { condition: { ifMatch: condition.ifMatch }, isReplica: replica !== undefined },
+      async run() {
+        if (replica !== undefined && replica.versionId !== null) {
+          await call.store.replicateMarker(bucket.id, key, replica, replicaOrigin(call))
+          return emptyAnswer(204, [['x-amz-version-id', replica.versionId], ['x-amz-delete-marker', 'true']])
+        }
+        const named = versionId === undefined ? undefined : { id: versionId, bypassGovernance: bypassesGovernance(call, call.intent) }
+        const { version } = await call.store.deleteObject(bucket.id, key, condition, named, replica === undefined ? changeOrigin(call) : replicaOrigin(call))
+        if (version === undefined) return emptyAnswer(204)
+        return emptyAnswer(204, [['x-amz-version-id', versionText(version.id)], ...(version.isDeleteMarker ? [['x-amz-delete-marker', 'true'] as [string, string]] : [])])
+      },
     }
-    const named = versionId === undefined ? undefined : { id: versionId, bypassGovernance: call.bypassesGovernance(key) }
-    const { version } = await call.store.deleteObject(bucket.id, key, parseDeleteCondition(call.headers), named, replica === undefined ? changeOrigin(call) : replicaOrigin(call))
-    if (version === undefined) return emptyAnswer(204)
-    return emptyAnswer(204, [['x-amz-version-id', versionText(version.id)], ...(version.isDeleteMarker ? [['x-amz-delete-marker', 'true'] as [string, string]] : [])])
   },
 }

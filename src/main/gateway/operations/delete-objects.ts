@@ -1,14 +1,17 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteObjects.html */
 import type { VersionId } from '../../../shared/ids.ts'
 import { MAX_DELETE_KEYS, MAX_KEY_BYTES } from '../../../shared/limits.ts'
+import { TimeSlices } from '../../../shared/time-slices.ts'
 import { accessDenied, invalidRequest, malformedXml, S3Error, toS3Error } from '../errors.ts'
 import { xmlAnswer } from '../http/answer.ts'
 import type { DeleteOutcome, DeleteRequest } from '../../metadata/contract.ts'
+import { actionOn, type Intent } from '../permissions/intent.ts'
 import { sizeAndTime, unquote } from '../request/conditions.ts'
 import { parseVersionId, versionText } from '../request/version-id.ts'
 import { childText, parseXml, type XmlElement } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import { changeOrigin } from './event-origin.ts'
+import { bypassesGovernance } from './object-lock.ts'
 import type { Call, Operation } from './operation.ts'
 
 interface Wanted extends DeleteRequest {
@@ -21,10 +24,12 @@ interface Wanted extends DeleteRequest {
 export const deleteObjects: Operation = {
   name: 'DeleteObjects',
   access: 's3:DeleteObject',
+  versionAccess: 's3:DeleteObjectVersion',
   checksAccess: true,
   signed: true,
   async run(call) {
-    const { quiet, wanted } = parseDelete(await call.readDocument({ digestRequired: true }), call)
+    const { quiet, wanted } = parseDelete(await call.readDocument({ digestRequired: true }))
+    await refuseForbidden(call, wanted)
     const tried = onePerKey(wanted)
     const results = tried.length === 0
       ? []
@@ -41,6 +46,20 @@ export const deleteObjects: Operation = {
       return quiet ? '' : parent('Deleted', name + markerXml(outcome))
     }).join('')))
   },
+}
+
+async function refuseForbidden(call: Call, wanted: readonly Wanted[]): Promise<void> {
+  const { bucket, permissions } = call
+  const slices = new TimeSlices()
+  for (const item of wanted) {
+    if (item.refusal !== null) continue
+    await slices.pause()
+    const { key, version, ifMatch } = item
+    const action = actionOn(bucket, version?.id, 's3:DeleteObject', 's3:DeleteObjectVersion')
+    const intent: Intent = { action, bucket, key, versionId: version?.id, condition: { ifMatch } }
+    if (!(await permissions.decide(intent))) item.refusal = accessDenied()
+    else if (version !== undefined) version.bypassGovernance = bypassesGovernance(call, intent)
+  }
 }
 
 const nameOf = ({ key, versionId }: Wanted): string => `${key}\0${versionId}`
@@ -63,15 +82,15 @@ function onePerKey(wanted: readonly Wanted[]): Wanted[] {
 }
 
 /** @throws S3Error MalformedXML */
-function parseDelete(document: Buffer, call: Call): { quiet: boolean; wanted: Wanted[] } {
+function parseDelete(document: Buffer): { quiet: boolean; wanted: Wanted[] } {
   const root = parseXml(document)
   if (root.name !== 'Delete') throw malformedXml()
   const objects = root.children.filter((item) => item.name === 'Object')
   if (objects.length === 0 || objects.length > MAX_DELETE_KEYS) throw malformedXml()
-  return { quiet: childText(root, 'Quiet')?.toLowerCase() === 'true', wanted: objects.map((object) => parseObject(object, call)) }
+  return { quiet: childText(root, 'Quiet')?.toLowerCase() === 'true', wanted: objects.map(parseObject) }
 }
 
-function parseObject(object: XmlElement, call: Call): Wanted {
+function parseObject(object: XmlElement): Wanted {
   const key = childText(object, 'Key', true)
   if (key === undefined || key === '' || Buffer.byteLength(key) > MAX_KEY_BYTES) throw malformedXml()
   const etag = childText(object, 'ETag')
@@ -80,10 +99,7 @@ function parseObject(object: XmlElement, call: Call): Wanted {
   if (etag !== undefined && etag !== '') wanted.ifMatch = unquote(etag)
   try {
     Object.assign(wanted, sizeAndTime(['Size', childText(object, 'Size')], ['LastModifiedTime', childText(object, 'LastModifiedTime')]))
-    const ofVersion = versionId !== '' && call.bucket.configuration.versioning !== undefined
-    const named = versionId === '' ? undefined : versionNamed(versionId)
-    if (!call.allows(ofVersion ? 's3:DeleteObjectVersion' : 's3:DeleteObject', call.bucket, key, named)) throw accessDenied()
-    if (named !== undefined) wanted.version = { id: named, bypassGovernance: call.bypassesGovernance(key, named) }
+    if (versionId !== '') wanted.version = { id: versionNamed(versionId), bypassGovernance: false }
   } catch (error) {
     wanted.refusal = toS3Error(error)
   }

@@ -1,7 +1,9 @@
 /** GetObject and HeadObject: https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObject.html */
 import type { HeadRequest, HeadResult } from '../../objects/contract.ts'
 import { MAX_PARTS } from '../../../shared/limits.ts'
+import type { S3Action } from '../../access/index.ts'
 import { invalidRequest } from '../errors.ts'
+import { actionOn } from '../permissions/intent.ts'
 import { checksumHeaders } from '../request/checksum.ts'
 import { parseReadConditions } from '../request/conditions.ts'
 import { parseCustomerKey } from '../request/encryption.ts'
@@ -18,6 +20,12 @@ export const getObject: Operation = {
   async run(call) {
     const overrides = responseOverrides(call)
     const result = await call.store.getObject(readRequest(call)).catch(hidingMissing(call, call.bucket, call.key))
+    try {
+      call.permissions.confirm(call.intent, result.record)
+    } catch (error) {
+      result.body.close()
+      throw error
+    }
     return {
       status: result.partial ? 206 : 200,
       headers: replaced(resultHeaders(call, result), overrides),
@@ -33,6 +41,7 @@ export const headObject: Operation = {
   async run(call) {
     const overrides = responseOverrides(call)
     const result = await call.store.headObject(readRequest(call)).catch(hidingMissing(call, call.bucket, call.key))
+    call.permissions.confirm(call.intent, result.record)
     return {
       status: result.partial ? 206 : 200,
       headers: replaced(resultHeaders(call, result), overrides),
@@ -58,10 +67,11 @@ function readRequest(call: Call): HeadRequest {
 }
 
 function resultHeaders(call: Call, { record, start, end, partial, partCount }: HeadResult): [string, string][] {
+  const allows = (action: S3Action): boolean => call.permissions.allows({ ...call.intent, action }, record)
   const headers = recordHeaders(record)
   headers.push(...versionHeader(call.bucket, record.versionId), ...lockHeaders({
-    retention: record.retention !== null && call.allows('s3:GetObjectRetention', call.bucket, call.key) ? record.retention : null,
-    legalHold: record.legalHold && call.allows('s3:GetObjectLegalHold', call.bucket, call.key),
+    retention: record.retention !== null && allows('s3:GetObjectRetention') ? record.retention : null,
+    legalHold: record.legalHold && allows('s3:GetObjectLegalHold'),
   }))
   if (partial) headers.push(['Content-Range', `bytes ${start}-${end - 1}/${record.size}`])
   // The checksum is that of the whole object. A client would compare it with the checksum of the part.
@@ -70,7 +80,9 @@ function resultHeaders(call: Call, { record, start, end, partial, partCount }: H
   if (call.versionId === undefined) headers.push(...expirationHeader(call, record))
   headers.push(...replicationHeader(call, record))
   const tagCount = Object.keys(record.tags).length
-  if (tagCount > 0 && call.allows('s3:GetObjectTagging', call.bucket, call.key)) headers.push(['x-amz-tagging-count', String(tagCount)])
+  if (tagCount > 0 && allows(actionOn(call.bucket, call.versionId, 's3:GetObjectTagging', 's3:GetObjectVersionTagging'))) {
+    headers.push(['x-amz-tagging-count', String(tagCount)])
+  }
   if (partCount !== null && call.query.has('partNumber')) headers.push(['x-amz-mp-parts-count', String(partCount)])
   return headers
 }

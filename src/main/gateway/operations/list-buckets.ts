@@ -1,8 +1,9 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListBuckets.html */
+import { TimeSlices } from '../../../shared/time-slices.ts'
 import type { App, ListedBucket } from '../../directory/contract.ts'
 import { canonicalIdOf } from '../../access/index.ts'
 import { isoSeconds } from '../dates.ts'
-import { invalidArgument } from '../errors.ts'
+import { accessDenied, invalidArgument } from '../errors.ts'
 import { xmlAnswer } from '../http/answer.ts'
 import { regionForClients } from '../../../shared/region.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
@@ -27,6 +28,7 @@ export const listBuckets: Operation = {
     const token = call.query.get('continuation-token')
     const limit = maxBuckets(call)
     const visible = await visibleBuckets(call, app, prefix, token === undefined ? '' : decodeToken(token, scope), limit)
+    if (visible.length === 0 && call.permissions.denies({ ...call.intent, bucket: { name: '*', tenantId: app.tenantId } })) throw accessDenied()
     const page = visible.slice(0, limit)
     const next = visible.length > limit ? encodeToken(page.at(-1)!.name, scope) : null
     return xmlAnswer(s3Document('ListAllMyBucketsResult',
@@ -46,10 +48,13 @@ function maxBuckets(call: Call): number {
 async function visibleBuckets(call: Call, app: App, prefix: string, after: string, limit: number): Promise<ListedBucket[]> {
   const region = call.query.get('bucket-region')
   const visible: ListedBucket[] = []
+  const slices = new TimeSlices()
   for (let from = after; visible.length <= limit;) {
     const page = await call.directory.listBuckets(app.tenantId, { prefix, after: from, limit: PAGE })
     for (const bucket of page) {
-      if (call.allows('s3:ListAllMyBuckets', bucket) && (region === undefined || region === regionForClients(bucket.region))) visible.push(bucket)
+      if (region !== undefined && region !== regionForClients(bucket.region)) continue
+      await slices.pause()
+      if (call.permissions.allows({ action: 's3:ListAllMyBuckets', bucket })) visible.push(bucket)
     }
     if (page.length < PAGE) break
     from = page.at(-1)!.name

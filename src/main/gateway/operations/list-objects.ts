@@ -1,21 +1,22 @@
 /** ListObjects and ListObjectsV2: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectsV2.html */
 import type { ListEntry, ListPage } from '../../metadata/contract.ts'
 import { MAX_LIST_KEYS } from '../../../shared/limits.ts'
+import { TimeSlices } from '../../../shared/time-slices.ts'
 import { canonicalIdOf } from '../../access/index.ts'
 import { isoSeconds } from '../dates.ts'
-import { invalidArgument, toS3Error } from '../errors.ts'
-import { xmlAnswer } from '../http/answer.ts'
+import { invalidArgument } from '../errors.ts'
+import { type Answer, xmlAnswer } from '../http/answer.ts'
 import { algorithmName } from '../request/checksum.ts'
 import { parseTags } from '../request/tags.ts'
 import { element, escapeText, parent, s3Document } from '../xml/writer.ts'
 import { decodeToken, encodeToken } from './continuation-token.ts'
 import { listEncoding } from './list-encoding.ts'
-import type { Call, Operation } from './operation.ts'
+import type { Call, Operation, Plan } from './operation.ts'
 
 export const listObjects: Operation = {
   name: 'ListObjects',
   access: 's3:ListBucket',
-  async run(call) {
+  plan: planListing('max-keys', async (call) => {
     const marker = call.query.get('marker') ?? ''
     const { prefix, delimiter, maxKeys, encode, encodingType } = listing(call)
     const page = await list(call, marker)
@@ -27,13 +28,13 @@ export const listObjects: Operation = {
       element('MaxKeys', maxKeys) + (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) +
       element('EncodingType', encodingType) + element('IsTruncated', page.truncated) +
       entriesXml(call, page, encode, true)))
-  },
+  }),
 }
 
 export const listObjectsV2: Operation = {
   name: 'ListObjectsV2',
   access: 's3:ListBucket',
-  async run(call) {
+  plan: planListing('max-keys', async (call) => {
     const token = call.query.get('continuation-token')
     const startAfter = call.query.get('start-after') ?? ''
     const after = token === undefined || token === '' ? startAfter : decodeToken(token, call.bucket.id)
@@ -49,7 +50,16 @@ export const listObjectsV2: Operation = {
       (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) +
       element('EncodingType', encodingType) + element('IsTruncated', page.truncated) +
       entriesXml(call, page, encode, call.query.get('fetch-owner') === 'true')))
-  },
+  }),
+}
+
+/** For all listings. @param limit the parameter that policies know as `s3:max-keys`, if the listing has it */
+export function planListing(limit: 'max-keys' | null, run: (call: Call) => Promise<Answer>): (call: Call) => Plan {
+  return (call) => {
+    const { query } = call
+    const maxKeys = limit !== null && query.get(limit) ? query.count(limit, Number.POSITIVE_INFINITY) : undefined
+    return { does: { listing: { prefix: query.get('prefix'), delimiter: query.get('delimiter'), maxKeys } }, run: () => run(call) }
+  }
 }
 
 function listing(call: Call): { prefix: string; delimiter: string; maxKeys: number; encode: (text: string) => string; encodingType: 'url' | null } {
@@ -78,20 +88,24 @@ async function listTagged(call: Call, after: string): Promise<ListPage | null> {
   if (delimiter !== '') throw invalidArgument('A search by tags has no delimiter.', 'delimiter', delimiter)
   // Always ask the store for a full page. The store ends a small page at an object with the tag, and would so reveal an object whose tags the caller may not read.
   const page = await call.store.listObjects({ bucketId: call.bucket.id, prefix, delimiter, after, limit: MAX_LIST_KEYS, tags })
-  const isReadable = await Promise.all(page.entries.map((entry) => mayReadTags(call, nameOf(entry))))
-  const readable = page.entries.filter((_, i) => isReadable[i])
+  const readable = await withReadableTags(call, page.entries)
   const entries = readable.slice(0, maxKeys)
   return entries.length === readable.length ? { ...page, entries } : { entries, truncated: true, searched: { ...page.searched!, last: nameOf(entries.at(-1)!) } }
 }
 
-async function mayReadTags(call: Call, key: string): Promise<boolean> {
-  try {
-    await call.demand('s3:GetObjectTagging', call.bucket, key)
-    return true
-  } catch (error) {
-    if (toS3Error(error).code === 'AccessDenied') return false
-    throw error
+/** Decisions that run together share one query for the tags, but hold the thread together, too. */
+const DECIDED_TOGETHER = 4
+
+async function withReadableTags({ bucket, permissions }: Call, entries: readonly ListEntry[]): Promise<ListEntry[]> {
+  const readable: ListEntry[] = []
+  const slices = new TimeSlices()
+  for (let at = 0; at < entries.length; at += DECIDED_TOGETHER) {
+    await slices.pause()
+    const some = entries.slice(at, at + DECIDED_TOGETHER)
+    const allowed = await Promise.all(some.map((entry) => permissions.decide({ action: 's3:GetObjectTagging', bucket, key: nameOf(entry) })))
+    readable.push(...some.filter((_, i) => allowed[i]))
   }
+  return readable
 }
 
 export const nameOf = (entry: ListEntry): string => (entry.kind === 'object' ? entry.key : entry.prefix)

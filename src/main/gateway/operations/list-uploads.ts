@@ -8,13 +8,13 @@ import { xmlAnswer } from '../http/answer.ts'
 import { algorithmName } from '../request/checksum.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import { listEncoding } from './list-encoding.ts'
-import { ownerXml } from './list-objects.ts'
+import { ownerXml, planListing } from './list-objects.ts'
 import type { Call, Operation } from './operation.ts'
 
 export const listUploads: Operation = {
   name: 'ListMultipartUploads',
   access: 's3:ListBucketMultipartUploads',
-  async run(call) {
+  plan: planListing(null, async (call) => {
     const { query, bucket } = call
     const prefix = query.get('prefix') ?? ''
     const delimiter = query.get('delimiter') ?? ''
@@ -34,7 +34,7 @@ export const listUploads: Operation = {
       element('EncodingType', encodingType) + element('MaxUploads', limit) + element('IsTruncated', page.truncated) +
       page.uploads.map((upload) => uploadXml(call, upload, encode)).join('') +
       page.prefixes.map((text) => parent('CommonPrefixes', element('Prefix', encode(text)))).join('')))
-  },
+  }),
 }
 
 /** The later one of the last upload and the last prefix, in the order of keys (bytes of UTF-8). */

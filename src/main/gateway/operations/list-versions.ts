@@ -8,14 +8,14 @@ import { algorithmName } from '../request/checksum.ts'
 import { parseVersionId, versionText } from '../request/version-id.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import { listEncoding } from './list-encoding.ts'
-import { ownerXml } from './list-objects.ts'
+import { ownerXml, planListing } from './list-objects.ts'
 import { quoted } from './object-answer.ts'
 import type { Operation } from './operation.ts'
 
 export const listObjectVersions: Operation = {
   name: 'ListObjectVersions',
   access: 's3:ListBucketVersions',
-  async run(call) {
+  plan: planListing('max-keys', async (call) => {
     const { query, bucket } = call
     const prefix = query.get('prefix') ?? ''
     const delimiter = query.get('delimiter') ?? ''
@@ -38,7 +38,7 @@ export const listObjectVersions: Operation = {
       element('VersionIdMarker', versionMarker) + next + element('MaxKeys', limit) +
       (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) + element('EncodingType', encodingType) +
       element('IsTruncated', page.truncated) + page.entries.map((entry) => entryXml(entry, encode, owner)).join('')))
-  },
+  }),
 }
 
 function entryXml(entry: VersionEntry, encode: (text: string) => string, owner: string): string {

@@ -6,6 +6,7 @@ import { AnvilError } from '../../../shared/errors.ts'
 import { expirationOf } from '../../../shared/lifecycle.ts'
 import type { VersionId } from '../../../shared/ids.ts'
 import { replicationStatus } from '../../../shared/replication.ts'
+import type { S3Action } from '../../access/index.ts'
 import { httpDate } from '../dates.ts'
 import { accessDenied } from '../errors.ts'
 import type { RequestHead } from '../http/exchange.ts'
@@ -20,7 +21,19 @@ export const quoted = (etag: string): string => `"${etag}"`
 export const urlOf = ({ secure, headers }: RequestHead, rawPath: string): string => `${secure ? 'https' : 'http'}://${headers.get('host') ?? ''}${rawPath}`
 
 /** What the request names, as the database knows it. @throws NoSuchKey, NoSuchVersion, IsDeleteMarker, AccessDenied */
-export const existingObject = (call: Call): Promise<ObjectHead> => call.store.describeObject(call).catch(hidingMissing(call, call.bucket, call.key))
+export async function existingObject(call: Call): Promise<ObjectHead> {
+  const object = await call.store.describeObject(call).catch(hidingMissing(call, call.bucket, call.key))
+  call.permissions.confirm(call.intent, object)
+  return object
+}
+
+const MISSING = ['NoSuchKey', 'NoSuchVersion', 'IsDeleteMarker', 'NoSuchUpload'] as const
+
+/** For `catch`. */
+export function nullIfMissing(error: unknown): null {
+  if (MISSING.some((kind) => AnvilError.is(error, kind))) return null
+  throw error
+}
 
 /** Of a version that is read. In a bucket that never had versions, no answer names one. */
 export const versionHeader = (bucket: Bucket, versionId: VersionId | null, name = 'x-amz-version-id'): [string, string][] =>
@@ -65,11 +78,14 @@ export function recordHeaders(record: ObjectHead): [string, string][] {
 const headerCase = (name: string): string => (name.startsWith('x-amz-') ? name : name.replace(/(^|-)[a-z]/g, (c) => c.toUpperCase()))
 
 /**
- * If the caller may not list the bucket, a missing key is AccessDenied, as on S3. So the answer does not tell which keys exist.
+ * If the caller may not list the bucket, a missing key or version is AccessDenied, as on S3. So the answer does not tell which exist.
  */
 export function hidingMissing(call: Call, bucket: Bucket, key: string): (error: unknown) => never {
   return (error) => {
-    if (AnvilError.is(error, 'NoSuchKey') && !call.allows('s3:ListBucket', bucket, key)) throw accessDenied('Access Denied', { cause: error })
-    throw error
+    const mayList = (action: S3Action): boolean => call.permissions.allows({ action, bucket, listing: { prefix: key } })
+    const isHidden = AnvilError.is(error, 'NoSuchKey')
+      ? !mayList('s3:ListBucket')
+      : AnvilError.is(error, 'NoSuchVersion') && !mayList('s3:ListBucket') && !mayList('s3:ListBucketVersions')
+    throw isHidden ? accessDenied('Access Denied', { cause: error }) : error
   }
 }

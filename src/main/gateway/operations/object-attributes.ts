@@ -23,6 +23,7 @@ export const getObjectAttributes: Operation = {
       bucket: call.bucket, key: call.key, versionId: call.versionId, conditions: parseReadConditions(call.headers), range: { kind: 'whole' }, readKey: parseCustomerKey(call.head),
     }).catch(hidingMissing(call, call.bucket, call.key))
     const { record } = head
+    call.permissions.confirm(call.intent, record)
     const content =
       (wanted.has('ETag') ? element('ETag', record.etag) : '') +
       (wanted.has('Checksum') && record.checksum !== null

@@ -5,10 +5,11 @@
 import type { DefaultRetention, ObjectHead, Retention } from '../../metadata/contract.ts'
 import { invalidArgument, invalidRequest, malformedXml, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { retainUntil } from '../request/object-lock.ts'
+import type { Intent } from '../permissions/intent.ts'
+import { refuseEventHold, retainUntil } from '../request/object-lock.ts'
 import { child, childText, parseXml, type XmlElement } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
-import { existingObject } from './object-answer.ts'
+import { existingObject, hidingMissing } from './object-answer.ts'
 import type { Call, Operation } from './operation.ts'
 
 /** A year counts as 365 days. */
@@ -44,6 +45,7 @@ function defaultRetention(rule: XmlElement): DefaultRetention {
   const retention = child(rule, 'DefaultRetention')
   const mode = retention && childText(retention, 'Mode')
   if (retention === undefined || (mode !== 'GOVERNANCE' && mode !== 'COMPLIANCE')) throw malformedXml()
+  refuseEventHold(undefined, child(retention, 'DefaultEventHold') !== undefined)
   const [days, years] = [period(retention, 'Days'), period(retention, 'Years')]
   if ((days === null) === (years === null)) throw malformedXml()
   return { mode, days, years }
@@ -73,16 +75,28 @@ export const putObjectRetention: Operation = {
   name: 'PutObjectRetention',
   access: 's3:PutObjectRetention',
   versionAccess: 's3:PutObjectRetention',
-  async run(call) {
+  async plan(call) {
     const root = parseXml(await call.readDocument({ digestRequired: true }))
     if (root.name !== 'Retention') throw malformedXml()
-    await call.store.setRetention(call, retentionOf(root, call.now()), call.bypassesGovernance(call.key))
-    return emptyAnswer(200)
+    const retention = retentionOf(root, call.now())
+    return {
+      does: { retention: retention ?? undefined },
+      async run() {
+        await call.store.setRetention(call, retention, bypassesGovernance(call, call.intent)).catch(hidingMissing(call, call.bucket, call.key))
+        return emptyAnswer(200)
+      },
+    }
   },
 }
 
+/** Whether the request asks to ignore the governance retention of this version, and the caller may. */
+export const bypassesGovernance = ({ headers, permissions }: Call, { bucket, key, versionId, retention }: Intent): boolean =>
+  headers.get('x-amz-bypass-governance-retention')?.toLowerCase() === 'true' &&
+  permissions.allows({ action: 's3:BypassGovernanceRetention', bucket, key, versionId, retention })
+
 /** null: none any more. @throws S3Error MalformedXML, InvalidArgument */
 function retentionOf(root: XmlElement, nowMs: number): Retention | null {
+  refuseEventHold(childText(root, 'EventHold'), child(root, 'EventHoldDuration') !== undefined)
   const [mode, until] = [childText(root, 'Mode'), childText(root, 'RetainUntilDate')]
   if (mode === undefined && until === undefined) return null
   if ((mode !== 'GOVERNANCE' && mode !== 'COMPLIANCE') || until === undefined) throw malformedXml()
@@ -103,12 +117,18 @@ export const putObjectLegalHold: Operation = {
   name: 'PutObjectLegalHold',
   access: 's3:PutObjectLegalHold',
   versionAccess: 's3:PutObjectLegalHold',
-  async run(call) {
+  async plan(call) {
     const root = parseXml(await call.readDocument({ digestRequired: true }))
     const status = childText(root, 'Status')
     if (root.name !== 'LegalHold' || (status !== 'ON' && status !== 'OFF')) throw malformedXml()
-    await call.store.setLegalHold(call, status === 'ON')
-    return emptyAnswer(200)
+    const legalHold = status === 'ON'
+    return {
+      does: { legalHold },
+      async run() {
+        await call.store.setLegalHold(call, legalHold).catch(hidingMissing(call, call.bucket, call.key))
+        return emptyAnswer(200)
+      },
+    }
   },
 }
 

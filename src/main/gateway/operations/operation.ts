@@ -4,7 +4,7 @@ import type { S3Action } from '../../access/index.ts'
 import type { VersionId } from '../../../shared/ids.ts'
 import type { NotificationTarget } from '../../../shared/notification-target.ts'
 import type { App, Bucket, Directory } from '../../directory/contract.ts'
-import type { BodySink, ObjectStore, Tags } from '../../objects/contract.ts'
+import type { BodySink, ObjectStore } from '../../objects/contract.ts'
 import type { LoggedAccess } from '../access-log/record.ts'
 import type { AuthenticateContext, Authentication } from '../auth/authenticate.ts'
 import type { S3OperationName } from '../catalogue.ts'
@@ -12,17 +12,21 @@ import type { S3Error } from '../errors.ts'
 import type { Answer } from '../http/answer.ts'
 import type { RequestHead } from '../http/exchange.ts'
 import type { RequestHeaders } from '../http/headers.ts'
+import type { Details, Intent } from '../permissions/intent.ts'
+import type { Permissions } from '../permissions/permissions.ts'
 import type { Query } from '../request/query.ts'
 
 /** Unless it declares something else, the bucket must exist in this region, and the caller needs `access`. */
-export interface Operation {
+export type Operation = Declaration & (Running | Planning)
+
+interface Declaration {
   /** S3's name. The catalogue says which requests it stands for: method, bucket or key, sub-resources, headers. */
   name: S3OperationName
   /** What the caller must be allowed to do to the bucket or key that is addressed. null: nothing. */
   access: S3Action | null
   /** The query may name a version (`versionId`). Then the caller needs this action instead. */
   versionAccess?: S3Action
-  /** The operation asks by itself whether the caller has `access`, for each key or bucket that it touches (`Call.allows`). */
+  /** The operation asks by itself whether the caller has `access`, for each key or bucket that it touches (`Call.permissions`). */
   checksAccess?: boolean
   /** Never for anonymous callers, whatever a policy allows. */
   signed?: boolean
@@ -38,7 +42,30 @@ export interface Operation {
   anyRegion?: boolean
   /** What differs from AWS, for docs/s3-compatibility.md. */
   partly?: string
+}
+
+/** For operations whose permission depends only on the bucket, the key and the version. */
+interface Running {
   run(call: Call): Promise<Answer>
+  plan?: undefined
+}
+
+/** For operations whose headers or document say more about what they do. */
+interface Planning {
+  /** Parses the request, and changes nothing. */
+  plan(call: Call): Plan | Promise<Plan>
+  run?: undefined
+}
+
+export interface Plan {
+  /** What the request does to the bucket or key that it addresses. The further actions that it needs follow from this. */
+  does: Details
+  /** What else it does, such as reading the source of a copy. */
+  also?: readonly Intent[]
+  /** What it adds to the bucket, if that is known in advance. Otherwise `run` tells `Call.reserve`. */
+  bytes?: number
+  /** Called only if the caller may do all of it. */
+  run(): Promise<Answer>
 }
 
 export interface ReadDocumentOptions {
@@ -47,9 +74,6 @@ export interface ReadDocumentOptions {
   /** Whether x-amz-checksum-* is that of the document. @default true */
   checksumOfDocument?: boolean
 }
-
-/** The fields of a bucket that permissions depend on. */
-export type AccessedBucket = Pick<Bucket, 'name' | 'tenantId'> & Partial<Pick<Bucket, 'id' | 'configuration' | 'region' | 'database'>>
 
 export interface Call {
   head: RequestHead
@@ -85,20 +109,11 @@ export interface Call {
   directory: Directory
   /** The caller. @throws S3Error AccessDenied when anonymous */
   app(): App
-  /**
-   * Whether the caller may do that to the key, or else to the bucket. For listings `key` is the prefix. Conditions on the tags of an
-   * existing object find none: only `demand` looks them up. @default the request's prefix
-   * @param versionId that the caller names. @default that of the request
-   */
-  allows(action: S3Action, bucket: AccessedBucket, key?: string, versionId?: VersionId | null): boolean
-  /**
-   * @param requestTags those in the body of the request. @default those in its headers
-   * @param versionId that the caller names. Conditions see its id and its tags. @default that of the request
-   * @throws S3Error AccessDenied
-   */
-  demand(action: S3Action, bucket: AccessedBucket, key?: string, requestTags?: Tags, versionId?: VersionId | null): Promise<void>
-  /** Whether the request asks to ignore governance retention of the key, and the caller may. @param versionId @default that of the request */
-  bypassesGovernance(key: string, versionId?: VersionId | null): boolean
+  permissions: Permissions
+  /** What the caller was allowed to do to the bucket or key that is addressed. */
+  intent: Intent
+  /** Counts so many bytes in all for the quotas of the bucket. @throws AnvilError QuotaExceeded */
+  reserve(bytes: number): void
   /** A bucket by name, whoever may use it. @throws S3Error NoSuchBucket */
   bucketNamed(name: string): Promise<Bucket>
   /** The request's body, of at most MAX_XML_BODY_BYTES, checked against its digests. Empty when there is none. */
@@ -113,8 +128,8 @@ export interface Call {
   checkOwner(header: string, bucket: Bucket): void
   /** For operations that authenticate by themselves: what signatures are checked against. */
   signatures: AuthenticateContext
-  /** The same request with the caller, key and headers that its body names. Checks their permission. @throws S3Error */
-  admittedAs(authentication: Authentication, key: string, headers: RequestHeaders): Promise<Call>
+  /** Goes on with the caller, key and headers that the body names. Checks their permission. @throws S3Error */
+  runAs(authentication: Authentication, key: string, headers: RequestHeaders, plan: (call: Call) => Plan): Promise<Answer>
   /** Reads the body until `read` returns how much of its chunk it took. `upload` goes on from there. */
   readUntil(read: (chunk: Uint8Array) => number | null): Promise<void>
   /** Feeds the request's body to the sink and finishes it; aborts it when anything fails. */

@@ -15,7 +15,7 @@ import { parseXml } from '../xml/reader.ts'
 import { element, s3Document } from '../xml/writer.ts'
 import { quoted, urlOf } from './object-answer.ts'
 import type { Call, Operation } from './operation.ts'
-import { putRequest, resultHeaders } from './put-object.ts'
+import { counted, parsePut, resultHeaders } from './put-object.ts'
 
 export const postObject: Operation = {
   name: 'PostObject',
@@ -31,13 +31,19 @@ export const postObject: Operation = {
     const authentication = await authenticateForm(fields, call.signatures)
     const policy = fields.get('policy')
     const size = policy === undefined ? anySize : checkPolicy(policy, new Map(fields).set('bucket', call.bucketName), call.signatures.nowMs)
-    const upload = await call.admittedAs(authentication, keyOf(fields), headersOf(fields, call.headers))
-    call.checkOwner('x-amz-expected-bucket-owner', upload.bucket)
-    const body = {
-      contentLength: -1, awsChunked: null, expectSha256: '', expectMd5: parseContentMd5(upload.headers), checksum: parseBodyChecksum(upload.headers, []),
-    }
-    const sink = await upload.store.putObject({ ...await putRequest(upload, body), event: 'post' })
-    return answerTo(call, upload, fields, await upload.upload(fileSink(form, sink, size)))
+    return call.runAs(authentication, keyOf(fields), headersOf(fields, call.headers), (upload) => {
+      call.checkOwner('x-amz-expected-bucket-owner', upload.bucket)
+      const { request, does } = parsePut(upload, {
+        contentLength: -1, awsChunked: null, expectSha256: '', expectMd5: parseContentMd5(upload.headers), checksum: parseBodyChecksum(upload.headers, []),
+      })
+      return {
+        does,
+        async run() {
+          const sink = counted(upload, request.body, await upload.store.putObject({ ...request, event: 'post' }))
+          return answerTo(call, upload, fields, await upload.upload(fileSink(form, sink, size)))
+        },
+      }
+    })
   },
 }
 

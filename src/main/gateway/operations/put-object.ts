@@ -1,16 +1,20 @@
-import type { BodySpec, PutObjectRequest, PutObjectResult } from '../../objects/contract.ts'
+import { isDeepStrictEqual } from 'node:util'
+import { findKmsKey } from '../../../shared/kms-names.ts'
+import type { ObjectHead } from '../../metadata/contract.ts'
+import type { BodySink, BodySpec, PutObjectRequest, PutObjectResult } from '../../objects/contract.ts'
+import { invalidRequest } from '../errors.ts'
 import { type Answer, emptyAnswer } from '../http/answer.ts'
-import { parseAttributes } from '../request/attributes.ts'
+import type { Details, Settings } from '../permissions/intent.ts'
 import { parseBodySpec } from '../request/body-spec.ts'
 import { checksumHeaders } from '../request/checksum.ts'
 import { parseWriteCondition } from '../request/conditions.ts'
-import { encryptionHeaders, parseEncryption } from '../request/encryption.ts'
-import { checkDigestOfLocked, parseVersionLock } from '../request/object-lock.ts'
+import { encryptionHeaders } from '../request/encryption.ts'
+import { checkDigestOfLocked } from '../request/object-lock.ts'
+import { parseTaggingHeader } from '../request/tags.ts'
 import { parseWriteOffset } from '../request/write-offset.ts'
-import { aclToWrite } from './acl.ts'
 import { changeOrigin, replicaOrigin } from './event-origin.ts'
+import { parseNewObject } from './new-object.ts'
 import { newExpirationHeader, newVersionHeader, quoted } from './object-answer.ts'
-import { tagsToWrite } from './object-tagging.ts'
 import type { Call, Operation } from './operation.ts'
 import { replicaOf } from './replica.ts'
 
@@ -20,29 +24,63 @@ export const putObject: Operation = {
   adds: 'object',
   carriesBytes: true,
   access: 's3:PutObject',
-  async run(call) {
-    const request = await putRequest(call, parseBodySpec(call.headers, call.authentication.payload))
-    const result = await call.upload(await call.store.putObject(request))
-    const size: Answer['headers'] = request.writeOffset === undefined ? [] : [['x-amz-object-size', String(result.size)]]
-    return emptyAnswer(200, [...resultHeaders(result), ...newExpirationHeader(call, result), ...size])
+  plan(call) {
+    const { request, does } = parsePut(call, parseBodySpec(call.headers, call.authentication.payload))
+    return {
+      does,
+      bytes: Math.max(0, request.body.contentLength),
+      async run() {
+        const result = await call.upload(counted(call, request.body, await call.store.putObject(request)))
+        const size: Answer['headers'] = request.writeOffset === undefined ? [] : [['x-amz-object-size', String(result.size)]]
+        return emptyAnswer(200, [...resultHeaders(result), ...newExpirationHeader(call, result), ...size])
+      },
+    }
   },
 }
 
 /** The object as the headers describe it. @throws S3Error */
-export async function putRequest(call: Call, body: BodySpec): Promise<PutObjectRequest> {
-  const { bucket, key, head, headers, tracedId, now } = call
-  const replica = await replicaOf(call, 's3:ReplicateObject')
-  const lock = parseVersionLock(headers, now())
-  if (lock !== undefined || bucket.configuration.versioning?.defaultRetention === true) checkDigestOfLocked(body)
-  return {
-    bucket, key, lock, ...parseAttributes(headers),
-    tags: await tagsToWrite(call),
-    acl: await aclToWrite(call),
+export function parsePut(call: Call, body: BodySpec): { request: PutObjectRequest; does: Details } {
+  const { bucket, key, headers, tracedId } = call
+  const replica = replicaOf(call)
+  const { object, settings } = parseNewObject(call, parseTaggingHeader(headers))
+  if (object.lock !== undefined || bucket.configuration.versioning?.defaultRetention === true) checkDigestOfLocked(body)
+  const condition = parseWriteCondition(headers)
+  const writeOffset = parseWriteOffset(headers, body)
+  const request: PutObjectRequest = {
+    bucket, key, ...object, condition, writeOffset,
     body: { ...body, requestId: tracedId },
-    encryption: parseEncryption(head),
-    condition: parseWriteCondition(headers),
-    writeOffset: parseWriteOffset(headers, body),
     ...(replica === undefined ? { origin: changeOrigin(call) } : { replica, origin: replicaOrigin(call) }),
+  }
+  if (writeOffset !== undefined) request.admitAppend = (existing) => checkAppend(request, settings, existing)
+  return { request, does: { ...settings, condition, createsObject: true, isReplica: replica !== undefined } }
+}
+
+/** An append leaves the settings of the object as they are. So it must not ask for others. @throws S3Error InvalidRequest */
+function checkAppend({ acl, bucket }: PutObjectRequest, asked: Settings, existing: ObjectHead): void {
+  const kmsKey = asked.encryption?.kind === 'kms' ? asked.encryption.key : undefined
+  const differs = Object.entries({
+    ACL: asked.acl !== undefined && !isDeepStrictEqual(acl, existing.acl),
+    'storage class': asked.storageClass !== undefined && asked.storageClass !== existing.storageClass,
+    'redirect location': asked.redirectLocation !== undefined &&
+      asked.redirectLocation !== existing.headers['x-amz-website-redirect-location'],
+    'KMS key': kmsKey !== undefined && existing.encryption.kind === 'kms' &&
+      findKmsKey(bucket.kmsKeys, kmsKey)?.arn !== existing.encryption.key,
+  }).find(([, isOther]) => isOther)
+  if (differs !== undefined) throw invalidRequest(`An append cannot change the ${differs[0]} of the object.`)
+}
+
+/** If the length of the body is not known in advance, its bytes count for quotas as they arrive. */
+export function counted<Result>(call: Call, { contentLength }: BodySpec, sink: BodySink<Result>): BodySink<Result> {
+  if (contentLength >= 0) return sink
+  let bytes = 0
+  return {
+    write(chunk) {
+      call.reserve((bytes += chunk.length))
+      return sink.write(chunk)
+    },
+    drained: () => sink.drained(),
+    finish: () => sink.finish(),
+    abort: () => sink.abort(),
   }
 }
 

@@ -2,37 +2,62 @@
  * https://docs.aws.amazon.com/AmazonS3/latest/API/API_RenameObject.html: AWS has it for directory buckets only, Anvil for all buckets
  * without versions.
  */
+import { AnvilError } from '../../../shared/errors.ts'
+import type { ObjectHead, WriteCondition } from '../../metadata/contract.ts'
+import type { ReadConditions } from '../../objects/contract.ts'
 import { invalidArgument, invalidRequest } from '../errors.ts'
 import { emptyAnswer } from '../http/answer.ts'
 import type { RequestHeaders } from '../http/headers.ts'
+import type { Intent, Settings } from '../permissions/intent.ts'
+import { storedSettings } from '../permissions/stored-settings.ts'
 import { checkedKey } from '../request/address.ts'
 import { parseReadConditions } from '../request/conditions.ts'
 import { decodeQueryPart } from '../request/percent.ts'
 import { changeOrigin } from './event-origin.ts'
-import { hidingMissing } from './object-answer.ts'
+import { hidingMissing, nullIfMissing } from './object-answer.ts'
 import type { Operation } from './operation.ts'
 
 export const renameObject: Operation = {
   name: 'RenameObject',
   access: 's3:PutObject',
   partly: 'not in buckets that have, or had, versioning',
-  async run(call) {
-    const { bucket, key: to, headers } = call
+  plan(call) {
+    const { bucket, key: to, headers, permissions } = call
     const from = parseSource(headers, bucket.name)
+    const conditions = { source: parseReadConditions(headers, 'x-amz-rename-source-'), destination: parseReadConditions(headers) }
     // Under its new name, the caller may be allowed to read it. So the old name must allow that as well.
-    for (const action of ['s3:GetObject', 's3:DeleteObject'] as const) await call.demand(action, bucket, from)
-    // As on AWS: a client that takes the name for a folder would leave its content behind.
-    if (from.endsWith('/') || to.endsWith('/')) throw invalidRequest('RenameObject renames single objects, whose names do not end with a slash.')
-    await call.store.renameObject({
-      bucket, from, to,
-      conditions: { source: parseReadConditions(headers, 'x-amz-rename-source-'), destination: parseReadConditions(headers) },
-      tagsHidden: !call.allows('s3:GetObjectTagging', bucket, from),
-      token: parseToken(headers),
-      origin: changeOrigin(call),
-    }).catch(hidingMissing(call, bucket, from))
-    return emptyAnswer(200)
+    const read: Intent = { action: 's3:GetObject', bucket, key: from }
+    const admit = (object: ObjectHead): void => {
+      permissions.confirm(read, object)
+      const mayReadTags = Object.keys(object.tags).length === 0 || permissions.allows({ ...read, action: 's3:GetObjectTagging' }, object)
+      // The object keeps all its settings, so the new name must allow a write with them.
+      if (!mayReadTags || !permissions.allowsWith(call.intent, storedSettings(bucket, object))) {
+        throw new AnvilError('AccessDenied', 'the caller may not give the settings of the object to the new name')
+      }
+    }
+    const inherited = async (): Promise<Settings[]> => {
+      const object = await call.store.describeObject({ bucket, key: from }).catch(nullIfMissing)
+      return object === null ? [] : storedSettings(bucket, object)
+    }
+    return {
+      does: { condition: asWriteCondition(conditions.destination), createsObject: true, inherited },
+      also: [read, { ...read, action: 's3:DeleteObject', condition: { ifMatch: asWriteCondition(conditions.source).ifMatch } }],
+      async run() {
+        // As on AWS: a client that takes the name for a folder would leave its content behind.
+        if (from.endsWith('/') || to.endsWith('/')) throw invalidRequest('RenameObject renames single objects, whose names do not end with a slash.')
+        const request = { bucket, from, to, conditions, admit, token: parseToken(headers), origin: changeOrigin(call) }
+        await call.store.renameObject(request).catch(hidingMissing(call, bucket, from))
+        return emptyAnswer(200)
+      },
+    }
   },
 }
+
+/** For policies. `If-None-Match` with an ETag lets the rename replace an object, so only `*` counts. */
+const asWriteCondition = ({ ifMatch = [], ifNoneMatch = [] }: ReadConditions): WriteCondition => ({
+  ifMatch: ifMatch.includes('*') ? '*' : ifMatch[0],
+  ifNoneMatch: ifNoneMatch.includes('*') ? '*' : undefined,
+})
 
 /** `key`, or `/bucket/key`; percent-encoded. @throws S3Error InvalidArgument, KeyTooLongError */
 function parseSource(headers: RequestHeaders, bucket: string): string {

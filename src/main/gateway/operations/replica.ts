@@ -2,21 +2,24 @@
 import { DAY_MS } from '../../../shared/lifecycle.ts'
 import { REPLICA_HEADER } from '../../../shared/names.ts'
 import type { PutObjectRequest } from '../../objects/contract.ts'
-import { invalidArgument } from '../errors.ts'
+import { invalidArgument, invalidRequest } from '../errors.ts'
 import { parseVersionId } from '../request/version-id.ts'
 import type { Call } from './operation.ts'
 
 /** How far the time of a replica may be ahead of this node's clock. A replica with a time far in the future would stay the newest version. */
 const MAX_AHEAD_MS = DAY_MS
+/** A replica takes its place by its time, whatever is there. So these would not be obeyed. */
+const CONDITIONS = ['if-match', 'if-none-match', 'x-amz-if-match-size', 'x-amz-if-match-last-modified-time', 'x-amz-write-offset-bytes']
 
 /**
  * Returns the version, time and ETag that the sender gives the replica. Returns undefined if the request does not send a replica.
- * @throws S3Error InvalidArgument, AccessDenied
+ * @throws S3Error InvalidArgument, InvalidRequest
  */
-export async function replicaOf(call: Call, access: 's3:ReplicateObject' | 's3:ReplicateDelete'): Promise<PutObjectRequest['replica']> {
+export function replicaOf(call: Call): PutObjectRequest['replica'] {
   const text = call.headers.get(REPLICA_HEADER)
   if (text === undefined) return undefined
-  await call.demand(access, call.bucket, call.key)
+  const condition = CONDITIONS.find((name) => call.headers.has(name))
+  if (condition !== undefined) throw invalidRequest(`A replica cannot have the header ${condition}.`)
   const given = new URLSearchParams(text)
   const [modified, etag] = [given.get('modified') ?? '', given.get('etag') ?? '']
   const versionId = parseVersionId(given.get('version') ?? 'null')!

@@ -1,9 +1,11 @@
 /** ACLs in headers (x-amz-acl, x-amz-grant-*) and in documents. */
-import type { AclGrant, AclPermission } from '../../../shared/acl.ts'
+import type { AclGrant, AclPermission, ObjectAcl } from '../../../shared/acl.ts'
 import { MAX_ACL_GRANTS } from '../../../shared/limits.ts'
 import { ALL_USERS, AUTHENTICATED_USERS } from '../../access/index.ts'
+import type { Bucket } from '../../directory/contract.ts'
 import { invalidArgument, invalidRequest, S3Error } from '../errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
+import type { AclSetting } from '../permissions/intent.ts'
 import { child, childText, parseXml, type XmlElement } from '../xml/reader.ts'
 
 const GROUPS = [ALL_USERS, AUTHENTICATED_USERS, 'http://acs.amazonaws.com/groups/s3/LogDelivery']
@@ -29,6 +31,13 @@ const CANNED: Readonly<Record<string, (owners: Owners) => AclGrant[]>> = {
   'bucket-owner-full-control': ({ owner, bucketOwner }) => (owner === bucketOwner ? [] : [full(bucketOwner)]),
 }
 
+export const hasAcls = ({ configuration: { ownershipControls = 'BucketOwnerEnforced' } }: Pick<Bucket, 'configuration'>): boolean =>
+  ownershipControls !== 'BucketOwnerEnforced'
+
+export const ownerOnly = (owner: string): AclGrant[] => [full(owner)]
+
+const headerOf = (permission: AclPermission): string => `x-amz-grant-${permission.toLowerCase().replaceAll('_', '-')}`
+
 const hasGrants = (headers: RequestHeaders): boolean => [...headers.names()].some((name) => name.startsWith('x-amz-grant-'))
 export const hasAclHeaders = (headers: RequestHeaders): boolean => headers.has('x-amz-acl') || hasGrants(headers)
 
@@ -36,12 +45,35 @@ export const hasAclHeaders = (headers: RequestHeaders): boolean => headers.has('
 export function parseAclHeaders(headers: RequestHeaders, owners: Owners): AclGrant[] | null {
   const canned = headers.get('x-amz-acl')
   if (canned !== undefined && hasGrants(headers)) throw invalidRequest('Specifying both Canned ACLs and Header Grants is not allowed')
-  const grants = PERMISSIONS.flatMap((permission) => granteesOf(headers, `x-amz-grant-${permission.toLowerCase().replaceAll('_', '-')}`).map((grantee) => grant(permission, grantee)))
+  const grants = PERMISSIONS.flatMap((permission) => granteesOf(headers, headerOf(permission)).map((grantee) => grant(permission, grantee)))
+  if (grants.length > MAX_ACL_GRANTS) throw malformedAcl()
   if (canned === undefined) return grants.length === 0 ? null : grants
   const meaning = Object.hasOwn(CANNED, canned) ? CANNED[canned] : undefined
   if (meaning === undefined) throw invalidArgument('Not one of the ACLs that Anvil knows', 'x-amz-acl', canned)
   return [full(owners.owner), ...meaning(owners)]
 }
+
+/** For policies: the ACL that a request asks for in its headers. @param grants what `parseAclHeaders` has made of them */
+export function aclOfHeaders(headers: RequestHeaders, grants: readonly AclGrant[], owners: Owners): AclSetting {
+  const given = PERMISSIONS.map(headerOf).filter((name) => headers.has(name))
+  return {
+    canned: headers.all('x-amz-acl'),
+    grants: Object.fromEntries(given.map((name) => [name, headers.get(name)!])),
+    isPrivate: isForOwners(grants, owners),
+  }
+}
+
+/** For policies: an ACL from a document or from the database, as the headers that would give it. */
+export function describeAcl(grants: readonly AclGrant[], owners: Owners): AclSetting {
+  const text = (list: readonly AclGrant[]): string => list.map(({ permission, grantee }) => `${permission} ${grantee}`).sort().join()
+  const canned = Object.keys(CANNED).filter((name) => text([full(owners.owner), ...CANNED[name]!(owners)]) === text(grants))
+  const byHeader = Object.entries(Object.groupBy(grants, ({ permission }) => headerOf(permission))).map(([name, list = []]) =>
+    [name, list.map(({ grantee }) => `${grantee.startsWith('http') ? 'uri' : 'id'}=${grantee}`).join(',')] as const)
+  return { canned, grants: canned.length > 0 ? {} : Object.fromEntries(byHeader), isPrivate: isForOwners(grants, owners) }
+}
+
+const isForOwners = (grants: readonly AclGrant[], { owner, bucketOwner }: Owners): boolean =>
+  grants.every(({ grantee }) => grantee === owner || grantee === bucketOwner)
 
 /** `id="…", uri="…"` */
 function granteesOf(headers: RequestHeaders, name: string): string[] {
@@ -51,8 +83,8 @@ function granteesOf(headers: RequestHeaders, name: string): string[] {
   })
 }
 
-/** Of an AccessControlPolicy. @throws S3Error MalformedACLError, InvalidArgument, AccessDenied */
-export function parseAcl(document: Buffer, owner: string): AclGrant[] {
+/** Of an AccessControlPolicy. @throws S3Error MalformedACLError, InvalidArgument */
+export function parseAcl(document: Buffer): ObjectAcl {
   const root = parseXml(document)
   const [named, list] = [child(root, 'Owner'), child(root, 'AccessControlList')]
   if (root.name !== 'AccessControlPolicy' || named === undefined || list === undefined || list.children.length > MAX_ACL_GRANTS) throw malformedAcl()
@@ -62,8 +94,7 @@ export function parseAcl(document: Buffer, owner: string): AclGrant[] {
     if (one.name !== 'Grant' || grantee === undefined || permission === undefined) throw malformedAcl()
     return grant(permission, granteeOf(grantee))
   })
-  if (childText(named, 'ID') !== owner) throw new S3Error('AccessDenied', 403, 'The owner cannot be changed')
-  return grants
+  return { owner: childText(named, 'ID') ?? '', grants }
 }
 
 function granteeOf(element: XmlElement): string {

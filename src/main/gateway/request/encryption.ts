@@ -9,19 +9,18 @@ import { isBase64Of } from './checksum.ts'
 type SecureHead = Pick<RequestHead, 'headers' | 'secure' | 'remoteAddress'>
 
 const SSE = 'x-amz-server-side-encryption'
+const OF_KMS = [`${SSE}-aws-kms-key-id`, `${SSE}-context`]
 
 /** What a write asks for. @throws S3Error InvalidArgument, InvalidRequest, NotImplemented */
 export function parseEncryption(head: SecureHead): RequestedEncryption {
   const { headers } = head
   const sse = headers.get(SSE)
   const customer = parseCustomerKey(head)
-  if (sse === undefined) {
-    const kmsKey = headers.get(`${SSE}-aws-kms-key-id`)
-    if (kmsKey !== undefined) {
-      throw invalidArgument('Server Side Encryption with AWS KMS managed key requires HTTP header x-amz-server-side-encryption : aws:kms', `${SSE}-aws-kms-key-id`, kmsKey)
-    }
-    return customer === null ? { kind: 'bucket-default' } : { kind: 'c', ...customer }
+  const ofKms = sse === undefined || sse === 'AES256' ? OF_KMS.find((name) => headers.has(name)) : undefined
+  if (ofKms !== undefined) {
+    throw invalidArgument('Server Side Encryption with AWS KMS managed key requires HTTP header x-amz-server-side-encryption : aws:kms', ofKms, headers.get(ofKms)!)
   }
+  if (sse === undefined) return customer === null ? { kind: 'bucket-default' } : { kind: 'c', ...customer }
   if (customer !== null) {
     throw invalidArgument('Server Side Encryption with Customer provided key is incompatible with the encryption method specified', SSE, sse)
   }

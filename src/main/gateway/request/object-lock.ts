@@ -1,15 +1,18 @@
 /** Object Lock in headers: https://docs.aws.amazon.com/AmazonS3/latest/userguide/object-lock-managing.html */
 import type { Retention } from '../../metadata/contract.ts'
 import type { BodySpec, VersionLock } from '../../objects/contract.ts'
-import { invalidArgument, invalidRequest } from '../errors.ts'
+import { invalidArgument, invalidRequest, notImplemented } from '../errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
+import type { Settings } from '../permissions/intent.ts'
 
 const MODE = 'x-amz-object-lock-mode'
 const UNTIL = 'x-amz-object-lock-retain-until-date'
 const HOLD = 'x-amz-object-lock-legal-hold'
+const EVENT_HOLD = 'x-amz-object-lock-event-hold'
 
-/** The lock for a new version; undefined: none is given. @throws S3Error InvalidArgument */
+/** The lock for a new version; undefined: none is given. @throws S3Error InvalidArgument, NotImplemented */
 export function parseVersionLock(headers: RequestHeaders, nowMs: number): VersionLock | undefined {
+  refuseEventHold(headers.get(EVENT_HOLD), headers.has(`${EVENT_HOLD}-duration-days`) || headers.has(`${EVENT_HOLD}-duration-years`))
   const [mode, until, hold] = [headers.get(MODE), headers.get(UNTIL), headers.get(HOLD)]
   if (hold !== undefined && hold !== 'ON' && hold !== 'OFF') throw invalidArgument("Legal Hold must be either of 'ON' or 'OFF'", HOLD, hold)
   if ((mode === undefined) !== (until === undefined)) {
@@ -18,6 +21,15 @@ export function parseVersionLock(headers: RequestHeaders, nowMs: number): Versio
   if (hold === undefined && mode === undefined) return undefined
   const retention = mode === undefined || until === undefined ? null : { mode: retentionMode(mode), untilMs: retainUntil(until, UNTIL, nowMs) }
   return { retention, legalHold: hold === 'ON' }
+}
+
+/** For policies. `x-amz-object-lock-legal-hold: OFF` is asked for, although it changes nothing. */
+export const lockSettings = (headers: RequestHeaders, lock: VersionLock | undefined): Pick<Settings, 'retention' | 'legalHold'> =>
+  ({ retention: lock?.retention ?? undefined, legalHold: headers.has(HOLD) ? lock?.legalHold : undefined })
+
+/** A client that asks for an event hold must not believe that its object is protected. @throws S3Error NotImplemented */
+export function refuseEventHold(status: string | undefined, hasDuration: boolean): void {
+  if (hasDuration || (status !== undefined && status !== 'OFF')) throw notImplemented('event holds of Object Lock')
 }
 
 /** @throws S3Error InvalidArgument */

@@ -1,0 +1,43 @@
+/** IP addresses and networks as numbers. Not BlockList: it takes kilobytes for each network, and a policy can have a thousand. */
+import { isIP } from 'node:net'
+
+/** The addresses whose first bits are `start`. All have 128 bits: an IPv4 address counts as ::ffff:a.b.c.d. */
+export interface Network {
+  /** The bits that may differ. */
+  shift: bigint
+  start: bigint
+}
+
+/** `10.0.0.0/8`, `2001:db8::/32`, or one address. null for anything else. */
+export function parseNetwork(text: string): Network | null {
+  const [network = '', bits] = text.split('/')
+  const width = network.includes(':') ? 128 : 32
+  const prefix = bits === undefined ? width : /^\d{1,3}$/.test(bits) ? Number(bits) : Number.NaN
+  const first = addressNumber(network)
+  if (first === null || !(prefix <= width)) return null
+  const shift = BigInt(width - prefix)
+  return { shift, start: first >> shift }
+}
+
+/** As on AWS, a network of IPv6 such as `::/0` has no IPv4 clients. */
+export const contains = ({ shift, start }: Network, address: bigint): boolean =>
+  address >> shift === start && (shift <= 32n || address >> 32n !== IPV4)
+
+/** Whether it is wider than /8 of IPv4, or than /32 of IPv6, or spans all that stands for IPv4 in IPv6. */
+export function isWide({ shift, start }: Network): boolean {
+  if (shift <= 32n) return (start << shift) >> 32n === IPV4 && shift > 24n
+  return shift > 96n || (IPV4 << 32n) >> shift === start
+}
+
+/** The first 96 bits of every IPv4 address. */
+const IPV4 = 0xffffn
+
+export function addressNumber(address: string): bigint | null {
+  const family = isIP(address)
+  if (family === 0 || address.includes('%')) return null
+  const hex = (high: string, low: string): string => (Number(high) * 256 + Number(low)).toString(16)
+  const groups = (family === 4 ? `::ffff:${address}` : address).replace(/(\d+)\.(\d+)\.(\d+)\.(\d+)$/, (_, a: string, b: string, c: string, d: string) => `${hex(a, b)}:${hex(c, d)}`)
+  const [front = [], back = []] = groups.split('::').map((part) => part.split(':').filter((group) => group !== ''))
+  const all = [...front, ...Array<string>(8 - front.length - back.length).fill('0'), ...back]
+  return BigInt(`0x${all.map((group) => group.padStart(4, '0')).join('')}`)
+}

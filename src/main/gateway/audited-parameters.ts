@@ -1,0 +1,21 @@
+/** What the audit log keeps of a request that has changed a bucket. */
+import { MAX_BUCKET_POLICY_BYTES } from '../../shared/limits.ts'
+import type { RequestHeaders } from './http/headers.ts'
+import type { Query } from './request/query.ts'
+
+/** Only names that are known to hold no secret: the query of a presigned URL has a signature and a token. */
+const HEADER = /^x-amz-(acl|grant-[a-z-]+|object-ownership|bucket-object-lock-enabled)$/
+const PARAMETERS = ['id', 'tagKeys']
+
+/** A policy is kept whole. Longer documents are cut. */
+export function auditedParameters(
+  { headers, query, document }: { headers: RequestHeaders; query: Query; document: Buffer | null },
+): Record<string, string> {
+  const details: Record<string, string> = {}
+  for (const name of headers.names()) if (HEADER.test(name)) details[name] = headers.get(name)!
+  for (const name of PARAMETERS) {
+    if (query.has(name)) details[name] = query.entries.filter(([given]) => given === name).map(([, value]) => value).join()
+  }
+  if (document !== null && document.length > 0) details['document'] = document.toString('utf8', 0, MAX_BUCKET_POLICY_BYTES)
+  return details
+}

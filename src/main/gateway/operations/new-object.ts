@@ -1,0 +1,36 @@
+/** What PutObject, forms, CopyObject and CreateMultipartUpload set on the object that they write. */
+import type { ObjectAcl } from '../../../shared/acl.ts'
+import type { ObjectAttributes, RequestedEncryption, Tags, VersionLock } from '../../objects/contract.ts'
+import type { Settings } from '../permissions/intent.ts'
+import { parseAttributes, parseStorageClass } from '../request/attributes.ts'
+import { parseEncryption } from '../request/encryption.ts'
+import { lockSettings, parseVersionLock } from '../request/object-lock.ts'
+import { aclToWrite } from './acl.ts'
+import type { Call } from './operation.ts'
+
+export interface NewObject {
+  /** For the store. */
+  object: ObjectAttributes & { tags: Tags; acl?: ObjectAcl; lock?: VersionLock; encryption: RequestedEncryption }
+  /** The same for policies. */
+  settings: Settings
+}
+
+/** @throws S3Error */
+export function parseNewObject(call: Call, tags: Tags): NewObject {
+  const { headers } = call
+  const lock = parseVersionLock(headers, call.now())
+  const attributes = parseAttributes(headers)
+  const { acl, setting } = aclToWrite(call)
+  const encryption = parseEncryption(call.head)
+  return {
+    object: { ...attributes, tags, acl, lock, encryption },
+    settings: {
+      tags,
+      acl: setting,
+      ...lockSettings(headers, lock),
+      encryption: encryption.kind === 'bucket-default' ? undefined : encryption,
+      storageClass: parseStorageClass(headers) ?? undefined,
+      redirectLocation: attributes.headers['x-amz-website-redirect-location'],
+    },
+  }
+}
