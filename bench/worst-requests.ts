@@ -39,7 +39,7 @@ const under = (denied: Statement, caller?: null) => async (stage: Stage, bucket:
 }
 
 /** With LONG_AGENT, each decision under it takes nearly all the steps that it may. */
-const NEARLY_TOO_SLOW = onAgent('StringLike', times(31, (i) => `*${i}*`))
+const NEARLY_TOO_SLOW = onAgent('StringLike', times(6, (i) => `*a${i}*`))
 
 const iam = (action: string, parameters: () => Record<string, string>): Prepare => async (stage) => () =>
   stage.iam(action, parameters()).then(() => 200, (error: unknown) => {
@@ -50,7 +50,7 @@ const members = (name: string, values: readonly string[]): Record<string, string
   Object.fromEntries(values.map((value, i) => [`${name}.member.${i + 1}`, value]))
 
 const deleteKeys = { body: xmlOf({ Delete: { Object: times(1000, (i) => ({ Key: longKey(i) })) } }) }
-const cors = xmlOf({ CORSConfiguration: { CORSRule: { AllowedMethod: 'GET', AllowedOrigin: '*', AllowedHeader: [...times(1700, (i) => `*${i}b`), 'a*'] } } })
+const cors = xmlOf({ CORSConfiguration: { CORSRule: { AllowedMethod: 'GET', AllowedOrigin: '*', AllowedHeader: [...times(1650, (i) => `a*${i}`), 'a*'] } } })
 const rules = (more: Tree): Tree[] => times(1000, (i) => ({
   ID: String(i).padStart(255, 'a'), Status: 'Enabled', ...more,
   Filter: { And: { Prefix: 'a'.repeat(1000), Tag: times(10, (n) => ({ Key: `k${n}`, Value: 'v' })) } },
@@ -86,7 +86,7 @@ export const WORST_REQUESTS: Readonly<Record<string, Prepare>> = {
   'listing of 1000 long keys that need escapes': s3('ListObjectVersions', { query: { 'encoding-type': 'url' } }, withObjects),
   'listing of 1000 long keys that need entities': s3('ListObjectVersions', {}, withObjects),
   'OPTIONS for 100 headers, CORS of 64 KB': s3('PreflightRequest', {
-    headers: { origin: 'https://a.example', 'access-control-request-method': 'GET', 'access-control-request-headers': times(100, (i) => `${'a'.repeat(290)}${i}`).join() },
+    headers: { origin: 'https://a.example', 'access-control-request-method': 'GET', 'access-control-request-headers': times(100, (i) => `${'a'.repeat(140)}${i}b`).join() },
   }, async (stage, bucket) => {
     await stage.must('PutBucketCors', bucket, { body: cors })
     return { caller: null }

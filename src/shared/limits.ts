@@ -28,7 +28,7 @@ export const MAX_IAM_USERS = 5000
 /** All policies of a user and its groups, or of a role. Each request looks at all of them: this many take up to a millisecond. */
 export const MAX_IDENTITY_POLICY_BYTES = 64 * KIB
 /** Characters that one decision may compare in patterns and conditions. They take a few ms. Beyond that, it denies. */
-export const MAX_DECISION_STEPS = 1_000_000
+export const MAX_DECISION_STEPS = 400_000
 /** All policies of a session. They are compiled for each session. */
 export const MAX_SESSION_POLICY_CHARS = 10 * KIB
 /** IAM and STS: the parameters of a request. The longest policy has 10,240 characters, each of which may take three bytes. */

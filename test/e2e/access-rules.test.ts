@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { ALL_USERS, canonicalIdOf } from '../../src/main/access/index.ts'
 import { rawRequest, signedRequest, type RawAnswer } from '../support/raw-http.ts'
-import { presign, sign, UNSIGNED } from '../support/sigv4.ts'
+import { presign, queryString, sign, UNSIGNED } from '../support/sigv4.ts'
 import { md5, uploadOf } from './errors/world.ts'
 import { DOCUMENTS, FAR, X, xmlOf, type Tree } from './permissions/documents.ts'
 import { ACCOUNT, isRefused, OTHER_ACCOUNT, policyOf, Stage, type Sent, type Statement } from './permissions/stage.ts'
@@ -335,7 +335,7 @@ describe('parameters that protect', () => {
       const { host } = new URL(stage.node.endpoint)
       const { headers } = sign({ method: 'PUT', path: `/${bucket}/key`, query: search, headers: { host }, payloadHash: UNSIGNED, credentials: stage.owner })
       const stream = ReadableStream.from([Buffer.from(body)])
-      const answer = await fetch(`${stage.node.endpoint}/${bucket}/key?${new URLSearchParams(search)}`, { method: 'PUT', headers, body: stream, duplex: 'half' })
+      const answer = await fetch(`${stage.node.endpoint}/${bucket}/key?${queryString(search)}`, { method: 'PUT', headers, body: stream, duplex: 'half' })
       return { code: /<Code>(\w+)/.exec(await answer.text())?.[1] ?? '' }
     }
     const ways = {

@@ -1,7 +1,7 @@
 /**
  * Conditions of policies: https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_elements_condition_operators.html
  */
-import { spend } from './budget.ts'
+import { NATIVE_CHARS_PER_STEP, spend } from './budget.ts'
 import { addressNumber, contains, parseNetwork } from './networks.ts'
 import { pattern, type Context, type Matcher, type PatternOptions } from './pattern.ts'
 
@@ -61,6 +61,7 @@ const address: Operator = (wanted) => {
 const arn: Operator = (wanted, options) => {
   const arns = wanted.map((value) => arnParts(value, options.variables).map((part) => pattern(part, options)))
   return (actual, context) => {
+    spend(context, actual.length)
     const parts = arnParts(actual)
     return arns.some((one) => one.length === parts.length && one.every((matches, i) => matches(parts[i]!, context)))
   }
@@ -137,7 +138,7 @@ export function condition(name: string, key: string, wanted: readonly string[], 
   // A variable without a value must not allow anything: `StringNotEquals` of it would hold for every value.
   const matches = operator(wanted, { variables, noValueMatches: isNegated && effect === 'Allow' })
   const holds = (actual: string, context: Context): boolean => {
-    spend(context, actual.length + wanted.length * VALUE_STEPS)
+    spend(context, actual.length / NATIVE_CHARS_PER_STEP + wanted.length * VALUE_STEPS)
     return matches(actual, context) !== isNegated
   }
   // A value that the request does not have is unlike any other.

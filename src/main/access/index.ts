@@ -18,7 +18,7 @@
  * - A decision takes a bounded number of steps, whatever the patterns and values are (budget.ts). Beyond that, it denies.
  *
  * To add an action: actions.ts, and grants.ts if a grant shall include it. To add a condition key: condition-keys.ts, and its value in
- * gateway/condition-values.ts, which does not compile without it.
+ * gateway/permissions/condition-values.ts, which does not compile without it.
  *
  * Mind: a policy names an app by its tenant and name. If the app is deleted, a later one of the same name gets what the policy allows.
  */

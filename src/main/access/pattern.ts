@@ -2,7 +2,7 @@
  * Text patterns of policies: `*` stands for any text, `?` for one character, `${key}` for a value of the request, and
  * `${key, 'text'}` for `text` where the request has no such value. `${*}`, `${?}` and `${$}` are those characters themselves.
  */
-import { spend } from './budget.ts'
+import { NATIVE_CHARS_PER_STEP, spend } from './budget.ts'
 import { isConditionKey } from './condition-keys.ts'
 
 /** The values of a condition key in one request; undefined when the request has none. Keys are in lower case. */
@@ -138,11 +138,17 @@ function standsAt(text: string, piece: Piece, at: number): boolean {
   return text.startsWith(piece.text.slice(from), at + from)
 }
 
-/** Not String's indexOf: that knows no `?`, and its worst case is the product of both lengths, too, but cannot be stopped. */
+/** Not String's indexOf for the whole piece: that knows no `?`, and its worst case is the product of both lengths, too, but cannot be stopped. */
 function indexOf(text: string, { text: wanted, wild }: Piece, from: number, context: Context): number {
   let steps = 0
   let found = -1
   for (let at = from; found < 0 && at + wanted.length <= text.length; at++) {
+    if (wild[0] !== 0 && wanted !== '' && text.charCodeAt(at) !== wanted.charCodeAt(0)) {
+      const next = text.indexOf(wanted[0]!, at)
+      steps += SEARCH_STEPS + ((next < 0 ? text.length : next) - at) / NATIVE_CHARS_PER_STEP
+      if (next < 0 || next + wanted.length > text.length) break
+      at = next
+    }
     let same = 0
     for (let nextWild = 0; same < wanted.length; same++) {
       if (nextWild < wild.length && wild[nextWild] === same) nextWild++
@@ -160,4 +166,4 @@ function indexOf(text: string, { text: wanted, wild }: Piece, from: number, cont
 
 const STEPS_AT_ONCE = 10_000
 /** What a search costs before it has compared anything. */
-const SEARCH_STEPS = 10
+const SEARCH_STEPS = 4

@@ -31,6 +31,7 @@ import type { Address } from './request/address.ts'
 import { checkDigestForm, digestBase64, headerChecksum, parseContentMd5 } from './request/checksum.ts'
 import type { Query } from './request/query.ts'
 import { parseVersionId } from './request/version-id.ts'
+import { parseLargeXml, type XmlElement } from './xml/reader.ts'
 
 export interface CallComponents {
   store: ObjectStore
@@ -254,6 +255,10 @@ export class OperationCall implements Call, AskingRequest {
       throw new AnvilError('BadDigest', `The ${checksum.algorithm.toUpperCase()} you specified did not match the calculated checksum.`)
     }
     return (this.document = document)
+  }
+
+  async readXml(options?: ReadDocumentOptions): Promise<XmlElement> {
+    return parseLargeXml(await this.readDocument(options))
   }
 
   lateError(error: unknown): S3Error {

@@ -7,15 +7,17 @@
  * 2. handler.ts finds the bucket and key (request/address.ts) and the operation (router.ts).
  * 3. auth/ finds the caller by the signature.
  * 4. shares.ts refuses callers with more than their share of something that is scarce.
- * 5. call.ts finds the bucket and asks src/main/access whether the caller may do what the operation declares.
- * 6. The operation runs: it parses headers (request/) and documents (xml/) into the types of objects/contract.ts.
+ * 5. call.ts finds the bucket. The operation parses headers (request/) and documents (xml/) into a plan: what it will do.
+ * 6. permissions/ asks src/main/access whether the caller may do all of that. Then the plan runs.
  * 7. handler.ts adds the headers that every answer has, errors too, and http/exchange.ts sends it. errors.ts turns failures into S3's codes.
  *
  * Visitors of websites (ANVIL_WEBSITE_DOMAIN) go another way after step 1: website.ts turns each into anonymous reads.
  *
  * Rules:
  * - A request is at most one operation, and a write with a sub-resource is never the operation without one (router.test.ts).
- * - What Anvil does not support is refused, never ignored (test/e2e/objects/unsupported.ts).
+ * - A request needs the actions that AWS lists for it, and conditions see what it does (test/e2e/permissions.test.ts).
+ * - An input of AWS's model is used, refused, or known to be harmless (test/e2e/request-inputs.test.ts).
+ * - No request holds a thread for long: loops over what a client chooses give it up in between (bench/stalls.ts).
  * - A signature is accepted only for the request that was signed (test/fuzz/targets/signatures.ts).
  * - Who may not list a bucket does not learn which keys exist (test/integration/gateway/buckets.test.ts).
  * - Bodies of objects are never held whole. A sink that is full stops the client (test/integration/gateway/raw.test.ts, forms.test.ts).

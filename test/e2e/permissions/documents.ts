@@ -25,7 +25,8 @@ const replication = (...rules: Tree[]): Tree[] => rules.map((rule) => ({ Replica
   Role: 'role', Rule: { ID: 'id', Status: 'Enabled', Destination: { Bucket: `arn:aws:s3:::${TARGET}`, StorageClass: 'STANDARD_IA' }, ...rule },
 } }))
 const filtered = (Filter: Tree, Status = 'Disabled'): Tree => ({ Priority: '2', DeleteMarkerReplication: { Status }, Filter })
-const acl = [{ ID: canonicalIdOf(2) }, { URI: ALL_USERS }].map((Grantee): Tree =>
+const grantees: Tree[] = [{ ID: canonicalIdOf(2) }, { URI: ALL_USERS }]
+const acl = grantees.map((Grantee): Tree =>
   ({ AccessControlPolicy: { Owner: { ID: canonicalIdOf(1) }, AccessControlList: { Grant: { Grantee, Permission: 'READ' } } } }))
 const tagging = [{ Tagging: { TagSet: { Tag } } }]
 const notification = { NotificationConfiguration: { QueueConfiguration: {

@@ -7,6 +7,7 @@ import { type Answer, emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import type { AclSetting } from '../permissions/intent.ts'
 import { aclOfHeaders, describeAcl, hasAclHeaders, hasAcls, ownerOnly, parseAcl, parseAclHeaders } from '../request/acl.ts'
 import { refuseAcl } from '../request/unsupported.ts'
+import { parseLargeXml } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import { existingObject, versionHeader } from './object-answer.ts'
 import type { Call, Operation } from './operation.ts'
@@ -104,7 +105,7 @@ async function aclDocument(call: Call): Promise<ObjectAcl | null> {
   if (!hasAcls(call.bucket)) refuseAcl(call.headers)
   if (document.length === 0) return null
   if (hasAclHeaders(call.headers)) throw new S3Error('UnexpectedContent', 400, 'This request does not support content')
-  return parseAcl(document)
+  return parseAcl(await parseLargeXml(document))
 }
 
 /** From the headers, or else from the body. */

@@ -1,7 +1,7 @@
 /** GetBucketEncryption, PutBucketEncryption, DeleteBucketEncryption: SSE-S3 or SSE-KMS as the bucket's default, or none. */
 import { invalidArgument, malformedXml, notImplemented, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { child, childText, childTexts, parseXml, type XmlElement } from '../xml/reader.ts'
+import { child, childText, childTexts, type XmlElement } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import type { Operation } from './operation.ts'
 
@@ -26,7 +26,7 @@ export const putBucketEncryption: Operation = {
   name: 'PutBucketEncryption',
   access: 's3:PutEncryptionConfiguration',
   async run(call) {
-    const root = parseXml(await call.readDocument())
+    const root = await call.readXml()
     const rules = root.children.filter((item) => item.name === 'Rule')
     const byDefault = rules.length === 1 ? child(rules[0]!, 'ApplyServerSideEncryptionByDefault') : undefined
     if (root.name !== 'ServerSideEncryptionConfiguration' || byDefault === undefined) throw malformedXml()

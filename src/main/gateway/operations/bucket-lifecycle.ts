@@ -2,12 +2,13 @@
 import { randomUUID } from 'node:crypto'
 import { MAX_KEPT_VERSIONS, MAX_KEY_BYTES, MAX_LIFECYCLE_RULES, MAX_RULE_ID_CHARS } from '../../../shared/limits.ts'
 import { DAY_MS, type LifecycleFilter, type LifecycleRule } from '../../../shared/lifecycle.ts'
+import { mapInSlices } from '../../../shared/map-in-slices.ts'
 import { isoSeconds } from '../dates.ts'
 import { invalidArgument, invalidRequest, malformedXml, notImplemented, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import type { Intent } from '../permissions/intent.ts'
 import { parseTagSet } from '../request/tags.ts'
-import { child, childText, parseXml, type XmlElement } from '../xml/reader.ts'
+import { child, childText, type XmlElement } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import type { Operation } from './operation.ts'
 
@@ -22,7 +23,7 @@ export const putBucketLifecycle: Operation = {
   async plan(call) {
     const { bucket } = call
     if ((call.headers.get(TRANSITION_HEADER) ?? TRANSITION_DEFAULT) !== TRANSITION_DEFAULT) throw notImplemented(TRANSITION_HEADER)
-    const rules = parseRules(parseXml(await call.readDocument()))
+    const rules = await parseRules(await call.readXml())
     // On AWS, all three are one action. A grant gives only those that destroy no more than its holder may delete.
     const also: Intent[] = []
     if (rules.some(({ expiration }) => expiration !== undefined)) also.push({ action: 's3:PutLifecycleExpiration', bucket })
@@ -46,7 +47,7 @@ export const getBucketLifecycle: Operation = {
     if (lifecycle === undefined) {
       throw new S3Error('NoSuchLifecycleConfiguration', 404, 'The lifecycle configuration does not exist', { elements: [['BucketName', bucket.name]] })
     }
-    return xmlAnswer(s3Document('LifecycleConfiguration', lifecycle.map(ruleXml).join('')), [[TRANSITION_HEADER, TRANSITION_DEFAULT]])
+    return xmlAnswer(s3Document('LifecycleConfiguration', (await mapInSlices(lifecycle, ruleXml)).join('')), [[TRANSITION_HEADER, TRANSITION_DEFAULT]])
   },
 }
 
@@ -60,10 +61,10 @@ export const deleteBucketLifecycle: Operation = {
 }
 
 /** @throws S3Error MalformedXML, InvalidArgument, InvalidRequest, NotImplemented */
-function parseRules(root: XmlElement): LifecycleRule[] {
-  const rules = root.children.map(parseRule)
-  if (root.name !== 'LifecycleConfiguration' || rules.length === 0 || rules.length > MAX_LIFECYCLE_RULES) throw malformedXml()
-  const twice = rules.find(({ id }, at) => rules.findIndex((other) => other.id === id) !== at)
+async function parseRules({ name, children }: XmlElement): Promise<LifecycleRule[]> {
+  if (name !== 'LifecycleConfiguration' || children.length === 0 || children.length > MAX_LIFECYCLE_RULES) throw malformedXml()
+  const rules = await mapInSlices(children, parseRule)
+  const twice = [...Map.groupBy(rules, ({ id }) => id).values()].find((same) => same.length > 1)?.[0]
   if (twice !== undefined) throw invalidArgument('Rule ID must be unique. Found same ID for more than one rule', 'ID', twice.id)
   if (new Set(rules.map(({ withoutFilter }) => withoutFilter)).size > 1) {
     throw invalidRequest('Base level prefix cannot be used in Lifecycle V2, prefixes are only supported in the Filter.')

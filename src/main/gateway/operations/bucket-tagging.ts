@@ -2,14 +2,13 @@
 import { S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import { parseTagging, taggingDocument } from '../request/tags.ts'
-import { parseXml } from '../xml/reader.ts'
 import type { Operation } from './operation.ts'
 
 export const putBucketTagging: Operation = {
   name: 'PutBucketTagging',
   access: 's3:PutBucketTagging',
   async run(call) {
-    const tags = parseTagging(parseXml(await call.readDocument()), 'bucket')
+    const tags = parseTagging(await call.readXml(), 'bucket')
     await call.directory.configureBucket(call.bucket.id, 'tagging', JSON.stringify(tags))
     return emptyAnswer(204)
   },

@@ -4,7 +4,7 @@ import type { Bucket } from '../../directory/contract.ts'
 import { invalidArgument, invalidRequest, malformedXml, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import { isHeaderValue } from '../http/headers.ts'
-import { child, childText, parseXml, type XmlElement } from '../xml/reader.ts'
+import { child, childText, type XmlElement } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import type { Operation } from './operation.ts'
 
@@ -15,7 +15,7 @@ export const putBucketWebsite: Operation = {
   name: 'PutBucketWebsite',
   access: 's3:PutBucketWebsite',
   async run(call) {
-    const website = parseWebsite(parseXml(await call.readDocument()))
+    const website = parseWebsite(await call.readXml())
     await call.directory.configureBucket(call.bucket.id, 'website', JSON.stringify(website))
     return emptyAnswer(200)
   },

@@ -11,7 +11,7 @@ import { aclOfHeaders, parseAclHeaders } from '../request/acl.ts'
 import { regionForClients, US_EAST_1 } from '../../../shared/region.ts'
 import { parseTagSet } from '../request/tags.ts'
 import { refuseUnsupported } from '../request/unsupported.ts'
-import { child, childText, parseXml } from '../xml/reader.ts'
+import { child, childText, parseLargeXml } from '../xml/reader.ts'
 import { escapeText, s3Document } from '../xml/writer.ts'
 import { isPrivate } from './acl.ts'
 import type { Call, Operation } from './operation.ts'
@@ -28,7 +28,7 @@ export const createBucket: Operation = {
     }
     refuseUnsupported(headers)
     if ((headers.get('x-amz-bucket-namespace') ?? 'global') !== 'global') throw notImplemented('x-amz-bucket-namespace')
-    const tags = parseConfiguration(await call.readDocument(), region) ?? undefined
+    const tags = (await parseConfiguration(await call.readDocument(), region)) ?? undefined
     const { tenantId } = call.app()
     const owners = { owner: canonicalIdOf(tenantId), bucketOwner: canonicalIdOf(tenantId) }
     const ownership = parseOwnership(call)
@@ -79,9 +79,9 @@ async function mayBeMadeAgain({ directory, store, bucketName, region }: Call, ob
 }
 
 /** The tags of the new bucket. @throws S3Error MalformedXML, IllegalLocationConstraintException, InvalidTag, NotImplemented */
-function parseConfiguration(document: Buffer, region: string): Tags | null {
+async function parseConfiguration(document: Buffer, region: string): Promise<Tags | null> {
   if (document.length === 0) return null
-  const root = parseXml(document)
+  const root = await parseLargeXml(document)
   if (root.name !== 'CreateBucketConfiguration') throw malformedXml()
   if (child(root, 'Bucket') !== undefined || child(root, 'Location') !== undefined) throw notImplemented('directory buckets')
   const location = childText(root, 'LocationConstraint') ?? ''

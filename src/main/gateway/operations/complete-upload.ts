@@ -1,12 +1,13 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_CompleteMultipartUpload.html */
 import { CHECKSUM_ALGORITHMS, CHECKSUMS } from '../../../shared/checksums.ts'
 import { MAX_PARTS } from '../../../shared/limits.ts'
+import { mapInSlices } from '../../../shared/map-in-slices.ts'
 import type { CompleteUploadRequest, PutObjectResult } from '../../objects/contract.ts'
 import { invalidArgument, invalidRequest, malformedXml } from '../errors.ts'
 import { checkDigestForm, checksumElement, headerChecksum, isBase64Of, parseChecksumType } from '../request/checksum.ts'
 import { parseWriteCondition, unquote } from '../request/conditions.ts'
 import { encryptionHeaders } from '../request/encryption.ts'
-import { childText, parseXml, type XmlElement } from '../xml/reader.ts'
+import { childText, type XmlElement } from '../xml/reader.ts'
 import { element, s3Document } from '../xml/writer.ts'
 import { settingsOfUpload, uploadIdOf } from './create-upload.ts'
 import { changeOrigin, replicaOrigin } from './event-origin.ts'
@@ -29,7 +30,7 @@ export const completeUpload: Operation = {
         const uploadId = uploadIdOf(call)
         const checksum = wholeChecksum(call)
         const objectSize = announcedSize(call)
-        const parts = parseParts(await documentOf(call))
+        const parts = await parseParts(await documentOf(call))
         const origin = isReplica ? replicaOrigin(call) : changeOrigin(call)
         const work = call.store.completeUpload({ bucket, key, uploadId, parts, checksum, objectSize, condition, origin })
         return answerWhenDone(call, work.then((result) => completeDocument(call, result)))
@@ -39,15 +40,14 @@ export const completeUpload: Operation = {
 }
 
 /** x-amz-checksum-* is that of the object here, and not of the document. */
-const documentOf = (call: Call): Promise<Buffer> => call.readDocument({ checksumOfDocument: false })
+const documentOf = (call: Call): Promise<XmlElement> => call.readXml({ checksumOfDocument: false })
 
 /** @throws S3Error MalformedXML */
-function parseParts(document: Buffer): CompleteUploadRequest['parts'] {
-  const root = parseXml(document)
+function parseParts(root: XmlElement): Promise<CompleteUploadRequest['parts']> {
   if (root.name !== 'CompleteMultipartUpload') throw malformedXml()
   const parts = root.children.filter((item) => item.name === 'Part')
   if (parts.length === 0 || parts.length > MAX_PARTS) throw malformedXml()
-  return parts.map(parsePart)
+  return mapInSlices(parts, parsePart)
 }
 
 const algorithms = new Map(CHECKSUM_ALGORITHMS.map((algorithm) => [checksumElement(algorithm), algorithm]))

@@ -9,7 +9,7 @@ import type { RequestHead } from '../http/exchange.ts'
 import type { Address } from '../request/address.ts'
 import { decodePath } from '../request/percent.ts'
 import { parseTagSet, tagElements } from '../request/tags.ts'
-import { child, parseXml } from '../xml/reader.ts'
+import { child } from '../xml/reader.ts'
 import { parent, XML_DECLARATION } from '../xml/writer.ts'
 import type { Operation } from './operation.ts'
 
@@ -41,7 +41,7 @@ const operations: Readonly<Record<string, Operation>> = {
     name: 'PutBucketTagging',
     access: 's3:TagResource',
     async run(call) {
-      const root = parseXml(await call.readDocument())
+      const root = await call.readXml()
       const set = child(root, 'Tags')
       if (root.name !== 'TagResourceRequest' || set === undefined) throw malformedXml()
       const added = parseTagSet(set, 'bucket')

@@ -1,6 +1,7 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteObjects.html */
 import type { VersionId } from '../../../shared/ids.ts'
 import { MAX_DELETE_KEYS, MAX_KEY_BYTES } from '../../../shared/limits.ts'
+import { mapInSlices } from '../../../shared/map-in-slices.ts'
 import { TimeSlices } from '../../../shared/time-slices.ts'
 import { accessDenied, invalidRequest, malformedXml, S3Error, toS3Error } from '../errors.ts'
 import { xmlAnswer } from '../http/answer.ts'
@@ -8,7 +9,7 @@ import type { DeleteOutcome, DeleteRequest } from '../../metadata/contract.ts'
 import { actionOn, type Intent } from '../permissions/intent.ts'
 import { sizeAndTime, unquote } from '../request/conditions.ts'
 import { parseVersionId, versionText } from '../request/version-id.ts'
-import { childText, parseXml, type XmlElement } from '../xml/reader.ts'
+import { childText, type XmlElement } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import { changeOrigin } from './event-origin.ts'
 import { bypassesGovernance } from './object-lock.ts'
@@ -28,7 +29,7 @@ export const deleteObjects: Operation = {
   checksAccess: true,
   signed: true,
   async run(call) {
-    const { quiet, wanted } = parseDelete(await call.readDocument({ digestRequired: true }))
+    const { quiet, wanted } = parseDelete(await call.readXml({ digestRequired: true }))
     await refuseForbidden(call, wanted)
     const tried = onePerKey(wanted)
     const results = tried.length === 0
@@ -38,13 +39,13 @@ export const deleteObjects: Operation = {
       const result = results[index]!
       return [nameOf(item), 'error' in result ? call.lateError(result.error) : result]
     }))
-    return xmlAnswer(s3Document('DeleteResult', wanted.map((item) => {
+    return xmlAnswer(s3Document('DeleteResult', (await mapInSlices(wanted, (item) => {
       const outcome = item.refusal ?? outcomes.get(nameOf(item))!
       call.logAccess(call.bucket, { operation: 'BATCH.DELETE.OBJECT', key: item.key, versionId: item.versionId, error: outcome instanceof S3Error ? outcome : null })
       const name = element('Key', item.key) + (item.versionId === '' ? '' : element('VersionId', item.versionId))
       if (outcome instanceof S3Error) return parent('Error', name + element('Code', outcome.code) + element('Message', outcome.message))
       return quiet ? '' : parent('Deleted', name + markerXml(outcome))
-    }).join('')))
+    })).join('')))
   },
 }
 
@@ -82,8 +83,7 @@ function onePerKey(wanted: readonly Wanted[]): Wanted[] {
 }
 
 /** @throws S3Error MalformedXML */
-function parseDelete(document: Buffer): { quiet: boolean; wanted: Wanted[] } {
-  const root = parseXml(document)
+function parseDelete(root: XmlElement): { quiet: boolean; wanted: Wanted[] } {
   if (root.name !== 'Delete') throw malformedXml()
   const objects = root.children.filter((item) => item.name === 'Object')
   if (objects.length === 0 || objects.length > MAX_DELETE_KEYS) throw malformedXml()

@@ -1,6 +1,7 @@
 /** ListObjects and ListObjectsV2: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectsV2.html */
 import type { ListEntry, ListPage } from '../../metadata/contract.ts'
 import { MAX_LIST_KEYS } from '../../../shared/limits.ts'
+import { mapInSlices } from '../../../shared/map-in-slices.ts'
 import { TimeSlices } from '../../../shared/time-slices.ts'
 import { canonicalIdOf } from '../../access/index.ts'
 import { isoSeconds } from '../dates.ts'
@@ -27,7 +28,7 @@ export const listObjects: Operation = {
       (page.truncated && delimiter !== '' && last !== undefined ? element('NextMarker', encode(nameOf(last))) : '') +
       element('MaxKeys', maxKeys) + (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) +
       element('EncodingType', encodingType) + element('IsTruncated', page.truncated) +
-      entriesXml(call, page, encode, true)))
+      await entriesXml(call, page, encode, true)))
   }),
 }
 
@@ -49,7 +50,7 @@ export const listObjectsV2: Operation = {
       element('KeyCount', page.entries.length) + element('MaxKeys', maxKeys) +
       (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) +
       element('EncodingType', encodingType) + element('IsTruncated', page.truncated) +
-      entriesXml(call, page, encode, call.query.get('fetch-owner') === 'true')))
+      await entriesXml(call, page, encode, call.query.get('fetch-owner') === 'true')))
   }),
 }
 
@@ -110,12 +111,12 @@ async function withReadableTags({ bucket, permissions }: Call, entries: readonly
 
 export const nameOf = (entry: ListEntry): string => (entry.kind === 'object' ? entry.key : entry.prefix)
 
-function entriesXml(call: Call, page: ListPage, encode: (text: string) => string, withOwner: boolean): string {
+async function entriesXml(call: Call, page: ListPage, encode: (text: string) => string, withOwner: boolean): Promise<string> {
   const owner = withOwner ? ownerXml(call) : ''
   // One template for each row: with a call for each element, a page took several times as long.
   let contents = ''
   let prefixes = ''
-  for (const entry of page.entries) {
+  await mapInSlices(page.entries, (entry) => {
     if (entry.kind === 'prefix') prefixes += `<CommonPrefixes><Prefix>${escapeText(encode(entry.prefix))}</Prefix></CommonPrefixes>`
     else {
       const { key, modifiedMs, etag, checksum, size, storageClass } = entry
@@ -123,7 +124,7 @@ function entriesXml(call: Call, page: ListPage, encode: (text: string) => string
         checksum === null ? '' : `<ChecksumAlgorithm>${algorithmName(checksum.algorithm)}</ChecksumAlgorithm><ChecksumType>${checksum.type}</ChecksumType>`
       }<Size>${size}</Size>${owner}<StorageClass>${escapeText(storageClass)}</StorageClass></Contents>`
     }
-  }
+  })
   return contents + prefixes
 }
 

@@ -2,6 +2,7 @@
 import { isId128 } from '../../../shared/ids.ts'
 import { MAX_LIST_KEYS } from '../../../shared/limits.ts'
 import type { UploadRecord } from '../../metadata/contract.ts'
+import { mapInSlices } from '../../../shared/map-in-slices.ts'
 import { isoSeconds } from '../dates.ts'
 import { invalidArgument } from '../errors.ts'
 import { xmlAnswer } from '../http/answer.ts'
@@ -32,8 +33,8 @@ export const listUploads: Operation = {
       (page.truncated ? nextMarkers(page.uploads.at(-1), page.prefixes.at(-1), encode) : '') +
       (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) + element('Prefix', encode(prefix)) +
       element('EncodingType', encodingType) + element('MaxUploads', limit) + element('IsTruncated', page.truncated) +
-      page.uploads.map((upload) => uploadXml(call, upload, encode)).join('') +
-      page.prefixes.map((text) => parent('CommonPrefixes', element('Prefix', encode(text)))).join('')))
+      (await mapInSlices(page.uploads, (upload) => uploadXml(call, upload, encode))).join('') +
+      (await mapInSlices(page.prefixes, (text) => parent('CommonPrefixes', element('Prefix', encode(text))))).join('')))
   }),
 }
 

@@ -1,6 +1,7 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectVersions.html */
 import type { VersionEntry, VersionPage } from '../../metadata/contract.ts'
 import { MAX_LIST_KEYS } from '../../../shared/limits.ts'
+import { mapInSlices } from '../../../shared/map-in-slices.ts'
 import { isoSeconds } from '../dates.ts'
 import { invalidArgument } from '../errors.ts'
 import { xmlAnswer } from '../http/answer.ts'
@@ -37,7 +38,7 @@ export const listObjectVersions: Operation = {
       element('Name', call.bucketName) + element('Prefix', encode(prefix)) + element('KeyMarker', encode(keyMarker)) +
       element('VersionIdMarker', versionMarker) + next + element('MaxKeys', limit) +
       (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) + element('EncodingType', encodingType) +
-      element('IsTruncated', page.truncated) + page.entries.map((entry) => entryXml(entry, encode, owner)).join('')))
+      element('IsTruncated', page.truncated) + (await mapInSlices(page.entries, (entry) => entryXml(entry, encode, owner))).join('')))
   }),
 }
 

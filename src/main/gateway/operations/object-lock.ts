@@ -7,7 +7,7 @@ import { invalidArgument, invalidRequest, malformedXml, S3Error } from '../error
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import type { Intent } from '../permissions/intent.ts'
 import { refuseEventHold, retainUntil } from '../request/object-lock.ts'
-import { child, childText, parseXml, type XmlElement } from '../xml/reader.ts'
+import { child, childText, type XmlElement } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import { existingObject, hidingMissing } from './object-answer.ts'
 import type { Call, Operation } from './operation.ts'
@@ -32,7 +32,7 @@ export const putObjectLockConfiguration: Operation = {
   name: 'PutObjectLockConfiguration',
   access: 's3:PutBucketObjectLockConfiguration',
   async run(call) {
-    const root = parseXml(await call.readDocument({ digestRequired: true }))
+    const root = await call.readXml({ digestRequired: true })
     if (root.name !== 'ObjectLockConfiguration' || childText(root, 'ObjectLockEnabled') !== 'Enabled') throw malformedXml()
     const rule = child(root, 'Rule')
     await call.store.setObjectLock(call.bucket, rule === undefined ? null : defaultRetention(rule))
@@ -76,7 +76,7 @@ export const putObjectRetention: Operation = {
   access: 's3:PutObjectRetention',
   versionAccess: 's3:PutObjectRetention',
   async plan(call) {
-    const root = parseXml(await call.readDocument({ digestRequired: true }))
+    const root = await call.readXml({ digestRequired: true })
     if (root.name !== 'Retention') throw malformedXml()
     const retention = retentionOf(root, call.now())
     return {
@@ -118,7 +118,7 @@ export const putObjectLegalHold: Operation = {
   access: 's3:PutObjectLegalHold',
   versionAccess: 's3:PutObjectLegalHold',
   async plan(call) {
-    const root = parseXml(await call.readDocument({ digestRequired: true }))
+    const root = await call.readXml({ digestRequired: true })
     const status = childText(root, 'Status')
     if (root.name !== 'LegalHold' || (status !== 'ON' && status !== 'OFF')) throw malformedXml()
     const legalHold = status === 'ON'

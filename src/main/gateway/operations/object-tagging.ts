@@ -1,7 +1,6 @@
 /** PutObjectTagging, GetObjectTagging, DeleteObjectTagging. */
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import { parseTagging, taggingDocument } from '../request/tags.ts'
-import { parseXml } from '../xml/reader.ts'
 import { existingObject, hidingMissing, versionHeader } from './object-answer.ts'
 import type { Operation } from './operation.ts'
 
@@ -11,7 +10,7 @@ export const putObjectTagging: Operation = {
   versionAccess: 's3:PutObjectVersionTagging',
   async plan(call) {
     const { bucket, key } = call
-    const tags = parseTagging(parseXml(await call.readDocument()), 'object')
+    const tags = parseTagging(await call.readXml(), 'object')
     return {
       does: { tags },
       run: async () => emptyAnswer(200, versionHeader(bucket, await call.store.setObjectTags(call, tags).catch(hidingMissing(call, bucket, key)))),

@@ -1,7 +1,7 @@
 /** PutBucketOwnershipControls, GetBucketOwnershipControls, DeleteBucketOwnershipControls. */
 import { malformedXml } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { child, childText, parseXml } from '../xml/reader.ts'
+import { child, childText } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import type { Operation } from './operation.ts'
 
@@ -9,7 +9,7 @@ export const putBucketOwnershipControls: Operation = {
   name: 'PutBucketOwnershipControls',
   access: 's3:PutBucketOwnershipControls',
   async run(call) {
-    const root = parseXml(await call.readDocument())
+    const root = await call.readXml()
     const rule = child(root, 'Rule')
     const ownership = rule === undefined ? undefined : childText(rule, 'ObjectOwnership')
     if (root.name !== 'OwnershipControls' || ownership === undefined) throw malformedXml()

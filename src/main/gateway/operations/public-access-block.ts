@@ -1,7 +1,7 @@
 /** PutPublicAccessBlock, GetPublicAccessBlock, DeletePublicAccessBlock. */
 import { malformedXml, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { childText, parseXml, type XmlElement } from '../xml/reader.ts'
+import { childText, type XmlElement } from '../xml/reader.ts'
 import { element, s3Document } from '../xml/writer.ts'
 import type { Operation } from './operation.ts'
 
@@ -9,7 +9,7 @@ export const putPublicAccessBlock: Operation = {
   name: 'PutPublicAccessBlock',
   access: 's3:PutBucketPublicAccessBlock',
   async run(call) {
-    const root = parseXml(await call.readDocument())
+    const root = await call.readXml()
     if (root.name !== 'PublicAccessBlockConfiguration') throw malformedXml()
     const flags = {
       blockPublicAcls: flag(root, 'BlockPublicAcls'),

@@ -1,7 +1,7 @@
 /** PutBucketRequestPayment and GetBucketRequestPayment. call.ts refuses requests without the consent that the bucket asks for. */
 import { malformedXml } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { childText, parseXml } from '../xml/reader.ts'
+import { childText } from '../xml/reader.ts'
 import { element, s3Document } from '../xml/writer.ts'
 import type { Operation } from './operation.ts'
 
@@ -9,7 +9,7 @@ export const putBucketRequestPayment: Operation = {
   name: 'PutBucketRequestPayment',
   access: 's3:PutBucketRequestPayment',
   async run(call) {
-    const root = parseXml(await call.readDocument())
+    const root = await call.readXml()
     const payer = childText(root, 'Payer')
     if (root.name !== 'RequestPaymentConfiguration' || (payer !== 'Requester' && payer !== 'BucketOwner')) throw malformedXml()
     await call.directory.configureBucket(call.bucket.id, 'requestPayment', payer === 'Requester' ? payer : null)

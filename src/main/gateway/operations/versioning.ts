@@ -1,7 +1,7 @@
 /** GetBucketVersioning and PutBucketVersioning. Versioning can be suspended, but never ended. */
 import { malformedXml, notImplemented, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { childText, parseXml } from '../xml/reader.ts'
+import { childText } from '../xml/reader.ts'
 import { element, s3Document } from '../xml/writer.ts'
 import type { Operation } from './operation.ts'
 
@@ -19,7 +19,7 @@ export const putBucketVersioning: Operation = {
   access: 's3:PutBucketVersioning',
   partly: 'without MFA delete',
   async run(call) {
-    const root = parseXml(await call.readDocument())
+    const root = await call.readXml()
     if (root.name !== 'VersioningConfiguration') throw malformedXml()
     const [status, mfaDelete] = [childText(root, 'Status'), childText(root, 'MfaDelete')]
     if (mfaDelete === 'Enabled') throw notImplemented('MfaDelete')

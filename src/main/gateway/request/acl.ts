@@ -6,7 +6,7 @@ import type { Bucket } from '../../directory/contract.ts'
 import { invalidArgument, invalidRequest, S3Error } from '../errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
 import type { AclSetting } from '../permissions/intent.ts'
-import { child, childText, parseXml, type XmlElement } from '../xml/reader.ts'
+import { child, childText, type XmlElement } from '../xml/reader.ts'
 
 const GROUPS = [ALL_USERS, AUTHENTICATED_USERS, 'http://acs.amazonaws.com/groups/s3/LogDelivery']
 const PERMISSIONS: readonly AclPermission[] = ['FULL_CONTROL', 'READ', 'WRITE', 'READ_ACP', 'WRITE_ACP']
@@ -84,8 +84,7 @@ function granteesOf(headers: RequestHeaders, name: string): string[] {
 }
 
 /** Of an AccessControlPolicy. @throws S3Error MalformedACLError, InvalidArgument */
-export function parseAcl(document: Buffer): ObjectAcl {
-  const root = parseXml(document)
+export function parseAcl(root: XmlElement): ObjectAcl {
   const [named, list] = [child(root, 'Owner'), child(root, 'AccessControlList')]
   if (root.name !== 'AccessControlPolicy' || named === undefined || list === undefined || list.children.length > MAX_ACL_GRANTS) throw malformedAcl()
   const grants = list.children.map((one) => {

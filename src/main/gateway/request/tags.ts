@@ -35,13 +35,15 @@ export function parseTagging(root: XmlElement, of: 'bucket' | 'object'): Tags {
 
 /** Those of an element whose children are `<Tag>`s. @throws S3Error MalformedXML, InvalidTag */
 export function parseTagSet(set: XmlElement, of: 'bucket' | 'object'): Tags {
-  const tags = set.children.map((tag): [string, string] => {
+  const most = of === 'bucket' ? MAX_TAGS_OF_BUCKET : MAX_TAGS_OF_OBJECT
+  // One more than allowed is enough to refuse them.
+  const tags = set.children.slice(0, most + 1).map((tag): [string, string] => {
     const [key, value] = [childText(tag, 'Key', true), childText(tag, 'Value', true)]
     if (tag.name !== 'Tag' || key === undefined || value === undefined) throw malformedXml()
     return [key, value]
   })
   if (hasDuplicates(tags)) throw invalidTag('Cannot provide multiple Tags with the same key')
-  return checked(tags, of === 'bucket' ? MAX_TAGS_OF_BUCKET : MAX_TAGS_OF_OBJECT)
+  return checked(tags, most)
 }
 
 export const taggingDocument = (tags: Tags): string => s3Document('Tagging', parent('TagSet', tagElements(tags)))

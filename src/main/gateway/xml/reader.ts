@@ -4,6 +4,7 @@
  * reach outside. Namespaces are read and dropped, as S3 takes requests with and without its own.
  */
 import { MAX_XML_ATTRIBUTES, MAX_XML_BODY_BYTES, MAX_XML_DEPTH, MAX_XML_ELEMENTS } from '../../../shared/limits.ts'
+import { TimeSlices } from '../../../shared/time-slices.ts'
 import { malformedXml } from '../errors.ts'
 
 export interface XmlElement {
@@ -19,8 +20,31 @@ const nameForm = /[A-Za-z_][A-Za-z0-9_.-]*(?::[A-Za-z_][A-Za-z0-9_.-]*)?/y
 const attributeForm = /\s+([A-Za-z_][A-Za-z0-9_.:-]*)\s*=\s*(?:"([^<"]*)"|'([^<']*)')/y
 const spaceForm = /\s*/y
 
-/** The root element. @throws S3Error MalformedXML */
+/** How much of a document is read between two chances to pause. It takes a few ms at most. */
+const PIECE_CHARS = 8192
+
+/** The root element of a document that is known to be small, or that no client has written. @throws S3Error MalformedXML */
 export function parseXml(bytes: Uint8Array): XmlElement {
+  const reading = read(bytes)
+  for (;;) {
+    const { done, value } = reading.next()
+    if (done === true) return value
+  }
+}
+
+/** The same for a document of any size. Other requests get the thread in between. @throws S3Error MalformedXML */
+export async function parseLargeXml(bytes: Uint8Array): Promise<XmlElement> {
+  const reading = read(bytes)
+  for (const slices = new TimeSlices(); ; await slices.pause()) {
+    const { done, value } = reading.next()
+    if (done === true) return value
+  }
+}
+
+/** Yields after each piece of its work. */
+type Reading<Result> = Generator<void, Result>
+
+function* read(bytes: Uint8Array): Reading<XmlElement> {
   if (bytes.length > MAX_XML_BODY_BYTES) throw malformedXml()
   let text: string
   try {
@@ -28,12 +52,31 @@ export function parseXml(bytes: Uint8Array): XmlElement {
   } catch {
     throw malformedXml()
   }
-  // XML 1.0 §2.11: line ends are one line feed.
-  return new Reader(text.replaceAll('\r\n', '\n').replaceAll('\r', '\n')).document()
+  return yield* new Reader(text.includes('\r') ? yield* withLineFeeds(text) : text).document()
+}
+
+/** XML 1.0 §2.11: line ends are one line feed. */
+function* withLineFeeds(text: string): Reading<string> {
+  const pieces: string[] = []
+  for (let at = 0; at < text.length;) {
+    const end = at + PIECE_CHARS + (text.startsWith('\r\n', at + PIECE_CHARS - 1) ? 1 : 0)
+    // Not `replace`: its result is a tree of small strings, and joining all of those at the end would hold the thread.
+    pieces.push(text.slice(at, end).split(/\r\n?/).join('\n'))
+    at = end
+    yield
+  }
+  return pieces.join('')
+}
+
+/** An element whose end tag is still to come. */
+interface Open {
+  element: XmlElement
+  qualified: string
 }
 
 class Reader {
   readonly #text: string
+  readonly #open: Open[] = []
   #at = 0
   #elements = 0
 
@@ -41,26 +84,31 @@ class Reader {
     this.#text = text
   }
 
-  document(): XmlElement {
+  *document(): Reading<XmlElement> {
     if (this.#text.startsWith('<?xml') && /\s/.test(this.#text[5] ?? '')) this.#skipPast('?>')
-    this.#misc()
-    const root = this.#element(1)
-    this.#misc()
+    yield* this.#misc()
+    const root = this.#startTag()
+    while (this.#open.length > 0) {
+      const end = this.#at + PIECE_CHARS
+      while (this.#open.length > 0 && this.#at < end) this.#content(this.#open.at(-1)!)
+      yield
+    }
+    yield* this.#misc()
     if (this.#at !== this.#text.length) throw malformedXml()
     return root
   }
 
   /** White space and comments outside the root. */
-  #misc(): void {
-    for (;;) {
+  *#misc(): Reading<void> {
+    for (;; yield) {
       this.#match(spaceForm)
       if (!this.#text.startsWith('<!--', this.#at)) return
       this.#comment()
     }
   }
 
-  #element(depth: number): XmlElement {
-    if (depth > MAX_XML_DEPTH || ++this.#elements > MAX_XML_ELEMENTS) throw malformedXml()
+  #startTag(): XmlElement {
+    if (this.#open.length >= MAX_XML_DEPTH || ++this.#elements > MAX_XML_ELEMENTS) throw malformedXml()
     this.#expect('<')
     const qualified = this.#match(nameForm) ?? fail()
     const seen = new Set<string>()
@@ -72,33 +120,38 @@ class Reader {
     const element: XmlElement = { name: qualified.slice(qualified.indexOf(':') + 1), children: [], text: '' }
     if (this.#accept('/>')) return element
     this.#expect('>')
-    this.#content(element, depth)
-    if (this.#match(nameForm) !== qualified) throw malformedXml()
-    this.#match(spaceForm)
-    this.#expect('>')
+    this.#open.push({ element, qualified })
     return element
   }
 
-  /** Up to and including the `</` of the end tag. */
-  #content(element: XmlElement, depth: number): void {
-    for (;;) {
-      const next = this.#text.indexOf('<', this.#at)
-      if (next === -1) throw malformedXml()
-      if (next > this.#at) {
-        element.text += unescapeText(this.#text.slice(this.#at, next))
-        this.#at = next
-      }
-      if (this.#accept('</')) return
-      if (this.#text.startsWith('<!--', next)) {
-        this.#comment()
-      } else if (this.#accept('<![CDATA[')) {
-        const start = this.#at
-        this.#skipPast(']]>')
-        element.text += checked(this.#text.slice(start, this.#at - 3))
-      } else {
-        element.children.push(this.#element(depth + 1))
-      }
+  /** Reads the next thing in the element: some text, a comment, a CDATA section, or a tag. */
+  #content({ element, qualified }: Open): void {
+    if (this.#text[this.#at] !== '<') {
+      element.text += unescapeText(this.#someText())
+    } else if (this.#accept('</')) {
+      if (this.#match(nameForm) !== qualified) throw malformedXml()
+      this.#match(spaceForm)
+      this.#expect('>')
+      this.#open.pop()
+    } else if (this.#text.startsWith('<!--', this.#at)) {
+      this.#comment()
+    } else if (this.#accept('<![CDATA[')) {
+      const start = this.#at
+      this.#skipPast(']]>')
+      element.text += checked(this.#text.slice(start, this.#at - 3))
+    } else {
+      element.children.push(this.#startTag())
     }
+  }
+
+  /** The text up to the next tag. A long one is cut before a reference, because only references take time. */
+  #someText(): string {
+    const start = this.#at
+    const tag = this.#text.indexOf('<', start)
+    if (tag === -1) throw malformedXml()
+    const reference = tag - start > PIECE_CHARS ? this.#text.slice(0, tag).indexOf('&', start + PIECE_CHARS) : -1
+    this.#at = reference === -1 ? tag : reference
+    return this.#text.slice(start, this.#at)
   }
 
   #comment(): void {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { S3Error } from '../errors.ts'
-import { childText, parseXml } from './reader.ts'
+import { childText, parseLargeXml, parseXml } from './reader.ts'
 import { element, escapeText, s3Document, urlEncode } from './writer.ts'
 
 const read = (text: string) => parseXml(Buffer.from(text))
@@ -56,4 +56,12 @@ test('what is written is read back, whatever it is', () => {
 test('text that XML cannot hold is a reference; url encoding keeps slashes', () => {
   assert.equal(escapeText('a\u0001<&>"\r\n'), 'a&#x1;&lt;&amp;&gt;&quot;&#xd;\n')
   assert.equal(urlEncode("a/b c+ü'\u0001"), 'a/b%20c%2B%C3%BC%27%01')
+})
+
+test('a large document reads the same wherever its pieces end', async () => {
+  for (let shift = 0; shift < 12; shift++) {
+    const document = Buffer.from(`<a>${'b'.repeat(shift)}${'&amp;\r\n&#65;\r'.repeat(3000)}<c>d</c></a>`)
+    const expected = { name: 'a', text: 'b'.repeat(shift) + '&\nA\n'.repeat(3000), children: [{ name: 'c', text: 'd', children: [] }] }
+    assert.deepEqual([parseXml(document), await parseLargeXml(document)], [expected, expected])
+  }
 })
