@@ -146,7 +146,8 @@ async function withCheckedTarget(call: Call, inventory: InventoryConfiguration):
     `${time}Z/manifest.json`, `${time}Z/manifest.checksum`,
   ].map((name) => `${inventoryFolder(source, inventory)}/${name}`)
   const verdicts = keys.map((key) => deliveryVerdict({ service: 's3.amazonaws.com', source, target, key }))
-  const mayWrite = target.tenantId === source.tenantId && keys.every((key) => call.allows('s3:PutObject', target, key))
+  const mayWrite = target.tenantId === source.tenantId
+    && keys.every((key) => call.permissions.allows({ action: 's3:PutObject', bucket: target, key }))
   if (!verdicts.every((verdict) => verdict === 'allow' || (verdict !== 'deny' && mayWrite))) {
     throw invalidDestination('You must be allowed to write to the destination bucket with this prefix, or its policy must allow s3.amazonaws.com to do it.')
   }

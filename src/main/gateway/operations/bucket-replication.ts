@@ -76,12 +76,13 @@ function checkUnique(rules: readonly ReplicationRule[]): void {
  * be allowed to read what the rules send: the destination may be a bucket that the caller can read.
  * @throws S3Error AccessDenied
  */
-async function checkReadable(call: Call, rules: readonly ReplicationRule[]): Promise<void> {
+async function checkReadable({ bucket, permissions }: Call, rules: readonly ReplicationRule[]): Promise<void> {
   const breath = new Breath()
   for (const prefix of new Set(rules.filter(({ enabled }) => enabled).map(({ filter }) => filter.prefix ?? ''))) {
     // Only a permission for all keys with this prefix fits a key that nobody can guess.
     const key = `${prefix}${randomUUID()}`
-    if (!READS.some((action) => call.allows(action, call.bucket, key))) throw accessDenied()
+    const mayRead = READS.some((action) => permissions.allows({ action, bucket, key }))
+    if (!mayRead || permissions.denies({ action: 's3:GetObject', bucket, key })) throw accessDenied()
     await breath.take()
   }
 }

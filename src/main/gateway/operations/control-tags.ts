@@ -9,7 +9,7 @@ import type { RequestHead } from '../http/exchange.ts'
 import type { Address } from '../request/address.ts'
 import { decodePath } from '../request/percent.ts'
 import { parseTagSet, tagElements } from '../request/tags.ts'
-import { child, parseXml } from '../xml/reader.ts'
+import { child } from '../xml/reader.ts'
 import { parent, XML_DECLARATION } from '../xml/writer.ts'
 import type { Operation } from './operation.ts'
 
@@ -31,7 +31,7 @@ const operations: Readonly<Record<string, Operation>> = {
   /** ListTagsForResource */
   GET: {
     name: 'GetBucketTagging',
-    access: 's3:GetBucketTagging',
+    access: 's3:ListTagsForResource',
     run: ({ bucket }) => Promise.resolve(xmlAnswer(
       `${XML_DECLARATION}<ListTagsForResourceResult xmlns="http://awss3control.amazonaws.com/doc/2018-08-20/">${parent('Tags', tagElements(bucket.configuration.tagging ?? {}))}</ListTagsForResourceResult>`,
     )),
@@ -39,9 +39,9 @@ const operations: Readonly<Record<string, Operation>> = {
   /** TagResource: adds tags, and replaces those with the same names. */
   POST: {
     name: 'PutBucketTagging',
-    access: 's3:PutBucketTagging',
+    access: 's3:TagResource',
     async run(call) {
-      const root = parseXml(await call.readDocument())
+      const root = await call.readXml()
       const set = child(root, 'Tags')
       if (root.name !== 'TagResourceRequest' || set === undefined) throw malformedXml()
       const added = parseTagSet(set, 'bucket')
@@ -56,7 +56,7 @@ const operations: Readonly<Record<string, Operation>> = {
   /** UntagResource */
   DELETE: {
     name: 'DeleteBucketTagging',
-    access: 's3:PutBucketTagging',
+    access: 's3:UntagResource',
     async run(call) {
       const removed = call.query.entries.flatMap(([name, value]) => (name === 'tagKeys' ? [value] : []))
       await call.directory.configureBucket(call.bucket.id, 'tagging', ({ configuration }) => {

@@ -2,19 +2,20 @@
 import { isId128 } from '../../../shared/ids.ts'
 import { MAX_LIST_KEYS } from '../../../shared/limits.ts'
 import type { UploadRecord } from '../../metadata/contract.ts'
+import { mapInSlices } from '../../../shared/map-in-slices.ts'
 import { isoSeconds } from '../dates.ts'
 import { invalidArgument } from '../errors.ts'
 import { xmlAnswer } from '../http/answer.ts'
 import { algorithmName } from '../request/checksum.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import { listEncoding } from './list-encoding.ts'
-import { ownerXml } from './list-objects.ts'
+import { ownerXml, planListing } from './list-objects.ts'
 import type { Call, Operation } from './operation.ts'
 
 export const listUploads: Operation = {
   name: 'ListMultipartUploads',
   access: 's3:ListBucketMultipartUploads',
-  async run(call) {
+  plan: planListing(null, async (call) => {
     const { query, bucket } = call
     const prefix = query.get('prefix') ?? ''
     const delimiter = query.get('delimiter') ?? ''
@@ -32,9 +33,9 @@ export const listUploads: Operation = {
       (page.truncated ? nextMarkers(page.uploads.at(-1), page.prefixes.at(-1), encode) : '') +
       (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) + element('Prefix', encode(prefix)) +
       element('EncodingType', encodingType) + element('MaxUploads', limit) + element('IsTruncated', page.truncated) +
-      page.uploads.map((upload) => uploadXml(call, upload, encode)).join('') +
-      page.prefixes.map((text) => parent('CommonPrefixes', element('Prefix', encode(text)))).join('')))
-  },
+      (await mapInSlices(page.uploads, (upload) => uploadXml(call, upload, encode))).join('') +
+      (await mapInSlices(page.prefixes, (text) => parent('CommonPrefixes', element('Prefix', encode(text))))).join('')))
+  }),
 }
 
 /** The later one of the last upload and the last prefix, in the order of keys (bytes of UTF-8). */

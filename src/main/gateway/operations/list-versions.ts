@@ -1,6 +1,7 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectVersions.html */
 import type { VersionEntry, VersionPage } from '../../metadata/contract.ts'
 import { MAX_LIST_KEYS } from '../../../shared/limits.ts'
+import { mapInSlices } from '../../../shared/map-in-slices.ts'
 import { isoSeconds } from '../dates.ts'
 import { invalidArgument } from '../errors.ts'
 import { xmlAnswer } from '../http/answer.ts'
@@ -8,14 +9,14 @@ import { algorithmName } from '../request/checksum.ts'
 import { parseVersionId, versionText } from '../request/version-id.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import { listEncoding } from './list-encoding.ts'
-import { ownerXml } from './list-objects.ts'
+import { ownerXml, planListing } from './list-objects.ts'
 import { quoted } from './object-answer.ts'
 import type { Operation } from './operation.ts'
 
 export const listObjectVersions: Operation = {
   name: 'ListObjectVersions',
   access: 's3:ListBucketVersions',
-  async run(call) {
+  plan: planListing('max-keys', async (call) => {
     const { query, bucket } = call
     const prefix = query.get('prefix') ?? ''
     const delimiter = query.get('delimiter') ?? ''
@@ -37,8 +38,8 @@ export const listObjectVersions: Operation = {
       element('Name', call.bucketName) + element('Prefix', encode(prefix)) + element('KeyMarker', encode(keyMarker)) +
       element('VersionIdMarker', versionMarker) + next + element('MaxKeys', limit) +
       (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) + element('EncodingType', encodingType) +
-      element('IsTruncated', page.truncated) + page.entries.map((entry) => entryXml(entry, encode, owner)).join('')))
-  },
+      element('IsTruncated', page.truncated) + (await mapInSlices(page.entries, (entry) => entryXml(entry, encode, owner))).join('')))
+  }),
 }
 
 function entryXml(entry: VersionEntry, encode: (text: string) => string, owner: string): string {
