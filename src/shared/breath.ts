@@ -7,7 +7,10 @@ export class Breath {
   #beganMs = performance.now()
   #turn: Promise<void> | null = null
 
-  /** Call it often. It waits for the next turn of the event loop if this one has taken long. Several loops may share one. */
+  /**
+   * Call it often. It waits for the next turn of the event loop if this one has taken long. Several loops may share
+   * one.
+   */
   async take(): Promise<void> {
     while (performance.now() - this.#beganMs >= LONGEST_MS) {
       await (this.#turn ??= turn().then(() => {

@@ -1,4 +1,7 @@
-/** The max-min fair share: the most that each holder may have if all together may have `capacity`. Infinity if they have less than that. */
+/**
+ * The max-min fair share: the most that each holder may have if all together may have `capacity`. Infinity if they have
+ * less than that.
+ */
 export function fairLevel(held: Iterable<number>, capacity: number): number {
   const ascending = Float64Array.from(held).sort()
   let left = capacity

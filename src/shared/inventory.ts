@@ -15,7 +15,10 @@ export interface InventoryTarget {
   account?: string
   /** The tenant that had the bucket when the inventory was set up. Earlier versions did not note it. */
   owner?: number
-  /** Only without `owner`: the inventory was set up at this time, or earlier. @default when the bucket's inventories were changed last */
+  /**
+   * Only without `owner`: the inventory was set up at this time, or earlier.
+   * @default when the bucket's inventories were changed last
+   */
   chosenMs?: number | undefined
   /** Whoever has set it up could not write to the bucket, so only the bucket's policy allows the inventory. */
   byPolicy?: true

@@ -254,7 +254,10 @@ export interface BlobSource {
 export interface ReadOpen extends BlobSource {
   offset: number
   length: number
-  /** The read continues a request that is under way. Without free memory, `readReady` waits instead of `openRead` throwing SlowDown. */
+  /**
+   * The read continues a request that is under way. Without free memory, `readReady` waits instead of `openRead`
+   * throwing SlowDown.
+   */
   admitted?: boolean
 }
 

@@ -12,7 +12,10 @@ export interface NotificationTarget {
 const FIRST_TENANT = 'default'
 
 /** Whether a bucket may send its events to the target. Where there is only one tenant, the first tenant is that one. */
-export function mayNotify({ tenants }: NotificationTarget, { tenant }: { tenant?: { name: string; isOnly: boolean } }): boolean {
+export function mayNotify(
+  { tenants }: NotificationTarget,
+  { tenant }: { tenant?: { name: string; isOnly: boolean } },
+): boolean {
   if (tenant === undefined) return false
   if (tenants === undefined) return tenant.name === FIRST_TENANT || tenant.isOnly
   return tenants.includes('*') || tenants.includes(tenant.name)

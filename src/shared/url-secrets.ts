@@ -1,4 +1,6 @@
-/** Removes the secrets of signed URLs from texts that are logged. Others can read a log while the URL is still valid. */
+/**
+ * Removes the secrets of signed URLs from texts that are logged. Others can read a log while the URL is still valid.
+ */
 
 /** A pattern for a text whose characters may be percent-encoded, also twice, as in a URL within a URL. */
 function encodable(text: string): string {
@@ -8,10 +10,14 @@ function encodable(text: string): string {
   })
 }
 
-/** How the names of secret parameters end: signatures, session tokens, and the keys of SSE-C, also of a copy's source. */
+/**
+ * How the names of secret parameters end: signatures, session tokens, and the keys of SSE-C, also of a copy's source.
+ */
 const ENDINGS = ['-amz-signature', '-security-token', '-customer-key', '?signature', '&signature', ';signature']
 const SECRET = new RegExp(`((?:${ENDINGS.map(encodable).join('|')})${encodable('=')})[^&]*`, 'gi')
 
-/** Finds them anywhere in the text: a client that encodes a URL once too often sends its query as a part of the path. */
+/**
+ * Finds them anywhere in the text: a client that encodes a URL once too often sends its query as a part of the path.
+ */
 export const withoutUrlSecrets = (text: string): string =>
   (/[=%]/.test(text) ? text.replace(SECRET, '$1REDACTED') : text)

@@ -1,4 +1,7 @@
-/** A client that is alone is slowed down, not refused, and the node stays within its memory (rules `exact-pause` and `lone-clients`). */
+/**
+ * A client that is alone is slowed down, not refused, and the node stays within its memory (rules `exact-pause` and
+ * `lone-clients`).
+ */
 import assert from 'node:assert/strict'
 import { Agent } from 'node:http'
 import { after, before, it } from 'node:test'
@@ -61,7 +64,9 @@ it(`${AT_ONCE} uploads, parts, copies and downloads at a time are all served`, a
       : s3.send(new CopyObjectCommand({ Bucket: 'copies', Key: `k${PartNumber}`, CopySource }))
   })
   await allAtOnce(async (number) => {
-    const answer = await s3.send(new GetObjectCommand({ Bucket: number % 2 === 0 ? Bucket : 'copies', Key: `k${number}` }))
+    const answer = await s3.send(
+      new GetObjectCommand({ Bucket: number % 2 === 0 ? Bucket : 'copies', Key: `k${number}` }),
+    )
     assert.ok(Body.equals(await answer.Body!.transformToByteArray()))
   })
 })

@@ -1,8 +1,9 @@
 //! Makes uWebSockets.js obey a pause.
 //!
-//! When a `recv` fills its buffer of 512 KiB, uWebSockets.js reads from the same socket again at once, also if the socket
-//! was paused meanwhile. With a fast client, that goes on to the end of the body: all of it comes into memory, and the
-//! thread serves nobody else. The library has no option for this, and it does not tell which descriptor a request has.
+//! When a `recv` fills its buffer of 512 KiB, uWebSockets.js reads from the same socket again at once, also if the
+//! socket was paused meanwhile. With a fast client, that goes on to the end of the body: all of it comes into memory,
+//! and the thread serves nobody else. The library has no option for this, and it does not tell which descriptor a
+//! request has.
 //!
 //! So its calls of `recv` go to [`short_recv`], which never fills the buffer. Only the library's own table of imported
 //! functions is changed. The rest of the process calls the C library as before.
@@ -84,7 +85,8 @@ unsafe extern "C" fn find_in_uws(
     1
 }
 
-/// Where a library keeps the address of a function that it imports. `None` if it has no such place, or may not write to it.
+/// Where a library keeps the address of a function that it imports. `None` if it has no such place, or may not write to
+/// it.
 ///
 /// # Safety
 /// `library` must describe a loaded library.

@@ -232,8 +232,8 @@ impl Engine {
         Ok(self.reads.add(Read::open(&self.context, options, false)?))
     }
 
-    /// For the next part of a download, and the source of a copy. Never refused for lack of memory: the copies that hold all
-    /// of it could not go on otherwise.
+    /// For the next part of a download, and the source of a copy. Never refused for lack of memory: the copies that
+    /// hold all of it could not go on otherwise.
     pub fn open_admitted_read(&self, options: ReadOptions) -> Result<u64> {
         Ok(self.reads.add(Read::open(&self.context, options, true)?))
     }

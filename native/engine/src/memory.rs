@@ -16,7 +16,8 @@ use std::time::Duration;
 /// Shortest and longest pause between two attempts to reserve memory.
 const RETRY_PAUSE: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(50));
 
-/// One read from a client's socket takes this fraction (1/512) of the free memory, so that hundreds of clients can begin at once.
+/// One read from a client's socket takes this fraction (1/512) of the free memory, so that hundreds of clients can
+/// begin at once.
 const SOCKET_READ_SHARE: u64 = 512;
 /// The upper end is less than the buffer of uWebSockets.js, which ignores a pause after a read that has filled it.
 const SOCKET_READ_BYTES: (u64, u64) = (8 << 10, 448 << 10);
@@ -68,7 +69,8 @@ impl Budget {
         self.ceiling(level).saturating_sub(self.used())
     }
 
-    /// The most to read from a client's socket at a time. What was read cannot be refused, so reads shrink with the free memory.
+    /// The most to read from a client's socket at a time. What was read cannot be refused, so reads shrink with the
+    /// free memory.
     pub fn socket_read_bytes(&self) -> usize {
         let (least, most) = SOCKET_READ_BYTES;
         (self.free(Level::Admission) / SOCKET_READ_SHARE).clamp(least, most) as usize

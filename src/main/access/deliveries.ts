@@ -37,12 +37,20 @@ export function deliveryVerdict({ service, source, target, key }: Delivery): Ver
 /** Inside a tenant, the policy need not allow a delivery if whoever has set it up could write there. It can still deny it. */
 export function mayDeliver(delivery: Delivery): boolean {
   const verdict = deliveryVerdict(delivery)
-  return verdict === 'allow' || (verdict !== 'deny' && delivery.byPolicy !== true && delivery.source.tenantId === delivery.target.tenantId)
+  return (
+    verdict === 'allow' ||
+    (verdict !== 'deny' && delivery.byPolicy !== true && delivery.source.tenantId === delivery.target.tenantId)
+  )
 }
 
-/** Anybody can take the name of a deleted bucket. Says whether the bucket that has the name now belongs to the tenant that was meant. */
+/**
+ * Anybody can take the name of a deleted bucket. Says whether the bucket that has the name now belongs to the tenant
+ * that was meant.
+ */
 export function isChosenTarget(
-  { account = '', owner, chosenMs = 0 }: InventoryTarget, source: { tenantId: number }, target: { tenantId: number; createdMs: number },
+  { account = '', owner, chosenMs = 0 }: InventoryTarget,
+  source: { tenantId: number },
+  target: { tenantId: number; createdMs: number },
 ): boolean {
   const { tenantId } = target
   if (account !== '') return account === accountOf(tenantId) || account === canonicalIdOf(tenantId)

@@ -284,5 +284,6 @@ test('ANVIL_NOTIFY_TENANTS names only targets that there are', () => {
   const ANVIL_NOTIFY_TARGETS = 'a=http://x.test,b=http://y.test'
   const { notificationTargets } = config({ ANVIL_NOTIFY_TARGETS, ANVIL_NOTIFY_TENANTS: 'a=shop, a=default, b=*' })
   assert.deepEqual(notificationTargets.map(({ tenants }) => tenants), [['shop', 'default'], ['*']])
-  for (const text of ['c=shop', 'a', 'a=']) assert.ok(mistakes({ ANVIL_NOTIFY_TARGETS, ANVIL_NOTIFY_TENANTS: text })['ANVIL_NOTIFY_TENANTS'])
+  for (const text of ['c=shop', 'a', 'a='])
+    assert.ok(mistakes({ ANVIL_NOTIFY_TARGETS, ANVIL_NOTIFY_TENANTS: text })['ANVIL_NOTIFY_TENANTS'])
 })

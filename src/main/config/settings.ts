@@ -324,12 +324,21 @@ export function threadDefaults(cores: number): { gatewayThreads: number; workers
 
 function notificationTargets(setting: ReadSetting): NotificationTarget[] {
   const targets = setting<NotificationTarget[]>('ANVIL_NOTIFY_TARGETS', {
-    group: 'Network', meaning: 'Where buckets can send notifications: names with URLs, separated by commas, such as `orders=https://SECRET@hooks.example.org/orders` ([notifications](notifications.md)). The same on every node of a region.',
-    shown: 'none', read: form.notificationTargets, unset: [], secret: true,
+    group: 'Network',
+    meaning:
+      'Where buckets can send notifications: names with URLs, separated by commas, such as `orders=https://SECRET@hooks.example.org/orders` ([notifications](notifications.md)). The same on every node of a region.',
+    shown: 'none',
+    read: form.notificationTargets,
+    unset: [],
+    secret: true,
   })
   const allowed = setting<{ target: string; tenant: string }[]>('ANVIL_NOTIFY_TENANTS', {
-    group: 'Network', meaning: 'Which tenants may use which notification target, such as `orders=shop,orders=default,audit=*` ([notifications](notifications.md#whose-a-target-is)). The same on every node of a region.',
-    shown: 'each target is for the tenant `default`', read: (text) => form.listOf(text, (item) => form.targetTenant(item, targets)), unset: [],
+    group: 'Network',
+    meaning:
+      'Which tenants may use which notification target, such as `orders=shop,orders=default,audit=*` ([notifications](notifications.md#whose-a-target-is)). The same on every node of a region.',
+    shown: 'each target is for the tenant `default`',
+    read: (text) => form.listOf(text, (item) => form.targetTenant(item, targets)),
+    unset: [],
   })
   return targets.map((target) => {
     const tenants = allowed.filter((one) => one.target === target.name).map(({ tenant }) => tenant)

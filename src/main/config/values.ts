@@ -158,10 +158,16 @@ export function notificationTargets(text: string): Read<NotificationTarget[]> {
 }
 
 /** `TARGET=TENANT`, for one of these targets. */
-export function targetTenant(text: string, targets: readonly NotificationTarget[]): Read<{ target: string; tenant: string }> {
+export function targetTenant(
+  text: string,
+  targets: readonly NotificationTarget[],
+): Read<{ target: string; tenant: string }> {
   const [, target, tenant] = /^([^=]+)=(\*|[A-Za-z0-9][A-Za-z0-9._-]*)$/.exec(text) ?? []
-  if (target !== undefined && tenant !== undefined && targets.some(({ name }) => name === target)) return { value: { target, tenant } }
-  return { must: 'names of ANVIL_NOTIFY_TARGETS, each with a tenant or *, separated by commas, such as orders=shop,orders=default,audit=*' }
+  if (target !== undefined && tenant !== undefined && targets.some(({ name }) => name === target))
+    return { value: { target, tenant } }
+  return {
+    must: 'names of ANVIL_NOTIFY_TARGETS, each with a tenant or *, separated by commas, such as orders=shop,orders=default,audit=*',
+  }
 }
 
 function notificationTarget(text: string): Read<NotificationTarget> {

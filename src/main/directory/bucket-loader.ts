@@ -1,7 +1,7 @@
 /**
- * Loads buckets for the cache and for background work. The configuration of a bucket can have megabytes, and a tenant can have
- * any number of buckets. So a query for many buckets brings only small configurations. Large ones are loaded one at a time for
- * each tenant, and kept while they do not change.
+ * Loads buckets for the cache and for background work. The configuration of a bucket can have megabytes, and a tenant
+ * can have any number of buckets. So a query for many buckets brings only small configurations. Large ones are loaded
+ * one at a time for each tenant, and kept while they do not change.
  */
 import type { ClientBase } from 'pg'
 import { Breath } from '../../shared/breath.ts'
@@ -18,7 +18,8 @@ const SMALL_BYTES = 16 * KIB
 /** Of the large configurations that are kept. */
 const KEPT_BYTES = 32 * MIB
 
-const COLUMNS = `${UNCONFIGURED_COLUMNS}, CASE WHEN ${DOCUMENT_BYTES} <= ${SMALL_BYTES} THEN ${DOCUMENTS} END AS documents`
+const COLUMNS = `${UNCONFIGURED_COLUMNS},
+  CASE WHEN ${DOCUMENT_BYTES} <= ${SMALL_BYTES} THEN ${DOCUMENTS} END AS documents`
 
 type Read = <T>(work: (client: ClientBase) => Promise<T>) => Promise<T>
 

@@ -110,7 +110,13 @@ export function createCache<V>({ load, isAway, ttlMs, absentTtlMs, maxEntries, w
         absences.delete(oldest)
       }
     } else {
-      put(key, { value, answer: Promise.resolve(value), expiresMs: nowMs() + ttlMs, weight: weightOf(value), group: groupOf(value) })
+      put(key, {
+        value,
+        answer: Promise.resolve(value),
+        expiresMs: nowMs() + ttlMs,
+        weight: weightOf(value),
+        group: groupOf(value),
+      })
     }
   }
 

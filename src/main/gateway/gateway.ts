@@ -2,7 +2,12 @@
  * Runs the gateway on a port: limits, and the end of requests. It runs on the main thread, or in any number of worker threads that
  * share the port. A thread must drain its gateway before it ends: if sockets are still open then, libuv aborts the process.
  */
-import { MANY_REQUESTS_WAITING, MAX_ACCESS_LOG_BYTES, MEMORY_SCARCE_ABOVE, MEMORY_WAIT_MS } from '../../shared/limits.ts'
+import {
+  MANY_REQUESTS_WAITING,
+  MAX_ACCESS_LOG_BYTES,
+  MEMORY_SCARCE_ABOVE,
+  MEMORY_WAIT_MS,
+} from '../../shared/limits.ts'
 import { DAY_MS } from '../../shared/lifecycle.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Config } from '../config/contract.ts'
@@ -156,7 +161,8 @@ class S3Gateway implements Gateway {
   constructor({
     front, store, directory, logger, region, listen, tls, s3Domain, websiteDomain = null, answers = 'S3, IAM and STS', defaultObjectOwnership = 'BucketOwnerEnforced', lifecycleDayMs = DAY_MS,
     notificationTargets = [], accessLog = { intervalMs: ACCESS_LOG_MS, maxBytes: MAX_ACCESS_LOG_BYTES }, onLogLines = () => {}, health, ready, clock, tlsPollMs, tickMs, patienceMs, intake = UNBOUNDED, limits = UNLIMITED, waiting = () => 0, rates = rateLimitMemory(),
-    onRequest = () => {}, onLimited = () => {}, onConnection = () => {}, onListening = () => {}, tracer = null, memoryWaitMs = MEMORY_WAIT_MS,
+    onRequest = () => {}, onLimited = () => {}, onConnection = () => {}, onListening = () => {}, tracer = null,
+    memoryWaitMs = MEMORY_WAIT_MS,
   }: GatewayOptions) {
     this.#front = front ?? null
     this.#region = region

@@ -12,7 +12,11 @@ const user = (tenant: number, name: string | number): Holder =>
 function sharesWith(running: readonly (readonly [Holder, number])[], waitMs = 60_000) {
   const now = { scarcity: 0, memory: 0, mayWait: true }
   const shares = new RequestShares({
-    scarcity: () => now.scarcity, memoryScarcity: () => now.memory, mayWait: () => now.mayWait, waitMs, refused: () => {},
+    scarcity: () => now.scarcity,
+    memoryScarcity: () => now.memory,
+    mayWait: () => now.mayWait,
+    waitMs,
+    refused: () => {},
   })
   for (const [holder, count] of running) for (let i = 0; i < count; i++) shares.take(holder)
   return { shares, now }

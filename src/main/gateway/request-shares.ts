@@ -1,6 +1,6 @@
 /**
- * The running requests of each client, and who is refused when something gets scarce. Tenants share first, and then the users
- * of a tenant share what the tenant has. So a tenant gets nothing more by making more users or keys.
+ * The running requests of each client, and who is refused when something gets scarce. Tenants share first, and then the
+ * users of a tenant share what the tenant has. So a tenant gets nothing more by making more users or keys.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AnvilError } from '../../shared/errors.ts'
@@ -56,8 +56,8 @@ export class RequestShares {
   }
 
   /**
-   * For requests that carry the bytes of an object. A client that is alone waits for memory instead of being refused (rule
-   * `lone-clients`). A waiting request holds some memory, so it is refused as soon as another client comes.
+   * For requests that carry the bytes of an object. A client that is alone waits for memory instead of being refused
+   * (rule `lone-clients`). A waiting request holds some memory, so it is refused as soon as another client comes.
    * @throws AnvilError SlowDown
    */
   async checkWithMemory(holder: Holder): Promise<void> {

@@ -61,7 +61,11 @@ export function bucketImports(options: BucketImportOptions): BackgroundTask {
   let listed = 0
 
   /** Ends when the import has nothing to do now. Never rejects. */
-  const run = async ({ id: bucketId, name }: ConfiguredBucket, progress: Progress, signal: AbortSignal): Promise<void> => {
+  const run = async (
+    { id: bucketId, name }: ConfiguredBucket,
+    progress: Progress,
+    signal: AbortSignal,
+  ): Promise<void> => {
     try {
       for (let more = true; more && !signal.aborted;) {
         const bucket = await directory.bucketWithId(bucketId)
@@ -71,7 +75,11 @@ export function bucketImports(options: BucketImportOptions): BackgroundTask {
         more = await imports.get(bucketId)!.work.round(bucket, progress, signal)
       }
     } catch (error) {
-      if (!signal.aborted) logger.warn({ err: error, bucket: name }, `the import of bucket ${name} was interrupted, trying again: ${error instanceof Error ? error.message : String(error)}`)
+      if (!signal.aborted)
+        logger.warn(
+          { err: error, bucket: name },
+          `the import of bucket ${name} was interrupted, trying again: ${error instanceof Error ? error.message : String(error)}`,
+        )
     }
   }
 

@@ -16,7 +16,8 @@
  * - A node that is away for a while costs no placement group, and no data moves (rule `away-is-not-gone`, groups-upkeep.test.ts there).
  * - Only a closed group that nothing names is deleted (rule `empty-groups`, empty-groups.test.ts there).
  * - A notification is sent at least once, those of a key in their order, and no target waits for another (test/e2e/notifications.test.ts).
- * - One tenant's failing or huge work does not stop that of others (tenant-turns.ts, test/integration/maintenance/tenant-shares.test.ts).
+ * - One tenant's failing or huge work does not stop that of others (tenant-turns.ts,
+ *   test/integration/maintenance/tenant-shares.test.ts).
  * - A round that fails is tried again and never ends the node (background.ts).
  *
  * To add a task: a function in one of the folders that returns a `BackgroundTask`, and a line in `tasks` below. Keep a round
@@ -189,7 +190,14 @@ export function createMaintenance(options: MaintenanceOptions): Maintenance {
   }
   const moves = shardMoves(moving)
   const repairing = repairProgress({ metadata: withStates, groups, cluster, journal, figures, delayMs, noRoom: reencode.noRoom })
-  const waiting = waitingNotifications({ metadata, directory, region, targets: notificationTargets, limit: notificationsKept, logger })
+  const waiting = waitingNotifications({
+    metadata,
+    directory,
+    region,
+    targets: notificationTargets,
+    limit: notificationsKept,
+    logger,
+  })
   const replicating = replication({
     metadata, directory: { configuredBuckets: (...asked) => ownBuckets.configuredBuckets(...asked), bucketWithId: (id) => directory.bucketWithId(id) }, region, store, importer, replicaTargets, holder: cluster.processId, logger,
   })

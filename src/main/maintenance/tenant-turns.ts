@@ -1,6 +1,6 @@
 /**
- * Shares the time of one background task among tenants. The tenant that has used the least time goes next, and its buckets take
- * turns. So many buckets, large ones, and work that keeps failing delay only their own tenant.
+ * Shares the time of one background task among tenants. The tenant that has used the least time goes next, and its
+ * buckets take turns. So many buckets, large ones, and work that keeps failing delay only their own tenant.
  */
 import type { BucketId, TenantId } from '../../shared/ids.ts'
 import { monotonicMs } from '../../shared/monotonic.ts'
@@ -22,7 +22,9 @@ export class TenantTurns {
     for (const [id, untilMs] of this.#resting) if (untilMs <= nowMs) this.#resting.delete(id)
     const ready = Map.groupBy(waiting.filter(({ id }) => !this.#resting.has(id)), ({ tenantId }) => tenantId)
     // A tenant that gets work begins level with the one that has used the least. It cannot save time while it is idle.
-    const leastMs = ready.keys().reduce((least, id) => Math.min(least, this.#tenants.get(id)?.usedMs ?? Infinity), Infinity)
+    const leastMs = ready
+      .keys()
+      .reduce((least, id) => Math.min(least, this.#tenants.get(id)?.usedMs ?? Infinity), Infinity)
     const newcomer = { usedMs: leastMs === Infinity ? 0 : leastMs, lastId: -1 }
     const known = this.#tenants
     this.#tenants = new Map(ready.keys().map((id) => [id, known.get(id) ?? { ...newcomer }]))

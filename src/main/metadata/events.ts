@@ -115,7 +115,12 @@ export class Events implements EventTable {
   }
 
   async waitingByBucket(listener: string): Promise<Map<BucketId, number>> {
-    return new Map(await this.#lane.pool.query<[BucketId, number]>('SELECT bucket_id, count(*) FROM events WHERE listener = $1 GROUP BY bucket_id', [listener]))
+    return new Map(
+      await this.#lane.pool.query<[BucketId, number]>(
+        'SELECT bucket_id, count(*) FROM events WHERE listener = $1 GROUP BY bucket_id',
+        [listener],
+      ),
+    )
   }
 
   async giveUpOldest(listener: string, limit: number, bucketIds?: readonly BucketId[]): Promise<number> {

@@ -110,7 +110,9 @@ interface Range {
 /** The first range with keys from `from` on. Prefixes that begin with another one are in its range. */
 function rangeFrom(wanted: readonly OldRows[], from: string): Range | null {
   const prefixes = [...new Set(wanted.map(({ filter }) => filter.prefix ?? ''))]
-    .map((text) => ({ text, bytes: Buffer.from(text) })).sort((a, b) => a.bytes.compare(b.bytes)).map(({ text }) => text)
+    .map((text) => ({ text, bytes: Buffer.from(text) }))
+    .sort((a, b) => a.bytes.compare(b.bytes))
+    .map(({ text }) => text)
   let prefix: string | null = null
   for (const next of prefixes) {
     if (prefix !== null && next.startsWith(prefix)) continue
@@ -122,7 +124,10 @@ function rangeFrom(wanted: readonly OldRows[], from: string): Range | null {
   return null
 }
 
-/** How often one page compares a row with a filter. A filter with tags counts many times, because the row's tags are parsed for it. */
+/**
+ * How often one page compares a row with a filter. A filter with tags counts many times, because the row's tags are
+ * parsed for it.
+ */
 const MOST_COMPARISONS = 1_000_000
 const TAGS_COUNT_AS = 40
 

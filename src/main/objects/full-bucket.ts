@@ -1,4 +1,7 @@
-/** Quotas also hold for what Anvil itself writes into a bucket. Otherwise, a tenant could fill the drives with inventories. */
+/**
+ * Quotas also hold for what Anvil itself writes into a bucket. Otherwise, a tenant could fill the drives with
+ * inventories.
+ */
 import { AnvilError } from '../../shared/errors.ts'
 import type { Bucket, Directory } from '../directory/contract.ts'
 
@@ -10,7 +13,8 @@ export async function checkNotFull(directory: Pick<Directory, 'held'>, bucket: B
   for (const holder of ['bucket', 'tenant'] as const) {
     for (const limit of ['bytes', 'objects'] as const) {
       const most = quotas[holder]?.[limit] ?? Infinity
-      if (held[holder][limit] >= most) throw new AnvilError('QuotaExceeded', `The ${holder} may hold ${most} ${limit}, and is full.`)
+      if (held[holder][limit] >= most)
+        throw new AnvilError('QuotaExceeded', `The ${holder} may hold ${most} ${limit}, and is full.`)
     }
   }
 }

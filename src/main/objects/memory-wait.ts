@@ -3,7 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { MEMORY_RETRY_MS, MEMORY_WAIT_MS } from '../../shared/limits.ts'
 import { nativeErrorKind } from '../../shared/native.ts'
 
-/** Calls `open` until the addon has memory for it (rule `lone-clients`). @throws what `open` throws; SlowDown after MEMORY_WAIT_MS */
+/**
+ * Calls `open` until the addon has memory for it (rule `lone-clients`).
+ * @throws what `open` throws; SlowDown after MEMORY_WAIT_MS
+ */
 export async function whenMemoryIsFree<Handle>(open: () => Handle): Promise<Handle> {
   for (let waitedMs = 0; ; waitedMs += MEMORY_RETRY_MS) {
     try {

@@ -1,4 +1,6 @@
-/** Limits how often a warning or an error is repeated in the log. Clients can cause some of them any number of times. */
+/**
+ * Limits how often a warning or an error is repeated in the log. Clients can cause some of them any number of times.
+ */
 import { LOG_BURST_LINES, LOG_REPEAT_MS } from '../../shared/limits.ts'
 
 /** Beyond this number, further kinds of lines share one limit. */

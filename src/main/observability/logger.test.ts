@@ -17,7 +17,10 @@ test('a warning that one tenant causes all the time does not flood the log, nor 
     logger.error({}, 'a drive has failed')
   })
   assert.ok(lines.length < 1000, `${lines.length} lines`)
-  assert.deepEqual(lines.slice(-2).map(({ msg }) => msg), ['an object cannot be replicated: another tenant', 'a drive has failed'])
+  assert.deepEqual(
+    lines.slice(-2).map(({ msg }) => msg),
+    ['an object cannot be replicated: another tenant', 'a drive has failed'],
+  )
 })
 
 test('the next line says how many were left out', () => {
@@ -35,7 +38,10 @@ test('ever new messages are limited, too', () => {
 
 test('what a client has sent brings no secret and no line end into the log', () => {
   const [line] = logged((logger) => {
-    logger.debug({ path: '/b/k%3FX-Amz-Signature%3Dsecret', resource: '/b/k?X-Amz-Signature=secret' }, 'one\ntwo\u001b[2J')
+    logger.debug(
+      { path: '/b/k%3FX-Amz-Signature%3Dsecret', resource: '/b/k?X-Amz-Signature=secret' },
+      'one\ntwo\u001b[2J',
+    )
   })
   assert.doesNotMatch(JSON.stringify(line), /secret/)
   assert.equal(line!['msg'], 'one two [2J')

@@ -7,7 +7,8 @@ const HEADER = 'x-amz-expected-bucket-owner'
 export const expectingOwner = (owner: string | undefined): Record<string, string> => (owner ? { [HEADER]: owner } : {})
 
 /**
- * Stores differ in what they accept in the header, and some ignore it. So this tries the id that the bucket's ACL names.
+ * Stores differ in what they accept in the header, and some ignore it. So this tries the id that the bucket's ACL
+ * names.
  * @returns '' if the store does not tell the owner to this access key, or does not compare it
  * @throws S3Failure and Error if the store may answer later
  */

@@ -6,18 +6,23 @@ import { mayNotify } from '../../../src/shared/notification-target.ts'
 import { directoryRig } from './rig.ts'
 
 const rules = (prefix: string): string =>
-  JSON.stringify(Array.from({ length: 1000 }, (_, i) => ({ id: String(i), enabled: true, filter: { prefix: prefix.repeat(100) } })))
+  JSON.stringify(
+    Array.from({ length: 1000 }, (_, i) => ({ id: String(i), enabled: true, filter: { prefix: prefix.repeat(100) } })),
+  )
 
 test('large configurations are loaded after small ones, and only once while they do not change', async (t) => {
   const rig = await directoryRig(t)
   const directory = await rig.open()
-  const create = (name: string, configuration: object) => directory.createBucket({ name, tenantId: rig.tenant, region: 'local', configuration })
+  const create = (name: string, configuration: object) =>
+    directory.createBucket({ name, tenantId: rig.tenant, region: 'local', configuration })
   const names = Array.from({ length: 5 }, (_, i) => `large${i}`)
   for (const name of names) await create(name, { lifecycle: rules('a'), requestPayment: 'Requester' })
   await create('small', {})
   const order: string[] = []
   const reader = await rig.open()
-  const found = await Promise.all([...names, 'small'].map((name) => reader.bucket(name).finally(() => order.push(name))))
+  const found = await Promise.all(
+    [...names, 'small'].map((name) => reader.bucket(name).finally(() => order.push(name))),
+  )
   assert.ok(order.indexOf('small') < order.indexOf('large2'), order.join())
   const { id, configuration } = found[0]!
   assert.deepEqual([configuration.lifecycle!.length, configuration.requestPayment], [1000, 'Requester'])
@@ -35,7 +40,8 @@ test('where there is only one tenant, it may use the notification targets, whate
   await rig.admin((client) => client.query(`UPDATE tenants SET name = 'shop'`))
   const directory = await rig.open()
   const { id } = await directory.createBucket({ name: 'events', tenantId: rig.tenant, region: 'local' })
-  const mayUse = async (): Promise<boolean> => mayNotify({ name: 'orders', kind: 'webhook', url: '' }, (await directory.bucketWithId(id))!)
+  const mayUse = async (): Promise<boolean> =>
+    mayNotify({ name: 'orders', kind: 'webhook', url: '' }, (await directory.bucketWithId(id))!)
   assert.equal(await mayUse(), true)
   await rig.admin((client) => createTenant(client, 'other'))
   assert.equal(await mayUse(), false)

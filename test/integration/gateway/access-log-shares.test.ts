@@ -18,7 +18,8 @@ async function twoTenants(t: TestContext, intervalMs: number) {
     accessLog: { intervalMs, maxBytes: 100_000 }, onLogLines: (outcome, count) => void (lines[outcome] += count),
   })
   t.after(() => harness.stop())
-  const clientOf = (accessKeyId: string): S3Client => harness.client({ credentials: { accessKeyId, secretAccessKey: SECRET_KEY } })
+  const clientOf = (accessKeyId: string): S3Client =>
+    harness.client({ credentials: { accessKeyId, secretAccessKey: SECRET_KEY } })
   for (const [at, name] of ['one', 'two'].entries()) {
     harness.directory.addApp(name, [SECRET_KEY], undefined, at + 1)
     for (const Bucket of [name, `${name}-logs`]) await clientOf(name).send(new CreateBucketCommand({ Bucket }))
@@ -35,12 +36,18 @@ async function twoTenants(t: TestContext, intervalMs: number) {
   }
   const socket = await RawSocket.open(harness.port)
   t.after(() => socket.close())
-  const visit = (target: string, headers = 'Host: h\r\n'): Promise<unknown> => socket.send(`GET ${target} HTTP/1.1\r\n${headers}\r\n`).answer()
+  const visit = (target: string, headers = 'Host: h\r\n'): Promise<unknown> =>
+    socket.send(`GET ${target} HTTP/1.1\r\n${headers}\r\n`).answer()
   return { harness, clientOf, lines, written, broken, visit }
 }
 
 const logInto = (client: S3Client, Bucket: string, TargetBucket: string): Promise<unknown> =>
-  client.send(new PutBucketLoggingCommand({ Bucket, BucketLoggingStatus: { LoggingEnabled: { TargetBucket, TargetPrefix: '' } } }))
+  client.send(
+    new PutBucketLoggingCommand({
+      Bucket,
+      BucketLoggingStatus: { LoggingEnabled: { TargetBucket, TargetPrefix: '' } },
+    }),
+  )
 
 test('a log that cannot be written costs another tenant no line, and is told once', async (t) => {
   const { harness, written, broken, visit } = await twoTenants(t, NEVER_MS)
@@ -64,9 +71,17 @@ test('nothing goes to a tenant that has taken the name of the target', async (t)
   assert.deepEqual([written, lines.dropped], [[], 1])
 })
 
-const allowing = (bucket: string): string => JSON.stringify({ Statement: [
-  { Effect: 'Allow', Principal: { Service: 'logging.s3.amazonaws.com' }, Action: 's3:PutObject', Resource: `arn:aws:s3:::${bucket}/*` },
-] })
+const allowing = (bucket: string): string =>
+  JSON.stringify({
+    Statement: [
+      {
+        Effect: 'Allow',
+        Principal: { Service: 'logging.s3.amazonaws.com' },
+        Action: 's3:PutObject',
+        Resource: `arn:aws:s3:::${bucket}/*`,
+      },
+    ],
+  })
 
 test('a log that only the policy of its target allowed ends with that policy', async (t) => {
   const { harness, clientOf, written, visit } = await twoTenants(t, NEVER_MS)

@@ -1,4 +1,6 @@
-/** uWebSockets.js reads nothing from a socket that is paused, however much the kernel has for it (rule `exact-pause`). */
+/**
+ * uWebSockets.js reads nothing from a socket that is paused, however much the kernel has for it (rule `exact-pause`).
+ */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'

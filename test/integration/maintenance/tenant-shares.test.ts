@@ -23,10 +23,14 @@ after(() => t.stop())
 const [GREEDY, MODEST] = [1, 2]
 const common = { region: 'local', dayMs: DAY_MS, logger: silent }
 
-async function bucketOf(tenant: number, configuration: Bucket['configuration'], objects = 0, listener?: string): Promise<Bucket> {
+async function bucketOf(
+  tenant: number, configuration: Bucket['configuration'], objects = 0, listener?: string,
+): Promise<Bucket> {
   const id = await t.bucket()
   if (listener !== undefined) await t.metadata.events.listen(id, listener)
-  await Promise.all(Array.from({ length: objects }, (_, i) => t.metadata.objects.put(inlineRecord(id, `key${i}`), {}, [])))
+  await Promise.all(
+    Array.from({ length: objects }, (_, i) => t.metadata.objects.put(inlineRecord(id, `key${i}`), {}, [])),
+  )
   return {
     id, name: `bucket${id}`, tenantId: tenant as TenantId, tenant: { name: `tenant${tenant}`, isOnly: false },
     region: 'local', regionEndpoint: '', createdMs: 0, kmsKeys: [], configuration,
@@ -51,10 +55,14 @@ test('lifecycle rules: many buckets give a tenant no more turns, and rules that 
   const metadata = metadataWith(t.metadata, { lifecycle: {
     objects(id, ...rest) {
       order.push(id)
-      return id === broken.id ? Promise.reject(new Error('statement timeout')) : t.metadata.lifecycle.objects(id, ...rest)
+      return id === broken.id
+        ? Promise.reject(new Error('statement timeout'))
+        : t.metadata.lifecycle.objects(id, ...rest)
     },
   } })
-  const counters = await untilIdle(lifecycle({ ...common, metadata, directory: directoryOf(() => [...many, broken, modest]) }))
+  const counters = await untilIdle(
+    lifecycle({ ...common, metadata, directory: directoryOf(() => [...many, broken, modest]) }),
+  )
   assert.deepEqual(counters, { failed: 1, objects: many.length + 1 })
   assert.ok(order.indexOf(modest.id) < 3, order.join())
 })
@@ -70,7 +78,9 @@ const inventoryInto = (target: InventoryConfiguration['target'], id = 'all'): In
   ({ id, enabled: true, target, format: 'CSV', frequency: 'Daily', versions: 'Current', fields: [] })
 
 /** Runs the task until it is idle. @returns the keys that it has written, with their buckets */
-async function inventoriesOf(buckets: readonly Bucket[]): Promise<{ written: string[]; counters: Progress['counters'] }> {
+async function inventoriesOf(
+  buckets: readonly Bucket[],
+): Promise<{ written: string[]; counters: Progress['counters'] }> {
   const written: string[] = []
   const counters = await untilIdle(inventories({
     ...common, metadata: t.metadata, directory: directoryOf(() => buckets), pageRows: 2, fileRows: 2,
@@ -88,24 +98,38 @@ async function inventoriesOf(buckets: readonly Bucket[]): Promise<{ written: str
 
 test('inventories: a small one does not wait for a huge one, nor for one that fails', async () => {
   const [theirs, mine] = [await bucketOf(GREEDY, {}), await bucketOf(MODEST, {})]
-  const failing = { ...inventoryInto({ bucket: theirs.name }, 'failing'), encryption: { kind: 'kms' as const, key: 'none' } }
+  const failing = {
+    ...inventoryInto({ bucket: theirs.name }, 'failing'),
+    encryption: { kind: 'kms' as const, key: 'none' },
+  }
   const huge = await bucketOf(GREEDY, { inventory: [failing, inventoryInto({ bucket: theirs.name })] }, 12)
   const small = await bucketOf(MODEST, { inventory: [inventoryInto({ bucket: mine.name })] }, 1)
   const { written, counters } = await inventoriesOf([theirs, mine, huge, small])
-  assert.deepEqual(written.filter((key) => key.endsWith('manifest.json')).map((key) => key.split('/')[1]), [small.name, huge.name])
+  assert.deepEqual(
+    written.filter((key) => key.endsWith('manifest.json')).map((key) => key.split('/')[1]),
+    [small.name, huge.name],
+  )
   assert.deepEqual([counters['written'], counters['failed']], [2, 1])
 })
 
-test('notifications: a backlog does not delay another tenant of the target, nor does a tenant whose events are refused', async () => {
+test('notifications: neither a backlog nor refused events delay another tenant of the target', async () => {
   const rules = { notification: [{ id: 'all', arn: '', target: 'shared', events: ['s3:ObjectCreated:*'] }] }
   const buckets = [
-    await bucketOf(GREEDY, rules, 1000, 'notify/shared'), await bucketOf(3, rules, 1, 'notify/shared'), await bucketOf(MODEST, rules, 1, 'notify/shared'),
+    await bucketOf(GREEDY, rules, 1000, 'notify/shared'),
+    await bucketOf(3, rules, 1, 'notify/shared'),
+    await bucketOf(MODEST, rules, 1, 'notify/shared'),
   ]
   const sent: string[] = []
   const task = delivery({
-    ...common, metadata: t.metadata, directory: directoryOf(() => buckets), holder: 'me',
+    ...common,
+    metadata: t.metadata,
+    directory: directoryOf(() => buckets),
+    holder: 'me',
     target: { name: 'shared', kind: 'webhook', url: '', tenants: ['*'] },
-    sender: { send: ({ bucket }) => (bucket === buckets[1]!.name ? Promise.reject(new Error('refused')) : Promise.resolve(void sent.push(bucket))) },
+    sender: {
+      send: ({ bucket }) =>
+        bucket === buckets[1]!.name ? Promise.reject(new Error('refused')) : Promise.resolve(void sent.push(bucket)),
+    },
   })
   for (let round = 0; round < 3; round++) await task.round({ now: '', counters: {} }, new AbortController().signal)
   assert.ok(sent.includes(buckets[2]!.name))
@@ -115,14 +139,23 @@ test('notifications: beyond the limit, only the tenant with more than its share 
   const rules = { notification: [] }
   const modest = await bucketOf(MODEST, rules, 5, 'notify/dead')
   const greedy = await Promise.all(Array.from({ length: 10 }, () => bucketOf(GREEDY, rules, 3, 'notify/dead')))
-  await untilIdle(waitingNotifications({ ...common, metadata: t.metadata, directory: directoryOf(() => [modest, ...greedy]), targets: [], limit: 20 }))
+  await untilIdle(
+    waitingNotifications({
+      ...common,
+      metadata: t.metadata,
+      directory: directoryOf(() => [modest, ...greedy]),
+      targets: [],
+      limit: 20,
+    }),
+  )
   assert.equal((await t.metadata.events.waiting(100)).get('notify/dead'), 20)
   assert.equal((await t.metadata.events.backlog(modest.id, 'notify/dead', 100)).events, 5)
 })
 
 test('imports: an old store that hangs delays no other import', async () => {
   const importing = (tenant: number): Promise<Bucket> => bucketOf(tenant, { import: {
-    id: randomUUID(), endpoint: '', region: '', bucket: '', accessKey: '', secretKey: { keyId: '', wrapped: '' }, versions: false, rate: null,
+    id: randomUUID(), endpoint: '', region: '', bucket: '', accessKey: '', secretKey: { keyId: '', wrapped: '' },
+    versions: false, rate: null,
   } })
   const [hanging, modest] = [await importing(GREEDY), await importing(MODEST)]
   let buckets = [hanging, modest]
@@ -136,7 +169,8 @@ test('imports: an old store that hangs delays no other import', async () => {
   await untilIdle(bucketImports({
     ...common, metadata: t.metadata, journal: { note() {} },
     cluster: { self: 'node' as NodeId, nodes: () => ['node' as NodeId], processId: randomUUID() },
-    importer: { sourceOf: (bucket) => sourceOf(bucket) as ImportSource, isThere: unexpected, settle: unexpected, bring: unexpected },
+    importer: { sourceOf: (bucket) => sourceOf(bucket) as ImportSource,
+      isThere: unexpected, settle: unexpected, bring: unexpected },
     directory: {
       ...directoryOf(() => buckets),
       async configureBucket(id) {

@@ -102,8 +102,8 @@ impl Fetching {
 }
 
 impl Read {
-    /// Reserves memory for one stripe, or less while memory is short. Fails with SlowDown if there is none, unless the read
-    /// belongs to a request that was `admitted` before. Such a read waits like one that was released.
+    /// Reserves memory for one stripe, or less while memory is short. Fails with SlowDown if there is none, unless the
+    /// read belongs to a request that was `admitted` before. Such a read waits like one that was released.
     pub(crate) fn open(
         context: &Arc<Context>,
         options: ReadOptions,

@@ -16,5 +16,6 @@ export interface NotificationRule {
 
 export const notification: ConfigurationKind<readonly NotificationRule[]> = {
   // Earlier versions kept an event as often as the client had repeated it.
-  parse: (document) => (JSON.parse(document) as NotificationRule[]).map((rule) => ({ ...rule, events: [...new Set(rule.events)] })),
+  parse: (document) =>
+    (JSON.parse(document) as NotificationRule[]).map((rule) => ({ ...rule, events: [...new Set(rule.events)] })),
 }

@@ -8,6 +8,9 @@ export interface RemoteBucket {
   bucket: string
   accessKey: string
   secretKey: Wrapped
-  /** Requests expect this owner of the bucket. '': the store cannot compare owners. Absent: it was not asked yet (maintenance/remote-owners.ts). */
+  /**
+   * Requests expect this owner of the bucket. '': the store cannot compare owners. Absent: it was not asked yet
+   * (maintenance/remote-owners.ts).
+   */
   owner?: string
 }

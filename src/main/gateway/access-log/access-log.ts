@@ -98,7 +98,10 @@ export class AccessLog {
   #warn({ source: { name, tenantId } }: Batch, error: unknown): void {
     if (this.#warned.has(tenantId)) return
     this.#warned.add(tenantId)
-    this.#options.logger.warn({ err: error, bucket: name, tenantId }, 'an access log could not be written, trying again')
+    this.#options.logger.warn(
+      { err: error, bucket: name, tenantId },
+      'an access log could not be written, trying again',
+    )
   }
 
   /** False: the target is gone, or does not allow it. */
@@ -106,7 +109,8 @@ export class AccessLog {
     const key = logKey(logging, source, logging.keyFormat === 'EventTime' ? Math.floor(eventMs / DAY_MS) * DAY_MS : this.#options.now(), id)
     const target = await this.#options.directory.bucket(logging.target)
     if (target === null || target.region !== source.region || target.tenantId !== source.tenantId) return false
-    if (!mayDeliver({ service: 'logging.s3.amazonaws.com', source, target, key, byPolicy: logging.byPolicy })) return false
+    if (!mayDeliver({ service: 'logging.s3.amazonaws.com', source, target, key, byPolicy: logging.byPolicy }))
+      return false
     await this.#options.store.writeObject({ bucket: target, key, contentType: 'text/plain' }, chunksOf(lines))
     return true
   }

@@ -71,7 +71,9 @@ function fieldsOfHead(head: RequestHead): NonNullable<typeof lastHead>['fields']
   const { method, rawPath, rawQuery, headers } = head
   const host = headers.get('host') ?? ''
   const fields = {
-    uri: quoted(`${method} ${sent(rawQuery === '' ? rawPath : `${rawPath}?${rawQuery}`, MAX_LOGGED_URI_CHARS)} HTTP/1.1`),
+    uri: quoted(
+      `${method} ${sent(rawQuery === '' ? rawPath : `${rawPath}?${rawQuery}`, MAX_LOGGED_URI_CHARS)} HTTP/1.1`,
+    ),
     referer: quoted(orNone(sent((headers.get('referer') ?? '').replace(USER_AND_PASSWORD, '$1')))),
     userAgent: quoted(orNone(sent(headers.get('user-agent') ?? ''))),
     host: IPV6_HOST.test(host) ? host : plain(sent(host)),

@@ -74,10 +74,16 @@ export const deleteBucketInventory: Operation = {
   },
 }
 
-/** Inventories that an earlier version has stored keep their time, which tells whether their target is still the same bucket. */
+/**
+ * Inventories that an earlier version has stored keep their time, which tells whether their target is still the same
+ * bucket.
+ */
 const othersThan = (id: string, { configuration: { inventory = [] }, changedMs }: Bucket): InventoryConfiguration[] =>
-  inventory.filter((one) => one.id !== id)
-    .map((one) => (one.target.owner === undefined ? { ...one, target: { chosenMs: changedMs?.inventory, ...one.target } } : one))
+  inventory
+    .filter((one) => one.id !== id)
+    .map((one) =>
+      one.target.owner === undefined ? { ...one, target: { chosenMs: changedMs?.inventory, ...one.target } } : one,
+    )
 
 const noSuchConfiguration = (): S3Error => new S3Error('NoSuchConfiguration', 404, 'The specified configuration does not exist.')
 
@@ -127,7 +133,8 @@ function parseEncryption(encryption: XmlElement): NonNullable<InventoryConfigura
   if (kms === undefined && child(encryption, 'SSE-S3') !== undefined) return { kind: 's3' }
   const key = kms === undefined ? undefined : childText(kms, 'KeyId')
   if (key === undefined) throw malformedXml()
-  if (key.length > MAX_ARN_CHARS) throw invalidArgument(`A KeyId can have at most ${MAX_ARN_CHARS} characters`, 'KeyId', key)
+  if (key.length > MAX_ARN_CHARS)
+    throw invalidArgument(`A KeyId can have at most ${MAX_ARN_CHARS} characters`, 'KeyId', key)
   return { kind: 'kms', key }
 }
 

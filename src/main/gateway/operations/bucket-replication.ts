@@ -32,7 +32,8 @@ export const putBucketReplication: Operation = {
     const { versioning } = await call.store.bucketVersions(call.bucket)
     if (versioning !== 'Enabled') throw invalidRequest("Versioning must be 'Enabled' on the bucket to apply a replication configuration")
     const role = childText(root, 'Role')
-    if (role !== undefined && role.length > MAX_ARN_CHARS) throw invalidArgument(`A role can have at most ${MAX_ARN_CHARS} characters`, 'Role', role)
+    if (role !== undefined && role.length > MAX_ARN_CHARS)
+      throw invalidArgument(`A role can have at most ${MAX_ARN_CHARS} characters`, 'Role', role)
     await call.store.setReplication(call.bucket, { ...(role === undefined ? {} : { role }), rules })
     return emptyAnswer(200)
   },
@@ -65,15 +66,16 @@ function checkUnique(rules: readonly ReplicationRule[]): void {
   const priorities = new Set<string>()
   for (const { id, priority, destination, withoutFilter } of rules) {
     if (ids.has(id)) throw invalidArgument('Rule Id must be unique. Found same Id for more than one rule', 'ID', id)
-    if (priorities.has(`${priority} ${destination}`)) throw invalidRequest('Found duplicate priority for the rules of one destination. Priority must be unique.')
+    if (priorities.has(`${priority} ${destination}`))
+      throw invalidRequest('Found duplicate priority for the rules of one destination. Priority must be unique.')
     ids.add(id)
     if (withoutFilter !== true) priorities.add(`${priority} ${destination}`)
   }
 }
 
 /**
- * On AWS, a role reads the objects, and the caller must be allowed to pass that role. Anvil reads them itself. So the caller must
- * be allowed to read what the rules send: the destination may be a bucket that the caller can read.
+ * On AWS, a role reads the objects, and the caller must be allowed to pass that role. Anvil reads them itself. So the
+ * caller must be allowed to read what the rules send: the destination may be a bucket that the caller can read.
  * @throws S3Error AccessDenied
  */
 async function checkReadable({ bucket, permissions }: Call, rules: readonly ReplicationRule[]): Promise<void> {
@@ -148,7 +150,8 @@ function parseKmsKey(rule: XmlElement, destination: XmlElement): string | undefi
   const key = encryption === undefined ? undefined : childText(encryption, 'ReplicaKmsKeyID')
   const wanted = criteria !== undefined && isEnabled(criteria, 'SseKmsEncryptedObjects')
   if (wanted !== (key !== undefined)) throw invalidRequest('SseKmsEncryptedObjects and EncryptionConfiguration must be specified together.')
-  if (key !== undefined && (key.length > MAX_ARN_CHARS || !/^[ -~]*$/.test(key))) throw invalidArgument('The ReplicaKmsKeyID is not valid', 'ReplicaKmsKeyID', key)
+  if (key !== undefined && (key.length > MAX_ARN_CHARS || !/^[ -~]*$/.test(key)))
+    throw invalidArgument('The ReplicaKmsKeyID is not valid', 'ReplicaKmsKeyID', key)
   return key
 }
 

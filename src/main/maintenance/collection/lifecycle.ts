@@ -59,8 +59,10 @@ export function lifecycle({ metadata, directory, region, dayMs, logger, pageRows
       try {
         await turns.run(next, async () => {
           const bucket = await directory.bucketWithId(next.id)
-          // Lifecycle rules wait while a bucket takes over another store. They delete without settling the key, so the import would copy the old object again.
-          if (bucket === null || bucket.configuration.import !== undefined) return turns.rest(next, Math.min(idleMs, RULES_KNOWN_MS))
+          // Lifecycle rules wait while a bucket takes over another store. They delete without settling the key, so the
+          // import would copy the old object again.
+          if (bucket === null || bucket.configuration.import !== undefined)
+            return turns.rest(next, Math.min(idleMs, RULES_KNOWN_MS))
           const place = await page(bucket, next.place, nowMs, progress, signal)
           if (!signal.aborted) await metadata.lifecycle.notePass(bucket.id, { name: next.pass, place })
         })
@@ -69,7 +71,10 @@ export function lifecycle({ metadata, directory, region, dayMs, logger, pageRows
         turns.rest(next, idleMs)
         count(progress, 'failed')
         const why = error instanceof Error ? error.message : String(error)
-        logger.warn({ err: error, bucket: next.name, tenantId: next.tenantId }, `lifecycle rules failed, trying again later: ${why}`)
+        logger.warn(
+          { err: error, bucket: next.name, tenantId: next.tenantId },
+          `lifecycle rules failed, trying again later: ${why}`,
+        )
       }
       return true
     },

@@ -73,7 +73,9 @@ export function inventories(options: InventoriesOptions): BackgroundTask {
     if (day !== completeOnDay) complete.clear()
     completeOnDay = day
     for (const [name, atMs] of retryMs) if (atMs <= monotonicMs()) retryMs.delete(name)
-    const others = buckets.filter(({ id, tenantId, changedMs }) => !begun.has(tenantId) && complete.get(id) !== changedMs)
+    const others = buckets.filter(
+      ({ id, tenantId, changedMs }) => !begun.has(tenantId) && complete.get(id) !== changedMs,
+    )
     return turns.next([...begun.values().map(({ bucket }) => bucket), ...others])
   }
 
@@ -114,7 +116,9 @@ export function inventories(options: InventoriesOptions): BackgroundTask {
     return one
   }
 
-  async function goOn({ bucket, writer, name }: Begun, source: Bucket | null, progress: Progress, signal: AbortSignal): Promise<void> {
+  async function goOn(
+    { bucket, writer, name }: Begun, source: Bucket | null, progress: Progress, signal: AbortSignal,
+  ): Promise<void> {
     const present = source?.configuration.inventory ?? []
     const { id } = writer.inventory
     const isWanted = JSON.stringify(present.find((one) => one.id === id)) === JSON.stringify(writer.inventory)

@@ -92,8 +92,8 @@ export class InventoryWriter {
     const target = this.#target
     if (target === null) return
     const store = this.#options.store.of(target)
-    await Promise.allSettled(this.#files.splice(0).map(({ key, versionId }) =>
-      store.deleteObject(target.id, key, {}, versionId === null ? undefined : { id: versionId, bypassGovernance: false })))
+    await Promise.allSettled(this.#files.splice(0).map(({ key, versionId: id }) =>
+      store.deleteObject(target.id, key, {}, id === null ? undefined : { id, bypassGovernance: false })))
   }
 
   /** The next file; null if there are no more rows. */
@@ -109,7 +109,12 @@ export class InventoryWriter {
         const beganMs = monotonicMs()
         const place = this.#place ?? null
         progress.now = `${source.name}, ${id}: from ${JSON.stringify(place?.key ?? '')}`
-        const page = await metadata.inventories.page(source.id, { prefix, versions: versions === 'All' }, place, pageRows)
+        const page = await metadata.inventories.page(
+          source.id,
+          { prefix, versions: versions === 'All' },
+          place,
+          pageRows,
+        )
         if (page.rows.length > 0) bytes = await encoder.add(await columnsOf(table, page.rows))
         rows += page.rows.length
         count(progress, 'objects', page.rows.length)
@@ -128,7 +133,10 @@ export class InventoryWriter {
     return this.#options.store.writeObject({ bucket, key, contentType, ...(encryption && { encryption }) }, [content])
   }
 
-  /** Asked for each object: an inventory can take days, and a policy can treat its keys differently. @throws DeliveryRefused */
+  /**
+   * Asked for each object: an inventory can take days, and a policy can treat its keys differently.
+   * @throws DeliveryRefused
+   */
   async #targetFor(source: Bucket, key: string): Promise<Bucket> {
     const chosen = this.inventory.target
     const target = await this.#options.directory.bucket(chosen.bucket)

@@ -45,7 +45,8 @@ const LONGEST_PAUSE_MS = 60_000
 /** Until their tenants are known, new buckets take turns as if they were one tenant's. */
 const TENANTS_KNOWN_MS = 5000
 
-export function delivery({ metadata, directory, region, target, sender, holder, logger }: DeliveryOptions): BackgroundTask {
+export function delivery(options: DeliveryOptions): BackgroundTask {
+  const { metadata, directory, region, target, sender, holder, logger } = options
   const listener = listenerOf(target.name)
   const turns = new TenantTurns()
   const tenants = remembered(TENANTS_KNOWN_MS, async () =>

@@ -27,7 +27,9 @@ export function waitingNotifications({ metadata: { events: table }, directory, r
   const giveUp = async (target: string, progress: Progress): Promise<void> => {
     const listener = listenerOf(target)
     const waiting = await table.waitingByBucket(listener)
-    const tenantOf = new Map((await directory.configuredBuckets(region, 'notification')).map(({ id, tenantId }) => [id, tenantId]))
+    const tenantOf = new Map(
+      (await directory.configuredBuckets(region, 'notification')).map(({ id, tenantId }) => [id, tenantId]),
+    )
     const tenants = [...Map.groupBy(waiting.keys(), (id) => tenantOf.get(id)).values()]
       .map((bucketIds) => ({ bucketIds, events: bucketIds.reduce((sum, id) => sum + waiting.get(id)!, 0) }))
     const share = Math.floor(fairLevel(tenants.map(({ events }) => events), limit))
