@@ -5,8 +5,7 @@
  * The region of a signature must be the node's or the bucket's. If the deployment's region is `local`, the default that nobody chose,
  * `us-east-1` is accepted as well, because clients sign for it when they were not told a region.
  */
-import { hash } from 'node:crypto'
-import { MAX_CLOCK_SKEW_MS, MAX_ERROR_TEXT_CHARS, MAX_PRESIGN_SECONDS } from '../../../shared/limits.ts'
+import { MAX_CLOCK_SKEW_MS, MAX_PRESIGN_SECONDS } from '../../../shared/limits.ts'
 import { loadNative } from '../../../shared/load-native.ts'
 import type { App, Directory } from '../../directory/contract.ts'
 import { accessDenied, invalidArgument, invalidRequest, S3Error, type S3ErrorOptions } from '../errors.ts'
@@ -16,6 +15,7 @@ import { regionForClients } from '../../../shared/region.ts'
 import { parseSignedHeaders, readAuthorization, type SignedHeaders } from './authorization-header.ts'
 import { canonicalRequest, signedHead } from './canonical.ts'
 import { type Credential, formatAmzDate, parseAmzDate, parseCredential, scopeOf } from './credential.ts'
+import { signatureMismatch } from './mismatch.ts'
 import { parsePayload, type Payload, UNSIGNED_PAYLOAD } from './payload.ts'
 import { isSignedV2, matchesV2, parseSignatureV2 } from './signature-v2.ts'
 import type { SigningKeys } from './signing-key.ts'
@@ -121,12 +121,13 @@ async function verify(head: AuthenticatedHead, query: Query, claim: Claim, conte
   if (claim.presigned ? headers.has('x-amz-security-token') : query.has('X-Amz-Security-Token')) throw invalidToken()
   const app = await claimedApp(claim, context)
   const scope = scopeOf(claim.credential)
-  const canonical = canonicalRequest({
+  const request = {
     method: head.method, rawPath: head.rawPath, query, headers, signedHeaders: claim.signedHeaders, payloadHash: claim.contentSha256,
-  })
+  }
+  const canonical = canonicalRequest(request)
   const textHead = signedHead(claim.amzDate, scope)
   const signingKey = signingKeyOf(app, claim, context, (key) => loadNative().matchesRequest(key, textHead, canonical, claim.signature))
-  if (signingKey === null) throw signatureDoesNotMatch(claim, `${textHead}${hash('sha256', canonical, 'hex')}`, canonical)
+  if (signingKey === null) throw signatureMismatch(claim.credential.accessKeyId, claim.signature, textHead, request)
   checkSignedHeaders(head, claim)
   const payload = parsePayload(claim.contentSha256, headers, { signature: claim.signature, signingKey, amzDate: claim.amzDate, scope })
   return { app, payload, authType: claim.presigned ? 'REST-QUERY-STRING' : 'REST-HEADER', signedMs: claim.dateMs }
@@ -167,7 +168,8 @@ export const invalidToken = (): S3Error => new S3Error('InvalidToken', 400, 'The
 function claimOfHeader(head: AuthenticatedHead, authorization: string, context: AuthenticateContext): Claim {
   if (!authorization.startsWith(`${ALGORITHM} `)) {
     if (authorization.startsWith('AWS ')) throw signatureV2()
-    throw invalidArgument('Unsupported Authorization Type', 'Authorization', authorization.split(' ', 1)[0]!)
+    // A browser or a proxy may have added the header. Only its scheme is no secret, and it may have none.
+    throw invalidArgument('Unsupported Authorization Type', 'Authorization', /^[\w-]+(?= )/.exec(authorization)?.[0] ?? '')
   }
   const header = readAuthorization(authorization.slice(ALGORITHM.length + 1))
   if (typeof header === 'string') throw headerMalformed(header)
@@ -294,26 +296,6 @@ function checkSignedHeaders({ headers }: AuthenticatedHead, { signedHeaders, pre
   if (missing.length > 0) {
     throw accessDenied('There were headers present in the request which were not signed', { elements: [['HeadersNotSigned', missing.join(', ')]] })
   }
-}
-
-function signatureDoesNotMatch({ credential, signature }: Claim, text: string, canonicalRequest: string): S3Error {
-  const bytes = (value: string): string => Buffer.from(value.slice(0, MAX_ERROR_TEXT_CHARS)).toString('hex').replace(/..(?=.)/g, '$& ')
-  // Proxies and clients log answers, so this one must not have the client's encryption key (SSE-C).
-  const canonical = canonicalRequest.replace(/(customer-key[:=])[^\n&]*/gi, '$1…')
-  return new S3Error(
-    'SignatureDoesNotMatch', 403,
-    'The request signature we calculated does not match the signature you provided. Check your key and signing method.',
-    {
-      elements: [
-        ['AWSAccessKeyId', credential.accessKeyId],
-        ['StringToSign', text],
-        ['SignatureProvided', signature],
-        ['StringToSignBytes', bytes(text)],
-        ['CanonicalRequest', canonical],
-        ['CanonicalRequestBytes', bytes(canonical)],
-      ],
-    },
-  )
 }
 
 const signatureV2 = (): S3Error =>
