@@ -11,7 +11,7 @@ import { parquetWriteBuffer } from 'hyparquet-writer'
 import type { Browser, Locator, Page } from 'playwright-core'
 import type { clusterStatus } from '../../src/main/console/api/cluster.ts'
 import type { TypeOf } from '../../src/main/console/api/schema.ts'
-import { accessibilityFaults, drop, launch, openConsole, recordVideo, signIn, withoutBrowser } from '../support/browser.ts'
+import { accessibilityFaults, drop, getAs, launch, openConsole, recordVideo, signIn, withoutBrowser } from '../support/browser.ts'
 import { ConsoleClient } from '../support/console-client.ts'
 import { iamClient, type IamClient } from '../support/iam-client.ts'
 import { NodeProcess } from '../support/node-process.ts'
@@ -373,5 +373,5 @@ test('people change their own password, choose the colors and sign out', options
   await choose(account, 'Sign out')
   await page.getByLabel('Secret key').waitFor()
   assert.deepEqual(await accessibilityFaults(page), [])
-  assert.equal((await page.request.get('/api/v1/session')).status(), 401)
+  assert.equal((await getAs(page, '/api/v1/session')).status(), 401)
 })

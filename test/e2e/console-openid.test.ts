@@ -50,16 +50,16 @@ async function trust(issuer: string): Promise<void> {
 }
 
 /** Begins a sign-in. Returns the address to which the console sends the browser. */
-async function begin(person: ConsoleClient, issuer: string): Promise<string> {
-  const answer = await person.api('GET', `/session/openid?issuer=${encodeURIComponent(issuer)}`)
+async function begin(person: ConsoleClient, issuer: string, more = ''): Promise<string> {
+  const answer = await person.api('GET', `/session/openid?issuer=${encodeURIComponent(issuer)}${more}`)
   assert.equal(answer.status, 303, answer.text)
   return answer.headers.location!
 }
 
 /** The browser comes back from a page of the provider. Returns the address to which the console sends it. */
-async function comeBack(person: ConsoleClient, location: string): Promise<string> {
+async function comeBack(person: ConsoleClient, location: string, headers: Record<string, string> = {}): Promise<string> {
   const { pathname, search } = new URL(location)
-  const answer = await person.send('GET', pathname + search, { headers: { 'sec-fetch-site': 'cross-site', 'x-anvil-console': '' } })
+  const answer = await person.send('GET', pathname + search, { headers: { 'sec-fetch-site': 'cross-site', 'x-anvil-console': '', ...headers } })
   assert.equal(answer.status, 303, answer.text)
   return answer.headers.location!
 }
@@ -106,6 +106,85 @@ test('nobody else gets in', async () => {
   person.cookie = cookie
   assert.equal(await comeBack(person, location.href), '/?refused=ProviderFailed', 'a code is good once')
   assert.equal((await person.api('GET', '/session/openid?issuer=http://other.example.org')).status, 404)
+})
+
+test('parameters that a provider adds are ignored, but its issuer must be right', async () => {
+  provider.claims = { email: 'ann@example.org' }
+  const withMore = async (more: string): Promise<string> => {
+    const person = new ConsoleClient(node)
+    return comeBack(person, `${await visit(await begin(person, provider.issuer))}&${more}`)
+  }
+  assert.equal(await withMore('scope=email+openid&authuser=0&hd=example.org&prompt=none'), '/')
+  assert.equal(await withMore(`iss=${encodeURIComponent(provider.issuer)}`), '/')
+  for (const other of ['', `${provider.issuer}/other`]) {
+    assert.equal(await withMore(`iss=${encodeURIComponent(other)}`), '/?refused=ProviderRefused')
+  }
+})
+
+test('a planted cookie neither spoils a sign-in nor gives a browser a session without a proof', async () => {
+  provider.claims = { email: 'ann@example.org' }
+  const [person, planter] = [new ConsoleClient(node), new ConsoleClient(node)]
+  const browser = { 'user-agent': 'Mozilla/5.0' }
+  const planted = await visit(await begin(planter, provider.issuer))
+  assert.equal(await comeBack(person, planted, { ...browser, cookie: planter.cookie }), '/?refused=SignInExpired')
+
+  const nonce = 'n'.repeat(32)
+  const own = await visit(await begin(person, provider.issuer, `&nonce=${nonce}`))
+  const next = await comeBack(person, own, { ...browser, cookie: `${planter.cookie}; ${person.cookie}` })
+  const given = new URLSearchParams(next.slice('/#'.length))
+  assert.equal(given.get('nonce'), nonce)
+  assert.equal((await person.api('GET', '/session')).status, 401)
+  person.proof = given.get('proof')
+  assert.equal((await person.api('GET', '/session')).status, 200)
+})
+
+test('an account that trusts everybody does not take the people of another account', async (t) => {
+  const made = await root.api('POST', '/tenants', { name: 'later' })
+  const account = String((made.json as { id: number }).id).padStart(12, '0')
+  const { json } = await root.api('POST', '/apps', { tenant: 'later', name: 'owner', root: true })
+  const { accessKey, secretKey } = json as { accessKey: string; secretKey: string }
+  const later = iamClient(node.endpoint, { accessKeyId: accessKey, secretAccessKey: secretKey })
+  const created = await later('CreateOpenIDConnectProvider', { Url: provider.issuer, 'ClientIDList.member.1': CLIENT })
+  const Federated = created.text('OpenIDConnectProviderArn')
+  t.after(() => later('DeleteOpenIDConnectProvider', { OpenIDConnectProviderArn: Federated }))
+  const trusting = (email: string): string => JSON.stringify({
+    Statement: {
+      Effect: 'Allow', Action: 'sts:AssumeRoleWithWebIdentity', Principal: { Federated },
+      Condition: { StringEquals: { [`${provider.issuer.slice('http://'.length)}:email`]: email } },
+    },
+  })
+  // The roles are read in pages, and the one that counts is not on the first page.
+  for (let i = 0; i < 101; i++) await later('CreateRole', { RoleName: `other-${i}`, AssumeRolePolicyDocument: trusting('x') })
+  await later('CreateRole', { RoleName: 'people', AssumeRolePolicyDocument: trusting('ann@example.org') })
+
+  provider.claims = { email: 'ann@example.org' }
+  const outcome = async (more: string): Promise<string> => {
+    const person = new ConsoleClient(node)
+    const next = await comeBack(person, await visit(await begin(person, provider.issuer, more)))
+    return next === '/' ? (await person.get<{ tenant: string }>('/session')).tenant : next
+  }
+  assert.equal(await outcome(''), '/?refused=AccountNeeded')
+  for (const more of ['account=later', `account=${account}`, `role=arn:aws:iam::${account}:role/people`]) {
+    assert.equal(await outcome(`&${more}`), 'later')
+  }
+  assert.equal(await outcome('&account=nobody'), '/?refused=NoRole')
+
+  await t.test('a browser asks for the account', { skip: withoutBrowser }, async () => {
+    const browser = await launch()
+    try {
+      const page = await openConsole(browser, node)
+      // A bookmark leads to the page for signing in.
+      await page.goto(`/api/v1/session/openid?issuer=${encodeURIComponent(provider.issuer)}`)
+      const link = page.getByRole('link', { name: `Sign in with ${new URL(provider.issuer).host}` })
+      await link.click()
+      await page.getByLabel('Your account').fill('later')
+      await link.click()
+      assert.match((await page.getByRole('button', { name: 'ann@example.org' }).textContent())!, /later/)
+      assert.doesNotMatch(page.url(), /proof/)
+    } finally {
+      await browser.close()
+    }
+  })
 })
 
 test('Dex signs a person in', { skip: withoutDex }, async () => {

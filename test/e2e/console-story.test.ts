@@ -9,7 +9,7 @@ import { after, before, test } from 'node:test'
 import type { Browser, Page } from 'playwright-core'
 import { codeOf, stepAt } from '../../src/main/secrets/one-time-codes.ts'
 import { fromBase32 } from '../support/base32.ts'
-import { drawPhotos, drop, launch, openConsole, signIn, smallPicture, withoutBrowser } from '../support/browser.ts'
+import { drawPhotos, drop, getAs, launch, openConsole, signIn, smallPicture, withoutBrowser } from '../support/browser.ts'
 import { isInstalled } from '../hosts/commands.ts'
 import { iamClient } from '../support/iam-client.ts'
 import { NodeProcess } from '../support/node-process.ts'
@@ -73,7 +73,7 @@ test('the newcomer makes a bucket and drops a folder of photos into it', options
   assert.equal(download.suggestedFilename(), 'fjord.jpg')
   assert.equal(hash(fs.readFileSync(await download.path())), hash(photos[NAMES.indexOf('fjord')]!))
 
-  assert.partialDeepStrictEqual(await (await page.request.get('/api/v1/buckets/usage?buckets=photos')).json(), { photos: { objects: 6 } })
+  assert.partialDeepStrictEqual(await (await getAs(page, '/api/v1/buckets/usage?buckets=photos')).json(), { photos: { objects: 6 } })
   const listed = await node.anvil('ls', '-r', 'anvil://photos')
   for (const name of NAMES) assert.match(listed.stdout, new RegExp(`${name}\\.jpg`))
 })
@@ -130,8 +130,8 @@ test('the second user sees the photos, and is told what she may not do', options
   await signIn(hers, second)
   assert.deepEqual(await hers.getByRole('navigation', { name: 'Main' }).getByRole('link').allInnerTexts(), ['Buckets', 'Access'])
   // She may use this bucket, but may not list all buckets.
-  assert.deepEqual(await (await hers.request.get('/api/v1/buckets/usage?buckets=photos')).json(), {})
-  assert.equal((await hers.request.get('/api/v1/regions')).status(), 403)
+  assert.deepEqual(await (await getAs(hers, '/api/v1/buckets/usage?buckets=photos')).json(), {})
+  assert.equal((await getAs(hers, '/api/v1/regions')).status(), 403)
   await hers.getByLabel('Name of a bucket').fill('photos')
   await hers.getByRole('button', { name: 'Open' }).click()
   await hers.getByRole('row', { name: /holiday/ }).click()

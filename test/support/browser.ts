@@ -2,7 +2,7 @@
 import { accessSync, constants, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import path from 'node:path'
-import { type Browser, type BrowserContext, chromium, type Locator, type Page } from 'playwright-core'
+import { type APIResponse, type Browser, type BrowserContext, chromium, type Locator, type Page } from 'playwright-core'
 import type { NodeProcess } from './node-process.ts'
 import type { Credentials } from './sigv4.ts'
 
@@ -43,6 +43,12 @@ export async function signIn(page: Page, { accessKeyId, secretAccessKey }: Crede
   await page.getByLabel('Secret key').fill(secretAccessKey)
   await page.getByRole('button', { name: 'Sign in' }).click()
   await page.getByRole('navigation', { name: 'Main' }).waitFor()
+}
+
+/** Sends a GET to the console with the session of the page. */
+export async function getAs(page: Page, address: string): Promise<APIResponse> {
+  const proof = await page.evaluate<string | null>('localStorage.getItem("proof")')
+  return page.request.get(address, { headers: proof === null ? {} : { 'x-anvil-proof': proof } })
 }
 
 /** Drops files and folders of this machine, as a person does it with the mouse. */

@@ -23,9 +23,12 @@ interface Sent {
 export class ConsoleClient {
   readonly #cookies = new Map<string, string>()
   readonly #node: Pick<NodeProcess, 'consolePort' | 'credentials'>
+  /** What a page of the console sends beside the cookie. null: this client is a script, which needs none. */
+  proof: string | null
 
-  constructor(node: Pick<NodeProcess, 'consolePort' | 'credentials'>) {
+  constructor(node: Pick<NodeProcess, 'consolePort' | 'credentials'>, { proof = null }: { proof?: string | null } = {}) {
     this.#node = node
+    this.proof = proof
   }
 
   /** The value of the Cookie header; '' without cookies. */
@@ -78,7 +81,10 @@ export class ConsoleClient {
 
   /** Headers with the value '' are left out. */
   async send(method: string, path: string, { headers = {}, body = '' }: Sent = {}): Promise<ConsoleAnswer> {
-    const all = { 'sec-fetch-site': 'same-origin', 'x-anvil-console': '1', cookie: this.cookie, ...headers }
+    const all = {
+      'sec-fetch-site': 'same-origin', 'x-anvil-console': '1', 'x-anvil-proof': this.proof ?? '', cookie: this.cookie,
+      ...headers,
+    }
     const call = request({
       host: '127.0.0.1', port: this.#node.consolePort, method, path, agent: false,
       headers: { ...Object.fromEntries(Object.entries(all).filter(([, value]) => value !== '')), ...(body.length === 0 ? {} : { 'content-length': String(Buffer.byteLength(body)) }) },

@@ -1,4 +1,5 @@
-/** Sends the console's requests. The browser adds the session cookie, so JavaScript never holds credentials. */
+/** Sends the console's requests. The browser adds the session cookie, which JavaScript cannot read. */
+import { proof } from './proof.ts'
 
 export class ApiError extends Error {
   override readonly name = 'ApiError'
@@ -29,7 +30,7 @@ export function whenRefused(listener: () => void): void {
 export async function send(path: string, { method = 'GET', headers = {}, body, signal }: Send = {}): Promise<Response> {
   let response: Response
   try {
-    response = await fetch(path, { method, headers: { ...guard(method), ...headers }, body: body ?? null, signal: signal ?? null })
+    response = await fetch(path, { method, headers: { ...guard(), ...headers }, body: body ?? null, signal: signal ?? null })
   } catch (error) {
     if (signal?.aborted === true) throw error
     throw new ApiError(0, 'Unreachable', 'The node does not answer. Is it running, and can this computer reach it?')
@@ -38,8 +39,8 @@ export async function send(path: string, { method = 'GET', headers = {}, body, s
   throw await refusal(response.status, await response.text())
 }
 
-/** Pages of other sites cannot send this header. It shows the node that a request comes from the console. */
-export const guard = (method: string): Record<string, string> => (method === 'GET' || method === 'HEAD' ? {} : { 'x-anvil-console': '1' })
+/** Pages of other origins cannot send these headers. They show the node that a request comes from the console. */
+export const guard = (): Record<string, string> => ({ 'x-anvil-console': '1', 'x-anvil-proof': proof() })
 
 /** Reads the error in an answer: JSON from /api/v1, XML from S3 and IAM. The answer to HEAD has no body. */
 export async function refusal(status: number, text: string): Promise<ApiError> {

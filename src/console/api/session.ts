@@ -3,9 +3,15 @@ import { signal } from '@preact/signals'
 import { forgetLoaded } from '../ui/load.ts'
 import { api, type Credentials, type Session } from './cluster.ts'
 import { ApiError, whenRefused } from './http.ts'
+import { forgetProof } from './proof.ts'
+import { s3Path } from './s3.ts'
 
 /** undefined: not known yet. null: nobody is signed in. */
 export const session = signal<Session | null | undefined>(undefined)
+
+/** The address of an object for links, images and players. These cannot send the proof, so the address has a ticket. */
+export const objectLink = (bucket: string, key: string, versionId?: string): string =>
+  s3Path(bucket, key, { versionId, 'x-anvil-ticket': session.value?.ticket })
 
 export async function refreshSession(): Promise<void> {
   try {
@@ -29,6 +35,7 @@ export async function changePassword(oldPassword: string, newPassword: string): 
 
 export async function signOut(): Promise<void> {
   await api('DELETE', '/session')
+  forgetProof()
   forgetLoaded()
   session.value = null
 }

@@ -2,9 +2,10 @@ import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { ApiError, messageOf } from '../api/http.ts'
 import { api } from '../api/cluster.ts'
+import { signInNonce } from '../api/proof.ts'
 import { signIn } from '../api/session.ts'
 import { Button, Note, Segments, TextField } from '../ui/controls.tsx'
-import { rememberPage, route } from '../router.ts'
+import { rememberPage, route, withQuery } from '../router.ts'
 import { useLoad } from '../ui/load.ts'
 import { Mark } from '../ui/icons.tsx'
 
@@ -20,6 +21,7 @@ const REFUSALS: Readonly<Record<string, string>> = {
   SignInExpired: 'This sign-in took too long, or began in another browser. Try again.',
   ProviderRefused: 'The provider did not let you in.',
   NoRole: 'The provider knows you, but no role lets you in. Ask an administrator of the account.',
+  AccountNeeded: 'Several accounts would let you in. Enter yours, and sign in again.',
   ProviderFailed: 'The provider does not answer. Try again, or sign in another way.',
 }
 const refusal = (code: string | null): string => (code === null ? '' : (REFUSALS[code] ?? 'The sign-in did not work. Try again, or sign in another way.'))
@@ -76,10 +78,39 @@ export function SignInPage(): VNode {
           )}
           {error !== '' && <Note kind="bad">{error}</Note>}
           <Button type="submit" kind="primary" class="large" busy={busy}>Sign in</Button>
-          {(providers.value ?? []).map(({ issuer, name }) => <a key={issuer} class="button large" href={`/api/v1/session/openid?issuer=${encodeURIComponent(issuer)}`} onClick={rememberPage}>Sign in with {name}</a>)}
+          {providers.value !== undefined && providers.value.length > 0 && <ProviderLinks providers={providers.value} />}
         </div>
         {way === 'keys' && <p class="small muted">At its first start, Anvil printed the first access key, or the name of the file that contains it.</p>}
       </form>
     </main>
+  )
+}
+
+const ACCOUNT = 'account at a provider'
+
+/** The address of the page may name an account or a role. */
+function ProviderLinks({ providers }: { providers: readonly Provider[] }): VNode {
+  const { query } = route.value
+  const role = query.get('role') ?? ''
+  const [account, setAccount] = useState(query.get('account') || (localStorage.getItem(ACCOUNT) ?? ''))
+  const [asksAccount] = useState(account !== '' || query.get('refused') === 'AccountNeeded')
+  const leave = (): void => {
+    rememberPage()
+    localStorage.setItem(ACCOUNT, account.trim())
+  }
+  return (
+    <>
+      {asksAccount && (
+        <TextField
+          label="Your account" hint="For the sign-in below: the name of your tenant, or its twelve digits."
+          value={account} onInput={setAccount}
+        />
+      )}
+      {role !== '' && <p class="small muted">With the role {role}:</p>}
+      {providers.map(({ issuer, name }) => {
+        const to = withQuery('/api/v1/session/openid', { issuer, role, account: account.trim(), nonce: signInNonce() })
+        return <a key={issuer} class="button large" href={to} onClick={leave}>Sign in with {name}</a>
+      })}
+    </>
   )
 }

@@ -56,7 +56,7 @@ function put(path: string, body: Blob, headers: Record<string, string>, { onSent
   const { promise, resolve, reject } = Promise.withResolvers<string>()
   const request = new XMLHttpRequest()
   request.open('PUT', path)
-  for (const [name, value] of Object.entries({ ...guard('PUT'), ...headers })) request.setRequestHeader(name, value)
+  for (const [name, value] of Object.entries({ ...guard(), ...headers })) request.setRequestHeader(name, value)
   request.upload.addEventListener('progress', ({ loaded }) => onSent(loaded))
   request.addEventListener('load', () => {
     if (request.status < 300) resolve(request.getResponseHeader('etag') ?? '')

@@ -12,10 +12,11 @@
  *
  * Rules (test/e2e/console.test.ts):
  * - A page of another origin can neither change nor read anything (origin.ts).
+ * - The cookie of a browser is no session without a secret that only the console's origin has (proof.ts,
+ *   test/e2e/stored-page.test.ts).
  * - What people have stored never runs as a page of the console, whatever its type is (objects.ts).
  * - The console uses the permission checks of the S3 port. It has only one check of its own: who is an operator.
  */
-import { sessionOfCookie } from '../directory/sessions.ts'
 import { S3Error } from '../gateway/errors.ts'
 import { ClientGone } from '../gateway/http/exchange.ts'
 import { checkFraming } from '../gateway/http/framing.ts'
@@ -23,10 +24,10 @@ import type { Front, FrontContext, Request } from '../gateway/index.ts'
 import { answerApi, type ApiComponents } from './api/index.ts'
 import { RETURN_PATH } from './api/openid.ts'
 import { problemAnswer, toProblem } from './api/problem.ts'
-import { sessionCookie } from './cookie.ts'
 import { appFiles } from './files.ts'
 import { asObject } from './objects.ts'
 import { refuseForeign } from './origin.ts'
+import { sessionOf } from './proof.ts'
 
 export interface ConsoleOptions extends ApiComponents {
   /** Folder of the built browser app. */
@@ -44,8 +45,7 @@ export function createConsole(options: ConsoleOptions): Front {
     const [, room = ''] = /^\/(s3|iam|api)(?=\/|$)/.exec(head.rawPath) ?? []
     if (room === '') return request.answer(await files(head))
     if (head.method !== 'GET' || head.rawPath !== RETURN_PATH) refuseForeign(head)
-    const cookie = sessionCookie(head.headers)
-    const session = cookie === null ? null : await sessionOfCookie(directory, cookie, Date.now())
+    const session = await sessionOf(directory, head)
     if (room === 'api') return request.answer(await answerApi(options, request, context, session))
     await context.serve(room === 's3' ? asObject(request) : { ...wrapped(request), head: { ...head, rawPath: '/' } }, session?.app ?? null)
   }

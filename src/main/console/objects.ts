@@ -5,6 +5,7 @@
 import type { Request } from '../gateway/index.ts'
 import type { Answer } from '../gateway/http/answer.ts'
 import { RequestHeaders } from '../gateway/http/headers.ts'
+import { linkOf, PROOF_HEADER } from './proof.ts'
 
 /** The types of scripts and style sheets. Because of `nosniff`, browsers do not run or use them with another type. */
 const ACTIVE = /javascript|ecmascript|jscript|livescript|css/i
@@ -14,15 +15,19 @@ export function asObject(request: Request): Request {
   const { head, body } = request
   // Without `origin`, the CORS rules of the bucket do not apply. No page of another site may read anything here.
   const headers = RequestHeaders.of([...head.headers.names()].filter((name) => !DROPPED.has(name)).flatMap((name) => head.headers.all(name).map((value) => [name, value] as const)))
+  const link = linkOf(head)
   return {
-    head: { ...head, headers, rawPath: head.rawPath.slice('/s3'.length) || '/' },
+    head: { ...head, headers, rawPath: head.rawPath.slice('/s3'.length) || '/', rawQuery: (link ?? head).rawQuery },
     body,
-    answer: (answer) => request.answer(head.method === 'HEAD' ? hardened(answer) : hardened(withoutScripts(answer))),
+    answer(answer) {
+      const inert = head.method === 'HEAD' ? answer : withoutScripts(answer)
+      request.answer(hardened(link === null ? inert : withoutPages(inert)))
+    },
   }
 }
 
 /** Browsers add `cache-control` to a request with `if-none-match`. S3 would store it with the object. */
-const DROPPED = new Set(['origin', 'cookie', 'authorization', 'cache-control', 'pragma'])
+const DROPPED = new Set(['origin', 'cookie', 'authorization', PROOF_HEADER, 'cache-control', 'pragma'])
 
 const withoutScripts = (answer: Answer): Answer => ({
   ...answer,
@@ -31,6 +36,21 @@ const withoutScripts = (answer: Answer): Answer => ({
     ['Cache-Control', 'private, no-cache'],
   ],
 })
+
+/** Types that browsers show without loading anything else. A list of types is none of them: the last one would count. */
+const PLAIN = /^(?:(?:image|video|audio)\/(?![^;]*xml)[\w.-]+|text\/plain|application\/json)(?:;[^,]*)?$/i
+
+/**
+ * Makes a download of everything else. Even in a sandbox, a page can have an image or a link that sends the address of
+ * the page to its author, and this address has a ticket. Images and players in the console ignore the header.
+ */
+function withoutPages(answer: Answer): Answer {
+  const valueOf = (wanted: string): string => answer.headers.find(([name]) => name === wanted)?.[1] ?? ''
+  const isDownload = /^attachment(;|$)/i.test(valueOf('Content-Disposition'))
+  if (answer.status >= 300 || isDownload || PLAIN.test(valueOf('Content-Type'))) return answer
+  const others = answer.headers.filter(([name]) => name !== 'Content-Disposition')
+  return { ...answer, headers: [...others, ['Content-Disposition', 'attachment']] }
+}
 
 const hardened = (answer: Answer): Answer => ({
   ...answer, headers: [...answer.headers, ['Content-Security-Policy', 'sandbox'], ['X-Content-Type-Options', 'nosniff'], ['Cross-Origin-Resource-Policy', 'same-origin']],

@@ -15,6 +15,10 @@ export interface Journey {
   redirectUri: string
   /** ARN of the role that the person wants. '' means the first role that trusts the token. */
   role: string
+  /** The account that the person wants: its name or its twelve digits. */
+  account?: string | undefined
+  /** A random text of the browser app. With it, the app recognises the end of a sign-in that it has begun. */
+  appNonce?: string | undefined
   endsMs: number
 }
 
@@ -37,16 +41,16 @@ function providerOf(issuer: string): Promise<Provider> {
   return found
 }
 
-const random = (): string => randomBytes(32).toString('base64url')
+export const random = (): string => randomBytes(32).toString('base64url')
 
 /** Where the person signs in, and what to remember meanwhile. @throws Error when the provider does not answer */
-export async function beginJourney({ issuer, clientId }: OidcClient, { redirectUri, role }: Pick<Journey, 'redirectUri' | 'role'>): Promise<{ url: string; journey: Journey }> {
+export async function beginJourney({ issuer, clientId }: OidcClient, wanted: Pick<Journey, 'redirectUri' | 'role' | 'account' | 'appNonce'>): Promise<{ url: string; journey: Journey }> {
   const { authorizationEndpoint } = await providerOf(issuer)
-  const journey: Journey = { issuer, state: random(), nonce: random(), verifier: random(), redirectUri, role, endsMs: Date.now() + JOURNEY_SECONDS * 1000 }
+  const journey: Journey = { issuer, state: random(), nonce: random(), verifier: random(), ...wanted, endsMs: Date.now() + JOURNEY_SECONDS * 1000 }
   const url = new URL(authorizationEndpoint)
   const challenge = createHash('sha256').update(journey.verifier).digest('base64url')
   const parameters = {
-    response_type: 'code', client_id: clientId, redirect_uri: redirectUri, scope: 'openid email profile', state: journey.state, nonce: journey.nonce, code_challenge: challenge, code_challenge_method: 'S256',
+    response_type: 'code', client_id: clientId, redirect_uri: wanted.redirectUri, scope: 'openid email profile', state: journey.state, nonce: journey.nonce, code_challenge: challenge, code_challenge_method: 'S256',
   }
   for (const [name, value] of Object.entries(parameters)) url.searchParams.set(name, value)
   return { url: url.href, journey }

@@ -58,7 +58,8 @@ export interface CachedDirectory extends Directory, BucketOrders {
   signIn(who: PasswordSignIn, tryCode: (userId: string) => Promise<void>): Promise<PasswordOutcome>
   /** Verifies a token of an OpenID Connect provider, and returns its content. @throws IamError */
   webIdentity: VerifyWebIdentity
-  rolesTrusting(identity: WebIdentity): Promise<TrustingRole[]>
+  /** @param account its name or its twelve digits; '' for all accounts */
+  rolesTrusting(identity: WebIdentity, account: string): AsyncIterable<TrustingRole>
   /** Runs a change by an operator (admin-*.ts), and tells the other nodes at once. */
   administer<T>(work: (client: ClientBase, keyring: Keyring) => Promise<T>): Promise<T>
   /** Runs a query for an operator. */
@@ -188,7 +189,7 @@ export async function openDirectory(options: DirectoryOptions): Promise<CachedDi
       return outcome
     },
     webIdentity: verifyWebIdentity,
-    rolesTrusting: (identity) => pool.read((client) => rolesTrusting(client, identity)),
+    rolesTrusting: (identity, account) => rolesTrusting(pool, identity, account),
     inquire: (work) => pool.read(work),
     async administer(work) {
       const result = await pool.write((client) => work(client, keyring))

@@ -178,6 +178,8 @@ export interface Session {
   /** With the limits of the session. Its client id and secret are those of the session. */
   app: App
   endsMs: number
+  /** Set for a session of a browser: the hash of a secret that must come with the cookie (console/proof.ts). */
+  binding?: string | undefined
 }
 
 export interface Directory {

@@ -14,7 +14,7 @@ const newGuesses = (shared = counter()): Guesses => new Guesses(keyring, shared,
 /** @param code the password is right, and this attempt also sends a one-time code */
 const attempt = async (guesses: Guesses, address: string, { user = 'acme/ann', token = null, right = false, code = false }: { user?: string; token?: string | null; right?: boolean; code?: boolean } = {}): Promise<'heard' | 'refused'> => {
   try {
-    return await guesses.attempt({ address, user, token }, async (tryCode) => {
+    return await guesses.attempt({ address, user, tokens: token === null ? [] : [token] }, async (tryCode) => {
       if (code) await tryCode('ann')
       return { isWrong: !right, result: 'heard' as const }
     })
@@ -69,7 +69,7 @@ test('a user has the same number of wrong attempts at all nodes together', async
 
 test('an attempt that failed for another reason does not count', async () => {
   const guesses = newGuesses()
-  const failing = (): Promise<unknown> => guesses.attempt({ address: '192.0.2.1', user: 'acme/ann', token: null }, () => Promise.reject(new AnvilError('MetadataUnavailable', 'away')))
+  const failing = (): Promise<unknown> => guesses.attempt({ address: '192.0.2.1', user: 'acme/ann', tokens: [] }, () => Promise.reject(new AnvilError('MetadataUnavailable', 'away')))
   for (let i = 0; i < 50; i++) await assert.rejects(failing, { message: 'away' })
   assert.equal(await attempt(guesses, '192.0.2.1'), 'heard')
 })

@@ -59,9 +59,9 @@ export class Guesses {
    * @throws IamError TooManyAttempts if there were too many wrong attempts
    */
   async attempt<T>(
-    { address, user, token }: { address: string; user: string | null; token: string | null }, sign: (tryCode: (userId: string) => Promise<void>) => Promise<{ isWrong: boolean; result: T }>,
+    { address, user, tokens }: { address: string; user: string | null; tokens: readonly string[] }, sign: (tryCode: (userId: string) => Promise<void>) => Promise<{ isWrong: boolean; result: T }>,
   ): Promise<T> {
-    const browser = user === null || token === null ? null : browserOf(this.#keyring, token, user)
+    const browser = user === null ? null : tokens.map((token) => browserOf(this.#keyring, token, user)).find((id) => id !== null) ?? null
     const counted: (() => Promise<void>)[] = []
     const take = async (counter: AttemptCounter, name: string, allowance: Allowance): Promise<void> => {
       const waitMs = await counter.take(name, allowance)

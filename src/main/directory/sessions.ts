@@ -12,6 +12,8 @@ export interface SessionClaims extends SessionOrigin {
   endsMs: number
   /** Documents and ARNs that limit it; none: no limits. */
   policies: readonly string[]
+  /** See `Session.binding`. */
+  binding?: string | undefined
 }
 
 interface Sealed extends SessionClaims {
@@ -35,7 +37,7 @@ export function makeSession(keyring: Keyring, claims: SessionClaims, { accessKey
 const COOKIE_KEY = 'COOKIE'
 
 /**
- * Makes the cookie of a session. Whoever has the cookie has the session. A token of STS must not work as a cookie: shared links contain such
+ * Makes the cookie of a session. A token of STS must not work as a cookie: shared links contain such
  * tokens, and the tokens are useless without their secret key. So the access key of a cookie has a prefix, and a token works only with the
  * access key that it was made for.
  */
@@ -54,8 +56,8 @@ export async function sessionOfCookie(directory: Pick<Directory, 'session'>, coo
 }
 
 /** Makes credentials with the permissions of a session, as far as the policies allow. They end with the key, role or user of the session. The session itself must have no policies. */
-export const makePart = (keyring: Keyring, { origin: { sourceKey, roleId, roleSession, passwordMark } }: Pick<Session, 'origin'>, policies: readonly string[], endsMs: number): (Credentials & { token: string }) | null =>
-  makeSession(keyring, { sourceKey, roleId, roleSession, ...(passwordMark === undefined ? {} : { passwordMark }), policies, endsMs })
+export const makePart = (keyring: Keyring, { origin }: Pick<Session, 'origin'>, policies: readonly string[], endsMs: number): (Credentials & { token: string }) | null =>
+  makeSession(keyring, { ...origin, policies, endsMs })
 
 /** @param find finds an app by its access key, or a role or a user by its id, in the cache */
 export function openSessions({ keyring, find }: { keyring: Keyring; find: (key: string) => Promise<App | null> }): Directory['session'] {
@@ -88,7 +90,8 @@ export function openSessions({ keyring, find }: { keyring: Keyring; find: (key: 
     if (base === null || base.passwordMark !== claims.passwordMark) return null
     if (entry.base !== base || entry.session === null) {
       entry.base = base
-      entry.session = { origin: claims, endsMs: claims.endsMs, app: { ...sessionApp(base, accessKey, claims), rateLimit: source?.rateLimit } }
+      const { secretKey: _secretKey, policies: _policies, endsMs, binding, ...origin } = claims
+      entry.session = { origin, endsMs, binding, app: { ...sessionApp(base, accessKey, claims), rateLimit: source?.rateLimit } }
     }
     return entry.session
   }

@@ -3,7 +3,8 @@ import type { VNode } from 'preact'
 import { useCallback, useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { versioningOf } from '../../api/buckets.ts'
 import { messageOf } from '../../api/http.ts'
-import { deleteObjects, MAX_DELETED, s3Path } from '../../api/s3.ts'
+import { deleteObjects, MAX_DELETED } from '../../api/s3.ts'
+import { objectLink } from '../../api/session.ts'
 import { go, href, route, withQuery } from '../../router.ts'
 import { type Chosen, chosenFiles, droppedFiles } from '../../transfer/dropped.ts'
 import { Button, Empty } from '../../ui/controls.tsx'
@@ -70,7 +71,7 @@ export function BrowserPage({ bucket }: { bucket: string }): VNode {
   }
   const menuOf = (row: Row): MenuItem[] => row.kind === 'deleted' ? [{ text: 'Restore', icon: 'restore', run: () => restore([row]) }] : [
     { text: 'Open', icon: row.kind === 'folder' ? 'folder' : 'file', run: () => openRow(row) },
-    row.kind === 'object' && { text: 'Download', icon: 'download', href: s3Path(bucket, row.key), download: row.name },
+    row.kind === 'object' && { text: 'Download', icon: 'download', href: objectLink(bucket, row.key), download: row.name },
     row.kind === 'object' && { text: 'Share', icon: 'share', run: () => setSharing(row.key) },
     row.kind === 'object' && { text: 'Rename', icon: 'edit', run: () => setRenaming(row.key) },
     'line',
@@ -228,7 +229,7 @@ function DropZone({ onFiles, where, children }: { onFiles: (files: readonly Chos
 /** Starts one download per object. The browser asks the user once whether the page may save several files. */
 async function download(bucket: string, rows: readonly Row[]): Promise<void> {
   for (const { key, name } of rows) {
-    Object.assign(document.createElement('a'), { href: s3Path(bucket, key), download: name }).click()
+    Object.assign(document.createElement('a'), { href: objectLink(bucket, key), download: name }).click()
     // Browsers ignore downloads that a page starts too quickly one after another.
     await new Promise((resolve) => setTimeout(resolve, 200))
   }

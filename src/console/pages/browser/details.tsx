@@ -2,7 +2,8 @@
 import type { VNode } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { isRefused, messageOf } from '../../api/http.ts'
-import { copyObject, deleteObjects, headObject, listVersions, objectTags, s3Path, sendDocument, taggingXml, type Version, type VersionPage } from '../../api/s3.ts'
+import { copyObject, deleteObjects, headObject, listVersions, objectTags, sendDocument, taggingXml, type Version, type VersionPage } from '../../api/s3.ts'
+import { objectLink } from '../../api/session.ts'
 import { href, withQuery } from '../../router.ts'
 import { Button, Copyable } from '../../ui/controls.tsx'
 import { confirm } from '../../ui/dialog.tsx'
@@ -46,7 +47,7 @@ export function Details({ bucket, objectKey: key, keepsVersions, onClose, onShar
             <>
               <Preview key={etag} bucket={bucket} objectKey={key} size={size} type={type} etag={etag} />
               <div class="row wrap">
-                <a class="button" href={s3Path(bucket, key)} download={name}><Icon name="download" />Download</a>
+                <a class="button" href={objectLink(bucket, key)} download={name}><Icon name="download" />Download</a>
                 <Button icon="share" onClick={onShare}>Share</Button>
                 <span class="grow" />
                 <Button kind="danger" icon="trash" onClick={onDelete} aria-label={`Delete ${name}`} />
@@ -133,7 +134,7 @@ function Versions({ bucket, objectKey: key, onChange }: { bucket: string; object
             <span class="muted small">{version.isDeleteMarker ? '' : bytes(version.size)}</span>
             <Menu label={`Actions for the version of ${exactly(version.modified)}`} items={[
               !version.isLatest && !version.isDeleteMarker && { text: 'Restore', icon: 'restore', run: () => restore(version) },
-              !version.isDeleteMarker && { text: 'Download', icon: 'download', href: s3Path(bucket, key, { versionId: version.versionId }), download: name },
+              !version.isDeleteMarker && { text: 'Download', icon: 'download', href: objectLink(bucket, key, version.versionId), download: name },
               { text: 'Delete', icon: 'trash', danger: true, run: () => remove(version) },
             ]} />
           </li>

@@ -1,7 +1,8 @@
 /** The preview of an object. The browser itself loads images, sound and video. Of other files, the console loads only the part that it shows. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { readBytes, s3Path } from '../../api/s3.ts'
+import { readBytes } from '../../api/s3.ts'
+import { objectLink } from '../../api/session.ts'
 import { bytes } from '../../ui/format.ts'
 import { useLoad } from '../../ui/load.ts'
 import { type DataFormat, readSchema, type Schema } from './schema.ts'
@@ -24,7 +25,7 @@ interface PreviewProps {
 
 export function Preview({ bucket, objectKey: key, size, type, etag }: PreviewProps): VNode | null {
   const [failed, setFailed] = useState(false)
-  const source = s3Path(bucket, key)
+  const source = objectLink(bucket, key)
   const name = key.split('/').at(-1)!
   if (size === 0 || failed) return null
   if ((type.startsWith('image/') || PICTURE.test(key)) && size <= MAX_IMAGE_BYTES) return <figure class="preview"><img src={source} alt={name} onError={() => setFailed(true)} /></figure>

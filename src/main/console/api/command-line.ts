@@ -32,8 +32,8 @@ export const commandLineRoutes: Routes = {
     at: 'POST /session/command-line', summary: 'Create a code that the command line can exchange for temporary credentials', access: 'people who are signed in',
     body: object({ challenge: secret('SHA-256 of a secret that only the command knows, in base64url.') }), result: object({ code: text({ max: 10_000 }) }),
     run({ keyring, signedIn, body: { challenge } }) {
-      const { origin: { sourceKey, roleId, roleSession, passwordMark }, endsMs } = signedIn!
-      const sealed: Sealed = { origin: { sourceKey, roleId, roleSession, ...(passwordMark === undefined ? {} : { passwordMark }) }, endsMs, challenge, codeEndsMs: Date.now() + CODE_MS }
+      const { origin, endsMs } = signedIn!
+      const sealed: Sealed = { origin, endsMs, challenge, codeEndsMs: Date.now() + CODE_MS }
       const { keyId, wrapped } = keyring.wrap(Buffer.from(JSON.stringify(sealed)), PURPOSE)
       return { code: `${keyId}.${wrapped}` }
     },

@@ -1,7 +1,11 @@
 /** Sign-in with OpenID Connect. The browser goes to the provider and comes back; the person gets the role that trusts the provider's token. */
-import { withoutScheme } from '../../directory/iam/web-identity.ts'
-import { isSecure, journeyCookie, setJourney } from '../cookie.ts'
-import { beginJourney, JOURNEY_SECONDS, openJourney, sealJourney, tokenOf } from '../openid.ts'
+import { TimeSlices } from '../../../shared/time-slices.ts'
+import type { TrustingRole } from '../../directory/iam/roles.ts'
+import { type WebIdentity, withoutScheme } from '../../directory/iam/web-identity.ts'
+import type { RequestHead } from '../../gateway/http/exchange.ts'
+import { isSecure, journeyCookies, setJourney } from '../cookie.ts'
+import { beginJourney, type Journey, JOURNEY_SECONDS, openJourney, random, sealJourney, tokenOf } from '../openid.ts'
+import { PROOF_FORM } from '../proof.ts'
 import { Problem, toProblem } from './problem.ts'
 import { type ApiCall, route, type Routes } from './route.ts'
 import { list, object, optional, text } from './schema.ts'
@@ -24,14 +28,25 @@ export const openIdRoutes: Routes = {
   }),
   BeginOpenId: route({
     at: 'GET /session/openid', summary: 'Go to a provider to sign in. For links, not for scripts', access: 'anybody', redirects: true,
-    query: object({ issuer: text({ max: 4096 }), role: long('ARN of the role to take on. The default is the first role that trusts the token.') }),
+    query: object({
+      issuer: text({ max: 4096 }),
+      role: long('ARN of the role to take on. The default is the first role that trusts the token.'),
+      account: optional(text({
+        max: 63, about: 'Twelve digits, or the name of the tenant. Needed if roles of several accounts trust the token.',
+      })),
+      nonce: optional(text({
+        max: 128, pattern: PROOF_FORM, about: 'Set by the sign-in page. A browser without it is sent to that page.',
+      })),
+    }),
     run(call) {
-      const { oidcClients, query: { issuer, role = '' }, head, keyring } = call
+      const { oidcClients, query: { issuer, role = '', account = '', nonce: appNonce }, head, keyring } = call
       const client = oidcClients.find((one) => one.issuer === issuer)
       if (client === undefined) throw new Problem(404, 'NotFound', 'There is no such provider.')
+      if (appNonce === undefined && isBrowser(head)) return `/?${new URLSearchParams({ role, account }).toString()}`
       const origin = `${isSecure(head) ? 'https' : 'http'}://${head.headers.get('host')}`
       return orRefusal(call, async () => {
-        const { url, journey } = await asked(beginJourney(client, { redirectUri: `${origin}${RETURN_PATH}`, role }))
+        const wanted = { redirectUri: `${origin}${RETURN_PATH}`, role, account, appNonce }
+        const { url, journey } = await asked(beginJourney(client, wanted))
         call.headers.push(setJourney(head, sealJourney(keyring, journey), JOURNEY_SECONDS))
         return url
       })
@@ -39,16 +54,21 @@ export const openIdRoutes: Routes = {
   }),
   EndOpenId: route({
     at: 'GET /session/openid/return', summary: 'The provider sends people back to this address', access: 'anybody', redirects: true,
-    query: object({ code: long('The authorization code of the provider.'), state: long('The same text that was sent to the provider.'), error: long('A code that says why the provider refuses.'), error_description: long('A sentence that says why the provider refuses.'), error_uri: long('A page about the error.'), iss: long('The issuer URL of the provider. Anvil ignores this.'), session_state: long('The session at the provider. Anvil ignores this.'), scope: long('The scopes of the token. Anvil ignores this.') }),
+    // Providers add parameters of their own, which a client must ignore (RFC 6749, 4.1.2).
+    query: object({
+      code: long('The authorization code of the provider. It is missing if the provider refuses.'),
+      state: long('The same text that was sent to the provider.'),
+      iss: long('The issuer URL of the provider (RFC 9207).'),
+    }, { ignoresOthers: true }),
     run(call) {
       call.headers.push(setJourney(call.head, '', 0))
-      return orRefusal(call, async () => {
-        await comeBack(call)
-        return '/'
-      })
+      return orRefusal(call, () => comeBack(call))
     },
   }),
 }
+
+/** Every browser begins this header so. A page cannot change it in a request to another origin. */
+const isBrowser = ({ headers }: RequestHead): boolean => headers.get('user-agent')?.startsWith('Mozilla/') === true
 
 /** Resolves with the next address for the browser. After a failure, this is the page for signing in, which tells the person what the code means. */
 async function orRefusal({ logger }: Pick<ApiCall<unknown, unknown>, 'logger'>, signIn: () => Promise<string>): Promise<string> {
@@ -64,22 +84,51 @@ async function orRefusal({ logger }: Pick<ApiCall<unknown, unknown>, 'logger'>, 
   }
 }
 
-async function comeBack(call: ApiCall<{ code?: string; state?: string; error?: string }, unknown>): Promise<void> {
-  const { directory, keyring, head, oidcClients, query: { code, state = '' } } = call
-  const journey = openJourney(keyring, journeyCookie(head.headers) ?? '')
+/** Begins the session, and resolves with the next address for the browser. */
+async function comeBack(call: ApiCall<{ code?: string; state?: string; iss?: string }, unknown>): Promise<string> {
+  const { directory, keyring, head, oidcClients, query: { code, state = '', iss } } = call
+  const journey = journeyCookies(head.headers).map((cookie) => openJourney(keyring, cookie))
+    .find((one) => one !== null && isSame(one.state, state))
   const client = oidcClients.find(({ issuer }) => issuer === journey?.issuer)
-  if (journey === null || client === undefined || !isSame(journey.state, state)) throw new Problem(403, 'SignInExpired', 'This sign-in took too long, or began in another browser. Begin again.')
+  // The app has not begun a journey without its nonce. In a browser, another page has planted that cookie.
+  if (journey == null || client === undefined || (journey.appNonce === undefined && isBrowser(head))) {
+    throw new Problem(403, 'SignInExpired', 'This sign-in took too long, or began in another browser. Begin again.')
+  }
+  if (iss !== undefined && iss !== client.issuer) throw new Problem(403, 'ProviderRefused', 'Another provider has answered.')
   if (code === undefined) throw new Problem(403, 'ProviderRefused', 'The provider did not let you in.')
   const identity = await directory.webIdentity(await asked(tokenOf(client, journey, code)))
-  const nonce = identity.values[`${withoutScheme(identity.issuer)}:nonce`.toLowerCase()]?.[0] ?? ''
-  if (identity.issuer !== client.issuer || !identity.audience.includes(client.clientId) || !isSame(nonce, journey.nonce)) throw new Problem(403, 'ProviderRefused', 'The token of the provider is for somebody else.')
   const claim = (name: string): string | undefined => identity.values[`${withoutScheme(identity.issuer)}:${name}`.toLowerCase()]?.[0]
+  const isForUs = identity.issuer === client.issuer && identity.audience.includes(client.clientId)
+  if (!isForUs || !isSame(claim('nonce') ?? '', journey.nonce)) throw new Problem(403, 'ProviderRefused', 'The token of the provider is for somebody else.')
   const roleSession = (claim('email') ?? claim('preferred_username') ?? identity.subject).replace(/[^\w+=,.@-]/g, '-').slice(0, 64).padEnd(2, '-')
-  const own = { ...identity.values, 'sts:rolesessionname': [roleSession] }
-  const roles = await directory.rolesTrusting(identity)
-  const role = roles.find(({ arn, account, trust, provider }) => (journey.role === '' || journey.role === arn) && call.stranger.mayAssume({ arn, account, trust }, own, provider))
-  if (role === undefined) throw new Problem(403, 'NoRole', 'No role trusts you. Ask whoever manages the account.')
-  beginSession(call, { sourceKey: '', roleId: role.id, roleSession }, role.maxSeconds)
+  const role = await roleFor(call, journey, identity, roleSession)
+  // The node chooses the proof, so not even the author of a planted journey knows it. Only the app can read a fragment.
+  const toApp = journey.appNonce === undefined ? null : { nonce: journey.appNonce, proof: random() }
+  beginSession(call, { sourceKey: '', roleId: role.id, roleSession }, role.maxSeconds, toApp?.proof ?? null)
+  return toApp === null ? '/' : `/#${new URLSearchParams(toApp).toString()}`
+}
+
+/**
+ * The first role that trusts the person. Every account can trust the people of a provider, also those of other
+ * accounts. So the node never chooses between accounts.
+ * @throws Problem NoRole, AccountNeeded
+ */
+async function roleFor(
+  { directory, stranger }: ApiCall<unknown, unknown>, journey: Journey, identity: WebIdentity, roleSession: string,
+): Promise<TrustingRole> {
+  const values = { ...identity.values, 'sts:rolesessionname': [roleSession] }
+  const account = journey.account || (journey.role.split(':')[4] ?? '')
+  const slices = new TimeSlices()
+  let found: TrustingRole | undefined
+  for await (const role of directory.rolesTrusting(identity, account)) {
+    await slices.pause()
+    const isWanted = role.account !== found?.account && (journey.role === '' || journey.role === role.arn)
+    if (!isWanted || !stranger.mayAssume(role, values, role.provider)) continue
+    if (found !== undefined) throw new Problem(403, 'AccountNeeded', 'Several accounts trust you. Say which one is yours.')
+    found = role
+  }
+  if (found === undefined) throw new Problem(403, 'NoRole', 'No role trusts you. Ask whoever manages the account.')
+  return found
 }
 
 /** @throws Problem when the provider fails */

@@ -73,18 +73,18 @@ export const optional = <T>(schema: Schema<T>): Optional<T> => ({ ...schema, isO
 type Fields = Record<string, Schema<unknown>>
 type Of<F extends Fields> = { [N in keyof F as F[N] extends Optional<unknown> ? never : N]: TypeOf<F[N]> } & { [N in keyof F as F[N] extends Optional<unknown> ? N : never]?: TypeOf<F[N]> }
 
-/** An object with these fields and no others. */
-export function object<F extends Fields>(fields: F): Schema<Of<F>> {
+/** An object with these fields. Other fields are refused, unless `ignoresOthers` is set. */
+export function object<F extends Fields>(fields: F, { ignoresOthers = false } = {}): Schema<Of<F>> {
   const all = Object.entries(fields)
   return {
     document: {
       type: 'object', required: all.filter(([, schema]) => !('isOptional' in schema)).map(([name]) => name), properties: Object.fromEntries(all.map(([name, { document }]) => [name, document])),
-      additionalProperties: false,
+      additionalProperties: ignoresOthers,
     },
     read(value, at) {
       if (!isObject(value)) throw wrong(at, 'an object')
       const surplus = Object.keys(value).find((name) => !Object.hasOwn(fields, name))
-      if (surplus !== undefined) throw new Problem(400, 'InvalidRequest', `${at} has no field ${surplus.slice(0, 100)}.`)
+      if (surplus !== undefined && !ignoresOthers) throw new Problem(400, 'InvalidRequest', `${at} has no field ${surplus.slice(0, 100)}.`)
       return Object.fromEntries(all.flatMap(([name, schema]) => (value[name] === undefined && 'isOptional' in schema ? [] : [[name, schema.read(value[name], name)]]))) as Of<F>
     },
   }

@@ -5,7 +5,8 @@ import { accountOf } from '../../access/index.ts'
 import type { SessionOrigin } from '../../directory/contract.ts'
 import { browserToken } from '../../directory/guesses.ts'
 import { makeCookie } from '../../directory/sessions.ts'
-import { browserCookie, setBrowser, setSession } from '../cookie.ts'
+import { browserCookies, setBrowser, setSession } from '../cookie.ts'
+import { bindingOf, proofOf, ticketOf } from '../proof.ts'
 import { Problem } from './problem.ts'
 import { type ApiCall, route, type Routes, type SignedIn } from './route.ts'
 import { either, flag, integer, nullable, object, optional, text, type TypeOf } from './schema.ts'
@@ -32,6 +33,7 @@ export const session = object({
   operator: flag('The person may see the state of the deployment.'),
   mayOperate: flag('The person may change the deployment as well.'),
   endsMs: integer({ about: 'Milliseconds since 1970.' }),
+  ticket: optional(text({ about: 'Only for a session with a proof. As the last parameter x-anvil-ticket of the address of an object, it stands for the proof.' })),
 })
 
 export const sessionRoutes: Routes = {
@@ -60,7 +62,10 @@ export const sessionRoutes: Routes = {
   }),
   GetSession: route({
     at: 'GET /session', summary: 'Who am I?', access: 'people who are signed in', result: session,
-    run: ({ signedIn }) => shown(signedIn!),
+    run({ signedIn, head }) {
+      const proof = proofOf(head)
+      return { ...shown(signedIn!), ...(proof === null ? {} : { ticket: ticketOf(proof) }) }
+    },
   }),
   SignOut: route({
     at: 'DELETE /session', summary: 'Sign out', access: 'anybody',
@@ -74,14 +79,19 @@ const shown = ({ app, tenant, permissions, operates, endsMs }: SignedIn) => ({
   account: accountOf(app.tenantId), tenant, arn: permissions.arn, userName: permissions.userName ?? null, operator: operates('GetStatus'), mayOperate: operates('BeginRebalancing'), endsMs,
 })
 
-/** Adds the cookie of a new session to the answer. */
-export function beginSession({ keyring, head, headers }: ApiCall<unknown, unknown>, origin: SessionOrigin, seconds = SESSION_SECONDS): void {
-  headers.push(setSession(head, makeCookie(keyring, { ...origin, endsMs: Date.now() + seconds * 1000, policies: [] })!, seconds))
+/** Adds the cookie of a new session to the answer. @param proof binds the session. @default that of the request */
+export function beginSession(
+  { keyring, head, headers }: ApiCall<unknown, unknown>, origin: SessionOrigin, seconds = SESSION_SECONDS,
+  proof = proofOf(head),
+): void {
+  const binding = proof === null ? undefined : bindingOf(proof)
+  const cookie = makeCookie(keyring, { ...origin, endsMs: Date.now() + seconds * 1000, policies: [], binding })!
+  headers.push(setSession(head, cookie, seconds))
 }
 
 async function signInWithKey(call: ApiCall<unknown, unknown>, { accessKeyId, secretAccessKey }: TypeOf<typeof byAccessKey>): Promise<void> {
   const { directory, clientAddress } = call
-  const app = await directory.guesses.attempt({ address: clientAddress, user: null, token: null }, async () => {
+  const app = await directory.guesses.attempt({ address: clientAddress, user: null, tokens: [] }, async () => {
     const found = await directory.app(accessKeyId)
     const right = found !== null && !found.disabled && found.secrets.some((secret) => isSame(secret, secretAccessKey))
     return { isWrong: !right, result: right ? found : null }
@@ -101,7 +111,7 @@ const REFUSALS = {
 async function signInWithPassword(call: ApiCall<unknown, unknown>, who: TypeOf<typeof byPassword>): Promise<void> {
   const { directory, clientAddress, head, headers, keyring } = call
   const user = `${who.account}/${who.userName}`
-  const outcome = await directory.guesses.attempt({ address: clientAddress, user, token: browserCookie(head.headers) }, async (tryCode) => {
+  const outcome = await directory.guesses.attempt({ address: clientAddress, user, tokens: browserCookies(head.headers) }, async (tryCode) => {
     const result = await directory.signIn(who, tryCode)
     return { isWrong: result.kind === 'wrong' || result.kind === 'code wrong', result }
   })

@@ -1,8 +1,8 @@
 /** Roles. https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateRole.html and its neighbours */
-import type { ClientBase } from 'pg'
 import { accountOf } from '../../access/index.ts'
 import type { IamResult } from '../contract.ts'
-import { IDENTITY_COLUMNS, type IamCall, type IamOperation, type IdentityRow } from './call.ts'
+import type { GlobalPool } from '../global-pool.ts'
+import type { IamCall, IamOperation, IdentityRow } from './call.ts'
 import { providerArn } from './oidc-providers.ts'
 import { createIdentity, deleteIdentity, describe, listIdentities } from './users.ts'
 import { type WebIdentity, withoutScheme } from './web-identity.ts'
@@ -54,20 +54,41 @@ export interface TrustingRole {
   maxSeconds: number
 }
 
-/** Roles whose trust policies name the provider, in accounts that accept the audience of the token. Sorted by account and name. */
-export async function rolesTrusting(client: ClientBase, { issuer, audience }: Pick<WebIdentity, 'issuer' | 'audience'>): Promise<TrustingRole[]> {
-  const { rows } = await client.query<IdentityRow & { tenant_id: number }>(
-    `SELECT ${IDENTITY_COLUMNS}, tenant_id FROM identities i WHERE kind = 'role' AND position($3 IN settings ->> 'trust') > 0
-       AND EXISTS (SELECT FROM oidc_providers p WHERE p.tenant_id = i.tenant_id AND p.url = $1 AND p.client_ids && $2) ORDER BY tenant_id, name`,
-    [issuer, audience, `oidc-provider/${withoutScheme(issuer)}`],
-  )
-  return rows.map((row) => {
-    const account = accountOf(row.tenant_id)
-    return { id: row.id, arn: `arn:aws:iam::${account}:role${row.path}${row.name}`, account, trust: row.settings.trust ?? '', provider: providerArn(account, issuer), maxSeconds: maxSecondsOf(row) }
-  })
+/** How many trust policies are in memory at a time. All accounts together may have any number. */
+const ROLES_AT_ONCE = 100
+
+/**
+ * Roles whose trust policies name the provider, in accounts that accept the audience of the token. Sorted by account
+ * and name.
+ * @param onlyAccount its name or its twelve digits; '' for all accounts
+ */
+export async function* rolesTrusting(
+  pool: GlobalPool, { issuer, audience }: Pick<WebIdentity, 'issuer' | 'audience'>, onlyAccount: string,
+): AsyncGenerator<TrustingRole> {
+  for (let after: [tenantId: number, name: string] = [0, '']; ;) {
+    const values = [issuer, audience, `oidc-provider/${withoutScheme(issuer)}`, onlyAccount, ...after, ROLES_AT_ONCE]
+    const { rows } = await pool.read((client) => client.query<TrustingRow>(
+      `SELECT i.id, i.tenant_id, i.name, i.path, i.settings FROM identities i JOIN tenants t ON t.id = i.tenant_id
+       JOIN oidc_providers p ON p.tenant_id = i.tenant_id AND p.url = $1 AND p.client_ids && $2
+       WHERE i.kind = 'role' AND position($3 IN i.settings ->> 'trust') > 0
+         AND $4 IN ('', t.name, lpad(t.id::text, 12, '0')) AND (i.tenant_id, i.name) > ($5, $6)
+       ORDER BY i.tenant_id, i.name LIMIT $7`, values,
+    ))
+    for (const row of rows) {
+      const account = accountOf(row.tenant_id)
+      yield {
+        id: row.id, arn: `arn:aws:iam::${account}:role${row.path}${row.name}`, account, trust: row.settings.trust ?? '',
+        provider: providerArn(account, issuer), maxSeconds: maxSecondsOf(row),
+      }
+      after = [row.tenant_id, row.name]
+    }
+    if (rows.length < ROLES_AT_ONCE) return
+  }
 }
 
-export const maxSecondsOf = ({ settings }: IdentityRow): number => settings.maxSeconds ?? HOUR
+type TrustingRow = Pick<IdentityRow, 'id' | 'name' | 'path' | 'settings'> & { tenant_id: number }
+
+export const maxSecondsOf = ({ settings }: Pick<IdentityRow, 'settings'>): number => settings.maxSeconds ?? HOUR
 
 const describeRole = (call: IamCall, row: IdentityRow): IamResult => ({
   ...describe(call, row), AssumeRolePolicyDocument: encodeURIComponent(row.settings.trust ?? ''), Description: row.settings.description, MaxSessionDuration: maxSecondsOf(row),
