@@ -53,3 +53,9 @@ function signedHeaders(host: string, body: string, { accessKeyId, secretAccessKe
   const signature = hmac(key, ['AWS4-HMAC-SHA256', date, scope, sha256(canonical)].join('\n')).toString('hex')
   return { ...own, authorization: `AWS4-HMAC-SHA256 Credential=${accessKeyId}/${scope}, SignedHeaders=${names}, Signature=${signature}` }
 }
+
+/** The keys in an answer of CreateAccessKey or of STS. */
+export function credentialsOf({ text }: Pick<Answered, 'text'>): IamCredentials {
+  const key = { accessKeyId: text('AccessKeyId'), secretAccessKey: text('SecretAccessKey') }
+  return text('SessionToken') === '' ? key : { ...key, sessionToken: text('SessionToken') }
+}

@@ -32,4 +32,4 @@ export { isAllowed, isAllowedSomewhere, mayAssumeRole, type Policies } from './d
 export { ACTIONS, type Action, type Grant } from './grants.ts'
 export { identityOf, type Identity, type IdentityDescription } from './identity.ts'
 export { compilePolicy, type AccessRequest, parsePolicy, PolicyError, type Policy, type PolicyKind } from './policy.ts'
-export { accountOf, canonicalIdOf, principalOf, type Principal } from './principal.ts'
+export { accountOf, canonicalIdOf, principalOf, userIdOf, type Principal } from './principal.ts'

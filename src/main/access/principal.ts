@@ -28,5 +28,12 @@ export const principalOf = ({ tenantId, name, path = '/', roleSession }: Princip
   return { account, arn: `arn:aws:sts::${account}:assumed-role/${name}/${roleSession}`, role: `arn:aws:iam::${account}:role${path}${name}` }
 }
 
+/** What GetCallerIdentity returns as `UserId`, and the value of `aws:userid`. It is the same for all credentials of a user. */
+export function userIdOf(app: { clientId: string; userId?: string; roleSession?: string } | null): string {
+  if (app === null) return 'anonymous'
+  const id = app.userId ?? app.clientId
+  return app.roleSession === undefined ? id : `${id}:${app.roleSession}`
+}
+
 /** A tenant in the form of S3's canonical user ids, which ACLs and listings have. The directory computes the same (`unknownPrincipal`). */
 export const canonicalIdOf = (tenantId: number): string => createHash('sha256').update(`anvil tenant ${tenantId}`).digest('hex')

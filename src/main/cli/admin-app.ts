@@ -1,6 +1,6 @@
 /** anvil admin app … */
 import type { Command } from 'commander'
-import { type AppReference, createApp, deleteApp, dropOldSecret, findApp, listApps, rotateSecret, setAppDisabled, setRateLimit } from '../directory/admin-apps.ts'
+import { type AppReference, createApp, deleteApp, dropOldSecret, findApp, listApps, otherActiveKeys, rotateSecret, setAppDisabled, setRateLimit } from '../directory/admin-apps.ts'
 import { AdminError } from '../directory/admin-error.ts'
 import { requireName, tenantId } from '../directory/admin-tenants.ts'
 import { withDirectory } from './admin-databases.ts'
@@ -55,7 +55,10 @@ export function addAppCommands(admin: Command): void {
       .action(async (which: AppReference) => printLine(`app ${await changeApp(which, work, options)} ${done}`))
   }
   change('drop-old-secret', 'end a rotation: only the newest secret works from now on', 'has one secret', dropOldSecret)
-  change('disable', 'refuse its requests, until `enable`', 'disabled', (client, id) => setAppDisabled(client, id, true))
+  change('disable', 'refuse its requests and its password, until `enable`', 'disabled', async (client, id) => {
+    await setAppDisabled(client, id, true)
+    for (const other of await otherActiveKeys(client, id)) printLine(`its user has another key, which still works: ${other}`)
+  })
   change('enable', 'accept its requests again', 'enabled', (client, id) => setAppDisabled(client, id, false))
   change('delete', 'delete the app with its grants, policies and keys; buckets belong to the tenant and stay', 'deleted', deleteApp, { anyKey: true })
 }

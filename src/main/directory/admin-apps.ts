@@ -97,9 +97,18 @@ export async function dropOldSecret(client: ClientBase, clientId: string): Promi
   if (!rowCount) throw new AdminError(`app ${clientId} has no old secret`)
 }
 
-/** @throws AdminError */
+/** The keys of the same user that still work. */
+export async function otherActiveKeys(client: ClientBase, clientId: string): Promise<string[]> {
+  const { rows } = await client.query<{ client_id: string }>(
+    `SELECT client_id FROM apps WHERE user_id = (SELECT user_id FROM apps WHERE client_id = $1)
+       AND client_id <> $1 AND NOT disabled ORDER BY client_id`, [clientId],
+  )
+  return rows.map((row) => row.client_id)
+}
+
+/** While the key is disabled, IAM cannot make it active, and the password of its user does not work. @throws AdminError */
 export async function setAppDisabled(client: ClientBase, clientId: string, disabled: boolean): Promise<void> {
-  const { rowCount } = await client.query('UPDATE apps SET disabled = $2 WHERE client_id = $1', [clientId, disabled])
+  const { rowCount } = await client.query('UPDATE apps SET disabled = $2, locked = $2 WHERE client_id = $1', [clientId, disabled])
   if (!rowCount) throw new AdminError(`there is no access key ${clientId}`)
 }
 

@@ -150,7 +150,7 @@ export async function openDirectory(options: DirectoryOptions): Promise<CachedDi
   const feed = await followChanges({ pool, logger, pauseMs: pollPauseMs, onChange: invalidate, onDatabase, onGap, onPolled })
 
   const verifyWebIdentity = createWebIdentities(oidcIssuers)
-  const guesses = new Guesses(keyring, attemptsInDatabase(pool))
+  const guesses = new Guesses(attemptsInDatabase(pool))
   const uses = followKeyUses({ pool, logger, region, everyMs: usesEveryMs })
   const readInBackground = <T>(work: (client: ClientBase) => Promise<T>): Promise<T> => pool.read(work, { lane: 'background' })
   /** One change of IAM may concern many keys. The database knows these keys, so poll it now. */

@@ -30,8 +30,14 @@ export interface App {
   policies?: readonly string[]
   /** Set if this app stands for a user with a password. Its client id is then the id of the user. The mark changes with the password. */
   passwordMark?: string
-  /** Of temporary credentials: the long-lived key that they came from; '' for none. */
+  /** A secret of this key has been dropped. @default false */
+  secretDropped?: boolean
+  /** Of temporary credentials: the long-lived key that they came from, or the id of the user whose password; '' for none. */
   sourceKey?: string
+  /** Of temporary credentials: the mark of the secret or password that they came from. */
+  sourceMark?: string | undefined
+  /** Of temporary credentials: when a one-time code was checked for them. */
+  mfaMs?: number | undefined
   /** Of temporary credentials: the user or role whose rights they have. */
   base?: App
   /** It may do everything in IAM. @default false */
@@ -148,8 +154,8 @@ export interface IamCaller {
   address: string
   /** undefined: a session of a role. */
   userName: string | undefined
-  /** The long-lived key that signs, or that the session came from; '' for none. */
-  sourceKey: string
+  /** What new credentials of this caller end with, and inherit. */
+  source: Pick<SessionOrigin, 'sourceKey' | 'sourceMark' | 'mfaMs'>
   /** The credentials are temporary. */
   isSession: boolean
   allows(action: string, resource: string): boolean
@@ -162,14 +168,21 @@ export interface IamCaller {
 
 /** The credentials that a session was made from. */
 export interface SessionOrigin {
-  /** The long-lived access key that the session was made from. The session ends with this key. '' if there is no such key. */
+  /**
+   * The long-lived access key that the session was made from. For a role that was taken on with a password, it is the id
+   * of that user. The session ends with its source. '' if there is none.
+   */
   sourceKey: string
+  /** The mark of the secret or password of the source. The session ends when the source no longer has it. */
+  sourceMark?: string | undefined
   /** The id of the role, or of the user who signed in with a password. '' for the user of the source key. */
   roleId: string
   /** The name of the session if it is a session of a role; otherwise ''. */
   roleSession: string
   /** Set if the session began with a password. The session ends when the password changes. */
   passwordMark?: string
+  /** When a one-time code was checked for the session, in milliseconds since 1970. */
+  mfaMs?: number | undefined
 }
 
 /** Temporary credentials. */

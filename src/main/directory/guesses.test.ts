@@ -1,20 +1,17 @@
 import assert from 'node:assert/strict'
-import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
 import { AnvilError } from '../../shared/errors.ts'
 import { IamError } from '../../shared/iam-error.ts'
-import { createKeyring } from '../secrets/keyring.ts'
-import { browserToken, Guesses } from './guesses.ts'
+import { Guesses } from './guesses.ts'
 import { attemptsInMemory } from './wrong-attempts.ts'
 
-const keyring = createKeyring([{ id: 'one', key: randomBytes(32) }])
 let nowMs = 1_000_000
 const counter = () => attemptsInMemory(() => nowMs)
-const newGuesses = (shared = counter()): Guesses => new Guesses(keyring, shared, counter())
+const newGuesses = (shared = counter()): Guesses => new Guesses(shared, counter())
 /** @param code the password is right, and this attempt also sends a one-time code */
-const attempt = async (guesses: Guesses, address: string, { user = 'acme/ann', token = null, right = false, code = false }: { user?: string; token?: string | null; right?: boolean; code?: boolean } = {}): Promise<'heard' | 'refused'> => {
+const attempt = async (guesses: Guesses, address: string, { user = 'acme/ann', browser = null, right = false, code = false }: { user?: string; browser?: string | null; right?: boolean; code?: boolean } = {}): Promise<'heard' | 'refused'> => {
   try {
-    return await guesses.attempt({ address, user, tokens: token === null ? [] : [token] }, async (tryCode) => {
+    return await guesses.attempt({ address, user, browser }, async (tryCode) => {
       if (code) await tryCode('ann')
       return { isWrong: !right, result: 'heard' as const }
     })
@@ -44,11 +41,10 @@ test('wrong attempts from many addresses are limited, but do not lock out a brow
   let address = 0
   assert.equal(await heardOf(500, () => attempt(guesses, `198.51.${100 + (address >> 8)}.${address++ & 255}`)), 60)
   assert.equal(await attempt(guesses, '203.0.113.1', { right: true }), 'refused')
-  const token = browserToken(keyring, 'acme/ann')
-  assert.equal(await attempt(guesses, '203.0.113.1', { token, right: true }), 'heard')
+  const browser = 'ann'
+  assert.equal(await attempt(guesses, '203.0.113.1', { browser, right: true }), 'heard')
   // A stolen cookie allows only as many wrong attempts as an address.
-  assert.equal(await heardOf(100, () => attempt(guesses, '203.0.113.2', { token })), 20)
-  for (const other of [browserToken(keyring, 'acme/bob'), 'x', 'one.x', `${token}.`.slice(4)]) assert.equal(await attempt(guesses, '203.0.113.1', { token: other, right: true }), 'refused')
+  assert.equal(await heardOf(100, () => attempt(guesses, '203.0.113.2', { browser })), 20)
 })
 
 test('somebody who knows the password can try only a few one-time codes, even from many addresses', async () => {
@@ -56,7 +52,9 @@ test('somebody who knows the password can try only a few one-time codes, even fr
   let heard = 0
   for (let i = 0; i < 50; i++) if ((await attempt(guesses, `198.51.100.${i}`, { code: true })) === 'heard') heard++
   assert.equal(heard, 10)
-  assert.equal(await attempt(guesses, '203.0.113.1', { token: browserToken(keyring, 'acme/ann'), right: true }), 'heard')
+  assert.equal(await attempt(guesses, '203.0.113.1', { browser: 'ann', code: true, right: true }), 'heard')
+  assert.equal(await heardOf(15, () => attempt(guesses, '203.0.113.1', { browser: 'ann', code: true })), 10)
+  assert.equal(await attempt(guesses, '203.0.113.1', { browser: 'ann with a new password', code: true }), 'refused')
 })
 
 test('a user has the same number of wrong attempts at all nodes together', async () => {
@@ -69,7 +67,7 @@ test('a user has the same number of wrong attempts at all nodes together', async
 
 test('an attempt that failed for another reason does not count', async () => {
   const guesses = newGuesses()
-  const failing = (): Promise<unknown> => guesses.attempt({ address: '192.0.2.1', user: 'acme/ann', tokens: [] }, () => Promise.reject(new AnvilError('MetadataUnavailable', 'away')))
+  const failing = (): Promise<unknown> => guesses.attempt({ address: '192.0.2.1', user: 'acme/ann', browser: null }, () => Promise.reject(new AnvilError('MetadataUnavailable', 'away')))
   for (let i = 0; i < 50; i++) await assert.rejects(failing, { message: 'away' })
   assert.equal(await attempt(guesses, '192.0.2.1'), 'heard')
 })

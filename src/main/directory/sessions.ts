@@ -1,9 +1,11 @@
 /**
  * Temporary credentials. Their token holds everything about the session, encrypted with the deployment's keys, so that no table has them.
  * The token does not contain the permissions. Each request looks up the user or role. So a session ends when its user or role is deleted.
+ * It also ends with the secret or password that it came from, through any chain of roles.
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
 import { MAX_SESSION_TOKEN_CHARS } from '../../shared/limits.ts'
+import { markOfSecret } from '../../shared/secret-mark.ts'
 import { KeyringError, type Keyring } from '../secrets/keyring.ts'
 import type { App, Directory, Session, SessionOrigin } from './contract.ts'
 import { makeCredentials, type Credentials } from './credentials.ts'
@@ -61,7 +63,7 @@ export const makePart = (keyring: Keyring, { origin }: Pick<Session, 'origin'>, 
 
 /** @param find finds an app by its access key, or a role or a user by its id, in the cache */
 export function openSessions({ keyring, find }: { keyring: Keyring; find: (key: string) => Promise<App | null> }): Directory['session'] {
-  const known = new Map<string, { claims: Sealed; base: App | null; session: Session | null }>()
+  const known = new Map<string, { claims: Sealed; source: App | null; base: App | null; session: Session | null }>()
 
   const open = (accessKey: string, token: string): Sealed | null => {
     const dot = token.indexOf('.')
@@ -81,22 +83,36 @@ export function openSessions({ keyring, find }: { keyring: Keyring; find: (key: 
       const claims = open(accessKey, token)
       if (claims === null) return null
       if (known.size >= MAX_KNOWN) known.delete(known.keys().next().value!)
-      known.set(name, (entry = { claims, base: null, session: null }))
+      known.set(name, (entry = { claims, source: null, base: null, session: null }))
     }
     const { claims } = entry
     const source = claims.sourceKey === '' ? null : await find(claims.sourceKey)
-    if (claims.sourceKey !== '' && (source === null || source.disabled)) return null
     const base = claims.roleId === '' ? source : await find(claims.roleId)
-    if (base === null || base.passwordMark !== claims.passwordMark) return null
-    if (entry.base !== base || entry.session === null) {
-      entry.base = base
-      const { secretKey: _secretKey, policies: _policies, endsMs, binding, ...origin } = claims
-      entry.session = { origin, endsMs, binding, app: { ...sessionApp(base, accessKey, claims), rateLimit: source?.rateLimit } }
+    if (entry.source !== source || entry.base !== base) {
+      const session = base !== null && stillHolds(claims, source, base) ? sessionOf(accessKey, claims, source, base) : null
+      Object.assign(entry, { source, base, session })
     }
     return entry.session
   }
 }
 
-const sessionApp = (base: App, clientId: string, { secretKey, sourceKey, roleSession, policies }: Sealed): App => ({
-  ...base, base, clientId, secrets: [secretKey], sourceKey, ...(roleSession === '' ? {} : { roleSession }), sessionPolicies: policies,
-})
+/** Whether the secret or password that the session came from still works. */
+function stillHolds({ sourceKey, sourceMark, passwordMark }: Sealed, source: App | null, base: App): boolean {
+  if (base.disabled || base.passwordMark !== passwordMark) return false
+  if (sourceKey === '') return true
+  if (source === null || source.disabled) return false
+  // Tokens of earlier versions have no mark.
+  if (sourceMark === undefined) return source.secretDropped !== true
+  return sourceMark === source.passwordMark || source.secrets.some((secret) => markOfSecret(secret) === sourceMark)
+}
+
+function sessionOf(clientId: string, claims: Sealed, source: App | null, base: App): Session {
+  const { secretKey, policies, endsMs, binding, ...origin } = claims
+  const { sourceKey, sourceMark, roleId, roleSession, passwordMark, mfaMs } = origin
+  const app: App = {
+    ...base, base, clientId, secrets: [secretKey], sessionPolicies: policies, rateLimit: source?.rateLimit, mfaMs,
+    ...(passwordMark === undefined ? { sourceKey, sourceMark } : { sourceKey: roleId, sourceMark: passwordMark }),
+    ...(roleSession === '' ? {} : { roleSession }),
+  }
+  return { origin, endsMs, binding, app }
+}

@@ -3,7 +3,7 @@
  * https://docs.aws.amazon.com/service-authorization/latest/reference/list_amazons3.html#amazons3-policy-keys
  * https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_condition-keys.html
  */
-import { accountOf, type ConditionKey, type Principal, type S3Action } from '../access/index.ts'
+import { accountOf, type ConditionKey, type Principal, type S3Action, userIdOf } from '../access/index.ts'
 import type { VersionId } from '../../shared/ids.ts'
 import type { Tags } from '../objects/contract.ts'
 import type { Authentication } from './auth/authenticate.ts'
@@ -84,7 +84,7 @@ const VALUES: Record<ConditionKey, Value> = {
   'aws:PrincipalAccount': ({ principal }) => principal?.account,
   'aws:PrincipalType': ({ principal }) => (principal === null ? 'Anonymous' : principal.role === undefined ? 'User' : 'AssumedRole'),
   'aws:username': ({ request: { authentication: { app } } }) => (app?.roleSession === undefined ? app?.name : undefined),
-  'aws:userid': ({ request: { authentication: { app } } }) => (app?.roleSession === undefined ? (app?.sourceKey ?? app?.clientId ?? 'anonymous') : `${app.userId}:${app.roleSession}`),
+  'aws:userid': ({ request: { authentication: { app } } }) => userIdOf(app),
   // Only what S3 itself writes has a source (access/deliveries.ts).
   'aws:SourceArn': () => undefined,
   'aws:SourceAccount': () => undefined,

@@ -104,7 +104,8 @@ async function comeBack(call: ApiCall<{ code?: string; state?: string; iss?: str
   const role = await roleFor(call, journey, identity, roleSession)
   // The node chooses the proof, so not even the author of a planted journey knows it. Only the app can read a fragment.
   const toApp = journey.appNonce === undefined ? null : { nonce: journey.appNonce, proof: random() }
-  beginSession(call, { sourceKey: '', roleId: role.id, roleSession }, role.maxSeconds, toApp?.proof ?? null)
+  const endsMs = Date.now() + role.maxSeconds * 1000
+  beginSession(call, { sourceKey: '', roleId: role.id, roleSession }, { endsMs, proof: toApp?.proof ?? null })
   return toApp === null ? '/' : `/#${new URLSearchParams(toApp).toString()}`
 }
 

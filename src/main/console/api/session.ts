@@ -1,9 +1,10 @@
 /** Signs people in and out, and says who is signed in. */
 import { createHash, timingSafeEqual } from 'node:crypto'
 import { AnvilError } from '../../../shared/errors.ts'
+import { markOfSecret } from '../../../shared/secret-mark.ts'
 import { accountOf } from '../../access/index.ts'
 import type { SessionOrigin } from '../../directory/contract.ts'
-import { browserToken } from '../../directory/guesses.ts'
+import { browserToken, knownBrowser } from '../../directory/known-browsers.ts'
 import { makeCookie } from '../../directory/sessions.ts'
 import { browserCookies, setBrowser, setSession } from '../cookie.ts'
 import { bindingOf, proofOf, ticketOf } from '../proof.ts'
@@ -11,7 +12,7 @@ import { Problem } from './problem.ts'
 import { type ApiCall, route, type Routes, type SignedIn } from './route.ts'
 import { either, flag, integer, nullable, object, optional, text, type TypeOf } from './schema.ts'
 
-const SESSION_SECONDS = 12 * 3600
+const SESSION_MS = 12 * 3_600_000
 /** When to try again if the database is away. */
 const RETRY_SECONDS = 5
 
@@ -54,10 +55,12 @@ export const sessionRoutes: Routes = {
     body: object({ oldPassword: text({ max: 128 }), newPassword: text({ max: 128 }) }),
     async run(call) {
       const { directory, body: { oldPassword, newPassword } } = call
-      const { permissions, origin } = call.signedIn!
+      const { permissions, origin, endsMs } = call.signedIn!
       await directory.iam('ChangePassword', new Map([['OldPassword', oldPassword], ['NewPassword', newPassword]]), permissions)
       const passwordMark = (await directory.app(permissions.userId))?.passwordMark
-      if (origin.passwordMark !== undefined && passwordMark !== undefined) beginSession(call, { sourceKey: '', roleId: origin.roleId, roleSession: '', passwordMark })
+      if (origin.passwordMark === undefined || passwordMark === undefined) return
+      beginSession(call, { ...origin, passwordMark }, { endsMs })
+      call.headers.push(setBrowser(call.head, browserToken(call.keyring, { userId: origin.roleId, mark: passwordMark })))
     },
   }),
   GetSession: route({
@@ -81,24 +84,24 @@ const shown = ({ app, tenant, permissions, operates, endsMs }: SignedIn) => ({
 
 /** Adds the cookie of a new session to the answer. @param proof binds the session. @default that of the request */
 export function beginSession(
-  { keyring, head, headers }: ApiCall<unknown, unknown>, origin: SessionOrigin, seconds = SESSION_SECONDS,
-  proof = proofOf(head),
+  { keyring, head, headers }: ApiCall<unknown, unknown>, origin: SessionOrigin,
+  { endsMs = Date.now() + SESSION_MS, proof = proofOf(head) }: { endsMs?: number; proof?: string | null } = {},
 ): void {
   const binding = proof === null ? undefined : bindingOf(proof)
-  const cookie = makeCookie(keyring, { ...origin, endsMs: Date.now() + seconds * 1000, policies: [], binding })!
-  headers.push(setSession(head, cookie, seconds))
+  const cookie = makeCookie(keyring, { ...origin, endsMs, policies: [], binding })!
+  headers.push(setSession(head, cookie, Math.ceil((endsMs - Date.now()) / 1000)))
 }
 
 async function signInWithKey(call: ApiCall<unknown, unknown>, { accessKeyId, secretAccessKey }: TypeOf<typeof byAccessKey>): Promise<void> {
   const { directory, clientAddress } = call
-  const app = await directory.guesses.attempt({ address: clientAddress, user: null, tokens: [] }, async () => {
+  const app = await directory.guesses.attempt({ address: clientAddress, user: null, browser: null }, async () => {
     const found = await directory.app(accessKeyId)
     const right = found !== null && !found.disabled && found.secrets.some((secret) => isSame(secret, secretAccessKey))
     return { isWrong: !right, result: right ? found : null }
   })
   if (app === null) throw new Problem(403, 'WrongCredentials', 'The access key or its secret is wrong.')
   directory.used(app, 'console')
-  beginSession(call, { sourceKey: app.clientId, roleId: '', roleSession: '' })
+  beginSession(call, { sourceKey: app.clientId, sourceMark: markOfSecret(secretAccessKey), roleId: '', roleSession: '' })
 }
 
 const REFUSALS = {
@@ -111,16 +114,18 @@ const REFUSALS = {
 async function signInWithPassword(call: ApiCall<unknown, unknown>, who: TypeOf<typeof byPassword>): Promise<void> {
   const { directory, clientAddress, head, headers, keyring } = call
   const user = `${who.account}/${who.userName}`
-  const outcome = await directory.guesses.attempt({ address: clientAddress, user, tokens: browserCookies(head.headers) }, async (tryCode) => {
-    const result = await directory.signIn(who, tryCode)
+  const browser = await knownBrowser(call, browserCookies(head.headers), who)
+  const outcome = await directory.guesses.attempt({ address: clientAddress, user, browser }, async (tryCode) => {
+    const result = await directory.signIn({ ...who, address: clientAddress }, tryCode)
     return { isWrong: result.kind === 'wrong' || result.kind === 'code wrong', result }
   })
   if (outcome.kind !== 'signed in') {
     const [code, message] = REFUSALS[outcome.kind]
     throw new Problem(403, code, message)
   }
-  beginSession(call, { sourceKey: '', roleId: outcome.userId, roleSession: '', passwordMark: outcome.mark })
-  headers.push(setBrowser(head, browserToken(keyring, user)))
+  const mfaMs = outcome.hasSecondFactor ? Date.now() : undefined
+  beginSession(call, { sourceKey: '', roleId: outcome.userId, roleSession: '', passwordMark: outcome.mark, mfaMs })
+  headers.push(setBrowser(head, browserToken(keyring, outcome)))
 }
 
 /** Compares secrets in constant time. */

@@ -46,7 +46,7 @@ export const tenantRoutes: Routes = {
       createApp(client, keyring, { tenantId: await tenantId(client, body.tenant), name: requireName(body.name), root: body.root === true })),
   }),
   SetAppDisabled: route({
-    at: 'PUT /apps/{app}/disabled', summary: 'Refuse the requests of an access key, or accept them again', ...OPERATORS, body: object({ disabled: flag() }),
+    at: 'PUT /apps/{app}/disabled', summary: 'Refuse the requests of an access key and the password of its user, or accept them again', ...OPERATORS, body: object({ disabled: flag() }),
     run: ({ directory, path, body }) => directory.administer((client) => setAppDisabled(client, path['app']!, body.disabled)),
   }),
   SetRateLimit: route({

@@ -1,5 +1,5 @@
 /** Access keys of users. https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateAccessKey.html and its neighbours */
-import { limitExceeded, noSuchEntity } from '../../../shared/iam-error.ts'
+import { iamAccessDenied, limitExceeded, noSuchEntity } from '../../../shared/iam-error.ts'
 import { insertApp } from '../apps.ts'
 import { makeCredentials } from '../credentials.ts'
 import type { IamCall, IamOperation, IdentityRow } from './call.ts'
@@ -33,6 +33,12 @@ export const accessKeyOperations: Record<string, IamOperation> = {
   async UpdateAccessKey(call) {
     const status = call.required('Status', /^(Active|Inactive)$/)
     const { user, id } = await keyOf(call)
+    const { rows: [key] } = await call.client.query<{ locked: boolean }>(
+      'SELECT locked FROM apps WHERE user_id = $1 AND client_id = $2 FOR NO KEY UPDATE', [user.id, id],
+    )
+    if (key?.locked === true && status === 'Active') {
+      throw iamAccessDenied(`An operator has disabled the key ${id}. Only an operator can enable it.`)
+    }
     await changeKey(call, user, id, 'UPDATE apps SET disabled = $3 WHERE user_id = $1 AND client_id = $2', status === 'Inactive')
     return {}
   },

@@ -32,7 +32,7 @@ export async function newPasswordOf(
   if (action === 'ChangePassword') {
     const { rows: [row] } = await pool.read((client) => client.query<{ password: string }>('SELECT password FROM login_profiles WHERE user_id = $1', [userId]))
     // Somebody with a stolen access key must not be able to guess the password here.
-    const isRight = await guesses.attempt({ address, user: userId, tokens: [] }, async () => {
+    const isRight = await guesses.attempt({ address, user: userId, browser: null }, async () => {
       const result = await isPassword(parameters.get('OldPassword') ?? '', row?.password ?? null)
       return { isWrong: !result, result }
     })

@@ -4,6 +4,7 @@ import { deleteConflict, entityExists, IamError, limitExceeded, noSuchEntity, va
 import { base32, stepOfCode } from '../../secrets/one-time-codes.ts'
 import type { Keyring } from '../../secrets/keyring.ts'
 import type { IamResult } from '../contract.ts'
+import type { GlobalPool } from '../global-pool.ts'
 import { type IamCall, type IamOperation, PATH } from './call.ts'
 
 const SECRET_BYTES = 20
@@ -26,8 +27,22 @@ export interface DeviceRow {
 const purpose = (tenantId: number, name: string): string => `mfa/${tenantId}/${name}`
 
 /** The time step of the code if the device shows this code now; otherwise null. Steps up to `after` do not count. */
-export const stepOfDevice = (keyring: Keyring, { tenant_id: tenantId, name, secret_key_id: keyId, secret, last_step: used }: DeviceRow, code: string, after = Number(used)): number | null =>
+const stepOfDevice = (keyring: Keyring, { tenant_id: tenantId, name, secret_key_id: keyId, secret, last_step: used }: DeviceRow, code: string, after = Number(used)): number | null =>
   stepOfCode(keyring.unwrap(keyId, secret, purpose(tenantId, name)), code, { nowMs: Date.now(), used: after })
+
+/** Whether one of the devices shows this code. A code works only once, even if two requests send it at the same time. */
+export async function useCode(pool: GlobalPool, keyring: Keyring, devices: readonly DeviceRow[], code: string): Promise<boolean> {
+  for (const device of devices) {
+    const step = stepOfDevice(keyring, device, code)
+    if (step === null) continue
+    const { rowCount } = await pool.write((client) => client.query(
+      'UPDATE mfa_devices SET last_step = $3 WHERE tenant_id = $1 AND name = $2 AND last_step < $3',
+      [device.tenant_id, device.name, step],
+    ))
+    if (rowCount) return true
+  }
+  return false
+}
 
 const arnOf = (call: IamCall, { path, name }: Pick<DeviceRow, 'path' | 'name'>): string => call.arn(`mfa${path}${name}`)
 

@@ -2,7 +2,7 @@
 import { accountOf } from '../../access/index.ts'
 import { iamAccessDenied, IamError, validationError } from '../../../shared/iam-error.ts'
 import { MAX_SESSION_POLICY_CHARS } from '../../../shared/limits.ts'
-import type { IamResult } from '../contract.ts'
+import type { IamResult, SessionOrigin } from '../contract.ts'
 import { makeSession, type SessionClaims } from '../sessions.ts'
 import { IDENTITY_COLUMNS, type IamCall, type IamOperation, type IdentityRow } from './call.ts'
 import { findPolicy, policyDocument } from './managed-policies.ts'
@@ -19,13 +19,13 @@ const SESSION_OF_USER = JSON.stringify({ Version: '2012-10-17', Statement: { Eff
 
 export const stsOperations: Record<string, IamOperation> = {
   async GetSessionToken(call) {
-    const { sourceKey, isSession } = call.caller
+    const { source, isSession } = call.caller
     if (isSession) throw iamAccessDenied('Cannot call GetSessionToken with session credentials')
     const seconds = call.seconds('DurationSeconds', 900, 36 * HOUR) ?? 12 * HOUR
-    return { Credentials: credentials(call, { sourceKey, roleId: '', roleSession: '', policies: [SESSION_OF_USER] }, seconds) }
+    return { Credentials: credentials(call, { ...source, roleId: '', roleSession: '', policies: [SESSION_OF_USER] }, seconds) }
   },
   async AssumeRole(call) {
-    const { sourceKey, arn, isSession } = call.caller
+    const { source, arn, isSession } = call.caller
     const { role, account, roleArn } = await namedRole(call)
     const roleSession = call.required('RoleSessionName', SESSION_NAME)
     const externalId = call.optional('ExternalId', /^[\w+=,.@:/-]{2,1224}$/)
@@ -34,7 +34,7 @@ export const stsOperations: Record<string, IamOperation> = {
     if (role?.settings.trust === undefined || !call.caller.mayAssume({ arn: roleArn, account, trust: role.settings.trust }, values)) {
       throw iamAccessDenied(`User: ${arn} is not authorized to perform: sts:AssumeRole on resource: ${roleArn}`)
     }
-    return roleCredentials(call, role, roleArn, { sourceKey, roleSession }, isSession ? HOUR : maxSecondsOf(role))
+    return roleCredentials(call, role, roleArn, { ...source, roleSession }, isSession ? HOUR : maxSecondsOf(role))
   },
   async AssumeRoleWithWebIdentity(call) {
     const { issuer, subject, audience, values } = call.webIdentity!
@@ -63,7 +63,7 @@ export async function namedRole(call: IamCall): Promise<{ role: IdentityRow | un
 }
 
 export async function roleCredentials(
-  call: IamCall, role: IdentityRow, roleArn: string, from: Pick<SessionClaims, 'sourceKey' | 'roleSession'>, maxSeconds: number,
+  call: IamCall, role: IdentityRow, roleArn: string, from: Omit<SessionOrigin, 'roleId'>, maxSeconds: number,
 ): Promise<IamResult> {
   const seconds = call.seconds('DurationSeconds', 900, 12 * HOUR) ?? HOUR
   if (seconds > maxSeconds) throw validationError('The requested DurationSeconds exceeds the MaxSessionDuration set for this role.')

@@ -30,6 +30,8 @@ export interface Authentication {
   signedMs: number | null
   /** By a URL or form of Signature Version 2. */
   version2?: true
+  /** Which secret of the app has signed the head of the request with Version 4. */
+  secret?: string
 }
 
 export const ANONYMOUS: Authentication = { app: null, payload: { kind: 'unsigned' }, authType: null, signedMs: null }
@@ -126,11 +128,12 @@ async function verify(head: AuthenticatedHead, query: Query, claim: Claim, conte
   }
   const canonical = canonicalRequest(request)
   const textHead = signedHead(claim.amzDate, scope)
-  const signingKey = signingKeyOf(app, claim, context, (key) => loadNative().matchesRequest(key, textHead, canonical, claim.signature))
-  if (signingKey === null) throw signatureMismatch(claim.credential.accessKeyId, claim.signature, textHead, request)
+  const signer = signingKeyOf(app, claim, context, (key) => loadNative().matchesRequest(key, textHead, canonical, claim.signature))
+  if (signer === null) throw signatureMismatch(claim.credential.accessKeyId, claim.signature, textHead, request)
+  const { secret, signingKey } = signer
   checkSignedHeaders(head, claim)
   const payload = parsePayload(claim.contentSha256, headers, { signature: claim.signature, signingKey, amzDate: claim.amzDate, scope })
-  return { app, payload, authType: claim.presigned ? 'REST-QUERY-STRING' : 'REST-HEADER', signedMs: claim.dateMs }
+  return { app, payload, authType: claim.presigned ? 'REST-QUERY-STRING' : 'REST-HEADER', signedMs: claim.dateMs, secret }
 }
 
 /** The app that a signature says it is from. @throws S3Error for a wrong region, date or service, and when there is no such app */
@@ -154,11 +157,11 @@ export async function appOf(accessKeyId: string, token: string | undefined, { di
   throw new S3Error('InvalidAccessKeyId', 403, 'The AWS Access Key Id you provided does not exist in our records.', { elements: [['AWSAccessKeyId', accessKeyId]] })
 }
 
-/** Made from the secret of the app whose key `matches` the signature; null when there is no such secret. */
-export function signingKeyOf(app: App, { credential }: SignatureClaim, { keys }: AuthenticateContext, matches: (key: Buffer) => boolean): Buffer | null {
+/** The secret of the app whose key `matches` the signature, and that key; null when there is no such secret. */
+export function signingKeyOf(app: App, { credential }: SignatureClaim, { keys }: AuthenticateContext, matches: (key: Buffer) => boolean): { secret: string; signingKey: Buffer } | null {
   for (const secret of app.secrets) {
     const key = keys.key(secret, credential.date, credential.region, credential.service)
-    if (matches(key)) return key
+    if (matches(key)) return { secret, signingKey: key }
   }
   return null
 }

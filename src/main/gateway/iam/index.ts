@@ -5,10 +5,11 @@
  * This room reads the form, checks the signature and writes the answer. What the operations do is in directory/iam.
  */
 import { createHash } from 'node:crypto'
-import { accountOf, identityOf, isAllowed, mayAssumeRole, parsePolicy, type AccessRequest, type Principal } from '../../access/index.ts'
+import { accountOf, identityOf, isAllowed, mayAssumeRole, parsePolicy, userIdOf, type AccessRequest, type Principal } from '../../access/index.ts'
 import { iamAccessDenied, IamError } from '../../../shared/iam-error.ts'
 import { MAX_IAM_BODY_BYTES } from '../../../shared/limits.ts'
 import type { TenantId } from '../../../shared/ids.ts'
+import { markOfSecret } from '../../../shared/secret-mark.ts'
 import type { App, Directory, IamCaller, IamResult } from '../../directory/contract.ts'
 import { ANONYMOUS, authenticate, type AuthenticateContext, type Authentication } from '../auth/authenticate.ts'
 import { conditionValue } from '../condition-values.ts'
@@ -95,10 +96,10 @@ export function callerOf(
   return {
     tenantId: app?.tenantId ?? NO_TENANT,
     arn: principal?.arn ?? 'anonymous',
-    userId: roleSession === undefined ? (app?.userId ?? app?.clientId ?? '') : `${app?.userId}:${roleSession}`,
+    userId: userIdOf(app),
     userName: roleSession === undefined ? app?.name : undefined,
     address: clientAddress(),
-    sourceKey: app?.sourceKey ?? app?.clientId ?? '',
+    source: sourceOf(app, authentication),
     isSession: app?.sourceKey !== undefined,
     allows: (action, resource) => principal !== null && isAllowed(asked(principal, action, resource), principal.account, { ...policies, resource: [] }),
     mayAssume({ arn, account, trust }, own, provider) {
@@ -106,6 +107,12 @@ export function callerOf(
       return mayAssumeRole(request, account, policies, parsePolicy(trust, 'trust'))
     },
   }
+}
+
+function sourceOf(app: App | null, { secret }: Authentication): IamCaller['source'] {
+  if (app === null) return { sourceKey: '' }
+  const { clientId, sourceKey, sourceMark, mfaMs } = app
+  return sourceKey === undefined ? { sourceKey: clientId, sourceMark: markOfSecret(secret ?? '') } : { sourceKey, sourceMark, mfaMs }
 }
 
 /** Ids of tenants begin with 1. */
