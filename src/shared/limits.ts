@@ -31,6 +31,10 @@ export const MAX_IDENTITY_POLICY_BYTES = 64 * KIB
 export const MAX_SESSION_POLICY_CHARS = 10 * KIB
 /** IAM and STS: the parameters of a request. The longest policy has 10,240 characters, each of which may take three bytes. */
 export const MAX_IAM_BODY_BYTES = 128 * KIB
+/** IAM and STS: how many parameters a request may have. Each member of a list is one. */
+export const MAX_IAM_PARAMETERS = 2000
+/** IAM: a page of a list ends with the item that makes it longer than this, even if the client has asked for more. */
+export const MAX_IAM_PAGE_CHARS = 1024 * KIB
 /** STS: the token of temporary credentials. It is sent with each request, and all headers together have 32 KiB. */
 export const MAX_SESSION_TOKEN_CHARS = 8 * KIB
 /** S3: grants of one ACL. */

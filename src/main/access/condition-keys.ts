@@ -6,6 +6,7 @@
 export const CONDITION_KEYS = [
   'aws:CurrentTime', 'aws:EpochTime', 'aws:SourceIp', 'aws:SecureTransport', 'aws:UserAgent', 'aws:Referer', 'aws:RequestedRegion', 'aws:ResourceAccount',
   'aws:PrincipalArn', 'aws:PrincipalAccount', 'aws:PrincipalType', 'aws:username', 'aws:userid', 'aws:SourceArn', 'aws:SourceAccount', 'sts:ExternalId', 'sts:RoleSessionName',
+  'aws:MultiFactorAuthPresent', 'aws:MultiFactorAuthAge', 'iam:PermissionsBoundary', 'iam:PolicyARN',
   's3:prefix', 's3:delimiter', 's3:max-keys', 's3:VersionId', 's3:LocationConstraint', 's3:ResourceAccount',
   's3:authType', 's3:signatureversion', 's3:signatureAge', 's3:if-match', 's3:if-none-match',
   's3:ExistingObjectTag/', 's3:RequestObjectTag/', 's3:RequestObjectTagKeys',

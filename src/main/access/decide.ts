@@ -1,11 +1,14 @@
 /** https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_evaluation-logic.html */
-import type { AccessRequest, Policy } from './policy.ts'
+import type { AccessRequest, Policy, Verdict } from './policy.ts'
+import type { Principal } from './principal.ts'
 
 export interface Policies {
   /** That of the principal; null for anonymous requests. */
   identity: Policy | null
   /** Of temporary credentials: they can do no more than this. @default null */
   session?: Policy | null
+  /** The permissions boundary of the principal: its own policies allow no more than this. @default null */
+  boundary?: Policy | null
   /** Of the bucket: its policy, and its ACL as one. */
   resource: readonly Policy[]
   /** Whether the resource's policies can allow something to its own account only (RestrictPublicBuckets). @default false */
@@ -16,30 +19,54 @@ export interface Policies {
  * An explicit deny wins. Inside the owner's account, either side may allow; from another account, both must.
  * `owner` is the account that the resource belongs to.
  */
-export function isAllowed(request: AccessRequest, owner: string, { identity, session = null, resource, ownAccountOnly = false }: Policies): boolean {
+export function isAllowed(request: AccessRequest, owner: string, { identity, session = null, boundary = null, resource, ownAccountOnly = false }: Policies): boolean {
   const { principal } = request
   const isOwn = principal?.account === owner
   if (!isOwn && (ownAccountOnly || OWNER_ONLY.has(request.action))) return false
-  const byIdentity = identity?.evaluate(request) ?? 'none'
+  const byBoundary = boundary?.evaluate(request) ?? 'allow'
+  const byIdentity = within(byBoundary, identity?.evaluate(request) ?? 'none')
   const bySession = session?.evaluate(request) ?? 'allow'
   const byResource = resource.map((policy) => policy.evaluate(request))
   if (byIdentity === 'deny' || bySession !== 'allow' || byResource.includes('deny')) return false
   if (principal === null) return byResource.includes('allow')
-  if (isOwn) return byIdentity === 'allow' || byResource.includes('allow')
-  return byIdentity === 'allow' && (byResource.includes('allow') || byResource.includes('account'))
+  if (boundary !== null && deniesBounded(request, resource)) return false
+  if (!isOwn) return byIdentity === 'allow' && (byResource.includes('allow') || byResource.includes('account'))
+  return byIdentity === 'allow' || (byResource.includes('allow') && (byBoundary === 'allow' || allowsDirectly(request, resource)))
 }
+
+/** What the policies of a principal say, as far as its boundary lets them. */
+const within = (byBoundary: Verdict, byIdentity: Verdict): Verdict =>
+  (byBoundary === 'allow' || byIdentity === 'deny' ? byIdentity : byBoundary)
+
+/**
+ * Inside an account, a boundary does not limit what a resource allows a user or a session. It limits what a resource
+ * allows a role. https://docs.aws.amazon.com/IAM/latest/UserGuide/access_policies_boundaries.html
+ */
+function allowsDirectly(request: AccessRequest, resource: readonly Policy[]): boolean {
+  const { account, arn } = request.principal!
+  return resource.some((policy) => policy.evaluate({ ...request, principal: { account, arn } }) === 'allow')
+}
+
+/** As on AWS, `NotPrincipal` exempts nobody who has a boundary from a Deny. */
+export const deniesBounded = (request: AccessRequest, resource: readonly Policy[]): boolean =>
+  resource.some((policy) => policy.evaluate({ ...request, principal: NAMED_NOWHERE }) === 'deny')
+
+const NAMED_NOWHERE: Principal = { account: '', arn: '' }
 
 /**
  * Whether the principal may take on a role. Other than a bucket's policy, the trust policy of the role must always allow it. If it names
  * the account alone, a policy of the principal must allow it as well. Identity providers have no account and no policies.
  */
-export function mayAssumeRole(request: AccessRequest, owner: string, { identity, session = null }: Omit<Policies, 'resource'>, trust: Policy): boolean {
+export function mayAssumeRole(request: AccessRequest, owner: string, { identity, session = null, boundary = null }: Omit<Policies, 'resource'>, trust: Policy): boolean {
   const { principal } = request
   if (principal === null) return false
   const byTrust = trust.evaluate(request)
-  const byIdentity = identity?.evaluate(request) ?? 'none'
+  const byBoundary = boundary?.evaluate(request) ?? 'allow'
+  const byIdentity = within(byBoundary, identity?.evaluate(request) ?? 'none')
   if ((byTrust !== 'allow' && byTrust !== 'account') || byIdentity === 'deny' || (session?.evaluate(request) ?? 'allow') !== 'allow') return false
-  return byIdentity === 'allow' || (byTrust === 'allow' && (principal.account === owner || principal.account === ''))
+  if (byIdentity === 'allow') return true
+  const isOwn = principal.account === owner || principal.account === ''
+  return byTrust === 'allow' && isOwn && (byBoundary === 'allow' || allowsDirectly(request, [trust]))
 }
 
 /**

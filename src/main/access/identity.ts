@@ -8,6 +8,8 @@ export interface IdentityDescription extends PrincipalNames {
   grants: readonly Grant[]
   /** Its own policies and those of its groups: documents, and ARNs of `AWS_POLICIES`. */
   policies?: readonly string[]
+  /** Its permissions boundary: a document, or an ARN of `AWS_POLICIES`. */
+  boundary?: string | undefined
   /** It may do everything in IAM. */
   root?: boolean
   /** For temporary credentials: the user or role whose permissions they have. Its policies are compiled once for all sessions. */
@@ -21,6 +23,8 @@ export interface Identity {
   policy: Policy
   /** null: no limits of a session. */
   session: Policy | null
+  /** null: no permissions boundary. */
+  boundary: Policy | null
 }
 
 const compiled = new WeakMap<IdentityDescription, Identity>()
@@ -30,8 +34,9 @@ export function identityOf(app: IdentityDescription): Identity {
   let identity = compiled.get(app)
   if (identity === undefined) {
     const { base, sessionPolicies = [] } = app
-    const policy = base === undefined ? policyOf(app) : identityOf(base).policy
-    compiled.set(app, (identity = { principal: principalOf(app), policy, session: sessionPolicies.length === 0 ? null : allOf(sessionPolicies.map(policyOfText)) }))
+    const { policy, boundary } = base === undefined ? { policy: policyOf(app), boundary: boundaryOf(app) } : identityOf(base)
+    const session = sessionPolicies.length === 0 ? null : allOf(sessionPolicies.map(policyOfText))
+    compiled.set(app, (identity = { principal: principalOf(app), policy, session, boundary }))
   }
   return identity
 }
@@ -40,6 +45,8 @@ function policyOf({ grants, policies = [], root = false }: IdentityDescription):
   const ofGrants = grants.length > 0 || policies.length === 0 ? [policyOfGrants(grants)] : []
   return allOf([...ofGrants, ...[...(root ? [ROOT] : []), ...policies].map(policyOfText)])
 }
+
+const boundaryOf = ({ boundary }: IdentityDescription): Policy | null => (boundary === undefined ? null : policyOfText(boundary))
 
 const ROOT = JSON.stringify({ Version: '2012-10-17', Statement: { Effect: 'Allow', Action: ['iam:*', 'sts:*', 'anvil:*'], Resource: '*' } })
 

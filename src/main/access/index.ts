@@ -11,6 +11,7 @@
  * Rules, each with its test in this folder:
  * - An explicit deny wins over any allow.
  * - What nothing allows is denied. Inside the owner's account one side may allow, from another account both must.
+ * - A permissions boundary allows nothing. It limits what the policies of its user or role allow.
  * - A grant (`object:read` on `bucket/logs/*`) is a short form of statements. There is no second way to be allowed something.
  * - A policy with anything that is not understood is refused when it is written, not ignored when it is used.
  * - A variable without a value allows nothing, and does not weaken a deny.
@@ -28,7 +29,7 @@ export { S3_ACTIONS, type S3Action } from './actions.ts'
 export { parseBucketPolicy, withPublicAccess, type BucketPolicy } from './bucket-policy.ts'
 export { deliveryVerdict, mayDeliver, type Delivery } from './deliveries.ts'
 export type { ConditionKey } from './condition-keys.ts'
-export { isAllowed, isAllowedSomewhere, mayAssumeRole, type Policies } from './decide.ts'
+export { deniesBounded, isAllowed, isAllowedSomewhere, mayAssumeRole, type Policies } from './decide.ts'
 export { ACTIONS, type Action, type Grant } from './grants.ts'
 export { identityOf, type Identity, type IdentityDescription } from './identity.ts'
 export { compilePolicy, type AccessRequest, parsePolicy, PolicyError, type Policy, type PolicyKind } from './policy.ts'

@@ -15,7 +15,7 @@ export function addAppCommands(admin: Command): void {
     .description('create an app; it may do nothing until `anvil admin policy grant`')
     .requiredOption('--name <name>')
     .option('--tenant <name>', 'tenant that it belongs to', 'default')
-    .option('--root', 'it may manage the users of the tenant with the IAM API')
+    .option('--root', 'it may do everything in its tenant, and manage its users with the IAM API')
     .option('--json', 'print JSON')
     .action(async ({ name, tenant, root, json }: { name: string; tenant: string; root?: boolean; json?: boolean }) => {
       const made = await withDirectory(async (client, keyring) =>

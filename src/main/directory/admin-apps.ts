@@ -3,6 +3,7 @@ import type { ClientBase } from 'pg'
 import { inTransaction } from '../postgres/connection.ts'
 import type { Keyring } from '../secrets/keyring.ts'
 import { AdminError } from './admin-error.ts'
+import { grant } from './admin-policies.ts'
 import { insertApp, RATE_LIMIT, wrapAppSecret } from './apps.ts'
 import { makeCredentials, makeSecretKey, type Credentials } from './credentials.ts'
 
@@ -20,7 +21,10 @@ export interface AppSummary {
   createdAt: Date
 }
 
-/** A new app, which may do nothing until it is granted something. @throws AdminError when the tenant has an app of that name */
+/**
+ * A new app, which may do nothing until it is granted something. A root is granted everything, like the first app.
+ * @throws AdminError when the tenant has an app of that name
+ */
 export async function createApp(client: ClientBase, keyring: Keyring, { root = false, ...app }: { tenantId: number; name: string; root?: boolean }): Promise<Credentials> {
   const credentials = makeCredentials()
   return inTransaction(client, async () => {
@@ -29,6 +33,7 @@ export async function createApp(client: ClientBase, keyring: Keyring, { root = f
     )
     if (!rowCount) throw new AdminError(`the tenant has an app ${app.name} already`)
     await insertApp(client, keyring, { ...credentials, ...app })
+    if (root) await grant(client, credentials.accessKey, { action: '*', resource: '*' })
     return credentials
   })
 }

@@ -21,17 +21,32 @@ export interface AuditRecord extends AuditEntry {
 }
 
 const MAX_DETAIL_CHARS = 2000
+/** Of the members of all lists of a call together. */
+const MAX_LIST_CHARS = 4000
 const SECRET = /password|secret|token|authenticationcode|seed/i
 
-/** The parameters of a call for the log. Secrets are replaced, and long values are cut. */
-export const auditDetails = (parameters: Iterable<[string, string]>): Record<string, string> => Object.fromEntries(
-  [...parameters].flatMap(([name, value]) => (name === 'Action' || name === 'Version' ? [] : [[name, SECRET.test(name) ? '…' : value.slice(0, MAX_DETAIL_CHARS)]])))
+/** The parameters of a call for the log. Secrets are replaced, and long values and long lists are cut. */
+export function auditDetails(parameters: Iterable<[string, string]>): Record<string, string> {
+  const details: [string, string][] = []
+  let listChars = 0
+  for (const [name, value] of parameters) {
+    const [list, member] = name.split('.member.')
+    if (member !== undefined) listChars += name.length + value.length
+    if (member !== undefined && listChars > MAX_LIST_CHARS) details.push([list!, 'further members are left out'])
+    else details.push([name, SECRET.test(name) ? '…' : value.slice(0, MAX_DETAIL_CHARS)])
+  }
+  return Object.fromEntries(details)
+}
+
+/** Postgres refuses NUL, and in JSON also half of a surrogate pair, which a cut can leave. */
+const storable = (text: string): string => text.toWellFormed().replaceAll('\0', '\ufffd')
 
 export async function insertAudit(client: ClientBase, { tenantId, actor, address, action, resource, details = {} }: AuditEntry): Promise<void> {
+  const stored = Object.fromEntries(Object.entries(details).map(([name, value]) => [storable(name), storable(value)]))
   await client.query(
     `WITH old AS (DELETE FROM audit_log WHERE changed_at < now() - interval '400 days')
      INSERT INTO audit_log (tenant_id, actor, address, action, resource, details) VALUES ($1, $2, $3, $4, $5, $6)`,
-    [tenantId, actor, address, action, resource, JSON.stringify(details)],
+    [tenantId, ...[actor, address, action, resource].map(storable), JSON.stringify(stored)],
   )
 }
 

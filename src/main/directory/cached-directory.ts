@@ -16,6 +16,7 @@ import { openGlobalPool } from './global-pool.ts'
 import { Guesses } from './guesses.ts'
 import { runIam } from './iam/index.ts'
 import { rolesTrusting, type TrustingRole } from './iam/roles.ts'
+import { Turns } from './iam/turns.ts'
 import { createWebIdentities, type VerifyWebIdentity, type WebIdentity } from './iam/web-identity.ts'
 import { followKeyUses } from './key-uses.ts'
 import { type PasswordOutcome, type PasswordSignIn, signInWithPassword } from './passwords.ts'
@@ -79,7 +80,7 @@ export interface CachedDirectory extends Directory, BucketOrders {
 /** A compiled policy takes up to 70 times the memory of its text. A bucket without one takes about a kilobyte, as a lifecycle rule does. */
 const weightOf = ({ configuration: { policy, lifecycle } }: Bucket): number => 1 + Math.ceil((policy?.document.length ?? 0) / 32) + (lifecycle?.length ?? 0)
 
-const weightOfApp = ({ policies = [] }: App): number => 1 + Math.ceil(policies.reduce((sum, { length }) => sum + length, 0) / 32)
+const weightOfApp = ({ policies = [], boundary = '' }: App): number => 1 + Math.ceil(policies.reduce((sum, { length }) => sum + length, boundary.length) / 32)
 
 const MAX_TOLD_CHANGES = 50
 /** Sent instead of very many changes. The other nodes then ask the database for the changes. */
@@ -151,13 +152,14 @@ export async function openDirectory(options: DirectoryOptions): Promise<CachedDi
 
   const verifyWebIdentity = createWebIdentities(oidcIssuers)
   const guesses = new Guesses(attemptsInDatabase(pool))
+  const turns = new Turns()
   const uses = followKeyUses({ pool, logger, region, everyMs: usesEveryMs })
   const readInBackground = <T>(work: (client: ClientBase) => Promise<T>): Promise<T> => pool.read(work, { lane: 'background' })
   /** One change of IAM may concern many keys. The database knows these keys, so poll it now. */
   const identitiesChanged = async (): Promise<void> => void (await feed.now())
 
   return {
-    iam: (action, parameters, caller) => runIam({ pool, keyring, guesses, issuers: oidcIssuers, verify: verifyWebIdentity, changed: identitiesChanged }, action, parameters, caller),
+    iam: (action, parameters, caller) => runIam({ pool, keyring, guesses, turns, issuers: oidcIssuers, verify: verifyWebIdentity, changed: identitiesChanged }, action, parameters, caller),
     audit: (entry) => pool.write((client) => insertAudit(client, entry)),
     used: uses.note,
     session: openSessions({ keyring, find: (key) => apps.get(key) }),

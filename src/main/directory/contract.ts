@@ -28,6 +28,8 @@ export interface App {
   path?: string
   /** Documents and ARNs, also those of its groups. @default none */
   policies?: readonly string[]
+  /** The permissions boundary: a document or an ARN. @default none */
+  boundary?: string
   /** Set if this app stands for a user with a password. Its client id is then the id of the user. The mark changes with the password. */
   passwordMark?: string
   /** A secret of this key has been dropped. @default false */
@@ -145,6 +147,9 @@ export interface IamResult {
   [name: string]: IamValue
 }
 
+/** The values of condition keys that a call itself has. The keys are in lower case. */
+export type CallValues = Readonly<Record<string, readonly string[]>>
+
 /** Who calls IAM. */
 export interface IamCaller {
   tenantId: TenantId
@@ -158,12 +163,11 @@ export interface IamCaller {
   source: Pick<SessionOrigin, 'sourceKey' | 'sourceMark' | 'mfaMs'>
   /** The credentials are temporary. */
   isSession: boolean
-  allows(action: string, resource: string): boolean
-  /**
-   * @param values of condition keys that the call itself has, in lower case
-   * @param provider ARN of the provider whose token was sent instead of a signature
-   */
-  mayAssume(role: { arn: string; account: string; trust: string }, values: Readonly<Record<string, readonly string[]>>, provider?: string): boolean
+  allows(action: string, resource: string, values?: CallValues): boolean
+  /** Whether a statement denies it. For what needs no permission. */
+  isDenied(action: string, resource: string): boolean
+  /** @param provider ARN of the provider whose token was sent instead of a signature */
+  mayAssume(role: { arn: string; account: string; trust: string }, values: CallValues, provider?: string): boolean
 }
 
 /** The credentials that a session was made from. */

@@ -229,6 +229,7 @@ export class OperationCall implements Call, AskingRequest {
     return {
       identity: identity?.policy ?? null,
       session: identity?.session ?? null,
+      boundary: identity?.boundary ?? null,
       resource,
       ownAccountOnly: policy?.isPublic === true && publicAccessBlock?.restrictPublicBuckets === true,
     }

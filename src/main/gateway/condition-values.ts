@@ -91,6 +91,12 @@ const VALUES: Record<ConditionKey, Value> = {
   // Only AssumeRole has these (iam/index.ts).
   'sts:ExternalId': () => undefined,
   'sts:RoleSessionName': () => undefined,
+  // As on AWS, only temporary credentials have these.
+  'aws:MultiFactorAuthPresent': ({ request: { authentication: { app } } }) => (app?.sourceKey === undefined ? undefined : String(app.mfaMs !== undefined)),
+  'aws:MultiFactorAuthAge': ({ request: { authentication: { app }, now } }) => (app?.mfaMs === undefined ? undefined : String(Math.max(0, Math.floor((now() - app.mfaMs) / 1000)))),
+  // Only calls of IAM have these (directory/iam/call.ts).
+  'iam:PermissionsBoundary': () => undefined,
+  'iam:PolicyARN': () => undefined,
   's3:prefix': ofListing(({ prefix }) => prefix),
   's3:delimiter': ofListing(({ request: { query } }) => query.get('delimiter')),
   's3:max-keys': ofListing(({ request: { query } }) => query.get('max-keys')),

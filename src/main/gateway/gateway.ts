@@ -139,6 +139,7 @@ class S3Gateway implements Gateway {
   readonly #shares = new Shares()
   readonly #handler: RequestHandler
   readonly #documentMemory: DocumentMemory
+  readonly #rateLimits: RateLimits
   readonly #front: Front | null
   readonly #region: string
   readonly #accessLog: AccessLog
@@ -185,10 +186,11 @@ class S3Gateway implements Gateway {
     this.#documentMemory = new DocumentMemory(() => {
       this.#onLimited('documents')
     })
+    this.#rateLimits = new RateLimits(rates)
     this.#handler = new RequestHandler({
       store, directory, logger, tracer,
       quotas: new Quotas(directory),
-      rateLimits: new RateLimits(rates),
+      rateLimits: this.#rateLimits,
       keys: new SigningKeys(),
       region,
       s3Domain,
@@ -304,6 +306,7 @@ class S3Gateway implements Gateway {
       admit: (caller) => {
         const holder = outcome.holder = this.#countFor(caller, exchange.head)
         this.#checkShare(holder, {})
+        if (caller !== null) outcome.spend = this.#rateLimits.admit(caller)
         return this.#documentMemory.of(holder)
       },
       permissions: (caller) => callerOf(caller, caller === null ? ANONYMOUS : { ...ANONYMOUS, app: caller, authType: 'REST-HEADER', signedMs: startedMs }, {

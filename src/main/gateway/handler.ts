@@ -212,10 +212,10 @@ export class RequestHandler {
   }
 
   /** @throws AnvilError SlowDown when the access key exceeds its rate limit */
-  #countForKey(app: App | null, outcome: Outcome): void {
+  #countForKey(app: App | null, outcome: Outcome, service = 's3'): void {
     if (app === null) return
     outcome.tenantId = app.tenantId
-    this.#components.directory.used(app, 's3')
+    this.#components.directory.used(app, service)
     outcome.spend = this.#components.rateLimits.admit(app)
   }
 
@@ -243,6 +243,7 @@ export class RequestHandler {
       documentMemory: documentMemory.of(holder),
       signatures: { directory, keys, region, nowMs: now(), bucketRegion: () => Promise.resolve(null), ...(caller === undefined ? {} : { caller }) },
       clientAddress: () => clientAddress(head),
+      countForKey: (app, service) => this.#countForKey(app, outcome, service),
       refused: (error) => {
         outcome.error = error
         this.#report(error, head, { resource: '/', requestId, hostId: '' }, outcome)

@@ -52,12 +52,14 @@ export async function decide({ userName, arn, action, place }: Question): Promis
   const [result] = all(child(simulation, 'EvaluationResults')!, 'member')
   const own = text(result!, 'EvalDecision')
   const byBucket = ofBucket === '' ? 'none' : parseBucketPolicy(ofBucket, bucket).evaluate(request)
+  const beyondBoundary = result!.querySelector('AllowedByPermissionsBoundary')?.textContent === 'false'
   const denied = own === 'explicitDeny' || byBucket === 'deny'
   const allowed = !denied && (own === 'allowed' || byBucket === 'allow')
-  return { allowed, reasons: reasons.sort((a, b) => Number(b.denies) - Number(a.denies)), summary: summaryOf({ allowed, denied, known: reasons.length > 0 }) }
+  return { allowed, reasons: reasons.sort((a, b) => Number(b.denies) - Number(a.denies)), summary: summaryOf({ allowed, denied, known: reasons.length > 0, beyondBoundary }) }
 }
 
-function summaryOf({ allowed, denied, known }: { allowed: boolean; denied: boolean; known: boolean }): string {
+function summaryOf({ allowed, denied, known, beyondBoundary }: Record<'allowed' | 'denied' | 'known' | 'beyondBoundary', boolean>): string {
+  if (!allowed && beyondBoundary) return 'The permissions boundary of this user does not allow this.'
   if (denied) return 'A policy denies this. A denial always wins over a permission.'
   if (!allowed) return 'No policy allows this, so it is denied.'
   return known ? 'These statements allow it:' : 'This user is the root user of the tenant, or got this permission with `anvil admin policy`.'

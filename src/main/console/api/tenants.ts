@@ -41,7 +41,7 @@ export const tenantRoutes: Routes = {
   }),
   CreateApp: route({
     at: 'POST /apps', summary: 'Create an app. Its secret is shown only once', ...OPERATORS,
-    body: object({ tenant: name, name, root: optional(flag('The app may manage the users of the tenant.')) }), result: object({ accessKey: text(), secretKey: text() }),
+    body: object({ tenant: name, name, root: optional(flag('The app may do everything in its tenant, and manage its users.')) }), result: object({ accessKey: text(), secretKey: text() }),
     run: ({ directory, body }) => directory.administer(async (client, keyring) =>
       createApp(client, keyring, { tenantId: await tenantId(client, body.tenant), name: requireName(body.name), root: body.root === true })),
   }),

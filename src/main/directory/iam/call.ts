@@ -2,13 +2,18 @@
 import type { PoolClient } from 'pg'
 import { accountOf, parsePolicy, PolicyError, type PolicyKind } from '../../access/index.ts'
 import { iamAccessDenied, limitExceeded, malformedPolicy, noSuchEntity, validationError } from '../../../shared/iam-error.ts'
-import { MAX_IDENTITY_POLICY_BYTES } from '../../../shared/limits.ts'
+import { MAX_IAM_PAGE_CHARS, MAX_IDENTITY_POLICY_BYTES } from '../../../shared/limits.ts'
+import { TimeSlices } from '../../../shared/time-slices.ts'
 import type { Keyring } from '../../secrets/keyring.ts'
-import type { IamCaller, IamResult } from '../contract.ts'
+import type { CallValues, IamCaller, IamResult } from '../contract.ts'
 import type { NewPassword } from './login-profiles.ts'
+import type { IamParameters } from './parameters.ts'
 import type { WebIdentity } from './web-identity.ts'
 
-export type IamOperation = (call: IamCall) => Promise<IamResult>
+/** Work that needs no database. It runs when the call has given its connection back. */
+export type Remainder = () => Promise<IamResult>
+
+export type IamOperation = (call: IamCall) => Promise<IamResult | Remainder>
 
 export type IdentityKind = 'user' | 'group' | 'role'
 
@@ -20,10 +25,27 @@ export interface IdentityRow {
   root: boolean
   settings: { trust?: string; description?: string; maxSeconds?: number }
   tags: Record<string, string>
+  /** The ARN of its permissions boundary. */
+  boundary: string | null
   created_at: Date
 }
 
-export const IDENTITY_COLUMNS = 'id, kind, name, path, root, settings, tags, created_at'
+const COLUMNS = 'id, kind, name, path, root, settings, policy_arn(boundary_id) AS boundary, created_at'
+export const IDENTITY_COLUMNS = `${COLUMNS}, tags`
+/** Lists do not show tags. */
+export const LISTED_COLUMNS = `${COLUMNS}, '{}'::jsonb AS tags`
+
+/**
+ * For these actions, `iam:PermissionsBoundary` is the boundary that the user or role has.
+ * https://docs.aws.amazon.com/service-authorization/latest/reference/list_awsidentityandaccessmanagementiam.html
+ */
+const WITH_PRESENT_BOUNDARY: ReadonlySet<string> = new Set([
+  'AttachUserPolicy', 'DetachUserPolicy', 'PutUserPolicy', 'DeleteUserPolicy', 'DeleteUserPermissionsBoundary',
+  'AttachRolePolicy', 'DetachRolePolicy', 'PutRolePolicy', 'DeleteRolePolicy', 'DeleteRolePermissionsBoundary',
+  'GetRole', 'UpdateRole', 'UpdateRoleDescription', 'UpdateAssumeRolePolicy', 'DeleteRole',
+])
+
+export const boundaryValues = (arn: string | null | undefined): CallValues => (arn == null ? {} : { 'iam:permissionsboundary': [arn] })
 
 /** The kind with a capital letter, as in the names of operations and parameters: `User`, `Group`, `Role`. */
 export const titleOf = (kind: IdentityKind): string => `${kind[0]!.toUpperCase()}${kind.slice(1)}`
@@ -33,11 +55,11 @@ export const PATH = /^\/(?:[\x21-\x7e]{1,510}\/)?$/
 const PATH_PREFIX = /^\/[\x21-\x7e]{0,511}$/
 const MAX_NAME_CHARS: Record<IdentityKind, number> = { user: 64, group: 128, role: 64 }
 const DEFAULT_ITEMS = 100
-const MAX_ITEMS = 1000
+export const MAX_ITEMS = 1000
 
-interface IamCallInput extends Pick<IamCall, 'client' | 'keyring' | 'issuers' | 'webIdentity' | 'newPassword' | 'caller'> {
+interface IamCallInput extends Pick<IamCall, 'client' | 'keyring' | 'issuers' | 'webIdentity' | 'newPassword' | 'mfaMs' | 'caller'> {
   action: string
-  parameters: ReadonlyMap<string, string>
+  parameters: IamParameters
 }
 
 /** @throws IamError NoSuchEntity */
@@ -53,17 +75,20 @@ export class IamCall {
   readonly webIdentity: WebIdentity | null
   /** The new password, for calls that set a password. */
   readonly newPassword: NewPassword | null
+  /** When the one-time code of this call was checked; null if the call has none. */
+  readonly mfaMs: number | null
   readonly caller: IamCaller
   readonly tenantId: number
   readonly #action: string
-  readonly #parameters: ReadonlyMap<string, string>
+  readonly #parameters: IamParameters
 
-  constructor({ client, keyring, issuers, webIdentity, newPassword, action, parameters, caller }: IamCallInput) {
+  constructor({ client, keyring, issuers, webIdentity, newPassword, mfaMs, action, parameters, caller }: IamCallInput) {
     this.client = client
     this.keyring = keyring
     this.issuers = issuers
     this.webIdentity = webIdentity
     this.newPassword = newPassword
+    this.mfaMs = mfaMs
     this.caller = caller
     this.tenantId = caller.tenantId
     this.#action = action
@@ -71,10 +96,8 @@ export class IamCall {
   }
 
   /** @throws IamError ValidationError when it has another form */
-  optional(name: string, form: RegExp = /^/): string | undefined {
-    const value = this.#parameters.get(name)
-    if (value !== undefined && !form.test(value)) throw validationError(`The specified value for ${name} is invalid.`)
-    return value
+  optional(name: string, form?: RegExp): string | undefined {
+    return this.#parameters.optional(name, form)
   }
 
   /** @throws IamError ValidationError when it is missing or has another form */
@@ -93,17 +116,12 @@ export class IamCall {
 
   /** The texts of `Name.member.1`, `Name.member.2` and so on, or of one field of each: `Tags.member.1.Key`. */
   list(name: string, field = ''): string[] {
-    const values: string[] = []
-    for (let i = 1; ; i++) {
-      const value = this.#parameters.get(`${name}.member.${i}${field && `.${field}`}`)
-      if (value === undefined) return values
-      values.push(value)
-    }
+    return this.#parameters.list(name, field)
   }
 
   /** @throws IamError AccessDenied unless the caller may do that to it. */
-  demand(resource: string, action = this.#action): void {
-    if (!this.caller.allows(`iam:${action}`, resource)) throw iamAccessDenied(`User: ${this.caller.arn} is not authorized to perform: iam:${action} on resource: ${resource}`)
+  demand(resource: string, values: CallValues = {}, action = this.#action): void {
+    if (!this.caller.allows(`iam:${action}`, resource, values)) throw iamAccessDenied(`User: ${this.caller.arn} is not authorized to perform: iam:${action} on resource: ${resource}`)
   }
 
   /** `user/path/name` in the account of the caller. */
@@ -116,9 +134,10 @@ export class IamCall {
   }
 
   /** The user, group or role that the call names, after asking for permission on it. @throws IamError NoSuchEntity, AccessDenied */
-  async identity(kind: IdentityKind, name = this.nameOf(kind)): Promise<IdentityRow> {
+  async identity(kind: IdentityKind, name = this.nameOf(kind), values: CallValues = {}): Promise<IdentityRow> {
     const found = await this.find(kind, name)
-    this.demand(this.arnOf(found ?? { kind, path: '/', name }))
+    const present = WITH_PRESENT_BOUNDARY.has(this.#action) ? boundaryValues(found?.boundary) : {}
+    this.demand(this.arnOf(found ?? { kind, path: '/', name }), { ...present, ...values })
     return found ?? missing(kind, name)
   }
 
@@ -129,8 +148,8 @@ export class IamCall {
   }
 
   /** Like `identity`, for a change. Only the root user can change the root user. */
-  async changed(kind: IdentityKind, name?: string): Promise<IdentityRow> {
-    const found = await this.identity(kind, name)
+  async changed(kind: IdentityKind, name?: string, values?: CallValues): Promise<IdentityRow> {
+    const found = await this.identity(kind, name, values)
     if (found.root && found.id !== this.caller.userId) throw iamAccessDenied(`User ${found.name} is the root of the account: nobody else can change it.`)
     return found
   }
@@ -156,9 +175,11 @@ export class IamCall {
   async checkSize(identities: readonly string[]): Promise<void> {
     const { rowCount } = await this.client.query(
       `WITH changed AS (SELECT unnest($1::text[]) AS id UNION SELECT user_id FROM group_members WHERE group_id = ANY($1))
-       SELECT FROM changed WHERE (SELECT sum(octet_length(document)) FROM policies_of(changed.id) AS document) > $2 LIMIT 1`, [identities, MAX_IDENTITY_POLICY_BYTES],
+       SELECT FROM changed JOIN identities USING (id)
+       WHERE (SELECT sum(octet_length(document)) FROM (SELECT policies_of(id) UNION ALL SELECT boundary_document(boundary_id)) AS p (document)) > $2
+       LIMIT 1`, [identities, MAX_IDENTITY_POLICY_BYTES],
     )
-    if (rowCount) throw limitExceeded(`The policies of a user, those of its groups among them, can have at most ${MAX_IDENTITY_POLICY_BYTES} bytes together.`)
+    if (rowCount) throw limitExceeded(`The policies of a user, those of its groups and its boundary among them, can have at most ${MAX_IDENTITY_POLICY_BYTES} bytes together.`)
   }
 
   /** A policy that this version understands. @throws IamError MalformedPolicyDocument, LimitExceeded */
@@ -179,19 +200,33 @@ export class IamCall {
     }
   }
 
+  pathPrefix(): string {
+    return this.optional('PathPrefix', PATH_PREFIX) ?? '/'
+  }
+
   /**
-   * One page of a list, in the order of names.
-   * @param select returns at most `limit` rows whose names come after `after` and whose paths begin with `pathPrefix`
+   * One page of a list, in the order of its keys.
+   * @param select returns at most `limit` rows whose keys come after `after`
    */
-  async page<Row>(name: string, select: (after: string, limit: number, pathPrefix: string) => Promise<Row[]>, keyOf: (row: Row) => string, itemOf: (row: Row) => IamResult | string): Promise<IamResult> {
-    const max = Number(this.optional('MaxItems', /^\d{1,4}$/) ?? DEFAULT_ITEMS)
+  async page<Row>(
+    name: string, select: (after: string, limit: number) => Promise<Row[]> | Row[], keyOf: (row: Row) => string,
+    itemOf: (row: Row) => IamResult | string | Promise<IamResult>, defaultItems = DEFAULT_ITEMS,
+  ): Promise<IamResult> {
+    const max = Number(this.optional('MaxItems', /^\d{1,4}$/) ?? defaultItems)
     if (max < 1 || max > MAX_ITEMS) throw validationError(`MaxItems must be from 1 to ${MAX_ITEMS}.`)
     const marker = this.optional('Marker', /^[\w-]{1,1000}$/)
     const after = marker === undefined ? '' : Buffer.from(marker, 'base64url').toString()
     if (after.includes('\0')) throw validationError('The specified value for Marker is invalid.')
-    const rows = await select(after, max + 1, this.optional('PathPrefix', PATH_PREFIX) ?? '/')
-    const shown = rows.slice(0, max)
-    const isTruncated = rows.length > max
-    return { [name]: shown.map(itemOf), IsTruncated: isTruncated, Marker: isTruncated ? Buffer.from(keyOf(shown.at(-1)!)).toString('base64url') : undefined }
+    const rows = await select(after, max + 1)
+    const slices = new TimeSlices()
+    const items: (IamResult | string)[] = []
+    for (let chars = 0; items.length < Math.min(max, rows.length) && chars <= MAX_IAM_PAGE_CHARS;) {
+      await slices.pause()
+      items.push(await itemOf(rows[items.length]!))
+      chars += JSON.stringify(items.at(-1)).length
+    }
+    const isTruncated = rows.length > items.length
+    const next = isTruncated ? Buffer.from(keyOf(rows[items.length - 1]!)).toString('base64url') : undefined
+    return { [name]: items, IsTruncated: isTruncated, Marker: next }
   }
 }

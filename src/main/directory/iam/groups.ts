@@ -1,14 +1,14 @@
 /** Groups of users. https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateGroup.html and its neighbours */
 import { limitExceeded, validationError } from '../../../shared/iam-error.ts'
 import type { IamResult } from '../contract.ts'
-import { type IamCall, type IamOperation, type IdentityRow, missing } from './call.ts'
+import { type IamCall, type IamOperation, type IdentityRow, LISTED_COLUMNS, missing } from './call.ts'
 import { createIdentity, deleteIdentity, describe, listIdentities, renameIdentity } from './users.ts'
 
 const MAX_GROUPS_OF_USER = 10
 
 export const groupOperations: Record<string, IamOperation> = {
   async CreateGroup(call) {
-    return { Group: describe(call, await createIdentity(call, 'group', {})) }
+    return { Group: describe(call, await createIdentity(call, 'group')) }
   },
   async GetGroup(call) {
     const group = await call.identity('group')
@@ -51,6 +51,6 @@ async function groupAndUser(call: IamCall): Promise<{ group: IdentityRow; user: 
 }
 
 const members = (call: IamCall, name: string, condition: string, id: string): Promise<IamResult> => call.page(name, async (after, limit) => {
-  const { rows } = await call.client.query<IdentityRow>(`SELECT i.* FROM identities i ${condition} = $1 AND i.name > $2 ORDER BY i.name LIMIT $3`, [id, after, limit])
+  const { rows } = await call.client.query<IdentityRow>(`SELECT ${LISTED_COLUMNS} FROM identities i ${condition} = $1 AND i.name > $2 ORDER BY i.name LIMIT $3`, [id, after, limit])
   return rows
-}, (row) => row.name, (row) => ({ ...describe(call, row), Tags: undefined }))
+}, (row) => row.name, (row) => describe(call, row))

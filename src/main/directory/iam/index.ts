@@ -7,9 +7,11 @@
  * - An operation checks the permission on everything that it touches (`IamCall.demand`), by ARN. Without permission, the answer does not
  *   tell whether the thing exists.
  * - Changes of one account run one after the other, so limits hold when many arrive at once.
+ * - No parameter is dropped unnoticed (parameters.ts), and none does the work of another action without its permission.
  * - Only the root user can change the root user, or get a key for it.
  *
  * To add an operation: its function in one of the tables below. Names that begin with Get, List, Simulate or Assume change nothing.
+ * test/integration/iam/every-operation.test.ts finds it by itself.
  */
 import type { PoolClient } from 'pg'
 import { IamError } from '../../../shared/iam-error.ts'
@@ -20,6 +22,7 @@ import type { IamCaller, IamResult } from '../contract.ts'
 import type { GlobalPool } from '../global-pool.ts'
 import type { Guesses } from '../guesses.ts'
 import { accessKeyOperations } from './access-keys.ts'
+import { boundaryOperations } from './boundaries.ts'
 import { IamCall, type IamOperation } from './call.ts'
 import { groupOperations } from './groups.ts'
 import { inlinePolicyOperations } from './inline-policies.ts'
@@ -27,10 +30,13 @@ import { attachmentOperations } from './attachments.ts'
 import { loginProfileOperations, newPasswordOf } from './login-profiles.ts'
 import { mfaDeviceOperations } from './mfa-devices.ts'
 import { managedPolicyOperations } from './managed-policies.ts'
+import { IamParameters } from './parameters.ts'
 import { roleOperations } from './roles.ts'
 import { providerOperations } from './oidc-providers.ts'
+import { secondFactorOf } from './second-factor.ts'
 import { simulationOperations } from './simulate.ts'
 import { stsOperations } from './sts.ts'
+import type { Turns } from './turns.ts'
 import type { VerifyWebIdentity } from './web-identity.ts'
 import { userOperations } from './users.ts'
 
@@ -38,15 +44,20 @@ import { userOperations } from './users.ts'
 export const operations: ReadonlyMap<string, IamOperation> = new Map(Object.entries({
   ...userOperations, ...accessKeyOperations, ...groupOperations, ...inlinePolicyOperations, ...managedPolicyOperations, ...attachmentOperations,
   ...roleOperations, ...stsOperations, ...providerOperations, ...simulationOperations, ...loginProfileOperations, ...mfaDeviceOperations,
+  ...boundaryOperations,
 }))
 
 const isRead = (action: string): boolean => /^(Get|List|Simulate|Assume)/.test(action)
+
+/** Changes and lists can take long. The other calls read a few rows. */
+const takesTurns = (action: string): boolean => !isRead(action) || action.startsWith('List')
 
 interface IamComponents {
   pool: GlobalPool
   keyring: Keyring
   /** Limits how often a caller may guess a password. */
   guesses: Guesses
+  turns: Turns
   /** ANVIL_OIDC_ISSUERS. */
   issuers: readonly string[]
   verify: VerifyWebIdentity
@@ -56,22 +67,30 @@ interface IamComponents {
 
 /** @throws IamError, AnvilError MetadataUnavailable */
 export async function runIam(
-  { pool, keyring, guesses, issuers, verify, changed }: IamComponents, action: string, parameters: ReadonlyMap<string, string>, caller: IamCaller,
+  components: IamComponents, action: string, given: ReadonlyMap<string, string>, caller: IamCaller,
 ): Promise<IamResult> {
+  const { pool, keyring, turns, issuers, verify, changed } = components
   const operation = operations.get(action)
   if (operation === undefined) throw new IamError('InvalidAction', 400, `Could not find operation ${action} for version 2010-05-08`)
-  // A provider may be slow. So it is asked before the call takes a connection to the database.
-  const webIdentity = action === 'AssumeRoleWithWebIdentity' ? await verify(parameters.get('WebIdentityToken') ?? '') : null
-  const newPassword = await newPasswordOf({ pool, guesses }, action, parameters, caller)
-  const run = (client: PoolClient): Promise<IamResult> => operation(new IamCall({ client, keyring, issuers, webIdentity, newPassword, action, parameters, caller }))
-  if (isRead(action)) return pool.read(run)
-  const result = await pool.write((client) => inTransaction(client, async () => {
-    await client.query('SELECT FROM tenants WHERE id = $1 FOR NO KEY UPDATE', [caller.tenantId])
-    const made = await run(client)
-    const { tenantId, arn, address } = caller
-    await insertAudit(client, { tenantId, actor: arn, address, action, resource: '', details: auditDetails(parameters) })
-    return made
-  }))
-  await changed()
-  return result
+  const parameters = new IamParameters(action, given)
+  // What is slow, or needs connections of its own, is done before the call takes a connection to the database.
+  const webIdentity = action === 'AssumeRoleWithWebIdentity' ? await verify(parameters.optional('WebIdentityToken') ?? '') : null
+  const mfaMs = action === 'AssumeRole' || action === 'GetSessionToken' ? await secondFactorOf(components, parameters, caller) : null
+  const callWith = (client: PoolClient, newPassword: IamCall['newPassword'] = null): IamCall =>
+    new IamCall({ client, keyring, issuers, webIdentity, newPassword, mfaMs, action, parameters, caller })
+
+  const change = async (): Promise<Awaited<ReturnType<IamOperation>>> => {
+    const newPassword = await newPasswordOf(components, { action, parameters, caller, callWith })
+    return pool.write((client) => inTransaction(client, async () => {
+      const { tenantId, arn, address } = caller
+      await client.query('SELECT FROM tenants WHERE id = $1 FOR NO KEY UPDATE', [tenantId])
+      const made = await operation(callWith(client, newPassword))
+      await insertAudit(client, { tenantId, actor: arn, address, action, resource: '', details: auditDetails(parameters.read) })
+      return made
+    }))
+  }
+  const run = isRead(action) ? () => pool.read((client) => operation(callWith(client))) : change
+  const result = await (takesTurns(action) ? turns.take(caller.tenantId, run) : run())
+  if (!isRead(action)) await changed()
+  return typeof result === 'function' ? result() : result
 }

@@ -1,10 +1,12 @@
 /** Passwords of users, for the console. https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateLoginProfile.html and its neighbours */
+import type { PoolClient } from 'pg'
 import { entityExists, IamError, iamAccessDenied, noSuchEntity } from '../../../shared/iam-error.ts'
 import { hashPassword, isPassword } from '../../secrets/passwords.ts'
 import type { IamCaller, IamResult } from '../contract.ts'
 import type { GlobalPool } from '../global-pool.ts'
 import type { Guesses } from '../guesses.ts'
 import type { IamCall, IamOperation, IdentityRow } from './call.ts'
+import type { IamParameters } from './parameters.ts'
 
 const MIN_CHARS = 10
 const MAX_CHARS = 128
@@ -16,6 +18,13 @@ export interface NewPassword {
   replaces: string | null
 }
 
+interface PasswordCall {
+  action: string
+  parameters: IamParameters
+  caller: IamCaller
+  callWith: (client: PoolClient) => IamCall
+}
+
 interface ProfileRow {
   reset_required: boolean
   created_at: Date
@@ -23,24 +32,31 @@ interface ProfileRow {
 
 /**
  * Hashes the new password of a call, or returns null if the call sets no password. Hashing is slow, so it is done before the call takes a connection
- * to the database.
- * @throws IamError PasswordPolicyViolation, AccessDenied, TooManyAttempts
+ * to the database, and only for a caller who may set the password.
+ * @throws IamError PasswordPolicyViolation, AccessDenied, NoSuchEntity, TooManyAttempts
  */
 export async function newPasswordOf(
-  { pool, guesses }: { pool: GlobalPool; guesses: Guesses }, action: string, parameters: ReadonlyMap<string, string>, { userId, address }: IamCaller,
+  { pool, guesses }: { pool: GlobalPool; guesses: Guesses }, { action, parameters, caller, callWith }: PasswordCall,
 ): Promise<NewPassword | null> {
+  const { userId, address, arn } = caller
   if (action === 'ChangePassword') {
+    if (caller.isDenied('iam:ChangePassword', arn)) throw iamAccessDenied(`User: ${arn} is not authorized to perform: iam:ChangePassword on resource: ${arn}`)
     const { rows: [row] } = await pool.read((client) => client.query<{ password: string }>('SELECT password FROM login_profiles WHERE user_id = $1', [userId]))
     // Somebody with a stolen access key must not be able to guess the password here.
     const isRight = await guesses.attempt({ address, user: userId, browser: null }, async () => {
-      const result = await isPassword(parameters.get('OldPassword') ?? '', row?.password ?? null)
+      const result = await isPassword(parameters.optional('OldPassword') ?? '', row?.password ?? null)
       return { isWrong: !result, result }
     })
     if (!isRight) throw iamAccessDenied('The old password is wrong, or this user has no password.')
-    return { hash: await hashPassword(checked(parameters.get('NewPassword') ?? '')), replaces: row!.password }
+    return { hash: await hashPassword(checked(parameters.optional('NewPassword') ?? '')), replaces: row!.password }
   }
-  const password = action === 'CreateLoginProfile' || action === 'UpdateLoginProfile' ? parameters.get('Password') : undefined
-  return password === undefined ? null : { hash: await hashPassword(checked(password)), replaces: null }
+  const password = action === 'CreateLoginProfile' || action === 'UpdateLoginProfile' ? parameters.optional('Password') : undefined
+  if (password === undefined) return null
+  await pool.read((client) => {
+    const call = callWith(client)
+    return call.changed('user', call.userName())
+  })
+  return { hash: await hashPassword(checked(password)), replaces: null }
 }
 
 /** Checks only the length. Rules about characters make people choose worse passwords (NIST SP 800-63B). @throws IamError PasswordPolicyViolation */
@@ -77,7 +93,7 @@ export const loginProfileOperations: Record<string, IamOperation> = {
     const { rowCount } = await call.client.query('DELETE FROM login_profiles WHERE user_id = $1', [user.id])
     return rowCount ? {} : missing(user)
   },
-  /** This needs no permission, because the old password proves who the caller is. */
+  /** This needs no permission, because the old password proves who the caller is. A policy can still deny it. */
   async ChangePassword(call) {
     const { hash, replaces } = call.newPassword!
     const { rowCount } = await call.client.query('UPDATE login_profiles SET password = $2, reset_required = false WHERE user_id = $1 AND password = $3', [call.caller.userId, hash, replaces])

@@ -3,7 +3,7 @@ import { AWS_POLICIES } from '../../access/index.ts'
 import { deleteConflict, entityExists, limitExceeded, noSuchEntity, validationError } from '../../../shared/iam-error.ts'
 import type { IamResult } from '../contract.ts'
 import { type IamCall, type IamOperation, NAME, PATH } from './call.ts'
-import { tagItems, tagOperations, tagsOf } from './tags.ts'
+import { firstTags, tagItems, tagOperations } from './tags.ts'
 
 const MAX_POLICIES = 1500
 const MAX_VERSIONS = 5
@@ -13,10 +13,13 @@ const MAX_CHARS = 6144
 export interface PolicyRow {
   id: string
   arn: string
+  path: string
   description: string
   default_version: number
   tags: Record<string, string>
   attachments: number
+  /** How many users and roles have it as their permissions boundary. */
+  boundaries: number
   created_at: Date
   changed_at: Date
 }
@@ -33,11 +36,18 @@ const POLICIES = `(
   UNION ALL SELECT arn, arn, '/', '', 1, '{}', 'epoch', 'epoch' FROM unnest($2::text[]) AS arn
 )`
 /** Each account counts its own. */
-const ATTACHMENTS = '(SELECT count(*)::integer FROM attached_policies a JOIN identities i ON i.id = a.identity_id WHERE a.policy_id = p.id AND i.tenant_id = $1) AS attachments'
+const USES = `(SELECT count(*)::integer FROM attached_policies a JOIN identities i ON i.id = a.identity_id WHERE a.policy_id = p.id AND i.tenant_id = $1) AS attachments,
+  (SELECT count(*)::integer FROM identities i WHERE i.boundary_id = p.id AND i.tenant_id = $1) AS boundaries`
 
-const ofAccount = ({ tenantId }: IamCall): [number, string[]] => [tenantId, [...AWS_POLICIES.keys()]]
+const ofAccount = (tenantId: number): [number, string[]] => [tenantId, [...AWS_POLICIES.keys()]]
 
-const ARN = /^arn:aws:iam::(\d{12}|aws):policy\/[\x21-\x7e]{1,640}$/
+/** Which uses of a policy the call asks for. */
+export function usesAskedFor(call: IamCall): { attached: boolean; boundary: boolean } {
+  const usage = call.optional('PolicyUsageFilter', /^(PermissionsPolicy|PermissionsBoundary)$/)
+  return { attached: usage !== 'PermissionsBoundary', boundary: usage !== 'PermissionsPolicy' }
+}
+
+export const POLICY_ARN = /^arn:aws:iam::(\d{12}|aws):policy\/[\x21-\x7e]{1,640}$/
 const VERSION = /^v[1-9]\d{0,8}$/
 
 export const managedPolicyOperations: Record<string, IamOperation> = {
@@ -48,17 +58,19 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
   async CreatePolicy(call) {
     const name = call.required('PolicyName', NAME)
     const path = call.optional('Path', PATH) ?? '/'
-    call.demand(call.arn(`policy${path}${name}`))
+    const arn = call.arn(`policy${path}${name}`)
+    call.demand(arn)
+    const tags = firstTags(call, 'Policy', arn)
     const document = call.document('PolicyDocument', 'identity', MAX_CHARS)
     const { rows: [{ count } = { count: 0 }] } = await call.client.query<{ count: number }>('SELECT count(*)::integer AS count FROM managed_policies WHERE tenant_id = $1', [call.tenantId])
     if (count >= MAX_POLICIES) throw limitExceeded(`Cannot exceed quota for PoliciesPerAccount: ${MAX_POLICIES}`)
     const { rows: [made] } = await call.client.query<{ id: string }>(
       `INSERT INTO managed_policies (id, tenant_id, name, path, description, tags) VALUES (new_identity_id('ANPA'), $1, $2, $3, $4, $5) ON CONFLICT DO NOTHING RETURNING id`,
-      [call.tenantId, name, path, call.optional('Description', /^.{0,1000}$/s) ?? '', tagsOf(call)],
+      [call.tenantId, name, path, call.optional('Description', /^.{0,1000}$/s) ?? '', tags],
     )
     if (made === undefined) throw entityExists(`A policy called ${name} already exists. Duplicate names are not allowed.`)
     await call.client.query('INSERT INTO managed_policy_versions (policy_id, version, document) VALUES ($1, 1, $2)', [made.id, document])
-    return { Policy: describePolicy(await findPolicy(call, call.arn(`policy${path}${name}`))) }
+    return { Policy: describePolicy(await findPolicy(call, arn)) }
   },
   async GetPolicy(call) {
     return { Policy: describePolicy(await policy(call)) }
@@ -66,19 +78,23 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
   async ListPolicies(call) {
     call.demand(call.arn('policy/'))
     const scope = call.optional('Scope', /^(All|AWS|Local)$/) ?? 'All'
-    const attached = call.optional('OnlyAttached', /^(true|false)$/) === 'true'
-    return call.page('Policies', async (after, limit, pathPrefix) => {
+    const { attached, boundary } = usesAskedFor(call)
+    const onlyUsed = call.optional('OnlyAttached', /^(true|false)$/) === 'true' || attached !== boundary
+    return call.page('Policies', async (after, limit) => {
       const { rows } = await call.client.query<PolicyRow>(
-        `SELECT * FROM (SELECT p.*, ${ATTACHMENTS} FROM ${POLICIES} AS p) AS p
-         WHERE arn COLLATE "C" > $3 AND starts_with(path, $4) AND ($5 = 'All' OR (id = arn) = ($5 = 'AWS')) AND (NOT $6 OR attachments > 0) ORDER BY arn COLLATE "C" LIMIT $7`,
-        [...ofAccount(call), after, pathPrefix, scope, attached, limit],
+        `SELECT id, arn, path, description, default_version, '{}'::jsonb AS tags, attachments, boundaries, created_at, changed_at
+         FROM (SELECT p.*, ${USES} FROM ${POLICIES} AS p) AS p
+         WHERE arn COLLATE "C" > $3 AND starts_with(path, $4) AND ($5 = 'All' OR (id = arn) = ($5 = 'AWS'))
+           AND (NOT $6 OR ($7 AND attachments > 0) OR ($8 AND boundaries > 0)) ORDER BY arn COLLATE "C" LIMIT $9`,
+        [...ofAccount(call.tenantId), after, call.pathPrefix(), scope, onlyUsed, attached, boundary, limit],
       )
       return rows
-    }, ({ arn }) => arn, (row) => ({ ...describePolicy(row), Tags: undefined }))
+    }, ({ arn }) => arn, describePolicy)
   },
   async DeletePolicy(call) {
-    const { id, attachments } = await ownPolicy(call)
+    const { id, attachments, boundaries } = await ownPolicy(call)
     if (attachments > 0) throw deleteConflict('Cannot delete a policy attached to entities.')
+    if (boundaries > 0) throw deleteConflict('Cannot delete a policy that is the permissions boundary of a user or role.')
     const { rowCount } = await call.client.query('SELECT FROM managed_policy_versions WHERE policy_id = $1', [id])
     if ((rowCount ?? 0) > 1) throw deleteConflict('This policy has more than one version. Before you delete a policy, you must delete the policy\'s versions. The default version is deleted with the policy.')
     await call.client.query('DELETE FROM managed_policies WHERE id = $1', [id])
@@ -104,7 +120,10 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
   async ListPolicyVersions(call) {
     const found = await policy(call)
     const versions = await versionsOf(call, found)
-    return { Versions: versions.map((row) => ({ ...describeVersion(row, found.default_version), Document: undefined })), IsTruncated: false }
+    return call.page(
+      'Versions', (after) => versions.filter(({ version }) => after === '' || version < Number(after)), ({ version }) => String(version),
+      (row) => ({ ...describeVersion(row, found.default_version), Document: undefined }),
+    )
   },
   async DeletePolicyVersion(call) {
     const found = await ownPolicy(call)
@@ -123,13 +142,15 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
 }
 
 async function checkHolders(call: IamCall, id: string): Promise<void> {
-  const { rows } = await call.client.query<{ identity_id: string }>('SELECT identity_id FROM attached_policies WHERE policy_id = $1', [id])
+  const { rows } = await call.client.query<{ identity_id: string }>(
+    'SELECT identity_id FROM attached_policies WHERE policy_id = $1 UNION SELECT id FROM identities WHERE boundary_id = $1', [id],
+  )
   await call.checkSize(rows.map((row) => row.identity_id))
 }
 
-export const describePolicy = ({ id, arn, description, default_version, tags, attachments, created_at, changed_at }: PolicyRow): IamResult => ({
-  PolicyName: nameOfPolicy(arn), PolicyId: id.replace(/^arn.*\//, 'ANPAAWS'), Arn: arn, Path: arn.replace(/^.*?policy(\/.*?)[^/]*$/, '$1'), DefaultVersionId: `v${default_version}`,
-  AttachmentCount: attachments, PermissionsBoundaryUsageCount: 0, IsAttachable: true, Description: description === '' ? undefined : description, CreateDate: created_at, UpdateDate: changed_at,
+export const describePolicy = ({ id, arn, path, description, default_version, tags, attachments, boundaries, created_at, changed_at }: PolicyRow): IamResult => ({
+  PolicyName: nameOfPolicy(arn), PolicyId: id.replace(/^arn.*\//, 'ANPAAWS'), Arn: arn, Path: path, DefaultVersionId: `v${default_version}`,
+  AttachmentCount: attachments, PermissionsBoundaryUsageCount: boundaries, IsAttachable: true, Description: description === '' ? undefined : description, CreateDate: created_at, UpdateDate: changed_at,
   Tags: Object.keys(tags).length === 0 ? undefined : tagItems(tags),
 })
 
@@ -139,14 +160,15 @@ const describeVersion = ({ version, document, created_at }: VersionRow, defaultV
   ({ Document: encodeURIComponent(document), VersionId: `v${version}`, IsDefaultVersion: version === defaultVersion, CreateDate: created_at })
 
 /** Of the account or of AWS. @throws IamError NoSuchEntity */
-export async function findPolicy(call: IamCall, arn = call.required('PolicyArn', ARN)): Promise<PolicyRow> {
-  const { rows: [found] } = await call.client.query<PolicyRow>(`SELECT p.*, ${ATTACHMENTS} FROM ${POLICIES} AS p WHERE arn = $3`, [...ofAccount(call), arn])
+export async function findPolicy(call: IamCall, arn = call.required('PolicyArn', POLICY_ARN), tenantId = call.tenantId): Promise<PolicyRow> {
+  const { rows: [found] } = await call.client.query<PolicyRow>(`SELECT p.*, ${USES} FROM ${POLICIES} AS p WHERE arn = $3`, [...ofAccount(tenantId), arn])
   if (found === undefined) throw noSuchEntity(`Policy ${arn} does not exist or is not attachable.`)
   return found
 }
 
-function policy(call: IamCall): Promise<PolicyRow> {
-  call.demand(call.required('PolicyArn', ARN))
+/** The policy that the call names, after asking for permission on it. @throws IamError NoSuchEntity, AccessDenied */
+export function policy(call: IamCall): Promise<PolicyRow> {
+  call.demand(call.required('PolicyArn', POLICY_ARN))
   return findPolicy(call)
 }
 

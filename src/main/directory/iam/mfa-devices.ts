@@ -108,18 +108,19 @@ export const mfaDeviceOperations: Record<string, IamOperation> = {
     return {}
   },
   async DeleteVirtualMFADevice(call) {
+    call.demand(call.required('SerialNumber', SERIAL_NUMBER))
     const device = await named(call)
-    call.demand(arnOf(call, device))
     if (device.user_id !== null) throw deleteConflict('MFA device currently in use. Deactivate it first.')
     await call.client.query('DELETE FROM mfa_devices WHERE tenant_id = $1 AND name = $2', [call.tenantId, device.name])
     return {}
   },
 }
 
-const CODE = /^\d{6}$/
+export const CODE = /^\d{6}$/
+export const SERIAL_NUMBER = /^[\w+=/:,.@-]{9,256}$/
 
 async function named(call: IamCall): Promise<DeviceRow> {
-  const serial = call.required('SerialNumber', /^[\w+=/:,.@-]{9,256}$/)
+  const serial = call.required('SerialNumber', SERIAL_NUMBER)
   const name = serial.slice(serial.lastIndexOf('/') + 1)
   const { rows: [found] } = await call.client.query<DeviceRow>('SELECT * FROM mfa_devices WHERE tenant_id = $1 AND name = $2', [call.tenantId, name])
   if (found !== undefined && arnOf(call, found) === serial) return found

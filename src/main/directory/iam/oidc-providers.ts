@@ -1,7 +1,7 @@
 /** OpenID Connect providers that an account trusts. https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateOpenIDConnectProvider.html and its neighbours */
 import { entityExists, limitExceeded, noSuchEntity, validationError } from '../../../shared/iam-error.ts'
 import type { IamCall, IamOperation } from './call.ts'
-import { tagItems, tagOperations, tagsOf } from './tags.ts'
+import { firstTags, tagItems, tagOperations } from './tags.ts'
 import { withoutScheme } from './web-identity.ts'
 
 interface ProviderRow {
@@ -29,11 +29,11 @@ export const providerOperations: Record<string, IamOperation> = {
     const url = call.required('Url', URL_FORM)
     const arn = call.arn(`oidc-provider/${withoutScheme(url)}`)
     call.demand(arn)
+    const tags = firstTags(call, 'OpenIDConnectProvider', arn)
     if (!call.issuers.includes(url)) throw validationError(`${url} is not in ANVIL_OIDC_ISSUERS: ask the operator of this deployment to add it.`)
     const { rows } = await call.client.query<ProviderRow>('SELECT url FROM oidc_providers WHERE tenant_id = $1', [call.tenantId])
     if (rows.some((row) => withoutScheme(row.url) === withoutScheme(url))) throw entityExists(`Provider with url ${url} already exists.`)
     if (rows.length >= MAX_PROVIDERS) throw limitExceeded(`Cannot exceed quota for OpenIdConnectProvidersPerAccount: ${MAX_PROVIDERS}`)
-    const tags = tagsOf(call)
     await call.client.query('INSERT INTO oidc_providers (tenant_id, url, client_ids, thumbprints, tags) VALUES ($1, $2, $3, $4, $5)', [
       call.tenantId, url, clientIds(call.list('ClientIDList')), thumbprints(call), tags,
     ])

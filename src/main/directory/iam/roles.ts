@@ -13,23 +13,25 @@ const DESCRIPTION = /^.{0,1000}$/s
 
 export const roleOperations: Record<string, IamOperation> = {
   async CreateRole(call) {
-    const trust = call.document('AssumeRolePolicyDocument', 'trust', MAX_TRUST_CHARS)
-    return { Role: describeRole(call, await createIdentity(call, 'role', { trust, ...descriptionOf(call) })) }
+    const made = await createIdentity(call, 'role', () => ({
+      trust: call.document('AssumeRolePolicyDocument', 'trust', MAX_TRUST_CHARS), ...descriptionOf(call),
+    }))
+    return { Role: describeRole(call, made) }
   },
   async GetRole(call) {
     return { Role: describeRole(call, await call.identity('role')) }
   },
-  ListRoles: (call) => listIdentities(call, 'role', (row) => ({ ...describeRole(call, row), Tags: undefined })),
+  ListRoles: (call) => listIdentities(call, 'role', (row) => describeRole(call, row)),
   async UpdateRole(call) {
-    await change(call, descriptionOf(call))
+    await change(call, () => descriptionOf(call))
     return {}
   },
   async UpdateRoleDescription(call) {
-    await change(call, { description: call.optional('Description', DESCRIPTION) ?? '' })
+    await change(call, () => ({ description: call.optional('Description', DESCRIPTION) ?? '' }))
     return { Role: describeRole(call, await call.identity('role')) }
   },
   async UpdateAssumeRolePolicy(call) {
-    await change(call, { trust: call.document('PolicyDocument', 'trust', MAX_TRUST_CHARS) })
+    await change(call, () => ({ trust: call.document('PolicyDocument', 'trust', MAX_TRUST_CHARS) }))
     return {}
   },
   async DeleteRole(call) {
@@ -101,7 +103,7 @@ function descriptionOf(call: IamCall): Pick<IdentityRow['settings'], 'descriptio
   return { ...(description === undefined ? {} : { description }), ...(maxSeconds === undefined ? {} : { maxSeconds }) }
 }
 
-async function change(call: IamCall, settings: IdentityRow['settings']): Promise<void> {
+async function change(call: IamCall, settingsOf: () => IdentityRow['settings']): Promise<void> {
   const { id } = await call.changed('role')
-  await call.client.query('UPDATE identities SET settings = settings || $2 WHERE id = $1', [id, settings])
+  await call.client.query('UPDATE identities SET settings = settings || $2 WHERE id = $1', [id, settingsOf()])
 }

@@ -1,60 +1,155 @@
 /** What policies would decide. https://docs.aws.amazon.com/IAM/latest/APIReference/API_SimulatePrincipalPolicy.html */
-import { identityOf, type Grant, type IdentityDescription } from '../../access/index.ts'
+import {
+  type AccessRequest, deniesBounded, type Grant, identityOf, type IdentityDescription, isAllowed, parsePolicy,
+  type Policy, type Principal,
+} from '../../access/index.ts'
 import { malformedPolicy, noSuchEntity, validationError } from '../../../shared/iam-error.ts'
+import { MAX_BUCKET_POLICY_BYTES } from '../../../shared/limits.ts'
+import { TimeSlices } from '../../../shared/time-slices.ts'
 import type { IamResult } from '../contract.ts'
-import { type IamCall, type IamOperation, type IdentityKind } from './call.ts'
+import type { IamCall, IamOperation, IdentityKind } from './call.ts'
 
 const MAX_NAMES = 100
 const MAX_QUESTIONS = 1000
 const MAX_POLICY_CHARS = 10_240
-const DECISIONS = { allow: 'allowed', account: 'allowed', deny: 'explicitDeny', none: 'implicitDeny' }
+const MAX_ACTION_CHARS = 128
+const MAX_RESOURCE_CHARS = 2048
+/** Of one context key. A condition compares each value with each of its own. */
+const MAX_VALUES = 50
+const MAX_VALUES_CHARS = 2048
+const ENTITY_ARN = /^arn:aws:iam::\d{12}:(user|group|role)\/[\x21-\x7e]{1,640}$/
+
+type Held = Pick<IdentityDescription, 'grants' | 'policies' | 'root' | 'boundary'>
 
 export const simulationOperations: Record<string, IamOperation> = {
   async SimulatePrincipalPolicy(call) {
-    const arn = call.required('PolicySourceArn', /^arn:aws:iam::\d{12}:(user|group|role)\/[\x21-\x7e]{1,640}$/)
+    const arn = call.required('PolicySourceArn', ENTITY_ARN)
     call.demand(arn)
-    const [, kind, name = ''] = /:(user|group|role)\/(?:.*\/)?(.*)$/.exec(arn) ?? []
-    const found = await call.find(kind as IdentityKind, name)
+    const found = await call.find(ENTITY_ARN.exec(arn)![1] as IdentityKind, arn.slice(arn.lastIndexOf('/') + 1))
     if (found === undefined || call.arnOf(found) !== arn) throw noSuchEntity(`The entity ${arn} cannot be found.`)
-    const { rows: [held] } = await call.client.query<{ policies: string[]; grants: Grant[] }>(
-      `SELECT ARRAY(SELECT policies_of($1)) AS policies,
-         coalesce((SELECT json_agg(DISTINCT jsonb_build_object('action', action, 'resource', resource)) FROM grants WHERE user_id = $1), '[]') AS grants`, [found.id],
+    const { rows: [held] } = await call.client.query<{ policies: string[]; grants: Grant[]; boundary: string | null }>(
+      `SELECT ARRAY(SELECT policies_of($1)) AS policies, boundary_document(boundary_id) AS boundary,
+         coalesce((SELECT json_agg(DISTINCT jsonb_build_object('action', action, 'resource', resource)) FROM grants WHERE user_id = $1), '[]') AS grants
+       FROM identities WHERE id = $1`, [found.id],
     )
-    return simulate(call, { tenantId: call.tenantId, name, path: found.path, root: found.root, grants: held!.grants, policies: [...held!.policies, ...given(call)] })
+    if (held === undefined) throw noSuchEntity(`The entity ${arn} cannot be found.`)
+    return () => simulate(call, arn, { ...held, root: found.root, boundary: held.boundary ?? undefined })
   },
   async SimulateCustomPolicy(call) {
     call.demand('*')
-    return simulate(call, { tenantId: call.tenantId, name: 'custom', grants: [], policies: given(call) })
+    return () => simulate(call, call.arn('user/custom'), { grants: [] })
   },
 }
 
-function given(call: IamCall): string[] {
-  const policies = call.list('PolicyInputList')
-  if (policies.length > MAX_NAMES || policies.some((text) => text.length > MAX_POLICY_CHARS)) throw malformedPolicy('There are too many policies, or one of them is too long.')
+interface Simulation {
+  principal: Principal
+  /** The account that the resources belong to. */
+  owner: string
+  /** The policies of the principal. The simulation may pause between them. */
+  own: Policy[]
+  boundary: Policy | null
+  resource: Policy[]
+  context: Map<string, string[]>
+  slices: TimeSlices
+}
+
+async function simulate(call: IamCall, sourceArn: string, held: Held): Promise<IamResult> {
+  const questions = questionsOf(call)
+  const simulation = await simulationOf(call, sourceArn, held)
+  const numbersAfter = (after: string): number[] => [...questions.keys()].filter((i) => after === '' || i > Number(after))
+  return call.page('EvaluationResults', numbersAfter, String, (i) => answer(simulation, questions[i]!), MAX_QUESTIONS)
+}
+
+function questionsOf(call: IamCall): Pick<AccessRequest, 'action' | 'resource'>[] {
+  const [actions, resources] = [call.list('ActionNames'), call.list('ResourceArns')]
+  if (resources.length === 0) resources.push('*')
+  if (actions.length === 0 || Math.max(actions.length, resources.length) > MAX_NAMES || actions.length * resources.length > MAX_QUESTIONS) {
+    throw validationError(`There must be 1 to ${MAX_QUESTIONS} questions, with at most ${MAX_NAMES} actions and resources.`)
+  }
+  if (actions.some(({ length }) => length > MAX_ACTION_CHARS) || resources.some(({ length }) => length > MAX_RESOURCE_CHARS)) {
+    throw validationError(`An action has at most ${MAX_ACTION_CHARS} characters, a resource ${MAX_RESOURCE_CHARS}.`)
+  }
+  return actions.flatMap((action) => resources.map((resource) => ({ action, resource })))
+}
+
+/** The descriptions are new for each call, so their compiled policies are not kept after the call. */
+async function simulationOf(call: IamCall, sourceArn: string, { policies = [], boundary, ...held }: Held): Promise<Simulation> {
+  const slices = new TimeSlices()
+  const compile = async (part: Held): Promise<Policy> => {
+    await slices.pause()
+    return call.compiled(() => identityOf({ tenantId: call.tenantId, name: '', ...part })).policy
+  }
+  const own = [await compile(held)]
+  for (const text of [...policies, ...given(call, 'PolicyInputList', MAX_NAMES)]) own.push(await compile({ grants: [], policies: [text] }))
+  const [limit = boundary] = given(call, 'PermissionsBoundaryPolicyInputList', 1)
+
+  const arn = call.optional('CallerArn', ENTITY_ARN) ?? sourceArn
+  const account = arn.split(':')[4]!
+  const owner = call.optional('ResourceOwner', /^(\d{12}|arn:aws:iam::\d{12}:root)$/)?.replace(/\D/g, '')
+  const ofResource = call.optional('ResourcePolicy')
+  if ((ofResource?.length ?? 0) > MAX_BUCKET_POLICY_BYTES) throw malformedPolicy('ResourcePolicy is too long.')
+  return {
+    // A role sends requests only in a session.
+    principal: arn.startsWith(`arn:aws:iam::${account}:role/`) ? { account, arn: `${arn}/session`, role: arn } : { account, arn },
+    owner: owner ?? account, own, slices, context: await contextOf(call, slices),
+    boundary: limit === undefined ? null : await compile({ grants: [], policies: [limit] }),
+    resource: ofResource === undefined ? [] : [call.compiled(() => parsePolicy(ofResource, 'bucket'))],
+  }
+}
+
+function given(call: IamCall, name: string, max: number): string[] {
+  const policies = call.list(name)
+  if (policies.length > max || policies.some((text) => text.length > MAX_POLICY_CHARS)) {
+    throw malformedPolicy(`${name} has too many policies, or one of them is too long.`)
+  }
   return policies
 }
 
-/** This object is new for each call, so its compiled policies are not kept after the call. */
-function simulate(call: IamCall, description: IdentityDescription): IamResult {
-  const [actions, resources] = [call.list('ActionNames'), call.list('ResourceArns')]
-  if (resources.length === 0) resources.push('*')
-  if (actions.length === 0 || Math.max(actions.length, resources.length) > MAX_NAMES || actions.length * resources.length > MAX_QUESTIONS) throw validationError(`There must be 1 to ${MAX_QUESTIONS} questions, with at most ${MAX_NAMES} actions and resources.`)
-  const context = contextOf(call)
-  const { principal, policy } = call.compiled(() => identityOf(description))
-  const results = actions.flatMap((action) => resources.map((resource) => {
-    const missing = new Set<string>()
-    const values = (key: string): readonly string[] | undefined => {
-      const value = context.get(key)
-      if (value === undefined) missing.add(key)
-      return value
+/** `ContextEntries.member.1.ContextKeyValues.member.1` and so on. */
+async function contextOf(call: IamCall, slices: TimeSlices): Promise<Map<string, string[]>> {
+  const names = call.list('ContextEntries', 'ContextKeyName')
+  if (names.length > MAX_NAMES) throw validationError(`There can be at most ${MAX_NAMES} context keys.`)
+  const context = new Map<string, string[]>()
+  for (const [i, name] of names.entries()) {
+    await slices.pause()
+    const values = call.list(`ContextEntries.member.${i + 1}.ContextKeyValues`)
+    if (values.length > MAX_VALUES || values.join('').length > MAX_VALUES_CHARS) {
+      throw validationError(`A context key has at most ${MAX_VALUES} values, with ${MAX_VALUES_CHARS} characters together.`)
     }
-    const decision = DECISIONS[policy.evaluate({ principal, action, resource, values })]
-    return { EvalActionName: action, EvalResourceName: resource, EvalDecision: decision, MatchedStatements: [], MissingContextValues: [...missing] }
-  }))
-  return { EvaluationResults: results, IsTruncated: false }
+    context.set(name.toLowerCase(), values)
+  }
+  return context
 }
 
-/** `ContextEntries.member.1.ContextKeyValues.member.1` and so on. */
-function contextOf(call: IamCall): Map<string, string[]> {
-  return new Map(call.list('ContextEntries', 'ContextKeyName').map((name, i) => [name.toLowerCase(), call.list(`ContextEntries.member.${i + 1}.ContextKeyValues`)]))
+async function answer(
+  { principal, owner, own, boundary, resource, context, slices }: Simulation, question: Pick<AccessRequest, 'action' | 'resource'>,
+): Promise<IamResult> {
+  const missing = new Set<string>()
+  const values = (key: string): readonly string[] | undefined => {
+    if (!context.has(key)) missing.add(key)
+    return context.get(key)
+  }
+  const request: AccessRequest = { principal, ...question, values }
+  const verdictOf = async (policies: readonly Policy[]): Promise<'allow' | 'deny' | 'none'> => {
+    const verdicts: string[] = []
+    for (const policy of policies) {
+      await slices.pause()
+      verdicts.push(policy.evaluate(request))
+    }
+    return verdicts.includes('deny') ? 'deny' : verdicts.includes('allow') ? 'allow' : 'none'
+  }
+  const [byOwn, byResource] = [await verdictOf(own), await verdictOf(resource)]
+  const byBoundary = boundary === null ? null : await verdictOf([boundary])
+  const isDenied = [byOwn, byResource, byBoundary].includes('deny') || (boundary !== null && deniesBounded(request, resource))
+  await slices.pause()
+  const policies = { identity: saying(byOwn), boundary: byBoundary === null ? null : saying(byBoundary), resource }
+  return {
+    EvalActionName: question.action, EvalResourceName: question.resource,
+    EvalDecision: isDenied ? 'explicitDeny' : isAllowed(request, owner, policies) ? 'allowed' : 'implicitDeny',
+    MatchedStatements: [], MissingContextValues: [...missing],
+    PermissionsBoundaryDecisionDetail: byBoundary === null ? undefined : { AllowedByPermissionsBoundary: byBoundary === 'allow' },
+  }
 }
+
+/** Stands for policies that have been evaluated already. */
+const saying = (verdict: 'allow' | 'deny' | 'none'): Policy => ({ evaluate: () => verdict, allowsSomewhere: () => verdict === 'allow' })

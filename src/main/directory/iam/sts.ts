@@ -1,8 +1,7 @@
 /** Temporary credentials. https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRole.html and its neighbours */
-import { accountOf } from '../../access/index.ts'
 import { iamAccessDenied, IamError, validationError } from '../../../shared/iam-error.ts'
 import { MAX_SESSION_POLICY_CHARS } from '../../../shared/limits.ts'
-import type { IamResult, SessionOrigin } from '../contract.ts'
+import type { IamCaller, IamResult, SessionOrigin } from '../contract.ts'
 import { makeSession, type SessionClaims } from '../sessions.ts'
 import { IDENTITY_COLUMNS, type IamCall, type IamOperation, type IdentityRow } from './call.ts'
 import { findPolicy, policyDocument } from './managed-policies.ts'
@@ -14,27 +13,31 @@ const MAX_POLICY_CHARS = 2048
 const MAX_POLICIES = 10
 const SESSION_NAME = /^[\w+=,.@-]{2,64}$/
 
-/** As on AWS, these credentials cannot call IAM: otherwise a key for some hours could make one for ever. */
+/** As on AWS, these credentials cannot call IAM without a second factor: otherwise a key for some hours could make one for ever. */
 const SESSION_OF_USER = JSON.stringify({ Version: '2012-10-17', Statement: { Effect: 'Allow', Action: ['s3:*', 'sts:*'], Resource: '*' } })
 
 export const stsOperations: Record<string, IamOperation> = {
   async GetSessionToken(call) {
-    const { source, isSession } = call.caller
+    const { isSession } = call.caller
     if (isSession) throw iamAccessDenied('Cannot call GetSessionToken with session credentials')
     const seconds = call.seconds('DurationSeconds', 900, 36 * HOUR) ?? 12 * HOUR
-    return { Credentials: credentials(call, { ...source, roleId: '', roleSession: '', policies: [SESSION_OF_USER] }, seconds) }
+    const policies = call.mfaMs === null ? [SESSION_OF_USER] : []
+    return { Credentials: credentials(call, { ...sourceOf(call), roleId: '', roleSession: '', policies }, seconds) }
   },
   async AssumeRole(call) {
-    const { source, arn, isSession } = call.caller
+    const { arn, isSession } = call.caller
     const { role, account, roleArn } = await namedRole(call)
     const roleSession = call.required('RoleSessionName', SESSION_NAME)
     const externalId = call.optional('ExternalId', /^[\w+=,.@:/-]{2,1224}$/)
-    const values = { 'sts:rolesessionname': [roleSession], ...(externalId === undefined ? {} : { 'sts:externalid': [externalId] }) }
+    const values = {
+      'sts:rolesessionname': [roleSession], ...(externalId === undefined ? {} : { 'sts:externalid': [externalId] }),
+      ...(call.mfaMs === null ? {} : { 'aws:multifactorauthpresent': ['true'], 'aws:multifactorauthage': ['0'] }),
+    }
     // The error is the same if the role does not exist. So callers without permission cannot find out whether it exists.
     if (role?.settings.trust === undefined || !call.caller.mayAssume({ arn: roleArn, account, trust: role.settings.trust }, values)) {
       throw iamAccessDenied(`User: ${arn} is not authorized to perform: sts:AssumeRole on resource: ${roleArn}`)
     }
-    return roleCredentials(call, role, roleArn, { ...source, roleSession }, isSession ? HOUR : maxSecondsOf(role))
+    return roleCredentials(call, role, roleArn, { ...sourceOf(call), roleSession }, isSession ? HOUR : maxSecondsOf(role))
   },
   async AssumeRoleWithWebIdentity(call) {
     const { issuer, subject, audience, values } = call.webIdentity!
@@ -51,6 +54,8 @@ export const stsOperations: Record<string, IamOperation> = {
     return { ...made, SubjectFromWebIdentityToken: subject, Audience: client, Provider: providerArn(account, issuer) }
   },
 }
+
+const sourceOf = ({ caller: { source }, mfaMs }: IamCall): IamCaller['source'] => ({ ...source, mfaMs: mfaMs ?? source.mfaMs })
 
 /** In any account. */
 export async function namedRole(call: IamCall): Promise<{ role: IdentityRow | undefined; account: string; roleArn: string }> {
@@ -79,10 +84,9 @@ async function sessionPolicies(call: IamCall, roleArn: string): Promise<string[]
   const own = call.optional('Policy') === undefined ? [] : [call.document('Policy', 'identity', MAX_POLICY_CHARS)]
   const arns = call.list('PolicyArns', 'arn')
   if (arns.length > MAX_POLICIES) throw validationError(`There can be at most ${MAX_POLICIES} session policies.`)
-  const account = /\d{12}/.exec(roleArn)?.[0]
-  if (arns.length > 0 && account !== accountOf(call.tenantId)) throw validationError('PolicyArns can be used for roles of your own account only.')
+  const tenantId = Number(roleArn.split(':')[4])
   const managed: string[] = []
-  for (const arn of arns) managed.push(await policyDocument(call, await findPolicy(call, arn)))
+  for (const arn of arns) managed.push(await policyDocument(call, await findPolicy(call, arn, tenantId)))
   const all = [...own, ...managed]
   if (all.join('').length > MAX_SESSION_POLICY_CHARS) throw tooLarge()
   return all

@@ -7,7 +7,7 @@ import type { IamCall, IamOperation } from './call.ts'
 export type TagMap = Readonly<Record<string, string>>
 
 /** Those in the parameters, added to `present`. @throws IamError ValidationError */
-export function tagsOf(call: IamCall, present: TagMap = {}): Record<string, string> {
+function tagsOf(call: IamCall, present: TagMap = {}): Record<string, string> {
   const [keys, values] = [call.list('Tags', 'Key'), call.list('Tags', 'Value')]
   if (keys.length !== values.length) throw validationError('Each tag needs a Key and a Value.')
   if (new Set(keys).size < keys.length) throw validationError('Duplicate tag keys found.')
@@ -15,6 +15,13 @@ export function tagsOf(call: IamCall, present: TagMap = {}): Record<string, stri
   if (keys.some((key) => key === '' || key.length > MAX_TAG_KEY_CHARS) || values.some((value) => value.length > MAX_TAG_VALUE_CHARS)) throw validationError('A tag is too long, or its key is empty.')
   const tags = Object.fromEntries([...Object.entries(present), ...keys.map((key, i) => [key, values[i]!])])
   if (Object.keys(tags).length > MAX_TAGS_OF_BUCKET) throw validationError(`There can be at most ${MAX_TAGS_OF_BUCKET} tags.`)
+  return tags
+}
+
+/** The tags of something that the call creates. They need the permission to tag it. @throws IamError ValidationError, AccessDenied */
+export function firstTags(call: IamCall, title: string, arn: string): Record<string, string> {
+  const tags = tagsOf(call)
+  if (Object.keys(tags).length > 0) call.demand(arn, {}, `Tag${title}`)
   return tags
 }
 
@@ -34,6 +41,8 @@ export const tagOperations = (title: string, find: (call: IamCall, change: boole
     return {}
   },
   async [`List${title}Tags`](call) {
-    return { Tags: tagItems((await find(call, false)).tags), IsTruncated: false }
+    const { tags } = await find(call, false)
+    const keysAfter = (after: string): string[] => Object.keys(tags).sort().filter((key) => key > after)
+    return call.page('Tags', keysAfter, (key) => key, (key) => ({ Key: key, Value: tags[key] }))
   },
 })

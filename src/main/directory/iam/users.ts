@@ -1,9 +1,13 @@
 /** Users. https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateUser.html and its neighbours */
 import { deleteConflict, entityExists, limitExceeded } from '../../../shared/iam-error.ts'
-import { MAX_IAM_USERS } from '../../../shared/limits.ts'
+import { MAX_IAM_PAGE_CHARS, MAX_IAM_USERS } from '../../../shared/limits.ts'
 import type { IamResult } from '../contract.ts'
-import { IDENTITY_COLUMNS, type IamCall, type IamOperation, type IdentityKind, type IdentityRow, PATH, titleOf } from './call.ts'
-import { tagItems, tagOperations, tagsOf } from './tags.ts'
+import { setBoundary } from './boundaries.ts'
+import {
+  boundaryValues, IDENTITY_COLUMNS, type IamCall, type IamOperation, type IdentityKind, type IdentityRow, LISTED_COLUMNS, PATH, titleOf,
+} from './call.ts'
+import { POLICY_ARN } from './managed-policies.ts'
+import { firstTags, tagItems, tagOperations } from './tags.ts'
 
 const MAX_IDENTITIES: Record<IdentityKind, number> = { user: MAX_IAM_USERS, group: 300, role: 1000 }
 const ID_PREFIX: Record<IdentityKind, string> = { user: 'AIDA', group: 'AGPA', role: 'AROA' }
@@ -23,7 +27,7 @@ export const userOperations: Record<string, IamOperation> = {
   ...tagsOfIdentity('user'), ...tagsOfIdentity('role'),
   ListSSHPublicKeys: emptyList('SSHPublicKeys'), ListSigningCertificates: emptyList('Certificates'), ListServiceSpecificCredentials: emptyList('ServiceSpecificCredentials'),
   async CreateUser(call) {
-    return { User: describe(call, await createIdentity(call, 'user', {})) }
+    return { User: describe(call, await createIdentity(call, 'user')) }
   },
   async GetUser(call) {
     return { User: describe(call, await call.identity('user', call.userName())) }
@@ -44,15 +48,20 @@ export const describe = (call: IamCall, row: IdentityRow): IamResult => {
   const title = titleOf(row.kind)
   return {
     Path: row.path, [`${title}Name`]: row.name, [`${title}Id`]: row.id, Arn: call.arnOf(row), CreateDate: row.created_at,
+    PermissionsBoundary: row.boundary === null ? undefined : { PermissionsBoundaryType: 'Policy', PermissionsBoundaryArn: row.boundary },
     Tags: Object.keys(row.tags).length === 0 ? undefined : tagItems(row.tags),
   }
 }
 
-export async function createIdentity(call: IamCall, kind: IdentityKind, settings: IdentityRow['settings']): Promise<IdentityRow> {
+/** @param settingsOf is called once the caller is known to have the permission */
+export async function createIdentity(call: IamCall, kind: IdentityKind, settingsOf = (): IdentityRow['settings'] => ({})): Promise<IdentityRow> {
   const name = call.nameOf(kind)
   const path = call.optional('Path', PATH) ?? '/'
-  call.demand(call.arnOf({ kind, path, name }))
-  const tags = kind === 'group' ? {} : tagsOf(call)
+  const arn = call.arnOf({ kind, path, name })
+  const boundary = kind === 'group' ? undefined : call.optional('PermissionsBoundary', POLICY_ARN)
+  call.demand(arn, boundaryValues(boundary))
+  const tags = kind === 'group' ? {} : firstTags(call, titleOf(kind), arn)
+  const settings = settingsOf()
   const { rows: [{ count } = { count: 0 }] } = await call.client.query<{ count: number }>('SELECT count(*)::integer AS count FROM identities WHERE tenant_id = $1 AND kind = $2', [call.tenantId, kind])
   if (count >= MAX_IDENTITIES[kind]) throw limitExceeded(`Cannot exceed quota for ${titleOf(kind)}sPerAccount: ${MAX_IDENTITIES[kind]}`)
   const { rows: [made] } = await call.client.query<IdentityRow>(
@@ -60,16 +69,23 @@ export async function createIdentity(call: IamCall, kind: IdentityKind, settings
     [ID_PREFIX[kind], call.tenantId, kind, name, path, settings, tags],
   )
   if (made === undefined) throw entityExists(`${titleOf(kind)} with name ${name} already exists.`)
-  return made
+  if (boundary === undefined) return made
+  await setBoundary(call, made, boundary)
+  return { ...made, boundary }
 }
 
 export async function listIdentities(
-  call: IamCall, kind: IdentityKind, itemOf: (row: IdentityRow) => IamResult = (row) => ({ ...describe(call, row), Tags: undefined }),
+  call: IamCall, kind: IdentityKind, itemOf: (row: IdentityRow) => IamResult = (row) => describe(call, row),
 ): Promise<IamResult> {
   call.demand(call.arn(`${kind}/`))
-  return call.page(`${titleOf(kind)}s`, async (after, limit, pathPrefix) => {
+  return call.page(`${titleOf(kind)}s`, async (after, limit) => {
+    // A trust policy can be long. Read more than a page can show, but not much more.
     const { rows } = await call.client.query<IdentityRow>(
-      `SELECT ${IDENTITY_COLUMNS} FROM identities WHERE tenant_id = $1 AND kind = $2 AND name > $3 AND starts_with(path, $4) ORDER BY name LIMIT $5`, [call.tenantId, kind, after, pathPrefix, limit],
+      `SELECT * FROM (
+         SELECT ${LISTED_COLUMNS}, sum(length(settings ->> 'trust')) OVER (ORDER BY name) AS chars FROM identities
+         WHERE tenant_id = $1 AND kind = $2 AND name > $3 AND starts_with(path, $4) ORDER BY name LIMIT $5
+       ) AS listed WHERE coalesce(chars, 0) <= $6 ORDER BY name`,
+      [call.tenantId, kind, after, call.pathPrefix(), limit, 2 * MAX_IAM_PAGE_CHARS],
     )
     return rows
   }, ({ name }) => name, itemOf)

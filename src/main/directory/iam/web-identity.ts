@@ -69,15 +69,22 @@ export async function discoverProvider(issuer: string): Promise<Provider> {
 
 const discover = async (issuer: string): Promise<JWTVerifyGetKey> => createRemoteJWKSet(new URL((await discoverProvider(issuer)).keys), { timeoutDuration: TIMEOUT_MS })
 
-/** If the token says who asked for it (`azp`), that is its audience, as on AWS. */
-function identityOf(issuer: string, { sub = '', aud = [], azp, ...claims }: JWTPayload): WebIdentity {
+/** If the token says who asked for it (`azp`), that is its audience, and `oaud` has the original one, as on AWS. */
+function identityOf(issuer: string, payload: JWTPayload): WebIdentity {
+  const { sub, aud, azp } = payload
   const audience = typeof azp === 'string' ? [azp] : [aud].flat()
-  const values = Object.entries({ ...claims, sub, aud: audience }).flatMap(([name, value]): [string, string[]][] => {
-    const texts = [value].flat()
-    return texts.every((text) => typeof text === 'string') ? [[`${withoutScheme(issuer)}:${name}`.toLowerCase(), texts]] : []
-  })
+  if (!isName(sub) || !audience.every(isName)) throw invalid('The subject and the audience of a token must be texts.')
+  const values = new Map<string, string[]>()
+  for (const [name, value] of Object.entries({ ...payload, aud: audience, oaud: aud })) {
+    const key = `${withoutScheme(issuer)}:${name}`.toLowerCase()
+    const texts = [value].flat().filter((one) => ['string', 'number', 'boolean'].includes(typeof one)).map(String)
+    // Condition keys do not depend on letter case. A claim `Email` must not take the place of `email`.
+    if (texts.length > 0 && (name === name.toLowerCase() || !values.has(key))) values.set(key, texts)
+  }
   return { issuer, subject: sub, audience, values: Object.fromEntries(values) }
 }
+
+const isName = (value: unknown): value is string => typeof value === 'string' && !value.includes('\0')
 
 const invalid = (message: string, options?: ErrorOptions): IamError => new IamError('InvalidIdentityToken', 400, message, options)
 

@@ -6,11 +6,11 @@
  */
 import { createHash } from 'node:crypto'
 import { accountOf, identityOf, isAllowed, mayAssumeRole, parsePolicy, userIdOf, type AccessRequest, type Principal } from '../../access/index.ts'
-import { iamAccessDenied, IamError } from '../../../shared/iam-error.ts'
-import { MAX_IAM_BODY_BYTES } from '../../../shared/limits.ts'
+import { iamAccessDenied, IamError, validationError } from '../../../shared/iam-error.ts'
+import { MAX_IAM_BODY_BYTES, MAX_IAM_PARAMETERS } from '../../../shared/limits.ts'
 import type { TenantId } from '../../../shared/ids.ts'
 import { markOfSecret } from '../../../shared/secret-mark.ts'
-import type { App, Directory, IamCaller, IamResult } from '../../directory/contract.ts'
+import type { App, CallValues, Directory, IamCaller, IamResult } from '../../directory/contract.ts'
 import { ANONYMOUS, authenticate, type AuthenticateContext, type Authentication } from '../auth/authenticate.ts'
 import { conditionValue } from '../condition-values.ts'
 import { S3Error, toS3Error } from '../errors.ts'
@@ -36,6 +36,8 @@ export interface IamRequest {
   onlySts: boolean
   requestId: string
   clientAddress: () => string
+  /** Counts the request for its access key. @throws AnvilError SlowDown when the key exceeds its rate limit */
+  countForKey: (app: App, service: 'iam' | 'sts') => void
   /** Told of each error that is answered. */
   refused: (error: S3Error) => void
 }
@@ -58,12 +60,12 @@ export async function answerIam(request: IamRequest): Promise<Answer> {
     if (action !== WITH_TOKEN) {
       if (app === null) throw new IamError('MissingAuthenticationToken', 403, 'Request is missing Authentication Token')
       if (payload.kind !== 'signed' || payload.sha256 !== bodySha256) throw new IamError('SignatureDoesNotMatch', 403, 'The body is not the one that was signed.')
-      request.directory.used(app, service)
+      request.countForKey(app, service)
     }
     const caller = callerOf(app, authentication, request)
     if (STS.has(action) !== (service === 'sts')) throw new IamError('InvalidAction', 400, `Could not find operation ${action} for version ${parameters.get('Version') ?? ''}`)
     const result = action === 'GetCallerIdentity' ? callerIdentity(caller) : await request.directory.iam(action, parameters, caller)
-    return xmlAnswer(resultXml(service, action, result, request.requestId))
+    return xmlAnswer(await resultXml(service, action, result, request.requestId))
   } catch (error) {
     if (error instanceof ClientGone) throw error
     const refusal = toIamError(error)
@@ -72,9 +74,13 @@ export async function answerIam(request: IamRequest): Promise<Answer> {
   }
 }
 
-/** @throws IamError MalformedQueryString when a parameter is there twice */
+/** @throws IamError MalformedQueryString when a parameter is there twice, ValidationError */
 function parametersOf(body: Buffer): Map<string, string> {
-  const entries = [...new URLSearchParams(body.toString())]
+  const text = body.toString()
+  if (text.split('&', MAX_IAM_PARAMETERS + 1).length > MAX_IAM_PARAMETERS) {
+    throw validationError(`A call can have at most ${MAX_IAM_PARAMETERS} parameters.`)
+  }
+  const entries = [...new URLSearchParams(text)]
   const parameters = new Map(entries)
   if (parameters.size < entries.length) throw new IamError('MalformedQueryString', 400, 'A parameter is given twice.')
   return parameters
@@ -85,11 +91,13 @@ export function callerOf(
   app: App | null, authentication: Authentication, { head, region, signatures, clientAddress }: Pick<IamRequest, 'head' | 'region' | 'clientAddress'> & { signatures: { nowMs: number } },
 ): IamCaller {
   const identity = app === null ? null : identityOf(app)
-  const policies = { identity: identity?.policy ?? null, session: identity?.session ?? null }
+  const policies = { identity: identity?.policy ?? null, session: identity?.session ?? null, boundary: identity?.boundary ?? null }
   const asking = { head, headers: head.headers, query: new Query(''), authentication, region, now: () => signatures.nowMs, clientAddress }
-  const asked = (principal: Principal | null, action: string, resource: string, own: Parameters<IamCaller['mayAssume']>[1] = {}): AccessRequest => ({
+  /** What names no account, such as `*`, belongs to that of the caller. */
+  const ownerOf = (resource: string): number => Number(/^arn:aws:iam::(\d{12}):/.exec(resource)?.[1] ?? app?.tenantId ?? NO_TENANT)
+  const asked = (principal: Principal | null, action: string, resource: string, own: CallValues = {}): AccessRequest => ({
     principal, action, resource,
-    values: (key) => own[key] ?? conditionValue(key, { principal, action, owner: Number(/\d{12}/.exec(resource)?.[0]), prefix: undefined, versionId: undefined, request: asking }),
+    values: (key) => own[key] ?? conditionValue(key, { principal, action, owner: ownerOf(resource), prefix: undefined, versionId: undefined, request: asking }),
   })
   const principal = identity?.principal ?? null
   const roleSession = app?.roleSession
@@ -101,7 +109,8 @@ export function callerOf(
     address: clientAddress(),
     source: sourceOf(app, authentication),
     isSession: app?.sourceKey !== undefined,
-    allows: (action, resource) => principal !== null && isAllowed(asked(principal, action, resource), principal.account, { ...policies, resource: [] }),
+    allows: (action, resource, own) => principal !== null && isAllowed(asked(principal, action, resource, own), principal.account, { ...policies, resource: [] }),
+    isDenied: (action, resource) => Object.values(policies).some((policy) => policy?.evaluate(asked(principal, action, resource)) === 'deny'),
     mayAssume({ arn, account, trust }, own, provider) {
       const request = provider === undefined ? asked(principal, 'sts:AssumeRole', arn, own) : asked({ account: '', arn: provider }, 'sts:AssumeRoleWithWebIdentity', arn, own)
       return mayAssumeRole(request, account, policies, parsePolicy(trust, 'trust'))

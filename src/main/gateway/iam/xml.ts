@@ -1,6 +1,7 @@
 /** Answers of AWS's query protocol: https://smithy.io/2.0/aws/protocols/aws-query-protocol.html */
 import type { IamError } from '../../../shared/iam-error.ts'
 import { MAX_ERROR_TEXT_CHARS } from '../../../shared/limits.ts'
+import { TimeSlices } from '../../../shared/time-slices.ts'
 import type { IamResult, IamValue } from '../../directory/contract.ts'
 import { element, parent, XML_DECLARATION } from '../xml/writer.ts'
 
@@ -9,11 +10,31 @@ type Service = keyof typeof NAMESPACES
 
 const root = (name: string, service: Service, content: string): string => `${XML_DECLARATION}<${name} xmlns="${NAMESPACES[service]}">${content}</${name}>`
 
-export const resultXml = (service: Service, action: string, result: IamResult, requestId: string): string =>
-  root(`${action}Response`, service, parent(`${action}Result`, contentOf(result)) + parent('ResponseMetadata', element('RequestId', requestId)))
+export async function resultXml(service: Service, action: string, result: IamResult, requestId: string): Promise<string> {
+  // A page of a list can be a megabyte of characters that must be escaped.
+  const slices = new TimeSlices()
+  let content = ''
+  for (const [name, value] of Object.entries(result)) {
+    if (!Array.isArray(value)) {
+      content += valueXml(name, value)
+      continue
+    }
+    let members = ''
+    for (const member of value as IamValue[]) {
+      await slices.pause()
+      members += valueXml('member', member)
+    }
+    content += parent(name, members)
+  }
+  const metadata = parent('ResponseMetadata', element('RequestId', requestId))
+  return root(`${action}Response`, service, parent(`${action}Result`, content) + metadata)
+}
 
 export const errorXml = (service: Service, { code, status, message }: IamError, requestId: string): string =>
-  root('ErrorResponse', service, parent('Error', element('Type', status < 500 ? 'Sender' : 'Receiver') + element('Code', code) + element('Message', message.slice(0, MAX_ERROR_TEXT_CHARS).toWellFormed())) + element('RequestId', requestId))
+  root('ErrorResponse', service, parent('Error', element('Type', status < 500 ? 'Sender' : 'Receiver') + element('Code', code) + element('Message', readable(message))) + element('RequestId', requestId))
+
+/** A message may repeat what the client sent. Readers of XML refuse most control characters, even escaped ones. */
+const readable = (message: string): string => message.slice(0, MAX_ERROR_TEXT_CHARS).toWellFormed().replace(/[\p{Cc}\ufffe\uffff]/gu, '\ufffd')
 
 const contentOf = (result: IamResult): string => Object.entries(result).map(([name, value]) => valueXml(name, value)).join('')
 

@@ -1,0 +1,91 @@
+/**
+ * The parameters of a call of IAM or STS.
+ *
+ * No parameter of AWS's models is dropped unnoticed: an operation reads it, or it is in one of the two tables here.
+ * test/integration/iam/every-operation.test.ts compares them with the models.
+ */
+import { validationError } from '../../../shared/iam-error.ts'
+
+/** Reasons, by operation and parameter. */
+type Reasons = Readonly<Record<string, Readonly<Record<string, string>>>>
+
+/** A call with one of these is refused. The client is told the reason. */
+export const REFUSED: Reasons = {
+  AssumeRole: { ProvidedContexts: 'Anvil has no providers of trusted contexts.' },
+  SimulatePrincipalPolicy: { PolicyExclusionList: 'A simulation has all policies of its user, group or role.' },
+  SimulateCustomPolicy: { OrderedOrganizationPolicyInputList: 'Anvil has no organizations.' },
+}
+
+const EMPTY = 'The list is always empty.'
+const NO_CONDITION = 'It decides nothing: a policy with its condition key is refused.'
+const EMPTY_LIST = { Marker: EMPTY, MaxItems: EMPTY }
+const OF_SESSIONS = { MinimumSessionTokenSize: 'It only pads the token.' }
+const OF_SIMULATIONS = {
+  ResourceHandlingOption: 'It is only for actions of EC2.',
+  'ContextEntries.ContextKeyType': 'The operator of a condition says how a value is read.',
+}
+
+/** These are accepted, and have no effect. */
+export const HARMLESS: Reasons = {
+  AssumeRole: { ...OF_SESSIONS, Tags: NO_CONDITION, TransitiveTagKeys: NO_CONDITION, SourceIdentity: NO_CONDITION },
+  AssumeRoleWithWebIdentity: { ...OF_SESSIONS, ProviderId: 'It is for tokens of OAuth. A token of OpenID Connect names its provider.' },
+  GetSessionToken: OF_SESSIONS,
+  CreateVirtualMFADevice: { Tags: 'No call shows the tags of a device, and no policy can ask for them.' },
+  ListInstanceProfilesForRole: EMPTY_LIST,
+  ListSSHPublicKeys: EMPTY_LIST,
+  ListSigningCertificates: EMPTY_LIST,
+  ListServiceSpecificCredentials: { ...EMPTY_LIST, ServiceName: EMPTY, AllUsers: EMPTY },
+  SimulatePrincipalPolicy: OF_SIMULATIONS,
+  SimulateCustomPolicy: OF_SIMULATIONS,
+}
+
+/** A password is only hashed, so it may have any character. */
+const PASSWORDS: ReadonlySet<string> = new Set(['Password', 'OldPassword', 'NewPassword'])
+
+export class IamParameters {
+  readonly #given: ReadonlyMap<string, string>
+  /** Those that the operation has read, for the audit log. */
+  readonly read = new Map<string, string>()
+
+  /** @throws IamError ValidationError for a parameter that is refused, or that Postgres could not store */
+  constructor(action: string, given: ReadonlyMap<string, string>) {
+    const refused = new Map(Object.entries(REFUSED[action] ?? {}))
+    for (const [name, value] of given) {
+      const base = name.split('.', 1)[0]!
+      // SDKs send an empty list as a parameter without a value.
+      if (value !== '' && refused.has(base)) throw validationError(`${base} is not supported. ${refused.get(base)}`)
+      if (value.includes('\0') && !PASSWORDS.has(name)) throw invalid(name)
+    }
+    this.#given = given
+  }
+
+  /** @throws IamError ValidationError when it has another form */
+  optional(name: string, form: RegExp = /^/): string | undefined {
+    const value = this.#given.get(name)
+    if (value === undefined) return undefined
+    if (!form.test(value)) throw invalid(name)
+    this.read.set(name, value)
+    return value
+  }
+
+  /**
+   * The texts of `Name.member.1`, `Name.member.2` and so on, or of one field of each: `Tags.member.1.Key`.
+   * @throws IamError ValidationError if a member would be left out, such as one behind a gap in the numbers
+   */
+  list(name: string, field = ''): string[] {
+    const values: string[] = []
+    for (let value; (value = this.optional(`${name}.member.${values.length + 1}${field && `.${field}`}`)) !== undefined;) {
+      values.push(value)
+    }
+    const prefix = `${name}.`
+    for (const [given, value] of this.#given) {
+      if (given === name && value !== '') throw invalid(name)
+      if (!given.startsWith(prefix)) continue
+      const number = Number(/^member\.([1-9]\d*)(?:\.|$)/.exec(given.slice(prefix.length))?.[1])
+      if (!(number <= values.length)) throw validationError(`The members of ${name} must be complete, and numbered from 1 on.`)
+    }
+    return values
+  }
+}
+
+const invalid = (name: string): Error => validationError(`The specified value for ${name} is invalid.`)
