@@ -1,4 +1,5 @@
 /** What S3 does not tell about buckets: their sizes, their quotas, and the regions of the deployment. */
+import { TimeSlices } from '../../../shared/time-slices.ts'
 import { listRegions } from '../../directory/admin-regions.ts'
 import type { Bucket } from '../../directory/contract.ts'
 import { Problem } from './problem.ts'
@@ -29,8 +30,12 @@ export const bucketRoutes: Routes = {
       if (names.length > MOST_MEASURED) throw new Problem(400, 'InvalidRequest', `buckets must have at most ${MOST_MEASURED} names.`)
       const { app, permissions } = signedIn!
       // People see the sizes of the buckets that ListBuckets shows them.
-      const shown = (await Promise.all(names.map((name) => directory.bucket(name))))
-        .filter((bucket) => bucket !== null && bucket.tenantId === app.tenantId && permissions.allows('s3:ListAllMyBuckets', `arn:aws:s3:::${bucket.name}`)) as Bucket[]
+      const shown: Bucket[] = []
+      const slices = new TimeSlices()
+      for (const bucket of await Promise.all(names.map((name) => directory.bucket(name)))) {
+        await slices.pause()
+        if (bucket?.tenantId === app.tenantId && permissions.allows('s3:ListAllMyBuckets', `arn:aws:s3:::${bucket.name}`)) shown.push(bucket)
+      }
       const counted = await Promise.all([...Map.groupBy(shown, ({ database }) => database?.number ?? 0)].map(async ([number, some]) =>
         [...await cluster.region.each.get(number)?.metadata.buckets.stored(some.map(({ id }) => id)) ?? []]))
       const nameOf = new Map(shown.map(({ id, name }) => [id, name]))

@@ -6,6 +6,7 @@
 import { MAX_IAM_BODY_BYTES } from '../../../shared/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { OidcClient } from '../../../shared/oidc-client.ts'
+import { TimeSlices } from '../../../shared/time-slices.ts'
 import type { Session } from '../../directory/contract.ts'
 import { auditDetails } from '../../directory/audit-log.ts'
 import type { CachedDirectory } from '../../directory/index.ts'
@@ -14,6 +15,7 @@ import type { JournalTable } from '../../metadata/contract.ts'
 import type { TrafficStep } from '../../observability/traffic.ts'
 import type { FrontContext, Request } from '../../gateway/index.ts'
 import { type Answer, emptyAnswer, jsonAnswer } from '../../gateway/http/answer.ts'
+import { bufferSource } from '../../gateway/http/source-stream.ts'
 import type { OperatedRegion } from '../../operators/region.ts'
 import type { Keyring } from '../../secrets/keyring.ts'
 import { openApiDocument } from './openapi.ts'
@@ -25,7 +27,7 @@ import { clusterRoutes, type clusterStatus } from './cluster.ts'
 import { commandLineRoutes } from './command-line.ts'
 import { openIdRoutes } from './openid.ts'
 import { operationRoutes } from './operations.ts'
-import type { TypeOf } from './schema.ts'
+import { isText, type TypeOf } from './schema.ts'
 import { sessionRoutes } from './session.ts'
 import { shareRoutes } from './share.ts'
 import { tenantRoutes } from './tenants.ts'
@@ -77,8 +79,24 @@ export async function answerApi(components: ApiComponents, request: Request, con
     query, body,
   })
   if (route.access === 'operators' && head.method !== 'GET') await writeDown(components, name, signedIn!, { ...path, ...(query as object | undefined), ...(body as object | undefined) })
-  const answer = route.redirects === true ? emptyAnswer(303, [['Location', result as string]]) : route.result === undefined ? emptyAnswer(204) : jsonAnswer(result, 200)
+  const answer = route.redirects === true ? emptyAnswer(303, [['Location', result as string]]) : route.result === undefined ? emptyAnswer(204) : await resultAnswer(result)
   return { ...answer, headers: [...answer.headers, ...headers] }
+}
+
+/** A list can have megabytes, so it is written item by item. */
+async function resultAnswer(result: unknown): Promise<Answer> {
+  if (!Array.isArray(result)) return jsonAnswer(result, 200)
+  const slices = new TimeSlices()
+  const pieces = [Buffer.from('[')]
+  for (const [i, item] of result.entries()) {
+    await slices.pause()
+    pieces.push(Buffer.from(`${i === 0 ? '' : ','}${JSON.stringify(item)}`))
+  }
+  const json = Buffer.concat([...pieces, Buffer.from(']\n')])
+  return {
+    status: 200, headers: [['Cache-Control', 'no-store'], ['Content-Type', 'application/json']],
+    body: { kind: 'source', source: bufferSource(json), length: json.length },
+  }
 }
 
 /** The change is already made. So if the audit log cannot be written, the request does not fail, and the entry goes to the log of the node. */
@@ -124,9 +142,12 @@ function parsed(body: Buffer): unknown {
 }
 
 function decoded(text: string): string {
+  let value: string
   try {
-    return decodeURIComponent(text)
+    value = decodeURIComponent(text)
   } catch {
     throw new Problem(400, 'InvalidRequest', 'The path has a broken percent escape.')
   }
+  if (!isText(value)) throw new Problem(400, 'InvalidRequest', 'The path has a NUL character.')
+  return value
 }

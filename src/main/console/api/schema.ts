@@ -14,10 +14,22 @@ export type TypeOf<S> = S extends Schema<infer T> ? T : never
 
 const wrong = (at: string, must: string): Problem => new Problem(400, 'InvalidRequest', `${at} must be ${must}.`)
 
-export const text = ({ max = 1000, pattern, about }: { max?: number; pattern?: RegExp; about?: string } = {}): Schema<string> => ({
+/** Postgres refuses NUL, and half of a surrogate pair is no character. */
+export const isText = (value: string): boolean => value.isWellFormed() && !value.includes('\0')
+
+interface TextOptions {
+  max?: number
+  pattern?: RegExp
+  about?: string
+  /** It is only hashed or compared, so it may hold anything. @default false */
+  isSecret?: boolean
+}
+
+export const text = ({ max = 1000, pattern, about, isSecret = false }: TextOptions = {}): Schema<string> => ({
   document: { type: 'string', maxLength: max, ...(pattern === undefined ? {} : { pattern: pattern.source }), ...described(about) },
   read(value, at) {
     if (typeof value !== 'string' || value.length > max) throw wrong(at, `a text of at most ${max} characters`)
+    if (!isSecret && !isText(value)) throw wrong(at, 'valid Unicode without NUL')
     if (pattern !== undefined && !pattern.test(value)) throw wrong(at, `a text of the form ${pattern.source}`)
     return value
   },

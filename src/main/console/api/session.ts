@@ -16,11 +16,12 @@ const SESSION_MS = 12 * 3_600_000
 /** When to try again if the database is away. */
 const RETRY_SECONDS = 5
 
-const byAccessKey = object({ accessKeyId: text({ max: 128 }), secretAccessKey: text({ max: 128 }) })
+const secret = text({ max: 128, isSecret: true })
+const byAccessKey = object({ accessKeyId: text({ max: 128 }), secretAccessKey: secret })
 const byPassword = object({
-  account: text({ max: 63, about: 'Twelve digits, or the name of the tenant.' }), userName: text({ max: 64 }), password: text({ max: 128 }),
+  account: text({ max: 63, about: 'Twelve digits, or the name of the tenant.' }), userName: text({ max: 64 }), password: secret,
   code: optional(text({ max: 6, about: 'A one-time code. Users who have a device for such codes get the error CodeNeeded without it.' })),
-  newPassword: optional(text({ max: 128, about: 'Users who must choose a new password get the error NewPasswordNeeded without it.' })),
+  newPassword: optional(text({ max: 128, isSecret: true, about: 'Users who must choose a new password get the error NewPasswordNeeded without it.' })),
 })
 
 /** The credentials for signing in: an access key or a password. */
@@ -52,7 +53,7 @@ export const sessionRoutes: Routes = {
   }),
   ChangePassword: route({
     at: 'PUT /session/password', summary: 'Change your own password. Other sessions that began with the old password end', access: 'people who are signed in',
-    body: object({ oldPassword: text({ max: 128 }), newPassword: text({ max: 128 }) }),
+    body: object({ oldPassword: secret, newPassword: secret }),
     async run(call) {
       const { directory, body: { oldPassword, newPassword } } = call
       const { permissions, origin, endsMs } = call.signedIn!
@@ -96,7 +97,7 @@ async function signInWithKey(call: ApiCall<unknown, unknown>, { accessKeyId, sec
   const { directory, clientAddress } = call
   const app = await directory.guesses.attempt({ address: clientAddress, user: null, browser: null }, async () => {
     const found = await directory.app(accessKeyId)
-    const right = found !== null && !found.disabled && found.secrets.some((secret) => isSame(secret, secretAccessKey))
+    const right = found !== null && !found.disabled && found.secrets.some((one) => isSame(one, secretAccessKey))
     return { isWrong: !right, result: right ? found : null }
   })
   if (app === null) throw new Problem(403, 'WrongCredentials', 'The access key or its secret is wrong.')
