@@ -5,7 +5,8 @@ CREATE INDEX identities_with_boundary ON identities (boundary_id) WHERE boundary
 
 CREATE FUNCTION policy_arn(policy text) RETURNS text LANGUAGE sql STABLE STRICT AS $$
   SELECT coalesce(
-    (SELECT 'arn:aws:iam::' || lpad(tenant_id::text, 12, '0') || ':policy' || path || name FROM managed_policies WHERE id = policy),
+    (SELECT 'arn:aws:iam::' || lpad(tenant_id::text, 12, '0') || ':policy' || path || name
+     FROM managed_policies WHERE id = policy),
     policy
   )
 $$;

@@ -28,7 +28,10 @@ function valuesOf({ type, anyOf, properties, enum: choices, minimum }: Described
   if (properties === undefined) return [{ integer: minimum, boolean: false }[type ?? ''] ?? null]
   const fields = Object.entries(properties).map(([name, one]) => [name, valuesOf(one, bad)] as const)
   const harmless = Object.fromEntries(fields.map(([name, [first]]) => [name, first]))
-  return [harmless, ...fields.flatMap(([name, [, ...others]]) => others.map((value) => ({ ...harmless, [name]: value })))]
+  return [
+    harmless,
+    ...fields.flatMap(([name, [, ...others]]) => others.map((value) => ({ ...harmless, [name]: value }))),
+  ]
 }
 
 test('no text of any operation fails inside the node if it has a NUL or half of a surrogate pair', async () => {
@@ -60,7 +63,9 @@ test('a password may have any character', async () => {
   const password = 'with a \0 in the middle'
   await iam('CreateUser', { UserName: 'odd' })
   await iam('CreateLoginProfile', { UserName: 'odd', Password: password })
-  const { status } = await new ConsoleClient(node).api('POST', '/session', { account: 'default', userName: 'odd', password })
+  const { status } = await new ConsoleClient(node).api('POST', '/session', {
+    account: 'default', userName: 'odd', password,
+  })
   assert.equal(status, 204)
 })
 
@@ -71,7 +76,9 @@ test('the boundary of an operator and the rate limit of a key hold for the API',
   const deputy = new ConsoleClient(node)
   await deputy.signIn(key)
   assert.equal((await deputy.api('GET', '/tenants')).status, 200)
-  await iam('PutUserPermissionsBoundary', { UserName: 'deputy', PermissionsBoundary: 'arn:aws:iam::aws:policy/AmazonS3FullAccess' })
+  await iam('PutUserPermissionsBoundary', {
+    UserName: 'deputy', PermissionsBoundary: 'arn:aws:iam::aws:policy/AmazonS3FullAccess',
+  })
   assert.equal((await deputy.api('GET', '/tenants')).status, 403)
 
   await root.api('PUT', `/apps/${key.accessKeyId}/rate-limit`, { requests: 1, bytes: null })

@@ -57,7 +57,9 @@ async function begin(person: ConsoleClient, issuer: string, more = ''): Promise<
 }
 
 /** The browser comes back from a page of the provider. Returns the address to which the console sends it. */
-async function comeBack(person: ConsoleClient, location: string, headers: Record<string, string> = {}): Promise<string> {
+async function comeBack(
+  person: ConsoleClient, location: string, headers: Record<string, string> = {},
+): Promise<string> {
   const { pathname, search } = new URL(location)
   const answer = await person.send('GET', pathname + search, { headers: { 'sec-fetch-site': 'cross-site', 'x-anvil-console': '', ...headers } })
   assert.equal(answer.status, 303, answer.text)
@@ -154,7 +156,9 @@ test('an account that trusts everybody does not take the people of another accou
     },
   })
   // The roles are read in pages, and the one that counts is not on the first page.
-  for (let i = 0; i < 101; i++) await later('CreateRole', { RoleName: `other-${i}`, AssumeRolePolicyDocument: trusting('x') })
+  for (let i = 0; i < 101; i++) {
+    await later('CreateRole', { RoleName: `other-${i}`, AssumeRolePolicyDocument: trusting('x') })
+  }
   await later('CreateRole', { RoleName: 'people', AssumeRolePolicyDocument: trusting('ann@example.org') })
 
   provider.claims = { email: 'ann@example.org' }

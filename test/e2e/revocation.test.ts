@@ -20,7 +20,9 @@ const PASSWORD = 'the first password'
 const ROLE = { RoleArn: 'arn:aws:iam::000000000001:role/anybody', RoleSessionName: 'work' }
 await root('CreateRole', {
   RoleName: 'anybody',
-  AssumeRolePolicyDocument: JSON.stringify({ Statement: { Effect: 'Allow', Principal: '*', Action: 'sts:AssumeRole' } }),
+  AssumeRolePolicyDocument: JSON.stringify({
+    Statement: { Effect: 'Allow', Principal: '*', Action: 'sts:AssumeRole' },
+  }),
 })
 
 async function administrator(UserName: string): Promise<IamCredentials> {
@@ -46,7 +48,9 @@ const signs = (credentials: IamCredentials) => (): Promise<boolean> =>
   })
 
 async function waysOfConsole(person: ConsoleClient): Promise<Ways> {
-  const { url } = (await person.api('POST', '/share', { bucket: 'photos', key: 'a', seconds: 600 })).json as { url: string }
+  const { url } = (await person.api('POST', '/share', { bucket: 'photos', key: 'a', seconds: 600 })).json as {
+    url: string
+  }
   const { text } = await person.iam({ Action: 'AssumeRole', Version: '2011-06-15', ...ROLE })
   const role = credentialsOf({ text: (name) => new RegExp(`<${name}>([^<]*)`).exec(text)![1]! })
   return {
@@ -76,7 +80,9 @@ async function working(ways: Ways): Promise<string[]> {
 test('what an old secret has made ends with that secret, also if it was made while the secret rotated', async () => {
   const old = await administrator('rotated')
   const before = await waysOfKey(old)
-  const { secretKey } = JSON.parse(await node.admin('app', 'rotate-secret', '--app', 'rotated', '--json')) as { secretKey: string }
+  const { secretKey } = JSON.parse(await node.admin('app', 'rotate-secret', '--app', 'rotated', '--json')) as {
+    secretKey: string
+  }
   const fresh = { ...old, secretAccessKey: secretKey }
   await until('the new secret works', signs(fresh))
   const [during, ofFresh] = [await waysOfKey(old), await waysOfKey(fresh)]
@@ -120,7 +126,9 @@ test('disabling a key names the other keys of its user, which somebody may have 
   const key = await administrator('copied')
   const second = credentialsOf(await iamClient(node.endpoint, key)('CreateAccessKey'))
   assert.match(await node.admin('app', 'disable', '--app', key.accessKeyId), new RegExp(second.accessKeyId))
-  const activate = iamClient(node.endpoint, second)('UpdateAccessKey', { AccessKeyId: key.accessKeyId, Status: 'Active' })
+  const activate = iamClient(node.endpoint, second)('UpdateAccessKey', {
+    AccessKeyId: key.accessKeyId, Status: 'Active',
+  })
   await assert.rejects(activate, { name: 'AccessDenied' })
 })
 
@@ -150,7 +158,9 @@ test('aws:userid is the id that GetCallerIdentity returns, for every kind of cre
   const key = credentialsOf(await root('CreateAccessKey', { UserName: 'homely' }))
   const [client, withKey] = [iamClient(node.endpoint, key), new ConsoleClient(node)]
   await withKey.signIn(key)
-  const policy = { Effect: 'Allow', Principal: '*', Action: 's3:PutObject', Resource: 'arn:aws:s3:::photos/home/${aws:userid}/*' }
+  const policy = {
+    Effect: 'Allow', Principal: '*', Action: 's3:PutObject', Resource: 'arn:aws:s3:::photos/home/${aws:userid}/*',
+  }
   await operator.s3('PUT', '/photos?policy', { body: JSON.stringify({ Version: '2012-10-17', Statement: policy }) })
   const paths = (id: string): string[] => [id, '', key.accessKeyId].map((home) => `home/${home}/x`)
 
@@ -164,7 +174,9 @@ test('aws:userid is the id that GetCallerIdentity returns, for every kind of cre
   for (const credentials of [key, ...sessions]) {
     const s3 = new S3Client({ endpoint: node.endpoint, region: 'us-east-1', forcePathStyle: true, credentials })
     const own = (await iamClient(node.endpoint, credentials)('GetCallerIdentity')).text('UserId')
-    const answers = await Promise.allSettled(paths(own).map((Key) => s3.send(new PutObjectCommand({ Bucket: 'photos', Key }))))
+    const answers = await Promise.allSettled(
+      paths(own).map((Key) => s3.send(new PutObjectCommand({ Bucket: 'photos', Key }))),
+    )
     s3.destroy()
     assert.deepEqual(answers.map(({ status }) => status), ['fulfilled', 'rejected', 'rejected'])
   }

@@ -136,7 +136,7 @@ async function inConsole(work: (page: Page) => Promise<void>): Promise<void> {
 
 const inBrowser = { skip: withoutBrowser }
 
-test('a stored page cannot read the cookie, and the cookie alone is no session', inBrowser, () => inConsole(async (page) => {
+test('a stored page cannot read the cookie, which alone is no session', inBrowser, () => inConsole(async (page) => {
   const { value } = (await page.context().cookies()).find(({ name }) => name === 'anvil-console')!
   const seen = await runStored(page, `
     const answer = await fetch(${JSON.stringify(wronglySigned('cookie;host'))})

@@ -26,7 +26,9 @@ export class ConsoleClient {
   /** What a page of the console sends beside the cookie. null: this client is a script, which needs none. */
   proof: string | null
 
-  constructor(node: Pick<NodeProcess, 'consolePort' | 'credentials'>, { proof = null }: { proof?: string | null } = {}) {
+  constructor(
+    node: Pick<NodeProcess, 'consolePort' | 'credentials'>, { proof = null }: { proof?: string | null } = {},
+  ) {
     this.#node = node
     this.proof = proof
   }

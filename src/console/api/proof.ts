@@ -29,7 +29,9 @@ export function takeProofFromAddress(): void {
 function kept(name: string): string {
   const found = localStorage.getItem(name)
   if (found !== null) return found
-  const made = Array.from(crypto.getRandomValues(new Uint8Array(32)), (byte) => byte.toString(16).padStart(2, '0')).join('')
+  const made = Array.from(crypto.getRandomValues(new Uint8Array(32)), (byte) =>
+    byte.toString(16).padStart(2, '0'),
+  ).join('')
   localStorage.setItem(name, made)
   return made
 }

@@ -31,7 +31,10 @@ export function isAllowed(request: AccessRequest, owner: string, { identity, ses
   if (principal === null) return byResource.includes('allow')
   if (boundary !== null && deniesBounded(request, resource)) return false
   if (!isOwn) return byIdentity === 'allow' && (byResource.includes('allow') || byResource.includes('account'))
-  return byIdentity === 'allow' || (byResource.includes('allow') && (byBoundary === 'allow' || allowsDirectly(request, resource)))
+  return (
+    byIdentity === 'allow' ||
+    (byResource.includes('allow') && (byBoundary === 'allow' || allowsDirectly(request, resource)))
+  )
 }
 
 /** What the policies of a principal say, as far as its boundary lets them. */

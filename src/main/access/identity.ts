@@ -34,7 +34,8 @@ export function identityOf(app: IdentityDescription): Identity {
   let identity = compiled.get(app)
   if (identity === undefined) {
     const { base, sessionPolicies = [] } = app
-    const { policy, boundary } = base === undefined ? { policy: policyOf(app), boundary: boundaryOf(app) } : identityOf(base)
+    const { policy, boundary } =
+      base === undefined ? { policy: policyOf(app), boundary: boundaryOf(app) } : identityOf(base)
     const session = sessionPolicies.length === 0 ? null : allOf(sessionPolicies.map(policyOfText))
     compiled.set(app, (identity = { principal: principalOf(app), policy, session, boundary }))
   }
@@ -46,7 +47,8 @@ function policyOf({ grants, policies = [], root = false }: IdentityDescription):
   return allOf([...ofGrants, ...[...(root ? [ROOT] : []), ...policies].map(policyOfText)])
 }
 
-const boundaryOf = ({ boundary }: IdentityDescription): Policy | null => (boundary === undefined ? null : policyOfText(boundary))
+const boundaryOf = ({ boundary }: IdentityDescription): Policy | null =>
+  boundary === undefined ? null : policyOfText(boundary)
 
 const ROOT = JSON.stringify({ Version: '2012-10-17', Statement: { Effect: 'Allow', Action: ['iam:*', 'sts:*', 'anvil:*'], Resource: '*' } })
 

@@ -28,7 +28,10 @@ export const principalOf = ({ tenantId, name, path = '/', roleSession }: Princip
   return { account, arn: `arn:aws:sts::${account}:assumed-role/${name}/${roleSession}`, role: `arn:aws:iam::${account}:role${path}${name}` }
 }
 
-/** What GetCallerIdentity returns as `UserId`, and the value of `aws:userid`. It is the same for all credentials of a user. */
+/**
+ * What GetCallerIdentity returns as `UserId`, and the value of `aws:userid`. It is the same for all credentials of a
+ * user.
+ */
 export function userIdOf(app: { clientId: string; userId?: string; roleSession?: string } | null): string {
   if (app === null) return 'anonymous'
   const id = app.userId ?? app.clientId

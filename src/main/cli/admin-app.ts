@@ -57,7 +57,9 @@ export function addAppCommands(admin: Command): void {
   change('drop-old-secret', 'end a rotation: only the newest secret works from now on', 'has one secret', dropOldSecret)
   change('disable', 'refuse its requests and its password, until `enable`', 'disabled', async (client, id) => {
     await setAppDisabled(client, id, true)
-    for (const other of await otherActiveKeys(client, id)) printLine(`its user has another key, which still works: ${other}`)
+    for (const other of await otherActiveKeys(client, id)) {
+      printLine(`its user has another key, which still works: ${other}`)
+    }
   })
   change('enable', 'accept its requests again', 'enabled', (client, id) => setAppDisabled(client, id, false))
   change('delete', 'delete the app with its grants, policies and keys; buckets belong to the tenant and stay', 'deleted', deleteApp, { anyKey: true })

@@ -37,7 +37,9 @@ const withoutScripts = (answer: Answer): Answer => ({
   ],
 })
 
-/** Types that browsers show without loading anything else. A list of types is none of them: the last one would count. */
+/**
+ * Types that browsers show without loading anything else. A list of types is none of them: the last one would count.
+ */
 const PLAIN = /^(?:(?:image|video|audio)\/(?![^;]*xml)[\w.-]+|text\/plain|application\/json)(?:;[^,]*)?$/i
 
 /**

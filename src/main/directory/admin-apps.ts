@@ -111,9 +111,14 @@ export async function otherActiveKeys(client: ClientBase, clientId: string): Pro
   return rows.map((row) => row.client_id)
 }
 
-/** While the key is disabled, IAM cannot make it active, and the password of its user does not work. @throws AdminError */
+/**
+ * While the key is disabled, IAM cannot make it active, and the password of its user does not work.
+ * @throws AdminError
+ */
 export async function setAppDisabled(client: ClientBase, clientId: string, disabled: boolean): Promise<void> {
-  const { rowCount } = await client.query('UPDATE apps SET disabled = $2, locked = $2 WHERE client_id = $1', [clientId, disabled])
+  const { rowCount } = await client.query('UPDATE apps SET disabled = $2, locked = $2 WHERE client_id = $1', [
+    clientId, disabled,
+  ])
   if (!rowCount) throw new AdminError(`there is no access key ${clientId}`)
 }
 

@@ -128,18 +128,21 @@ export async function configureBucket(client: ClientBase, id: BucketId, kind: Co
 async function unknownPrincipal(client: ClientBase, principals: readonly string[]): Promise<string | null> {
   if (principals.length === 0) return null
   const named = principals.map((name) => /^(?:arn:aws:iam::)?(\d{12})(?::((?:user|role)\/.*)|:root)?$/.exec(name) ?? [])
+  const apps = named.flatMap(([, , app]) => (app === undefined || app.includes('\0') ? [] : [app]))
   const canonicalIds = principals.filter((name) => /^[\da-f]{64}$/.test(name))
   const { rows } = await client.query<{ id: number; app: string | null }>(
     `SELECT t.id, a.name AS app FROM tenants t LEFT JOIN (SELECT tenant_id, kind || path || name AS name FROM identities WHERE kind <> 'group') a ON a.tenant_id = t.id AND a.name = ANY($2)
      WHERE t.id = ANY($1::bigint[]) OR encode(sha256(convert_to('anvil tenant ' || t.id, 'UTF8')), 'hex') = ANY($3)`,
-    [named.map(([, account]) => account), named.flatMap(([, , app]) => (app === undefined || app.includes('\0') ? [] : [app])), canonicalIds],
+    [named.map(([, account]) => account), apps, canonicalIds],
   )
   const existing = new Set(rows.flatMap(({ id, app }) => [accountOf(id), canonicalIdOf(id), `arn:aws:iam::${accountOf(id)}:root`, ...(app === null ? [] : [`arn:aws:iam::${accountOf(id)}:${app}`])]))
   for (const session of await sessionsOfRoles(client, principals)) existing.add(session)
   return principals.find((name) => !existing.has(name)) ?? null
 }
 
-/** Those principals that name a session of a role that exists. The ARN of a session does not have the path of its role. */
+/**
+ * Those principals that name a session of a role that exists. The ARN of a session does not have the path of its role.
+ */
 async function sessionsOfRoles(client: ClientBase, principals: readonly string[]): Promise<string[]> {
   const sessions = principals.flatMap((name) => {
     const found = /^arn:aws:sts::(\d{12}):assumed-role\/([\w+=,.@-]+)\/[\w+=,.@-]{2,64}$/.exec(name)

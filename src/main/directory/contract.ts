@@ -34,7 +34,7 @@ export interface App {
   passwordMark?: string
   /** A secret of this key has been dropped. @default false */
   secretDropped?: boolean
-  /** Of temporary credentials: the long-lived key that they came from, or the id of the user whose password; '' for none. */
+  /** Of temporary credentials: the key that they came from, or the id of a user with a password; '' for none. */
   sourceKey?: string
   /** Of temporary credentials: the mark of the secret or password that they came from. */
   sourceMark?: string | undefined
@@ -173,8 +173,8 @@ export interface IamCaller {
 /** The credentials that a session was made from. */
 export interface SessionOrigin {
   /**
-   * The long-lived access key that the session was made from. For a role that was taken on with a password, it is the id
-   * of that user. The session ends with its source. '' if there is none.
+   * The long-lived access key that the session was made from. For a role that was taken on with a password, it is the
+   * id of that user. The session ends with its source. '' if there is none.
    */
   sourceKey: string
   /** The mark of the secret or password of the source. The session ends when the source no longer has it. */

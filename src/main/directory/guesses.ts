@@ -1,8 +1,8 @@
 /**
  * Slows down people who guess passwords. Each address has some free wrong attempts on each node, and gets a new one from time to time. Each user also
  * has free wrong attempts, for all addresses and all nodes together: the global database counts them. These limits alone would let strangers lock a user
- * out. So the browsers in which the user has signed in before have limits of their own (known-browsers.ts). They share these limits: otherwise each
- * sign-in would give further attempts.
+ * out. So the browsers in which the user has signed in before have limits of their own (known-browsers.ts). They
+ * share these limits: otherwise each sign-in would give further attempts.
  */
 import { clientNetwork } from '../../shared/client-network.ts'
 import { IamError } from '../../shared/iam-error.ts'

@@ -23,7 +23,8 @@ test('all browsers of a user count as one, however the account is written', asyn
 
 test('cookies of other users and of earlier passwords count for nothing, and hide no good one', async () => {
   const planted = [
-    browserToken(keyring, { userId: 'bob', mark: 'present' }), browserToken(keyring, { userId: 'ann', mark: 'earlier' }),
+    browserToken(keyring, { userId: 'bob', mark: 'present' }),
+    browserToken(keyring, { userId: 'ann', mark: 'earlier' }),
     'x', 'one.x', own().slice(4),
   ]
   assert.equal(await known(planted), null)

@@ -75,7 +75,9 @@ export async function signInWithPassword(
 }
 
 /** Resolves with the hash of the new password, or with null if somebody else has changed the password meanwhile. */
-async function replacePassword(pool: GlobalPool, user: UserRow, password: string, address: string): Promise<string | null> {
+async function replacePassword(
+  pool: GlobalPool, user: UserRow, password: string, address: string,
+): Promise<string | null> {
   const hash = await hashPassword(password)
   return pool.write((client) => inTransaction(client, async () => {
     const { rowCount } = await client.query(

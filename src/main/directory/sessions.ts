@@ -89,7 +89,8 @@ export function openSessions({ keyring, find }: { keyring: Keyring; find: (key: 
     const source = claims.sourceKey === '' ? null : await find(claims.sourceKey)
     const base = claims.roleId === '' ? source : await find(claims.roleId)
     if (entry.source !== source || entry.base !== base) {
-      const session = base !== null && stillHolds(claims, source, base) ? sessionOf(accessKey, claims, source, base) : null
+      const session =
+        base !== null && stillHolds(claims, source, base) ? sessionOf(accessKey, claims, source, base) : null
       Object.assign(entry, { source, base, session })
     }
     return entry.session

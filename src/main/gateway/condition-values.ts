@@ -92,8 +92,10 @@ const VALUES: Record<ConditionKey, Value> = {
   'sts:ExternalId': () => undefined,
   'sts:RoleSessionName': () => undefined,
   // As on AWS, only temporary credentials have these.
-  'aws:MultiFactorAuthPresent': ({ request: { authentication: { app } } }) => (app?.sourceKey === undefined ? undefined : String(app.mfaMs !== undefined)),
-  'aws:MultiFactorAuthAge': ({ request: { authentication: { app }, now } }) => (app?.mfaMs === undefined ? undefined : String(Math.max(0, Math.floor((now() - app.mfaMs) / 1000)))),
+  'aws:MultiFactorAuthPresent': ({ request: { authentication: { app } } }) =>
+    (app?.sourceKey === undefined ? undefined : String(app.mfaMs !== undefined)),
+  'aws:MultiFactorAuthAge': ({ request: { authentication: { app }, now } }) =>
+    (app?.mfaMs === undefined ? undefined : String(Math.max(0, Math.floor((now() - app.mfaMs) / 1000)))),
   // Only calls of IAM have these (directory/iam/call.ts).
   'iam:PermissionsBoundary': () => undefined,
   'iam:PolicyARN': () => undefined,

@@ -14,8 +14,8 @@ export interface FrontContext {
   name(operation: string): void
   /**
    * Counts the request for its caller, or for its address if there is no caller. Returns the counter for the memory of the request's body.
-   * @throws AnvilError SlowDown when something is scarce and the caller has more running requests than its share, or when
-   * its access key exceeds its rate limit
+   * @throws AnvilError SlowDown when something is scarce and the caller has more running requests than its share, or
+   * when its access key exceeds its rate limit
    */
   admit(caller: App | null): KeptBytes
   /** What the caller may do, for requests that neither S3 nor IAM answers. */

@@ -19,16 +19,23 @@ const assume = async (role: string, by = root): Promise<IamCredentials> =>
   credentialsOf(await by('AssumeRole', { RoleArn: arn(`role/${role}`), RoleSessionName: 'work' }))
 
 async function setBucketPolicy(...statements: object[]): Promise<void> {
-  const all = statements.map((one) => ({ Effect: 'Allow', Action: 's3:ListBucket', Resource: `arn:aws:s3:::${BUCKET}`, ...one }))
-  await iam.directory.configureBucket((await iam.directory.bucket(BUCKET))!.id, 'policy', all.length === 0 ? null : policyOf(...all))
+  const all = statements.map((one) => ({
+    Effect: 'Allow', Action: 's3:ListBucket', Resource: `arn:aws:s3:::${BUCKET}`,
+    ...one,
+  }))
+  await iam.directory.configureBucket(
+    (await iam.directory.bucket(BUCKET))!.id, 'policy', all.length === 0 ? null : policyOf(...all),
+  )
 }
 
 const ELSEWHERE = await managed('elsewhere', allow('s3:GetObject'))
 
-test('a user may do what both its policies and its boundary allow, and a change of the boundary counts at once', async () => {
+test('a user may do what both its policies and its boundary allow, and changes count at once', async () => {
   const PermissionsBoundary = await managed('listing', allow('s3:ListBucket'))
   const UserName = 'bounded'
-  assert.equal((await root('CreateUser', { UserName, PermissionsBoundary })).text('PermissionsBoundaryArn'), PermissionsBoundary)
+  assert.equal(
+    (await root('CreateUser', { UserName, PermissionsBoundary })).text('PermissionsBoundaryArn'), PermissionsBoundary,
+  )
   const key = credentialsOf(await root('CreateAccessKey', { UserName }))
   const session = credentialsOf(await iam.as(key)('GetSessionToken'))
   const statuses = (): Promise<unknown[]> => Promise.all([key, session].map((one) => statusOf(iam.s3(one))))
@@ -36,10 +43,14 @@ test('a user may do what both its policies and its boundary allow, and a change 
   await root('AttachUserPolicy', { UserName, PolicyArn: ADMIN })
   assert.deepEqual(await statuses(), [200, 200])
   await assert.rejects(iam.as(key)('DeleteUserPermissionsBoundary', { UserName }), DENIED)
-  await root('CreatePolicyVersion', { PolicyArn: PermissionsBoundary, PolicyDocument: allow('iam:ListUsers'), SetAsDefault: 'true' })
+  await root('CreatePolicyVersion', {
+    PolicyArn: PermissionsBoundary, PolicyDocument: allow('iam:ListUsers'), SetAsDefault: 'true',
+  })
   assert.deepEqual(await statuses(), [403, 403])
   await iam.as(key)('ListUsers')
-  await root('PutUserPermissionsBoundary', { UserName, PermissionsBoundary: 'arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess' })
+  await root('PutUserPermissionsBoundary', {
+    UserName, PermissionsBoundary: 'arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess',
+  })
   assert.deepEqual(await statuses(), [200, 200])
   await assert.rejects(iam.as(key)('ListUsers'), DENIED)
   await root('DeleteUserPermissionsBoundary', { UserName })
@@ -48,19 +59,27 @@ test('a user may do what both its policies and its boundary allow, and a change 
 })
 
 test('a boundary must exist in the account, and the root has none', async () => {
-  const foreign = (await iam.as(await iam.otherAccount('other'))('CreatePolicy', { PolicyName: 'p', PolicyDocument: allow('*') })).text('Arn')
+  const foreign = (
+    await iam.as(await iam.otherAccount('other'))('CreatePolicy', { PolicyName: 'p', PolicyDocument: allow('*') })
+  ).text('Arn')
   for (const PermissionsBoundary of [arn('policy/missing'), foreign]) {
     await assert.rejects(root('CreateUser', { UserName: 'unborn', PermissionsBoundary }), { name: 'NoSuchEntity' })
   }
-  await assert.rejects(root('CreateUser', { UserName: 'unborn', PermissionsBoundary: 'listing' }), { name: 'ValidationError' })
+  await assert.rejects(root('CreateUser', { UserName: 'unborn', PermissionsBoundary: 'listing' }), {
+    name: 'ValidationError',
+  })
   await assert.rejects(root('GetUser', { UserName: 'unborn' }), { name: 'NoSuchEntity' })
-  await assert.rejects(root('PutUserPermissionsBoundary', { UserName: 'first', PermissionsBoundary: ELSEWHERE }), { name: 'ValidationError' })
+  await assert.rejects(root('PutUserPermissionsBoundary', { UserName: 'first', PermissionsBoundary: ELSEWHERE }), {
+    name: 'ValidationError',
+  })
 })
 
 test('answers show boundaries and their uses, and a boundary in use cannot be deleted', async () => {
   const PolicyArn = await managed('counted', allow('s3:*'))
   await root('CreateUser', { UserName: 'shown', Path: '/shown/', PermissionsBoundary: PolicyArn })
-  await root('CreateRole', { RoleName: 'shown', Path: '/shown/', AssumeRolePolicyDocument: trusting('*'), PermissionsBoundary: PolicyArn })
+  await root('CreateRole', {
+    RoleName: 'shown', Path: '/shown/', AssumeRolePolicyDocument: trusting('*'), PermissionsBoundary: PolicyArn,
+  })
   for (const action of ['GetUser', 'GetRole', 'ListUsers', 'ListRoles']) {
     const answer = await root(action, { UserName: 'shown', RoleName: 'shown', PathPrefix: '/shown/' })
     assert.deepEqual(answer.all('PermissionsBoundaryArn'), [PolicyArn], action)
@@ -82,7 +101,9 @@ test('a bucket policy reaches beyond a boundary for a user or a session, but not
   t.after(() => setBucketPolicy())
   const key = await iam.user('named')
   await root('PutUserPermissionsBoundary', { UserName: 'named', PermissionsBoundary: ELSEWHERE })
-  await root('CreateRole', { RoleName: 'named', Path: '/p/', AssumeRolePolicyDocument: trusting('*'), PermissionsBoundary: ELSEWHERE })
+  await root('CreateRole', {
+    RoleName: 'named', Path: '/p/', AssumeRolePolicyDocument: trusting('*'), PermissionsBoundary: ELSEWHERE,
+  })
   const session = await assume('p/named')
   const statuses = async (...statements: object[]): Promise<unknown[]> => {
     await setBucketPolicy(...statements)
@@ -109,7 +130,9 @@ test('towards another account and for taking on a role, the boundary must allow 
   await root('CreateRole', { RoleName: 'for-guests', AssumeRolePolicyDocument: trusting(guestArn) })
   assert.equal(await statusOf(iam.s3(guest)), 200)
   await assume('for-guests', iam.as(guest))
-  await partner('PutUserPermissionsBoundary', { UserName: 'guest', PermissionsBoundary: 'arn:aws:iam::aws:policy/IAMFullAccess' })
+  await partner('PutUserPermissionsBoundary', {
+    UserName: 'guest', PermissionsBoundary: 'arn:aws:iam::aws:policy/IAMFullAccess',
+  })
   assert.equal(await statusOf(iam.s3(guest)), 403)
   await assert.rejects(assume('for-guests', iam.as(guest)), DENIED)
 
@@ -127,7 +150,7 @@ test('somebody who manages users within a boundary cannot get out of it', async 
   const within = { StringEquals: { 'iam:PermissionsBoundary': PermissionsBoundary } }
   await root('PutUserPolicy', {
     UserName: 'deputy', PolicyName: 'own', PolicyDocument: policyOf(
-      { Effect: 'Allow', Action: ['iam:Create*', 'iam:Put*', 'iam:Attach*', 'iam:UpdateAssumeRolePolicy'], Resource: '*', Condition: within },
+      { Effect: 'Allow', Action: 'iam:*', Resource: '*', Condition: within },
       { Effect: 'Deny', Action: 'iam:Attach*', Resource: '*', Condition: { ArnEquals: { 'iam:PolicyARN': ADMIN } } },
     ),
   })
@@ -153,15 +176,22 @@ test('a simulation has the boundary of its user, or another one, and the policy 
   await root('PutUserPermissionsBoundary', { UserName: 'simulated', PermissionsBoundary: ELSEWHERE })
   const simulate = async (more: Record<string, string> = {}): Promise<string[]> => {
     const answer = await root('SimulatePrincipalPolicy', {
-      PolicySourceArn: arn('user/simulated'), 'ActionNames.member.1': 's3:PutObject', 'ResourceArns.member.1': 'arn:aws:s3:::b/k', ...more,
+      PolicySourceArn: arn('user/simulated'), 'ActionNames.member.1': 's3:PutObject',
+      'ResourceArns.member.1': 'arn:aws:s3:::b/k', ...more,
     })
     return [answer.text('EvalDecision'), answer.text('AllowedByPermissionsBoundary')]
   }
   assert.deepEqual(await simulate(), ['implicitDeny', 'false'])
-  assert.deepEqual(await simulate({ 'PermissionsBoundaryPolicyInputList.member.1': allow('s3:Put*') }), ['allowed', 'true'])
+  assert.deepEqual(await simulate({ 'PermissionsBoundaryPolicyInputList.member.1': allow('s3:Put*') }), [
+    'allowed', 'true',
+  ])
   const ResourcePolicy = allow('s3:PutObject', 'arn:aws:s3:::b/*', { Principal: { AWS: arn('user/simulated') } })
   assert.deepEqual(await simulate({ ResourcePolicy }), ['allowed', 'false'])
-  assert.deepEqual(await simulate({ ResourcePolicy: ResourcePolicy.replace('Allow', 'Deny') }), ['explicitDeny', 'false'])
+  assert.deepEqual(await simulate({ ResourcePolicy: ResourcePolicy.replace('Allow', 'Deny') }), [
+    'explicitDeny', 'false',
+  ])
   assert.deepEqual(await simulate({ ResourcePolicy, CallerArn: arn('user/another') }), ['implicitDeny', 'false'])
-  assert.deepEqual(await simulate({ ResourcePolicy, ResourceOwner: 'arn:aws:iam::000000000009:root' }), ['implicitDeny', 'false'])
+  assert.deepEqual(await simulate({ ResourcePolicy, ResourceOwner: 'arn:aws:iam::000000000009:root' }), [
+    'implicitDeny', 'false',
+  ])
 })

@@ -36,8 +36,12 @@ const ALLOWED_BY_DEFAULT = new Set(['ChangePassword'])
 
 /** Its own action, and that for the tags of what it creates. */
 function actionsOf(operation: string, { parameters }: Sample): string[] {
-  const tags = operation.startsWith('Create') && 'Tags.member.1.Key' in parameters && HARMLESS[operation]?.['Tags'] === undefined
-  return [`${isOfSts(operation) ? 'sts' : 'iam'}:${operation}`, ...(tags ? [`iam:${operation.replace('Create', 'Tag')}`] : [])]
+  const tags =
+    operation.startsWith('Create') && 'Tags.member.1.Key' in parameters && HARMLESS[operation]?.['Tags'] === undefined
+  return [
+    `${isOfSts(operation) ? 'sts' : 'iam'}:${operation}`,
+    ...(tags ? [`iam:${operation.replace('Create', 'Tag')}`] : []),
+  ]
 }
 
 const givePolicy = (...Statement: object[]): Promise<unknown> => iam.root('PutUserPolicy', {
@@ -48,8 +52,10 @@ const givePolicy = (...Statement: object[]): Promise<unknown> => iam.root('PutUs
 const stateOfAccount = (): Promise<unknown> => iam.rig.admin(async (client) => {
   const of = (column: string, table: string): string => `${column} IN (SELECT id FROM ${table} WHERE tenant_id = 1)`
   const tables = {
-    identities: 'tenant_id = 1', apps: 'tenant_id = 1', managed_policies: 'tenant_id = 1', oidc_providers: 'tenant_id = 1',
-    mfa_devices: 'tenant_id = 1', group_members: of('group_id', 'identities'), login_profiles: of('user_id', 'identities'),
+    identities: 'tenant_id = 1', apps: 'tenant_id = 1', managed_policies: 'tenant_id = 1',
+    oidc_providers: 'tenant_id = 1',
+    mfa_devices: 'tenant_id = 1', group_members: of('group_id', 'identities'),
+    login_profiles: of('user_id', 'identities'),
     inline_policies: of('identity_id', 'identities'), attached_policies: of('identity_id', 'identities'),
     managed_policy_versions: of('policy_id', 'managed_policies'),
   }
@@ -81,7 +87,9 @@ async function checkOtherAccount(operation: string, { parameters }: Sample): Pro
 async function checkRefusals(operation: string, sample: Sample): Promise<void> {
   const { parameters, resource } = sample
   for (const action of WITHOUT_POLICY.has(operation) ? [] : actionsOf(operation, sample)) {
-    await givePolicy({ Effect: 'Allow', Action: '*', Resource: '*' }, { Effect: 'Deny', Action: action, Resource: resource })
+    await givePolicy(
+      { Effect: 'Allow', Action: '*', Resource: '*' }, { Effect: 'Deny', Action: action, Resource: resource },
+    )
     const before = await stateOfAccount()
     await assert.rejects(caller(operation, parameters), { name: 'AccessDenied' }, `with a Deny of ${action}`)
     assert.deepEqual(await stateOfAccount(), before)

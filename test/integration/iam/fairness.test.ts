@@ -12,7 +12,8 @@ after(() => iam.stop())
 const { root } = iam
 
 const outcomes = async (count: number, call: () => Promise<unknown>): Promise<string[]> =>
-  [...new Set(await Promise.all(Array.from({ length: count }, () => call().then(() => 'done', ({ name }: Error) => name))))]
+  [...new Set(await Promise.all(Array.from({ length: count }, () =>
+    call().then(() => 'done', ({ name }: Error) => name))))]
 
 test('calls of IAM and STS count for the rate limit of their key', async () => {
   const key = await iam.user('hasty', 'iam:*')
@@ -25,7 +26,9 @@ test('calls of IAM and STS count for the rate limit of their key', async () => {
 test('no password is hashed, and no policy compiled, for a caller without permission', async () => {
   const stranger = iam.as(await iam.user('stranger'))
   // Each of these values would be refused if it were looked at.
-  const parameters = { UserName: 'stranger', Password: 'short', RoleName: 'r', AssumeRolePolicyDocument: '{', PolicyDocument: '{' }
+  const parameters = {
+    UserName: 'stranger', Password: 'short', RoleName: 'r', AssumeRolePolicyDocument: '{', PolicyDocument: '{',
+  }
   for (const action of ['CreateLoginProfile', 'UpdateLoginProfile', 'CreateRole', 'UpdateAssumeRolePolicy']) {
     await assert.rejects(stranger(action, parameters), { name: 'AccessDenied' }, action)
   }
@@ -36,7 +39,8 @@ test('changes of one account that have to wait take only one connection', async 
   await iam.rig.admin(async (client) => {
     await client.query('BEGIN; SELECT FROM tenants WHERE id = 1 FOR NO KEY UPDATE')
     const waiting = outcomes(5, () => root('TagUser', { UserName: 'first' }))
-    const blocked = async (): Promise<number> => (await client.query('SELECT FROM pg_locks WHERE NOT granted')).rowCount!
+    const blocked = async (): Promise<number> =>
+      (await client.query('SELECT FROM pg_locks WHERE NOT granted')).rowCount!
     await until('the changes wait', async () => iam.harness.gateway.active === 5 && await blocked() > 0)
     await other('CreateUser', { UserName: 'unhindered' })
     assert.equal(await blocked(), 1)
@@ -70,6 +74,8 @@ test('the inputs of a simulation have limits', async () => {
     { ...key, ...many(51, (i) => `ContextEntries.member.1.ContextKeyValues.member.${i}`) },
     many(101, (i) => `ContextEntries.member.${i}.ContextKeyName`), many(MAX_IAM_PARAMETERS, String),
   ]) {
-    await assert.rejects(root('SimulateCustomPolicy', { 'ActionNames.member.1': 's3:GetObject', ...more }), { name: 'ValidationError' })
+    await assert.rejects(root('SimulateCustomPolicy', { 'ActionNames.member.1': 's3:GetObject', ...more }), {
+      name: 'ValidationError',
+    })
   }
 })

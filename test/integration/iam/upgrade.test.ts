@@ -15,14 +15,18 @@ const cleanup: (() => unknown)[] = []
 after(async () => {
   for (let work = cleanup.pop(); work; work = cleanup.pop()) await work()
 })
-const database = (await (await initializedFolder({ after: (work) => cleanup.push(work) })).start()).clientConfig('anvil_global')
+const database = (await (await initializedFolder({ after: (work) => cleanup.push(work) })).start()).clientConfig(
+  'anvil_global',
+)
 const query = (text: string): Promise<unknown> => withClient(database, (client) => client.query(text))
 
 await migrate(database, MIGRATIONS.global, undefined, 12)
-await query(`INSERT INTO tenants (name) VALUES ('default'); INSERT INTO encryption_keys (key_id, verifier) VALUES ('${keyring.currentKeyId}', 'x')`)
+await query(`INSERT INTO tenants (name) VALUES ('default');
+  INSERT INTO encryption_keys (key_id, verifier) VALUES ('${keyring.currentKeyId}', 'x')`)
 for (const [key, disabled] of [['ACTIVE', false], ['INACTIVE', true]] as const) {
   const { keyId, wrapped } = wrapAppSecret(keyring, key, 'secret')
-  await query(`INSERT INTO apps (client_id, tenant_id, name, secret_key_id, secret, disabled) VALUES ('${key}', 1, '${key}', '${keyId}', '${wrapped}', ${disabled})`)
+  await query(`INSERT INTO apps (client_id, tenant_id, name, secret_key_id, secret, disabled)
+    VALUES ('${key}', 1, '${key}', '${keyId}', '${wrapped}', ${disabled})`)
 }
 await migrate(database, MIGRATIONS.global)
 const directory = await openDirectory({ database, keyring, cacheTtlMs: 300_000, logger: quiet })
@@ -54,7 +58,8 @@ test('users have no boundary, and one whose policy the version before has delete
   assert.equal(await boundary(), null)
   await asBefore(`
     INSERT INTO managed_policies (id, tenant_id, name) VALUES ('P', 1, 'p');
-    INSERT INTO managed_policy_versions VALUES ('P', 1, '{"Statement": {"Effect": "Allow", "Action": "*", "Resource": "*"}}');
+    INSERT INTO managed_policy_versions
+      VALUES ('P', 1, '{"Statement": {"Effect": "Allow", "Action": "*", "Resource": "*"}}');
     UPDATE identities SET boundary_id = 'P'`)
   assert.equal((await boundary())?.allowsSomewhere('s3:GetObject'), true)
   await asBefore('DELETE FROM managed_policies')

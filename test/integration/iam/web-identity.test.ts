@@ -73,11 +73,21 @@ test('a trust policy can ask for claims that are truth values or numbers, and fo
     StringEquals: { [key('email')]: 'ann@example.org', [key('azp')]: 'anvil', [key('oaud')]: 'api' },
     'ForAnyValue:StringEquals': { [key('groups')]: '7' },
   }
-  const Statement = { Effect: 'Allow', Principal: { Federated: arn }, Action: 'sts:AssumeRoleWithWebIdentity', Condition }
-  const role = (await iam.root('CreateRole', { RoleName: 'verified', AssumeRolePolicyDocument: JSON.stringify({ Statement }) })).text('Arn')
-  const good = { sub: 'ann', aud: 'api', azp: 'anvil', email: 'ann@example.org', email_verified: true, level: 2, groups: ['staff', 7, null] }
+  const Statement = {
+    Effect: 'Allow', Principal: { Federated: arn }, Action: 'sts:AssumeRoleWithWebIdentity', Condition,
+  }
+  const role = (
+    await iam.root('CreateRole', { RoleName: 'verified', AssumeRolePolicyDocument: JSON.stringify({ Statement }) })
+  ).text('Arn')
+  const good = {
+    sub: 'ann', aud: 'api', azp: 'anvil', email: 'ann@example.org', email_verified: true, level: 2,
+    groups: ['staff', 7, null],
+  }
   await assume(await provider.token(good), role)
-  for (const wrong of [{ email_verified: false }, { email_verified: undefined }, { level: 1 }, { email: 'eve@example.org', Email: good.email }]) {
+  for (const wrong of [
+    { email_verified: false }, { email_verified: undefined }, { level: 1 },
+    { email: 'eve@example.org', Email: good.email },
+  ]) {
     await assert.rejects(assume(await provider.token({ ...good, ...wrong }), role), refused('AccessDenied'))
   }
   for (const wrong of [{ sub: 7 }, { sub: 'a\0' }, { azp: 'a\0' }]) {
@@ -89,7 +99,9 @@ test('managed policies of the account of the role limit the session', async () =
   const limitedBy = async (PolicyName: string, action: string): Promise<number | undefined> => {
     const policy = await iam.root('CreatePolicy', { PolicyName, PolicyDocument: allow(action) })
     const WebIdentityToken = await provider.token({ sub: 'repo:team/app', aud: 'anvil' })
-    const parameters = { RoleArn, RoleSessionName: 'build', WebIdentityToken, 'PolicyArns.member.1.arn': policy.text('Arn') }
+    const parameters = {
+      RoleArn, RoleSessionName: 'build', WebIdentityToken, 'PolicyArns.member.1.arn': policy.text('Arn'),
+    }
     return statusOf(iam.s3(credentialsOf(await iam.as(null)('AssumeRoleWithWebIdentity', parameters))))
   }
   assert.deepEqual([await limitedBy('lists', 's3:ListBucket'), await limitedBy('reads', 's3:GetObject')], [200, 403])

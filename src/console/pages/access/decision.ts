@@ -58,7 +58,9 @@ export async function decide({ userName, arn, action, place }: Question): Promis
   return { allowed, reasons: reasons.sort((a, b) => Number(b.denies) - Number(a.denies)), summary: summaryOf({ allowed, denied, known: reasons.length > 0, beyondBoundary }) }
 }
 
-function summaryOf({ allowed, denied, known, beyondBoundary }: Record<'allowed' | 'denied' | 'known' | 'beyondBoundary', boolean>): string {
+function summaryOf({
+  allowed, denied, known, beyondBoundary,
+}: Record<'allowed' | 'denied' | 'known' | 'beyondBoundary', boolean>): string {
   if (!allowed && beyondBoundary) return 'The permissions boundary of this user does not allow this.'
   if (denied) return 'A policy denies this. A denial always wins over a permission.'
   if (!allowed) return 'No policy allows this, so it is denied.'

@@ -32,7 +32,8 @@ export const openIdRoutes: Routes = {
       issuer: text({ max: 4096 }),
       role: long('ARN of the role to take on. The default is the first role that trusts the token.'),
       account: optional(text({
-        max: 63, about: 'Twelve digits, or the name of the tenant. Needed if roles of several accounts trust the token.',
+        max: 63,
+        about: 'Twelve digits, or the name of the tenant. Needed if roles of several accounts trust the token.',
       })),
       nonce: optional(text({
         max: 128, pattern: PROOF_FORM, about: 'Set by the sign-in page. A browser without it is sent to that page.',
@@ -94,7 +95,9 @@ async function comeBack(call: ApiCall<{ code?: string; state?: string; iss?: str
   if (journey == null || client === undefined || (journey.appNonce === undefined && isBrowser(head))) {
     throw new Problem(403, 'SignInExpired', 'This sign-in took too long, or began in another browser. Begin again.')
   }
-  if (iss !== undefined && iss !== client.issuer) throw new Problem(403, 'ProviderRefused', 'Another provider has answered.')
+  if (iss !== undefined && iss !== client.issuer) {
+    throw new Problem(403, 'ProviderRefused', 'Another provider has answered.')
+  }
   if (code === undefined) throw new Problem(403, 'ProviderRefused', 'The provider did not let you in.')
   const identity = await directory.webIdentity(await asked(tokenOf(client, journey, code)))
   const claim = (name: string): string | undefined => identity.values[`${withoutScheme(identity.issuer)}:${name}`.toLowerCase()]?.[0]
@@ -125,7 +128,9 @@ async function roleFor(
     await slices.pause()
     const isWanted = role.account !== found?.account && (journey.role === '' || journey.role === role.arn)
     if (!isWanted || !stranger.mayAssume(role, values, role.provider)) continue
-    if (found !== undefined) throw new Problem(403, 'AccountNeeded', 'Several accounts trust you. Say which one is yours.')
+    if (found !== undefined) {
+      throw new Problem(403, 'AccountNeeded', 'Several accounts trust you. Say which one is yours.')
+    }
     found = role
   }
   if (found === undefined) throw new Problem(403, 'NoRole', 'No role trusts you. Ask whoever manages the account.')

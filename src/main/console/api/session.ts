@@ -35,7 +35,9 @@ export const session = object({
   operator: flag('The person may see the state of the deployment.'),
   mayOperate: flag('The person may change the deployment as well.'),
   endsMs: integer({ about: 'Milliseconds since 1970.' }),
-  ticket: optional(text({ about: 'Only for a session with a proof. As the last parameter x-anvil-ticket of the address of an object, it stands for the proof.' })),
+  ticket: optional(text({
+    about: 'Only for a session with a proof. It stands for the proof as x-anvil-ticket, the last parameter of a link.',
+  })),
 })
 
 export const sessionRoutes: Routes = {
@@ -61,7 +63,9 @@ export const sessionRoutes: Routes = {
       const passwordMark = (await directory.app(permissions.userId))?.passwordMark
       if (origin.passwordMark === undefined || passwordMark === undefined) return
       beginSession(call, { ...origin, passwordMark }, { endsMs })
-      call.headers.push(setBrowser(call.head, browserToken(call.keyring, { userId: origin.roleId, mark: passwordMark })))
+      call.headers.push(
+        setBrowser(call.head, browserToken(call.keyring, { userId: origin.roleId, mark: passwordMark })),
+      )
     },
   }),
   GetSession: route({
@@ -102,7 +106,9 @@ async function signInWithKey(call: ApiCall<unknown, unknown>, { accessKeyId, sec
   })
   if (app === null) throw new Problem(403, 'WrongCredentials', 'The access key or its secret is wrong.')
   directory.used(app, 'console')
-  beginSession(call, { sourceKey: app.clientId, sourceMark: markOfSecret(secretAccessKey), roleId: '', roleSession: '' })
+  beginSession(call, {
+    sourceKey: app.clientId, sourceMark: markOfSecret(secretAccessKey), roleId: '', roleSession: '',
+  })
 }
 
 const REFUSALS = {

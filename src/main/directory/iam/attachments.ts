@@ -17,8 +17,10 @@ export const attachmentOperations: Record<string, IamOperation> = Object.assign(
     const { Entities: entities, ...paging } = await call.page('Entities', async (after, limit) => {
       const { rows } = await call.client.query<Entity>(
         `SELECT id, kind, name FROM identities
-         WHERE tenant_id = $2 AND ($3 IN ('', kind)) AND starts_with(path, $4) AND (name || ' ' || kind) COLLATE "C" > $5
-           AND (($6 AND id IN (SELECT identity_id FROM attached_policies WHERE policy_id = $1)) OR ($7 AND boundary_id = $1))
+         WHERE tenant_id = $2 AND ($3 IN ('', kind)) AND starts_with(path, $4)
+           AND (name || ' ' || kind) COLLATE "C" > $5
+           AND (($6 AND id IN (SELECT identity_id FROM attached_policies WHERE policy_id = $1))
+             OR ($7 AND boundary_id = $1))
          ORDER BY (name || ' ' || kind) COLLATE "C" LIMIT $8`,
         [id, call.tenantId, filter?.toLowerCase() ?? '', call.pathPrefix(), after, attached, boundary, limit],
       )
@@ -58,7 +60,8 @@ function operationsOf(kind: IdentityKind): Record<string, IamOperation> {
         const { rows } = await call.client.query<{ arn: string }>(
           `SELECT arn FROM (
              SELECT coalesce('arn:aws:iam::' || lpad(m.tenant_id::text, 12, '0') || ':policy' || m.path || m.name, a.policy_id) COLLATE "C" AS arn
-             FROM attached_policies a LEFT JOIN managed_policies m ON m.id = a.policy_id WHERE a.identity_id = $1 AND starts_with(coalesce(m.path, '/'), $4)
+             FROM attached_policies a LEFT JOIN managed_policies m ON m.id = a.policy_id
+             WHERE a.identity_id = $1 AND starts_with(coalesce(m.path, '/'), $4)
            ) AS attached WHERE arn > $2 ORDER BY arn LIMIT $3`, [id, after, limit, call.pathPrefix()],
         )
         return rows

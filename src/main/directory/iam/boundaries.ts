@@ -1,4 +1,7 @@
-/** Permissions boundaries of users and roles. https://docs.aws.amazon.com/IAM/latest/UserGuide/access_policies_boundaries.html */
+/**
+ * Permissions boundaries of users and roles.
+ * https://docs.aws.amazon.com/IAM/latest/UserGuide/access_policies_boundaries.html
+ */
 import { noSuchEntity, validationError } from '../../../shared/iam-error.ts'
 import { boundaryValues, type IamCall, type IamOperation, type IdentityRow, titleOf } from './call.ts'
 import { findPolicy, POLICY_ARN } from './managed-policies.ts'
@@ -23,7 +26,9 @@ function operationsOf(kind: 'user' | 'role'): Record<string, IamOperation> {
 
 /** @throws IamError NoSuchEntity, LimitExceeded, ValidationError */
 export async function setBoundary(call: IamCall, { id, root }: IdentityRow, arn: string): Promise<void> {
-  if (root) throw validationError('The root of the account cannot have a permissions boundary: it could lock the root out.')
+  if (root) {
+    throw validationError('The root of the account cannot have a permissions boundary: it could lock the root out.')
+  }
   const policy = await findPolicy(call, arn)
   await call.client.query('UPDATE identities SET boundary_id = $2 WHERE id = $1', [id, policy.id])
   await call.checkSize([id])

@@ -45,7 +45,8 @@ const WITH_PRESENT_BOUNDARY: ReadonlySet<string> = new Set([
   'GetRole', 'UpdateRole', 'UpdateRoleDescription', 'UpdateAssumeRolePolicy', 'DeleteRole',
 ])
 
-export const boundaryValues = (arn: string | null | undefined): CallValues => (arn == null ? {} : { 'iam:permissionsboundary': [arn] })
+export const boundaryValues = (arn: string | null | undefined): CallValues =>
+  arn == null ? {} : { 'iam:permissionsboundary': [arn] }
 
 /** The kind with a capital letter, as in the names of operations and parameters: `User`, `Group`, `Role`. */
 export const titleOf = (kind: IdentityKind): string => `${kind[0]!.toUpperCase()}${kind.slice(1)}`
@@ -176,8 +177,10 @@ export class IamCall {
     const { rowCount } = await this.client.query(
       `WITH changed AS (SELECT unnest($1::text[]) AS id UNION SELECT user_id FROM group_members WHERE group_id = ANY($1))
        SELECT FROM changed JOIN identities USING (id)
-       WHERE (SELECT sum(octet_length(document)) FROM (SELECT policies_of(id) UNION ALL SELECT boundary_document(boundary_id)) AS p (document)) > $2
-       LIMIT 1`, [identities, MAX_IDENTITY_POLICY_BYTES],
+       WHERE (
+         SELECT sum(octet_length(document))
+         FROM (SELECT policies_of(id) UNION ALL SELECT boundary_document(boundary_id)) AS p (document)
+       ) > $2 LIMIT 1`, [identities, MAX_IDENTITY_POLICY_BYTES],
     )
     if (rowCount) throw limitExceeded(`The policies of a user, those of its groups and its boundary among them, can have at most ${MAX_IDENTITY_POLICY_BYTES} bytes together.`)
   }

@@ -75,7 +75,10 @@ export async function runIam(
   const parameters = new IamParameters(action, given)
   // What is slow, or needs connections of its own, is done before the call takes a connection to the database.
   const webIdentity = action === 'AssumeRoleWithWebIdentity' ? await verify(parameters.optional('WebIdentityToken') ?? '') : null
-  const mfaMs = action === 'AssumeRole' || action === 'GetSessionToken' ? await secondFactorOf(components, parameters, caller) : null
+  const mfaMs =
+    action === 'AssumeRole' || action === 'GetSessionToken'
+      ? await secondFactorOf(components, parameters, caller)
+      : null
   const callWith = (client: PoolClient, newPassword: IamCall['newPassword'] = null): IamCall =>
     new IamCall({ client, keyring, issuers, webIdentity, newPassword, mfaMs, action, parameters, caller })
 

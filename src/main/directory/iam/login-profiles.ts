@@ -40,7 +40,9 @@ export async function newPasswordOf(
 ): Promise<NewPassword | null> {
   const { userId, address, arn } = caller
   if (action === 'ChangePassword') {
-    if (caller.isDenied('iam:ChangePassword', arn)) throw iamAccessDenied(`User: ${arn} is not authorized to perform: iam:ChangePassword on resource: ${arn}`)
+    if (caller.isDenied('iam:ChangePassword', arn)) {
+      throw iamAccessDenied(`User: ${arn} is not authorized to perform: iam:ChangePassword on resource: ${arn}`)
+    }
     const { rows: [row] } = await pool.read((client) => client.query<{ password: string }>('SELECT password FROM login_profiles WHERE user_id = $1', [userId]))
     // Somebody with a stolen access key must not be able to guess the password here.
     const isRight = await guesses.attempt({ address, user: userId, browser: null }, async () => {

@@ -82,7 +82,8 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
     const onlyUsed = call.optional('OnlyAttached', /^(true|false)$/) === 'true' || attached !== boundary
     return call.page('Policies', async (after, limit) => {
       const { rows } = await call.client.query<PolicyRow>(
-        `SELECT id, arn, path, description, default_version, '{}'::jsonb AS tags, attachments, boundaries, created_at, changed_at
+        `SELECT id, arn, path, description, default_version, '{}'::jsonb AS tags, attachments, boundaries,
+           created_at, changed_at
          FROM (SELECT p.*, ${USES} FROM ${POLICIES} AS p) AS p
          WHERE arn COLLATE "C" > $3 AND starts_with(path, $4) AND ($5 = 'All' OR (id = arn) = ($5 = 'AWS'))
            AND (NOT $6 OR ($7 AND attachments > 0) OR ($8 AND boundaries > 0)) ORDER BY arn COLLATE "C" LIMIT $9`,
@@ -94,7 +95,9 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
   async DeletePolicy(call) {
     const { id, attachments, boundaries } = await ownPolicy(call)
     if (attachments > 0) throw deleteConflict('Cannot delete a policy attached to entities.')
-    if (boundaries > 0) throw deleteConflict('Cannot delete a policy that is the permissions boundary of a user or role.')
+    if (boundaries > 0) {
+      throw deleteConflict('Cannot delete a policy that is the permissions boundary of a user or role.')
+    }
     const { rowCount } = await call.client.query('SELECT FROM managed_policy_versions WHERE policy_id = $1', [id])
     if ((rowCount ?? 0) > 1) throw deleteConflict('This policy has more than one version. Before you delete a policy, you must delete the policy\'s versions. The default version is deleted with the policy.')
     await call.client.query('DELETE FROM managed_policies WHERE id = $1', [id])
@@ -121,7 +124,8 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
     const found = await policy(call)
     const versions = await versionsOf(call, found)
     return call.page(
-      'Versions', (after) => versions.filter(({ version }) => after === '' || version < Number(after)), ({ version }) => String(version),
+      'Versions', (after) => versions.filter(({ version }) => after === '' || version < Number(after)),
+      ({ version }) => String(version),
       (row) => ({ ...describeVersion(row, found.default_version), Document: undefined }),
     )
   },
@@ -143,7 +147,8 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
 
 async function checkHolders(call: IamCall, id: string): Promise<void> {
   const { rows } = await call.client.query<{ identity_id: string }>(
-    'SELECT identity_id FROM attached_policies WHERE policy_id = $1 UNION SELECT id FROM identities WHERE boundary_id = $1', [id],
+    `SELECT identity_id FROM attached_policies WHERE policy_id = $1
+     UNION SELECT id FROM identities WHERE boundary_id = $1`, [id],
   )
   await call.checkSize(rows.map((row) => row.identity_id))
 }
@@ -160,7 +165,9 @@ const describeVersion = ({ version, document, created_at }: VersionRow, defaultV
   ({ Document: encodeURIComponent(document), VersionId: `v${version}`, IsDefaultVersion: version === defaultVersion, CreateDate: created_at })
 
 /** Of the account or of AWS. @throws IamError NoSuchEntity */
-export async function findPolicy(call: IamCall, arn = call.required('PolicyArn', POLICY_ARN), tenantId = call.tenantId): Promise<PolicyRow> {
+export async function findPolicy(
+  call: IamCall, arn = call.required('PolicyArn', POLICY_ARN), tenantId = call.tenantId,
+): Promise<PolicyRow> {
   const { rows: [found] } = await call.client.query<PolicyRow>(`SELECT p.*, ${USES} FROM ${POLICIES} AS p WHERE arn = $3`, [...ofAccount(tenantId), arn])
   if (found === undefined) throw noSuchEntity(`Policy ${arn} does not exist or is not attachable.`)
   return found

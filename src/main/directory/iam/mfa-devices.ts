@@ -30,8 +30,12 @@ const purpose = (tenantId: number, name: string): string => `mfa/${tenantId}/${n
 const stepOfDevice = (keyring: Keyring, { tenant_id: tenantId, name, secret_key_id: keyId, secret, last_step: used }: DeviceRow, code: string, after = Number(used)): number | null =>
   stepOfCode(keyring.unwrap(keyId, secret, purpose(tenantId, name)), code, { nowMs: Date.now(), used: after })
 
-/** Whether one of the devices shows this code. A code works only once, even if two requests send it at the same time. */
-export async function useCode(pool: GlobalPool, keyring: Keyring, devices: readonly DeviceRow[], code: string): Promise<boolean> {
+/**
+ * Whether one of the devices shows this code. A code works only once, even if two requests send it at the same time.
+ */
+export async function useCode(
+  pool: GlobalPool, keyring: Keyring, devices: readonly DeviceRow[], code: string,
+): Promise<boolean> {
   for (const device of devices) {
     const step = stepOfDevice(keyring, device, code)
     if (step === null) continue

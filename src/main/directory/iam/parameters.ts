@@ -28,7 +28,10 @@ const OF_SIMULATIONS = {
 /** These are accepted, and have no effect. */
 export const HARMLESS: Reasons = {
   AssumeRole: { ...OF_SESSIONS, Tags: NO_CONDITION, TransitiveTagKeys: NO_CONDITION, SourceIdentity: NO_CONDITION },
-  AssumeRoleWithWebIdentity: { ...OF_SESSIONS, ProviderId: 'It is for tokens of OAuth. A token of OpenID Connect names its provider.' },
+  AssumeRoleWithWebIdentity: {
+    ...OF_SESSIONS,
+    ProviderId: 'It is for tokens of OAuth. A token of OpenID Connect names its provider.',
+  },
   GetSessionToken: OF_SESSIONS,
   CreateVirtualMFADevice: { Tags: 'No call shows the tags of a device, and no policy can ask for them.' },
   ListInstanceProfilesForRole: EMPTY_LIST,
@@ -74,7 +77,9 @@ export class IamParameters {
    */
   list(name: string, field = ''): string[] {
     const values: string[] = []
-    for (let value; (value = this.optional(`${name}.member.${values.length + 1}${field && `.${field}`}`)) !== undefined;) {
+    for (;;) {
+      const value = this.optional(`${name}.member.${values.length + 1}${field && `.${field}`}`)
+      if (value === undefined) break
       values.push(value)
     }
     const prefix = `${name}.`
@@ -82,7 +87,9 @@ export class IamParameters {
       if (given === name && value !== '') throw invalid(name)
       if (!given.startsWith(prefix)) continue
       const number = Number(/^member\.([1-9]\d*)(?:\.|$)/.exec(given.slice(prefix.length))?.[1])
-      if (!(number <= values.length)) throw validationError(`The members of ${name} must be complete, and numbered from 1 on.`)
+      if (!(number <= values.length)) {
+        throw validationError(`The members of ${name} must be complete, and numbered from 1 on.`)
+      }
     }
     return values
   }

@@ -1,4 +1,7 @@
-/** The one-time code of GetSessionToken and AssumeRole. https://docs.aws.amazon.com/STS/latest/APIReference/API_GetSessionToken.html */
+/**
+ * The one-time code of GetSessionToken and AssumeRole.
+ * https://docs.aws.amazon.com/STS/latest/APIReference/API_GetSessionToken.html
+ */
 import { accountOf } from '../../access/index.ts'
 import { iamAccessDenied, validationError } from '../../../shared/iam-error.ts'
 import type { Keyring } from '../../secrets/keyring.ts'
@@ -18,10 +21,16 @@ export async function secondFactorOf(
 ): Promise<number | null> {
   const [serial, code] = [parameters.optional('SerialNumber', SERIAL_NUMBER), parameters.optional('TokenCode', CODE)]
   if (serial === undefined && code === undefined) return null
-  if (serial === undefined || code === undefined) throw validationError('SerialNumber and TokenCode must be given together.')
-  const { rows } = await pool.read((client) => client.query<DeviceRow>('SELECT * FROM mfa_devices WHERE user_id = $1', [userId]))
+  if (serial === undefined || code === undefined) {
+    throw validationError('SerialNumber and TokenCode must be given together.')
+  }
+  const { rows } = await pool.read((client) =>
+    client.query<DeviceRow>('SELECT * FROM mfa_devices WHERE user_id = $1', [userId]),
+  )
   const named = rows.filter(({ path, name }) => `arn:aws:iam::${accountOf(tenantId)}:mfa${path}${name}` === serial)
-  if (named.length === 0) throw iamAccessDenied('MultiFactorAuthentication failed: this user has no device with this serial number.')
+  if (named.length === 0) {
+    throw iamAccessDenied('MultiFactorAuthentication failed: this user has no device with this serial number.')
+  }
   const isRight = await guesses.attempt({ address, user: null, browser: null }, async (tryCode) => {
     await tryCode(userId)
     const result = await useCode(pool, keyring, named, code)

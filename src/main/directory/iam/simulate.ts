@@ -56,7 +56,8 @@ interface Simulation {
 async function simulate(call: IamCall, sourceArn: string, held: Held): Promise<IamResult> {
   const questions = questionsOf(call)
   const simulation = await simulationOf(call, sourceArn, held)
-  const numbersAfter = (after: string): number[] => [...questions.keys()].filter((i) => after === '' || i > Number(after))
+  const numbersAfter = (after: string): number[] =>
+    [...questions.keys()].filter((i) => after === '' || i > Number(after))
   return call.page('EvaluationResults', numbersAfter, String, (i) => answer(simulation, questions[i]!), MAX_QUESTIONS)
 }
 
@@ -64,23 +65,32 @@ function questionsOf(call: IamCall): Pick<AccessRequest, 'action' | 'resource'>[
   const [actions, resources] = [call.list('ActionNames'), call.list('ResourceArns')]
   if (resources.length === 0) resources.push('*')
   if (actions.length === 0 || Math.max(actions.length, resources.length) > MAX_NAMES || actions.length * resources.length > MAX_QUESTIONS) {
-    throw validationError(`There must be 1 to ${MAX_QUESTIONS} questions, with at most ${MAX_NAMES} actions and resources.`)
+    throw validationError(
+      `There must be 1 to ${MAX_QUESTIONS} questions, with at most ${MAX_NAMES} actions and resources.`,
+    )
   }
-  if (actions.some(({ length }) => length > MAX_ACTION_CHARS) || resources.some(({ length }) => length > MAX_RESOURCE_CHARS)) {
+  if (
+    actions.some(({ length }) => length > MAX_ACTION_CHARS) ||
+    resources.some(({ length }) => length > MAX_RESOURCE_CHARS)
+  ) {
     throw validationError(`An action has at most ${MAX_ACTION_CHARS} characters, a resource ${MAX_RESOURCE_CHARS}.`)
   }
   return actions.flatMap((action) => resources.map((resource) => ({ action, resource })))
 }
 
 /** The descriptions are new for each call, so their compiled policies are not kept after the call. */
-async function simulationOf(call: IamCall, sourceArn: string, { policies = [], boundary, ...held }: Held): Promise<Simulation> {
+async function simulationOf(
+  call: IamCall, sourceArn: string, { policies = [], boundary, ...held }: Held,
+): Promise<Simulation> {
   const slices = new TimeSlices()
   const compile = async (part: Held): Promise<Policy> => {
     await slices.pause()
     return call.compiled(() => identityOf({ tenantId: call.tenantId, name: '', ...part })).policy
   }
   const own = [await compile(held)]
-  for (const text of [...policies, ...given(call, 'PolicyInputList', MAX_NAMES)]) own.push(await compile({ grants: [], policies: [text] }))
+  for (const text of [...policies, ...given(call, 'PolicyInputList', MAX_NAMES)]) {
+    own.push(await compile({ grants: [], policies: [text] }))
+  }
   const [limit = boundary] = given(call, 'PermissionsBoundaryPolicyInputList', 1)
 
   const arn = call.optional('CallerArn', ENTITY_ARN) ?? sourceArn
@@ -90,7 +100,9 @@ async function simulationOf(call: IamCall, sourceArn: string, { policies = [], b
   if ((ofResource?.length ?? 0) > MAX_BUCKET_POLICY_BYTES) throw malformedPolicy('ResourcePolicy is too long.')
   return {
     // A role sends requests only in a session.
-    principal: arn.startsWith(`arn:aws:iam::${account}:role/`) ? { account, arn: `${arn}/session`, role: arn } : { account, arn },
+    principal: arn.startsWith(`arn:aws:iam::${account}:role/`)
+      ? { account, arn: `${arn}/session`, role: arn }
+      : { account, arn },
     owner: owner ?? account, own, slices, context: await contextOf(call, slices),
     boundary: limit === undefined ? null : await compile({ grants: [], policies: [limit] }),
     resource: ofResource === undefined ? [] : [call.compiled(() => parsePolicy(ofResource, 'bucket'))],
@@ -114,7 +126,9 @@ async function contextOf(call: IamCall, slices: TimeSlices): Promise<Map<string,
     await slices.pause()
     const values = call.list(`ContextEntries.member.${i + 1}.ContextKeyValues`)
     if (values.length > MAX_VALUES || values.join('').length > MAX_VALUES_CHARS) {
-      throw validationError(`A context key has at most ${MAX_VALUES} values, with ${MAX_VALUES_CHARS} characters together.`)
+      throw validationError(
+        `A context key has at most ${MAX_VALUES} values, with ${MAX_VALUES_CHARS} characters together.`,
+      )
     }
     context.set(name.toLowerCase(), values)
   }
@@ -122,7 +136,8 @@ async function contextOf(call: IamCall, slices: TimeSlices): Promise<Map<string,
 }
 
 async function answer(
-  { principal, owner, own, boundary, resource, context, slices }: Simulation, question: Pick<AccessRequest, 'action' | 'resource'>,
+  { principal, owner, own, boundary, resource, context, slices }: Simulation,
+  question: Pick<AccessRequest, 'action' | 'resource'>,
 ): Promise<IamResult> {
   const missing = new Set<string>()
   const values = (key: string): readonly string[] | undefined => {
@@ -140,16 +155,20 @@ async function answer(
   }
   const [byOwn, byResource] = [await verdictOf(own), await verdictOf(resource)]
   const byBoundary = boundary === null ? null : await verdictOf([boundary])
-  const isDenied = [byOwn, byResource, byBoundary].includes('deny') || (boundary !== null && deniesBounded(request, resource))
+  const isDenied =
+    [byOwn, byResource, byBoundary].includes('deny') || (boundary !== null && deniesBounded(request, resource))
   await slices.pause()
   const policies = { identity: saying(byOwn), boundary: byBoundary === null ? null : saying(byBoundary), resource }
   return {
     EvalActionName: question.action, EvalResourceName: question.resource,
     EvalDecision: isDenied ? 'explicitDeny' : isAllowed(request, owner, policies) ? 'allowed' : 'implicitDeny',
     MatchedStatements: [], MissingContextValues: [...missing],
-    PermissionsBoundaryDecisionDetail: byBoundary === null ? undefined : { AllowedByPermissionsBoundary: byBoundary === 'allow' },
+    PermissionsBoundaryDecisionDetail:
+      byBoundary === null ? undefined : { AllowedByPermissionsBoundary: byBoundary === 'allow' },
   }
 }
 
 /** Stands for policies that have been evaluated already. */
-const saying = (verdict: 'allow' | 'deny' | 'none'): Policy => ({ evaluate: () => verdict, allowsSomewhere: () => verdict === 'allow' })
+const saying = (verdict: 'allow' | 'deny' | 'none'): Policy => ({
+  evaluate: () => verdict, allowsSomewhere: () => verdict === 'allow',
+})

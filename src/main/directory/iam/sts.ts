@@ -13,7 +13,10 @@ const MAX_POLICY_CHARS = 2048
 const MAX_POLICIES = 10
 const SESSION_NAME = /^[\w+=,.@-]{2,64}$/
 
-/** As on AWS, these credentials cannot call IAM without a second factor: otherwise a key for some hours could make one for ever. */
+/**
+ * As on AWS, these credentials cannot call IAM without a second factor: otherwise a key for some hours could make one
+ * for ever.
+ */
 const SESSION_OF_USER = JSON.stringify({ Version: '2012-10-17', Statement: { Effect: 'Allow', Action: ['s3:*', 'sts:*'], Resource: '*' } })
 
 export const stsOperations: Record<string, IamOperation> = {
@@ -37,7 +40,9 @@ export const stsOperations: Record<string, IamOperation> = {
     if (role?.settings.trust === undefined || !call.caller.mayAssume({ arn: roleArn, account, trust: role.settings.trust }, values)) {
       throw iamAccessDenied(`User: ${arn} is not authorized to perform: sts:AssumeRole on resource: ${roleArn}`)
     }
-    return roleCredentials(call, role, roleArn, { ...sourceOf(call), roleSession }, isSession ? HOUR : maxSecondsOf(role))
+    return roleCredentials(
+      call, role, roleArn, { ...sourceOf(call), roleSession }, isSession ? HOUR : maxSecondsOf(role),
+    )
   },
   async AssumeRoleWithWebIdentity(call) {
     const { issuer, subject, audience, values } = call.webIdentity!
@@ -55,7 +60,10 @@ export const stsOperations: Record<string, IamOperation> = {
   },
 }
 
-const sourceOf = ({ caller: { source }, mfaMs }: IamCall): IamCaller['source'] => ({ ...source, mfaMs: mfaMs ?? source.mfaMs })
+const sourceOf = ({ caller: { source }, mfaMs }: IamCall): IamCaller['source'] => ({
+  ...source,
+  mfaMs: mfaMs ?? source.mfaMs,
+})
 
 /** In any account. */
 export async function namedRole(call: IamCall): Promise<{ role: IdentityRow | undefined; account: string; roleArn: string }> {

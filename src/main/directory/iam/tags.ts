@@ -18,7 +18,10 @@ function tagsOf(call: IamCall, present: TagMap = {}): Record<string, string> {
   return tags
 }
 
-/** The tags of something that the call creates. They need the permission to tag it. @throws IamError ValidationError, AccessDenied */
+/**
+ * The tags of something that the call creates. They need the permission to tag it.
+ * @throws IamError ValidationError, AccessDenied
+ */
 export function firstTags(call: IamCall, title: string, arn: string): Record<string, string> {
   const tags = tagsOf(call)
   if (Object.keys(tags).length > 0) call.demand(arn, {}, `Tag${title}`)

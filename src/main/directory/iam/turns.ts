@@ -17,7 +17,9 @@ export class Turns {
     this.#last.set(tenantId, ended)
     try {
       await before
-      if (performance.now() - askedMs > METADATA_WAIT_MS) throw new AnvilError('SlowDown', 'too many calls of this account are waiting')
+      if (performance.now() - askedMs > METADATA_WAIT_MS) {
+        throw new AnvilError('SlowDown', 'too many calls of this account are waiting')
+      }
       return await work()
     } finally {
       if (this.#last.get(tenantId) === ended) this.#last.delete(tenantId)

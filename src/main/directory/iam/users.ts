@@ -48,7 +48,8 @@ export const describe = (call: IamCall, row: IdentityRow): IamResult => {
   const title = titleOf(row.kind)
   return {
     Path: row.path, [`${title}Name`]: row.name, [`${title}Id`]: row.id, Arn: call.arnOf(row), CreateDate: row.created_at,
-    PermissionsBoundary: row.boundary === null ? undefined : { PermissionsBoundaryType: 'Policy', PermissionsBoundaryArn: row.boundary },
+    PermissionsBoundary:
+      row.boundary === null ? undefined : { PermissionsBoundaryType: 'Policy', PermissionsBoundaryArn: row.boundary },
     Tags: Object.keys(row.tags).length === 0 ? undefined : tagItems(row.tags),
   }
 }

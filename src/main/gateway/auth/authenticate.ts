@@ -133,7 +133,9 @@ async function verify(head: AuthenticatedHead, query: Query, claim: Claim, conte
   const { secret, signingKey } = signer
   checkSignedHeaders(head, claim)
   const payload = parsePayload(claim.contentSha256, headers, { signature: claim.signature, signingKey, amzDate: claim.amzDate, scope })
-  return { app, payload, authType: claim.presigned ? 'REST-QUERY-STRING' : 'REST-HEADER', signedMs: claim.dateMs, secret }
+  return {
+    app, payload, authType: claim.presigned ? 'REST-QUERY-STRING' : 'REST-HEADER', signedMs: claim.dateMs, secret,
+  }
 }
 
 /** The app that a signature says it is from. @throws S3Error for a wrong region, date or service, and when there is no such app */
@@ -172,7 +174,9 @@ function claimOfHeader(head: AuthenticatedHead, authorization: string, context: 
   if (!authorization.startsWith(`${ALGORITHM} `)) {
     if (authorization.startsWith('AWS ')) throw signatureV2()
     // A browser or a proxy may have added the header. Only its scheme is no secret, and it may have none.
-    throw invalidArgument('Unsupported Authorization Type', 'Authorization', /^[\w-]+(?= )/.exec(authorization)?.[0] ?? '')
+    throw invalidArgument(
+      'Unsupported Authorization Type', 'Authorization', /^[\w-]+(?= )/.exec(authorization)?.[0] ?? '',
+    )
   }
   const header = readAuthorization(authorization.slice(ALGORITHM.length + 1))
   if (typeof header === 'string') throw headerMalformed(header)

@@ -91,10 +91,13 @@ export function callerOf(
   app: App | null, authentication: Authentication, { head, region, signatures, clientAddress }: Pick<IamRequest, 'head' | 'region' | 'clientAddress'> & { signatures: { nowMs: number } },
 ): IamCaller {
   const identity = app === null ? null : identityOf(app)
-  const policies = { identity: identity?.policy ?? null, session: identity?.session ?? null, boundary: identity?.boundary ?? null }
+  const policies = {
+    identity: identity?.policy ?? null, session: identity?.session ?? null, boundary: identity?.boundary ?? null,
+  }
   const asking = { head, headers: head.headers, query: new Query(''), authentication, region, now: () => signatures.nowMs, clientAddress }
   /** What names no account, such as `*`, belongs to that of the caller. */
-  const ownerOf = (resource: string): number => Number(/^arn:aws:iam::(\d{12}):/.exec(resource)?.[1] ?? app?.tenantId ?? NO_TENANT)
+  const ownerOf = (resource: string): number =>
+    Number(/^arn:aws:iam::(\d{12}):/.exec(resource)?.[1] ?? app?.tenantId ?? NO_TENANT)
   const asked = (principal: Principal | null, action: string, resource: string, own: CallValues = {}): AccessRequest => ({
     principal, action, resource,
     values: (key) => own[key] ?? conditionValue(key, { principal, action, owner: ownerOf(resource), prefix: undefined, versionId: undefined, request: asking }),
@@ -110,7 +113,8 @@ export function callerOf(
     source: sourceOf(app, authentication),
     isSession: app?.sourceKey !== undefined,
     allows: (action, resource, own) => principal !== null && isAllowed(asked(principal, action, resource, own), principal.account, { ...policies, resource: [] }),
-    isDenied: (action, resource) => Object.values(policies).some((policy) => policy?.evaluate(asked(principal, action, resource)) === 'deny'),
+    isDenied: (action, resource) =>
+      Object.values(policies).some((policy) => policy?.evaluate(asked(principal, action, resource)) === 'deny'),
     mayAssume({ arn, account, trust }, own, provider) {
       const request = provider === undefined ? asked(principal, 'sts:AssumeRole', arn, own) : asked({ account: '', arn: provider }, 'sts:AssumeRoleWithWebIdentity', arn, own)
       return mayAssumeRole(request, account, policies, parsePolicy(trust, 'trust'))
@@ -121,7 +125,9 @@ export function callerOf(
 function sourceOf(app: App | null, { secret }: Authentication): IamCaller['source'] {
   if (app === null) return { sourceKey: '' }
   const { clientId, sourceKey, sourceMark, mfaMs } = app
-  return sourceKey === undefined ? { sourceKey: clientId, sourceMark: markOfSecret(secret ?? '') } : { sourceKey, sourceMark, mfaMs }
+  return sourceKey === undefined
+    ? { sourceKey: clientId, sourceMark: markOfSecret(secret ?? '') }
+    : { sourceKey, sourceMark, mfaMs }
 }
 
 /** Ids of tenants begin with 1. */

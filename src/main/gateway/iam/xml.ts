@@ -10,7 +10,9 @@ type Service = keyof typeof NAMESPACES
 
 const root = (name: string, service: Service, content: string): string => `${XML_DECLARATION}<${name} xmlns="${NAMESPACES[service]}">${content}</${name}>`
 
-export async function resultXml(service: Service, action: string, result: IamResult, requestId: string): Promise<string> {
+export async function resultXml(
+  service: Service, action: string, result: IamResult, requestId: string,
+): Promise<string> {
   // A page of a list can be a megabyte of characters that must be escaped.
   const slices = new TimeSlices()
   let content = ''
@@ -34,7 +36,11 @@ export const errorXml = (service: Service, { code, status, message }: IamError, 
   root('ErrorResponse', service, parent('Error', element('Type', status < 500 ? 'Sender' : 'Receiver') + element('Code', code) + element('Message', readable(message))) + element('RequestId', requestId))
 
 /** A message may repeat what the client sent. Readers of XML refuse most control characters, even escaped ones. */
-const readable = (message: string): string => message.slice(0, MAX_ERROR_TEXT_CHARS).toWellFormed().replace(/[\p{Cc}\ufffe\uffff]/gu, '\ufffd')
+const readable = (message: string): string =>
+  message
+    .slice(0, MAX_ERROR_TEXT_CHARS)
+    .toWellFormed()
+    .replace(/[\p{Cc}\ufffe\uffff]/gu, '\ufffd')
 
 const contentOf = (result: IamResult): string => Object.entries(result).map(([name, value]) => valueXml(name, value)).join('')
 
