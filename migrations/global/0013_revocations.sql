@@ -17,7 +17,12 @@ CREATE TRIGGER note_dropped_secret BEFORE UPDATE ON apps
   FOR EACH ROW WHEN (OLD.old_secret IS NOT NULL AND NEW.old_secret IS NULL) EXECUTE FUNCTION note_dropped_secret();
 
 -- Caches have a user with a password by the id of the user.
+CREATE FUNCTION lock_changed() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM record_change('app', user_id) FROM login_profiles WHERE user_id = OLD.user_id;
+  RETURN NULL;
+END $$;
 CREATE CONSTRAINT TRIGGER lock_changed AFTER UPDATE ON apps
-  DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN (OLD.locked <> NEW.locked) EXECUTE FUNCTION user_changed();
+  DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN (OLD.locked <> NEW.locked) EXECUTE FUNCTION lock_changed();
 CREATE CONSTRAINT TRIGGER locked_key_deleted AFTER DELETE ON apps
-  DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN (OLD.locked) EXECUTE FUNCTION user_changed();
+  DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN (OLD.locked) EXECUTE FUNCTION lock_changed();

@@ -328,7 +328,7 @@ test('videos and data files have a preview', options, async () => {
   }
   for (const [Key, Body] of Object.entries(files)) await node.s3().send(new PutObjectCommand({ Bucket: 'files', Key, Body }))
   // The browser asks for ranges of a video, and not for the whole file.
-  await Promise.all([page.waitForResponse((answer) => answer.url().endsWith('film.webm') && answer.status() === 206), page.goto('/buckets/files?object=film.webm')])
+  await Promise.all([page.waitForResponse((answer) => answer.url().includes('film.webm?') && answer.status() === 206), page.goto('/buckets/files?object=film.webm')])
   await until('the video is shown', () => page.locator('video').evaluate((video) => (video as unknown as { videoWidth: number }).videoWidth > 0))
   await page.goto('/buckets/files?object=cities.parquet')
   await page.getByRole('rowheader', { name: 'city' }).waitFor()
