@@ -3,6 +3,7 @@ import type { ClientBase } from 'pg'
 import { inTransaction } from '../postgres/connection.ts'
 import type { Keyring } from '../secrets/keyring.ts'
 import { AdminError } from './admin-error.ts'
+import { grant } from './admin-policies.ts'
 import { insertApp, RATE_LIMIT, wrapAppSecret } from './apps.ts'
 import { makeCredentials, makeSecretKey, type Credentials } from './credentials.ts'
 
@@ -20,7 +21,10 @@ export interface AppSummary {
   createdAt: Date
 }
 
-/** A new app, which may do nothing until it is granted something. @throws AdminError when the tenant has an app of that name */
+/**
+ * A new app, which may do nothing until it is granted something. A root is granted everything, like the first app.
+ * @throws AdminError when the tenant has an app of that name
+ */
 export async function createApp(client: ClientBase, keyring: Keyring, { root = false, ...app }: { tenantId: number; name: string; root?: boolean }): Promise<Credentials> {
   const credentials = makeCredentials()
   return inTransaction(client, async () => {
@@ -29,6 +33,7 @@ export async function createApp(client: ClientBase, keyring: Keyring, { root = f
     )
     if (!rowCount) throw new AdminError(`the tenant has an app ${app.name} already`)
     await insertApp(client, keyring, { ...credentials, ...app })
+    if (root) await grant(client, credentials.accessKey, { action: '*', resource: '*' })
     return credentials
   })
 }
@@ -97,9 +102,23 @@ export async function dropOldSecret(client: ClientBase, clientId: string): Promi
   if (!rowCount) throw new AdminError(`app ${clientId} has no old secret`)
 }
 
-/** @throws AdminError */
+/** The keys of the same user that still work. */
+export async function otherActiveKeys(client: ClientBase, clientId: string): Promise<string[]> {
+  const { rows } = await client.query<{ client_id: string }>(
+    `SELECT client_id FROM apps WHERE user_id = (SELECT user_id FROM apps WHERE client_id = $1)
+       AND client_id <> $1 AND NOT disabled ORDER BY client_id`, [clientId],
+  )
+  return rows.map((row) => row.client_id)
+}
+
+/**
+ * While the key is disabled, IAM cannot make it active, and the password of its user does not work.
+ * @throws AdminError
+ */
 export async function setAppDisabled(client: ClientBase, clientId: string, disabled: boolean): Promise<void> {
-  const { rowCount } = await client.query('UPDATE apps SET disabled = $2 WHERE client_id = $1', [clientId, disabled])
+  const { rowCount } = await client.query('UPDATE apps SET disabled = $2, locked = $2 WHERE client_id = $1', [
+    clientId, disabled,
+  ])
   if (!rowCount) throw new AdminError(`there is no access key ${clientId}`)
 }
 

@@ -5,7 +5,7 @@
  */
 import { findKmsKey, namesOfKmsKey } from '../../../shared/kms-names.ts'
 import { DAY_MS } from '../../../shared/lifecycle.ts'
-import { accountOf, type ConditionKey, type Principal, type S3Action } from '../../access/index.ts'
+import { accountOf, type ConditionKey, type Principal, type S3Action, userIdOf } from '../../access/index.ts'
 import type { Tags } from '../../objects/contract.ts'
 import type { Authentication } from '../auth/authenticate.ts'
 import { UNSIGNED_PAYLOAD, type Payload } from '../auth/payload.ts'
@@ -78,7 +78,15 @@ const VALUES: Record<ConditionKey, Value> = {
   'aws:PrincipalAccount': ({ principal }) => principal?.account ?? 'anonymous',
   'aws:PrincipalType': ({ principal }) => (principal === null ? 'Anonymous' : principal.role === undefined ? 'User' : 'AssumedRole'),
   'aws:username': ({ request: { authentication: { app } } }) => (app?.roleSession === undefined ? app?.name : undefined),
-  'aws:userid': ({ request: { authentication: { app } } }) => (app?.roleSession === undefined ? (app?.sourceKey ?? app?.clientId ?? 'anonymous') : `${app.userId}:${app.roleSession}`),
+  'aws:userid': ({ request: { authentication: { app } } }) => userIdOf(app),
+  // As on AWS, only temporary credentials have these.
+  'aws:MultiFactorAuthPresent': ({ request: { authentication: { app } } }) =>
+    (app?.sourceKey === undefined ? undefined : String(app.mfaMs !== undefined)),
+  'aws:MultiFactorAuthAge': ({ request: { authentication: { app }, now } }) =>
+    (app?.mfaMs === undefined ? undefined : String(Math.max(0, Math.floor((now() - app.mfaMs) / 1000)))),
+  // Only calls of IAM have these (directory/iam/call.ts).
+  'iam:PermissionsBoundary': () => undefined,
+  'iam:PolicyARN': () => undefined,
   // Only what S3 itself writes has a source (access/deliveries.ts).
   'aws:SourceArn': () => undefined,
   'aws:SourceAccount': () => undefined,

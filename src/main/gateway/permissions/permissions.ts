@@ -136,6 +136,7 @@ export class Permissions {
     return {
       identity: this.#identity?.policy ?? null,
       session: this.#identity?.session ?? null,
+      boundary: this.#identity?.boundary ?? null,
       resource,
       ownAccountOnly: policy?.isPublic === true && publicAccessBlock?.restrictPublicBuckets === true,
     }
