@@ -11,7 +11,7 @@ import { parquetWriteBuffer } from 'hyparquet-writer'
 import type { Browser, Locator, Page } from 'playwright-core'
 import type { clusterStatus } from '../../src/main/console/api/cluster.ts'
 import type { TypeOf } from '../../src/main/console/api/schema.ts'
-import { accessibilityFaults, drop, launch, openConsole, recordVideo, signIn, withoutBrowser } from '../support/browser.ts'
+import { accessibilityFaults, drop, getAs, launch, openConsole, recordVideo, signIn, withoutBrowser } from '../support/browser.ts'
 import { ConsoleClient } from '../support/console-client.ts'
 import { iamClient, type IamClient } from '../support/iam-client.ts'
 import { NodeProcess } from '../support/node-process.ts'
@@ -328,7 +328,7 @@ test('videos and data files have a preview', options, async () => {
   }
   for (const [Key, Body] of Object.entries(files)) await node.s3().send(new PutObjectCommand({ Bucket: 'files', Key, Body }))
   // The browser asks for ranges of a video, and not for the whole file.
-  await Promise.all([page.waitForResponse((answer) => answer.url().endsWith('film.webm') && answer.status() === 206), page.goto('/buckets/files?object=film.webm')])
+  await Promise.all([page.waitForResponse((answer) => answer.url().includes('film.webm?') && answer.status() === 206), page.goto('/buckets/files?object=film.webm')])
   await until('the video is shown', () => page.locator('video').evaluate((video) => (video as unknown as { videoWidth: number }).videoWidth > 0))
   await page.goto('/buckets/files?object=cities.parquet')
   await page.getByRole('rowheader', { name: 'city' }).waitFor()
@@ -373,5 +373,5 @@ test('people change their own password, choose the colors and sign out', options
   await choose(account, 'Sign out')
   await page.getByLabel('Secret key').waitFor()
   assert.deepEqual(await accessibilityFaults(page), [])
-  assert.equal((await page.request.get('/api/v1/session')).status(), 401)
+  assert.equal((await getAs(page, '/api/v1/session')).status(), 401)
 })

@@ -1,9 +1,11 @@
 /**
  * Temporary credentials. Their token holds everything about the session, encrypted with the deployment's keys, so that no table has them.
  * The token does not contain the permissions. Each request looks up the user or role. So a session ends when its user or role is deleted.
+ * It also ends with the secret or password that it came from, through any chain of roles.
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
 import { MAX_SESSION_TOKEN_CHARS } from '../../shared/limits.ts'
+import { markOfSecret } from '../../shared/secret-mark.ts'
 import { KeyringError, type Keyring } from '../secrets/keyring.ts'
 import type { App, Directory, Session, SessionOrigin } from './contract.ts'
 import { makeCredentials, type Credentials } from './credentials.ts'
@@ -12,6 +14,8 @@ export interface SessionClaims extends SessionOrigin {
   endsMs: number
   /** Documents and ARNs that limit it; none: no limits. */
   policies: readonly string[]
+  /** See `Session.binding`. */
+  binding?: string | undefined
 }
 
 interface Sealed extends SessionClaims {
@@ -35,7 +39,7 @@ export function makeSession(keyring: Keyring, claims: SessionClaims, { accessKey
 const COOKIE_KEY = 'COOKIE'
 
 /**
- * Makes the cookie of a session. Whoever has the cookie has the session. A token of STS must not work as a cookie: shared links contain such
+ * Makes the cookie of a session. A token of STS must not work as a cookie: shared links contain such
  * tokens, and the tokens are useless without their secret key. So the access key of a cookie has a prefix, and a token works only with the
  * access key that it was made for.
  */
@@ -54,12 +58,12 @@ export async function sessionOfCookie(directory: Pick<Directory, 'session'>, coo
 }
 
 /** Makes credentials with the permissions of a session, as far as the policies allow. They end with the key, role or user of the session. The session itself must have no policies. */
-export const makePart = (keyring: Keyring, { origin: { sourceKey, roleId, roleSession, passwordMark } }: Pick<Session, 'origin'>, policies: readonly string[], endsMs: number): (Credentials & { token: string }) | null =>
-  makeSession(keyring, { sourceKey, roleId, roleSession, ...(passwordMark === undefined ? {} : { passwordMark }), policies, endsMs })
+export const makePart = (keyring: Keyring, { origin }: Pick<Session, 'origin'>, policies: readonly string[], endsMs: number): (Credentials & { token: string }) | null =>
+  makeSession(keyring, { ...origin, policies, endsMs })
 
 /** @param find finds an app by its access key, or a role or a user by its id, in the cache */
 export function openSessions({ keyring, find }: { keyring: Keyring; find: (key: string) => Promise<App | null> }): Directory['session'] {
-  const known = new Map<string, { claims: Sealed; base: App | null; session: Session | null }>()
+  const known = new Map<string, { claims: Sealed; source: App | null; base: App | null; session: Session | null }>()
 
   const open = (accessKey: string, token: string): Sealed | null => {
     const dot = token.indexOf('.')
@@ -79,21 +83,37 @@ export function openSessions({ keyring, find }: { keyring: Keyring; find: (key: 
       const claims = open(accessKey, token)
       if (claims === null) return null
       if (known.size >= MAX_KNOWN) known.delete(known.keys().next().value!)
-      known.set(name, (entry = { claims, base: null, session: null }))
+      known.set(name, (entry = { claims, source: null, base: null, session: null }))
     }
     const { claims } = entry
     const source = claims.sourceKey === '' ? null : await find(claims.sourceKey)
-    if (claims.sourceKey !== '' && (source === null || source.disabled)) return null
     const base = claims.roleId === '' ? source : await find(claims.roleId)
-    if (base === null || base.passwordMark !== claims.passwordMark) return null
-    if (entry.base !== base || entry.session === null) {
-      entry.base = base
-      entry.session = { origin: claims, endsMs: claims.endsMs, app: { ...sessionApp(base, accessKey, claims), rateLimit: source?.rateLimit } }
+    if (entry.source !== source || entry.base !== base) {
+      const session =
+        base !== null && stillHolds(claims, source, base) ? sessionOf(accessKey, claims, source, base) : null
+      Object.assign(entry, { source, base, session })
     }
     return entry.session
   }
 }
 
-const sessionApp = (base: App, clientId: string, { secretKey, sourceKey, roleSession, policies }: Sealed): App => ({
-  ...base, base, clientId, secrets: [secretKey], sourceKey, ...(roleSession === '' ? {} : { roleSession }), sessionPolicies: policies,
-})
+/** Whether the secret or password that the session came from still works. */
+function stillHolds({ sourceKey, sourceMark, passwordMark }: Sealed, source: App | null, base: App): boolean {
+  if (base.disabled || base.passwordMark !== passwordMark) return false
+  if (sourceKey === '') return true
+  if (source === null || source.disabled) return false
+  // Tokens of earlier versions have no mark.
+  if (sourceMark === undefined) return source.secretDropped !== true
+  return sourceMark === source.passwordMark || source.secrets.some((secret) => markOfSecret(secret) === sourceMark)
+}
+
+function sessionOf(clientId: string, claims: Sealed, source: App | null, base: App): Session {
+  const { secretKey, policies, endsMs, binding, ...origin } = claims
+  const { sourceKey, sourceMark, roleId, roleSession, passwordMark, mfaMs } = origin
+  const app: App = {
+    ...base, base, clientId, secrets: [secretKey], sessionPolicies: policies, rateLimit: source?.rateLimit, mfaMs,
+    ...(passwordMark === undefined ? { sourceKey, sourceMark } : { sourceKey: roleId, sourceMark: passwordMark }),
+    ...(roleSession === '' ? {} : { roleSession }),
+  }
+  return { origin, endsMs, binding, app }
+}

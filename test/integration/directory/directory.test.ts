@@ -144,7 +144,11 @@ describe('the directory', () => {
     assert.deepEqual((await directory.bucket('soon'))?.configuration, { encryption })
     const publicAccessBlock = { blockPublicAcls: true, ignorePublicAcls: true, blockPublicPolicy: true, restrictPublicBuckets: false }
     await directory.configureBucket(bucket.id, 'publicAccessBlock', JSON.stringify(publicAccessBlock))
-    assert.deepEqual(await directory.bucket('soon'), { ...bucket, configuration: { encryption, publicAccessBlock } })
+    const configured = (await directory.bucket('soon'))!
+    const { changedMs, documentBytes } = configured
+    assert.deepEqual(Object.keys(changedMs!), ['encryption', 'publicAccessBlock'])
+    assert.equal(documentBytes, JSON.stringify(encryption).length + JSON.stringify(publicAccessBlock).length)
+    assert.deepEqual(configured, { ...bucket, changedMs, documentBytes, configuration: { encryption, publicAccessBlock } })
     assert.deepEqual(told, Array.from({ length: 3 }, () => ({ kind: 'bucket', key: 'soon' })))
     await assert.rejects(directory.configureBucket(999_999 as BucketId, 'encryption', null), kind('NoSuchBucket'))
     await assert.rejects(directory.createBucket({ name: 'x', tenantId: rig.tenant, region: 'mars' }), kind('InvalidArgument'))

@@ -41,12 +41,12 @@ export const tenantRoutes: Routes = {
   }),
   CreateApp: route({
     at: 'POST /apps', summary: 'Create an app. Its secret is shown only once', ...OPERATORS,
-    body: object({ tenant: name, name, root: optional(flag('The app may manage the users of the tenant.')) }), result: object({ accessKey: text(), secretKey: text() }),
+    body: object({ tenant: name, name, root: optional(flag('The app may do everything in its tenant, and manage its users.')) }), result: object({ accessKey: text(), secretKey: text() }),
     run: ({ directory, body }) => directory.administer(async (client, keyring) =>
       createApp(client, keyring, { tenantId: await tenantId(client, body.tenant), name: requireName(body.name), root: body.root === true })),
   }),
   SetAppDisabled: route({
-    at: 'PUT /apps/{app}/disabled', summary: 'Refuse the requests of an access key, or accept them again', ...OPERATORS, body: object({ disabled: flag() }),
+    at: 'PUT /apps/{app}/disabled', summary: 'Refuse the requests of an access key and the password of its user, or accept them again', ...OPERATORS, body: object({ disabled: flag() }),
     run: ({ directory, path, body }) => directory.administer((client) => setAppDisabled(client, path['app']!, body.disabled)),
   }),
   SetRateLimit: route({
