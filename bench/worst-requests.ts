@@ -1,8 +1,10 @@
 /** Requests that are as costly as their limits allow, for stalls.ts. */
+import { randomUUID } from 'node:crypto'
 import { MAX_XML_BODY_BYTES, MAX_XML_ELEMENTS } from '../src/shared/limits.ts'
 import type { S3OperationName } from '../src/main/gateway/catalogue.ts'
 import { md5, uploadOf } from '../test/e2e/errors/world.ts'
-import { type Tree, X, xmlOf } from '../test/e2e/permissions/documents.ts'
+import { TARGET, type Tree, X, xmlOf } from '../test/e2e/permissions/documents.ts'
+import { addDestination } from '../test/e2e/permissions/scene.ts'
 import { policyOf, type Sent, type Stage, type Statement } from '../test/e2e/permissions/stage.ts'
 import { IamFailure } from '../test/support/iam-client.ts'
 import type { Credentials } from '../test/support/sigv4.ts'
@@ -49,13 +51,25 @@ const iam = (action: string, parameters: () => Record<string, string>): Prepare 
 const members = (name: string, values: readonly string[]): Record<string, string> =>
   Object.fromEntries(values.map((value, i) => [`${name}.member.${i + 1}`, value]))
 
+const simulation = (wanted: string | string[], agents: string[]): Record<string, string> => ({
+  'PolicyInputList.member.1': policyOf({ Effect: 'Allow', Action: '*', Resource: '*', ...onAgent('StringLike', wanted) }),
+  ...members('ActionNames', times(30, (i) => `s3:Get${i}`)),
+  ...members('ResourceArns', times(30, (i) => `arn:aws:s3:::b/${i}`)),
+  'ContextEntries.member.1.ContextKeyName': 'aws:UserAgent',
+  'ContextEntries.member.1.ContextKeyType': 'stringList',
+  ...members('ContextEntries.member.1.ContextKeyValues', agents),
+})
+
 const deleteKeys = { body: xmlOf({ Delete: { Object: times(1000, (i) => ({ Key: longKey(i) })) } }) }
 const cors = xmlOf({ CORSConfiguration: { CORSRule: { AllowedMethod: 'GET', AllowedOrigin: '*', AllowedHeader: [...times(1650, (i) => `a*${i}`), 'a*'] } } })
-const rules = (more: Tree): Tree[] => times(1000, (i) => ({
-  ID: String(i).padStart(255, 'a'), Status: 'Enabled', ...more,
+const rules = (more: (i: number) => Tree): Tree[] => times(1000, (i) => ({
+  ID: String(i).padStart(255, 'a'), Status: 'Enabled', ...more(i),
   Filter: { And: { Prefix: 'a'.repeat(1000), Tag: times(10, (n) => ({ Key: `k${n}`, Value: 'v' })) } },
 }))
-const lifecycle = { body: xmlOf({ LifecycleConfiguration: { Rule: rules({ Expiration: { Days: '9' } }) } }) }
+const lifecycle = { body: xmlOf({ LifecycleConfiguration: { Rule: rules(() => ({ Expiration: { Days: '9' } })) } }) }
+const replication = { body: xmlOf({ ReplicationConfiguration: { Rule: rules((i) => ({
+  Priority: String(i), DeleteMarkerReplication: { Status: 'Disabled' }, Destination: { Bucket: `arn:aws:s3:::${TARGET}` },
+})) } }) }
 /** A document of the greatest length, filled with this text. */
 const filled = (text: string): Sent => ({ body: `<Tagging>${text.repeat((MAX_XML_BODY_BYTES - 20) / text.length)}</Tagging>` })
 
@@ -110,12 +124,17 @@ export const WORST_REQUESTS: Readonly<Record<string, Prepare>> = {
   'header of 30 KB of tags': s3('PutObject', { body: 'x', headers: { 'x-amz-tagging': times(5000, String).join('&') } }),
   'header of 30 KB of grantees': s3('PutObject', { body: 'x', headers: { 'x-amz-grant-read': `a${' '.repeat(15_000)}=${' '.repeat(15_000)}"a"b` } }),
   'form with a long file name and many ${filename}': s3('PostObject', { body: 'x', key: '${filename}'.repeat(700) }),
-  'SimulateCustomPolicy with a slow pattern': iam('SimulateCustomPolicy', () => ({
-    'PolicyInputList.member.1': policyOf({ Effect: 'Allow', Action: '*', Resource: '*', ...onAgent('StringLike', SLOW_PATTERN) }),
-    ...members('ActionNames', times(30, (i) => `s3:Get${i}`)),
-    ...members('ResourceArns', times(30, (i) => `arn:aws:s3:::b/${i}`)),
-    'ContextEntries.member.1.ContextKeyName': 'aws:UserAgent',
-    'ContextEntries.member.1.ContextKeyType': 'string',
-    'ContextEntries.member.1.ContextKeyValues.member.1': LONG_AGENT['user-agent'],
+  'PutBucketReplication, 1000 rules': s3('PutBucketReplication', replication, addDestination),
+  'GetBucketReplication, 1000 rules': s3('GetBucketReplication', {}, async (stage, bucket) => {
+    await addDestination(stage, bucket)
+    await stage.must('PutBucketReplication', bucket, replication)
+  }),
+  'SimulateCustomPolicy, 900 questions, a slow pattern': iam('SimulateCustomPolicy', () => simulation(`*${'a?'.repeat(500)}b*`, ['a'.repeat(2048)])),
+  'SimulateCustomPolicy, 900 questions, 50 values, 900 patterns': iam('SimulateCustomPolicy', () =>
+    simulation(times(900, (i) => `*a${i}*`), times(50, () => 'a'.repeat(40)))),
+  'CreateRole, a trust policy of 120 KB': iam('CreateRole', () => ({
+    RoleName: randomUUID(),
+    AssumeRolePolicyDocument: policyOf({ Effect: 'Allow', Action: 'sts:AssumeRole', Principal: '*', ...onAgent('StringLike', `*${' '.repeat(120_000)}*`) }),
   })),
+  'IAM call with 24,000 parameters': iam('ListUsers', () => Object.fromEntries(times(24_000, (i) => [i.toString(36), '']))),
 }

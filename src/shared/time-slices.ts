@@ -1,15 +1,50 @@
-/** Long work for one request. It lets the other requests of its thread go on in between. */
-import { setImmediate as nextTurn } from 'node:timers/promises'
+/** Long work lets everything else on its thread go on in between: other requests, and gossip. */
+import { setImmediate as turn } from 'node:timers/promises'
 
 const SLICE_MS = 5
 
 export class TimeSlices {
   #beganMs = performance.now()
+  #turn: Promise<void> | null = null
 
-  /** Call this between small steps. It waits for the next turn of the event loop once a slice is used up. */
+  /**
+   * Call it often. It waits for the next turn of the event loop if this one has taken long. Several loops may share
+   * one.
+   */
   async pause(): Promise<void> {
-    if (performance.now() - this.#beganMs < SLICE_MS) return
-    await nextTurn()
-    this.#beganMs = performance.now()
+    while (performance.now() - this.#beganMs >= SLICE_MS) {
+      await (this.#turn ??= turn().then(() => {
+        this.#turn = null
+        this.#beganMs = performance.now()
+      }))
+    }
   }
+}
+
+/** Items between two looks at the clock, which costs about as much as a small item. */
+const AT_ONCE = 32
+
+/** Looks at each item of a list that may be long. */
+export async function eachInSlices<T>(all: readonly T[], look: (one: T) => void): Promise<void> {
+  const slices = new TimeSlices()
+  for (let at = 0; at < all.length; at++) {
+    if (at > 0 && at % AT_ONCE === 0) await slices.pause()
+    look(all[at]!)
+  }
+}
+
+/** Like `Array.filter`, for lists that may be long. */
+export async function filterInSlices<T>(all: readonly T[], test: (one: T) => boolean): Promise<T[]> {
+  const found: T[] = []
+  await eachInSlices(all, (one) => {
+    if (test(one)) found.push(one)
+  })
+  return found
+}
+
+/** Like `Array.map`, for lists that may be long. */
+export async function mapInSlices<T, Result>(all: readonly T[], map: (one: T) => Result): Promise<Result[]> {
+  const results: Result[] = []
+  await eachInSlices(all, (one) => void results.push(map(one)))
+  return results
 }

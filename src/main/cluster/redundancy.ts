@@ -2,7 +2,7 @@
  * Checks now and then which placement groups with data would be in danger if one more drive, node or zone were lost. Each node checks its own
  * share of the groups, and adds what the others have found in theirs (rule `own-share`).
  */
-import { eachInPieces } from '../../shared/breath.ts'
+import { eachInSlices } from '../../shared/time-slices.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import type { NodeId, PgId } from '../../shared/ids.ts'
 import { randomPauseMs } from '../../shared/random-pause.ts'
@@ -103,7 +103,7 @@ export class Redundancy {
     const before = this.#empty
     this.#empty = new Set()
     const endangered: { group: PlacementGroup; risk: Partial<LossRisk> }[] = []
-    await eachInPieces(groups, (group) => {
+    await eachInSlices(groups, (group) => {
       if (before.has(group.id)) return void this.#empty.add(group.id)
       const risk = riskOf(group, places)
       if (risk !== null) endangered.push({ group, risk })

@@ -4,7 +4,7 @@
  * one at a time for each tenant, and kept while they do not change.
  */
 import type { ClientBase } from 'pg'
-import { Breath } from '../../shared/breath.ts'
+import { TimeSlices } from '../../shared/time-slices.ts'
 import type { BucketId } from '../../shared/ids.ts'
 import { KIB, MIB } from '../../shared/limits.ts'
 import { type BucketConfiguration, compileConfiguration, type ConfigurationName } from './bucket-configuration/index.ts'
@@ -83,9 +83,9 @@ export class BucketLoader {
     ))
     if (rows[0] === undefined) return null
     const configuration: BucketConfiguration = {}
-    const breath = new Breath()
+    const slices = new TimeSlices()
     for (const { kind, document } of rows) {
-      await breath.take()
+      await slices.pause()
       if (kind !== null) Object.assign(configuration, compileConfiguration(row.name, { [kind]: document }))
     }
     return this.#keep(rows[0], configuration)

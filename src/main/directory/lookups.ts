@@ -2,7 +2,7 @@
  * Collects lookups of names and runs one query at a time for all of them. So any number of names costs one connection and a few
  * queries a second. A lookup never joins a query that is already running: its answer could be older than the lookup.
  */
-import { Breath } from '../../shared/breath.ts'
+import { TimeSlices } from '../../shared/time-slices.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import { MAX_LOOKUPS_WAITING, MAX_NAMES_PER_LOOKUP } from '../../shared/limits.ts'
 
@@ -27,10 +27,10 @@ export function gatherLookups<V>(find: (names: string[], sinceMs: number) => Pro
       const batch = next.splice(0, MAX_NAMES_PER_LOOKUP)
       try {
         const rows = await find([...new Set(batch.map(({ name }) => name))], batch[0]!.sinceMs)
-        const breath = new Breath()
+        const slices = new TimeSlices()
         for (const { name, resolve, reject } of batch) {
           // Reading a row compiles its policies.
-          await breath.take()
+          await slices.pause()
           try {
             resolve(rows.get(name)?.() ?? null)
           } catch (error) {

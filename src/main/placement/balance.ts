@@ -1,5 +1,5 @@
 /** Chooses the shards that move so that all drives are about equally full. It reads only the groups of the drives that give something away. */
-import { Breath } from '../../shared/breath.ts'
+import { TimeSlices } from '../../shared/time-slices.ts'
 import type { DriveId } from '../../shared/ids.ts'
 import type { PlacementDrive } from './failure-domains.ts'
 import { lossesSurvived, survivesMore } from './losses-survived.ts'
@@ -86,16 +86,16 @@ export async function balancePlan(
   const shards = new Map<Load, Shard[]>()
   /** Members of groups that move, after the moves. */
   const members = new Map<number, readonly string[]>()
-  const breath = new Breath()
+  const slices = new TimeSlices()
   /** Their shards are too large, or no other drive may have them. */
   const stuck = new Set<Load>()
   while (order.apart > EVEN && plan.moves.length < mostMoves) {
-    await breath.take()
+    await slices.pause()
     const from = order.fullest(stuck)
     if (from === null || from.bytes <= from.aim) break
     const left = shards.get(from) ?? (await shardsOn(groups, from.drive.driveId as DriveId))
     shards.set(from, left)
-    const move = await largestMove({ from, shards: left, order, members, known, breath })
+    const move = await largestMove({ from, shards: left, order, members, known, slices })
     if (move === null) {
       stuck.add(from)
       shards.delete(from)
@@ -127,16 +127,16 @@ interface MoveSearch {
   order: Order
   members: ReadonlyMap<number, readonly string[]>
   known: ReadonlyMap<string, PlacementDrive>
-  breath: Breath
+  slices: TimeSlices
 }
 
 /** The largest shard that the fuller drive can give away and another one has room for. The emptiest drive comes first. */
-async function largestMove({ from, shards, order, members, known, breath }: MoveSearch): Promise<{ shard: Shard; to: Load } | null> {
+async function largestMove({ from, shards, order, members, known, slices }: MoveSearch): Promise<{ shard: Shard; to: Load } | null> {
   const surplus = from.bytes - from.aim
   const smallest = shards.at(-1)?.bytes ?? Infinity
   if (smallest > surplus) return null
   for (const to of order.emptiestFirst()) {
-    await breath.take()
+    await slices.pause()
     const room = Math.min(surplus, to.aim - to.bytes)
     if (room < smallest) continue
     const shard = shards.find(({ group, index, bytes }) => bytes <= room && mayMove(group.k, members.get(group.id) ?? group.members, index, to.drive, known))

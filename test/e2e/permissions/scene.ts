@@ -55,7 +55,7 @@ export async function sceneFor(stage: Stage, operation: S3OperationName, plain =
   return { bucket, versions, request }
 }
 
-async function addDestination(stage: Stage, bucket: string): Promise<void> {
+export async function addDestination(stage: Stage, bucket: string): Promise<void> {
   const { node, owner } = stage
   await node.admin('bucket', 'add-destination', bucket, '--to', node.endpoint, '--bucket', TARGET, '--access-key', owner.accessKeyId, '--secret-key', owner.secretAccessKey)
   // A change through the node makes it read the bucket again.

@@ -5,7 +5,7 @@
  * A delivery is no request, so it is never logged itself. That is why a bucket can log into itself, or two into each other.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Breath } from '../../../shared/breath.ts'
+import { TimeSlices } from '../../../shared/time-slices.ts'
 import type { TenantId } from '../../../shared/ids.ts'
 import { DAY_MS } from '../../../shared/lifecycle.ts'
 import { BACKGROUND_END_MS } from '../../../shared/limits.ts'
@@ -39,7 +39,7 @@ export class AccessLog {
   readonly #options: AccessLogOptions
   readonly #timer: NodeJS.Timeout
   readonly #waiting: WaitingLines
-  readonly #breath = new Breath()
+  readonly #slices = new TimeSlices()
   readonly #lanes = new Set<Promise<void>>()
   /** Tenants whose logs have failed in this interval. Each gets one warning. */
   readonly #warned = new Set<TenantId>()
@@ -90,7 +90,7 @@ export class AccessLog {
         this.#waiting.failed(batch)
         this.#warn(batch, error)
       }
-      await this.#breath.take()
+      await this.#slices.pause()
     }
     ended()
   }

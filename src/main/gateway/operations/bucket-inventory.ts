@@ -6,7 +6,7 @@ import { deliveryVerdict, isChosenTarget } from '../../access/index.ts'
 import type { Bucket } from '../../directory/contract.ts'
 import { invalidArgument, malformedXml, notImplemented, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { child, childText, childTexts, parseXml, type XmlElement } from '../xml/reader.ts'
+import { child, childText, childTexts, type XmlElement } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import { decodeToken, encodeToken } from './continuation-token.ts'
 import type { Call, Operation } from './operation.ts'
@@ -21,7 +21,7 @@ export const putBucketInventory: Operation = {
   partly: 'CSV and Parquet, without ORC',
   async run(call) {
     const id = idOf(call)
-    const asked = parseInventory(parseXml(await call.readDocument()))
+    const asked = parseInventory(await call.readXml())
     if (asked.id !== id) throw new S3Error('IdMismatch', 400, 'Document ID does not match the specified configuration ID.')
     const inventory = await withCheckedTarget(call, asked)
     await call.directory.configureBucket(call.bucket.id, 'inventory', (present) => {

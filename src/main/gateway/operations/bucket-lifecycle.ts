@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { MAX_KEPT_VERSIONS, MAX_KEY_BYTES, MAX_LIFECYCLE_RULES, MAX_RULE_ID_CHARS } from '../../../shared/limits.ts'
 import { DAY_MS, type LifecycleFilter, type LifecycleRule } from '../../../shared/lifecycle.ts'
-import { mapInSlices } from '../../../shared/map-in-slices.ts'
+import { mapInSlices } from '../../../shared/time-slices.ts'
 import { isoSeconds } from '../dates.ts'
 import { invalidArgument, invalidRequest, malformedXml, notImplemented, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'

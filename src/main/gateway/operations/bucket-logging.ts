@@ -5,7 +5,7 @@ import { logKey } from '../access-log/access-log.ts'
 import { type Logging, newLogId } from '../access-log/waiting-lines.ts'
 import { invalidArgument, malformedXml, notImplemented, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { child, childText, parseXml, type XmlElement } from '../xml/reader.ts'
+import { child, childText, type XmlElement } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import type { Call, Operation } from './operation.ts'
 
@@ -14,7 +14,7 @@ export const putBucketLogging: Operation = {
   access: 's3:PutBucketLogging',
   partly: 'without TargetGrants',
   async run(call) {
-    const root = parseXml(await call.readDocument())
+    const root = await call.readXml()
     if (root.name !== 'BucketLoggingStatus') throw malformedXml()
     const enabled = child(root, 'LoggingEnabled')
     const logging = enabled === undefined ? null : await withCheckedTarget(call, parseLogging(enabled))

@@ -5,7 +5,7 @@ import { mayNotify } from '../../../shared/notification-target.ts'
 import type { Bucket } from '../../directory/contract.ts'
 import { invalidArgument, malformedXml, notImplemented, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { child, childText, childTexts, parseXml, type XmlElement } from '../xml/reader.ts'
+import { child, childText, childTexts, type XmlElement } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import { originOf } from './event-origin.ts'
 import type { Call, Operation } from './operation.ts'
@@ -28,7 +28,7 @@ export const putBucketNotification: Operation = {
   access: 's3:PutBucketNotification',
   partly: 'only queues, which are the targets of ANVIL_NOTIFY_TARGETS; events of created, removed and expired objects',
   async run(call) {
-    const root = parseXml(await call.readDocument())
+    const root = await call.readXml()
     if (root.name !== 'NotificationConfiguration') throw malformedXml()
     if (root.children.length > MAX_NOTIFICATION_RULES) throw invalidArgument(`There can be at most ${MAX_NOTIFICATION_RULES} configurations`, 'NotificationConfiguration', String(root.children.length))
     const rules = root.children.map((rule) => parseRule(rule, call))

@@ -1,12 +1,12 @@
 /** PutBucketReplication, GetBucketReplication, DeleteBucketReplication. src/main/maintenance/replication does the work. */
 import { randomUUID } from 'node:crypto'
-import { Breath } from '../../../shared/breath.ts'
+import { mapInSlices, TimeSlices } from '../../../shared/time-slices.ts'
 import { MAX_ARN_CHARS, MAX_KEY_BYTES, MAX_REPLICATION_RULES, MAX_RULE_ID_CHARS } from '../../../shared/limits.ts'
 import type { ReplicationRule } from '../../../shared/replication.ts'
 import { accessDenied, invalidArgument, invalidRequest, malformedXml, notImplemented, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import { parseTagSet } from '../request/tags.ts'
-import { child, childText, parseXml, type XmlElement } from '../xml/reader.ts'
+import { child, childText, type XmlElement } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import type { Call, Operation } from './operation.ts'
 
@@ -17,16 +17,11 @@ export const putBucketReplication: Operation = {
   access: 's3:PutReplicationConfiguration',
   partly: 'an operator must add each destination; existing objects, changes of replicas, other owners and replication time control are not supported',
   async run(call) {
-    const root = parseXml(await call.readDocument())
+    const root = await call.readXml()
     if (root.name !== 'ReplicationConfiguration') throw malformedXml()
     const ruleElements = root.children.filter(({ name }) => name === 'Rule')
     if (ruleElements.length === 0 || ruleElements.length > MAX_REPLICATION_RULES) throw malformedXml()
-    const rules: ReplicationRule[] = []
-    const breath = new Breath()
-    for (const rule of ruleElements) {
-      await breath.take()
-      rules.push(parseRule(rule, call))
-    }
+    const rules = await mapInSlices(ruleElements, (rule) => parseRule(rule, call))
     checkUnique(rules)
     await checkReadable(call, rules)
     const { versioning } = await call.store.bucketVersions(call.bucket)
@@ -79,13 +74,13 @@ function checkUnique(rules: readonly ReplicationRule[]): void {
  * @throws S3Error AccessDenied
  */
 async function checkReadable({ bucket, permissions }: Call, rules: readonly ReplicationRule[]): Promise<void> {
-  const breath = new Breath()
+  const slices = new TimeSlices()
   for (const prefix of new Set(rules.filter(({ enabled }) => enabled).map(({ filter }) => filter.prefix ?? ''))) {
     // Only a permission for all keys with this prefix fits a key that nobody can guess.
     const key = `${prefix}${randomUUID()}`
     const mayRead = READS.some((action) => permissions.allows({ action, bucket, key }))
     if (!mayRead || permissions.denies({ action: 's3:GetObject', bucket, key })) throw accessDenied()
-    await breath.take()
+    await slices.pause()
   }
 }
 

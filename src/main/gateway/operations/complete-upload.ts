@@ -1,7 +1,7 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_CompleteMultipartUpload.html */
 import { CHECKSUM_ALGORITHMS, CHECKSUMS } from '../../../shared/checksums.ts'
 import { MAX_PARTS } from '../../../shared/limits.ts'
-import { mapInSlices } from '../../../shared/map-in-slices.ts'
+import { mapInSlices } from '../../../shared/time-slices.ts'
 import type { CompleteUploadRequest, PutObjectResult } from '../../objects/contract.ts'
 import { invalidArgument, invalidRequest, malformedXml } from '../errors.ts'
 import { checkDigestForm, checksumElement, headerChecksum, isBase64Of, parseChecksumType } from '../request/checksum.ts'

@@ -1,8 +1,7 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteObjects.html */
 import type { VersionId } from '../../../shared/ids.ts'
 import { MAX_DELETE_KEYS, MAX_KEY_BYTES } from '../../../shared/limits.ts'
-import { mapInSlices } from '../../../shared/map-in-slices.ts'
-import { TimeSlices } from '../../../shared/time-slices.ts'
+import { mapInSlices, TimeSlices } from '../../../shared/time-slices.ts'
 import { accessDenied, invalidRequest, malformedXml, S3Error, toS3Error } from '../errors.ts'
 import { xmlAnswer } from '../http/answer.ts'
 import type { DeleteOutcome, DeleteRequest } from '../../metadata/contract.ts'

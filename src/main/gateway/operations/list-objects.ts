@@ -1,8 +1,7 @@
 /** ListObjects and ListObjectsV2: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectsV2.html */
 import type { ListEntry, ListPage } from '../../metadata/contract.ts'
 import { MAX_LIST_KEYS } from '../../../shared/limits.ts'
-import { mapInSlices } from '../../../shared/map-in-slices.ts'
-import { TimeSlices } from '../../../shared/time-slices.ts'
+import { eachInSlices, TimeSlices } from '../../../shared/time-slices.ts'
 import { canonicalIdOf } from '../../access/index.ts'
 import { isoSeconds } from '../dates.ts'
 import { invalidArgument } from '../errors.ts'
@@ -116,7 +115,7 @@ async function entriesXml(call: Call, page: ListPage, encode: (text: string) => 
   // One template for each row: with a call for each element, a page took several times as long.
   let contents = ''
   let prefixes = ''
-  await mapInSlices(page.entries, (entry) => {
+  await eachInSlices(page.entries, (entry) => {
     if (entry.kind === 'prefix') prefixes += `<CommonPrefixes><Prefix>${escapeText(encode(entry.prefix))}</Prefix></CommonPrefixes>`
     else {
       const { key, modifiedMs, etag, checksum, size, storageClass } = entry

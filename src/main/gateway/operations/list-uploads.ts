@@ -2,7 +2,7 @@
 import { isId128 } from '../../../shared/ids.ts'
 import { MAX_LIST_KEYS } from '../../../shared/limits.ts'
 import type { UploadRecord } from '../../metadata/contract.ts'
-import { mapInSlices } from '../../../shared/map-in-slices.ts'
+import { mapInSlices } from '../../../shared/time-slices.ts'
 import { isoSeconds } from '../dates.ts'
 import { invalidArgument } from '../errors.ts'
 import { xmlAnswer } from '../http/answer.ts'

@@ -1,7 +1,7 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectVersions.html */
 import type { VersionEntry, VersionPage } from '../../metadata/contract.ts'
 import { MAX_LIST_KEYS } from '../../../shared/limits.ts'
-import { mapInSlices } from '../../../shared/map-in-slices.ts'
+import { mapInSlices } from '../../../shared/time-slices.ts'
 import { isoSeconds } from '../dates.ts'
 import { invalidArgument } from '../errors.ts'
 import { xmlAnswer } from '../http/answer.ts'

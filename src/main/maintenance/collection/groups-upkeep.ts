@@ -6,7 +6,7 @@
  * member that comes and goes costs no group, and its groups are used again when it is back. The halves of a partition
  * that both reach Postgres leave each other's groups alone.
  */
-import { Breath } from '../../../shared/breath.ts'
+import { TimeSlices } from '../../../shared/time-slices.ts'
 import type { PgId } from '../../../shared/ids.ts'
 import type { Journal } from '../../../shared/journal.ts'
 import type { MetadataPart, PlacementGroup } from '../../metadata/contract.ts'
@@ -97,11 +97,11 @@ function unwantedGroups({ metadata, groups }: UpkeepOptions, expected: ExpectedD
   // While no drive takes shards, no better group can be opened.
   if (slots === null) return () => Promise.resolve(false)
   const ifWhole = groups.slotsWith(expected.of(look))
-  const breath = new Breath()
+  const slices = new TimeSlices()
   // Nodes with the same view want the same groups. So the reports of the nodes matter only for groups that this view does not want.
   const reports = remembered(Infinity, () => metadata.nodes.wantedGroups())
   return async (group) => {
-    await breath.take()
+    await slices.pause()
     if (slots.wants(group)) return false
     if (group.members.some((driveId) => look.gone.has(driveId) || look.lost.has(driveId))) return true
     if (ifWhole?.wants(group)) return false

@@ -4,7 +4,7 @@
  *
  * Deletions take the way of a client's, with one more condition: the row must still be the one that was judged.
  */
-import { Breath } from '../../../shared/breath.ts'
+import { TimeSlices } from '../../../shared/time-slices.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import type { BucketId } from '../../../shared/ids.ts'
 import { daysAgoMs, matchesFilter, type LifecycleRule } from '../../../shared/lifecycle.ts'
@@ -95,9 +95,9 @@ export function lifecycle({ metadata, directory, region, dayMs, logger, pageRows
       case 'versions': {
         const found = await metadata.lifecycle.versions(id, expiringVersions(rules, nowMs, ago), place, pageRows)
         const expired: ExpiringVersion[] = []
-        const breath = new Breath()
+        const slices = new TimeSlices()
         for (const version of found.rows) {
-          await breath.take()
+          await slices.pause()
           if (rules.some((rule) => expires(rule, version, ago))) expired.push(version)
         }
         await expire(id, expired, 'versions', progress, signal)

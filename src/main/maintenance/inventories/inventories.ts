@@ -5,7 +5,7 @@
  * Tenants take turns after each data file, so a huge bucket does not hold up the others. A tenant has one inventory under way at a time.
  */
 import { createHash } from 'node:crypto'
-import { eachInPieces } from '../../../shared/breath.ts'
+import { eachInSlices } from '../../../shared/time-slices.ts'
 import type { BucketId, TenantId } from '../../../shared/ids.ts'
 import type { InventoryConfiguration } from '../../../shared/inventory.ts'
 import type { Logger } from '../../../shared/logger.ts'
@@ -102,7 +102,7 @@ export function inventories(options: InventoriesOptions): BackgroundTask {
     const { nowMs, written } = await metadata.inventories.written([bucket.id])
     const names = new Map(written.map(({ id, name }) => [id, name]))
     const due: InventoryConfiguration[] = []
-    await eachInPieces(source?.configuration.inventory ?? [], (inventory) => {
+    await eachInSlices(source?.configuration.inventory ?? [], (inventory) => {
       if (inventory.enabled && names.get(inventory.id) !== nameOf(inventory, nowMs)) due.push(inventory)
     })
     const ready = due.filter(({ id }) => !retryMs.has(`${bucket.id} ${id}`))

@@ -1,7 +1,7 @@
 /** Writes one inventory, a data file at a time. Only the manifest, which comes last, makes it visible. */
 import { createHash, randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Breath } from '../../../shared/breath.ts'
+import { TimeSlices } from '../../../shared/time-slices.ts'
 import { inventoryFolder, type InventoryConfiguration } from '../../../shared/inventory.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import { isChosenTarget, mayDeliver } from '../../access/index.ts'
@@ -153,10 +153,10 @@ type Table = ReturnType<typeof inventoryTable>
 
 /** One value may need a look at a thousand rules, so other work goes on between the rows. */
 async function columnsOf(table: Table, rows: Parameters<Table['valuesOf']>[0]): Promise<ReturnType<Table['valuesOf']>> {
-  const breath = new Breath()
+  const slices = new TimeSlices()
   const pieces: ReturnType<Table['valuesOf']>[] = []
   for (const row of rows) {
-    await breath.take()
+    await slices.pause()
     pieces.push(table.valuesOf([row]))
   }
   return table.columns.map((_, column) => pieces.flatMap((piece) => piece[column]!))

@@ -11,7 +11,7 @@
  * holds is removed by orphans.ts.
  */
 import type { BlobId, BucketId, DriveId, PgId } from '../../../shared/ids.ts'
-import { filterInPieces } from '../../../shared/breath.ts'
+import { filterInSlices } from '../../../shared/time-slices.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import { nativeErrorKind, type Native } from '../../../shared/native.ts'
@@ -107,7 +107,7 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
     }
   }
   const replaceDead = async (first: Situation, closed: readonly PlacementGroup[], database: DatabaseIdentity, progress: Progress, signal: AbortSignal): Promise<boolean> => {
-    const waiting = (await filterInPieces(closed, (group) => group.members.some((driveId) => isDead(driveId, first)))).sort((a, b) => membersToSpare(a, first) - membersToSpare(b, first))
+    const waiting = (await filterInSlices(closed, (group) => group.members.some((driveId) => isDead(driveId, first)))).sort((a, b) => membersToSpare(a, first) - membersToSpare(b, first))
     let moved = false
     let left = 0
     const queue = waiting.values()
@@ -134,7 +134,7 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
   const emptyDrained = async (situation: Situation, closed: readonly PlacementGroup[], database: DatabaseIdentity, progress: Progress, signal: AbortSignal): Promise<boolean> => {
     const endMs = monotonicMs() + planGoodMs()
     let moved = false
-    for (const group of await filterInPieces(closed, ({ members }) => members.some((driveId) => situation.drained.has(driveId)))) {
+    for (const group of await filterInSlices(closed, ({ members }) => members.some((driveId) => situation.drained.has(driveId)))) {
       if (signal.aborted || monotonicMs() > endMs) return moved
       const move = planMove(options, group, situation)
       if (move?.planned !== true || (await emptied.has(group.id))) continue

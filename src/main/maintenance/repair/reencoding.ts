@@ -3,7 +3,7 @@
  * lost members which no other drive can replace (`remedyFor` decides). It writes new shards into an open
  * group, and then changes the group in the blob's row by compare-and-set.
  */
-import { filterInPieces } from '../../../shared/breath.ts'
+import { filterInSlices } from '../../../shared/time-slices.ts'
 import type { BlobId, BucketId, DriveId, NodeId, PgId } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Native } from '../../../shared/native.ts'
@@ -71,7 +71,7 @@ export function reencoding(options: ReencodingOptions): Reencoding {
     const closed = await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'] })
     const before = emptied
     emptied = new Set()
-    const found = await filterInPieces(closed, (group) => {
+    const found = await filterInSlices(closed, (group) => {
       if (before.has(group.id)) emptied.add(group.id)
       else return remedyFor(group, situation).kind === 're-encode' && group.members.filter((driveId) => reachable.has(driveId)).length >= group.k
       return false

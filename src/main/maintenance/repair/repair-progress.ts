@@ -3,7 +3,7 @@
  * what that waits for. Each node measures its own share of the placement groups, and one of them notes the sum (rule `own-share`).
  * repair.ts, moves.ts and reencoding.ts do the work.
  */
-import { eachInPieces } from '../../../shared/breath.ts'
+import { eachInSlices } from '../../../shared/time-slices.ts'
 import type { DriveId, PgId } from '../../../shared/ids.ts'
 import { formatAge, formatBytes } from '../../../shared/amounts.ts'
 import type { Journal } from '../../../shared/journal.ts'
@@ -134,7 +134,7 @@ interface Need {
 async function needs(groups: readonly PlacementGroup[], situation: Situation, noRoom: ReadonlyMap<PgId, DriveId>): Promise<Need[]> {
   const { drained, code } = situation
   const found: Need[] = []
-  await eachInPieces(groups, (group) => {
+  await eachInSlices(groups, (group) => {
     if (group.bytes <= 0) return
     const dead = group.members.filter((driveId) => isDead(driveId, situation)).length
     // Drains have figures of their own.

@@ -3,7 +3,7 @@
  * several keys at once, but the changes of each key one after the other. Changes that fail stay in the queue.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Breath } from '../../../shared/breath.ts'
+import { TimeSlices } from '../../../shared/time-slices.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import type { BucketId } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
@@ -97,12 +97,12 @@ export class ReplicationQueue {
     let waiting: [string, ObjectEvent[]][] = []
     let bucket: Bucket | null = null
     // Changes that fit no rule are done without any wait, and each is compared with up to a thousand rules.
-    const breath = new Breath()
+    const slices = new TimeSlices()
 
     const send = async (from: Bucket, key: string, changes: ObjectEvent[]): Promise<void> => {
       try {
         for (const event of changes) {
-          await breath.take()
+          await slices.pause()
           if (signal.aborted) return
           const outcome = await this.#send(from, event, progress, signal)
           this.#sent.push({ event, outcome })
