@@ -1,6 +1,7 @@
 /** A whole run: a cluster, a load, faults from the seed, and at the end the account of all that was acknowledged. */
 import { CreateBucketCommand } from '@aws-sdk/client-s3'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { HistoryLoad, SHORT_DAYS } from '../histories/load.ts'
 import { TestCluster } from '../support/cluster.ts'
 import { HOST_A } from '../hosts/network.ts'
 import { startPostgres } from '../support/postgres.ts'
@@ -59,19 +60,22 @@ export async function runCampaign(options: CampaignOptions): Promise<number> {
   const timers: NodeJS.Timeout[] = []
   try {
     await cluster.first.s3().send(new CreateBucketCommand({ Bucket: BUCKET }))
+    const histories = historyLoad(stage, seed)
+    await histories.start()
     const load = new Workload({ store, random: new Random(seed * 7919 + 1), perSecond: options.perSecond, targets: () => stage.targets })
     timers.push(setInterval(() => void stage.hurry(), HURRY_MS), setInterval(() => store.checkHistories(beganMs), CHECK_MS))
     const losers = await playFaults(options, stage, beganMs)
     console.log(`${at(beganMs)} the faults are over; the load goes on for a while`)
     await sleep(30_000)
-    await load.stop()
-    await checkEnding(stage, store)
+    await Promise.all([load.stop(), histories.stop()])
+    await checkEnding(stage, store, histories)
     store.checkHistories(beganMs)
     const errors = readLogs(cluster.nodes, findings)
     const failed = weather.outcomes.filter(isFailure).length
     console.log([
       '', `seed ${seed}, ${options.minutes} minutes, ${options.nodes} nodes${network === null ? ' on loopback' : ''}`,
       `${weather.outcomes.length} requests, ${failed} of them refused or unanswered; ${load.skipped} not begun; ${store.values.count} values of ${store.histories.size} keys`,
+      `${histories.rounds.length} histories of every operation were right`,
       ...Object.entries(store.counts).toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([what, count]) => `  ${count} × ${what}`),
       `resident at most, MiB: ${memory.stop()}`,
       ...(errors.length > 0 ? ['errors in the logs:', ...errors.map((line) => `  ${line}`)] : []),
@@ -89,6 +93,19 @@ export async function runCampaign(options: CampaignOptions): Promise<number> {
   }
 }
 
+/** Every operation that changes an object, beside the steady load. The model judges its answers. */
+function historyLoad(stage: Stage, seed: number): HistoryLoad {
+  const random = new Random(seed * 7919 + 2)
+  return new HistoryLoad({
+    seed, lanes: 2, pauseMs: 2000,
+    found: (violation) => stage.findings.add('a history that the model does not allow', violation),
+    async send(what, call) {
+      while (stage.targets.length === 0) await sleep(200)
+      return stage.store.ask(random.pick(stage.targets), `model ${what}`, call, 'any refusal')
+    },
+  })
+}
+
 async function startCluster({ nodes, network }: CampaignOptions): Promise<Pick<Stage, 'cluster' | 'globalDatabase' | 'smallDrive'>> {
   // of its own: what happens to the one server is nothing to the other
   const globalDatabase = await startPostgres()
@@ -97,7 +114,7 @@ async function startCluster({ nodes, network }: CampaignOptions): Promise<Pick<S
   try {
     await globalDatabase.database('anvil_global')
     cluster = await TestCluster.created({
-      nodes, nextHost: network?.places(), env: PACES, envOf: (index) => (index === 1 ? { ANVIL_GATEWAY_THREADS: '1' } : undefined),
+      nodes, nextHost: network?.places(), env: { ...PACES, ...SHORT_DAYS }, envOf: (index) => (index === 1 ? { ANVIL_GATEWAY_THREADS: '1' } : undefined),
       globalDatabaseUrl: globalDatabase.url.replace('/postgres?', '/anvil_global?'), failoverHost: network === null ? '127.0.0.1' : HOST_A,
     })
     await cluster.prepare(['--init-cluster'])

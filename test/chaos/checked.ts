@@ -12,6 +12,9 @@ export const BUCKET = 'chaos'
 /** Answers of a cluster that cannot do it now. */
 const BUSY_CODES = new Set(['SlowDown', 'ServiceUnavailable'])
 
+/** Statuses with their codes, such as `404 NoSuchKey`. */
+type Expected = readonly string[] | 'any refusal'
+
 export class CheckedStore {
   readonly values = new Values()
   readonly histories = new Map<string, KeyHistory>()
@@ -33,7 +36,7 @@ export class CheckedStore {
   }
 
   /** A request whose answer may be success, one of `expected`, or that the cluster cannot do it now. */
-  async ask(node: number, what: string, call: Call, expected: readonly string[] = []): Promise<Answer> {
+  async ask(node: number, what: string, call: Call, expected: Expected = []): Promise<Answer> {
     const answer = await ask(this.#nodes[node]!, call)
     this.#weather.note(node, what, answer)
     this.#judge(node, what, call, answer, expected)
@@ -100,14 +103,14 @@ export class CheckedStore {
     }
   }
 
-  #judge(node: number, what: string, call: Call, answer: Answer, expected: readonly string[]): void {
+  #judge(node: number, what: string, call: Call, answer: Answer, expected: Expected): void {
     const { status, code, failure } = answer
     this.count(`${what} ${status === 0 ? 'unanswered' : status}`)
     const told = `${call.method} ${call.path}${call.query === undefined ? '' : ` ${JSON.stringify(call.query)}`} through node ${node}: ${status} ${code} ${failure} after ${Math.round(answer.endedMs - answer.beganMs)} ms, request ${String(answer.headers['x-amz-request-id'])}`
     const refused = status === 0 || (status === 503 && (BUSY_CODES.has(code) || call.method === 'HEAD'))
     if (refused || !(answer.whole || status >= 300)) {
       if (this.#weather.calmSince(answer.beganMs)) this.#findings.add('refused in calm weather', `${told} ${answer.body.toString().slice(0, 300)}`)
-    } else if (status >= 300 && !expected.includes(`${status} ${code}`)) {
+    } else if (status >= 300 && !(expected === 'any refusal' ? status < 500 : expected.includes(`${status} ${code}`))) {
       this.#findings.add(`answer ${status} ${code}`, `${told} ${answer.body.toString().slice(0, 300)}`)
     }
   }

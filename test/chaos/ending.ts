@@ -2,6 +2,7 @@
 import { until } from '../support/until.ts'
 import { checkReferences, damagedShards, drivesOf, foundShards, type Sql, wantedShards } from '../e2e/accounting.ts'
 import { status } from '../e2e/status.ts'
+import type { HistoryLoad } from '../histories/load.ts'
 import { BUCKET, type CheckedStore } from './checked.ts'
 import { list } from './listing.ts'
 import type { Stage } from './stage.ts'
@@ -13,7 +14,7 @@ const SHOWN = 5
 const EMPTY_GROUP_MS = 900_000
 const MAX_BATCH_ROWS = 20_000
 
-export async function checkEnding(stage: Stage, store: CheckedStore): Promise<void> {
+export async function checkEnding(stage: Stage, store: CheckedStore, histories: HistoryLoad): Promise<void> {
   const { findings } = stage
   const step = async (what: string, work: () => Promise<string | void>): Promise<void> => {
     const began = performance.now()
@@ -31,6 +32,7 @@ export async function checkEnding(stage: Stage, store: CheckedStore): Promise<vo
   await step('every listing tells the same', async () => {
     for (const node of stage.all) for (const prefix of ['hot/', 'once/']) await list(store, node, prefix, 1000)
   })
+  await step('every history still ends as it did', () => histories.readAgain())
   await step('references are counted right', () => checkReferences(sql))
   await step('garbage and orphans are gone', () => untilClean(stage, sql))
   await step('rows are bounded', async () => {

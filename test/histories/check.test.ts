@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { violationOf } from './check.ts'
+import { type Content, digestOf } from './content.ts'
+import type { State } from './model.ts'
+import { type Entry, EXPIRING, type Operation, type Told } from './operations.ts'
+
+const [A, B]: [Content, Content] = [[[1, 0, 8]], [[2, 0, 8]]]
+const DONE = { code: '' }
+const ABSENT = { code: 'NoSuchKey' }
+
+type Line = [beganMs: number, endedMs: number, operation: Operation, told: Told | null]
+
+const put = (content: Content, tags = '', key = 'a'): Operation => ({ kind: 'put', key, content, label: '', tags, condition: {}, encrypted: false })
+const copy = (from: string, key: string): Operation => ({ kind: 'copy', key, source: { key: from }, label: '', condition: {}, encrypted: false })
+const get = (key = 'a'): Operation => ({ kind: 'get', key })
+const has = (...contents: Content[]): Told => ({ code: '', digest: digestOf(contents.flat()) })
+
+function allows(lines: Line[], { versioning = 'Off', dayMs = null }: { versioning?: State['versioning']; dayMs?: number | null } = {}): boolean {
+  const entries = lines.map(([beganMs, endedMs, operation, told], i): Entry => ({ client: String(i), operation, told, beganMs, endedMs }))
+  return violationOf({ initial: { versioning, switches: false, keys: {}, held: {} }, entries, dayMs }) === null
+}
+
+test('writes at the same time may come in either order, but a read never goes back', () => {
+  const writes: Line[] = [[0, 5, put(A), DONE], [1, 4, put(B), DONE]]
+  assert.ok(allows([...writes, [6, 7, get(), has(A)]]) && allows([...writes, [6, 7, get(), has(B)]]))
+  assert.ok(!allows([...writes, [6, 7, get(), has(A)], [8, 9, get(), has(B)]]))
+  assert.ok(!allows([...writes, [6, 7, get(), ABSENT]]))
+})
+
+test('a write without an answer takes place once, at any later time, or never', () => {
+  const lost: Line[] = [[0, 1, put(A), DONE], [2, Infinity, put(B), null]]
+  assert.ok(allows([...lost, [3, 4, get(), has(A)]]))
+  assert.ok(allows([...lost, [3, 4, get(), has(A)], [5, 6, get(), has(B)]]))
+  assert.ok(!allows([...lost, [3, 4, get(), has(B)], [5, 6, get(), has(A)]]))
+})
+
+test('a copy may write what its source no longer has, but not onto the source itself', () => {
+  const appended: Line[] = [[0, 1, put(A), DONE], [3, 4, { kind: 'append', key: 'a', content: B, offset: 8 }, DONE]]
+  assert.ok(allows([...appended, [2, 9, copy('a', 'b'), DONE], [5, 6, get('b'), ABSENT], [10, 11, get('b'), has(A)]]))
+  assert.ok(allows([...appended, [2, 9, copy('a', 'a'), DONE], [10, 11, get(), has(A, B)]]))
+  assert.ok(!allows([...appended, [2, 9, copy('a', 'a'), DONE], [10, 11, get(), has(A)]]))
+})
+
+test('a rename happens at one moment', () => {
+  const renamed: Line[] = [[0, 1, put(A), DONE], [2, 9, { kind: 'rename', key: 'b', from: 'a', condition: {} }, DONE]]
+  assert.ok(allows([...renamed, [3, 4, get('a'), has(A)], [5, 6, get('b'), has(A)]]))
+  assert.ok(!allows([...renamed, [3, 4, get('a'), ABSENT], [5, 6, get('b'), ABSENT]]))
+})
+
+test('a version under a legal hold stays', () => {
+  const held: Line[] = [[0, 1, put(A), { code: '', versionId: 'v' }], [2, 3, { kind: 'hold', key: 'a', hold: true }, DONE]]
+  const removal: Operation = { kind: 'delete', key: 'a', versionId: 'v', condition: {}, bypass: true }
+  assert.ok(allows([...held, [4, 5, removal, { code: 'AccessDenied' }]], { versioning: 'Enabled' }))
+  assert.ok(!allows([...held, [4, 5, removal, DONE]], { versioning: 'Enabled' }))
+})
+
+test('only an object with the tag expires, and not before its day is over', () => {
+  const isGone = (tags: string, atMs: number): boolean => allows([[0, 1, put(A, tags), DONE], [atMs, atMs + 1, get(), ABSENT]], { dayMs: 100 })
+  assert.deepEqual([isGone(EXPIRING, 200), isGone(EXPIRING, 50), isGone('', 200)], [true, false, false])
+})
