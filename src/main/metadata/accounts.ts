@@ -22,7 +22,8 @@ export async function bucketAccounts(pool: Pool, bucketId: BucketId, repairs: bo
   try {
     await session.query('BEGIN ISOLATION LEVEL REPEATABLE READ')
     const usage = await wrongUsage(session, bucketId, repairs)
-    const findings = [...usage.findings, ...(await wrongReferences(session, bucketId)), ...(await wrongManifests(session, bucketId)), ...(await unknownGroups(session, bucketId))]
+    const { findings } = usage
+    for (const find of [wrongReferences, wrongManifests, wrongParts, unknownGroups]) findings.push(...(await find(session, bucketId)))
     await session.query('COMMIT')
     return { rows: usage.rows, findings }
   } catch (error) {
@@ -75,6 +76,26 @@ async function wrongManifests(session: Session, bucketId: BucketId): Promise<Fin
   )
   return rows.map(([uploadId, refs, held]) => ({
     kind: 'wrong-references', name: uploadId, bucketId, blobId: uploadId, text: `the list of parts ${uploadId} counts ${refs} references and has ${held}`,
+  }))
+}
+
+/** Objects whose parts overlap, leave a gap, or do not have the size of the object together. A read of those may return wrong bytes. */
+async function wrongParts(session: Session, bucketId: BucketId): Promise<Finding[]> {
+  const rows = await session.query<[BlobId, number, number, number | null]>(
+    `WITH placed AS (
+       SELECT upload_id, size, start, coalesce(sum(size) OVER earlier, 0) AS expected FROM parts WHERE bucket_id = $1 AND start IS NOT NULL
+       WINDOW earlier AS (PARTITION BY upload_id ORDER BY part_number ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING)
+     ), summed AS (
+       SELECT upload_id, sum(size) AS size, min(least(start, expected)) FILTER (WHERE start <> expected) AS wrong_from FROM placed GROUP BY 1
+     )
+     SELECT DISTINCT ON (o.content_id) o.content_id, o.size, coalesce(p.size, 0)::int8, p.wrong_from::int8
+     FROM ${HELD} AS o LEFT JOIN summed AS p ON p.upload_id = o.content_id
+     WHERE o.body = ${BODY_PARTS} AND (p.size IS DISTINCT FROM o.size OR p.wrong_from IS NOT NULL) ORDER BY 1 LIMIT ${FINDINGS}`,
+    [bucketId],
+  )
+  return rows.map(([uploadId, size, partsSize, wrongFrom]) => ({
+    kind: 'wrong-parts', name: uploadId, bucketId, blobId: uploadId,
+    text: `has ${size} bytes, and its parts have ${partsSize}${wrongFrom === null ? '' : `; they overlap or leave a gap from byte ${wrongFrom} on`}. Upload it again`,
   }))
 }
 

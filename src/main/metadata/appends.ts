@@ -51,7 +51,7 @@ export class Appends {
       // The new part is encrypted with the key that the object had when the upload began.
       if (JSON.stringify(encryption) !== JSON.stringify(request.encryption)) throw new AnvilError('ConditionalRequestConflict', 'the object was replaced during the append')
       if (size + part.size > MAX_OBJECT_BYTES) throw new AnvilError('EntityTooLarge', 'the object would be too large', { details: { max: MAX_OBJECT_BYTES } })
-      const uploadId = body === BODY_PARTS ? await ownManifest(session, bucketId, contentId) : await firstManifest(session, bucketId, key, checksumOf(checksum))
+      const uploadId = body === BODY_PARTS ? await ownManifest(session, bucketId, contentId, size) : await firstManifest(session, bucketId, key, checksumOf(checksum))
       const [last] = await session.query<[number]>('SELECT part_number FROM parts WHERE bucket_id = $1 AND upload_id = $2 ORDER BY part_number DESC LIMIT 1', [bucketId, uploadId], 'last-part')
       const partNumber = last![0] + 1
       if (partNumber > MAX_PARTS) throw new AnvilError('TooManyParts', `An object has at most ${MAX_PARTS} parts. A copy of the object has one.`)
@@ -93,9 +93,11 @@ async function firstManifest(session: Session, bucketId: BucketId, key: string, 
 }
 
 /** The manifest itself, or a copy of it if other objects use it. */
-async function ownManifest(session: Session, bucketId: BucketId, shared: UploadId): Promise<UploadId> {
-  const [manifest] = await session.query<[number]>('SELECT refs FROM manifests WHERE bucket_id = $1 AND upload_id = $2 FOR UPDATE', [bucketId, shared], 'lock-manifest')
-  if (manifest?.[0] === 1) return shared
+async function ownManifest(session: Session, bucketId: BucketId, shared: UploadId, size: number): Promise<UploadId> {
+  const [manifest] = await session.query<[number, number]>('SELECT refs, size FROM manifests WHERE bucket_id = $1 AND upload_id = $2 FOR UPDATE', [bucketId, shared], 'lock-manifest')
+  // A further part would overlap another one, and its bytes could never be read.
+  if (manifest?.[1] !== size) throw new AnvilError('Internal', `the parts of the object do not have its size of ${size} bytes; \`anvil admin fsck\` lists such objects`)
+  if (manifest[0] === 1) return shared
   const uploadId = newUploadId()
   await session.query(
     `INSERT INTO manifests (bucket_id, upload_id, size, part_count, refs) SELECT bucket_id, $3, size, part_count, 1 FROM manifests WHERE bucket_id = $1 AND upload_id = $2`,

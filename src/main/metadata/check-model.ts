@@ -45,6 +45,8 @@ export type FindingKind =
   | 'unknown-group' | 'lost-drive' | 'absent-drive'
   /** Accounts that do not add up: objects and bytes of a bucket, references of blobs and of lists of parts. */
   | 'wrong-usage' | 'wrong-references'
+  /** An object whose parts overlap, leave a gap, or do not add up to its size. */
+  | 'wrong-parts'
 
 export interface Finding {
   kind: FindingKind

@@ -17,7 +17,7 @@ import type {
   AppendOutcome, AppendRequest, BlobLayout, BlobRow, BucketUsage, BucketVersions, CompleteOutcome, CompleteRequest, DatabaseIdentity, DefaultRetention, DeleteCondition, DeleteMarker,
   DeleteOutcome, DeleteRequest, DriveRecord, ExpiringObject, ExpiringVersion, Garbage, InventoryPlace, InventoryRow, LifecyclePass, ListPage, ListRequest, MissingShard, NodeRecord,
   NodeRegistration, NodeReport, ObjectHead, ObjectPart, ObjectRecord, OldRows, Page, PartRecord, PgState, PlacementGroup, PutOutcome, RenameRequest, RepairEntry,
-  Retention, UploadRecord, VersionListRequest, VersionName, VersionPage, VersionToRemove, WriteCondition,
+  Retention, SelfCopyRequest, UploadRecord, VersionListRequest, VersionName, VersionPage, VersionToRemove, WriteCondition,
 } from './model.ts'
 
 export type * from './bucket-move-model.ts'
@@ -54,6 +54,11 @@ export interface ObjectTable {
    * is that of the source as read. Returns null when the source's blob lost its last reference meanwhile: read again.
    */
   putReference(record: ObjectRecord, condition: WriteCondition, origin?: EventOrigin): Promise<PutOutcome | null>
+  /**
+   * The same for the current object of the key itself. Its row is locked while it is copied, so no other write is lost.
+   * Returns null if there is no such object, or `copyOf` has returned null.
+   */
+  copyOntoItself(request: SelfCopyRequest): Promise<(PutOutcome & { copy: ObjectRecord }) | null>
   /**
    * Deletes the key; resolves when committed. `existed` false if there was nothing (no error, as S3). In buckets with versions, this
    * makes a delete marker. With `version`, that version is removed. @throws AnvilError ObjectLocked, PreconditionFailed,

@@ -1,16 +1,18 @@
 /** Copies within a bucket that add a reference instead of bytes (rule `live-references`). */
-import { assert } from '../../shared/errors.ts'
 import type { BlobId, PgId } from '../../shared/ids.ts'
 import { lockBucket } from './buckets.ts'
-import type { EventOrigin, ObjectRecord, PutOutcome, WriteCondition } from './contract.ts'
+import type { EventOrigin, ObjectRecord, PutOutcome, SelfCopyRequest, WriteCondition } from './contract.ts'
 import { noteOrigin } from './events.ts'
+import { isStorable } from './keys.ts'
 import { writeLiveObject } from './live-object.ts'
+import { objectOf, WHOLE } from './object-row.ts'
 import { checkRecord, type Objects } from './objects.ts'
 import { refuseCondemned } from './placement-groups.ts'
 import { BODY_BLOB, BODY_PARTS } from './records.ts'
 import { DROP_LISTED_REFERENCES } from './references.ts'
 import type { Session } from './session.ts'
 import { RolledBack, type Transactions } from './transaction.ts'
+import { LOCK_KEY } from './version-programs.ts'
 
 export class Copies {
   readonly #transactions: Transactions
@@ -27,22 +29,42 @@ export class Copies {
     checkRecord(record)
     return this.#transactions.run(async (session) => {
       const { hasVersions } = await lockBucket(session, record.bucketId)
-      await noteOrigin(session, record.bucketId, [record.key], origin)
-      // Keys are locked before blobs everywhere, so that no two writers wait for each other.
-      const { modifiedMs, versionId, replaced } = await writeLiveObject(session, record, condition, 'copy', hasVersions)
-      const content = record.body.kind === 'parts' ? record.body.uploadId : (assert(record.body.kind === 'blob', 'inline is done above'), record.body.blob.blobId)
-      if (replaced?.contentId === content) {
-        // The key held this content already, and has its reference.
-        return { modifiedMs, versionId }
-      }
-      const added = record.body.kind === 'parts' ? await addToManifest(session, record, content, replaced) : await addToBlob(session, record, content, replaced)
-      if (!added) throw new RolledBack(null)
-      if (replaced !== null) {
-        await session.query(DROP_LISTED_REFERENCES, [[record.bucketId], [replaced.contentId], [replaced.body]], 'drop-references')
-      }
-      return { modifiedMs, versionId }
+      return writeCopy(session, record, { condition, origin, hasVersions })
     })
   }
+
+  async copyOntoItself(request: SelfCopyRequest): Promise<(PutOutcome & { copy: ObjectRecord }) | null> {
+    const { bucketId, key, condition, origin, copyOf } = request
+    if (!isStorable(key)) return null
+    return this.#transactions.run(async (session) => {
+      const { hasVersions } = await lockBucket(session, bucketId)
+      if (hasVersions) await session.query(LOCK_KEY, [bucketId, key], 'lock-versions')
+      const [row] = await session.rows(
+        `SELECT ${WHOLE.columns} FROM objects WHERE bucket_id = $1 AND key = $2 FOR UPDATE`, [bucketId, key], 'lock-copied', WHOLE.read,
+      )
+      const copy = row === undefined ? null : copyOf(objectOf(bucketId, row))
+      if (copy === null) throw new RolledBack(null)
+      checkRecord(copy)
+      return { ...await writeCopy(session, copy, { condition, origin, hasVersions }), copy }
+    })
+  }
+}
+
+/** @throws RolledBack with null if the bytes of the source are gone, or its list of parts has grown */
+async function writeCopy(
+  session: Session, record: ObjectRecord,
+  { condition, origin, hasVersions }: { condition: WriteCondition; origin?: EventOrigin; hasVersions: boolean },
+): Promise<PutOutcome> {
+  const { bucketId, key, body } = record
+  await noteOrigin(session, bucketId, [key], origin)
+  // Keys are locked before blobs everywhere, so that no two writers wait for each other.
+  const { modifiedMs, versionId, replaced } = await writeLiveObject(session, record, condition, 'copy', hasVersions)
+  // Also if the key held this content before: an append may have made its list of parts longer since the source was read.
+  const added = body.kind === 'inline' ||
+    (await (body.kind === 'parts' ? addToManifest(session, record, body.uploadId, replaced) : addToBlob(session, record, body.blob.blobId, replaced)))
+  if (!added) throw new RolledBack(null)
+  if (replaced !== null) await session.query(DROP_LISTED_REFERENCES, [[bucketId], [replaced.contentId], [replaced.body]], 'drop-references')
+  return { modifiedMs, versionId }
 }
 
 /** False when the blob has no reference left. */

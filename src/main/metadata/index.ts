@@ -277,6 +277,7 @@ export function objectMetadata(options: MetadataOptions): ObjectMetadata & { con
       put: (record, condition, missing, event, origin) => objects.put(record, condition, missing, event, origin),
       replicate: (name, record, missing, origin) => objects.replicate(name, record, missing, origin),
       putReference: (record, condition, origin) => copies.putReference(record, condition, origin),
+      copyOntoItself: (request) => copies.copyOntoItself(request),
       delete: (bucketId, key, condition, version, origin) => objects.delete(bucketId, key, condition, version, origin),
       deleteMany: (bucketId, keys, origin) => objects.deleteMany(bucketId, keys, origin),
       rename: (request) => renames.rename(request),

@@ -109,6 +109,15 @@ export interface WriteCondition {
   ifMatch?: string
 }
 
+export interface SelfCopyRequest {
+  bucketId: BucketId
+  key: string
+  condition: WriteCondition
+  origin?: EventOrigin
+  /** The new record, with the body of the old one. null: the bytes must be copied. It may be called several times, and may throw an AnvilError. */
+  copyOf(source: ObjectRecord): ObjectRecord | null
+}
+
 /** A shard that its member did not make durable (rule `write-quorum`): goes to the repair queue in the object's transaction. */
 export interface MissingShard {
   blobId: BlobId

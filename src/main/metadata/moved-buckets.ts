@@ -17,7 +17,7 @@ import { bucketMoved } from './session.ts'
 const REQUESTS = {
   // A write that succeeds needs no check of the list: it has held the lock of the bucket, so the database had the bucket.
   writes: {
-    objects: ['put', 'replicate', 'putReference', 'delete', 'rename', 'append'],
+    objects: ['put', 'replicate', 'putReference', 'copyOntoItself', 'delete', 'rename', 'append'],
     versions: ['setTags', 'setAcl', 'setReplication', 'setRetention', 'setLegalHold'],
     uploads: ['create', 'putPart', 'complete', 'abort'],
     buckets: ['setVersioning', 'setObjectLock', 'beginDelete'],

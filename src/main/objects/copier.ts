@@ -9,7 +9,7 @@ import type { Encryption, ObjectMetadata, ObjectRecord, PutOutcome } from '../me
 import { DEFAULT_CHECKSUM } from './assemble.ts'
 import { BlobRangeSource, BufferSource, type PartsSource } from './body-source.ts'
 import { fullObject, openBody, unspecifiedBody, type BodyWriter, type BodyWriterOptions } from './body-writer.ts'
-import { checkCopyConditions } from './conditions.ts'
+import { checkCopyConditions, preconditionFailed } from './conditions.ts'
 import type {
   CopyObjectRequest, CopyResult, CopySource, ObjectAttributes, ReadRange, RequestedEncryption, UploadPartCopyRequest, UploadPartResult, VersionLock,
 } from './contract.ts'
@@ -66,29 +66,55 @@ export class ObjectCopier {
 
   async #copyObject(request: CopyObjectRequest, running: RunningRead): Promise<CopyResult> {
     const lock = await lockOf(this.#options.metadata, request.bucket.id, request)
+    const replaced = isOntoItself(request) ? await this.#replaceInPlace(request, lock) : null
+    if (replaced !== null) return replaced
     for (let attempt = 1; ; attempt++) {
       const { record, dataKey } = await this.#source(request.source)
-      if (record.size > MAX_BLOB_BYTES) {
-        throw new AnvilError('InvalidRequest', `The specified copy source is larger than the maximum allowable size for a copy source: ${MAX_BLOB_BYTES}`)
-      }
-      refuseIdle(request, record)
-      if (!this.#canShare(request, record)) {
-        try {
-          return await this.#copyBytes(request, record, dataKey, running, lock)
-        } catch (error) {
-          if (attempt < MAX_ATTEMPTS && AnvilError.is(error, 'ShardsUnavailable')) continue // re-encoded on the way
-          throw error
-        }
-      }
-      const copy = copiedRecord(request, record, lock)
-      const outcome = record.body.kind === 'inline'
-        ? await this.#options.metadata.objects.put(copy, request.condition, [], 'copy', request.origin)
-        : await this.#options.metadata.objects.putReference(copy, request.condition, request.origin)
-      if (outcome !== null) {
-        return resultOf(copy, outcome, record.versionId)
-      }
+      checkCopyable(request, record)
+      const result = await this.#copyRecord(request, record, dataKey, running, lock).catch((error: unknown) => {
+        if (attempt < MAX_ATTEMPTS && AnvilError.is(error, 'ShardsUnavailable')) return null // re-encoded on the way
+        throw error
+      })
+      if (result !== null) return result
       if (attempt === MAX_ATTEMPTS) throw new AnvilError('ConditionalRequestConflict', 'The source changed while it was copied')
     }
+  }
+
+  /** A copy onto itself that keeps the bytes. null if they must be copied, or there is no object. */
+  async #replaceInPlace(request: CopyObjectRequest, lock: VersionLock): Promise<CopyResult | null> {
+    const { source, bucket, key, condition, origin } = request
+    if (bucket.configuration.import !== undefined) await this.#options.bringSource?.(source)
+    let sourceVersionId: VersionId | null = null
+    const outcome = await this.#options.metadata.objects.copyOntoItself({
+      bucketId: bucket.id, key, condition, origin,
+      copyOf: (record) => {
+        this.#open(source, record)
+        checkCopyable(request, record)
+        sourceVersionId = record.versionId
+        return this.#canShare(request, record) ? copiedRecord(request, record, lock) : null
+      },
+    })
+    return outcome === null ? null : resultOf(outcome.copy, outcome, sourceVersionId)
+  }
+
+  /** null if the source has changed meanwhile, so that it must be read again. */
+  async #copyRecord(asked: CopyObjectRequest, record: ObjectRecord, dataKey: Buffer, running: RunningRead, lock: VersionLock): Promise<CopyResult | null> {
+    if (!isOntoItself(asked)) return this.#writeCopy(asked, record, dataKey, running, lock)
+    // The old bytes must not replace what somebody has written or appended while they were copied.
+    const { ifMatch = '*', ifNoneMatch } = asked.condition
+    if (ifNoneMatch !== undefined) throw preconditionFailed('If-None-Match')
+    if (ifMatch !== '*' && ifMatch !== record.etag) throw preconditionFailed('If-Match')
+    return this.#writeCopy({ ...asked, condition: { ifMatch: record.etag } }, record, dataKey, running, lock).catch((error: unknown) => {
+      if (AnvilError.is(error, 'PreconditionFailed')) return null
+      throw error
+    })
+  }
+
+  async #writeCopy(request: CopyObjectRequest, record: ObjectRecord, dataKey: Buffer, running: RunningRead, lock: VersionLock): Promise<CopyResult | null> {
+    if (!this.#canShare(request, record)) return this.#copyBytes(request, record, dataKey, running, lock)
+    const copy = copiedRecord(request, record, lock)
+    const outcome = await this.#options.metadata.objects.putReference(copy, request.condition, request.origin)
+    return outcome === null ? null : resultOf(copy, outcome, record.versionId)
   }
 
   async #uploadPartCopy(request: UploadPartCopyRequest, running: RunningRead): Promise<UploadPartResult & { modifiedMs: number }> {
@@ -111,9 +137,14 @@ export class ObjectCopier {
   async #source(source: CopySource): Promise<{ record: ObjectRecord; dataKey: Buffer }> {
     if (source.bucket.configuration.import !== undefined) await this.#options.bringSource?.(source)
     const record = await readObject(this.#options.sourceOf(source.bucket).metadata, source)
+    return { record, dataKey: this.#open(source, record) }
+  }
+
+  /** The data key of the source, if the request may have it. */
+  #open(source: CopySource, record: ObjectRecord): Buffer {
     source.admit?.(record)
     checkCopyConditions(source.conditions, record.etag, record.modifiedMs)
-    return { record, dataKey: openDataKey(source.bucket, record.encryption, source.readKey, this.#options.keys) }
+    return openDataKey(source.bucket, record.encryption, source.readKey, this.#options.keys)
   }
 
   /** Whether the copy can refer to the source's own bytes. */
@@ -162,8 +193,8 @@ export class ObjectCopier {
   }
 }
 
-const resultOf = ({ etag, size, tags, checksum, encryption }: ObjectRecord, outcome: PutOutcome, sourceVersionId: VersionId | null): CopyResult =>
-  ({ ...outcome, sourceVersionId, etag, size, tags, checksum, encryption })
+const resultOf = ({ etag, size, tags, checksum, encryption }: ObjectRecord, { modifiedMs, versionId }: PutOutcome, sourceVersionId: VersionId | null): CopyResult =>
+  ({ modifiedMs, versionId, sourceVersionId, etag, size, tags, checksum, encryption })
 
 async function partRange(metadata: ObjectMetadata, record: ObjectRecord, range: ReadRange): Promise<{ start: number; end: number }> {
   // A read's range is cut at the end of the object, a copy's range is refused.
@@ -202,11 +233,16 @@ function wantedKind(requested: RequestedEncryption, request: CopyObjectRequest):
   return encryption === undefined ? 'none' : encryption.algorithm === 'AES256' ? 's3' : 'kms'
 }
 
-/** S3 refuses a copy of an object to itself that changes nothing. */
-function refuseIdle(request: CopyObjectRequest, record: ObjectRecord): void {
-  // A copy of an older version makes it the current one.
-  const same = request.source.bucket.id === request.bucket.id && request.source.key === request.key && request.source.versionId === undefined
-  if (!same || request.replace !== null) return
+/** A copy of an older version is none of these: it makes that version the current one. */
+const isOntoItself = ({ source, bucket, key }: CopyObjectRequest): boolean =>
+  source.bucket.id === bucket.id && source.key === key && source.versionId === undefined
+
+/** S3 refuses a source that is too large, and a copy of an object to itself that changes nothing. */
+function checkCopyable(request: CopyObjectRequest, record: ObjectRecord): void {
+  if (record.size > MAX_BLOB_BYTES) {
+    throw new AnvilError('InvalidRequest', `The specified copy source is larger than the maximum allowable size for a copy source: ${MAX_BLOB_BYTES}`)
+  }
+  if (!isOntoItself(request) || request.replace !== null) return
   if (request.storageClass !== null && request.storageClass !== record.storageClass) return
   if (request.redirectLocation !== undefined) return
   if (request.encryption.kind !== 'bucket-default') return

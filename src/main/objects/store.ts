@@ -100,12 +100,17 @@ export class AnvilObjectStore implements ObjectStore {
     if (bucket.configuration.versioning !== undefined) throw new AnvilError('InvalidBucketState', 'Nothing can be appended to objects of a bucket that has, or had, versioning.')
     const object = await metadata.objects.head(bucket.id, key)
     if (object !== null) return appendTo(this.#options, object, request, writeOffset)
+    // The object may have gone since the condition was checked.
+    if (condition.ifMatch !== undefined) throw new AnvilError('NoSuchKey', 'The specified key does not exist.')
     if (writeOffset !== 0) throw invalidWriteOffset()
     const created = await this.#putObject({ ...request, condition: { ifNoneMatch: '*' } }, lock)
     return {
       ...created,
-      finish: () => created.finish().catch((error: unknown) => {
-        throw AnvilError.is(error, 'PreconditionFailed') ? invalidWriteOffset(error) : error
+      finish: () => created.finish().catch(async (error: unknown) => {
+        if (!AnvilError.is(error, 'PreconditionFailed') || condition.ifNoneMatch !== undefined) throw error
+        // The offset is still right if the object that somebody has created meanwhile is empty.
+        if (((await metadata.objects.head(bucket.id, key))?.size ?? 0) > 0) throw invalidWriteOffset(error)
+        throw new AnvilError('ConditionalRequestConflict', 'the object was created during the append', { cause: error })
       }),
     }
   }

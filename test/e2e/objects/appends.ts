@@ -110,6 +110,43 @@ export function appendTests(context: Context): void {
     assert.equal((await get(Bucket, 'copy')).toString(), 'abcdefghi')
   })
 
+  it('loses no append while others replace the metadata', async () => {
+    const Bucket = await newBucket(context)
+    const pieces = Array.from({ length: 60 }, (_, i) => String(i).padStart(8, '.'))
+    await put(Bucket, pieces[0]!)
+    let isAppending = true
+    const replacing = ['a', 'b'].map(async (by) => {
+      while (isAppending) await context.s3.send(new CopyObjectCommand({ Bucket, Key: 'k', CopySource: `${Bucket}/k`, MetadataDirective: 'REPLACE', Metadata: { by } }))
+    })
+    try {
+      for (let i = 1; i < pieces.length; i++) await put(Bucket, pieces[i]!, { WriteOffsetBytes: 8 * i })
+    } finally {
+      isAppending = false
+      await Promise.all(replacing)
+    }
+    assert.equal((await get(Bucket)).toString(), pieces.join(''))
+  })
+
+  it('fsck finds an object whose parts do not fit together, and nothing is appended to it', async () => {
+    const { node } = context
+    const Bucket = await newBucket(context)
+    const damages = {
+      shorter: 'UPDATE objects SET size = 6 WHERE content_id = $1',
+      overlapping: 'UPDATE parts SET start = 3 WHERE upload_id = $1 AND part_number = 3',
+      'with a gap': 'DELETE FROM parts WHERE upload_id = $1 AND part_number = 2',
+      whole: 'SELECT $1::uuid',
+    }
+    for (const [Key, damage] of Object.entries(damages)) {
+      for (const WriteOffsetBytes of [0, 3, 6]) await put(Bucket, 'abc', { Key, WriteOffsetBytes })
+      const [row] = await node.sql('SELECT content_id FROM objects WHERE key = $1', [Key])
+      await node.sql(damage, [row!['content_id']])
+    }
+    const { code, stdout } = await node.anvil('admin', 'fsck', '--bucket', Bucket, '--json')
+    const { findings } = JSON.parse(stdout) as { findings: { kind: string; key: string }[] }
+    assert.deepEqual([code, findings.filter(({ kind }) => kind === 'wrong-parts').map(({ key }) => key)], [1, ['overlapping', 'shorter', 'with a gap']])
+    await fails(put(Bucket, 'x', { Key: 'shorter', WriteOffsetBytes: 6 }), 'InternalError', 500)
+  })
+
   it('refuses what AWS refuses, and buckets with versions', async () => {
     const { s3 } = context
     const Bucket = await newBucket(context)

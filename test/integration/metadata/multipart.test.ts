@@ -92,6 +92,9 @@ test('an upload from its start to its object, to its end', async () => {
   assert.equal(await t.metadata.parts.get(bucket, upload.uploadId, 7), null)
   assert.deepEqual((await t.metadata.parts.list(bucket, upload.uploadId, 1, 1)).map(({ partNumber }) => partNumber), [2])
 
+  // A source that was read before an append is not written over the key that has the longer list of parts.
+  assert.equal(await t.metadata.objects.putReference({ ...object!, size: first + 7 }, {}), null)
+
   // A copy counts in the manifest; the last one to go takes the blobs along.
   assert.ok(await t.metadata.objects.putReference({ ...object!, key: 'copy' }, {}))
   await t.metadata.objects.delete(bucket, 'film', {})

@@ -1,8 +1,9 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_CopyObject.html */
+import { AnvilError } from '../../../shared/errors.ts'
 import type { ObjectHead } from '../../metadata/contract.ts'
 import type { CopyObjectRequest, CopyResult, CopySource } from '../../objects/contract.ts'
 import { isoSeconds } from '../dates.ts'
-import { accessDenied, invalidArgument, invalidRequest, notImplemented } from '../errors.ts'
+import { invalidArgument, invalidRequest, notImplemented } from '../errors.ts'
 import type { Answer } from '../http/answer.ts'
 import { actionOn, type Intent } from '../permissions/intent.ts'
 import { checksumElement, parseAlgorithm } from '../request/checksum.ts'
@@ -67,7 +68,9 @@ export const copyObject: Operation = {
 function demandTags({ permissions, intent }: Call, read: Intent, object: ObjectHead): void {
   const action = actionOn(read.bucket, read.versionId, 's3:GetObjectTagging', 's3:GetObjectVersionTagging')
   const mayRead = Object.keys(object.tags).length === 0 || permissions.allows({ ...read, action }, object)
-  if (!mayRead || !permissions.allowsWith(intent, [{ tags: object.tags }])) throw accessDenied()
+  if (!mayRead || !permissions.allowsWith(intent, [{ tags: object.tags }])) {
+    throw new AnvilError('AccessDenied', 'the caller may not copy the tags of the source')
+  }
 }
 
 function copy(call: Call, request: CopyObjectRequest): Promise<Answer> {
