@@ -33,6 +33,14 @@ it('loses nothing that was acknowledged', { timeout: ROUNDS * 60_000 }, async (t
   }
 })
 
+it('store-export makes a backup now', async () => {
+  const backupMs = async () => ((await node.adminSocket('GET', '/status')) as { metadataCopies: { backupMs: number } }).metadataCopies.backupMs
+  const earlier = await backupMs()
+  const [, moment] = /^stored on the drives as of (\S+), /.exec(await node.admin('metadata', 'store-export')) ?? []
+  assert.ok(Date.parse(moment!) > earlier)
+  assert.equal(await backupMs(), Date.parse(moment!))
+})
+
 it('with an empty state folder, the recovery key brings everything back, here as of a moment before a mistake', async () => {
   const Bucket = 'kept'
   await node.s3().send(new CreateBucketCommand({ Bucket }))

@@ -10,6 +10,7 @@ import { VERSION } from '../node/version.ts'
 import { recoveryKey } from '../secrets/recovery-kit.ts'
 import { requireConfig, withDatabases } from './admin-databases.ts'
 import { addFurtherDatabaseCommands } from './admin-further-databases.ts'
+import { askNode } from './node-status.ts'
 import { newFilePath, readExport, STANDARD, writeNewFile, writeStandardOutput } from './export-file.ts'
 import type { RestoreArguments } from './restore-metadata.ts'
 import { formatBytes } from '../../shared/amounts.ts'
@@ -29,6 +30,14 @@ export function addMetadataCommands(admin: Command): void {
     .description('fill two empty databases (GLOBAL_DATABASE_URL, REGIONAL_DATABASE_URL) from an export: all of it or nothing')
     .requiredOption('--from <path>', 'a file, or - for standard input')
     .action(async ({ from }: { from: string }) => importFrom(from))
+  metadata
+    .command('store-export')
+    .description('store a backup of the embedded Postgres on the drives now, beside those that the node makes by itself')
+    .action(async () => {
+      const { config } = requireConfig({ mayGenerate: false })
+      const { exportedMs, bytes } = (await askNode(config.stateDir, 'POST', '/metadata/export')) as { exportedMs: number; bytes: number }
+      printLine(`stored on the drives as of ${new Date(exportedMs).toISOString()}, ${formatBytes(bytes)}`)
+    })
   metadata
     .command('restore')
     .description('bring a lost embedded Postgres back from the drives, with every acknowledged write; stop the node first')

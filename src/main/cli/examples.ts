@@ -45,6 +45,7 @@ const EXAMPLES: Record<string, string[]> = {
   'admin fsck': ['', '--bucket photos --deep', '--report --json'],
   'admin metadata export': ['--to metadata.anvil', '--to - | zstd > metadata.zst'],
   'admin metadata import': ['--from metadata.anvil'],
+  'admin metadata store-export': [''],
   'admin metadata restore': ['', '--to 2026-03-01T12:00:00Z'],
   'admin metadata add-database': ['postgres://anvil:secret@db2.example.org/anvil'],
   'admin metadata set-database-url': ['1 postgres://anvil:secret@db3.example.org/anvil'],

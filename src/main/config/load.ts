@@ -63,5 +63,10 @@ function unknownVariables(env: Environment, known: Set<string>): string[] {
   return Object.keys(env)
     .filter((name) => name.startsWith('ANVIL_') && !known.has(name))
     .toSorted()
-    .map((name) => `${name} is set, but Anvil has no setting of that name`)
+    .map((name) => `${name} is set, but ${NOT_NEEDED[name] ?? 'Anvil has no setting of that name'}`)
+}
+
+/** Settings of earlier releases whose work is now done without them. */
+export const NOT_NEEDED: Readonly<Record<string, string>> = {
+  ANVIL_METADATA_EXPORT_PERIOD_SECS: 'it is not needed: every commit is copied to the drives at once (ANVIL_METADATA_COPIES)',
 }

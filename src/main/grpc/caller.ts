@@ -1,5 +1,6 @@
 /** Who calls (the token in `authorization: Bearer TOKEN`), and whether the caller may. */
 import { type Metadata, status } from '@grpc/grpc-js'
+import { isLoopback } from '../../shared/loopback.ts'
 import { accountOf, compilePolicy, isAllowed, type Policy } from '../access/index.ts'
 import type { Challenges } from './challenges.ts'
 import { RpcError } from './errors.ts'
@@ -8,7 +9,12 @@ import { verifyToken, type Role, type VerifiedToken } from './tokens.ts'
 export interface Authority {
   jwtSecret: string
   challenges: Challenges
+  hasTls: boolean
 }
+
+/** Whether nobody on the network can read the call. Only then may it carry a secret, or a token that works again. */
+export const isConfidential = (call: { getPeer(): string }, { hasTls }: Pick<Authority, 'hasTls'>): boolean =>
+  hasTls || isLoopback(call.getPeer().replace(/^\[|\]?:\d+$/g, ''))
 
 /** @throws RpcError UNAUTHENTICATED, TokenError */
 async function callerOf(metadata: Metadata, jwtSecret: string): Promise<VerifiedToken> {
@@ -36,9 +42,11 @@ const mayCall = ({ role, subject }: VerifiedToken, path: string): boolean => isA
 }, OPERATOR, { identity: POLICIES[role], resource: [] })
 
 /** @throws RpcError UNAUTHENTICATED, PERMISSION_DENIED */
-export async function authorize(call: { metadata: Metadata; getPath(): string }, { jwtSecret, challenges }: Authority): Promise<VerifiedToken> {
+export async function authorize(call: { metadata: Metadata; getPath(): string; getPeer(): string }, authority: Authority): Promise<VerifiedToken> {
+  const { jwtSecret, challenges } = authority
   const caller = await callerOf(call.metadata, jwtSecret)
   if (!mayCall(caller, call.getPath())) throw new RpcError(status.PERMISSION_DENIED, 'only administrators may do this')
+  if (caller.call === undefined && isConfidential(call, authority)) return caller
   if (caller.call?.path !== call.getPath() || !challenges.use(caller.call.challenge)) {
     throw new RpcError(status.UNAUTHENTICATED, 'the token is not for this call: each call needs a token of its own, with a new challenge of this node')
   }

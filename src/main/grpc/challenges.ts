@@ -3,7 +3,7 @@
  * mark that only this process can make, so nothing is kept of challenges that are never used. Used ones are remembered until they
  * expire.
  */
-import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
+import { createHmac, hash, randomBytes, timingSafeEqual } from 'node:crypto'
 import { GRPC_CHALLENGE_MS } from '../../shared/limits.ts'
 
 export class Challenges {
@@ -41,6 +41,5 @@ export class Challenges {
 
 /** Compares in constant time. */
 export function sameText(a: string, b: string): boolean {
-  const [one, other] = [Buffer.from(a), Buffer.from(b)]
-  return one.length === other.length && timingSafeEqual(one, other)
+  return timingSafeEqual(hash('sha256', a, 'buffer'), hash('sha256', b, 'buffer'))
 }

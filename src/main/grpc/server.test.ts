@@ -17,7 +17,9 @@ import type { ClusterStatus__Output } from './generated/anvil/v1/ClusterStatus.t
 import type { GetAccessTokenRequest } from './generated/anvil/v1/GetAccessTokenRequest.ts'
 import { until } from '../../../test/support/until.ts'
 import { clusterClient } from '../cli/grpc-client.ts'
-import { proofOf } from './auth-service.ts'
+import { authService, proofOf } from './auth-service.ts'
+import { authorize } from './caller.ts'
+import { Challenges } from './challenges.ts'
 import { startGrpcServer, type GrpcServer } from './server.ts'
 import { AuthService, ClusterService } from './services.ts'
 import { mintToken, verifyToken } from './tokens.ts'
@@ -130,7 +132,7 @@ test('what is not right is refused without saying which', async () => {
   await assert.rejects(accessToken('', ''), code(status.INVALID_ARGUMENT))
 })
 
-test('a proof is good for one call to one node, and a secret is refused', async () => {
+test('a proof is good for one call to one node', async () => {
   const proof = await proven('APP1', 'new secret')
   const other = await start(null)
   try {
@@ -141,7 +143,33 @@ test('a proof is good for one call to one node, and a secret is refused', async 
     await other.close()
   }
   await assert.rejects(sendProof(await proven('APP1', 'new secret', GET_STATUS)), code(status.UNAUTHENTICATED), 'made for another call')
-  await assert.rejects(sendProof({ clientId: 'APP1', clientSecret: 'new secret' }), (error: ServiceError) => /must not be sent/.test(error.details) && code(status.INVALID_ARGUMENT)(error))
+})
+
+test('from the same host, the secret itself gets a token, and a token of an administrator needs no challenge', async () => {
+  for (const clientSecret of APP.secrets) await sendProof({ clientId: 'APP1', clientSecret })
+  for (const [clientId, clientSecret] of [['APP1', 'wrong'], ['OFF', 'new secret'], ['NONE', 'new secret']]) {
+    await assert.rejects(sendProof({ clientId, clientSecret }), code(status.UNAUTHENTICATED))
+  }
+  const lasting = bearer(await mintToken(JWT_SECRET, { role: 'admin', subject: 'test' }, 60))
+  await clusterStatus(lasting)
+  await clusterStatus(lasting)
+})
+
+test('from another host, both need TLS', async () => {
+  const metadata = bearer(await mintToken(JWT_SECRET, { role: 'admin', subject: 'test' }, 60))
+  const request = { clientId: 'APP1', clientSecret: 'new secret', challenge: '', proof: '' }
+  const accepted = async (peer: string, hasTls: boolean): Promise<boolean[]> => {
+    const authority = { jwtSecret: JWT_SECRET, challenges: new Challenges(), hasTls }
+    const call = { metadata, request, getPeer: () => peer, getPath: () => GET_STATUS }
+    const { GetAccessToken } = authService({ ...authority, directory: { app: () => Promise.resolve(APP) }, logger: pino({ level: 'silent' }) })
+    return [
+      await new Promise((resolve) => GetAccessToken(call as never, (error) => resolve(error === null))),
+      await authorize(call, authority).then(() => true, () => false),
+    ]
+  }
+  for (const peer of ['10.0.0.1:5000', '2001:db8::1:5000', 'unknown']) assert.deepEqual(await accepted(peer, false), [false, false], peer)
+  for (const peer of ['::1:5000', '[::1]:5000', '::ffff:127.0.0.1:5000']) assert.deepEqual(await accepted(peer, false), [true, true], peer)
+  assert.deepEqual(await accepted('10.0.0.1:5000', true), [true, true])
 })
 
 /** The block of docs/grpc.md that has `mark` in it. */
@@ -177,7 +205,6 @@ test("an administrator's token is good for one call to one node", async () => {
   await clusterStatus(admin)
   await assert.rejects(clusterStatus(admin), code(status.UNAUTHENTICATED))
   await assert.rejects(clusterStatus(await adminFor(WATCH_STATUS)), code(status.UNAUTHENTICATED))
-  await assert.rejects(clusterStatus(bearer(await mintToken(JWT_SECRET, { role: 'admin', subject: 'test' }, 60))), code(status.UNAUTHENTICATED))
 })
 
 test('the state of the cluster is for administrators', async () => {

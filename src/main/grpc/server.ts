@@ -5,7 +5,8 @@
  * It keeps no data but the challenges that were used in the last minute.
  *
  * Rules:
- * - No client sends a secret, and nothing that it sends can be used for a second call (challenges.test.ts, server.test.ts).
+ * - Without TLS, no client of another host sends a secret, and nothing that it sends can be used for a second call
+ *   (challenges.test.ts, server.test.ts).
  * - The evaluator of `access` decides who may call what (caller.ts, server.test.ts).
  * - Strangers take a bounded number of connections, because all calls share the main thread with gossip (server.test.ts).
  *
@@ -58,9 +59,9 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   const health = new HealthImplementation()
   health.addToServer(server)
   new ReflectionService({ ...packageDefinition, ...loadSync(healthProto) }).addToServer(server)
-  const challenges = new Challenges()
-  server.addService(AuthService.service, authService({ directory, challenges, jwtSecret, logger }))
-  server.addService(ClusterService.service, clusterService({ status, metadata, challenges, jwtSecret, logger }))
+  const authority = { challenges: new Challenges(), jwtSecret, hasTls: options.tls !== null }
+  server.addService(AuthService.service, authService({ directory, logger, ...authority }))
+  server.addService(ClusterService.service, clusterService({ status, metadata, logger, ...authority }))
   const setServing = (serving: boolean): void => {
     for (const service of ['', 'anvil.v1.AuthService', 'anvil.v1.ClusterService']) health.setStatus(service, serving ? 'SERVING' : 'NOT_SERVING')
   }

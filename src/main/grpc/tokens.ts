@@ -1,7 +1,7 @@
 /**
  * Access tokens: JWTs (RFC 7519) signed with JWT_SECRET (HMAC-SHA256). An app's token comes from AuthService; an
- * administrator's is made by whoever has JWT_SECRET: the node, and the command line on its host. It is good for one call, so that
- * nobody who reads it on the network can use it again.
+ * administrator's is made by whoever has JWT_SECRET: the node, and the command line on its host. Without TLS and from another host,
+ * it must be for one call, so that nobody who reads it on the network can use it again.
  */
 import { errors, jwtVerify, SignJWT } from 'jose'
 

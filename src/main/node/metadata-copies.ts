@@ -10,6 +10,7 @@ import type { Logger } from '../../shared/logger.ts'
 import type { Native } from '../../shared/native.ts'
 import { reserveBytes, type LocalDrive } from '../cluster/drives/local-drives.ts'
 import type { StorageRuntime } from '../gateway/threads/runtime.ts'
+import { AdminError } from '../directory/admin-error.ts'
 import { metadataBackups, type MetadataBackups } from '../maintenance/backups/metadata-backups.ts'
 import { noteGap } from '../maintenance/backups/stored-backups.ts'
 import { writeSystemBlobs } from '../objects/system-blobs.ts'
@@ -233,4 +234,14 @@ export function metadataCopies(options: MetadataCopiesOptions): MetadataCopies {
       native.stopWal()
     },
   }
+}
+
+/** For `anvil admin metadata store-export`. @param copies null if the Postgres is not the embedded one */
+export async function storeBackup(copies: MetadataCopies | null): Promise<{ exportedMs: number; bytes: number }> {
+  if (copies === null) throw new AdminError('this node uses a Postgres of your own: back that up with its own tools, or use `anvil admin metadata export`')
+  if (copies.status().wanted === 0) {
+    throw new AdminError('this node keeps no copies of its metadata on the drives: set ANVIL_METADATA_COPIES, or use `anvil admin metadata export`')
+  }
+  const { storedMs, bytes } = await copies.backups.store()
+  return { exportedMs: storedMs, bytes }
 }

@@ -45,7 +45,7 @@ import { FurtherDatabases, statusOfAll } from './further-databases.ts'
 import { createMaintenance, type Maintenance, type MaintenanceOptions } from '../maintenance/maintenance.ts'
 import { ownShare } from '../maintenance/shares.ts'
 import { wholeRegion, type RegionMetadata } from '../metadata/whole-region.ts'
-import { metadataCopies, type MetadataCopies } from './metadata-copies.ts'
+import { metadataCopies, type MetadataCopies, storeBackup } from './metadata-copies.ts'
 import { loadIdentity } from './node-id.ts'
 import { NodeLease, type NodeLeaseOptions } from './lease.ts'
 import { nodeMetrics } from './metrics.ts'
@@ -481,6 +481,7 @@ function adminRoutes(
     }),
     // A command on this host has changed apps or buckets. Tells all nodes of the region.
     'POST /directory-changed': async () => void (await storage.directory.refresh()),
+    'POST /metadata/export': () => storeBackup(copies),
     'POST /scrub': () => all((part) => part.scrubNow()),
     'POST /run-now': () => all((part) => part.runNow()),
     'POST /removal/confirm': () => all((part) => part.confirmRemoval()),

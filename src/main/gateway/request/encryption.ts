@@ -1,5 +1,6 @@
 /** Server-side encryption: SSE-S3, SSE-KMS and SSE-C headers, of requests and answers. */
 import { createHash } from 'node:crypto'
+import { isLoopback } from '../../../shared/loopback.ts'
 import type { Encryption } from '../../metadata/contract.ts'
 import type { ReadKey, RequestedEncryption } from '../../objects/contract.ts'
 import { invalidArgument, invalidRequest, notImplemented, S3Error } from '../errors.ts'
@@ -83,9 +84,6 @@ export function parseCustomerKey({ headers, secure, remoteAddress }: SecureHead,
   }
   return { key, keyMd5 }
 }
-
-const isLoopback = (address: string): boolean =>
-  address.startsWith('127.') || /^(0000:){7}0001$|^::1$/.test(address) || /^((0000:){5}ffff:|::ffff:)(127\.|7f)/i.test(address)
 
 /** Headers of an answer that tell how an object is encrypted. */
 export function encryptionHeaders(encryption: Encryption): [string, string][] {

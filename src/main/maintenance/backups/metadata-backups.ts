@@ -46,6 +46,8 @@ export interface MetadataBackups {
   look(): Promise<void>
   /** Stores a backup now, unless the newest one is good enough. */
   ensure(): Promise<void>
+  /** Stores a backup now in any case. */
+  store(): Promise<StoredBackup>
   /** Newest first. */
   readonly stored: readonly StoredBackup[]
 }
@@ -173,6 +175,10 @@ export function metadataBackups({ native, metadata, logger, drives, copies, sour
     },
     look: () => inTurn(look),
     ensure: async () => void (await inTurn(ensure)),
+    store: () => inTurn(async () => {
+      await look()
+      return store('an operator has asked for it')
+    }),
     task: {
       name: 'metadata backup',
       idleMs: LOOK_MS,

@@ -7,8 +7,7 @@ export interface GetAccessTokenRequest {
    */
   'clientId'?: (string);
   /**
-   * Refused: a secret must not be sent.
-   * @deprecated
+   * Its secret, instead of challenge and proof. Only over TLS or from the same host.
    */
   'clientSecret'?: (string);
   /**
@@ -28,8 +27,7 @@ export interface GetAccessTokenRequest__Output {
    */
   'clientId': (string);
   /**
-   * Refused: a secret must not be sent.
-   * @deprecated
+   * Its secret, instead of challenge and proof. Only over TLS or from the same host.
    */
   'clientSecret': (string);
   /**
