@@ -1,7 +1,8 @@
 /** The account that the embedded Postgres runs under. Postgres refuses to run as root, so a root process gives it another one. */
 import { spawnSync } from 'node:child_process'
-import { readFileSync, statSync } from 'node:fs'
+import { lchownSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { userInfo } from 'node:os'
+import { join } from 'node:path'
 
 export interface Account {
   uid: number
@@ -43,6 +44,16 @@ export function canReach(account: Account, path: string): boolean {
     uid: account.uid, gid: account.gid, cwd: '/', env: { PATH: '/usr/bin:/bin' }, stdio: 'ignore',
   })
   return probe.status === 0
+}
+
+/** Makes the account the owner of all in a folder. It follows no link. The folder is last, so its owner shows that all is done. */
+export function giveTo(account: Account, folder: string): void {
+  if (!account.foreign) return
+  for (const entry of readdirSync(folder, { withFileTypes: true })) {
+    if (entry.isDirectory()) giveTo(account, join(folder, entry.name))
+    else lchownSync(join(folder, entry.name), account.uid, account.gid)
+  }
+  lchownSync(folder, account.uid, account.gid)
 }
 
 function ownName(): string {

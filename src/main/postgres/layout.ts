@@ -1,9 +1,9 @@
 /** The paths of the embedded Postgres. All are below ANVIL_STATE_DIR, except for a socket whose path would be too long. */
 import { createHash } from 'node:crypto'
-import { chownSync, lstatSync, mkdirSync, realpathSync, rmdirSync } from 'node:fs'
+import { lstatSync, mkdirSync, realpathSync, rmdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { hasCode } from '../secrets/private-file.ts'
-import type { Account } from './account.ts'
+import { giveTo, type Account } from './account.ts'
 
 export interface Layout {
   /** This folder and everything below belong to the account of Postgres, with mode 0700. */
@@ -60,12 +60,12 @@ function shortSocketDir(home: string): string {
 /** @throws Error if the folder exists and belongs to another user, who could replace the socket */
 function makeFolder(path: string, account: Account): void {
   if (makeNew(path)) {
-    if (account.foreign) chownSync(path, account.uid, account.gid)
+    giveTo(account, path)
     return
   }
   const found = lstatSync(path)
-  const half = account.foreign && found.uid === 0 // created, but a crash came before its owner was changed
-  if (found.isDirectory() && half) chownSync(path, account.uid, account.gid)
+  // Root has copied the folder here, or a crash came before its owner was changed.
+  if (found.isDirectory() && account.foreign && found.uid === 0) giveTo(account, path)
   else if (!found.isDirectory() || found.uid !== account.uid || (found.mode & 0o022) !== 0) {
     throw new Error(`${path} must be a folder that belongs to user ${account.name} alone`)
   }

@@ -1,11 +1,11 @@
 /** Makes the files of the embedded Postgres from a base backup and the WAL after it. The next start recovers the database from them. */
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { chmodSync, existsSync, lchownSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { syncFolder } from '../secrets/private-file.ts'
-import { postgresAccount, type Account } from './account.ts'
+import { giveTo, postgresAccount } from './account.ts'
 import { UNFINISHED, writeRecoverySetting } from './cluster-files.ts'
 import { makeFolders, postgresLayout } from './layout.ts'
 import { endProcessesIn } from './postmaster.ts'
@@ -79,10 +79,4 @@ async function unpack(tar: AsyncIterable<Buffer>, folder: string): Promise<void>
   const code = await ended
   if (broken !== null) throw broken
   if (code !== 0) throw new Error(`tar could not unpack the backup: ${said.trim()}`)
-}
-
-function giveTo({ foreign, uid, gid }: Account, folder: string): void {
-  if (!foreign) return
-  lchownSync(folder, uid, gid)
-  for (const entry of readdirSync(folder, { recursive: true, encoding: 'utf8' })) lchownSync(join(folder, entry), uid, gid)
 }
