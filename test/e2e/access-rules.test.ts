@@ -227,6 +227,16 @@ describe('values of conditions', () => {
     await refused(stage.send(forbidding, 'CopyObject', bucket, copyOf(`${bucket}/tagged`)))
   })
 
+  it('a tag with an empty value is there', async () => {
+    const bucket = await stage.bucket()
+    await put(bucket, 'key', { 'x-amz-tagging': 'secret=' })
+    const denied = await allBut('s3:GetObject', { Null: { 's3:ExistingObjectTag/secret': false } })
+    const limited = await stage.user(allow('*', { Condition: { Null: { 's3:ExistingObjectTag/secret': true } } }))
+    for (const user of [denied, limited]) await refused(stage.send(user, 'GetObject', bucket))
+    const writer = await allBut('s3:PutObject', { Null: { 's3:RequestObjectTag/secret': false } })
+    await refused(stage.send(writer, 'PutObject', bucket, { headers: { 'x-amz-tagging': 'secret=' }, body: 'x' }))
+  })
+
   it('a request without tags has no keys of tags', async () => {
     const bucket = await stage.bucket()
     const user = await allBut('s3:PutObject', { Null: { 's3:RequestObjectTagKeys': true } })

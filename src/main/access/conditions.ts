@@ -128,6 +128,7 @@ const negated = new Map([
 export function condition(name: string, key: string, wanted: readonly string[], { variables, effect }: { variables: boolean; effect: 'Allow' | 'Deny' }): Condition {
   const [, quantifier, operatorName = '', ifExists] = /^(?:(ForAllValues|ForAnyValue):)?(\w+?)(IfExists)?$/.exec(name) ?? []
   const lowerKey = key.toLowerCase()
+  const isNull = OF_TAG.test(lowerKey) ? isAbsent : isAbsentOrEmpty
   if (operatorName === 'Null' && quantifier === undefined && ifExists === undefined) {
     const absent = truth(wanted, {})
     return (context) => absent(String(isNull(context.values(lowerKey))), context)
@@ -156,4 +157,8 @@ export function condition(name: string, key: string, wanted: readonly string[], 
 const VALUE_STEPS = 10
 
 /** AWS calls no value, an empty list and an empty text a "null dataset". */
-const isNull = (values: readonly string[] = []): boolean => values.every((value) => value === '')
+const isAbsentOrEmpty = (values: readonly string[] = []): boolean => values.every((value) => value === '')
+
+/** Many tags are only a name. An object has such a tag, although its value is empty. */
+const OF_TAG = /^s3:(existing|request)objecttag\//
+const isAbsent = (values: readonly string[] = []): boolean => values.length === 0
