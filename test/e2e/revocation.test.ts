@@ -122,6 +122,21 @@ test('an app that an operator has disabled has no password, and only an operator
   await update('Active')
 })
 
+test('deleting a key that an operator has disabled does not bring the password back', async () => {
+  const key = await administrator('leaked')
+  const ways = await waysOfConsole(await signedIn('leaked'))
+  await node.admin('app', 'disable', '--app', 'leaked')
+  await root('DeleteAccessKey', { UserName: 'leaked', AccessKeyId: key.accessKeyId })
+  assert.deepEqual(await working(ways), [])
+  await assert.rejects(signedIn('leaked'), { actual: 403 })
+
+  await root('CreateLoginProfile', { UserName: 'leaked', Password: PASSWORD })
+  const { accessKeyId } = credentialsOf(await root('CreateAccessKey', { UserName: 'leaked' }))
+  await root('DeleteAccessKey', { UserName: 'leaked', AccessKeyId: accessKeyId })
+  await signedIn('leaked')
+  assert.deepEqual(await working(ways), [])
+})
+
 test('disabling a key names the other keys of its user, which somebody may have made with it', async () => {
   const key = await administrator('copied')
   const second = credentialsOf(await iamClient(node.endpoint, key)('CreateAccessKey'))

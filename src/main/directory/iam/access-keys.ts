@@ -44,6 +44,12 @@ export const accessKeyOperations: Record<string, IamOperation> = {
   },
   async DeleteAccessKey(call) {
     const { user, id } = await keyOf(call)
+    // A key that an operator has disabled also stops the password. Without the key, the password would work again.
+    await call.client.query(
+      `DELETE FROM login_profiles
+       WHERE user_id = (SELECT user_id FROM apps WHERE user_id = $1 AND client_id = $2 AND locked FOR UPDATE)`,
+      [user.id, id],
+    )
     await changeKey(call, user, id, 'DELETE FROM apps WHERE user_id = $1 AND client_id = $2')
     return {}
   },
