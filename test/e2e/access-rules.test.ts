@@ -4,6 +4,7 @@ import { after, before, describe, it } from 'node:test'
 import { ALL_USERS, canonicalIdOf } from '../../src/main/access/index.ts'
 import { rawRequest, signedRequest, type RawAnswer } from '../support/raw-http.ts'
 import { presign, queryString, sign, UNSIGNED } from '../support/sigv4.ts'
+import { until } from '../support/until.ts'
 import { md5, uploadOf } from './errors/world.ts'
 import { DOCUMENTS, FAR, X, xmlOf, type Tree } from './permissions/documents.ts'
 import { ACCOUNT, isRefused, OTHER_ACCOUNT, policyOf, Stage, type Sent, type Statement } from './permissions/stage.ts'
@@ -326,6 +327,19 @@ describe('parameters that protect', () => {
     await refused(stage.send(stage.owner, 'PutObject', bucket, { headers, body: 'x' }))
     await refused(stage.send(stage.owner, 'CreateMultipartUpload', bucket, { headers }))
     await stage.must('GetObject', bucket, { headers })
+  })
+
+  it('the command for the default encryption keeps the block of SSE-C', async () => {
+    const bucket = await stage.bucket()
+    const Rule = {
+      ApplyServerSideEncryptionByDefault: { SSEAlgorithm: 'aws:kms' },
+      BlockedEncryptionTypes: { EncryptionType: 'SSE-C' },
+    }
+    await stage.must('PutBucketEncryption', bucket, { body: xmlOf({ ServerSideEncryptionConfiguration: { Rule } }) })
+    await stage.node.admin('bucket', 'set-default-encryption', '--bucket', bucket, '--on')
+    const shown = async (): Promise<string> => (await stage.must('GetBucketEncryption', bucket)).text
+    await until('the node knows the change', async () => (await shown()).includes('AES256'))
+    assert.match(await shown(), /SSE-C/)
   })
 
   it('creating a bucket again does not claim an Object Lock that it lacks', async () => {

@@ -6,7 +6,9 @@ import assert from 'node:assert/strict'
 import fs from 'node:fs'
 import path from 'node:path'
 import { after, before, test } from 'node:test'
-import { CreateBucketCommand, PutBucketVersioningCommand, PutObjectCommand } from '@aws-sdk/client-s3'
+import {
+  CreateBucketCommand, PutBucketEncryptionCommand, PutBucketVersioningCommand, PutObjectCommand,
+} from '@aws-sdk/client-s3'
 import { parquetWriteBuffer } from 'hyparquet-writer'
 import type { Browser, Locator, Page } from 'playwright-core'
 import type { clusterStatus } from '../../src/main/console/api/cluster.ts'
@@ -149,11 +151,15 @@ test('the whole region is checked', options, async () => {
 })
 
 test('each setting of a bucket is changed, and the bucket is deleted', options, async () => {
+  await node.s3().send(new PutBucketEncryptionCommand({ Bucket: 'box', ServerSideEncryptionConfiguration: { Rules: [{
+    ApplyServerSideEncryptionByDefault: { SSEAlgorithm: 'aws:kms' },
+    BlockedEncryptionTypes: { EncryptionType: ['SSE-C'] },
+  }] } }))
   await page.goto('/buckets/box/settings')
   await card('Protection').getByRole('switch', { name: /^Keep versions/ }).check()
   await click('Change', card('Protection'))
   await complete('Encryption', { 'New objects': 'are encrypted with keys of Anvil' }, 'Save')
-  assert.match(await read('/box', 'encryption'), /<SSEAlgorithm>AES256</)
+  assert.match(await read('/box', 'encryption'), /<SSEAlgorithm>AES256<.*<EncryptionType>SSE-C</)
   await click('Turn on')
   await complete('Object Lock', { 'New objects': 'are locked; some people may bypass it', Days: '3' }, 'Turn on for good')
   assert.match(await read('/box', 'object-lock'), /<Mode>GOVERNANCE<\/Mode><Days>3</)

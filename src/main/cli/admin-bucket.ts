@@ -64,7 +64,9 @@ export function addBucketCommands(admin: Command): void {
     .option('--off', 'encrypt only if the request asks for it')
     .action(async ({ bucket: name, on, off }: Switch) => {
       const defaultEncryption = requireEither('--on', on, '--off', off)
-      await configure(name, 'encryption', () => (defaultEncryption ? JSON.stringify({ algorithm: 'AES256' }) : null))
+      await configure(name, 'encryption', ({ configuration: { encryption } }) => (defaultEncryption
+        ? JSON.stringify({ algorithm: 'AES256', blocksCustomerKeys: encryption?.blocksCustomerKeys })
+        : null))
       printLine(`new objects in bucket ${name} are ${defaultEncryption ? 'encrypted' : 'not encrypted unless asked for'}`)
     })
   addQuotaOptions(bucket.command('set-quota').description('limit what a bucket may hold').requiredOption('--bucket <name>'))

@@ -2,7 +2,7 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { configuration, deleteConfiguration, putConfiguration, putVersioning, versioningOf } from '../../../api/buckets.ts'
-import { child, s3Document, text, xml } from '../../../api/xml.ts'
+import { child, s3Document, text, unchanged, xml } from '../../../api/xml.ts'
 import { Button, SelectField, TextField } from '../../../ui/controls.tsx'
 import { Dialog } from '../../../ui/dialog.tsx'
 import { count } from '../../../ui/format.ts'
@@ -86,12 +86,16 @@ function LockDialog({ bucket, lock, onClose, onDone }: DialogProps & { lock: Loc
 interface Encryption {
   algorithm: '' | 'AES256' | 'aws:kms'
   key: string
+  /** The dialog has no field for it, and sends it back as it is. */
+  blocked?: Element | undefined
 }
 
 function encryptionOf(found: Element | null): Encryption {
   const rule = found === null ? undefined : child(found, 'Rule')
   const byDefault = rule === undefined ? undefined : child(rule, 'ApplyServerSideEncryptionByDefault')
-  return byDefault === undefined ? { algorithm: '', key: '' } : { algorithm: text(byDefault, 'SSEAlgorithm') as Encryption['algorithm'], key: text(byDefault, 'KMSMasterKeyID') }
+  if (rule === undefined || byDefault === undefined) return { algorithm: '', key: '' }
+  const algorithm = text(byDefault, 'SSEAlgorithm') as Encryption['algorithm']
+  return { algorithm, key: text(byDefault, 'KMSMasterKeyID'), blocked: child(rule, 'BlockedEncryptionTypes') }
 }
 
 function EncryptionDialog({ bucket, now, onClose, onDone }: DialogProps & { now: Encryption }): VNode {
@@ -101,8 +105,10 @@ function EncryptionDialog({ bucket, now, onClose, onDone }: DialogProps & { now:
     <Dialog title="Encryption" onClose={onClose} submit={{
       text: 'Save', run: async () => {
         const keyId = algorithm === 'aws:kms' && key !== '' ? xml('KMSMasterKeyID', key) : null
+        const byDefault = xml('ApplyServerSideEncryptionByDefault', xml('SSEAlgorithm', algorithm), keyId)
+        const rule = xml('Rule', byDefault, now.blocked && unchanged(now.blocked))
         if (algorithm === '') await deleteConfiguration(bucket, 'encryption')
-        else await putConfiguration(bucket, 'encryption', s3Document(xml('ServerSideEncryptionConfiguration', xml('Rule', xml('ApplyServerSideEncryptionByDefault', xml('SSEAlgorithm', algorithm), keyId)))))
+        else await putConfiguration(bucket, 'encryption', s3Document(xml('ServerSideEncryptionConfiguration', rule)))
         await onDone()
       },
     }}>
