@@ -1,4 +1,5 @@
 /** The audit log. Operators see the changes in the whole deployment. Other people see those of their own tenant, if their policies allow it. */
+import { MAX_HEADERS_BYTES } from '../../../shared/limits.ts'
 import { selectAudit } from '../../directory/audit-log.ts'
 import { Problem } from './problem.ts'
 import { route, type Routes } from './route.ts'
@@ -6,7 +7,7 @@ import { integer, list, nullable, object, optional, record, text } from './schem
 
 export const auditEntry = object({
   id: integer(), timeMs: integer(), tenantId: nullable(integer({ about: 'The tenant of the person who made the change. It is null for a command of an operator.' })), actor: text({ max: 4096 }), address: text(), action: text({ max: 4096 }), resource: text({ max: 4096 }),
-  details: record(text({ max: 4096 })),
+  details: record(text({ max: MAX_HEADERS_BYTES, about: 'A parameter, a header, or the beginning of a document.' })),
 })
 
 export const auditRoutes: Routes = {
