@@ -358,7 +358,8 @@ describe('parameters that protect', () => {
     const chunked = async (search: Record<string, string>): Promise<Pick<RawAnswer, 'code'>> => {
       const { host } = new URL(stage.node.endpoint)
       const { headers } = sign({ method: 'PUT', path: `/${bucket}/key`, query: search, headers: { host }, payloadHash: UNSIGNED, credentials: stage.owner })
-      const stream = ReadableStream.from([Buffer.from(body)])
+      // The node closes the connection after its refusal. So the last byte that is sent must be the one too many.
+      const stream = new ReadableStream({ start: (controller) => controller.enqueue(Buffer.alloc(100_001)) })
       const answer = await fetch(`${stage.node.endpoint}/${bucket}/key?${queryString(search)}`, { method: 'PUT', headers, body: stream, duplex: 'half' })
       return { code: /<Code>(\w+)/.exec(await answer.text())?.[1] ?? '' }
     }
