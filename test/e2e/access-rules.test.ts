@@ -4,6 +4,7 @@ import { after, before, describe, it } from 'node:test'
 import { ALL_USERS, canonicalIdOf } from '../../src/main/access/index.ts'
 import { rawRequest, signedRequest, type RawAnswer } from '../support/raw-http.ts'
 import { presign, queryString, sign, UNSIGNED } from '../support/sigv4.ts'
+import { until } from '../support/until.ts'
 import { md5, uploadOf } from './errors/world.ts'
 import { DOCUMENTS, FAR, X, xmlOf, type Tree } from './permissions/documents.ts'
 import { ACCOUNT, isRefused, OTHER_ACCOUNT, policyOf, Stage, type Sent, type Statement } from './permissions/stage.ts'
@@ -227,6 +228,16 @@ describe('values of conditions', () => {
     await refused(stage.send(forbidding, 'CopyObject', bucket, copyOf(`${bucket}/tagged`)))
   })
 
+  it('a tag with an empty value is there', async () => {
+    const bucket = await stage.bucket()
+    await put(bucket, 'key', { 'x-amz-tagging': 'secret=' })
+    const denied = await allBut('s3:GetObject', { Null: { 's3:ExistingObjectTag/secret': false } })
+    const limited = await stage.user(allow('*', { Condition: { Null: { 's3:ExistingObjectTag/secret': true } } }))
+    for (const user of [denied, limited]) await refused(stage.send(user, 'GetObject', bucket))
+    const writer = await allBut('s3:PutObject', { Null: { 's3:RequestObjectTag/secret': false } })
+    await refused(stage.send(writer, 'PutObject', bucket, { headers: { 'x-amz-tagging': 'secret=' }, body: 'x' }))
+  })
+
   it('a request without tags has no keys of tags', async () => {
     const bucket = await stage.bucket()
     const user = await allBut('s3:PutObject', { Null: { 's3:RequestObjectTagKeys': true } })
@@ -318,6 +329,19 @@ describe('parameters that protect', () => {
     await stage.must('GetObject', bucket, { headers })
   })
 
+  it('the command for the default encryption keeps the block of SSE-C', async () => {
+    const bucket = await stage.bucket()
+    const Rule = {
+      ApplyServerSideEncryptionByDefault: { SSEAlgorithm: 'aws:kms' },
+      BlockedEncryptionTypes: { EncryptionType: 'SSE-C' },
+    }
+    await stage.must('PutBucketEncryption', bucket, { body: xmlOf({ ServerSideEncryptionConfiguration: { Rule } }) })
+    await stage.node.admin('bucket', 'set-default-encryption', '--bucket', bucket, '--on')
+    const shown = async (): Promise<string> => (await stage.must('GetBucketEncryption', bucket)).text
+    await until('the node knows the change', async () => (await shown()).includes('AES256'))
+    assert.match(await shown(), /SSE-C/)
+  })
+
   it('creating a bucket again does not claim an Object Lock that it lacks', async () => {
     assert.equal((await stage.send(stage.owner, 'CreateBucket', await stage.bucket(), { headers: LOCK })).code, 'BucketAlreadyOwnedByYou')
   })
@@ -334,7 +358,8 @@ describe('parameters that protect', () => {
     const chunked = async (search: Record<string, string>): Promise<Pick<RawAnswer, 'code'>> => {
       const { host } = new URL(stage.node.endpoint)
       const { headers } = sign({ method: 'PUT', path: `/${bucket}/key`, query: search, headers: { host }, payloadHash: UNSIGNED, credentials: stage.owner })
-      const stream = ReadableStream.from([Buffer.from(body)])
+      // The node closes the connection after its refusal. So the last byte that is sent must be the one too many.
+      const stream = new ReadableStream({ start: (controller) => controller.enqueue(Buffer.alloc(100_001)) })
       const answer = await fetch(`${stage.node.endpoint}/${bucket}/key?${queryString(search)}`, { method: 'PUT', headers, body: stream, duplex: 'half' })
       return { code: /<Code>(\w+)/.exec(await answer.text())?.[1] ?? '' }
     }
