@@ -68,3 +68,27 @@ export interface BucketAccounts {
   rows: number
   findings: Finding[]
 }
+
+/** The check of the whole region that an operator has begun, and what it has found. */
+export interface CheckTable {
+  /** Forgets the last one. false: one goes on. */
+  begin(options: CheckOptions): Promise<boolean>
+  /** The last one. Without its figures, which `progress` adds up. */
+  current(): Promise<RegionCheck | null>
+  progress(): Promise<RegionCheck | null>
+  cancel(): Promise<void>
+  /** Open pieces: those of some drives, those of all drives. */
+  ofDrives(driveIds: readonly DriveId[]): Promise<CheckPiece[]>
+  openDrives(): Promise<CheckPiece[]>
+  /** An open piece that is about no drive. Nobody else takes it for this time. */
+  take(leaseMs: number): Promise<CheckPiece | null>
+  keep(name: string, leaseMs: number): Promise<void>
+  /** How far a piece is, with what was found since it was noted last. */
+  note(checkId: string, piece: CheckPiece, findings: readonly Finding[]): Promise<void>
+  /** Ends the last piece and the check. false: other pieces are open, or it has ended. */
+  finish(checkId: string): Promise<boolean>
+  /** In the order of buckets and keys. */
+  findings(limit: number): Promise<NamedFinding[]>
+  /** Counts a bucket again. With `repairs`, its counters become right. */
+  accounts(bucketId: BucketId, repairs: boolean): Promise<BucketAccounts>
+}

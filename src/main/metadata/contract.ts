@@ -6,7 +6,7 @@
  */
 import type { ObjectAcl } from '../../shared/acl.ts'
 import type { BlobId, BucketId, DeploymentId, DriveId, NodeId, PgId, UploadId, VersionId } from '../../shared/ids.ts'
-import type { BucketAccounts, CheckOptions, CheckPiece, Finding, NamedFinding, RegionCheck } from './check-model.ts'
+import type { CheckTable } from './check-model.ts'
 import type { BucketMoveTable } from './bucket-move-model.ts'
 import type { GroupShare, Rebalancing, RepairProgress, WeakGroups } from './data-moves-model.ts'
 import type { RateWindow } from '../../shared/rate-window.ts'
@@ -335,30 +335,6 @@ export interface InventoryTable {
   noteWritten(bucketId: BucketId, id: string, name: string, present: readonly string[]): Promise<void>
   /** Current objects, or all versions and delete markers, in the order of keys and the newest first. */
   page(bucketId: BucketId, wanted: { prefix: string; versions: boolean }, from: InventoryPlace | null, limit: number): Promise<{ rows: InventoryRow[]; next: InventoryPlace | null }>
-}
-
-/** The check of the whole region that an operator has begun, and what it has found. */
-export interface CheckTable {
-  /** Forgets the last one. false: one goes on. */
-  begin(options: CheckOptions): Promise<boolean>
-  /** The last one. Without its figures, which `progress` adds up. */
-  current(): Promise<RegionCheck | null>
-  progress(): Promise<RegionCheck | null>
-  cancel(): Promise<void>
-  /** Open pieces: those of some drives, those of all drives. */
-  ofDrives(driveIds: readonly DriveId[]): Promise<CheckPiece[]>
-  openDrives(): Promise<CheckPiece[]>
-  /** An open piece that is about no drive. Nobody else takes it for this time. */
-  take(leaseMs: number): Promise<CheckPiece | null>
-  keep(name: string, leaseMs: number): Promise<void>
-  /** How far a piece is, with what was found since it was noted last. */
-  note(checkId: string, piece: CheckPiece, findings: readonly Finding[]): Promise<void>
-  /** Ends the last piece and the check. false: other pieces are open, or it has ended. */
-  finish(checkId: string): Promise<boolean>
-  /** In the order of buckets and keys. */
-  findings(limit: number): Promise<NamedFinding[]>
-  /** Counts a bucket again. With `repairs`, its counters become right. */
-  accounts(bucketId: BucketId, repairs: boolean): Promise<BucketAccounts>
 }
 
 /** What happened in the region, for operators. Kept for 30 days, and only the last 100,000 entries. */
