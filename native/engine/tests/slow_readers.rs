@@ -96,6 +96,33 @@ fn a_released_read_costs_no_memory_and_goes_on_where_its_reader_was() {
 }
 
 #[test]
+fn a_read_that_is_released_just_before_the_end_of_a_stripe_goes_on_to_its_own_end() {
+    let (cluster, sent, blob) = cluster_with_blob(false);
+    let node = small_node(&cluster, 64 << 20);
+    for left in [1, 10_000, 50_000, 64 * KIB - 1, 64 * KIB, 64 * KIB + 1] {
+        let read = open(&node, &blob).unwrap();
+        node.handle().block_on(async {
+            // The gateway keeps these bytes for its client, and consumes them after the release.
+            let kept = 20 * KIB;
+            let pause_at = blob.stripe_bytes - left - kept;
+            let mut got = Vec::new();
+            while got.len() < pause_at {
+                got.extend(take(&read, pause_at - got.len()).await);
+            }
+            read.release();
+            got.extend(&sent[pause_at..pause_at + kept]);
+            read.consume(kept);
+            while got.len() < sent.len() {
+                let taken = take(&read, SIZE).await;
+                assert!(!taken.is_empty(), "{left} left: ended at {}", got.len());
+                got.extend(taken);
+            }
+            assert!(got == sent, "{left} left");
+        });
+    }
+}
+
+#[test]
 fn bytes_read_again_are_bounded_by_what_the_reader_takes() {
     let (cluster, sent, blob) = cluster_with_blob(false);
     let node = small_node(&cluster, 64 << 20);

@@ -285,7 +285,9 @@ impl Read {
             let base = stripe * stripe_bytes;
             let most = ahead.min(self.end.min(base + stripe_bytes) - state.next);
             let budget = &source.context.budget;
-            let memory = match state.guarantee.take() {
+            // The memory of a short piece, such as the rest of a stripe, is too little for the next one.
+            let enough = |memory: &Reservation| memory.bytes() >= most.min(MIN_PIECE_BYTES);
+            let memory = match state.guarantee.take().filter(enough) {
                 Some(memory) => memory,
                 None => match budget.reserve(most, Level::ReadAhead) {
                     Some(memory) => memory,
