@@ -83,13 +83,14 @@ test('a body in many small pieces, the head in pieces too', async () => {
   raw.close()
 })
 
-test('a client that asked to close gets its refusal after its whole body was heard', async () => {
+test('a client that asked to close gets its refusal, and may send its whole body', async () => {
   const raw = await open()
   const body = Buffer.alloc(MIB, 'x')
   raw.send(put('/no-such-bucket/key', { 'content-length': String(4 * MIB), connection: 'close' }), body)
-  // Long enough for the refusal to have been decided. Sent now, it would be lost with the reset that the rest of the body causes.
+  // If the connection were closed now, the rest of the body would cause a reset, and a client that reads late would lose the answer.
+  await eventually('the refusal is there', () => raw.received.length > 0)
   await pause(300)
-  assert.deepEqual([raw.received.length, raw.closed], [0, false])
+  assert.equal(raw.closed, false)
   const answer = await raw.send(body, body, body).answer()
   assert.deepEqual([answer.status, codeOf(answer)], [404, 'NoSuchBucket'])
   await raw.ended()
@@ -185,13 +186,13 @@ test('a client that stalls is let go: RequestTimeout for a body, the end for an 
   reader.close()
 })
 
-test('refused before its body: the answer comes, a short rest passes, a long one ends the connection', async () => {
+test('refused before its body: the answer comes, and the connection ends after a short rest or instead of a long one', async () => {
   const raw = await open()
   const body = 'z'.repeat(3 * MIB)
   const answer = await raw.send(put('/nobucket/k', { 'content-length': String(body.length) }), body).answer()
   assert.equal(codeOf(answer), 'NoSuchBucket')
-  assert.equal((await raw.send(get('/raw/keep')).answer()).status, 200)
-  raw.close()
+  assert.equal(answer.headers['connection'], 'close')
+  await raw.ended()
 
   const large = await open()
   large.send(put('/nobucket/k', { 'content-length': String(4 * 1024 * MIB) }), body)

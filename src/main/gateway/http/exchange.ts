@@ -7,6 +7,7 @@ import { MAX_DISCARDED_BYTES } from '../../../shared/limits.ts'
 import type { BodySource } from '../../objects/contract.ts'
 import type { Answer } from './answer.ts'
 import { discardAnswer, statusLine } from './answer.ts'
+import { headerLines, wholeAnswer } from './answer-text.ts'
 import { endIsUncertain, readTurn } from './framing.ts'
 import { RequestHeaders } from './headers.ts'
 import type { HttpRequest, HttpResponse } from './load-uws.ts'
@@ -72,8 +73,8 @@ export class Exchange {
   #bodyPaused = false
   /** All bodies are held back (see IntakeGate). */
   #held = false
-  /** An answer that waits for the rest of the body. */
-  #postponed: Answer | null = null
+  /** The answer is out, and the connection ends with the request's body. */
+  #lingers = false
   /** The client was too slow with its body, so nobody waits for the rest. */
   #timedOut = false
   #aborted = false
@@ -131,9 +132,9 @@ export class Exchange {
       if (last) this.receivedMs = options.now()
       this.body.push(new Uint8Array(chunk), last)
       options.received()
-      if (this.body.complete) this.#sendPostponed()
+      if (!this.#lingers) return
       // A body in chunks may be longer than its client has announced.
-      else if (this.#postponed !== null && this.body.received - this.#announcedBytes() > MAX_DISCARDED_BYTES) this.cut()
+      if (last || this.body.received - this.#announcedBytes() > MAX_DISCARDED_BYTES) res.close()
     })
   }
 
@@ -166,29 +167,7 @@ export class Exchange {
       discardAnswer(answer)
       return
     }
-    if (this.#mustHearOut(answer)) {
-      this.#postponed = answer
-      this.body.discard()
-      return
-    }
     this.#send(answer)
-  }
-
-  /**
-   * Whether to read the whole body before the error goes out. uWS closes the connection after the answer if the client asked for
-   * that (the JavaScript SDK does with `Expect: 100-continue`), or if we do because the end of the body is uncertain. If bytes of
-   * the body arrive after that, the kernel resets the connection and the client never sees the error.
-   */
-  #mustHearOut(answer: Answer): boolean {
-    if (this.body.complete || this.#timedOut || answer.close === true || answer.body.kind !== 'text') return false
-    if (this.head.headers.get('connection')?.toLowerCase() !== 'close' && !endIsUncertain(this.head)) return false
-    return this.#announcedBytes() - this.body.received <= MAX_DISCARDED_BYTES
-  }
-
-  #sendPostponed(): void {
-    const answer = this.#postponed
-    this.#postponed = null
-    if (answer !== null) this.#send(answer)
   }
 
   #send(answer: Answer): void {
@@ -208,8 +187,13 @@ export class Exchange {
     this.status = answer.status
     // After the answer, nobody could resume the socket for the next request.
     this.release()
-    const close = answer.close === true || this.#timedOut || endIsUncertain(this.head) || !this.#letBodyPass()
     const { body } = answer
+    const closesAtOnce = answer.close === true || this.#timedOut
+    if (!closesAtOnce && this.#restIsShort() && body.kind !== 'source' && body.kind !== 'late') {
+      this.#sendAndLinger(answer)
+      return
+    }
+    const close = closesAtOnce || !this.body.complete || endIsUncertain(this.head)
     switch (body.kind) {
       case 'source':
         if (body.source.bytes === undefined || body.length === 0) this.#sendSource(answer, body.length, close)
@@ -225,7 +209,7 @@ export class Exchange {
         this.#res.cork(() => {
           this.#writeHead(answer, close)
           if (body.kind === 'head') {
-            this.#res.endWithoutBody(body.length, close)
+            this.#endHead(body.length, close)
           } else if (answer.status === 204 || answer.status === 304 || this.head.method === 'HEAD') {
             // With `undefined` for the length, uWS writes a Content-Length of 2^63.
             if (close) this.#res.end('', true)
@@ -238,6 +222,29 @@ export class Exchange {
     }
   }
 
+  /**
+   * Answers before the request's body has ended, drops the rest of the body, and then closes the connection. If it were closed at
+   * once, the kernel would reset it at the next bytes, and the client might never see the answer. It cannot stay open either:
+   * the end of a body stops uWS's timeout, and only the end of an answer starts it.
+   */
+  #sendAndLinger(answer: Answer): void {
+    const { text, bodyBytes } = wholeAnswer(answer, this.head.method)
+    this.sentBytes = bodyBytes
+    this.#lingers = true
+    // For uWS, this is one header of an answer that has not ended. Its timeout still cuts off a client that stops sending.
+    this.#res.cork(() => {
+      this.#res.writeStatus(statusLine(answer.status)).writeHeader('Server', text)
+    })
+    this.body.discard()
+    this.#end()
+  }
+
+  /** Ends the answer to a HEAD. Given a length, uWS would wait for so many bytes before it starts its timeout. */
+  #endHead(length: number, close: boolean): void {
+    if (close) this.#res.endWithoutBody(length, true)
+    else this.#res.writeHeader('Content-Length', String(length)).endWithoutBody()
+  }
+
   /** Sends a body that is in memory. */
   #sendAtOnce(answer: Answer, content: string | Buffer, length: number, close: boolean, contentType?: string): void {
     const res = this.#res
@@ -246,7 +253,7 @@ export class Exchange {
     res.cork(() => {
       this.#writeHead(answer, close)
       if (contentType !== undefined) res.writeHeader('Content-Type', contentType)
-      if (this.head.method === 'HEAD') res.endWithoutBody(length, close)
+      if (this.head.method === 'HEAD') this.#endHead(length, close)
       else if (close) res.end(content, true)
       else isSent = !this.#isLongForTls(length) && res.tryEnd(content, length)[1]
     })
@@ -268,8 +275,7 @@ export class Exchange {
     if (!this.#answered && this.body.waitsForClient && this.#pace.tooSlow()) {
       this.#timedOut = true
       this.#options.tooSlow('upload')
-      if (this.#postponed !== null) this.#sendPostponed()
-      else this.body.fail(new AnvilError('RequestTimeout', 'Your socket connection to the server was not read from or written to within the timeout period. Idle connections will be closed.'))
+      this.body.fail(new AnvilError('RequestTimeout', 'Your socket connection to the server was not read from or written to within the timeout period. Idle connections will be closed.'))
       return
     }
     this.#stream?.pump()
@@ -285,12 +291,9 @@ export class Exchange {
     if (!this.#held && !this.#bodyPaused) this.#res.resume()
   }
 
-  /** True when the connection can be used again after the answer. */
-  #letBodyPass(): boolean {
-    if (this.body.complete) return true
-    if (!(this.#announcedBytes() - this.body.received <= MAX_DISCARDED_BYTES)) return false
-    this.body.discard()
-    return true
+  /** Whether some of the body is still to come, but no more than is worth reading. */
+  #restIsShort(): boolean {
+    return !this.body.complete && this.#announcedBytes() - this.body.received <= MAX_DISCARDED_BYTES
   }
 
   /**
@@ -305,8 +308,7 @@ export class Exchange {
   }
 
   #writeHead(answer: Answer, close: boolean): void {
-    let headers = close ? 'Anvil' : `Anvil\r\n${KEEP_ALIVE}`
-    for (const [name, value] of answer.headers) headers += `\r\n${name}: ${headerText(value)}`
+    const headers = (close ? 'Anvil' : `Anvil\r\n${KEEP_ALIVE}`) + headerLines(answer.headers)
     this.#res.writeStatus(statusLine(answer.status))
     // All of them in one call, because a call costs more than what it writes.
     this.#res.writeHeader('Server', headers)
@@ -392,9 +394,3 @@ export class Exchange {
 }
 
 export const addressOf = (res: HttpResponse): string => Buffer.from(res.getRemoteAddressAsText()).toString('latin1')
-
-/** Without control characters: a line end would begin another header. */
-function headerText(value: string): string {
-  // oxlint-disable-next-line no-control-regex
-  return /[\x00-\x08\x0a-\x1f\x7f]/.test(value) ? value.replace(/[\x00-\x08\x0a-\x1f\x7f]+/g, ' ') : value
-}
