@@ -1,6 +1,7 @@
 /** An orderly end, and how soon a node is there again: measured, so nothing else runs beside this file. */
 import assert from 'node:assert/strict'
 import { mkdirSync, rmSync } from 'node:fs'
+import { constants } from 'node:os'
 import { join } from 'node:path'
 import { after, before, it } from 'node:test'
 import { CreateBucketCommand, GetObjectCommand } from '@aws-sdk/client-s3'
@@ -59,15 +60,44 @@ it('uploads that were answered 200 around a SIGTERM are stored; one that a secon
   node.signal('SIGTERM')
   await Promise.all(lanes)
   assert.ok(node.running, 'it waits for the upload that has stalled')
+  await until('the node says what another signal does', () => node.log().includes('another signal'))
   node.signal('SIGTERM')
   assert.equal(statusIn(await cut.answer), 0)
   assert.deepEqual(await node.exit, { code: 143, signal: null }, node.logTail())
+  await until('Postgres has ended, too', () => node.postmasterPid() === null)
 
   await node.start()
   const s3 = node.s3()
   for (const i of acknowledged) sameBytes(await read(await s3.send(new GetObjectCommand({ Bucket: BUCKET, Key: `around-${i}` }))), bytes(sizes[i % 2]!, i))
   await fails(s3.send(new GetObjectCommand({ Bucket: BUCKET, Key: 'cut' })), 'NoSuchKey', 404)
 })
+
+for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) {
+  it(`${signal} twice at once, from the terminal and from npm, is one orderly end`, async () => {
+    const upload = await beginUpload(node, { bucket: BUCKET, key: signal, length: 2 * MIB, headers: { expect: '100-continue' } })
+    await until('the node has the request', () => upload.socket.bytesRead > 0)
+    await send(upload.socket, bytes(MIB))
+    const stops = () => node.log().split('stopping: no new requests').length
+    const earlier = stops()
+    node.signal(signal)
+    await until('it stops', () => stops() > earlier || !node.running, { everyMs: 5 })
+    node.signal(signal)
+    await send(upload.socket, bytes(MIB))
+    assert.equal(statusIn(await upload.answer), 200)
+    upload.socket.destroy()
+    assert.deepEqual(await node.exit, { code: 0, signal: null }, node.logTail())
+    assert.equal(node.postmasterPid(), null)
+    await node.start()
+  })
+
+  it(`a command that has started Postgres ends it at ${signal}`, async () => {
+    await node.stop()
+    const { code } = await node.anvilSignalled(signal, () => node.postmasterPid() !== null, 'admin', 'migrate')
+    assert.equal(code, 128 + constants.signals[signal])
+    await until('Postgres has ended', () => node.postmasterPid() === null)
+    await node.start()
+  })
+}
 
 /** The status of the answer; 0 if there was none. */
 async function put(key: string, body: Buffer): Promise<number> {

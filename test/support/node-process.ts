@@ -18,6 +18,9 @@ import { freePort } from './ports.ts'
 import type { Credentials } from './sigv4.ts'
 import { until } from './until.ts'
 
+/** So short that a long stall of the test does not reach the node's own timeout. */
+const IDLE_CONNECTION_MS = 5000
+
 export interface NodeOptions {
   /** Data folders. @default 1 */
   drives?: number
@@ -246,7 +249,9 @@ export class NodeProcess {
   /** A client of the SDK, without retries: a test sees each answer as it came. */
   s3(config: S3ClientConfig = {}): S3Client {
     const client = new S3Client({
-      endpoint: this.endpoint, region: 'us-east-1', credentials: this.credentials, forcePathStyle: true, maxAttempts: 1, ...config,
+      endpoint: this.endpoint, region: 'us-east-1', credentials: this.credentials, forcePathStyle: true, maxAttempts: 1,
+      // Without a timeout, the agent ignores `Keep-Alive`, and may use a connection just when the node closes it.
+      requestHandler: { httpAgent: { keepAlive: true, timeout: IDLE_CONNECTION_MS } }, ...config,
     })
     this.#clients.push(client)
     return client
@@ -264,11 +269,15 @@ export class NodeProcess {
   }
 
   /** Runs a command as `anvil` does, and kills it with SIGKILL when `isTime` says so. @param isTime gets what the command has printed so far */
-  async anvilKilled(isTime: (printed: string) => boolean, ...args: string[]): Promise<Output> {
+  anvilKilled(isTime: (printed: string) => boolean, ...args: string[]): Promise<Output> {
+    return this.anvilSignalled('SIGKILL', isTime, ...args)
+  }
+
+  async anvilSignalled(signal: NodeJS.Signals, isTime: (printed: string) => boolean, ...args: string[]): Promise<Output> {
     const child = this.#command(args)
     let printed = ''
     child.stdout.on('data', (text: string) => (printed += text))
-    const timer = setInterval(() => isTime(printed) && child.kill('SIGKILL'), 5)
+    const timer = setInterval(() => !child.killed && isTime(printed) && child.kill(signal), 5)
     return outputOf(child).finally(() => clearInterval(timer))
   }
 

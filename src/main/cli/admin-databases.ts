@@ -18,6 +18,7 @@ import { ExitError, EXIT_USAGE } from './failure.ts'
 import { requireNoLostDatabase } from './lost-database.ts'
 import { askNode } from './node-status.ts'
 import { runningNode } from './running-node.ts'
+import { exitAs, onStopSignal } from './stop-signals.ts'
 
 export interface AdminDatabases {
   config: Config
@@ -68,17 +69,17 @@ export async function withDatabases<T>(work: (databases: AdminDatabases) => Prom
     await untilReachable(databases.global)
     return work({ ...databases, nodeRuns: true })
   }
+  const starting = startEmbeddedPostgres({ stateDir: config.stateDir, logger: problemsOnly })
+  const stopListening = onStopSignal({ stop: (signal) => void starting.then((postgres) => postgres.stop()).finally(() => exitAs(signal)) })
   try {
-    const postgres = await startEmbeddedPostgres({ stateDir: config.stateDir, logger: problemsOnly })
-    const interrupt = (signal: NodeJS.Signals): void => void postgres.stop().finally(() => process.exit(signal === 'SIGINT' ? 130 : 143))
-    process.once('SIGINT', interrupt).once('SIGTERM', interrupt)
+    const postgres = await starting
     try {
       return await work({ ...databases, nodeRuns: false })
     } finally {
-      process.off('SIGINT', interrupt).off('SIGTERM', interrupt)
       await postgres.stop()
     }
   } finally {
+    stopListening()
     lock.release()
   }
 }

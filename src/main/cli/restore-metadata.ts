@@ -17,6 +17,7 @@ import { startWorkerPool } from '../node/worker-pool.ts'
 import { problemsOnly, requireConfig } from './admin-databases.ts'
 import { printLine } from './output.ts'
 import { withProgress } from './progress.ts'
+import { exitAs, onStopSignal } from './stop-signals.ts'
 
 export interface RestoreArguments {
   /** The moment to go back to, as the user typed it. */
@@ -34,6 +35,7 @@ export async function restoreMetadata({ to, key }: RestoreArguments): Promise<vo
   const { config } = requireConfig({ mayGenerate: 'unkept' })
   if (config.globalDatabaseUrl !== null) throw new AdminError('the metadata is on your own Postgres servers: restore their backup, or use `anvil admin metadata import`')
   const lock = await lockState(config.stateDir, 'admin')
+  onStopSignal({ stop: exitAs })
   try {
     if (hasDatabase(config.stateDir)) {
       throw new AdminError(`there is a database in ${config.stateDir}/postgres: move that folder away first, and keep it until you have seen that everything is there`)

@@ -5,6 +5,7 @@ import { requireConfig } from './admin-databases.ts'
 import { ExitError, EXIT_FAILURE, EXIT_USAGE } from './failure.ts'
 import { requireNoLostDatabase } from './lost-database.ts'
 import { leaveNote } from './running-node.ts'
+import { onStopSignal } from './stop-signals.ts'
 import { localEndpoint, welcome } from './welcome.ts'
 
 const END_MS = 3000
@@ -49,16 +50,16 @@ export async function runNodeCommand({ initCluster = false }: { initCluster?: bo
   if (failure) throw new ExitError(EXIT_FAILURE)
 }
 
-/** Aborts at the first SIGTERM or SIGINT. A second one ends the process at once, which loses nothing that was acknowledged. */
+/** Aborts at the first signal. A later one ends the process at once, which loses nothing that was acknowledged. */
 function stopSignal(logger: Logger): AbortSignal {
   const controller = new AbortController()
-  for (const signal of ['SIGTERM', 'SIGINT'] as const) {
-    process.on(signal, () => {
-      if (controller.signal.aborted) process.exit(signal === 'SIGINT' ? 130 : 143)
+  onStopSignal({
+    stop: (signal) => {
       logger.info({ signal }, 'stopping: no new requests, running ones finish')
       controller.abort(new Error(`stopped by ${signal}`))
-    })
-  }
+    },
+    slow: () => logger.info({}, 'still stopping; another signal ends the node at once'),
+  })
   return controller.signal
 }
 

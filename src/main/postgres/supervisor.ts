@@ -110,6 +110,8 @@ class Supervisor {
   #postmaster: Postmaster | null = null
   #watching: Promise<void> = Promise.resolve()
   #stopped: Promise<void> | null = null
+  /** The process ends without `stop`. Postgres then ends at once, and recovers at its next start. */
+  readonly #onExit = (): void => this.#postmaster?.signal('SIGQUIT')
 
   constructor(layout: Layout, account: Account, install: Installation, logger: Logger, connections: number) {
     this.#connections = connections
@@ -125,10 +127,11 @@ class Supervisor {
 
   async start(signal?: AbortSignal): Promise<void> {
     const either = signal ? AbortSignal.any([signal, this.#stopping.signal]) : this.#stopping.signal
+    process.on('exit', this.#onExit)
     try {
       await this.#bringUp(either, FIRST_START_MS)
     } catch (error) {
-      await this.#stopPostmaster() // an aborted start may have left one
+      await this.stop() // an aborted start may have left a postmaster
       throw error
     }
     this.#watching = this.#watch()
@@ -142,6 +145,7 @@ class Supervisor {
     this.#stopping.abort(new Error('the embedded Postgres is being stopped'))
     await this.#watching
     await this.#stopPostmaster()
+    process.off('exit', this.#onExit)
     removeShortSocketDir(this.#layout)
   }
 
