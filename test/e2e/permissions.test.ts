@@ -82,7 +82,7 @@ function variantsOf(operation: S3OperationName): Variant[] {
 function statement(Effect: 'Allow' | 'Deny', [Action, on]: Needed): Statement {
   const isOfObject = /Object(?!LockConf)|Multipart(?!Uploads)|Governance/.test(Action)
   const bucket = Action === 's3:ListAllMyBuckets' ? '*' : 'b-?????'
-  return { Effect, Action, Resource: `arn:aws:s3:::${bucket}${isOfObject ? (on === 'source' ? '/source' : '/key') : ''}` }
+  return { Effect, Action, Resource: `arn:aws:s3:::${bucket}${isOfObject ? { 'target': '/key', 'source': '/source', 'all keys': '/*' }[on] : ''}` }
 }
 
 const EVERYTHING = { Effect: 'Allow', Action: '*', Resource: '*' }

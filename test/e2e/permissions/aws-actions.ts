@@ -25,8 +25,8 @@ const CONFIGURATIONS: readonly [operation: RegExp, action: string][] = [
   ...['Accelerate', 'Analytics', 'IntelligentTiering', 'Inventory', 'Metrics'].map((kind): [RegExp, string] => [new RegExp(`Bucket${kind}Conf`), `${kind}Configuration`]),
 ]
 
-/** An action, and what it is needed on: what the request addresses, or the source of a copy. */
-export type Needed = readonly [action: string, on: 'target' | 'source']
+/** An action, and what it is needed on: what the request addresses, the source of a copy, or all keys of the bucket. */
+export type Needed = readonly [action: string, on: 'target' | 'source' | 'all keys']
 
 const onTarget = (...actions: string[]): Needed[] => actions.map((action) => [`s3:${action}`, 'target'])
 const onSource = (...actions: string[]): Needed[] => actions.map((action) => [`s3:${action}`, 'source'])
@@ -43,6 +43,8 @@ export function actionsOf(operation: string, ofVersion = false): Needed[] {
   if (operation.includes('Copy')) return [...onTarget(main), ...onSource(ofVersion ? 'GetObjectVersion' : 'GetObject')]
   // AWS renames only in directory buckets, whose permissions are others. These are the ones of a copy and a delete.
   if (operation === 'RenameObject') return [...onTarget(main), ...onSource('GetObject', 'DeleteObject')]
+  // On AWS, a role reads the objects. Anvil has no such role, so the caller must be allowed to read them.
+  if (operation === 'PutBucketReplication') return [...onTarget(main), ['s3:GetObject', 'all keys']]
   return onTarget(ofVersion && !/Retention|LegalHold/.test(main) ? main.replace('Object', 'ObjectVersion') : main)
 }
 
