@@ -8,6 +8,7 @@ import { TransferError } from '../metadata/transfer/format.ts'
 import { isUnavailable, sqlState } from '../postgres/connection.ts'
 import { SchemaError } from '../postgres/migrate.ts'
 import { StateInUseError } from '../postgres/state-lock.ts'
+import { DatabaseTlsError } from '../postgres/tls.ts'
 
 /** Settings or the command line are wrong. */
 export const EXIT_USAGE = 2
@@ -25,7 +26,7 @@ export class ExitError extends Error {
   }
 }
 
-const FOR_THE_OPERATOR = [AdminError, DeploymentError, NoDeploymentError, SchemaError, StateInUseError, TransferError]
+const FOR_THE_OPERATOR = [AdminError, DatabaseTlsError, DeploymentError, NoDeploymentError, SchemaError, StateInUseError, TransferError]
 
 /** Writes the error, and returns the exit code. */
 export function report(error: unknown): number {

@@ -206,11 +206,10 @@ async function prepare(client: pg.Client, options: SessionOptions): Promise<Back
   if (readOnly) throw new Error('the server is a standby or read-only')
   // A plan is kept while tables grow, and the planner may have seen them empty. Index lookups are right for all statements here.
   await client.query(`
-    SET client_min_messages = warning; SET default_transaction_isolation = 'read committed'; SET jit = off;
+    SET client_min_messages = warning; SET jit = off;
     SET enable_seqscan = off; SET enable_hashjoin = off; SET enable_mergejoin = off;
     SET statement_timeout = ${options.statementTimeoutMs}; SET lock_timeout = ${options.lockTimeoutMs};
-    SET idle_in_transaction_session_timeout = ${options.answerTimeoutMs * 2};
-    SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'`)
+    SET idle_in_transaction_session_timeout = ${options.answerTimeoutMs * 2}`)
   if (options.setup !== '') await client.query(options.setup)
   // Read the list of moved buckets before the connection answers its first request (rule `one-home`).
   const moved = await client.query<[BucketId]>({ rowMode: 'array', text: 'SELECT bucket_id FROM bucket_state WHERE moved_to IS NOT NULL' })

@@ -21,7 +21,6 @@ const TAR_DATA = 0x64
 /** @param maxRateKbps how fast the backup may read, to leave the disk to requests @throws what `work` throws, and errors of the server */
 export async function withBaseBackup<T>(config: ClientConfig, maxRateKbps: number, work: (backup: BaseBackup) => Promise<T>): Promise<T> {
   const client = new DatabaseClient({ ...config, replication: 'true' } as ClientConfig)
-  client.on('error', () => {}) // the backup under way fails with the same error
   await client.connect()
   try {
     const query = client.query(new BaseBackupQuery(`BASE_BACKUP (LABEL 'anvil', CHECKPOINT 'fast', WAL false, MANIFEST 'no', MAX_RATE ${maxRateKbps})`))

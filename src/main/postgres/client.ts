@@ -1,5 +1,7 @@
 /**
- * pg's client with two things of libpq.
+ * pg's client, with the settings that Anvil depends on (session-settings.ts) and three things of libpq.
+ *
+ * **`sslmode=prefer`** goes on without TLS if the server has none (tls.ts).
  *
  * **Several servers** in one URL: `connect` finds the primary.
  *
@@ -12,6 +14,8 @@ import type { Socket } from 'node:net'
 import { callbackify } from 'node:util'
 import pg from 'pg'
 import { urlsOfServers } from '../../shared/database-url.ts'
+import { sessionSettings } from './session-settings.ts'
+import { DatabaseTlsError, explainTlsFailure, goOnWithoutTls, prefersTls } from './tls.ts'
 import { type Ask, NoPrimaryError, PrimaryFinder, type Server } from './primary.ts'
 
 interface SaslMessage {
@@ -23,6 +27,9 @@ interface SaslMessage {
  * more seconds without an answer. By default it would begin after two hours.
  */
 const KEEP_ALIVE_MS = 5000
+
+const NO_PROOF = 'the database server does not prove that it knows the password (channel_binding=require). '
+  + 'It must use TLS (sslmode=require) and scram-sha-256. If it does, somebody in between is answering in its place'
 
 export class DatabaseClient extends pg.Client {
   readonly #config: pg.ClientConfig
@@ -42,7 +49,7 @@ export class DatabaseClient extends pg.Client {
     // These listeners run before pg's own, which then write to a closed connection.
     const refuse = (): void => {
       connection.stream.destroy()
-      connection.emit('error', new ChannelBindingError())
+      connection.emit('error', new DatabaseTlsError(NO_PROOF))
     }
     connection.on('authenticationCleartextPassword', refuse)
     connection.on('authenticationMD5Password', refuse)
@@ -60,14 +67,29 @@ export class DatabaseClient extends pg.Client {
   override connect(): Promise<pg.Client>
   override connect(callback: ((error: Error) => void) | ((error: null, client: pg.Client) => void)): void
   override connect(callback?: (error: never, client: pg.Client) => void): Promise<pg.Client> | void {
-    const connected = this.#urls.length === 0 ? super.connect() : this.#connectToPrimary()
+    // If the connection is lost while it is opened, pg throws the error and also emits it. Without a listener, that would end the process.
+    this.on('error', () => {})
+    const connected = this.#urls.length === 0 ? this.#open() : this.#connectToPrimary()
     if (callback === undefined) return connected
     callbackify(() => connected)(callback as (error: Error | null, client: pg.Client) => void)
   }
 
+  async #open(): Promise<pg.Client> {
+    const { connectionString = '', connectionTimeoutMillis } = this.#config
+    try {
+      const connected = super.connect()
+      if (prefersTls(connectionString)) goOnWithoutTls(this.connection)
+      await connected
+      const text = sessionSettings(this)
+      if (text !== null) await this.query({ text, query_timeout: connectionTimeoutMillis } as pg.QueryConfig)
+      return this
+    } catch (error) {
+      this.connection.stream.destroy()
+      throw explainTlsFailure(error, this)
+    }
+  }
+
   async #connectToPrimary(): Promise<pg.Client> {
-    // If the connection is lost while it is opened, pg throws the error here and also emits it. Without a listener, the emitted error would end the process.
-    this.on('error', () => {})
     const servers = this.#urls.map(serverOf)
     const ask: Ask = ({ host, port }) => this.#ask(this.#urls[servers.findIndex((one) => one.host === host && one.port === port)]!)
     const finder = PrimaryFinder.of(servers)
@@ -77,7 +99,7 @@ export class DatabaseClient extends pg.Client {
     Object.assign(this, server)
     finder.watch(this)
     try {
-      await super.connect()
+      await this.#open()
       // It may have come back as a standby since it was found.
       if ((await timelineOf(this)) === null) throw new NoPrimaryError(`${server.host} is a standby now`)
       this.once('error', () => finder.lost(this, ask))
@@ -95,7 +117,6 @@ export class DatabaseClient extends pg.Client {
 
   async #ask(connectionString: string): Promise<number | null> {
     const client = new DatabaseClient({ ...this.#config, connectionString, query_timeout: this.#config.connectionTimeoutMillis })
-    client.on('error', () => {}) // The query fails with the same error.
     try {
       await client.connect()
       return await timelineOf(client)
@@ -114,12 +135,4 @@ async function timelineOf(client: pg.Client): Promise<number | null> {
 function serverOf(url: string): Server {
   const { host, port } = new pg.Client(url)
   return { host, port }
-}
-
-export class ChannelBindingError extends Error {
-  override readonly name = 'ChannelBindingError'
-
-  constructor() {
-    super('the database server does not prove that it knows the password (channel_binding=require). It must use TLS (sslmode=require) and scram-sha-256. If it does, somebody in between is answering in its place')
-  }
 }

@@ -3,6 +3,7 @@ import type { Client, ClientBase, ClientConfig } from 'pg'
 import { parseDatabaseUrl } from '../../shared/database-url.ts'
 import { DatabaseClient } from './client.ts'
 import { NoPrimaryError } from './primary.ts'
+import { withLibpqTls } from './tls.ts'
 
 /** The least server version: RETURNING old.* came with 18. */
 export const MIN_SERVER_VERSION = 18
@@ -13,8 +14,7 @@ const CONNECT_TIMEOUT_MS = 5000
 export function clientConfigOfUrl(url: string): ClientConfig {
   const enableChannelBinding = /[?&]channel_binding=require(&|$)/.test(url)
   return {
-    // With this option, sslmode=require accepts any certificate, like libpq.
-    connectionString: enableChannelBinding ? `${url}&uselibpqcompat=true` : url,
+    connectionString: withLibpqTls(url),
     enableChannelBinding,
     application_name: 'anvil',
     connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
@@ -30,8 +30,6 @@ export function describe(config: ClientConfig): string {
 /** Runs `work` on a connection of its own. */
 export async function withClient<T>(config: ClientConfig, work: (client: Client) => Promise<T>): Promise<T> {
   const client = new DatabaseClient(config)
-  // The query under way fails with the same error; without a listener it would end the process as well.
-  client.on('error', () => {})
   await client.connect()
   try {
     return await work(client)

@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { connect as connectTls, TLSSocket } from 'node:tls'
 import { clientConfigOfUrl, withClient } from '../../../src/main/postgres/connection.ts'
+import { NodeProcess } from '../../support/node-process.ts'
 import { freePort } from '../../support/ports.ts'
 import { startPostgres, type TestPostgres } from '../../support/postgres.ts'
 
@@ -49,6 +50,37 @@ async function isEncrypted(url: string): Promise<boolean> {
 test('the real server is accepted without a known certificate, because it proves that it knows the password', async () => {
   assert.equal(await isEncrypted(urlOf(port)), true)
   assert.equal(await isEncrypted(urlOf(port, 'application_name=x')), false)
+})
+
+test('sslmode means what it means to libpq', async (t) => {
+  const plainPort = await freePort()
+  const plain = await startPostgres({ tcp: { port: plainPort, user: 'anvil', password: PASSWORD } })
+  t.after(() => plain.stop())
+  const [known, unknown] = ['server', 'stranger'].map((name) => `sslrootcert=${file(name, 'crt')}`)
+  for (const options of ['allow', 'prefer', 'require', `require&${known}`, `verify-ca&${known}`, 'no-verify']) {
+    assert.equal(await isEncrypted(urlOf(port, `sslmode=${options}`)), true, options)
+  }
+  assert.equal(await isEncrypted(urlOf(port, 'sslmode=disable')), false)
+  for (const mode of ['allow', 'prefer']) assert.equal(await isEncrypted(urlOf(plainPort, `sslmode=${mode}`)), false, mode)
+  // The certificate does not name 127.0.0.1.
+  for (const options of [`require&${unknown}`, `verify-ca&${unknown}`, 'verify-ca', 'verify-full', `verify-full&${known}`]) {
+    await assert.rejects(isEncrypted(urlOf(port, `sslmode=${options}`)), { name: 'DatabaseTlsError', message: /sslrootcert=/ }, options)
+  }
+  await assert.rejects(isEncrypted(urlOf(port, 'sslrootcert=system')), { name: 'DatabaseTlsError', message: /self-signed/ })
+  await assert.rejects(isEncrypted(urlOf(plainPort, 'sslmode=require')), { name: 'DatabaseTlsError', message: /has no TLS/ })
+  await assert.rejects(isEncrypted(urlOf(plainPort, 'sslmode=prefer&channel_binding=require')), { name: 'DatabaseTlsError' })
+})
+
+test('a command that cannot trust the certificate says so in one line', async (t) => {
+  const url = urlOf(port, 'sslmode=verify-full')
+  const secrets = { JWT_SECRET: 'j'.repeat(32), ANVIL_CLUSTER_SECRET: 'c'.repeat(32), ANVIL_SECRET_ENCRYPTION_KEY: 'ab'.repeat(32) }
+  const node = await NodeProcess.create({ env: { ...secrets, REGION: 'eu', GLOBAL_DATABASE_URL: url, REGIONAL_DATABASE_URL: url.replace('/postgres?', '/other?') } })
+  t.after(() => node.dispose())
+  for (const words of [['admin', 'migrate'], ['--init-cluster']]) {
+    const { code, stderr } = await node.anvil(...words)
+    assert.equal(code, 1)
+    assert.match(stderr, /^anvil: the certificate of the database server .*sslrootcert=.*\n$/)
+  }
 })
 
 test('a man in the middle who forwards everything to the real server gets nothing', async () => {

@@ -1,0 +1,36 @@
+/**
+ * What every connection sets, whatever the server, the database or the role have. These are statements, because PgBouncer refuses
+ * unknown parameters at the start of a connection.
+ */
+import type pg from 'pg'
+
+const SETTINGS: Record<string, string> = {
+  // The forms of values that pg reads and writes.
+  DateStyle: 'ISO, MDY',
+  IntervalStyle: 'postgres',
+  TimeZone: 'UTC',
+  extra_float_digits: '1',
+  bytea_output: 'hex',
+  array_nulls: 'on',
+  // The meaning of statements.
+  standard_conforming_strings: 'on',
+  transform_null_equals: 'off',
+  default_transaction_isolation: 'read committed',
+}
+
+/** Migrations and exports take long. Connections that need a limit have their own. */
+const TIMEOUTS = ['statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout']
+
+/** Every other value waits for the local disk, and the operator's choice about standbys stays. */
+const DURABLE = "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'"
+
+/** null for a replication connection, which takes no SQL. */
+export function sessionSettings(client: pg.Client): string | null {
+  const { connectionParameters: given } = client as unknown as { connectionParameters: Record<string, unknown> }
+  if (given['replication']) return null
+  const values = [...TIMEOUTS.map((name) => [name, Number(given[name]) || 0]), ...Object.entries(SETTINGS)]
+  // A server that is too old lacks some of them. It is refused later, with a message that says so.
+  const rows = values.map(([name, value]) => `('${name}', '${value}')`).join(', ')
+  return `SELECT set_config(name, value, false) FROM (VALUES ${rows}) AS wanted (name, value)
+    WHERE current_setting(name, true) IS NOT NULL; ${DURABLE}`
+}

@@ -1,0 +1,53 @@
+/** TLS to Postgres, with libpq's meaning of `sslmode`: https://www.postgresql.org/docs/18/libpq-ssl.html */
+import type { TLSSocket } from 'node:tls'
+import type pg from 'pg'
+
+/** The server cannot be trusted, or has no TLS. Trying again does not help. */
+export class DatabaseTlsError extends Error {
+  override readonly name = 'DatabaseTlsError'
+}
+
+/** A database URL in the form in which pg understands it as libpq would. By itself, pg verifies the certificate in every mode. */
+export function withLibpqTls(url: string): string {
+  const [base = '', query = ''] = url.split(/\?(.*)/s)
+  const options = new URLSearchParams(query)
+  if (options.get('sslrootcert') === 'system') {
+    options.delete('sslrootcert')
+    options.set('sslmode', 'verify-full')
+  }
+  if (options.get('sslmode') === 'allow') options.set('sslmode', 'prefer')
+  const mode = options.get('sslmode')
+  if (mode === null) return url
+  // Without a certificate of its own, verify-ca also checks the name: anybody can get a certificate from a public CA.
+  if (mode === 'prefer' || mode === 'require' || (mode === 'verify-ca' && options.has('sslrootcert'))) options.set('uselibpqcompat', 'true')
+  else if (mode === 'verify-ca') options.set('sslmode', 'verify-full')
+  return `${base}?${options.toString()}`
+}
+
+export const prefersTls = (url: string): boolean => /[?&]sslmode=prefer(&|$)/.test(url)
+
+/** Call it when pg has begun to connect. pg would give up if the server answers its request for TLS with `N`. */
+export function goOnWithoutTls(connection: pg.Connection): void {
+  const { stream } = connection
+  const [onAnswer] = stream.listeners('data') as ((answer: Buffer) => void)[]
+  if (onAnswer === undefined) return
+  stream.off('data', onAnswer).once('data', (answer: Buffer) => {
+    if (answer.toString() !== 'N') return onAnswer(answer)
+    ;(connection as unknown as { attachListeners(socket: unknown): void }).attachListeners(stream)
+    connection.emit('sslconnect')
+  })
+}
+
+/** A DatabaseTlsError that says what to do, if TLS is why the client could not connect. Otherwise the error itself. */
+export function explainTlsFailure(error: unknown, { connection, host, port }: pg.Client): unknown {
+  if (!(error instanceof Error)) return error
+  const server = `the database server ${host}:${port}`
+  if (error.message === 'The server does not support SSL connections') {
+    return new DatabaseTlsError(`${server} has no TLS: turn on ssl there, or take sslmode out of the URL`, { cause: error })
+  }
+  // A socket that does not verify has this field, too.
+  const { authorizationError } = connection.stream as TLSSocket
+  if (!authorizationError || String(authorizationError) !== (error as NodeJS.ErrnoException).code) return error
+  const remedy = 'Add sslrootcert=FILE with the certificate of its CA to the URL, or use sslmode=require&channel_binding=require'
+  return new DatabaseTlsError(`the certificate of ${server} is not trusted (${error.message.split(';')[0]}). ${remedy}`, { cause: error })
+}
