@@ -16,6 +16,14 @@ groups:
         annotations:
           summary: The loss of one more drive loses data
           description: "{{ $value }} placement groups have no spare shard left. Anvil repairs them: `anvil cluster status` shows the progress."
+      - alert: AnvilRedundancyReduced
+        # Longer than ANVIL_REPAIR_DELAY_SECS, so that a reboot does not fire it.
+        expr: max by (job) (anvil_groups_incomplete) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: Objects lack shards
+          description: "{{ $value }} placement groups lack a drive. `anvil cluster status` shows how far the repair is, or what it waits for."
       - alert: AnvilNodeDown
         # The Helm chart makes a job whose name ends with -anvil-nodes.
         expr: up{job=~"anvil.*|.*-anvil-nodes"} == 0

@@ -11,7 +11,7 @@ Each node serves these metrics for Prometheus at \`/metrics\` on ANVIL_METRICS_B
 - A **gauge** is the value of this moment.
 - A **histogram** counts values by their size. Use \`histogram_quantile()\` with its series \`_bucket\`. The average is \`_sum\` divided by \`_count\`.
 
-Every node has its own values. \`anvil_groups_at_risk\`, \`anvil_members\`, \`anvil_moving_…\` and \`anvil_replication_…\` are about the whole region: take the maximum of all nodes.
+Every node has its own values. \`anvil_groups_…\`, \`anvil_objects_below_full\`, \`anvil_members\`, \`anvil_moving_…\` and \`anvil_replication_…\` are about the whole region: take the maximum of all nodes.
 
 There are also the usual metrics of a Node.js process: \`process_…\` for CPU time, memory and open files, and \`nodejs_…\` for the heap and garbage collection.
 

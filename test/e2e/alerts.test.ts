@@ -128,7 +128,7 @@ test('no alert fires while all is well, and each fires when its fault is made', 
     if (mayMount) fillDisk(otherData)
   })
   rmSync(otherData, { force: true })
-  await raises(['AnvilNodeDown', 'AnvilNodeDead', 'AnvilNoSpareShard'], () => cluster.node(1).kill())
+  await raises(['AnvilNodeDown', 'AnvilNodeDead', 'AnvilNoSpareShard', 'AnvilRedundancyReduced'], () => cluster.node(1).kill())
   await raises(['AnvilDriveOffline', 'AnvilDataUnreadable'], () => renameSync(drive(0, 2), `${drive(0, 2)}.away`))
   let failing: NodeJS.Timeout | undefined
   await raises(['AnvilErrors'], () => {

@@ -11,6 +11,7 @@ import {
 } from '@aws-sdk/client-s3'
 import { parquetWriteBuffer } from 'hyparquet-writer'
 import type { Browser, Locator, Page } from 'playwright-core'
+import { bytes as sizeText } from '../../src/console/ui/format.ts'
 import type { clusterStatus } from '../../src/main/console/api/cluster.ts'
 import type { TypeOf } from '../../src/main/console/api/schema.ts'
 import { accessibilityFaults, drop, getAs, launch, openConsole, recordVideo, signIn, withoutBrowser } from '../support/browser.ts'
@@ -380,4 +381,27 @@ test('people change their own password, choose the colors and sign out', options
   await page.getByLabel('Secret key').waitFor()
   assert.deepEqual(await accessibilityFaults(page), [])
   assert.equal((await getAs(page, '/api/v1/session')).status(), 401)
+})
+
+test('drives that are away show in the redundancy; one that is needed is given up only after a warning, and used again', options, async () => {
+  const away = node.drives.slice(1)
+  await page.goto('/')
+  await card('Warnings').getByText('are on one file system').waitFor()
+  const { blocks, bsize } = fs.statfsSync(node.dir)
+  await card('State').getByText(`of ${sizeText(blocks * bsize)}`).waitFor()
+  for (const drive of away) fs.renameSync(drive, `${drive}.out`)
+  await card('State').getByRole('heading', { name: 'Some objects cannot be read' }).waitFor()
+  await card('Redundancy').getByText(/\d+ objects below full/).waitFor()
+  await page.goto('/operations/data')
+  await card('Repair').getByText(/Some of them cannot be read\. The repair waits for /).waitFor()
+
+  await page.goto('/operations/hosts')
+  await choose(`Actions for ${away[0]}`, 'It is gone for good')
+  await complete('Is this drive gone for good?', {}, 'Give it up')
+  await complete('This drive is still needed', {}, 'Give it up anyway')
+  await page.getByRole('cell', { name: 'lost', exact: true }).waitFor()
+  await choose(`Actions for ${away[0]}`, 'Use it again')
+  for (const drive of away) fs.renameSync(`${drive}.out`, drive)
+  await page.goto('/')
+  await card('Redundancy').getByText('full', { exact: true }).waitFor()
 })

@@ -75,16 +75,23 @@ test('a node that knows the cluster secret but is not registered cannot join or 
   assert.equal(await join(), 'removed')
 })
 
-test('a node that is removed while it runs stops, says why, and can only come back as a new node', async () => {
+test('a node that is removed while it runs stops, says why, and comes back when that is undone, or as a new node', async () => {
   const node = cluster.node(2)
   const nodeId = await nodeIdOf(2)
   const { stderr } = await cluster.first.anvil('admin', 'node', 'remove', nodeId)
   assert.match(stderr, /runs: stop it first, or use --force/)
   await cluster.first.admin('node', 'remove', '--force', nodeId)
   assert.equal((await node.exit).code, 1)
-  const line = `node ${nodeId} was removed from the cluster and cannot come back`
+  const line = `node ${nodeId} was removed from the cluster.`
   assert.ok(node.log().includes(line), node.logTail())
   await assert.rejects(node.start(), (error: Error) => error.message.includes(`anvil: ${line}`))
+
+  await cluster.first.admin('node', 'remove', '--undo', nodeId)
+  await node.start()
+  await cluster.untilWhole()
+  assert.equal(await nodeIdOf(2), nodeId)
+  await cluster.first.admin('node', 'remove', '--force', nodeId)
+  await node.exit
 
   for (const name of ['node.key', 'drives.json']) rmSync(join(node.stateDir, name))
   rmSync(node.drives[0]!, { recursive: true })

@@ -34,16 +34,6 @@ export function nodeName({ id, addrs }: Pick<ClusterNode, 'id' | 'addrs'>): stri
 /** Shortens the long ids in a text of the node. */
 export const shortened = (text: string): string => text.replace(/\b12D3Koo\w{37}(\w{8})\b/g, '…$1').replace(/\b[\da-f]{24}([\da-f]{8})\b/g, '…$1')
 
-export interface Space {
-  total: number
-  used: number
-}
-export function spaceOf(drives: readonly Drive[]): Space {
-  const known = drives.filter(({ freeBytes }) => freeBytes >= 0)
-  const total = known.reduce((sum, { totalBytes }) => sum + totalBytes, 0)
-  return { total, used: total - known.reduce((sum, { freeBytes }) => sum + freeBytes, 0) }
-}
-
 export type Health = 'good' | 'warn' | 'bad' | 'off'
 const DRIVE_HEALTH: Readonly<Record<string, Health>> = { online: 'good', full: 'warn', drained: 'off', hung: 'bad', failed: 'bad', offline: 'bad', lost: 'bad' }
 const NODE_HEALTH: Readonly<Record<string, Health>> = { alive: 'good', suspect: 'warn', dead: 'bad', left: 'off', refused: 'bad' }

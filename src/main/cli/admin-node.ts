@@ -1,7 +1,8 @@
 /** anvil admin node … and anvil admin repair now: the nodes of this region, as the database knows them. */
 import type { Command } from 'commander'
-import { removeNode, repairNow } from '../operators/losses.ts'
+import { readmitNode, removeNode, repairNow } from '../operators/losses.ts'
 import { changeRate, readTime } from './admin-rebalance.ts'
+import { drivesOfHost } from './host-drives.ts'
 import { operatorName } from './operator.ts'
 import { withMetadata } from './region-metadata.ts'
 import { printJson, printLine, printRows } from './output.ts'
@@ -17,11 +18,19 @@ export function addNodeCommands(admin: Command): void {
     })
   node
     .command('remove <id>')
-    .description('shut out a node that is gone for good or no longer trusted: it can never come back under this id, and its drives count as lost')
-    .option('--force', 'remove it even while it runs: the other nodes disconnect it, and it stops')
-    .action(async (id: string, { force }: { force?: boolean }) => {
-      await withMetadata((metadata) => removeNode({ metadata, by: operatorName() }, id, force === true))
-      printLine(`node ${id} is removed: the other nodes disconnect it within seconds and rebuild the data of its drives elsewhere`)
+    .description('shut out a node that is gone for good or no longer trusted: it cannot join any more, and its drives count as lost')
+    .option('--force', 'also if objects cannot be read without it, or while it runs: the other nodes disconnect it, and it stops')
+    .option('--undo', 'let a node that was removed join again, with the shards that its drives still have')
+    .action(async (id: string, { force = false, undo = false }: { force?: boolean; undo?: boolean }) => {
+      printLine(await withMetadata(async (metadata, stateDir) => {
+        const region = { metadata, by: operatorName() }
+        if (undo) {
+          await readmitNode(region, id)
+          return `node ${id} may join again: start it`
+        }
+        const cost = await removeNode(region, id, { force, isThere: await drivesOfHost(metadata, stateDir) })
+        return `node ${id} is removed, and the other nodes disconnect it within seconds: ${cost}`
+      }))
     })
   const repair = admin.command('repair').description('repair, and how fast data moves between drives')
   repair
@@ -33,11 +42,12 @@ export function addNodeCommands(admin: Command): void {
     .action(changeRate)
   repair
     .command('now')
-    .description('rebuild the data of nodes that are gone on the other nodes, without waiting for ANVIL_REPAIR_DELAY_SECS')
+    .description('rebuild the data of nodes and drives that are away, without waiting for ANVIL_REPAIR_DELAY_SECS')
     .option('--json', 'print JSON')
     .action(async ({ json }: { json?: boolean }) => {
-      const nodes = await withMetadata((metadata) => repairNow({ metadata, by: operatorName() }))
+      const { nodes, drives } = await withMetadata((metadata) => repairNow({ metadata, by: operatorName() }))
       if (json) return printJson(nodes)
-      printLine(nodes.length === 0 ? 'no node is gone' : `what lies on ${nodes.join(', ')} is rebuilt on other drives now`)
+      const gone = [...nodes, ...drives]
+      printLine(gone.length === 0 ? 'no node is gone, and no drive' : `what lies on ${gone.join(', ')} is rebuilt on other drives now`)
     })
 }

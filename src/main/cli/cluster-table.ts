@@ -1,4 +1,5 @@
 /** The state of the cluster as a table for people. */
+import { spaceOf } from '../../shared/file-systems.ts'
 import type { ClusterStatus__Output } from '../grpc/generated/anvil/v1/ClusterStatus.ts'
 import type { Drain__Output } from '../grpc/generated/anvil/v1/Drain.ts'
 import type { Database__Output } from '../grpc/generated/anvil/v1/Database.ts'
@@ -12,7 +13,7 @@ export function clusterTable(status: ClusterStatus__Output, nowMs: number): stri
   const nodes = status.nodes.map((node) => ({
     node: node.id, state: node.state, since: node.changedMs === 0 ? '-' : formatAge(nowMs - node.changedMs), zone: node.zone || '-',
     version: node.version, drives: `${node.drives.filter((drive) => drive.state === 'online').length}/${node.drives.length}`,
-    used: used(node.drives), address: node.addrs.join(' '),
+    used: used(node), address: node.addrs.join(' '),
   }))
   const drives = status.nodes.flatMap((node) => node.drives.map((drive) => ({
     drive: drive.id, state: drive.state, node: node.id.slice(-8), path: drive.path || '-', size: formatBytes(drive.totalBytes), free: drive.freeBytes < 0 ? '-' : formatBytes(drive.freeBytes),
@@ -29,6 +30,7 @@ export function clusterTable(status: ClusterStatus__Output, nowMs: number): stri
     '',
     `redundancy  new objects ${redundancy?.code || 'none: writes are refused'}; ${riskText(status)}`,
     `            ${redundancy?.objectsBelowFull ?? 0} objects below full redundancy (${redundancy?.shardsToRepair ?? 0} shards to repair), ${redundancy?.groupsBelowFull ?? 0} placement groups with ${formatBytes(redundancy?.bytesBelowFull ?? 0)}`,
+    ...(redundancy?.repairWaitsFor && !status.repair?.waitsFor ? [`            the repair waits for ${redundancy.repairWaitsFor}`] : []),
     `databases   global ${database(metadata?.global)}, regional ${database(metadata?.regional)}`,
     ...status.warnings.map((warning) => `warning     ${warning}`),
     ...status.problems.map((problem) => `peer        ${problem.peer}: ${problem.text} (${problem.kind}, for ${formatAge(nowMs - problem.sinceMs)})`),
@@ -77,6 +79,7 @@ export function drainText({ empty, totalBytes, leftBytes, bytesPerSecond, waitsF
 
 function riskText({ redundancy, nodes }: ClusterStatus__Output): string {
   const zoned = nodes.some(({ zone }) => zone !== '')
+  if ((redundancy?.groupsUnreadable ?? 0) > 0) return 'some objects cannot be read now'
   if (redundancy?.singleDriveAtRisk === true) return 'the loss of one drive can lose data'
   if (redundancy?.singleNodeAtRisk === true) return 'the loss of one node can lose data'
   if (!zoned) return 'any one drive or node may be lost'
@@ -88,10 +91,7 @@ function database(state: Database__Output | null | undefined): string {
   return `${state.state}${state.reason === '' ? '' : ` (${state.reason})`}${state.embedded ? ', embedded: one copy' : ''}`
 }
 
-function used(drives: readonly { totalBytes: number; freeBytes: number }[]): string {
-  const known = drives.filter((drive) => drive.freeBytes >= 0)
-  if (known.length === 0) return '-'
-  const total = known.reduce((sum, drive) => sum + drive.totalBytes, 0)
-  const free = known.reduce((sum, drive) => sum + drive.freeBytes, 0)
-  return `${formatBytes(total - free)} of ${formatBytes(total)}`
+function used(node: ClusterStatus__Output['nodes'][number]): string {
+  const space = spaceOf([node])
+  return space.total === 0 ? '-' : `${formatBytes(space.used)} of ${formatBytes(space.total)}`
 }

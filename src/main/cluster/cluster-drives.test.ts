@@ -26,7 +26,7 @@ function rig() {
   const announced: MemberDrive[][] = []
   const told: string[] = []
   let listener: (state: PlanePeerState) => void = () => {}
-  const mine: LocalDrive = { path: '/d', driveId: driveId('me-d'), state: 'online', reason: '', drained: false, totalBytes: TIB, freeBytes: TIB }
+  const mine: LocalDrive = { path: '/d', driveId: driveId('me-d'), state: 'online', reason: '', drained: false, fileSystem: '', totalBytes: TIB, freeBytes: TIB }
   const local = Object.assign(new EventEmitter<{ change: []; online: [DriveId] }>(), { all: [mine] as const, everTwoDrives: false })
   const drives = new ClusterDrives({
     nodeId: 'me' as NodeId, zone: '', local, logger: pino({ level: 'silent' }),

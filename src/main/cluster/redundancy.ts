@@ -19,6 +19,8 @@ export interface RedundancyOptions {
   /** Nodes that answer, this one among them. */
   nodes(): readonly NodeId[]
   share(): GroupShare
+  /** Brings the figure of the whole region up to date (redundancy-figure.ts). true: groups lack members, so it may change soon. */
+  refresh?(): Promise<boolean>
   /** How often to check whether drives have come or gone. In a large cluster, the pause is longer. @default 5 s */
   everyMs?: number
 }
@@ -42,6 +44,7 @@ export class Redundancy {
   #lookedMs = -Infinity
   #lookedAt = ''
   #looksLeft = 0
+  #isIncomplete = false
   #timer: NodeJS.Timeout | null = null
   #looking = Promise.resolve()
   #stopped = false
@@ -88,7 +91,9 @@ export class Redundancy {
     const now = [...nodes(), ...readable().map(({ driveId, nodeId, zone }) => `${driveId} ${nodeId} ${zone}`)].join()
     if (now !== this.#lookedAt) this.#looksLeft = LOOKS_AFTER_CHANGE
     this.#lookedAt = now
-    if (this.#looksLeft === 0 && performance.now() - this.#lookedMs < LOOK_AGAIN_MS) return
+    const isDue = this.#looksLeft > 0 || performance.now() - this.#lookedMs >= LOOK_AGAIN_MS
+    if (isDue || this.#isIncomplete) this.#isIncomplete = (await this.#options.refresh?.()) ?? false
+    if (!isDue) return
     const risks = await this.#risksOfShare()
     this.#risk = sumOfRisks(await metadata.shareReports.exchange('risk', this.#options, risks.length === 0 ? null : sumOfRisks(risks)))
     this.#looksLeft = Math.max(0, this.#looksLeft - 1)

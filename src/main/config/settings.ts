@@ -285,7 +285,7 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
       read: (text) => form.seconds(text, 60, 366 * DAY_SECS), unset: 14 * DAY_SECS * 1000,
     }),
     repairDelayMs: setting('ANVIL_REPAIR_DELAY_SECS', {
-      group: 'Background work', meaning: 'How long a node must be gone before its data is rebuilt on the others.', shown: '900 (15 minutes)',
+      group: 'Background work', meaning: 'How long a node or drive must be gone before its data is rebuilt on the others.', shown: '900 (15 minutes)',
       read: (text) => form.seconds(text, 1, 30 * DAY_SECS), unset: 900_000,
     }),
     rebalanceAt: setting('ANVIL_REBALANCE_PERCENT', {

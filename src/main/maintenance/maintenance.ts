@@ -64,6 +64,7 @@ import { rebalancing } from './repair/rebalancing.ts'
 import { reencoding } from './repair/reencoding.ts'
 import { RemovalGuard } from './collection/removal-guard.ts'
 import { DamageReports, shardRepair } from './repair/repair.ts'
+import { usableDrives } from './repair/usable-drives.ts'
 import { remembered } from './remembered.ts'
 import { remoteOwners } from './remote-owners.ts'
 import { replication, type ReplicationLag } from './replication/replication.ts'
@@ -128,7 +129,7 @@ export interface MaintenancePeriods {
   scrubMs: number
   /** Younger records are not suspected to be orphans. */
   orphanAgeMs: number
-  /** How long a node must have been gone before its data is rebuilt elsewhere. */
+  /** How long a node or drive must have been gone before its data is rebuilt elsewhere. */
   repairDelayMs: number
   /** A day of lifecycle rules and inventories. */
   lifecycleDayMs: number
@@ -206,6 +207,7 @@ export function createMaintenance(options: MaintenanceOptions): Maintenance {
       metadata, groups, cluster, journal, delayMs: periods.repairDelayMs, inUse, groupsSealed, turned, changed: groupChanged,
       database: () => guard.database(), emptyForMs: periods.orphanAgeMs + ORPHANS_FOUND_MS,
     }),
+    usableDrives({ metadata, cluster, delayMs, journal }),
     repair,
     moves,
     reencode,

@@ -8,14 +8,14 @@ import type { ObjectAcl } from '../../shared/acl.ts'
 import type { BlobId, BucketId, DeploymentId, DriveId, NodeId, PgId, UploadId, VersionId } from '../../shared/ids.ts'
 import type { CheckTable } from './check-model.ts'
 import type { BucketMoveTable } from './bucket-move-model.ts'
-import type { GroupShare, Rebalancing, RepairProgress, WeakGroups } from './data-moves-model.ts'
+import type { GroupShare, LossCost, Rebalancing, RepairProgress, WeakGroups } from './data-moves-model.ts'
 import type { RateWindow } from '../../shared/rate-window.ts'
 import type { EventOrigin, EventTable } from './event-model.ts'
 import type { AdoptedName, ImportTable } from './import-model.ts'
 import type { JournalEntry, NewJournalEntry } from './journal-model.ts'
 import type {
   AppendOutcome, AppendRequest, BlobLayout, BlobRow, BucketUsage, BucketVersions, CompleteOutcome, CompleteRequest, DatabaseIdentity, DefaultRetention, DeleteCondition, DeleteMarker,
-  DeleteOutcome, DeleteRequest, DriveRecord, ExpiringObject, ExpiringVersion, Garbage, InventoryPlace, InventoryRow, LifecyclePass, ListPage, ListRequest, MissingShard, NodeRecord,
+  DeleteOutcome, DeleteRequest, DriveRecord, DriveRegistration, ExpiringObject, ExpiringVersion, Garbage, InventoryPlace, InventoryRow, LifecyclePass, ListPage, ListRequest, MissingShard, NodeRecord,
   NodeRegistration, NodeReport, ObjectHead, ObjectPart, ObjectRecord, OldRows, Page, PartRecord, PgState, PlacementGroup, PutOutcome, RenameRequest, RepairEntry,
   Retention, SelfCopyRequest, UploadRecord, VersionListRequest, VersionName, VersionPage, VersionToRemove, WriteCondition,
 } from './model.ts'
@@ -198,6 +198,8 @@ export interface GroupTable {
   bytesOnDrives(): Promise<Map<DriveId, number>>
   /** Counts the groups with data that have a narrower code than `code`, or a member on one of the `absent` drives. */
   belowFull(code: { k: number; m: number } | null, absent: readonly DriveId[]): Promise<WeakGroups>
+  /** What the groups with data on these drives can still spare without them and without the `absent` ones. */
+  withoutDrives(driveIds: readonly DriveId[], absent: readonly DriveId[]): Promise<LossCost>
   /** The open group of exactly this code and these members; made if there is none. */
   open(k: number, m: number, members: DriveId[]): Promise<PlacementGroup>
   seal(id: PgId): Promise<void>
@@ -249,7 +251,7 @@ export interface DeletedGroupTable {
 
 /** Nodes and the lease that each keeps while it runs. */
 export interface NodeTable {
-  /** false: the node was removed, and can never come back under this id. */
+  /** false: the node was removed. */
   register(node: NodeRegistration, leaseMs: number): Promise<boolean>
   /** False when the lease is held by another process of this node. `oldestReadMs` is by this host's clock. */
   renewLease(nodeId: NodeId, processId: string, leaseMs: number, oldestReadMs: number | null, report?: NodeReport): Promise<boolean>
@@ -271,11 +273,17 @@ export interface NodeTable {
    * @throws AnvilError InvalidRequest while it has a lease
    */
   remove(nodeId: NodeId, evenRunning?: boolean): Promise<boolean>
+  /** Undoes `remove`. false: no such node was removed. */
+  readmit(nodeId: NodeId): Promise<boolean>
 }
 
 /** Drives of all nodes. */
 export interface DriveTable {
-  register(drive: Omit<DriveRecord, 'state' | 'drain'>): Promise<void>
+  register(drive: DriveRegistration): Promise<void>
+  /** Notes that the node can use exactly these of its drives. Answers the others, unless they are lost. */
+  noteUsable(nodeId: NodeId, usable: readonly DriveId[]): Promise<DriveId[]>
+  /** Drives that are away count as gone for longer than any delay, until they are back. Answers them. @param only @default all */
+  repairWithoutDelay(only?: readonly DriveId[]): Promise<DriveId[]>
   setState(driveId: DriveId, state: DriveRecord['state']): Promise<void>
   list(): Promise<DriveRecord[]>
   /** Begins to drain a drive, or all drives of a node, also those that it gets later. A drain that has begun goes on. */
@@ -393,8 +401,8 @@ export interface RepairTable {
   forget(entryIds: number[], under?: DatabaseIdentity): Promise<void>
   /** How many bytes must be written for the queue, by its oldest entries. */
   bytesLeft(): Promise<number>
-  /** What the repair queue holds: shards, and the blobs that they belong to. */
-  backlog(): Promise<{ shards: number; blobs: number }>
+  /** What the repair queue holds. */
+  backlog(): Promise<{ shards: number }>
 }
 
 /** Suspected orphans (rule `orphans`). */

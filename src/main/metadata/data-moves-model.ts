@@ -30,10 +30,27 @@ export interface GroupShare {
   to: number
 }
 
-/** Groups with data that protect less than new groups. */
+/** Groups with data that protect less than new groups, or lack a member. */
 export interface WeakGroups {
   groups: number
   bytes: number
+  /** The blobs in them, and those of other groups that wait for the repair of a shard. Large numbers are estimates. */
+  blobs: number
+  /** Those that lack a member. Of these, some can spare no further one, and some cannot be read. */
+  incomplete: number
+  withoutSpare: number
+  unreadable: number
+  /** The fewest members that one of the incomplete groups can spare, of those that can be read. null: there is none. */
+  leastSpare: number | null
   /** Drives that were declared lost, and that such a group still names. */
   lostDrives: DriveId[]
+}
+
+/** What the loss of some drives costs. */
+export interface LossCost {
+  /** Groups with data on these drives, and the bytes of their objects (approximate). */
+  groups: number
+  bytes: number
+  /** The fewest further shards that a blob in them can lose. Negative: it cannot be read. null: there is no such group. */
+  leastSpare: number | null
 }

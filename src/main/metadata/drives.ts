@@ -1,6 +1,6 @@
 /** Drives of all nodes, as they registered them, and which of them are drained. */
 import type { DriveId, NodeId, PgId } from '../../shared/ids.ts'
-import type { DriveRecord, DriveTable, PgState } from './contract.ts'
+import type { DriveRecord, DriveRegistration, DriveTable, PgState } from './contract.ts'
 import type { Pool } from './pool.ts'
 import { CLOCK_MS } from './references.ts'
 import type { Session } from './session.ts'
@@ -16,13 +16,13 @@ export const EMPTY = 3
 
 type Row = [
   driveId: DriveId, nodeId: NodeId, path: string, totalBytes: number, state: number,
-  drain: number, elapsedMs: number, bytes: number, leftBytes: number, waitsFor: string,
+  drain: number, elapsedMs: number, bytes: number, leftBytes: number, waitsFor: string, awayMs: number | null, fileSystem: string,
 ]
 
-function driveOf([driveId, nodeId, path, totalBytes, state, drain, elapsedMs, bytes, leftBytes, waitsFor]: Row): DriveRecord {
+function driveOf([driveId, nodeId, path, totalBytes, state, drain, elapsedMs, bytes, leftBytes, waitsFor, awayMs, fileSystem]: Row): DriveRecord {
   const isEmpty = drain === EMPTY
   return {
-    driveId, nodeId, path, totalBytes, state: STATES[state]!,
+    driveId, nodeId, path, totalBytes, state: STATES[state]!, awayMs, fileSystem,
     drain: drain === NOT_DRAINED ? null : { state: isEmpty ? 'empty' : 'emptying', weaker: drain === EMPTYING_WEAKER, elapsedMs, bytes, leftBytes, waitsFor },
   }
 }
@@ -47,22 +47,45 @@ export class Drives implements DriveTable {
     this.#transactions = transactions
   }
 
-  async register({ driveId, nodeId, path, totalBytes }: Omit<DriveRecord, 'state' | 'drain'>): Promise<void> {
+  async register({ driveId, nodeId, path, totalBytes, fileSystem = '' }: DriveRegistration): Promise<void> {
     await this.#pool.query(
-      `INSERT INTO drives (drive_id, node_id, path, total_bytes, drain, drain_since_ms)
-       VALUES ($1, $2, $3, $4, coalesce((SELECT drain FROM nodes WHERE node_id = $2), 0), ${CLOCK_MS})
-       ON CONFLICT (drive_id) DO UPDATE SET node_id = excluded.node_id, path = excluded.path, total_bytes = excluded.total_bytes`,
-      [driveId, nodeId, path, totalBytes],
+      `INSERT INTO drives (drive_id, node_id, path, total_bytes, file_system, drain, drain_since_ms)
+       VALUES ($1, $2, $3, $4, $5, coalesce((SELECT drain FROM nodes WHERE node_id = $2), 0), ${CLOCK_MS})
+       ON CONFLICT (drive_id) DO UPDATE SET node_id = excluded.node_id, path = excluded.path, total_bytes = excluded.total_bytes,
+         file_system = excluded.file_system, away_since_ms = NULL`,
+      [driveId, nodeId, path, totalBytes, fileSystem],
     )
   }
 
+  async noteUsable(nodeId: NodeId, usable: readonly DriveId[]): Promise<DriveId[]> {
+    const rows = await this.#pool.query<[DriveId]>(
+      `WITH changed AS (
+         UPDATE drives SET away_since_ms = CASE WHEN away_since_ms IS NULL THEN ${CLOCK_MS} END
+         WHERE node_id = $1 AND (away_since_ms IS NULL) <> (drive_id = ANY($2::uuid[]))
+       ) SELECT drive_id FROM drives WHERE node_id = $1 AND state = 0 AND drive_id <> ALL($2::uuid[])`,
+      [nodeId, usable],
+    )
+    return rows.map(([driveId]) => driveId)
+  }
+
+  async repairWithoutDelay(only?: readonly DriveId[]): Promise<DriveId[]> {
+    const rows = await this.#pool.query<[DriveId]>(
+      `UPDATE drives SET away_since_ms = 0 WHERE state = 0 AND away_since_ms IS NOT NULL AND ($1 OR drive_id = ANY($2::uuid[]))
+       RETURNING drive_id`,
+      [only === undefined, only ?? []],
+    )
+    return rows.map(([driveId]) => driveId)
+  }
+
   async setState(driveId: DriveId, state: DriveRecord['state']): Promise<void> {
-    await this.#pool.query('UPDATE drives SET state = $2 WHERE drive_id = $1', [driveId, STATES.indexOf(state)])
+    await this.#pool.query('UPDATE drives SET state = $2, lost_with_node = false WHERE drive_id = $1', [driveId, STATES.indexOf(state)])
   }
 
   async list(): Promise<DriveRecord[]> {
     const rows = await this.#pool.query<Row>(
-      `SELECT drive_id, node_id, path, total_bytes, state, drain, ${CLOCK_MS} - drain_since_ms, drain_bytes, drain_left, drain_waits FROM drives ORDER BY drive_id`,
+      `SELECT drive_id, node_id, path, total_bytes, state, drain, ${CLOCK_MS} - drain_since_ms, drain_bytes, drain_left, drain_waits,
+         ${CLOCK_MS} - away_since_ms, file_system
+       FROM drives ORDER BY drive_id`,
     )
     return rows.map(driveOf)
   }

@@ -340,7 +340,13 @@ export interface DriveRecord {
   state: 'active' | 'lost'
   /** null: it is not drained. */
   drain: DriveDrain | null
+  /** For how long its node has not been able to use it, by the database's clock. null: it can, or has not said so. */
+  awayMs: number | null
+  /** Drives of one node with the same value share a file system. '': not known. */
+  fileSystem: string
 }
+
+export type DriveRegistration = Pick<DriveRecord, 'driveId' | 'nodeId' | 'path' | 'totalBytes'> & { fileSystem?: string }
 
 /** An operator takes the drive out of use: it gets no new shards, and its shards move to others. */
 export interface DriveDrain {

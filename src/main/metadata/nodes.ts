@@ -95,13 +95,25 @@ export class Nodes implements NodeTable {
          UPDATE nodes SET removed_ms = ${CLOCK_MS}, process_id = NULL, lease_until_ms = least(lease_until_ms, ${CLOCK_MS})
          WHERE node_id = $1 AND removed_ms IS NULL AND ($2 OR process_id IS NULL OR lease_until_ms < ${CLOCK_MS}) RETURNING node_id
        ), lost AS (
-         UPDATE drives SET state = 1 WHERE node_id IN (SELECT node_id FROM removed)
+         UPDATE drives SET state = 1, lost_with_node = true WHERE state = 0 AND node_id IN (SELECT node_id FROM removed)
        ) SELECT EXISTS (SELECT FROM nodes WHERE node_id = $1 AND removed_ms IS NULL), EXISTS (SELECT FROM removed)`,
       [nodeId, evenRunning],
     )
     const [found, removed] = row!
     if (found && !removed) throw new AnvilError('InvalidRequest', `node ${nodeId} runs: stop it first, or use --force if you cannot`)
     return removed
+  }
+
+  async readmit(nodeId: NodeId): Promise<boolean> {
+    const rows = await this.#pool.query(
+      `WITH back AS (
+         UPDATE nodes SET removed_ms = NULL WHERE node_id = $1 AND removed_ms IS NOT NULL RETURNING node_id
+       ), found AS (
+         UPDATE drives SET state = 0, lost_with_node = false WHERE lost_with_node AND node_id IN (SELECT node_id FROM back)
+       ) SELECT node_id FROM back`,
+      [nodeId],
+    )
+    return rows.length > 0
   }
 
   /**

@@ -1,7 +1,7 @@
 /** Placement groups: open, sealed, closed; and the compare-and-sets that move their members (rules `group-lock`, `generations` and `moves`). */
 import { AnvilError } from '../../shared/errors.ts'
 import type { BlobId, BucketId, DriveId, PgId } from '../../shared/ids.ts'
-import type { DatabaseIdentity, GroupShare, GroupTable, PgState, PlacementGroup, WeakGroups } from './contract.ts'
+import type { DatabaseIdentity, GroupShare, GroupTable, LossCost, PgState, PlacementGroup, WeakGroups } from './contract.ts'
 import { EMPTY } from './drives.ts'
 import { requireIdentity, TIMELINE } from './identity.ts'
 import { DELETED_KEPT_MS, KnownGroups, PAGE } from './known-groups.ts'
@@ -9,6 +9,7 @@ import type { Logger } from '../../shared/logger.ts'
 import { CLOCK_MS, NOW_MS } from './references.ts'
 import type { Session } from './session.ts'
 import type { Lane } from './transaction.ts'
+import { belowFull, withoutDrives } from './weak-groups.ts'
 
 const STATES: PgState[] = ['open', 'sealed', 'closed']
 const CLOSED = 2
@@ -114,15 +115,12 @@ export class PlacementGroups implements GroupTable {
     ))
   }
 
-  async belowFull(code: { k: number; m: number } | null, absent: readonly DriveId[]): Promise<WeakGroups> {
-    const [row] = await this.#background.pool.query<[number, number, DriveId[]]>(
-      `SELECT count(*), coalesce(sum(bytes), 0)::int8, ARRAY(
-         SELECT drive_id FROM drives WHERE drive_id = ANY($3::uuid[]) AND state = 1 AND EXISTS (SELECT FROM placement_groups WHERE members @> ARRAY[drive_id] AND ${HELD_BYTES} > 0)
-       ) FROM (SELECT ${HELD_BYTES} AS bytes FROM placement_groups WHERE (m, k) < ($1::int2, $2::int2) OR members && $3::uuid[] OFFSET 0) AS weak WHERE bytes > 0`,
-      [code?.m ?? 0, code?.k ?? 0, absent],
-    )
-    const [groups, bytes, lostDrives] = row!
-    return { groups, bytes, lostDrives }
+  belowFull(code: { k: number; m: number } | null, absent: readonly DriveId[]): Promise<WeakGroups> {
+    return belowFull(this.#background.pool, code, absent)
+  }
+
+  withoutDrives(driveIds: readonly DriveId[], absent: readonly DriveId[]): Promise<LossCost> {
+    return withoutDrives(this.#background.pool, driveIds, absent)
   }
 
   async open(k: number, m: number, members: DriveId[]): Promise<PlacementGroup> {

@@ -67,10 +67,9 @@ export class Repairs implements RepairTable {
     })
   }
 
-  async backlog(): Promise<{ shards: number; blobs: number }> {
-    const [row] = await this.#pool.query<[number, number]>('SELECT count(*), count(DISTINCT (bucket_id, blob_id)) FROM repair_queue')
-    const [shards, blobs] = row!
-    return { shards, blobs }
+  async backlog(): Promise<{ shards: number }> {
+    const [row] = await this.#pool.query<[number]>('SELECT count(*) FROM repair_queue')
+    return { shards: row![0] }
   }
 
   async bytesLeft(): Promise<number> {

@@ -4,13 +4,13 @@
  */
 import { AnvilError } from '../../shared/errors.ts'
 import { databaseOf, type DriveId } from '../../shared/ids.ts'
-import type { DriveRecord, MetadataPart, ObjectMetadata, Rebalancing, RegionCheck, RepairProgress } from './contract.ts'
+import type { DriveRecord, LossCost, MetadataPart, ObjectMetadata, Rebalancing, RegionCheck, RepairProgress } from './contract.ts'
 
 export type RegionMetadata = MetadataPart<{
-  nodes: 'list' | 'remove' | 'repairWithoutDelay'
-  drives: 'list' | 'setState' | 'drain' | 'cancelDrain'
+  nodes: 'list' | 'remove' | 'readmit' | 'repairWithoutDelay'
+  drives: 'list' | 'setState' | 'drain' | 'cancelDrain' | 'repairWithoutDelay'
   dataMoves: 'rate' | 'rates' | 'setRate' | 'setWindow' | 'removeWindow' | 'rebalancing' | 'endRebalancing' | 'repair'
-  groups: 'ofShare' | 'onDrives' | 'bytesOnDrives' | 'belowFull'
+  groups: 'ofShare' | 'onDrives' | 'bytesOnDrives' | 'belowFull' | 'withoutDrives'
   shareReports: 'exchange'
   blobs: 'ofGroup'
   repairs: 'backlog'
@@ -59,6 +59,7 @@ export function wholeRegion(databases: ReadonlyMap<number, { metadata: ObjectMet
     nodes: {
       list: () => first.nodes.list(),
       remove: (...request) => change((metadata) => metadata.nodes.remove(...request)),
+      readmit: (nodeId) => change((metadata) => metadata.nodes.readmit(nodeId)),
       repairWithoutDelay: () => change((metadata) => metadata.nodes.repairWithoutDelay()),
     },
     drives: {
@@ -67,6 +68,7 @@ export function wholeRegion(databases: ReadonlyMap<number, { metadata: ObjectMet
         return own!.answer!.map((drive) => others.reduce((all, { number, isAway, answer }) => withDrainIn(all, isAway ? null : answer, number), drive))
       },
       setState: (...request) => change((metadata) => metadata.drives.setState(...request)),
+      repairWithoutDelay: (only) => change((metadata) => metadata.drives.repairWithoutDelay(only)),
       drain: (...request) => change((metadata) => metadata.drives.drain(...request)),
       cancelDrain: (...request) => change((metadata) => metadata.drives.cancelDrain(...request)),
     },
@@ -97,7 +99,13 @@ export function wholeRegion(databases: ReadonlyMap<number, { metadata: ObjectMet
         return sums
       },
       belowFull: async (code, absent) => (await known('weak groups', (metadata) => metadata.groups.belowFull(code, absent)))
-        .reduce((all, one) => ({ groups: all.groups + one.groups, bytes: all.bytes + one.bytes, lostDrives: [...all.lostDrives, ...one.lostDrives] })),
+        .reduce((all, one) => ({
+          ...sumOfCosts(all, one), blobs: all.blobs + one.blobs, incomplete: all.incomplete + one.incomplete,
+          withoutSpare: all.withoutSpare + one.withoutSpare, unreadable: all.unreadable + one.unreadable,
+          lostDrives: [...all.lostDrives, ...one.lostDrives],
+        })),
+      withoutDrives: async (...request) =>
+        (await Promise.all([...databases.values()].map(({ metadata }) => metadata.groups.withoutDrives(...request)))).reduce(sumOfCosts),
     },
     shareReports: first.shareReports,
     blobs: {
@@ -110,7 +118,7 @@ export function wholeRegion(databases: ReadonlyMap<number, { metadata: ObjectMet
     },
     repairs: {
       backlog: async () => (await known('backlog', (metadata) => metadata.repairs.backlog()))
-        .reduce((all, one) => ({ shards: all.shards + one.shards, blobs: all.blobs + one.blobs })),
+        .reduce((all, one) => ({ shards: all.shards + one.shards })),
     },
     buckets: { usage: async () => new Map((await known('usage', (metadata) => metadata.buckets.usage())).flatMap((usage) => [...usage])) },
     journal: { add: (...request) => first.journal.add(...request) },
@@ -143,4 +151,9 @@ function withDrainIn(drive: DriveRecord, drives: readonly DriveRecord[] | null, 
       bytes: drive.drain.bytes + there.bytes, leftBytes: drive.drain.leftBytes + there.leftBytes, waitsFor: drive.drain.waitsFor || there.waitsFor,
     },
   }
+}
+
+function sumOfCosts(a: LossCost, b: LossCost): LossCost {
+  const spares = [a.leastSpare, b.leastSpare].filter((spare) => spare !== null)
+  return { groups: a.groups + b.groups, bytes: a.bytes + b.bytes, leastSpare: spares.length === 0 ? null : Math.min(...spares) }
 }

@@ -1,10 +1,11 @@
 /** The state of the cluster as this node sees it. Gossip knows the members, the database all other nodes and drives. */
+import { fileSystemWarnings } from '../../shared/file-systems.ts'
 import type { DriveId, NodeId } from '../../shared/ids.ts'
 import { windowName, type RateWindow } from '../../shared/rate-window.ts'
+import { repairWaitsFor, type RegionRedundancy } from '../cluster/redundancy-figure.ts'
 import type { Member } from '../cluster/membership/contract.ts'
-import type { DriveRecord, NodeRecord, MetadataPart, ObjectMetadata, Rebalancing, RepairProgress, WeakGroups } from '../metadata/contract.ts'
+import type { DriveRecord, NodeRecord, MetadataPart, ObjectMetadata, Rebalancing, RepairProgress } from '../metadata/contract.ts'
 import type { PlacementDrive, PlacementPlan } from '../placement/erasure-code.ts'
-import type { LossRisk } from '../placement/loss-risk.ts'
 import type { ClusterStatus } from '../grpc/generated/anvil/v1/ClusterStatus.ts'
 import type { Drive } from '../grpc/generated/anvil/v1/Drive.ts'
 import type { Node } from '../grpc/generated/anvil/v1/Node.ts'
@@ -16,15 +17,16 @@ export interface ClusterStatusInput {
   nodeId: NodeId
   /** Whether the databases are run by this node's own supervisor. */
   embedded: boolean
-  metadata: MetadataPart<{ nodes: 'list'; drives: 'list'; dataMoves: 'rate' | 'rates' | 'rebalancing' | 'repair'; groups: 'belowFull'; repairs: 'backlog' }> & Pick<ObjectMetadata, 'health'>
+  metadata: MetadataPart<{ nodes: 'list'; drives: 'list'; dataMoves: 'rate' | 'rates' | 'rebalancing' | 'repair'; repairs: 'backlog' }> & Pick<ObjectMetadata, 'health'>
   globalHealth(): { state: 'ok' | 'away'; reason: string }
   members(): readonly Member[]
   problems(): readonly PeerProblem[]
   /** Drives that take new shards now, and the erasure code that they allow. */
   placeable(): readonly PlacementDrive[]
   code(): PlacementPlan | null
-  /** What losing one drive, node or zone could cost. */
-  risk(): LossRisk
+  redundancy: Pick<RegionRedundancy, 'refresh' | 'last' | 'risk'>
+  /** ANVIL_REPAIR_DELAY_SECS, in milliseconds. */
+  repairDelayMs: number
   warnings(): readonly string[]
 }
 
@@ -32,12 +34,12 @@ type Registered = NodeRecord[]
 
 /** The database is asked again after this time, or when drives have come or gone. Gossip's part is always up to date. */
 const DATABASE_FRESH_MS = 2000
+const NAMED_FILE_SYSTEMS = 10
 
 interface DatabasePart {
   nodes: NodeRecord[]
   drives: DriveRecord[]
-  weak: WeakGroups
-  backlog: { shards: number; blobs: number }
+  backlog: { shards: number }
   rebalancing: Rebalancing | null
   repair: RepairProgress | null
   moveRate: number | null
@@ -47,7 +49,7 @@ interface DatabasePart {
 /** While the database is away, the answer combines gossip with the database's last answer. */
 export function clusterStatusSource(input: ClusterStatusInput): () => Promise<ClusterStatus> {
   const { metadata } = input
-  let known: DatabasePart = { nodes: [], drives: [], weak: { groups: 0, bytes: 0, lostDrives: [] }, backlog: { shards: 0, blobs: 0 }, rebalancing: null, repair: null, moveRate: null, windows: [] }
+  let known: DatabasePart = { nodes: [], drives: [], backlog: { shards: 0 }, rebalancing: null, repair: null, moveRate: null, windows: [] }
   let askedMs = -Infinity
   let askedWith = ''
   let asking: Promise<void> | null = null
@@ -56,8 +58,8 @@ export function clusterStatusSource(input: ClusterStatusInput): () => Promise<Cl
       metadata.nodes.list(), metadata.drives.list(), metadata.repairs.backlog(), metadata.dataMoves.rebalancing(),
       metadata.dataMoves.repair(), metadata.dataMoves.rate(), metadata.dataMoves.rates(),
     ])
-    const weak = await metadata.groups.belowFull(code, drives.flatMap(({ driveId }) => (there.has(driveId) ? [] : driveId)))
-    known = { nodes, drives, weak, backlog, rebalancing, repair, moveRate, windows }
+    await input.redundancy.refresh()
+    known = { nodes, drives, backlog, rebalancing, repair, moveRate, windows }
     askedMs = performance.now()
     askedWith = viewOf(there, code)
   }
@@ -82,13 +84,13 @@ const drivesThere = (input: ClusterStatusInput): Set<DriveId> =>
 
 const viewOf = (there: ReadonlySet<DriveId>, code: PlacementPlan | null): string => `${code?.k}+${code?.m} ${[...there].join()}`
 
-function assemble(input: ClusterStatusInput, { nodes, drives, weak, backlog, rebalancing, repair, moveRate, windows }: DatabasePart): ClusterStatus {
+function assemble(input: ClusterStatusInput, { nodes, drives, backlog, rebalancing, repair, moveRate, windows }: DatabasePart): ClusterStatus {
   const { metadata } = input
   const members = input.members()
   const placeable = input.placeable()
   const code = input.code()
-  const risk = input.risk()
-  const needsEachDrive = risk.nextDrive > 0 || risk.unprotected > 0
+  const { last: weak, risk } = input.redundancy
+  const needsEachDrive = risk.unreadable > 0 || risk.nextDrive > 0 || risk.unprotected > 0
   const needsSomeNode = needsEachDrive || Object.keys(risk.nodes).length > 0
   // What operators have replaced or removed is shown only until its data is rebuilt, and no node announces it any more.
   const needed = new Set([...drivesThere(input), ...weak.lostDrives])
@@ -103,10 +105,12 @@ function assemble(input: ClusterStatusInput, { nodes, drives, weak, backlog, reb
     nodes: nodesOf(shownMembers, nodes, shownDrives, input.region, input.problems()),
     redundancy: {
       code: code === null ? '' : `${code.k}+${code.m}`,
-      objectsBelowFull: backlog.blobs,
+      objectsBelowFull: weak.blobs,
       shardsToRepair: backlog.shards,
       groupsBelowFull: weak.groups,
       bytesBelowFull: weak.bytes,
+      groupsUnreadable: weak.unreadable,
+      repairWaitsFor: repair?.waitsFor || repairWaitsFor({ figure: weak, nodes, code, isRepairing: repair !== null, delayMs: input.repairDelayMs }),
       singleDriveAtRisk: code === null || code.m === 0 || needsEachDrive,
       singleNodeAtRisk: code === null || code.keeps === 'drive' || needsSomeNode,
       singleZoneAtRisk: code === null || code.keeps === 'drive' || (placeable.some(({ zone }) => zone !== '') && code.keeps !== 'zone') || needsSomeNode || Object.keys(risk.zones).length > 0,
@@ -115,7 +119,7 @@ function assemble(input: ClusterStatusInput, { nodes, drives, weak, backlog, reb
       global: { ...input.globalHealth(), embedded: input.embedded },
       regional: { ...metadata.health(), embedded: input.embedded },
     },
-    warnings: [...input.warnings()],
+    warnings: [...input.warnings(), ...sharedOnOtherHosts(drives, input.nodeId)],
     problems: input.problems().map(({ peer, kind, text, sinceMs }) => ({ peer, kind, text, sinceMs })),
     rebalancing: rebalancing === null ? null : {
       leastBytes: rebalancing.leastBytes, movedBytes: rebalancing.movedBytes, bytesPerSecond: perSecond(rebalancing.movedBytes, rebalancing.elapsedMs),
@@ -128,6 +132,11 @@ function assemble(input: ClusterStatusInput, { nodes, drives, weak, backlog, reb
     rateWindows: windows.map((window) => ({ hours: windowName(window), rate: window.rate ?? 0 })),
   }
 }
+
+/** The warnings of this node name its own drives. Of a large cluster, only the first hosts are named. */
+const sharedOnOtherHosts = (drives: readonly DriveRecord[], self: NodeId): string[] =>
+  [...Map.groupBy(drives.filter(({ nodeId, state, awayMs }) => nodeId !== self && state === 'active' && awayMs === null), ({ nodeId }) => nodeId)]
+    .flatMap(([nodeId, its]) => fileSystemWarnings(its, `node ${nodeId}`)).slice(0, NAMED_FILE_SYSTEMS)
 
 const perSecond = (bytes: number, elapsedMs: number): number => Math.round(bytes * 1000 / Math.max(elapsedMs, 1))
 
@@ -196,14 +205,14 @@ function drivesOf(nodeId: NodeId, registered: DrivesByNode, announced: ReadonlyM
   const known = new Set(mine.map((drive) => drive.driveId))
   // The drive was announced a moment ago, after the last look into the database.
   const fresh = [...announced.values()].filter((drive) => !known.has(drive.driveId))
-    .map(({ driveId, state, totalBytes, freeBytes }) => ({ id: driveId, state, path: '', totalBytes, freeBytes, drain: null }))
+    .map(({ driveId, state, totalBytes, freeBytes }) => ({ id: driveId, state, path: '', fileSystem: '', totalBytes, freeBytes, drain: null }))
   return mine.map((record): Drive => {
-    const { driveId, path, totalBytes, state } = record
+    const { driveId, path, fileSystem, totalBytes, state } = record
     const now = announced.get(driveId)
-    if (state === 'lost') return { id: driveId, state: 'lost', path, totalBytes, freeBytes: -1 }
+    if (state === 'lost') return { id: driveId, state: 'lost', path, fileSystem, totalBytes, freeBytes: -1 }
     const drain = drainOf(record)
-    if (now === undefined) return { id: driveId, state: 'offline', path, totalBytes, freeBytes: -1, drain }
-    return { id: driveId, state: now.state, path, totalBytes: now.totalBytes, freeBytes: now.freeBytes, drain }
+    if (now === undefined) return { id: driveId, state: 'offline', path, fileSystem, totalBytes, freeBytes: -1, drain }
+    return { id: driveId, state: now.state, path, fileSystem, totalBytes: now.totalBytes, freeBytes: now.freeBytes, drain }
   }).concat(fresh)
 }
 

@@ -157,9 +157,9 @@ export class FurtherDatabases {
 
   /** Runs before the node publishes its lease: a drive must be registered here before it gets data of this database. */
   async #registerDrives(metadata: ObjectMetadata, registered: Map<DriveId, string>): Promise<void> {
-    for (const { driveId, path, totalBytes, state } of this.#options.drives.all) {
+    for (const { driveId, path, totalBytes, fileSystem, state } of this.#options.drives.all) {
       if (driveId === null || state === 'offline' || registered.get(driveId) === path) continue
-      await metadata.drives.register({ driveId, nodeId: this.#options.nodeId, path, totalBytes })
+      await metadata.drives.register({ driveId, nodeId: this.#options.nodeId, path, totalBytes, fileSystem })
       registered.set(driveId, path)
     }
   }

@@ -6,6 +6,7 @@ import { type HealthInput, healthReport, liveness, readiness } from './health.ts
 
 const well: HealthInput = {
   version: '1.2.3', draining: false, metadata: { state: 'ok', reason: '' }, databasesAway: [], code: { k: 2, m: 1 }, drives: [], readable: true, absentMembers: [], lossWarnings: [],
+  redundancy: { incomplete: 0, unreadable: 0 },
 }
 const unwell: HealthInput = {
   ...well,

@@ -1,4 +1,6 @@
 /** The health of a node: all details for its operators, and a state with a short reason for everybody else (`/-/healthz` and `/-/readyz`). */
+import type { Logger } from '../../shared/logger.ts'
+import type { RedundancyFigure } from '../cluster/redundancy-figure.ts'
 import type { LocalDrive } from '../cluster/drives/local-drives.ts'
 import type { ErasureCode } from '../placement/erasure-code.ts'
 
@@ -30,6 +32,8 @@ export interface HealthInput {
   readable: boolean
   /** Members that do not answer, a line each. */
   absentMembers: readonly string[]
+  /** Groups with data that lack a member, and those of them that cannot be read. */
+  redundancy: Pick<RedundancyFigure, 'incomplete' | 'unreadable'>
   /** What losing one drive, node or zone could cost (`lossWarnings`). */
   lossWarnings: readonly string[]
 }
@@ -61,12 +65,47 @@ export function readiness(input: HealthInput): ProbeAnswer {
 }
 
 /** These reasons name no paths, addresses or errors, because strangers can read them. */
-function troubles({ metadata, databasesAway, code, drives, absentMembers }: HealthInput): string[] {
+function troubles({ metadata, databasesAway, code, drives, absentMembers, redundancy }: HealthInput): string[] {
   return [
     ...(metadata.state === 'ok' ? [] : ['the metadata database is away']),
     ...(databasesAway.length === 0 ? [] : ['one of the metadata databases is away']),
     ...(code === null ? ['no drive takes new data'] : []),
     ...(drives.every(({ state }) => state === 'online') ? [] : ['a drive is not online']),
     ...(absentMembers.length === 0 ? [] : ['a node is away']),
+    ...(redundancy.incomplete === 0 ? [] : [redundancy.unreadable === 0 ? 'objects lack shards' : 'objects cannot be read']),
   ]
+}
+
+/** Health as it is now; says in the log when a warning is new. */
+export class NodeHealth {
+  readonly #input: () => HealthInput
+  readonly #logger: Logger
+  #warned = new Set<string>()
+
+  constructor(input: () => HealthInput, logger: Logger) {
+    this.#input = input
+    this.#logger = logger
+  }
+
+  get report(): HealthReport {
+    return healthReport(this.#input())
+  }
+
+  live(): ProbeAnswer {
+    return liveness(this.#input())
+  }
+
+  readiness(): ProbeAnswer {
+    return readiness(this.#input())
+  }
+
+  /** For the gateways. Logs new warnings. */
+  look(): { health: ProbeAnswer; ready: ProbeAnswer } {
+    const input = this.#input()
+    // Drives and members log their own changes.
+    const warnings = new Set(input.lossWarnings)
+    for (const warning of warnings) if (!this.#warned.has(warning)) this.#logger.warn({}, warning)
+    this.#warned = warnings
+    return { health: liveness(input), ready: readiness(input) }
+  }
 }

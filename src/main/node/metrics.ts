@@ -7,6 +7,7 @@ import type { MovingData } from '../maintenance/repair/move-figures.ts'
 import type { ReplicationLag } from '../maintenance/replication/replication.ts'
 import type { Member } from '../cluster/membership/contract.ts'
 import type { TransportStats } from '../cluster/transport/contract.ts'
+import type { RedundancyFigure } from '../cluster/redundancy-figure.ts'
 import type { LossRisk } from '../placement/loss-risk.ts'
 import { threadCpuClock } from '../observability/thread-cpu.ts'
 import type { MetricValues } from '../observability/thread-metrics.ts'
@@ -29,6 +30,7 @@ export interface NodeMetricsSources {
   databases(): Record<string, boolean>
   /** Placement groups in danger. */
   risk(): Pick<LossRisk, 'unreadable' | 'nextDrive' | 'unprotected'>
+  redundancy(): Pick<RedundancyFigure, 'blobs' | 'incomplete'>
 }
 
 type Labels = Record<string, string>
@@ -226,9 +228,13 @@ function background(registry: Registry, { background: work }: NodeMetricsSources
   }
 }
 
-function redundancy(registry: Registry, { risk }: NodeMetricsSources): Refresh {
+function redundancy(registry: Registry, { risk, redundancy: figure }: NodeMetricsSources): Refresh {
   const groups = measured(registry, 'anvil_groups_at_risk', 'Placement groups in danger. unreadable: their data cannot be read now. next-drive: they can spare no further drive. unprotected: they have no parity', ['risk'])
+  const incomplete = measured(registry, 'anvil_groups_incomplete', 'Placement groups with data that lack a member, because its drive is away', [])
+  const objects = measured(registry, 'anvil_objects_below_full', 'Objects and parts that are protected less than new ones. Above 10,000 it is an estimate', [])
   return () => {
+    incomplete([[{}, figure().incomplete]])
+    objects([[{}, figure().blobs]])
     const { unreadable, nextDrive, unprotected } = risk()
     groups([[{ risk: 'unreadable' }, unreadable], [{ risk: 'next-drive' }, nextDrive], [{ risk: 'unprotected' }, unprotected]])
   }

@@ -35,11 +35,13 @@ import { mainThreadGateways, threadGateways, withOtherPorts, type Gateways, type
 import type { NodeView } from '../gateway/threads/messages.ts'
 import { clusterStatusSource } from './cluster-status.ts'
 import { createGatewayRuntime, openStorageRuntime, openStore, whileMetadataAway, type GatewayHost, type RegionalStorage, type StorageRuntime } from '../gateway/threads/runtime.ts'
-import { healthReport, liveness, readiness, type HealthInput, type HealthReport, type ProbeAnswer } from './health.ts'
+import { type HealthInput, NodeHealth } from './health.ts'
 import { ConsoleSite } from './console-site.ts'
 import { checkHost } from './host-checks.ts'
 import type { ClusterDrives } from '../cluster/cluster-drives.ts'
 import { Redundancy } from '../cluster/redundancy.ts'
+import { RegionRedundancy } from '../cluster/redundancy-figure.ts'
+import { fileSystemWarnings } from '../../shared/file-systems.ts'
 import type { ClusterEvent, Membership } from '../cluster/membership/contract.ts'
 import { FurtherDatabases, statusOfAll } from './further-databases.ts'
 import { createMaintenance, type Maintenance, type MaintenanceOptions } from '../maintenance/maintenance.ts'
@@ -220,8 +222,11 @@ async function start(config: Config, options: NodeOptions, began: Began, stopAll
   cluster.on('change', () => watch.changed())
   noteMembers(membership, journal)
 
-  const redundancy = began('redundancy', new Redundancy({
-    metadata: region, readable: () => cluster.reachable, self: nodeId, nodes, share: () => ownShare({ self: nodeId, nodes }), logger,
+  const readable = () => cluster.reachable
+  const redundancy: RegionRedundancy = new RegionRedundancy({ metadata: region, readable, code: () => storage.groups.code, risk: () => risks.risk })
+  const risks = began('redundancy', new Redundancy({
+    metadata: region, readable, self: nodeId, nodes, share: () => ownShare({ self: nodeId, nodes }), logger,
+    refresh: async () => (await redundancy.refresh()).incomplete > 0,
   }), (part) => part.stop())
   let draining = false
   let metadata: MetadataCopies | null = null
@@ -229,11 +234,13 @@ async function start(config: Config, options: NodeOptions, began: Began, stopAll
     version: VERSION, draining, ...databaseHealth(storage), code: storage.groups.code, drives: drives.all,
     readable: cluster.reachable.length > 0,
     absentMembers: absentMembers(joined),
+    redundancy: redundancy.last,
     lossWarnings: [
       ...lossWarnings({
         plan: storage.groups.code, placeable: view().drives, risk: redundancy.risk, nameOf: nodeName(membership),
         refusesUnprotected: view().everTwoDrives && !config.allowUnprotectedWrites,
       }),
+      ...fileSystemWarnings(drives.all.filter(({ state }) => state !== 'offline')),
       ...new Set([...(further?.maintenance.values() ?? [])].flatMap((part) => part.warnings())),
       ...(metadata === null || metadata.warning() === '' ? [] : [metadata.warning()]),
     ],
@@ -305,7 +312,7 @@ async function start(config: Config, options: NodeOptions, began: Began, stopAll
     deploymentId: databases.deploymentId, region: config.region, nodeId, embedded: config.globalDatabaseUrl === null,
     metadata: region, globalHealth: () => storage.directory.health(),
     members: () => membership.members, problems: () => membership.problems,
-    placeable: () => view().drives, code: () => storage.groups.code, risk: () => redundancy.risk, warnings: () => health.report.warnings,
+    placeable: () => view().drives, code: () => storage.groups.code, redundancy, repairDelayMs: config.repairDelayMs, warnings: () => health.report.warnings,
   })
   const grpc = began('gRPC', await openGrpc(config, storage, status, logger), async (part) => {
     part.setServing(false)
@@ -319,7 +326,7 @@ async function start(config: Config, options: NodeOptions, began: Began, stopAll
     control: () => ({ transport: transport.stats(), health: membership.health }),
     // Without gateway threads, the main thread's metrics are already in `serving`.
     threads: async () => (config.gatewayThreads === 0 ? serving.metrics() : [...(await serving.metrics()), await storage.metrics.values()]),
-    risk: () => redundancy.risk, background: () => statusOfAll(others.maintenance), poolQueue: () => workers.pool.queueSize,
+    risk: () => redundancy.risk, redundancy: () => redundancy.last, background: () => statusOfAll(others.maintenance), poolQueue: () => workers.pool.queueSize,
     databases: () => ({
       global: storage.directory.health().state === 'ok',
       ...Object.fromEntries([...storage.databases].map(([number, { metadata: own }]) => [number === 0 ? 'regional' : `regional-${number}`, own.health().state === 'ok'])),
@@ -333,7 +340,7 @@ async function start(config: Config, options: NodeOptions, began: Began, stopAll
   await iam?.listen()
   await requireFreePort('HTTP_BIND_ADDR', http)
   await waiting(() => joined.waitForOthers())
-  redundancy.start()
+  risks.start()
   first.start()
   if (copies !== null) await copies.start()
   await others.start()
@@ -417,40 +424,6 @@ function watchView(gateways: Gateways, sources: readonly (LocalDrives | ClusterD
       for (const source of sources) source.off('change', update)
       return Promise.resolve()
     },
-  }
-}
-
-/** Health as it is now; says in the log when a warning is new. */
-class NodeHealth {
-  readonly #input: () => HealthInput
-  readonly #logger: Logger
-  #warned = new Set<string>()
-
-  constructor(input: () => HealthInput, logger: Logger) {
-    this.#input = input
-    this.#logger = logger
-  }
-
-  get report(): HealthReport {
-    return healthReport(this.#input())
-  }
-
-  live(): ProbeAnswer {
-    return liveness(this.#input())
-  }
-
-  readiness(): ProbeAnswer {
-    return readiness(this.#input())
-  }
-
-  /** For the gateways. Logs new warnings. */
-  look(): { health: ProbeAnswer; ready: ProbeAnswer } {
-    const input = this.#input()
-    // Drives and members log their own changes.
-    const warnings = new Set(input.lossWarnings)
-    for (const warning of warnings) if (!this.#warned.has(warning)) this.#logger.warn({}, warning)
-    this.#warned = warnings
-    return { health: liveness(input), ready: readiness(input) }
   }
 }
 

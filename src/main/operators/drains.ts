@@ -1,4 +1,6 @@
 /** Takes drives and nodes out of use without losing anything. */
+import { byFileSystem } from '../../shared/file-systems.ts'
+import type { ClusterStatus__Output } from '../grpc/generated/anvil/v1/ClusterStatus.ts'
 import { formatBytes } from '../../shared/amounts.ts'
 import type { DriveId, NodeId } from '../../shared/ids.ts'
 import { AdminError } from '../directory/admin-error.ts'
@@ -34,7 +36,7 @@ export async function beginDrain(region: OperatedRegion, { what, name, drives }:
   const { metadata, erasureCode } = region
   const drained = new Set<string>(drives.map(({ driveId }) => driveId))
   const obstacle = drainObstacle({
-    drives: drivesOf(await region.status()).filter(({ driveId, takesShards }) => takesShards || drained.has(driveId)), drained, groups: await metadata.groups.onDrives(drives.map(({ driveId }) => driveId)), erasureCode,
+    drives: drivesOf(withSpaceOnce(await region.status())).filter(({ driveId, takesShards }) => takesShards || drained.has(driveId)), drained, groups: await metadata.groups.onDrives(drives.map(({ driveId }) => driveId)), erasureCode,
   })
   if (obstacle !== null && !(obstacle.kind === 'weaker' && force)) throw new AdminError(`${name} cannot be drained: ${obstacleText(obstacle)}`, obstacle.kind === 'weaker' ? 'NeedsForce' : 'Refused')
   await metadata.drives.drain(what, force)
@@ -44,6 +46,16 @@ export async function beginDrain(region: OperatedRegion, { what, name, drives }:
 export async function cancelDrain(region: Pick<OperatedRegion, 'metadata' | 'by'>, { what, name }: DrainTarget): Promise<void> {
   await region.metadata.drives.cancelDrain(what)
   await noteOperator(region, { kind: 'drain-cancelled', text: `${name} is used again: its drain was cancelled` })
+}
+
+/** Drives on one file system each get a part of its space. */
+function withSpaceOnce(status: ClusterStatus__Output): ClusterStatus__Output {
+  const nodes = status.nodes.map((node) => ({
+    ...node,
+    drives: byFileSystem(node.drives.filter(({ state }) => state !== 'lost')).flatMap((sharing) =>
+      sharing.map((drive) => ({ ...drive, totalBytes: drive.totalBytes / sharing.length, freeBytes: drive.freeBytes / sharing.length }))),
+  }))
+  return { ...status, nodes }
 }
 
 function obstacleText(obstacle: DrainObstacle): string {

@@ -25,7 +25,7 @@ export interface DriveSituation {
   placeable: readonly PlacementDrive[]
   /** All drives whose node is known, with absent ones, by id. */
   known: ReadonlyMap<string, PlacementDrive>
-  /** Drives of nodes that are gone for good. */
+  /** Drives that are gone for good, by themselves or with their node. */
   gone: ReadonlySet<string>
   /** Drives that an operator has declared lost. */
   lost: ReadonlySet<string>
@@ -50,7 +50,7 @@ export type Remedy =
   /** Re-encoding would help, but absent drives may come back. Or a drained drive must keep its shard, because no other way protects as well. */
   | { kind: 'wait' }
 
-/** Whether the drive will not come back: its node is gone for good, or an operator has declared it lost. */
+/** Whether the drive will not come back: it is gone for good, or an operator has declared it lost. */
 export const isDead = (driveId: string, { gone, lost }: Pick<DriveSituation, 'gone' | 'lost'>): boolean => gone.has(driveId) || lost.has(driveId)
 
 /** How many more members the group can lose. Groups that can lose the fewest come first. */
@@ -72,7 +72,7 @@ export function remedyFor(group: GroupInNeed, situation: DriveSituation, noRoom 
     return index === -1 ? { kind: 'none' } : withoutDrained(group, index, situation, noRoom)
   }
   // A lost drive is never opened again. If fewer than k members are left without the lost ones, nothing can be rebuilt.
-  // Drives of nodes that are gone still count, because such a node may come back.
+  // Drives that are gone still count, because they may come back.
   if (group.members.filter((driveId) => !situation.lost.has(driveId)).length < group.k) return { kind: 'none' }
   const { first, survived } = afterMoves(group, situation)
   // Fewer than k shards are left. Nothing can be read until a node is back.

@@ -34,7 +34,7 @@ beforeEach(() => {
       drives: {
         register: (drive) => {
           if (away) return Promise.reject(new Error('the database is away'))
-          registered.set(drive.driveId, { ...drive, state: 'active', drain: null })
+          registered.set(drive.driveId, { ...drive, state: 'active', drain: null, awayMs: null, fileSystem: '' })
           return Promise.resolve()
         },
         list: () => Promise.resolve([...registered.values()]),

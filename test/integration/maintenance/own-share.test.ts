@@ -71,7 +71,7 @@ test('the groups of a drive are found without reading the others', async () => {
     const all = await groups.onDrives([driveId])
     assert.equal(all.length, expected)
     assert.deepEqual(await groups.onDrives([driveId], { after: all[9]!.id, limit: 5 }), all.slice(10, 15))
-    assert.deepEqual(await groups.belowFull({ k: 4, m: 2 }, [driveId]), { groups: expected, bytes: expected * GROUP_BYTES, lostDrives: [] })
+    assert.partialDeepStrictEqual(await groups.belowFull({ k: 4, m: 2 }, [driveId]), { groups: expected, bytes: expected * GROUP_BYTES, incomplete: expected, leastSpare: 1 })
     assert.equal((await groups.belowFull({ k: 4, m: 2 }, [])).groups, 0)
   })
   assert.ok(read <= 3.1 * expected, `Postgres read ${read} rows`)

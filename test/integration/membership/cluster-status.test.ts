@@ -4,6 +4,8 @@ import { randomBytes, randomUUID } from 'node:crypto'
 import { after, before, test, type TestContext } from 'node:test'
 import { pino } from 'pino'
 import { clusterTable } from '../../../src/main/cli/cluster-table.ts'
+import { RegionRedundancy } from '../../../src/main/cluster/redundancy-figure.ts'
+import { sumOfRisks } from '../../../src/main/placement/loss-risk.ts'
 import { clusterStatusSource } from '../../../src/main/node/cluster-status.ts'
 import type { ClusterStatus__Output } from '../../../src/main/grpc/generated/anvil/v1/ClusterStatus.ts'
 import { createMembership } from '../../../src/main/cluster/membership/index.ts'
@@ -45,7 +47,7 @@ async function node(t: TestContext, options: TestTransportOptions = {}, drives: 
   const status = clusterStatusSource({
     deploymentId: DEPLOYMENT, region: 'test', nodeId, embedded: false, metadata, globalHealth: () => ({ state: 'ok', reason: '' }),
     members: () => membership.members, problems: () => membership.problems, placeable: () => [], code: () => null,
-    risk: () => ({ nextDrive: [], nodes: new Map(), zones: new Map() }) as never, warnings: () => [],
+    redundancy: new RegionRedundancy({ metadata, readable: () => [], code: () => null, risk: () => sumOfRisks([]) }), repairDelayMs: 0, warnings: () => [],
   })
   return {
     nodeId,

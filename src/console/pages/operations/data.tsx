@@ -53,17 +53,25 @@ function Progress({ done, left, move: { bytesPerSecond, waitsFor } }: { done: nu
   )
 }
 
+function repairText({ objectsBelowFull, groupsUnreadable, repairWaitsFor }: ClusterStatus['redundancy']): string {
+  if (objectsBelowFull === 0) return 'All objects are complete.'
+  const reading = groupsUnreadable > 0 ? 'Some of them cannot be read.' : 'All can still be read.'
+  const repair = repairWaitsFor === '' ? 'The repair runs by itself.' : `The repair waits for ${repairWaitsFor}.`
+  return `${count(objectsBelowFull, 'object is', 'objects are')} below full redundancy. ${reading} ${repair}`
+}
+
 function Repair({ state: { repair, redundancy, nodes } }: { state: ClusterStatus }): VNode {
-  const gone = nodes.some(({ state }) => state === 'dead')
+  const gone = nodes.some(({ drives }) => drives.some(({ state }) => state === 'offline'))
   const repairNow = async (): Promise<void> => {
-    const { nodes: ids } = await api<{ nodes: string[] }>('POST', '/cluster/repair')
-    toast(ids.length === 0 ? 'No host has been away long enough.' : `The data of ${count(ids.length, 'host')} is being rebuilt.`)
+    const { nodes: hosts, drives } = await api<{ nodes: string[]; drives: string[] }>('POST', '/cluster/repair')
+    const away = [hosts.length > 0 && count(hosts.length, 'host'), drives.length > 0 && count(drives.length, 'drive')].filter(Boolean).join(' and ')
+    toast(away === '' ? 'Nothing has been away long enough.' : `The data of ${away} is being rebuilt.`)
   }
   return (
     <section class="card" aria-label="Repair">
       <div class="setting">
-        <div class="about"><h2>Repair</h2><p>{redundancy.objectsBelowFull === 0 ? 'All objects are complete.' : `${count(redundancy.objectsBelowFull, 'object has', 'objects have')} lost a part and can still be read. The repair runs by itself.`}</p></div>
-        {gone && session.value!.mayOperate && <Button onClick={repairNow}>Do not wait for hosts that are away</Button>}
+        <div class="about"><h2>Repair</h2><p>{repairText(redundancy)}</p></div>
+        {gone && session.value!.mayOperate && <Button onClick={repairNow}>Do not wait for what is away</Button>}
       </div>
       {repair !== null && <Progress done={repair.doneBytes} left={repair.leftBytes} move={repair} />}
     </section>

@@ -1,7 +1,8 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { ApiError } from '../../api/http.ts'
-import { api, type ClusterNode, clusterState, type Drive, driveHealth, nodeHealth, nodeName, spaceOf } from '../../api/cluster.ts'
+import { api, type ClusterNode, clusterState, type Drive, driveHealth, nodeHealth, nodeName } from '../../api/cluster.ts'
+import { spaceOf } from '../../../shared/file-systems.ts'
 import { session } from '../../api/session.ts'
 import { confirm } from '../../ui/dialog.tsx'
 import { Icon } from '../../ui/icons.tsx'
@@ -28,36 +29,43 @@ export function HostsPage(): VNode {
   )
 }
 
-/** Drains a drive or a host. If data would be less protected, the node refuses, and the user can force the drain. */
-function askToDrain(what: string, path: string, reload: () => Promise<void>): void {
-  const begin = async (force: boolean): Promise<void> => {
-    await api('PUT', `${path}/drain`, { body: { force } })
-    await reload()
-  }
+interface Question {
+  title: string
+  text: string
+  action: string
+  /** The title of a second question, if the node refuses because of what it would cost. */
+  cost: string
+  run(force: boolean): Promise<unknown>
+}
+
+function ask({ cost, run, ...question }: Question, reload: () => Promise<void>): void {
   confirm({
-    title: `Empty ${what}?`, text: 'It gets no new data, and its data moves to other drives. All data stays readable.', action: 'Empty it', run: async () => {
+    ...question, run: async () => {
       try {
-        await begin(false)
+        await run(false).then(reload)
       } catch (error) {
         if (!(error instanceof ApiError) || error.code !== 'NeedsForce') throw error
-        setTimeout(() => confirm({ title: 'Data would be less protected', text: error.message, action: 'Empty it anyway', run: () => begin(true) }))
+        setTimeout(() => confirm({ title: cost, text: error.message, action: `${question.action} anyway`, run: () => run(true).then(reload) }))
       }
     },
   })
 }
 
+const askToDrain = (what: string, path: string, reload: () => Promise<void>): void => ask({
+  title: `Empty ${what}?`, text: 'It gets no new data, and its data moves to other drives. All data stays readable.', action: 'Empty it',
+  cost: 'Data would be less protected', run: (force) => api('PUT', `${path}/drain`, { body: { force } }),
+}, reload)
+
 function Host({ node, opens, reload }: { node: ClusterNode; opens: boolean; reload: () => Promise<void> }): VNode {
   const [isOpen, setIsOpen] = useState(opens)
-  const space = spaceOf(node.drives)
+  const space = spaceOf([node])
   const { id, zone, version, state, changedMs, drives, problem } = node
   const path = `/cluster/nodes/${id}`
   const drains = drives.length > 0 && drives.every(({ drain }) => drain != null)
-  const remove = (): void => confirm({
-    title: `Remove ${nodeName(node)} for good?`, text: 'Its drives count as lost, and their data is rebuilt on other hosts. The node cannot come back with its old id.', action: 'Remove', run: async () => {
-      await api('DELETE', path)
-      await reload()
-    },
-  })
+  const remove = (): void => ask({
+    title: `Remove ${nodeName(node)} for good?`, text: 'Its drives count as lost, and their data is rebuilt on other hosts. The node cannot join any more.', action: 'Remove',
+    cost: 'This host is still needed', run: (force) => api('DELETE', `${path}?force=${force}`),
+  }, reload)
   return (
     <section class="card" aria-label={nodeName(node)}>
       <div class="setting">
@@ -84,12 +92,10 @@ function DriveRow({ drive, reload }: { drive: Drive; reload: () => Promise<void>
   const used = freeBytes < 0 ? null : 1 - freeBytes / Math.max(1, totalBytes)
   const health = driveHealth(drive)
   const address = `/cluster/drives/${id}`
-  const replace = (): void => confirm({
-    title: 'Is this drive gone for good?', text: `The data of ${path || id} is rebuilt on other drives. An empty folder in its place becomes a new drive.`, action: 'It is gone', run: async () => {
-      await api('POST', `${address}/replace`)
-      await reload()
-    },
-  })
+  const replace = (): void => ask({
+    title: 'Is this drive gone for good?', text: `The data of ${path || id} is rebuilt on other drives. An empty folder in its place becomes a new drive.`, action: 'Give it up',
+    cost: 'This drive is still needed', run: (force) => api('POST', `${address}/replace?force=${force}`),
+  }, reload)
   return (
     <tr>
       <td><span title={id}>{path || id}</span></td>
@@ -98,7 +104,9 @@ function DriveRow({ drive, reload }: { drive: Drive; reload: () => Promise<void>
         {drain != null && !drain.empty && <span class="small muted drain">{percent(1 - drain.leftBytes / Math.max(1, drain.totalBytes))}{drain.bytesPerSecond > 0 && `, ${duration(drain.leftBytes / drain.bytesPerSecond)} left`}{drain.waitsFor !== '' && `, waits: ${drain.waitsFor}`}</span>}
       </td>
       <td>{used === null ? '–' : <div class="in-use"><div class={`bar ${used > 0.95 ? 'bad' : used > 0.85 ? 'warn' : ''}`}><i style={{ width: `${used * 100}%` }} /></div><span class="small muted">{percent(used)} of {bytes(totalBytes)}</span></div>}</td>
-      <td class="actions">{session.value!.mayOperate && <Menu label={`Actions for ${path || id}`} items={[
+      <td class="actions">{session.value!.mayOperate && <Menu label={`Actions for ${path || id}`} items={state === 'lost' ? [
+        { text: 'Use it again', icon: 'restore', run: () => api('DELETE', `${address}/replace`).then(reload) },
+      ] : [
         drain == null ? { text: 'Empty it', icon: 'out', run: () => askToDrain(path || id, address, reload) } : { text: 'Use it again', icon: 'restore', run: () => api('DELETE', `${address}/drain`).then(reload) },
         health === 'bad' && { text: 'It is gone for good', icon: 'trash', danger: true, run: replace },
       ]} />}</td>

@@ -4,11 +4,12 @@
  */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/^all drives are on one host/, 'Start a node on a second host and let it join: objects then spread over both. Until then, keep a backup elsewhere.'],
+  [/are on one file system/, 'Give each drive a disk of its own. Folders on one disk protect against damaged files, but not against the loss of the disk.'],
   [/^all drives are in zone/, 'Add nodes in another zone, with ANVIL_ZONE set to its name.'],
   [/^new objects are kept once/, 'Add a second drive. Anvil then protects new objects, and rewrites the existing ones automatically.'],
   [/^objects in .* cannot be read now/, 'Reconnect the drives or hosts that are away. Operations shows them.'],
   [/writes are refused/, 'Add drives, or reconnect the drives that are away.'],
-  [/can spare no shard until repaired$/, 'The repair runs by itself. Do not take any drive away before it has ended.'],
+  [/can spare no shard until repaired$/, 'Do not take any drive away before the repair has ended. Operations shows how far it is, or what it waits for.'],
   [/is not re-encoded yet$/, 'This ends by itself. Operations shows the progress.'],
   [/^drive .* is full: |there is no room for that on drives? /, 'Add drives, delete what is not needed, or let lifecycle rules do it.'],
 ]

@@ -1,6 +1,7 @@
 /** The state of the region: warnings, traffic, drives and redundancy. */
 import type { VNode } from 'preact'
-import { type ClusterStatus, clusterState, driveHealth, shortened, spaceOf } from '../../api/cluster.ts'
+import { type ClusterStatus, clusterState, driveHealth, shortened } from '../../api/cluster.ts'
+import { spaceOf } from '../../../shared/file-systems.ts'
 import { Icon } from '../../ui/icons.tsx'
 import { bytes, count, duration, number, percent } from '../../ui/format.ts'
 import { useLoad } from '../../ui/load.ts'
@@ -36,11 +37,13 @@ export function OverviewPage(): VNode {
 function Headline({ state: { nodes, redundancy, warnings, repair } }: { state: ClusterStatus }): VNode {
   const drives = nodes.flatMap((node) => node.drives)
   const broken = drives.filter((drive) => driveHealth(drive) === 'bad').length
-  const { total, used } = spaceOf(drives)
+  const { total, used } = spaceOf(nodes)
   const urgent = redundancy.singleDriveAtRisk || redundancy.code === ''
-  const [health, title] = urgent ? ['bad', 'Data is at risk'] as const
-    : redundancy.objectsBelowFull > 0 || repair !== null ? ['warn', 'Data is being repaired'] as const
+  const [health, title] = redundancy.groupsUnreadable > 0 ? ['bad', 'Some objects cannot be read'] as const
+    : urgent ? ['bad', 'Data is at risk'] as const
+    : (redundancy.objectsBelowFull > 0 || repair !== null) && redundancy.repairWaitsFor === '' ? ['warn', 'Data is being repaired'] as const
     : broken > 0 ? ['warn', `${count(broken, 'drive')} of ${drives.length} ${broken === 1 ? 'is' : 'are'} away`] as const
+    : redundancy.objectsBelowFull > 0 ? ['warn', 'The repair waits'] as const
     : ['good', warnings.length === 0 ? 'Everything is fine' : 'All drives are online'] as const
   return (
     <section class="headline" aria-label="State">
@@ -89,6 +92,7 @@ function Redundancy({ state: { nodes, redundancy, repair, rebalancing } }: { sta
         {nodes.some(({ zone }) => zone !== '') && <><dt>All data survives the loss of a zone</dt><dd>{may(singleZoneAtRisk)}</dd></>}
         {objectsBelowFull > 0 && <><dt>To be repaired</dt><dd>{number(objectsBelowFull)} objects, {bytes(bytesBelowFull)}</dd></>}
         {repair !== null && <><dt>Repair</dt><dd>{percent(repair.doneBytes / Math.max(1, repair.doneBytes + repair.leftBytes))}, {bytes(repair.bytesPerSecond)}/s</dd></>}
+        {redundancy.repairWaitsFor !== '' && <><dt>The repair waits for</dt><dd>{shortened(redundancy.repairWaitsFor)}</dd></>}
         {rebalancing !== null && <><dt>Rebalancing</dt><dd>{bytes(rebalancing.movedBytes)} moved</dd></>}
       </dl>
     </section>

@@ -9,7 +9,7 @@
  * - A disk that hangs delays no other drive (test/e2e/hung-drive.test.ts).
  */
 import { EventEmitter } from 'node:events'
-import { statfs } from 'node:fs/promises'
+import { stat, statfs } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { randomId, type DeploymentId, type DriveId, type NodeId } from '../../../shared/ids.ts'
 import { BACKGROUND_END_MS, GIB } from '../../../shared/limits.ts'
@@ -32,6 +32,8 @@ export interface LocalDrive {
   drained: boolean
   totalBytes: number
   freeBytes: number
+  /** The device of its file system. '' until the drive is opened. */
+  fileSystem: string
 }
 
 export interface LocalDrivesOptions {
@@ -63,7 +65,7 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
   #timer: NodeJS.Timeout | null = null
   #drained: ReadonlySet<DriveId> = new Set()
   /** Drives that an operator has declared lost. This node has forgotten them. */
-  readonly #lost = new Set<DriveId>()
+  #lost: ReadonlySet<DriveId> = new Set()
   #outOfUseLooks: { stop(): void } | null = null
   /** Running work by the path of its drive. Each drive has its own, so a disk that hangs delays no other drive. */
   readonly #caring = new Map<string, Promise<void>>()
@@ -72,7 +74,7 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
     super()
     this.#options = options
     for (const path of options.paths) {
-      this.#drives.set(path, { path, driveId: null, state: 'offline', reason: 'not opened yet', drained: false, totalBytes: 0, freeBytes: 0 })
+      this.#drives.set(path, { path, driveId: null, state: 'offline', reason: 'not opened yet', drained: false, totalBytes: 0, freeBytes: 0, fileSystem: '' })
     }
   }
 
@@ -108,11 +110,12 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
     this.#drained = new Set([...drained, ...lost.filter((driveId) => this.#drained.has(driveId))])
     for (const drive of this.all) this.#noteDrained(drive)
     const fresh = lost.filter((driveId) => !this.#lost.has(driveId))
-    if (fresh.length === 0) return
-    // This node forgets lost drives, so that their folders can get new drives.
-    const known = KnownDrives.load(stateDir)
-    for (const { path, driveId } of known.all) if (fresh.includes(driveId)) known.forget(path)
-    for (const driveId of fresh) this.#lost.add(driveId)
+    if (fresh.length > 0) {
+      // This node forgets lost drives, so that their folders can get new drives.
+      const known = KnownDrives.load(stateDir)
+      for (const { path, driveId } of known.all) if (fresh.includes(driveId)) known.forget(path)
+    }
+    this.#lost = new Set(lost)
   }
 
   #noteDrained(drive: LocalDrive): void {
@@ -196,12 +199,13 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
       if (expected === null) return
       const space = await statfs(drive.path)
       const totalBytes = space.blocks * space.bsize
+      drive.fileSystem = String((await stat(drive.path)).dev)
       const info = await native.openDrive({
         path: drive.path, deploymentId, driveId: expected, reserveBytes: reserveBytes(totalBytes),
       })
       const driveId = info.driveId as DriveId
       try {
-        await this.#register(drive.path, driveId, totalBytes)
+        await this.#register(drive, driveId, totalBytes)
       } catch (error) {
         // An open drive is locked, so the next attempt could not open it.
         await native.closeDrive(driveId)
@@ -219,10 +223,10 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
   }
 
   /** Registers a drive before it takes its first shard: in this node's file, and in the database, which counts the drives of the deployment. */
-  async #register(path: string, driveId: DriveId, totalBytes: number): Promise<void> {
+  async #register({ path, fileSystem }: LocalDrive, driveId: DriveId, totalBytes: number): Promise<void> {
     const { metadata, nodeId, stateDir } = this.#options
     KnownDrives.load(stateDir).remember(path, driveId)
-    await metadata.drives.register({ driveId, nodeId, path, totalBytes })
+    await metadata.drives.register({ driveId, nodeId, path, totalBytes, fileSystem })
     if (!this.#everTwoDrives) await this.#countDrives()
   }
 
@@ -239,7 +243,7 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
           return this.#offline(drive, `holds drive ${found.driveId}, which this node has never seen, in place of ${here.driveId}: run "anvil admin drive replace ${drive.path}" if that one is gone for good`)
         }
         if (await this.#isLost(found.driveId)) {
-          return this.#offline(drive, `holds drive ${found.driveId}, which was declared gone for good: empty the folder to make a new drive`)
+          return this.#offline(drive, `holds drive ${found.driveId}, which was given up: "anvil admin drive replace --undo ${drive.path}" uses it and its data again, and an empty folder becomes a new drive`)
         }
         return found.driveId as DriveId
       case 'foreign':

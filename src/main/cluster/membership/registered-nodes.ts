@@ -58,7 +58,8 @@ export class RegisteredNodes extends EventEmitter<{ change: [nodeId: NodeId, reg
   /** All registered nodes, read from the database now. @throws AnvilError MetadataUnavailable */
   async nodes(): Promise<NodeRecord[]> {
     const nodes = await this.#options.metadata.nodes.list()
-    for (const { nodeId } of nodes) this.#learn(nodeId, true)
+    // This answer may be older than that about a removal.
+    for (const { nodeId } of nodes) if (!this.#known.has(nodeId)) this.#learn(nodeId, true)
     return nodes
   }
 
@@ -96,7 +97,8 @@ export class RegisteredNodes extends EventEmitter<{ change: [nodeId: NodeId, reg
   }
 
   async #ask(): Promise<void> {
-    const asked = [...this.#asked]
+    // A removal can be undone.
+    const asked = [...this.#asked, ...[...this.#known].flatMap(([nodeId, isRegistered]) => (isRegistered ? [] : nodeId))]
     this.#asked.clear()
     this.#next = null
     const askedMs = performance.now()
@@ -112,10 +114,8 @@ export class RegisteredNodes extends EventEmitter<{ change: [nodeId: NodeId, reg
     }
   }
 
-  /** A removed node stays removed. */
   #learn(nodeId: NodeId, registered: boolean): void {
-    const known = this.#known.get(nodeId)
-    if (known === registered || known === false) return
+    if (this.#known.get(nodeId) === registered) return
     this.#known.set(nodeId, registered)
     this.emit('change', nodeId, registered)
   }

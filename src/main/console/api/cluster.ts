@@ -9,6 +9,7 @@ const waitsFor = long('Why the work has paused. Empty while the work goes on.')
 const drain = object({ empty: flag('The drive holds no data that is needed, and may be removed.'), totalBytes: number(), leftBytes: number(), bytesPerSecond: number(), waitsFor })
 const drive = object({
   id: text(), state: text({ about: 'online, full, drained, hung, failed, offline or lost.' }), path: long(), totalBytes: number(), freeBytes: number('-1 if it is not known.'), drain: optional(nullable(drain)),
+  fileSystem: text({ about: 'Drives of one node with the same value share a file system, and their space counts once. Empty if it is not known.' }),
 })
 const node = object({
   id: text(), region: text(), zone: text(), addrs: list(long()), grpcAddr: long(), version: text(), state: text({ about: 'alive, suspect, dead, left or refused.' }),
@@ -22,6 +23,7 @@ export const clusterStatus = object({
   redundancy: object({
     code: text({ about: 'The erasure code of new objects, as K+M. Empty if no object can be written.' }), objectsBelowFull: number(), shardsToRepair: number(), groupsBelowFull: number(), bytesBelowFull: number(),
     singleDriveAtRisk: flag('The loss of one drive could lose data now.'), singleNodeAtRisk: flag(), singleZoneAtRisk: flag(),
+    groupsUnreadable: number('Placement groups whose objects cannot be read now.'), repairWaitsFor: waitsFor,
   }),
   metadata: object({ global: database, regional: database }),
   warnings: list(long()),

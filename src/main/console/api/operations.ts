@@ -1,8 +1,9 @@
 /** The operations that change a region. They use the functions in operators/, as the command line does. */
+import type { DriveId } from '../../../shared/ids.ts'
 import type { OperatedRegion } from '../../operators/region.ts'
 import { beginCheck } from '../../operators/checks.ts'
 import { beginDrain, cancelDrain, driveToDrain, type DrainTarget, nodeToDrain } from '../../operators/drains.ts'
-import { removeNode, repairNow, replaceDrive } from '../../operators/losses.ts'
+import { removeNode, repairNow, replaceDrive, takeDriveBack } from '../../operators/losses.ts'
 import { removeRateWindow, setRate, setRateWindow } from '../../operators/rates.ts'
 import { beginRebalancing, endRebalancing, planRebalancing } from '../../operators/rebalancing.ts'
 import { Problem } from './problem.ts'
@@ -71,20 +72,26 @@ export const operationRoutes: Routes = {
   CancelNodeDrain: ofNode.cancel,
   ReplaceDrive: route({
     at: 'POST /cluster/drives/{drive}/replace', summary: 'Say that a drive is gone for good: its data is rebuilt, and an empty folder in its place becomes a new drive', ...OPERATORS,
+    query: object({ force: optional(oneOf(['true', 'false'], 'Also if the drive works, or if objects cannot be read without it.')) }),
     async run(call) {
-      const region = regionOf(call)
-      await replaceDrive(region, known('drive', call.path['drive'], (await region.metadata.drives.list()).find(({ driveId }) => driveId === call.path['drive'])))
+      await replaceDrive(regionOf(call), await driveOf(regionOf(call), call.path['drive']), { force: call.query.force === 'true' })
     },
+  }),
+  UndoReplaceDrive: route({
+    at: 'DELETE /cluster/drives/{drive}/replace', summary: 'Use a drive again that was given up, with the shards that it still has', ...OPERATORS,
+    run: async (call) => takeDriveBack(regionOf(call), await driveOf(regionOf(call), call.path['drive'])),
   }),
   RemoveNode: route({
     at: 'DELETE /cluster/nodes/{node}', summary: 'Shut out a node that is gone for good or no longer trusted. Its drives count as lost', ...OPERATORS,
-    query: object({ force: optional(oneOf(['true', 'false'], 'Remove the node even while it runs.')) }),
-    run: (call) => removeNode(regionOf(call), call.path['node']!, call.query.force === 'true'),
+    query: object({ force: optional(oneOf(['true', 'false'], 'Also while the node runs, or if objects cannot be read without it.')) }),
+    async run(call) {
+      await removeNode(regionOf(call), call.path['node']!, { force: call.query.force === 'true' })
+    },
   }),
   RepairNow: route({
-    at: 'POST /cluster/repair', summary: 'Rebuild what lies on nodes that are gone, without waiting for them', ...OPERATORS,
-    result: object({ nodes: list(text()) }),
-    run: async (call) => ({ nodes: await repairNow(regionOf(call)) }),
+    at: 'POST /cluster/repair', summary: 'Rebuild what lies on nodes and drives that are away, without waiting for them', ...OPERATORS,
+    result: object({ nodes: list(text()), drives: list(text()) }),
+    run: (call) => repairNow(regionOf(call)),
   }),
   GetRebalancing: route({
     at: 'GET /cluster/rebalancing', summary: 'How uneven the drives are, and what would move', ...OPERATORS, result: plan,
@@ -144,4 +151,8 @@ export const operationRoutes: Routes = {
       return { tasks: [...tasks], removalPaused }
     },
   }),
+}
+
+async function driveOf({ metadata }: OperatedRegion, id: string | undefined): Promise<DriveId> {
+  return known('drive', id, (await metadata.drives.list()).find(({ driveId }) => driveId === id)).driveId
 }

@@ -8,7 +8,7 @@ import type { ClusterView } from '../cluster-view.ts'
 export interface AbsenceOptions {
   metadata: MetadataPart<{ nodes: 'list'; drives: 'list' }>
   cluster: ClusterView
-  /** How long a node must have been gone before its data is rebuilt elsewhere. So a reboot costs nothing. */
+  /** How long a node or drive must have been gone before its data is rebuilt elsewhere. So a reboot costs nothing. */
   delayMs: number
   /** This process's monotonic clock, in milliseconds. @default monotonicMs */
   nowMs?: () => number
@@ -16,7 +16,7 @@ export interface AbsenceOptions {
 
 /** What the database and gossip know about the drives at one moment. */
 export interface DriveStates {
-  /** Drives of nodes that are gone for good. */
+  /** Drives that are gone for good, by themselves or with their node. */
   gone: ReadonlySet<DriveId>
   /** Drives that an operator has declared lost. */
   lost: ReadonlySet<DriveId>
@@ -29,14 +29,17 @@ export interface DriveStates {
 /**
  * A node is gone if gossip holds it for dead and its lease ended longer ago than the delay, by the database's
  * clock. So two halves of a partition that both reach Postgres do not move each other's data.
+ * A single drive is gone if its own node has not been able to use it for that long (usable-drives.ts).
  */
 export async function readDriveStates({ metadata, cluster, delayMs }: AbsenceOptions): Promise<DriveStates> {
   const nodes = new Map((await metadata.nodes.list()).map((node) => [node.nodeId, node]))
   const drives = await metadata.drives.list()
   const isGone = (node: NodeRecord | undefined): boolean =>
     node !== undefined && node.lease !== 'held' && node.awayMs >= delayMs && cluster.isGone(node.nodeId)
+  const reachable = new Set(cluster.reachable())
+  const gone = drives.filter(({ driveId, nodeId, awayMs }) => isGone(nodes.get(nodeId)) || (awayMs !== null && awayMs >= delayMs && !reachable.has(driveId)))
   return {
-    gone: new Set(drives.filter(({ nodeId }) => isGone(nodes.get(nodeId))).map(({ driveId }) => driveId)),
+    gone: new Set(gone.map(({ driveId }) => driveId)),
     lost: new Set(drives.filter(({ state }) => state === 'lost').map(({ driveId }) => driveId)),
     drained: new Map(drives.flatMap(({ driveId, state, drain }) => (drain === null || state === 'lost' ? [] : [[driveId, drain]]))),
     known: drives.map(({ driveId, nodeId, totalBytes }) => ({ driveId, nodeId, zone: nodes.get(nodeId)?.zone ?? '', totalBytes })),

@@ -29,7 +29,7 @@ class Region {
     for (const i of [0, 1, 2, 3]) {
       const [nodeId, driveId] = [`n${i}` as NodeId, `d${i}` as DriveId]
       this.nodes.set(nodeId, { nodeId, addrs: [], grpcAddr: '', zone: '', version: '', leaseUntilMs: 0, awayMs: 0, lease: 'held' })
-      this.drives.set(driveId, { driveId, nodeId, path: '', totalBytes: TIB, state: 'active', drain: null })
+      this.drives.set(driveId, { driveId, nodeId, path: '', totalBytes: TIB, state: 'active', drain: null, awayMs: null, fileSystem: '' })
       this.announced.set(driveId, { driveId, nodeId, zone: '', totalBytes: TIB })
       this.answering.add(nodeId)
     }

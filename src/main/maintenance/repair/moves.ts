@@ -184,7 +184,9 @@ async function withdrawNeedlessMoves({ metadata, groups, cluster, logger, moved 
   const begun = (await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'] })).filter(({ incoming }) => incoming !== null)
   if (begun.length === 0) return
   const back = new Set((await metadata.nodes.list()).filter((node) => node.lease === 'held' && !cluster.isGone(node.nodeId)).map(({ nodeId }) => nodeId))
-  const there = new Set((await metadata.drives.list()).filter(({ nodeId, state, drain }) => state === 'active' && drain === null && back.has(nodeId)).map(({ driveId }) => driveId))
+  const there = new Set((await metadata.drives.list())
+    .filter(({ nodeId, state, drain, awayMs }) => state === 'active' && drain === null && awayMs === null && back.has(nodeId))
+    .map(({ driveId }) => driveId))
   const rebalances = (await metadata.dataMoves.rebalancing()) !== null
   const placeable = new Set(cluster.placeable().map(({ driveId }) => driveId))
   for (const { id, generation, members, incoming } of begun) {

@@ -154,14 +154,16 @@ interface BatchInput {
 /** Some blobs of one group. */
 class Batch {
   readonly #input: BatchInput
-  /** The nodes of the group's lost members. */
+  /** The members of the group that are gone, and their nodes if these are gone, too. */
+  readonly #goneDrives: readonly DriveId[]
   readonly #goneNodes: readonly NodeId[]
   #full: DriveId | null = null
 
   constructor(input: BatchInput) {
     this.#input = input
     const { gone, known } = input.situation
-    this.#goneNodes = input.from.members.filter((driveId) => gone.has(driveId)).map((driveId) => known.get(driveId)!.nodeId as NodeId)
+    this.#goneDrives = input.from.members.filter((driveId) => gone.has(driveId))
+    this.#goneNodes = this.#goneDrives.map((driveId) => known.get(driveId)!.nodeId as NodeId).filter((nodeId) => input.options.cluster.isGone(nodeId))
   }
 
   /** Resolves with a drive that had no room. Then not everything was tried. */
@@ -184,10 +186,11 @@ class Batch {
     return this.#full
   }
 
-  /** A batch may take hours. If a node comes back meanwhile, it keeps its data. */
+  /** A batch may take hours. If a node or drive comes back meanwhile, it keeps its data. */
   #goesOn(): boolean {
     const { options: { cluster }, signal } = this.#input
-    return !signal.aborted && this.#full === null && this.#goneNodes.every((nodeId) => cluster.isGone(nodeId))
+    const isBack = this.#goneNodes.some((nodeId) => !cluster.isGone(nodeId)) || this.#goneDrives.some((driveId) => cluster.reachable().includes(driveId))
+    return !signal.aborted && this.#full === null && !isBack
   }
 
   async #reencode(row: BlobRow): Promise<boolean> {

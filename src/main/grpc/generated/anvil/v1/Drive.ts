@@ -18,6 +18,10 @@ export interface Drive {
    * Set while an operator takes the drive out of use, and afterwards.
    */
   'drain'?: (_anvil_v1_Drain | null);
+  /**
+   * Drives of one node with the same value share a file system: their space counts once. '': not known.
+   */
+  'fileSystem'?: (string);
 }
 
 export interface Drive__Output {
@@ -36,4 +40,8 @@ export interface Drive__Output {
    * Set while an operator takes the drive out of use, and afterwards.
    */
   'drain': (_anvil_v1_Drain__Output | null);
+  /**
+   * Drives of one node with the same value share a file system: their space counts once. '': not known.
+   */
+  'fileSystem': (string);
 }

@@ -7,9 +7,12 @@ export interface Redundancy {
    */
   'code'?: (string);
   /**
-   * Blobs (objects, or parts of them) with a shard that waits for its repair, and those shards.
+   * Blobs (objects, or parts of them) in groups_below_full, or with a shard that waits for its repair. Above 10,000 it is an estimate.
    */
   'objectsBelowFull'?: (number | string);
+  /**
+   * Single shards that wait for their repair.
+   */
   'shardsToRepair'?: (number | string);
   /**
    * Whether the loss of a single drive, or of a single node, could lose data now.
@@ -26,6 +29,14 @@ export interface Redundancy {
    * The same of a single zone; a node without ANVIL_ZONE is a zone of its own.
    */
   'singleZoneAtRisk'?: (boolean);
+  /**
+   * Placement groups whose objects cannot be read now.
+   */
+  'groupsUnreadable'?: (number | string);
+  /**
+   * What the repair waits for; '' while it goes on, or has nothing to do.
+   */
+  'repairWaitsFor'?: (string);
 }
 
 export interface Redundancy__Output {
@@ -34,9 +45,12 @@ export interface Redundancy__Output {
    */
   'code': (string);
   /**
-   * Blobs (objects, or parts of them) with a shard that waits for its repair, and those shards.
+   * Blobs (objects, or parts of them) in groups_below_full, or with a shard that waits for its repair. Above 10,000 it is an estimate.
    */
   'objectsBelowFull': (number);
+  /**
+   * Single shards that wait for their repair.
+   */
   'shardsToRepair': (number);
   /**
    * Whether the loss of a single drive, or of a single node, could lose data now.
@@ -53,4 +67,12 @@ export interface Redundancy__Output {
    * The same of a single zone; a node without ANVIL_ZONE is a zone of its own.
    */
   'singleZoneAtRisk': (boolean);
+  /**
+   * Placement groups whose objects cannot be read now.
+   */
+  'groupsUnreadable': (number);
+  /**
+   * What the repair waits for; '' while it goes on, or has nothing to do.
+   */
+  'repairWaitsFor': (string);
 }
