@@ -385,7 +385,8 @@ test('people change their own password, choose the colors and sign out', options
 
 test('drives that are away show in the redundancy; one that is needed is given up only after a warning, and used again', options, async () => {
   const away = node.drives.slice(1)
-  await page.goto('/')
+  await signIn(page, node.credentials)
+  await page.goto('/overview')
   await card('Warnings').getByText('are on one file system').waitFor()
   const { blocks, bsize } = fs.statfsSync(node.dir)
   await card('State').getByText(`of ${sizeText(blocks * bsize)}`).waitFor()
@@ -402,6 +403,6 @@ test('drives that are away show in the redundancy; one that is needed is given u
   await page.getByRole('cell', { name: 'lost', exact: true }).waitFor()
   await choose(`Actions for ${away[0]}`, 'Use it again')
   for (const drive of away) fs.renameSync(`${drive}.out`, drive)
-  await page.goto('/')
+  await page.goto('/overview')
   await card('Redundancy').getByText('full', { exact: true }).waitFor()
 })

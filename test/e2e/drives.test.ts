@@ -105,7 +105,7 @@ it('with any two folders gone, everything is readable, and writes go on', async 
     assert.deepEqual(drives.map((drive) => drive.state === 'online'), node.drives.map((_, i) => i !== a && i !== b))
     assert.equal(health.status, 'degraded')
     // strangers learn only this, and not where the drives are
-    assert.deepEqual(await (await fetch(`${node.endpoint}/-/healthz`)).json(), { status: 'degraded', reason: 'a drive is not online' })
+    assert.match(await (await fetch(`${node.endpoint}/-/healthz`)).text(), /^\{"status":"degraded","reason":"a drive is not online(; objects lack shards)?"\}\n$/)
     assert.equal(health.code, '2+2')
     await readAll()
     await write(5)

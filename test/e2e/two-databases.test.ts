@@ -129,6 +129,8 @@ it('a bucket moves to the other database under load, although the node that move
   }
   await clients
   await mover.start()
+  // The moved objects lie on the other nodes. A node that starts waits only a few seconds for them.
+  await cluster.untilWhole()
   t.diagnostic(`${[...acknowledged.values()].reduce((sum, one) => sum + one)} writes, the slowest took ${Math.round(slowestMs)} ms`)
   assert.deepEqual((await databases()).map(({ buckets }) => buckets), [0, 2])
   for (const node of cluster.nodes) {

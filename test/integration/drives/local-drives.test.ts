@@ -111,7 +111,7 @@ test('after somebody has said that a drive is gone for good, its empty folder ta
   await drives.start()
   const { driveId, path } = drives.all[0]!
   registered.set(driveId!, { ...registered.get(driveId!)!, state: 'lost' })
-  await until('the node has given it up', () => /gone for good: empty the folder/.test(drives.all[0]!.reason))
+  await until('the node has given it up', () => /which was given up/.test(drives.all[0]!.reason))
   rmSync(path, { recursive: true })
   await until('there is a new drive', () => drives.all[0]!.state === 'online')
   assert.notEqual(drives.all[0]!.driveId, driveId)

@@ -330,7 +330,7 @@ test('nodes and their leases, drives, named leases, the deployment', async () =>
   await t.metadata.drives.register({ driveId, nodeId: node.nodeId, path: '/data/1', totalBytes: 8e12 })
   await t.metadata.drives.setState(driveId, 'lost')
   await t.metadata.drives.register({ driveId, nodeId: node.nodeId, path: '/data/2', totalBytes: 9e12 })
-  assert.deepEqual(await t.metadata.drives.list(), [{ driveId, nodeId: node.nodeId, path: '/data/2', totalBytes: 9e12, state: 'lost', drain: null }])
+  assert.deepEqual(await t.metadata.drives.list(), [{ driveId, nodeId: node.nodeId, path: '/data/2', totalBytes: 9e12, state: 'lost', drain: null, awayMs: null, fileSystem: '' }])
 
   assert.equal(await t.metadata.leases.take('sealer', 'a', 5000), true)
   assert.equal(await t.metadata.leases.take('sealer', 'b', 5000), false)

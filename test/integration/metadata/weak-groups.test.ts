@@ -18,8 +18,8 @@ after(() => rig.stop())
 
 test('a blob that waits for the repair of a shard counts once, and can spare one drive less', async () => {
   const { groups, blobs, repairs } = rig.metadata
-  const [held] = await rig.sql<{ id: PgId }>('SELECT pg_id::int4 AS id FROM blobs LIMIT 1')
-  const group = await groups.get(held!.id)
+  const [held] = await rig.database.sql<[PgId]>('SELECT pg_id::int4 FROM blobs LIMIT 1')
+  const group = await groups.get(held![0])
   const [a, b, c] = group!.members as [DriveId, DriveId, DriveId]
   assert.equal((await groups.withoutDrives([a], [b])).leastSpare, 0)
 
@@ -33,8 +33,8 @@ test('a blob that waits for the repair of a shard counts once, and can spare one
 
 test('very many blobs are estimated from their bytes', async () => {
   const many = 30_000
-  await rig.sql(`INSERT INTO blobs SELECT (jsonb_populate_record(b, jsonb_build_object('blob_id', gen_random_uuid()))).*
+  await rig.database.sql(`INSERT INTO blobs SELECT (jsonb_populate_record(b::blobs, jsonb_build_object('blob_id', gen_random_uuid()))).*
     FROM (SELECT * FROM blobs LIMIT 1) AS b, generate_series(1, ${many - OBJECTS})`)
-  await rig.sql('UPDATE placement_group_sizes AS s SET bytes = (SELECT coalesce(sum(size), 0) FROM blobs WHERE pg_id = s.pg_id)')
+  await rig.database.sql('UPDATE placement_group_sizes AS s SET bytes = (SELECT coalesce(sum(size), 0) FROM blobs WHERE pg_id = s.pg_id)')
   assert.equal((await rig.metadata.groups.belowFull(CODE, [rig.online()[0]!])).blobs, many)
 })

@@ -35,6 +35,7 @@ class Region {
     }
     const cluster = {
       placeable: () => [...this.announced.values()], nodes: () => [...this.answering] as NodeId[], isGone: (nodeId: NodeId) => this.givenUp.has(nodeId),
+      reachable: () => [...this.announced.keys()],
     } as unknown as ClusterView
     const groups = new PlacementGroups({
       view: () => ({ version: this.#view.version++, drives: cluster.placeable(), everTwoDrives: true }), erasureCode: 'auto', allowUnprotectedWrites: false,
@@ -129,4 +130,16 @@ test('what is away counts with the size that it announced last', async () => {
   const known = [...region.drives.values()].map(({ driveId, nodeId, totalBytes }) => ({ driveId, nodeId, zone: '', totalBytes }))
   const look = { gone: new Set<DriveId>(), lost: new Set<DriveId>(), drained: new Map(), known }
   assert.deepEqual(expected.of(look).map(({ totalBytes }) => totalBytes / TIB), [1, 1, 1, 2])
+})
+
+test('a drive is gone when its node has not been able to use it for the delay, unless it can be read', async () => {
+  const region = new Region()
+  const gone = async (awayMs: number): Promise<string[]> => {
+    region.drives.set('d3', { ...region.drives.get('d3')!, awayMs })
+    return [...(await new DriveSituations(region.options).now()).gone]
+  }
+  assert.deepEqual(await gone(DELAY_MS), [], 'its node has not noted yet that it is back')
+  region.announced.delete('d3')
+  assert.deepEqual(await gone(DELAY_MS - 1), [])
+  assert.deepEqual(await gone(DELAY_MS), ['d3'])
 })
