@@ -23,6 +23,8 @@ export async function checkReferences(sql: Sql): Promise<void> {
     WITH named AS (
       SELECT bucket_id, content_id AS blob_id FROM objects WHERE body = 1
       UNION ALL
+      SELECT bucket_id, content_id FROM object_versions WHERE body = 1 AND NOT delete_marker
+      UNION ALL
       SELECT p.bucket_id, p.blob_id FROM parts p LEFT JOIN manifests m USING (bucket_id, upload_id)
       WHERE p.body = 1 AND m.dropped_by IS NULL
     ), counted AS (SELECT bucket_id, blob_id, count(*) AS named FROM named GROUP BY 1, 2)
