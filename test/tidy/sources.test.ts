@@ -31,6 +31,23 @@ test('no error is dropped without a word why', () => {
   assert.deepEqual(places(/catch\s*(\([^)]*\))?\s*\{\s*\}\s*$|\.catch\(\(\) => (\{\s*\}|undefined|null)\)[^/]*$/, ['.ts', '.tsx', '.mjs']), [])
 })
 
+/** These files read the dates of other stores, and do not use src/shared/dates.ts yet. */
+const NOT_YET_STRICT = ['src/main/s3-client/import-source.ts']
+
+test('dates are read by src/shared/dates.ts, and `new Date` gets only milliseconds', () => {
+  // It reads policies that earlier versions have stored.
+  const exempt = ['src/main/access/policy-dates.ts', ...NOT_YET_STRICT]
+  const isMs = /^$|^\d+$|(\bms|Ms|_MS)\b|\bnow\(\)|^(Number|Date\.UTC)\(| \* | as number$/
+  const wrong = places(/\bDate\.parse\b(?!`)|\bnew Date\(/, ['.ts', '.tsx'])
+    .filter((place) => place.startsWith('src/') && !/^\S+\.test\.ts:/.test(place))
+    .filter((place) => !exempt.some((file) => place.startsWith(`${file}:`)))
+    .filter((place) => {
+      const given = [...place.matchAll(/\bnew Date\(((?:[^()]|\([^()]*\))*)/g)].map(([, argument]) => argument!)
+      return place.includes('Date.parse') || !given.every((argument) => isMs.test(argument))
+    })
+  assert.deepEqual(wrong, [], 'parse a text with src/shared/dates.ts; end the name of a number with Ms')
+})
+
 test('no test is left focused', () => {
   assert.deepEqual(places(/\b(test|it|describe)\.only\(|\bonly: true\b/, ['.ts']), [])
 })

@@ -1,4 +1,5 @@
 /** Formats amounts and times for people. */
+import { parseHttpDate, parseIsoDate } from '../../shared/dates.ts'
 const UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB']
 
 /** Powers of 1000, three digits: `1.23 GB`. */
@@ -21,14 +22,18 @@ const dates = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short',
 const times = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit' })
 const exactTimes = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'medium' })
 
+/** NaN if the text is not a date. */
+const timeMs = (time: string | number): number =>
+  (typeof time === 'number' ? time : (parseIsoDate(time) ?? parseHttpDate(time) ?? Number.NaN))
+
 /** `Today, 10:41` or `24 Dec 2026` */
 export function when(time: string | number, now = Date.now()): string {
-  const date = new Date(time)
+  const date = new Date(timeMs(time))
   if (Number.isNaN(date.getTime())) return '–'
   const day = dates.format(date)
   return day === dates.format(now) ? `Today, ${times.format(date)}` : day
 }
-export const exactly = (time: string | number): string => exactTimes.format(new Date(time))
+export const exactly = (time: string | number): string => exactTimes.format(timeMs(time))
 
 /** `2 min`, `3 h 20 min` */
 export function duration(seconds: number): string {
@@ -39,4 +44,4 @@ export function duration(seconds: number): string {
   if (hours < 48) return minutes % 60 === 0 ? `${hours} h` : `${hours} h ${minutes % 60} min`
   return `${Math.round(hours / 24)} days`
 }
-export const ago = (time: string | number, now = Date.now()): string => `${duration((now - new Date(time).getTime()) / 1000)} ago`
+export const ago = (time: string | number, now = Date.now()): string => `${duration((now - timeMs(time)) / 1000)} ago`

@@ -4,6 +4,7 @@
 import { NATIVE_CHARS_PER_STEP, spend } from './budget.ts'
 import { addressNumber, contains, parseNetwork } from './networks.ts'
 import { pattern, type Context, type Matcher, type PatternOptions } from './pattern.ts'
+import { dateMs, storedDateMs } from './policy-dates.ts'
 
 /** @throws BudgetExceeded */
 export type Condition = (context: Context) => boolean
@@ -26,21 +27,16 @@ const text = (form: { wildcards: boolean; ignoreCase?: boolean }): Operator => (
 
 type Comparison = (actual: number, wanted: number) => boolean
 
-const compared = (parse: (text: string) => number, what: string, holds: Comparison): Operator => (wanted) => {
-  const numbers = wanted.map(parse)
+type Parse = (text: string) => number
+
+const compared = (parse: Parse, what: string, holds: Comparison, parseWanted = parse): Operator => (wanted) => {
+  const numbers = wanted.map(parseWanted)
   const wrong = numbers.findIndex(Number.isNaN)
   if (wrong >= 0) throw new Error(`${wanted[wrong]} is not ${what}`)
   return (actual) => {
     const given = parse(actual)
     return numbers.some((one) => holds(given, one)) // false for what is no number
   }
-}
-
-/** Seconds since 1970, or a date as ISO 8601 writes it. Without a zone it is UTC, not the time of the host. */
-function dateMs(value: string): number {
-  if (/^\d+$/.test(value)) return Number(value) * 1000
-  if (!/^\d{4}-\d\d-\d\d/.test(value)) return Number.NaN
-  return Date.parse(/^[\d-]+[T ][\d:.]+$/.test(value) ? `${value}Z` : value)
 }
 
 const number = (value: string): number => (value.trim() === '' ? Number.NaN : Number(value))
@@ -108,7 +104,7 @@ const operators = new Map<string, Operator>([
   ['ArnLike', arn],
   ...Object.entries(comparisons).flatMap(([name, holds]): [string, Operator][] => [
     [`Numeric${name}`, compared(number, 'a number', holds)],
-    [`Date${name}`, compared(dateMs, 'a date', holds)],
+    [`Date${name}`, compared(dateMs, 'a date', holds, storedDateMs)],
   ]),
 ])
 

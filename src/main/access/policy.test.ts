@@ -59,6 +59,9 @@ const operatorCases: [string, unknown, string | string[] | undefined, boolean][]
   ['StringNotEquals', ['a', 'b'], 'b', false], ['StringNotEquals', ['a', 'b'], 'c', true], ['StringEqualsIgnoreCase', 'AbC', 'aBc', true],
   ['StringNotEqualsIgnoreCase', 'AbC', 'aBc', false], ['StringLike', 'lo?s/*', 'logs/1', true], ['StringNotLike', 'logs/*', 'logs/1', false],
   ['NumericLessThanEquals', '10', '10', true], ['NumericLessThan', 10, '10', false], ['NumericGreaterThan', '9.5', '10', true], ['NumericEquals', '10', 'ten', false],
+  // As earlier versions have stored it.
+  ['DateEquals', '2026-02-30T00:00:00Z', '2026-03-02T00:00:00Z', true],
+  ['DateEquals', '2026-03-02T00:00:00Z', '2026-02-30T00:00:00Z', false],
   ['NumericNotEquals', '10', '11', true], ['DateGreaterThan', '2026-01-01T00:00:00Z', '2026-06-01T00:00:00Z', true], ['DateLessThan', '2026-01-01T00:00:00Z', '1767225601', false],
   ['Bool', 'true', 'true', true], ['Bool', false, 'true', false], ['Bool', 'true', undefined, false], ['BoolIfExists', 'true', undefined, true],
   ['IpAddress', '203.0.113.0/24', '203.0.113.9', true], ['IpAddress', '203.0.113.0/24', '203.0.114.9', false], ['NotIpAddress', '203.0.113.0/24', '203.0.113.9', false],

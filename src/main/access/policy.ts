@@ -7,6 +7,7 @@ import { withinBudget } from './budget.ts'
 import { isConditionKey } from './condition-keys.ts'
 import { condition, type Condition } from './conditions.ts'
 import { pattern, type Matcher, type PatternOptions, type Values } from './pattern.ts'
+import { invalidDates } from './policy-dates.ts'
 import type { Principal } from './principal.ts'
 
 /** May this principal do this action on this resource in this context? */
@@ -88,6 +89,13 @@ export function parsePolicy(document: string, kind: PolicyKind): Policy {
     if (error instanceof SyntaxError) throw new PolicyError('Policies must be valid JSON and the first byte must be \'{\'')
     throw error
   }
+}
+
+/** For a policy that is about to be stored. @throws PolicyError */
+export function checkNewPolicy(document: string, kind: PolicyKind): void {
+  parsePolicy(document, kind)
+  const [invalid] = invalidDates(document)
+  if (invalid !== undefined) throw new PolicyError(`${invalid} is not a date`)
 }
 
 /** Of a parsed document. @throws PolicyError */

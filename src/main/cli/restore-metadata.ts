@@ -2,6 +2,7 @@
 import { appendFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline/promises'
+import { parseIsoDate } from '../../shared/dates.ts'
 import type { Config } from '../config/contract.ts'
 import { NoDeploymentError } from '../config/load-node-config.ts'
 import { AdminError } from '../directory/admin-error.ts'
@@ -69,10 +70,13 @@ const warn = (line: string): void => void process.stderr.write(`anvil: ${line}\n
 
 /** @throws AdminError */
 function moment(text: string): Date {
-  const date = new Date(text)
-  if (Number.isNaN(date.getTime())) throw new AdminError(`--to is ${text}, must be a moment such as "2026-12-17 08:00" (this host's time) or 2026-12-17T08:00:00Z`)
-  if (date.getTime() > Date.now()) throw new AdminError('--to must lie in the past')
-  return date
+  const ms = parseIsoDate(text, 'local')
+  if (ms === null) {
+    const forms = `"2026-12-17 08:00" (this host's time) or 2026-12-17T08:00:00Z`
+    throw new AdminError(`--to is ${text}, must be a moment such as ${forms}`)
+  }
+  if (ms > Date.now()) throw new AdminError('--to must lie in the past')
+  return new Date(ms)
 }
 
 /** Opens the drives that are there. They must belong to one deployment. */

@@ -1,7 +1,7 @@
 /** The deployment in the global database: its id, its encryption keys (rule `encryption-keys`), its regions, and its first app. */
 import type { Client } from 'pg'
 import { fromUuid, randomId, type DeploymentId } from '../../shared/ids.ts'
-import { parsePolicy, PolicyError } from '../access/index.ts'
+import { checkNewPolicy, PolicyError } from '../access/index.ts'
 import { inTransaction } from '../postgres/connection.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { createKeyring, keyVerifier, verifierMatches, type EncryptionKey } from '../secrets/keyring.ts'
@@ -110,7 +110,7 @@ async function createFirstApp(client: Client, { stateDir, encryptionKeys, creden
 function requirePolicy(document: string): void {
   if (document.replace(/\s/g, '').length > MAX_INLINE_CHARS.user) throw new DeploymentError(`ANVIL_BOOTSTRAP_USER_POLICY has more than ${MAX_INLINE_CHARS.user} characters`)
   try {
-    parsePolicy(document, 'identity')
+    checkNewPolicy(document, 'identity')
   } catch (error) {
     throw error instanceof PolicyError ? new DeploymentError(`ANVIL_BOOTSTRAP_USER_POLICY must be an IAM policy: ${error.message}`) : error
   }

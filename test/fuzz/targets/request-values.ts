@@ -1,9 +1,10 @@
 /** Values in the request line and headers that have a syntax of their own. The first character of an input selects the parser. */
 import assert from 'node:assert/strict'
+import { parseAmzDate } from '../../../src/shared/dates.ts'
 import type { BucketId } from '../../../src/shared/ids.ts'
 import { canonicalQuery } from '../../../src/main/gateway/auth/canonical.ts'
 import { checkPolicy } from '../../../src/main/gateway/auth/post-policy.ts'
-import { formatAmzDate, parseAmzDate, parseCredential, scopeOf } from '../../../src/main/gateway/auth/credential.ts'
+import { formatAmzDate, parseCredential, scopeOf } from '../../../src/main/gateway/auth/credential.ts'
 import { S3Error } from '../../../src/main/gateway/errors.ts'
 import { RequestHeaders } from '../../../src/main/gateway/http/headers.ts'
 import { decodeToken, encodeToken } from '../../../src/main/gateway/operations/continuation-token.ts'

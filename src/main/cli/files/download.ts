@@ -8,6 +8,7 @@ import type { IncomingHttpHeaders } from 'node:http'
 import { dirname, join } from 'node:path'
 import type { Writable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import { answeredDate } from './answers.ts'
 import { Crc, crc32, namedChecksum, type Checksum } from './checksum.ts'
 import { UnexpectedAnswer } from './object-reader.ts'
 import { FileCommandError } from './outcome.ts'
@@ -27,7 +28,8 @@ export interface DownloadSource {
 
 export async function objectHead(client: S3Client, from: RemotePlace): Promise<DownloadSource & { headers: IncomingHttpHeaders }> {
   const { headers } = await client.text({ method: 'HEAD', bucket: from.bucket, key: from.key, headers: WITH_CHECKSUM })
-  return { from, size: Number(headers['content-length']), etag: headers.etag ?? '', modified: new Date(headers['last-modified'] ?? 0), headers }
+  const modified = headers['last-modified'] === undefined ? new Date(0) : answeredDate(headers['last-modified'])
+  return { from, size: Number(headers['content-length']), etag: headers.etag ?? '', modified, headers }
 }
 
 export async function downloadFile(transfer: Transfer, source: DownloadSource, path: string): Promise<void> {

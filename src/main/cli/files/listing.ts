@@ -1,6 +1,7 @@
 /** Objects of a bucket, and files of a folder. */
 import { readdirSync, realpathSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { answeredDate } from './answers.ts'
 import { elements, elementText, type S3Client } from '../../s3-client/s3-client.ts'
 
 export interface ListedObject {
@@ -29,7 +30,8 @@ export async function* objectPages(client: S3Client, bucket: string, prefix: str
     next = token === undefined ? null : ask(token)
     yield {
       objects: elements(text, 'Contents').map((one) => ({
-        key: decoded(elementText(one, 'Key')), size: Number(elementText(one, 'Size')), modified: new Date(elementText(one, 'LastModified')!), etag: elementText(one, 'ETag') ?? '',
+        key: decoded(elementText(one, 'Key')), size: Number(elementText(one, 'Size')),
+        modified: answeredDate(elementText(one, 'LastModified')), etag: elementText(one, 'ETag') ?? '',
       })),
       prefixes: elements(text, 'CommonPrefixes').map((one) => decoded(elementText(one, 'Prefix'))),
     }

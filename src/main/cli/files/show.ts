@@ -1,4 +1,5 @@
 /** anvil ls, stat, du, find, share: what is there. */
+import { answeredDate } from './answers.ts'
 import { formatBytes } from '../../../shared/amounts.ts'
 import { printJson, printLine } from '../output.ts'
 import type { ConnectionOptions } from './connection.ts'
@@ -38,7 +39,8 @@ export function list(name: string | undefined, options: ListOptions): Promise<vo
 
 async function listBuckets(client: S3Client, { json = false }: ListOptions): Promise<void> {
   const { text } = await client.text({ method: 'GET' })
-  const buckets = elements(text, 'Bucket').map((one) => ({ bucket: elementText(one, 'Name')!, created: new Date(elementText(one, 'CreationDate')!) }))
+  const buckets = elements(text, 'Bucket').map((one) =>
+    ({ bucket: elementText(one, 'Name')!, created: answeredDate(elementText(one, 'CreationDate')) }))
   if (json) return printJson(buckets)
   if (buckets.length === 0) return printLine('(no buckets: `anvil mb anvil://photos` makes one)')
   for (const { bucket, created } of buckets) printLine(`${time(created)}  anvil://${bucket}`)

@@ -1,5 +1,5 @@
 /** The bucket's policy, as the client wrote it. */
-import { parseBucketPolicy, PolicyError, type BucketPolicy } from '../../access/index.ts'
+import { invalidDates, parseBucketPolicy, PolicyError, type BucketPolicy } from '../../access/index.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import { invalidConfiguration, type ConfigurationKind } from './kind.ts'
 
@@ -12,10 +12,13 @@ export const policy: ConfigurationKind<BucketPolicy> = {
       throw error
     }
   },
-  async checkWrite({ isPublic, principals }, { present, unknownPrincipal }) {
+  async checkWrite({ document, isPublic, principals }, { present, unknownPrincipal }) {
     if (isPublic && present.publicAccessBlock?.blockPublicPolicy === true) {
       throw new AnvilError('AccessDenied', 'The policy allows public access, and the bucket\'s public access block (BlockPublicPolicy) forbids such policies.')
     }
+    const kept = present.policy === undefined ? [] : invalidDates(present.policy.document)
+    const invalid = invalidDates(document).find((date) => !kept.includes(date))
+    if (invalid !== undefined) throw invalidConfiguration('MalformedPolicy', `${invalid} is not a date`)
     // An app that the policy names already may have been deleted. That must not keep anybody from changing the rest.
     const unknown = await unknownPrincipal(principals.filter((name) => present.policy?.principals.includes(name) !== true))
     if (unknown !== null) throw invalidConfiguration('MalformedPolicy', `Invalid principal in policy: ${unknown}`)

@@ -1,6 +1,6 @@
 /** One call of the IAM API: its parameters, its permissions, and what more than one operation needs. */
 import type { PoolClient } from 'pg'
-import { accountOf, parsePolicy, PolicyError, type PolicyKind } from '../../access/index.ts'
+import { accountOf, checkNewPolicy, PolicyError, type PolicyKind } from '../../access/index.ts'
 import { iamAccessDenied, limitExceeded, malformedPolicy, noSuchEntity, validationError } from '../../../shared/iam-error.ts'
 import { MAX_IAM_PAGE_CHARS, MAX_IDENTITY_POLICY_BYTES } from '../../../shared/limits.ts'
 import { TimeSlices } from '../../../shared/time-slices.ts'
@@ -189,7 +189,7 @@ export class IamCall {
   document(parameter: string, kind: PolicyKind, maxChars: number): string {
     const text = this.required(parameter)
     if (text.length > 131_072 || text.replace(/\s/g, '').length > maxChars) throw malformedPolicy(`The policy is longer than ${maxChars} characters.`)
-    this.compiled(() => parsePolicy(text, kind))
+    this.compiled(() => checkNewPolicy(text, kind))
     return text
   }
 

@@ -5,6 +5,7 @@
  * The region of a signature must be the node's or the bucket's. If the deployment's region is `local`, the default that nobody chose,
  * `us-east-1` is accepted as well, because clients sign for it when they were not told a region.
  */
+import { parseAmzDate, parseHttpDate, parseIsoDate } from '../../../shared/dates.ts'
 import { MAX_CLOCK_SKEW_MS, MAX_PRESIGN_SECONDS } from '../../../shared/limits.ts'
 import { loadNative } from '../../../shared/load-native.ts'
 import type { App, Directory } from '../../directory/contract.ts'
@@ -14,7 +15,7 @@ import type { Query } from '../request/query.ts'
 import { regionForClients } from '../../../shared/region.ts'
 import { parseSignedHeaders, readAuthorization, type SignedHeaders } from './authorization-header.ts'
 import { canonicalRequest, signedHead } from './canonical.ts'
-import { type Credential, formatAmzDate, parseAmzDate, parseCredential, scopeOf } from './credential.ts'
+import { type Credential, formatAmzDate, parseCredential, scopeOf } from './credential.ts'
 import { signatureMismatch } from './mismatch.ts'
 import { parsePayload, type Payload, UNSIGNED_PAYLOAD } from './payload.ts'
 import { isSignedV2, matchesV2, parseSignatureV2 } from './signature-v2.ts'
@@ -207,7 +208,7 @@ function dateOf({ headers }: AuthenticatedHead): SignedDate {
   const own = headers.get('x-amz-date')
   if (own !== undefined && own === lastDate.text) return lastDate
   const text = own ?? headers.get('date')
-  const dateMs = text === undefined ? null : (parseAmzDate(text) ?? (own === undefined ? parseHttpDate(text) : null))
+  const dateMs = text === undefined ? null : (parseAmzDate(text) ?? (own === undefined ? dateHeaderMs(text) : null))
   if (dateMs === null) throw accessDenied('AWS authentication requires a valid Date or x-amz-date header')
   const date = { text: own, amzDate: formatAmzDate(dateMs), dateMs }
   if (own !== undefined) lastDate = date
@@ -217,10 +218,7 @@ function dateOf({ headers }: AuthenticatedHead): SignedDate {
 /** Many requests are signed in the same second. */
 let lastDate: SignedDate & { text: string | undefined } = { text: undefined, amzDate: '', dateMs: 0 }
 
-function parseHttpDate(text: string): number | null {
-  const ms = Date.parse(text)
-  return Number.isNaN(ms) ? null : ms
-}
+const dateHeaderMs = (text: string): number | null => parseHttpDate(text) ?? parseIsoDate(text)
 
 function claimOfQuery(head: AuthenticatedHead, query: Query, context: AuthenticateContext): Claim {
   const names = ['X-Amz-Algorithm', 'X-Amz-Credential', 'X-Amz-Signature', 'X-Amz-Date', 'X-Amz-SignedHeaders', 'X-Amz-Expires'] as const

@@ -20,13 +20,4 @@ export function parseCredential(text: string): Credential | null {
 
 export const scopeOf = ({ date, region, service, terminator }: Credential): string => `${date}/${region}/${service}/${terminator}`
 
-/** Milliseconds since the epoch of `YYYYMMDDTHHMMSSZ`; null when it is not such a date. */
-export function parseAmzDate(text: string): number | null {
-  const match = /^(\d{4})(\d{2})(\d{2})T(\d{2})(\d{2})(\d{2})Z$/.exec(text)
-  if (match === null) return null
-  const [, year, month, day, hour, minute, second] = match
-  const ms = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`)
-  return Number.isNaN(ms) ? null : ms
-}
-
 export const formatAmzDate = (ms: number): string => new Date(ms).toISOString().replace(/[-:]|\.\d{3}/g, '')

@@ -1,7 +1,8 @@
 /** Who sends an upload form: the signer of its policy, or nobody. https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-authentication-HTTPPOST.html */
+import { parseAmzDate } from '../../../shared/dates.ts'
 import { invalidArgument, invalidRequest, S3Error } from '../errors.ts'
 import { ALGORITHM, ANONYMOUS, type AuthenticateContext, type Authentication, appOf, claimedApp, invalidToken, signingKeyOf } from './authenticate.ts'
-import { parseAmzDate, parseCredential } from './credential.ts'
+import { parseCredential } from './credential.ts'
 import { matchesV2 } from './signature-v2.ts'
 import { signatureMatches } from './signing-key.ts'
 

@@ -2,6 +2,7 @@
  * The policy of an upload form: until when it may be used, and what its fields may be.
  * https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-HTTPPOSTConstructPolicy.html
  */
+import { parseIsoDate } from '../../../shared/dates.ts'
 import { accessDenied, S3Error } from '../errors.ts'
 
 /** Bytes that the file may have, both ends included. */
@@ -63,8 +64,9 @@ function parsePolicy(text: string): { expirationMs: number; conditions: Conditio
   if (!isObject(document)) throw invalidPolicy('Expected an object.')
   const { expiration, conditions, ...others } = document
   if (Object.keys(others).length > 0) throw invalidPolicy(`Unexpected: '${Object.keys(others)[0]}'`)
-  const expirationMs = typeof expiration === 'string' && /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z$/.test(expiration) ? Date.parse(expiration) : Number.NaN
-  if (Number.isNaN(expirationMs)) throw invalidPolicy("Invalid 'expiration' value")
+  const isUtc = typeof expiration === 'string' && /T\d\d:\d\d:\d\d(\.\d+)?Z$/.test(expiration)
+  const expirationMs = isUtc ? parseIsoDate(expiration) : null
+  if (expirationMs === null) throw invalidPolicy("Invalid 'expiration' value")
   if (!Array.isArray(conditions)) throw invalidPolicy("Invalid 'conditions' value: must be a List.")
   return { expirationMs, conditions: conditions.map(parseCondition) }
 }

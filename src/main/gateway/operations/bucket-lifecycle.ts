@@ -1,5 +1,6 @@
 /** PutBucketLifecycleConfiguration, GetBucketLifecycleConfiguration, DeleteBucketLifecycle. */
 import { randomUUID } from 'node:crypto'
+import { parseIsoDate } from '../../../shared/dates.ts'
 import { MAX_KEPT_VERSIONS, MAX_KEY_BYTES, MAX_LIFECYCLE_RULES, MAX_RULE_ID_CHARS } from '../../../shared/limits.ts'
 import { DAY_MS, type LifecycleFilter, type LifecycleRule } from '../../../shared/lifecycle.ts'
 import { mapInSlices } from '../../../shared/time-slices.ts'
@@ -122,8 +123,8 @@ function parseExpiration(expiration: XmlElement): NonNullable<LifecycleRule['exp
   const [date, deleteMarkers] = [childText(expiration, 'Date'), childText(expiration, 'ExpiredObjectDeleteMarker')]
   if (expiration.children.length !== 1) throw malformedXml()
   if (date !== undefined) {
-    const dateMs = /^\d{4}-\d\d-\d\d(T|$)/.test(date) ? Date.parse(date) : NaN
-    if (Number.isNaN(dateMs)) throw malformedXml()
+    const dateMs = parseIsoDate(date)
+    if (dateMs === null) throw malformedXml()
     if (dateMs % DAY_MS !== 0) throw invalidArgument("'Date' must be at midnight GMT", 'Date', date)
     return { dateMs }
   }

@@ -1,4 +1,5 @@
 /** If-* headers of reads, of copy sources, and of writes. */
+import { parseHttpDate, parseIsoDate } from '../../../shared/dates.ts'
 import type { DeleteCondition, WriteCondition } from '../../metadata/contract.ts'
 import type { ReadConditions } from '../../objects/contract.ts'
 import { invalidArgument, notImplemented } from '../errors.ts'
@@ -9,8 +10,8 @@ export function parseReadConditions(headers: RequestHeaders, prefix: '' | 'x-amz
   const conditions: ReadConditions = {}
   const ifMatch = headers.get(`${prefix}if-match`)
   const ifNoneMatch = headers.get(`${prefix}if-none-match`)
-  const modified = parseHttpDate(headers.get(`${prefix}if-modified-since`))
-  const unmodified = parseHttpDate(headers.get(`${prefix}if-unmodified-since`))
+  const modified = dateOf(headers.get(`${prefix}if-modified-since`))
+  const unmodified = dateOf(headers.get(`${prefix}if-unmodified-since`))
   if (ifMatch !== undefined) conditions.ifMatch = parseEtags(ifMatch)
   if (ifNoneMatch !== undefined) conditions.ifNoneMatch = parseEtags(ifNoneMatch)
   if (modified !== undefined) conditions.ifModifiedSinceMs = modified
@@ -50,7 +51,7 @@ export function sizeAndTime(
 
 /** @throws S3Error InvalidArgument */
 export function parseTime(name: string, text: string | undefined): number | undefined {
-  const ms = parseHttpDate(text)
+  const ms = dateOf(text)
   if (text !== undefined && ms === undefined) throw invalidArgument('This is not a time.', name, text)
   return ms
 }
@@ -62,8 +63,6 @@ export const parseEtags = (header: string): string[] =>
 export const unquote = (text: string): string => (text.length >= 2 && text.startsWith('"') && text.endsWith('"') ? text.slice(1, -1) : text)
 
 /** Milliseconds; undefined when it is no date, which is then ignored (RFC 9110 §13.1.3). */
-function parseHttpDate(text: string | undefined): number | undefined {
-  if (text === undefined) return undefined
-  const ms = Date.parse(text)
-  return Number.isNaN(ms) ? undefined : ms
+function dateOf(text: string | undefined): number | undefined {
+  return text === undefined ? undefined : (parseHttpDate(text) ?? parseIsoDate(text) ?? undefined)
 }

@@ -1,4 +1,5 @@
 /** Object Lock in headers: https://docs.aws.amazon.com/AmazonS3/latest/userguide/object-lock-managing.html */
+import { parseIsoDate } from '../../../shared/dates.ts'
 import type { Retention } from '../../metadata/contract.ts'
 import type { BodySpec, VersionLock } from '../../objects/contract.ts'
 import { invalidArgument, invalidRequest, notImplemented } from '../errors.ts'
@@ -40,8 +41,10 @@ function retentionMode(text: string): Retention['mode'] {
 
 /** @throws S3Error InvalidArgument */
 export function retainUntil(text: string, argument: string, nowMs: number): number {
-  const untilMs = /^\d{4}-\d\d-\d\dT\d\d:\d\d/.test(text) ? Date.parse(text) : Number.NaN
-  if (Number.isNaN(untilMs)) throw invalidArgument('The retain until date must be provided in ISO 8601 format', argument, text)
+  const untilMs = text.includes('T') ? parseIsoDate(text) : null
+  if (untilMs === null) {
+    throw invalidArgument('The retain until date must be provided in ISO 8601 format', argument, text)
+  }
   if (untilMs <= nowMs) throw invalidArgument('The retain until date must be in the future!', argument, text)
   return untilMs
 }
