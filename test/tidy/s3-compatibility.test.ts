@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import fs from 'node:fs'
 import path from 'node:path'
 import { test } from 'node:test'
+import { currentSchemas, freshSchemas } from '../../scripts/generate-s3-documents.ts'
 import { currentPage as currentErrors, errorsPage } from '../../scripts/generate-s3-errors.ts'
 import { currentPage, freshPage } from '../../scripts/generate-s3-table.ts'
 import { S3_OPERATIONS } from '../../src/main/gateway/catalogue.ts'
@@ -17,6 +18,10 @@ test('docs/s3-compatibility.md lists the operations as they are', () => {
 
 test('docs/s3-errors.md lists the errors as the tests expect them', () => {
   assert.equal(currentErrors(), errorsPage(), 'run `npm run generate:s3-errors`')
+})
+
+test('the schemas of documents are those of the AWS SDK', () => {
+  assert.equal(currentSchemas(), freshSchemas(), 'run `npm run generate:s3-documents`')
 })
 
 test('every supported operation is in the table of errors, with those that its request can always have', () => {

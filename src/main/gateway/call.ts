@@ -31,7 +31,8 @@ import type { Address } from './request/address.ts'
 import { checkDigestForm, digestBase64, headerChecksum, parseContentMd5 } from './request/checksum.ts'
 import type { Query } from './request/query.ts'
 import { parseVersionId } from './request/version-id.ts'
-import { parseLargeXml, type XmlElement } from './xml/reader.ts'
+import type { XmlElement } from './xml/reader.ts'
+import { type DocumentName, parseDocument } from './xml/schema.ts'
 
 export interface CallComponents {
   store: ObjectStore
@@ -257,8 +258,8 @@ export class OperationCall implements Call, AskingRequest {
     return (this.document = document)
   }
 
-  async readXml(options?: ReadDocumentOptions): Promise<XmlElement> {
-    return parseLargeXml(await this.readDocument(options))
+  async readXml(name: DocumentName, options?: ReadDocumentOptions): Promise<XmlElement> {
+    return parseDocument(await this.readDocument(options), name)
   }
 
   lateError(error: unknown): S3Error {

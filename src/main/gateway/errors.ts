@@ -204,8 +204,11 @@ export const invalidArgument = (message: string, name: string, value: string): S
 
 export const invalidRequest = (message: string): S3Error => new S3Error('InvalidRequest', 400, message)
 
-export const malformedXml = (): S3Error =>
-  new S3Error('MalformedXML', 400, 'The XML you provided was not well-formed or did not validate against our published schema')
+const MALFORMED_XML = 'The XML you provided was not well-formed or did not validate against our published schema'
+
+/** @param detail where the mistake is, and what it is */
+export const malformedXml = (detail?: string): S3Error =>
+  new S3Error('MalformedXML', 400, detail === undefined ? MALFORMED_XML : `${MALFORMED_XML}: ${detail}`)
 
 export const notImplemented = (feature: string): S3Error =>
   new S3Error('NotImplemented', 501, `A header or parameter you provided implies functionality that is not implemented: ${feature}`)

@@ -4,7 +4,8 @@ import type { Bucket } from '../../directory/contract.ts'
 import { invalidRequest, malformedXml, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import { isHeaderName } from '../http/headers.ts'
-import { childText, childTexts, parseXml, type XmlElement } from '../xml/reader.ts'
+import { childText, childTexts, type XmlElement } from '../xml/reader.ts'
+import { parseDocument } from '../xml/schema.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
 import type { Operation } from './operation.ts'
 
@@ -18,9 +19,9 @@ export const putBucketCors: Operation = {
   async run(call) {
     const document = await call.readDocument()
     if (document.length > MAX_CORS_BYTES) throw invalidRequest(`A CORS configuration may have at most ${MAX_CORS_BYTES} bytes.`)
-    const root = parseXml(document)
+    const root = await parseDocument(document, 'CORSConfiguration')
     const rules = root.children.map(parseRule)
-    if (root.name !== 'CORSConfiguration' || rules.length === 0 || rules.length > MAX_CORS_RULES) throw malformedXml()
+    if (rules.length === 0 || rules.length > MAX_CORS_RULES) throw malformedXml()
     await call.directory.configureBucket(call.bucket.id, 'cors', JSON.stringify(rules))
     return emptyAnswer(200)
   },
@@ -50,7 +51,7 @@ function parseRule(rule: XmlElement): CorsRule {
   const id = childText(rule, 'ID')
   const age = childText(rule, 'MaxAgeSeconds')
   const [methods, origins, headers, exposed] = ['AllowedMethod', 'AllowedOrigin', 'AllowedHeader', 'ExposeHeader'].map((name) => childTexts(rule, name)) as [string[], string[], string[], string[]]
-  if (rule.name !== 'CORSRule' || methods.length === 0 || origins.length === 0 || (age !== undefined && !/^-?\d{1,9}$/.test(age))) throw malformedXml()
+  if (methods.length === 0 || origins.length === 0 || (age !== undefined && !/^-?\d{1,9}$/.test(age))) throw malformedXml()
   if (id !== undefined && id.length > MAX_RULE_ID_CHARS) throw malformedXml()
   const unknown = methods.find((method) => !CORS_METHODS.includes(method))
   if (unknown !== undefined) throw invalidRequest(`Found unsupported HTTP method in CORS config. Unsupported method is ${unknown}`)

@@ -26,10 +26,10 @@ export const putBucketEncryption: Operation = {
   name: 'PutBucketEncryption',
   access: 's3:PutEncryptionConfiguration',
   async run(call) {
-    const root = await call.readXml()
+    const root = await call.readXml('ServerSideEncryptionConfiguration')
     const rules = root.children.filter((item) => item.name === 'Rule')
     const byDefault = rules.length === 1 ? child(rules[0]!, 'ApplyServerSideEncryptionByDefault') : undefined
-    if (root.name !== 'ServerSideEncryptionConfiguration' || byDefault === undefined) throw malformedXml()
+    if (byDefault === undefined) throw malformedXml()
     const algorithm = childText(byDefault, 'SSEAlgorithm')
     if (algorithm === 'aws:kms:dsse') throw notImplemented(`SSEAlgorithm ${algorithm}`)
     const key = childText(byDefault, 'KMSMasterKeyID')

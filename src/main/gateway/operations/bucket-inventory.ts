@@ -21,7 +21,7 @@ export const putBucketInventory: Operation = {
   partly: 'CSV and Parquet, without ORC',
   async run(call) {
     const id = idOf(call)
-    const asked = parseInventory(await call.readXml())
+    const asked = parseInventory(await call.readXml('InventoryConfiguration'))
     if (asked.id !== id) throw new S3Error('IdMismatch', 400, 'Document ID does not match the specified configuration ID.')
     const inventory = await withCheckedTarget(call, asked)
     await call.directory.configureBucket(call.bucket.id, 'inventory', (present) => {
@@ -100,7 +100,7 @@ function parseInventory(root: XmlElement): InventoryConfiguration {
   const to = destination === undefined ? undefined : child(destination, 'S3BucketDestination')
   const [id, enabled, versions] = ['Id', 'IsEnabled', 'IncludedObjectVersions'].map((name) => childText(root, name))
   const frequency = schedule === undefined ? undefined : childText(schedule, 'Frequency')
-  if (root.name !== 'InventoryConfiguration' || to === undefined || id === undefined || (enabled !== 'true' && enabled !== 'false') ||
+  if (to === undefined || id === undefined || (enabled !== 'true' && enabled !== 'false') ||
     (versions !== 'All' && versions !== 'Current') || (frequency !== 'Daily' && frequency !== 'Weekly')) throw malformedXml()
   const format = childText(to, 'Format')
   if (format === 'ORC') throw notImplemented('inventories as ORC: choose Parquet or CSV')

@@ -24,7 +24,7 @@ export const putBucketLifecycle: Operation = {
   async plan(call) {
     const { bucket } = call
     if ((call.headers.get(TRANSITION_HEADER) ?? TRANSITION_DEFAULT) !== TRANSITION_DEFAULT) throw notImplemented(TRANSITION_HEADER)
-    const rules = await parseRules(await call.readXml())
+    const rules = await parseRules(await call.readXml('LifecycleConfiguration'))
     // On AWS, all three are one action. A grant gives only those that destroy no more than its holder may delete.
     const also: Intent[] = []
     if (rules.some(({ expiration }) => expiration !== undefined)) also.push({ action: 's3:PutLifecycleExpiration', bucket })
@@ -62,8 +62,8 @@ export const deleteBucketLifecycle: Operation = {
 }
 
 /** @throws S3Error MalformedXML, InvalidArgument, InvalidRequest, NotImplemented */
-async function parseRules({ name, children }: XmlElement): Promise<LifecycleRule[]> {
-  if (name !== 'LifecycleConfiguration' || children.length === 0 || children.length > MAX_LIFECYCLE_RULES) throw malformedXml()
+async function parseRules({ children }: XmlElement): Promise<LifecycleRule[]> {
+  if (children.length === 0 || children.length > MAX_LIFECYCLE_RULES) throw malformedXml()
   const rules = await mapInSlices(children, parseRule)
   const twice = [...Map.groupBy(rules, ({ id }) => id).values()].find((same) => same.length > 1)?.[0]
   if (twice !== undefined) throw invalidArgument('Rule ID must be unique. Found same ID for more than one rule', 'ID', twice.id)
@@ -77,7 +77,8 @@ function parseRule(rule: XmlElement): LifecycleRule {
   const status = childText(rule, 'Status')
   const prefix = childText(rule, 'Prefix', true)
   const filterElement = child(rule, 'Filter')
-  if (rule.name !== 'Rule' || (status !== 'Enabled' && status !== 'Disabled') || (prefix === undefined) === (filterElement === undefined)) throw malformedXml()
+  if (status !== 'Enabled' && status !== 'Disabled') throw malformedXml('Rule/Status must be Enabled or Disabled')
+  if ((prefix === undefined) === (filterElement === undefined)) throw malformedXml('Rule needs one Filter or Prefix')
   for (const name of ['Transition', 'NoncurrentVersionTransition']) if (rule.children.some((one) => one.name === name)) throw notImplemented(name)
 
   const id = childText(rule, 'ID') || randomUUID()
@@ -102,9 +103,8 @@ function parseRule(rule: XmlElement): LifecycleRule {
 
 function parseFilter(filter: XmlElement): LifecycleFilter {
   const and = child(filter, 'And')
-  if (filter.children.length > 1) throw malformedXml()
+  if (filter.children.length > 1) throw malformedXml('several conditions of a Filter must be in an And')
   const conditions = and ?? filter
-  if (conditions.children.some(({ name }) => !['Prefix', 'Tag', 'ObjectSizeGreaterThan', 'ObjectSizeLessThan'].includes(name))) throw malformedXml()
   const tags = conditions.children.filter(({ name }) => name === 'Tag')
   const prefix = childText(conditions, 'Prefix', true)
   const [sizeAbove, sizeBelow] = [wholeNumber(conditions, 'ObjectSizeGreaterThan'), wholeNumber(conditions, 'ObjectSizeLessThan')]

@@ -14,8 +14,7 @@ export const putBucketLogging: Operation = {
   access: 's3:PutBucketLogging',
   partly: 'without TargetGrants',
   async run(call) {
-    const root = await call.readXml()
-    if (root.name !== 'BucketLoggingStatus') throw malformedXml()
+    const root = await call.readXml('BucketLoggingStatus')
     const enabled = child(root, 'LoggingEnabled')
     const logging = enabled === undefined ? null : await withCheckedTarget(call, parseLogging(enabled))
     await call.directory.configureBucket(call.bucket.id, 'logging', logging === null ? null : JSON.stringify(logging))

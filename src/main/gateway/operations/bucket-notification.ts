@@ -28,8 +28,7 @@ export const putBucketNotification: Operation = {
   access: 's3:PutBucketNotification',
   partly: 'only queues, which are the targets of ANVIL_NOTIFY_TARGETS; events of created, removed and expired objects',
   async run(call) {
-    const root = await call.readXml()
-    if (root.name !== 'NotificationConfiguration') throw malformedXml()
+    const root = await call.readXml('NotificationConfiguration')
     if (root.children.length > MAX_NOTIFICATION_RULES) throw invalidArgument(`There can be at most ${MAX_NOTIFICATION_RULES} configurations`, 'NotificationConfiguration', String(root.children.length))
     const rules = root.children.map((rule) => parseRule(rule, call))
     if (new Set(rules.map(({ id }) => id)).size < rules.length) throw invalidArgument('Same ID used for multiple configurations. IDs must be unique', 'Id', '')
@@ -89,7 +88,7 @@ function parseFilter(rule: XmlElement): Pick<Rule, 'prefix' | 'suffix'> {
     const given = childText(one, 'Name') ?? ''
     const name = given.toLowerCase()
     const value = childText(one, 'Value', true)
-    if (one.name !== 'FilterRule' || value === undefined) throw malformedXml()
+    if (value === undefined) throw malformedXml()
     if (name !== 'prefix' && name !== 'suffix') throw invalidArgument('filter rule name must be either prefix or suffix', 'FilterRule.Name', given)
     if (parts[name] !== undefined) throw invalidArgument(`Cannot specify more than one ${name} rule in a filter.`, 'FilterRule.Name', given)
     if (Buffer.byteLength(value) > MAX_KEY_BYTES) throw invalidArgument(`Size of filter rule value cannot exceed ${MAX_KEY_BYTES} bytes in UTF-8 representation`, 'FilterRule.Value', value)

@@ -17,8 +17,7 @@ export const putBucketReplication: Operation = {
   access: 's3:PutReplicationConfiguration',
   partly: 'an operator must add each destination; existing objects, changes of replicas, other owners and replication time control are not supported',
   async run(call) {
-    const root = await call.readXml()
-    if (root.name !== 'ReplicationConfiguration') throw malformedXml()
+    const root = await call.readXml('ReplicationConfiguration')
     const ruleElements = root.children.filter(({ name }) => name === 'Rule')
     if (ruleElements.length === 0 || ruleElements.length > MAX_REPLICATION_RULES) throw malformedXml()
     const rules = await mapInSlices(ruleElements, (rule) => parseRule(rule, call))

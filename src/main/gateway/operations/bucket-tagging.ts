@@ -8,7 +8,7 @@ export const putBucketTagging: Operation = {
   name: 'PutBucketTagging',
   access: 's3:PutBucketTagging',
   async run(call) {
-    const tags = parseTagging(await call.readXml(), 'bucket')
+    const tags = parseTagging(await call.readXml('Tagging'), 'bucket')
     await call.directory.configureBucket(call.bucket.id, 'tagging', JSON.stringify(tags))
     return emptyAnswer(204)
   },

@@ -15,7 +15,7 @@ export const putBucketWebsite: Operation = {
   name: 'PutBucketWebsite',
   access: 's3:PutBucketWebsite',
   async run(call) {
-    const website = parseWebsite(await call.readXml())
+    const website = parseWebsite(await call.readXml('WebsiteConfiguration'))
     await call.directory.configureBucket(call.bucket.id, 'website', JSON.stringify(website))
     return emptyAnswer(200)
   },
@@ -45,7 +45,6 @@ export const noWebsite = (bucket: string): S3Error =>
 
 /** @throws S3Error MalformedXML, InvalidArgument, InvalidRequest */
 function parseWebsite(root: XmlElement): Website {
-  if (root.name !== 'WebsiteConfiguration') throw malformedXml()
   const [all, index, error, rules] = ['RedirectAllRequestsTo', 'IndexDocument', 'ErrorDocument', 'RoutingRules'].map((name) => child(root, name))
   if (all !== undefined) {
     const host = hostOf(all)
@@ -63,7 +62,7 @@ function parseWebsite(root: XmlElement): Website {
 function parseRule(rule: XmlElement): RoutingRule {
   const condition = child(rule, 'Condition')
   const to = child(rule, 'Redirect')
-  if (rule.name !== 'RoutingRule' || to === undefined) throw malformedXml()
+  if (to === undefined) throw malformedXml()
   const redirect = {
     protocol: protocolOf(to), host: hostOf(to), status: statusOf(to, 'HttpRedirectCode', 301, 399),
     prefix: childText(to, 'ReplaceKeyPrefixWith', true), key: childText(to, 'ReplaceKeyWith', true),

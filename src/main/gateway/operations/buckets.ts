@@ -11,7 +11,8 @@ import { aclOfHeaders, parseAclHeaders } from '../request/acl.ts'
 import { regionForClients, US_EAST_1 } from '../../../shared/region.ts'
 import { parseTagSet } from '../request/tags.ts'
 import { refuseUnsupported } from '../request/unsupported.ts'
-import { child, childText, parseLargeXml } from '../xml/reader.ts'
+import { child, childText } from '../xml/reader.ts'
+import { parseDocument } from '../xml/schema.ts'
 import { escapeText, s3Document } from '../xml/writer.ts'
 import { isPrivate } from './acl.ts'
 import type { Call, Operation } from './operation.ts'
@@ -81,8 +82,7 @@ async function mayBeMadeAgain({ directory, store, bucketName, region }: Call, ob
 /** The tags of the new bucket. @throws S3Error MalformedXML, IllegalLocationConstraintException, InvalidTag, NotImplemented */
 async function parseConfiguration(document: Buffer, region: string): Promise<Tags | null> {
   if (document.length === 0) return null
-  const root = await parseLargeXml(document)
-  if (root.name !== 'CreateBucketConfiguration') throw malformedXml()
+  const root = await parseDocument(document, 'CreateBucketConfiguration')
   if (child(root, 'Bucket') !== undefined || child(root, 'Location') !== undefined) throw notImplemented('directory buckets')
   const location = childText(root, 'LocationConstraint') ?? ''
   if (location !== '' && location !== region && location !== regionForClients(region)) {

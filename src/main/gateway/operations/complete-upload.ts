@@ -40,11 +40,11 @@ export const completeUpload: Operation = {
 }
 
 /** x-amz-checksum-* is that of the object here, and not of the document. */
-const documentOf = (call: Call): Promise<XmlElement> => call.readXml({ checksumOfDocument: false })
+const documentOf = (call: Call): Promise<XmlElement> =>
+  call.readXml('CompleteMultipartUpload', { checksumOfDocument: false })
 
 /** @throws S3Error MalformedXML */
 function parseParts(root: XmlElement): Promise<CompleteUploadRequest['parts']> {
-  if (root.name !== 'CompleteMultipartUpload') throw malformedXml()
   const parts = root.children.filter((item) => item.name === 'Part')
   if (parts.length === 0 || parts.length > MAX_PARTS) throw malformedXml()
   return mapInSlices(parts, parsePart)

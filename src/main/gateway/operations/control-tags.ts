@@ -41,9 +41,9 @@ const operations: Readonly<Record<string, Operation>> = {
     name: 'PutBucketTagging',
     access: 's3:TagResource',
     async run(call) {
-      const root = await call.readXml()
+      const root = await call.readXml('TagResourceRequest')
       const set = child(root, 'Tags')
-      if (root.name !== 'TagResourceRequest' || set === undefined) throw malformedXml()
+      if (set === undefined) throw malformedXml()
       const added = parseTagSet(set, 'bucket')
       await call.directory.configureBucket(call.bucket.id, 'tagging', ({ configuration }) => {
         const tags = { ...configuration.tagging, ...added }

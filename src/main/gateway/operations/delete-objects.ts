@@ -28,7 +28,7 @@ export const deleteObjects: Operation = {
   checksAccess: true,
   signed: true,
   async run(call) {
-    const { quiet, wanted } = parseDelete(await call.readXml({ digestRequired: true }))
+    const { quiet, wanted } = parseDelete(await call.readXml('Delete', { digestRequired: true }))
     await refuseForbidden(call, wanted)
     const tried = onePerKey(wanted)
     const results = tried.length === 0
@@ -83,7 +83,6 @@ function onePerKey(wanted: readonly Wanted[]): Wanted[] {
 
 /** @throws S3Error MalformedXML */
 function parseDelete(root: XmlElement): { quiet: boolean; wanted: Wanted[] } {
-  if (root.name !== 'Delete') throw malformedXml()
   const objects = root.children.filter((item) => item.name === 'Object')
   if (objects.length === 0 || objects.length > MAX_DELETE_KEYS) throw malformedXml()
   return { quiet: childText(root, 'Quiet')?.toLowerCase() === 'true', wanted: objects.map(parseObject) }

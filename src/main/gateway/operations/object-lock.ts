@@ -32,8 +32,8 @@ export const putObjectLockConfiguration: Operation = {
   name: 'PutObjectLockConfiguration',
   access: 's3:PutBucketObjectLockConfiguration',
   async run(call) {
-    const root = await call.readXml({ digestRequired: true })
-    if (root.name !== 'ObjectLockConfiguration' || childText(root, 'ObjectLockEnabled') !== 'Enabled') throw malformedXml()
+    const root = await call.readXml('ObjectLockConfiguration', { digestRequired: true })
+    if (childText(root, 'ObjectLockEnabled') !== 'Enabled') throw malformedXml()
     const rule = child(root, 'Rule')
     await call.store.setObjectLock(call.bucket, rule === undefined ? null : defaultRetention(rule))
     return emptyAnswer(200)
@@ -76,8 +76,7 @@ export const putObjectRetention: Operation = {
   access: 's3:PutObjectRetention',
   versionAccess: 's3:PutObjectRetention',
   async plan(call) {
-    const root = await call.readXml({ digestRequired: true })
-    if (root.name !== 'Retention') throw malformedXml()
+    const root = await call.readXml('Retention', { digestRequired: true })
     const retention = retentionOf(root, call.now())
     return {
       does: { retention: retention ?? undefined },
@@ -118,9 +117,9 @@ export const putObjectLegalHold: Operation = {
   access: 's3:PutObjectLegalHold',
   versionAccess: 's3:PutObjectLegalHold',
   async plan(call) {
-    const root = await call.readXml({ digestRequired: true })
+    const root = await call.readXml('LegalHold', { digestRequired: true })
     const status = childText(root, 'Status')
-    if (root.name !== 'LegalHold' || (status !== 'ON' && status !== 'OFF')) throw malformedXml()
+    if (status !== 'ON' && status !== 'OFF') throw malformedXml()
     const legalHold = status === 'ON'
     return {
       does: { legalHold },

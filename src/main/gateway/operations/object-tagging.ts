@@ -10,7 +10,7 @@ export const putObjectTagging: Operation = {
   versionAccess: 's3:PutObjectVersionTagging',
   async plan(call) {
     const { bucket, key } = call
-    const tags = parseTagging(await call.readXml(), 'object')
+    const tags = parseTagging(await call.readXml('Tagging'), 'object')
     return {
       does: { tags },
       run: async () => emptyAnswer(200, versionHeader(bucket, await call.store.setObjectTags(call, tags).catch(hidingMissing(call, bucket, key)))),

@@ -16,6 +16,7 @@ import type { Details, Intent } from '../permissions/intent.ts'
 import type { Permissions } from '../permissions/permissions.ts'
 import type { Query } from '../request/query.ts'
 import type { XmlElement } from '../xml/reader.ts'
+import type { DocumentName } from '../xml/schema.ts'
 
 /** Unless it declares something else, the bucket must exist in this region, and the caller needs `access`. */
 export type Operation = Declaration & (Running | Planning)
@@ -119,8 +120,8 @@ export interface Call {
   bucketNamed(name: string): Promise<Bucket>
   /** The request's body, of at most MAX_XML_BODY_BYTES, checked against its digests. Empty when there is none. */
   readDocument(options?: ReadDocumentOptions): Promise<Buffer>
-  /** The same, parsed. @throws S3Error MalformedXML */
-  readXml(options?: ReadDocumentOptions): Promise<XmlElement>
+  /** The same, parsed and checked against its schema. @throws S3Error MalformedXML, NotImplemented */
+  readXml(name: DocumentName, options?: ReadDocumentOptions): Promise<XmlElement>
   /** Adds a line to the access log of a bucket, for something that the request does besides its main work, such as reading the source of a copy. */
   logAccess(bucket: Bucket, access: Pick<LoggedAccess, 'key' | 'versionId' | 'error'> & { operation: string }): void
   /** Logs an error that is part of a document, and returns its S3 form. */

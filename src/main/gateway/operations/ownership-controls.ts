@@ -9,10 +9,10 @@ export const putBucketOwnershipControls: Operation = {
   name: 'PutBucketOwnershipControls',
   access: 's3:PutBucketOwnershipControls',
   async run(call) {
-    const root = await call.readXml()
+    const root = await call.readXml('OwnershipControls')
     const rule = child(root, 'Rule')
     const ownership = rule === undefined ? undefined : childText(rule, 'ObjectOwnership')
-    if (root.name !== 'OwnershipControls' || ownership === undefined) throw malformedXml()
+    if (ownership === undefined) throw malformedXml()
     await call.directory.configureBucket(call.bucket.id, 'ownershipControls', ownership)
     return emptyAnswer(200)
   },

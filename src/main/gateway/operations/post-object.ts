@@ -12,6 +12,7 @@ import { parseBodyChecksum, parseContentMd5 } from '../request/checksum.ts'
 import { uriEncodePath } from '../request/percent.ts'
 import { parseTagging, taggingHeader } from '../request/tags.ts'
 import { parseXml } from '../xml/reader.ts'
+import { checkedDocument } from '../xml/schema.ts'
 import { element, s3Document } from '../xml/writer.ts'
 import { quoted, urlOf } from './object-answer.ts'
 import type { Call, Operation } from './operation.ts'
@@ -70,7 +71,8 @@ function headersOf(fields: ReadonlyMap<string, string>, sent: RequestHeaders): R
   const headers = RequestHeaders.of(OF_THE_REQUEST.flatMap((name) => sent.all(name).map((value) => [name, value] as const)))
   for (const [field, value] of fields) {
     if (field === 'tagging') {
-      headers.add('x-amz-tagging', taggingHeader(parseTagging(parseXml(Buffer.from(value)), 'object')))
+      const tagging = checkedDocument(parseXml(Buffer.from(value)), 'Tagging')
+      headers.add('x-amz-tagging', taggingHeader(parseTagging(tagging, 'object')))
       continue
     }
     const name = field === 'acl' ? 'x-amz-acl' : field

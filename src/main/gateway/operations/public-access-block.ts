@@ -9,8 +9,7 @@ export const putPublicAccessBlock: Operation = {
   name: 'PutPublicAccessBlock',
   access: 's3:PutBucketPublicAccessBlock',
   async run(call) {
-    const root = await call.readXml()
-    if (root.name !== 'PublicAccessBlockConfiguration') throw malformedXml()
+    const root = await call.readXml('PublicAccessBlockConfiguration')
     const flags = {
       blockPublicAcls: flag(root, 'BlockPublicAcls'),
       ignorePublicAcls: flag(root, 'IgnorePublicAcls'),

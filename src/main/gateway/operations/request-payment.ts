@@ -9,9 +9,9 @@ export const putBucketRequestPayment: Operation = {
   name: 'PutBucketRequestPayment',
   access: 's3:PutBucketRequestPayment',
   async run(call) {
-    const root = await call.readXml()
+    const root = await call.readXml('RequestPaymentConfiguration')
     const payer = childText(root, 'Payer')
-    if (root.name !== 'RequestPaymentConfiguration' || (payer !== 'Requester' && payer !== 'BucketOwner')) throw malformedXml()
+    if (payer !== 'Requester' && payer !== 'BucketOwner') throw malformedXml()
     await call.directory.configureBucket(call.bucket.id, 'requestPayment', payer === 'Requester' ? payer : null)
     return emptyAnswer(200)
   },

@@ -19,8 +19,7 @@ export const putBucketVersioning: Operation = {
   access: 's3:PutBucketVersioning',
   partly: 'without MFA delete',
   async run(call) {
-    const root = await call.readXml()
-    if (root.name !== 'VersioningConfiguration') throw malformedXml()
+    const root = await call.readXml('VersioningConfiguration')
     const [status, mfaDelete] = [childText(root, 'Status'), childText(root, 'MfaDelete')]
     if (mfaDelete === 'Enabled') throw notImplemented('MfaDelete')
     if (status === undefined) throw new S3Error('IllegalVersioningConfigurationException', 400, 'The Versioning element must be specified')

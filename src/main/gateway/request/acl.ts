@@ -7,6 +7,7 @@ import { invalidArgument, invalidRequest, S3Error } from '../errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
 import type { AclSetting } from '../permissions/intent.ts'
 import { child, childText, type XmlElement } from '../xml/reader.ts'
+import { checkedDocument } from '../xml/schema.ts'
 
 const GROUPS = [ALL_USERS, AUTHENTICATED_USERS, 'http://acs.amazonaws.com/groups/s3/LogDelivery']
 const PERMISSIONS: readonly AclPermission[] = ['FULL_CONTROL', 'READ', 'WRITE', 'READ_ACP', 'WRITE_ACP']
@@ -85,15 +86,25 @@ function granteesOf(headers: RequestHeaders, name: string): string[] {
 
 /** Of an AccessControlPolicy. @throws S3Error MalformedACLError, InvalidArgument */
 export function parseAcl(root: XmlElement): ObjectAcl {
+  checkSchema(root)
   const [named, list] = [child(root, 'Owner'), child(root, 'AccessControlList')]
-  if (root.name !== 'AccessControlPolicy' || named === undefined || list === undefined || list.children.length > MAX_ACL_GRANTS) throw malformedAcl()
+  if (named === undefined || list === undefined || list.children.length > MAX_ACL_GRANTS) throw malformedAcl()
   const grants = list.children.map((one) => {
     const grantee = child(one, 'Grantee')
     const permission = PERMISSIONS.find((known) => known === childText(one, 'Permission'))
-    if (one.name !== 'Grant' || grantee === undefined || permission === undefined) throw malformedAcl()
+    if (grantee === undefined || permission === undefined) throw malformedAcl()
     return grant(permission, granteeOf(grantee))
   })
   return { owner: childText(named, 'ID') ?? '', grants }
+}
+
+/** AWS has an error code of its own for ACLs. */
+function checkSchema(root: XmlElement): void {
+  try {
+    checkedDocument(root, 'AccessControlPolicy')
+  } catch (error) {
+    throw error instanceof S3Error ? new S3Error('MalformedACLError', 400, error.message) : error
+  }
 }
 
 function granteeOf(element: XmlElement): string {

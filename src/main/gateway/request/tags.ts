@@ -29,7 +29,7 @@ export const taggingHeader = (tags: Tags): string => new URLSearchParams(tags).t
 /** Those of a `<Tagging>`. @throws S3Error MalformedXML, InvalidTag */
 export function parseTagging(root: XmlElement, of: 'bucket' | 'object'): Tags {
   const set = child(root, 'TagSet')
-  if (root.name !== 'Tagging' || set === undefined) throw malformedXml()
+  if (set === undefined) throw malformedXml()
   return parseTagSet(set, of)
 }
 
@@ -39,7 +39,7 @@ export function parseTagSet(set: XmlElement, of: 'bucket' | 'object'): Tags {
   // One more than allowed is enough to refuse them.
   const tags = set.children.slice(0, most + 1).map((tag): [string, string] => {
     const [key, value] = [childText(tag, 'Key', true), childText(tag, 'Value', true)]
-    if (tag.name !== 'Tag' || key === undefined || value === undefined) throw malformedXml()
+    if (key === undefined || value === undefined) throw malformedXml()
     return [key, value]
   })
   if (hasDuplicates(tags)) throw invalidTag('Cannot provide multiple Tags with the same key')

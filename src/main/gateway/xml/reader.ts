@@ -13,6 +13,8 @@ export interface XmlElement {
   children: XmlElement[]
   /** All text directly inside, unescaped. */
   text: string
+  /** The name of its first attribute that has nothing to do with namespaces. */
+  attribute?: string
 }
 
 const utf8 = new TextDecoder('utf-8', { fatal: true })
@@ -118,6 +120,7 @@ class Reader {
     }
     this.#match(spaceForm)
     const element: XmlElement = { name: qualified.slice(qualified.indexOf(':') + 1), children: [], text: '' }
+    for (const name of seen) if (name !== 'xmlns' && !name.includes(':')) element.attribute ??= name
     if (this.#accept('/>')) return element
     this.#expect('>')
     this.#open.push({ element, qualified })
