@@ -11,7 +11,7 @@ import { sinceOption } from './age.ts'
 import { clusterTable } from './cluster-table.ts'
 import type { ClusterClient } from './grpc-client.ts'
 import { askNode } from './node-status.ts'
-import { printJson, printLine } from './output.ts'
+import { endWithReader, printJson, printLine } from './output.ts'
 import { runningNode } from './running-node.ts'
 
 interface ConnectOptions {
@@ -63,6 +63,7 @@ async function connect({ host, tlsCa }: ConnectOptions): Promise<ClusterClient> 
 const OVERLAP = 100
 
 async function events({ since, follow = false, json = false, ...where }: EventsOptions): Promise<void> {
+  endWithReader()
   const node = follow || where.host !== undefined ? null : ownNode()
   const client = node === null ? await connect(where) : null
   const next = (after: number): Promise<Event__Output[]> => client?.events({ youngerThanMs: since, afterId: after }, ANSWER_MS)
@@ -128,6 +129,7 @@ function ownNode(): { stateDir: string } | null {
 }
 
 async function status({ watch = false, json = false, ...where }: StatusOptions): Promise<void> {
+  endWithReader()
   const show = (answer: ClusterStatus__Output): void => {
     if (json) return watch ? printLine(JSON.stringify(answer)) : printJson(answer)
     if (watch && process.stdout.isTTY) process.stdout.write('\x1b[2J\x1b[H')

@@ -11,6 +11,7 @@
  * - Commands that only show something write to no database (test/e2e/only-looking.test.ts, which also lists every command).
  * - A mistake of the operator is one line that says what to do; a mistake of ours shows its stack (failure.ts).
  * - Standard output is for results, standard error for everything else. `--json` prints one object.
+ * - A command finishes its work although nobody reads its output any more (output.ts).
  * - Every command answers within 0.3 s. This file loads the group that is asked for alone, and no command loads the addon
  *   before its action runs.
  *
@@ -18,6 +19,7 @@
  * `npm run generate:reference` writes it into docs/commands.md.
  */
 import { CommanderError } from 'commander'
+import { outliveReaders } from './output.ts'
 import { anvilCommand } from './program.ts'
 
 const program = anvilCommand()
@@ -31,11 +33,7 @@ else program.command('cluster').description('the cluster of a region, as one of 
 
 if (process.argv.includes('--help') || process.argv.includes('-h') || words[0] === 'help') (await import('./examples.ts')).addExamples(program)
 
-// With `anvil admin status | head -3`, the reader closes the pipe early.
-process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-  if (error.code !== 'EPIPE') throw error
-  process.exit(0)
-})
+outliveReaders()
 
 try {
   await program.parseAsync()

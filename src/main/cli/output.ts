@@ -2,6 +2,18 @@
 
 export const printLine = (line: string): void => void process.stdout.write(`${line}\n`)
 
+/** In `anvil sync … | head -3`, the reader goes away early. The command goes on, and its output is dropped. */
+export function outliveReaders(): void {
+  for (const stream of [process.stdout, process.stderr]) {
+    stream.on('error', (error: NodeJS.ErrnoException) => {
+      if (error.code !== 'EPIPE') throw error
+    })
+  }
+}
+
+/** For a command that does nothing but print, perhaps for long: it ends when nobody reads its output any more. */
+export const endWithReader = (): void => void process.stdout.once('error', () => process.exit())
+
 export const printJson = (value: unknown): void => printLine(JSON.stringify(value, null, 2))
 
 /** Rows as a table with the given columns, or as a JSON array of whole rows. */

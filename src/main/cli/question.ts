@@ -15,3 +15,18 @@ export async function answer(question: string, isSecret: boolean): Promise<strin
     if (isSecret) process.stderr.write('\n')
   }
 }
+
+/** Asks for yes or no. Without a terminal, and after Ctrl-C or Ctrl-D, the answer is no. */
+export async function isConfirmed(question: string): Promise<boolean> {
+  if (!process.stdin.isTTY) return false
+  const lines = createInterface({ input: process.stdin, output: process.stderr })
+  try {
+    return /^y(es)?$/i.test((await lines.question(`${question} [y/N] `)).trim())
+  } catch (error) {
+    if ((error as Error).name !== 'AbortError') throw error
+    process.stderr.write('\n')
+    return false
+  } finally {
+    lines.close()
+  }
+}

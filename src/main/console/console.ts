@@ -17,8 +17,10 @@
  * - What people have stored never runs as a page of the console, whatever its type is (objects.ts).
  * - The console uses the permission checks of the S3 port. It has only one check of its own: who is an operator.
  */
+import { errorAnswer } from '../gateway/error-answer.ts'
 import { S3Error } from '../gateway/errors.ts'
-import { ClientGone } from '../gateway/http/exchange.ts'
+import type { Answer } from '../gateway/http/answer.ts'
+import { ClientGone, type RequestHead } from '../gateway/http/exchange.ts'
 import { checkFraming } from '../gateway/http/framing.ts'
 import type { Front, FrontContext, Request } from '../gateway/index.ts'
 import { answerApi, type ApiComponents } from './api/index.ts'
@@ -43,7 +45,7 @@ export function createConsole(options: ConsoleOptions): Front {
     context.name('Console')
     checkFraming(head.headers)
     const [, room = ''] = /^\/(s3|iam|api)(?=\/|$)/.exec(head.rawPath) ?? []
-    if (room === '') return request.answer(await files(head))
+    if (room === '') return request.answer(isForS3(head) ? misdirected(head, context) : await files(head))
     if (head.method !== 'GET' || head.rawPath !== RETURN_PATH) refuseForeign(head)
     const session = await sessionOf(directory, head)
     if (room === 'api') return request.answer(await answerApi(options, request, context, session))
@@ -62,6 +64,14 @@ export function createConsole(options: ConsoleOptions): Front {
       request.answer({ ...problemAnswer(problem, context.requestId), ...(error instanceof S3Error && error.close ? { close: true } : {}) })
     }
   }
+}
+
+/** A client of S3 would take a page of the console for an empty list, or for its object. */
+const isForS3 = ({ headers }: RequestHead): boolean => headers.get('authorization')?.startsWith('AWS') === true
+
+function misdirected({ rawPath }: RequestHead, { requestId }: FrontContext): Answer {
+  const error = new S3Error('MisdirectedRequest', 421, 'This is the port of the console. S3 has a port of its own.')
+  return errorAnswer(error, { resource: rawPath, requestId, hostId: '' })
 }
 
 const wrapped = (request: Request): Request => ({ head: request.head, body: request.body, answer: (answer) => request.answer(answer) })

@@ -1,12 +1,13 @@
 /** anvil mb, rb, rm. */
 import { printJson, printLine } from '../output.ts'
+import { listed } from './answers.ts'
 import type { ConnectionOptions } from './connection.ts'
-import type { Filter } from './copy.ts'
 import { objectHead } from './download.ts'
 import { objectPages } from './listing.ts'
+import { type Filter, isWanted } from './local-files.ts'
 import { deleteObjects } from './objects.ts'
 import { EXIT_WRONG_USE, FileCommandError } from './outcome.ts'
-import { folderPrefix, parseRemote, placeText, shown, type RemotePlace } from './place.ts'
+import { folderPrefix, noObjectsIn, parseRemote, placeText, shown, type RemotePlace } from './place.ts'
 import { elements, elementText, S3Failure, type S3Client } from '../../s3-client/s3-client.ts'
 import { inSession } from './session.ts'
 
@@ -46,7 +47,8 @@ function bucketOf(name: string): RemotePlace {
 
 async function emptyBucket(client: S3Client, bucket: string): Promise<void> {
   for (;;) {
-    const { text } = await client.text({ method: 'GET', bucket, query: { versions: '', 'encoding-type': 'url' } })
+    const query = { versions: '', 'encoding-type': 'url' }
+    const text = await listed(client, { method: 'GET', bucket, query }, 'ListVersionsResult')
     const versions = [...elements(text, 'Version'), ...elements(text, 'DeleteMarker')]
     if (versions.length === 0) return
     await Promise.all(versions.map((one) => client.text({
@@ -81,9 +83,14 @@ export function remove(names: string[], { recursive = false, filters = [], dryRu
         continue
       }
       const prefix = folderPrefix(key)
+      let isEmpty = true
       for await (const { objects } of objectPages(client, bucket, prefix)) {
-        await all(bucket, objects.map((object) => object.key).filter((one) => filters.findLast(({ pattern }) => pattern.test(one.slice(prefix.length)))?.include ?? true))
+        isEmpty &&= objects.length === 0
+        const keys = objects.map((object) => object.key)
+        await all(bucket, keys.filter((one) => isWanted(filters, one.slice(prefix.length))))
       }
+      // This is no error, because scripts clean up what may not be there.
+      if (isEmpty && !quiet) process.stderr.write(`anvil: ${shown(noObjectsIn(place))}\n`)
     }
     if (json) printJson({ deleted: count, dryRun })
   })

@@ -4,7 +4,8 @@
  */
 import { InvalidArgumentError, Option, type Command } from 'commander'
 import { ageMs } from '../age.ts'
-import type { CopyOptions, Filter, Mode } from './copy.ts'
+import type { CopyOptions, Mode } from './copy.ts'
+import type { Filter } from './local-files.ts'
 
 const examples = (...lines: string[]): string => `\nExamples:\n${lines.map((line) => `  anvil ${line}`).join('\n')}`
 
@@ -24,6 +25,7 @@ export function addFileCommands(program: Command): void {
     .option('--access-key <key>', 'your access key; the secret key is asked for, or read from AWS_SECRET_ACCESS_KEY')
     .option('--region <name>', 'region of the deployment')
     .option('--browser', 'sign in with a browser; the endpoint is then the address of the console')
+    .option('--force', 'replace the keys that the profile has for another store, without a question')
     .action(async (endpoint, options) => (await import('./login.ts')).login(endpoint, options))
   add('ls [place]', 'list buckets, or the objects in one', 'ls', 'ls anvil://photos/2026/', 'ls -r --json anvil://photos')
     .option('-r, --recursive', 'also what is in folders')
@@ -83,7 +85,7 @@ const copying = (command: Command, mode: Mode): Command => filtering(command)
 function filtering(command: Command): Command {
   const add = (include: boolean) => (text: string, before: Filter[] = []): Filter[] => {
     const filters = (command.getOptionValue('filters') as Filter[] | undefined) ?? before
-    command.setOptionValue('filters', [...filters, { include, pattern: wildcard(text) }])
+    command.setOptionValue('filters', [...filters, { include, text, pattern: wildcard(text) }])
     return []
   }
   return command

@@ -2,14 +2,13 @@
  * Where the file commands connect. Profiles lie in the credentials file of the AWS tools, which read them too. Without one, the node
  * of this host is taken with the keys of its first app.
  */
-import { readFileSync, realpathSync } from 'node:fs'
-import { homedir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { secretFromFile, textOf } from '../../config/secret-file.ts'
 import { firstAppFile } from '../../directory/first-app-file.ts'
-import { readPrivateFile, writePrivateFile } from '../../secrets/private-file.ts'
 import { runningNode } from '../running-node.ts'
 import { FileCommandError } from './outcome.ts'
+import { savedSettings, saveSettings } from './profiles.ts'
 import type { Connection } from '../../s3-client/s3-client.ts'
 
 export interface ConnectionOptions {
@@ -66,33 +65,19 @@ export function localConnection(): Connection | null {
   return accessKey && secretKey ? { endpoint, region, accessKey, secretKey } : null
 }
 
-const credentialsFile = (): string => process.env['AWS_SHARED_CREDENTIALS_FILE'] || join(homedir(), '.aws', 'credentials')
-
-const SECTION = /^\s*\[\s*([^\]]*?)\s*\]/
-
 function savedConnection(profile: string | undefined, given?: string): Connection | null {
-  const text = profile ? readPrivateFile(credentialsFile()) : null
-  if (text === null) return null
-  const values: Record<string, string> = {}
-  let section = ''
-  for (const line of text.split('\n')) {
-    section = SECTION.exec(line)?.[1] ?? section
-    const [, name, value] = /^\s*(\w+)\s*=\s*(.*?)\s*$/.exec(line) ?? []
-    if (section === profile && name !== undefined) values[name] = value!
-  }
+  const values = profile ? savedSettings(profile) : {}
   const { aws_access_key_id: accessKey, aws_secret_access_key: secretKey, aws_session_token: sessionToken, region = DEFAULT_REGION } = values
   const endpoint = given ?? values['endpoint_url']
   return endpoint && accessKey && secretKey ? { endpoint, region, accessKey, secretKey, sessionToken } : null
 }
 
-/** Replaces the profile, and leaves the others as they are. @returns the file */
-export function saveConnection(profile: string, { endpoint, region, accessKey, secretKey, sessionToken }: Connection): string {
-  const file = credentialsFile()
-  const text = readPrivateFile(file) ?? ''
-  let section = ''
-  const others = text.split('\n').filter((line) => (section = SECTION.exec(line)?.[1] ?? section) !== profile).join('\n').trimEnd()
-  const own = `[${profile}]\naws_access_key_id = ${accessKey}\naws_secret_access_key = ${secretKey}\n${sessionToken === undefined ? '' : `aws_session_token = ${sessionToken}\n`}region = ${region}\nendpoint_url = ${endpoint}\n`
-  // A link to the file stays one.
-  writePrivateFile(text === '' ? file : realpathSync(file), others === '' ? own : `${others}\n\n${own}`)
-  return file
+export function saveConnection(profile: string, connection: Connection): void {
+  const { endpoint, region, accessKey, secretKey, sessionToken } = connection
+  saveSettings(profile, {
+    aws_access_key_id: accessKey, aws_secret_access_key: secretKey, aws_session_token: sessionToken,
+    region, endpoint_url: endpoint,
+    // The AWS tools would use these instead of the keys, or together with them.
+    aws_security_token: undefined, role_arn: undefined, web_identity_token_file: undefined,
+  })
 }

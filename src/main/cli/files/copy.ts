@@ -1,17 +1,19 @@
 /** anvil cp, mv and sync: finds out which files and objects go where, and moves them. */
-import { existsSync, rmSync, statSync, unlinkSync } from 'node:fs'
-import { basename, join, resolve, sep } from 'node:path'
+import { existsSync, statSync, unlinkSync } from 'node:fs'
+import { basename, join, resolve } from 'node:path'
 import { formatBytes } from '../../../shared/amounts.ts'
-import { printJson, printLine } from '../output.ts'
+import { endWithReader, printJson, printLine } from '../output.ts'
 import type { ConnectionOptions } from './connection.ts'
 import { copyObject, deleteObjects } from './objects.ts'
-import { downloadFile, objectHead, printObject } from './download.ts'
-import { filesIn, objectsIn } from './listing.ts'
+import { downloadFile, type DownloadSource, objectHead, printObject } from './download.ts'
+import { objectsIn } from './listing.ts'
+import { filesIn, type Filter, isWanted, type ListedFile } from './local-files.ts'
 import { ObjectReader } from './object-reader.ts'
-import { EXIT_WRONG_USE, FileCommandError } from './outcome.ts'
-import { folderPrefix, parsePlace, placeText, shown, type Place, type RemotePlace } from './place.ts'
+import { EXIT_NOT_FOUND, EXIT_WRONG_USE, FileCommandError } from './outcome.ts'
+import { folderPrefix, noObjectsIn, parsePlace, placeText, shown, type Place, type RemotePlace } from './place.ts'
 import { inSession, withBar, type Session } from './session.ts'
 import { forEachOf, Slots } from './slots.ts'
+import { isStandardOutput, targetAt, writeInto } from './target.ts'
 import { uploadFile, uploadStream, type Transfer } from './upload.ts'
 
 export interface CopyOptions extends ConnectionOptions {
@@ -27,12 +29,6 @@ export interface CopyOptions extends ConnectionOptions {
   sizeOnly?: boolean
 }
 
-/** The last pattern that fits a name decides. */
-export interface Filter {
-  include: boolean
-  pattern: RegExp
-}
-
 export type Mode = 'cp' | 'mv' | 'sync'
 
 /** One file or object, and where it goes. */
@@ -42,6 +38,7 @@ interface Item {
   size: number
   modified: Date
   etag: string
+  link?: ListedFile['link']
 }
 
 /** Pieces of 8 MiB that are in memory at a time. */
@@ -49,12 +46,15 @@ const PIECES = 8
 
 export function copy(mode: Mode, places: string[], options: CopyOptions): Promise<void> {
   return inSession(options, async (session) => {
-    const to = parsePlace(places.at(-1)!)
+    let to = parsePlace(places.at(-1)!)
     const sources = places.slice(0, -1).map(parsePlace)
     if (sources.length === 0) throw new FileCommandError('name what to copy, and where to', EXIT_WRONG_USE)
     if (sources.some(({ kind }) => kind === 'local') && to.kind === 'local') throw new FileCommandError('one side must be anvil://BUCKET/KEY: `cp` copies between local files', EXIT_WRONG_USE)
     const standard = sources.some(({ kind }) => kind === 'standard') || to.kind === 'standard'
     if (standard && (sources.length > 1 || mode !== 'cp' || options.recursive === true)) throw new FileCommandError('- stands alone, and only for cp', EXIT_WRONG_USE)
+    const isSingle = mode === 'cp' && sources.length === 1 && options.recursive !== true
+    if (isSingle && to.kind === 'local' && isStandardOutput(to.path)) to = { kind: 'standard' }
+    if (to.kind === 'standard') endWithReader()
     const mover = new Mover(session, mode, options)
     await mover.run(sources, to)
   })
@@ -69,6 +69,8 @@ class Mover {
   #files = 0
   #failed = 0
   #whole: number | null = null
+  /** Links whose files `mv` has sent. They are removed together, because one may lead through another. */
+  readonly #sentLinks: string[] = []
 
   constructor(session: Session, mode: Mode, options: CopyOptions) {
     this.#session = session
@@ -79,14 +81,14 @@ class Mover {
   }
 
   async run(sources: Place[], to: Place): Promise<void> {
-    const { quiet = false, json = false, jobs, dryRun = false } = this.#options
+    const { quiet = false, json = false, dryRun = false } = this.#options
     const began = performance.now()
     await withBar(() => ({ done: this.#bytes, whole: this.#whole, files: this.#files }), quiet, async () => {
       for (const from of sources) {
         if (from.kind === 'standard') await this.#stream(from, to)
-        else await forEachOf(await this.#items(from, to, sources.length > 1), jobs, (item) => this.#one(item))
+        else await this.#source(from, to, sources.length > 1)
       }
-      if (this.#mode === 'sync' && this.#options.delete === true && this.#failed === 0) await this.#deleteOthers(sources[0]!, to)
+      if (this.#mode === 'sync' && this.#options.delete === true) await this.#deleteOthers(sources[0]!, to)
     }).finally(() => this.#transfer.reader?.close())
     const seconds = (performance.now() - began) / 1000
     // If the object goes to standard output, nothing else may be written there.
@@ -101,34 +103,46 @@ class Mover {
     this.#files++
   }
 
-  /** Everything that a source stands for. */
-  async #items(from: Place, to: Place, several: boolean): Promise<AsyncIterable<Item> | Iterable<Item>> {
+  #all(items: AsyncIterable<Item> | Iterable<Item>): Promise<void> {
+    return forEachOf(items, this.#options.jobs, (item) => this.#one(item))
+  }
+
+  /** Copies everything that a source stands for. */
+  async #source(from: Place, to: Place, several: boolean): Promise<void> {
     const { recursive = false } = this.#options
     if (from.kind === 'remote') {
-      if (recursive) return this.#objectItems(from, to)
+      if (recursive) return this.#all(this.#objectItems(from, to))
       if (from.key === '' || from.key.endsWith('/')) throw new FileCommandError(`${shown(placeText(from))} is a folder: -r copies it`, EXIT_WRONG_USE)
       const head = await objectHead(this.#session.client, from)
       this.#whole = (this.#whole ?? 0) + head.size
-      return [{ ...head, to: within(to, from.key.slice(from.key.lastIndexOf('/') + 1), several) }]
+      return this.#one({ ...head, to: within(to, from.key.slice(from.key.lastIndexOf('/') + 1), several) })
     }
     const { path } = from as { path: string }
     const found = statSync(path)
     if (found.isDirectory()) {
       if (!recursive) throw new FileCommandError(`${shown(path)} is a folder: -r copies it`, EXIT_WRONG_USE)
-      return this.#fileItems(path, to as RemotePlace)
+      return this.#folder(path, to as RemotePlace)
     }
     if (!found.isFile()) throw new FileCommandError(`${shown(path)} is neither a file nor a folder; for a pipe, use - and <`, EXIT_WRONG_USE)
     this.#whole = (this.#whole ?? 0) + found.size
-    return [{ from, to: within(to, basename(resolve(path)), several), size: found.size, modified: found.mtime, etag: '' }]
+    const target = within(to, basename(resolve(path)), several)
+    return this.#one({ from, to: target, size: found.size, modified: found.mtime, etag: '' })
   }
 
-  async *#fileItems(folder: string, to: RemotePlace): AsyncGenerator<Item> {
+  async #folder(folder: string, to: RemotePlace): Promise<void> {
     const prefix = folderPrefix(to.key)
     const there = this.#mode === 'sync' ? await this.#objectsAt(to) : null
-    const found = [...filesIn(folder, (path, why) => this.#skip(path, why))].filter(({ name }) => this.#isWanted(name))
-    const changed = found.filter(({ name, size, modified }) => !this.#isSame({ size, modified }, there?.get(name)))
+    const { files, skipped } = filesIn(folder, this.#options.filters ?? [], true)
+    for (const { path, why, isExcluded } of skipped) if (!isExcluded) this.#skip(path, why)
+    const changed = files.filter(({ name, size, modified }) => !this.#isSame({ size, modified }, there?.get(name)))
     this.#whole = (this.#whole ?? 0) + changed.reduce((sum, { size }) => sum + size, 0)
-    for (const { path, name, size, modified } of changed) yield { from: { kind: 'local', path }, to: { ...to, key: prefix + name }, size, modified, etag: '' }
+    const items = changed.map(({ path, name, ...file }): Item =>
+      ({ ...file, from: { kind: 'local', path }, to: { ...to, key: prefix + name }, etag: '' }))
+    if (this.#mode !== 'mv') return this.#all(items)
+    // A link may lead to a file of this folder, so it is read before that file is deleted.
+    await this.#all(items.filter(({ link }) => link !== null))
+    for (const path of this.#sentLinks.splice(0)) this.#unlink(path)
+    await this.#all(items.filter(({ link }) => link === null))
   }
 
   async *#objectItems(from: RemotePlace, to: Place): AsyncGenerator<Item> {
@@ -137,22 +151,21 @@ class Mover {
       throw new FileCommandError(`${shown(placeText(to))} lies in ${shown(placeText(from))}: it would be copied into itself`, EXIT_WRONG_USE)
     }
     const there = this.#mode === 'sync' && to.kind === 'remote' ? await this.#objectsAt(to) : null
+    // A bucket may be empty, but a folder without objects does not exist.
+    let isFound = prefix === ''
     for await (const { key, size, modified, etag } of objectsIn(this.#session.client, from.bucket, prefix)) {
+      isFound = true
       const name = key.slice(prefix.length)
       // Such objects stand for folders.
       if (name === '' || (name.endsWith('/') && size === 0) || !this.#isWanted(name)) continue
       let target: Place
       if (to.kind === 'local') {
         const path = join(to.path, name)
-        // Names such as ../../x would leave the folder.
-        if (!resolve(path).startsWith(resolve(to.path) + sep) || name.split('/').some((part) => part === '' || part === '.' || part === '..')) {
+        if (!isFileName(name)) {
           this.#skip(placeText({ ...from, key }), 'has a name that no file can have')
           continue
         }
-        if (this.#mode === 'sync') {
-          const local = statSync(path, { throwIfNoEntry: false })
-          if (local !== undefined && this.#isSame({ size, modified }, { size: local.size, modified: local.mtime })) continue
-        }
+        if (this.#mode === 'sync' && this.#isSame({ size, modified }, fileAt(path))) continue
         target = { kind: 'local', path }
       } else {
         if (this.#isSame({ size, modified }, there?.get(name))) continue
@@ -160,6 +173,7 @@ class Mover {
       }
       yield { from: { ...from, key }, to: target, size, modified, etag }
     }
+    if (!isFound) throw new FileCommandError(noObjectsIn(from), EXIT_NOT_FOUND)
   }
 
   async #objectsAt({ bucket, key }: RemotePlace): Promise<Map<string, { size: number; modified: Date }>> {
@@ -176,7 +190,7 @@ class Mover {
   }
 
   #isWanted(name: string): boolean {
-    return (this.#options.filters ?? []).findLast(({ pattern }) => pattern.test(name))?.include ?? true
+    return isWanted(this.#options.filters ?? [], name)
   }
 
   #skip(path: string, why: string): void {
@@ -184,17 +198,18 @@ class Mover {
     this.#session.fail(path, new FileCommandError(`skipped: it ${why}`))
   }
 
-  async #one({ from, to, size, modified, etag }: Item): Promise<void> {
+  async #one(item: Item): Promise<void> {
+    const { from, to, size, modified } = item
     const { client, signal, fail } = this.#session
     if (signal.aborted) return
     if (this.#options.dryRun === true) return this.#say({ from, to })
     try {
       if (from.kind === 'local') await uploadFile(this.#transfer, { path: from.path, size, modified }, to as RemotePlace, this.#options.contentType)
-      else if (from.kind === 'remote' && to.kind === 'local') await downloadFile(this.#transfer, { from, size, modified, etag }, to.path)
+      else if (from.kind === 'remote' && to.kind === 'local') await this.#download({ ...item, from }, to.path)
       else if (from.kind === 'remote' && to.kind === 'remote') await copyObject(client, from, to, size)
       else await printObject(this.#transfer, from as RemotePlace, process.stdout)
       if (this.#mode === 'mv') {
-        if (from.kind === 'local') unlinkSync(from.path)
+        if (from.kind === 'local') this.#removeSent(from.path, item)
         else if (from.kind === 'remote') await deleteObjects(client, from.bucket, [from.key])
       }
       this.#files++
@@ -205,22 +220,61 @@ class Mover {
     }
   }
 
+  async #download(source: DownloadSource, path: string): Promise<void> {
+    const target = targetAt(path)
+    if (target.present?.isFile() !== false) return downloadFile(this.#transfer, source, target, this.#mode === 'mv')
+    // A pipe that nobody has named may have no reader, and would hold the command for ever.
+    if (this.#options.recursive === true) throw new FileCommandError(`skipped: ${path} is not a regular file`)
+    await writeInto(target, this.#session.signal, (output) => printObject(this.#transfer, source.from, output))
+  }
+
+  #removeSent(path: string, { size, modified, link }: Item): void {
+    if (link === 'above') return
+    const now = statSync(path)
+    if (now.size !== size || now.mtime.getTime() !== modified.getTime()) {
+      throw new FileCommandError('it has changed while it was sent, so it was not deleted')
+    }
+    if (link === 'itself') this.#sentLinks.push(path)
+    else unlinkSync(path)
+  }
+
+  /** @returns whether the file is gone */
+  #unlink(path: string): boolean {
+    try {
+      unlinkSync(path)
+      return true
+    } catch (error) {
+      this.#failed++
+      this.#session.fail(path, error)
+      return false
+    }
+  }
+
+  /** Whether a source has this name, or may have it in a place that cannot be read. @throws FileCommandError */
+  async #namesAt(from: Place): Promise<(name: string) => boolean> {
+    const { files, skipped } = from.kind === 'local' ? filesIn(from.path, [], true) : { files: null, skipped: [] }
+    const names = new Set(files?.map(({ name }) => name) ?? (await this.#objectsAt(from as RemotePlace)).keys())
+    if (names.size === 0) throw new FileCommandError('nothing was deleted: the source is empty')
+    return (name) => names.has(name) || skipped.some((one) => name === one.name || name.startsWith(`${one.name}/`))
+  }
+
   /** Deletes what is at the target but not at the source. */
   async #deleteOthers(from: Place, to: Place): Promise<void> {
     const { client } = this.#session
-    const names = new Set(from.kind === 'local' ? [...filesIn(from.path, () => {})].map(({ name }) => name) : (await this.#objectsAt(from as RemotePlace)).keys())
-    if (names.size === 0) throw new FileCommandError('nothing was deleted: the source is empty')
+    if (this.#failed > 0) return void process.stderr.write('anvil: nothing was deleted, because of these errors\n')
+    const isAtSource = await this.#namesAt(from)
     if (to.kind === 'local') {
       if (!existsSync(to.path)) return
-      for (const { path, name } of filesIn(to.path, () => {})) {
-        if (names.has(name) || !this.#isWanted(name)) continue
-        if (this.#options.dryRun !== true) rmSync(path)
-        this.#say({ from: { kind: 'local', path } })
+      const { files, skipped } = filesIn(to.path, this.#options.filters ?? [], false)
+      for (const { path, why, isFolder } of skipped) if (isFolder) this.#skip(path, why)
+      for (const { path } of files.filter(({ name }) => !isAtSource(name))) {
+        if (this.#options.dryRun === true || this.#unlink(path)) this.#say({ from: { kind: 'local', path } })
       }
       return
     }
     const { bucket, key } = to as RemotePlace
-    const others = [...(await this.#objectsAt(to as RemotePlace)).keys()].filter((name) => !names.has(name) && this.#isWanted(name)).map((name) => folderPrefix(key) + name)
+    const others = [...(await this.#objectsAt(to as RemotePlace)).keys()]
+      .filter((name) => this.#isWanted(name) && !isAtSource(name)).map((name) => folderPrefix(key) + name)
     if (this.#options.dryRun !== true) await deleteObjects(client, bucket, others)
     for (const other of others) this.#say({ from: { kind: 'remote', bucket, key: other } })
   }
@@ -237,5 +291,16 @@ function within(to: Place, name: string, several: boolean): Place {
   if (to.kind === 'standard') return to
   if (to.kind === 'remote') return several || to.key === '' || to.key.endsWith('/') ? { ...to, key: folderPrefix(to.key) + name } : to
   const isFolder = several || to.path.endsWith('/') || statSync(to.path, { throwIfNoEntry: false })?.isDirectory() === true
-  return isFolder ? { ...to, path: join(to.path, name) } : to
+  if (!isFolder) return to
+  if (!isFileName(name)) throw new FileCommandError(`no file can have the name ${name}: name the file to write`)
+  return { ...to, path: join(to.path, name) }
+}
+
+/** Names such as ../../x would leave the folder. */
+const isFileName = (name: string): boolean => !name.split('/').some((part) => ['', '.', '..'].includes(part))
+
+/** undefined if no regular file can be seen there. The download says what is in its way. */
+function fileAt(path: string): { size: number; modified: Date } | undefined {
+  const found = existsSync(path) ? statSync(path, { throwIfNoEntry: false }) : undefined
+  return found?.isFile() === true ? { size: found.size, modified: found.mtime } : undefined
 }

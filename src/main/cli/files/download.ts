@@ -3,11 +3,16 @@
  * right. A large object comes in pieces, several at once; after a cut, the pieces that arrived are kept.
  */
 import { createHash } from 'node:crypto'
-import { closeSync, createReadStream, fstatSync, ftruncateSync, futimesSync, mkdirSync, openSync, readSync, renameSync, rmSync, writeSync } from 'node:fs'
+import {
+  closeSync, createReadStream, fstatSync, fsync, ftruncateSync, futimesSync, mkdirSync, openSync, readSync, renameSync,
+  rmSync, writeSync,
+} from 'node:fs'
 import type { IncomingHttpHeaders } from 'node:http'
 import { dirname, join } from 'node:path'
 import type { Writable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import { promisify } from 'node:util'
+import { syncFolder } from '../../secrets/private-file.ts'
 import { answeredDate } from './answers.ts'
 import { Crc, crc32, namedChecksum, type Checksum } from './checksum.ts'
 import { UnexpectedAnswer } from './object-reader.ts'
@@ -15,6 +20,7 @@ import { FileCommandError } from './outcome.ts'
 import { placeText, type RemotePlace } from './place.ts'
 import { readBody, type S3Client, type S3Request } from '../../s3-client/s3-client.ts'
 import { forEachOf } from './slots.ts'
+import { inherit, type Target } from './target.ts'
 import { PIECE_BYTES, type Transfer } from './upload.ts'
 
 const WITH_CHECKSUM = { 'x-amz-checksum-mode': 'ENABLED' }
@@ -32,7 +38,10 @@ export async function objectHead(client: S3Client, from: RemotePlace): Promise<D
   return { from, size: Number(headers['content-length']), etag: headers.etag ?? '', modified, headers }
 }
 
-export async function downloadFile(transfer: Transfer, source: DownloadSource, path: string): Promise<void> {
+/** @param isDurable whether the file must be on the disk at the end, because the object will be deleted */
+export async function downloadFile(
+  transfer: Transfer, source: DownloadSource, { path, present }: Target, isDurable: boolean,
+): Promise<void> {
   const { from, etag, size, modified } = source
   const folder = dirname(path)
   const name = createHash('sha256').update(JSON.stringify([transfer.client.connection.endpoint, from.bucket, from.key, etag, path, size > PIECE_BYTES ? 0 : process.pid])).digest('hex').slice(0, 24)
@@ -40,13 +49,18 @@ export async function downloadFile(transfer: Transfer, source: DownloadSource, p
   const file = openPartial(partial, folder)
   let keep = false
   try {
+    // A private file is private from its first byte. The next attempt must be able to open it.
+    if (present !== null) inherit(file, present, present.mode | 0o600)
     if (size <= PIECE_BYTES) await downloadWhole(transfer, source, file)
     else {
       keep = true
       await downloadPieces(transfer, source, file)
     }
     futimesSync(file, modified, modified)
+    if (present !== null) inherit(file, present, present.mode)
+    if (isDurable) await promisify(fsync)(file)
     renameSync(partial, path)
+    if (isDurable) syncFolder(folder)
   } catch (error) {
     // Keep what has arrived of a large object for the next attempt, unless it is wrong or the disk is full.
     if (!keep || error instanceof FileCommandError || (error as NodeJS.ErrnoException).code === 'ENOSPC') rmSync(partial, { force: true })
@@ -171,7 +185,7 @@ function writeAll(file: number, bytes: Uint8Array, position: number): void {
   for (let at = 0; at < bytes.length; ) at += writeSync(file, bytes, at, bytes.length - at, position + at)
 }
 
-/** To standard output. What was printed cannot be taken back, so a wrong checksum shows in the exit code. */
+/** To standard output, a pipe or a device. That cannot be taken back, so a wrong checksum shows in the exit code. */
 export async function printObject({ client, moved }: Transfer, from: RemotePlace, output: Writable): Promise<void> {
   const { headers, body } = await client.retrying(() => client.send({ method: 'GET', bucket: from.bucket, key: from.key, headers: WITH_CHECKSUM }))
   const named = namedChecksum(headers)

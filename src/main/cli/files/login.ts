@@ -1,13 +1,16 @@
 /** anvil login: keeps an endpoint and keys for the other commands and for the AWS tools. */
 import { printJson, printLine } from '../output.ts'
-import { answer } from '../question.ts'
+import { answer, isConfirmed } from '../question.ts'
+import { bucketList } from './answers.ts'
 import { DEFAULT_PROFILE, localConnection, saveConnection, trusted, type ConnectionOptions } from './connection.ts'
 import { EXIT_WRONG_USE, FileCommandError } from './outcome.ts'
+import { configuredSettings, credentialsFile, requireEditable, savedSettings } from './profiles.ts'
 import { S3Failure, type Connection, type S3Client } from '../../s3-client/s3-client.ts'
 import { inSession } from './session.ts'
 
 interface LoginOptions extends ConnectionOptions {
   browser?: boolean
+  force?: boolean
   accessKey?: string
   region?: string
   json?: boolean
@@ -15,10 +18,15 @@ interface LoginOptions extends ConnectionOptions {
 
 const ADDRESS = /^https?:\/\/[^/]+\/?$/
 
-export async function login(endpoint: string | undefined, { profile = DEFAULT_PROFILE, accessKey, region, json = false, tlsCa, browser = false, endpoint: s3 }: LoginOptions): Promise<void> {
+export async function login(endpoint: string | undefined, options: LoginOptions): Promise<void> {
+  const { profile = DEFAULT_PROFILE, accessKey, region, json = false, tlsCa, browser = false, endpoint: s3 } = options
   let connection: (Connection & { endsMs?: number }) | null = null
   // The prompts come first: a session takes Ctrl-C for itself.
   const wanted = async (signal: AbortSignal): Promise<Connection> => {
+    if (!/^[^\s[\]]([^\r\n[\]]*[^\s[\]])?$/.test(profile)) {
+      throw new FileCommandError(`"${profile}" cannot be the name of a profile`, EXIT_WRONG_USE)
+    }
+    requireEditable()
     if (browser) {
       if (endpoint === undefined || !ADDRESS.test(endpoint)) throw new FileCommandError('name the address of the console, such as https://HOST:9001', EXIT_WRONG_USE)
       const made = await (await import('./browser-login.ts')).signInWithBrowser(endpoint.replace(/\/$/, ''), trusted({ tlsCa }), signal)
@@ -39,7 +47,9 @@ export async function login(endpoint: string | undefined, { profile = DEFAULT_PR
   }
   await inSession({ tlsCa, connection: async (signal) => (connection = await wanted(signal)) }, async ({ client }) => {
     await check(client)
-    const file = saveConnection(profile, connection!)
+    if (options.force !== true) await confirmReplacing(profile, connection!)
+    saveConnection(profile, connection!)
+    const file = credentialsFile()
     if (json) return printJson({ profile, file, endpoint: connection!.endpoint, accessKey: connection!.accessKey })
     printLine(`${connection!.endpoint} with the access key ${connection!.accessKey} is the profile ${profile} in ${file}`)
     if (connection!.endsMs !== undefined) printLine(`You must sign in again after ${new Date(connection!.endsMs).toLocaleString('en-GB')}`)
@@ -50,8 +60,25 @@ export async function login(endpoint: string | undefined, { profile = DEFAULT_PR
 /** Keys without the permission to list buckets are valid as well. */
 async function check(client: S3Client): Promise<void> {
   try {
-    await client.text({ method: 'GET' })
+    await bucketList(client)
   } catch (error) {
     if (!(error instanceof S3Failure && error.code === 'AccessDenied')) throw error
   }
+}
+
+/** The settings with which the AWS tools get keys. */
+const KEY_SOURCES = ['aws_access_key_id', 'credential_process', 'role_arn', 'sso_session', 'sso_start_url']
+
+/** A secret key is shown only once, so the profile may hold the only copy. @throws FileCommandError */
+async function confirmReplacing(profile: string, { endpoint, accessKey }: Connection): Promise<void> {
+  const present = { ...configuredSettings(profile), ...savedSettings(profile) }
+  const source = KEY_SOURCES.find((name) => present[name])
+  const store = present['endpoint_url']?.replace(/\/$/, '')
+  if (source === undefined || present[source] === accessKey || store === endpoint) return
+  // Scripts point Anvil's own profile at one node after the other.
+  if (profile === DEFAULT_PROFILE && store !== undefined && !process.stdin.isTTY) return
+  const keys = source === 'aws_access_key_id' ? `the access key ${present[source]}` : `keys from ${source}`
+  const taken = `the profile ${profile} has ${keys} for ${store ?? 'AWS'}`
+  if (await isConfirmed(`${taken}. Replace that?`)) return
+  throw new FileCommandError(`${taken}, and stays as it is: choose another --profile, or replace it with --force`)
 }

@@ -1,4 +1,5 @@
 /** How the file commands end: exit codes for scripts, and one line for people. */
+import { AdminError } from '../../directory/admin-error.ts'
 import { S3Failure } from '../../s3-client/s3-client.ts'
 
 export const EXIT_FAILED = 1
@@ -17,10 +18,18 @@ export class FileCommandError extends Error {
   }
 }
 
+export const notS3 = (endpoint: string): FileCommandError =>
+  new FileCommandError(`${endpoint} does not answer as S3 does: is it the console? S3 is on port 9000 by default`)
+
+/** What the console answers to a request that is meant for S3. */
+const MISDIRECTED = 421
+
 /** Null for an error that is a bug. */
 export function explained(error: unknown, endpoint: string): { text: string; exitCode: number } | null {
   if (error instanceof FileCommandError) return { text: error.message, exitCode: error.exitCode }
+  if (error instanceof S3Failure && error.status === MISDIRECTED) return explained(notS3(endpoint), endpoint)
   if (error instanceof S3Failure) return { text: failureText(error), exitCode: error.status === 404 ? EXIT_NOT_FOUND : error.status === 403 ? EXIT_REFUSED : EXIT_FAILED }
+  if (error instanceof AdminError) return { text: error.message, exitCode: EXIT_FAILED }
   if (!(error instanceof Error)) return null
   const code = 'code' in error ? String(error.code) : ''
   if (code === 'ENOSPC') return { text: `the disk is full: ${error.message}`, exitCode: EXIT_FAILED }

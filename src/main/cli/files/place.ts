@@ -40,3 +40,6 @@ export const shown = (name: string): string => name.replace(/[\0-\x1f\x7f-\x9f]/
 
 /** The prefix of what lies in a folder: `photos` is `photos/`. */
 export const folderPrefix = (key: string): string => (key === '' || key.endsWith('/') ? key : `${key}/`)
+
+export const noObjectsIn = (folder: RemotePlace): string =>
+  `there are no objects in ${placeText({ ...folder, key: folderPrefix(folder.key) })}`

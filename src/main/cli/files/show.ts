@@ -1,7 +1,7 @@
 /** anvil ls, stat, du, find, share: what is there. */
-import { answeredDate } from './answers.ts'
+import { answeredDate, bucketList } from './answers.ts'
 import { formatBytes } from '../../../shared/amounts.ts'
-import { printJson, printLine } from '../output.ts'
+import { endWithReader, printJson, printLine } from '../output.ts'
 import type { ConnectionOptions } from './connection.ts'
 import { objectHead } from './download.ts'
 import { objectPages, objectsIn, type ListedObject } from './listing.ts'
@@ -20,6 +20,7 @@ const SIZE_WIDTH = 10
 const line = (date: string, size: string, name: string): void => printLine(`${date.padEnd(19)}  ${size.padStart(SIZE_WIDTH)}  ${shown(name)}`)
 
 export function list(name: string | undefined, options: ListOptions): Promise<void> {
+  endWithReader()
   return inSession(options, async ({ client }) => {
     if (name === undefined) return listBuckets(client, options)
     const { bucket, key } = parseRemote(name)
@@ -38,7 +39,7 @@ export function list(name: string | undefined, options: ListOptions): Promise<vo
 }
 
 async function listBuckets(client: S3Client, { json = false }: ListOptions): Promise<void> {
-  const { text } = await client.text({ method: 'GET' })
+  const text = await bucketList(client)
   const buckets = elements(text, 'Bucket').map((one) =>
     ({ bucket: elementText(one, 'Name')!, created: answeredDate(elementText(one, 'CreationDate')) }))
   if (json) return printJson(buckets)
@@ -100,6 +101,7 @@ export interface FindOptions extends ListOptions {
 }
 
 export function find(name: string, { name: pattern, larger = -1, smaller = Infinity, olderThan = 0, newerThan = Infinity, tag, ...options }: FindOptions): Promise<void> {
+  endWithReader()
   return inSession(options, async ({ client }) => {
     const { bucket, key } = parseRemote(name)
     const found: object[] = []

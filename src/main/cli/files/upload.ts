@@ -9,6 +9,7 @@ import { MAX_PARTS, MIB } from '../../../shared/limits.ts'
 import { readPrivateFile, writePrivateFile } from '../../secrets/private-file.ts'
 import { Crc, crc32 } from './checksum.ts'
 import type { ObjectReader } from './object-reader.ts'
+import { notS3 } from './outcome.ts'
 import type { RemotePlace } from './place.ts'
 import { elements, elementText, S3Failure, type S3Client } from '../../s3-client/s3-client.ts'
 import { forEachOf, type Slots } from './slots.ts'
@@ -46,7 +47,10 @@ export async function uploadFile(transfer: Transfer, { path, size, modified }: U
 }
 
 async function put({ client, moved }: Transfer, body: Buffer, { bucket, key }: RemotePlace, contentType: string): Promise<void> {
-  await client.text({ method: 'PUT', bucket, key, body, headers: { 'content-type': contentType, 'x-amz-checksum-crc32': crc32(body).toString('base64') } })
+  const headers = { 'content-type': contentType, 'x-amz-checksum-crc32': crc32(body).toString('base64') }
+  const answer = await client.text({ method: 'PUT', bucket, key, body, headers })
+  // Some web servers answer 200 to everything, and `mv` would delete the file.
+  if (answer.headers.etag === undefined) throw notS3(client.connection.endpoint)
   moved(body.length)
 }
 

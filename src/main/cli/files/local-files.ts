@@ -1,0 +1,109 @@
+/** The files of a folder, and the patterns that choose among them. */
+import { lstatSync, readdirSync, realpathSync, type Stats, statSync } from 'node:fs'
+import { join } from 'node:path'
+
+/** The last pattern that fits a name decides. */
+export interface Filter {
+  include: boolean
+  /** As it was typed. */
+  text: string
+  pattern: RegExp
+}
+
+export const isWanted = (filters: readonly Filter[], name: string): boolean =>
+  filters.findLast(({ pattern }) => pattern.test(name))?.include ?? true
+
+/** false if the patterns exclude every name that begins with `prefix`. */
+function mayHaveWanted(filters: readonly Filter[], prefix: string): boolean {
+  const deciding = filters.findLast(({ include, text, pattern }) => {
+    if (!include) return text.endsWith('*') && pattern.test(prefix)
+    const fixed = text.split(/[*?]/, 1)[0]!
+    return fixed.startsWith(prefix) || prefix.startsWith(fixed)
+  })
+  return deciding?.include ?? true
+}
+
+export interface ListedFile {
+  path: string
+  /** From the folder that was listed, with `/`. */
+  name: string
+  size: number
+  modified: Date
+  /** `itself`: it is a symbolic link. `above`: it lies behind a link to a folder, so it may be anywhere. */
+  link: 'itself' | 'above' | null
+}
+
+/** What cannot be listed, such as an unreadable folder, a socket or a broken link. */
+export interface Skipped {
+  path: string
+  name: string
+  why: string
+  isExcluded: boolean
+  /** A folder that cannot be read. */
+  isFolder: boolean
+}
+
+export interface Listing {
+  /** The files that the patterns want. */
+  files: ListedFile[]
+  skipped: Skipped[]
+}
+
+/**
+ * @param entersLinks whether links to folders are followed. Never in circles.
+ * @throws Error if `root` cannot be read
+ */
+export function filesIn(root: string, filters: readonly Filter[], entersLinks: boolean): Listing {
+  const listing: Listing = { files: [], skipped: [] }
+  const skip = (path: string, name: string, why: string, isExcluded = !isWanted(filters, name)): void =>
+    void listing.skipped.push({ path, name, why, isExcluded, isFolder: false })
+
+  function addFolder(folder: string, prefix: string, above: readonly string[], isBehindLink: boolean): void {
+    let real: string
+    let entries: string[]
+    try {
+      real = realpathSync(folder)
+      entries = readdirSync(folder)
+    } catch (error) {
+      if (prefix === '') throw error
+      const [name, why] = [prefix.slice(0, -1), whyUnreadable(folder, error)]
+      return void listing.skipped.push({ path: folder, name, why, isExcluded: false, isFolder: true })
+    }
+    if (above.includes(real)) return skip(folder, prefix.slice(0, -1), 'is a link to a folder that it lies in')
+    for (const entry of entries.toSorted()) {
+      const [path, name] = [join(folder, entry), prefix + entry]
+      const found = look(path)
+      if (typeof found === 'string') {
+        skip(path, name, found, !isWanted(filters, name) || !mayHaveWanted(filters, `${name}/`))
+      } else if (found.stats.isDirectory()) {
+        const isEntered = (entersLinks || !found.isLink) && mayHaveWanted(filters, `${name}/`)
+        if (isEntered) addFolder(path, `${name}/`, [...above, real], isBehindLink || found.isLink)
+      } else if (!found.stats.isFile()) {
+        skip(path, name, 'is neither a file nor a folder')
+      } else if (isWanted(filters, name)) {
+        const link = isBehindLink ? 'above' : found.isLink ? 'itself' : null
+        listing.files.push({ path, name, size: found.stats.size, modified: found.stats.mtime, link })
+      }
+    }
+  }
+
+  addFolder(root, '', [], false)
+  return listing
+}
+
+/** What the path leads to, or why that cannot be seen. */
+function look(path: string): { stats: Stats; isLink: boolean } | string {
+  try {
+    const stats = lstatSync(path)
+    return stats.isSymbolicLink() ? { stats: statSync(path), isLink: true } : { stats, isLink: false }
+  } catch (error) {
+    return whyUnreadable(path, error)
+  }
+}
+
+function whyUnreadable(path: string, error: unknown): string {
+  const { code } = error as NodeJS.ErrnoException
+  if (code === undefined) throw error
+  if (code === 'ENOENT') return path.includes('\ufffd') ? 'has a name that is not UTF-8' : 'is a broken link, or gone'
+  return code === 'ELOOP' ? 'is a link that leads to itself' : `cannot be read (${code})`
+}

@@ -1,0 +1,84 @@
+/** Profiles in the files of the AWS tools. People and other programs edit these too, so every other line stays. */
+import { realpathSync, statSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import { readPrivateFile, writePrivateFile } from '../../secrets/private-file.ts'
+import { FileCommandError } from './outcome.ts'
+
+/** By their names in lower case. */
+export type Settings = Record<string, string | undefined>
+
+export const credentialsFile = (): string =>
+  process.env['AWS_SHARED_CREDENTIALS_FILE'] || join(homedir(), '.aws', 'credentials')
+const configFile = (): string => process.env['AWS_CONFIG_FILE'] || join(homedir(), '.aws', 'config')
+
+/** What the credentials file says about the profile. */
+export const savedSettings = (profile: string): Settings => settingsIn(credentialsFile(), profile)
+
+/** What the AWS tools find about the profile in their other file. */
+export const configuredSettings = (profile: string): Settings =>
+  settingsIn(configFile(), profile === 'default' ? profile : `profile ${profile}`)
+
+const settingsIn = (file: string, wanted: string): Settings => Object.fromEntries(linesOf(readPrivateFile(file) ?? '')
+  .flatMap(({ section, name, value }) => (section === wanted && name !== undefined ? [[name, value]] : [])))
+
+/** @throws FileCommandError if the credentials file would not survive a change */
+export function requireEditable(): void {
+  const file = credentialsFile()
+  if (statSync(file, { throwIfNoEntry: false })?.isFile() === false) {
+    throw new FileCommandError(`${file} is not a regular file: name another one in AWS_SHARED_CREDENTIALS_FILE`)
+  }
+  const text = readPrivateFile(file) ?? ''
+  if (text.includes('\0') || text.includes('\ufffd')) throw new FileCommandError(`save ${file} as UTF-8 first`)
+}
+
+/** Changes these settings in the credentials file. The value undefined removes one. */
+export function saveSettings(profile: string, settings: Settings): void {
+  const file = credentialsFile()
+  const text = readPrivateFile(file)
+  // A link to the file stays one.
+  writePrivateFile(text === null ? file : realpathSync(file), withSettings(text ?? '', profile, settings))
+}
+
+function withSettings(text: string, profile: string, settings: Settings): string {
+  const lineEnd = text.includes('\r\n') ? '\r\n' : '\n'
+  const lines = linesOf(text === '' || text.endsWith('\n') ? text : text + lineEnd)
+  const unwritten = new Map(Object.entries(settings).filter(([, value]) => value !== undefined))
+  const written = (name: string, indent: string): string =>
+    (unwritten.delete(name) ? `${indent}${name} = ${settings[name]}${lineEnd}` : '')
+  const texts = lines.map(({ text: line, section, name, indent }) =>
+    (section === profile && name !== undefined && Object.hasOwn(settings, name) ? written(name, indent) : line))
+  // Comments at the end of a section are about the next one.
+  const last = lines.findLastIndex(({ section, isComment }) => section === profile && !isComment)
+  const indent = lines.findLast(({ section, name }) => section === profile && name !== undefined)?.indent ?? ''
+  const added = [...unwritten.keys()].map((name) => written(name, indent))
+  if (last >= 0) return texts.toSpliced(last + 1, 0, ...added).join('')
+  return [...texts, texts.at(-1)?.trim() ? lineEnd : '', `[${profile}]${lineEnd}`, ...added].join('')
+}
+
+interface Line {
+  /** With its end. */
+  text: string
+  section: string
+  indent: string
+  /** Or empty. */
+  isComment: boolean
+  /** Of a setting. */
+  name?: string
+  value?: string
+}
+
+/** The format is that of Python's configparser. Lines that are indented below `s3 =` belong to that setting. */
+function linesOf(file: string): Line[] {
+  let section = ''
+  let groupIndent = Infinity
+  return (file.match(/[^\n]*\n|[^\n]+/g) ?? []).map((text) => {
+    const indent = /^[ \t]*/.exec(text)![0]
+    const isComment = /^\s*([#;]|$)/.test(text)
+    if (isComment || indent.length > groupIndent) return { text, section, indent, isComment }
+    section = /^\s*\[\s*([^\]]*?)\s*\]/.exec(text)?.[1] ?? section
+    const [, name, value = ''] = /^\s*(\w+)\s*[=:](.*)$/s.exec(text) ?? []
+    groupIndent = name !== undefined && value.trim() === '' ? indent.length : Infinity
+    return { text, section, indent, isComment, ...(name && { name: name.toLowerCase(), value: value.trim() }) }
+  })
+}

@@ -1,0 +1,80 @@
+/** What a download finds at its path keeps what it is: a link, a pipe, a device, or a file with its owner and mode. */
+import { constants, createWriteStream, fchmodSync, fchownSync, fstatSync, lstatSync, openSync } from 'node:fs'
+import { realpathSync, type Stats, statSync } from 'node:fs'
+import { Socket } from 'node:net'
+import type { Writable } from 'node:stream'
+import { finished } from 'node:stream/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { hasCode } from '../../secrets/private-file.ts'
+import { FileCommandError } from './outcome.ts'
+
+export interface Target {
+  /** Of a regular file: where its links lead. */
+  path: string
+  /** What is there now. null: nothing */
+  present: Stats | null
+}
+
+/** @throws FileCommandError for a folder or a broken link */
+export function targetAt(path: string): Target {
+  const own = lstatSync(path, { throwIfNoEntry: false })
+  if (own === undefined) return { path, present: null }
+  const present = own.isSymbolicLink() ? statSync(path, { throwIfNoEntry: false }) : own
+  if (present === undefined) throw new FileCommandError(`${path} is a broken link`)
+  if (present.isDirectory()) throw new FileCommandError(`${path} is a folder`)
+  return { path: own.isSymbolicLink() && present.isFile() ? realpathSync(path) : path, present }
+}
+
+/** Whether the path is another name for standard output, as /dev/stdout is. */
+export function isStandardOutput(path: string): boolean {
+  const [found, output] = [statSync(path, { throwIfNoEntry: false }), fstatSync(1)]
+  return found?.dev === output.dev && found.ino === output.ino
+}
+
+/** Gives the open file the owner of the file that it will replace, and this mode. */
+export function inherit(file: number, { uid, gid }: Stats, mode: number): void {
+  ifPossible(() => fchownSync(file, process.getuid!() === 0 ? uid : -1, gid))
+  ifPossible(() => fchmodSync(file, mode & 0o777))
+}
+
+function ifPossible(change: () => void): void {
+  try {
+    change()
+  } catch (error) {
+    // The user is not in that group, or the file system has no owners and modes.
+    if (!['EPERM', 'EINVAL', 'ENOTSUP'].some((code) => hasCode(error, code))) throw error
+  }
+}
+
+/** Lets `write` fill a pipe or a device. @throws FileCommandError if the target fails */
+export async function writeInto(
+  { path, present }: Target, signal: AbortSignal, write: (output: Writable) => Promise<void>,
+): Promise<void> {
+  const output: Writable = present!.isFIFO()
+    ? new Socket({ fd: await openPipe(path, signal), readable: false, signal })
+    : createWriteStream(path, { fd: openSync(path, constants.O_WRONLY), signal })
+  let failure: Error | null = null
+  output.on('error', (error) => void (failure = error))
+  try {
+    await write(output)
+    await finished(output.end(), { readable: false })
+  } catch (error) {
+    throw failure === null ? error : new FileCommandError(`cannot write to ${path}: ${(failure as Error).message}`)
+  } finally {
+    output.destroy()
+  }
+}
+
+const READER_POLL_MS = 50
+
+/** Waits for a reader. An `open` that blocks could not be stopped with Ctrl-C. */
+async function openPipe(path: string, signal: AbortSignal): Promise<number> {
+  for (;;) {
+    try {
+      return openSync(path, constants.O_WRONLY | constants.O_NONBLOCK)
+    } catch (error) {
+      if (!hasCode(error, 'ENXIO')) throw error
+    }
+    await sleep(READER_POLL_MS, undefined, { signal })
+  }
+}
