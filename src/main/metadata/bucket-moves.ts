@@ -31,6 +31,8 @@ const BLOBS = { blob_id: 'uuid' }
 const WHOLE_TABLES = ['events', 'lifecycle_passes', 'inventories', 'bucket_imports'] as const
 /** A bucket with more undelivered events than this does not move. */
 const MAX_EVENTS = 100_000
+/** Other buckets take ids while a move raises the sequence. With this gap, it is never set below one of theirs. */
+const EVENT_ID_GAP = 1_000_000
 /** Columns of `bucket_state` that move with the bucket. */
 const STATE = [
   'created_ms', 'versioning', 'object_lock', 'deleting', 'deleted', 'listeners', 'default_retention_mode', 'default_retention_days', 'default_retention_years',
@@ -279,7 +281,7 @@ export class BucketMoves implements BucketMoveTable {
     const [row] = await this.#pool.query<[string]>(
       `SELECT json_build_object(${[...WHOLE_TABLES, 'bucket_state'].map((table) => `'${table}', ${all(table)}`).join(', ')}, 'usage', (
          SELECT json_build_object('objects', coalesce(sum(objects), 0), 'bytes', coalesce(sum(bytes), 0)) FROM (TABLE bucket_usage UNION ALL TABLE usage_changes) AS u WHERE bucket_id = $1
-       ))::text`,
+       ), 'event_id', (SELECT last_value FROM event_id))::text`,
       [bucketId],
     )
     return row![0] as WholeRows
@@ -317,9 +319,14 @@ export class BucketMoves implements BucketMoveTable {
         await session.query(`DELETE FROM ${table} WHERE bucket_id = $1`, [bucketId])
         await session.query(`INSERT INTO ${table} SELECT * FROM json_populate_recordset(NULL::${table}, $1::json -> '${table}')`, [rows])
       }
-      // New events need higher ids than the copied ones (rule `events-in-order`). The lock lets only one move change the sequence at a time.
+      // New events need higher ids than all earlier ones, also those that are delivered (rule `events-in-order`).
+      // The lock lets only one move change the sequence at a time.
       await session.query('SELECT FROM regional_marker FOR UPDATE')
-      await session.query(`SELECT setval('event_id', e.last) FROM (SELECT max(event_id) AS last FROM events WHERE bucket_id = $1) AS e WHERE e.last > nextval('event_id')`, [bucketId])
+      await session.query(
+        `SELECT setval('event_id', e.last + ${EVENT_ID_GAP}) FROM (SELECT ($1::json ->> 'event_id')::int8 AS last) AS e
+         WHERE e.last > nextval('event_id')`,
+        [rows],
+      )
       await session.query('DELETE FROM bucket_usage WHERE bucket_id = $1', [bucketId])
       await session.query(`INSERT INTO bucket_usage SELECT $1::int8, (u ->> 'objects')::int8, (u ->> 'bytes')::int8 FROM (SELECT $2::json -> 'usage' AS u) AS usage`, [bucketId, rows])
       await session.query(

@@ -124,6 +124,23 @@ const rowsOf = async (config: pg.ClientConfig, bucketId: BucketId): Promise<numb
   }
 }
 
+test('the ids of events rise from move to move, also if no event waits', async () => {
+  const bucket = await newBucket()
+  const { first: store, close } = await thread()
+  await rig.metadata.events.listen(bucket.id, 'counter')
+  const ids: number[] = []
+  for (const to of [1, 0, 1, 0]) {
+    await move(bucket, to)
+    await put(store, bucket, 'key', bytes(10, to))
+    const { events } = places.get(to)!.metadata
+    const batch = (await events.takeFrom(bucket.id, 'counter', 'holder', 10, 1000))!
+    ids.push(...batch.events.map(({ eventId }) => eventId))
+    await events.done(batch)
+  }
+  await close()
+  assert.deepEqual(ids.map((id, at) => id > (ids[at - 1] ?? 0)), [true, true, true, true], ids.join())
+})
+
 test('everything in a bucket moves, there and back, and nothing stays', async () => {
   const bucket = await newBucket()
   const { first: store, close } = await thread()
