@@ -41,12 +41,16 @@ export function matchesFilter({ prefix = '', tags = {}, sizeAbove = -1, sizeBelo
 /** What is this old, or older, has been there for so many days. */
 export const daysAgoMs = (days: number, nowMs: number, dayMs: number): number => (Math.floor(nowMs / dayMs) - days) * dayMs
 
+/** A rule may have any number of days, but headers and inventories cannot write a later date. */
+const NEVER_MS = Date.UTC(10_000, 0)
+
 /** When a current version expires, and by which rule. null: never */
 export function expirationOf(rules: readonly LifecycleRule[], object: FilteredObject & { modifiedMs: number }, dayMs: number): { atMs: number; ruleId: string } | null {
   let first: { atMs: number; ruleId: string } | null = null
   for (const { id, enabled, filter, expiration: { days, dateMs } = {} } of rules) {
     const atMs = days === undefined ? dateMs : (Math.ceil(object.modifiedMs / dayMs) + days) * dayMs
-    if (enabled && atMs !== undefined && (first === null || atMs < first.atMs) && matchesFilter(filter, object)) first = { atMs, ruleId: id }
+    if (!enabled || atMs === undefined || atMs >= (first?.atMs ?? NEVER_MS)) continue
+    if (matchesFilter(filter, object)) first = { atMs, ruleId: id }
   }
   return first
 }

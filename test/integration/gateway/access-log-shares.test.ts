@@ -61,6 +61,39 @@ test('a log that cannot be written costs another tenant no line, and is told onc
   assert.equal(written.filter((line) => line.includes('"GET /two/key')).length, 30)
 })
 
+test('a target that fails slowly holds up no other log of its tenant', async (t) => {
+  const { harness, clientOf, written, visit } = await twoTenants(t, 20)
+  await clientOf('one').send(new CreateBucketCommand({ Bucket: 'third' }))
+  await logInto(clientOf('one'), 'third', 'third')
+  const away = Promise.withResolvers<void>()
+  const write = harness.store.writeObject.bind(harness.store)
+  const failed = new Set<string>()
+  let hangs = false
+  let hanging = 0
+  harness.store.writeObject = async (object, chunks) => {
+    if (object.bucket.name !== 'one-logs') return write(object, chunks)
+    failed.add(object.key.slice(-16))
+    if (hangs) {
+      hanging++
+      await away.promise
+    }
+    throw new AnvilError('MetadataUnavailable', 'its database is away')
+  }
+  try {
+    // More objects wait for another attempt than are written at once.
+    for (let count = 1; count <= 6; count++) {
+      await visit('/one/key')
+      await until('the log has failed', () => failed.size >= count)
+    }
+    hangs = true
+    await until('it is tried again', () => hanging > 0)
+    await visit('/third/key')
+    await until('the other log is written', () => written.some((line) => line.includes('"GET /third/key')))
+  } finally {
+    away.resolve()
+  }
+})
+
 test('nothing goes to a tenant that has taken the name of the target', async (t) => {
   const { harness, clientOf, written, lines, visit } = await twoTenants(t, NEVER_MS)
   await visit('/one/key')

@@ -108,3 +108,14 @@ test('leaves nothing of an inventory that is cut off, and begins again', async (
   await round(taskFor(source, written))
   assert.equal(written.files().length > 3, true)
 })
+
+test('an object that expires beyond the calendar does not stop the inventory', async () => {
+  const keys = await versions(509 as BucketId)
+  const lifecycle = [{ id: 'never', enabled: true, filter: { prefix: 'a/02' }, expiration: { days: 999_999_999 } }]
+  const source = bucketOf(509 as BucketId, 'source', [{ ...CSV, fields: ['LifecycleExpirationDate'] }])
+  const written = new Written()
+  await round(taskFor({ ...source, configuration: { ...source.configuration, lifecycle } }, written))
+  assert.deepEqual(written.warnings, [])
+  const text = written.files().map((file) => gunzipSync(file).toString()).join('')
+  assert.deepEqual(keys.filter((key) => !text.includes(key)), [])
+})

@@ -29,7 +29,9 @@ interface TenantLines {
   due: Batch[]
   /** These could not be written, and wait for the next interval. The oldest first. */
   failed: Batch[]
-  /** Of all three. */
+  /** To be written again, one at a time. So a target that fails slowly cannot take all lanes. */
+  retries: Batch[]
+  /** Of all four. */
   bytes: number
 }
 
@@ -47,6 +49,8 @@ export class WaitingLines {
   readonly #tenants = new Map<TenantId, TenantLines>()
   /** Also of the batches that are being written. */
   #bytes = 0
+  /** The retry that is being written. */
+  #retry: Batch | undefined
   /** What was added since the last `close`. */
   addedBytes = 0
 
@@ -76,15 +80,20 @@ export class WaitingLines {
   close(retry: boolean): void {
     this.addedBytes = 0
     for (const tenant of this.#tenants.values()) {
-      tenant.due = [...tenant.due, ...tenant.open.values(), ...(retry ? tenant.failed.splice(0) : [])]
+      tenant.due = [...tenant.due, ...tenant.open.values()]
+      if (retry) tenant.retries = [...tenant.retries, ...tenant.failed.splice(0)]
       tenant.open.clear()
     }
   }
 
   /** The next batch that is due. Tenants take turns. Pass it to `done` or to `failed`. */
   take(): Batch | undefined {
+    return this.#takeFrom('due') ?? (this.#retry === undefined ? (this.#retry = this.#takeFrom('retries')) : undefined)
+  }
+
+  #takeFrom(list: 'due' | 'retries'): Batch | undefined {
     for (const [tenantId, tenant] of this.#tenants) {
-      const batch = tenant.due.shift()
+      const batch = tenant[list].shift()
       if (batch === undefined) continue
       tenant.bytes -= batch.bytes
       this.#tenants.delete(tenantId)
@@ -95,6 +104,7 @@ export class WaitingLines {
   }
 
   done(batch: Batch): void {
+    if (batch === this.#retry) this.#retry = undefined
     this.#bytes -= batch.bytes
   }
 
@@ -102,6 +112,12 @@ export class WaitingLines {
     const tenant = this.#of(batch.source.tenantId)
     tenant.failed.push(batch)
     tenant.bytes += batch.bytes
+    if (batch === this.#retry) return void (this.#retry = undefined)
+    // Other buckets may log into the same target.
+    const { same = [], others = [] } =
+      Object.groupBy(tenant.due, ({ logging }) => (logging.target === batch.logging.target ? 'same' : 'others'))
+    tenant.due = others
+    tenant.retries = [...tenant.retries, ...same]
   }
 
   get lines(): number {
@@ -110,7 +126,10 @@ export class WaitingLines {
 
   #of(tenantId: TenantId): TenantLines {
     let tenant = this.#tenants.get(tenantId)
-    if (tenant === undefined) this.#tenants.set(tenantId, (tenant = { open: new Map(), due: [], failed: [], bytes: 0 }))
+    if (tenant === undefined) {
+      tenant = { open: new Map(), due: [], failed: [], retries: [], bytes: 0 }
+      this.#tenants.set(tenantId, tenant)
+    }
     return tenant
   }
 
@@ -124,9 +143,9 @@ export class WaitingLines {
   #makeRoom(tenantId: TenantId, bytes: number): boolean {
     while (this.#bytes + bytes > this.#maxBytes) {
       const tenants = [...this.#tenants.values()]
-      const failing = largestOf(tenants.filter(({ failed }) => failed.length > 0))
+      const failing = largestOf(tenants.filter(({ failed, retries }) => failed.length + retries.length > 0))
       const largest = largestOf(tenants)
-      if (failing !== undefined) this.#drop(failing, failing.failed)
+      if (failing !== undefined) this.#drop(failing, [...failing.failed, ...failing.retries])
       else if (largest === undefined || largest === this.#tenants.get(tenantId)) return false
       else this.#drop(largest, batchesOf(largest))
     }
@@ -143,14 +162,16 @@ export class WaitingLines {
       if (batch.lines.length > 0) break
       this.#count(tenant, batch, -BATCH_BYTES)
     }
-    tenant.failed = tenant.failed.filter(({ bytes }) => bytes > 0)
-    tenant.due = tenant.due.filter(({ bytes }) => bytes > 0)
+    for (const list of ['due', 'failed', 'retries'] as const) {
+      tenant[list] = tenant[list].filter(({ bytes }) => bytes > 0)
+    }
     for (const [key, { bytes }] of tenant.open) if (bytes === 0) tenant.open.delete(key)
     this.#dropped(dropped)
   }
 }
 
-const batchesOf = ({ failed, due, open }: TenantLines): Batch[] => [...failed, ...due, ...open.values()]
+const batchesOf = ({ failed, retries, due, open }: TenantLines): Batch[] =>
+  [...failed, ...retries, ...due, ...open.values()]
 
 function largestOf(tenants: readonly TenantLines[]): TenantLines | undefined {
   let largest: TenantLines | undefined
