@@ -215,6 +215,34 @@ test('each setting of a bucket is changed, and the bucket is deleted', options, 
   assert.match(await read('/box'), /NoSuchBucket/)
 })
 
+test('the console asks before a lifecycle rule deletes what is there, and says how much', options, async () => {
+  const Bucket = 'aging'
+  await node.s3().send(new CreateBucketCommand({ Bucket }))
+  await node.s3().send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration: { Status: 'Enabled' } }))
+  for (const Key of ['logs/old', 'logs/a', 'logs/a', 'logs/b', 'other']) {
+    await node.s3().send(new PutObjectCommand({ Bucket, Key, Body: 'x' }))
+  }
+  await node.sql(`UPDATE objects SET modified_ms = modified_ms - 40 * 86400000::int8 WHERE key = 'logs/old'`)
+  await page.goto('/buckets/aging/settings')
+  await click('Add a rule')
+  const form = page.getByRole('dialog', { name: 'New lifecycle rule' })
+  await form.getByLabel('Objects', { exact: true }).fill('30')
+  await click('Add', form)
+  const question = await look('Delete what is in the bucket?')
+  assert.match(await question.innerText(), /deletes 4 objects: 1 at once, and 3 when/)
+  await click('Cancel', question)
+  assert.match(await read('/aging', 'lifecycle'), /NoSuchLifecycleConfiguration/)
+
+  // The form still has what was typed.
+  await form.getByLabel('Names that begin with').fill('logs/')
+  await form.getByLabel('Old versions').fill('7')
+  await click('Add', form)
+  await question.getByText('deletes 3 objects and 1 old version: 1 at once, and 3 when').waitFor()
+  await click('Add the rule', question)
+  await form.waitFor({ state: 'detached' })
+  assert.match(await read('/aging', 'lifecycle'), /<Prefix>logs\/<.*<Expiration><Days>30</)
+})
+
 test('groups, policies, roles and keys are made, changed and deleted', options, async () => {
   const policy = (Action: string, more: object = {}): string => JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action, ...more }] })
   const missing = (action: string, parameters: Record<string, string>): Promise<void> => assert.rejects(iam(action, parameters), { name: 'NoSuchEntity' })

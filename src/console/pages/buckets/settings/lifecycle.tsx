@@ -1,14 +1,15 @@
 /** Lifecycle rules: what Anvil deletes automatically, and when. */
 import type { VNode } from 'preact'
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import { configuration, deleteConfiguration, putConfiguration } from '../../../api/buckets.ts'
 import { all, unchanged, child, s3Document, text, xml } from '../../../api/xml.ts'
 import { Button, TextField } from '../../../ui/controls.tsx'
-import { Dialog } from '../../../ui/dialog.tsx'
+import { confirm, Dialog } from '../../../ui/dialog.tsx'
 import { count } from '../../../ui/format.ts'
 import { useLoad } from '../../../ui/load.ts'
 import { Menu } from '../../../ui/menu.tsx'
 import { Card } from './card.tsx'
+import { reachOf } from './lifecycle-reach.ts'
 
 export function LifecycleCard({ bucket }: { bucket: string }): VNode {
   const rules = useLoad(`lifecycle ${bucket}`, async (signal) => {
@@ -33,7 +34,7 @@ export function LifecycleCard({ bucket }: { bucket: string }): VNode {
               <Menu label={`Actions for the rule ${text(rule, 'ID')}`} items={[{ text: 'Remove', icon: 'trash', danger: true, run: () => save(found.filter((one) => one !== rule).map(unchanged)) }]} />
             </div>
           ))}
-          {adding && <RuleDialog onClose={() => setAdding(false)} onSave={async (rule) => {
+          {adding && <RuleDialog bucket={bucket} onClose={() => setAdding(false)} onSave={async (rule) => {
             await save([...found.map(unchanged), rule])
             setAdding(false)
           }} />}
@@ -67,17 +68,33 @@ function scope(rule: Element): string {
   return `${prefix === '' ? 'All objects' : `Names that begin with ${prefix}`}${more ? ', with more conditions' : ''}`
 }
 
-function RuleDialog({ onClose, onSave }: { onClose: () => void; onSave: (rule: { markup: string }) => Promise<void> }): VNode {
+interface RuleDialogProps {
+  bucket: string
+  onClose: () => void
+  onSave: (rule: { markup: string }) => Promise<void>
+}
+
+function RuleDialog({ bucket, onClose, onSave }: RuleDialogProps): VNode {
   const [fields, setFields] = useState({ prefix: '', expire: '', old: '', uploads: '7' })
   const field = (name: keyof typeof fields) => ({ value: fields[name], onInput: (value: string) => setFields({ ...fields, [name]: value }) })
   const { prefix, expire, old, uploads } = fields
+  // Closing the form ends the count, so that no rule is saved afterwards.
+  const [closed] = useState(() => new AbortController())
+  useEffect(() => () => closed.abort(), [closed])
+  const save = (): Promise<void> => onSave(xml('Rule',
+    xml('ID', `rule-${Date.now().toString(36)}`), xml('Filter', xml('Prefix', prefix)), xml('Status', 'Enabled'),
+    expire === '' ? null : xml('Expiration', xml('Days', expire)),
+    old === '' ? null : xml('NoncurrentVersionExpiration', xml('NoncurrentDays', old)),
+    uploads === '' ? null : xml('AbortIncompleteMultipartUpload', xml('DaysAfterInitiation', uploads))))
+  const add = async (): Promise<void> => {
+    const days = (typed: string): number | null => (typed === '' ? null : Number(typed))
+    const reach = await reachOf(bucket, { prefix, objectDays: days(expire), versionDays: days(old) }, closed.signal)
+    if (reach === null) await save()
+    else confirm({ title: 'Delete what is in the bucket?', text: reach, action: 'Add the rule', run: save })
+  }
   return (
     <Dialog title="New lifecycle rule" onClose={onClose} submit={{
-      text: 'Add', disabled: expire === '' && old === '' && uploads === '', run: () => onSave(xml('Rule',
-        xml('ID', `rule-${Date.now().toString(36)}`), xml('Filter', xml('Prefix', prefix)), xml('Status', 'Enabled'),
-        expire === '' ? null : xml('Expiration', xml('Days', expire)),
-        old === '' ? null : xml('NoncurrentVersionExpiration', xml('NoncurrentDays', old)),
-        uploads === '' ? null : xml('AbortIncompleteMultipartUpload', xml('DaysAfterInitiation', uploads)))),
+      text: 'Add', disabled: expire === '' && old === '' && uploads === '', run: add,
     }}>
       <TextField label="Names that begin with" placeholder="all objects" {...field('prefix')} />
       <div class="inputs">
