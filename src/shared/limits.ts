@@ -56,6 +56,8 @@ export const REPLICA_CHUNK_BYTES = 256 * KIB
 export const MAX_KEPT_VERSIONS = 100
 /** Events whose listener is away for too long are deleted this many at a time. */
 export const GIVEN_UP_AT_ONCE = 100_000
+/** Keys of a bucket whose notifications can wait while those of its other keys go on. */
+export const MAX_FAILED_KEYS = 10_000
 /** S3: notification configurations of a bucket. */
 export const MAX_NOTIFICATION_RULES = 100
 /** S3: the name that a client gives to a rule. */

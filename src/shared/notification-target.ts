@@ -23,3 +23,10 @@ export function mayNotify(
 
 /** Whose events they are in the regional database. */
 export const listenerOf = (target: string): string => `notify/${target}`
+
+/** How to log in to Kafka. MinIO calls them `plain`, `sha256` and `sha512`. null: the URL names another mechanism */
+export function kafkaMechanism({ searchParams }: URL): 'PLAIN' | 'SCRAM-SHA-256' | 'SCRAM-SHA-512' | null {
+  const name = (searchParams.get('mechanism') || 'sha512').toLowerCase().replace(/^scram|[-_]/g, '')
+  if (name === 'plain') return 'PLAIN'
+  return name === 'sha256' ? 'SCRAM-SHA-256' : name === 'sha512' ? 'SCRAM-SHA-512' : null
+}

@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { CreateBucketCommand, PutBucketNotificationConfigurationCommand, PutObjectCommand } from '@aws-sdk/client-s3'
 import { connect } from '@nats-io/transport-node'
 import { Admin, Consumer, stringDeserializers } from '@platformatic/kafka'
-import { Broker, LOGIN, withoutKafka, withoutNats } from '../support/message-brokers.ts'
+import { Broker, LOGIN, LOGIN_256, withoutKafka, withoutNats } from '../support/message-brokers.ts'
 import { NodeProcess } from '../support/node-process.ts'
 import { freePort } from '../support/ports.ts'
 import { until } from '../support/until.ts'
@@ -18,8 +18,8 @@ const Bucket = 'notified'
 const KEYS = ['a', 'b', 'c']
 const USER_INFO = Object.values(LOGIN).map(encodeURIComponent).join(':')
 
-/** Writes before, while and after the broker is away, and compares what arrived. @param received the bodies, in their order */
-async function everythingArrives(t: TestContext, broker: Broker, url: string, received: () => Promise<string[]>): Promise<void> {
+/** A node whose bucket tells the broker of each new object. */
+async function notifying(t: TestContext, url: string): Promise<NodeProcess> {
   const node = await NodeProcess.started({ env: { ANVIL_NOTIFY_TARGETS: `broker=${url}` } })
   t.after(() => node.dispose())
   const s3 = node.s3()
@@ -27,6 +27,21 @@ async function everythingArrives(t: TestContext, broker: Broker, url: string, re
   await s3.send(new PutBucketNotificationConfigurationCommand({
     Bucket, SkipDestinationValidation: true, NotificationConfiguration: { QueueConfigurations: [{ QueueArn: 'arn:aws:sqs:us-east-1::broker', Events: ['s3:ObjectCreated:*'] }] },
   }))
+  return node
+}
+
+const waitingKeys = async (node: NodeProcess): Promise<string[]> =>
+  (await node.sql<{ key: string }>('SELECT key FROM events ORDER BY key')).map(({ key }) => key)
+
+/**
+ * Writes before, while and after the broker is away, and compares what arrived.
+ * @param received the bodies, in their order
+ */
+async function everythingArrives(
+  t: TestContext, broker: Broker, url: string, received: () => Promise<string[]>,
+): Promise<void> {
+  const node = await notifying(t, url)
+  const s3 = node.s3()
   let size = 0
   const write = async (): Promise<void> => {
     for (let i = 0; i < 5; i++) for (const Key of KEYS) await s3.send(new PutObjectCommand({ Bucket, Key, Body: 'x'.repeat(++size) }))
@@ -64,6 +79,16 @@ it('NATS stores every event in a stream, those of a key in their order', { skip:
       await client.close()
     }
   }
+  await t.test('a full stream has not stored an event', async (t) => {
+    const stream = { name: 'FULL', subjects: ['full'], storage: 'file', discard: 'new' }
+    await ask('CREATE.FULL', { ...stream, max_msgs: 2 })
+    const node = await notifying(t, `nats://${USER_INFO}@127.0.0.1:${broker.port}/full`)
+    for (let i = 0; i < 11; i++) await node.s3().send(new PutObjectCommand({ Bucket, Key: `key${i}`, Body: 'x' }))
+    await until('the node says why', async () => /maximum messages exceeded/.test(await node.admin('background')))
+    await ask('UPDATE.FULL', { ...stream, max_msgs: -1 })
+    await until('none waits', async () => (await waitingKeys(node)).length === 0, { timeoutMs: 90_000 })
+    assert.equal((await ask<{ state: { messages: number } }>('INFO.FULL', {})).state.messages, 11)
+  })
   await ask('CREATE.S', { name: 'S', subjects: ['s3.>'], storage: 'file' })
   await everythingArrives(t, broker, `nats://${USER_INFO}@127.0.0.1:${broker.port}/s3.events`, async () => {
     const { state: { messages } } = await ask<{ state: { messages: number } }>('INFO.S', {})
@@ -84,7 +109,19 @@ it('Kafka stores every event, those of a key in their order', { skip: withoutKaf
   const access = { clientId: 'test', bootstrapBrokers: [`127.0.0.1:${broker.port}`], sasl: { mechanism: 'SCRAM-SHA-512' as const, ...LOGIN } }
   const admin = new Admin(access)
   await until('the topic is made', () => admin.createTopics({ topics: ['events'], partitions: 3, replicas: 1 }))
+  const configs = [{ name: 'max.message.bytes', value: '1500' }]
+  await admin.createTopics({ topics: ['small'], partitions: 1, replicas: 1, configs })
   await admin.close()
+  await t.test('with SCRAM-SHA-256, a message that is too large waits alone', async (t) => {
+    const { username, password } = LOGIN_256
+    const url = `kafka://${username}:${password}@127.0.0.1:${broker.port}/small?mechanism=SCRAM-SHA-256`
+    const node = await notifying(t, url)
+    const large = 'k'.repeat(1000)
+    for (const Key of [large, 'small']) await node.s3().send(new PutObjectCommand({ Bucket, Key, Body: 'x' }))
+    await until('the small one is stored', async () => !(await waitingKeys(node)).includes('small'))
+    await until('the node says why', async () => /larger than the max/.test(await node.admin('background')))
+    assert.deepEqual(await waitingKeys(node), [large])
+  })
   await everythingArrives(t, broker, `kafka://${USER_INFO}@127.0.0.1:${broker.port}/events`, async () => {
     const consumer = new Consumer({ ...access, groupId: randomUUID(), deserializers: stringDeserializers })
     const bodies: string[] = []

@@ -26,8 +26,8 @@ class Receiver {
   readonly tests: object[] = []
   readonly requests: { headers: IncomingMessage['headers']; body: string }[] = []
   mode: 'accept' | 'refuse' | 'hang' = 'accept'
-  /** This key is always refused. */
-  refusedKey = ''
+  /** Keys that begin with this are always refused. */
+  refusedPrefix = ''
   #server: Server | null = null
 
   constructor(port: number) {
@@ -61,7 +61,8 @@ class Receiver {
       return void response.end('ok')
     }
     const { Records: [record] } = message
-    if (this.mode === 'refuse' || record.s3.object.key === this.refusedKey) return void response.writeHead(500).end('no')
+    const isRefused = this.refusedPrefix !== '' && record.s3.object.key.startsWith(this.refusedPrefix)
+    if (this.mode === 'refuse' || isRefused) return void response.writeHead(500).end('no')
     this.accepted.push(record)
     response.end('ok')
   }
@@ -79,7 +80,11 @@ before(async () => {
   dead = new Receiver(await freePort())
   await orders.start()
   node = await NodeProcess.started({
-    env: { ANVIL_NOTIFY_TARGETS: `orders=http://${encodeURIComponent(SECRET)}@127.0.0.1:${orders.port}/in?a=b,dead=http://127.0.0.1:${dead.port}` },
+    env: { ANVIL_NOTIFY_TARGETS: [
+      `orders=http://${encodeURIComponent(SECRET)}@127.0.0.1:${orders.port}/in?a=b`,
+      `dead=http://127.0.0.1:${dead.port}`,
+      `guarded=http://ann:p%40ss%C3%B6@127.0.0.1:${orders.port}`,
+    ].join() },
   })
   s3 = node.s3()
   await s3.send(new CreateBucketCommand({ Bucket }))
@@ -160,16 +165,57 @@ it('loses nothing and keeps the order of each key while the target refuses, hang
   await put('d/1', 1)
   orders.mode = 'accept'
   await orders.start()
-  orders.refusedKey = 'o/refused'
+  orders.refusedPrefix = 'o/refused'
   await put('o/refused', 1)
   await write()
   await until('all events arrived', () => KEYS.every((key) => orders.historyOf(key).length >= expected.get(key)!.length), { timeoutMs: 90_000, detail: () => node.logTail() })
   for (const key of KEYS) assert.deepEqual(orders.historyOf(key), expected.get(key), key)
 
-  orders.refusedKey = ''
+  orders.refusedPrefix = ''
   await dead.start()
   await until('those of the dead target, and the refused one', () => dead.historyOf('d/1').length === 1 && orders.historyOf('o/refused').length === 1, { timeoutMs: 90_000 })
   await until('none waits', async () => (await node.sql('SELECT 1 FROM events')).length === 0)
+})
+
+const arrival = (key: string): Promise<Record> =>
+  until(`the event of ${key}`, () => orders.accepted.find(({ s3: { object } }) => object.key === key))
+
+it('takes filters that are URL-encoded, as on AWS, and filters that are not', async () => {
+  const prefixes = ['year%3D2026/', 'my+files/', 'c++/', '100%/', 'a=b/', 'x+y/', 'x y/']
+  await notify(...prefixes.map((prefix) => queue('orders', prefix, prefix)))
+  const wanted = [
+    ['year=2026/', 'year%3D2026/'], ['my files/', 'my+files/'], ['c++/', 'c++/'], ['100%/', '100%/'], ['a=b/', 'a=b/'],
+    ['x y/', 'x y/'], ['x+y/', 'x+y/'],
+  ] as const
+  for (const [key, rule] of wanted) {
+    await put(key, 1)
+    const told = new URLSearchParams({ key }).toString().slice('key='.length).replace('%2F', '/')
+    assert.equal((await arrival(told)).s3.configurationId, rule)
+  }
+})
+
+it('logs in to a webhook whose URL has a password', async () => {
+  await notify(queue('guarded', 'guarded', 'g/'))
+  await put('g/1', 1)
+  await arrival('g/1')
+  const { headers } = orders.requests.find(({ body }) => body.includes('"g/1"'))!
+  assert.equal(headers.authorization, `Basic ${Buffer.from('ann:p@ssö').toString('base64')}`)
+  assert.doesNotMatch(node.log(), /p%40ss|p@ss/)
+})
+
+it('events that the target refuses hold up no other key, and arrive in their order when it takes them', async () => {
+  await notify(queue('orders', 'for orders', 'o/'))
+  orders.refusedPrefix = 'o/poison'
+  // More keys than are sent at once, and more events of one key than are read at once.
+  await Promise.all(Array.from({ length: 40 }, (_, i) => put(`o/poison${i}`, 1)))
+  for (let size = 1; size <= 210; size++) await put('o/poison', size)
+  await put('o/healthy', 1)
+  await arrival('o/healthy')
+  await until('the node says why they wait', async () => /answered 500/.test(await node.admin('background')))
+  orders.refusedPrefix = ''
+  await until('none waits', async () => (await node.sql('SELECT 1 FROM events')).length === 0, { timeoutMs: 90_000 })
+  assert.deepEqual(orders.historyOf('o/poison'), Array.from({ length: 210 }, (_, i) => `ObjectCreated:Put ${i + 1}`))
+  assert.equal(orders.historyOf('o/poison39').length, 1)
 })
 
 it('sends nothing any more when the configuration is gone', async () => {

@@ -17,6 +17,8 @@ export const withoutKafka = existsSync(KAFKA) ? false : `there is no ${KAFKA} (d
 
 /** Both brokers ask for it. */
 export const LOGIN = { username: 'anvil', password: 'p@ss/word' }
+/** Kafka knows this user only with SCRAM-SHA-256. */
+export const LOGIN_256 = { username: 'other', password: 'word' }
 
 export class Broker {
   readonly port: number
@@ -40,12 +42,16 @@ export class Broker {
       'process.roles': 'broker,controller', 'node.id': 1, 'controller.quorum.voters': `1@127.0.0.1:${controllerPort}`, 'controller.listener.names': 'CONTROLLER',
       listeners: `SASL_PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`, 'log.dirs': join(folder, 'data'), 'offsets.topic.replication.factor': 1,
       'offsets.topic.num.partitions': 1, 'group.initial.rebalance.delay.ms': 0, 'listener.security.protocol.map': 'CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT',
-      'security.inter.broker.protocol': 'SASL_PLAINTEXT', 'sasl.enabled.mechanisms': 'SCRAM-SHA-512', 'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-512',
+      'security.inter.broker.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-512',
+      'sasl.enabled.mechanisms': 'SCRAM-SHA-512,SCRAM-SHA-256',
+      'listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config': login,
       'listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config': login,
     }).map((pair) => pair.join('=')).join('\n'))
     const java = ['-Xmx256m', '-cp', join(KAFKA, '*')]
     const account = `SCRAM-SHA-512=[name=${LOGIN.username},password=${LOGIN.password}]`
-    execFileSync('java', [...java, 'kafka.tools.StorageTool', 'format', '-t', 'MkU3OEVBNTcwNTJENDM2Qg', '-c', settings, '--add-scram', account], { stdio: 'ignore' })
+    const other = `SCRAM-SHA-256=[name=${LOGIN_256.username},password=${LOGIN_256.password}]`
+    const format = ['format', '-t', 'MkU3OEVBNTcwNTJENDM2Qg', '-c', settings, '-S', account, '-S', other]
+    execFileSync('java', [...java, 'kafka.tools.StorageTool', ...format], { stdio: 'ignore' })
     return new Broker(port, ['java', ...java, 'kafka.Kafka', settings])
   }
 

@@ -4,15 +4,20 @@
  */
 import type { NatsConnection } from '@nats-io/transport-node'
 import { parseBrokerUrl } from './broker-url.ts'
+import { Refusal } from './refusal.ts'
 import type { Sender } from './sender.ts'
 
 const PORT = 4222
 const TIMEOUT_MS = 5000
+/** The code of errors that concern the whole stream. */
+const UNAVAILABLE = 503
 
 /** https://docs.nats.io/reference/reference-protocols/nats_api_reference#publishing-to-a-stream */
 interface Acknowledgement {
   stream?: string
-  error?: { description: string }
+  /** The place of the message in the stream, from 1. */
+  seq?: number
+  error?: { code: number; description: string }
 }
 
 export function nats(url: URL): Sender {
@@ -35,10 +40,13 @@ export function nats(url: URL): Sender {
           throw error
         })
         const answer = await (await connection).request(destination, body, { timeout: TIMEOUT_MS })
-        const { stream, error } = answer.json<Acknowledgement>()
-        if (stream === undefined) throw new Error(error?.description ?? 'the answer is not that of a stream')
+        const { stream, seq, error } = answer.json<Acknowledgement>()
+        // The answer of a stream that is full has its name, too.
+        if (error !== undefined) throw new (error.code === UNAVAILABLE ? Error : Refusal)(error.description)
+        if (stream === undefined || !seq) throw new Error('the answer is not that of a stream')
       } catch (error) {
-        throw new Error(`NATS at ${url.host} did not store it: ${(error as Error).message}`, { cause: error })
+        const Failure = error instanceof Refusal ? Refusal : Error
+        throw new Failure(`NATS at ${url.host} did not store it: ${(error as Error).message}`, { cause: error })
       }
     },
   }

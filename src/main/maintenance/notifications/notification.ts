@@ -1,6 +1,7 @@
 /**
  * What is sent for an event: https://docs.aws.amazon.com/AmazonS3/latest/userguide/notification-content-structure.html
  */
+import { unescape } from 'node:querystring'
 import { regionForClients } from '../../../shared/region.ts'
 import { canonicalIdOf } from '../../access/index.ts'
 import type { Bucket } from '../../directory/contract.ts'
@@ -28,9 +29,8 @@ export function notificationOf(event: ObjectEvent, bucket: Bucket, target: strin
   }
   if (kind === 'tags') return null
   const eventName = NAMES[kind]
-  const rule = bucket.configuration.notification?.find(({ target: name, events, prefix = '', suffix = '' }) =>
-    name === target && key.startsWith(prefix) && key.endsWith(suffix) && events.some((one) => fits(one, `s3:${eventName}`)))
-  if (rule === undefined) return null
+  const rule = ruleFor(bucket, key, `s3:${eventName}`)
+  if (rule?.target !== target) return null
   const record = {
     eventVersion: '2.2',
     eventSource: 'aws:s3',
@@ -54,6 +54,21 @@ export function notificationOf(event: ObjectEvent, bucket: Bucket, target: strin
   }
   return { bucket: bucket.name, key, body: JSON.stringify({ Records: [record] }) }
 }
+
+type Rule = NonNullable<Bucket['configuration']['notification']>[number]
+
+/**
+ * AWS wants filters URL-encoded, with `+` for a space. MinIO takes them as they are. Anvil tries both, and a rule that
+ * fits as it is written comes first. So an event has one rule at most.
+ */
+function ruleFor({ configuration: { notification = [] } }: Bucket, key: string, eventName: string): Rule | undefined {
+  const rules = notification.filter(({ events }) => events.some((one) => fits(one, eventName)))
+  return rules.find(({ prefix = '', suffix = '' }) => key.startsWith(prefix) && key.endsWith(suffix)) ??
+    rules.find(({ prefix = '', suffix = '' }) =>
+      readingsOf(prefix).some((one) => key.startsWith(one)) && readingsOf(suffix).some((one) => key.endsWith(one)))
+}
+
+const readingsOf = (filter: string): string[] => [filter, unescape(filter.replaceAll('+', ' '))]
 
 /** AWS's name for itself, in events of lifecycle rules. */
 const S3 = 's3.amazonaws.com'

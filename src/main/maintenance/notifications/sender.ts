@@ -8,7 +8,7 @@ export interface Sender {
   /**
    * Resolves when the target has accepted the notification.
    * @param signal ends the wait. Clients that know no signals have time limits of their own.
-   * @throws Error whose message is for operators and has no secret
+   * @throws Refusal, or another Error if the target is away. The message is for operators and has no secret
    */
   send(notification: Notification, signal: AbortSignal): Promise<void>
 }

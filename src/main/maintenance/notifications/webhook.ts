@@ -1,13 +1,20 @@
-/** Webhooks: a POST for each notification. The user name of the URL is a secret that signs the bodies. It is never sent. */
+/**
+ * Webhooks: a POST for each notification. The user name of the URL signs the bodies. Alone, it is a secret that is
+ * never sent. With a password, both are sent as a login (RFC 7617).
+ */
 import { createHmac } from 'node:crypto'
+import { Refusal } from './refusal.ts'
 import type { Sender } from './sender.ts'
 
 /** HMAC-SHA256 of the body in hex, with `sha256=` before it. */
 const SIGNATURE = 'x-anvil-signature-256'
+/** Answers that say nothing about the notification itself. */
+const AWAY = [401, 429, 502, 503, 504]
 
 export function webhook(url: URL): Sender {
   const address = new URL(url)
   const secret = decodeURIComponent(address.username)
+  const login = Buffer.from(`${secret}:${decodeURIComponent(address.password)}`).toString('base64')
   address.username = ''
   address.password = ''
   return {
@@ -15,10 +22,12 @@ export function webhook(url: URL): Sender {
       const headers = {
         'content-type': 'application/json',
         'user-agent': 'anvil',
+        ...(url.password === '' ? {} : { authorization: `Basic ${login}` }),
         ...(secret === '' ? {} : { [SIGNATURE]: `sha256=${createHmac('sha256', secret).update(body).digest('hex')}` }),
       }
       const status = await post(address, { body, headers, signal })
-      if (status < 200 || status > 299) throw new Error(`${address.host} answered ${status}`)
+      if (status >= 200 && status <= 299) return
+      throw new (AWAY.includes(status) ? Error : Refusal)(`${address.host} answered ${status}`)
     },
   }
 }
