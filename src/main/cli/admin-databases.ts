@@ -39,7 +39,10 @@ export function requireConfig(options: { mayGenerate: boolean | 'unkept' }): { c
   const node = options.mayGenerate === false && !namesServers(process.env) ? runningNode(process.env) : null
   const loaded = node === null
     ? loadNodeConfig(process.env, options)
-    : loadNodeConfig({ ...node.env, ...process.env, ANVIL_STATE_DIR: node.stateDir }, { ...options, workingDir: node.workingDir })
+    : loadNodeConfig(
+      { ...node.env, ...process.env, HOME: node.env['HOME'], ANVIL_STATE_DIR: node.stateDir },
+      { ...options, workingDir: node.workingDir },
+    )
   if (!('mistakes' in loaded)) return { ...loaded, nodeRuns: node !== null }
   for (const mistake of loaded.mistakes) process.stderr.write(`anvil: ${mistakeLine(mistake)}\n`)
   throw new ExitError(EXIT_USAGE)

@@ -7,7 +7,9 @@
 import { readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { stateDir as stateDirOf } from '../config/folders.ts'
 import type { Environment } from '../config/load.ts'
+import { folderFacts } from '../config/platform.ts'
 import { AdminError } from '../directory/admin-error.ts'
 import { hasCode, readPrivateFile, writePrivateFile } from '../secrets/private-file.ts'
 
@@ -48,7 +50,10 @@ export function leaveNote(node: Pick<Note, 'stateDir' | 'endpoint' | 'region'>):
  */
 export function runningNode(env: Environment): FoundNode | null {
   const given = env['ANVIL_STATE_DIR']?.trim()
-  if (given) return find(noteIn(resolve(given)))
+  if (given) {
+    const folder = stateDirOf(given, folderFacts(env))
+    return 'value' in folder ? find(noteIn(folder.value)) : null
+  }
   const usual = find(noteIn(resolve(DEFAULT_STATE_DIR)))
   if (usual !== null) return usual
   const others = notesOfCheckout().flatMap((file) => find(file) ?? [])

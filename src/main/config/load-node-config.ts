@@ -1,7 +1,7 @@
 /** The settings of this process: its environment, its host, and the secrets kept in its state folder. */
 import { generateSecrets, keepSecrets, readSecrets, type GeneratedSecrets } from '../secrets/generated.ts'
 import { loadConfig, type Environment, type LoadedConfig } from './load.ts'
-import { platformFacts } from './platform.ts'
+import { folderFacts, platformFacts } from './platform.ts'
 
 /**
  * @param mayGenerate on the embedded default, whether missing secrets may be made and kept. A node may; `anvil admin` may not,
@@ -10,7 +10,7 @@ import { platformFacts } from './platform.ts'
  * @throws Error when the kept secrets are damaged, cannot be read or cannot be written
  */
 export function loadNodeConfig(env: Environment, { mayGenerate, workingDir }: { mayGenerate: boolean | 'unkept'; workingDir?: string }): LoadedConfig {
-  const facts = { ...platformFacts(), ...(workingDir === undefined ? {} : { workingDir }) }
+  const facts = { ...platformFacts(), ...folderFacts(env), ...(workingDir === undefined ? {} : { workingDir }) }
   const fresh = generateSecrets()
   const loaded = loadConfig(env, facts, fresh)
   if ('mistakes' in loaded || loaded.config.globalDatabaseUrl !== null || mayGenerate === 'unkept') return loaded

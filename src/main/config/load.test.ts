@@ -10,6 +10,7 @@ import { threadDefaults } from './settings.ts'
 const files: Record<string, string> = { '/run/jwt': `${'f'.repeat(20)}\n`, '/srv/anvil/url': 'postgres://u:p@db/global', '/run/empty': ' \n', '/run/short': 'hunter2' }
 const facts: PlatformFacts = {
   workingDir: '/srv/anvil', cores: 8, memoryBytes: 16 * GIB, openFiles: 50_000, addresses: ['192.0.2.7', '2001:db8::7'], readable: (path) => path.startsWith('/srv/anvil/tls'),
+  homeDir: undefined, hasContent: () => false, hadDrive: () => false,
   readText: (path) => {
     const text = files[path]
     if (text === undefined) throw new Error(`ENOENT: no such file or directory, open '${path}'`)
@@ -212,6 +213,7 @@ const REFUSED: [string, string][] = [
   ['BOOTSTRAP_ADDRS', '/ip4/1.2.3.4/udp/2/quic-v1/p2p/x'], ['BOOTSTRAP_ADDRS', '/dnsaddr/'], ['BOOTSTRAP_ADDRS', '/dnsaddr/h/udp/1/quic-v1'],
   ['PUBLIC_ADDRS', '/dnsaddr/cluster.example'],
   ['PUBLIC_GRPC_ADDR', 'h:50051'], ['ENABLE_MDNS', 'maybe'], ['REGION', 'EU West'],
+  ['ANVIL_NOTIFY_TARGETS', 'k=kafka://u:p@host/t?mechanism=GSSAPI'], ['ANVIL_NOTIFY_TARGETS', 'w=http://u:100%@host'],
   ['ANVIL_DATA_DIRS', 'a,./a'], ['ANVIL_DATA_DIRS', '/d,/d/e'], ['ANVIL_DATA_DIRS', ','], ['ANVIL_DATA_DIRS', Array.from({ length: 17 }, (_, i) => `/d${i}`).join()],
   ['ANVIL_ERASURE_CODE', '4+0'], ['ANVIL_ERASURE_CODE', '4-2'], ['ANVIL_ERASURE_CODE', '40+2'],
   ['ANVIL_WORKERS', '0'], ['ANVIL_WORKERS', '1e3'], ['ANVIL_GATEWAY_THREADS', '-1'],

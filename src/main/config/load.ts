@@ -19,6 +19,7 @@ export type LoadedConfig = { config: Config; warnings: string[] } | { mistakes: 
  */
 export function loadConfig(env: Environment, facts: PlatformFacts, generated: GeneratedSecrets): LoadedConfig {
   const mistakes: ConfigMistake[] = []
+  const warnings: string[] = []
   const known = new Set<string>()
   const ownServers = namesServers(env)
 
@@ -41,10 +42,11 @@ export function loadConfig(env: Environment, facts: PlatformFacts, generated: Ge
       return setting.unset
     }
     const result = setting.read(text)
+    if ('value' in result && result.warning !== undefined) warnings.push(`${variable}: ${result.warning}`)
     return 'value' in result ? result.value : mistake(result.must)
   }
   const config = readSettings(read, facts, generated)
-  return mistakes.length > 0 ? { mistakes } : { config, warnings: unknownVariables(env, known) }
+  return mistakes.length > 0 ? { mistakes } : { config, warnings: [...warnings, ...unknownVariables(env, known)] }
 }
 
 /** Whether the settings name Postgres servers. Then the node starts no embedded Postgres, and generates no secrets. */

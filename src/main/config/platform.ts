@@ -1,10 +1,13 @@
 /** What the defaults rest on: facts of this host, gathered once so that reading the settings itself is pure. */
-import { accessSync, constants, readFileSync } from 'node:fs'
+import { accessSync, constants, existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { availableParallelism, networkInterfaces, totalmem } from 'node:os'
+import { join } from 'node:path'
 
 export interface PlatformFacts {
   /** Relative paths of settings start here. */
   workingDir: string
+  /** What `~` means in paths. */
+  homeDir: string | undefined
   /** Cores that this process may use (affinity and cgroup quota counted). */
   cores: number
   /** Memory that this process may use, in bytes: the host's, or the cgroup's limit where that is lower. */
@@ -17,13 +20,17 @@ export interface PlatformFacts {
   readable(path: string): boolean
   /** Returns the content of a file. @throws Error if this process cannot read the file */
   readText(path: string): string
+  /** Whether the folder exists and is not empty. One that cannot be read may have anything. */
+  hasContent(folder: string): boolean
+  /** Whether the node of this state folder knows a drive at the path, even if its disk is not mounted. */
+  hadDrive(stateDir: string, path: string): boolean
 }
 
 export function platformFacts(): PlatformFacts {
   const limit = process.constrainedMemory()
   const total = totalmem()
   return {
-    workingDir: process.cwd(),
+    ...folderFacts(process.env),
     cores: availableParallelism(),
     memoryBytes: limit > 0 && limit < total ? limit : total,
     openFiles: maxOpenFiles(),
@@ -32,6 +39,21 @@ export function platformFacts(): PlatformFacts {
     readText: (path) => readFileSync(path, 'utf8'),
   }
 }
+
+export function folderFacts(env: Readonly<Record<string, string | undefined>>) {
+  return {
+    workingDir: process.cwd(),
+    homeDir: env['HOME'] || undefined,
+    hasContent: (folder: string): boolean => existsSync(folder) && (!readable(folder) || !isEmptyFolder(folder)),
+    hadDrive(stateDir: string, path: string): boolean {
+      // cluster/drives/known-drives.ts writes this file.
+      const file = join(stateDir, 'drives.json')
+      return readable(file) && readFileSync(file, 'utf8').includes(JSON.stringify(path))
+    },
+  }
+}
+
+const isEmptyFolder = (path: string): boolean => statSync(path).isDirectory() && readdirSync(path).length === 0
 
 /** Node raises its soft limit to the hard one when it starts. */
 const maxOpenFiles = (): number => Number(/^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1] ?? Number.POSITIVE_INFINITY)

@@ -22,6 +22,7 @@ import type { OidcClient } from '../../shared/oidc-client.ts'
 import type { GeneratedSecrets } from '../secrets/generated.ts'
 import { publicAddrsOf, publicUrlOf } from './addresses.ts'
 import { connectionShares, defaultConnections, leastConnections } from './connections.ts'
+import * as folders from './folders.ts'
 import type { PlatformFacts } from './platform.ts'
 import * as form from './values.ts'
 import type { Read } from './values.ts'
@@ -71,7 +72,7 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
   // First the settings that the defaults of others depend on.
   const stateDir = setting('ANVIL_STATE_DIR', {
     group: 'Start', meaning: 'The folder for the node\'s key, the generated secrets and the embedded Postgres.', shown: './anvil-data',
-    read: (text) => ({ value: path(text) }), unset: path('anvil-data'),
+    read: (text) => folders.stateDir(text, facts), unset: path('anvil-data'),
   })
   const grpc = setting('GRPC_BIND_ADDR', {
     group: 'Network', meaning: 'Where gRPC listens.', shown: '0.0.0.0:50051', read: form.hostPort, unset: { host: '0.0.0.0', port: 50051 },
@@ -140,8 +141,11 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
     rustLog: setting('RUST_LOG', { group: 'Start', meaning: 'The level of the log: error, warn, info, debug or trace.', shown: 'info', read: (text) => ({ value: text }), unset: 'info' }),
 
     dataDirs: setting('ANVIL_DATA_DIRS', {
-      group: 'Drives', meaning: 'Folders for the data, separated by commas, each on a drive of its own. With `none`, the node keeps no data and serves what lies on the other nodes.',
-      shown: '`drive1` in ANVIL_STATE_DIR', read: (text) => form.dataDirs(text, path), unset: [join(stateDir, 'drive1')],
+      group: 'Drives', meaning: 'Folders for the data, separated by commas, each on a drive of its own. ' +
+        '`~/` and ranges such as `/mnt/d{1...4}` are expanded. ' +
+        'With `none`, the node keeps no data and serves what lies on the other nodes.',
+      shown: '`drive1` in ANVIL_STATE_DIR', read: (text) => folders.dataDirs(text, stateDir, facts),
+      unset: [join(stateDir, 'drive1')],
     }),
     zone: setting('ANVIL_ZONE', {
       group: 'Drives', meaning: 'The rack or room of this host. Anvil spreads each object over several zones, so that a whole zone may fail if there are enough of them.', shown: 'none',

@@ -1,16 +1,15 @@
 /** The forms of settings: each reads one text into a value, or says what it must be. Pure. */
 import { isIP } from 'node:net'
-import { isAbsolute, relative } from 'node:path'
 import { isBucketName } from '../../shared/bucket-name.ts'
 import { parseDatabaseUrl } from '../../shared/database-url.ts'
-import { GIB, KIB, MAX_DRIVES_PER_NODE, MIB, TIB } from '../../shared/limits.ts'
+import { GIB, KIB, MIB, TIB } from '../../shared/limits.ts'
 import { isAccessKeyId } from '../../shared/names.ts'
-import type { NotificationTarget } from '../../shared/notification-target.ts'
+import { kafkaMechanism, type NotificationTarget } from '../../shared/notification-target.ts'
 import type { OidcClient } from '../../shared/oidc-client.ts'
 import { keyId, type EncryptionKey } from '../secrets/keyring.ts'
 
-/** A value, or what the text must be instead. */
-export type Read<T> = { value: T } | { must: string }
+/** A value, perhaps with a warning for the log, or what the text must be instead. */
+export type Read<T> = { value: T; warning?: string } | { must: string }
 
 export function integer(text: string, least: number, most: number): Read<number> {
   const value = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN
@@ -175,7 +174,22 @@ function notificationTarget(text: string): Read<NotificationTarget> {
   const address = URL.parse(url ?? '')
   const kind = NOTIFICATION_KINDS[address?.protocol ?? '']
   if (name === undefined || url === undefined || !address?.hostname || kind === undefined) return NOTIFICATION_TARGETS
+  if (!isPercentEncoded(address.username + ':' + address.password + (kind === 'webhook' ? '' : address.pathname))) {
+    return { must: 'URLs in which a % of a user, password, subject or topic is written as %25' }
+  }
+  if (kind === 'kafka' && kafkaMechanism(address) === null) {
+    return { must: 'URLs of Kafka whose mechanism is PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512' }
+  }
   return kind === 'webhook' || address.pathname.length > 1 ? { value: { name, kind, url } } : { must: 'URLs that name a subject or topic, such as kafka://host:9092/TOPIC' }
+}
+
+function isPercentEncoded(text: string): boolean {
+  try {
+    decodeURIComponent(text)
+    return true
+  } catch {
+    return false
+  }
 }
 
 export function erasureCode(text: string): Read<'auto' | { k: number; m: number }> {
@@ -201,25 +215,6 @@ export function domain(text: string): Read<string> {
 
 export function zone(text: string): Read<string> {
   return /^[\x21-\x7e]{1,128}$/.test(text) ? { value: text } : { must: 'a name of at most 128 visible ASCII characters without blanks' }
-}
-
-/** What ANVIL_DATA_DIRS says for a node that serves requests and keeps no data. */
-const NO_DRIVES = 'none'
-
-export function dataDirs(text: string, path: (folder: string) => string): Read<string[]> {
-  if (text === NO_DRIVES) return { value: [] }
-  const folders = list(text).map(path)
-  if (folders.length < 1 || folders.length > MAX_DRIVES_PER_NODE) {
-    return { must: `1 to ${MAX_DRIVES_PER_NODE} folders, separated by commas, or "${NO_DRIVES}" for a gateway without drives` }
-  }
-  const overlap = folders.some((one, i) => folders.some((other, j) => i !== j && isInside(one, other)))
-  return overlap ? { must: 'different folders, none within another: each is a failure domain of its own' } : { value: folders }
-}
-
-/** Whether `inner` is `outer`, or lies in it. */
-function isInside(inner: string, outer: string): boolean {
-  const way = relative(outer, inner)
-  return way === '' || (way !== '..' && !way.startsWith('../') && !isAbsolute(way))
 }
 
 export function accessKey(text: string): Read<string> {

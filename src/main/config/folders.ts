@@ -1,0 +1,92 @@
+/**
+ * Folders in settings. Units of systemd and files of Docker pass through no shell, so Anvil expands quotes, `~` and
+ * ranges such as MinIO's `d{1...4}` itself.
+ *
+ * Earlier versions took every name as it was written. So a name is not expanded if a folder of exactly that name is in
+ * use: the node would start on empty folders.
+ */
+import { isAbsolute, join, relative, resolve } from 'node:path'
+import { MAX_DRIVES_PER_NODE } from '../../shared/limits.ts'
+import type { PlatformFacts } from './platform.ts'
+import { list, type Read } from './values.ts'
+
+export type FolderFacts = Pick<PlatformFacts, 'workingDir' | 'homeDir' | 'hasContent' | 'hadDrive'>
+
+/** What ANVIL_DATA_DIRS says for a node that serves requests and keeps no data. */
+const NO_DRIVES = 'none'
+const QUOTED = /^(["'])(.*)\1$/s
+const RANGE = /\{(?:(\d{1,9})\.{2,3}(\d{1,9})|([a-z])\.{2,3}([a-z]))\}/
+/** What is left of a shell's syntax, a URL, or a list with another separator. */
+const UNEXPANDED = /^~|^["']|["']$|[{}]|(^|\/)\$\w|[\s:;]\//
+const EXPANDED = 'Anvil expands quotes, ~/ (if HOME is set) and ranges such as {1...4}, and nothing else'
+
+export function stateDir(text: string, facts: FolderFacts): Read<string> {
+  const written = resolve(facts.workingDir, text)
+  const name = withHome(unquoted(text), facts)
+  if (name === text && !UNEXPANDED.test(name)) return { value: written }
+  if (facts.hasContent(written)) return { value: written, warning: keptName([text]) }
+  if (UNEXPANDED.test(name)) return { must: 'a folder: Anvil expands quotes and ~/ (if HOME is set), and nothing else' }
+  return { value: resolve(facts.workingDir, name) }
+}
+
+/** @param state the state folder, which knows where drives have been */
+export function dataDirs(text: string, state: string, facts: FolderFacts): Read<string[]> {
+  const path = (name: string): string => resolve(facts.workingDir, name)
+  const isInUse = (name: string): boolean => facts.hasContent(path(name)) || facts.hadDrive(state, path(name))
+  if (text === NO_DRIVES || (unquoted(text) === NO_DRIVES && !isInUse(text))) return { value: [] }
+  const kept: string[] = []
+  const folders: string[] = []
+  for (const [written, name] of itemsOf(text)) {
+    const names = expanded(withHome(name, facts))
+    const isValid = names.length > 0 && !names.some((one) => one === '' || UNEXPANDED.test(one))
+    if ((!isValid || names[0] !== written) && isInUse(written)) kept.push(written)
+    else if (!isValid) return { must: `folders, separated by commas: ${EXPANDED}` }
+    folders.push(...(kept.includes(written) ? [written] : names).map(path))
+  }
+  if (folders.length < 1 || folders.length > MAX_DRIVES_PER_NODE) {
+    const none = `"${NO_DRIVES}" for a gateway without drives`
+    return { must: `1 to ${MAX_DRIVES_PER_NODE} folders, separated by commas, or ${none}` }
+  }
+  if (folders.some((one, i) => folders.some((other, j) => i !== j && isInside(one, other)))) {
+    return { must: 'different folders, none within another: each is a failure domain of its own' }
+  }
+  return { value: folders, ...(kept.length > 0 && { warning: keptName(kept) }) }
+}
+
+const keptName = (names: readonly string[]): string =>
+  `folders with exactly these names are in use, so the names are not expanded: ${names.join(', ')}`
+
+const unquoted = (text: string): string => QUOTED.exec(text)?.[2]?.trim() ?? text
+
+/** Each item as it was written, and without its quotes or those of the whole list. */
+function itemsOf(text: string): [written: string, name: string][] {
+  const items = list(text)
+  const isQuoted = QUOTED.test(text) && !QUOTED.test(items[0]!)
+  return items.flatMap((item, at): [string, string][] => {
+    const name = isQuoted ? item.slice(at === 0 ? 1 : 0, at === items.length - 1 ? -1 : undefined).trim() : item
+    return name === '' ? [] : [[item, unquoted(name)]]
+  })
+}
+
+const withHome = (name: string, { homeDir }: FolderFacts): string =>
+  (homeDir !== undefined && /^~(\/|$)/.test(name) ? join(homeDir, name.slice(1)) : name)
+
+/** The names that the ranges stand for. A range that runs backwards has none. Of too many, the rest is left out. */
+function expanded(name: string): string[] {
+  const range = RANGE.exec(name)
+  if (range === null) return [name]
+  const [whole, from, to, fromLetter = '', toLetter = ''] = range
+  const [first, last] = from === undefined ? [fromLetter.charCodeAt(0), toLetter.charCodeAt(0)] : [+from, Number(to)]
+  const width = from?.startsWith('0') === true && from.length > 1 ? Math.max(from.length, to!.length) : 0
+  const rests = expanded(name.slice(range.index + whole.length))
+  return Array.from({ length: Math.min(last - first, MAX_DRIVES_PER_NODE) + 1 }, (_, i) => first + i)
+    .map((value) => (from === undefined ? String.fromCharCode(value) : String(value).padStart(width, '0')))
+    .flatMap((value) => rests.map((rest) => name.slice(0, range.index) + value + rest))
+    .slice(0, MAX_DRIVES_PER_NODE + 1)
+}
+
+/** Whether `inner` is `outer`, or lies in it. */
+function isInside(inner: string, outer: string): boolean {
+  const way = relative(outer, inner)
+  return way === '' || (way !== '..' && !way.startsWith('../') && !isAbsolute(way))
+}
