@@ -294,3 +294,20 @@ test('on a terminal, login asks before it replaces the keys of another store', {
     assert.equal(read('asked') === FOREIGN, code === 1)
   }
 })
+
+test('no command overwrites or deletes what it has just written, or its own source', async () => {
+  for (const name of ['a', 'b']) {
+    fs.mkdirSync(join(work, 'twins', name), { recursive: true })
+    fs.writeFileSync(join(work, 'twins', name, 'x'), name)
+  }
+  assert.match((await ends(1, `mv twins/a/x twins/b/x anvil://${Bucket}/twins/`)).stderr, /twins\/b\/x: skipped: it would overwrite/)
+  assert.equal((await ends(0, `cat anvil://${Bucket}/twins/x`)).stdout, 'a')
+  assert.equal(fs.readFileSync(join(work, 'twins/b/x'), 'utf8'), 'b')
+  assert.match((await ends(1, `mv anvil://${Bucket}/twins/x anvil://${Bucket}/twins/`)).stderr, /skipped: it would overwrite itself/)
+
+  for (const Key of ['up/in/in/x', 'up/in/x']) await node.s3().send(new PutObjectCommand({ Bucket, Key, Body: Key }))
+  assert.match((await ends(2, `sync --delete anvil://${Bucket}/up/in anvil://${Bucket}/up`)).stderr, /would delete its own source/)
+  assert.match((await ends(1, `mv -r --jobs 1 anvil://${Bucket}/up/in anvil://${Bucket}/up`)).stderr, /up\/in\/in\/x: skipped/)
+  assert.equal((await ends(0, `cat anvil://${Bucket}/up/x`)).stdout, 'up/in/x')
+  assert.equal((await ends(0, `cat anvil://${Bucket}/up/in/in/x`)).stdout, 'up/in/in/x')
+})

@@ -16,7 +16,7 @@ const FILES = ['completion', 'login', 'ls', 'cp', 'mv', 'sync', 'rm', 'cat', 'st
 const CHANGING = [
   'admin app create', 'admin app delete', 'admin app set-rate-limit', 'admin app disable', 'admin app drop-old-secret', 'admin app enable', 'admin app rotate-secret',
   'admin bucket add-destination', 'admin bucket delete-policy', 'admin bucket import', 'admin bucket remove-destination', 'admin bucket set-default-encryption', 'admin bucket set-quota', 'admin bucket set-public-access', 'admin drain drive', 'admin drain node', 'admin drive replace', 'admin fsck', 'admin kms-key create',
-  'admin kms-key disable', 'admin kms-key enable', 'admin kms-key rotate', 'admin metadata add-database', 'admin metadata import', 'admin metadata move-bucket', 'admin metadata restore', 'admin metadata set-database-url',
+  'admin kms-key disable', 'admin kms-key enable', 'admin kms-key rotate', 'admin metadata add-database', 'admin metadata import', 'admin metadata move-bucket', 'admin metadata restore', 'admin metadata set-database-url', 'admin metadata store-export',
   'admin migrate', 'admin node remove', 'admin policy grant', 'admin policy revoke', 'admin recovery-kit', 'admin regions create',
   'admin rebalance', 'admin regions set-endpoint', 'admin removal confirm', 'admin repair now', 'admin repair rate', 'admin scrub', 'admin tenant create', 'admin tenant set-quota', 'admin tenant delete',
 ]

@@ -278,8 +278,9 @@ export class PlacementGroups implements GroupTable {
     const [locked] = await session.query<[known: number]>('SELECT timeline FROM regional_marker FOR UPDATE')
     if (locked![0] === marker[1]) return
     if (locked![0] !== 0) {
-      await session.query(`SELECT setval('placement_group_id', nextval('placement_group_id') + ${FAILOVER_ID_GAP})`)
-      await session.query(`SELECT setval('repair_entry_id', nextval('repair_entry_id') + ${FAILOVER_ID_GAP})`)
+      for (const sequence of ['placement_group_id', 'repair_entry_id', 'event_id']) {
+        await session.query(`SELECT setval('${sequence}', nextval('${sequence}') + ${FAILOVER_ID_GAP})`)
+      }
     }
     await session.query('UPDATE regional_marker SET timeline = $1', [marker[1]])
   }

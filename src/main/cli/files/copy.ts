@@ -71,6 +71,8 @@ class Mover {
   #whole: number | null = null
   /** Links whose files `mv` has sent. They are removed together, because one may lead through another. */
   readonly #sentLinks: string[] = []
+  /** Where earlier sources have gone. null: there is only one source. */
+  #targets: Set<string> | null = null
 
   constructor(session: Session, mode: Mode, options: CopyOptions) {
     this.#session = session
@@ -83,6 +85,7 @@ class Mover {
   async run(sources: Place[], to: Place): Promise<void> {
     const { quiet = false, json = false, dryRun = false } = this.#options
     const began = performance.now()
+    if (sources.length > 1) this.#targets = new Set()
     await withBar(() => ({ done: this.#bytes, whole: this.#whole, files: this.#files }), quiet, async () => {
       for (const from of sources) {
         if (from.kind === 'standard') await this.#stream(from, to)
@@ -150,6 +153,10 @@ class Mover {
     if (to.kind === 'remote' && to.bucket === from.bucket && folderPrefix(to.key).startsWith(prefix)) {
       throw new FileCommandError(`${shown(placeText(to))} lies in ${shown(placeText(from))}: it would be copied into itself`, EXIT_WRONG_USE)
     }
+    const isInTarget = to.kind === 'remote' && to.bucket === from.bucket && prefix.startsWith(folderPrefix(to.key))
+    if (isInTarget && this.#options.delete === true) {
+      throw new FileCommandError(`${shown(placeText(from))} lies in ${shown(placeText(to))}: --delete would delete its own source`, EXIT_WRONG_USE)
+    }
     const there = this.#mode === 'sync' && to.kind === 'remote' ? await this.#objectsAt(to) : null
     // A bucket may be empty, but a folder without objects does not exist.
     let isFound = prefix === ''
@@ -170,6 +177,10 @@ class Mover {
       } else {
         if (this.#isSame({ size, modified }, there?.get(name))) continue
         target = { ...(to as RemotePlace), key: folderPrefix((to as RemotePlace).key) + name }
+        if (isInTarget && target.key.startsWith(prefix)) {
+          this.#skip(placeText({ ...from, key }), `would go to ${placeText(target)}, which is part of the source`)
+          continue
+        }
       }
       yield { from: { ...from, key }, to: target, size, modified, etag }
     }
@@ -202,6 +213,10 @@ class Mover {
     const { from, to, size, modified } = item
     const { client, signal, fail } = this.#session
     if (signal.aborted) return
+    const target = placeText(to)
+    if (this.#mode === 'mv' && target === placeText(from)) return this.#skip(target, 'would overwrite itself')
+    if (this.#targets?.has(target) === true) return this.#skip(placeText(from), `would overwrite ${target}, which comes from another source`)
+    this.#targets?.add(target)
     if (this.#options.dryRun === true) return this.#say({ from, to })
     try {
       if (from.kind === 'local') await uploadFile(this.#transfer, { path: from.path, size, modified }, to as RemotePlace, this.#options.contentType)

@@ -1,6 +1,7 @@
 /** What each file command runs in: a client, Ctrl-C, errors as one line, and the exit code. */
 import { formatAge, formatBytes } from '../../../shared/amounts.ts'
 import { withProgress } from '../progress.ts'
+import { onStopSignal } from '../stop-signals.ts'
 import { connectionOf, trusted, type ConnectionOptions } from './connection.ts'
 import { EXIT_FAILED, explained } from './outcome.ts'
 import { shown } from './place.ts'
@@ -18,11 +19,7 @@ const INTERRUPTED = 130
 /** @param options `connection`: makes a connection that is not saved yet. Its signal is aborted with Ctrl-C */
 export async function inSession(options: ConnectionOptions & { connection?: (signal: AbortSignal) => Promise<Connection> }, work: (session: Session) => Promise<void>): Promise<void> {
   const stopping = new AbortController()
-  const stop = (): void => {
-    if (stopping.signal.aborted) process.exit(INTERRUPTED)
-    stopping.abort()
-  }
-  process.on('SIGINT', stop).on('SIGTERM', stop)
+  const stopListening = onStopSignal({ stop: () => stopping.abort() })
   let endpoint = options.endpoint ?? ''
   let client: S3Client | null = null
   const fail = (what: string, error: unknown): void => {
@@ -42,7 +39,7 @@ export async function inSession(options: ConnectionOptions & { connection?: (sig
     fail('', error)
   } finally {
     client?.close()
-    process.off('SIGINT', stop).off('SIGTERM', stop)
+    stopListening()
   }
   if (!stopping.signal.aborted) return
   process.stderr.write('anvil: interrupted\n')
