@@ -16,6 +16,7 @@ import { MIB, REPLICA_CHUNK_BYTES } from '../../src/shared/limits.ts'
 import { REPLICA_HEADER } from '../../src/shared/names.ts'
 import { bytes } from '../support/bytes.ts'
 import { NodeProcess } from '../support/node-process.ts'
+import { untilImported } from '../support/other-stores.ts'
 import { until } from '../support/until.ts'
 import { fails, read, sameBytes, versions } from './objects/context.ts'
 import { runNow } from './status.ts'
@@ -204,9 +205,10 @@ it('the destination can fetch the older objects while replication runs', async (
   await put('a', 'three')
   const { accessKeyId, secretAccessKey } = here.credentials
   await Promise.all([
-    there.admin('bucket', 'import', Bucket, '--from', here.endpoint, '--access-key', accessKeyId, '--secret-key', secretAccessKey),
+    there.admin('bucket', 'import', Bucket, '--from', here.endpoint, '--access-key', accessKeyId, '--secret-key', secretAccessKey, '--no-wait'),
     put('b', 'new'), put('d', 'new'),
   ])
+  await untilImported(there, Bucket)
   await settled(here)
   assert.deepEqual(await versions(other, Bucket), await versions(s3, Bucket))
 })

@@ -31,12 +31,9 @@ test('no error is dropped without a word why', () => {
   assert.deepEqual(places(/catch\s*(\([^)]*\))?\s*\{\s*\}\s*$|\.catch\(\(\) => (\{\s*\}|undefined|null)\)[^/]*$/, ['.ts', '.tsx', '.mjs']), [])
 })
 
-/** These files read the dates of other stores, and do not use src/shared/dates.ts yet. */
-const NOT_YET_STRICT = ['src/main/s3-client/import-source.ts']
-
 test('dates are read by src/shared/dates.ts, and `new Date` gets only milliseconds', () => {
   // It reads policies that earlier versions have stored.
-  const exempt = ['src/main/access/policy-dates.ts', ...NOT_YET_STRICT]
+  const exempt = ['src/main/access/policy-dates.ts']
   const isMs = /^$|^\d+$|(\bms|Ms|_MS)\b|\bnow\(\)|^(Number|Date\.UTC)\(| \* | as number$/
   const wrong = places(/\bDate\.parse\b(?!`)|\bnew Date\(/, ['.ts', '.tsx'])
     .filter((place) => place.startsWith('src/') && !/^\S+\.test\.ts:/.test(place))

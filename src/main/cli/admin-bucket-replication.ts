@@ -9,7 +9,7 @@ import { type ReplicationDestination, withDestination } from '../directory/bucke
 import { configureBucket, selectBucket, selectConfiguredBuckets } from '../directory/buckets.ts'
 import { withClient } from '../postgres/connection.ts'
 import type { Keyring } from '../secrets/keyring.ts'
-import { addStoreOptions, changing, connectionTo, type StoreOptions, versionsThere } from './admin-bucket-import.ts'
+import { accessTo, addStoreOptions, changing, type StoreOptions, versionsThere } from './admin-bucket-import.ts'
 import { withDatabases } from './admin-databases.ts'
 import { printJson, printLine, printRows } from './output.ts'
 import { withRegion } from './region-metadata.ts'
@@ -34,6 +34,7 @@ export function addReplicationCommands(bucket: Command): void {
   bucket.command('replication')
     .description('show the replicated buckets of this region, and how many changes wait for each destination')
     .option('--tenant <name>', 'only of this tenant')
+    .option('--keys', 'also name every key whose changes wait')
     .option('--json', 'print JSON')
     .action(list)
 }
@@ -41,13 +42,13 @@ export function addReplicationCommands(bucket: Command): void {
 async function add(bucketName: string, options: DestinationOptions): Promise<void> {
   const { to, bucket = bucketName, name = bucket } = options
   if (!hasBucketNameForm(name)) throw new AdminError(`--name is ${name}, must have the form of a bucket's name`)
-  const { endpoint, region, accessKey, secretKey } = await connectionTo(to, '--to', options)
+  const access = await accessTo(to, '--to', bucket, options)
   // This checks the keys and the name of the bucket before anything is changed.
-  const { versioning } = await versionsThere({ endpoint, region, accessKey, secretKey }, bucket)
+  const { versioning } = await versionsThere(access, bucket)
   let writesBack = false
   await change(bucketName, (present, keyring) => {
     writesBack = present.some((one) => one.name === name && one.writeBack)
-    return withDestination(present, keyring, { name, endpoint, region, bucket, accessKey, secretKey })
+    return withDestination(present, keyring, { ...access, name })
   })
   printLine(writesBack ? `all changes of bucket ${bucketName} go there` : `rules of bucket ${bucketName} can name arn:aws:s3:::${name}`)
   if (versioning !== 'Enabled') printLine(`the bucket ${bucket} in the other store keeps no versions, so it will have only the newest version of each object`)
@@ -73,7 +74,7 @@ const change = (bucketName: string, next: (present: readonly ReplicationDestinat
     })
   })
 
-async function list({ tenant, json = false }: { tenant?: string; json?: boolean }): Promise<void> {
+async function list({ tenant, keys = false, json = false }: { tenant?: string; keys?: boolean; json?: boolean }): Promise<void> {
   const { MOST_COUNTED } = await import('../maintenance/replication/replication.ts')
   const rows = await withDatabases((databases) => withRegion(databases, async (_, each) => {
     const buckets = await withClient(databases.global, async (client) => {
@@ -86,11 +87,13 @@ async function list({ tenant, json = false }: { tenant?: string; json?: boolean 
       const writeBack = to.writeBack === true
       const unsent = (writeBack && (await imports.progress()).get(id)?.report.unsent) || { changes: 0, examples: [] }
       const rules = replication?.rules.filter(({ destination }) => destination === to.name).length ?? 0
-      return { bucket, destination: to.name, to: `${to.endpoint}/${to.bucket}`, writeBack, rules, waiting, lagMs, unsent }
+      const named = keys ? { keys: await events.waitingKeys(id, destinationListener(to)) } : {}
+      return { bucket, destination: to.name, to: `${to.endpoint}/${to.bucket}`, writeBack, rules, waiting, lagMs, unsent, ...named }
     })))
   }))
   if (json) return printJson(rows)
   printRows(rows.map((row) => ({ ...row, rules: row.writeBack ? 'all changes' : row.rules, lag: formatAge(row.lagMs) })), ['bucket', 'destination', 'to', 'rules', 'waiting', 'lag'])
+  for (const { bucket, destination, keys: named = [] } of rows) for (const key of named) printLine(`${bucket} to ${destination}: ${JSON.stringify(key)}`)
   for (const { bucket, unsent: { changes, examples } } of rows) {
     if (changes > 0) printLine(`${changes} changes of bucket ${bucket} are not in the old store, because only clients have the encryption keys of the objects (SSE-C), for example ${examples.slice(0, 3).map((key) => JSON.stringify(key)).join(', ')}`)
   }

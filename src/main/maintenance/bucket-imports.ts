@@ -6,7 +6,6 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { formatBytes } from '../../shared/amounts.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import type { BucketId } from '../../shared/ids.ts'
-import { MAX_KEY_BYTES } from '../../shared/limits.ts'
 import type { Journal } from '../../shared/journal.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { monotonicMs } from '../../shared/monotonic.ts'
@@ -15,11 +14,12 @@ import type { ImportComparison, ImportedKey, ImportProgress, MetadataPart, Pendi
 import type { Importer } from '../objects/imports/contract.ts'
 import { count, type BackgroundTask, type Progress } from './background.ts'
 import type { ClusterView } from './cluster-view.ts'
+import { comparePage, type ComparisonOptions, EXAMPLES, impossibleKeys, isKey } from './import-comparison.ts'
 import { Pace } from './repair/pace.ts'
 import { isMine } from './shares.ts'
 
 export interface BucketImportOptions {
-  metadata: MetadataPart<{ imports: 'begin' | 'note' | 'add' | 'settle' | 'pending' | 'left' | 'noteFailure' | 'failures' | 'compare'; leases: 'take' }>
+  metadata: MetadataPart<{ imports: 'begin' | 'note' | 'add' | 'settle' | 'pending' | 'left' | 'noteFailure' | 'failures' | 'forgetCompared'; leases: 'take' }> & ComparisonOptions['metadata']
   directory: Pick<Directory, 'configuredBuckets' | 'bucketWithId' | 'configureBucket'>
   region: string
   importer: Importer
@@ -45,13 +45,8 @@ const NOTE_MS = 2000
 const COUNT_SHARE = 0.2
 /** After this many failures in a row, the old store is probably away. */
 const MANY_FAILURES = 2 * COPIES_AT_ONCE
-/** The most keys that a report names. */
-const EXAMPLES = 20
 
 const NOTHING_COMPARED: ImportComparison = { equal: 0, changedHere: 0, changedThere: 0, examples: [] }
-
-/** Whether an object can have this key here. */
-const isKey = (key: string): boolean => key !== '' && key.isWellFormed() && !key.includes('\0') && Buffer.byteLength(key) <= MAX_KEY_BYTES
 
 export function bucketImports(options: BucketImportOptions): BackgroundTask {
   const { directory, region, logger } = options
@@ -112,6 +107,8 @@ class BucketImport {
   readonly #pace: Pace
   /** The last key that this node has looked at. */
   #after = ''
+  /** Passes over the keys take turns: one for keys that have not failed, one for the others. So these delay nobody. */
+  #retries = false
   #endMs = 0
   #rate: number | null = null
   #notedMs = -Infinity
@@ -140,7 +137,11 @@ class BucketImport {
       if (state.phase === 'ended') return leads && (await this.#letGo(bucket, state))
       return await this.#copy(bucket, state, leads, progress, signal)
     } catch (error) {
-      if (leads && !signal.aborted) await this.#note(bucket, { ...state, report: { ...state.report, now: `waits: ${error instanceof Error ? error.message : String(error)}` } })
+      if (leads && !signal.aborted) {
+        // The round may have saved some progress.
+        const now = await metadata.imports.begin(bucket.id, id)
+        await this.#note(bucket, { ...now, report: { ...now.report, now: `waits: ${error instanceof Error ? error.message : String(error)}` } })
+      }
       throw error
     }
   }
@@ -158,6 +159,7 @@ class BucketImport {
       const page = await this.#keys(bucket, next)
       const keys = page.keys.filter(({ key }) => isKey(key))
       await metadata.imports.add(bucket.id, keys)
+      await metadata.imports.noteDifferences(bucket.id, impossibleKeys(page.keys))
       listed.objects += keys.length
       listed.bytes += keys.reduce((sum, { current }) => sum + (current?.size ?? 0), 0)
       refused.objects += page.keys.length - keys.length
@@ -179,26 +181,24 @@ class BucketImport {
     const mine = page.filter(({ key }) => isMine(cluster, key))
     // If a client has written the key, only a bucket with versions still needs the old object: it becomes an older version.
     const needsCopy = ({ isHere }: PendingKey): boolean => !isHere || bucket.configuration.versioning !== undefined
-    const wanted = mine.filter(needsCopy)
+    const wanted = mine.filter((one) => needsCopy(one) && one.hasFailed === this.#retries)
     const settled = mine.filter((one) => !needsCopy(one)).map(({ key }) => key)
     if (settled.length > 0) await metadata.imports.settle(bucket.id, settled)
     let copied = 0
     let failedInARow = 0
-    let failure: unknown = null
     let last = this.#after
     const worker = async (): Promise<void> => {
       for (let next = wanted.shift(); next !== undefined && !signal.aborted && failedInARow < MANY_FAILURES; next = wanted.shift()) {
         last = next.key
         try {
           await this.#pace.take(next.size)
-          count(progress, 'copied bytes', (await this.#options.importer.bring(bucket, next.key)) ?? 0)
+          count(progress, 'copied bytes', (await this.#options.importer.bring(bucket, next.key, true)) ?? 0)
           count(progress, 'copied objects')
           copied++
           failedInARow = 0
         } catch (error) {
           if (error instanceof RoundOver) return void wanted.unshift(next)
           failedInARow++
-          failure = error
           await this.#noteFailure(bucket, next, error)
         }
         if (leads && state.phase === 'copying') await this.#measure(bucket, state)
@@ -208,10 +208,15 @@ class BucketImport {
     if (failedInARow >= MANY_FAILURES) {
       // Maybe the old store refuses only these objects. The next round tries others.
       this.#after = last
-      throw failure
+      // This throws if the old store is away.
+      await this.#options.importer.sourceOf(bucket).list({ prefix: '', delimiter: '', after: '', limit: 1 })
+      if (leads && state.phase === 'copying') await this.#measure(bucket, state, this.#retries)
+      // Objects that fail again get a pause.
+      return !this.#retries
     }
     if (wanted.length > 0) return true
     this.#after = page.length < KEYS ? '' : page.at(-1)!.key
+    if (page.length < KEYS) this.#retries = !this.#retries && state.phase === 'copying'
     if (leads && state.phase === 'copying') {
       const left = await this.#measure(bucket, state, page.length < KEYS)
       if (left?.objects === 0) {
@@ -219,7 +224,7 @@ class BucketImport {
         return true
       }
     }
-    return copied + settled.length > 0 || page.length === KEYS
+    return copied + settled.length > 0 || page.length === KEYS || this.#retries
   }
 
   async #noteFailure(bucket: Bucket, { key }: PendingKey, error: unknown): Promise<void> {
@@ -245,30 +250,15 @@ class BucketImport {
   }
 
   async #compare(bucket: Bucket, state: ImportProgress, signal: AbortSignal): Promise<boolean> {
-    const { imports } = this.#options.metadata
-    const compared = { ...NOTHING_COMPARED, ...state.report.compared }
-    const writesBack = bucket.configuration.destinations?.some(({ writeBack }) => writeBack) === true
+    let compared: ImportComparison | null = { ...NOTHING_COMPARED, ...state.report.compared }
     let next: string | null = state.place
+    if (next === '') await this.#options.metadata.imports.forgetCompared(bucket.id)
     while (next !== null && monotonicMs() < this.#endMs && !signal.aborted) {
       const page = await this.#keys(bucket, next)
-      const keys = page.keys.filter(({ key }) => isKey(key))
-      const known = await imports.compare(bucket.id, keys.map(({ key }) => key))
-      const added = keys.filter(({ key }) => known.get(key)!.here === null && !known.get(key)!.settled)
-      if (added.length > 0) {
-        // These objects came to the old store after its list was read.
-        await imports.add(bucket.id, added)
+      compared = await comparePage(this.#options, bucket, page.keys, compared)
+      if (compared === null) {
         await this.#note(bucket, { phase: 'copying', place: '', report: { ...state.report, now: 'copies what is new in the old store' } })
         return true
-      }
-      for (const { key, current } of keys) {
-        const { here, listed, isCopy } = known.get(key)!
-        if (here?.etag === current?.etag && here?.size === current?.size) compared.equal++
-        // What clients write here also arrives in the old store, perhaps with another ETag.
-        else if (listed === (current?.etag ?? null) || (writesBack && !isCopy)) compared.changedHere++
-        else {
-          compared.changedThere++
-          if (compared.examples.length < EXAMPLES) compared.examples = [...compared.examples, key]
-        }
       }
       next = page.next
       await this.#note(bucket, { phase: next === null ? 'ended' : 'comparing', place: next ?? '', report: { ...state.report, now: next === null ? 'has ended' : 'compares', compared } })
@@ -285,9 +275,11 @@ class BucketImport {
     }).catch((error: unknown) => {
       if (!AnvilError.is(error, 'NoSuchBucket')) throw error
     })
+    const { missing = 0 } = compared
+    const outcome = missing === 0 ? 'all objects of its old store' : `ended its import, but ${missing} objects of its old store are missing`
     journal.note({
-      kind: 'import-ended', once: `import-ended ${bucket.configuration.import!.id}`, details: { bucket: bucket.name, equal: compared.equal, changedHere: compared.changedHere, changedThere: compared.changedThere },
-      text: `bucket ${bucket.name} has all objects of its old store (${formatBytes(listed?.bytes ?? 0)}): ${compared.equal} are equal, ${compared.changedHere} were changed here, ${compared.changedThere} in the old store after they were copied`,
+      kind: 'import-ended', once: `import-ended ${bucket.configuration.import!.id}`, details: { bucket: bucket.name, equal: compared.equal, changedHere: compared.changedHere, changedThere: compared.changedThere, missing },
+      text: `bucket ${bucket.name} has ${outcome} (${formatBytes(listed?.bytes ?? 0)}): ${compared.equal} are equal, ${compared.changedHere} were changed here, ${compared.changedThere} in the old store after they were copied`,
     })
     return true
   }

@@ -27,7 +27,7 @@ const TABLES: Readonly<Record<MovedTable, Readonly<Record<string, string>>>> = {
 }
 /** The key of a blob. Blobs are copied with their bytes, and of an existing blob only the number of references matters. */
 const BLOBS = { blob_id: 'uuid' }
-/** Tables with few rows for each bucket. They are copied while the writers wait. A bucket moves only after its import has ended, so `import_keys` is not copied. */
+/** Tables with few rows for each bucket. They are copied while the writers wait. A bucket moves only after its import has ended, so `import_keys` is not copied. Neither is `import_differences`, which has no limit. */
 const WHOLE_TABLES = ['events', 'lifecycle_passes', 'inventories', 'bucket_imports'] as const
 /** A bucket with more undelivered events than this does not move. */
 const MAX_EVENTS = 100_000
@@ -256,7 +256,7 @@ export class BucketMoves implements BucketMoveTable {
   }
 
   async clear(bucketId: BucketId, moveId: string): Promise<boolean> {
-    for (const table of [...this.tables, ...WHOLE_TABLES, 'import_keys', 'bucket_usage', 'usage_changes']) {
+    for (const table of [...this.tables, ...WHOLE_TABLES, 'import_keys', 'import_differences', 'bucket_usage', 'usage_changes']) {
       for (let left = true; left;) {
         const goesOn = await this.#under(bucketId, moveId, async (session) => {
           left = (await session.query(`DELETE FROM ${table} WHERE ctid = ANY (ARRAY(SELECT ctid FROM ${table} WHERE bucket_id = $1 LIMIT ${ROWS})) RETURNING 1`, [bucketId])).length > 0

@@ -56,6 +56,8 @@ export interface EventTable {
   waiting(most: number): Promise<Map<string, number>>
   /** How many events of a bucket wait for one listener, counted up to `most`, and how long the oldest of these events has waited. */
   backlog(bucketId: BucketId, listener: string, most: number): Promise<{ events: number; oldestMs: number }>
+  /** The keys that have events for a listener, in the order of their bytes. @param among only these keys. @default all */
+  waitingKeys(bucketId: BucketId, listener: string, among?: readonly string[]): Promise<string[]>
   /** How many events wait for one listener, in each bucket that has any. */
   waitingByBucket(listener: string): Promise<Map<BucketId, number>>
   /**

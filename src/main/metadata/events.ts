@@ -114,6 +114,14 @@ export class Events implements EventTable {
     return { events: row![0], oldestMs: row![1] ?? 0 }
   }
 
+  async waitingKeys(bucketId: BucketId, listener: string, among?: readonly string[]): Promise<string[]> {
+    const rows = await this.#lane.pool.query<[string]>(
+      'SELECT DISTINCT key COLLATE "C" FROM events WHERE listener = $1 AND bucket_id = $2 AND ($3::text[] IS NULL OR key = ANY ($3)) ORDER BY 1',
+      [listener, bucketId, among ?? null],
+    )
+    return rows.map(([key]) => key)
+  }
+
   async waitingByBucket(listener: string): Promise<Map<BucketId, number>> {
     return new Map(
       await this.#lane.pool.query<[BucketId, number]>(

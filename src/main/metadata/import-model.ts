@@ -35,6 +35,35 @@ export interface ImportComparison {
   changedThere: number
   /** Some keys of objects that have changed in the old store. */
   examples: string[]
+  /** Those that are not here, or not with all their versions. Absent: none. */
+  missing?: number
+}
+
+/** A key of the old store that is not here as it is there. */
+export interface ImportDifference {
+  key: string
+  /**
+   * - `impossible`: no object can have this key here.
+   * - `unreadable`: the old store lists the object or one of its versions, but says that it does not have it.
+   * - `refused`: the last attempt to copy it has failed.
+   * - `changed`: it has changed in the old store after it was copied.
+   * - `unconfirmed`: it was copied, but its ETag is not made of its parts. This alone does not make an import fail.
+   */
+  kind: 'impossible' | 'unreadable' | 'refused' | 'changed' | 'unconfirmed'
+  reason: string
+}
+
+/** What is known of a key of the old store. */
+export interface ComparedKey {
+  /** Its ETag in the old store when it was first seen. */
+  listed: string | null
+  here: { etag: string; size: number } | null
+  /** Whether the object here is the one that was listed. */
+  isCopy: boolean
+  /** `unknown`: it was neither listed nor asked for. */
+  state: 'unknown' | 'pending' | 'settled'
+  /** Why it was given up; null if it was not. */
+  givenUp: string | null
 }
 
 export interface ImportProgress {
@@ -56,6 +85,8 @@ export interface PendingKey {
   size: number
   /** A client has written the key here, so nothing need be copied. */
   isHere: boolean
+  /** The last attempt to copy it has failed. */
+  hasFailed: boolean
 }
 
 /** The key and version id of an object from another store, and the time when it was written there. */
@@ -79,6 +110,10 @@ export interface ImportTable {
   look(bucketId: BucketId, key: string): Promise<'pending' | 'settled' | 'absent' | 'unlisted'>
   /** Settles keys: from then on, nothing is copied to them. Waits for copies that are being committed. */
   settle(bucketId: BucketId, keys: readonly string[]): Promise<void>
+  /** Settles a pending key whose object the old store says it does not have. The comparison looks at it again. */
+  giveUp(bucketId: BucketId, key: string, reason: string): Promise<void>
+  /** Makes a key that was given up pending again, unless a client has deleted it since. @returns whether it is pending */
+  reopen(bucketId: BucketId, key: string): Promise<boolean>
   /** Settles keys that a client deletes. If changes are written back to the old store, this also sends deletions of keys that were never copied. */
   settleDeleted(bucketId: BucketId, keys: readonly string[]): Promise<void>
   /** Returns the keys that are settled or have versions here. For these keys, listings must not show the objects of the old store. */
@@ -90,6 +125,14 @@ export interface ImportTable {
   noteFailure(bucketId: BucketId, key: string, failure: string): Promise<void>
   /** Adds changes to `report.unsent`, also after the end of the import. `keys` has a key for each change. */
   noteUnsent(bucketId: BucketId, keys: readonly string[]): Promise<void>
+  /** Adds to the report. A key is named once, with its latest difference. */
+  noteDifferences(bucketId: BucketId, differences: readonly ImportDifference[]): Promise<void>
+  /** Forgets what a comparison has found, before the next one begins. */
+  forgetCompared(bucketId: BucketId): Promise<void>
+  /** Keeps the names of the keys that could not be copied, beyond the end of the import. */
+  keepFailures(bucketId: BucketId): Promise<void>
+  /** All differences, in pages. While the import runs, these include the keys that could not be copied yet. */
+  differences(bucketId: BucketId): AsyncIterable<ImportDifference[]>
   /** How many keys could not be copied, and why the first of them could not. */
   failures(bucketId: BucketId): Promise<{ objects: number; first: { key: string; failure: string } | null }>
   /**
@@ -97,6 +140,5 @@ export interface ImportTable {
    * @returns false if the key is settled, or a client has written it
    */
   adopt(name: AdoptedName, record: ObjectRecord | null, missing: MissingShard[]): Promise<boolean>
-  /** For each key: the ETag in the list of the old store, the object that is here now, whether this is the copy from the old store, and whether the key is settled. */
-  compare(bucketId: BucketId, keys: readonly string[]): Promise<Map<string, { listed: string | null; here: { etag: string; size: number } | null; isCopy: boolean; settled: boolean }>>
+  compare(bucketId: BucketId, keys: readonly string[]): Promise<Map<string, ComparedKey>>
 }

@@ -3,8 +3,9 @@ import { AnvilError } from '../../shared/errors.ts'
 import type { BucketId } from '../../shared/ids.ts'
 import { writeBackListener } from '../../shared/replication.ts'
 import { lockBucket } from './buckets.ts'
-import type { AdoptedName, ImportedKey, ImportProgress, ImportReport, ImportTable, ListPage, ListRequest, MissingShard, ObjectRecord, PendingKey } from './contract.ts'
+import type { AdoptedName, ComparedKey, ImportDifference, ImportedKey, ImportProgress, ImportReport, ImportTable, ListPage, ListRequest, MissingShard, ObjectRecord, PendingKey } from './contract.ts'
 import { appendEvents, eventKind } from './events.ts'
+import { differences, forgetCompared, keepFailures, noteDifferences } from './import-differences.ts'
 import { IMPORT_PHASES, RUNNING } from './import-programs.ts'
 import { isStorable } from './keys.ts'
 import { Listing } from './listing.ts'
@@ -45,7 +46,7 @@ export class Imports implements ImportTable {
          ON CONFLICT (bucket_id) DO UPDATE SET import_id = excluded.import_id, phase = 0, place = '', ended_ms = NULL, state = '{}' WHERE b.import_id <> excluded.import_id RETURNING 1`,
         [bucketId, importId],
       )
-      if (begun !== undefined) await session.query('DELETE FROM import_keys WHERE bucket_id = $1', [bucketId])
+      for (const table of begun === undefined ? [] : ['import_keys', 'import_differences']) await session.query(`DELETE FROM ${table} WHERE bucket_id = $1`, [bucketId])
       const [row] = await session.query<ProgressRow>('SELECT phase, place, state FROM bucket_imports WHERE bucket_id = $1', [bucketId])
       return progressOf(row!)
     })
@@ -91,6 +92,15 @@ export class Imports implements ImportTable {
     await this.#pool.query(SETTLE, [bucketId, keys.filter(isStorable)], 'settle-import')
   }
 
+  async giveUp(bucketId: BucketId, key: string, reason: string): Promise<void> {
+    await this.#pool.query('UPDATE import_keys SET settled = true, failure = $3 WHERE bucket_id = $1 AND key = $2 AND NOT settled', [bucketId, key, reason.replaceAll('\0', '')])
+  }
+
+  async reopen(bucketId: BucketId, key: string): Promise<boolean> {
+    const rows = await this.#pool.query('UPDATE import_keys SET settled = false WHERE bucket_id = $1 AND key = $2 AND failure IS NOT NULL RETURNING 1', [bucketId, key])
+    return rows.length > 0
+  }
+
   async settleDeleted(bucketId: BucketId, keys: readonly string[]): Promise<void> {
     await this.#pool.query(SETTLE_DELETED, [bucketId, keys.filter(isStorable), eventKind('delete')], 'settle-deleted')
   }
@@ -109,11 +119,11 @@ export class Imports implements ImportTable {
   }
 
   async pending(bucketId: BucketId, after: string, limit: number): Promise<PendingKey[]> {
-    const rows = await this.#background.pool.query<[string, number, boolean]>(
-      `SELECT key, coalesce(size, 0), EXISTS (SELECT FROM objects AS o WHERE o.bucket_id = i.bucket_id AND o.key = i.key) FROM import_keys AS i
+    const rows = await this.#background.pool.query<[string, number, boolean, boolean]>(
+      `SELECT key, coalesce(size, 0), failure IS NOT NULL, EXISTS (SELECT FROM objects AS o WHERE o.bucket_id = i.bucket_id AND o.key = i.key) FROM import_keys AS i
        WHERE bucket_id = $1 AND key > $2 AND NOT settled ORDER BY key LIMIT $3`, [bucketId, after, limit], 'pending-imports',
     )
-    return rows.map(([key, size, isHere]) => ({ key, size, isHere }))
+    return rows.map(([key, size, hasFailed, isHere]) => ({ key, size, isHere, hasFailed }))
   }
 
   async left(bucketId: BucketId): Promise<{ objects: number; bytes: number }> {
@@ -138,9 +148,25 @@ export class Imports implements ImportTable {
     })
   }
 
+  noteDifferences(bucketId: BucketId, found: readonly ImportDifference[]): Promise<void> {
+    return noteDifferences(this.#background.pool, bucketId, found)
+  }
+
+  forgetCompared(bucketId: BucketId): Promise<void> {
+    return forgetCompared(this.#background.pool, bucketId)
+  }
+
+  keepFailures(bucketId: BucketId): Promise<void> {
+    return keepFailures(this.#background.pool, bucketId)
+  }
+
+  differences(bucketId: BucketId): AsyncIterable<ImportDifference[]> {
+    return differences(this.#background.pool, bucketId)
+  }
+
   async failures(bucketId: BucketId): Promise<{ objects: number; first: { key: string; failure: string } | null }> {
     const [row] = await this.#background.pool.query<[number, string, string]>(
-      'SELECT count(*) OVER (), key, failure FROM import_keys WHERE bucket_id = $1 AND failure IS NOT NULL ORDER BY key LIMIT 1', [bucketId],
+      'SELECT count(*) OVER (), key, failure FROM import_keys WHERE bucket_id = $1 AND failure IS NOT NULL AND NOT settled ORDER BY key LIMIT 1', [bucketId],
     )
     return row === undefined ? { objects: 0, first: null } : { objects: row[0], first: { key: row[1], failure: row[2] } }
   }
@@ -149,13 +175,16 @@ export class Imports implements ImportTable {
     return this.#objects.adopt(name, record, missing)
   }
 
-  async compare(bucketId: BucketId, keys: readonly string[]): ReturnType<ImportTable['compare']> {
-    // A copy has the time of the old object. Compare whole seconds: lists have milliseconds, but the headers from which copies get their time do not.
-    const rows = await this.#background.pool.query<[string, string | null, boolean | null, string | null, number | null, boolean | null]>(
-      `SELECT k, i.etag, i.settled, o.etag, o.size, o.modified_ms / 1000 = i.modified_ms / 1000 FROM unnest($2::text[]) AS k
+  async compare(bucketId: BucketId, keys: readonly string[]): Promise<Map<string, ComparedKey>> {
+    // A copy has the ETag and the time of the old object. Compare whole seconds: lists have milliseconds, but headers do not.
+    const rows = await this.#background.pool.query<[string, string | null, boolean | null, string | null, string | null, number | null, boolean | null]>(
+      `SELECT k, i.etag, i.settled, i.failure, o.etag, o.size, o.etag = i.etag AND o.modified_ms / 1000 = i.modified_ms / 1000 FROM unnest($2::text[]) AS k
        LEFT JOIN import_keys AS i ON i.bucket_id = $1 AND i.key = k LEFT JOIN objects AS o ON o.bucket_id = $1 AND o.key = k`, [bucketId, keys], 'compare-import',
     )
-    return new Map(rows.map(([key, listed, settled, etag, size, isCopy]) => [key, { listed, settled: settled === true, here: etag === null || size === null ? null : { etag, size }, isCopy: isCopy === true }]))
+    return new Map(rows.map(([key, listed, settled, failure, etag, size, isCopy]): [string, ComparedKey] => [key, {
+      listed, here: etag === null || size === null ? null : { etag, size }, isCopy: isCopy === true,
+      state: settled === null ? 'unknown' : settled ? 'settled' : 'pending', givenUp: settled === true ? failure : null,
+    }]))
   }
 
   /** Deletes some keys of imports that have ended, and what is left of deleted buckets. */
@@ -166,8 +195,10 @@ export class Imports implements ImportTable {
       [FORGET_AFTER_MS, FORGOTTEN_AT_ONCE],
     )
     await this.#background.pool.query(
-      `DELETE FROM bucket_imports AS b USING bucket_state AS s
-       WHERE s.bucket_id = b.bucket_id AND s.deleted AND NOT EXISTS (SELECT FROM import_keys AS i WHERE i.bucket_id = b.bucket_id)`,
+      `WITH gone AS (
+         DELETE FROM bucket_imports AS b USING bucket_state AS s
+         WHERE s.bucket_id = b.bucket_id AND s.deleted AND NOT EXISTS (SELECT FROM import_keys AS i WHERE i.bucket_id = b.bucket_id) RETURNING b.bucket_id
+       ) DELETE FROM import_differences WHERE bucket_id = ANY (ARRAY(SELECT bucket_id FROM gone))`,
     )
   }
 }
@@ -179,7 +210,7 @@ const SETTLE = `
 
 /** $3 kind of the events. They are needed because the delete itself adds no event if the object was never copied. */
 const SETTLE_DELETED = `
-  WITH changed AS (${SETTLE} RETURNING new.bucket_id, new.key, old.settled IS TRUE AS was_settled)
+  WITH changed AS (${SETTLE} RETURNING new.bucket_id, new.key, old.settled IS TRUE AND old.failure IS NULL AS was_settled)
   ${appendEvents(`(
     SELECT bucket_id, key, ${NOW_MS} AS modified_ms, NULL::int8 AS size, NULL::text AS etag, NULL::uuid AS version_id FROM changed WHERE NOT was_settled
   )`, '= $1', '$3')} WHERE l.listener LIKE '${writeBackListener('%')}'`

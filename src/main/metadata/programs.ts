@@ -17,7 +17,7 @@ import { INSERTED, overwrittenBy, STAGED, STAGE_COLUMNS } from './object-row.ts'
 import { OUTCOME } from './outcome.ts'
 import { BODY_BLOB, BODY_INLINE } from './records.ts'
 import { dropReferences, NOW_MS, reportMissing } from './references.ts'
-import { ADD_REPLICAS, TELL_OF_REPLICAS } from './replica-programs.ts'
+import { ADD_REPLICAS, RAISE_IMPORTED, TELL_OF_REPLICAS } from './replica-programs.ts'
 import { lostContent, outcome, refuse, REFUSED } from './steps.ts'
 import { noteUsage } from './usage.ts'
 import {
@@ -197,7 +197,7 @@ const PROGRAMS = {
   /** Removes versions under governance retention, too. */
   removeGovernedVersion: [LOCK_VERSIONS, REMOVE_VERSIONS, DELETED_VERSION, PROMOTE_VERSIONS],
   adoptVersion: [LOCK_VERSIONS, ADOPT_VERSIONS, STORED],
-  replicate: [LOCK_VERSIONS, ADD_REPLICAS, STORED, TELL_OF_REPLICAS],
+  replicate: [LOCK_VERSIONS, RAISE_IMPORTED, ADD_REPLICAS, STORED, TELL_OF_REPLICAS],
   markExpired: [LOCK_VERSIONS, KEEP_UNCHANGED, MARK_DELETED, MARKED],
   removeExpired: [LOCK_VERSIONS, KEEP_UNCHANGED_VERSIONS, REMOVE_VERSIONS, DELETED_VERSION, PROMOTE_VERSIONS],
 } satisfies Record<string, string[]>

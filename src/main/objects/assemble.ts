@@ -95,7 +95,7 @@ function partDigest(algorithm: ChecksumAlgorithm, part: PartRecord): Buffer {
   return Buffer.from(part.checksum.value, 'base64')
 }
 
-function composite(native: Native, algorithm: ChecksumAlgorithm, parts: PartRecord[]): string {
+export function composite(native: Native, algorithm: ChecksumAlgorithm, parts: PartRecord[]): string {
   const digests = Buffer.concat(parts.map((part) => partDigest(algorithm, part)))
   return `${native.digest(algorithm, digests).toString('base64')}-${parts.length}`
 }

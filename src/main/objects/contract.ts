@@ -67,6 +67,8 @@ export interface ReplicaName {
   /** null: the replica gets an id here, or the bucket has no versions. */
   versionId: VersionId | null
   modifiedMs: number
+  /** It becomes the current version, even if another one has a later time. @default false */
+  isCurrent?: boolean
 }
 
 export interface PutObjectRequest extends ObjectAttributes, ChangeRequest {

@@ -46,6 +46,7 @@ import { checkNotFull } from './full-bucket.ts'
 import { lockOf, withDefaultRetention } from './object-lock.ts'
 import { MultipartUploads, type MultipartOptions } from './multipart.ts'
 import { headObject, ObjectReader } from './reader.ts'
+import { placeOfReplica } from './replication/place.ts'
 import type { RunningReads } from './running-reads.ts'
 
 export interface ObjectStoreOptions extends MultipartOptions {
@@ -147,7 +148,7 @@ export class AnvilObjectStore implements ObjectStore {
         }
         const result = { etag: record.etag, size: record.size, tags: record.tags, checksum, encryption }
         if (replica !== undefined && replica.versionId !== null) {
-          await metadata.objects.replicate({ bucketId: bucket.id, key, ...replica }, record, written.missing, request.origin)
+          await metadata.objects.replicate(await placeOfReplica(metadata, bucket.id, key, replica), record, written.missing, request.origin)
           return { versionId: replica.versionId, ...result }
         }
         const { versionId } = await metadata.objects.put(record, condition, written.missing, request.event, request.origin)
@@ -197,8 +198,9 @@ export class AnvilObjectStore implements ObjectStore {
     return this.#options.metadata.objects.delete(...request)
   }
 
-  replicateMarker(bucketId: BucketId, key: string, marker: ReplicaName, origin: EventOrigin): Promise<void> {
-    return this.#options.metadata.objects.replicate({ bucketId, key, ...marker }, null, [], origin)
+  async replicateMarker(bucketId: BucketId, key: string, marker: ReplicaName, origin: EventOrigin): Promise<void> {
+    const { metadata } = this.#options
+    await metadata.objects.replicate(await placeOfReplica(metadata, bucketId, key, marker), null, [], origin)
   }
 
   deleteObjects(...request: Parameters<ObjectStore['deleteObjects']>): ReturnType<ObjectStore['deleteObjects']> {

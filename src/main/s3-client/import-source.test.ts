@@ -60,7 +60,7 @@ test('an object without a length or a time is an error', async () => {
 test('a bucket counts as one without versions only if the store knows no versions, and not if the question fails', async () => {
   let status = 501
   answer = ({ url }, response) => (/[?&](versioning|object-lock)/.test(url!) ? response.writeHead(status).end() : response.end('<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>'))
-  assert.deepEqual(await sourceVersions(connection, 'old'), { versioning: null, objectLock: false, hidden: [] })
+  assert.deepEqual(await sourceVersions(connection, 'old'), { versioning: null, objectLock: false, hidden: [], hiddenTags: [] })
   status = 503
   const closed = new Promise((resolve) => server.once('connection', (socket) => socket.once('close', resolve)))
   await assert.rejects(sourceVersions(connection, 'old'), unavailable)
@@ -78,10 +78,10 @@ test('the permissions are named without which versions and locks cannot be seen'
     else if (asked === 'retention') response.writeHead(404).end('<Error><Code>NoSuchObjectLockConfiguration</Code></Error>')
     else response.end(asked === 'object-lock' ? '<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled></ObjectLockConfiguration>' : '<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>')
   }
-  assert.deepEqual(await sourceVersions(connection, 'old'), { versioning: null, objectLock: false, hidden: ['s3:GetBucketVersioning', 's3:GetBucketObjectLockConfiguration'] })
+  assert.deepEqual(await sourceVersions(connection, 'old'), { versioning: null, objectLock: false, hidden: ['s3:GetBucketVersioning', 's3:GetBucketObjectLockConfiguration'], hiddenTags: [] })
   refused.delete('versioning')
   refused.delete('object-lock')
-  assert.deepEqual(await sourceVersions(connection, 'old'), { versioning: null, objectLock: true, hidden: ['s3:GetObjectLegalHold'] })
+  assert.deepEqual(await sourceVersions(connection, 'old'), { versioning: null, objectLock: true, hidden: ['s3:GetObjectLegalHold'], hiddenTags: [] })
 })
 
 test('Ceph does not encode the key where its list of versions goes on', async () => {

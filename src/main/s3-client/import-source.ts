@@ -1,18 +1,18 @@
 /** The old store of an import, over S3. Differences between the products are dealt with here. */
-import { hash } from 'node:crypto'
-import type { IncomingHttpHeaders } from 'node:http'
-import { CHECKSUM_ALGORITHMS } from '../../shared/checksums.ts'
+import { parseIsoDate } from '../../shared/dates.ts'
 import { AnvilError } from '../../shared/errors.ts'
-import { isId128, type VersionId } from '../../shared/ids.ts'
 import { MAX_LIST_KEYS } from '../../shared/limits.ts'
 import { IMPORT_HEADER } from '../../shared/names.ts'
-import { importPurpose, type ImportConfiguration } from '../directory/bucket-configuration/import.ts'
+import { importPurpose } from '../directory/bucket-configuration/import.ts'
+import { unwrapAccess } from '../directory/bucket-configuration/remote-bucket.ts'
 import type { Bucket } from '../directory/contract.ts'
-import type { Checksum, ImportedKey, ListEntry, Retention, StoredHeaders } from '../metadata/contract.ts'
+import type { ImportedKey, ListEntry } from '../metadata/contract.ts'
 import type { ImportSource, SourceObject, SourceOf } from '../objects/imports/contract.ts'
 import type { Keyring } from '../secrets/keyring.ts'
 import { expectingOwner, ownerOfBucket } from './bucket-owner.ts'
-import { elements, elementText, mayPass, md5Of, S3Client, S3Failure, type Connection, type S3Answer } from './s3-client.ts'
+import { foldedKey, mayFold, PROBE_PREFIX } from './folding.ts'
+import { objectOf, readableClass, unquoted, versionIdOf } from './remote-object.ts'
+import { elements, elementText, mayPass, S3Client, S3Failure, type Connection, type S3Answer } from './s3-client.ts'
 
 /** Clients of Anvil wait for these answers. */
 const PATIENCE = { attempts: 3, silentMs: 15_000 }
@@ -22,15 +22,19 @@ export function importSources(keyring: Keyring): SourceOf {
   const sources = new Map<string, ImportSource>()
   return ({ name, configuration: { import: from } }: Bucket) => {
     if (from === undefined) throw new AnvilError('Internal', `the bucket ${name} has no import`)
-    const key = `${from.id} ${from.owner ?? ''}`
+    // An operator may renew the keys.
+    const key = `${from.id} ${from.owner ?? ''} ${from.secretKey.wrapped}`
     let source = sources.get(key)
-    if (source === undefined) sources.set(key, (source = importSource(connectionOf(from, keyring), from.bucket)))
+    if (source === undefined) {
+      const headers = { [IMPORT_HEADER]: from.id, ...expectingOwner(from.owner) }
+      sources.set(key, (source = importSource({ ...unwrapAccess(from, keyring, importPurpose(from.id)), headers }, from.bucket)))
+    }
     return source
   }
 }
 
-const connectionOf = ({ id, endpoint, region, accessKey, owner, secretKey: { keyId, wrapped } }: ImportConfiguration, keyring: Keyring): Connection =>
-  ({ endpoint, region, accessKey, secretKey: keyring.unwrap(keyId, wrapped, importPurpose(id)).toString(), headers: { [IMPORT_HEADER]: id, ...expectingOwner(owner) } })
+/** A store may send empty pages while it skips delete markers. A client of Anvil waits for at most so many. */
+const MOST_EMPTY_PAGES = 1000
 
 export function importSource(connection: Connection, bucket: string, client = new S3Client(connection, undefined, PATIENCE)): ImportSource {
   const unusable = (why: string): AnvilError => new AnvilError('SourceUnavailable', `${connection.endpoint} ${why}`)
@@ -38,22 +42,29 @@ export function importSource(connection: Connection, bucket: string, client = ne
     const why = error instanceof S3Failure ? `${error.code}: ${error.message}` : error instanceof Error ? error.message : String(error)
     throw new AnvilError('SourceUnavailable', `${connection.endpoint} answers ${why}`, { cause: error })
   })
-  /** null: there is no such object. A bucket that is missing is an error. */
-  const unlessMissing = <T>(work: () => Promise<T>, missing: readonly string[] = ['NoSuchKey', 'NotFound']): Promise<T | null> => asking(() => client.retrying(work).catch((error: unknown) => {
-    if (error instanceof S3Failure && missing.includes(error.code)) return null
+  /**
+   * null: there is no such object. A bucket that is missing is an error.
+   * @param isPart the request names a part. Stores refuse a missing or empty part with all kinds of errors.
+   */
+  const unlessMissing = <T>(work: () => Promise<T>, missing: readonly string[], isPart = false): Promise<T | null> => asking(() => client.retrying(work).catch((error: unknown) => {
+    if (error instanceof S3Failure && (missing.includes(error.code) || (isPart && !mayPass(error)))) return null
     throw error
   }))
   const ofVersion = (version: string | undefined): Record<string, string> => (version === undefined ? {} : { versionId: version })
-  const head = async (key: string, query: Record<string, string>): Promise<S3Answer | null> => {
-    const answer = await unlessMissing(() => client.send({ method: 'HEAD', bucket, key, query, headers: WITH_CHECKSUM }))
+  const head = async (key: string, query: Record<string, string>, isPart = false): Promise<S3Answer | null> => {
+    const answer = await unlessMissing(() => client.send({ method: 'HEAD', bucket, key, query, headers: WITH_CHECKSUM }), ['NotFound'], isPart)
     answer?.body.resume()
     return answer
   }
   const described = (answer: S3Answer): SourceObject => {
-    const object = objectOf(answer)
-    if (Number.isSafeInteger(object.size) && Number.isSafeInteger(object.modifiedMs)) return object
-    answer.body.destroy()
-    throw unusable('does not say how large an object is, or when it was written')
+    try {
+      const object = objectOf(answer.headers)
+      if (Number.isSafeInteger(object.size) && Number.isSafeInteger(object.modifiedMs)) return object
+      throw unusable('does not say how large an object is, or when it was written')
+    } catch (error) {
+      answer.body.destroy()
+      throw error
+    }
   }
   /** Leaves out what is undefined. */
   const list = async (query: Record<string, string | undefined>): Promise<string> => {
@@ -85,12 +96,18 @@ export function importSource(connection: Connection, bucket: string, client = ne
       const answer = await head(key, ofVersion(version))
       return answer === null ? null : described(answer)
     },
+    async isAlias(key) {
+      if (!mayFold(key)) return false
+      if (foldedKey(key) === '') return true
+      const [one, other] = await Promise.all([key, foldedKey(key)].map(async (name) => (await head(name, {}))?.headers))
+      return one !== undefined && one.etag === other?.etag && one['last-modified'] === other?.['last-modified']
+    },
     async tags(key, version) {
       const answer = await unlessMissing(() => client.text({ method: 'GET', bucket, key, query: { tagging: '', ...ofVersion(version) } }), ['NoSuchKey', 'NoSuchTagSet', 'NoSuchTagSetError'])
       return answer === null ? {} : Object.fromEntries(elements(answer.text, 'Tag').map((tag) => [elementText(tag, 'Key') ?? '', elementText(tag, 'Value') ?? '']))
     },
     async partCount(key, version) {
-      const answer = await head(key, { partNumber: '1', ...ofVersion(version) })
+      const answer = await head(key, { partNumber: '1', ...ofVersion(version) }, true)
       const count = Number(answer?.headers['x-amz-mp-parts-count'])
       return count > 0 && answer?.headers.etag?.includes(`-${count}`) === true ? count : null
     },
@@ -98,7 +115,7 @@ export function importSource(connection: Connection, bucket: string, client = ne
       const part: Record<string, string> = range !== undefined && 'partNumber' in range ? { partNumber: String(range.partNumber) } : {}
       const bytes = range === undefined || 'partNumber' in range ? null : range
       const headers = { ...WITH_CHECKSUM, ...(etag === undefined ? {} : { 'if-match': `"${etag}"` }), ...(bytes === null ? {} : { range: `bytes=${bytes.first}-${bytes.end - 1}` }) }
-      const answer = await unlessMissing(() => client.send({ method: 'GET', bucket, key, query: { ...part, ...ofVersion(version) }, headers }), ['NoSuchKey', 'NoSuchVersion', 'PreconditionFailed'])
+      const answer = await unlessMissing(() => client.send({ method: 'GET', bucket, key, query: { ...part, ...ofVersion(version) }, headers }), ['NoSuchKey', 'NoSuchVersion', 'PreconditionFailed'], 'partNumber' in part)
       if (answer === null) return null
       const { body } = answer
       // The reader gets errors from the iterator. An error that comes before the reader begins must not end the process.
@@ -106,7 +123,7 @@ export function importSource(connection: Connection, bucket: string, client = ne
       const object = described(answer)
       const length = Number(answer.headers['content-length'])
       // Some products ignore If-Match.
-      if (bytes !== null && etag !== undefined && object.etag !== etag) {
+      if (range !== undefined && etag !== undefined && object.etag !== etag) {
         body.destroy()
         return null
       }
@@ -114,7 +131,8 @@ export function importSource(connection: Connection, bucket: string, client = ne
         body.destroy()
         throw unusable(`sent ${length} bytes of ${key}${bytes === null ? '' : ` instead of ${bytes.end - bytes.first}`}`)
       }
-      return { object, length, chunks: body as AsyncIterable<Buffer>, close: () => void body.destroy() }
+      const first = Number(/^bytes (\d+)-/.exec(answer.headers['content-range'] ?? '')?.[1] ?? bytes?.first ?? Number.NaN)
+      return { object, length, first: Number.isNaN(first) ? null : first, chunks: body as AsyncIterable<Buffer>, close: () => void body.destroy() }
     },
     async versions(key) {
       const all: ListedVersion[] = []
@@ -125,10 +143,16 @@ export function importSource(connection: Connection, bucket: string, client = ne
         // Other keys may begin with this one. They come later.
         next = page.found.every((one) => one.key === key) ? page.next : null
       }
-      return all.map(({ name, isDeleteMarker, modifiedMs }) => ({ name, id: versionIdOf(name), isDeleteMarker, modifiedMs }))
+      return newestFirst(all).map(({ name, isDeleteMarker, modifiedMs, current }) => ({ name, id: versionIdOf(name), isDeleteMarker, modifiedMs, current }))
     },
     async list({ prefix, delimiter, after, limit }) {
-      const text = await list({ 'list-type': '2', prefix, delimiter: delimiter || undefined, 'start-after': after || undefined, 'max-keys': String(limit) })
+      const query = { 'list-type': '2', prefix, delimiter: delimiter || undefined, 'start-after': after || undefined, 'max-keys': String(limit) }
+      let text = await list(query)
+      for (let pages = 1, token = ''; limit > 0 && !/<(Contents|CommonPrefixes)>/.test(text) && pages < MOST_EMPTY_PAGES; pages++) {
+        const next = placeAfter(text, token, elementText(text, 'NextContinuationToken') ?? '')
+        if (next === null) break
+        text = await list({ ...query, 'continuation-token': (token = next) })
+      }
       const entries: ListEntry[] = objectsIn(text).map(({ key, current }) => ({ kind: 'object', key, checksum: null, ...current }))
       for (const one of elements(text, 'CommonPrefixes')) entries.push({ kind: 'prefix', prefix: nameIn(text, one, 'Prefix') })
       return { entries, truncated: elementText(text, 'IsTruncated') === 'true' }
@@ -137,14 +161,14 @@ export function importSource(connection: Connection, bucket: string, client = ne
       if (versions) {
         const { found, next } = await versionPage('', place)
         const keys = new Map<string, ImportedKey>()
-        for (const { key, current } of found) if (current !== null || !keys.has(key)) keys.set(key, { key, current })
+        for (const [key, ofKey] of Map.groupBy(found, (one) => one.key)) keys.set(key, { key, current: newestFirst(ofKey)[0]!.current })
         // The page before has listed this key already, if only older versions of it are left.
         const last = new URLSearchParams(place).get('key-marker')
         if (last !== null && !found.some(({ key, isLatest }) => key === last && isLatest)) keys.delete(last)
-        return { keys: [...keys.values()], next }
+        return { keys: withoutProbes([...keys.values()]), next }
       }
       const text = await list({ 'list-type': '2', 'continuation-token': place || undefined })
-      return { keys: objectsIn(text), next: placeAfter(text, place, elementText(text, 'NextContinuationToken') ?? '') }
+      return { keys: withoutProbes(objectsIn(text)), next: placeAfter(text, place, elementText(text, 'NextContinuationToken') ?? '') }
     },
   }
 }
@@ -155,6 +179,8 @@ export interface SourceVersions {
   objectLock: boolean
   /** Permissions that are needed to find versions and locks, but that the store refuses. If the reason is not the access key, it follows in brackets. */
   hidden: readonly string[]
+  /** The same for tags. Without these permissions, AWS and Anvil answer as if objects had no tags. */
+  hiddenTags: readonly string[]
 }
 
 /** Whether a store without versions or without Object Lock answers like this. */
@@ -164,15 +190,16 @@ const isAbsence = ({ status, code }: S3Failure): boolean => status === 501 || st
 export async function sourceVersions(connection: Connection, bucket: string): Promise<SourceVersions> {
   const client = new S3Client(connection, undefined, PATIENCE)
   const hidden: string[] = []
+  const hiddenTags: string[] = []
   /** @returns '' if the store refuses the answer, or does not know the question */
-  const ask = async (permission: string, query: string, key?: string): Promise<string> => {
+  const ask = async (permission: string, query: string, key?: string, versionId?: string): Promise<string> => {
     try {
-      return (await client.text({ method: 'GET', bucket, query: { [query]: '' }, ...(key === undefined ? {} : { key }) })).text
+      return (await client.text({ method: 'GET', bucket, query: { [query]: '', ...(versionId === undefined ? {} : { versionId }) }, ...(key === undefined ? {} : { key }) })).text
     } catch (error) {
       if (!(error instanceof S3Failure) || mayPass(error)) {
         throw new AnvilError('SourceUnavailable', `${connection.endpoint} does not say whether its bucket has versions: ${error instanceof Error ? error.message : String(error)}`, { cause: error })
       }
-      if (error.status === 403) hidden.push(permission)
+      if (error.status === 403) (query === 'tagging' ? hiddenTags : hidden).push(permission)
       // Every other answer about an object shows that the key may ask for its lock.
       else if (key === undefined && !isAbsence(error)) hidden.push(`${permission} (${error.code}: ${error.message})`)
       return ''
@@ -182,17 +209,23 @@ export async function sourceVersions(connection: Connection, bucket: string): Pr
     const { entries: [first] } = await importSource(connection, bucket, client).list({ prefix: '', delimiter: '', after: '', limit: 1 })
     const status = elementText(await ask('s3:GetBucketVersioning', 'versioning'), 'Status')
     const objectLock = elementText(await ask('s3:GetBucketObjectLockConfiguration', 'object-lock'), 'ObjectLockEnabled') === 'Enabled'
+    const versioning = status === 'Enabled' || status === 'Suspended' ? status : null
+    // Permissions are checked before the key is looked up, so any key will do.
+    const key = first?.kind === 'object' && !mayFold(first.key) ? first.key : 'any'
+    await ask('s3:GetObjectTagging', 'tagging', key)
+    if (versioning !== null) await ask('s3:GetObjectVersionTagging', 'tagging', key, 'null')
     if (objectLock) {
-      // Without these permissions, the answers to GET and HEAD look as if the object had no lock. Permissions are checked before the key is looked up, so any key will do.
-      const key = first?.kind === 'object' ? first.key : 'any'
+      // Without these permissions, the answers to GET and HEAD look as if the object had no lock.
       await ask('s3:GetObjectRetention', 'retention', key)
       await ask('s3:GetObjectLegalHold', 'legal-hold', key)
     }
-    return { versioning: status === 'Enabled' || status === 'Suspended' ? status : null, objectLock, hidden }
+    return { versioning, objectLock, hidden, hiddenTags }
   } finally {
     client.close()
   }
 }
+
+const withoutProbes = (keys: ImportedKey[]): ImportedKey[] => keys.filter(({ key }) => !key.includes(PROBE_PREFIX))
 
 const WITH_CHECKSUM = { 'x-amz-checksum-mode': 'ENABLED' }
 
@@ -207,8 +240,11 @@ function nameIn(list: string, one: string, element: string): string {
   }
 }
 
+/** 0 if the entry has no date. It must not keep the other keys of its page from being copied. */
+const listedMs = (one: string): number => parseIsoDate(elementText(one, 'LastModified') ?? '') ?? 0
+
 const currentOf = (one: string): NonNullable<ImportedKey['current']> => ({
-  size: Number(elementText(one, 'Size')), etag: unquoted(elementText(one, 'ETag')), modifiedMs: Date.parse(elementText(one, 'LastModified') ?? ''), storageClass: readableClass(elementText(one, 'StorageClass')),
+  size: Number(elementText(one, 'Size')) || 0, etag: unquoted(elementText(one, 'ETag')), modifiedMs: listedMs(one), storageClass: readableClass(elementText(one, 'StorageClass')),
 })
 
 const objectsIn = (text: string): (ImportedKey & { current: NonNullable<ImportedKey['current']> })[] =>
@@ -224,55 +260,14 @@ interface ListedVersion extends ImportedKey {
 const versionsIn = (text: string): ListedVersion[] => [...text.matchAll(/<(Version|DeleteMarker)>(.*?)<\/\1>/gs)].map(([, kind, one]) => {
   const isLatest = elementText(one!, 'IsLatest') === 'true'
   return {
-    key: nameIn(text, one!, 'Key'), name: elementText(one!, 'VersionId') ?? 'null', isDeleteMarker: kind === 'DeleteMarker', isLatest, modifiedMs: Date.parse(elementText(one!, 'LastModified') ?? ''),
+    key: nameIn(text, one!, 'Key'), name: elementText(one!, 'VersionId') ?? 'null', isDeleteMarker: kind === 'DeleteMarker', isLatest, modifiedMs: listedMs(one!),
     current: kind === 'Version' && isLatest ? currentOf(one!) : null,
   }
 })
 
-/** Version ids of MinIO and Anvil stay as they are. Ids of other products have another form, and are hashed, so that a repeated copy gives the same ids. */
-function versionIdOf(name: string): VersionId | null {
-  const plain = name.replaceAll('-', '').toLowerCase()
-  return name === 'null' || name === '' ? null : (isId128(plain) ? plain : hash('md5', name)) as VersionId
-}
-
-const unquoted = (etag = ''): string => etag.replace(/^W\//, '').replaceAll('"', '')
-/** An archived object can be copied only after it was restored. Its copy is not archived, so it gets the class STANDARD. */
-const readableClass = (name = 'STANDARD'): string => (name === '' || name === 'GLACIER' || name === 'DEEP_ARCHIVE' ? 'STANDARD' : name)
-
-const STORED: readonly (keyof StoredHeaders)[] = [
-  'content-type', 'cache-control', 'content-disposition', 'content-encoding', 'content-language', 'expires', 'x-amz-website-redirect-location',
-]
-const META = 'x-amz-meta-'
-
-/** Node decodes headers as Latin-1, but S3 sends UTF-8. */
-const textOf = (header: string | string[] | undefined): string | undefined => (header === undefined ? undefined : Buffer.from(String(header), 'latin1').toString())
-
-function objectOf({ headers }: S3Answer): SourceObject {
-  return {
-    size: Number(/\/(\d+)$/.exec(headers['content-range'] ?? '')?.[1] ?? headers['content-length']),
-    etag: unquoted(headers.etag),
-    etagIsMd5: md5Of(headers) !== null,
-    modifiedMs: Date.parse(headers['last-modified'] ?? ''),
-    storageClass: readableClass(textOf(headers['x-amz-storage-class'])),
-    headers: Object.fromEntries(STORED.flatMap((name) => (headers[name] === undefined ? [] : [[name, textOf(headers[name])]]))),
-    userMetadata: Object.fromEntries(Object.entries(headers).flatMap(([name, value]) => (name.startsWith(META) ? [[name.slice(META.length), textOf(value) ?? '']] : []))),
-    isTagged: Number(headers['x-amz-tagging-count'] ?? 0) > 0,
-    retention: retentionOf(headers),
-    legalHold: headers['x-amz-object-lock-legal-hold'] === 'ON',
-    checksum: checksumOf(headers),
-  }
-}
-
-function retentionOf(headers: IncomingHttpHeaders): Retention | null {
-  const mode = headers['x-amz-object-lock-mode']
-  const untilMs = Date.parse(String(headers['x-amz-object-lock-retain-until-date']))
-  return (mode === 'GOVERNANCE' || mode === 'COMPLIANCE') && !Number.isNaN(untilMs) ? { mode, untilMs } : null
-}
-
-function checksumOf(headers: IncomingHttpHeaders): Checksum | null {
-  for (const algorithm of CHECKSUM_ALGORITHMS) {
-    const value = headers[`x-amz-checksum-${algorithm}`]
-    if (typeof value === 'string') return { algorithm, value, type: headers['x-amz-checksum-type'] === 'COMPOSITE' || value.includes('-') ? 'COMPOSITE' : 'FULL_OBJECT' }
-  }
-  return null
-}
+/**
+ * The versions of one key, the newest first. Some stores list delete markers behind the versions, so the order of
+ * the list only decides between equal times.
+ */
+const newestFirst = (versions: readonly ListedVersion[]): ListedVersion[] =>
+  versions.toSorted((a, b) => Number(b.isLatest) - Number(a.isLatest) || b.modifiedMs - a.modifiedMs)

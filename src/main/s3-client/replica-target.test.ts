@@ -1,4 +1,4 @@
-/** A store that does not know bodies with a checksum at their end. Ceph 16 answers like this. */
+/** A store that calls itself AmazonS3, but refuses bodies with a checksum at their end, as Ceph 16 does. */
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
 import { createServer } from 'node:http'
@@ -13,6 +13,7 @@ const stored = new Map<string, string>()
 let refused = 0
 let changes = (body: Buffer): Buffer => body
 const server = createServer((request, response) => void buffer(request).then((sent) => {
+  if (request.method === 'HEAD') return response.writeHead(200, { server: 'AmazonS3', 'content-length': 'in parts'.length }).end()
   if (request.headers['x-amz-trailer'] !== undefined) {
     refused++
     return response.writeHead(400).end('<Error><Code>XAmzContentSHA256Mismatch</Code></Error>')

@@ -1,150 +1,227 @@
-/**
- * Sends replicas to another S3 store (docs/design/replication.md). Each body carries a CRC32 at its end, which the store compares, as the AWS
- * SDKs do: https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-streaming-trailers.html. Some stores do not know this form, for example Ceph 16.
- * They get the plain body, and its MD5 is compared with their answer.
- */
-import { createHash, hash } from 'node:crypto'
-import { crc32 } from 'node:zlib'
+/** Sends replicas to another S3 store (docs/design/replication.md). */
+import { hash } from 'node:crypto'
+import type { IncomingHttpHeaders } from 'node:http'
+import { isDeepStrictEqual } from 'node:util'
 import { AnvilError } from '../../shared/errors.ts'
-import { GIB, MAX_BLOB_BYTES, MAX_PARTS, REPLICA_CHUNK_BYTES } from '../../shared/limits.ts'
+import { GIB, MAX_BLOB_BYTES, MAX_PARTS } from '../../shared/limits.ts'
 import { REPLICA_HEADER } from '../../shared/names.ts'
 import { destinationPurpose } from '../directory/bucket-configuration/destinations.ts'
+import { unwrapAccess } from '../directory/bucket-configuration/remote-bucket.ts'
 import { userMetadataHeaders } from '../gateway/request/attributes.ts'
 import { lockHeaders } from '../gateway/request/object-lock.ts'
 import { element, parent } from '../gateway/xml/writer.ts'
 import type { ObjectHead } from '../metadata/contract.ts'
 import type { OutgoingReplica, ReplicaTarget, ReplicaTargets } from '../objects/replication/contract.ts'
 import type { Keyring } from '../secrets/keyring.ts'
+import { type Body, sendPlain, type SentBody, sendWithTrailer, WrongAnswer } from './body-sender.ts'
 import { expectingOwner, ownerOfBucket } from './bucket-owner.ts'
-import { elementText, mayPass, md5Of, S3Client, S3Failure, type Connection, type S3Request } from './s3-client.ts'
+import { keyKeeping, mayFold } from './folding.ts'
+import { objectOf } from './remote-object.ts'
+import { elementText, mayPass, S3Client, S3Failure, type Connection, type S3Request } from './s3-client.ts'
 
 /** Two attempts are enough, because the queue sends a failed change again later. */
 const PATIENCE = { attempts: 2, silentMs: 30_000 }
 
 /** Errors that come again for the same object. Other errors may go away, such as those for a wrong access key, a missing bucket or a full store. */
 const FINAL = new Set([
-  'EntityTooLarge', 'InvalidArgument', 'InvalidStorageClass', 'InvalidTag', 'InvalidURI', 'KeyTooLongError', 'MetadataTooLarge', 'NotImplemented', 'XMinioInvalidObjectName',
+  'EntityTooLarge', 'InvalidArgument', 'InvalidHeaderValue', 'InvalidStorageClass', 'InvalidTag', 'InvalidURI', 'KeyTooLongError', 'MetadataTooLarge', 'NotImplemented', 'XMinioInvalidObjectName',
 ])
 
 /** Errors for an unknown version id: the replica was deleted in the other store, or that store makes its own ids. */
 const UNKNOWN_VERSION = new Set(['InvalidArgument', 'InvalidVersionId', 'MethodNotAllowed', 'NoSuchKey', 'NoSuchVersion', 'NotImplemented'])
 
+/** Errors of stores that do not know bodies with a checksum at their end. */
+const UNKNOWN_TRAILER = new Set(['NotImplemented', 'XAmzContentSHA256Mismatch'])
+
 /** One client for each destination, so that its connections are used again. */
 export function replicaTargets(keyring: Keyring): ReplicaTargets {
   const targets = new Map<string, { document: string; target: ReplicaTarget }>()
   return (destination) => {
-    const { id, endpoint, region, bucket, accessKey, secretKey: { keyId, wrapped } } = destination
+    const { id, bucket, owner, writeBack = false } = destination
     const document = JSON.stringify(destination)
     const known = targets.get(id)
     if (known?.document === document) return known.target
-    const secretKey = keyring.unwrap(keyId, wrapped, destinationPurpose(id)).toString()
-    const target = replicaTarget({ endpoint, region, accessKey, secretKey, headers: expectingOwner(destination.owner) }, bucket)
+    const connection = { ...unwrapAccess(destination, keyring, destinationPurpose(id)), headers: expectingOwner(owner) }
+    const target = replicaTarget(connection, bucket, { becomesCurrent: writeBack })
     targets.set(id, { document, target })
     return target
   }
 }
 
-export interface PartSizes {
+/** Values of the header `Server`. These stores fold no keys, and know checksums at the end of a body. */
+const EXACT_STORES = new Set(['Anvil', 'AmazonS3'])
+
+export interface TargetOptions {
+  /** Another Anvil puts each change on top of its key's versions, whatever their times are. @default false */
+  becomesCurrent?: boolean
   /** A larger object is sent as an upload of several parts. @default what a PUT may have */
   largestPut?: number
   /** @default 1 GiB */
   partBytes?: number
 }
 
-export function replicaTarget(connection: Connection, bucket: string, { largestPut = MAX_BLOB_BYTES, partBytes = GIB }: PartSizes = {}): ReplicaTarget {
-  const client = new S3Client(connection, undefined, PATIENCE)
-  const asking = <T>(work: () => Promise<T>): Promise<T> => work().catch((error: unknown) => {
-    // The object could not be read from Anvil.
-    if (AnvilError.is(error)) throw error
-    if (!(error instanceof S3Failure)) throw new AnvilError('SourceUnavailable', `${connection.endpoint} answers ${error instanceof Error ? error.message : String(error)}`, { cause: error })
-    const text = `${connection.endpoint} answers ${error.code}: ${error.message}`
-    throw error.status < 500 && error.status !== 429 ? new Error(text, { cause: error }) : new AnvilError('SourceUnavailable', text, { cause: error })
-  })
+export const replicaTarget = (connection: Connection, bucket: string, options: TargetOptions = {}): ReplicaTarget => new S3Target(connection, bucket, options)
+
+class S3Target implements ReplicaTarget {
+  readonly #client: S3Client
+  readonly #bucket: string
+  readonly #options: Required<TargetOptions>
+  readonly #keeps: (key: string) => Promise<boolean>
+  /** Whether it is one of EXACT_STORES. null: it has not answered yet */
+  #isExact: boolean | null = null
+
+  constructor(connection: Connection, bucket: string, options: TargetOptions) {
+    this.#client = new S3Client(connection, undefined, PATIENCE)
+    this.#bucket = bucket
+    this.#options = { becomesCurrent: false, largestPut: MAX_BLOB_BYTES, partBytes: GIB, ...options }
+    this.#keeps = keyKeeping(this.#client, bucket)
+  }
+
+  async put(replica: OutgoingReplica): Promise<string | null> {
+    const { object: { key, size, etag }, read } = replica
+    if (!(await this.#canHave(key))) return `${this.#client.connection.endpoint} refuses keys like ${JSON.stringify(key)}, or takes them for other keys`
+    return this.#changing(async () => {
+      if (size > this.#options.largestPut) return this.#putParts(replica)
+      const headers = { ...headersOf(replica), ...this.#named(replica.object) }
+      const { isConfirmed } = await this.#send({ method: 'PUT', key, headers }, { size, read: () => read(0, size) }, etag)
+      if (!isConfirmed) await this.#checkSize(replica.object)
+    })
+  }
+
+  async setTags({ key, versionId, tags }: ObjectHead): Promise<string | null> {
+    if (!(await this.#canHave(key))) return null
+    const body = parent('Tagging', parent('TagSet', Object.entries(tags).map(([name, value]) => parent('Tag', element('Key', name) + element('Value', value))).join('')))
+    const query = { tagging: '', ...(versionId === null ? {} : { versionId }) }
+    return this.#changing(() => this.#ask({ method: 'PUT', key, query, headers: { 'content-md5': hash('md5', body, 'base64') }, body }).catch((error: unknown) => {
+      if (!(error instanceof S3Failure) || !UNKNOWN_VERSION.has(error.code)) throw error
+    }))
+  }
+
+  async has({ key, etag, headers, userMetadata }: ObjectHead): Promise<boolean> {
+    const answer = (await this.#canHave(key)) ? await this.#asking(() => this.#head(key)) : null
+    if (answer === null) return false
+    const there = objectOf(answer)
+    // Stores give an object without a type a type of their own.
+    const typed = { 'content-type': there.headers['content-type'] }
+    return there.etag === etag && isDeepStrictEqual({ ...typed, ...there.headers }, { ...typed, ...headers })
+      && isDeepStrictEqual(new Map(userMetadataHeaders(there.userMetadata)), new Map(userMetadataHeaders(userMetadata)))
+  }
+
+  async markDeleted(key: string, marker: Pick<ObjectHead, 'versionId' | 'modifiedMs'>): Promise<string | null> {
+    return (await this.#canHave(key)) ? this.#changing(() => this.#ask({ method: 'DELETE', key, headers: this.#named(marker) })) : null
+  }
+
+  owner(): Promise<string> {
+    return this.#asking(() => ownerOfBucket(this.#client, this.#bucket))
+  }
+
+  answers(): Promise<boolean> {
+    return this.#headBucket().then(() => true, () => false)
+  }
+
+  #ask(request: S3Request): ReturnType<S3Client['text']> {
+    return this.#client.text({ ...request, bucket: this.#bucket })
+  }
+
+  /** A refusal counts as an answer: the access key may only be allowed to write. */
+  async #headBucket(): Promise<IncomingHttpHeaders> {
+    const { headers } = await this.#ask({ method: 'HEAD' }).catch((error: unknown) => {
+      if (error instanceof S3Failure && !mayPass(error)) return error
+      throw error
+    })
+    return headers
+  }
+
+  /** null: there is no such object. */
+  #head(key: string): Promise<IncomingHttpHeaders | null> {
+    return this.#ask({ method: 'HEAD', key }).then(({ headers }) => headers, (error: unknown) => {
+      if (error instanceof S3Failure && error.status === 404) return null
+      throw error
+    })
+  }
+
+  async #isExactStore(): Promise<boolean> {
+    return (this.#isExact ??= EXACT_STORES.has(String((await this.#headBucket())['server'])))
+  }
+
+  /** Whether an object there can have exactly this key. */
+  async #canHave(key: string): Promise<boolean> {
+    return !mayFold(key) || this.#asking(async () => (await this.#isExactStore()) || this.#keeps(key), `, when Anvil tries whether it keeps keys like ${JSON.stringify(key)},`)
+  }
+
+  async #send(request: S3Request, body: Body, ownEtag = ''): Promise<SentBody> {
+    const inBucket = { ...request, bucket: this.#bucket }
+    if (await this.#isExactStore()) {
+      const sent = await sendWithTrailer(this.#client, inBucket, body).catch((error: unknown) => {
+        if (error instanceof S3Failure && UNKNOWN_TRAILER.has(error.code)) return null
+        throw error
+      })
+      if (sent !== null) return sent
+      // It only has the name of an exact store.
+      this.#isExact = false
+    }
+    return sendPlain(this.#client, inBucket, body, ownEtag)
+  }
+
+  /** For objects whose ETag cannot be compared. An access key that may only write cannot do even this. */
+  async #checkSize({ key, size }: ObjectHead): Promise<void> {
+    const there = await this.#head(key).catch((error: unknown) => {
+      if (error instanceof S3Failure && error.status === 403) return undefined
+      throw error
+    })
+    if (there !== undefined && Number(there?.['content-length']) !== size) throw new WrongAnswer(`does not have the ${size} bytes of ${key} that it was sent`)
+  }
+
+  async #putParts(replica: OutgoingReplica): Promise<void> {
+    const { object: { key, size }, read } = replica
+    const headers = { ...headersOf(replica), ...((await this.#isExactStore()) ? { 'x-amz-checksum-algorithm': 'CRC32' } : {}) }
+    const uploadId = elementText((await this.#ask({ method: 'POST', key, query: { uploads: '' }, headers })).text, 'UploadId')
+    if (uploadId === undefined) throw new WrongAnswer(`has not begun an upload of ${key}`)
+    const bytes = Math.max(this.#options.partBytes, Math.ceil(size / MAX_PARTS))
+    const parts: string[] = []
+    try {
+      for (let first = 0; first < size; first += bytes) {
+        const end = Math.min(size, first + bytes)
+        const partNumber = String(parts.length + 1)
+        const { etag, checksum } = await this.#send({ method: 'PUT', key, query: { partNumber, uploadId } }, { size: end - first, read: () => read(first, end) })
+        parts.push(parent('Part', element('PartNumber', partNumber) + element('ETag', etag) + (checksum === null ? '' : element('ChecksumCRC32', checksum))))
+      }
+      await this.#ask({ method: 'POST', key, query: { uploadId }, headers: this.#named(replica.object), body: parent('CompleteMultipartUpload', parts.join('')) })
+    } catch (error) {
+      await this.#ask({ method: 'DELETE', key, query: { uploadId } }).catch(() => null) // If this fails, the store keeps the parts until it gives up the upload.
+      throw error
+    }
+    await this.#checkSize(replica.object)
+  }
+
+  /** Only Anvil reads this header. */
+  #named({ versionId, modifiedMs, etag = '' }: Pick<ObjectHead, 'versionId' | 'modifiedMs'> & { etag?: string }): Record<string, string> {
+    const current: Record<string, string> = this.#options.becomesCurrent ? { current: 'true' } : {}
+    return { [REPLICA_HEADER]: new URLSearchParams({ version: versionId ?? 'null', modified: String(modifiedMs), etag, ...current }).toString() }
+  }
+
+  /** @param when is added to the store's name in messages */
+  #asking<T>(work: () => Promise<T>, when = ''): Promise<T> {
+    const store = this.#client.connection.endpoint + when
+    return work().catch((error: unknown) => {
+      // The object could not be read from Anvil.
+      if (AnvilError.is(error)) throw error
+      if (error instanceof WrongAnswer) throw new Error(`${store} ${error.message}`, { cause: error })
+      const text = `${store} answers ${error instanceof S3Failure ? `${error.code}: ` : ''}${error instanceof Error ? error.message : String(error)}`
+      throw error instanceof S3Failure && !mayPass(error) ? new Error(text, { cause: error }) : new AnvilError('SourceUnavailable', text, { cause: error })
+    })
+  }
 
   /** @returns why the store will never accept the change, or null if it has accepted it */
-  const changing = async (work: () => Promise<unknown>): Promise<string | null> => {
+  async #changing(work: () => Promise<unknown>): Promise<string | null> {
     try {
-      await asking(work)
+      await this.#asking(work)
       return null
     } catch (error) {
       const { cause, message } = error as Error
       if (cause instanceof S3Failure && FINAL.has(cause.code)) return message
       throw error
     }
-  }
-
-  /** Whether the store takes bodies with a checksum at their end. null: it has not taken any body yet */
-  let takesChecksums: boolean | null = null
-  /** @param request without a body */
-  const send = async (request: S3Request, size: number, read: () => AsyncIterable<Uint8Array>): Promise<SentBody> => {
-    if (takesChecksums !== false) {
-      const body = new CheckedBody(size, read)
-      try {
-        const { headers } = await client.text(body.in(request))
-        takesChecksums = true
-        return { etag: headers.etag ?? '', checksum: body.checksum }
-      } catch (error) {
-        if (takesChecksums === true || !(error instanceof S3Failure) || mayPass(error)) throw error
-      }
-    }
-    let md5 = ''
-    const { headers } = await client.text({ ...request, stream: { bytes: size, async* chunks() {
-      const sum = createHash('md5')
-      for await (const chunk of read()) {
-        sum.update(chunk)
-        yield chunk
-      }
-      md5 = sum.digest('hex')
-    } } })
-    takesChecksums ??= false
-    if ((md5Of(headers) ?? md5) !== md5) throw new Error(`${connection.endpoint} has stored other bytes of ${request.key} than it was sent`)
-    return { etag: headers.etag ?? '', checksum: null }
-  }
-
-  const putParts = async ({ object, read }: OutgoingReplica, headers: Record<string, string>): Promise<void> => {
-    const { key, size } = object
-    const begun = await client.text({ method: 'POST', bucket, key, query: { uploads: '' }, headers: { ...headers, 'x-amz-checksum-algorithm': 'CRC32' } })
-    const uploadId = elementText(begun.text, 'UploadId') ?? ''
-    const bytes = Math.max(partBytes, Math.ceil(size / MAX_PARTS))
-    const parts: string[] = []
-    try {
-      for (let first = 0; first < size; first += bytes) {
-        const end = Math.min(size, first + bytes)
-        const partNumber = String(parts.length + 1)
-        const { etag, checksum } = await send({ method: 'PUT', bucket, key, query: { partNumber, uploadId } }, end - first, () => read(first, end))
-        parts.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${etag}</ETag>${checksum === null ? '' : `<ChecksumCRC32>${checksum}</ChecksumCRC32>`}</Part>`)
-      }
-      await client.text({
-        method: 'POST', bucket, key, query: { uploadId }, headers: { [REPLICA_HEADER]: nameOf(object) }, body: `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`,
-      })
-    } catch (error) {
-      await client.text({ method: 'DELETE', bucket, key, query: { uploadId } }).catch(() => null) // If this fails, the store keeps the parts until it gives up the upload.
-      throw error
-    }
-  }
-
-  return {
-    put(replica) {
-      const { object, read } = replica
-      const headers = headersOf(replica)
-      return changing(async () => {
-        if (object.size > largestPut) return putParts(replica, headers)
-        await send({ method: 'PUT', bucket, key: object.key, headers: { ...headers, [REPLICA_HEADER]: nameOf(object) } }, object.size, () => read(0, object.size))
-      })
-    },
-    setTags({ key, versionId, tags }) {
-      const body = parent('Tagging', parent('TagSet', Object.entries(tags).map(([name, value]) => parent('Tag', element('Key', name) + element('Value', value))).join('')))
-      const query = { tagging: '', ...(versionId === null ? {} : { versionId }) }
-      return changing(() => client.text({ method: 'PUT', bucket, key, query, headers: { 'content-md5': hash('md5', body, 'base64') }, body }).catch((error: unknown) => {
-        if (!(error instanceof S3Failure) || !UNKNOWN_VERSION.has(error.code)) throw error
-      }))
-    },
-    has: ({ key, etag }) => asking(() => client.text({ method: 'HEAD', bucket, key }).then(({ headers }) => headers.etag === `"${etag}"`, (error: unknown) => {
-      if (error instanceof S3Failure && error.status === 404) return false
-      throw error
-    })),
-    owner: () => asking(() => ownerOfBucket(client, bucket)),
-    markDeleted: (key, marker) => changing(() => client.text({ method: 'DELETE', bucket, key, headers: { [REPLICA_HEADER]: nameOf(marker) } })),
   }
 }
 
@@ -165,10 +242,6 @@ export async function checkWriteAccess(connection: Connection, bucket: string): 
   }
 }
 
-/** The value of REPLICA_HEADER. Only Anvil reads this header. */
-const nameOf = ({ versionId, modifiedMs, etag = '' }: Pick<ObjectHead, 'versionId' | 'modifiedMs'> & { etag?: string }): string =>
-  new URLSearchParams({ version: versionId ?? 'null', modified: String(modifiedMs), etag }).toString()
-
 function headersOf({ object: { headers, userMetadata, tags, retention, legalHold }, rule: { storageClass, kmsKey } }: OutgoingReplica): Record<string, string> {
   const tagging = Object.entries(tags).map((pair) => pair.map(encodeURIComponent).join('=')).join('&')
   return {
@@ -183,57 +256,3 @@ function headersOf({ object: { headers, userMetadata, tags, retention, legalHold
 
 /** A lock that ends sooner may be over when the replica arrives. */
 const RETENTION_LEFT_MS = 60_000
-const TRAILER = 'x-amz-checksum-crc32'
-
-interface SentBody {
-  /** As the store writes it, in quotes. */
-  etag: string
-  /** The CRC32 in base64. null: it was not sent */
-  checksum: string | null
-}
-
-/** A body in the form `aws-chunked`, with its checksum at the end. */
-class CheckedBody {
-  readonly #size: number
-  readonly #read: () => AsyncIterable<Uint8Array>
-  /** The CRC32 in base64. It is known when the whole body was sent. */
-  checksum = ''
-
-  constructor(size: number, read: () => AsyncIterable<Uint8Array>) {
-    this.#size = size
-    this.#read = read
-  }
-
-  /** Returns the request with this body. */
-  in(request: S3Request): S3Request {
-    const encoding = request.headers?.['content-encoding']
-    return {
-      ...request,
-      headers: {
-        ...request.headers,
-        'content-encoding': encoding === undefined ? 'aws-chunked' : `aws-chunked,${encoding}`,
-        'x-amz-decoded-content-length': String(this.#size), 'x-amz-trailer': TRAILER,
-      },
-      stream: { bytes: this.#sentBytes(), chunks: () => this.#chunks() },
-    }
-  }
-
-  #sentBytes(): number {
-    const withFrame = (bytes: number): number => (bytes === 0 ? 0 : bytes.toString(16).length + 4 + bytes)
-    return Math.floor(this.#size / REPLICA_CHUNK_BYTES) * withFrame(REPLICA_CHUNK_BYTES) + withFrame(this.#size % REPLICA_CHUNK_BYTES) + `0\r\n${TRAILER}:AAAAAA==\r\n\r\n`.length
-  }
-
-  async *#chunks(): AsyncGenerator<Uint8Array> {
-    let sum = 0
-    for await (const chunk of this.#read()) {
-      sum = crc32(chunk, sum)
-      yield Buffer.from(`${chunk.length.toString(16)}\r\n`)
-      yield chunk
-      yield Buffer.from('\r\n')
-    }
-    const bytes = Buffer.alloc(4)
-    bytes.writeUInt32BE(sum)
-    this.checksum = bytes.toString('base64')
-    yield Buffer.from(`0\r\n${TRAILER}:${this.checksum}\r\n\r\n`)
-  }
-}

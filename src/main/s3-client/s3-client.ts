@@ -19,6 +19,8 @@ export interface Connection {
   accessKey: string
   secretKey: string
   sessionToken?: string | undefined
+  /** The bucket is named in the host, as in `photos.s3.example.org`. @default false: in the path */
+  virtualHost?: boolean | undefined
   /** Certificates to trust instead of the system's. */
   ca?: string | undefined
   /** Sent with each request. */
@@ -30,6 +32,7 @@ export interface S3Request {
   bucket?: string
   key?: string
   query?: Record<string, string>
+  /** The values are sent as UTF-8. */
   headers?: Record<string, string>
   body?: Uint8Array | string
   /** A body that is sent as it comes. `chunks` is called for each attempt. The header `x-amz-trailer` says that it has the form `aws-chunked`. */
@@ -47,9 +50,11 @@ export class S3Failure extends Error {
   override readonly name = 'S3Failure'
   readonly status: number
   readonly code: string
+  readonly headers: IncomingHttpHeaders
 
-  constructor(status: number, code: string, message: string) {
+  constructor(status: number, code: string, message: string, headers: IncomingHttpHeaders = {}) {
     super(message)
+    this.headers = headers
     this.status = status
     this.code = code
   }
@@ -95,7 +100,7 @@ export class S3Client {
       const { headers, body, status } = await this.send(request)
       const text = await textOf(body)
       // CompleteMultipartUpload and CopyObject may fail after they have answered 200.
-      if (/^(<\?xml[^>]*>)?\s*<Error>/.test(text)) throw failureOf(status, text)
+      if (/^(<\?xml[^>]*>)?\s*<Error>/.test(text)) throw failureOf(status, text, headers)
       return { headers, text }
     })
   }
@@ -115,21 +120,25 @@ export class S3Client {
   /** One attempt. The caller reads the body. @throws S3Failure */
   async send(request: S3Request): Promise<S3Answer> {
     this.signal?.throwIfAborted()
-    const path = pathOf(request)
+    const path = this.#pathOf(request)
     const query = canonicalQuery(request.query ?? {})
-    const headers = this.#signed(request, path, query)
+    // Node changes the bytes of Content-Disposition if it knows the body's length by then. It writes a list at once.
+    const headers = Object.entries(this.#signed(request, path, query)).flatMap(([name, value]) => [name, asBytes(value)])
+    // Names below `localhost` are the loopback address (RFC 6761), but not every resolver knows that.
+    const host = this.#subdomainOf(request) + this.address.host
+    const address = { ...this.address, host: host.endsWith('.localhost') ? 'localhost' : host }
     return new Promise((resolve, reject) => {
       const call = (this.isEncrypted ? https : http).request({
-        agent: this.#agent, ...this.address, method: request.method, path: query === '' ? path : `${path}?${query}`, headers,
+        agent: this.#agent, ...address, method: request.method, path: query === '' ? path : `${path}?${query}`, headers,
       }, (body) => {
         const status = body.statusCode ?? 0
         if (status < 300) return resolve({ status, headers: body.headers, body })
-        textOf(body).then((text) => reject(failureOf(status, text)), reject)
+        textOf(body).then((text) => reject(failureOf(status, text, body.headers)), reject)
       })
       const { silentMs } = this.#patience
       call.setTimeout(silentMs, () => call.destroy(new Error(`no answer for ${silentMs / 1000} s`)))
       call.on('error', reject)
-      if (request.stream === undefined) call.end(request.body)
+      if (request.stream === undefined) call.end(typeof request.body === 'string' ? Buffer.from(request.body) : request.body)
       else pipeline(request.stream.chunks(), call).catch(reject)
     })
   }
@@ -145,7 +154,7 @@ export class S3Client {
   /** The head of a request without a body, as it is sent. */
   head(request: S3Request): string {
     this.signal?.throwIfAborted()
-    const path = pathOf(request)
+    const path = this.#pathOf(request)
     const query = canonicalQuery(request.query ?? {})
     const lines = Object.entries(this.#signed(request, path, query)).map(([name, value]) => `${name}: ${value}\r\n`)
     return `${request.method} ${query === '' ? path : `${path}?${query}`} HTTP/1.1\r\n${lines.join('')}\r\n`
@@ -157,20 +166,32 @@ export class S3Client {
   }
 
   /** https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html. The body has a checksum of its own. */
-  #signed({ method, headers = {}, body, stream }: S3Request, path: string, query: string): Record<string, string> {
+  #signed(request: S3Request, path: string, query: string): Record<string, string> {
+    const { method, headers = {}, body, stream } = request
     const { accessKey, sessionToken } = this.connection
     const { amzDate, scope } = this.#scope()
     const payload = headers['x-amz-trailer'] === undefined ? UNSIGNED : UNSIGNED_STREAM
-    const all: Record<string, string> = { ...this.connection.headers, ...headers, host: this.#url.host, 'x-amz-content-sha256': payload, 'x-amz-date': amzDate }
+    const all: Record<string, string> = { ...this.connection.headers, ...headers, host: this.#subdomainOf(request) + this.#url.host, 'x-amz-content-sha256': payload, 'x-amz-date': amzDate }
     if (sessionToken !== undefined) all['x-amz-security-token'] = sessionToken
-    const names = Object.keys(all).toSorted()
+    // Stores differ in how they sign bytes that are not ASCII. Only the headers of S3 itself must be signed.
+    const names = Object.keys(all).filter((name) => name.startsWith('x-') || isAscii(all[name]!)).toSorted()
     const signed = names.join(';')
-    const lines = names.map((name) => `${name}:${all[name]!.trim().replace(/\s+/g, ' ')}\n`).join('')
+    const lines = names.map((name) => `${name}:${all[name]!.replace(/[ \t]+/g, ' ').replace(/^ | $/g, '')}\n`).join('')
     const signature = this.#signature(`${method}\n${path}\n${query}\n${lines}\n${signed}\n${payload}`, amzDate, scope)
     all['authorization'] = `AWS4-HMAC-SHA256 Credential=${accessKey}/${scope}, SignedHeaders=${signed}, Signature=${signature}`
     if (stream !== undefined) all['content-length'] = String(stream.bytes)
     else if (body !== undefined || method === 'PUT' || method === 'POST') all['content-length'] = String(body === undefined ? 0 : Buffer.byteLength(body))
     return all
+  }
+
+  #subdomainOf({ bucket }: S3Request): string {
+    return this.connection.virtualHost === true && bucket !== undefined ? `${bucket}.` : ''
+  }
+
+  #pathOf(request: S3Request): string {
+    const { bucket, key } = request
+    if (this.#subdomainOf(request) !== '') return `/${uriEncodePath(key ?? '')}`
+    return bucket === undefined ? '/' : key === undefined ? `/${bucket}` : `/${bucket}/${uriEncodePath(key)}`
   }
 
   #scope(): { amzDate: string; scope: string } {
@@ -185,7 +206,10 @@ export class S3Client {
   }
 }
 
-const pathOf = ({ bucket, key }: Pick<S3Request, 'bucket' | 'key'>): string => (bucket === undefined ? '/' : key === undefined ? `/${bucket}` : `/${bucket}/${uriEncodePath(key)}`)
+const isAscii = (text: string): boolean => Buffer.byteLength(text) === text.length
+
+/** Node writes each character of a header as one byte. */
+const asBytes = (text: string): string => (isAscii(text) ? text : Buffer.from(text).toString('latin1'))
 
 /** More than any list of S3 has. */
 const MAX_TEXT_BYTES = 16 * MIB
@@ -222,16 +246,19 @@ export function readBody(body: IncomingMessage, take: (chunk: Buffer) => void): 
 /** The error codes for answers to HEAD, which have no document. */
 const CODES: Record<number, string> = { 301: 'PermanentRedirect', 400: 'BadRequest', 403: 'AccessDenied', 404: 'NotFound', 412: 'PreconditionFailed' }
 
-function failureOf(status: number, text: string): S3Failure {
+function failureOf(status: number, text: string, headers: IncomingHttpHeaders): S3Failure {
   const code = elementText(text, 'Code') ?? CODES[status] ?? `status ${status}`
-  return new S3Failure(status, code, elementText(text, 'Message') ?? code)
+  return new S3Failure(status, code, elementText(text, 'Message') ?? code, headers)
 }
 
 /** The MD5 of an object in hexadecimal, from the headers of an answer. null: its ETag is something else */
 export function md5Of(headers: IncomingHttpHeaders): string | null {
-  const isEncrypted = /kms/.test(String(headers['x-amz-server-side-encryption'])) || headers['x-amz-server-side-encryption-customer-algorithm'] !== undefined
-  return isEncrypted ? null : /^(?:W\/)?"?([0-9a-f]{32})"?$/.exec(headers.etag ?? '')?.[1] ?? null
+  return hidesMd5(headers) ? null : /^(?:W\/)?"?([0-9a-f]{32})"?$/i.exec(headers.etag ?? '')?.[1]!.toLowerCase() ?? null
 }
+
+/** With SSE-KMS and SSE-C, ETags are not made of MD5s, whatever they look like. */
+export const hidesMd5 = (headers: IncomingHttpHeaders): boolean =>
+  /kms/.test(String(headers['x-amz-server-side-encryption'])) || headers['x-amz-server-side-encryption-customer-algorithm'] !== undefined
 
 const PASSING = new Set(['ECONNRESET', 'ECONNREFUSED', 'EPIPE', 'ETIMEDOUT', 'EAI_AGAIN', 'EHOSTUNREACH', 'ENETUNREACH'])
 

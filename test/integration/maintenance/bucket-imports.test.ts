@@ -33,7 +33,7 @@ test('refused objects do not stop an import, and it ends when both stores were c
     journal: { note: (happening) => void happened.push(happening) },
     directory: { ...directoryOf(() => configured), configureBucket: () => Promise.resolve(void (configured = [])) },
     importer: {
-      sourceOf: () => ({ keys }) as ImportSource,
+      sourceOf: () => ({ keys, list: () => Promise.resolve({ entries: [], truncated: false }) }) as unknown as ImportSource,
       isThere: () => Promise.resolve(true),
       settle: () => Promise.resolve(),
       async bring(_, key) {
@@ -62,7 +62,7 @@ test('refused objects do not stop an import, and it ends when both stores were c
   await rounds()
   const { phase, report } = await state()
   assert.equal(phase, 'ended')
-  assert.deepEqual(report.compared, { equal: 3 + archived.length, changedHere: 1, changedThere: 1, examples: ['d'] })
+  assert.deepEqual(report.compared, { equal: 3 + archived.length, changedHere: 1, changedThere: 1, examples: ['d'], missing: 1 })
   assert.deepEqual(await Promise.all(['a', 'b', 'c', 'd', 'e'].map(async (key) => (await t.metadata.objects.head(bucketId, key))?.etag)), ['1', '1', 'new', '1', '1'])
   assert.deepEqual(configured, [])
   assert.deepEqual(happened.map(({ kind }) => kind), ['import-ended'])

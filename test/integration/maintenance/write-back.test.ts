@@ -51,8 +51,8 @@ async function sent({ hasVersions = false, objects = [], there, refusal = '', is
 }
 
 test('without versions, the old store gets the newest object once', async () => {
-  assert.deepEqual(await sent({ objects: [{ versionId: null, modifiedMs: 10, etag: 'a' }] }, { kind: 'put' }), ['put a 10'])
-  assert.deepEqual(await sent({ objects: [{ versionId: null, modifiedMs: 11 }] }, { kind: 'put' }), [])
+  assert.deepEqual(await sent({ objects: [{ versionId: null, modifiedMs: 10, etag: 'a' }] }, { kind: 'put', etag: 'a', timeMs: 1 }), ['put a 10'])
+  assert.deepEqual(await sent({ objects: [{ versionId: null, etag: 'b' }] }, { kind: 'put', etag: 'a' }), [])
   assert.deepEqual(await sent({}, { kind: 'put' }), [])
   assert.deepEqual(await sent({ objects: [{ versionId: null, modifiedMs: 10 }], isGone: true }, { kind: 'put' }), [])
   assert.deepEqual(await sent({}, { kind: 'delete' }), ['delete'])
@@ -66,7 +66,7 @@ test('with versions, the old store gets each version, and the one that is curren
   assert.deepEqual(await sent({ hasVersions: true }, { kind: 'deleteMarker', versionId: second }), ['delete'])
   const deleted = { kind: 'delete', versionId: 'a delete marker' as VersionId, timeMs: 30 } as const
   assert.deepEqual(await sent({ hasVersions: true, objects }, deleted), ['put b 30'])
-  assert.deepEqual(await sent({ hasVersions: true, objects, there: 'b' }, deleted), [])
+  assert.deepEqual(await sent({ hasVersions: true, objects, there: 'b' }, deleted), ['tags'])
   assert.deepEqual(await sent({ hasVersions: true }, { kind: 'expire', versionId: first }), [])
   assert.deepEqual(await sent({ hasVersions: true, objects }, { kind: 'tags', versionId: second }), ['tags'])
   assert.deepEqual(await sent({ hasVersions: true, objects }, { kind: 'tags', versionId: first }), [])
@@ -78,6 +78,6 @@ test('a change that the old store never accepts stays in the queue, where operat
 
 test('what only clients can decrypt is reported, and does not wait', async () => {
   const objects = [{ versionId: null, modifiedMs: 1, etag: 'a', encryption: { kind: 'c' as const } }]
-  for (const kind of ['put', 'tags'] as const) assert.deepEqual(await sent({ objects }, { kind }), ['UNSENT'])
+  for (const kind of ['put', 'tags'] as const) assert.deepEqual(await sent({ objects }, { kind, etag: 'a' }), ['UNSENT'])
   assert.deepEqual(await sent({ hasVersions: true, objects }, { kind: 'delete', versionId: first }), ['UNSENT'])
 })

@@ -19,7 +19,7 @@ before(async () => (rig = await startStorage(1)))
 after(() => rig.stop())
 
 const objectOf = (more: Partial<SourceObject> = {}): SourceObject => ({
-  size: 1, etag: 'old', etagIsMd5: false, modifiedMs: 0, storageClass: 'STANDARD', headers: {}, userMetadata: {}, isTagged: false, retention: null, legalHold: false, checksum: null, ...more,
+  size: 1, etag: 'old', md5: null, hidesMd5: false, versionId: null, modifiedMs: 0, storageClass: 'STANDARD', headers: {}, userMetadata: {}, isTagged: false, retention: null, legalHold: false, checksum: null, ...more,
 })
 
 /** A bucket with versions. The old store has these objects, the newest first, for every key. */
@@ -29,9 +29,10 @@ async function importing(objects: readonly SourceObject[]): Promise<{ bucket: Bu
   const bucket = await rig.bucket({ configuration: { versioning: { defaultRetention: false }, import: from } })
   await rig.metadata.buckets.setVersioning(bucket.id, 'Enabled')
   await rig.metadata.imports.begin(bucket.id, id)
-  const versions = objects.map((_, i): SourceVersion => ({ name: String(i), id: newVersionId(), isDeleteMarker: false, modifiedMs: 0 }))
+  const versions = objects.map((_, i): SourceVersion => ({ name: String(i), id: newVersionId(), isDeleteMarker: false, modifiedMs: 0, current: null }))
   const source = {
     head: () => Promise.resolve(objects[0]!),
+    isAlias: () => Promise.resolve(false),
     versions: () => Promise.resolve(versions),
     read: (_: string, { version = '0' } = {}) => Promise.resolve({ object: objects[Number(version)]!, length: 1, chunks: [Buffer.from('x')], close() {} }),
   } as unknown as ImportSource

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Keyring } from '../../secrets/keyring.ts'
 import type { ConfigurationKind } from './kind.ts'
-import type { RemoteBucket } from './remote-bucket.ts'
+import { type RemoteAccess, type RemoteBucket, wrapAccess } from './remote-bucket.ts'
 
 /** The secret key is wrapped for `destinationPurpose`. */
 export interface ReplicationDestination extends RemoteBucket {
@@ -19,13 +19,14 @@ export const destinationPurpose = (id: string): string => `replication/${id}`
 
 /** Adds a destination, or gives a present one another address and other keys. */
 export function withDestination(
-  present: readonly ReplicationDestination[], keyring: Keyring, { secretKey, ...added }: Omit<ReplicationDestination, 'id' | 'secretKey'> & { secretKey: string },
+  present: readonly ReplicationDestination[], keyring: Keyring, { name, writeBack, ...access }: RemoteAccess & Pick<ReplicationDestination, 'name' | 'writeBack'>,
 ): ReplicationDestination[] {
-  const known = present.find(({ name }) => name === added.name)
+  const known = present.find((one) => one.name === name)
   const id = known?.id ?? randomUUID()
   // The other address may have another owner.
   const { owner: _owner, ...kept }: Partial<ReplicationDestination> = known ?? {}
-  return [...present.filter((one) => one !== known), { ...kept, ...added, id, secretKey: keyring.wrap(Buffer.from(secretKey), destinationPurpose(id)) }]
+  const added = { ...kept, ...wrapAccess(access, keyring, destinationPurpose(id)), id, name, ...(writeBack === undefined ? {} : { writeBack }) }
+  return [...present.filter((one) => one !== known), added]
 }
 
 export const destinations: ConfigurationKind<readonly ReplicationDestination[]> = {

@@ -8,6 +8,8 @@ export interface ImportConfiguration extends RemoteBucket {
   id: string
   /** Whether older versions and delete markers are copied, too. */
   versions: boolean
+  /** The operator has given up the tags of the objects. */
+  withoutTags?: boolean
   /** Bytes a second that each node copies in the background. null: no limit. */
   rate: number | null
 }

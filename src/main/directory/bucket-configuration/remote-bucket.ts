@@ -1,4 +1,4 @@
-import type { Wrapped } from '../../secrets/keyring.ts'
+import type { Keyring, Wrapped } from '../../secrets/keyring.ts'
 
 /** A bucket of another S3 store, and the access key for it. */
 export interface RemoteBucket {
@@ -7,10 +7,31 @@ export interface RemoteBucket {
   /** The name of the bucket in the other store. */
   bucket: string
   accessKey: string
+  /** With temporary keys, the session token follows in a second line. */
   secretKey: Wrapped
+  /** The bucket is named in the host of requests. Absent: in their path. */
+  virtualHost?: boolean
   /**
    * Requests expect this owner of the bucket. '': the store cannot compare owners. Absent: it was not asked yet
    * (maintenance/remote-owners.ts).
    */
   owner?: string
+}
+
+/** A RemoteBucket whose secrets can be read. */
+export interface RemoteAccess extends Omit<RemoteBucket, 'secretKey' | 'owner'> {
+  secretKey: string
+  sessionToken?: string | undefined
+}
+
+export function wrapAccess(access: RemoteAccess, keyring: Keyring, purpose: string): RemoteBucket {
+  const { endpoint, region, bucket, accessKey, secretKey, sessionToken, virtualHost = false } = access
+  const secrets = sessionToken === undefined ? secretKey : `${secretKey}\n${sessionToken}`
+  return { endpoint, region, bucket, accessKey, virtualHost, secretKey: keyring.wrap(Buffer.from(secrets), purpose) }
+}
+
+export function unwrapAccess(remote: RemoteBucket, keyring: Keyring, purpose: string): RemoteAccess {
+  const { endpoint, region, bucket, accessKey, virtualHost = false, secretKey: { keyId, wrapped } } = remote
+  const [secretKey = '', sessionToken] = keyring.unwrap(keyId, wrapped, purpose).toString().split('\n')
+  return { endpoint, region, bucket, accessKey, virtualHost, secretKey, sessionToken }
 }

@@ -26,5 +26,5 @@ export function replicaOf(call: Call): PutObjectRequest['replica'] {
   if (!/^\d{1,15}$/.test(modified) || Number(modified) > call.now() + MAX_AHEAD_MS || !/^([\da-f]{32,64}(-\d{1,5})?)?$/.test(etag)) {
     throw invalidArgument('The description of the replica is invalid', REPLICA_HEADER, text)
   }
-  return { versionId: call.bucket.configuration.versioning === undefined ? null : versionId, modifiedMs: Number(modified), etag }
+  return { versionId: call.bucket.configuration.versioning === undefined ? null : versionId, modifiedMs: Number(modified), etag, isCurrent: given.get('current') === 'true' }
 }

@@ -6,13 +6,13 @@
  */
 import { TimeSlices } from '../../../shared/time-slices.ts'
 import { AnvilError } from '../../../shared/errors.ts'
-import type { BucketId } from '../../../shared/ids.ts'
 import { daysAgoMs, matchesFilter, type LifecycleRule } from '../../../shared/lifecycle.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Bucket, Directory } from '../../directory/contract.ts'
 import type { ExpiringObject, ExpiringVersion, LifecyclePlace, MetadataPart, OldRows, Page } from '../../metadata/contract.ts'
 import { count, type BackgroundTask, type Progress } from '../background.ts'
 import { remembered } from '../remembered.ts'
+import { type ReplicationMetadata, withoutUnreplicated } from '../replication/unreplicated.ts'
 import { TenantTurns } from '../tenant-turns.ts'
 
 const IDLE_MS = 60_000
@@ -26,7 +26,7 @@ const DELETED_TOGETHER = 250
 const START: LifecyclePlace = { table: 'objects', key: '' }
 
 export interface LifecycleOptions {
-  metadata: MetadataPart<{ lifecycle: 'passes' | 'notePass' | 'objects' | 'versions' | 'uploads'; objects: 'expire'; uploads: 'abort' }>
+  metadata: MetadataPart<{ lifecycle: 'passes' | 'notePass' | 'objects' | 'versions' | 'uploads'; objects: 'expire'; uploads: 'abort' }> & ReplicationMetadata
   directory: Pick<Directory, 'configuredBuckets' | 'bucketWithId'>
   region: string
   logger: Pick<Logger, 'warn'>
@@ -81,7 +81,8 @@ export function lifecycle({ metadata, directory, region, dayMs, logger, pageRows
   }
 
   /** Answers where the pass goes on. */
-  async function page({ id, configuration }: Bucket, place: LifecyclePlace, nowMs: number, progress: Progress, signal: AbortSignal): Promise<LifecyclePlace | null> {
+  async function page(bucket: Bucket, place: LifecyclePlace, nowMs: number, progress: Progress, signal: AbortSignal): Promise<LifecyclePlace | null> {
+    const { id, configuration } = bucket
     const rules = (configuration.lifecycle ?? []).filter(({ enabled }) => enabled)
     const ago = (days: number): number => daysAgoMs(days, nowMs, dayMs)
     const after = <Row>({ next }: Page<Row>, table: LifecyclePlace['table'], following: LifecyclePlace | null): LifecyclePlace | null =>
@@ -89,7 +90,7 @@ export function lifecycle({ metadata, directory, region, dayMs, logger, pageRows
     switch (place.table) {
       case 'objects': {
         const found = await metadata.lifecycle.objects(id, expiringObjects(rules, nowMs, ago), place.key, pageRows)
-        await expire(id, found.rows, 'objects', progress, signal)
+        await expire(bucket, found.rows, 'objects', progress, signal)
         return after(found, 'objects', { table: 'versions', key: '' })
       }
       case 'versions': {
@@ -100,7 +101,7 @@ export function lifecycle({ metadata, directory, region, dayMs, logger, pageRows
           await slices.pause()
           if (rules.some((rule) => expires(rule, version, ago))) expired.push(version)
         }
-        await expire(id, expired, 'versions', progress, signal)
+        await expire(bucket, expired, 'versions', progress, signal)
         return after(found, 'versions', { table: 'uploads', key: '' })
       }
       case 'uploads': {
@@ -115,9 +116,12 @@ export function lifecycle({ metadata, directory, region, dayMs, logger, pageRows
     }
   }
 
-  async function expire(bucketId: BucketId, rows: readonly ExpiringObject[], counter: string, progress: Progress, signal: AbortSignal): Promise<void> {
+  async function expire(bucket: Bucket, rows: readonly ExpiringObject[], counter: string, progress: Progress, signal: AbortSignal): Promise<void> {
     for (let at = 0; at < rows.length && !signal.aborted; at += DELETED_TOGETHER) {
-      const outcomes = await Promise.all(rows.slice(at, at + DELETED_TOGETHER).map((row) => metadata.objects.expire(bucketId, row)))
+      const due = rows.slice(at, at + DELETED_TOGETHER)
+      const free = await withoutUnreplicated(metadata, bucket, due)
+      if (free.length < due.length) count(progress, 'not replicated', due.length - free.length)
+      const outcomes = await Promise.all(free.map((row) => metadata.objects.expire(bucket.id, row)))
       for (const outcome of outcomes) count(progress, outcome === 'expired' ? counter : outcome)
     }
   }

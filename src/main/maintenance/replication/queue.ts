@@ -16,6 +16,7 @@ import type { Importer } from '../../objects/imports/contract.ts'
 import type { ReplicaTargets } from '../../objects/replication/contract.ts'
 import { count, type Progress } from '../background.ts'
 import { reading, unlessGone } from './read-object.ts'
+import { RefusedKeys } from './refused-keys.ts'
 import { writeBack } from './write-back.ts'
 
 export interface QueueOptions {
@@ -27,6 +28,8 @@ export interface QueueOptions {
   /** The id of this process. */
   holder: string
   logger: Pick<Logger, 'warn'>
+  /** The clock for the pauses of keys. @default monotonicMs */
+  nowMs?: () => number
 }
 
 /** The destination of a queue. */
@@ -43,19 +46,15 @@ const BATCH_EVENTS = 500
 /** Keys that are sent at once. */
 const LANES = 16
 const LEASE_MS = 20_000
-/** If the destination refuses this many keys, for example by a policy, the queue pauses. Then it goes on with the keys behind them. */
-const MOST_FAILED = 1000
-/** The most refused keys that are remembered. */
-const MOST_REMEMBERED = 20_000
 /** After this time, the queue is read again. That also renews the lease, because a large object may take longer than the lease. */
 const READ_AGAIN_MS = 5000
 /** New changes are noticed within this time while others are under way. */
 const LOOK_MS = 250
-/** The pause after the destination has accepted no change at all. Each time that this happens again, the pause doubles. */
+/** The pause after the destination was away. Each time that this happens again, the pause doubles. */
 const FIRST_PAUSE_MS = 2000
 const LONGEST_PAUSE_MS = 60_000
-/** The pause after the destination has accepted some changes, but not all. */
-const REST_MS = 1000
+/** While new changes wait, each batch has at most so many keys that have failed before. */
+const RETRIED_KEYS = LANES / 2
 
 const CLIENT_KEY = 'only the client has its encryption key'
 
@@ -70,8 +69,7 @@ export class ReplicationQueue {
   readonly #bucketId: BucketId
   readonly #to: QueueDestination
   #failedRounds = 0
-  /** Keys that were refused. They are left out until the rest of the queue was tried. */
-  readonly #refused = new Set<string>()
+  readonly #refused = new RefusedKeys()
   /** Changes that are done, but are still in the queue. */
   readonly #sent: { event: ObjectEvent; outcome: Outcome | null }[] = []
   /** Why the destination has not accepted all changes; '' if it has. */
@@ -83,15 +81,15 @@ export class ReplicationQueue {
     this.#to = to
   }
 
-  /** Sends changes until none are left, or until the destination is away or has refused too many. */
+  /** Sends changes until only those of keys that pause are left, or until the destination is away. */
   async run(progress: Progress, signal: AbortSignal): Promise<void> {
     const { events } = this.#options.metadata
     const busy = new Map<string, Promise<void>>()
     const refused = this.#refused
-    let failed = 0
     let held: EventBatch | null = null
-    let sent = 0
-    let awayInARow = 0
+    /** Failures that a destination would cause if it were away, since the last success. */
+    let doubts = 0
+    let isAway = false
     let failure: Error | null = null
     let readMs = -Infinity
     let waiting: [string, ObjectEvent[]][] = []
@@ -106,26 +104,29 @@ export class ReplicationQueue {
           if (signal.aborted) return
           const outcome = await this.#send(from, event, progress, signal)
           this.#sent.push({ event, outcome })
-          sent++
-          awayInARow = 0
+          refused.forget(key)
+          this.#failedRounds = doubts = 0
         }
       } catch (error) {
-        refused.add(key)
-        failed++
-        if (AnvilError.is(error, 'SourceUnavailable') || AnvilError.is(error, 'MetadataUnavailable')) awayInARow++
         failure = error as Error
+        if (AnvilError.is(error, 'SourceUnavailable')) doubts++
+        if (!refused.failed(key, this.#nowMs()) || AnvilError.is(error, 'MetadataUnavailable')) isAway = true
       } finally {
         busy.delete(key)
       }
     }
 
     try {
-      while (!signal.aborted && awayInARow < LANES && failed < MOST_FAILED) {
+      while (!signal.aborted && !isAway) {
+        if (doubts >= LANES) {
+          doubts = 0
+          if (!(await this.#answers(bucket))) isAway = true
+          continue
+        }
         const sinceMs = monotonicMs() - readMs
         if (sinceMs > READ_AGAIN_MS || (waiting.length === 0 && (busy.size === 0 || sinceMs > LOOK_MS))) {
           if (held !== null) await this.#save(held)
-          const without = [...busy.keys(), ...this.#sent.map(({ event }) => event.key), ...refused]
-          const batch = await events.take(this.#to.listener, this.#options.holder, BATCH_EVENTS, LEASE_MS, without)
+          const batch = await this.#take([...busy.keys()], this.#nowMs())
           readMs = monotonicMs()
           held = batch ?? held
           // Read the bucket after the events, so that its rules are never older than the changes.
@@ -141,13 +142,36 @@ export class ReplicationQueue {
       }
     } finally {
       await Promise.all(busy.values())
-      if (failed < MOST_FAILED || refused.size >= MOST_REMEMBERED) refused.clear()
-      const isAway = failure !== null && sent === 0
-      this.#failedRounds = isAway ? this.#failedRounds + 1 : 0
       if (held !== null) await this.#save(held)
-      if (held !== null) await events.done({ ...held, events: [] }, isAway ? Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** (this.#failedRounds - 1)) : failure === null ? 0 : REST_MS)
-      if (held !== null && !signal.aborted) this.#note(failure)
+      if (held !== null) await events.done({ ...held, events: [] }, isAway ? Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** this.#failedRounds++) : 0)
+      if (!signal.aborted && (failure !== null || refused.size === 0)) this.#note(failure)
     }
+  }
+
+  /** The changes of keys that have not failed come first. A few keys whose pause is over follow them. */
+  async #take(busy: readonly string[], nowMs: number): Promise<EventBatch | null> {
+    const { metadata: { events }, holder } = this.#options
+    const refused = this.#refused
+    const underWay = [...busy, ...this.#sent.map(({ event }) => event.key)]
+    const take = (without: string[]): Promise<EventBatch | null> => events.take(this.#to.listener, holder, BATCH_EVENTS, LEASE_MS, [...underWay, ...without])
+    const fresh = await take(refused.all())
+    const pausing = refused.pausing(nowMs)
+    if (pausing.length === refused.size) return fresh
+    const mixed = await take(pausing)
+    if (mixed === null && busy.length === 0) refused.forgetDue(nowMs - LONGEST_PAUSE_MS)
+    const due = (mixed?.events ?? []).filter(({ key }) => refused.has(key))
+    const keys = new Set([...new Set(due.map(({ key }) => key))].slice(0, fresh === null ? undefined : RETRIED_KEYS))
+    const batch = fresh ?? mixed
+    return batch && { ...batch, events: [...(fresh?.events ?? []), ...due.filter(({ key }) => keys.has(key))] }
+  }
+
+  async #answers(bucket: Bucket | null): Promise<boolean> {
+    const destination = bucket === null ? undefined : this.#destinationOf(bucket)
+    return destination !== undefined && this.#options.replicaTargets(destination).answers()
+  }
+
+  #nowMs(): number {
+    return (this.#options.nowMs ?? monotonicMs)()
   }
 
   #note(failure: Error | null): void {

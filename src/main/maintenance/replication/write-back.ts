@@ -23,7 +23,7 @@ export interface WriteBackOptions {
  * @returns UNSENT if nobody but the client can read the object (SSE-C)
  * @throws Error if the old store does not accept the change. The change must then stay in the queue, so that the operator sees that it is missing there.
  */
-export async function writeBack({ bucket, store, importer, target }: WriteBackOptions, { kind, key, versionId, timeMs }: ObjectEvent, progress: Progress, signal: AbortSignal): Promise<'UNSENT' | null> {
+export async function writeBack({ bucket, store, importer, target }: WriteBackOptions, { kind, key, versionId, etag, timeMs }: ObjectEvent, progress: Progress, signal: AbortSignal): Promise<'UNSENT' | null> {
   // Settle the key first. Otherwise the import could copy this change back from the old store.
   if (bucket.configuration.import !== undefined) await importer.settle(bucket, key)
   const hasVersions = bucket.configuration.versioning !== undefined
@@ -44,8 +44,9 @@ export async function writeBack({ bucket, store, importer, target }: WriteBackOp
     case 'copy':
     case 'complete': {
       const object = await find(hasVersions ? versionId : undefined)
-      // An object that was replaced is not sent. A later change sends the new one.
-      return object !== null && (hasVersions || object.modifiedMs <= timeMs) ? put(object) : null
+      // An object that was replaced is not sent. A later change sends the new one. Times cannot tell this: a renamed
+      // object keeps its time, which may be that of the old store's clock.
+      return object !== null && (hasVersions || object.etag === etag) ? put(object) : null
     }
     case 'tags': {
       const object = await find()
@@ -67,8 +68,10 @@ export async function writeBack({ bucket, store, importer, target }: WriteBackOp
       // Use a new version id. The old store already has versions with the old ids, and another Anvil ignores a version whose id it already has.
       const newest = { versionId: newVersionId(), modifiedMs: timeMs }
       if (object === null) changed('delete markers', await target.markDeleted(key, newest))
+      if (object === null || !hasVersions) return null
       // The deleted version may have been newer than this object. Now this object is the current one, so the old store needs it.
-      else if (hasVersions && !(await target.has(object))) return put(object, newest)
+      if (!(await target.has(object))) return put(object, newest)
+      changed('tags', await target.setTags({ ...object, versionId: null }))
       return null
     }
     // Only notification targets get test events.

@@ -7,7 +7,7 @@ export type Side = (typeof SIDES)[number]
 /** In the order in which they are filled: what others refer to comes first. */
 export const TABLES: Record<Side, readonly string[]> = {
   regional: [
-    'bucket_state', 'bucket_usage', 'usage_changes', 'events', 'objects', 'object_versions', 'blobs', 'uploads', 'parts', 'manifests', 'completed_uploads', 'renames', 'lifecycle_passes', 'inventories', 'bucket_imports', 'import_keys', 'placement_groups',
+    'bucket_state', 'bucket_usage', 'usage_changes', 'events', 'objects', 'object_versions', 'blobs', 'uploads', 'parts', 'manifests', 'completed_uploads', 'renames', 'lifecycle_passes', 'inventories', 'bucket_imports', 'import_keys', 'import_differences', 'placement_groups',
     'placement_group_sizes', 'deleted_groups', 'nodes', 'drives', 'data_moves', 'journal', 'gc_queue', 'repair_queue', 'condemned',
   ],
   global: [

@@ -7,8 +7,12 @@ import type { Tags } from '../contract.ts'
 export interface SourceObject {
   size: number
   etag: string
-  /** Whether the ETag is the MD5 of the bytes. */
-  etagIsMd5: boolean
+  /** The MD5 of the bytes in hexadecimal, if the ETag is one. */
+  md5: string | null
+  /** Its kind of encryption gives ETags that are not made of MD5s. */
+  hidesMd5: boolean
+  /** The version id that it has in Anvil, if versions are copied. */
+  versionId: VersionId | null
   modifiedMs: number
   storageClass: string
   headers: StoredHeaders
@@ -27,6 +31,8 @@ export interface SourceVersion {
   id: VersionId | null
   isDeleteMarker: boolean
   modifiedMs: number
+  /** Set if it is the current object of its key. */
+  current: ImportedKey['current']
 }
 
 /** The part of an object to read. */
@@ -36,6 +42,8 @@ export interface SourceBody {
   object: SourceObject
   /** How many bytes `chunks` has. */
   length: number
+  /** Where they begin in the object. null: the store does not say it. */
+  first: number | null
   /** Throws if the connection ends early. */
   chunks: AsyncIterable<Uint8Array>
   close(): void
@@ -46,8 +54,10 @@ export interface ImportSource {
   /** The owner of the bucket; '' if the store cannot compare owners. */
   owner(): Promise<string>
   head(key: string, version?: string): Promise<SourceObject | null>
+  /** Whether the store seems to answer for this key with the object of another key, such as `a/b` for `a//b`. */
+  isAlias(key: string): Promise<boolean>
   tags(key: string, version?: string): Promise<Tags>
-  /** Reads the whole object if there is no `range`. Returns null if the object is gone, or no longer has this ETag. */
+  /** Reads the whole object if there is no `range`. Returns null if the object is gone, no longer has this ETag, or does not have this part. */
   read(key: string, options?: { version?: string | undefined; etag?: string; range?: SourceRange }): Promise<SourceBody | null>
   /** How many parts the object was uploaded in, if they can be read one by one. Otherwise null. */
   partCount(key: string, version?: string): Promise<number | null>
@@ -67,10 +77,14 @@ export type SourceOf = (bucket: Bucket) => ImportSource
 /** Copies objects from the old store, for requests and for background work. */
 export interface Importer {
   sourceOf: SourceOf
-  /** Whether an object that is not here may be in the old store. */
+  /** Whether an object that is not here may be in the old store. @throws AnvilError SourceUnavailable if only its list can tell */
   isThere(bucket: Bucket, key: string): Promise<boolean>
-  /** Copies an object that is not here yet, with its older versions. @returns the number of its bytes, or null if there was nothing left to copy */
-  bring(bucket: Bucket, key: string): Promise<number | null>
+  /**
+   * Copies an object that is not here yet, with its older versions.
+   * @param isListed the caller knows that the key is in the list. @default false
+   * @returns the number of its bytes, or null if there was nothing left to copy
+   */
+  bring(bucket: Bucket, key: string, isListed?: boolean): Promise<number | null>
   /** Ends the import of a key that a client has changed here. If the bucket has versions, the old versions of the key are copied first. */
   settle(bucket: Bucket, key: string): Promise<void>
 }

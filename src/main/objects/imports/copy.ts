@@ -2,13 +2,13 @@
 import { AnvilError } from '../../../shared/errors.ts'
 import { MAX_BLOB_BYTES } from '../../../shared/limits.ts'
 import type { Bucket } from '../../directory/contract.ts'
-import type { ObjectRecord } from '../../metadata/contract.ts'
+import type { ImportedKey, ObjectRecord } from '../../metadata/contract.ts'
 import { DEFAULT_CHECKSUM } from '../assemble.ts'
 import { fullObject, openBody } from '../body-writer.ts'
 import type { Tags } from '../contract.ts'
 import { newDataKey } from '../encryption.ts'
 import type { MultipartOptions } from '../multipart.ts'
-import type { Importer, SourceBody, SourceOf } from './contract.ts'
+import type { Importer, SourceBody, SourceOf, SourceVersion } from './contract.ts'
 import { copyParts, fill, type CopiedObject } from './copy-parts.ts'
 
 export class ImportCopier implements Importer {
@@ -22,14 +22,18 @@ export class ImportCopier implements Importer {
   }
 
   async isThere(bucket: Bucket, key: string): Promise<boolean> {
-    return ['pending', 'unlisted'].includes(await this.#storageOf(bucket).metadata.imports.look(bucket.id, key))
+    const state = await this.#storageOf(bucket).metadata.imports.look(bucket.id, key)
+    if (state === 'unlisted' && (await this.sourceOf(bucket).isAlias(key))) {
+      throw new AnvilError('SourceUnavailable', `the old store may take ${key} for another key; its list will tell, which is being read`)
+    }
+    return state === 'pending' || state === 'unlisted'
   }
 
-  bring(bucket: Bucket, key: string): Promise<number | null> {
+  bring(bucket: Bucket, key: string, isListed = false): Promise<number | null> {
     const name = `${bucket.id}/${key}`
     let copy = this.#running.get(name)
     if (copy === undefined) {
-      copy = this.#bring(bucket, key).catch((error: unknown) => {
+      copy = this.#bring(bucket, key, isListed).catch((error: unknown) => {
         // BadDigest would tell a client that its own request was wrong.
         throw AnvilError.is(error, 'BadDigest') ? new AnvilError('SourceUnavailable', `the old store has sent bytes of ${key} that do not match its ETag or checksum`, { cause: error }) : error
       }).finally(() => this.#running.delete(name))
@@ -40,68 +44,107 @@ export class ImportCopier implements Importer {
 
   async settle(bucket: Bucket, key: string): Promise<void> {
     const { imports } = this.#storageOf(bucket).metadata
-    if ((await imports.look(bucket.id, key)) === 'settled') return
-    if (bucket.configuration.versioning === undefined) await imports.settle(bucket.id, [key])
-    else await this.bring(bucket, key)
+    if (bucket.configuration.versioning !== undefined && (await this.isThere(bucket, key))) await this.bring(bucket, key)
+    if ((await imports.look(bucket.id, key)) !== 'settled') await imports.settle(bucket.id, [key])
   }
 
-  async #bring(bucket: Bucket, key: string): Promise<number | null> {
+  /** A key that the old store does not have is not settled, because the old store may get it later. */
+  async #bring(bucket: Bucket, key: string, isListed: boolean): Promise<number | null> {
     const options = this.#storageOf(bucket)
     const { imports } = options.metadata
     const object = { options, source: this.sourceOf(bucket), bucket, key }
-    let bytes: number | null = null
-    if (bucket.configuration.import?.versions === true) {
-      // Copy the newest version first, because each copy becomes the oldest version of its key here.
-      const versions = await object.source.versions(key)
-      for (const { name, id: versionId, isDeleteMarker, modifiedMs } of versions) {
-        if (isDeleteMarker) await imports.adopt({ bucketId: bucket.id, key, modifiedMs, versionId }, null, [])
-        else bytes = (bytes ?? 0) + ((await copyObject({ ...object, version: name, versionId }, versions.length === 1)) ?? 0)
-      }
-    } else bytes = await copyObject({ ...object, version: undefined, versionId: null }, true)
+    // The comparison at the end needs to know what was copied, also if the list reaches the key later.
+    const found = (current: ImportedKey['current']): Promise<void> => (isListed ? Promise.resolve() : imports.add(bucket.id, [{ key, current }]))
+    const { bytes, absent } = await (bucket.configuration.import?.versions === true ? copyVersions(object, found) : copyCurrent(object, found))
+    if (absent !== null) await imports.giveUp(bucket.id, key, `the old store lists ${absent}, but says that it does not have it`)
     // Without versions, the copy itself has settled its key.
-    if (bytes === null || bucket.configuration.versioning !== undefined) await imports.settle(bucket.id, [key])
+    else if (bytes === null || bucket.configuration.versioning !== undefined) await imports.settle(bucket.id, [key])
     return bytes
   }
 }
 
-/**
- * @param isOnly whether the old store has no other version
- * @returns the number of copied bytes; null if the old store no longer has the object, or the key was copied or changed here before
- */
-async function copyObject(copied: CopiedObject, isOnly: boolean): Promise<number | null> {
-  const { options: { metadata }, source, bucket, key, version } = copied
-  const found = await source.read(key, { version })
-  if (found === null) return null
+type CopiedKey = Omit<CopiedObject, 'version' | 'versionId'>
+type Found = (current: ImportedKey['current']) => Promise<void>
+
+interface Outcome {
+  /** null: nothing was copied. */
+  bytes: number | null
+  /** What the old store did not have, for people. */
+  absent: string | null
+}
+
+async function copyCurrent(copied: CopiedKey, found: Found): Promise<Outcome> {
+  const body = await copied.source.read(copied.key)
+  if (body === null) return { bytes: null, absent: 'the object' }
   try {
-    const { object } = found
-    // In a bucket without Object Lock, nobody could remove a retention or a legal hold.
-    if ((object.retention !== null || object.legalHold) && !(await metadata.buckets.versions(bucket.id)).objectLock) Object.assign(object, { retention: null, legalHold: false })
-    const tags = object.isTagged ? await source.tags(key, version) : {}
-    // If the copy has the same parts, the ETags can be compared. In a bucket with versions, the copy may have to become an older version, and a multipart upload cannot.
-    const wanted = bucket.configuration.versioning === undefined && /-([2-9]|\d\d+)$/.test(object.etag)
-    const partCount = wanted ? await source.partCount(key, version) : null
-    if (partCount === null && object.size <= MAX_BLOB_BYTES) return (await write(copied, found, tags)) ? object.size : null
-    found.close()
-    const tooLarge = new AnvilError('SourceUnavailable', `${key} has more than 5 GiB and several versions, which cannot be copied`)
-    if (!isOnly) throw tooLarge
-    if (await copyParts(copied, object, tags, partCount)) return object.size
-    // If the key is not settled, a client has written or deleted it. Then the copy would have to become an older version.
-    if (bucket.configuration.versioning !== undefined && (await metadata.imports.look(bucket.id, key)) !== 'settled') throw tooLarge
-    return null
+    await found(body.object)
+    return { bytes: await copyObject({ ...copied, version: undefined, versionId: null }, body, true), absent: null }
   } finally {
-    found.close()
+    body.close()
   }
 }
 
-/** The addon compares the bytes with the ETag and the checksum of the old store before anything is committed. */
+/** Copies the newest version first, because each copy becomes the oldest version of its key here. */
+async function copyVersions(copied: CopiedKey, found: Found): Promise<Outcome> {
+  const { options: { metadata: { imports } }, source, bucket, key } = copied
+  const versions = await source.versions(key)
+  if (versions.length === 0) return { bytes: null, absent: 'the object' }
+  await found(versions[0]!.current)
+  let bytes: number | null = null
+  const unread: SourceVersion[] = []
+  for (const version of versions) {
+    const { name, id: versionId, isDeleteMarker, modifiedMs } = version
+    if (isDeleteMarker) {
+      await imports.adopt({ bucketId: bucket.id, key, modifiedMs, versionId }, null, [])
+      continue
+    }
+    const body = await source.read(key, { version: name })
+    if (body === null) {
+      unread.push(version)
+      continue
+    }
+    // Headers have whole seconds. Replicas of the same versions are ordered by milliseconds, which the list has.
+    if (Math.abs(modifiedMs - body.object.modifiedMs) < 1000) body.object.modifiedMs = modifiedMs
+    bytes = (bytes ?? 0) + ((await copyObject({ ...copied, version: name, versionId }, body, versions.length === 1).finally(() => body.close())) ?? 0)
+  }
+  // Somebody may have deleted a version since it was listed.
+  const lost = unread.length === 0 ? undefined : (await source.versions(key)).find(({ name }) => unread.some((one) => one.name === name))
+  return { bytes, absent: lost === undefined ? null : `the version ${lost.name}` }
+}
+
+/**
+ * @param isOnly whether the old store has no other version
+ * @returns the number of copied bytes; null if the key was copied or changed here before
+ */
+async function copyObject(copied: CopiedObject, found: SourceBody, isOnly: boolean): Promise<number | null> {
+  const { options: { metadata }, source, bucket, key, version } = copied
+  const { object } = found
+  // In a bucket without Object Lock, nobody could remove a retention or a legal hold.
+  if ((object.retention !== null || object.legalHold) && !(await metadata.buckets.versions(bucket.id)).objectLock) Object.assign(object, { retention: null, legalHold: false })
+  const tags = object.isTagged && bucket.configuration.import?.withoutTags !== true ? await source.tags(key, version) : {}
+  // If the copy has the same parts, the ETags can be compared. In a bucket with versions, the copy may have to become an older version, and a multipart upload cannot.
+  const wanted = bucket.configuration.versioning === undefined && /-([2-9]|\d\d+)$/.test(object.etag)
+  const partCount = wanted ? await source.partCount(key, version) : null
+  if (partCount === null && object.size <= MAX_BLOB_BYTES) return (await write(copied, found, tags)) ? object.size : null
+  found.close()
+  const tooLarge = new AnvilError('SourceUnavailable', `${key} has more than 5 GiB and several versions, which cannot be copied`)
+  if (!isOnly) throw tooLarge
+  if (await copyParts(copied, object, tags, partCount)) return object.size
+  // If the key is not settled, a client has written or deleted it. Then the copy would have to become an older version.
+  if (bucket.configuration.versioning !== undefined && (await metadata.imports.look(bucket.id, key)) !== 'settled') throw tooLarge
+  return null
+}
+
+/** The addon compares the bytes with the checksum of the old store, or else with its ETag, before anything is committed. */
 async function write({ options, bucket, key, versionId }: CopiedObject, found: SourceBody, tags: Tags): Promise<boolean> {
-  const { etagIsMd5, isTagged: _isTagged, checksum, ...object } = found.object
+  const { md5, hidesMd5: _hidesMd5, isTagged: _isTagged, checksum, ...object } = found.object
   const { dataKey, encryption } = newDataKey({ kind: 'bucket-default' }, bucket, options.keys)
+  const isWhole = checksum?.type === 'FULL_OBJECT'
   const writer = await openBody(options, { bucketId: bucket.id, dataKey, encryption: encryption.kind }, {
-    contentLength: object.size, awsChunked: null, expectSha256: '', expectMd5: etagIsMd5 ? object.etag : '',
-    checksum: checksum?.type === 'FULL_OBJECT' ? { algorithm: checksum.algorithm, expected: checksum.value, trailer: false } : DEFAULT_CHECKSUM,
+    contentLength: object.size, awsChunked: null, expectSha256: '', expectMd5: isWhole ? '' : (md5 ?? ''),
+    checksum: isWhole ? { algorithm: checksum.algorithm, expected: checksum.value, trailer: false } : DEFAULT_CHECKSUM,
   })
-  await fill(writer, found)
+  await fill(writer, found.chunks)
   return writer.commit((written) => {
     const record: ObjectRecord = { ...object, bucketId: bucket.id, key, versionId, tags, checksum: fullObject(written.checksum), encryption, body: written.body }
     return options.metadata.imports.adopt({ bucketId: bucket.id, key, modifiedMs: object.modifiedMs, versionId }, record, written.missing)

@@ -63,7 +63,7 @@ export function importedStore(inner: ObjectStore, bucket: Bucket, metadata: Meta
       // Another node may have copied the object meanwhile.
       if (!(await isThere(request.key))) return work()
       const object = request.versionId === undefined ? await source().head(request.key) : null
-      // If the object is gone, `bring` settles its key. The parts of an object are known only after it was copied.
+      // If the object is gone, `bring` gives up its key. The parts of an object are known only after it was copied.
       if (object === null || request.range.kind === 'part' || (copies && object.size <= COPY_FIRST_BYTES && bucket.configuration.import?.versions !== true)) {
         await importer.bring(bucket, request.key)
         return work()
@@ -135,8 +135,8 @@ const isMissing = (error: unknown): boolean => (AnvilError.is(error, 'NoSuchKey'
 const isConditional = ({ ifMatch, ifSize, ifModifiedMs }: DeleteCondition): boolean => ifMatch !== undefined || ifSize !== undefined || ifModifiedMs !== undefined
 
 /** Describes an object that is not here yet. */
-const recordOf = (bucket: Bucket, key: string, { etagIsMd5: _etagIsMd5, isTagged: _isTagged, ...object }: SourceObject, tags: Record<string, string>): ObjectHead => ({
-  ...object, bucketId: bucket.id, key, versionId: null, tags, encryption: { kind: 'none' }, body: { kind: 'inline', blobId: '' as BlobId },
+const recordOf = (bucket: Bucket, key: string, { md5: _md5, hidesMd5: _hidesMd5, isTagged: _isTagged, ...object }: SourceObject, tags: Record<string, string>): ObjectHead => ({
+  ...object, bucketId: bucket.id, key, versionId: bucket.configuration.import?.versions === true ? object.versionId : null, tags, encryption: { kind: 'none' }, body: { kind: 'inline', blobId: '' as BlobId },
 })
 
 /** An object that is not here yet is shown as its only version. */

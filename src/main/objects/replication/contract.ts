@@ -13,14 +13,17 @@ export interface OutgoingReplica {
 
 /**
  * The methods that change something return null if the store has accepted the change, or the reason why the store will never accept it. If the store may accept the change
- * later, they throw an Error with the answer of the store. AnvilError SourceUnavailable means that the store accepts no changes at all now.
+ * later, they throw an Error with the answer of the store. AnvilError SourceUnavailable means that the store may be away.
+ * They never send a key that the store would take for another one.
  */
 export interface ReplicaTarget {
   put(replica: OutgoingReplica): Promise<string | null>
   /** Gives a replica the present tags of its object. Only another Anvil knows the version id, so other stores may ignore the change. */
   setTags(object: ObjectHead): Promise<string | null>
-  /** Whether the store has an object with this key and this ETag now. */
-  has(object: Pick<ObjectHead, 'key' | 'etag'>): Promise<boolean>
+  /** Whether the current object of the key there has this ETag, these headers and this user metadata. */
+  has(object: ObjectHead): Promise<boolean>
+  /** Whether the store answers at all. It tells a store that is away from one that fails for some objects. */
+  answers(): Promise<boolean>
   /** The owner of the bucket; '' if the store cannot compare owners. */
   owner(): Promise<string>
   /** Makes a delete marker, or deletes the object if the bucket there has no versions. */

@@ -1,0 +1,207 @@
+/** Imports from a store that behaves badly. Everything comes over, or the report names what is missing. */
+import assert from 'node:assert/strict'
+import { hash } from 'node:crypto'
+import { after, before, test, type TestContext } from 'node:test'
+import { CreateBucketCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3'
+import { ask } from '../chaos/client.ts'
+import { bytes } from '../support/bytes.ts'
+import { NodeProcess } from '../support/node-process.ts'
+import { OddStore, refusal } from '../support/odd-store.ts'
+import { beginImport, importOf, keysOf, untilAwake, untilImported } from '../support/other-stores.ts'
+import { fails, read, sameBytes, versions } from './objects/context.ts'
+import { whileAwake } from './status.ts'
+
+let node: NodeProcess
+before(async () => (node = await NodeProcess.started()))
+after(() => node?.dispose())
+
+async function oldStore(t: TestContext, hasVersions = false): Promise<OddStore> {
+  const store = await OddStore.started({ hasVersions })
+  t.after(() => store.stop())
+  return store
+}
+
+const get = async (Bucket: string, Key: string): Promise<Buffer> => read(await node.s3({ maxAttempts: 1 }).send(new GetObjectCommand({ Bucket, Key })))
+const importAll = (bucket: string, old: OddStore, ...more: string[]) =>
+  whileAwake([node], node.anvil('admin', 'bucket', 'import', bucket, '--from', old.endpoint, ...keysOf(old), ...more))
+
+async function report(bucket: string): Promise<{ code: number | null; keys: Record<string, string> }> {
+  const { code, stdout } = await node.anvil('admin', 'bucket', 'import-report', bucket, '--json')
+  const lines = stdout.split('\n').filter((line) => line !== '').map((line) => JSON.parse(line))
+  return { code, keys: Object.fromEntries(lines.map(({ key, kind }) => [key, kind])) }
+}
+
+/** The import cannot read the list of all keys until the returned function is called. */
+function holdList(old: OddStore): () => void {
+  const { promise, resolve } = Promise.withResolvers<undefined>()
+  old.intercept = ({ key, query }) => (key === '' && query.get('max-keys') === '1000' && !query.get('prefix') ? promise : undefined)
+  return () => resolve(undefined)
+}
+
+test('deleted objects stay deleted, although the store lists delete markers behind the versions', async (t) => {
+  const old = await oldStore(t, true)
+  for (const content of ['one', null]) old.put('deleted', content)
+  for (const content of ['one', null, 'two']) old.put('back', content)
+  assert.equal((await importAll('markers', old)).code, 0)
+  await fails(get('markers', 'deleted'), 'NoSuchKey', 404)
+  const here = await ask(node, { method: 'GET', path: '/markers', query: { versions: '' } })
+  assert.deepEqual(here.body.toString().match(/(?<=<VersionId>)\w+/g), ['back', 'deleted'].flatMap((key) => old.keys.get(key)!.map(({ id }) => id)))
+})
+
+for (const hasVersions of [false, true]) {
+  test(`the report names every object that is missing, and the exit code says so${hasVersions ? ', with versions' : ''}`, async (t) => {
+    const bucket = `missing-${hasVersions}`
+    const old = await oldStore(t, hasVersions)
+    const long = Array.from({ length: 30 }, (_, i) => `${i}${bytes(1500, i).toString('hex')}`)
+    const phantoms = Array.from({ length: 30 }, (_, i) => `phantom ${i}`)
+    for (const key of long) old.put(key, 'x')
+    for (const key of phantoms) old.put(key, 'x', { isPhantom: true })
+    // With versions, only the older one of its two versions is missing.
+    if (hasVersions) old.put(phantoms[0]!, 'y')
+    for (const key of ['fine', 'late', 'deleted there']) old.put(key, 'x')
+    const late = new Set(['late'])
+    old.intercept = ({ method, key, query }) => {
+      if (key === 'deleted there' && !query.has('tagging')) old.keys.delete(key)
+      return method === 'GET' && !query.has('tagging') && late.delete(key) ? refusal(404, 'NoSuchKey') : undefined
+    }
+    const { code, stdout, stderr } = await importAll(bucket, old)
+    assert.equal(code, 1, stdout)
+    assert.match(stdout + stderr, /60 are missing here.*import-report/s)
+    assert.equal((await get(bucket, 'late')).toString(), 'x')
+    const keys = Object.fromEntries([...long.map((key) => [key, 'impossible']), ...phantoms.map((key) => [key, 'unreadable'])])
+    assert.deepEqual(await report(bucket), { code: 1, keys })
+  })
+
+  test(`an object comes over although a client has asked for it before the old store got it${hasVersions ? ', with versions' : ''}`, async (t) => {
+    const bucket = `early-${hasVersions}`
+    const old = await oldStore(t, hasVersions)
+    const release = holdList(old)
+    await beginImport(node, bucket, old)
+    await fails(get(bucket, 'a'), 'NoSuchKey', 404)
+    old.put('a', 'x')
+    release()
+    await untilImported(node, bucket)
+    assert.equal((await get(bucket, 'a')).toString(), 'x')
+    assert.deepEqual(await report(bucket), { code: 0, keys: {} })
+  })
+}
+
+test('an object that changes in the old store after a client has read it here is named', async (t) => {
+  const old = await oldStore(t)
+  old.put('a', 'one')
+  const release = holdList(old)
+  await beginImport(node, 'changed', old)
+  await get('changed', 'a')
+  old.put('a', 'two')
+  release()
+  await untilImported(node, 'changed')
+  assert.deepEqual(await report('changed'), { code: 1, keys: { a: 'changed' } })
+})
+
+test('before the list is read, empty pages hide nothing, and a folded path is no object', async (t) => {
+  const old = await oldStore(t)
+  old.put('d/r', 'x')
+  const release = holdList(old)
+  await beginImport(node, 'unlisted', old)
+  const list = async () => (await node.s3({ maxAttempts: 1 }).send(new ListObjectsV2Command({ Bucket: 'unlisted', MaxKeys: 10 }))).Contents?.map(({ Key }) => Key)
+  assert.deepEqual(await list(), ['d/r'])
+  await fails(get('unlisted', 'd//r'), 'ServiceUnavailable', 503)
+  release()
+  await untilImported(node, 'unlisted')
+  await fails(get('unlisted', 'd//r'), 'NoSuchKey', 404)
+  assert.deepEqual(await list(), ['d/r'])
+})
+
+test('objects come over whose ETag ends with a number of parts, but is not made of the parts that can be read', async (t) => {
+  const old = await oldStore(t)
+  const [a, b, none] = [bytes(70_000, 1), bytes(500, 2), Buffer.alloc(0)]
+  const etagOf = (...parts: Buffer[]): string => `${hash('md5', Buffer.concat(parts.map((part) => hash('md5', part, 'buffer'))))}-${parts.length}`
+  const cases = {
+    'with SSE-KMS': { parts: { 1: a, 2: b }, etag: etagOf(b, a), headers: { 'x-amz-server-side-encryption': 'aws:kms' } },
+    'with an empty last part': { parts: { 1: a, 2: b, 3: none }, etag: etagOf(a, b, none) },
+    'with a gap': { parts: { 1: a, 3: b }, etag: etagOf(a, b) },
+    'from part 2 on': { parts: { 2: a, 3: b }, etag: etagOf(a, b) },
+    'appended': { parts: { 1: a, 2: b }, etag: etagOf(a, a) },
+    'damaged once': { parts: { 1: a, 2: b }, etag: etagOf(a, b) },
+  }
+  const whole = Buffer.concat([a, b])
+  for (const [key, more] of Object.entries(cases)) old.put(key, whole, more)
+  const damaged = old.keys.get('damaged once')![0]!
+  let reads = 0
+  old.intercept = ({ method, key, query }) => {
+    if (method === 'GET' && key === 'damaged once' && query.get('partNumber') === '2') damaged.parts = { 1: a, 2: reads++ === 0 ? bytes(500, 3) : b }
+    return undefined
+  }
+  await beginImport(node, 'parts', old)
+  await untilImported(node, 'parts')
+  for (const [Key, { etag }] of Object.entries(cases)) {
+    sameBytes(await get('parts', Key), whole, Key)
+    assert.equal((await node.s3().send(new HeadObjectCommand({ Bucket: 'parts', Key }))).ETag, `"${etag}"`)
+  }
+  assert.deepEqual(await report('parts'), { code: 0, keys: { appended: 'unconfirmed' } })
+})
+
+test('an object with two appends comes over from another Anvil', async () => {
+  await node.s3().send(new CreateBucketCommand({ Bucket: 'appends' }))
+  for (const WriteOffsetBytes of [0, 2, 4]) await node.s3().send(new PutObjectCommand({ Bucket: 'appends', Key: 'a', Body: 'ab', WriteOffsetBytes }))
+  await beginImport(node, 'appends-copy', node, '--bucket', 'appends')
+  assert.equal((await get('appends-copy', 'a')).toString(), 'ababab')
+  await untilImported(node, 'appends-copy')
+  assert.deepEqual(await versions(node.s3(), 'appends-copy').then((all) => all.length), 1)
+})
+
+test('headers keep their text, in UTF-8 and in Latin-1', async (t) => {
+  const old = await oldStore(t)
+  old.put('utf8', 'x', { headers: { 'content-disposition': Buffer.from('報告.pdf').toString('latin1') } })
+  old.put('latin1', 'x', { headers: { 'content-disposition': 'Grüße.pdf' } })
+  assert.equal((await importAll('headers', old)).code, 0)
+  const nameOf = async (key: string) => Buffer.from((await ask(node, { method: 'HEAD', path: `/headers/${key}` })).headers['content-disposition']!, 'latin1').toString()
+  assert.deepEqual([await nameOf('utf8'), await nameOf('latin1')], ['報告.pdf', 'Grüße.pdf'])
+})
+
+test('an import does not begin if it may not read tags, unless the operator gives them up', async (t) => {
+  const old = await oldStore(t)
+  old.put('a', 'x', { tags: 'team=blue' })
+  old.intercept = ({ query }) => (query.has('tagging') ? refusal(403, 'AccessDenied') : undefined)
+  await assert.rejects(beginImport(node, 'tags', old), /refuses s3:GetObjectTagging.*--without-tags/)
+  assert.equal((await importAll('tags', old, '--without-tags')).code, 0)
+})
+
+test('objects that the old store refuses delay no others, and are named, also after the import was cancelled', async (t) => {
+  const old = await oldStore(t)
+  const archived = Array.from({ length: 900 }, (_, i) => `archived ${i}`)
+  for (const key of [...archived, 'fine']) old.put(key, 'x')
+  let refused = 0
+  let refusedBeforeFine = Infinity
+  old.intercept = ({ key, query }) => {
+    if (key === 'fine') refusedBeforeFine = Math.min(refusedBeforeFine, refused)
+    return key.startsWith('archived') && !query.has('tagging') ? (refused++, refusal(403, 'InvalidObjectState')) : undefined
+  }
+  await beginImport(node, 'archive', old)
+  await untilAwake(node, 'each object was tried', async () => (await importOf(node, 'archive'))?.report.now.includes('900 could not be copied yet'))
+  assert.ok(refusedBeforeFine <= archived.length)
+  assert.doesNotMatch(node.log(), /import of bucket archive was interrupted/)
+  const keys = Object.fromEntries(archived.map((key) => [key, 'refused']))
+  assert.deepEqual(await report('archive'), { code: 1, keys })
+  await node.admin('bucket', 'import', 'archive', '--cancel')
+  assert.deepEqual(await report('archive'), { code: 1, keys })
+})
+
+test('temporary keys work and can be renewed, and the bucket can be a part of the host name', async (t) => {
+  const old = await oldStore(t)
+  old.put('a', 'x')
+  let token = 'first'
+  old.intercept = ({ headers }) =>
+    (headers.host !== `tokens.localhost:${old.port}` ? refusal(403, 'SecondLevelDomainForbidden') : headers['x-amz-security-token'] === token ? undefined : refusal(400, 'ExpiredToken'))
+  const from = { endpoint: `http://localhost:${old.port}` }
+  old.put('b', bytes(10_000, 1))
+  old.put('c', 'x')
+  await beginImport(node, 'tokens', from, '--virtual-host', '--session-token', token, '--write-back', '--rate', '1')
+  assert.equal((await get('tokens', 'a')).toString(), 'x')
+  token = 'second'
+  await node.s3().send(new PutObjectCommand({ Bucket: 'tokens', Key: 'new', Body: 'x' }))
+  await beginImport(node, 'tokens', from, '--virtual-host', '--session-token', token, '--rate', 'unlimited')
+  await untilImported(node, 'tokens')
+  await untilAwake(node, 'the old store has the new object', () => old.keys.has('new'))
+  assert.equal((await get('tokens', 'c')).toString(), 'x')
+})
