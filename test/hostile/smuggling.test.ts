@@ -37,18 +37,28 @@ async function askAnew(path: string): Promise<void> {
   raw.close()
 }
 
-for (const [why, headers, body] of [
-  ['the client asked for it', 'Connection: close\r\nContent-Length: 5', 'hello'],
-  ['the end of a body in chunks is uncertain', 'Transfer-Encoding: chunked\r\nx-amz-decoded-content-length: 5', '5\r\nhello\r\n0\r\n\r\n'],
+/** Sends the rest of a request that has its answer. The connection must last until the last byte, and then end without a reset. */
+async function sendRest(raw: RawSocket, rest: string): Promise<void> {
+  raw.send(rest.slice(0, 1))
+  await askAnew('/other/key') // when this is answered, the gateway has read that byte
+  assert.equal(raw.closed, false)
+  await raw.send(rest.slice(1)).ended()
+  assert.deepEqual([raw.failure, raw.received.toString()], [null, ''])
+}
+
+for (const [what, headers, body] of [
+  ['a body with a length', 'Content-Length: 5', 'hello'],
+  ['a body of a client that asked to close', 'Connection: close\r\nContent-Length: 5', 'hello'],
+  ['a body in chunks', 'Transfer-Encoding: chunked\r\nx-amz-decoded-content-length: 5', '5\r\nhello\r\n0\r\n\r\n'],
 ]) {
-  test(`a refusal that closes the connection, since ${why}, waits for the body, and nothing behind the body is served`, async () => {
+  test(`${what} may follow its refusal, and nothing behind it is served`, async () => {
     const logged = gateway.lines.length
     const raw = await RawSocket.open(gateway.port)
-    raw.send(`PUT /carrier/key HTTP/1.1\r\nHost: h\r\n${headers}\r\n\r\n`)
-    await askAnew('/other/key') // when this is answered, the upload has been refused
-    assert.equal(raw.received.length, 0)
-    raw.send(`${body}GET ${HIDDEN} HTTP/1.1\r\nHost: h\r\n\r\n`)
-    await raw.ended()
+    const answer = await raw.send(`PUT /carrier/key HTTP/1.1\r\nHost: h\r\n${headers}\r\n\r\n`).answer()
+    assert.match(answer.body, /<Resource>\/carrier\/key<\/Resource>/)
+    assert.equal(answer.headers['connection'], 'close')
+    await sendRest(raw, `${body}GET ${HIDDEN} HTTP/1.1\r\nHost: h\r\n\r\n`)
+    await askAnew('/other/key')
     assert.deepEqual(served(logged), [])
   })
 }
@@ -60,13 +70,17 @@ for (const { name, head, rest, alone } of smugglingCases(HIDDEN).filter((one) =>
         const logged = gateway.lines.length
         const raw = await RawSocket.open(gateway.port)
         raw.send(Buffer.from(parts[0]!, 'latin1'))
+        // An answer that comes before the body is the last one of its connection.
+        const isEarly = alone === 'takes' && parts.length > 1
         if (alone !== 'waits') {
           const answer = await answerOf(raw, head.startsWith('HEAD'))
           // If the hidden request comes in the same piece, the connection may end without an answer.
           if (alone === 'refuses' && (parts.length > 1 || answer !== undefined)) assert.ok(answer?.status === 400 || answer?.status === 505, `${answer?.status}`)
+          if (alone === 'takes') assert.equal(answer!.headers['connection'], isEarly ? 'close' : undefined)
         }
-        if (parts[1] !== undefined) raw.send(Buffer.from(parts[1], 'latin1'))
-        if (alone === 'takes') await ask(raw, '/next/key')
+        if (isEarly) await sendRest(raw, rest)
+        else if (parts[1] !== undefined) raw.send(Buffer.from(parts[1], 'latin1'))
+        if (alone === 'takes' && !isEarly) await ask(raw, '/next/key')
         else if (alone !== 'waits') await raw.ended()
         raw.close()
         await askAnew('/other/key')

@@ -11,6 +11,8 @@ export interface RawAnswer {
 export class RawSocket {
   readonly socket: net.Socket
   closed = false
+  /** Why the connection broke, such as a reset. null: it did not. */
+  failure: Error | null = null
   #chunks: Buffer[] = []
   #size = 0
   #wake = Promise.withResolvers<void>()
@@ -23,7 +25,8 @@ export class RawSocket {
       this.#notify()
     })
     // A reset is one of the ways in which a connection ends here; what was received until then counts.
-    socket.on('error', () => {
+    socket.on('error', (error) => {
+      this.failure = error
       this.#notify()
     })
     socket.on('close', () => {
