@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { describe, test } from 'node:test'
 import { violationOf } from './check.ts'
 import { type Content, digestOf } from './content.ts'
 import type { State } from './model.ts'
@@ -16,10 +16,18 @@ const copy = (from: string, key: string): Operation => ({ kind: 'copy', key, sou
 const get = (key = 'a'): Operation => ({ kind: 'get', key })
 const has = (...contents: Content[]): Told => ({ code: '', digest: digestOf(contents.flat()) })
 
-function allows(lines: Line[], { versioning = 'Off', dayMs = null }: { versioning?: State['versioning']; dayMs?: number | null } = {}): boolean {
-  const entries = lines.map(([beganMs, endedMs, operation, told], i): Entry => ({ client: String(i), operation, told, beganMs, endedMs }))
-  return violationOf({ initial: { versioning, switches: false, keys: {}, held: {} }, entries, dayMs }) === null
+interface Options {
+  versioning?: State['versioning']
+  dayMs?: number | null
+  mostSituations?: number
 }
+
+function verdict(lines: Line[], { versioning = 'Off', dayMs = null, mostSituations }: Options = {}): string | null {
+  const entries = lines.map(([beganMs, endedMs, operation, told], i): Entry => ({ client: String(i), operation, told, beganMs, endedMs }))
+  return violationOf({ initial: { versioning, switches: false, keys: {}, held: {} }, entries, dayMs }, mostSituations)
+}
+
+const allows = (lines: Line[], options?: Options): boolean => verdict(lines, options) === null
 
 test('writes at the same time may come in either order, but a read never goes back', () => {
   const writes: Line[] = [[0, 5, put(A), DONE], [1, 4, put(B), DONE]]
@@ -58,4 +66,51 @@ test('a version under a legal hold stays', () => {
 test('only an object with the tag expires, and not before its day is over', () => {
   const isGone = (tags: string, atMs: number): boolean => allows([[0, 1, put(A, tags), DONE], [atMs, atMs + 1, get(), ABSENT]], { dayMs: 100 })
   assert.deepEqual([isGone(EXPIRING, 200), isGone(EXPIRING, 50), isGone('', 200)], [true, false, false])
+})
+
+test('a search that gives up is a finding', () => {
+  assert.match(verdict([[0, 1, put(A), DONE], [2, 3, get(), has(A)]], { mostSituations: 1 })!, /^the search gave up/)
+})
+
+/** Each race ends the other way than its answers suggest, and only the last reads show that. */
+describe('thirty races in a bucket with versions are decided in a few steps', () => {
+  const races = [...Array(30).keys()]
+  const wrote = (versionId: string): Told => ({ code: '', versionId })
+  const listing = (atMs: number, oldestFirst: string[]): Line =>
+    [atMs, atMs + 1, { kind: 'listVersions', key: 'a' }, { code: '', versions: oldestFirst.toReversed().map((versionId) => ({ versionId, etag: '' })) }]
+  const reading = (i: number, versionId: string, told: Told): Line => [2000 + 2 * i, 2001 + 2 * i, { kind: 'get', key: 'a', versionId }, { ...told, versionId }]
+
+  function assertDecided(lines: Line[]): void {
+    const options: Options = { versioning: 'Enabled', dayMs: 500, mostSituations: 2000 }
+    assert.equal(verdict(lines, options), null)
+    assert.match(verdict([...lines, [5000, 5001, get('none'), has(A)]], options)!, /^no order explains/)
+  }
+
+  test('two writes', () => {
+    const writes = races.flatMap((i): Line[] => [[10 * i, 10 * i + 4, put(A), wrote(`a${i}`)], [10 * i, 10 * i + 5, put(B), wrote(`b${i}`)]])
+    assertDecided([...writes, listing(1000, races.flatMap((i) => [`b${i}`, `a${i}`]))])
+  })
+
+  test('a copy and a write to its source', () => {
+    const writes = races.flatMap((i): Line[] => [
+      [10 * i, 10 * i + 1, put(A, '', 'b'), wrote(`a${i}`)],
+      [10 * i + 2, 10 * i + 4, put(B, '', 'b'), wrote(`b${i}`)],
+      [10 * i + 2, 10 * i + 5, copy('b', 'a'), wrote(`c${i}`)],
+    ])
+    assertDecided([...writes, ...races.map((i) => reading(i, `c${i}`, has(A)))])
+  })
+
+  test('a write and a legal hold', () => {
+    const writes = races.flatMap((i): Line[] => [
+      [10 * i, 10 * i + 1, put(A), wrote(`a${i}`)],
+      [10 * i + 2, 10 * i + 4, put(B), wrote(`b${i}`)],
+      [10 * i + 2, 10 * i + 5, { kind: 'hold', key: 'a', hold: true }, DONE],
+    ])
+    assertDecided([...writes, listing(1000, races.flatMap((i) => [`a${i}`, `b${i}`])), ...races.map((i) => reading(i, `a${i}`, { code: '', hold: true }))])
+  })
+
+  test('the lifecycle rule and a listing', () => {
+    const writes = races.map((i): Line => [10 * i, 10 * i + 1, put(A, EXPIRING), wrote(`a${i}`)])
+    assertDecided([...writes, [400, 401, put(B), wrote('b')], listing(1000, [...races.filter((i) => i % 2 === 0).map((i) => `a${i}`), 'b'])])
+  })
 })

@@ -37,7 +37,6 @@ export class HistoryLoad {
   /** Those whose history was right so far. */
   readonly rounds: Round[] = []
   readonly #options: LoadOptions
-  readonly #withExpiry = new WeakSet<Round>()
   #lanes: Promise<void>[] = []
   #begun = 0
   #isStopped = false
@@ -73,8 +72,7 @@ export class HistoryLoad {
   /** How often each kind of operation had each outcome. */
   counts(): Map<string, number> {
     const outcomes = this.rounds.flatMap(({ entries }) => entries.map(({ operation, told }) => `${operation.kind} ${told === null ? 'unanswered' : told.code || 'done'}`))
-    // The rule leaves no entry. It has deleted something where the history is wrong without it.
-    outcomes.push(...this.rounds.filter((round) => this.#withExpiry.has(round)).map(() => 'expiry done'))
+    outcomes.push(...this.rounds.filter(showsExpiry).map(() => 'expiry done'))
     return new Map([...Map.groupBy(outcomes.sort(), String)].map(([outcome, all]) => [outcome, all.length]))
   }
 
@@ -94,10 +92,7 @@ export class HistoryLoad {
   }
 
   #check(round: Round): void {
-    const { initial, entries } = round
-    const needsExpiry = violationOf({ initial, entries, dayMs: null }) !== null
-    if (needsExpiry) this.#withExpiry.add(round)
-    const violation = needsExpiry ? violationOf(round) : null
+    const violation = violationOf(round)
     if (violation === null) this.rounds.push(round)
     else this.#options.found(`${round.place.bucket}/${round.place.prefix}: ${violation}`)
   }
@@ -124,4 +119,14 @@ export class HistoryLoad {
       if (status !== 0 && status !== 503 && code !== 'NoSuchBucket') throw new Error(`${call.method} ${call.path}: ${status} ${body.toString()}`)
     }
   }
+}
+
+/** The rule leaves no entry. It has worked if the last listing lacks a version that was written, and that no client has deleted. */
+function showsExpiry({ entries }: Round): boolean {
+  const lastListings = new Map(entries.flatMap(({ operation, told }) => (operation.kind === 'listVersions' ? [[operation.key, told!.versions ?? []]] : [])))
+  const explained = new Set([
+    'null', undefined, ...[...lastListings.values()].flat().map(({ versionId }) => versionId),
+    ...entries.flatMap(({ operation }) => (operation.kind === 'delete' ? [operation.versionId] : [])),
+  ])
+  return entries.some(({ operation, told }) => operation.kind === 'put' && !explained.has(told?.versionId))
 }

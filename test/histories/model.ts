@@ -24,6 +24,8 @@ export interface Version {
   sinceMs: number
 }
 
+type Written = Pick<Version, 'content' | 'label' | 'tags'>
+
 export interface State {
   versioning: 'Off' | 'Enabled' | 'Suspended'
   /** Clients turn versioning on and suspend it. */
@@ -31,7 +33,7 @@ export interface State {
   /** The newest first. */
   keys: Readonly<Record<string, readonly Version[]>>
   /** What copies have read, and not written yet. */
-  held: Readonly<Record<string, Version>>
+  held: Readonly<Record<string, Written>>
 }
 
 export type Step = (state: State) => State[]
@@ -42,17 +44,37 @@ export function stepsOf(entry: Entry): Step[] {
   if (told?.code === 'ConditionalRequestConflict') return []
   if (operation.kind !== 'copy') return [(state) => stepOf(state, operation, entry)]
   const name = `${entry.client} ${entry.beganMs}`
-  const read: Step = (state) => onObject(state, operation.source, told, (source) => [{ ...state, held: { ...state.held, [name]: source } }])
+  const read: Step = (state) => onObject(state, operation.source, told, (source) => [holding(state, name, source)])
   return told !== null && /^(NoSuchVersion|InvalidRequest|MethodNotAllowed)$/.test(told.code) ? [read] : [read, (state) => writeCopy(state, name, operation, entry)]
 }
 
-/** What the lifecycle rule may do until then, one deletion at a time. */
-export function expiries(state: State, untilMs: number, dayMs: number): State[] {
+/**
+ * What the lifecycle rule may do until then, one deletion at a time. A noncurrent version goes only just before an operation that
+ * would notice it. Otherwise, every subset of such versions would be a state.
+ * @param next the entries that can come next
+ */
+export function expiries(state: State, untilMs: number, dayMs: number, next: readonly Entry[]): State[] {
   return Object.entries(state.keys).flatMap(([key, versions]) => versions.flatMap((version, at) => {
     if (version.tags !== EXPIRING || version.sinceMs + dayMs > untilMs) return []
     if (at === 0) return [markDeleted(state, key, UNKNOWN, version.sinceMs)]
-    return version.hold || version.retention > 0 ? [] : [withVersions(state, key, versions.toSpliced(at, 1))]
+    if (version.hold || version.retention > 0 || !next.some((entry) => wouldNotice(entry, key, versions, at))) return []
+    return [withVersions(state, key, versions.toSpliced(at, 1))]
   }))
+}
+
+/** Whether it matters to the entry that the noncurrent version `at` is gone. */
+function wouldNotice({ operation, told }: Entry, key: string, versions: readonly Version[], at: number): boolean {
+  const { id } = versions[at]!
+  const name = 'source' in operation ? operation.source : operation
+  if (!('key' in name) || name.key !== key) return false
+  if (operation.kind === 'listVersions') {
+    // The versions that a listing lacks go one after the other.
+    const isMissing = (version: Version): boolean => version.id !== UNKNOWN && told?.versions?.some(({ versionId }) => versionId === version.id) === false
+    return id === UNKNOWN || versions.findLastIndex(isMissing) === at
+  }
+  const named = 'versionId' in name ? name.versionId : undefined
+  // Deleting the current version makes the next one current.
+  return named === id || (operation.kind === 'delete' && at === 1 && named === versions[0]!.id)
 }
 
 function stepOf(state: State, operation: Exclude<Operation, { kind: 'copy' }>, entry: Entry): State[] {
@@ -70,7 +92,7 @@ function stepOf(state: State, operation: Exclude<Operation, { kind: 'copy' }>, e
         const [start, end] = operation.range ?? [0, sizeOf(source.content!)]
         if (end > sizeOf(source.content!)) return refused(state, told, 'InvalidArgument')
         const content = slice(source.content!, start, end)
-        return fits(told, { digest: () => digestOf(content) }) ? [{ ...state, held: { ...state.held, [operation.upload]: { ...source, content } } }] : []
+        return fits(told, { digest: () => digestOf(content) }) ? [holding(state, operation.upload, { content, label: '', tags: '' })] : []
       })
     case 'append':
       return append(state, operation, entry)
@@ -96,6 +118,9 @@ function stepOf(state: State, operation: Exclude<Operation, { kind: 'copy' }>, e
 
 const versionsOf = ({ keys }: State, key: string): readonly Version[] => keys[key] ?? []
 const withVersions = (state: State, key: string, versions: readonly Version[]): State => ({ ...state, keys: { ...state.keys, [key]: versions } })
+
+const holding = (state: State, name: string, { content, label, tags }: Written): State =>
+  ({ ...state, held: { ...state.held, [name]: { content, label, tags } } })
 
 /** undefined if the key has no version, or a delete marker hides it. */
 function currentOf(state: State, key: string): Version | undefined {
@@ -148,7 +173,7 @@ const isNewId = ({ versioning }: State, told: Told | null): boolean =>
 const UNLOCKED = { retention: 0, hold: false }
 
 function write(
-  state: State, { key, condition }: { key: string; condition: Condition }, { content, label, tags }: Pick<Version, 'content' | 'label' | 'tags'>,
+  state: State, { key, condition }: { key: string; condition: Condition }, { content, label, tags }: Written,
   { told, beganMs }: Entry,
 ): State[] {
   return when(state, key, condition, told, () => {

@@ -32,6 +32,8 @@ export type Operation =
   | ({ kind: 'getTags' } & Name)
   | { kind: 'listVersions'; key: string }
 
+export const READS: ReadonlySet<Operation['kind']> = new Set(['get', 'getTags', 'listVersions'])
+
 /** What an answer says. An absent field says nothing. */
 export interface Told {
   /** '' for success. */

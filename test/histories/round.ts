@@ -7,7 +7,7 @@ import type { History } from './check.ts'
 import { bytesOf } from './content.ts'
 import { type BucketKind, type Choice, Draw } from './draw.ts'
 import type { State } from './model.ts'
-import type { Entry, Operation, Told } from './operations.ts'
+import { type Entry, type Operation, READS, type Told } from './operations.ts'
 import { LABEL, type Place, requestOf, textOf, toldBy, type Upload } from './requests.ts'
 
 /** Sends a request to one of the nodes. @param what the kind of the request, for statistics */
@@ -26,7 +26,6 @@ export interface RoundOptions extends Place {
 }
 
 const PART_BYTES = 5 * 1024 * 1024
-const READS: ReadonlySet<Operation['kind']> = new Set(['get', 'getTags', 'listVersions'])
 /** How long the last reads are tried again while nodes do not answer. */
 const READ_PATIENCE_MS = 600_000
 
