@@ -112,6 +112,9 @@ it('a drive that works or is needed is given up only by force, and that can be u
   assert.match(await refused('drive', 'replace', node.drives[3]!), /is needed/)
 
   assert.match(await node.admin('drive', 'replace', third, '--force'), /objects cannot be read/)
+  // The node makes a new drive at the mount point. The old disk is then mounted over it.
+  await untilDrives([2], 'online')
+  renameSync(third, `${third}.new`)
   assert.match(await refused('drive', 'replace', '--undo', third), /holds no drive/)
   renameSync(`${third}.out`, third)
   await until('the node says how to get it back', async () => (await status(node)).drives.some(({ reason }) => reason.includes(`replace --undo ${third}`)))

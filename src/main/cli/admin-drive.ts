@@ -46,5 +46,5 @@ async function takeBack(name: string): Promise<void> {
   const driveId = isId128(name) ? name as DriveId : driveIn(resolve(name))
   if (driveId === null) throw new AdminError(`${resolve(name)} holds no drive: mount the disk that was given up there`)
   await withMetadata((metadata) => takeDriveBack({ metadata, by: operatorName() }, driveId))
-  printLine(`drive ${driveId} is used again`)
+  printLine(`drive ${driveId} is used again as soon as its node finds it in its folder`)
 }

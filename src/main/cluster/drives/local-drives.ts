@@ -232,20 +232,24 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
 
   /** The id of the drive to open at this path, or null if the drive stays offline. A new path gets a new drive. */
   async #prepare(drive: LocalDrive): Promise<DriveId | null> {
-    const { native, deploymentId, stateDir, logger } = this.#options
+    const { native, metadata, deploymentId, nodeId, stateDir, logger } = this.#options
     const known = KnownDrives.load(stateDir)
     const here = known.at(drive.path)
     const found = await native.probeDrive(drive.path)
     switch (found.state) {
-      case 'drive':
+      case 'drive': {
         if (found.deploymentId !== deploymentId) return this.#offline(drive, `holds a drive of another deployment (${found.deploymentId})`)
-        if (here !== undefined && here.driveId !== found.driveId && !known.all.some((other) => other.driveId === found.driveId)) {
-          return this.#offline(drive, `holds drive ${found.driveId}, which this node has never seen, in place of ${here.driveId}: run "anvil admin drive replace ${drive.path}" if that one is gone for good`)
-        }
-        if (await this.#isLost(found.driveId)) {
+        const registered = (await metadata.drives.list()).find(({ driveId }) => driveId === found.driveId)
+        if (registered?.state === 'lost') {
           return this.#offline(drive, `holds drive ${found.driveId}, which was given up: "anvil admin drive replace --undo ${drive.path}" uses it and its data again, and an empty folder becomes a new drive`)
         }
+        // Only the database knows a drive that was given up and taken back. Its path may have got a new drive meanwhile.
+        const isOurs = registered?.nodeId === nodeId || known.all.some((other) => other.driveId === found.driveId)
+        if (here !== undefined && !isOurs) {
+          return this.#offline(drive, `holds drive ${found.driveId}, which this node has never seen, in place of ${here.driveId}: run "anvil admin drive replace ${drive.path}" if that one is gone for good`)
+        }
         return found.driveId as DriveId
+      }
       case 'foreign':
         return this.#offline(drive, `is no drive and not empty (${found.found}): give Anvil a folder of its own`)
       case 'missing':
@@ -260,11 +264,6 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
         return driveId
       }
     }
-  }
-
-  async #isLost(driveId: string): Promise<boolean> {
-    const registered = await this.#options.metadata.drives.list()
-    return registered.some((drive) => drive.driveId === driveId && drive.state === 'lost')
   }
 
   #offline(drive: LocalDrive, reason: string): null {
