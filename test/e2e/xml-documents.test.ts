@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { after, before, it } from 'node:test'
 import type { S3OperationName } from '../../src/main/gateway/catalogue.ts'
 import type { RawAnswer } from '../support/raw-http.ts'
-import { DOCUMENTS, xmlOf } from './permissions/documents.ts'
+import { DOCUMENTS, TARGET, xmlOf } from './permissions/documents.ts'
 import { type Scene, sceneFor, startStage } from './permissions/scene.ts'
 import type { Stage } from './permissions/stage.ts'
 
@@ -90,4 +90,35 @@ it('elements of other stores are accepted if ignoring them does no harm, and are
     ['PutBucketLifecycleConfiguration', lifecycle('<DelMarkerExpiration><Days>1</Days></DelMarkerExpiration>'), 501],
   ]
   for (const [operation, body, status] of cases) assert.equal((await send(operation, body)).status, status, body)
+})
+
+it('a tag of a filter may lack its value, which is empty then', async () => {
+  const scene = await sceneFor(stage, 'PutBucketLifecycleConfiguration')
+  const body = lifecycle('<Filter><Tag><Key>old</Key></Tag></Filter>')
+  assert.equal((await sendIn(scene, 'PutBucketLifecycleConfiguration', body)).status, 200)
+  const { text } = await stage.must('GetBucketLifecycleConfiguration', scene.bucket)
+  assert.ok(text.includes('<Filter><Tag><Key>old</Key><Value></Value></Tag></Filter>'), text)
+})
+
+it('a replication rule may have the empty elements that minio-go writes for what is not set', async () => {
+  const scene = await sceneFor(stage, 'PutBucketReplication')
+  const unset = (name: string): string => `<${name}><Status></Status></${name}>`
+  const put = (filter: string): Promise<RawAnswer> => sendIn(scene, 'PutBucketReplication', `<ReplicationConfiguration><Rule>
+    <Status>Enabled</Status><Priority>1</Priority>${unset('DeleteMarkerReplication')}${unset('DeleteReplication')}
+    <Destination><Bucket>arn:aws:s3:::${TARGET}</Bucket></Destination><Filter>${filter}</Filter>
+    <SourceSelectionCriteria>${unset('ReplicaModifications')}</SourceSelectionCriteria>${unset('ExistingObjectReplication')}
+  </Rule><Role></Role></ReplicationConfiguration>`)
+  const tag = '<Tag><Key>k</Key><Value>v</Value></Tag>'
+  for (const [sent, kept] of [
+    ['<Prefix></Prefix><And></And><Tag></Tag>', ''],
+    ['<Prefix>a/</Prefix><And></And><Tag></Tag>', '<Prefix>a/</Prefix>'],
+    ['<Prefix></Prefix><And><Prefix>a/</Prefix></And><Tag></Tag>', '<Prefix>a/</Prefix>'],
+    [`<Prefix></Prefix><And></And>${tag}`, tag],
+    ['<Prefix></Prefix><And></And><Tag><Key>k</Key></Tag>', '<Tag><Key>k</Key><Value></Value></Tag>'],
+  ] as const) {
+    assert.equal((await put(sent)).status, 200, sent)
+    const { text } = await stage.must('GetBucketReplication', scene.bucket)
+    assert.ok(text.includes(`<Filter>${kept}</Filter>`), text)
+  }
+  for (const wrong of ['<Tag></Tag>', `<Prefix>a/</Prefix><And></And>${tag}`]) assert.equal((await put(wrong)).code, 'MalformedXML', wrong)
 })

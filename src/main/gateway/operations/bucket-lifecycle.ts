@@ -113,7 +113,7 @@ function parseFilter(filter: XmlElement): LifecycleFilter {
   }
   return {
     ...(prefix !== undefined && { prefix }),
-    ...(tags.length > 0 && { tags: parseTagSet({ name: 'TagSet', children: tags, text: '' }, 'object') }),
+    ...(tags.length > 0 && { tags: parseTagSet({ name: 'TagSet', children: tags, text: '' }, 'filter') }),
     ...(sizeAbove !== undefined && { sizeAbove }),
     ...(sizeBelow !== undefined && { sizeBelow }),
   }

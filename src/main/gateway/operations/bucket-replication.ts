@@ -119,22 +119,25 @@ function parseRule(rule: XmlElement, { bucket, now }: Call): ReplicationRule {
   }
 }
 
-/** @throws S3Error MalformedXML */
+/** minio-go writes an empty Status for what is not set. @throws S3Error MalformedXML */
 function isEnabled(within: XmlElement, name: string): boolean {
   const one = child(within, name)
   const status = one === undefined ? 'Disabled' : childText(one, 'Status')
-  if (status !== 'Enabled' && status !== 'Disabled') throw malformedXml()
+  if (status !== 'Enabled' && status !== 'Disabled' && status !== '') throw malformedXml()
   return status === 'Enabled'
 }
 
 function parseFilter(filter: XmlElement): ReplicationRule['filter'] {
-  if (filter.children.length > 1) throw malformedXml()
-  const conditions = child(filter, 'And') ?? filter
-  if (conditions.children.some(({ name }) => !['Prefix', 'Tag'].includes(name))) throw malformedXml()
+  // minio-go always writes Prefix, And and Tag, and leaves those empty that are not set.
+  const children = filter.children.length > 1 ? filter.children.filter((one) => !isEmpty(one)) : filter.children
+  if (children.length > 1) throw malformedXml('several conditions of a Filter must be in an And')
+  const conditions = children.find(({ name }) => name === 'And') ?? { ...filter, children }
   const tags = conditions.children.filter(({ name }) => name === 'Tag')
   const prefix = childText(conditions, 'Prefix', true)
-  return { ...(prefix !== undefined && { prefix }), ...(tags.length > 0 && { tags: parseTagSet({ name: 'TagSet', children: tags, text: '' }, 'object') }) }
+  return { ...(prefix !== undefined && { prefix }), ...(tags.length > 0 && { tags: parseTagSet({ name: 'TagSet', children: tags, text: '' }, 'filter') }) }
 }
+
+const isEmpty = ({ text, children }: XmlElement): boolean => text === '' && children.length === 0
 
 /** As on S3, a rule replicates objects with SSE-KMS only if it asks for this, and also names the key for the replicas. */
 function parseKmsKey(rule: XmlElement, destination: XmlElement): string | undefined {

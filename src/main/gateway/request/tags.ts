@@ -34,13 +34,14 @@ export function parseTagging(root: XmlElement, of: 'bucket' | 'object'): Tags {
 }
 
 /** Those of an element whose children are `<Tag>`s. @throws S3Error MalformedXML, InvalidTag */
-export function parseTagSet(set: XmlElement, of: 'bucket' | 'object'): Tags {
+export function parseTagSet(set: XmlElement, of: 'bucket' | 'object' | 'filter'): Tags {
   const most = of === 'bucket' ? MAX_TAGS_OF_BUCKET : MAX_TAGS_OF_OBJECT
   // One more than allowed is enough to refuse them.
   const tags = set.children.slice(0, most + 1).map((tag): [string, string] => {
     const [key, value] = [childText(tag, 'Key', true), childText(tag, 'Value', true)]
-    if (key === undefined || value === undefined) throw malformedXml()
-    return [key, value]
+    // https://docs.aws.amazon.com/AmazonS3/latest/userguide/intro-lifecycle-filters.html
+    if (key === undefined || (value === undefined && of !== 'filter')) throw malformedXml()
+    return [key, value ?? '']
   })
   if (hasDuplicates(tags)) throw invalidTag('Cannot provide multiple Tags with the same key')
   return checked(tags, most)
