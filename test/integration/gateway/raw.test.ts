@@ -186,7 +186,7 @@ test('a client that stalls is let go: RequestTimeout for a body, the end for an 
   reader.close()
 })
 
-test('refused before its body: the answer comes, and the connection ends after a short rest or instead of a long one', async () => {
+test('refused before its body: the answer comes, and the connection ends after a short rest or after a part of a long one', async () => {
   const raw = await open()
   const body = 'z'.repeat(3 * MIB)
   const answer = await raw.send(put('/nobucket/k', { 'content-length': String(body.length) }), body).answer()
@@ -197,6 +197,10 @@ test('refused before its body: the answer comes, and the connection ends after a
   const large = await open()
   large.send(put('/nobucket/k', { 'content-length': String(4 * 1024 * MIB) }), body)
   assert.equal(codeOf(await large.answer()), 'NoSuchBucket')
+  // A client needs a moment to notice the answer. A reset in that moment would hide it.
+  for (let i = 0; i < 10; i++) await new Promise((sent) => large.socket.write(body, sent))
+  assert.deepEqual([large.closed, large.failure], [false, null])
+  for (let i = 0; i < 20; i++) large.send(body)
   await large.ended()
 
   assert.equal(codeOf(await once(put('/raw/k', { 'content-length': String(6 * 1024 * MIB) }))), 'EntityTooLarge')

@@ -73,8 +73,8 @@ export class Exchange {
   #bodyPaused = false
   /** All bodies are held back (see IntakeGate). */
   #held = false
-  /** The answer is out, and the connection ends with the request's body. */
-  #lingers = false
+  /** Once an early answer is out, the connection ends with the request's body, or when so many bytes of it have come. */
+  #lingerBytes: number | null = null
   /** The client was too slow with its body, so nobody waits for the rest. */
   #timedOut = false
   #aborted = false
@@ -132,9 +132,7 @@ export class Exchange {
       if (last) this.receivedMs = options.now()
       this.body.push(new Uint8Array(chunk), last)
       options.received()
-      if (!this.#lingers) return
-      // A body in chunks may be longer than its client has announced.
-      if (last || this.body.received - this.#announcedBytes() > MAX_DISCARDED_BYTES) res.close()
+      if (this.#lingerBytes !== null && (last || this.body.received > this.#lingerBytes)) res.close()
     })
   }
 
@@ -189,7 +187,7 @@ export class Exchange {
     this.release()
     const { body } = answer
     const closesAtOnce = answer.close === true || this.#timedOut
-    if (!closesAtOnce && this.#restIsShort() && body.kind !== 'source' && body.kind !== 'late') {
+    if (!closesAtOnce && !this.body.complete && body.kind !== 'source' && body.kind !== 'late') {
       this.#sendAndLinger(answer)
       return
     }
@@ -230,7 +228,9 @@ export class Exchange {
   #sendAndLinger(answer: Answer): void {
     const { text, bodyBytes } = wholeAnswer(answer, this.head.method)
     this.sentBytes = bodyBytes
-    this.#lingers = true
+    const [announced, most] = [this.#announcedBytes(), this.body.received + MAX_DISCARDED_BYTES]
+    // A short body is read to its end. In chunks, it is somewhat longer than its client has announced.
+    this.#lingerBytes = announced <= most ? announced + MAX_DISCARDED_BYTES : most
     // For uWS, this is one header of an answer that has not ended. Its timeout still cuts off a client that stops sending.
     this.#res.cork(() => {
       this.#res.writeStatus(statusLine(answer.status)).writeHeader('Server', text)
@@ -289,11 +289,6 @@ export class Exchange {
   #putOffTimeout(): void {
     this.#res.pause()
     if (!this.#held && !this.#bodyPaused) this.#res.resume()
-  }
-
-  /** Whether some of the body is still to come, but no more than is worth reading. */
-  #restIsShort(): boolean {
-    return !this.body.complete && this.#announcedBytes() - this.body.received <= MAX_DISCARDED_BYTES
   }
 
   /**
