@@ -279,6 +279,21 @@ test('login takes over neither a profile of single sign-on, nor a file that it c
   await ends(2, login('a]'), withFile('none-yet'))
 })
 
+test('login reads both keys from a pipe, and says so if one is missing', async () => {
+  const piped = (text: string): Promise<Output> => {
+    const { AWS_ACCESS_KEY_ID: _key, AWS_SECRET_ACCESS_KEY: _secret, ...rest } = env
+    const child = spawn(process.execPath, [MAIN, ...login('piped').split(' ')], { cwd: work, env: { ...rest, AWS_SHARED_CREDENTIALS_FILE: at('piped') } })
+    child.stdin.end(text)
+    return outputOf(child)
+  }
+  const { accessKeyId, secretAccessKey } = node.credentials
+  const missing = await piped(`${accessKeyId}\n`)
+  assert.equal(missing.code, 1, missing.stderr)
+  assert.match(missing.stderr, /standard input has ended/)
+  assert.equal((await piped(`${accessKeyId}\r\n${secretAccessKey}`)).code, 0)
+  assert.ok(read('piped').includes(`aws_secret_access_key = ${secretAccessKey}\n`))
+})
+
 test('on a terminal, login asks before it replaces the keys of another store', { skip: withoutTerminal }, async () => {
   write('asked', FOREIGN)
   for (const [typed, code] of [['\n', 1], ['\x04', 1], ['y\n', 0]] as const) {

@@ -1,19 +1,40 @@
 /** Asks the person who runs a command. */
 import { createInterface } from 'node:readline/promises'
 import { Writable } from 'node:stream'
+import { AdminError } from '../directory/admin-error.ts'
 
-/** Reads the answer from the terminal, or from a line of standard input. */
+/** Reads the answer from the terminal, or from a line of standard input. @throws AdminError if there is no further line */
 export async function answer(question: string, isSecret: boolean): Promise<string> {
   process.stderr.write(question)
+  if (!process.stdin.isTTY) return (await nextLine().finally(() => process.stderr.write('\n'))).trim()
   // A secret does not appear on the screen.
   const output = isSecret ? new Writable({ write: (_chunk, _encoding, done) => done() }) : process.stderr
-  const lines = createInterface({ input: process.stdin, output, terminal: process.stdin.isTTY })
+  const lines = createInterface({ input: process.stdin, output, terminal: true })
   try {
     return (await lines.question('')).trim()
   } finally {
     lines.close()
     if (isSecret) process.stderr.write('\n')
   }
+}
+
+/** What has been read of standard input, and belongs to later questions. */
+let unread = ''
+
+async function nextLine(): Promise<string> {
+  if (!unread.includes('\n') && !process.stdin.readableEnded) {
+    process.stdin.ref?.()
+    for await (const text of process.stdin.setEncoding('utf8').iterator({ destroyOnReturn: false })) {
+      unread += text as string
+      if (unread.includes('\n')) break
+    }
+    // A writer that keeps the pipe open must not keep the command running.
+    process.stdin.unref?.()
+  }
+  if (unread === '') throw new AdminError('standard input has ended without an answer')
+  const [line = '', ...rest] = unread.split('\n')
+  unread = rest.join('\n')
+  return line
 }
 
 /** Asks for yes or no. Without a terminal, and after Ctrl-C or Ctrl-D, the answer is no. */
