@@ -30,7 +30,7 @@ export function clusterTable(status: ClusterStatus__Output, nowMs: number): stri
     '',
     `redundancy  new objects ${redundancy?.code || 'none: writes are refused'}; ${riskText(status)}`,
     `            ${redundancy?.objectsBelowFull ?? 0} objects below full redundancy (${redundancy?.shardsToRepair ?? 0} shards to repair), ${redundancy?.groupsBelowFull ?? 0} placement groups with ${formatBytes(redundancy?.bytesBelowFull ?? 0)}`,
-    ...(redundancy?.repairWaitsFor && !status.repair?.waitsFor ? [`            the repair waits for ${redundancy.repairWaitsFor}`] : []),
+    ...(redundancy?.repairWaitsFor && redundancy.repairWaitsFor !== status.repair?.waitsFor ? [`            the repair waits for ${redundancy.repairWaitsFor}`] : []),
     `databases   global ${database(metadata?.global)}, regional ${database(metadata?.regional)}`,
     ...status.warnings.map((warning) => `warning     ${warning}`),
     ...status.problems.map((problem) => `peer        ${problem.peer}: ${problem.text} (${problem.kind}, for ${formatAge(nowMs - problem.sinceMs)})`),

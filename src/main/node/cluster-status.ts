@@ -110,7 +110,7 @@ function assemble(input: ClusterStatusInput, { nodes, drives, backlog, rebalanci
       groupsBelowFull: weak.groups,
       bytesBelowFull: weak.bytes,
       groupsUnreadable: weak.unreadable,
-      repairWaitsFor: repair?.waitsFor || repairWaitsFor({ figure: weak, nodes, code, isRepairing: repair !== null, delayMs: input.repairDelayMs }),
+      repairWaitsFor: repairWaitsFor({ figure: weak, nodes, code, isRepairing: repair !== null, delayMs: input.repairDelayMs }) || (repair?.waitsFor ?? ''),
       singleDriveAtRisk: code === null || code.m === 0 || needsEachDrive,
       singleNodeAtRisk: code === null || code.keeps === 'drive' || needsSomeNode,
       singleZoneAtRisk: code === null || code.keeps === 'drive' || (placeable.some(({ zone }) => zone !== '') && code.keeps !== 'zone') || needsSomeNode || Object.keys(risk.zones).length > 0,

@@ -115,3 +115,19 @@ test('a node id in two live processes is told at the node', async (t) => {
     })
   }
 })
+
+test('a repair that stands still does not hide for which drive it waits, and for how long', async () => {
+  const { metadata } = database
+  const drive = { driveId: randomId<DriveId>(), nodeId: 'away' as NodeId, path: '/mnt/c', totalBytes: 1 }
+  await metadata.drives.register(drive)
+  await metadata.dataMoves.noteRepair(1000, 'drives that are away')
+  const absent = (await metadata.drives.list()).filter(({ driveId }) => driveId === drive.driveId)
+  const last = { groups: 1, bytes: 1, blobs: 1, incomplete: 1, withoutSpare: 0, unreadable: 0, leastSpare: 1, lostDrives: [], absent }
+  const status = clusterStatusSource({
+    deploymentId: DEPLOYMENT, region: 'test', nodeId: drive.nodeId, embedded: false, metadata, globalHealth: () => ({ state: 'ok', reason: '' }),
+    members: () => [], problems: () => [], placeable: () => [], code: () => null,
+    redundancy: { refresh: () => Promise.resolve(last), last, risk: sumOfRisks([]) }, repairDelayMs: 900_000, warnings: () => [],
+  })
+  const table = clusterTable((await status()) as ClusterStatus__Output, Date.now()).join('\n')
+  assert.match(table, /the repair waits for drive \/mnt\/c to come back, for 15 ?m/)
+})
