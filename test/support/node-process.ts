@@ -8,7 +8,7 @@ import { appendFileSync, chmodSync, closeSync, mkdirSync, mkdtempSync, openSync,
 import { request } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Readable } from 'node:stream'
+import type { Readable, Writable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { json } from 'node:stream/consumers'
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3'
@@ -334,7 +334,7 @@ export class NodeProcess {
 }
 
 /** What a program writes until it ends. */
-export async function outputOf(child: ChildProcessByStdio<null, Readable, Readable>): Promise<Output> {
+export async function outputOf(child: ChildProcessByStdio<Writable | null, Readable, Readable>): Promise<Output> {
   let stdout = ''
   let stderr = ''
   child.stdout.setEncoding('utf8').on('data', (text: string) => (stdout += text))
