@@ -6,7 +6,10 @@ import { hash, randomBytes } from 'node:crypto'
 import { mayPass, type S3Client, S3Failure } from './s3-client.ts'
 
 /** The objects with which Anvil tries a store begin with this. They exist for a moment. */
-export const PROBE_PREFIX = 'anvil-checks-its-keys-'
+const PROBE_PREFIX = 'anvil-checks-its-keys-'
+const PROBE_KEY = new RegExp(`^/?${PROBE_PREFIX}[0-9a-f]{16}[/\\\\]`)
+
+export const isProbe = (key: string): boolean => PROBE_KEY.test(key)
 
 interface Fold {
   /** Keys that a store may fold in this way. */
@@ -69,13 +72,14 @@ async function probe(client: S3Client, bucket: string, fold: Fold): Promise<bool
     const answer = await client.text({ method: 'HEAD', bucket, key: plain }).catch(nullIf(({ status }) => status === 404))
     return answer?.headers['content-length'] === '1'
   }
+  // This throws if the access key may not read. Otherwise each attempt would leave objects that it may not delete either.
+  await isUntouched()
   const removePlain = await write(plain, '1')
   try {
     // A store that refuses the key does not keep it. But 403 says nothing about the key.
     const removeExample = await write(fold.example(folder), '22').catch(nullIf((error) => isRefusal(error) && error.status !== 403))
     if (removeExample === null) return false
-    const isApart = await isUntouched()
-    await removeExample()
+    const isApart = await isUntouched().finally(removeExample)
     return isApart && (await isUntouched())
   } finally {
     await removePlain()

@@ -84,6 +84,13 @@ test('the permissions are named without which versions and locks cannot be seen'
   assert.deepEqual(await sourceVersions(connection, 'old'), { versioning: null, objectLock: true, hidden: ['s3:GetObjectLegalHold'], hiddenTags: [] })
 })
 
+test('a key whose versions fill more than a page is listed once, although MinIO adds to the key where its list goes on', async () => {
+  answer = (_, response) => response.end('<ListVersionsResult><Version><Key>a</Key><VersionId>1</VersionId><IsLatest>false</IsLatest></Version></ListVersionsResult>')
+  for (const marker of ['a', 'a[minio_cache:v2,return:]']) {
+    assert.deepEqual(await source.keys(new URLSearchParams({ 'key-marker': marker, 'version-id-marker': '2' }).toString(), true), { keys: [], next: null })
+  }
+})
+
 test('Ceph does not encode the key where its list of versions goes on', async () => {
   const page = (marker: string): string => `<ListVersionsResult><IsTruncated>true</IsTruncated><NextKeyMarker>${marker}</NextKeyMarker><EncodingType>url</EncodingType>
     <Version><Key>a%2Bb%2520</Key><VersionId>1</VersionId><IsLatest>false</IsLatest></Version></ListVersionsResult>`

@@ -10,7 +10,7 @@ import type { ImportedKey, ListEntry } from '../metadata/contract.ts'
 import type { ImportSource, SourceObject, SourceOf } from '../objects/imports/contract.ts'
 import type { Keyring } from '../secrets/keyring.ts'
 import { expectingOwner, ownerOfBucket } from './bucket-owner.ts'
-import { foldedKey, mayFold, PROBE_PREFIX } from './folding.ts'
+import { foldedKey, isProbe, mayFold } from './folding.ts'
 import { objectOf, readableClass, unquoted, versionIdOf } from './remote-object.ts'
 import { elements, elementText, mayPass, S3Client, S3Failure, type Connection, type S3Answer } from './s3-client.ts'
 
@@ -163,8 +163,8 @@ export function importSource(connection: Connection, bucket: string, client = ne
         const keys = new Map<string, ImportedKey>()
         for (const [key, ofKey] of Map.groupBy(found, (one) => one.key)) keys.set(key, { key, current: newestFirst(ofKey)[0]!.current })
         // The page before has listed this key already, if only older versions of it are left.
-        const last = new URLSearchParams(place).get('key-marker')
-        if (last !== null && !found.some(({ key, isLatest }) => key === last && isLatest)) keys.delete(last)
+        const last = new URLSearchParams(place).get('key-marker')?.replace(MINIO_CACHE, '')
+        if (last !== undefined && !found.some(({ key, isLatest }) => key === last && isLatest)) keys.delete(last)
         return { keys: withoutProbes([...keys.values()]), next }
       }
       const text = await list({ 'list-type': '2', 'continuation-token': place || undefined })
@@ -225,7 +225,10 @@ export async function sourceVersions(connection: Connection, bucket: string): Pr
   }
 }
 
-const withoutProbes = (keys: ImportedKey[]): ImportedKey[] => keys.filter(({ key }) => !key.includes(PROBE_PREFIX))
+const withoutProbes = (keys: ImportedKey[]): ImportedKey[] => keys.filter(({ key }) => !isProbe(key))
+
+/** MinIO appends this to the key at which its list goes on. */
+const MINIO_CACHE = /\[minio_cache:[^[\]]*\]$/
 
 const WITH_CHECKSUM = { 'x-amz-checksum-mode': 'ENABLED' }
 
