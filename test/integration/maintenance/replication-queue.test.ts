@@ -10,7 +10,7 @@ const bucketId = 1 as BucketId
 const everything: ReplicationRule = { id: 'a', enabled: true, priority: 1, filter: {}, destination: 'there', deleteMarkers: true, sinceMs: 0 }
 
 /** A queue of delete markers. */
-function queueOf(keys: string[], markDeleted: (key: string) => Promise<string | null>, more: { isAway?: boolean; onTake?(): void; rules?(): ReplicationRule[] } = {}) {
+function queueOf(keys: string[], markDeleted: (key: string) => Promise<string | null>, more: { isAway?: boolean; isLeased?(): boolean; onTake?(): void; rules?(): ReplicationRule[] } = {}) {
   let waiting = keys.map((key, eventId): ObjectEvent => ({ eventId, key, kind: 'deleteMarker', timeMs: 1, size: null, etag: null, versionId: null, origin: null }))
   const drop = (events: ObjectEvent[]): Promise<void> => {
     waiting = waiting.filter((one) => !events.includes(one))
@@ -24,7 +24,7 @@ function queueOf(keys: string[], markDeleted: (key: string) => Promise<string | 
         take(listener: string, holder: string, limit: number, _leaseMs: number, without: string[]) {
           more.onTake?.()
           const events = waiting.filter(({ key }) => !without.includes(key)).slice(0, limit)
-          return Promise.resolve(events.length === 0 ? null : { listener, holder, bucketId, events })
+          return Promise.resolve(events.length === 0 || more.isLeased?.() === false ? null : { listener, holder, bucketId, events })
         },
         delivered: ({ events }: { events: ObjectEvent[] }) => drop(events),
         done: ({ events }: { events: ObjectEvent[] }, pauseMs: number) => (clock.pausesMs.push(pauseMs), drop(events)),
@@ -77,4 +77,15 @@ test('the whole queue pauses only if the destination is away', async () => {
     for (let rounds = 0; rounds < 2; rounds++) await run()
     assert.deepEqual([clock.pausesMs, attempts === keys.length], isAway ? [[2000, 4000], false] : [[0], true])
   }
+})
+
+test('after a stall, the other changes of a key are sent only if the lease is still there', async () => {
+  let sent = 0
+  const { run, left, clock } = queueOf(['a', 'a', 'a'], () => {
+    clock.nowMs += 60_000
+    sent++
+    return Promise.resolve(null)
+  }, { isLeased: () => sent < 2 })
+  await run()
+  assert.deepEqual([sent, left()], [2, 1])
 })

@@ -28,7 +28,7 @@ export interface QueueOptions {
   /** The id of this process. */
   holder: string
   logger: Pick<Logger, 'warn'>
-  /** The clock for the pauses of keys. @default monotonicMs */
+  /** The clock for the pauses of keys and the age of changes. @default monotonicMs */
   nowMs?: () => number
 }
 
@@ -48,6 +48,8 @@ const LANES = 16
 const LEASE_MS = 20_000
 /** After this time, the queue is read again. That also renews the lease, because a large object may take longer than the lease. */
 const READ_AGAIN_MS = 5000
+/** A change that was read so long ago is not sent, but read again. The lease may be over by then, and another node may have sent later changes. */
+const STALE_MS = LEASE_MS / 2
 /** New changes are noticed within this time while others are under way. */
 const LOOK_MS = 250
 /** The pause after the destination was away. Each time that this happens again, the pause doubles. */
@@ -92,16 +94,17 @@ export class ReplicationQueue {
     let isAway = false
     let failure: Error | null = null
     let readMs = -Infinity
+    let takenMs = 0
     let waiting: [string, ObjectEvent[]][] = []
     let bucket: Bucket | null = null
     // Changes that fit no rule are done without any wait, and each is compared with up to a thousand rules.
     const slices = new TimeSlices()
 
-    const send = async (from: Bucket, key: string, changes: ObjectEvent[]): Promise<void> => {
+    const send = async (from: Bucket, key: string, changes: ObjectEvent[], staleMs: number): Promise<void> => {
       try {
         for (const event of changes) {
           await slices.pause()
-          if (signal.aborted) return
+          if (signal.aborted || this.#nowMs() > staleMs) return
           const outcome = await this.#send(from, event, progress, signal)
           this.#sent.push({ event, outcome })
           refused.forget(key)
@@ -126,7 +129,8 @@ export class ReplicationQueue {
         const sinceMs = monotonicMs() - readMs
         if (sinceMs > READ_AGAIN_MS || (waiting.length === 0 && (busy.size === 0 || sinceMs > LOOK_MS))) {
           if (held !== null) await this.#save(held)
-          const batch = await this.#take([...busy.keys()], this.#nowMs())
+          takenMs = this.#nowMs()
+          const batch = await this.#take([...busy.keys()], takenMs)
           readMs = monotonicMs()
           held = batch ?? held
           // Read the bucket after the events, so that its rules are never older than the changes.
@@ -136,7 +140,7 @@ export class ReplicationQueue {
         }
         while (waiting.length > 0 && busy.size < LANES) {
           const [key, changes] = waiting.shift()!
-          busy.set(key, send(bucket!, key, changes))
+          busy.set(key, send(bucket!, key, changes, takenMs + STALE_MS))
         }
         await Promise.race([...busy.values(), sleep(LOOK_MS, undefined, { ref: false })])
       }
