@@ -192,7 +192,7 @@ class BucketImport {
         last = next.key
         try {
           await this.#pace.take(next.size)
-          count(progress, 'copied bytes', (await this.#options.importer.bring(bucket, next.key, true)) ?? 0)
+          count(progress, 'copied bytes', (await this.#options.importer.bring(bucket, next.key, next.etag)) ?? 0)
           count(progress, 'copied objects')
           copied++
           failedInARow = 0
@@ -214,7 +214,11 @@ class BucketImport {
       // Objects that fail again get a pause.
       return !this.#retries
     }
-    if (wanted.length > 0) return true
+    if (wanted.length > 0) {
+      // The next round goes on at the first key that was not tried. Otherwise, slow failures could fill every round.
+      this.#after = page[page.findIndex((one) => wanted.includes(one)) - 1]?.key ?? this.#after
+      return true
+    }
     this.#after = page.length < KEYS ? '' : page.at(-1)!.key
     if (page.length < KEYS) this.#retries = !this.#retries && state.phase === 'copying'
     if (leads && state.phase === 'copying') {

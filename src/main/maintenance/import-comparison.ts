@@ -38,7 +38,7 @@ export async function comparePage({ metadata: { imports }, importer }: Compariso
     // The old store still lists what it did not have, so it is asked once more. But versions that were written back
     // must not be copied again.
     if (known.get(key)!.givenUp !== null && !(writesBack && versioning !== undefined) && (await imports.reopen(bucket.id, key))) {
-      await importer.bring(bucket, key, true)
+      await importer.bring(bucket, key)
       known.set(key, (await imports.compare(bucket.id, [key])).get(key)!)
     }
     const { here, listed, isCopy, givenUp } = known.get(key)!
@@ -49,7 +49,7 @@ export async function comparePage({ metadata: { imports }, importer }: Compariso
     else {
       compared.changedThere++
       compared.examples = [...compared.examples, key].slice(0, EXAMPLES)
-      differences.push({ key, kind: 'changed', reason: 'it has changed in the old store after it was copied' })
+      differences.push({ key, kind: 'changed', reason: 'it has changed in the old store after it was copied, or the old store has sent another object than it lists' })
     }
   }
   await imports.noteDifferences(bucket.id, differences)

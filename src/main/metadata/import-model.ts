@@ -55,7 +55,7 @@ export interface ImportDifference {
 
 /** What is known of a key of the old store. */
 export interface ComparedKey {
-  /** Its ETag in the old store when it was first seen. */
+  /** Its ETag in the old store when it was copied, or else when it was first seen. */
   listed: string | null
   here: { etag: string; size: number } | null
   /** Whether the object here is the one that was listed. */
@@ -82,6 +82,8 @@ export interface ImportedKey {
 
 export interface PendingKey {
   key: string
+  /** null if the old store has only older versions of the key. */
+  etag: string | null
   size: number
   /** A client has written the key here, so nothing need be copied. */
   isHere: boolean
@@ -104,8 +106,11 @@ export interface ImportTable {
   /** The progress of all imports, by bucket. */
   progress(): Promise<Map<BucketId, ImportProgress>>
   note(bucketId: BucketId, importId: string, progress: ImportProgress): Promise<void>
-  /** Adds a page of the old store's list. Keys that are known stay as they are. */
-  add(bucketId: BucketId, keys: readonly ImportedKey[]): Promise<void>
+  /**
+   * Adds a page of the old store's list. Keys that are known stay as they are.
+   * @param isRead these objects are about to be copied, so they replace what the list has said of pending keys. @default false
+   */
+  add(bucketId: BucketId, keys: readonly ImportedKey[], isRead?: boolean): Promise<void>
   /** Whether a key is still to be copied. `absent`: the old store does not have it. `unlisted`: the list has not been read to its end, so ask the old store. */
   look(bucketId: BucketId, key: string): Promise<'pending' | 'settled' | 'absent' | 'unlisted'>
   /** Settles keys: from then on, nothing is copied to them. Waits for copies that are being committed. */

@@ -66,15 +66,17 @@ export class Imports implements ImportTable {
     )
   }
 
-  async add(bucketId: BucketId, keys: readonly ImportedKey[]): Promise<void> {
+  async add(bucketId: BucketId, keys: readonly ImportedKey[], isRead = false): Promise<void> {
+    // A key without a current object gets the time 0. So it differs from a key that only a client has settled, which has no time.
+    const replaces = isRead ? 'NOT import_keys.settled' : 'import_keys.modified_ms IS NULL OR (import_keys.etag IS NULL AND NOT import_keys.settled)'
     await this.#background.pool.query(
       `INSERT INTO import_keys (bucket_id, key, settled, size, etag, modified_ms, storage_class)
        SELECT DISTINCT ON (e.key COLLATE "C") $1::int8, e.key, false, e.size, e.etag, e.modified_ms, e.storage_class
        FROM unnest($2::text[], $3::int8[], $4::text[], $5::int8[], $6::text[]) AS e (key, size, etag, modified_ms, storage_class) ORDER BY e.key COLLATE "C"
-       ON CONFLICT (bucket_id, key) DO UPDATE SET size = excluded.size, etag = excluded.etag, modified_ms = excluded.modified_ms WHERE import_keys.etag IS NULL`,
+       ON CONFLICT (bucket_id, key) DO UPDATE SET size = excluded.size, etag = excluded.etag, modified_ms = excluded.modified_ms WHERE ${replaces}`,
       [
         bucketId, keys.map(({ key }) => key), keys.map(({ current }) => current?.size ?? null), keys.map(({ current }) => current?.etag ?? null),
-        keys.map(({ current }) => current?.modifiedMs ?? null), keys.map(({ current }) => (current === null ? null : storageClassColumn(current.storageClass))),
+        keys.map(({ current }) => current?.modifiedMs ?? 0), keys.map(({ current }) => (current === null ? null : storageClassColumn(current.storageClass))),
       ],
     )
   }
@@ -119,11 +121,11 @@ export class Imports implements ImportTable {
   }
 
   async pending(bucketId: BucketId, after: string, limit: number): Promise<PendingKey[]> {
-    const rows = await this.#background.pool.query<[string, number, boolean, boolean]>(
-      `SELECT key, coalesce(size, 0), failure IS NOT NULL, EXISTS (SELECT FROM objects AS o WHERE o.bucket_id = i.bucket_id AND o.key = i.key) FROM import_keys AS i
+    const rows = await this.#background.pool.query<[string, string | null, number, boolean, boolean]>(
+      `SELECT key, etag, coalesce(size, 0), failure IS NOT NULL, EXISTS (SELECT FROM objects AS o WHERE o.bucket_id = i.bucket_id AND o.key = i.key) FROM import_keys AS i
        WHERE bucket_id = $1 AND key > $2 AND NOT settled ORDER BY key LIMIT $3`, [bucketId, after, limit], 'pending-imports',
     )
-    return rows.map(([key, size, hasFailed, isHere]) => ({ key, size, isHere, hasFailed }))
+    return rows.map(([key, etag, size, hasFailed, isHere]) => ({ key, etag, size, isHere, hasFailed }))
   }
 
   async left(bucketId: BucketId): Promise<{ objects: number; bytes: number }> {

@@ -67,3 +67,34 @@ test('refused objects do not stop an import, and it ends when both stores were c
   assert.deepEqual(configured, [])
   assert.deepEqual(happened.map(({ kind }) => kind), ['import-ended'])
 })
+
+test('objects that fail slowly again and again do not keep another one from its second attempt', async ({ mock }) => {
+  const realNs = process.hrtime.bigint.bind(process.hrtime)
+  let aheadNs = 0n
+  mock.method(process.hrtime, 'bigint', () => realNs() + aheadNs)
+  const hanging = Array.from({ length: 16 }, (_, i) => `hangs ${i}`)
+  const bucketId = await t.bucket()
+  const configured = [{ id: bucketId, name: 'new', configuration: { import: { id: randomUUID(), versions: false, rate: null } } } as unknown as Bucket]
+  const current = { size: 1, etag: '1', modifiedMs: 0, storageClass: 'STANDARD' }
+  const keys: ImportSource['keys'] = () => Promise.resolve({ keys: [...hanging, 'last'].map((key) => ({ key, current })), next: null })
+  const stopping = new AbortController()
+  const attempts = { hanging: 0, last: 0 }
+  const task = bucketImports({
+    metadata: t.metadata, region: '', logger: silent, cluster: { self: 'node' as NodeId, nodes: () => ['node' as NodeId], processId: randomUUID() },
+    journal: { note() {} },
+    directory: { ...directoryOf(() => configured), configureBucket: () => Promise.resolve() },
+    importer: {
+      sourceOf: () => ({ keys }) as unknown as ImportSource,
+      isThere: () => Promise.resolve(true),
+      settle: () => Promise.resolve(),
+      bring(_, key) {
+        attempts[key === 'last' ? 'last' : 'hanging']++
+        if (key !== 'last') aheadNs += 15_000_000_000n
+        if (attempts.last === 2 || attempts.hanging > 10 * hanging.length) stopping.abort()
+        return Promise.reject(new AnvilError('SourceUnavailable', 'no answer'))
+      },
+    },
+  })
+  while (!stopping.signal.aborted) await task.round({ now: '', counters: {} }, stopping.signal)
+  assert.equal(attempts.last, 2)
+})

@@ -138,7 +138,7 @@ test('pending keys are listed, counted and forgotten', async () => {
   await imports.note(bucket, importId, { phase: 'copying', place: '', report: {} })
   assert.deepEqual(await list('b'), [['c/'], false, true])
   await t.metadata.objects.put(inlineRecord(bucket, 'b'), {}, [])
-  assert.deepEqual(await imports.pending(bucket, 'a/1', 3), ['a/2', 'b', 'c/1'].map((key) => ({ key, size: 3, isHere: key === 'b', hasFailed: false })))
+  assert.deepEqual(await imports.pending(bucket, 'a/1', 3), ['a/2', 'b', 'c/1'].map((key) => ({ key, etag: 'old', size: 3, isHere: key === 'b', hasFailed: false })))
   await imports.settle(bucket, ['b', 'a/1'])
   await imports.noteFailure(bucket, 'a/2', 'denied')
   assert.deepEqual(await imports.left(bucket), { objects: 3, bytes: 6 })

@@ -81,10 +81,10 @@ export interface Importer {
   isThere(bucket: Bucket, key: string): Promise<boolean>
   /**
    * Copies an object that is not here yet, with its older versions.
-   * @param isListed the caller knows that the key is in the list. @default false
+   * @param listedEtag the ETag that the list has for the key, if the caller knows it. This saves a query.
    * @returns the number of its bytes, or null if there was nothing left to copy
    */
-  bring(bucket: Bucket, key: string, isListed?: boolean): Promise<number | null>
+  bring(bucket: Bucket, key: string, listedEtag?: string | null): Promise<number | null>
   /** Ends the import of a key that a client has changed here. If the bucket has versions, the old versions of the key are copied first. */
   settle(bucket: Bucket, key: string): Promise<void>
 }

@@ -8,7 +8,7 @@ import { fullObject, openBody } from '../body-writer.ts'
 import type { Tags } from '../contract.ts'
 import { newDataKey } from '../encryption.ts'
 import type { MultipartOptions } from '../multipart.ts'
-import type { Importer, SourceBody, SourceOf, SourceVersion } from './contract.ts'
+import type { Importer, SourceBody, SourceOf } from './contract.ts'
 import { copyParts, fill, type CopiedObject } from './copy-parts.ts'
 
 export class ImportCopier implements Importer {
@@ -29,11 +29,11 @@ export class ImportCopier implements Importer {
     return state === 'pending' || state === 'unlisted'
   }
 
-  bring(bucket: Bucket, key: string, isListed = false): Promise<number | null> {
+  bring(bucket: Bucket, key: string, listedEtag?: string | null): Promise<number | null> {
     const name = `${bucket.id}/${key}`
     let copy = this.#running.get(name)
     if (copy === undefined) {
-      copy = this.#bring(bucket, key, isListed).catch((error: unknown) => {
+      copy = this.#bring(bucket, key, listedEtag).catch((error: unknown) => {
         // BadDigest would tell a client that its own request was wrong.
         throw AnvilError.is(error, 'BadDigest') ? new AnvilError('SourceUnavailable', `the old store has sent bytes of ${key} that do not match its ETag or checksum`, { cause: error }) : error
       }).finally(() => this.#running.delete(name))
@@ -49,13 +49,17 @@ export class ImportCopier implements Importer {
   }
 
   /** A key that the old store does not have is not settled, because the old store may get it later. */
-  async #bring(bucket: Bucket, key: string, isListed: boolean): Promise<number | null> {
+  async #bring(bucket: Bucket, key: string, listedEtag: string | null | undefined): Promise<number | null> {
     const options = this.#storageOf(bucket)
     const { imports } = options.metadata
     const object = { options, source: this.sourceOf(bucket), bucket, key }
-    // The comparison at the end needs to know what was copied, also if the list reaches the key later.
-    const found = (current: ImportedKey['current']): Promise<void> => (isListed ? Promise.resolve() : imports.add(bucket.id, [{ key, current }]))
-    const { bytes, absent } = await (bucket.configuration.import?.versions === true ? copyVersions(object, found) : copyCurrent(object, found))
+    const withVersions = bucket.configuration.import?.versions === true
+    // The comparison at the end needs to know what was copied, also if the list says something else or reaches the key
+    // later. With versions, what was seen first counts: an earlier attempt may have made it the current version here.
+    const found = async (current: ImportedKey['current']): Promise<void> => {
+      if ((current?.etag ?? null) !== listedEtag) await imports.add(bucket.id, [{ key, current }], !withVersions)
+    }
+    const { bytes, absent } = await (withVersions ? copyVersions(object, found) : copyCurrent(object, found))
     if (absent !== null) await imports.giveUp(bucket.id, key, `the old store lists ${absent}, but says that it does not have it`)
     // Without versions, the copy itself has settled its key.
     else if (bytes === null || bucket.configuration.versioning !== undefined) await imports.settle(bucket.id, [key])
@@ -91,7 +95,7 @@ async function copyVersions(copied: CopiedKey, found: Found): Promise<Outcome> {
   if (versions.length === 0) return { bytes: null, absent: 'the object' }
   await found(versions[0]!.current)
   let bytes: number | null = null
-  const unread: SourceVersion[] = []
+  let absent: string | null = null
   for (const version of versions) {
     const { name, id: versionId, isDeleteMarker, modifiedMs } = version
     if (isDeleteMarker) {
@@ -100,16 +104,18 @@ async function copyVersions(copied: CopiedKey, found: Found): Promise<Outcome> {
     }
     const body = await source.read(key, { version: name })
     if (body === null) {
-      unread.push(version)
+      // Somebody may have deleted the version since it was listed.
+      if (absent !== null || !(await source.versions(key)).some((one) => one.name === name)) continue
+      // An older version would become the current one here, and stay it even if this one can be read later.
+      if (version === versions[0]) return { bytes: null, absent: `the current version ${name}` }
+      absent = `the version ${name}`
       continue
     }
     // Headers have whole seconds. Replicas of the same versions are ordered by milliseconds, which the list has.
     if (Math.abs(modifiedMs - body.object.modifiedMs) < 1000) body.object.modifiedMs = modifiedMs
     bytes = (bytes ?? 0) + ((await copyObject({ ...copied, version: name, versionId }, body, versions.length === 1).finally(() => body.close())) ?? 0)
   }
-  // Somebody may have deleted a version since it was listed.
-  const lost = unread.length === 0 ? undefined : (await source.versions(key)).find(({ name }) => unread.some((one) => one.name === name))
-  return { bytes, absent: lost === undefined ? null : `the version ${lost.name}` }
+  return { bytes, absent }
 }
 
 /**

@@ -90,7 +90,7 @@ export function importedStore(inner: ObjectStore, bucket: Bucket, metadata: Meta
     describeObject: (name) => inner.describeObject(name).catch(async (error: unknown) => {
       if (!isMissing(error)) throw error
       const object = name.versionId === undefined && (await isThere(name.key)) ? await source().head(name.key) : null
-      return object === null ? withObject(name.key, () => inner.describeObject(name)) : recordOf(bucket, name.key, object, object.isTagged ? await source().tags(name.key) : {})
+      return object === null ? withObject(name.key, () => inner.describeObject(name)) : recordOf(bucket, name.key, object, object.isTagged && bucket.configuration.import?.withoutTags !== true ? await source().tags(name.key) : {})
     }),
     async putObject(request) {
       if (request.writeOffset !== undefined) await bring(request.key)
