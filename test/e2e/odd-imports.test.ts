@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
 import { after, before, test, type TestContext } from 'node:test'
-import { CreateBucketCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3'
+import { CreateBucketCommand, DeleteObjectCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3'
 import { ask } from '../chaos/client.ts'
 import { bytes } from '../support/bytes.ts'
 import { NodeProcess } from '../support/node-process.ts'
 import { OddStore, refusal } from '../support/odd-store.ts'
-import { beginImport, importOf, keysOf, untilAwake, untilImported } from '../support/other-stores.ts'
+import { beginImport, importOf, keysOf, untilAwake, untilImported, untilSent } from '../support/other-stores.ts'
 import { fails, read, sameBytes, versions } from './objects/context.ts'
 import { whileAwake } from './status.ts'
 
@@ -204,4 +204,80 @@ test('temporary keys work and can be renewed, and the bucket can be a part of th
   await untilImported(node, 'tokens')
   await untilAwake(node, 'the old store has the new object', () => old.keys.has('new'))
   assert.equal((await get('tokens', 'c')).toString(), 'x')
+})
+
+test('an older version does not take the place of a current one that cannot be read at first', async (t) => {
+  const old = await oldStore(t, true)
+  old.put('a', 'one')
+  const { id } = old.put('a', 'two')
+  let reads = 0
+  old.intercept = ({ query }) => (query.get('versionId') === id && reads++ === 0 ? refusal(404, 'NoSuchVersion') : undefined)
+  assert.equal((await importAll('late-version', old)).code, 0)
+  assert.equal((await get('late-version', 'a')).toString(), 'two')
+  assert.equal((await versions(node.s3(), 'late-version')).length, 2)
+})
+
+test('an object is named if the old store sends another one than it lists', async (t) => {
+  const old = await oldStore(t)
+  old.put('d/r', 'plain')
+  old.put('d//r', 'folded')
+  assert.equal((await importAll('other-bytes', old)).code, 1)
+  assert.deepEqual(await report('other-bytes'), { code: 1, keys: { 'd//r': 'changed' } })
+})
+
+test('a deleted object that the old store gets again after its versions were copied is named', async (t) => {
+  const old = await oldStore(t, true)
+  for (const content of ['one', null]) old.put('a', content)
+  const release = holdList(old)
+  await beginImport(node, 'again', old)
+  await fails(get('again', 'a'), 'NoSuchKey', 404)
+  old.put('a', 'two')
+  release()
+  await untilImported(node, 'again')
+  assert.deepEqual(await report('again'), { code: 1, keys: { a: 'changed' } })
+})
+
+test('only the objects with which Anvil tries a store stay behind, not others with similar keys', async (t) => {
+  const old = await oldStore(t)
+  for (const key of ['notes/anvil-checks-its-keys-why.txt', 'anvil-checks-its-keys-0123456789abcdef/a']) old.put(key, 'x')
+  assert.equal((await importAll('probes', old)).code, 0)
+  const { Contents = [] } = await node.s3().send(new ListObjectsV2Command({ Bucket: 'probes' }))
+  assert.deepEqual(Contents.map(({ Key }) => Key), ['notes/anvil-checks-its-keys-why.txt'])
+})
+
+test('new keys must be allowed to read tags, too, unless the operator gives them up then', async (t) => {
+  const old = await oldStore(t)
+  old.put('a', 'x', { tags: 'team=blue' })
+  const release = holdList(old)
+  await beginImport(node, 'renewed', old)
+  const holding = old.intercept
+  old.intercept = (request) => (request.query.has('tagging') ? refusal(403, 'AccessDenied') : holding(request))
+  await assert.rejects(beginImport(node, 'renewed', old), /refuses s3:GetObjectTagging.*--without-tags/)
+  await beginImport(node, 'renewed', old, '--without-tags')
+  const tags = () => ask(node, { method: 'GET', path: '/renewed/a', query: { tagging: '' } })
+  await untilAwake(node, 'the object has no tags', async () => (await tags()).status === 200)
+  await beginImport(node, 'renewed', old)
+  release()
+  await untilImported(node, 'renewed')
+  assert.deepEqual(await report('renewed'), { code: 0, keys: {} })
+})
+
+test('a bucket without versions needs no permission for the tags of versions', async (t) => {
+  const old = await oldStore(t, true)
+  old.put('a', 'x')
+  old.intercept = ({ query }) => (query.has('versionId') ? refusal(403, 'AccessDenied') : undefined)
+  await node.s3().send(new CreateBucketCommand({ Bucket: 'only-current' }))
+  assert.equal((await importAll('only-current', old)).code, 0)
+})
+
+test('a second import does not begin while deletions wait to be written back, because it would undo them', async (t) => {
+  const old = await oldStore(t)
+  old.put('a', 'x')
+  assert.equal((await importAll('twice', old, '--write-back')).code, 0)
+  old.intercept = ({ headers }) => (headers['x-amz-security-token'] === 'new' ? undefined : refusal(400, 'ExpiredToken'))
+  await node.s3().send(new DeleteObjectCommand({ Bucket: 'twice', Key: 'a' }))
+  await assert.rejects(beginImport(node, 'twice', old, '--session-token', 'new'), /add-destination/)
+  await node.admin('bucket', 'add-destination', 'twice', '--to', old.endpoint, ...keysOf(old), '--session-token', 'new')
+  await untilSent(node, 'twice')
+  assert.equal(old.keys.size, 0)
 })

@@ -9,7 +9,7 @@ import type { TenantId } from '../../shared/ids.ts'
 import { destinationListener } from '../../shared/replication.ts'
 import { AdminError, tellOperator } from '../directory/admin-error.ts'
 import { listTenants, tenantId } from '../directory/admin-tenants.ts'
-import { withDestination } from '../directory/bucket-configuration/destinations.ts'
+import { type ReplicationDestination, withDestination } from '../directory/bucket-configuration/destinations.ts'
 import { importPurpose, type ImportConfiguration } from '../directory/bucket-configuration/import.ts'
 import { type RemoteAccess, wrapAccess } from '../directory/bucket-configuration/remote-bucket.ts'
 import { stateOfBucketMove } from '../directory/bucket-moves.ts'
@@ -148,19 +148,19 @@ async function begin({ client, keyring, databases }: Deployment, name: string, {
   const present = await selectBucket(client, name)
   if (present !== null && present.region !== region) throw new AdminError(`the bucket ${name} is in region ${present.region}: run this command in that region`)
   const running = present?.configuration.import
-  if (running?.endpoint === source.endpoint && running.bucket === source.bucket) return renew({ client, keyring }, present!, source, { rate, writeBack })
+  if (running?.endpoint === source.endpoint && running.bucket === source.bucket) {
+    const givesUpTags = withoutTags || running.withoutTags === true
+    checkPermissions(has, running.versions, givesUpTags)
+    return renew({ client, keyring }, present!, source, { rate, writeBack, withoutTags: givesUpTags })
+  }
   if (running !== undefined) throw new AdminError(`bucket ${name} takes over ${running.endpoint} already: \`anvil admin bucket imports\` shows how far it is`)
   if (present !== null && (await stateOfBucketMove(client, present.id)) !== null) throw new AdminError(`the bucket ${name} is moving to another database: try again when \`anvil admin metadata move-bucket\` has ended`)
-  if (has.hidden.length > 0 && (present === null || present.configuration.versioning !== undefined)) {
-    throw new AdminError(`the other store refuses ${has.hidden.join(' and ')} to this access key, so versions or locks of objects could get lost. Allow it, or import into a bucket that you have created here without versions`)
-  }
-  if (has.hiddenTags.length > 0 && !withoutTags) {
-    throw new AdminError(`the other store refuses ${has.hiddenTags.join(' and ')} to this access key, so tags of objects could get lost. Allow it, or give --without-tags`)
-  }
+  checkPermissions(has, present === null || present.configuration.versioning !== undefined, withoutTags)
   await withRegion(databases, async (metadata, each) => {
     const bucket = present ?? await create(client, each, { name, region, tenantId: await ownerOf(client, tenant) }, has)
     const versions = has.versioning !== null && bucket.configuration.versioning !== undefined
     const own = each.get(bucket.database?.number ?? 0)!.metadata
+    await checkWrittenBack(bucket, own, source)
     if (writeBack) await beginWriteBack({ client, keyring }, bucket, own, source)
     const id = randomUUID()
     // From now on, the database accepts copied objects for this bucket.
@@ -171,11 +171,33 @@ async function begin({ client, keyring, databases }: Deployment, name: string, {
   })
 }
 
+/** Without these permissions, the other store answers as if objects had no versions, locks or tags. @throws AdminError */
+function checkPermissions({ hidden, hiddenTags }: SourceVersions, withVersions: boolean, withoutTags: boolean): void {
+  if (hidden.length > 0 && withVersions) {
+    throw new AdminError(`the other store refuses ${hidden.join(' and ')} to this access key, so versions or locks of objects could get lost. Allow it, or import into a bucket that you have created here without versions`)
+  }
+  const needed = hiddenTags.filter((permission) => withVersions || permission !== 's3:GetObjectVersionTagging')
+  if (needed.length > 0 && !withoutTags) {
+    throw new AdminError(`the other store refuses ${needed.join(' and ')} to this access key, so tags of objects could get lost. Allow it, or give --without-tags`)
+  }
+}
+
+const wayBackOf = ({ configuration: { destinations } }: Bucket, source: RemoteAccess): ReplicationDestination | undefined =>
+  destinations?.find((one) => one.writeBack === true && one.endpoint === source.endpoint && one.bucket === source.bucket)
+
+/** A second import would bring back the objects whose deletion has not reached the old store. @throws AdminError */
+async function checkWrittenBack(bucket: Bucket, { events }: ObjectMetadata, source: RemoteAccess): Promise<void> {
+  const wayBack = wayBackOf(bucket, source)
+  if (wayBack === undefined || (await events.backlog(bucket.id, destinationListener(wayBack), 1)).events === 0) return
+  const command = `anvil admin bucket add-destination ${bucket.name} --to ${source.endpoint} --bucket ${source.bucket}`
+  throw new AdminError(`the import of bucket ${bucket.name} has ended, and changes still wait to be sent to the old store. A new import could bring back deleted objects. To give the way back new keys, run \`${command}\` with them`)
+}
+
 /** Gives a running import and its write-back new keys. */
-async function renew({ client, keyring }: Pick<Deployment, 'client' | 'keyring'>, bucket: Bucket, source: RemoteAccess, { rate, writeBack }: { rate: GivenRate | undefined; writeBack: boolean }): Promise<void> {
-  const wayBack = bucket.configuration.destinations?.find((one) => one.writeBack === true && one.endpoint === source.endpoint && one.bucket === source.bucket)
+async function renew({ client, keyring }: Pick<Deployment, 'client' | 'keyring'>, bucket: Bucket, source: RemoteAccess, { rate, writeBack, withoutTags }: { rate: GivenRate | undefined; writeBack: boolean; withoutTags: boolean }): Promise<void> {
+  const wayBack = wayBackOf(bucket, source)
   if (writeBack && wayBack === undefined) throw new AdminError('--write-back must begin with the import, or the old store would miss some changes')
-  await change(client, bucket, (now) => ({ ...now, ...wrapAccess(source, keyring, importPurpose(now.id)), ...(rate === undefined ? {} : { rate: rate.bytes }) }))
+  await change(client, bucket, (now) => ({ ...now, ...wrapAccess(source, keyring, importPurpose(now.id)), withoutTags, ...(rate === undefined ? {} : { rate: rate.bytes }) }))
   if (wayBack === undefined) return
   await configureBucket(client, bucket.id, 'destinations', ({ configuration: { destinations } }) =>
     (destinations === undefined ? null : JSON.stringify(destinations.map((one) => (one.id === wayBack.id ? withDestination([one], keyring, { ...source, name: one.name })[0] : one)))))

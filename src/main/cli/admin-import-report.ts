@@ -60,8 +60,9 @@ export async function untilEnded(name: string): Promise<void> {
   const ended = await withProgress(() => text, async () => {
     for (;;) {
       const one = (await look()).find(({ bucket }) => bucket === name)
-      if (one !== undefined) text = stateText(one)
-      if (one?.phase === 'ended' && one.from === '') return one
+      if (one === undefined) throw new AdminError(`bucket ${name} was deleted, or is in another region`)
+      text = stateText(one)
+      if (one.phase === 'ended' && one.from === '') return one
       await sleep(LOOK_MS)
     }
   })
