@@ -281,3 +281,28 @@ test('a second import does not begin while deletions wait to be written back, be
   await untilSent(node, 'twice')
   assert.equal(old.keys.size, 0)
 })
+
+test('an object that the old store gets again with the same bytes but other metadata is named', async (t) => {
+  const old = await oldStore(t)
+  old.put('a', 'x', { modifiedMs: Date.now() - 60_000 })
+  const release = holdList(old)
+  await beginImport(node, 'relabelled', old)
+  await get('relabelled', 'a')
+  old.put('a', 'x', { headers: { 'x-amz-meta-label': 'new' } })
+  release()
+  await untilImported(node, 'relabelled')
+  assert.deepEqual(await report('relabelled'), { code: 1, keys: { a: 'changed' } })
+})
+
+test('a version that a client has deleted does not come back because an older one cannot be read', async (t) => {
+  const old = await oldStore(t, true)
+  old.put('a', 'one', { isPhantom: true })
+  const { id: VersionId } = old.put('a', 'two')
+  const release = holdList(old)
+  await beginImport(node, 'half', old)
+  await node.s3().send(new DeleteObjectCommand({ Bucket: 'half', Key: 'a', VersionId }))
+  release()
+  await untilImported(node, 'half')
+  await fails(get('half', 'a'), 'NoSuchKey', 404)
+  assert.deepEqual(await report('half'), { code: 1, keys: { a: 'unreadable' } })
+})

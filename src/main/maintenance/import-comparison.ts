@@ -3,6 +3,7 @@ import { MAX_KEY_BYTES } from '../../shared/limits.ts'
 import type { Bucket } from '../directory/contract.ts'
 import type { ImportComparison, ImportDifference, ImportedKey, MetadataPart } from '../metadata/contract.ts'
 import type { Importer } from '../objects/imports/contract.ts'
+import { isPartlyCopied } from '../objects/imports/copy.ts'
 
 export interface ComparisonOptions {
   metadata: MetadataPart<{ imports: 'add' | 'compare' | 'reopen' | 'noteDifferences' }>
@@ -11,6 +12,9 @@ export interface ComparisonOptions {
 
 /** The most keys that the progress of an import names. Its differences name all of them. */
 export const EXAMPLES = 20
+
+/** Lists and headers of one store may round the time of an object differently. */
+const ROUNDING_MS = 2000
 
 /** Whether an object can have this key here. */
 export const isKey = (key: string): boolean => key !== '' && key.isWellFormed() && !key.includes('\0') && Buffer.byteLength(key) <= MAX_KEY_BYTES
@@ -36,16 +40,19 @@ export async function comparePage({ metadata: { imports }, importer }: Compariso
   const differences = impossibleKeys(page)
   for (const { key, current } of keys) {
     // The old store still lists what it did not have, so it is asked once more. But versions that were written back
-    // must not be copied again.
-    if (known.get(key)!.givenUp !== null && !(writesBack && versioning !== undefined) && (await imports.reopen(bucket.id, key))) {
+    // must not be copied again, and neither must versions that clients may have deleted here since.
+    const reason = known.get(key)!.givenUp
+    if (reason !== null && !isPartlyCopied(reason) && !(writesBack && versioning !== undefined) && (await imports.reopen(bucket.id, key))) {
       await importer.bring(bucket, key)
       known.set(key, (await imports.compare(bucket.id, [key])).get(key)!)
     }
     const { here, listed, isCopy, givenUp } = known.get(key)!
+    // An object that was written again may keep its ETag. A copy has the old store's time, so both times are of one clock.
+    const isRewritten = isCopy && !writesBack && current !== null && current.modifiedMs > here!.modifiedMs + ROUNDING_MS
     if (givenUp !== null && (here === null || versioning !== undefined)) differences.push({ key, kind: 'unreadable', reason: givenUp })
-    else if (here?.etag === current?.etag && here?.size === current?.size) compared.equal++
+    else if (!isRewritten && here?.etag === current?.etag && here?.size === current?.size) compared.equal++
     // What clients write here also arrives in the old store, perhaps with another ETag.
-    else if (listed === (current?.etag ?? null) || (writesBack && !isCopy)) compared.changedHere++
+    else if ((!isRewritten && listed === (current?.etag ?? null)) || (writesBack && !isCopy)) compared.changedHere++
     else {
       compared.changedThere++
       compared.examples = [...compared.examples, key].slice(0, EXAMPLES)

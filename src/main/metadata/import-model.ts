@@ -57,7 +57,7 @@ export interface ImportDifference {
 export interface ComparedKey {
   /** Its ETag in the old store when it was copied, or else when it was first seen. */
   listed: string | null
-  here: { etag: string; size: number } | null
+  here: { etag: string; size: number; modifiedMs: number } | null
   /** Whether the object here is the one that was listed. */
   isCopy: boolean
   /** `unknown`: it was neither listed nor asked for. */

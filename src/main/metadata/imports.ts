@@ -179,12 +179,12 @@ export class Imports implements ImportTable {
 
   async compare(bucketId: BucketId, keys: readonly string[]): Promise<Map<string, ComparedKey>> {
     // A copy has the ETag and the time of the old object. Compare whole seconds: lists have milliseconds, but headers do not.
-    const rows = await this.#background.pool.query<[string, string | null, boolean | null, string | null, string | null, number | null, boolean | null]>(
-      `SELECT k, i.etag, i.settled, i.failure, o.etag, o.size, o.etag = i.etag AND o.modified_ms / 1000 = i.modified_ms / 1000 FROM unnest($2::text[]) AS k
+    const rows = await this.#background.pool.query<[string, string | null, boolean | null, string | null, string | null, number | null, number, boolean | null]>(
+      `SELECT k, i.etag, i.settled, i.failure, o.etag, o.size, coalesce(o.modified_ms, 0), o.etag = i.etag AND o.modified_ms / 1000 = i.modified_ms / 1000 FROM unnest($2::text[]) AS k
        LEFT JOIN import_keys AS i ON i.bucket_id = $1 AND i.key = k LEFT JOIN objects AS o ON o.bucket_id = $1 AND o.key = k`, [bucketId, keys], 'compare-import',
     )
-    return new Map(rows.map(([key, listed, settled, failure, etag, size, isCopy]): [string, ComparedKey] => [key, {
-      listed, here: etag === null || size === null ? null : { etag, size }, isCopy: isCopy === true,
+    return new Map(rows.map(([key, listed, settled, failure, etag, size, modifiedMs, isCopy]): [string, ComparedKey] => [key, {
+      listed, here: etag === null || size === null ? null : { etag, size, modifiedMs }, isCopy: isCopy === true,
       state: settled === null ? 'unknown' : settled ? 'settled' : 'pending', givenUp: settled === true ? failure : null,
     }]))
   }

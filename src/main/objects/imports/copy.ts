@@ -67,6 +67,11 @@ export class ImportCopier implements Importer {
   }
 }
 
+const OLDER_VERSION = 'the older version'
+
+/** Whether a key was given up for this reason after some of its versions were copied. */
+export const isPartlyCopied = (reason: string): boolean => reason.includes(OLDER_VERSION)
+
 type CopiedKey = Omit<CopiedObject, 'version' | 'versionId'>
 type Found = (current: ImportedKey['current']) => Promise<void>
 
@@ -102,13 +107,15 @@ async function copyVersions(copied: CopiedKey, found: Found): Promise<Outcome> {
       await imports.adopt({ bucketId: bucket.id, key, modifiedMs, versionId }, null, [])
       continue
     }
-    const body = await source.read(key, { version: name })
+    const read = (): Promise<SourceBody | null> => source.read(key, { version: name })
+    // The comparison asks again only for keys of which nothing was copied. So an older version gets its second attempt now.
+    const body = (await read()) ?? (version === versions[0] ? null : await read())
     if (body === null) {
       // Somebody may have deleted the version since it was listed.
       if (absent !== null || !(await source.versions(key)).some((one) => one.name === name)) continue
       // An older version would become the current one here, and stay it even if this one can be read later.
       if (version === versions[0]) return { bytes: null, absent: `the current version ${name}` }
-      absent = `the version ${name}`
+      absent = `${OLDER_VERSION} ${name}`
       continue
     }
     // Headers have whole seconds. Replicas of the same versions are ordered by milliseconds, which the list has.
