@@ -306,3 +306,16 @@ test('a version that a client has deleted does not come back because an older on
   await fails(get('half', 'a'), 'NoSuchKey', 404)
   assert.deepEqual(await report('half'), { code: 1, keys: { a: 'unreadable' } })
 })
+
+test('objects come over from a store that does not say whether a checksum is made of the parts, as Garage', async (t) => {
+  const old = await oldStore(t)
+  const [a, b] = [bytes(70_000, 1), bytes(500, 2)]
+  const ofParts = (algorithm: string, ...parts: Buffer[]): Buffer => hash(algorithm, Buffer.concat(parts.map((part) => hash(algorithm, part, 'buffer'))), 'buffer')
+  const etagOf = (...parts: Buffer[]): string => `${ofParts('md5', ...parts).toString('hex')}-${parts.length}`
+  old.put('one part', a, { parts: { 1: a }, etag: etagOf(a), headers: { 'x-amz-checksum-sha256': ofParts('sha256', a).toString('base64') } })
+  old.put('two parts', Buffer.concat([a, b]), { parts: { 1: a, 2: b }, etag: etagOf(a, b), headers: { 'x-amz-checksum-crc32': '/YdHEg==' } })
+  await beginImport(node, 'untyped', old)
+  for (const [key, { body }] of old.current()) sameBytes(await get('untyped', key), body!, key)
+  await untilImported(node, 'untyped')
+  assert.deepEqual(await report('untyped'), { code: 0, keys: {} })
+})

@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer'
 import { hash } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
-import { CHECKSUM_ALGORITHMS } from '../../shared/checksums.ts'
+import { CHECKSUM_ALGORITHMS, CHECKSUMS } from '../../shared/checksums.ts'
 import { parseHttpDate, parseIsoDate } from '../../shared/dates.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import { isId128, type VersionId } from '../../shared/ids.ts'
@@ -63,7 +63,12 @@ function retentionOf(headers: IncomingHttpHeaders): Retention | null {
 function checksumOf(headers: IncomingHttpHeaders): Checksum | null {
   for (const algorithm of CHECKSUM_ALGORITHMS) {
     const value = headers[`x-amz-checksum-${algorithm}`]
-    if (typeof value === 'string') return { algorithm, value, type: headers['x-amz-checksum-type'] === 'COMPOSITE' || value.includes('-') ? 'COMPOSITE' : 'FULL_OBJECT' }
+    if (typeof value !== 'string') continue
+    const type = headers['x-amz-checksum-type']
+    if (type === 'COMPOSITE' || value.includes('-')) return { algorithm, value, type: 'COMPOSITE' }
+    // Garage sends neither the type nor the number of parts. A checksum that may be of either type cannot be compared.
+    const isUnclear = type === undefined && /-\d+$/.test(unquoted(headers.etag)) && CHECKSUMS[algorithm].multipart.includes('COMPOSITE')
+    return isUnclear ? null : { algorithm, value, type: 'FULL_OBJECT' }
   }
   return null
 }
