@@ -2,8 +2,7 @@
 import { MAX_KEY_BYTES } from '../../shared/limits.ts'
 import type { Bucket } from '../directory/contract.ts'
 import type { ImportComparison, ImportDifference, ImportedKey, MetadataPart } from '../metadata/contract.ts'
-import type { Importer } from '../objects/imports/contract.ts'
-import { isPartlyCopied } from '../objects/imports/copy.ts'
+import { type Importer, OLDER_VERSION } from '../objects/imports/contract.ts'
 
 export interface ComparisonOptions {
   metadata: MetadataPart<{ imports: 'add' | 'compare' | 'reopen' | 'noteDifferences' }>
@@ -42,7 +41,7 @@ export async function comparePage({ metadata: { imports }, importer }: Compariso
     // The old store still lists what it did not have, so it is asked once more. But versions that were written back
     // must not be copied again, and neither must versions that clients may have deleted here since.
     const reason = known.get(key)!.givenUp
-    if (reason !== null && !isPartlyCopied(reason) && !(writesBack && versioning !== undefined) && (await imports.reopen(bucket.id, key))) {
+    if (reason !== null && !reason.includes(OLDER_VERSION) && !(writesBack && versioning !== undefined) && (await imports.reopen(bucket.id, key))) {
       await importer.bring(bucket, key)
       known.set(key, (await imports.compare(bucket.id, [key])).get(key)!)
     }

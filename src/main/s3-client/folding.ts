@@ -79,8 +79,12 @@ async function probe(client: S3Client, bucket: string, fold: Fold): Promise<bool
     // A store that refuses the key does not keep it. But 403 says nothing about the key.
     const removeExample = await write(fold.example(folder), '22').catch(nullIf((error) => isRefusal(error) && error.status !== 403))
     if (removeExample === null) return false
-    const isApart = await isUntouched().finally(removeExample)
-    return isApart && (await isUntouched())
+    try {
+      if (!(await isUntouched())) return false
+    } finally {
+      await removeExample()
+    }
+    return await isUntouched()
   } finally {
     await removePlain()
   }

@@ -74,6 +74,9 @@ export interface ImportSource {
 /** Returns the old store of a bucket. The bucket must have an import. */
 export type SourceOf = (bucket: Bucket) => ImportSource
 
+/** The reason for giving up a key has these words if some of its versions were copied. */
+export const OLDER_VERSION = 'the older version'
+
 /** Copies objects from the old store, for requests and for background work. */
 export interface Importer {
   sourceOf: SourceOf

@@ -8,7 +8,7 @@ import { fullObject, openBody } from '../body-writer.ts'
 import type { Tags } from '../contract.ts'
 import { newDataKey } from '../encryption.ts'
 import type { MultipartOptions } from '../multipart.ts'
-import type { Importer, SourceBody, SourceOf } from './contract.ts'
+import { type Importer, OLDER_VERSION, type SourceBody, type SourceOf } from './contract.ts'
 import { copyParts, fill, type CopiedObject } from './copy-parts.ts'
 
 export class ImportCopier implements Importer {
@@ -66,11 +66,6 @@ export class ImportCopier implements Importer {
     return bytes
   }
 }
-
-const OLDER_VERSION = 'the older version'
-
-/** Whether a key was given up for this reason after some of its versions were copied. */
-export const isPartlyCopied = (reason: string): boolean => reason.includes(OLDER_VERSION)
 
 type CopiedKey = Omit<CopiedObject, 'version' | 'versionId'>
 type Found = (current: ImportedKey['current']) => Promise<void>
