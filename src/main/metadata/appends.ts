@@ -44,6 +44,8 @@ export class Appends {
       const [row] = await session.query<Row>(
         'SELECT size, etag, checksum, attributes, content_id, body, part_count FROM objects WHERE bucket_id = $1 AND key = $2 FOR UPDATE', [bucketId, key], 'lock-appended',
       )
+      // The offset 0 is still right, but the request must now create the object.
+      if (row === undefined && offset === 0) throw new AnvilError('ConditionalRequestConflict', 'the object was deleted during the append')
       if (row === undefined || row[0] !== offset) throw invalidWriteOffset()
       const [size, etag, checksum, attributes, contentId, body] = row
       if (request.ifMatch !== undefined && request.ifMatch !== '*' && request.ifMatch !== etag) throw refusal(OUTCOME.PRECONDITION_FAILED, { ifMatch: request.ifMatch })

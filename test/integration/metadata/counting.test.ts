@@ -44,7 +44,7 @@ test('every blob is referenced or garbage, and every object is counted', async (
           if (source !== null) await metadata.objects.putReference({ ...source, key }, kind === 8 ? {} : { ifNoneMatch: '*' })
         }
       } catch (error) {
-        if (!['PreconditionFailed', 'NoSuchKey', 'InvalidWriteOffset'].includes((error as { kind: string }).kind)) throw error
+        if (!['PreconditionFailed', 'NoSuchKey', 'InvalidWriteOffset', 'ConditionalRequestConflict'].includes((error as { kind: string }).kind)) throw error
         refused++
       }
     }
@@ -105,3 +105,7 @@ async function append(metadata: ObjectMetadata, bucketId: BucketId, key: string,
     join: () => ({ etag: 'a', checksum: null }),
   })
 }
+
+test('an append at offset 0 may be repeated if its empty object was deleted meanwhile', async () => {
+  await assert.rejects(append(t.metadata, await t.bucket(), 'deleted', (await t.group()).id), { kind: 'ConditionalRequestConflict' })
+})
