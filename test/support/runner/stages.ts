@@ -30,6 +30,7 @@ export const stages: Stage[] = [
     run: async () => plus(await runTool('tsc --noEmit', installed('tsc'), ['--noEmit']), await runTool('tsc of the browser app', installed('tsc'), ['--noEmit', '--project', 'src/console'])),
   },
   { name: 'lint', takesFiles: false, run: () => runTool('oxlint', installed('oxlint'), ['--type-aware', '--deny-warnings']) },
+  { name: 'format', takesFiles: false, run: () => runTool('oxfmt (npm run format)', installed('oxfmt'), ['--check']) },
   nodeStage('tidy'),
   nodeStage('unit'),
   { name: 'rust', takesFiles: false, run: runRust },
