@@ -15,7 +15,11 @@ interface Load extends Case {
 }
 
 const load = (operation: Operation, sizeBytes: number, connections: number, throughput: number, cpu: number): Load => ({
-  operation, sizeBytes, connections, signedPayload: operation === 'PUT', goal: { throughput, cpu },
+  operation,
+  sizeBytes,
+  connections,
+  signedPayload: operation === 'PUT',
+  goal: { throughput, cpu },
 })
 
 export const LOADS: readonly Load[] = [
@@ -38,7 +42,9 @@ export const LOADS: readonly Load[] = [
 const objectsOf = (sizeBytes: number): number => (sizeBytes <= 64 * KIB ? 1000 : sizeBytes <= MIB ? 100 : 4)
 
 export const loadName = ({ operation, sizeBytes, connections }: Case): string =>
-  operation === 'LIST' ? `LIST, a page of 1000 (${connections})` : `${operation} ${sizeName(sizeBytes)} (${connections})`
+  operation === 'LIST'
+    ? `LIST, a page of 1000 (${connections})`
+    : `${operation} ${sizeName(sizeBytes)} (${connections})`
 
 export interface Comparison {
   load: Load
@@ -47,7 +53,13 @@ export interface Comparison {
 }
 
 /** @param drives how many drives each of Anvil's nodes has */
-export async function compare(peer: string, drives: readonly number[], loads: readonly Load[], rounds: number, measureMs: number): Promise<Comparison[]> {
+export async function compare(
+  peer: string,
+  drives: readonly number[],
+  loads: readonly Load[],
+  rounds: number,
+  measureMs: number,
+): Promise<Comparison[]> {
   const targets = []
   try {
     targets.push(await startPeer(peer))
@@ -82,29 +94,41 @@ export async function compare(peer: string, drives: readonly number[], loads: re
 
 /** The median of what each round says, against the peer of the same round. */
 function ratios({ rounds }: Comparison, index: number): { throughput: number; cpu: number } {
-  const against = (figure: (one: Measurement) => number): number => median(rounds.map((round) => figure(round[index]!) / figure(round[0]!)))
+  const against = (figure: (one: Measurement) => number): number =>
+    median(rounds.map((round) => figure(round[index]!) / figure(round[0]!)))
   return { throughput: against(perSecond), cpu: against((one) => serverCpu(one) / one.requests) }
 }
 
 const times = (ratio: number): string => (Number.isFinite(ratio) ? `${ratio.toFixed(ratio < 0.995 ? 2 : 1)} ×` : '-')
 
 function cellsOf(comparison: Comparison): string[] {
-  const { load: { goal }, rounds } = comparison
+  const {
+    load: { goal },
+    rounds,
+  } = comparison
   const anvils = rounds[0]!.slice(1).map((_, i) => i + 1)
-  const failures = rounds.flat().filter((one) => failuresOf(one) !== '0').map((one) => `${one.target}: ${failuresOf(one)}`)
+  const failures = rounds
+    .flat()
+    .filter((one) => failuresOf(one) !== '0')
+    .map((one) => `${one.target}: ${failuresOf(one)}`)
   return [
     loadName(comparison.load),
     ...anvils.flatMap((index) => {
       const { throughput, cpu } = ratios(comparison, index)
       return [times(throughput), times(cpu), median(rounds.map((round) => round[index]!.p50Ms)).toFixed(2)]
     }),
-    times(goal.throughput), times(goal.cpu), failures.join('; ') || '0',
+    times(goal.throughput),
+    times(goal.cpu),
+    failures.join('; ') || '0',
   ]
 }
 
 export function comparisonRows(comparisons: readonly Comparison[], drives: readonly number[]): string[][] {
-  const columns = drives.flatMap((count) => ['throughput', 'CPU', 'p50 ms'].map((name) => `${count === 1 ? 'one drive' : `${count} drives`}: ${name}`))
+  const columns = drives.flatMap((count) =>
+    ['throughput', 'CPU', 'p50 ms'].map((name) => `${count === 1 ? 'one drive' : `${count} drives`}: ${name}`),
+  )
   return [['load (connections)', ...columns, 'goal: throughput', 'CPU', 'failed'], ...comparisons.map(cellsOf)]
 }
 
-export const comparisonText = (comparisons: readonly Comparison[], drives: readonly number[]): string => aligned(comparisonRows(comparisons, drives))
+export const comparisonText = (comparisons: readonly Comparison[], drives: readonly number[]): string =>
+  aligned(comparisonRows(comparisons, drives))

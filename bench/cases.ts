@@ -36,7 +36,11 @@ export const FULL: Plan = {
 }
 
 export const QUICK: Plan = {
-  sizes: FULL.sizes.map(({ sizeBytes, connections, objects }) => ({ sizeBytes, connections: [connections[1] ?? connections[0]!], objects: Math.ceil(objects / 10) })),
+  sizes: FULL.sizes.map(({ sizeBytes, connections, objects }) => ({
+    sizeBytes,
+    connections: [connections[1] ?? connections[0]!],
+    objects: Math.ceil(objects / 10),
+  })),
   warmUpMs: 500,
   measureMs: 1500,
 }
@@ -44,10 +48,28 @@ export const QUICK: Plan = {
 /** In the order in which they run: of each size first what writes, then what reads. */
 export function casesOf(plan: Plan): (Case & { objects: number })[] {
   return plan.sizes.flatMap(({ sizeBytes, connections, objects }) => [
-    ...connections.map((count) => ({ operation: 'PUT' as const, sizeBytes, connections: count, signedPayload: false, objects })),
+    ...connections.map((count) => ({
+      operation: 'PUT' as const,
+      sizeBytes,
+      connections: count,
+      signedPayload: false,
+      objects,
+    })),
     // SHA-256 of the whole body, as SDKs without TLS send it
-    { operation: 'PUT' as const, sizeBytes, connections: connections.at(Math.min(1, connections.length - 1))!, signedPayload: true, objects },
-    ...connections.map((count) => ({ operation: 'GET' as const, sizeBytes, connections: count, signedPayload: false, objects })),
+    {
+      operation: 'PUT' as const,
+      sizeBytes,
+      connections: connections.at(Math.min(1, connections.length - 1))!,
+      signedPayload: true,
+      objects,
+    },
+    ...connections.map((count) => ({
+      operation: 'GET' as const,
+      sizeBytes,
+      connections: count,
+      signedPayload: false,
+      objects,
+    })),
   ])
 }
 

@@ -1,12 +1,12 @@
 /**
- * Two checkouts of Anvil side by side, for a change that should make small requests cheaper. Prints what this checkout needs, divided by
- * what the other one needs.
+ * Two checkouts of Anvil side by side, for a change that should make small requests cheaper. Prints what this checkout
+ * needs, divided by what the other one needs.
  *
  *   node scripts/node24.mjs bench/checkouts.ts ../other --loads HEAD,GET:4,PUT:4:1 --drives 1 --slices 40
  *
- * A load is an operation, the KiB of an object, and the connections. Both nodes run at the same time and take turns of a fraction of a
- * second, so that whatever else the machine does costs both the same. The requests are signed before, and the client hardly reads the
- * answers: most of the CPU is left to the nodes.
+ * A load is an operation, the KiB of an object, and the connections. Both nodes run at the same time and take turns of
+ * a fraction of a second, so that whatever else the machine does costs both the same. The requests are signed before,
+ * and the client hardly reads the answers: most of the CPU is left to the nodes.
  */
 import net from 'node:net'
 import { resolve } from 'node:path'
@@ -22,11 +22,17 @@ import type { Target } from './target.ts'
 
 const OBJECTS = 1000
 const SLICE_MS = 400
-/** V8 compiles code that ran often enough. Before that, a request costs twice as much. One connection would take minutes for so many. */
+/**
+ * V8 compiles code that ran often enough. Before that, a request costs twice as much. One connection would take minutes
+ * for so many.
+ */
 const WARM_UP_REQUESTS = 10_000
 const WARM_UP_TURNS = 20
 
-const { values: options, positionals: [other] } = parseArgs({
+const {
+  values: options,
+  positionals: [other],
+} = parseArgs({
   allowPositionals: true,
   options: {
     loads: { type: 'string', default: 'HEAD:4:16,GET:4:16,GET:64:16,PUT:4:16' },
@@ -64,13 +70,37 @@ class Load {
     const body = operation === 'PUT' ? bytes(sizeBytes) : Buffer.alloc(0)
     const requests = Array.from({ length: OBJECTS }, (_, i) => {
       const path = s3Path(BUCKET, `get${sizeBytes}/${i}`)
-      const headers = { host: `127.0.0.1:${target.port}`, ...(operation === 'PUT' ? { 'content-length': String(sizeBytes) } : {}) }
-      const signed = sign({ method: operation, path, headers, payloadHash: operation === 'PUT' ? sha256Hex(body) : UNSIGNED, credentials: target.credentials })
-      return Buffer.concat([Buffer.from(`${operation} ${path} HTTP/1.1\r\n${Object.entries(signed.headers).map(([name, value]) => `${name}: ${value}\r\n`).join('')}\r\n`), body])
+      const headers = {
+        host: `127.0.0.1:${target.port}`,
+        ...(operation === 'PUT' ? { 'content-length': String(sizeBytes) } : {}),
+      }
+      const signed = sign({
+        method: operation,
+        path,
+        headers,
+        payloadHash: operation === 'PUT' ? sha256Hex(body) : UNSIGNED,
+        credentials: target.credentials,
+      })
+      return Buffer.concat([
+        Buffer.from(
+          `${operation} ${path} HTTP/1.1\r\n${Object.entries(signed.headers)
+            .map(([name, value]) => `${name}: ${value}\r\n`)
+            .join('')}\r\n`,
+        ),
+        body,
+      ])
     })
-    const sockets = await Promise.all(Array.from({ length: connections }, () => new Promise<net.Socket>((opened, reject) => {
-      const socket = net.connect({ port: target.port, host: '127.0.0.1', noDelay: true }, () => opened(socket)).once('error', reject)
-    })))
+    const sockets = await Promise.all(
+      Array.from(
+        { length: connections },
+        () =>
+          new Promise<net.Socket>((opened, reject) => {
+            const socket = net
+              .connect({ port: target.port, host: '127.0.0.1', noDelay: true }, () => opened(socket))
+              .once('error', reject)
+          }),
+      ),
+    )
     return new Load(target, requests, sockets)
   }
 
@@ -81,7 +111,8 @@ class Load {
       if (left < 0) {
         const end = chunk.indexOf('\r\n\r\n') + 4
         const head = chunk.toString('latin1', 0, end)
-        if (end < 4 || !head.startsWith('HTTP/1.1 200')) throw new Error(`${this.#target.name} answered ${chunk.toString('latin1', 0, 500)}`)
+        if (end < 4 || !head.startsWith('HTTP/1.1 200'))
+          throw new Error(`${this.#target.name} answered ${chunk.toString('latin1', 0, 500)}`)
         const isHead = this.#requests[0]![0] === 0x48
         left = end + (isHead ? 0 : Number(/\r\ncontent-length: (\d+)/i.exec(head)?.[1] ?? 0))
       }
@@ -110,7 +141,12 @@ class Load {
     await done
     const elapsedMs = performance.now() - startedMs
     const after = this.#target.cpu()
-    return { requests: this.#answered, elapsedMs, nodeSeconds: after.server - before.server, databaseSeconds: after.database - before.database }
+    return {
+      requests: this.#answered,
+      elapsedMs,
+      nodeSeconds: after.server - before.server,
+      databaseSeconds: after.database - before.database,
+    }
   }
 
   close(): void {
@@ -121,10 +157,16 @@ class Load {
 /** /proc counts CPU in steps of 10 ms, so turns are added up before they are divided. */
 const GROUP = 5
 
-async function compare(targets: readonly Target[], operation: string, kib: number, connections: number): Promise<string[]> {
+async function compare(
+  targets: readonly Target[],
+  operation: string,
+  kib: number,
+  connections: number,
+): Promise<string[]> {
   const loads = await Promise.all(targets.map((target) => Load.open(target, operation, kib * KIB, connections)))
   for (const load of loads) {
-    for (let turn = 0, requests = 0; turn < WARM_UP_TURNS && requests < WARM_UP_REQUESTS; turn++) requests += (await load.turn()).requests
+    for (let turn = 0, requests = 0; turn < WARM_UP_TURNS && requests < WARM_UP_REQUESTS; turn++)
+      requests += (await load.turn()).requests
   }
   const turns: Turn[][] = [[], []]
   for (let slice = 0; slice < Number(options.slices); slice++) {
@@ -132,29 +174,43 @@ async function compare(targets: readonly Target[], operation: string, kib: numbe
     for (const index of slice % 2 === 0 ? [0, 1] : [1, 0]) turns[index]!.push(await loads[index]!.turn())
   }
   for (const load of loads) load.close()
-  const sum = (list: Turn[], figure: (turn: Turn) => number): number => list.reduce((total, turn) => total + figure(turn), 0)
-  const each = (figure: (turn: Turn) => number) => (list: Turn[]): number => sum(list, figure) / sum(list, ({ requests }) => requests)
+  const sum = (list: Turn[], figure: (turn: Turn) => number): number =>
+    list.reduce((total, turn) => total + figure(turn), 0)
+  const each =
+    (figure: (turn: Turn) => number) =>
+    (list: Turn[]): number =>
+      sum(list, figure) / sum(list, ({ requests }) => requests)
   const ratio = (figure: (list: Turn[]) => number): string => {
-    const groups = Array.from({ length: Math.floor(turns[0]!.length / GROUP) }, (_, i) => turns.map((list) => figure(list.slice(i * GROUP, (i + 1) * GROUP))))
+    const groups = Array.from({ length: Math.floor(turns[0]!.length / GROUP) }, (_, i) =>
+      turns.map((list) => figure(list.slice(i * GROUP, (i + 1) * GROUP))),
+    )
     return median(groups.map(([mine, others]) => mine! / others!)).toFixed(2)
   }
   const cpu = each(({ nodeSeconds, databaseSeconds }) => nodeSeconds + databaseSeconds)
   return [
-    `${operation} ${kib} KiB (${connections})`, ratio((list) => 1 / each(({ elapsedMs }) => elapsedMs)(list)), ratio(cpu),
-    ratio(each(({ nodeSeconds }) => nodeSeconds)), ratio(each(({ databaseSeconds }) => databaseSeconds)),
+    `${operation} ${kib} KiB (${connections})`,
+    ratio((list) => 1 / each(({ elapsedMs }) => elapsedMs)(list)),
+    ratio(cpu),
+    ratio(each(({ nodeSeconds }) => nodeSeconds)),
+    ratio(each(({ databaseSeconds }) => databaseSeconds)),
     ...[turns[1]!, turns[0]!].map((list) => (cpu(list) * 1e6).toFixed(0)),
   ]
 }
 
-const elsewhere = (await import(pathToFileURL(resolve(other, 'bench/anvil-target.ts')).href)) as { startAnvil: typeof startAnvil }
+const elsewhere = (await import(pathToFileURL(resolve(other, 'bench/anvil-target.ts')).href)) as {
+  startAnvil: typeof startAnvil
+}
 const settings = { workers: null, gatewayThreads: null, drives: Number(options.drives) }
 const targets = await Promise.all([startAnvil(settings), elsewhere.startAnvil(settings)])
 const rows = [['load (connections)', 'throughput', 'CPU', 'of the node', 'of Postgres', 'µs there', 'µs here']]
 try {
   for (const target of targets) await createBucket(target)
   const filled = new Set<number>()
-  for (const [operation = '', kib = '4', connections = '16'] of options.loads.split(',').map((text) => text.split(':'))) {
-    if (operation !== 'PUT' && !filled.has(Number(kib))) for (const target of targets) await fill(target, Number(kib) * KIB, OBJECTS)
+  for (const [operation = '', kib = '4', connections = '16'] of options.loads
+    .split(',')
+    .map((text) => text.split(':'))) {
+    if (operation !== 'PUT' && !filled.has(Number(kib)))
+      for (const target of targets) await fill(target, Number(kib) * KIB, OBJECTS)
     filled.add(Number(kib))
     rows.push(await compare(targets, operation, Number(kib), Number(connections)))
     process.stdout.write(`${rows.at(-1)!.join('  ')}\n`)

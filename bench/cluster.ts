@@ -1,14 +1,13 @@
 /**
- * `npm run bench:cluster`: what it costs to carry bytes from host to host. Six nodes on hosts of their own, which are network
- * namespaces of this machine, with one drive each. Needs root.
+ * `npm run bench:cluster`: what it costs to carry bytes from host to host. Six nodes on hosts of their own, which are
+ * network namespaces of this machine, with one drive each. Needs root.
  *
- *   npm run bench:cluster                        packets of 1500 bytes
- *   npm run bench:cluster -- --mtu 9000          of other sizes
- *   npm run bench:cluster -- --old FOLDER        two clusters that take each load in turns: of this checkout, and of another one
- *   npm run bench:cluster -- --against seaweedfs also measures another server, which runs on one host
- *   npm run bench:cluster -- --loads 'GET 64'    only loads whose name contains this
- *   npm run bench:cluster -- --rounds 5          instead of 3
- *   npm run bench:cluster -- --threads           also prints what each kind of thread needs
+ *   npm run bench:cluster                        packets of 1500 bytes npm run bench:cluster -- --mtu 9000          of
+ *   other sizes npm run bench:cluster -- --old FOLDER        two clusters that take each load in turns: of this
+ *   checkout, and of another one npm run bench:cluster -- --against seaweedfs also measures another server, which runs
+ *   on one host npm run bench:cluster -- --loads 'GET 64'    only loads whose name contains this npm run bench:cluster
+ *   -- --rounds 5          instead of 3 npm run bench:cluster -- --threads           also prints what each kind of
+ *   thread needs
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
@@ -31,12 +30,28 @@ interface Load extends Case {
   objects: number
   /** How many are measured. A fixed number, so that no request is counted that was answered only in part. */
   requests: number
-  /** CPU seconds of all nodes and Postgres, without what they take when idle: for 1000 requests up to 64 KiB, and for 10^9 bytes of larger ones. */
+  /**
+   * CPU seconds of all nodes and Postgres, without what they take when idle: for 1000 requests up to 64 KiB, and for
+   * 10^9 bytes of larger ones.
+   */
   goal: number
 }
 
-const load = (operation: Operation, sizeBytes: number, connections: number, objects: number, requests: number, goal: number): Load => ({
-  operation, sizeBytes, connections, signedPayload: operation === 'PUT', objects, requests, goal,
+const load = (
+  operation: Operation,
+  sizeBytes: number,
+  connections: number,
+  objects: number,
+  requests: number,
+  goal: number,
+): Load => ({
+  operation,
+  sizeBytes,
+  connections,
+  signedPayload: operation === 'PUT',
+  objects,
+  requests,
+  goal,
 })
 
 const LOADS: readonly Load[] = [
@@ -78,7 +93,8 @@ else {
 async function measureHere(networkOwner: number): Promise<void> {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
   let hosts = 1
-  const nextHost = async (): Promise<NodeHost> => nodeHost(await joinHost(networkOwner, ++hosts, ['ip4'], Number(options.mtu)))
+  const nextHost = async (): Promise<NodeHost> =>
+    nodeHost(await joinHost(networkOwner, ++hosts, ['ip4'], Number(options.mtu)))
   const targets: Target[] = []
   let failed = false
   try {
@@ -87,7 +103,9 @@ async function measureHere(networkOwner: number): Promise<void> {
     if (options.against !== undefined) targets.push(await startPeer(options.against, await nextHost()))
     for (const target of targets) await createBucket(target)
     const idle = await idleShares(targets)
-    const rows = [['load (connections)', 'of', 'MB/s', 'p50 ms', 'CPU', 'goal', 'new/this', 'sent', 'dropped', 'failed']]
+    const rows = [
+      ['load (connections)', 'of', 'MB/s', 'p50 ms', 'CPU', 'goal', 'new/this', 'sent', 'dropped', 'failed'],
+    ]
     for (const one of LOADS.filter((each) => loadName(each).includes(options.loads))) {
       const rounds = withoutIdle(await measureLoad(targets, one), idle)
       failed ||= rounds.flat().some(({ failures }) => Object.keys(failures).length > 0)
@@ -111,7 +129,10 @@ ${aligned(rows)}
   process.exit(failed ? 1 : 0)
 }
 
-/** The part of a core that each cluster takes when it has nothing to do. A slow machine would add much of that to each request. */
+/**
+ * The part of a core that each cluster takes when it has nothing to do. A slow machine would add much of that to each
+ * request.
+ */
 async function idleShares(targets: readonly Target[]): Promise<number[]> {
   const cpu = (): number[] => targets.map((target) => target.cpu().server + target.cpu().database)
   const before = cpu()
@@ -120,7 +141,9 @@ async function idleShares(targets: readonly Target[]): Promise<number[]> {
 }
 
 function withoutIdle(rounds: readonly Measurement[][], idle: readonly number[]): Measurement[][] {
-  return rounds.map((round) => round.map((one, i) => ({ ...one, serverCpuSeconds: one.serverCpuSeconds - (one.elapsedMs / 1000) * idle[i]! })))
+  return rounds.map((round) =>
+    round.map((one, i) => ({ ...one, serverCpuSeconds: one.serverCpuSeconds - (one.elapsedMs / 1000) * idle[i]! })),
+  )
 }
 
 /** One measurement of each target and round. */
@@ -144,17 +167,44 @@ function cpuOf(one: Measurement): number {
   return one.sizeBytes > 64 * KIB ? (serverCpu(one) / one.bodyBytes) * 1e9 : (serverCpu(one) / one.requests) * 1000
 }
 
-/** What the threads of the new cluster need for one request: on the node that the clients talk to, and on the five others together. */
+/**
+ * What the threads of the new cluster need for one request: on the node that the clients talk to, and on the five
+ * others together.
+ */
 function threadRows(rounds: readonly Measurement[]): string[][] {
   const each = (nodes: [number, number], name: string, figure: (use: ThreadUse) => number): number =>
-    median(rounds.map(({ threads, requests }) => threads.slice(...nodes).flat().filter((use) => use.name === name).reduce((sum, use) => sum + figure(use), 0) / requests))
+    median(
+      rounds.map(
+        ({ threads, requests }) =>
+          threads
+            .slice(...nodes)
+            .flat()
+            .filter((use) => use.name === name)
+            .reduce((sum, use) => sum + figure(use), 0) / requests,
+      ),
+    )
   const rows = [...new Set(rounds[0]!.threads.flat().map(({ name }) => name))].map((name) => {
     const [cpu, wakeUps] = [(use: ThreadUse): number => use.cpuSeconds * 1000, (use: ThreadUse): number => use.wakeUps]
-    return [each([0, 1], name, cpu), each([1, 6], name, cpu), each([0, 1], name, wakeUps), each([1, 6], name, wakeUps), name] as const
+    return [
+      each([0, 1], name, cpu),
+      each([1, 6], name, cpu),
+      each([0, 1], name, wakeUps),
+      each([1, 6], name, wakeUps),
+      name,
+    ] as const
   })
   return [
     ['thread', 'CPU ms: first node', 'others', 'wake-ups: first node', 'others'],
-    ...rows.toSorted((a, b) => b[0] + b[1] - a[0] - a[1]).slice(0, 15).map(([first, others, woken, othersWoken, name]) => [name, first.toFixed(3), others.toFixed(3), woken.toFixed(1), othersWoken.toFixed(1)]),
+    ...rows
+      .toSorted((a, b) => b[0] + b[1] - a[0] - a[1])
+      .slice(0, 15)
+      .map(([first, others, woken, othersWoken, name]) => [
+        name,
+        first.toFixed(3),
+        others.toFixed(3),
+        woken.toFixed(1),
+        othersWoken.toFixed(1),
+      ]),
     ['Postgres', median(rounds.map((one) => (one.databaseCpuSeconds / one.requests) * 1000)).toFixed(3), '', '', ''],
   ]
 }
@@ -166,13 +216,26 @@ function sentBytes({ operation, network, bodyBytes }: Measurement): number {
 
 function rowsOf(one: Load, rounds: readonly Measurement[][]): string[][] {
   return rounds[0]!.map(({ target }, index) => {
-    const of = (figure: (measurement: Measurement) => number, digits: number): string => median(rounds.map((round) => figure(round[index]!))).toFixed(digits)
+    const of = (figure: (measurement: Measurement) => number, digits: number): string =>
+      median(rounds.map((round) => figure(round[index]!))).toFixed(digits)
     const failures = rounds.map((round) => failuresOf(round[index]!)).filter((text) => text !== '0')
-    const ratio = index === 0 ? '' : `${median(rounds.map((round) => cpuOf(round[0]!) / cpuOf(round[index]!))).toFixed(2)} ×`
+    const ratio =
+      index === 0 ? '' : `${median(rounds.map((round) => cpuOf(round[0]!) / cpuOf(round[index]!))).toFixed(2)} ×`
     return [
-      loadName(one), target, of(throughput, 1), of(({ p50Ms }) => p50Ms, 1), of(cpuOf, 2), index === 0 ? one.goal.toFixed(1) : '', ratio,
+      loadName(one),
+      target,
+      of(throughput, 1),
+      of(({ p50Ms }) => p50Ms, 1),
+      of(cpuOf, 2),
+      index === 0 ? one.goal.toFixed(1) : '',
+      ratio,
       // The other server runs on a single host, so it sends nothing to other hosts.
-      ...(rounds[0]![index]!.network === null ? ['-', '-'] : [of((each) => sentBytes(each) / each.bodyBytes, 2), of((each) => (each.network!.droppedDatagrams / each.bodyBytes) * 1e9, 0)]),
+      ...(rounds[0]![index]!.network === null
+        ? ['-', '-']
+        : [
+            of((each) => sentBytes(each) / each.bodyBytes, 2),
+            of((each) => (each.network!.droppedDatagrams / each.bodyBytes) * 1e9, 0),
+          ]),
       failures.join('; ') || '0',
     ]
   })

@@ -9,8 +9,14 @@ export interface CommandTime {
   cpu: number
 }
 
-export async function timeCommand([command, args]: readonly [string, readonly string[]], env: NodeJS.ProcessEnv): Promise<CommandTime> {
-  const child = spawn('bash', ['-c', 'TIMEFORMAT="%R %U %S"; time "$0" "$@" >/dev/null', command, ...args], { env, stdio: ['ignore', 'ignore', 'pipe'] })
+export async function timeCommand(
+  [command, args]: readonly [string, readonly string[]],
+  env: NodeJS.ProcessEnv,
+): Promise<CommandTime> {
+  const child = spawn('bash', ['-c', 'TIMEFORMAT="%R %U %S"; time "$0" "$@" >/dev/null', command, ...args], {
+    env,
+    stdio: ['ignore', 'ignore', 'pipe'],
+  })
   let output = ''
   child.stderr.on('data', (chunk: Buffer) => void (output += chunk.toString()))
   const [code] = (await once(child, 'close')) as [number]

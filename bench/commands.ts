@@ -1,6 +1,6 @@
 /**
- * Measures how long `anvil` commands take while a node runs. The goal is 0.3 s for each. Prints medians, and the least and most CPU.
- *   node scripts/node24.mjs bench/commands.ts [ROUNDS]
+ * Measures how long `anvil` commands take while a node runs. The goal is 0.3 s for each. Prints medians, and the least
+ * and most CPU. node scripts/node24.mjs bench/commands.ts [ROUNDS]
  */
 import { loadavg } from 'node:os'
 import { resolve } from 'node:path'
@@ -15,8 +15,19 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => 
 const anvil = resolve(import.meta.dirname, '..', 'bin', 'anvil')
 /** One of each group. */
 const COMMANDS = [
-  '--version', '--help', 'completion bash', 'ls', 'stat anvil://bench/object', 'cluster status', 'cluster events',
-  'admin --help', 'admin status', 'admin app list', 'admin bucket list', 'admin drive list', 'admin metadata databases',
+  '--version',
+  '--help',
+  'completion bash',
+  'ls',
+  'stat anvil://bench/object',
+  'cluster status',
+  'cluster events',
+  'admin --help',
+  'admin status',
+  'admin app list',
+  'admin bucket list',
+  'admin drive list',
+  'admin metadata databases',
 ]
 
 const node = await NodeProcess.started()
@@ -31,11 +42,16 @@ try {
   ]
   // The first run of each command fills Node's cache of compiled sources, and does not count.
   for (const { run } of measured) await timeCommand(run, env)
-  for (let round = 0; round < rounds; round++) for (const { run, times } of measured) times.push(await timeCommand(run, env))
-  console.log(`${rounds} rounds, load average ${loadavg()[0]!.toFixed(1)}\n\n| command | wall: s | CPU: s | least and most CPU |\n|---|---:|---:|---|`)
+  for (let round = 0; round < rounds; round++)
+    for (const { run, times } of measured) times.push(await timeCommand(run, env))
+  console.log(
+    `${rounds} rounds, load average ${loadavg()[0]!.toFixed(1)}\n\n| command | wall: s | CPU: s | least and most CPU |\n|---|---:|---:|---|`,
+  )
   for (const { name, times } of measured) {
     const cpu = times.map((time) => time.cpu)
-    console.log(`| \`${name}\` | ${median(times.map(({ wall }) => wall)).toFixed(2)} | ${median(cpu).toFixed(2)} | ${Math.min(...cpu).toFixed(2)} to ${Math.max(...cpu).toFixed(2)} |`)
+    console.log(
+      `| \`${name}\` | ${median(times.map(({ wall }) => wall)).toFixed(2)} | ${median(cpu).toFixed(2)} | ${Math.min(...cpu).toFixed(2)} to ${Math.max(...cpu).toFixed(2)} |`,
+    )
   }
 } finally {
   await node.dispose()

@@ -1,6 +1,6 @@
 /**
- * Measures the CPU time that each kind of thread needs for a request. From this, it computes how many cores a node can use. Work that runs on a
- * single thread can limit a node before all cores are busy.
+ * Measures the CPU time that each kind of thread needs for a request. From this, it computes how many cores a node can
+ * use. Work that runs on a single thread can limit a node before all cores are busy.
  *
  *   node scripts/node24.mjs bench/cores.ts [drives, default 1]
  */
@@ -37,9 +37,10 @@ const total = (shares: Shares): number => Object.values(shares).reduce((sum, sha
 /** How many cores the load keeps busy with the default settings, if only the CPU limits it. */
 function usedCores(shares: Shares, cores: number): number {
   const { gatewayThreads, workers } = threadDefaults(cores)
-  const limits = gatewayThreads === 0
-    ? [1 / (shares.main + shares.gateways), workers / shares.workers]
-    : [1 / shares.main, gatewayThreads / shares.gateways, workers / shares.workers]
+  const limits =
+    gatewayThreads === 0
+      ? [1 / (shares.main + shares.gateways), workers / shares.workers]
+      : [1 / shares.main, gatewayThreads / shares.gateways, workers / shares.workers]
   return Math.min(cores, ...limits.map((limit) => limit * total(shares)))
 }
 
@@ -50,24 +51,58 @@ try {
   await createBucket(target)
 
   await fill(target, 4 * KIB, 1000)
-  const rows = [['load (connections)', 'CPU ms', 'main', 'gateways', 'workers', 'engine', 'Postgres', ...CORES.map((cores) => `used of ${cores} cores`)]]
+  const rows = [
+    [
+      'load (connections)',
+      'CPU ms',
+      'main',
+      'gateways',
+      'workers',
+      'engine',
+      'Postgres',
+      ...CORES.map((cores) => `used of ${cores} cores`),
+    ],
+  ]
   for (const load of LOADS) {
     if (load.operation === 'GET') await fill(target, load.sizeBytes, load.connections)
     const rounds: Shares[] = []
     for (let round = 0; round < ROUNDS; round++) {
       const one = await measure(target, load, load.operation === 'GET' ? load.connections : OBJECTS, TIMES)
       if (failuresOf(one) !== '0') throw new Error(`${loadName(load)}: ${failuresOf(one)}`)
-      const each = (kind: string): number => (one.threads[0]!.filter(({ name }) => (KINDS[name] ?? 'engine') === kind).reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0) / one.requests) * 1000
-      rounds.push({ main: each('main'), gateways: each('gateways'), workers: each('workers'), engine: each('engine'), postgres: (one.databaseCpuSeconds / one.requests) * 1000 })
+      const each = (kind: string): number =>
+        (one.threads[0]!.filter(({ name }) => (KINDS[name] ?? 'engine') === kind).reduce(
+          (sum, { cpuSeconds }) => sum + cpuSeconds,
+          0,
+        ) /
+          one.requests) *
+        1000
+      rounds.push({
+        main: each('main'),
+        gateways: each('gateways'),
+        workers: each('workers'),
+        engine: each('engine'),
+        postgres: (one.databaseCpuSeconds / one.requests) * 1000,
+      })
     }
     const middle = (share: keyof Shares): number => median(rounds.map((shares) => shares[share]))
-    const shares: Shares = { main: middle('main'), gateways: middle('gateways'), workers: middle('workers'), engine: middle('engine'), postgres: middle('postgres') }
+    const shares: Shares = {
+      main: middle('main'),
+      gateways: middle('gateways'),
+      workers: middle('workers'),
+      engine: middle('engine'),
+      postgres: middle('postgres'),
+    }
     rows.push([
-      loadName(load), total(shares).toFixed(2), ...Object.values(shares).map((share: number) => `${Math.round(share / total(shares) * 100)} %`), ...CORES.map((cores) => usedCores(shares, cores).toFixed(1)),
+      loadName(load),
+      total(shares).toFixed(2),
+      ...Object.values(shares).map((share: number) => `${Math.round((share / total(shares)) * 100)} %`),
+      ...CORES.map((cores) => usedCores(shares, cores).toFixed(1)),
     ])
     process.stdout.write(`${rows.at(-1)!.join('  ')}\n`)
   }
-  process.stdout.write(`\nCPU for one request and its shares: medians of ${ROUNDS} rounds with one gateway thread and one worker. The last columns are computed from them: how many cores the load can use with the default settings.\n\n${aligned(rows)}\n`)
+  process.stdout.write(
+    `\nCPU for one request and its shares: medians of ${ROUNDS} rounds with one gateway thread and one worker. The last columns are computed from them: how many cores the load can use with the default settings.\n\n${aligned(rows)}\n`,
+  )
 } finally {
   await anvil.stop()
 }

@@ -13,7 +13,10 @@ import { type CommandTime, timeCommand } from './command-time.ts'
 import { median } from './report.ts'
 
 const ROOT = resolve(import.meta.dirname, '..')
-const LOADS = { '3000 files of 4 KiB': { files: 3000, bytes: 4096 }, 'one file of 512 MiB': { files: 1, bytes: 2 ** 29 } }
+const LOADS = {
+  '3000 files of 4 KiB': { files: 3000, bytes: 4096 },
+  'one file of 512 MiB': { files: 1, bytes: 2 ** 29 },
+}
 
 const rounds = Number(process.argv[2] ?? 5)
 const chosen = (process.argv[3] ?? 'anvil,s5cmd,aws').split(',')
@@ -27,8 +30,14 @@ const clients: Record<string, (from: string, to: string) => [string, string[]]> 
 
 const node = await NodeProcess.started()
 const env = {
-  ...process.env, AWS_ACCESS_KEY_ID: node.credentials.accessKeyId, AWS_SECRET_ACCESS_KEY: node.credentials.secretAccessKey, AWS_REGION: 'us-east-1', AWS_DEFAULT_REGION: 'us-east-1',
-  AWS_ENDPOINT_URL: node.endpoint, S3_ENDPOINT_URL: node.endpoint, HOME: node.dir,
+  ...process.env,
+  AWS_ACCESS_KEY_ID: node.credentials.accessKeyId,
+  AWS_SECRET_ACCESS_KEY: node.credentials.secretAccessKey,
+  AWS_REGION: 'us-east-1',
+  AWS_DEFAULT_REGION: 'us-east-1',
+  AWS_ENDPOINT_URL: node.endpoint,
+  S3_ENDPOINT_URL: node.endpoint,
+  HOME: node.dir,
 }
 const run = promisify(execFile)
 
@@ -41,8 +50,12 @@ try {
     for (let i = 0; i < files; i++) writeFileSync(join(source, `f${i}`), randomBytes(bytes))
     const results = chosen.map((client) => ({ client, up: [] as CommandTime[], down: [] as CommandTime[] }))
     for (let round = 0; round < rounds; round++) {
-      // Each client goes first equally often. The later ones have an advantage: memory that was freed a moment ago is cheaper to use again.
-      for (const { client, up, down } of [...results.slice(round % results.length), ...results.slice(0, round % results.length)]) {
+      // Each client goes first equally often. The later ones have an advantage: memory that was freed a moment ago is
+      // cheaper to use again.
+      for (const { client, up, down } of [
+        ...results.slice(round % results.length),
+        ...results.slice(0, round % results.length),
+      ]) {
         const target = join(node.dir, 'target')
         up.push(await timeCommand(clients[client]!(source, 's3://bench/files'), env))
         down.push(await timeCommand(clients[client]!('s3://bench/files', target), env))
@@ -52,7 +65,9 @@ try {
       }
     }
     for (const { client, up, down } of results) {
-      const cells = [up, down].flatMap((one) => [one.map(({ wall }) => wall), one.map(({ cpu }) => cpu)]).map((times) => median(times).toFixed(2))
+      const cells = [up, down]
+        .flatMap((one) => [one.map(({ wall }) => wall), one.map(({ cpu }) => cpu)])
+        .map((times) => median(times).toFixed(2))
       console.log(`| ${load} | ${client} | ${cells.join(' | ')} |`)
     }
     rmSync(source, { recursive: true })

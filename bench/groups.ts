@@ -1,6 +1,6 @@
 /**
- * Measures what the placement groups of a large cluster cost one node and the database. The code and Postgres are real. The hosts and their
- * full drives are only rows.
+ * Measures what the placement groups of a large cluster cost one node and the database. The code and Postgres are real.
+ * The hosts and their full drives are only rows.
  *
  *   node scripts/node24.mjs bench/groups.ts              1,000 hosts with 16 drives of 16 TiB
  *   node scripts/node24.mjs bench/groups.ts --hosts 60
@@ -17,9 +17,12 @@ const DRIVES_PER_HOST = 16
 
 const hosts = Number(parseArgs({ options: { hosts: { type: 'string', default: '1000' } } }).values.hosts)
 const drives = hosts * DRIVES_PER_HOST
-const fullBytes = fullGroupBytes(Array.from({ length: drives }, () => ({ driveId: '', nodeId: '', zone: '', totalBytes: DRIVE_BYTES })))
-const count = Math.round(drives * DRIVE_BYTES / (fullBytes / K) / (K + M))
-const round = (task: BackgroundTask): Promise<boolean> => task.round({ now: '', counters: {} }, new AbortController().signal)
+const fullBytes = fullGroupBytes(
+  Array.from({ length: drives }, () => ({ driveId: '', nodeId: '', zone: '', totalBytes: DRIVE_BYTES })),
+)
+const count = Math.round((drives * DRIVE_BYTES) / (fullBytes / K) / (K + M))
+const round = (task: BackgroundTask): Promise<boolean> =>
+  task.round({ now: '', counters: {} }, new AbortController().signal)
 
 const rig = await startMetadata()
 try {
@@ -34,7 +37,7 @@ try {
     const found = await step()
     rows.push([name, `${Math.round(performance.now() - beganMs)} ms`, String(found ?? '')])
   }
-  const [{ driveId }] = await rig.metadata.drives.list() as unknown as [{ driveId: never }]
+  const [{ driveId }] = (await rig.metadata.drives.list()) as unknown as [{ driveId: never }]
   await measure('a node reads its share', async () => (await groups.ofShare(work.share())).length)
   await measure('it looks again', async () => (await groups.ofShare(work.share())).length)
   await measure('it reads the groups of a drive', async () => (await groups.onDrives([driveId])).length)
@@ -46,7 +49,10 @@ try {
     return (await groups.moving()).length
   })
   const lost = await region.lose(nodeOf(1))
-  await measure('a host is lost: the status counts its groups', async () => (await groups.belowFull({ k: K, m: M }, lost)).groups)
+  await measure(
+    'a host is lost: the status counts its groups',
+    async () => (await groups.belowFull({ k: K, m: M }, lost)).groups,
+  )
   await measure('a node checks the risk of its share', async () => void (await work.risk()))
   await measure('a node measures the repair of its share', async () => void (await round(work.repairProgress())))
   process.stdout.write(`${aligned(rows)}\n`)

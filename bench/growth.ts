@@ -1,7 +1,8 @@
 /**
- * Whether requests stay as fast as a deployment grows: nodes with a thousand, a million and ten million objects in a bucket, and one
- * with ten thousand buckets, take the same loads in turns. Then one of them is measured with 1 to 1000 connections.
- * The objects are rows that SQL writes, with their bodies in them. Needs 12 GB of disk and about fifteen minutes.
+ * Whether requests stay as fast as a deployment grows: nodes with a thousand, a million and ten million objects in a
+ * bucket, and one with ten thousand buckets, take the same loads in turns. Then one of them is measured with 1 to 1000
+ * connections. The objects are rows that SQL writes, with their bodies in them. Needs 12 GB of disk and about fifteen
+ * minutes.
  *
  *   node scripts/node24.mjs bench/growth.ts [rounds, default 5]
  */
@@ -56,7 +57,8 @@ async function inTurns(targets: { target: AnvilTarget; objects: number }[], one:
       const { target, objects } = targets[index]!
       measured[index] = await measure(target, one, objects, TIMES)
     }
-    for (const each of measured) if (failuresOf(each) !== '0') say(`${each.target}, ${one.operation}: ${failuresOf(each)}`)
+    for (const each of measured)
+      if (failuresOf(each) !== '0') say(`${each.target}, ${one.operation}: ${failuresOf(each)}`)
     rounds.push(measured)
   }
   return rounds
@@ -82,12 +84,24 @@ try {
   for (let i = 1; i < BUCKETS; i++) await request(last.target, 'PUT', s3Path(`bucket-${i}`))
   say(`${BUCKETS} buckets are there`)
 
-  const rows = [['load (connections)', `${targets[0]!.name}: requests/s`, ...targets.slice(1).flatMap(({ name }) => [`${name}: throughput`, 'CPU'])]]
+  const rows = [
+    [
+      'load (connections)',
+      `${targets[0]!.name}: requests/s`,
+      ...targets.slice(1).flatMap(({ name }) => [`${name}: throughput`, 'CPU']),
+    ],
+  ]
   for (const one of loads) {
     const rounds = await inTurns(targets, one)
     rows.push([
-      `${one.operation} (${one.connections})`, String(Math.round(median(rounds.map((round) => perSecond(round[0]!))))),
-      ...targets.slice(1).flatMap((_, i) => [ratio(rounds, i + 1, perSecond), ratio(rounds, i + 1, (measured) => serverCpu(measured) / measured.requests)]),
+      `${one.operation} (${one.connections})`,
+      String(Math.round(median(rounds.map((round) => perSecond(round[0]!))))),
+      ...targets
+        .slice(1)
+        .flatMap((_, i) => [
+          ratio(rounds, i + 1, perSecond),
+          ratio(rounds, i + 1, (measured) => serverCpu(measured) / measured.requests),
+        ]),
     ])
     say(rows.at(-1)!.join('  '))
   }

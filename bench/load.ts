@@ -1,6 +1,6 @@
 /**
- * The load process: autocannon with signed S3 requests. A process of its own, so that the server's CPU is measured apart.
- * Takes one LoadOrder, says `begin` when the warm-up is over and `end` with the figures.
+ * The load process: autocannon with signed S3 requests. A process of its own, so that the server's CPU is measured
+ * apart. Takes one LoadOrder, says `begin` when the warm-up is over and `end` with the figures.
  */
 import autocannon, { type Client, type Request as LoadRequest } from 'autocannon'
 import { createRequire } from 'node:module'
@@ -9,7 +9,9 @@ import { queryString, s3Path, sha256Hex, sign, UNSIGNED } from '../test/support/
 import type { LoadMessage, LoadOrder, LoadResult } from './protocol.ts'
 
 const require = createRequire(import.meta.url)
-const { HTTPParser } = require(require.resolve('http-parser-js', { paths: [require.resolve('autocannon')] })) as { HTTPParser: { kOnBody: number; kOnHeadersComplete: number } }
+const { HTTPParser } = require(require.resolve('http-parser-js', { paths: [require.resolve('autocannon')] })) as {
+  HTTPParser: { kOnBody: number; kOnHeadersComplete: number }
+}
 
 /** Reads take the objects in an order that no cache expects: a prime that divides no number of objects. */
 const SCATTER = 611_953
@@ -37,12 +39,21 @@ function requests(order: LoadOrder): { body: Buffer; requestOf: RequestOf } {
     if (operation === 'LIST') {
       const path = s3Path(bucket)
       const query = { 'list-type': '2', prefix: `${prefix}/` }
-      return { method: 'GET', path: `${path}?${queryString(query)}`, headers: sign({ method: 'GET', path, query, headers: { host }, payloadHash, credentials }).headers }
+      return {
+        method: 'GET',
+        path: `${path}?${queryString(query)}`,
+        headers: sign({ method: 'GET', path, query, headers: { host }, payloadHash, credentials }).headers,
+      }
     }
     const number = operation === 'PUT' ? next++ : (next++ * SCATTER) % objects
     const path = s3Path(bucket, `${prefix}/${number}`)
-    const headers: Record<string, string> = operation === 'PUT' ? { host, 'content-length': String(body.length) } : { host }
-    return { method: operation, path, headers: sign({ method: operation, path, headers, payloadHash, credentials }).headers }
+    const headers: Record<string, string> =
+      operation === 'PUT' ? { host, 'content-length': String(body.length) } : { host }
+    return {
+      method: operation,
+      path,
+      headers: sign({ method: operation, path, headers, payloadHash, credentials }).headers,
+    }
   }
   return { body, requestOf }
 }
@@ -51,14 +62,20 @@ function requests(order: LoadOrder): { body: Buffer; requestOf: RequestOf } {
 async function fill(order: LoadOrder, body: Buffer, requestOf: RequestOf): Promise<void> {
   const failures: Record<string, number> = {}
   let left = order.objects
-  await Promise.all(Array.from({ length: order.connections }, async () => {
-    while (left-- > 0) {
-      const { method, path, headers } = requestOf()
-      const answer = await fetch(`http://${order.host}:${order.port}${path}`, { method: method!, headers: headers!, body: new Uint8Array(body) })
-      await answer.arrayBuffer()
-      if (!answer.ok) failures[answer.status] = (failures[answer.status] ?? 0) + 1
-    }
-  }))
+  await Promise.all(
+    Array.from({ length: order.connections }, async () => {
+      while (left-- > 0) {
+        const { method, path, headers } = requestOf()
+        const answer = await fetch(`http://${order.host}:${order.port}${path}`, {
+          method: method!,
+          headers: headers!,
+          body: new Uint8Array(body),
+        })
+        await answer.arrayBuffer()
+        if (!answer.ok) failures[answer.status] = (failures[answer.status] ?? 0) + 1
+      }
+    }),
+  )
   tell({ kind: 'filled', failures })
   process.disconnect()
 }
@@ -96,21 +113,31 @@ function run(order: LoadOrder, body: Buffer, requestOf: RequestOf): void {
     tell({ kind: 'begin' })
     return () => {
       measuring = false
-      tell({ kind: 'end', result: figures(order, latencies, failures, performance.now() - startedMs, process.cpuUsage(cpu)) })
+      tell({
+        kind: 'end',
+        result: figures(order, latencies, failures, performance.now() - startedMs, process.cpuUsage(cpu)),
+      })
       process.disconnect()
       process.exit(0)
     }
   }
   const end = order.requests === null ? null : begin()
-  autocannon({
-    url: `http://${order.host}:${order.port}`, connections: order.connections, timeout: TIMEOUT_S, setupClient, excludeErrorStats: true,
-    duration: 3600, // ended by `begin`
-    ...(order.requests === null ? {} : { amount: order.requests }),
-    requests: [{ setupRequest: (request) => Object.assign(request, requestOf()) }],
-  }, (error) => {
-    if (error !== null) throw error
-    end?.()
-  })
+  autocannon(
+    {
+      url: `http://${order.host}:${order.port}`,
+      connections: order.connections,
+      timeout: TIMEOUT_S,
+      setupClient,
+      excludeErrorStats: true,
+      duration: 3600, // ended by `begin`
+      ...(order.requests === null ? {} : { amount: order.requests }),
+      requests: [{ setupRequest: (request) => Object.assign(request, requestOf()) }],
+    },
+    (error) => {
+      if (error !== null) throw error
+      end?.()
+    },
+  )
   if (end === null) setTimeout(() => setTimeout(begin(), order.measureMs), order.warmUpMs)
 }
 
@@ -144,11 +171,23 @@ function shareBody(client: Client, body: Buffer): void {
   }
 }
 
-function figures(order: LoadOrder, latencies: number[], failures: Record<string, number>, elapsedMs: number, cpu: NodeJS.CpuUsage): LoadResult {
+function figures(
+  order: LoadOrder,
+  latencies: number[],
+  failures: Record<string, number>,
+  elapsedMs: number,
+  cpu: NodeJS.CpuUsage,
+): LoadResult {
   const sorted = Float64Array.from(latencies).sort()
   const at = (share: number): number => sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? NaN
   return {
-    elapsedMs, requests: sorted.length, bodyBytes: sorted.length * order.sizeBytes, p50Ms: at(0.5), p99Ms: at(0.99), maxMs: at(1), failures,
+    elapsedMs,
+    requests: sorted.length,
+    bodyBytes: sorted.length * order.sizeBytes,
+    p50Ms: at(0.5),
+    p99Ms: at(0.99),
+    maxMs: at(1),
+    failures,
     loadCpuSeconds: (cpu.user + cpu.system) / 1e6,
   }
 }

@@ -1,18 +1,16 @@
 /**
- * `npm run bench`: signed PUT and GET against one node on the embedded default, over a matrix of worker counts, sizes and
- * connections. Prints every figure, says which counts to use here, and writes JSON and docs/benchmark.md.
+ * `npm run bench`: signed PUT and GET against one node on the embedded default, over a matrix of worker counts, sizes
+ * and connections. Prints every figure, says which counts to use here, and writes JSON and docs/benchmark.md.
  *
- *   npm run bench                          the whole matrix
- *   npm run bench -- --quick               one short case of each kind, writes nothing
- *   npm run bench -- --copies              only what the copies of the metadata cost; writes that section
- *   npm run bench -- --versioned           only what versions cost a PUT; writes nothing
- *   npm run bench -- --against seaweedfs   Anvil and another server in turns, load by load; writes that table of docs/performance.md
- *   npm run bench -- --peer versitygw      another server in the same run (also: minio, seaweedfs); may be given more than once
- *   npm run bench -- --workers 1,2,4       instead of 1, 2, 4 … up to the number of cores
- *   npm run bench -- --drives 6            drives of the node
- *   npm run bench -- --sizes 4096,65536    only these sizes
- *   npm run bench -- --seconds 2          measured time of each case
- *   npm run bench -- --json FILE           where the JSON goes (default: out/bench.json)
+ *   npm run bench                          the whole matrix npm run bench -- --quick               one short case of
+ *   each kind, writes nothing npm run bench -- --copies              only what the copies of the metadata cost; writes
+ *   that section npm run bench -- --versioned           only what versions cost a PUT; writes nothing npm run bench --
+ *   --against seaweedfs   Anvil and another server in turns, load by load; writes that table of docs/performance.md npm
+ *   run bench -- --peer versitygw      another server in the same run (also: minio, seaweedfs); may be given more than
+ *   once npm run bench -- --workers 1,2,4       instead of 1, 2, 4 … up to the number of cores npm run bench --
+ *   --drives 6            drives of the node npm run bench -- --sizes 4096,65536    only these sizes npm run bench --
+ *   --seconds 2          measured time of each case npm run bench -- --json FILE           where the JSON goes
+ *   (default: out/bench.json)
  */
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -26,7 +24,18 @@ import { casesOf, FULL, QUICK, sizeName, type Plan } from './cases.ts'
 import { measureCopies, type CopiesRound } from './copies.ts'
 import { createBucket, fill, measure, type Measurement } from './measure.ts'
 import { PEERS, startPeer } from './peers.ts'
-import { copiesText, failuresOf, machine, markdown, ranking, textTable, throughput, withComparison, withCopies, type Report } from './report.ts'
+import {
+  copiesText,
+  failuresOf,
+  machine,
+  markdown,
+  ranking,
+  textTable,
+  throughput,
+  withComparison,
+  withCopies,
+  type Report,
+} from './report.ts'
 import type { Target } from './target.ts'
 import { measureVersions } from './versions.ts'
 
@@ -76,7 +85,9 @@ async function runTarget(target: Target, into: Measurement[]): Promise<void> {
       filled.add(one.sizeBytes)
     }
     const measured = await measure(target, one, one.objects, chosen)
-    process.stdout.write(`  ${one.operation} ${sizeName(one.sizeBytes)} x ${one.connections}: ${throughput(measured).toFixed(1)} MB/s, failed ${failuresOf(measured)}\n`)
+    process.stdout.write(
+      `  ${one.operation} ${sizeName(one.sizeBytes)} x ${one.connections}: ${throughput(measured).toFixed(1)} MB/s, failed ${failuresOf(measured)}\n`,
+    )
     mine.push(measured)
   }
   process.stdout.write(`${textTable(mine)}\n`)
@@ -122,18 +133,23 @@ async function runAll(): Promise<Measurement[]> {
   for (const workers of workerCounts()) await withTarget(startAnvil({ workers, gatewayThreads: null, drives }), matrix)
   if (!options.quick) {
     // the gateways' side of the question, with as many workers as cores
-    for (const gatewayThreads of [0, 1]) await withTarget(startAnvil({ workers: availableParallelism(), gatewayThreads, drives }), matrix)
+    for (const gatewayThreads of [0, 1])
+      await withTarget(startAnvil({ workers: availableParallelism(), gatewayThreads, drives }), matrix)
   }
   for (const peer of options.peer) await withTarget(startPeer(peer), others)
   const copies = await runCopies(options.quick ? 1 : COPIES_ROUNDS)
 
   const ranks = ranking(matrix)
   process.stdout.write(`\nOn this host use: ${ranks[0]!.target}\n`)
-  for (const { target, score } of ranks) process.stdout.write(`  ${(score * 100).toFixed(0).padStart(3)} %  ${target}\n`)
+  for (const { target, score } of ranks)
+    process.stdout.write(`  ${(score * 100).toFixed(0).padStart(3)} %  ${target}\n`)
   process.stdout.write(`${Math.round((Date.now() - startedMs) / 1000)} s\n`)
 
   const report: Report = {
-    ...made, machine: host, copies, ranking: ranks,
+    ...made,
+    machine: host,
+    copies,
+    ranking: ranks,
     command: ['npm run bench', ...(process.argv.length > 2 ? ['--', ...process.argv.slice(2)] : [])].join(' '),
     measurements: [...matrix, ...others],
     notes: options.peer.map((peer) => `${peer}: ${PEERS[peer]!.note}.`),
@@ -150,7 +166,8 @@ async function runCopiesAlone(): Promise<Measurement[]> {
   return measurementsOf(copies)
 }
 
-const measurementsOf = (copies: readonly CopiesRound[]): Measurement[] => copies.flatMap((round) => [round.with, round.without])
+const measurementsOf = (copies: readonly CopiesRound[]): Measurement[] =>
+  copies.flatMap((round) => [round.with, round.without])
 
 async function runVersions(): Promise<Measurement[]> {
   const share = await measureVersions(options.quick ? 3 : COPIES_ROUNDS)
@@ -163,16 +180,43 @@ const AGAINST_DRIVES = [1, 6]
 
 async function runAgainst(peer: string): Promise<Measurement[]> {
   const host = machine()
-  const loads = options.sizes === undefined ? LOADS : LOADS.filter(({ sizeBytes }) => options.sizes!.split(',').map(Number).includes(sizeBytes))
-  const comparisons = await compare(peer, AGAINST_DRIVES, loads, options.quick ? 1 : 3, Number(options.seconds ?? 2) * 1000)
+  const loads =
+    options.sizes === undefined
+      ? LOADS
+      : LOADS.filter(({ sizeBytes }) => options.sizes!.split(',').map(Number).includes(sizeBytes))
+  const comparisons = await compare(
+    peer,
+    AGAINST_DRIVES,
+    loads,
+    options.quick ? 1 : 3,
+    Number(options.seconds ?? 2) * 1000,
+  )
   process.stdout.write(`\n${comparisonText(comparisons, AGAINST_DRIVES)}\n`)
   if (!options.quick && options.sizes === undefined) {
-    writeFileSync(PERFORMANCE, withComparison(readFileSync(PERFORMANCE, 'utf8'), { ...made, machine: host, note: PEERS[peer]!.note, rows: comparisonRows(comparisons, AGAINST_DRIVES) }))
+    writeFileSync(
+      PERFORMANCE,
+      withComparison(readFileSync(PERFORMANCE, 'utf8'), {
+        ...made,
+        machine: host,
+        note: PEERS[peer]!.note,
+        rows: comparisonRows(comparisons, AGAINST_DRIVES),
+      }),
+    )
   }
   return comparisons.flatMap(({ rounds }) => rounds.flat())
 }
 
-const chosen = options.against !== undefined ? () => runAgainst(options.against!) : options.versioned ? runVersions : options.copies ? runCopiesAlone : runAll
+const chosen =
+  options.against !== undefined
+    ? () => runAgainst(options.against!)
+    : options.versioned
+      ? runVersions
+      : options.copies
+        ? runCopiesAlone
+        : runAll
 const failures = (await chosen()).filter((one) => Object.keys(one.failures).length > 0)
-for (const one of failures) process.stdout.write(`failed: ${one.target}, ${one.operation} ${sizeName(one.sizeBytes)} x ${one.connections}: ${failuresOf(one)}\n`)
+for (const one of failures)
+  process.stdout.write(
+    `failed: ${one.target}, ${one.operation} ${sizeName(one.sizeBytes)} x ${one.connections}: ${failuresOf(one)}\n`,
+  )
 if (failures.length > 0) process.exitCode = 1

@@ -24,24 +24,46 @@ export const BUCKET = 'bench'
 const LOAD = fileURLToPath(new URL('load.ts', import.meta.url))
 
 export async function createBucket(target: Target, bucket = BUCKET): Promise<void> {
-  const answer = await signedRequest(target.port, target.credentials, { host: target.host, method: 'PUT', path: s3Path(bucket) })
-  if (answer.status !== 200) throw new Error(`${target.name}: the bucket could not be made: ${answer.status} ${answer.text}`)
+  const answer = await signedRequest(target.port, target.credentials, {
+    host: target.host,
+    method: 'PUT',
+    path: s3Path(bucket),
+  })
+  if (answer.status !== 200)
+    throw new Error(`${target.name}: the bucket could not be made: ${answer.status} ${answer.text}`)
 }
 
 /** Writes what the GET cases of one size read. */
 export async function fill(target: Target, sizeBytes: number, objects: number): Promise<void> {
-  const order = { ...orderOf(target, { operation: 'PUT', sizeBytes, connections: 4, signedPayload: false }), objects, fill: true, prefix: prefixOf(sizeBytes) }
+  const order = {
+    ...orderOf(target, { operation: 'PUT', sizeBytes, connections: 4, signedPayload: false }),
+    objects,
+    fill: true,
+    prefix: prefixOf(sizeBytes),
+  }
   const filled = await load(order, () => {})
   if (filled.kind !== 'filled') throw new Error(`the load process answered ${filled.kind}`)
   const failures = Object.entries(filled.failures)
-  if (failures.length > 0) throw new Error(`${target.name}: objects of ${sizeName(sizeBytes)} to read could not be written: ${JSON.stringify(filled.failures)}`)
+  if (failures.length > 0)
+    throw new Error(
+      `${target.name}: objects of ${sizeName(sizeBytes)} to read could not be written: ${JSON.stringify(filled.failures)}`,
+    )
 }
 
 let series = 0
 
-export async function measure(target: Target, one: Case, objects: number, plan: Plan | { requests: number }, bucket = BUCKET): Promise<Measurement> {
+export async function measure(
+  target: Target,
+  one: Case,
+  objects: number,
+  plan: Plan | { requests: number },
+  bucket = BUCKET,
+): Promise<Measurement> {
   const order: LoadOrder = {
-    ...orderOf(target, one), bucket, objects, ...('requests' in plan ? plan : timesOf(plan, one)),
+    ...orderOf(target, one),
+    bucket,
+    objects,
+    ...('requests' in plan ? plan : timesOf(plan, one)),
     prefix: one.operation === 'PUT' ? `put${++series}` : prefixOf(one.sizeBytes),
   }
   let before = { server: 0, database: 0 }
@@ -58,12 +80,23 @@ export async function measure(target: Target, one: Case, objects: number, plan: 
   const threads = target.threads?.() ?? []
   if (ended.kind !== 'end') throw new Error(`the load process answered ${ended.kind}`)
   return {
-    target: target.name, operation: one.operation, sizeBytes: one.sizeBytes, connections: one.connections, signedPayload: one.signedPayload, ...ended.result,
-    serverCpuSeconds: after.server - before.server, databaseCpuSeconds: after.database - before.database, peakMemoryBytes: peakMemoryBytes(target.pid()),
+    target: target.name,
+    operation: one.operation,
+    sizeBytes: one.sizeBytes,
+    connections: one.connections,
+    signedPayload: one.signedPayload,
+    ...ended.result,
+    serverCpuSeconds: after.server - before.server,
+    databaseCpuSeconds: after.database - before.database,
+    peakMemoryBytes: peakMemoryBytes(target.pid()),
     threads: threads.map((uses, i) => usedSince(threadsBefore[i]!, uses)),
-    network: network === undefined || networkBefore === undefined ? null : {
-      sentBytes: network.sentBytes - networkBefore.sentBytes, droppedDatagrams: network.droppedDatagrams - networkBefore.droppedDatagrams,
-    },
+    network:
+      network === undefined || networkBefore === undefined
+        ? null
+        : {
+            sentBytes: network.sentBytes - networkBefore.sentBytes,
+            droppedDatagrams: network.droppedDatagrams - networkBefore.droppedDatagrams,
+          },
   }
 }
 
@@ -71,8 +104,20 @@ export async function measure(target: Target, one: Case, objects: number, plan: 
 export const prefixOf = (sizeBytes: number): string => `get${sizeBytes}`
 
 const orderOf = (target: Target, { operation, sizeBytes, connections, signedPayload }: Case): LoadOrder => ({
-  host: target.host ?? '127.0.0.1', port: target.port, credentials: target.credentials, bucket: BUCKET, operation, sizeBytes, connections, signedPayload,
-  prefix: '', objects: 0, fill: false, requests: null, warmUpMs: 0, measureMs: 0,
+  host: target.host ?? '127.0.0.1',
+  port: target.port,
+  credentials: target.credentials,
+  bucket: BUCKET,
+  operation,
+  sizeBytes,
+  connections,
+  signedPayload,
+  prefix: '',
+  objects: 0,
+  fill: false,
+  requests: null,
+  warmUpMs: 0,
+  measureMs: 0,
 })
 
 /** Starts a load process; `begin` runs when its warm-up is over. Resolves with its last word. */

@@ -1,11 +1,14 @@
 /**
- * Measures how much clients are slowed down while data moves. A node first empties a drive, and then rebuilds the data of a lost drive.
- * Clients write and read meanwhile, and the moves are paused in every other turn. Prints the p99 with moves, divided by the p99 without
- * moves. At the end, the node does both again without clients, and the benchmark prints the speed and the CPU time.
+ * Measures how much clients are slowed down while data moves. A node first empties a drive, and then rebuilds the data
+ * of a lost drive. Clients write and read meanwhile, and the moves are paused in every other turn. Prints the p99 with
+ * moves, divided by the p99 without moves. At the end, the node does both again without clients, and the benchmark
+ * prints the speed and the CPU time.
  *
- *   node scripts/node24.mjs bench/moves.ts [GiB of objects, default 4] [turns, default 10] [MB/s that may be moved, default no limit]
+ *   node scripts/node24.mjs bench/moves.ts [GiB of objects, default 4] [turns, default 10] [MB/s that may be moved,
+ *   default no limit]
  *
- * All drives lie on one disk here, so moves can take its whole speed for one drive. A limit shows what happens with drives that have disks of their own.
+ * All drives lie on one disk here, so moves can take its whole speed for one drive. A limit shows what happens with
+ * drives that have disks of their own.
  */
 import { execFileSync } from 'node:child_process'
 import { readdirSync, rmSync, statSync } from 'node:fs'
@@ -26,7 +29,12 @@ const RATE = process.argv[4] === undefined ? null : Number(process.argv[4]) * 1e
 const DRIVES = 7
 const READ_OBJECTS = 500
 /** Only a few connections. With more of them, the p99 would mostly show how long requests wait for each other. */
-const LOADS: readonly Case[] = (['GET', 'PUT'] as const).map((operation) => ({ operation, sizeBytes: 64 * KIB, connections: 4, signedPayload: false }))
+const LOADS: readonly Case[] = (['GET', 'PUT'] as const).map((operation) => ({
+  operation,
+  sizeBytes: 64 * KIB,
+  connections: 4,
+  signedPayload: false,
+}))
 const TIMES = { sizes: [], warmUpMs: 1000, measureMs: 3000 }
 /** How long the rebuilding without clients is measured. */
 const ALONE_MS = 10_000
@@ -46,12 +54,14 @@ interface Work {
 
 const worksOf = ({ node }: AnvilTarget): Work[] => [
   {
-    name: 'a drive is emptied', task: 'moves',
+    name: 'a drive is emptied',
+    task: 'moves',
     begin: async (drive) => void (await node.admin('drain', 'drive', drive, '--no-wait')),
     end: async (drive) => void (await node.admin('drain', 'drive', drive, '--cancel')),
   },
   {
-    name: 'a lost drive is rebuilt', task: 'moves',
+    name: 'a lost drive is rebuilt',
+    task: 'moves',
     async begin(drive) {
       for (const name of readdirSync(drive)) rmSync(join(drive, name), { recursive: true })
       await node.admin('drive', 'replace', drive)
@@ -65,15 +75,21 @@ async function movedBytes({ node }: AnvilTarget, task: string): Promise<number> 
 }
 
 const setRate = ({ node }: AnvilTarget, rate: number | null): Promise<unknown> =>
-  node.sql('INSERT INTO data_moves (rate) VALUES ($1) ON CONFLICT (singleton) DO UPDATE SET rate = excluded.rate', [rate])
+  node.sql('INSERT INTO data_moves (rate) VALUES ($1) ON CONFLICT (singleton) DO UPDATE SET rate = excluded.rate', [
+    rate,
+  ])
 
 /** Resolves when data moves. */
 async function untilMoving(target: AnvilTarget, { task }: Work): Promise<void> {
   const before = await movedBytes(target, task)
-  await until(`${task} has begun`, async () => {
-    await runNow(target.node)
-    return (await movedBytes(target, task)) > before
-  }, PATIENCE)
+  await until(
+    `${task} has begun`,
+    async () => {
+      await runNow(target.node)
+      return (await movedBytes(target, task)) > before
+    },
+    PATIENCE,
+  )
 }
 
 interface Turn {
@@ -105,7 +121,7 @@ async function turnsOf(target: AnvilTarget, work: Work): Promise<Turn[]> {
       // If data still moves now, it has moved during the whole turn. Otherwise the turn does not count.
       await sleep(1500)
       goesOn = (await movedBytes(target, work.task)) > before + moved
-      if (goesOn) turns.push({ load, ratio: moving / without, without, movedPerSecond: moved / elapsedMs * 1000 })
+      if (goesOn) turns.push({ load, ratio: moving / without, without, movedPerSecond: (moved / elapsedMs) * 1000 })
     }
     await work.end(path)
   }
@@ -114,7 +130,9 @@ async function turnsOf(target: AnvilTarget, work: Work): Promise<Turn[]> {
 
 /** How many MB/s the disk can read without the page cache. */
 function diskSpeed(drive: string): number {
-  const files = readdirSync(drive, { recursive: true, encoding: 'utf8' }).map((name) => join(drive, name)).filter((file) => statSync(file).isFile())
+  const files = readdirSync(drive, { recursive: true, encoding: 'utf8' })
+    .map((name) => join(drive, name))
+    .filter((file) => statSync(file).isFile())
   const largest = files.toSorted((a, b) => statSync(b).size - statSync(a).size)[0]!
   const beganMs = performance.now()
   execFileSync('dd', [`if=${largest}`, 'of=/dev/null', 'bs=1M', 'iflag=direct'], { stdio: 'ignore' })
@@ -123,7 +141,10 @@ function diskSpeed(drive: string): number {
 
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(1))
 
-const target = await startAnvil({ workers: null, gatewayThreads: null, drives: DRIVES }, { ANVIL_REBALANCE_PERCENT: '0' })
+const target = await startAnvil(
+  { workers: null, gatewayThreads: null, drives: DRIVES },
+  { ANVIL_REBALANCE_PERCENT: '0' },
+)
 try {
   await createBucket(target)
   await fill(target, MIB, GIB_OF_OBJECTS * KIB)
@@ -136,8 +157,11 @@ try {
       const own = turns.filter((turn) => turn.load === load)
       const ratios = own.map(({ ratio }) => ratio)
       rows.push([
-        work.name, `${load.operation} 64 KiB (${load.connections})`, median(own.map(({ without }) => without)).toFixed(1),
-        ...[median(ratios), Math.min(...ratios), Math.max(...ratios)].map((ratio) => `${ratio.toFixed(2)} ×`), (median(own.map(({ movedPerSecond }) => movedPerSecond)) / 1e6).toFixed(0),
+        work.name,
+        `${load.operation} 64 KiB (${load.connections})`,
+        median(own.map(({ without }) => without)).toFixed(1),
+        ...[median(ratios), Math.min(...ratios), Math.max(...ratios)].map((ratio) => `${ratio.toFixed(2)} ×`),
+        (median(own.map(({ movedPerSecond }) => movedPerSecond)) / 1e6).toFixed(0),
       ])
       say(rows.at(-1)!.join('  '))
     }
@@ -151,8 +175,10 @@ try {
     const [bytesBefore, cpuBefore, startedMs] = [await movedBytes(target, work.task), cpu(), performance.now()]
     await sleep(ALONE_MS)
     const bytes = (await movedBytes(target, work.task)) - bytesBefore
-    const perGigabyte = (cpu() - cpuBefore) / bytes * 1e9
-    say(`without clients, ${work.name}: ${(bytes / 1e3 / (performance.now() - startedMs)).toFixed(0)} MB/s of objects, ${perGigabyte.toFixed(1)} CPU seconds for a gigabyte`)
+    const perGigabyte = ((cpu() - cpuBefore) / bytes) * 1e9
+    say(
+      `without clients, ${work.name}: ${(bytes / 1e3 / (performance.now() - startedMs)).toFixed(0)} MB/s of objects, ${perGigabyte.toFixed(1)} CPU seconds for a gigabyte`,
+    )
     await work.end(drive)
   }
   say(`the disk reads ${diskSpeed(target.node.drives[1]!).toFixed(0)} MB/s`)

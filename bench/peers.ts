@@ -1,6 +1,6 @@
 /**
- * Other S3 servers in the same run, for comparison: separate processes that are only talked to over HTTP. Installed into
- * .cache/peers when they are asked for.
+ * Other S3 servers in the same run, for comparison: separate processes that are only talked to over HTTP. Installed
+ * into .cache/peers when they are asked for.
  */
 import { spawn, spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
@@ -41,7 +41,18 @@ export const PEERS: Record<string, Peer> = {
     binary: 'versitygw',
     note: 'Versity S3 Gateway (Apache-2.0), posix backend: one copy in a file, no fsync before it answers, no checksum on reads',
     command: (address, port, dataDir, { accessKeyId, secretAccessKey }) => ({
-      args: ['--port', `${address}:${port}`, '--access', accessKeyId, '--secret', secretAccessKey, '--quiet', '--keep-alive', 'posix', dataDir],
+      args: [
+        '--port',
+        `${address}:${port}`,
+        '--access',
+        accessKeyId,
+        '--secret',
+        secretAccessKey,
+        '--quiet',
+        '--keep-alive',
+        'posix',
+        dataDir,
+      ],
     }),
   },
   minio: {
@@ -59,13 +70,41 @@ export const PEERS: Record<string, Peer> = {
     note: 'SeaweedFS 4.48 (Apache-2.0) at its defaults: one copy, no fsync before it answers, no erasure coding',
     async command(address, port, dataDir, { accessKeyId, secretAccessKey }) {
       const config = join(dataDir, 's3.json')
-      writeFileSync(config, JSON.stringify({ identities: [{ name: 'bench', credentials: [{ accessKey: accessKeyId, secretKey: secretAccessKey }], actions: ['Admin'] }] }))
-      const ports = ['master.port', 'master.port.grpc', 'volume.port', 'volume.port.grpc', 'filer.port', 'filer.port.grpc', 's3.port.grpc']
+      writeFileSync(
+        config,
+        JSON.stringify({
+          identities: [
+            {
+              name: 'bench',
+              credentials: [{ accessKey: accessKeyId, secretKey: secretAccessKey }],
+              actions: ['Admin'],
+            },
+          ],
+        }),
+      )
+      const ports = [
+        'master.port',
+        'master.port.grpc',
+        'volume.port',
+        'volume.port.grpc',
+        'filer.port',
+        'filer.port.grpc',
+        's3.port.grpc',
+      ]
       const own = await Promise.all(ports.map(async (name) => `-${name}=${await freePort()}`))
       return {
         args: [
-          'server', '-s3', `-s3.port=${port}`, `-s3.config=${config}`, ...own, '-s3.port.iceberg=0', '-s3.port.lance=0', `-ip=${address}`, `-dir=${dataDir}`,
-          '-volume.max=0', '-master.telemetry=false',
+          'server',
+          '-s3',
+          `-s3.port=${port}`,
+          `-s3.config=${config}`,
+          ...own,
+          '-s3.port.iceberg=0',
+          '-s3.port.lance=0',
+          `-ip=${address}`,
+          `-dir=${dataDir}`,
+          '-volume.max=0',
+          '-master.telemetry=false',
         ],
       }
     },
@@ -76,7 +115,9 @@ export const PEERS: Record<string, Peer> = {
     note: 'Garage 2.2.0 (AGPL-3.0, run as a separate process only), one node: one copy',
     async command(address, port, dataDir, { accessKeyId, secretAccessKey }) {
       const config = join(dataDir, 'garage.toml')
-      writeFileSync(config, `
+      writeFileSync(
+        config,
+        `
         metadata_dir = "${dataDir}/metadata"
         data_dir = "${dataDir}/data"
         db_engine = "sqlite"
@@ -86,13 +127,16 @@ export const PEERS: Record<string, Peer> = {
         [s3_api]
         s3_region = "us-east-1"
         api_bind_addr = "${address}:${port}"
-      `)
+      `,
+      )
       const node = spawnSync(binaryOf('garage'), ['-c', config, 'node', 'id', '-q']).stdout.toString().split('@')[0]!
       return {
         args: ['-c', config, 'server'],
         setup: [
-          ['layout', 'assign', '-z', 'here', '-c', '1G', node], ['layout', 'apply', '--version', '1'],
-          ['key', 'import', '--yes', accessKeyId, secretAccessKey], ['key', 'allow', '--create-bucket', accessKeyId],
+          ['layout', 'assign', '-z', 'here', '-c', '1G', node],
+          ['layout', 'apply', '--version', '1'],
+          ['key', 'import', '--yes', accessKeyId, secretAccessKey],
+          ['key', 'allow', '--create-bucket', accessKeyId],
         ].map((args) => ['-c', config, ...args]),
       }
     },
@@ -102,7 +146,15 @@ export const PEERS: Record<string, Peer> = {
     binary: 'radosgw',
     note: 'Ceph of Debian (LGPL-2.1), one OSD that keeps everything in memory',
     command: async (address, port, _, { accessKeyId, secretAccessKey }) => ({
-      program: 'bash', args: [fileURLToPath(new URL('ceph.sh', import.meta.url)), address, String(port), accessKeyId, secretAccessKey, String(await freePort())],
+      program: 'bash',
+      args: [
+        fileURLToPath(new URL('ceph.sh', import.meta.url)),
+        address,
+        String(port),
+        accessKeyId,
+        secretAccessKey,
+        String(await freePort()),
+      ],
     }),
   },
 }
@@ -114,7 +166,11 @@ const CACHE = fileURLToPath(new URL('../.cache/peers', import.meta.url))
 /** The path of the installed program. */
 export function binaryOf(name: string): string {
   const { source, binary } = PEERS[name]!
-  return 'debian' in source ? join('/usr/bin', binary) : 'go' in source ? join(CACHE, binary) : join(CACHE, name, 'bin', binary)
+  return 'debian' in source
+    ? join('/usr/bin', binary)
+    : 'go' in source
+      ? join(CACHE, binary)
+      : join(CACHE, name, 'bin', binary)
 }
 
 /** @throws Error when it is not known or cannot be installed */
@@ -128,8 +184,13 @@ export function installedBinary(name: string): string {
   mkdirSync(CACHE, { recursive: true })
   process.stderr.write(`installing ${name}\n`)
   if ('go' in source) install('go', ['install', source.go], { GOBIN: CACHE })
-  else if ('debian' in source) install('apt-get', ['install', '-y', '--no-install-recommends', ...source.debian], { RUNLEVEL: '1', DEBIAN_FRONTEND: 'noninteractive' })
-  else if ('conda' in source) install('micromamba', ['create', '--yes', '--quiet', '--prefix', folder, '--channel', 'conda-forge', source.conda])
+  else if ('debian' in source)
+    install('apt-get', ['install', '-y', '--no-install-recommends', ...source.debian], {
+      RUNLEVEL: '1',
+      DEBIAN_FRONTEND: 'noninteractive',
+    })
+  else if ('conda' in source)
+    install('micromamba', ['create', '--yes', '--quiet', '--prefix', folder, '--channel', 'conda-forge', source.conda])
   else {
     install('python3', ['-m', 'venv', folder])
     install(join(folder, 'bin', 'pip'), ['install', '--quiet', source.pip])
@@ -138,7 +199,10 @@ export function installedBinary(name: string): string {
 }
 
 function install(command: string, args: string[], env: Record<string, string> = {}): void {
-  const { status, error } = spawnSync(command, args, { env: { ...process.env, ...env }, stdio: ['ignore', 'inherit', 'inherit'] })
+  const { status, error } = spawnSync(command, args, {
+    env: { ...process.env, ...env },
+    stdio: ['ignore', 'inherit', 'inherit'],
+  })
   if (status !== 0) throw new Error(`${command} ${args.join(' ')} failed`, { cause: error })
 }
 
@@ -151,21 +215,41 @@ export async function startPeer(name: string, host = LOOPBACK): Promise<Target> 
   const port = await freePort()
   // Garage takes only keys of this form.
   const credentials = { accessKeyId: `GK${'0'.repeat(24)}`, secretAccessKey: '1'.repeat(64) }
-  const { program = binary, args, env, setup = [] } = await PEERS[name]!.command(host.address, port, dataDir, credentials)
+  const {
+    program = binary,
+    args,
+    env,
+    setup = [],
+  } = await PEERS[name]!.command(host.address, port, dataDir, credentials)
   const log = openSync(join(dir, 'log'), 'a')
-  const child = spawn(...host.command(program, args), { cwd: dir, env: { PATH: process.env['PATH'], HOME: dir, ...env }, stdio: ['ignore', log, log] })
+  const child = spawn(...host.command(program, args), {
+    cwd: dir,
+    env: { PATH: process.env['PATH'], HOME: dir, ...env },
+    stdio: ['ignore', log, log],
+  })
   const exit = once(child, 'exit')
   process.on('exit', () => child.kill('SIGKILL'))
   const isRunning = (): void => {
     if (child.exitCode !== null) throw new Error(`it ended with ${child.exitCode}`)
   }
-  for (const step of setup) await until(`${name} does ${step.join(' ')}`, () => (isRunning(), spawnSync(...host.command(binary, step)).status === 0))
-  await until(`${name} answers`, async () => {
-    isRunning()
-    return (await signedRequest(port, credentials, { host: host.address, method: 'GET', path: '/' })).status === 200
-  }, { timeoutMs: START_TIMEOUT_MS })
+  for (const step of setup)
+    await until(
+      `${name} does ${step.join(' ')}`,
+      () => (isRunning(), spawnSync(...host.command(binary, step)).status === 0),
+    )
+  await until(
+    `${name} answers`,
+    async () => {
+      isRunning()
+      return (await signedRequest(port, credentials, { host: host.address, method: 'GET', path: '/' })).status === 200
+    },
+    { timeoutMs: START_TIMEOUT_MS },
+  )
   return {
-    name, host: host.address, port, credentials,
+    name,
+    host: host.address,
+    port,
+    credentials,
     pid: () => child.pid!,
     cpu: () => ({ server: cpuSecondsOfTree(child.pid!), database: 0 }),
     async stop() {

@@ -28,7 +28,11 @@ export const cpuSeconds = (pid: number): number => statOf(pid)?.cpuSeconds ?? 0
 
 /** A process and everything below it. */
 function treeOf(root: number): Map<number, Stat> {
-  const stats = new Map(readdirSync('/proc').filter((name) => /^\d+$/.test(name)).map((name): [number, Stat | null] => [Number(name), statOf(Number(name))]))
+  const stats = new Map(
+    readdirSync('/proc')
+      .filter((name) => /^\d+$/.test(name))
+      .map((name): [number, Stat | null] => [Number(name), statOf(Number(name))]),
+  )
   const isBelow = (pid: number): boolean => {
     for (let at = pid; at > 1; at = stats.get(at)?.parent ?? 0) if (at === root) return true
     return false
@@ -37,11 +41,15 @@ function treeOf(root: number): Map<number, Stat> {
 }
 
 /** CPU seconds of a process and everything below it. */
-export const cpuSecondsOfTree = (root: number): number => [...treeOf(root).values()].reduce((sum, { cpuSeconds: of }) => sum + of, 0)
+export const cpuSecondsOfTree = (root: number): number =>
+  [...treeOf(root).values()].reduce((sum, { cpuSeconds: of }) => sum + of, 0)
 
 /** Memory of a process and everything below it. Pages that several processes share are divided among them (PSS). */
 export const memoryOfTree = (root: number): number =>
-  [...treeOf(root).keys()].reduce((sum, pid) => sum + Number(/^Pss:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))![1]) * 1024, 0)
+  [...treeOf(root).keys()].reduce(
+    (sum, pid) => sum + Number(/^Pss:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))![1]) * 1024,
+    0,
+  )
 
 export interface ThreadUse {
   id: number
@@ -56,7 +64,8 @@ export function threadsOf(pid: number): ThreadUse[] {
   return readdirSync(`/proc/${pid}/task`).map((id) => {
     const task = `/proc/${pid}/task/${id}`
     return {
-      id: Number(id), name: readFileSync(`${task}/comm`, 'utf8').trim(),
+      id: Number(id),
+      name: readFileSync(`${task}/comm`, 'utf8').trim(),
       // in nanoseconds: the ticks of `stat` are too coarse for threads that do little
       cpuSeconds: Number(readFileSync(`${task}/schedstat`, 'utf8').split(' ', 1)[0]) / 1e9,
       wakeUps: Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(readFileSync(`${task}/status`, 'utf8'))![1]),
@@ -68,7 +77,9 @@ export function threadsOf(pid: number): ThreadUse[] {
 export function usedSince(before: readonly ThreadUse[], after: readonly ThreadUse[]): ThreadUse[] {
   const old = new Map(before.map((thread) => [thread.id, thread]))
   return after.map((thread) => ({
-    ...thread, cpuSeconds: thread.cpuSeconds - (old.get(thread.id)?.cpuSeconds ?? 0), wakeUps: thread.wakeUps - (old.get(thread.id)?.wakeUps ?? 0),
+    ...thread,
+    cpuSeconds: thread.cpuSeconds - (old.get(thread.id)?.cpuSeconds ?? 0),
+    wakeUps: thread.wakeUps - (old.get(thread.id)?.wakeUps ?? 0),
   }))
 }
 

@@ -14,7 +14,9 @@ export interface LoadOrder {
   connections: number
   /** PUT: sign the body's SHA-256 instead of UNSIGNED-PAYLOAD. */
   signedPayload: boolean
-  /** Objects named `PREFIX/0` and up. PUT: fresh names without end; GET and HEAD: `objects` of them in turn; LIST: all. */
+  /**
+   * Objects named `PREFIX/0` and up. PUT: fresh names without end; GET and HEAD: `objects` of them in turn; LIST: all.
+   */
   prefix: string
   objects: number
   /** PUT exactly `objects` once and stop: what a GET reads later. Nothing is measured. */
@@ -39,4 +41,7 @@ export interface LoadResult {
   loadCpuSeconds: number
 }
 
-export type LoadMessage = { kind: 'begin' } | { kind: 'end'; result: LoadResult } | { kind: 'filled'; failures: Record<string, number> }
+export type LoadMessage =
+  | { kind: 'begin' }
+  | { kind: 'end'; result: LoadResult }
+  | { kind: 'filled'; failures: Record<string, number> }

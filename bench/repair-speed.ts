@@ -1,8 +1,10 @@
 /**
- * Measures how fast a lost drive is rebuilt while nobody else works. All drives have the same known speed: each is a file system on a loop
- * device, and the kernel limits how fast the device reads and writes. Prints how fast each surviving drive was read.
+ * Measures how fast a lost drive is rebuilt while nobody else works. All drives have the same known speed: each is a
+ * file system on a loop device, and the kernel limits how fast the device reads and writes. Prints how fast each
+ * surviving drive was read.
  *
- *   node scripts/node24.mjs bench/repair-speed.ts [MB/s of each drive, default 20] [GiB of objects, default 3] [MiB of each object, default 1]
+ *   node scripts/node24.mjs bench/repair-speed.ts [MB/s of each drive, default 20] [GiB of objects, default 3] [MiB of
+ *   each object, default 1]
  *
  * Needs root, and the blkio controller of cgroup v1.
  */
@@ -45,12 +47,16 @@ class SlowDrive {
   /** @param speed bytes a second; 0 for no limit */
   limit(speed: number): void {
     const number = readFileSync(`/sys/block/${basename(this.#device)}/dev`, 'utf8').trim()
-    for (const way of ['read', 'write']) writeFileSync(`/sys/fs/cgroup/blkio/blkio.throttle.${way}_bps_device`, `${number} ${speed}`)
+    for (const way of ['read', 'write'])
+      writeFileSync(`/sys/fs/cgroup/blkio/blkio.throttle.${way}_bps_device`, `${number} ${speed}`)
   }
 
   /** What the device itself has read and written. */
   bytes(): { read: number; written: number } {
-    const fields = readFileSync(`/sys/block/${basename(this.#device)}/stat`, 'utf8').trim().split(/\s+/).map(Number)
+    const fields = readFileSync(`/sys/block/${basename(this.#device)}/stat`, 'utf8')
+      .trim()
+      .split(/\s+/)
+      .map(Number)
     return { read: fields[2]! * SECTOR_BYTES, written: fields[6]! * SECTOR_BYTES }
   }
 
@@ -69,7 +75,8 @@ class SlowDrive {
   }
 }
 
-const moved = async (node: NodeProcess): Promise<number> => (await status(node)).background.tasks.find(({ name }) => name === 'moves')?.counters['bytes'] ?? 0
+const moved = async (node: NodeProcess): Promise<number> =>
+  (await status(node)).background.tasks.find(({ name }) => name === 'moves')?.counters['bytes'] ?? 0
 
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(1))
 
@@ -79,9 +86,16 @@ process.once('exit', () => drives.forEach((drive) => drive.remove()))
 try {
   for (const folder of node.drives) drives.push(new SlowDrive(folder, GIB_OF_OBJECTS * KIB * MIB))
   await node.start()
-  const target = { name: 'anvil', port: node.port, credentials: node.credentials, pid: () => node.pid, cpu: () => ({ server: 0, database: 0 }), stop: () => Promise.resolve() }
+  const target = {
+    name: 'anvil',
+    port: node.port,
+    credentials: node.credentials,
+    pid: () => node.pid,
+    cpu: () => ({ server: 0, database: 0 }),
+    stop: () => Promise.resolve(),
+  }
   await createBucket(target)
-  await fill(target, MIB_OF_OBJECT * MIB, Math.round(GIB_OF_OBJECTS * KIB / MIB_OF_OBJECT))
+  await fill(target, MIB_OF_OBJECT * MIB, Math.round((GIB_OF_OBJECTS * KIB) / MIB_OF_OBJECT))
   for (const drive of drives) {
     drive.forget()
     drive.limit(SPEED * 1e6)
@@ -89,20 +103,38 @@ try {
   const [lost, ...others] = node.drives
   for (const name of readdirSync(lost!)) rmSync(join(lost!, name), { recursive: true })
   await node.admin('drive', 'replace', lost!)
-  await until('data is rebuilt', async () => {
-    await runNow(node)
-    return (await moved(node)) > 0
-  }, { timeoutMs: 60_000, everyMs: 250 })
+  await until(
+    'data is rebuilt',
+    async () => {
+      await runNow(node)
+      return (await moved(node)) > 0
+    },
+    { timeoutMs: 60_000, everyMs: 250 },
+  )
   const [before, startedMs] = [drives.map((drive) => drive.bytes()), performance.now()]
   await sleep(MEASURE_MS)
-  const [after, seconds, done] = [drives.map((drive) => drive.bytes()), (performance.now() - startedMs) / 1000, await moved(node)]
+  const [after, seconds, done] = [
+    drives.map((drive) => drive.bytes()),
+    (performance.now() - startedMs) / 1000,
+    await moved(node),
+  ]
   await sleep(1000)
   if ((await moved(node)) === done) throw new Error('the rebuilding ended during the measurement: write more objects')
-  const speeds = after.map(({ read, written }, i) => ({ read: (read - before[i]!.read) / 1e6 / seconds, written: (written - before[i]!.written) / 1e6 / seconds }))
-  process.stdout.write(`${aligned([
-    ['drive', 'MB/s read', 'of its speed', 'MB/s written'],
-    ...speeds.map(({ read, written }, i) => [i === 0 ? 'the lost one' : basename(others[i - 1]!), read.toFixed(1), `${Math.round(read / SPEED * 100)} %`, written.toFixed(1)]),
-  ])}\n`)
+  const speeds = after.map(({ read, written }, i) => ({
+    read: (read - before[i]!.read) / 1e6 / seconds,
+    written: (written - before[i]!.written) / 1e6 / seconds,
+  }))
+  process.stdout.write(
+    `${aligned([
+      ['drive', 'MB/s read', 'of its speed', 'MB/s written'],
+      ...speeds.map(({ read, written }, i) => [
+        i === 0 ? 'the lost one' : basename(others[i - 1]!),
+        read.toFixed(1),
+        `${Math.round((read / SPEED) * 100)} %`,
+        written.toFixed(1),
+      ]),
+    ])}\n`,
+  )
 } finally {
   await node.stop()
   for (const drive of drives.splice(0)) drive.remove()

@@ -19,28 +19,62 @@ export interface Machine {
 export function machine(): Machine {
   const flags = /^flags\s*:\s*(.*)$/m.exec(readFileSync('/proc/cpuinfo', 'utf8'))?.[1]?.split(' ') ?? []
   return {
-    cpu: cpus()[0]?.model.trim() ?? 'unknown', cores: availableParallelism(), memoryGib: Math.round(totalmem() / 1024 / MIB), kernel: release(), node: process.version,
+    cpu: cpus()[0]?.model.trim() ?? 'unknown',
+    cores: availableParallelism(),
+    memoryGib: Math.round(totalmem() / 1024 / MIB),
+    kernel: release(),
+    node: process.version,
     features: ['avx2', 'avx512f', 'gfni', 'sha_ni', 'vaes'].filter((flag) => flags.includes(flag)).join(' '),
     loadBefore: loadavg()[0] ?? 0,
   }
 }
 
-const COLUMNS = ['op', 'size', 'conn', 'payload', 'MB/s', 'req/s', 'p50 ms', 'p99 ms', 'CPU s/GB', 'CPU s/1000', 'of it db', 'peak MiB', 'load CPU', 'failed'] as const
+const COLUMNS = [
+  'op',
+  'size',
+  'conn',
+  'payload',
+  'MB/s',
+  'req/s',
+  'p50 ms',
+  'p99 ms',
+  'CPU s/GB',
+  'CPU s/1000',
+  'of it db',
+  'peak MiB',
+  'load CPU',
+  'failed',
+] as const
 
 export const throughput = (one: Measurement): number => one.bodyBytes / 1e6 / (one.elapsedMs / 1000)
 export const perSecond = (one: Measurement): number => one.requests / (one.elapsedMs / 1000)
 export const serverCpu = (one: Measurement): number => one.serverCpuSeconds + one.databaseCpuSeconds
-const short = (value: number): string => (Number.isFinite(value) ? (value >= 100 ? value.toFixed(0) : value >= 10 ? value.toFixed(1) : value.toFixed(2)) : '-')
+const short = (value: number): string =>
+  Number.isFinite(value) ? (value >= 100 ? value.toFixed(0) : value >= 10 ? value.toFixed(1) : value.toFixed(2)) : '-'
 
 export const failuresOf = (one: Measurement): string =>
-  Object.keys(one.failures).length === 0 ? '0' : Object.entries(one.failures).map(([what, count]) => `${count}x ${what}`).join(' ')
+  Object.keys(one.failures).length === 0
+    ? '0'
+    : Object.entries(one.failures)
+        .map(([what, count]) => `${count}x ${what}`)
+        .join(' ')
 
 function cells(one: Measurement): string[] {
   return [
-    one.operation, sizeName(one.sizeBytes), String(one.connections), one.operation === 'GET' ? '-' : one.signedPayload ? 'signed' : 'unsigned',
-    short(throughput(one)), short(perSecond(one)), short(one.p50Ms), short(one.p99Ms),
-    short(serverCpu(one) / (one.bodyBytes / 1e9)), short((serverCpu(one) / one.requests) * 1000), short((one.databaseCpuSeconds / one.requests) * 1000),
-    String(Math.round(one.peakMemoryBytes / MIB)), `${Math.round((one.loadCpuSeconds / (one.elapsedMs / 1000)) * 100)} %`, failuresOf(one),
+    one.operation,
+    sizeName(one.sizeBytes),
+    String(one.connections),
+    one.operation === 'GET' ? '-' : one.signedPayload ? 'signed' : 'unsigned',
+    short(throughput(one)),
+    short(perSecond(one)),
+    short(one.p50Ms),
+    short(one.p99Ms),
+    short(serverCpu(one) / (one.bodyBytes / 1e9)),
+    short((serverCpu(one) / one.requests) * 1000),
+    short((one.databaseCpuSeconds / one.requests) * 1000),
+    String(Math.round(one.peakMemoryBytes / MIB)),
+    `${Math.round((one.loadCpuSeconds / (one.elapsedMs / 1000)) * 100)} %`,
+    failuresOf(one),
   ]
 }
 
@@ -56,23 +90,44 @@ export function aligned(rows: readonly string[][]): string {
 export const markdownRows = ([head, ...rows]: readonly (readonly string[])[]): string =>
   [head!, head!.map(() => '---:'), ...rows].map((row) => `| ${row.join(' | ')} |`).join('\n')
 
-const markdownTable = (measurements: readonly Measurement[]): string => markdownRows([COLUMNS, ...measurements.map(cells)])
+const markdownTable = (measurements: readonly Measurement[]): string =>
+  markdownRows([COLUMNS, ...measurements.map(cells)])
 
-const COPIES_COLUMNS = ['conn', 'req/s with', 'without', 'cost', 'p50 ms with', 'without', 'p99 ms with', 'without'] as const
+const COPIES_COLUMNS = [
+  'conn',
+  'req/s with',
+  'without',
+  'cost',
+  'p50 ms with',
+  'without',
+  'p99 ms with',
+  'without',
+] as const
 
 /** Medians over all rounds; `cost` is the median of what each pair of neighbours says. */
 function copiesCells(rounds: readonly CopiesRound[]): string[][] {
   return [...Map.groupBy(rounds, ({ connections }) => connections)].map(([connections, list]) => {
-    const both = (figure: (one: Measurement) => number): string[] => [list.map((one) => figure(one.with)), list.map((one) => figure(one.without))].map((figures) => short(median(figures)))
+    const both = (figure: (one: Measurement) => number): string[] =>
+      [list.map((one) => figure(one.with)), list.map((one) => figure(one.without))].map((figures) =>
+        short(median(figures)),
+      )
     const cost = median(list.map((one) => 1 - perSecond(one.with) / perSecond(one.without)))
     const [withCopies, without] = both(perSecond)
-    return [String(connections), withCopies!, without!, `${Math.round(cost * 100)} %`, ...both(({ p50Ms }) => p50Ms), ...both(({ p99Ms }) => p99Ms)]
+    return [
+      String(connections),
+      withCopies!,
+      without!,
+      `${Math.round(cost * 100)} %`,
+      ...both(({ p50Ms }) => p50Ms),
+      ...both(({ p99Ms }) => p99Ms),
+    ]
   })
 }
 
 export const median = (values: readonly number[]): number => values.toSorted((a, b) => a - b)[values.length >> 1]!
 
-export const copiesText = (rounds: readonly CopiesRound[]): string => aligned([[...COPIES_COLUMNS], ...copiesCells(rounds)])
+export const copiesText = (rounds: readonly CopiesRound[]): string =>
+  aligned([[...COPIES_COLUMNS], ...copiesCells(rounds)])
 
 const COPIES_HEADING = '## What the copies of the metadata cost'
 
@@ -93,13 +148,25 @@ export const withCopies = (document: string, report: Pick<Report, 'copies' | 'da
 const COMPARISON = /(<!-- comparison -->\n)[^]*?(\n<!-- end of the comparison -->)/
 
 /** docs/performance.md with its table made anew. */
-export function withComparison(document: string, { date, commit, machine: host, note, rows }: Pick<Report, 'date' | 'commit' | 'machine'> & { note: string; rows: string[][] }): string {
+export function withComparison(
+  document: string,
+  {
+    date,
+    commit,
+    machine: host,
+    note,
+    rows,
+  }: Pick<Report, 'date' | 'commit' | 'machine'> & { note: string; rows: string[][] },
+): string {
   if (!COMPARISON.test(document)) throw new Error('the document has no place for the comparison')
-  return document.replace(COMPARISON, (_, begin: string, end: string) => `${begin}
+  return document.replace(
+    COMPARISON,
+    (_, begin: string, end: string) => `${begin}
 Against ${note}. ${date}, commit ${commit}; ${host.cores} cores (${host.cpu}), load average before the run ${host.loadBefore.toFixed(1)}.
 
 ${markdownRows(rows)}
-${end}`)
+${end}`,
+  )
 }
 
 export interface Advice {
@@ -110,7 +177,11 @@ export interface Advice {
 
 /** Which settings to use on this host, best first. Only cases that every target ran count. */
 export function ranking(measurements: readonly Measurement[]): Advice[] {
-  const byCase = Map.groupBy(measurements, ({ operation, sizeBytes, connections, signedPayload }) => `${operation} ${sizeBytes} ${connections} ${signedPayload}`)
+  const byCase = Map.groupBy(
+    measurements,
+    ({ operation, sizeBytes, connections, signedPayload }) =>
+      `${operation} ${sizeBytes} ${connections} ${signedPayload}`,
+  )
   const targets = [...new Set(measurements.map((one) => one.target))]
   const logs = new Map(targets.map((target) => [target, { sum: 0, count: 0 }]))
   for (const rivals of byCase.values()) {
@@ -122,7 +193,9 @@ export function ranking(measurements: readonly Measurement[]): Advice[] {
       entry.count++
     }
   }
-  return [...logs].map(([target, { sum, count }]) => ({ target, score: Math.exp(sum / Math.max(count, 1)) })).sort((a, b) => b.score - a.score)
+  return [...logs]
+    .map(([target, { sum, count }]) => ({ target, score: Math.exp(sum / Math.max(count, 1)) }))
+    .sort((a, b) => b.score - a.score)
 }
 
 export interface Report {

@@ -1,6 +1,7 @@
 /**
- * A large database: what its base backup costs in memory and to requests, and how long a node is away whose embedded Postgres is lost.
- * The objects are rows alone, written by SQL: how many there are is what counts here. A million takes about three minutes.
+ * A large database: what its base backup costs in memory and to requests, and how long a node is away whose embedded
+ * Postgres is lost. The objects are rows alone, written by SQL: how many there are is what counts here. A million takes
+ * about three minutes.
  *
  *   node scripts/node24.mjs bench/restore.ts [objects, default 1000000]
  */
@@ -35,11 +36,18 @@ async function timed(work: () => Promise<unknown>): Promise<number> {
 }
 
 async function put(node: NodeProcess, key: string, size: number): Promise<void> {
-  const { status, text } = await signedRequest(node.port, node.credentials, { method: 'PUT', path: s3Path(BUCKET, key), body: bytes(size) })
+  const { status, text } = await signedRequest(node.port, node.credentials, {
+    method: 'PUT',
+    path: s3Path(BUCKET, key),
+    body: bytes(size),
+  })
   if (status !== 200) throw new Error(`PUT ${key}: ${status} ${text}`)
 }
 
-/** Rows like those of two real objects, one in ten with its body in the row. They name no placement group that is there, so nothing looks for their shards. */
+/**
+ * Rows like those of two real objects, one in ten with its body in the row. They name no placement group that is there,
+ * so nothing looks for their shards.
+ */
 async function fill(node: NodeProcess): Promise<void> {
   await put(node, 'inline', KIB)
   await put(node, 'blob', 100 * KIB)
@@ -64,15 +72,20 @@ async function fill(node: NodeProcess): Promise<void> {
 
 /** Changes rows until the log has grown by so many bytes. */
 async function writeLog(node: NodeProcess, wanted: number): Promise<void> {
-  const position = async (): Promise<number> => Number((await node.sql<{ at: string }>(`SELECT pg_wal_lsn_diff(pg_current_wal_lsn(), '0/0')::text AS at`))[0]!.at)
+  const position = async (): Promise<number> =>
+    Number((await node.sql<{ at: string }>(`SELECT pg_wal_lsn_diff(pg_current_wal_lsn(), '0/0')::text AS at`))[0]!.at)
   const end = (await position()) + wanted
   for (let at = 0; (await position()) < end; at++) {
-    await node.sql(`UPDATE objects SET modified_ms = modified_ms + 1 WHERE key >= $1 AND key < $2`, [`photos/${hex(at)}`, `photos/${hex(at)}~`])
+    await node.sql(`UPDATE objects SET modified_ms = modified_ms + 1 WHERE key >= $1 AND key < $2`, [
+      `photos/${hex(at)}`,
+      `photos/${hex(at)}~`,
+    ])
   }
 }
 
 const hex = (at: number): string => (at % 16).toString(16)
-const backupRuns = async (node: NodeProcess): Promise<boolean> => (await node.sql('SELECT FROM pg_stat_progress_basebackup')).length > 0
+const backupRuns = async (node: NodeProcess): Promise<boolean> =>
+  (await node.sql('SELECT FROM pg_stat_progress_basebackup')).length > 0
 
 interface Period {
   latencies: number[]
@@ -117,7 +130,9 @@ try {
   node.env['ANVIL_METADATA_COPIES'] = 'auto'
   node.launch()
   say(`the first start with copies, with a backup: ${seconds(await timed(() => node.untilReady(START_MS)))}`)
-  const [{ size }] = await node.sql<{ size: string }>('SELECT sum(pg_database_size(oid))::text AS size FROM pg_database') as [{ size: string }]
+  const [{ size }] = (await node.sql<{ size: string }>(
+    'SELECT sum(pg_database_size(oid))::text AS size FROM pg_database',
+  )) as [{ size: string }]
   say(`the database has ${mib(Number(size))}`)
 
   say(`without a backup:    ${describe(await underLoad(node, () => sleep(QUIET_MS)))}`)
@@ -126,7 +141,9 @@ try {
   await until('a backup runs', () => backupRuns(node), { everyMs: 20 })
   let backupMs = 0
   const during = await underLoad(node, async () => {
-    backupMs = await timed(() => until('the backup is complete', async () => !(await backupRuns(node)), { everyMs: 20, timeoutMs: START_MS }))
+    backupMs = await timed(() =>
+      until('the backup is complete', async () => !(await backupRuns(node)), { everyMs: 20, timeoutMs: START_MS }),
+    )
   })
   say(`while a backup runs: ${describe(during)}`)
   say(`the backup took ${seconds(backupMs)}`)
@@ -145,7 +162,9 @@ try {
   const startCpu = cpuSeconds(node.pid) + cpuSecondsOfTree(node.postmasterPid()!)
   const restored = await node.sql<{ count: string }>('SELECT count(*)::text AS count FROM objects')
   if (restored[0]!.count !== known[0]!.count) throw new Error(`${known[0]!.count} objects became ${restored[0]!.count}`)
-  say(`restored in ${seconds(restoreMs)} (CPU ${seconds(restoreCpu * 1000)}), started in ${seconds(startMs)} (CPU ${seconds(startCpu * 1000)}), with all of ${restored[0]!.count} objects`)
+  say(
+    `restored in ${seconds(restoreMs)} (CPU ${seconds(restoreCpu * 1000)}), started in ${seconds(startMs)} (CPU ${seconds(startCpu * 1000)}), with all of ${restored[0]!.count} objects`,
+  )
 } finally {
   await node.dispose()
 }

@@ -53,7 +53,9 @@ async function probe(port: number): Promise<never> {
   parentPort!.on('message', () => (isAsked = true))
   for (let longestMs = 0; ;) {
     const beganMs = performance.now()
-    const [answer] = (await once(get({ host: '127.0.0.1', port, path: '/-/nothing', agent }), 'response')) as [NodeJS.ReadableStream]
+    const [answer] = (await once(get({ host: '127.0.0.1', port, path: '/-/nothing', agent }), 'response')) as [
+      NodeJS.ReadableStream,
+    ]
     await once(answer.resume(), 'end')
     longestMs = Math.max(longestMs, performance.now() - beganMs)
     if (!isAsked) continue

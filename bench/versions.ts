@@ -1,4 +1,7 @@
-/** What versions cost a small PUT. One node, and two buckets that take the load in turns: whatever else slows the machine down slows both. */
+/**
+ * What versions cost a small PUT. One node, and two buckets that take the load in turns: whatever else slows the
+ * machine down slows both.
+ */
 import { signedRequest } from '../test/support/raw-http.ts'
 import { s3Path } from '../test/support/sigv4.ts'
 import { startAnvil } from './anvil-target.ts'
@@ -15,10 +18,23 @@ export async function measureVersions(rounds: number): Promise<number> {
   try {
     for (const bucket of [BUCKET, VERSIONED]) await createBucket(target, bucket)
     const body = Buffer.from('<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>')
-    const enabled = await signedRequest(target.port, target.credentials, { method: 'PUT', path: s3Path(VERSIONED), query: { versioning: '' }, body })
+    const enabled = await signedRequest(target.port, target.credentials, {
+      method: 'PUT',
+      path: s3Path(VERSIONED),
+      query: { versioning: '' },
+      body,
+    })
     if (enabled.status !== 200) throw new Error(`versioning could not be enabled: ${enabled.status} ${enabled.text}`)
     const run = async (bucket: string): Promise<number> =>
-      throughput(await measure(target, { operation: 'PUT', sizeBytes: 4 * KIB, connections: 64, signedPayload: false }, 0, { sizes: [], ...TIMES }, bucket))
+      throughput(
+        await measure(
+          target,
+          { operation: 'PUT', sizeBytes: 4 * KIB, connections: 64, signedPayload: false },
+          0,
+          { sizes: [], ...TIMES },
+          bucket,
+        ),
+      )
     const shares: number[] = []
     for (let round = 0; round < rounds; round++) {
       // Each of them goes first as often as the other.

@@ -17,16 +17,32 @@ const products = ['anvil.node', 'index.d.ts']
 
 const passedOn = process.argv.slice(2)
 const into = passedOn.includes('--into') ? path.resolve(passedOn.splice(passedOn.indexOf('--into'), 2)[1]) : addonDir
-const profile = passedOn.some((argument) => argument === '--profile' || argument.startsWith('--profile=')) ? [] : ['--release']
+const profile = passedOn.some((argument) => argument === '--profile' || argument.startsWith('--profile='))
+  ? []
+  : ['--release']
 
 for (const folder of [outDir, into]) fs.mkdirSync(folder, { recursive: true })
 const built = spawnSync(
   process.execPath,
   [
-    napi, 'build', ...profile, '--no-js', '--dts', 'index.d.ts',
-    '--cwd', addonDir, '--manifest-path', 'Cargo.toml', '--config-path', 'napi.json',
-    '--package-json-path', path.relative(addonDir, path.join(root, 'package.json')),
-    '--target-dir', targetDir, '--output-dir', path.relative(addonDir, outDir),
+    napi,
+    'build',
+    ...profile,
+    '--no-js',
+    '--dts',
+    'index.d.ts',
+    '--cwd',
+    addonDir,
+    '--manifest-path',
+    'Cargo.toml',
+    '--config-path',
+    'napi.json',
+    '--package-json-path',
+    path.relative(addonDir, path.join(root, 'package.json')),
+    '--target-dir',
+    targetDir,
+    '--output-dir',
+    path.relative(addonDir, outDir),
     ...passedOn,
   ],
   { cwd: addonDir, stdio: 'inherit' },

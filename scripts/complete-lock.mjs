@@ -1,8 +1,9 @@
 #!/usr/bin/env node
 /**
- * Run after each `npm install` that changes dependencies. npm leaves out of the lock what it could not look up: builds of
- * optional packages for other platforms, where the registry does not carry them. `npm ci` then refuses that lock on every
- * machine. This writes the missing entries from what their parents ask for; npm skips them on platforms they are not for.
+ * Run after each `npm install` that changes dependencies. npm leaves out of the lock what it could not look up: builds
+ * of optional packages for other platforms, where the registry does not carry them. `npm ci` then refuses that lock on
+ * every machine. This writes the missing entries from what their parents ask for; npm skips them on platforms they are
+ * not for.
  */
 import fs from 'node:fs'
 import path from 'node:path'
@@ -38,7 +39,8 @@ function platform(name) {
   const words = name.split(/[/-]/)
   const os = words.find((word) => systems.includes(word))
   const cpu = words.find((word) => processors.includes(word))
-  if (os === undefined || cpu === undefined) throw new Error(`cannot tell the platform of ${name}: add its entry by hand`)
+  if (os === undefined || cpu === undefined)
+    throw new Error(`cannot tell the platform of ${name}: add its entry by hand`)
   const libc = words.map((word) => libraries[word]).find((library) => library !== undefined)
   return { cpu: [cpu], ...(libc === undefined || os !== 'linux' ? {} : { libc: [libc] }), os: [os] }
 }

@@ -6,4 +6,5 @@ import { openApiDocument } from '../src/main/console/api/openapi.ts'
 
 export const apiText = (): string => `${JSON.stringify(openApiDocument(routes), null, 2)}\n`
 
-if (process.argv[1] === import.meta.filename) writeFileSync(join(import.meta.dirname, '../docs/openapi.json'), apiText())
+if (process.argv[1] === import.meta.filename)
+  writeFileSync(join(import.meta.dirname, '../docs/openapi.json'), apiText())

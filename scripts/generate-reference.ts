@@ -1,4 +1,7 @@
-/** `npm run generate:reference` writes the pages of docs/ that are made from the code. A test fails if one of them is not up to date. */
+/**
+ * `npm run generate:reference` writes the pages of docs/ that are made from the code. A test fails if one of them is
+ * not up to date.
+ */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { commandsPage } from './reference/commands.ts'
@@ -6,6 +9,12 @@ import { metricsPage } from './reference/metrics.ts'
 import { settingsPage } from './reference/settings.ts'
 
 /** The pages by their names in docs/. */
-export const REFERENCE: Record<string, () => string | Promise<string>> = { 'settings.md': settingsPage, 'commands.md': commandsPage, 'metrics.md': metricsPage }
+export const REFERENCE: Record<string, () => string | Promise<string>> = {
+  'settings.md': settingsPage,
+  'commands.md': commandsPage,
+  'metrics.md': metricsPage,
+}
 
-if (import.meta.main) for (const [name, page] of Object.entries(REFERENCE)) writeFileSync(join(import.meta.dirname, '../docs', name), await page())
+if (import.meta.main)
+  for (const [name, page] of Object.entries(REFERENCE))
+    writeFileSync(join(import.meta.dirname, '../docs', name), await page())

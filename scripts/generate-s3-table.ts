@@ -1,4 +1,7 @@
-/** `npm run generate:s3-table` writes the table of operations in docs/s3-compatibility.md, from S3's catalogue and what Anvil's operations declare. */
+/**
+ * `npm run generate:s3-table` writes the table of operations in docs/s3-compatibility.md, from S3's catalogue and what
+ * Anvil's operations declare.
+ */
 import fs from 'node:fs'
 import path from 'node:path'
 import { OWN_ACTIONS, type S3Action } from '../src/main/access/actions.ts'
@@ -22,10 +25,13 @@ export function freshPage(page: string): string {
 }
 
 function table(): string {
-  const supported = new Map<string, (typeof operations)[number]>(operations.map((operation) => [operation.name, operation]))
+  const supported = new Map<string, (typeof operations)[number]>(
+    operations.map((operation) => [operation.name, operation]),
+  )
   const rows = Object.entries(S3_OPERATIONS).map(([name, request]) => {
     const operation = supported.get(name)
-    const status = operation === undefined ? 'no' : operation.partly === undefined ? 'yes' : `partly: ${operation.partly}`
+    const status =
+      operation === undefined ? 'no' : operation.partly === undefined ? 'yes' : `partly: ${operation.partly}`
     const access = ASKED_INSIDE[name] ?? operation?.access
     return `| ${name} | \`${request}\` | ${access == null ? '' : `\`${OWN_ACTIONS.get(access) ?? access}\``} | ${status} |\n`
   })

@@ -31,7 +31,10 @@ await reportingFailure(async () => {
   const name = `anvil-${version}-linux-${arch}`
   const folder = path.join(out, name)
   // All files get the time of the commit, so that the same commit gives the same bytes.
-  const seconds = Number(process.env.SOURCE_DATE_EPOCH ?? execFileSync('git', ['-c', 'safe.directory=*', 'log', '-1', '--format=%ct'], { cwd: root, encoding: 'utf8' }))
+  const seconds = Number(
+    process.env.SOURCE_DATE_EPOCH ??
+      execFileSync('git', ['-c', 'safe.directory=*', 'log', '-1', '--format=%ct'], { cwd: root, encoding: 'utf8' }),
+  )
   fs.rmSync(folder, { recursive: true, force: true })
   gatherFiles(folder, build)
   const materials = `${name}.cdx.json`
@@ -41,8 +44,15 @@ await reportingFailure(async () => {
   packFolder({ folder: out, entries: [name], file: path.join(out, `${name}.tar.gz`), seconds })
   const debian = packDebian({ folder, out, version, seconds, build })
   fs.rmSync(folder, { recursive: true })
-  const digest = (file) => createHash('sha256').update(fs.readFileSync(path.join(out, file))).digest('hex')
-  const packages = fs.readdirSync(out).filter((file) => /^anvil[-_].*\.(tar\.gz|deb|cdx\.json)$/.test(file)).sort()
+  const digest = (file) =>
+    createHash('sha256')
+      .update(fs.readFileSync(path.join(out, file)))
+      .digest('hex')
+  const packages = fs
+    .readdirSync(out)
+    .filter((file) => /^anvil[-_].*\.(tar\.gz|deb|cdx\.json)$/.test(file))
+    .sort()
   fs.writeFileSync(path.join(out, 'SHA256SUMS'), packages.map((file) => `${digest(file)}  ${file}\n`).join(''))
-  for (const file of [`${name}.tar.gz`, debian, materials]) say(`out/${file}: ${(fs.statSync(path.join(out, file)).size / 1e6).toFixed(1)} MB`)
+  for (const file of [`${name}.tar.gz`, debian, materials])
+    say(`out/${file}: ${(fs.statSync(path.join(out, file)).size / 1e6).toFixed(1)} MB`)
 })

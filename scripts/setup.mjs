@@ -1,7 +1,8 @@
 #!/usr/bin/env node
 /**
- * Makes a checkout ready to run: npm packages, Node 24, the embedded Postgres, uWebSockets.js, the browser app of the console,
- * the Rust addon. Runs on the system's Node with no node_modules. Each step looks at content, so a second run finds nothing to do within moments.
+ * Makes a checkout ready to run: npm packages, Node 24, the embedded Postgres, uWebSockets.js, the browser app of the
+ * console, the Rust addon. Runs on the system's Node with no node_modules. Each step looks at content, so a second run
+ * finds nothing to do within moments.
  */
 import fs, { realpathSync } from 'node:fs'
 import path from 'node:path'
@@ -40,7 +41,10 @@ export async function setup() {
   }
 }
 
-/** bin/anvil skips the setup as long as no file is newer than this one. It has the time before the look, so that a change during it counts. */
+/**
+ * bin/anvil skips the setup as long as no file is newer than this one. It has the time before the look, so that a
+ * change during it counts.
+ */
 function markReady(began) {
   const file = path.join(setupDir, 'ready')
   try {
@@ -48,7 +52,8 @@ function markReady(began) {
     fs.writeFileSync(file, '')
     fs.utimesSync(file, began, began)
   } catch (error) {
-    if (!['EACCES', 'EPERM', 'EROFS'].includes(error.code)) throw error // somebody else's checkout: each command looks again
+    // somebody else's checkout: each command looks again
+    if (!['EACCES', 'EPERM', 'EROFS'].includes(error.code)) throw error
   }
 }
 
@@ -68,4 +73,5 @@ function stop(signal) {
   process.exit(128 + signalNumbers[signal])
 }
 
-if (process.argv[1] !== undefined && realpathSync(process.argv[1]) === fileURLToPath(import.meta.url)) await reportingFailure(setup)
+if (process.argv[1] !== undefined && realpathSync(process.argv[1]) === fileURLToPath(import.meta.url))
+  await reportingFailure(setup)

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * `npm run verify:uws [-- RELEASE.tar.gz]` checks that the installed uWebSockets.js is what its authors released, since somebody
- * else published it to the registry. It compares the libraries and the JavaScript that loads them.
+ * `npm run verify:uws [-- RELEASE.tar.gz]` checks that the installed uWebSockets.js is what its authors released, since
+ * somebody else published it to the registry. It compares the libraries and the JavaScript that loads them.
  */
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -18,11 +18,22 @@ export function compareWithRelease(installedDir, archive) {
   const release = fs.mkdtempSync(path.join(os.tmpdir(), 'anvil-uws-'))
   try {
     execFileSync('tar', ['-xzf', archive, '-C', release, '--strip-components=1'])
-    const files = fs.readdirSync(installedDir).filter((file) => file === 'uws.js' || file.endsWith('.node')).toSorted()
-    const results = files.map((file) => ({ file, digest: digestOf(path.join(installedDir, file)), released: digestOf(path.join(release, file)) }))
+    const files = fs
+      .readdirSync(installedDir)
+      .filter((file) => file === 'uws.js' || file.endsWith('.node'))
+      .toSorted()
+    const results = files.map((file) => ({
+      file,
+      digest: digestOf(path.join(installedDir, file)),
+      released: digestOf(path.join(release, file)),
+    }))
     return {
-      same: files.some((file) => file.endsWith('.node')) && results.every(({ digest, released }) => digest === released),
-      lines: results.map(({ file, digest, released }) => `${digest === released ? 'same     ' : released === null ? 'NOT THERE' : 'DIFFERENT'}  ${digest}  ${file}`),
+      same:
+        files.some((file) => file.endsWith('.node')) && results.every(({ digest, released }) => digest === released),
+      lines: results.map(
+        ({ file, digest, released }) =>
+          `${digest === released ? 'same     ' : released === null ? 'NOT THERE' : 'DIFFERENT'}  ${digest}  ${file}`,
+      ),
     }
   } finally {
     fs.rmSync(release, { recursive: true })
@@ -30,7 +41,8 @@ export function compareWithRelease(installedDir, archive) {
 }
 
 /** null if there is no such file. */
-const digestOf = (file) => (fs.existsSync(file) ? createHash('sha256').update(fs.readFileSync(file)).digest('hex') : null)
+const digestOf = (file) =>
+  fs.existsSync(file) ? createHash('sha256').update(fs.readFileSync(file)).digest('hex') : null
 
 async function main([archive]) {
   const installedDir = path.join(modulesDir, 'uWebSockets.js')
@@ -40,7 +52,11 @@ async function main([archive]) {
   try {
     const { same, lines } = compareWithRelease(installedDir, archive ?? downloaded)
     console.log(lines.join('\n'))
-    console.log(same ? `uWebSockets.js is the authors' release v${version}` : `uWebSockets.js is NOT the authors' release v${version}`)
+    console.log(
+      same
+        ? `uWebSockets.js is the authors' release v${version}`
+        : `uWebSockets.js is NOT the authors' release v${version}`,
+    )
     return same ? 0 : 1
   } finally {
     if (downloaded !== null) fs.rmSync(downloaded)
@@ -55,7 +71,10 @@ async function download(url) {
     fs.writeFileSync(file, Buffer.from(await response.arrayBuffer()))
     return file
   } catch (error) {
-    throw new Error(`Nothing was compared: the release cannot be downloaded from here (${error.cause?.message ?? error.message}).\nDownload it on another machine, copy it here, and name the file:\n  curl -Lo release.tar.gz ${url}\n  npm run verify:uws -- release.tar.gz`, { cause: error })
+    throw new Error(
+      `Nothing was compared: the release cannot be downloaded from here (${error.cause?.message ?? error.message}).\nDownload it on another machine, copy it here, and name the file:\n  curl -Lo release.tar.gz ${url}\n  npm run verify:uws -- release.tar.gz`,
+      { cause: error },
+    )
   }
 }
 

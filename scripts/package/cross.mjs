@@ -20,10 +20,14 @@ const manifests = ['package.json', 'package-lock.json']
  * @returns {Promise<import('../setup/build.mjs').Build>}
  */
 export async function buildFor(arch) {
-  if (!Object.hasOwn(processors, arch)) throw new SetupFailure(`Anvil runs on ${Object.keys(processors).join(' and ')}, not on ${arch}.`)
+  if (!Object.hasOwn(processors, arch))
+    throw new SetupFailure(`Anvil runs on ${Object.keys(processors).join(' and ')}, not on ${arch}.`)
   if (arch === process.arch) return checked(ownBuild)
   const lacking = missingCrossCompilers(arch)
-  if (lacking.length > 0) throw new SetupFailure(`to make packages for ${arch}, this machine still needs\n${lacking.map((line) => `  - ${line}`).join('\n')}`)
+  if (lacking.length > 0)
+    throw new SetupFailure(
+      `to make packages for ${arch}, this machine still needs\n${lacking.map((line) => `  - ${line}`).join('\n')}`,
+    )
   const compiler = `${processors[arch].gnu}-gcc`
   const build = { arch, folder: path.join(cacheDir, arch), compiler, glibc: () => glibcOfCompiler(compiler) }
   await runIfNeeded(packagesFor(build))
@@ -45,7 +49,18 @@ function packagesFor(build) {
       fs.mkdirSync(build.folder, { recursive: true })
       for (const name of manifests) fs.copyFileSync(path.join(root, name), path.join(build.folder, name))
       await runStep(stamp, `installing the npm packages for ${build.arch}`, 'npm', [
-        'ci', '--prefix', build.folder, '--os=linux', `--cpu=${build.arch}`, '--libc=glibc', '--omit=dev', '--include=optional', '--ignore-scripts', '--no-audit', '--no-fund', '--no-progress',
+        'ci',
+        '--prefix',
+        build.folder,
+        '--os=linux',
+        `--cpu=${build.arch}`,
+        '--libc=glibc',
+        '--omit=dev',
+        '--include=optional',
+        '--ignore-scripts',
+        '--no-audit',
+        '--no-fund',
+        '--no-progress',
       ])
       writeStamp(stamp, current())
     },
@@ -56,5 +71,7 @@ function packagesFor(build) {
 function checked(build) {
   const missing = missingPackages(build)
   if (missing.length === 0) return build
-  throw new SetupFailure(`npm did not install ${missing.join(', ')} into ${path.relative(root, build.folder) || '.'}: is npm told to omit optional packages, or does your registry lack them?`)
+  throw new SetupFailure(
+    `npm did not install ${missing.join(', ')} into ${path.relative(root, build.folder) || '.'}: is npm told to omit optional packages, or does your registry lack them?`,
+  )
 }

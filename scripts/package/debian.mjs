@@ -31,17 +31,29 @@ export function packDebian({ folder, out, version, seconds, build }) {
   fs.symlinkSync('../lib/anvil/anvil', at('data', 'usr', 'bin', 'anvil'))
   fs.copyFileSync(path.join(PARTS, 'anvil.service'), at('data', 'usr', 'lib', 'systemd', 'system', 'anvil.service'))
   fs.copyFileSync(path.join(PARTS, 'anvil.env'), at('data', 'etc', 'anvil', 'anvil.env'))
-  const control = fs.readFileSync(path.join(PARTS, 'control'), 'utf8')
-    .replace('VERSION', version).replace('ARCHITECTURE', architecture).replace('GLIBC', build.glibc().join('.')).replace('KILOBYTES', String(Math.ceil(sizeOf(at('data')) / 1024)))
+  const control = fs
+    .readFileSync(path.join(PARTS, 'control'), 'utf8')
+    .replace('VERSION', version)
+    .replace('ARCHITECTURE', architecture)
+    .replace('GLIBC', build.glibc().join('.'))
+    .replace('KILOBYTES', String(Math.ceil(sizeOf(at('data')) / 1024)))
   fs.writeFileSync(at('control', 'control'), control)
   fs.writeFileSync(at('control', 'conffiles'), '/etc/anvil/anvil.env\n')
   for (const script of ['postinst', 'prerm', 'postrm']) {
     fs.copyFileSync(path.join(PARTS, script), at('control', script))
     fs.chmodSync(at('control', script), 0o755)
   }
-  for (const part of ['control', 'data']) packFolder({ folder: path.join(stage, part), entries: ['.'], file: path.join(stage, `${part}.tar.gz`), seconds })
+  for (const part of ['control', 'data'])
+    packFolder({ folder: path.join(stage, part), entries: ['.'], file: path.join(stage, `${part}.tar.gz`), seconds })
   const name = `anvil_${version}_${architecture}.deb`
-  writeArchive(path.join(out, name), [['debian-binary', Buffer.from('2.0\n')], ...['control.tar.gz', 'data.tar.gz'].map((file) => [file, fs.readFileSync(path.join(stage, file))])], seconds)
+  writeArchive(
+    path.join(out, name),
+    [
+      ['debian-binary', Buffer.from('2.0\n')],
+      ...['control.tar.gz', 'data.tar.gz'].map((file) => [file, fs.readFileSync(path.join(stage, file))]),
+    ],
+    seconds,
+  )
   fs.rmSync(stage, { recursive: true })
   return name
 }
@@ -50,11 +62,17 @@ export function packDebian({ folder, out, version, seconds, build }) {
 function writeArchive(file, members, seconds) {
   const field = (value, width) => String(value).padEnd(width)
   const parts = members.flatMap(([name, content]) => [
-    Buffer.from(`${field(name, 16)}${field(seconds, 12)}${field(0, 6)}${field(0, 6)}${field('100644', 8)}${field(content.length, 10)}\`\n`), content, Buffer.alloc(content.length % 2, '\n'),
+    Buffer.from(
+      `${field(name, 16)}${field(seconds, 12)}${field(0, 6)}${field(0, 6)}${field('100644', 8)}${field(content.length, 10)}\`\n`,
+    ),
+    content,
+    Buffer.alloc(content.length % 2, '\n'),
   ])
   fs.writeFileSync(file, Buffer.concat([Buffer.from('!<arch>\n'), ...parts]))
 }
 
 function sizeOf(folder) {
-  return fs.readdirSync(folder, { recursive: true, withFileTypes: true }).reduce((sum, entry) => sum + (entry.isFile() ? fs.statSync(path.join(entry.parentPath, entry.name)).size : 0), 0)
+  return fs
+    .readdirSync(folder, { recursive: true, withFileTypes: true })
+    .reduce((sum, entry) => sum + (entry.isFile() ? fs.statSync(path.join(entry.parentPath, entry.name)).size : 0), 0)
 }

@@ -26,12 +26,17 @@ exec "$root/node" "$root/src/main/cli/main.ts" "$@"
  * @param {import('../setup/build.mjs').Build} build
  */
 export function gatherFiles(folder, build) {
-  const copy = (from, to, options) => fs.cpSync(from, path.join(folder, to), { recursive: true, verbatimSymlinks: true, ...options })
+  const copy = (from, to, options) =>
+    fs.cpSync(from, path.join(folder, to), { recursive: true, verbatimSymlinks: true, ...options })
   const modules = path.join(build.folder, 'node_modules')
-  for (const name of FOLDERS.filter((each) => fs.existsSync(path.join(root, each)))) copy(path.join(root, name), name, { filter: (file) => !file.endsWith('.test.ts') })
+  for (const name of FOLDERS.filter((each) => fs.existsSync(path.join(root, each))))
+    copy(path.join(root, name), name, { filter: (file) => !file.endsWith('.test.ts') })
   for (const name of FILES) copy(path.join(root, name), name)
   for (const name of BUILT) copy(path.join(build.folder, name), name)
-  for (const name of topFolders(build)) copy(path.join(modules, name), path.join('node_modules', name), { filter: (file) => isNeeded(path.relative(modules, file), build.arch) })
+  for (const name of topFolders(build))
+    copy(path.join(modules, name), path.join('node_modules', name), {
+      filter: (file) => isNeeded(path.relative(modules, file), build.arch),
+    })
   copy(path.join(modules, `node-linux-${build.arch}`, 'bin', 'node'), 'node')
   fs.writeFileSync(path.join(folder, 'anvil'), LAUNCHER, { mode: 0o755 })
 }
@@ -42,7 +47,8 @@ export function gatherFiles(folder, build) {
  * @param {import('../setup/build.mjs').Build} build
  * @returns {{ path: string, version: string, license?: string }[]}
  */
-export const runtimePackages = ({ folder }) => lockedPackages().filter((each) => fs.existsSync(path.join(folder, each.path)))
+export const runtimePackages = ({ folder }) =>
+  lockedPackages().filter((each) => fs.existsSync(path.join(folder, each.path)))
 
 /**
  * The npm packages for this kind of processor that are not installed.
@@ -51,17 +57,30 @@ export const runtimePackages = ({ folder }) => lockedPackages().filter((each) =>
  * @returns {string[]}
  */
 export function missingPackages({ arch, folder }) {
-  const isFor = ({ cpu = [], os = [], libc = 'glibc' }) => [cpu].flat().includes(arch) && [os].flat().includes('linux') && [libc].flat().includes('glibc')
-  return lockedPackages().filter((each) => isFor(each) && !fs.existsSync(path.join(folder, each.path))).map((each) => each.path.slice('node_modules/'.length))
+  const isFor = ({ cpu = [], os = [], libc = 'glibc' }) =>
+    [cpu].flat().includes(arch) && [os].flat().includes('linux') && [libc].flat().includes('glibc')
+  return lockedPackages()
+    .filter((each) => isFor(each) && !fs.existsSync(path.join(folder, each.path)))
+    .map((each) => each.path.slice('node_modules/'.length))
 }
 
 function lockedPackages() {
   const { packages } = JSON.parse(fs.readFileSync(path.join(root, 'package-lock.json'), 'utf8'))
-  return Object.entries(packages).filter(([file, { dev = false }]) => file !== '' && !dev).map(([file, entry]) => ({ ...entry, path: file }))
+  return Object.entries(packages)
+    .filter(([file, { dev = false }]) => file !== '' && !dev)
+    .map(([file, entry]) => ({ ...entry, path: file }))
 }
 
-/** The folders of node_modules to copy. They include the packages inside them. Node's own package is left out, because only its program is copied. */
-const topFolders = (build) => [...new Set(runtimePackages(build).map((each) => each.path.split('/node_modules/')[0].slice('node_modules/'.length)))].filter((name) => !name.startsWith('node-linux-'))
+/**
+ * The folders of node_modules to copy. They include the packages inside them. Node's own package is left out, because
+ * only its program is copied.
+ */
+const topFolders = (build) =>
+  [
+    ...new Set(
+      runtimePackages(build).map((each) => each.path.split('/node_modules/')[0].slice('node_modules/'.length)),
+    ),
+  ].filter((name) => !name.startsWith('node-linux-'))
 
 /** uWebSockets.js contains a library for every system and every version of Node. Only one of them is needed. */
 function isNeeded(file, arch) {

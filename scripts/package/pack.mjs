@@ -10,7 +10,20 @@ import { execFileSync } from 'node:child_process'
  */
 export function packFolder({ folder, entries, file, seconds }) {
   execFileSync('tar', [
-    '--create', '--file', file, '--use-compress-program', 'gzip --no-name -6', '--format=gnu', '--sort=name', `--mtime=@${seconds}`, '--owner=0', '--group=0', '--numeric-owner',
-    '--mode=u+rwX,go+rX,go-w', '--directory', folder, ...entries,
+    '--create',
+    '--file',
+    file,
+    '--use-compress-program',
+    'gzip --no-name -6',
+    '--format=gnu',
+    '--sort=name',
+    `--mtime=@${seconds}`,
+    '--owner=0',
+    '--group=0',
+    '--numeric-owner',
+    '--mode=u+rwX,go+rX,go-w',
+    '--directory',
+    folder,
+    ...entries,
   ])
 }

@@ -22,15 +22,23 @@ export function billOfMaterials(version, seconds, build) {
 /** The npm packages. They include Node and Postgres, because Anvil installs both as npm packages. */
 function npmPackages(build) {
   return runtimePackages(build).map(({ path: file, name = file.split('node_modules/').at(-1), version, license }) => ({
-    type: 'library', name, version, purl: `pkg:npm/${name.replace('@', '%40')}@${version}`, ...(license === undefined ? {} : { licenses: [{ expression: license }] }),
+    type: 'library',
+    name,
+    version,
+    purl: `pkg:npm/${name.replace('@', '%40')}@${version}`,
+    ...(license === undefined ? {} : { licenses: [{ expression: license }] }),
   }))
 }
 
 /** The crates that are compiled into the addon. Crates that only build or test it are left out. */
 function crates({ arch }) {
-  const { packages, resolve } = JSON.parse(execFileSync('cargo', ['metadata', '--locked', '--format-version=1', '--filter-platform', processors[arch].rust], {
-    ...BUFFER, cwd: path.join(root, 'native'), env: environment(),
-  }))
+  const { packages, resolve } = JSON.parse(
+    execFileSync('cargo', ['metadata', '--locked', '--format-version=1', '--filter-platform', processors[arch].rust], {
+      ...BUFFER,
+      cwd: path.join(root, 'native'),
+      env: environment(),
+    }),
+  )
   const nodes = new Map(resolve.nodes.map((node) => [node.id, node]))
   const linked = new Set()
   const visit = (id) => {
@@ -39,7 +47,13 @@ function crates({ arch }) {
     for (const { pkg, dep_kinds: kinds } of nodes.get(id).deps) if (kinds.some(({ kind }) => kind === null)) visit(pkg)
   }
   visit(packages.find(({ name }) => name === 'anvil-addon').id)
-  return packages.filter(({ id, source }) => linked.has(id) && source !== null).map(({ name, version, license }) => ({
-    type: 'library', name, version, purl: `pkg:cargo/${name}@${version}`, ...(license === null ? {} : { licenses: [{ expression: license.replaceAll('/', ' OR ') }] }),
-  }))
+  return packages
+    .filter(({ id, source }) => linked.has(id) && source !== null)
+    .map(({ name, version, license }) => ({
+      type: 'library',
+      name,
+      version,
+      purl: `pkg:cargo/${name}@${version}`,
+      ...(license === null ? {} : { licenses: [{ expression: license.replaceAll('/', ' OR ') }] }),
+    }))
 }

@@ -14,16 +14,24 @@ In the tables, the options of a command stand below it.
 export async function commandsPage(): Promise<string> {
   const anvil = await allCommands()
   const run = 'The settings of the node are environment variables ([settings](settings.md)).'
-  return [HEAD, section('Run a node', run, [anvil]), section('Buckets and objects', 'An object is `anvil://BUCKET/KEY`.', leaves(anvil)), ...groups(anvil, 'anvil')].join('\n')
+  return [
+    HEAD,
+    section('Run a node', run, [anvil]),
+    section('Buckets and objects', 'An object is `anvil://BUCKET/KEY`.', leaves(anvil)),
+    ...groups(anvil, 'anvil'),
+  ].join('\n')
 }
 
 const leaves = (group: Command): Command[] => group.commands.filter(({ commands }) => commands.length === 0)
 
 /** A section for each group of commands, such as `anvil admin bucket`. */
-const groups = (parent: Command, path: string): string[] => parent.commands.filter(({ commands }) => commands.length > 0).flatMap((group) => {
-  const name = `${path} ${group.name()}`
-  return [section(name, `${capitalized(group.description())}.`, leaves(group)), ...groups(group, name)]
-})
+const groups = (parent: Command, path: string): string[] =>
+  parent.commands
+    .filter(({ commands }) => commands.length > 0)
+    .flatMap((group) => {
+      const name = `${path} ${group.name()}`
+      return [section(name, `${capitalized(group.description())}.`, leaves(group)), ...groups(group, name)]
+    })
 
 function section(title: string, text: string, commands: readonly Command[]): string {
   const shared = sharedOptions(commands)
@@ -36,12 +44,19 @@ function section(title: string, text: string, commands: readonly Command[]): str
     const others = own.filter((option) => !has(explained, option) && !(option.mandatory && option.description === ''))
     explained.push(...others)
     const usage = [command.name(), ...argumentsOf(command), ...required].join(' ')
-    return [row(`**\`${usage}\`**`, command.description()), ...others.map(optionRow), ...(known.length === 0 ? [] : [row(known.join(', '), 'as above')])]
+    return [
+      row(`**\`${usage}\`**`, command.description()),
+      ...others.map(optionRow),
+      ...(known.length === 0 ? [] : [row(known.join(', '), 'as above')]),
+    ]
   })
   const parts = [`## ${title}`, text, table('command', rows)]
   if (shared.length > 0) {
     const without = commands.filter(({ options }) => options.length === 0).map((command) => `\`${command.name()}\``)
-    parts.push(`All these commands${without.length === 0 ? '' : `, except ${without.join(' and ')},`} also have:`, table('option', shared.map(optionRow)))
+    parts.push(
+      `All these commands${without.length === 0 ? '' : `, except ${without.join(' and ')},`} also have:`,
+      table('option', shared.map(optionRow)),
+    )
   }
   const examples = commands.flatMap(examplesOf)
   if (examples.length > 0) parts.push(['```', ...examples, '```'].join('\n'))
@@ -55,18 +70,33 @@ function sharedOptions(commands: readonly Command[]): Option[] {
   return first.options.filter((option) => !option.mandatory && others.every(({ options }) => has(options, option)))
 }
 
-const has = (options: readonly Option[], { flags, description }: Option): boolean => options.some((one) => one.flags === flags && one.description === description)
+const has = (options: readonly Option[], { flags, description }: Option): boolean =>
+  options.some((one) => one.flags === flags && one.description === description)
 
 const table = (what: string, rows: readonly string[]): string => [`| ${what} | does |`, '|---|---|', ...rows].join('\n')
-const row = (name: string, does: string): string => `| ${name.replaceAll('|', String.raw`\|`)} | ${does.replaceAll(/[|*]/g, String.raw`\$&`)} |`
+const row = (name: string, does: string): string =>
+  `| ${name.replaceAll('|', String.raw`\|`)} | ${does.replaceAll(/[|*]/g, String.raw`\$&`)} |`
 const optionRow = (option: Option): string => row(`\`${option.flags}\``, new Help().optionDescription(option))
-const argumentsOf = (command: Command): string[] => command.usage().split(' ').filter((word) => !['', '[options]', '[command]'].includes(word))
+const argumentsOf = (command: Command): string[] =>
+  command
+    .usage()
+    .split(' ')
+    .filter((word) => !['', '[options]', '[command]'].includes(word))
 const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
 
 /** The examples of a command. They are the end of its help. */
 function examplesOf(command: Command): string[] {
   let help = ''
-  command.configureOutput({ writeOut: (text) => { help += text } }).outputHelp()
+  command
+    .configureOutput({
+      writeOut: (text) => {
+        help += text
+      },
+    })
+    .outputHelp()
   const [, examples = ''] = help.split('\nExamples:\n')
-  return examples.split('\n').map((line) => line.trim()).filter((line) => line !== '')
+  return examples
+    .split('\n')
+    .map((line) => line.trim())
+    .filter((line) => line !== '')
 }

@@ -33,9 +33,13 @@ export function metricsPage(): string {
   createThreadMetrics('main', registry)
   // The sources are asked only when somebody reads the metrics.
   nodeMetrics({} as NodeMetricsSources, registry)
-  const rows = new Map(SECTIONS.map(([title]) => [title, ['| metric | kind | labels | meaning |', '|---|---|---|---|']]))
+  const rows = new Map(
+    SECTIONS.map(([title]) => [title, ['| metric | kind | labels | meaning |', '|---|---|---|---|']]),
+  )
   // prom-client's types lack the names of the labels.
-  for (const { name, type, labelNames, help } of registry.getMetricsAsArray() as (MetricObject & { labelNames: string[] })[]) {
+  for (const { name, type, labelNames, help } of registry.getMetricsAsArray() as (MetricObject & {
+    labelNames: string[]
+  })[]) {
     const [title] = SECTIONS.find(([, names]) => names.test(name)) ?? []
     if (title !== undefined) rows.get(title)!.push(`| ${name} | ${type} | ${labelNames.join(', ')} | ${help} |`)
   }

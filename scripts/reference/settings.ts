@@ -16,8 +16,15 @@ Settings marked with † can also come from a file, because Docker and Kubernete
 
 export function settingsPage(): string {
   const rows = new Map(GROUPS.map((group) => [group, ['| variable | meaning | default |', '|---|---|---|']]))
-  const collect = <T>(variable: string, { group, meaning, shown, unset, secret, requiredWithServers }: Setting<T>): T => {
-    rows.get(group)!.push(`| ${variable}${requiredWithServers === undefined ? '' : ' *'}${secret ? ' †' : ''} | ${meaning} | ${shown} |`)
+  const collect = <T>(
+    variable: string,
+    { group, meaning, shown, unset, secret, requiredWithServers }: Setting<T>,
+  ): T => {
+    rows
+      .get(group)!
+      .push(
+        `| ${variable}${requiredWithServers === undefined ? '' : ' *'}${secret ? ' †' : ''} | ${meaning} | ${shown} |`,
+      )
     return unset
   }
   readSettings(collect, platformFacts(), generateSecrets())

@@ -15,7 +15,11 @@ const builder = path.join(root, 'scripts', 'build-addon.mjs')
 export function addonFor(build) {
   const product = path.join(build.folder, 'native', 'addon', 'anvil.node')
   const stamp = nameOf('addon', build)
-  const current = () => fingerprint([...sources(nativeDir), builder].filter((file) => fs.existsSync(file)), build.arch)
+  const current = () =>
+    fingerprint(
+      [...sources(nativeDir), builder].filter((file) => fs.existsSync(file)),
+      build.arch,
+    )
   return {
     compiles: true,
     needed() {
@@ -25,8 +29,15 @@ export function addonFor(build) {
       // Taken before the build: a source that is edited while it runs makes the next start build again.
       const built = current()
       const forWhom = build === ownBuild ? '' : ` for ${build.arch}`
-      await runStep(stamp, `building the addon${forWhom} (Rust, release; minutes the first time)`, node24, [builder, ...crossOptions(build)], withNode24(build))
-      if (!fs.existsSync(product)) throw new SetupFailure(`${path.relative(root, builder)} did not make ${path.relative(root, product)}`)
+      await runStep(
+        stamp,
+        `building the addon${forWhom} (Rust, release; minutes the first time)`,
+        node24,
+        [builder, ...crossOptions(build)],
+        withNode24(build),
+      )
+      if (!fs.existsSync(product))
+        throw new SetupFailure(`${path.relative(root, builder)} did not make ${path.relative(root, product)}`)
       writeStamp(stamp, built)
     },
   }
@@ -34,19 +45,26 @@ export function addonFor(build) {
 
 export const addon = addonFor(ownBuild)
 
-const crossOptions = (build) => (build === ownBuild ? [] : ['--into', path.join(build.folder, 'native', 'addon'), '--target', processors[build.arch].rust])
+const crossOptions = (build) =>
+  build === ownBuild
+    ? []
+    : ['--into', path.join(build.folder, 'native', 'addon'), '--target', processors[build.arch].rust]
 
 /** The builder's own tools start with `#!/usr/bin/env node`. */
 function withNode24(build) {
   const inherited = environment()
-  const linker = build === ownBuild ? {} : { [`CARGO_TARGET_${processors[build.arch].rust.toUpperCase().replaceAll('-', '_')}_LINKER`]: build.compiler }
+  const linker =
+    build === ownBuild
+      ? {}
+      : { [`CARGO_TARGET_${processors[build.arch].rust.toUpperCase().replaceAll('-', '_')}_LINKER`]: build.compiler }
   return { ...inherited, ...linker, PATH: `${path.dirname(node24)}${path.delimiter}${inherited.PATH}` }
 }
 
 function sources(folder) {
   return fs.readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
     const file = path.join(folder, entry.name)
-    if (entry.isDirectory()) return ['target', 'node_modules', 'proptest-regressions'].includes(entry.name) ? [] : sources(file)
+    if (entry.isDirectory())
+      return ['target', 'node_modules', 'proptest-regressions'].includes(entry.name) ? [] : sources(file)
     return /\.(rs|toml|lock|c|h|S|proto)$/.test(entry.name) ? [file] : []
   })
 }

@@ -1,6 +1,7 @@
 /**
- * What is made for one kind of processor: npm packages, uWebSockets.js and the addon. The checkout has them for this machine.
- * `npm run package -- --arch` makes them for another one, in a folder that is laid out like the checkout (scripts/package/cross.mjs).
+ * What is made for one kind of processor: npm packages, uWebSockets.js and the addon. The checkout has them for this
+ * machine. `npm run package -- --arch` makes them for another one, in a folder that is laid out like the checkout
+ * (scripts/package/cross.mjs).
  *
  * @typedef {object} Build
  * @property {string} arch as Node names it

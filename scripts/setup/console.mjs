@@ -16,12 +16,22 @@ export const consoleApp = {
   },
   async run() {
     const built = current()
-    await runStep('console', 'building the console', node24, [path.join(modulesDir, 'vite', 'bin', 'vite.js'), 'build', '--config', path.join(sourceDir, 'vite.config.ts')])
+    await runStep('console', 'building the console', node24, [
+      path.join(modulesDir, 'vite', 'bin', 'vite.js'),
+      'build',
+      '--config',
+      path.join(sourceDir, 'vite.config.ts'),
+    ])
     writeStamp('console', built)
   },
 }
 
 function current() {
-  const sources = [sourceDir, ...alsoIn].flatMap((folder) => fs.readdirSync(folder, { recursive: true }).map((name) => path.join(folder, name)))
-  return fingerprint([...sources.filter((file) => /\.\w+$/.test(file) && !file.endsWith('.test.ts')), path.join(root, 'package-lock.json')])
+  const sources = [sourceDir, ...alsoIn].flatMap((folder) =>
+    fs.readdirSync(folder, { recursive: true }).map((name) => path.join(folder, name)),
+  )
+  return fingerprint([
+    ...sources.filter((file) => /\.\w+$/.test(file) && !file.endsWith('.test.ts')),
+    path.join(root, 'package-lock.json'),
+  ])
 }

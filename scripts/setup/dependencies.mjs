@@ -1,4 +1,6 @@
-/** npm packages, exactly as package-lock.json has them. Install scripts are not needed; the other steps do their work. */
+/**
+ * npm packages, exactly as package-lock.json has them. Install scripts are not needed; the other steps do their work.
+ */
 import fs from 'node:fs'
 import path from 'node:path'
 import { SetupFailure } from './failure.mjs'
@@ -17,11 +19,24 @@ export const dependencies = {
   },
   async run() {
     checkNpm()
-    const env = { ...environment(), NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} --require ${JSON.stringify(path.join(root, 'scripts', 'setup', 'as-node24.cjs'))}` }
+    const env = {
+      ...environment(),
+      NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} --require ${JSON.stringify(path.join(root, 'scripts', 'setup', 'as-node24.cjs'))}`,
+    }
     // An outdated node_modules is brought up to date in place, because other processes may be running from it.
-    if (fs.existsSync(installedFile)) await runStep('npm-install', 'updating the npm packages (npm install)', 'npm', ['install', '--no-save', ...flags], env)
+    if (fs.existsSync(installedFile))
+      await runStep(
+        'npm-install',
+        'updating the npm packages (npm install)',
+        'npm',
+        ['install', '--no-save', ...flags],
+        env,
+      )
     if (this.needed()) await runStep('npm-ci', 'installing the npm packages (npm ci)', 'npm', ['ci', ...flags], env)
-    if (!fs.existsSync(node24)) throw new SetupFailure(`npm did not install ${path.relative(root, node24)}; is npm told to omit optional packages?`)
+    if (!fs.existsSync(node24))
+      throw new SetupFailure(
+        `npm did not install ${path.relative(root, node24)}; is npm told to omit optional packages?`,
+      )
     if (this.needed()) throw new SetupFailure('node_modules still differs from package-lock.json after npm ci')
   },
 }

@@ -1,7 +1,7 @@
 /**
  * Makes an ELF library load on an older glibc than it was linked against: its requirements of newer symbol versions are
- * marked weak (VER_FLG_WEAK in .gnu.version_r), so that the dynamic linker goes on, and finds the few symbols elsewhere.
- * Format: the System V ABI's "Linux Standard Base" part on symbol versions (Elf64_Verneed, Elf64_Vernaux).
+ * marked weak (VER_FLG_WEAK in .gnu.version_r), so that the dynamic linker goes on, and finds the few symbols
+ * elsewhere. Format: the System V ABI's "Linux Standard Base" part on symbol versions (Elf64_Verneed, Elf64_Vernaux).
  */
 const SHT_GNU_VERNEED = 0x6ffffffe
 const VER_FLG_WEAK = 0x2
@@ -14,7 +14,8 @@ const VER_FLG_WEAK = 0x2
  * @returns {string[]} the names of the versions that it marked
  */
 export function weakenNewerGlibc(elf, [major, minor]) {
-  if (elf.toString('latin1', 0, 4) !== '\x7fELF' || elf[4] !== 2 || elf[5] !== 1) throw new Error('not a 64-bit little-endian ELF file')
+  if (elf.toString('latin1', 0, 4) !== '\x7fELF' || elf[4] !== 2 || elf[5] !== 1)
+    throw new Error('not a 64-bit little-endian ELF file')
   const weakened = []
   for (const need of versionNeeds(elf)) {
     const match = /^GLIBC_(\d+)\.(\d+)$/.exec(need.name)

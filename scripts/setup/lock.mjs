@@ -1,4 +1,6 @@
-/** One setup at a time per checkout: several nodes may be started at once. A lock whose holder is gone is taken over. */
+/**
+ * One setup at a time per checkout: several nodes may be started at once. A lock whose holder is gone is taken over.
+ */
 import fs from 'node:fs'
 import path from 'node:path'
 import { say } from './run.mjs'

@@ -1,4 +1,7 @@
-/** `node` in npm scripts and in the tools' `#!/usr/bin/env node` must be the locked Node 24, also without install scripts. */
+/**
+ * `node` in npm scripts and in the tools' `#!/usr/bin/env node` must be the locked Node 24, also without install
+ * scripts.
+ */
 import fs from 'node:fs'
 import path from 'node:path'
 import { modulesDir, node24 } from './paths.mjs'

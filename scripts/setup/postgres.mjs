@@ -1,4 +1,6 @@
-/** The library symlinks of the embedded Postgres, which npm packages cannot hold; its install script would make them. */
+/**
+ * The library symlinks of the embedded Postgres, which npm packages cannot hold; its install script would make them.
+ */
 import fs from 'node:fs'
 import path from 'node:path'
 import { ownBuild } from './build.mjs'
@@ -13,7 +15,10 @@ export function postgresLibrariesFor({ arch, folder }) {
   const program = (name) => path.join(packageDir, 'native', 'bin', name)
   const links = () => {
     const entries = JSON.parse(fs.readFileSync(path.join(packageDir, 'native', 'pg-symlinks.json'), 'utf8'))
-    return entries.map(({ source, target }) => ({ file: path.join(packageDir, source), link: path.join(packageDir, target) }))
+    return entries.map(({ source, target }) => ({
+      file: path.join(packageDir, source),
+      link: path.join(packageDir, target),
+    }))
   }
   return {
     needed() {
@@ -21,7 +26,10 @@ export function postgresLibrariesFor({ arch, folder }) {
       return links().some(({ link }) => !fs.existsSync(link)) || programs.some((name) => !isExecutable(program(name)))
     },
     async run() {
-      if (!fs.existsSync(packageDir)) throw new SetupFailure(`npm did not install ${path.relative(root, packageDir)}; is npm told to omit optional packages?`)
+      if (!fs.existsSync(packageDir))
+        throw new SetupFailure(
+          `npm did not install ${path.relative(root, packageDir)}; is npm told to omit optional packages?`,
+        )
       for (const { link, file } of links()) {
         if (fs.existsSync(link)) continue
         fs.rmSync(link, { force: true })

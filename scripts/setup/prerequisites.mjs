@@ -22,34 +22,57 @@ export function checkHost() {
   }
   const major = Number(process.versions.node.split('.')[0])
   if (major < MINIMUM_NODE) {
-    throw new SetupFailure(`Node.js ${MINIMUM_NODE} or newer is needed to set Anvil up; this is ${process.version} (${process.execPath}).`)
+    throw new SetupFailure(
+      `Node.js ${MINIMUM_NODE} or newer is needed to set Anvil up; this is ${process.version} (${process.execPath}).`,
+    )
   }
-  if (glibcVersion() === null) throw new SetupFailure('Anvil needs a Linux with glibc (this one has musl): use Debian, Ubuntu, Fedora or the like.')
+  if (glibcVersion() === null)
+    throw new SetupFailure(
+      'Anvil needs a Linux with glibc (this one has musl): use Debian, Ubuntu, Fedora or the like.',
+    )
 }
 
 export function checkNpm() {
-  if (!has('npm')) throw new SetupFailure('npm is missing: it comes with Node.js; on Debian and Ubuntu: sudo apt-get install -y npm')
+  if (!has('npm'))
+    throw new SetupFailure('npm is missing: it comes with Node.js; on Debian and Ubuntu: sudo apt-get install -y npm')
 }
 
 export function checkCompilers() {
   const missing = []
-  if (!has('cc')) missing.push(`a C compiler (cc): ${sudo()}${installers.find(({ tool }) => has(tool))?.compiler ?? 'install gcc'}`)
-  if (!has('cargo')) missing.push("Rust (cargo): curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh -s -- -y")
+  if (!has('cc'))
+    missing.push(`a C compiler (cc): ${sudo()}${installers.find(({ tool }) => has(tool))?.compiler ?? 'install gcc'}`)
+  if (!has('cargo'))
+    missing.push("Rust (cargo): curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh -s -- -y")
   else {
     const found = rustVersion()
     const wanted = wantedRust()
-    if (!atLeast(found, wanted)) missing.push(`Rust ${wanted.join('.')} or newer (found ${found.join('.')}): rustup update stable`)
+    if (!atLeast(found, wanted))
+      missing.push(`Rust ${wanted.join('.')} or newer (found ${found.join('.')}): rustup update stable`)
   }
-  if (missing.length > 0) throw new SetupFailure(`to build Anvil, this machine still needs\n${missing.map((line) => `  - ${line}`).join('\n')}`)
+  if (missing.length > 0)
+    throw new SetupFailure(
+      `to build Anvil, this machine still needs\n${missing.map((line) => `  - ${line}`).join('\n')}`,
+    )
 }
 
-/** What this machine lacks to make Anvil for another kind of processor: a line for each thing, with the command that installs it. */
+/**
+ * What this machine lacks to make Anvil for another kind of processor: a line for each thing, with the command that
+ * installs it.
+ */
 export function missingCrossCompilers(arch) {
   const { gnu, rust } = processors[arch]
   const missing = []
-  if (!has(`${gnu}-gcc`)) missing.push(`a C compiler for ${arch} (${gnu}-gcc); on Debian and Ubuntu: ${sudo()}apt-get install -y gcc-${gnu.replace('_', '-')}`)
-  const { stdout } = spawnSync('rustc', ['--print', 'target-libdir', '--target', rust], { env: environment(), encoding: 'utf8', cwd: root })
-  if (!fs.existsSync((stdout ?? '').trim())) missing.push(`Rust's standard library for ${arch}: rustup target add ${rust}`)
+  if (!has(`${gnu}-gcc`))
+    missing.push(
+      `a C compiler for ${arch} (${gnu}-gcc); on Debian and Ubuntu: ${sudo()}apt-get install -y gcc-${gnu.replace('_', '-')}`,
+    )
+  const { stdout } = spawnSync('rustc', ['--print', 'target-libdir', '--target', rust], {
+    env: environment(),
+    encoding: 'utf8',
+    cwd: root,
+  })
+  if (!fs.existsSync((stdout ?? '').trim()))
+    missing.push(`Rust's standard library for ${arch}: rustup target add ${rust}`)
   return missing
 }
 
@@ -62,8 +85,13 @@ export function glibcVersion() {
 
 /** The same of the C library that a compiler links with. */
 export function glibcOfCompiler(compiler) {
-  const macros = execFileSync(compiler, ['-E', '-dM', '-include', 'features.h', '-x', 'c', '/dev/null'], { env: environment(), encoding: 'utf8' })
-  return ['__GLIBC__', '__GLIBC_MINOR__'].map((name) => Number(new RegExp(`^#define ${name} (\\d+)$`, 'm').exec(macros)[1]))
+  const macros = execFileSync(compiler, ['-E', '-dM', '-include', 'features.h', '-x', 'c', '/dev/null'], {
+    env: environment(),
+    encoding: 'utf8',
+  })
+  return ['__GLIBC__', '__GLIBC_MINOR__'].map((name) =>
+    Number(new RegExp(`^#define ${name} (\\d+)$`, 'm').exec(macros)[1]),
+  )
 }
 
 export function atLeast([major, minor], [wantedMajor, wantedMinor]) {
@@ -90,7 +118,11 @@ function sudo() {
 }
 
 function rustVersion() {
-  const { stdout, stderr, status } = spawnSync('cargo', ['--version'], { env: environment(), encoding: 'utf8', cwd: root })
+  const { stdout, stderr, status } = spawnSync('cargo', ['--version'], {
+    env: environment(),
+    encoding: 'utf8',
+    cwd: root,
+  })
   const match = /cargo (\d+)\.(\d+)/.exec(stdout ?? '')
   if (status !== 0 || match === null) throw new SetupFailure(`cargo does not work: ${stderr.trim() || stdout.trim()}`)
   return [Number(match[1]), Number(match[2])]
@@ -98,6 +130,8 @@ function rustVersion() {
 
 /** The workspace names it once; edition 2024 is the floor. */
 function wantedRust() {
-  const match = /^rust-version\s*=\s*"(\d+)\.(\d+)/m.exec(fs.readFileSync(path.join(root, 'native', 'Cargo.toml'), 'utf8'))
+  const match = /^rust-version\s*=\s*"(\d+)\.(\d+)/m.exec(
+    fs.readFileSync(path.join(root, 'native', 'Cargo.toml'), 'utf8'),
+  )
   return match === null ? [1, 85] : [Number(match[1]), Number(match[2])]
 }

@@ -38,8 +38,15 @@ export async function runStep(name, title, command, args, env = environment()) {
   fs.closeSync(log)
   running.add(child)
   const heartbeat = setInterval(() => {
-    const last = tail(logFile, 4096).trimEnd().split(/[\r\n]/).at(-1)?.trim() ?? ''
-    say(`  ${Math.round((Date.now() - startedMs) / 1000)} s${last === '' ? '' : `: ${last.slice(0, SHOWN_LINE_CHARS)}`}`)
+    const last =
+      tail(logFile, 4096)
+        .trimEnd()
+        .split(/[\r\n]/)
+        .at(-1)
+        ?.trim() ?? ''
+    say(
+      `  ${Math.round((Date.now() - startedMs) / 1000)} s${last === '' ? '' : `: ${last.slice(0, SHOWN_LINE_CHARS)}`}`,
+    )
   }, HEARTBEAT_MS)
   let outcome
   try {
@@ -59,7 +66,10 @@ export async function runStep(name, title, command, args, env = environment()) {
   say(`${title}: done in ${((Date.now() - startedMs) / 1000).toFixed(1)} s`)
 }
 
-/** The environment of build commands: our own node_modules/.bin off PATH (npm replaces it), a fresh rustup's cargo on it. */
+/**
+ * The environment of build commands: our own node_modules/.bin off PATH (npm replaces it), a fresh rustup's cargo on
+ * it.
+ */
 export function environment() {
   const entries = (process.env.PATH ?? '').split(path.delimiter)
   const kept = entries.filter((entry) => !entry.startsWith(path.join(root, 'node_modules')))

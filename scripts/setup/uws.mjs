@@ -21,19 +21,33 @@ const shimSource = path.join(here, 'glibc-shim.c')
 
 /** @param {import('./build.mjs').Build} build */
 export function uwsFor(build) {
-  const original = path.join(build.folder, 'node_modules', 'uWebSockets.js', `uws_linux_${build.arch}_${NODE_24_ABI}.node`)
+  const original = path.join(
+    build.folder,
+    'node_modules',
+    'uWebSockets.js',
+    `uws_linux_${build.arch}_${NODE_24_ABI}.node`,
+  )
   const into = path.join(build.folder, path.relative(root, uwsDir))
   const manifest = path.join(into, 'prepared.json')
   const stamp = nameOf('uws', build)
-  const current = () => fingerprint([original, shimSource, path.join(here, 'uws.mjs'), path.join(here, 'elf.mjs')], `${build.arch} glibc ${build.glibc().join('.')}`)
+  const current = () =>
+    fingerprint(
+      [original, shimSource, path.join(here, 'uws.mjs'), path.join(here, 'elf.mjs')],
+      `${build.arch} glibc ${build.glibc().join('.')}`,
+    )
   return {
     compiles: true,
     needed() {
       return !fs.existsSync(original) || !fs.existsSync(manifest) || readStamp(stamp) !== current()
     },
     async run() {
-      if (!fs.existsSync(original)) throw new SetupFailure(`${path.relative(root, original)} is missing: this uWebSockets.js has no build for Node 24 on ${build.arch}`)
-      const prepared = atLeast(build.glibc(), WANTED_GLIBC) ? { library: null, shim: null } : await prepareForOlderGlibc(build, original, into)
+      if (!fs.existsSync(original))
+        throw new SetupFailure(
+          `${path.relative(root, original)} is missing: this uWebSockets.js has no build for Node 24 on ${build.arch}`,
+        )
+      const prepared = atLeast(build.glibc(), WANTED_GLIBC)
+        ? { library: null, shim: null }
+        : await prepareForOlderGlibc(build, original, into)
       replaceFile(manifest, `${JSON.stringify(prepared)}\n`)
       if (build === ownBuild) tryLoading()
       writeStamp(stamp, current())
@@ -49,9 +63,12 @@ async function prepareForOlderGlibc(build, original, into) {
   replaceFile(path.join(into, 'uws.node'), library)
   const shim = path.join(into, 'shim.node')
   const fresh = `${shim}.${process.pid}`
-  await runStep(nameOf('uws', build), `preparing uWebSockets.js for glibc ${build.glibc().join('.')} (${weakened.join(', ')} made optional)`, build.compiler, [
-    '-shared', '-fPIC', '-O2', '-Wall', '-Werror', `-I${headers}`, '-o', fresh, shimSource,
-  ])
+  await runStep(
+    nameOf('uws', build),
+    `preparing uWebSockets.js for glibc ${build.glibc().join('.')} (${weakened.join(', ')} made optional)`,
+    build.compiler,
+    ['-shared', '-fPIC', '-O2', '-Wall', '-Werror', `-I${headers}`, '-o', fresh, shimSource],
+  )
   fs.renameSync(fresh, shim)
   return { library: 'uws.node', shim: 'shim.node' }
 }

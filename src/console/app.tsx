@@ -25,7 +25,19 @@ export function App(): VNode {
   useEffect(() => void ask(), [])
   return (
     <>
-      {error !== null ? <main><Failure error={error} retry={ask} /></main> : session.value === null ? <SignInPage /> : session.value !== undefined && <Shell><Content /></Shell>}
+      {error !== null ? (
+        <main>
+          <Failure error={error} retry={ask} />
+        </main>
+      ) : session.value === null ? (
+        <SignInPage />
+      ) : (
+        session.value !== undefined && (
+          <Shell>
+            <Content />
+          </Shell>
+        )
+      )}
       <Confirmation />
       <Toasts />
     </>
@@ -40,7 +52,9 @@ const CommandLine = later(async () => (await import('./pages/command-line.tsx'))
 const Operations = later(async () => (await import('./pages/operations/operations.tsx')).OperationsPage)
 
 function Content(): VNode | null {
-  const { path: [room = '', name, part] } = route.value
+  const {
+    path: [room = '', name, part],
+  } = route.value
   const isOperator = session.value?.operator === true
   useEffect(() => {
     if (room === '') go(wantedPage() ?? (isOperator ? '/overview' : '/buckets'), { replace: true })
@@ -53,7 +67,19 @@ function Content(): VNode | null {
   if (room === 'overview') return <Overview />
   if (room === 'operations') return <Operations />
   if (room === 'command-line') return <CommandLine />
-  return <Page title={['Not found']}><Empty icon="search" title="There is no such page" actions={<a class="button" href="/">Go to the first page</a>} /></Page>
+  return (
+    <Page title={['Not found']}>
+      <Empty
+        icon="search"
+        title="There is no such page"
+        actions={
+          <a class="button" href="/">
+            Go to the first page
+          </a>
+        }
+      />
+    </Page>
+  )
 }
 
 function later(load: () => Promise<ComponentType>): ComponentType {
@@ -68,7 +94,22 @@ function later(load: () => Promise<ComponentType>): ComponentType {
         redraw(1)
       }, setError)
     }, [])
-    if (error !== null) return <Page title={['Anvil']}><Empty icon="refresh" title="This page could not be loaded" actions={<button type="button" class="button" onClick={() => location.reload()}>Reload</button>}>The console may have been updated, or the node cannot be reached.</Empty></Page>
+    if (error !== null)
+      return (
+        <Page title={['Anvil']}>
+          <Empty
+            icon="refresh"
+            title="This page could not be loaded"
+            actions={
+              <button type="button" class="button" onClick={() => location.reload()}>
+                Reload
+              </button>
+            }
+          >
+            The console may have been updated, or the node cannot be reached.
+          </Empty>
+        </Page>
+      )
     return Loaded === null ? null : <Loaded />
   }
 }

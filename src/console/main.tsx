@@ -1,5 +1,6 @@
 /**
- * The console: a browser app without a server of its own. It uses S3 (/s3), IAM (/iam) and the node's own API (/api/v1).
+ * The console: a browser app without a server of its own. It uses S3 (/s3), IAM (/iam) and the node's own API
+ * (/api/v1).
  *
  * | folder | contents |
  * |---|---|

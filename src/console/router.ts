@@ -20,7 +20,10 @@ function decoded(part: string): string {
 }
 
 export const route = computed<Route>(() => ({
-  path: address.value.pathname.split('/').filter((part) => part !== '').map(decoded),
+  path: address.value.pathname
+    .split('/')
+    .filter((part) => part !== '')
+    .map(decoded),
   query: address.value.searchParams,
 }))
 
@@ -49,8 +52,23 @@ export function wantedPage(): string | null {
 addEventListener('popstate', () => (address.value = new URL(location.href)))
 addEventListener('click', (event) => {
   const link = (event.target as Element).closest?.('a')
-  if (link == null || event.defaultPrevented || event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return
-  if (link.origin !== location.origin || link.target !== '' || link.hasAttribute('download') || /^\/(s3|api)\//.test(link.pathname)) return
+  if (
+    link == null ||
+    event.defaultPrevented ||
+    event.button !== 0 ||
+    event.metaKey ||
+    event.ctrlKey ||
+    event.shiftKey ||
+    event.altKey
+  )
+    return
+  if (
+    link.origin !== location.origin ||
+    link.target !== '' ||
+    link.hasAttribute('download') ||
+    /^\/(s3|api)\//.test(link.pathname)
+  )
+    return
   event.preventDefault()
   go(link.href)
 })

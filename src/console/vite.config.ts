@@ -1,4 +1,7 @@
-/** Builds the browser app into dist/console, which the node serves. `node scripts/setup.mjs` runs it when a source has changed. */
+/**
+ * Builds the browser app into dist/console, which the node serves. `node scripts/setup.mjs` runs it when a source has
+ * changed.
+ */
 import { defineConfig } from 'vite'
 
 export default defineConfig({

@@ -14,6 +14,9 @@ export interface ObjectAcl {
   grants: readonly AclGrant[]
 }
 
-/** Whether a bucket has ACLs, and who owns what other tenants write into it: https://docs.aws.amazon.com/AmazonS3/latest/userguide/about-object-ownership.html */
+/**
+ * Whether a bucket has ACLs, and who owns what other tenants write into it:
+ * https://docs.aws.amazon.com/AmazonS3/latest/userguide/about-object-ownership.html
+ */
 export const OBJECT_OWNERSHIPS = ['BucketOwnerEnforced', 'BucketOwnerPreferred', 'ObjectWriter'] as const
 export type ObjectOwnership = (typeof OBJECT_OWNERSHIPS)[number]

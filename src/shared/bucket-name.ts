@@ -7,5 +7,8 @@ const reservedSuffixes = ['-s3alias', '--ol-s3', '.mrap', '--x-s3', '--table-s3'
 
 /** Whether a new general-purpose bucket may have that name. */
 export const isBucketName = (name: string): boolean =>
-  hasBucketNameForm(name) && !name.includes('..') && !ipv4.test(name) &&
-  !reservedPrefixes.some((prefix) => name.startsWith(prefix)) && !reservedSuffixes.some((suffix) => name.endsWith(suffix))
+  hasBucketNameForm(name) &&
+  !name.includes('..') &&
+  !ipv4.test(name) &&
+  !reservedPrefixes.some((prefix) => name.startsWith(prefix)) &&
+  !reservedSuffixes.some((suffix) => name.endsWith(suffix))

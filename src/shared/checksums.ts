@@ -5,14 +5,27 @@ export type ChecksumType = 'FULL_OBJECT' | 'COMPOSITE'
 interface ChecksumProperties {
   /** Of a value, before base64. */
   bytes: number
-  /** Types of an object of several parts, the default first. FULL_OBJECT needs a CRC: only CRCs of parts can be joined. */
+  /**
+   * Types of an object of several parts, the default first. FULL_OBJECT needs a CRC: only CRCs of parts can be joined.
+   */
   multipart: readonly [ChecksumType, ...ChecksumType[]]
-  /** If CreateMultipartUpload has not named the algorithm, a value in CompleteMultipartUpload is an error. For the others, S3 ignores it. */
+  /**
+   * If CreateMultipartUpload has not named the algorithm, a value in CompleteMultipartUpload is an error. For the
+   * others, S3 ignores it.
+   */
   mustBeNamed?: true
 }
 
 export type CrcAlgorithm = 'crc32' | 'crc32c' | 'crc64nvme'
-export type ChecksumAlgorithm = CrcAlgorithm | 'sha1' | 'sha256' | 'sha512' | 'md5' | 'xxhash64' | 'xxhash3' | 'xxhash128'
+export type ChecksumAlgorithm =
+  | CrcAlgorithm
+  | 'sha1'
+  | 'sha256'
+  | 'sha512'
+  | 'md5'
+  | 'xxhash64'
+  | 'xxhash3'
+  | 'xxhash128'
 
 /** https://docs.aws.amazon.com/AmazonS3/latest/userguide/checking-object-integrity-upload.html */
 export const CHECKSUMS: Readonly<Record<ChecksumAlgorithm, ChecksumProperties>> = {

@@ -1,6 +1,6 @@
 /**
- * Database URLs in the forms that pg takes: libpq's, with a host, or with the folder of a Unix socket as `?host=/path`. Like libpq's,
- * they may name several servers: `postgres://user@a:5432,b,c/database`.
+ * Database URLs in the forms that pg takes: libpq's, with a host, or with the folder of a Unix socket as `?host=/path`.
+ * Like libpq's, they may name several servers: `postgres://user@a:5432,b,c/database`.
  */
 
 export interface DatabaseUrl {

@@ -79,13 +79,21 @@ export class AnvilError extends Error {
 
 /** @param versionId null: the `null` version */
 export const noSuchVersion = (key: string, versionId: string | null): AnvilError =>
-  new AnvilError('NoSuchVersion', 'The specified version does not exist.', { details: { key, versionId: versionId ?? 'null' } })
+  new AnvilError('NoSuchVersion', 'The specified version does not exist.', {
+    details: { key, versionId: versionId ?? 'null' },
+  })
 
 export const isDeleteMarker = (versionId: string | null, modifiedMs: number): AnvilError =>
-  new AnvilError('IsDeleteMarker', 'The specified version is a delete marker.', { details: { versionId: versionId ?? 'null', modifiedMs } })
+  new AnvilError('IsDeleteMarker', 'The specified version is a delete marker.', {
+    details: { versionId: versionId ?? 'null', modifiedMs },
+  })
 
 export const invalidWriteOffset = (cause?: unknown): AnvilError =>
-  new AnvilError('InvalidWriteOffset', 'The write offset value that you specified does not match the current object size.', { cause })
+  new AnvilError(
+    'InvalidWriteOffset',
+    'The write offset value that you specified does not match the current object size.',
+    { cause },
+  )
 
 /** A condition that only a mistake in this program can break. */
 export function assert(condition: unknown, message: string): asserts condition {

@@ -1,4 +1,7 @@
-/** A refusal of the IAM and STS APIs, in AWS's words: https://docs.aws.amazon.com/IAM/latest/APIReference/CommonErrors.html */
+/**
+ * A refusal of the IAM and STS APIs, in AWS's words:
+ * https://docs.aws.amazon.com/IAM/latest/APIReference/CommonErrors.html
+ */
 export class IamError extends Error {
   override readonly name = 'IamError'
   readonly code: string
@@ -6,7 +9,12 @@ export class IamError extends Error {
   /** How long to wait before the next try. */
   readonly retrySeconds: number | null
 
-  constructor(code: string, status: number, message: string, { retrySeconds = null, ...options }: ErrorOptions & { retrySeconds?: number | null } = {}) {
+  constructor(
+    code: string,
+    status: number,
+    message: string,
+    { retrySeconds = null, ...options }: ErrorOptions & { retrySeconds?: number | null } = {},
+  ) {
     super(message, options)
     this.code = code
     this.status = status

@@ -7,9 +7,15 @@ import { randomFillSync } from 'node:crypto'
 declare const brand: unique symbol
 type Branded<T, B extends string> = T & { readonly [brand]: B }
 
-/** 32 lower-case hex digits: the 128-bit id of a blob. The first 48 bits are milliseconds since the epoch (RFC 9562, UUIDv7), so ids are ordered by time. */
+/**
+ * 32 lower-case hex digits: the 128-bit id of a blob. The first 48 bits are milliseconds since the epoch (RFC 9562,
+ * UUIDv7), so ids are ordered by time.
+ */
 export type BlobId = Branded<string, 'BlobId'>
-/** 32 lower-case hex digits; same construction as {@link BlobId}. Names a multipart upload and, once it is complete, the parts of its object. */
+/**
+ * 32 lower-case hex digits; same construction as {@link BlobId}. Names a multipart upload and, once it is complete, the
+ * parts of its object.
+ */
 export type UploadId = Branded<string, 'UploadId'>
 /** 32 lower-case hex digits; same construction as {@link BlobId}. One version of a key in a bucket with versions. */
 export type VersionId = Branded<string, 'VersionId'>
@@ -32,8 +38,8 @@ export const SYSTEM_BUCKET = 0 as BucketId
 export const METADATA_GROUP = 0 as PgId
 
 /**
- * A region may have several databases. Each gives ids of placement groups from a range of its own, so that they never meet on the drives.
- * Imports leave large gaps (metadata/transfer), which a range must hold.
+ * A region may have several databases. Each gives ids of placement groups from a range of its own, so that they never
+ * meet on the drives. Imports leave large gaps (metadata/transfer), which a range must hold.
  */
 export const DATABASE_ID_SPAN = 2 ** 44
 /** The number of the regional database that the group belongs to. */

@@ -2,8 +2,22 @@
 
 /** In the order in which an inventory has them, by the names that clients choose them with. */
 export const INVENTORY_FIELDS = [
-  'Size', 'LastModifiedDate', 'ETag', 'StorageClass', 'IsMultipartUploaded', 'ReplicationStatus', 'EncryptionStatus', 'ObjectLockRetainUntilDate', 'ObjectLockMode',
-  'ObjectLockLegalHoldStatus', 'IntelligentTieringAccessTier', 'BucketKeyStatus', 'ChecksumAlgorithm', 'ObjectAccessControlList', 'ObjectOwner', 'LifecycleExpirationDate',
+  'Size',
+  'LastModifiedDate',
+  'ETag',
+  'StorageClass',
+  'IsMultipartUploaded',
+  'ReplicationStatus',
+  'EncryptionStatus',
+  'ObjectLockRetainUntilDate',
+  'ObjectLockMode',
+  'ObjectLockLegalHoldStatus',
+  'IntelligentTieringAccessTier',
+  'BucketKeyStatus',
+  'ChecksumAlgorithm',
+  'ObjectAccessControlList',
+  'ObjectOwner',
+  'LifecycleExpirationDate',
 ] as const
 export type InventoryField = (typeof INVENTORY_FIELDS)[number]
 
@@ -39,5 +53,7 @@ export interface InventoryConfiguration {
 }
 
 /** Where an inventory lies in its target bucket. */
-export const inventoryFolder = (source: { name: string }, { id, target: { prefix = '' } }: Pick<InventoryConfiguration, 'id' | 'target'>): string =>
-  `${prefix}${prefix === '' || prefix.endsWith('/') ? '' : '/'}${source.name}/${id}`
+export const inventoryFolder = (
+  source: { name: string },
+  { id, target: { prefix = '' } }: Pick<InventoryConfiguration, 'id' | 'target'>,
+): string => `${prefix}${prefix === '' || prefix.endsWith('/') ? '' : '/'}${source.name}/${id}`

@@ -1,10 +1,45 @@
-/** What happens in the region, for operators: `anvil cluster events` shows it, and docs/monitoring.md lists the kinds. */
+/**
+ * What happens in the region, for operators: `anvil cluster events` shows it, and docs/monitoring.md lists the kinds.
+ */
 
 export type HappeningKind =
-  | 'node-joined' | 'node-started' | 'node-stopped' | 'node-suspected' | 'node-dead' | 'node-back' | 'node-removed' | 'node-readmitted' | 'leader'
-  | 'drive-new' | 'drive-online' | 'drive-full' | 'drive-hung' | 'drive-failed' | 'drive-offline' | 'drive-replaced' | 'drive-taken-back'
-  | 'groups-sealed' | 'drain-begun' | 'drain-cancelled' | 'drain-ended' | 'rebalancing-begun' | 'rebalancing-cancelled' | 'rebalancing-ended'
-  | 'repair-begun' | 'repair-ended' | 'check-begun' | 'check-ended' | 'repair-hurried' | 'rate-changed' | 'database-added' | 'bucket-moved' | 'import-begun' | 'import-cancelled' | 'import-ended' | 'database-changed' | 'removal-confirmed'
+  | 'node-joined'
+  | 'node-started'
+  | 'node-stopped'
+  | 'node-suspected'
+  | 'node-dead'
+  | 'node-back'
+  | 'node-removed'
+  | 'node-readmitted'
+  | 'leader'
+  | 'drive-new'
+  | 'drive-online'
+  | 'drive-full'
+  | 'drive-hung'
+  | 'drive-failed'
+  | 'drive-offline'
+  | 'drive-replaced'
+  | 'drive-taken-back'
+  | 'groups-sealed'
+  | 'drain-begun'
+  | 'drain-cancelled'
+  | 'drain-ended'
+  | 'rebalancing-begun'
+  | 'rebalancing-cancelled'
+  | 'rebalancing-ended'
+  | 'repair-begun'
+  | 'repair-ended'
+  | 'check-begun'
+  | 'check-ended'
+  | 'repair-hurried'
+  | 'rate-changed'
+  | 'database-added'
+  | 'bucket-moved'
+  | 'import-begun'
+  | 'import-cancelled'
+  | 'import-ended'
+  | 'database-changed'
+  | 'removal-confirmed'
 
 export interface Happening {
   kind: HappeningKind

@@ -5,8 +5,12 @@ interface NamedKey {
   arn: string
 }
 
-export const namesOfKmsKey = ({ name, arn }: NamedKey): string[] =>
-  [arn, name, `alias/${name}`, arn.replace(':key/', ':alias/')]
+export const namesOfKmsKey = ({ name, arn }: NamedKey): string[] => [
+  arn,
+  name,
+  `alias/${name}`,
+  arn.replace(':key/', ':alias/'),
+]
 
 export function findKmsKey<Key extends NamedKey>(keys: readonly Key[], name: string): Key | undefined {
   const plain = name.replace(/^alias\//, '').replace(/^(arn:aws:kms:[^:]*:\d+:)alias\//, '$1key/')

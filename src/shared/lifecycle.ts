@@ -1,7 +1,8 @@
 /**
  * Lifecycle rules, as S3 has them: https://docs.aws.amazon.com/AmazonS3/latest/userguide/intro-lifecycle-rules.html
  *
- * An object expires at the first midnight UTC after its days have passed. Tests shorten the day, so its length is a parameter.
+ * An object expires at the first midnight UTC after its days have passed. Tests shorten the day, so its length is a
+ * parameter.
  */
 
 export const DAY_MS = 86_400_000
@@ -34,18 +35,31 @@ export interface FilteredObject {
   tags: Readonly<Record<string, string>>
 }
 
-export function matchesFilter({ prefix = '', tags = {}, sizeAbove = -1, sizeBelow = Infinity }: LifecycleFilter, object: FilteredObject): boolean {
-  return object.key.startsWith(prefix) && object.size > sizeAbove && object.size < sizeBelow && Object.entries(tags).every(([key, value]) => object.tags[key] === value)
+export function matchesFilter(
+  { prefix = '', tags = {}, sizeAbove = -1, sizeBelow = Infinity }: LifecycleFilter,
+  object: FilteredObject,
+): boolean {
+  return (
+    object.key.startsWith(prefix) &&
+    object.size > sizeAbove &&
+    object.size < sizeBelow &&
+    Object.entries(tags).every(([key, value]) => object.tags[key] === value)
+  )
 }
 
 /** What is this old, or older, has been there for so many days. */
-export const daysAgoMs = (days: number, nowMs: number, dayMs: number): number => (Math.floor(nowMs / dayMs) - days) * dayMs
+export const daysAgoMs = (days: number, nowMs: number, dayMs: number): number =>
+  (Math.floor(nowMs / dayMs) - days) * dayMs
 
 /** A rule may have any number of days, but headers and inventories cannot write a later date. */
 const NEVER_MS = Date.UTC(10_000, 0)
 
 /** When a current version expires, and by which rule. null: never */
-export function expirationOf(rules: readonly LifecycleRule[], object: FilteredObject & { modifiedMs: number }, dayMs: number): { atMs: number; ruleId: string } | null {
+export function expirationOf(
+  rules: readonly LifecycleRule[],
+  object: FilteredObject & { modifiedMs: number },
+  dayMs: number,
+): { atMs: number; ruleId: string } | null {
   let first: { atMs: number; ruleId: string } | null = null
   for (const { id, enabled, filter, expiration: { days, dateMs } = {} } of rules) {
     const atMs = days === undefined ? dateMs : (Math.ceil(object.modifiedMs / dayMs) + days) * dayMs

@@ -1,7 +1,7 @@
 /**
- * The limits of Anvil, in one place, with the defaults of those that operators can set. Units stand last in the names. Two lists
- * stand apart, next to the code that they protect: src/main/cluster/transport/limits.ts and native/plane/src/limits.rs, for messages
- * between nodes. docs/limits.md explains to operators what clients notice.
+ * The limits of Anvil, in one place, with the defaults of those that operators can set. Units stand last in the names.
+ * Two lists stand apart, next to the code that they protect: src/main/cluster/transport/limits.ts and
+ * native/plane/src/limits.rs, for messages between nodes. docs/limits.md explains to operators what clients notice.
  */
 
 export const KIB = 1024
@@ -25,13 +25,19 @@ export const MAX_DELETE_KEYS = 1000
 export const MAX_BUCKET_POLICY_BYTES = 20 * KIB
 /** IAM: users of an account. */
 export const MAX_IAM_USERS = 5000
-/** All policies of a user and its groups, or of a role. Each request looks at all of them: this many take up to a millisecond. */
+/**
+ * All policies of a user and its groups, or of a role. Each request looks at all of them: this many take up to a
+ * millisecond.
+ */
 export const MAX_IDENTITY_POLICY_BYTES = 64 * KIB
 /** Characters that one decision may compare in patterns and conditions. They take a few ms. Beyond that, it denies. */
 export const MAX_DECISION_STEPS = 400_000
 /** All policies of a session. They are compiled for each session. */
 export const MAX_SESSION_POLICY_CHARS = 10 * KIB
-/** IAM and STS: the parameters of a request. The longest policy has 10,240 characters, each of which may take three bytes. */
+/**
+ * IAM and STS: the parameters of a request. The longest policy has 10,240 characters, each of which may take three
+ * bytes.
+ */
 export const MAX_IAM_BODY_BYTES = 128 * KIB
 /** IAM and STS: how many parameters a request may have. Each member of a list is one. */
 export const MAX_IAM_PARAMETERS = 2000
@@ -82,17 +88,25 @@ export const MAX_TAG_VALUE_CHARS = 256
 /** S3: body of a request that is XML. */
 export const MAX_XML_BODY_BYTES = 2 * MIB
 export const MAX_XML_DEPTH = 16
-/** S3's longest documents have fewer: DeleteObjects 1000 objects of five elements, Complete 10,000 parts of up to eight. */
+/**
+ * S3's longest documents have fewer: DeleteObjects 1000 objects of five elements, Complete 10,000 parts of up to eight.
+ */
 export const MAX_XML_ELEMENTS = 100_000
 /** Of one element. S3's have two at most: a namespace and the type of a grantee. */
 export const MAX_XML_ATTRIBUTES = 16
 /** Request head that uWebSockets.js accepts. */
 export const MAX_HEADERS_BYTES = 32 * KIB
-/** A presigned URL has six of its own and one for each x-amz-* header. Each costs time: it is encoded, sorted and signed. */
+/**
+ * A presigned URL has six of its own and one for each x-amz-* header. Each costs time: it is encoded, sorted and
+ * signed.
+ */
 export const MAX_QUERY_PARAMETERS = 256
 /** S3: an upload form, up to the bytes of its file. */
 export const MAX_FORM_FIELDS_BYTES = 20 * KIB
-/** One element of an error document. It repeats what the client sent, so without a limit an answer could be far larger than its request. */
+/**
+ * One element of an error document. It repeats what the client sent, so without a limit an answer could be far larger
+ * than its request.
+ */
 export const MAX_ERROR_TEXT_CHARS = 4 * KIB
 /** SigV4: how far a request's date may be from ours. */
 export const MAX_CLOCK_SKEW_MS = 15 * 60_000
@@ -108,21 +122,27 @@ export const PLACEMENT_SLOTS = 256
 export const MAX_PLACEMENT_SLOTS = 65_536
 /** A placement group is sealed at this much data. In a large cluster, it takes more (`fullGroupBytes`). */
 export const PG_SEAL_BYTES = 64 * GIB
-/** All drives together, divided by this, give the least size of a full group. So the number of groups has a bound. Each node has all of them in memory. */
+/**
+ * All drives together, divided by this, give the least size of a full group. So the number of groups has a bound. Each
+ * node has all of them in memory.
+ */
 export const MAX_FULL_GROUPS = 400_000
 export const MAX_DRIVES_PER_NODE = 16
 
 /** One mutation batch of the metadata writer. */
 export const MAX_BATCH_ROWS = 4000
-/** Of a batch in buckets with versions. Each key takes a lock in Postgres' shared memory, which has room for some thousands. */
+/**
+ * Of a batch in buckets with versions. Each key takes a lock in Postgres' shared memory, which has room for some
+ * thousands.
+ */
 export const MAX_LOCKED_KEYS = 256
 export const MAX_BATCH_BYTES = 8 * MIB
 /** How long a request waits for a Postgres that is away before it is answered 503. */
 export const METADATA_WAIT_MS = 10_000
 
 /**
- * Most connections of one thread to the regional database, for each purpose. No purpose waits for connections of another. When
- * there are fewer, each purpose gets one, and the others are handed out in this order.
+ * Most connections of one thread to the regional database, for each purpose. No purpose waits for connections of
+ * another. When there are fewer, each purpose gets one, and the others are handed out in this order.
  */
 export const DATABASE_CONNECTIONS = {
   /** Batches of the writer: one can go on while another waits for a lock. */
@@ -134,31 +154,47 @@ export const DATABASE_CONNECTIONS = {
   read: 3,
   /** Completing and aborting uploads, which can take seconds on a busy host. */
   uploads: 4,
-  /** The node's lease. It is renewed before an idle connection is closed, so it keeps its connection when the server accepts no new ones. */
+  /**
+   * The node's lease. It is renewed before an idle connection is closed, so it keeps its connection when the server
+   * accepts no new ones.
+   */
   lease: 1,
 }
-/** Of one thread to the global database: two for requests, one for names that nobody has asked for before, one for the feed of changes and background work. */
+/**
+ * Of one thread to the global database: two for requests, one for names that nobody has asked for before, one for the
+ * feed of changes and background work.
+ */
 export const DIRECTORY_CONNECTIONS = 4
-/** Of one node to both databases, unless its threads need more or an operator sets it. A Postgres accepts 100 by default. */
+/**
+ * Of one node to both databases, unless its threads need more or an operator sets it. A Postgres accepts 100 by
+ * default.
+ */
 export const DEFAULT_DATABASE_CONNECTIONS = 100
 
 /** Names in one query to the global database. It takes a few ms. */
 export const MAX_NAMES_PER_LOOKUP = 500
 /**
- * Names that may wait for such a query, in one thread. Each belongs to a request and so to a connection. There are as many places
- * as connections, so a client that has only its share of the connections has only its share of these places.
+ * Names that may wait for such a query, in one thread. Each belongs to a request and so to a connection. There are as
+ * many places as connections, so a client that has only its share of the connections has only its share of these
+ * places.
  */
 export const MAX_LOOKUPS_WAITING = 10_000
-/** Apps that a thread keeps in its cache, and as many buckets. Of names that do not exist it remembers a tenth as many, for a moment. */
+/**
+ * Apps that a thread keeps in its cache, and as many buckets. Of names that do not exist it remembers a tenth as many,
+ * for a moment.
+ */
 export const MAX_CACHED_NAMES = 100_000
 
 /** Connections of S3 clients, unless an operator sets it. An idle one over TLS takes 4 KiB of the process. */
 export const DEFAULT_CLIENT_CONNECTIONS = 10_000
-/** Above this part of the connections, an address with more than its share gets no further ones. The rest is for everybody else. */
+/**
+ * Above this part of the connections, an address with more than its share gets no further ones. The rest is for
+ * everybody else.
+ */
 export const CONNECTIONS_SCARCE_ABOVE = 0.75
 /**
- * Above this part of ANVIL_MEMORY_LIMIT, a client with more requests than its share may not begin another upload or download.
- * Above 0.75 nobody may (native/engine/src/memory.rs), so the part between the two is for everybody else.
+ * Above this part of ANVIL_MEMORY_LIMIT, a client with more requests than its share may not begin another upload or
+ * download. Above 0.75 nobody may (native/engine/src/memory.rs), so the part between the two is for everybody else.
  */
 export const MEMORY_SCARCE_ABOVE = 0.7
 /** How long a new upload or download waits for memory before it is answered 503, and how often it looks. */
@@ -167,13 +203,14 @@ export const MEMORY_RETRY_MS = 25
 /** Requests beyond their client's share that may wait for memory, in one thread. */
 export const MAX_WAITING_FOR_MEMORY = 1000
 /**
- * While more requests of a thread than this wait for a connection to the regional database, a client with more requests than its
- * share is refused. Without this, one client that lists buckets all the time delays everybody. They wait about half a second then.
+ * While more requests of a thread than this wait for a connection to the regional database, a client with more requests
+ * than its share is refused. Without this, one client that lists buckets all the time delays everybody. They wait about
+ * half a second then.
  */
 export const MANY_REQUESTS_WAITING = 500
 /**
- * Documents that one user may be sending at a time, in one thread. They are kept in memory until they are complete, so slow
- * clients could fill it with them. This is enough for more than a hundred DeleteObjects of 1000 keys.
+ * Documents that one user may be sending at a time, in one thread. They are kept in memory until they are complete, so
+ * slow clients could fill it with them. This is enough for more than a hundred DeleteObjects of 1000 keys.
  */
 export const MAX_DOCUMENT_BYTES_PER_KEY = 16 * MIB
 /** The same for all users of a tenant together. */
@@ -186,32 +223,44 @@ export const MAX_LOGGED_HEADER_CHARS = 2 * KIB
 /** The log of a node: so many warnings or errors of one kind at once in each thread, and then one in this time. */
 export const LOG_BURST_LINES = 60
 export const LOG_REPEAT_MS = 1000
-/** So many requests or connections are never more than a client's share: who does a few things at a time is not the greedy one. */
+/**
+ * So many requests or connections are never more than a client's share: who does a few things at a time is not the
+ * greedy one.
+ */
 export const ALWAYS_IN_SHARE = 8
 /** That holds for the users of a tenant only up to so many requests together: a tenant can make any number of users. */
 export const ALWAYS_IN_TENANT_SHARE = 128
-/** Least rate of an upload or download, unless an operator sets it. A phone at 2 KB/s may lose its signal for half of the time. */
+/**
+ * Least rate of an upload or download, unless an operator sets it. A phone at 2 KB/s may lose its signal for half of
+ * the time.
+ */
 export const DEFAULT_MIN_BODY_BYTES_PER_SEC = 512
 /**
- * The least rate must be met on average over this time. A phone may lose its signal for a part of it. A download may seem to stand
- * still for a minute or two although its client reads, because the kernels of both sides buffer some MiB.
+ * The least rate must be met on average over this time. A phone may lose its signal for a part of it. A download may
+ * seem to stand still for a minute or two although its client reads, because the kernels of both sides buffer some MiB.
  */
 export const BODY_WINDOW_MS = 180_000
 /**
- * The memory of a download is freed when its client has read nothing for this long. With a shorter time, much would be read twice
- * for clients of some MB/s: the kernel asks for more only when a third of the socket's buffer is free.
+ * The memory of a download is freed when its client has read nothing for this long. With a shorter time, much would be
+ * read twice for clients of some MB/s: the kernel asks for more only when a third of the socket's buffer is free.
  */
 export const SLOW_READER_MS = 500
-/** What the kernel buffers of an answer for a slow client; without this limit up to 4 MiB. It is enough for two writes to the socket. */
+/**
+ * What the kernel buffers of an answer for a slow client; without this limit up to 4 MiB. It is enough for two writes
+ * to the socket.
+ */
 export const MAX_UNSENT_BYTES = 512 * KIB
 /**
- * How much of a refused upload is read and thrown away, so that a client that sends everything before it reads sees the error. If
- * more is to come, the connection is closed.
+ * How much of a refused upload is read and thrown away, so that a client that sends everything before it reads sees the
+ * error. If more is to come, the connection is closed.
  */
 export const MAX_DISCARDED_BYTES = 64 * MIB
 /** SIGTERM: how long running requests may take to end. */
 export const DRAIN_MS = 30_000
-/** SIGTERM: how long background work may take to end. Work that waits for a hung disk is abandoned; that is safe at any point. */
+/**
+ * SIGTERM: how long background work may take to end. Work that waits for a hung disk is abandoned; that is safe at any
+ * point.
+ */
 export const BACKGROUND_END_MS = 5000
 
 /** Gossip: one message between two nodes; larger tables go in several. */
@@ -219,7 +268,9 @@ export const MAX_GOSSIP_MESSAGE_BYTES = 256 * KIB
 /** Gossip: what a node says of itself, without its signature. */
 export const MAX_GOSSIP_RECORD_BYTES = 4 * KIB
 
-/** gRPC is for operators and their tools, so few connections are enough. Its calls share the main thread with gossip. */
+/**
+ * gRPC is for operators and their tools, so few connections are enough. Its calls share the main thread with gossip.
+ */
 export const MAX_GRPC_CONNECTIONS = 256
 /** So that one address cannot take all of them. */
 export const MAX_GRPC_CONNECTIONS_PER_ADDRESS = 16

@@ -3,7 +3,10 @@
 /** The header of requests that an import sends to the old store. Its value is the id of the import. */
 export const IMPORT_HEADER = 'x-anvil-import'
 
-/** The header of requests that replicate a change. Its value has the version id, the time and the ETag from the first bucket. */
+/**
+ * The header of requests that replicate a change. Its value has the version id, the time and the ETag from the first
+ * bucket.
+ */
 export const REPLICA_HEADER = 'x-anvil-replica'
 
 /** S3 access key ids, made by Anvil or chosen by an operator. */

@@ -1,6 +1,6 @@
 /**
- * The shard plane of the addon: reads and writes shards on the drives of other nodes over QUIC. The data does not pass through
- * JavaScript. The plane owns the node's UDP socket and relays all other packets to the libp2p listeners.
+ * The shard plane of the addon: reads and writes shards on the drives of other nodes over QUIC. The data does not pass
+ * through JavaScript. The plane owns the node's UDP socket and relays all other packets to the libp2p listeners.
  */
 
 export interface PlaneOpen {
@@ -47,14 +47,20 @@ export interface PlanePeerStats {
 }
 
 export interface NativePlane {
-  /** Binds the address and starts to serve local drives to peers. To be called after `init`. Resolves with the bound address. */
+  /**
+   * Binds the address and starts to serve local drives to peers. To be called after `init`. Resolves with the bound
+   * address.
+   */
   startPlane(options: PlaneOpen): Promise<{ host: string; port: number }>
   /**
    * Loopback ports of the libp2p listeners. They get every datagram that is not for the shard plane: the first port
    * from unknown addresses, the second from addresses of known nodes. With port 0 they are dropped.
    */
   setPlaneRelay(strangersPort: number, knownPort: number): void
-  /** Reports that a node has authenticated at a libp2p listener, which sees it at this port of 127.0.0.1. Its connection then survives floods. */
+  /**
+   * Reports that a node has authenticated at a libp2p listener, which sees it at this port of 127.0.0.1. Its connection
+   * then survives floods.
+   */
   setRelayedProven(port: number): void
   /** Allows a node to access shards, or forbids it and closes its connections. By default it is forbidden. */
   setAdmitted(nodeId: string, admitted: boolean): void

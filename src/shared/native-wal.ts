@@ -1,6 +1,6 @@
 /**
- * Copies the write-ahead log (WAL) of the embedded Postgres to Anvil's own drives. For Postgres the addon is a synchronous standby:
- * a commit is answered when several drives have stored its part of the WAL durably.
+ * Copies the write-ahead log (WAL) of the embedded Postgres to Anvil's own drives. For Postgres the addon is a
+ * synchronous standby: a commit is answered when several drives have stored its part of the WAL durably.
  */
 
 /** A position in the WAL, in bytes. Each restore starts a new timeline. */
@@ -40,6 +40,9 @@ export interface NativeWal {
   walStatus(): WalStatus
   /** Removes the WAL before this position, and all earlier timelines, from the drives. */
   trimWal(timeline: number, position: number): Promise<void>
-  /** Writes the WAL as files for Postgres' `pg_wal`, from this position to the first gap. `whole` is false if the drives hold more after the gap, or a later timeline. */
+  /**
+   * Writes the WAL as files for Postgres' `pg_wal`, from this position to the first gap. `whole` is false if the drives
+   * hold more after the gap, or a later timeline.
+   */
   writeWalSegments(folder: string, timeline: number, position: number): Promise<{ end: number; whole: boolean }>
 }

@@ -1,9 +1,10 @@
 /**
- * The interface of the addon (native/addon). The addon keeps the bytes of bodies and drives. JavaScript gets handles, small
- * records and errors. A handle is valid on all threads of the process. Ids are hex strings (see ids.ts), sizes are numbers.
+ * The interface of the addon (native/addon). The addon keeps the bytes of bodies and drives. JavaScript gets handles,
+ * small records and errors. A handle is valid on all threads of the process. Ids are hex strings (see ids.ts), sizes
+ * are numbers.
  *
- * The message of an error is `[Kind] text`, with one of {@link NativeErrorKind}. `nativeError` turns it into an AnvilError.
- * Every function may throw, and every promise may reject.
+ * The message of an error is `[Kind] text`, with one of {@link NativeErrorKind}. `nativeError` turns it into an
+ * AnvilError. Every function may throw, and every promise may reject.
  */
 import type { ChecksumAlgorithm, CrcAlgorithm } from './checksums.ts'
 import { AnvilError, type AnvilErrorKind } from './errors.ts'
@@ -32,7 +33,8 @@ export interface NativeLogLine {
   requestId?: string
 }
 
-// ---------------------------------------------------------------------------------------------------------------- drives
+// ----------------------------------------------------------------------------------------------------------------
+// drives
 
 export interface DriveOpen {
   path: string
@@ -68,8 +70,8 @@ export interface DriveStats {
    * - `online`
    * - `full`: takes no new shards.
    * - `hung`: a system call does not return. The drive is out of use until it does.
-   * - `failed`: a write or fsync failed, and the drive is out of use until an operator has checked it. Or its index is damaged;
-   *   then it is rebuilt automatically.
+   * - `failed`: a write or fsync failed, and the drive is out of use until an operator has checked it. Or its index is
+   *   damaged; then it is rebuilt automatically.
    * - `gone`: its folder does not exist any more.
    */
   state: 'online' | 'full' | 'hung' | 'failed' | 'gone'
@@ -190,7 +192,10 @@ export interface UploadOpen {
   /** Compute SHA-256 of the decoded payload. */
   sha256: boolean
   checksums: ChecksumAlgorithm[]
-  /** Expected values, '' if there is none: hex for md5 and sha256, base64 for the checksum. A mismatch aborts the upload. */
+  /**
+   * Expected values, '' if there is none: hex for md5 and sha256, base64 for the checksum. A mismatch aborts the
+   * upload.
+   */
   expectMd5: string
   expectSha256: string
   expectChecksum: string
@@ -200,8 +205,9 @@ export interface UploadOpen {
   /** 32-byte key for AES-256-GCM. Empty: the body is not encrypted. */
   dataKey: Uint8Array
   /**
-   * The client's request, for the logs of this node and of nodes that store shards: 1 to 64 visible ASCII characters. If the
-   * request is traced, ` TRACE-SPAN` follows, with the ids of the trace and of the span that the work for it is part of.
+   * The client's request, for the logs of this node and of nodes that store shards: 1 to 64 visible ASCII characters.
+   * If the request is traced, ` TRACE-SPAN` follows, with the ids of the trace and of the span that the work for it is
+   * part of.
    */
   requestId?: string
 }
@@ -227,8 +233,8 @@ export interface UploadResult {
   /** Members without a durable shard, for the repair queue. */
   missing: number[]
   /**
-   * Fewer shards than the quorum are durable, but at least k. That is enough to read the blob but not to acknowledge it. It must
-   * first be re-encoded into another group (rule `write-quorum`).
+   * Fewer shards than the quorum are durable, but at least k. That is enough to read the blob but not to acknowledge
+   * it. It must first be re-encoded into another group (rule `write-quorum`).
    */
   belowQuorum: boolean
 }
@@ -296,7 +302,9 @@ export interface EngineStats {
   hashedBytes: number
   hashLanes: number
   degradedReads: number
-  /** How long rebuilding and re-encoding have rested because clients were active. Rests at the same time are added up. */
+  /**
+   * How long rebuilding and re-encoding have rested because clients were active. Rests at the same time are added up.
+   */
   restedMs: number
 }
 
@@ -332,22 +340,32 @@ export interface Native extends NativePlane, NativeWal {
    */
   setJobListener(listener: (tasks: number) => void): void
   setWorkerCount(workers: number): void
-  /** Called in a piscina worker. Hashes, encodes and decodes until no job is left or `budgetMs` is over. Returns the number of jobs done. */
+  /**
+   * Called in a piscina worker. Hashes, encodes and decodes until no job is left or `budgetMs` is over. Returns the
+   * number of jobs done.
+   */
   runJobs(budgetMs: number): number
   setDamageListener(listener: (damage: Damage) => void): void
   stats(): EngineStats
-  /** Call this for each request of a client. Requests that read or write shards are noticed without it, also those of other nodes. */
+  /**
+   * Call this for each request of a client. Requests that read or write shards are noticed without it, also those of
+   * other nodes.
+   */
   clientAsked(): void
   /** Counts bytes of bodies that JavaScript holds in `memoryUsedBytes`. False if they exceed the limit. */
   takeMemory(bytes: number): boolean
   giveMemory(bytes: number): void
-  /** `memoryUsedBytes / memoryLimitBytes`. Cheap enough for every chunk. May exceed 1, because received data cannot be refused. */
+  /**
+   * `memoryUsedBytes / memoryLimitBytes`. Cheap enough for every chunk. May exceed 1, because received data cannot be
+   * refused.
+   */
   memoryPressure(): number
   /** Adds a span of a traced request. */
   addSpan(span: EndedSpan): void
   /**
-   * Removes the oldest finished spans from the buffer of the addon, and returns them. Before the first call, the addon makes no spans itself.
-   * `most` limits how many are returned. `dropped` counts the spans that did not fit into the buffer since the last call.
+   * Removes the oldest finished spans from the buffer of the addon, and returns them. Before the first call, the addon
+   * makes no spans itself. `most` limits how many are returned. `dropped` counts the spans that did not fit into the
+   * buffer since the last call.
    */
   takeSpans(most: number): { spans: NativeSpan[]; dropped: number }
   /** Limits the unsent bytes that the kernel buffers for each client of a TCP port. Applies to new connections. */
@@ -363,14 +381,22 @@ export interface Native extends NativePlane, NativeWal {
   openDrive(options: DriveOpen): Promise<DriveInfo>
   closeDrive(driveId: string): Promise<void>
   driveStats(): DriveStats[]
-  /** Small named values that are stored durably on a drive (rule `lesser-database`: the latest system id and timeline). */
+  /**
+   * Small named values that are stored durably on a drive (rule `lesser-database`: the latest system id and timeline).
+   */
   driveMark(driveId: string, name: string): string | null
   setDriveMark(driveId: string, name: string, value: string): Promise<void>
   /** Lists shards in key order: those sealed before `beforeMs`, and unsealed ones that were started before it. */
   listShards(driveId: string, cursor: string | null, limit: number, beforeMs: number): Promise<ShardPage>
-  /** Durably removes shards on a drive of this node or of a peer. Missing shards are no error. Fails with StaleGeneration if the drive knows a higher generation. */
+  /**
+   * Durably removes shards on a drive of this node or of a peer. Missing shards are no error. Fails with
+   * StaleGeneration if the drive knows a higher generation.
+   */
   deleteShards(driveId: string, shards: ShardName[], generations: number[]): Promise<void>
-  /** Whether a drive of this node or of a peer holds each shard, sealed. Looks at the index, and at the length of files that hold a single shard. Reads no data. */
+  /**
+   * Whether a drive of this node or of a peer holds each shard, sealed. Looks at the index, and at the length of files
+   * that hold a single shard. Reads no data.
+   */
   hasShards(driveId: string, shards: ShardName[]): Promise<boolean[]>
   scrub(driveId: string, cursor: string | null, maxBytes: number): Promise<ScrubStep>
   compact(driveId: string, maxBytes: number): Promise<CompactStep>
@@ -385,13 +411,13 @@ export interface Native extends NativePlane, NativeWal {
   /** Resolves when the upload accepts more bytes. Rejects if it has failed. */
   uploadDrained(handle: UploadHandle): Promise<void>
   /**
-   * Ends the body. Resolves when every member that answers has a durable shard (rule `write-quorum`). The handle is invalid
-   * afterwards, also after an error. After an error nothing of the upload stays.
+   * Ends the body. Resolves when every member that answers has a durable shard (rule `write-quorum`). The handle is
+   * invalid afterwards, also after an error. After an error nothing of the upload stays.
    */
   uploadFinish(handle: UploadHandle): Promise<UploadResult>
   /**
-   * The same for a body that fits `inlineBytes`, without a promise. Null if the body is larger: then nothing has changed, and
-   * `uploadFinish` must be used. Otherwise the handle is invalid afterwards, also after an error.
+   * The same for a body that fits `inlineBytes`, without a promise. Null if the body is larger: then nothing has
+   * changed, and `uploadFinish` must be used. Otherwise the handle is invalid afterwards, also after an error.
    */
   uploadFinishInline(handle: UploadHandle): UploadResult | null
   /** Aborts the upload and removes what was written. No error if it has ended. */
@@ -403,11 +429,15 @@ export interface Native extends NativePlane, NativeWal {
    * @param givesWay rests after each stripe while clients are active, also after the last one
    */
   rebuildShard(blob: BlobSource, index: number, givesWay?: boolean): Promise<void>
-  /** The same, but writes to a drive that is about to replace the member, with the generation from `setPg`. If the member still answers, its shard is copied. */
+  /**
+   * The same, but writes to a drive that is about to replace the member, with the generation from `setPg`. If the
+   * member still answers, its shard is copied.
+   */
   rebuildShardOn(blob: BlobSource, index: number, driveId: string, givesWay?: boolean): Promise<void>
   /**
-   * Writes a blob into another group, with the code of that group. It is durable when this resolves. Returns the members without a
-   * durable shard. After an error the sealed shards stay for the orphan collector: another node may have written the same ones.
+   * Writes a blob into another group, with the code of that group. It is durable when this resolves. Returns the
+   * members without a durable shard. After an error the sealed shards stay for the orphan collector: another node may
+   * have written the same ones.
    */
   reencodeBlob(blob: BlobSource, toPgId: number, givesWay?: boolean): Promise<number[]>
 
@@ -431,8 +461,8 @@ export interface Native extends NativePlane, NativeWal {
   /** The CRC of two parts together, from the CRCs of each. Big-endian bytes, as S3 encodes them. */
   crcCombine(algorithm: CrcAlgorithm, first: Uint8Array, second: Uint8Array, secondLength: number): Buffer
   /**
-   * Whether `signature` (64 hex digits) is that of a request. `head` is what stands before the hash of the canonical request in the string to
-   * sign. Takes the same time however much of the signature is right.
+   * Whether `signature` (64 hex digits) is that of a request. `head` is what stands before the hash of the canonical
+   * request in the string to sign. Takes the same time however much of the signature is right.
    */
   matchesRequest(signingKey: Uint8Array, head: string, canonicalRequest: string, signature: string): boolean
   /** Decrypts an inline body that an upload encrypted. */
@@ -440,8 +470,17 @@ export interface Native extends NativePlane, NativeWal {
 }
 
 const passedOn = new Set<AnvilErrorKind>([
-  'BadDigest', 'ContentSha256Mismatch', 'IncompleteBody', 'EntityTooLarge', 'MalformedChunk', 'MalformedTrailer',
-  'SignatureDoesNotMatch', 'SlowDown', 'InsufficientRedundancy', 'InsufficientStorage', 'ShardsUnavailable',
+  'BadDigest',
+  'ContentSha256Mismatch',
+  'IncompleteBody',
+  'EntityTooLarge',
+  'MalformedChunk',
+  'MalformedTrailer',
+  'SignatureDoesNotMatch',
+  'SlowDown',
+  'InsufficientRedundancy',
+  'InsufficientStorage',
+  'ShardsUnavailable',
   'WrongEncryptionKey',
 ])
 
@@ -457,7 +496,8 @@ export function nativeError(error: unknown): AnvilError {
   if (error instanceof AnvilError) return error
   const kind = nativeErrorKind(error)
   const text = error instanceof Error ? error.message.replace(/^\[\w+\]\s*/, '') : String(error)
-  if (kind !== null && passedOn.has(kind as AnvilErrorKind)) return new AnvilError(kind as AnvilErrorKind, text, { cause: error })
+  if (kind !== null && passedOn.has(kind as AnvilErrorKind))
+    return new AnvilError(kind as AnvilErrorKind, text, { cause: error })
   if (kind === 'Moved' || kind === 'StaleGeneration') return new AnvilError('ShardsUnavailable', text, { cause: error })
   return new AnvilError('Internal', text, { cause: error })
 }

@@ -6,7 +6,13 @@ const night: RateWindow = { from: 22 * 60, to: 6 * 60, timezone: 'Europe/Berlin'
 const at = (time: string): number => Date.parse(time)
 
 test('a window may go over midnight, in its own time zone, also when clocks change', () => {
-  const rates = ['2026-01-10T20:59:00Z', '2026-01-10T21:00:00Z', '2026-01-11T04:59:00Z', '2026-01-11T05:00:00Z', '2026-07-10T20:00:00Z'].map((time) => rateAt(100, [night], at(time)))
+  const rates = [
+    '2026-01-10T20:59:00Z',
+    '2026-01-10T21:00:00Z',
+    '2026-01-11T04:59:00Z',
+    '2026-01-11T05:00:00Z',
+    '2026-07-10T20:00:00Z',
+  ].map((time) => rateAt(100, [night], at(time)))
   assert.deepEqual(rates, [100, 500, 500, 100, 500])
   assert.equal(windowName(night), '22:00 to 06:00 (Europe/Berlin)')
 })

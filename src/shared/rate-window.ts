@@ -28,13 +28,24 @@ const clocks = new Map<string, Intl.DateTimeFormat>()
 /** @throws RangeError if there is no such time zone */
 export function minuteOfDay(timeMs: number, timezone: string): number {
   let clock = clocks.get(timezone)
-  if (clock === undefined) clocks.set(timezone, (clock = new Intl.DateTimeFormat('en-GB', { timeZone: timezone, hour: '2-digit', minute: '2-digit', hourCycle: 'h23' })))
+  if (clock === undefined)
+    clocks.set(
+      timezone,
+      (clock = new Intl.DateTimeFormat('en-GB', {
+        timeZone: timezone,
+        hour: '2-digit',
+        minute: '2-digit',
+        hourCycle: 'h23',
+      })),
+    )
   const [hour, minute] = clock.format(timeMs).split(':').map(Number)
   return hour! * 60 + minute!
 }
 
 /** `22:00`. */
-export const timeOfDay = (minutes: number): string => `${String(Math.floor(minutes / 60)).padStart(2, '0')}:${String(minutes % 60).padStart(2, '0')}`
+export const timeOfDay = (minutes: number): string =>
+  `${String(Math.floor(minutes / 60)).padStart(2, '0')}:${String(minutes % 60).padStart(2, '0')}`
 
 /** `22:00 to 06:00 (Europe/Berlin)`. */
-export const windowName = ({ from, to, timezone }: Pick<RateWindow, 'from' | 'to' | 'timezone'>): string => `${timeOfDay(from)} to ${timeOfDay(to)} (${timezone})`
+export const windowName = ({ from, to, timezone }: Pick<RateWindow, 'from' | 'to' | 'timezone'>): string =>
+  `${timeOfDay(from)} to ${timeOfDay(to)} (${timezone})`

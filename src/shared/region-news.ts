@@ -30,7 +30,8 @@ export function lookOnNews({ news, everyMs, look }: LookOptions): { stop(): void
   let timer: NodeJS.Timeout | undefined
   const schedule = (): void => {
     clearTimeout(timer)
-    if (!stopped && !isLooking) timer = setTimeout(() => void run(), Math.max(0, lookedMs + (isNew ? everyMs() : REST_MS) - monotonicMs()))
+    if (!stopped && !isLooking)
+      timer = setTimeout(() => void run(), Math.max(0, lookedMs + (isNew ? everyMs() : REST_MS) - monotonicMs()))
   }
   const run = async (): Promise<void> => {
     lookedMs = monotonicMs()

@@ -3,14 +3,25 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { replicationRule, replicationStatus, type ReplicationRule } from './replication.ts'
 
-const rule = (more: Partial<ReplicationRule>): ReplicationRule =>
-  ({ id: 'a', enabled: true, priority: 1, filter: {}, destination: 'there', deleteMarkers: false, sinceMs: 100, ...more })
+const rule = (more: Partial<ReplicationRule>): ReplicationRule => ({
+  id: 'a',
+  enabled: true,
+  priority: 1,
+  filter: {},
+  destination: 'there',
+  deleteMarkers: false,
+  sinceMs: 100,
+  ...more,
+})
 const object = { key: 'docs/a', tags: { team: 'blue' }, encryption: { kind: 'none' }, modifiedMs: 200 }
 
 test('the enabled rule with the highest priority counts, for each destination', () => {
   const rules = [
-    rule({ id: 'low' }), rule({ id: 'high', priority: 3, filter: { prefix: 'docs/', tags: { team: 'blue' } } }), rule({ id: 'middle', priority: 2 }),
-    rule({ id: 'off', priority: 9, enabled: false }), rule({ id: 'elsewhere', priority: 8, destination: 'elsewhere' }),
+    rule({ id: 'low' }),
+    rule({ id: 'high', priority: 3, filter: { prefix: 'docs/', tags: { team: 'blue' } } }),
+    rule({ id: 'middle', priority: 2 }),
+    rule({ id: 'off', priority: 9, enabled: false }),
+    rule({ id: 'elsewhere', priority: 8, destination: 'elsewhere' }),
   ]
   assert.equal(replicationRule(rules, 'there', object)?.id, 'high')
   assert.equal(replicationRule(rules, 'there', { ...object, tags: {} })?.id, 'middle')

@@ -1,4 +1,7 @@
-/** What is said to the thread that encodes tables (src/workers/table-file.ts). Each request is answered before the next one. */
+/**
+ * What is said to the thread that encodes tables (src/workers/table-file.ts). Each request is answered before the next
+ * one.
+ */
 
 export interface TableColumn {
   name: string

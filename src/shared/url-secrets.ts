@@ -20,4 +20,4 @@ const SECRET = new RegExp(`((?:${ENDINGS.map(encodable).join('|')})${encodable('
  * Finds them anywhere in the text: a client that encodes a URL once too often sends its query as a part of the path.
  */
 export const withoutUrlSecrets = (text: string): string =>
-  (/[=%]/.test(text) ? text.replace(SECRET, '$1REDACTED') : text)
+  /[=%]/.test(text) ? text.replace(SECRET, '$1REDACTED') : text

@@ -1,4 +1,7 @@
-/** The same object with some methods replaced. All other methods stay bound to `table`, because they use its private fields. */
+/**
+ * The same object with some methods replaced. All other methods stay bound to `table`, because they use its private
+ * fields.
+ */
 export function withMethods<Table extends object>(table: Table, methods: Partial<Table>): Table {
   const made: Record<string, unknown> = {}
   for (let from: object = table; from !== Object.prototype; from = Object.getPrototypeOf(from) as object) {

@@ -8,7 +8,14 @@ import { after, before, test } from 'node:test'
 import { Worker } from 'node:worker_threads'
 import { Piscina } from 'piscina'
 import { loadNative } from '../shared/load-native.ts'
-import { type BlobSource, nativeError, nativeErrorKind, UPLOAD_PAUSE, type UploadOpen, type UploadResult } from '../shared/native.ts'
+import {
+  type BlobSource,
+  nativeError,
+  nativeErrorKind,
+  UPLOAD_PAUSE,
+  type UploadOpen,
+  type UploadResult,
+} from '../shared/native.ts'
 
 const deploymentId = 'd'.repeat(32)
 const members = Array.from({ length: 3 }, (_, index) => (index + 1).toString(16).padStart(32, '0'))
@@ -48,13 +55,32 @@ const newBlob = () => randomBytes(16).toString('hex')
 
 function options(blobId: string, changes: Partial<UploadOpen> = {}): UploadOpen {
   return {
-    bucketId: 1, blobId, pgId: 1, contentLength: -1, maxBytes: 5 * 2 ** 30, awsChunked: null, inlineBytes: 4096, md5: true,
-    fastDigest: false, sha256: false, checksums: [], expectMd5: '', expectSha256: '', expectChecksum: '',
-    expectChecksumAlgorithm: '', checksumTrailer: '', dataKey: new Uint8Array(0), ...changes,
+    bucketId: 1,
+    blobId,
+    pgId: 1,
+    contentLength: -1,
+    maxBytes: 5 * 2 ** 30,
+    awsChunked: null,
+    inlineBytes: 4096,
+    md5: true,
+    fastDigest: false,
+    sha256: false,
+    checksums: [],
+    expectMd5: '',
+    expectSha256: '',
+    expectChecksum: '',
+    expectChecksumAlgorithm: '',
+    checksumTrailer: '',
+    dataKey: new Uint8Array(0),
+    ...changes,
   }
 }
 
-async function put(open: UploadOpen, body: Uint8Array, chunkBytes = 100_000): Promise<{ result: UploadResult; pauses: number }> {
+async function put(
+  open: UploadOpen,
+  body: Uint8Array,
+  chunkBytes = 100_000,
+): Promise<{ result: UploadResult; pauses: number }> {
   const handle = native.openUpload(open)
   let pauses = 0
   try {
@@ -71,7 +97,13 @@ async function put(open: UploadOpen, body: Uint8Array, chunkBytes = 100_000): Pr
 }
 
 const source = (blobId: string, result: UploadResult, dataKey = new Uint8Array(0)): BlobSource => ({
-  bucketId: 1, blobId, pgId: 1, size: result.size, stripeBytes: result.stripeBytes, encrypted: dataKey.length > 0, dataKey,
+  bucketId: 1,
+  blobId,
+  pgId: 1,
+  size: result.size,
+  stripeBytes: result.stripeBytes,
+  encrypted: dataKey.length > 0,
+  dataKey,
 })
 
 async function get(blob: BlobSource, offset = 0, length = blob.size - offset): Promise<Buffer> {
@@ -79,7 +111,8 @@ async function get(blob: BlobSource, offset = 0, length = blob.size - offset): P
   const parts: Buffer[] = []
   const window = new Uint8Array(64 * 1024)
   while ((await native.readReady(handle)) > 0) {
-    for (let copied; (copied = native.readCopy(handle, window)) > 0; native.readConsume(handle, copied)) parts.push(Buffer.from(window.subarray(0, copied)))
+    for (let copied; (copied = native.readCopy(handle, window)) > 0; native.readConsume(handle, copied))
+      parts.push(Buffer.from(window.subarray(0, copied)))
   }
   native.readClose(handle)
   return Buffer.concat(parts)
@@ -88,7 +121,12 @@ async function get(blob: BlobSource, offset = 0, length = blob.size - offset): P
 const refused = (kind: string) => (error: unknown) => nativeErrorKind(error) === kind
 
 test('bodies of several sizes come back, larger ones by way of the pool', async () => {
-  for (const [size, key] of [[5000, 0], [100_000, 32], [20_000_000, 0], [3_000_000, 32]] as const) {
+  for (const [size, key] of [
+    [5000, 0],
+    [100_000, 32],
+    [20_000_000, 0],
+    [3_000_000, 32],
+  ] as const) {
     const body = randomBytes(size)
     const dataKey = new Uint8Array(randomBytes(key))
     const blobId = newBlob()
@@ -147,7 +185,10 @@ test('promises of a thread that ends, and of one that waits for nothing else', a
   const url = new URL('../shared/load-native.ts', import.meta.url).href
   const run = (code: string): Promise<number> =>
     new Promise((resolve, reject) => {
-      const worker = new Worker(`import(${JSON.stringify(url)}).then(async ({ loadNative }) => { const native = loadNative(); ${code} })`, { eval: true })
+      const worker = new Worker(
+        `import(${JSON.stringify(url)}).then(async ({ loadNative }) => { const native = loadNative(); ${code} })`,
+        { eval: true },
+      )
       worker.once('error', reject)
       worker.once('exit', resolve)
     })
@@ -176,16 +217,33 @@ test('a copy inside the addon', async () => {
 test('errors are kinds, thrown or rejected', async () => {
   const body = randomBytes(200_000)
   await assert.rejects(put(options(newBlob(), { expectMd5: '0'.repeat(32) }), body), refused('BadDigest'))
-  await assert.rejects(put(options(newBlob(), { expectSha256: '0'.repeat(64) }), body), refused('ContentSha256Mismatch'))
+  await assert.rejects(
+    put(options(newBlob(), { expectSha256: '0'.repeat(64) }), body),
+    refused('ContentSha256Mismatch'),
+  )
   await assert.rejects(put(options(newBlob(), { contentLength: 200_001 }), body), refused('IncompleteBody'))
   await assert.rejects(put(options(newBlob(), { maxBytes: 1000 }), body), refused('EntityTooLarge'))
-  assert.throws(() => native.openUpload(options(newBlob(), { maxBytes: 10, contentLength: 11 })), refused('EntityTooLarge'))
+  assert.throws(
+    () => native.openUpload(options(newBlob(), { maxBytes: 10, contentLength: 11 })),
+    refused('EntityTooLarge'),
+  )
   assert.throws(() => native.openUpload(options('no id')), refused('Internal'))
   await assert.rejects(native.uploadFinish(987_654_321), refused('Aborted'))
-  const missing = { bucketId: 1, blobId: newBlob(), pgId: 1, size: 10, stripeBytes: 65_536, encrypted: false, dataKey: new Uint8Array(0) }
+  const missing = {
+    bucketId: 1,
+    blobId: newBlob(),
+    pgId: 1,
+    size: 10,
+    stripeBytes: 65_536,
+    encrypted: false,
+    dataKey: new Uint8Array(0),
+  }
   await assert.rejects(get(missing), refused('ShardsUnavailable'))
   await assert.rejects(get({ ...missing, pgId: 99 }), refused('Moved'))
-  await assert.rejects(native.openDrive({ path: join(base, members[0]!), deploymentId, driveId: null, reserveBytes: 0 }), refused('DriveLocked'))
+  await assert.rejects(
+    native.openDrive({ path: join(base, members[0]!), deploymentId, driveId: null, reserveBytes: 0 }),
+    refused('DriveLocked'),
+  )
   assert.equal(nativeError(new Error('[SlowDown] later')).kind, 'SlowDown')
   native.uploadAbort(987_654_321)
   native.readClose(987_654_321)
@@ -197,7 +255,11 @@ test('damage is told and repaired; drives answer for themselves', async () => {
   const body = randomBytes(400_000)
   const { result } = await put(options(blobId), body)
   const name = { bucketId: 1, blobId, pgId: 1, index: 0 }
-  assert.deepEqual(await native.hasShards(members[0]!, [name, { ...name, index: 5 }, { ...name, blobId: newBlob() }]), [true, false, false])
+  assert.deepEqual(await native.hasShards(members[0]!, [name, { ...name, index: 5 }, { ...name, blobId: newBlob() }]), [
+    true,
+    false,
+    false,
+  ])
   assert.deepEqual(await native.hasShards(members[0]!, []), [])
   const page = await native.listShards(members[0]!, null, 10_000, Date.now() + 60_000)
   assert.ok(page.shards.some((shard) => shard.blobId === blobId && shard.sealed))

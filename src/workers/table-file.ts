@@ -27,7 +27,9 @@ class CsvFile implements TableFile {
   }
 
   add(columns: readonly ColumnValues[]): Promise<void> {
-    const rows = columns[0]!.map((_, row) => this.#columns.map(({ type }, at) => csvValue(columns[at]![row]!, type)).join(','))
+    const rows = columns[0]!.map((_, row) =>
+      this.#columns.map(({ type }, at) => csvValue(columns[at]![row]!, type)).join(','),
+    )
     return new Promise((resolve, reject) => {
       this.#gzip.write(`${rows.join('\n')}\n`, (error) => {
         if (error == null) resolve()
@@ -62,10 +64,16 @@ class ParquetFile implements TableFile {
     this.#columns = columns
     this.#group = columns.map(() => [])
     this.#writer = new ParquetWriter({
-      writer: this.#bytes, createdBy: 'Anvil',
-      schema: [{ name: 's3.inventory', num_children: columns.length }, ...columns.map(({ name, type, required = false }) => ({
-        name, ...PARQUET_TYPES[type], repetition_type: required ? 'REQUIRED' as const : 'OPTIONAL' as const,
-      }))],
+      writer: this.#bytes,
+      createdBy: 'Anvil',
+      schema: [
+        { name: 's3.inventory', num_children: columns.length },
+        ...columns.map(({ name, type, required = false }) => ({
+          name,
+          ...PARQUET_TYPES[type],
+          repetition_type: required ? ('REQUIRED' as const) : ('OPTIONAL' as const),
+        })),
+      ],
     })
   }
 
@@ -86,7 +94,11 @@ class ParquetFile implements TableFile {
 
   async #write(): Promise<void> {
     const columnData = this.#columns.map(({ name, type }, at) => ({
-      name, data: type === 'integer' || type === 'time' ? this.#group[at]!.map((value) => (value === null ? null : BigInt(value))) : this.#group[at]!,
+      name,
+      data:
+        type === 'integer' || type === 'time'
+          ? this.#group[at]!.map((value) => (value === null ? null : BigInt(value)))
+          : this.#group[at]!,
     }))
     this.#group = this.#columns.map(() => [])
     await this.#writer.write({ columnData, rowGroupSize: Infinity })
@@ -94,7 +106,10 @@ class ParquetFile implements TableFile {
 }
 
 const PARQUET_TYPES = {
-  text: { type: 'BYTE_ARRAY', converted_type: 'UTF8' }, boolean: { type: 'BOOLEAN' }, integer: { type: 'INT64' }, time: { type: 'INT64', converted_type: 'TIMESTAMP_MILLIS' },
+  text: { type: 'BYTE_ARRAY', converted_type: 'UTF8' },
+  boolean: { type: 'BOOLEAN' },
+  integer: { type: 'INT64' },
+  time: { type: 'INT64', converted_type: 'TIMESTAMP_MILLIS' },
 } as const
 
 const { format, columns } = workerData as TableFormat
@@ -112,5 +127,8 @@ async function answer(request: TableRequest): Promise<TableAnswer> {
 }
 
 // An error that nobody catches ends the thread, and its owner is told.
-parentPort!.on('message', (request: TableRequest) => void answer(request).then((message) => parentPort!.postMessage(message)))
+parentPort!.on(
+  'message',
+  (request: TableRequest) => void answer(request).then((message) => parentPort!.postMessage(message)),
+)
 parentPort!.postMessage({ kind: 'ready' } satisfies TableAnswer)

@@ -34,7 +34,10 @@ export interface CampaignOptions {
 
 const MIB = 1024 * 1024
 const SMALL_DRIVE_BYTES = 1536 * MIB
-/** ANVIL_MEMORY_LIMIT of the test's nodes, and what docs/settings.md says the process needs beside it; some for the load of many at once. */
+/**
+ * ANVIL_MEMORY_LIMIT of the test's nodes, and what docs/settings.md says the process needs beside it; some for the load
+ * of many at once.
+ */
 const MEMORY_BOUND_BYTES = (64 + 320 + 64) * MIB
 /** Faults at one time. */
 const MAX_FAULTS = 2
@@ -62,8 +65,16 @@ export async function runCampaign(options: CampaignOptions): Promise<number> {
     await cluster.first.s3().send(new CreateBucketCommand({ Bucket: BUCKET }))
     const histories = historyLoad(stage, seed)
     await histories.start()
-    const load = new Workload({ store, random: new Random(seed * 7919 + 1), perSecond: options.perSecond, targets: () => stage.targets })
-    timers.push(setInterval(() => void stage.hurry(), HURRY_MS), setInterval(() => store.checkHistories(beganMs), CHECK_MS))
+    const load = new Workload({
+      store,
+      random: new Random(seed * 7919 + 1),
+      perSecond: options.perSecond,
+      targets: () => stage.targets,
+    })
+    timers.push(
+      setInterval(() => void stage.hurry(), HURRY_MS),
+      setInterval(() => store.checkHistories(beganMs), CHECK_MS),
+    )
     const losers = await playFaults(options, stage, beganMs)
     console.log(`${at(beganMs)} the faults are over; the load goes on for a while`)
     await sleep(30_000)
@@ -72,16 +83,22 @@ export async function runCampaign(options: CampaignOptions): Promise<number> {
     store.checkHistories(beganMs)
     const errors = readLogs(cluster.nodes, findings)
     const failed = weather.outcomes.filter(isFailure).length
-    console.log([
-      '', `seed ${seed}, ${options.minutes} minutes, ${options.nodes} nodes${network === null ? ' on loopback' : ''}`,
-      `${weather.outcomes.length} requests, ${failed} of them refused or unanswered; ${load.skipped} not begun; ${store.values.count} values of ${store.histories.size} keys`,
-      `${histories.rounds.length} histories of every operation were right`,
-      ...Object.entries(store.counts).toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([what, count]) => `  ${count} × ${what}`),
-      `resident at most, MiB: ${memory.stop()}`,
-      ...(errors.length > 0 ? ['errors in the logs:', ...errors.map((line) => `  ${line}`)] : []),
-      ...(losers.length > 0 ? ['slow to recover:', ...losers.map((line) => `  ${line}`)] : []),
-      findings.total === 0 ? 'no findings' : `${findings.total} findings:`, ...findings.lines.map((line) => `  ✖ ${line}`),
-    ].join('\n'))
+    console.log(
+      [
+        '',
+        `seed ${seed}, ${options.minutes} minutes, ${options.nodes} nodes${network === null ? ' on loopback' : ''}`,
+        `${weather.outcomes.length} requests, ${failed} of them refused or unanswered; ${load.skipped} not begun; ${store.values.count} values of ${store.histories.size} keys`,
+        `${histories.rounds.length} histories of every operation were right`,
+        ...Object.entries(store.counts)
+          .toSorted(([a], [b]) => (a < b ? -1 : 1))
+          .map(([what, count]) => `  ${count} × ${what}`),
+        `resident at most, MiB: ${memory.stop()}`,
+        ...(errors.length > 0 ? ['errors in the logs:', ...errors.map((line) => `  ${line}`)] : []),
+        ...(losers.length > 0 ? ['slow to recover:', ...losers.map((line) => `  ${line}`)] : []),
+        findings.total === 0 ? 'no findings' : `${findings.total} findings:`,
+        ...findings.lines.map((line) => `  ✖ ${line}`),
+      ].join('\n'),
+    )
     return findings.total
   } finally {
     timers.forEach((timer) => clearInterval(timer))
@@ -97,7 +114,9 @@ export async function runCampaign(options: CampaignOptions): Promise<number> {
 function historyLoad(stage: Stage, seed: number): HistoryLoad {
   const random = new Random(seed * 7919 + 2)
   return new HistoryLoad({
-    seed, lanes: 2, pauseMs: 2000,
+    seed,
+    lanes: 2,
+    pauseMs: 2000,
     found: (violation) => stage.findings.add('a history that the model does not allow', violation),
     async send(what, call) {
       while (stage.targets.length === 0) await sleep(200)
@@ -106,7 +125,10 @@ function historyLoad(stage: Stage, seed: number): HistoryLoad {
   })
 }
 
-async function startCluster({ nodes, network }: CampaignOptions): Promise<Pick<Stage, 'cluster' | 'globalDatabase' | 'smallDrive'>> {
+async function startCluster({
+  nodes,
+  network,
+}: CampaignOptions): Promise<Pick<Stage, 'cluster' | 'globalDatabase' | 'smallDrive'>> {
   // of its own: what happens to the one server is nothing to the other
   const globalDatabase = await startPostgres()
   let cluster: TestCluster | null = null
@@ -114,12 +136,17 @@ async function startCluster({ nodes, network }: CampaignOptions): Promise<Pick<S
   try {
     await globalDatabase.database('anvil_global')
     cluster = await TestCluster.created({
-      nodes, nextHost: network?.places(), env: { ...PACES, ...SHORT_DAYS }, envOf: (index) => (index === 1 ? { ANVIL_GATEWAY_THREADS: '1' } : undefined),
-      globalDatabaseUrl: globalDatabase.url.replace('/postgres?', '/anvil_global?'), failoverHost: network === null ? '127.0.0.1' : HOST_A,
+      nodes,
+      nextHost: network?.places(),
+      env: { ...PACES, ...SHORT_DAYS },
+      envOf: (index) => (index === 1 ? { ANVIL_GATEWAY_THREADS: '1' } : undefined),
+      globalDatabaseUrl: globalDatabase.url.replace('/postgres?', '/anvil_global?'),
+      failoverHost: network === null ? '127.0.0.1' : HOST_A,
     })
     await cluster.prepare(['--init-cluster'])
     while (cluster.nodes.length < nodes) await cluster.prepare()
-    if (process.getuid?.() === 0 && (await mountSmallDrive(cluster.nodes.at(-1)!, SMALL_DRIVE_BYTES))) smallDrive = nodes - 1
+    if (process.getuid?.() === 0 && (await mountSmallDrive(cluster.nodes.at(-1)!, SMALL_DRIVE_BYTES)))
+      smallDrive = nodes - 1
     for (const node of cluster.nodes) {
       node.launch()
       await node.untilReady(START_MS)
@@ -144,12 +171,18 @@ async function unmount(cluster: TestCluster, smallDrive: number): Promise<void> 
 }
 
 /** One after the other, sometimes two at once. Answers those after which requests were slow to go on. */
-async function playFaults({ seed, minutes, faults }: CampaignOptions, stage: Stage, beganMs: number): Promise<string[]> {
+async function playFaults(
+  { seed, minutes, faults }: CampaignOptions,
+  stage: Stage,
+  beganMs: number,
+): Promise<string[]> {
   const endMs = performance.now() + minutes * 60_000
   const losers: string[] = []
   const running = new Set<Promise<void>>()
-  const known = [...processFaults, ...postgresFaults, ...networkFaults, ...driveFaults, ...operatorFaults]
-    .filter((fault) => (fault.possible?.(stage) ?? true) && (faults.length === 0 || faults.some((name) => fault.name.includes(name))))
+  const known = [...processFaults, ...postgresFaults, ...networkFaults, ...driveFaults, ...operatorFaults].filter(
+    (fault) =>
+      (fault.possible?.(stage) ?? true) && (faults.length === 0 || faults.some((name) => fault.name.includes(name))),
+  )
   console.log(`faults: ${known.map(({ name }) => name).join(', ')}`)
   await sleep(3000)
   const deck = new Deck(known, seed)
@@ -171,7 +204,10 @@ async function playFaults({ seed, minutes, faults }: CampaignOptions, stage: Sta
   // the campaign was too short for them
   for (const [i, fault] of [...deck.owed].entries()) {
     await Promise.all(running)
-    const planned = fault.alone !== true || (await untilAlone(stage, running)) ? fault.draw(stage, new Random(seed * 100_003 - 2 - i)) : null
+    const planned =
+      fault.alone !== true || (await untilAlone(stage, running))
+        ? fault.draw(stage, new Random(seed * 100_003 - 2 - i))
+        : null
     if (planned !== null) await play(stage, fault, planned, beganMs, losers)
   }
   await Promise.all(running)
@@ -190,7 +226,13 @@ async function untilAlone(stage: Stage, running: ReadonlySet<Promise<void>>): Pr
   }
 }
 
-async function play({ weather, findings, taken }: Stage, fault: Fault, planned: Planned, beganMs: number, losers: string[]): Promise<void> {
+async function play(
+  { weather, findings, taken }: Stage,
+  fault: Fault,
+  planned: Planned,
+  beganMs: number,
+  losers: string[],
+): Promise<void> {
   const began = at(beganMs)
   const fromMs = performance.now()
   weather.begins(planned.text)
@@ -206,7 +248,9 @@ async function play({ weather, findings, taken }: Stage, fault: Fault, planned: 
   weather.ends(planned.text)
   planned.nodes.forEach((i) => taken.delete(i))
   const measured = planned.survivable && alone && weather.begun === begun
-  const trouble = measured ? weather.trouble(fromMs, performance.now(), (node) => !planned.nodes.includes(node), SLOW_MS) : { failed: [], slow: [] }
+  const trouble = measured
+    ? weather.trouble(fromMs, performance.now(), (node) => !planned.nodes.includes(node), SLOW_MS)
+    : { failed: [], slow: [] }
   const lastMs = Math.max(0, ...trouble.failed.map((one) => one.beganMs - fromMs))
   const line = `${began}–${at(beganMs)} ${fault.name}: ${planned.text}${said === undefined ? '' : `; ${said}`}${measured ? `; through others ${toldOf(trouble.failed, fromMs, 'failed')}, ${toldOf(trouble.slow, fromMs, 'slow')}` : ''}`
   if (lastMs > RECOVERY_MS) losers.push(line)
@@ -216,7 +260,9 @@ async function play({ weather, findings, taken }: Stage, fault: Fault, planned: 
 /** How many, and when the last of them began. */
 function toldOf(outcomes: readonly Outcome[], fromMs: number, what: string): string {
   const last = outcomes.at(-1)
-  return last === undefined ? `0 ${what}` : `${outcomes.length} ${what} (the last, ${last.what} ${last.status} ${last.code}, began ${Math.round(last.beganMs - fromMs)} ms after and took ${Math.round(last.tookMs)} ms)`
+  return last === undefined
+    ? `0 ${what}`
+    : `${outcomes.length} ${what} (the last, ${last.what} ${last.status} ${last.code}, began ${Math.round(last.beganMs - fromMs)} ms after and took ${Math.round(last.tookMs)} ms)`
 }
 
 const at = (beganMs: number): string => `${((performance.now() - beganMs) / 1000).toFixed(1)} s`

@@ -48,10 +48,20 @@ export class CheckedStore {
   }
 
   /** GET or HEAD of an object, whole or a range; false where nothing was learnt. */
-  async read(node: number, method: 'GET' | 'HEAD', key: string, range?: { from: number; to: number }): Promise<boolean> {
+  async read(
+    node: number,
+    method: 'GET' | 'HEAD',
+    key: string,
+    range?: { from: number; to: number },
+  ): Promise<boolean> {
     const what = `${method} ${key} through node ${node}`
     const headers = range === undefined ? undefined : { range: `bytes=${range.from}-${range.to}` }
-    const answer = await this.ask(node, range === undefined ? method : 'range', { method, path: this.object(key), headers }, ['404 NoSuchKey', '404 ', '416 InvalidRange'])
+    const answer = await this.ask(
+      node,
+      range === undefined ? method : 'range',
+      { method, path: this.object(key), headers },
+      ['404 NoSuchKey', '404 ', '416 InvalidRange'],
+    )
     const { status, beganMs, headMs: endedMs } = answer
     if (status === 404) {
       this.history(key).read({ value: ABSENT, what, beganMs, endedMs })
@@ -61,7 +71,10 @@ export class CheckedStore {
     const id = Number(answer.headers['x-amz-meta-op'] ?? NaN)
     const value = this.values.get(id)
     if (value === undefined || value.key !== key) {
-      this.#findings.add('an object of another key', `${what}: value ${String(answer.headers['x-amz-meta-op'])}, etag ${answer.headers.etag}`)
+      this.#findings.add(
+        'an object of another key',
+        `${what}: value ${String(answer.headers['x-amz-meta-op'])}, etag ${answer.headers.etag}`,
+      )
       return false
     }
     this.history(key).read({ value: id, what: `${what} (value ${id})`, beganMs, endedMs })
@@ -73,7 +86,11 @@ export class CheckedStore {
   checkHistories(sinceMs: number): void {
     for (const history of this.histories.values()) {
       const violation = history.violation()
-      if (violation !== null) this.#findings.add('not linearizable', `${history.key}: ${violation}\n    ${history.story(sinceMs).slice(-40).join('\n    ')}`)
+      if (violation !== null)
+        this.#findings.add(
+          'not linearizable',
+          `${history.key}: ${violation}\n    ${history.story(sinceMs).slice(-40).join('\n    ')}`,
+        )
     }
   }
 
@@ -82,7 +99,8 @@ export class CheckedStore {
   }
 
   #compare(what: string, value: Value, answer: Answer, method: string, range?: { from: number; to: number }): void {
-    const wrong = (text: string): void => this.#findings.add('wrong data', `${what}: value ${value.id}, ${value.size} bytes: ${text}`)
+    const wrong = (text: string): void =>
+      this.#findings.add('wrong data', `${what}: value ${value.id}, ${value.size} bytes: ${text}`)
     const { headers } = answer
     const etag = headers.etag?.replaceAll('"', '')
     value.etag ??= etag ?? null
@@ -90,13 +108,16 @@ export class CheckedStore {
     if (headers['content-type'] !== contentType(value.id)) wrong(`Content-Type ${headers['content-type']}`)
     const from = range?.from ?? 0
     const to = Math.min(range?.to ?? Infinity, value.size - 1)
-    if (Number(headers['content-length']) !== to - from + 1) wrong(`Content-Length ${headers['content-length']} instead of ${to - from + 1}`)
-    if (range !== undefined && headers['content-range'] !== `bytes ${from}-${to}/${value.size}`) wrong(`Content-Range ${headers['content-range']}`)
+    if (Number(headers['content-length']) !== to - from + 1)
+      wrong(`Content-Length ${headers['content-length']} instead of ${to - from + 1}`)
+    if (range !== undefined && headers['content-range'] !== `bytes ${from}-${to}/${value.size}`)
+      wrong(`Content-Range ${headers['content-range']}`)
     if (method === 'HEAD') return
     const expected = bodyOf(value).subarray(from, to + 1)
     if (!answer.whole) {
       this.count('answers cut off in their body')
-      if (!answer.body.equals(expected.subarray(0, answer.body.length))) wrong(`its first ${answer.body.length} bytes are others`)
+      if (!answer.body.equals(expected.subarray(0, answer.body.length)))
+        wrong(`its first ${answer.body.length} bytes are others`)
     } else if (!answer.body.equals(expected)) {
       const at = answer.body.findIndex((byte, i) => byte !== expected[i])
       wrong(`${answer.body.length} bytes, others from ${at} of ${expected.length} on`)
@@ -109,7 +130,8 @@ export class CheckedStore {
     const told = `${call.method} ${call.path}${call.query === undefined ? '' : ` ${JSON.stringify(call.query)}`} through node ${node}: ${status} ${code} ${failure} after ${Math.round(answer.endedMs - answer.beganMs)} ms, request ${String(answer.headers['x-amz-request-id'])}`
     const refused = status === 0 || (status === 503 && (BUSY_CODES.has(code) || call.method === 'HEAD'))
     if (refused || !(answer.whole || status >= 300)) {
-      if (this.#weather.calmSince(answer.beganMs)) this.#findings.add('refused in calm weather', `${told} ${answer.body.toString().slice(0, 300)}`)
+      if (this.#weather.calmSince(answer.beganMs))
+        this.#findings.add('refused in calm weather', `${told} ${answer.body.toString().slice(0, 300)}`)
     } else if (status >= 300 && !(expected === 'any refusal' ? status < 500 : expected.includes(`${status} ${code}`))) {
       this.#findings.add(`answer ${status} ${code}`, `${told} ${answer.body.toString().slice(0, 300)}`)
     }

@@ -37,9 +37,24 @@ export function ask(node: NodeProcess, call: Call): Promise<Answer> {
   const { method, path, query = {}, headers = {}, body } = call
   const { address } = node.host
   const payloadHash = sha256Hex(body ?? '')
-  const signed = sign({ method, path, query, headers: { host: `${address}:${node.port}`, ...headers }, payloadHash, credentials: node.credentials })
+  const signed = sign({
+    method,
+    path,
+    query,
+    headers: { host: `${address}:${node.port}`, ...headers },
+    payloadHash,
+    credentials: node.credentials,
+  })
   const answer: Answer = {
-    status: 0, code: '', headers: {}, body: Buffer.alloc(0), whole: false, beganMs: performance.now(), headMs: 0, endedMs: 0, failure: '',
+    status: 0,
+    code: '',
+    headers: {},
+    body: Buffer.alloc(0),
+    whole: false,
+    beganMs: performance.now(),
+    headMs: 0,
+    endedMs: 0,
+    failure: '',
   }
   return new Promise((resolve) => {
     const end = (failure: string): void => {
@@ -51,26 +66,33 @@ export function ask(node: NodeProcess, call: Call): Promise<Answer> {
       if (answer.status >= 400) answer.code = /<Code>(\w+)<\/Code>/.exec(answer.body.toString())?.[1] ?? ''
       resolve(answer)
     }
-    const sent = request({
-      host: address, port: node.port, method, path: Object.keys(query).length === 0 ? path : `${path}?${queryString(query)}`, agent: false,
-      headers: { ...signed.headers, ...(body === undefined ? {} : { 'content-length': String(body.length) }) },
-    }, (response) => {
-      answer.status = response.statusCode!
-      answer.headers = response.headers
-      answer.headMs = performance.now()
-      const pieces: Buffer[] = []
-      const gather = (): Buffer => (answer.body = Buffer.concat(pieces))
-      response.on('data', (piece: Buffer) => pieces.push(piece))
-      response.on('end', () => {
-        gather()
-        answer.whole = response.complete
-        end(response.complete ? '' : 'cut off')
-      })
-      response.on('error', (error) => {
-        gather()
-        end(error.message)
-      })
-    })
+    const sent = request(
+      {
+        host: address,
+        port: node.port,
+        method,
+        path: Object.keys(query).length === 0 ? path : `${path}?${queryString(query)}`,
+        agent: false,
+        headers: { ...signed.headers, ...(body === undefined ? {} : { 'content-length': String(body.length) }) },
+      },
+      (response) => {
+        answer.status = response.statusCode!
+        answer.headers = response.headers
+        answer.headMs = performance.now()
+        const pieces: Buffer[] = []
+        const gather = (): Buffer => (answer.body = Buffer.concat(pieces))
+        response.on('data', (piece: Buffer) => pieces.push(piece))
+        response.on('end', () => {
+          gather()
+          answer.whole = response.complete
+          end(response.complete ? '' : 'cut off')
+        })
+        response.on('error', (error) => {
+          gather()
+          end(error.message)
+        })
+      },
+    )
     const timer = setTimeout(() => {
       sent.destroy()
       end(`nothing for ${PATIENCE_MS} ms`)

@@ -19,7 +19,10 @@ const drawn = (seed: number, turns: number): string[] => {
 test('what no campaign goes without comes in the first turns of every seed, the rest by weight', () => {
   for (let seed = 0; seed < 200; seed++) {
     const names = drawn(seed, 8)
-    assert.ok(names.slice(0, 4).includes('rot') && names.slice(0, 4).includes('full'), `seed ${seed}: ${names.join(', ')}`)
+    assert.ok(
+      names.slice(0, 4).includes('rot') && names.slice(0, 4).includes('full'),
+      `seed ${seed}: ${names.join(', ')}`,
+    )
     assert.ok(names.filter((name) => name === 'often').length >= 5)
   }
   assert.deepEqual(drawn(7, 20), drawn(7, 20), 'the seed gives the same again')

@@ -1,4 +1,7 @@
-/** Which fault comes next: by weight, and every other turn one of those that no campaign goes without, until each has come. */
+/**
+ * Which fault comes next: by weight, and every other turn one of those that no campaign goes without, until each has
+ * come.
+ */
 import type { Fault } from './faults/fault.ts'
 import { Random } from './random.ts'
 

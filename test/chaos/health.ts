@@ -17,13 +17,17 @@ export class MemoryWatch {
   /** @param boundBytes more than this resident is a finding */
   constructor(nodes: readonly NodeProcess[], boundBytes: number, findings: Findings) {
     this.peaks = nodes.map(() => 0)
-    this.#timer = setInterval(() => nodes.forEach((node, i) => {
-      const bytes = resident(node)
-      this.peaks[i] = Math.max(this.peaks[i]!, bytes)
-      if (bytes <= boundBytes || this.#told.has(node.pid)) return
-      this.#told.add(node.pid)
-      findings.add('too much memory', `node ${i} has ${Math.round(bytes / MIB)} MiB resident`)
-    }), SAMPLE_MS)
+    this.#timer = setInterval(
+      () =>
+        nodes.forEach((node, i) => {
+          const bytes = resident(node)
+          this.peaks[i] = Math.max(this.peaks[i]!, bytes)
+          if (bytes <= boundBytes || this.#told.has(node.pid)) return
+          this.#told.add(node.pid)
+          findings.add('too much memory', `node ${i} has ${Math.round(bytes / MIB)} MiB resident`)
+        }),
+      SAMPLE_MS,
+    )
   }
 
   stop(): string {
@@ -50,7 +54,10 @@ export function readLogs(nodes: readonly NodeProcess[], findings: Findings): str
       if (entry !== null && entry.level >= ERROR_LEVEL) errors.set(entry.msg, (errors.get(entry.msg) ?? 0) + 1)
     }
   })
-  return [...errors].toSorted(([, a], [, b]) => b - a).slice(0, SHOWN).map(([msg, count]) => `${count} × ${msg.slice(0, 200)}`)
+  return [...errors]
+    .toSorted(([, a], [, b]) => b - a)
+    .slice(0, SHOWN)
+    .map(([msg, count]) => `${count} × ${msg.slice(0, 200)}`)
 }
 
 function parsed(line: string): { level: number; msg: string } | null {

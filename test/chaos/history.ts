@@ -1,7 +1,8 @@
 /**
- * What every client was told of one key, and whether one register could have answered so (linearizability). Each write has
- * a value of its own, so the check is that of Gibbons and Korach, "Testing Shared Memories" (1997), by zones: exact for
- * values, and for absence, which many deletes leave behind, necessary conditions. Times are those of the campaign's clock.
+ * What every client was told of one key, and whether one register could have answered so (linearizability). Each write
+ * has a value of its own, so the check is that of Gibbons and Korach, "Testing Shared Memories" (1997), by zones: exact
+ * for values, and for absence, which many deletes leave behind, necessary conditions. Times are those of the campaign's
+ * clock.
  */
 
 export const ABSENT = -1
@@ -38,7 +39,9 @@ export class KeyHistory {
 
   /** Of the acknowledged writes the one that ended last; null where there is none. */
   get last(): Write | null {
-    return this.#writes.filter(isAcknowledged).reduce<Write | null>((last, one) => (last === null || one.endedMs > last.endedMs ? one : last), null)
+    return this.#writes
+      .filter(isAcknowledged)
+      .reduce<Write | null>((last, one) => (last === null || one.endedMs > last.endedMs ? one : last), null)
   }
 
   /** Begins now and has no outcome until `acknowledged` or `refused`. */
@@ -65,7 +68,8 @@ export class KeyHistory {
   violation(): string | null {
     const zones = new Map<number, Zone>()
     for (const write of this.#writes) {
-      if (write.value !== ABSENT) zones.set(write.value, { what: write.what, fromMs: write.endedMs, toMs: write.beganMs, beganMs: write.beganMs })
+      if (write.value !== ABSENT)
+        zones.set(write.value, { what: write.what, fromMs: write.endedMs, toMs: write.beganMs, beganMs: write.beganMs })
     }
     for (const read of this.#reads) {
       if (read.value === ABSENT) continue
@@ -82,8 +86,10 @@ export class KeyHistory {
 
   /** All of it, the earliest first, for people. */
   story(sinceMs: number): string[] {
-    const line = ({ what, beganMs, endedMs }: Write | Read): [number, string] =>
-      [beganMs, `${seconds(beganMs - sinceMs)}–${endedMs === Infinity ? '?' : seconds(endedMs - sinceMs)} ${what}`]
+    const line = ({ what, beganMs, endedMs }: Write | Read): [number, string] => [
+      beganMs,
+      `${seconds(beganMs - sinceMs)}–${endedMs === Infinity ? '?' : seconds(endedMs - sinceMs)} ${what}`,
+    ]
     return [...this.#writes.map(line), ...this.#reads.map(line)].toSorted(([a], [b]) => a - b).map(([, text]) => text)
   }
 
@@ -96,7 +102,9 @@ export class KeyHistory {
       ...this.#reads.filter(({ value }) => value === ABSENT).map(momentOf),
     ]
     for (const moment of moments) {
-      const around = held.find(({ fromMs, toMs, what }) => what !== moment.what && fromMs < moment.fromMs && moment.toMs < toMs)
+      const around = held.find(
+        ({ fromMs, toMs, what }) => what !== moment.what && fromMs < moment.fromMs && moment.toMs < toMs,
+      )
       if (around !== undefined) return `${moment.what} lies within the time in which ${around.what} was there`
     }
     return null
@@ -104,17 +112,26 @@ export class KeyHistory {
 
   /** A key is absent after a delete, or at the beginning, unless something was surely written since. */
   #unjustifiedAbsence(taken: readonly Zone[]): string | null {
-    const deletes = [{ what: 'the beginning', beganMs: -Infinity, endedMs: -Infinity }, ...this.#writes.filter(({ value }) => value === ABSENT)]
+    const deletes = [
+      { what: 'the beginning', beganMs: -Infinity, endedMs: -Infinity },
+      ...this.#writes.filter(({ value }) => value === ABSENT),
+    ]
     for (const read of this.#reads.filter(({ value }) => value === ABSENT)) {
-      const justified = deletes.some((one) => one.beganMs < read.endedMs &&
-        !taken.some(({ beganMs, fromMs }) => beganMs > one.endedMs && fromMs < read.beganMs))
+      const justified = deletes.some(
+        (one) =>
+          one.beganMs < read.endedMs &&
+          !taken.some(({ beganMs, fromMs }) => beganMs > one.endedMs && fromMs < read.beganMs),
+      )
       if (!justified) return `${read.what} found nothing, after all deletes were followed by an acknowledged write`
     }
     return null
   }
 }
 
-/** From the end of the operation that ended first to the beginning of the one that began last: where from < to the value was there all that time. */
+/**
+ * From the end of the operation that ended first to the beginning of the one that began last: where from < to the value
+ * was there all that time.
+ */
 interface Zone {
   what: string
   fromMs: number

@@ -6,11 +6,21 @@ import { ABSENT } from './history.ts'
 export async function list(store: CheckedStore, node: number, prefix: string, pageKeys: number): Promise<boolean> {
   let after = ''
   for (;;) {
-    const query: Record<string, string> = { 'list-type': '2', prefix, 'max-keys': String(pageKeys), ...(after === '' ? {} : { 'start-after': after }) }
+    const query: Record<string, string> = {
+      'list-type': '2',
+      prefix,
+      'max-keys': String(pageKeys),
+      ...(after === '' ? {} : { 'start-after': after }),
+    }
     const answer = await store.ask(node, 'list', { method: 'GET', path: `/${BUCKET}`, query })
     if (answer.status !== 200 || !answer.whole) return false
     const text = answer.body.toString()
-    const listed = new Map([...text.matchAll(/<Contents>(.*?)<\/Contents>/gs)].map(([, one]) => [tag(one!, 'Key'), tag(one!, 'ETag').replaceAll(/&quot;|"/g, '')]))
+    const listed = new Map(
+      [...text.matchAll(/<Contents>(.*?)<\/Contents>/gs)].map(([, one]) => [
+        tag(one!, 'Key'),
+        tag(one!, 'ETag').replaceAll(/&quot;|"/g, ''),
+      ]),
+    )
     const truncated = tag(text, 'IsTruncated') === 'true'
     const last = truncated ? [...listed.keys()].at(-1)! : null
     for (const history of store.histories.values()) {
@@ -21,10 +31,13 @@ export async function list(store: CheckedStore, node: number, prefix: string, pa
       const times = { beganMs: answer.beganMs, endedMs: answer.headMs }
       if (etag === undefined) history.read({ value: ABSENT, what, ...times })
       else {
-        const alike = history.writes.filter(({ value }) => value !== ABSENT && [etag, null].includes(store.values.get(value)!.etag))
+        const alike = history.writes.filter(
+          ({ value }) => value !== ABSENT && [etag, null].includes(store.values.get(value)!.etag),
+        )
         // copies may share an ETag, and it is not known before they are answered
         if (alike.length === 0) history.read({ value: NaN, what: `${what} (ETag ${etag})`, ...times })
-        else if (alike.length === 1) history.read({ value: alike[0]!.value, what: `${what} (value ${alike[0]!.value})`, ...times })
+        else if (alike.length === 1)
+          history.read({ value: alike[0]!.value, what: `${what} (value ${alike[0]!.value})`, ...times })
       }
     }
     if (last === null) return true

@@ -1,8 +1,8 @@
 /**
- * `npm run chaos -- --seed 1 --minutes 10 [--nodes 6] [--rate 25] [--loopback] [--faults kill,pause]`: a cluster of real
- * processes under load while faults of all kinds come, drawn from the seed, and the account of what its clients were told.
- * As root each node has a network namespace of its own, which is cut and made lossy; otherwise, and with `--loopback`,
- * all run on loopback, with the faults of processes, drives and Postgres alone.
+ * `npm run chaos -- --seed 1 --minutes 10 [--nodes 6] [--rate 25] [--loopback] [--faults kill,pause]`: a cluster of
+ * real processes under load while faults of all kinds come, drawn from the seed, and the account of what its clients
+ * were told. As root each node has a network namespace of its own, which is cut and made lossy; otherwise, and with
+ * `--loopback`, all run on loopback, with the faults of processes, drives and Postgres alone.
  */
 import { parseArgs } from 'node:util'
 import { owner, restartOnHostA } from '../hosts/own-network.ts'

@@ -18,7 +18,9 @@ export class ChaosNetwork {
   /** @param owner pid of the process that removes the namespaces */
   static async made(owner: number, hosts: number): Promise<ChaosNetwork> {
     const probe = await joinHost(owner, 2)
-    const { code } = await outcomeOf(...probe.namespace.command('tc', ['qdisc', 'add', 'dev', 'eth0', 'root', 'netem', 'delay', '1ms']))
+    const { code } = await outcomeOf(
+      ...probe.namespace.command('tc', ['qdisc', 'add', 'dev', 'eth0', 'root', 'netem', 'delay', '1ms']),
+    )
     if (code === 0) await probe.namespace.run('tc', ['qdisc', 'del', 'dev', 'eth0', 'root'])
     const network = new ChaosNetwork(code === 0)
     network.hosts.push(probe)
@@ -38,16 +40,45 @@ export class ChaosNetwork {
   }
 
   async cut(here: readonly number[], there: readonly number[]): Promise<Undo> {
-    return this.#all([...here.map((at) => () => this.deafen(at, there)), ...there.map((at) => () => this.deafen(at, here))])
+    return this.#all([
+      ...here.map((at) => () => this.deafen(at, there)),
+      ...there.map((at) => () => this.deafen(at, here)),
+    ])
   }
 
-  /** A part of all UDP packets is lost on the way in: those of other nodes, since TCP of clients would wait for seconds. */
+  /**
+   * A part of all UDP packets is lost on the way in: those of other nodes, since TCP of clients would wait for seconds.
+   */
   async lose(at: number, percent: number): Promise<Undo> {
-    return this.#rule(at, '-p', 'udp', '-m', 'statistic', '--mode', 'random', '--probability', String(percent / 100), '-j', 'DROP')
+    return this.#rule(
+      at,
+      '-p',
+      'udp',
+      '-m',
+      'statistic',
+      '--mode',
+      'random',
+      '--probability',
+      String(percent / 100),
+      '-j',
+      'DROP',
+    )
   }
 
   async delay(at: number, ms: number): Promise<Undo> {
-    await this.#run(at, 'tc', 'qdisc', 'replace', 'dev', 'eth0', 'root', 'netem', 'delay', `${ms}ms`, `${Math.ceil(ms / 4)}ms`)
+    await this.#run(
+      at,
+      'tc',
+      'qdisc',
+      'replace',
+      'dev',
+      'eth0',
+      'root',
+      'netem',
+      'delay',
+      `${ms}ms`,
+      `${Math.ceil(ms / 4)}ms`,
+    )
     return () => this.#run(at, 'tc', 'qdisc', 'del', 'dev', 'eth0', 'root')
   }
 

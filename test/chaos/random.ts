@@ -24,7 +24,10 @@ export class Random {
   /** So many different ones. */
   some<T>(from: readonly T[], count: number): T[] {
     const left = [...from]
-    return Array.from({ length: Math.min(count, left.length) }, () => left.splice(Math.floor(this.#next() * left.length), 1)[0]!)
+    return Array.from(
+      { length: Math.min(count, left.length) },
+      () => left.splice(Math.floor(this.#next() * left.length), 1)[0]!,
+    )
   }
 
   /** By weight. */

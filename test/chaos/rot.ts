@@ -3,7 +3,10 @@ import { closeSync, fsyncSync, openSync, readSync, writeSync } from 'node:fs'
 import { bytesAt, type SegmentRecord, segmentRecords } from '../support/segments.ts'
 import type { Random } from './random.ts'
 
-/** One bit of the data or of its checksums; a sector that reads as zeros, or as what belongs elsewhere; one bit of a record's header. */
+/**
+ * One bit of the data or of its checksums; a sector that reads as zeros, or as what belongs elsewhere; one bit of a
+ * record's header.
+ */
 export type Decay = 'bit' | 'zeros' | 'misdirected' | 'header'
 
 export interface Shard {
@@ -24,14 +27,27 @@ const SECTOR_BYTES = 4096
 const HEADER_BYTES = 120
 
 /** Every copy of these shards on the drive is hurt; answers those that were found. */
-export function letRot(drive: string, shards: readonly Shard[], decays: readonly Decay[], random: Random): RottenShard[] {
+export function letRot(
+  drive: string,
+  shards: readonly Shard[],
+  decays: readonly Decay[],
+  random: Random,
+): RottenShard[] {
   const records = byShard(drive)
   return shards.flatMap((shard) => {
     const copies = records.get(shardName(shard)) ?? []
     const decay = random.pick(decays)
     const targets = targetsOf(copies, decay, random)
     if (targets.length === 0) return []
-    return [{ blobId: shard.blobId, pgId: shard.pgId, index: shard.index, decay, wounds: targets.map((record) => hurt(record, decay, random)) }]
+    return [
+      {
+        blobId: shard.blobId,
+        pgId: shard.pgId,
+        index: shard.index,
+        decay,
+        wounds: targets.map((record) => hurt(record, decay, random)),
+      },
+    ]
   })
 }
 
@@ -44,7 +60,9 @@ export function stillRotten(drive: string, rotten: readonly RottenShard[]): Rott
     const hurtRecords = new Set(wounds.map(({ file, recordAt }) => `${file}:${recordAt}`))
     const hurtFiles = new Set(wounds.map(({ file }) => file))
     // a streamed shard that was rebuilt lies in another file
-    return !copies.some(({ file, offset, kind }) => (kind === 'block' ? !hurtFiles.has(file) : !hurtRecords.has(`${file}:${offset}`)))
+    return !copies.some(({ file, offset, kind }) =>
+      kind === 'block' ? !hurtFiles.has(file) : !hurtRecords.has(`${file}:${offset}`),
+    )
   })
 }
 
@@ -56,11 +74,18 @@ function byShard(drive: string): Map<string, SegmentRecord[]> {
 function targetsOf(copies: readonly SegmentRecord[], decay: Decay, random: Random): SegmentRecord[] {
   if (decay === 'header') return copies.filter(({ kind }) => kind !== 'block')
   const whole = copies.filter(({ kind, dataBytes }) => kind === 'shard' && dataBytes > 0)
-  const files = Map.groupBy(copies.filter(({ kind, dataBytes }) => kind === 'block' && dataBytes > 0), ({ file }) => file)
+  const files = Map.groupBy(
+    copies.filter(({ kind, dataBytes }) => kind === 'block' && dataBytes > 0),
+    ({ file }) => file,
+  )
   return [...whole, ...[...files.values()].map((blocks) => random.pick(blocks))]
 }
 
-function hurt({ file, offset, dataAt, dataBytes, checksumsAt, checksumsBytes }: SegmentRecord, decay: Decay, random: Random): RottenShard['wounds'][number] {
+function hurt(
+  { file, offset, dataAt, dataBytes, checksumsAt, checksumsBytes }: SegmentRecord,
+  decay: Decay,
+  random: Random,
+): RottenShard['wounds'][number] {
   const fd = openSync(file, 'r+')
   try {
     const wound = (at: number, length: number, change: (bytes: Buffer) => void): RottenShard['wounds'][number] => {
@@ -77,12 +102,19 @@ function hurt({ file, offset, dataAt, dataBytes, checksumsAt, checksumsBytes }: 
     const length = Math.min(SECTOR_BYTES, dataBytes)
     const from = dataAt + random.between(0, dataBytes - length)
     switch (decay) {
-      case 'header': return wound(offset + random.between(0, HEADER_BYTES - 1), 1, flip)
-      case 'zeros': return wound(from, length, (bytes) => void bytes.fill(0))
-      case 'misdirected': return wound(from, length, (bytes) => void bytesAt(file, Math.max(0, from - length), length).copy(bytes))
+      case 'header':
+        return wound(offset + random.between(0, HEADER_BYTES - 1), 1, flip)
+      case 'zeros':
+        return wound(from, length, (bytes) => void bytes.fill(0))
+      case 'misdirected':
+        return wound(from, length, (bytes) => void bytesAt(file, Math.max(0, from - length), length).copy(bytes))
       case 'bit': {
         const inChecksums = checksumsBytes > 0 && random.chance(0.1)
-        return wound(inChecksums ? checksumsAt + random.between(0, checksumsBytes - 1) : dataAt + random.between(0, dataBytes - 1), 1, flip)
+        return wound(
+          inChecksums ? checksumsAt + random.between(0, checksumsBytes - 1) : dataAt + random.between(0, dataBytes - 1),
+          1,
+          flip,
+        )
       }
     }
   } finally {

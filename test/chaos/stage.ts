@@ -38,7 +38,15 @@ export class Stage {
   readonly #paused = new Set<number>()
   readonly #watch: NodeJS.Timeout
 
-  constructor({ cluster, globalDatabase, store, findings, weather, network, smallDrive }: Pick<Stage, 'cluster' | 'globalDatabase' | 'store' | 'findings' | 'weather' | 'network' | 'smallDrive'>) {
+  constructor({
+    cluster,
+    globalDatabase,
+    store,
+    findings,
+    weather,
+    network,
+    smallDrive,
+  }: Pick<Stage, 'cluster' | 'globalDatabase' | 'store' | 'findings' | 'weather' | 'network' | 'smallDrive'>) {
     this.cluster = cluster
     this.globalDatabase = globalDatabase
     this.store = store
@@ -84,7 +92,11 @@ export class Stage {
     this.#up.delete(index)
     try {
       const { code, signal } = await this.node(index).stop()
-      if (code !== 0) this.findings.add('a stop that was not in order', `node ${index}: code ${code}, signal ${signal}\n${this.node(index).logTail()}`)
+      if (code !== 0)
+        this.findings.add(
+          'a stop that was not in order',
+          `node ${index}: code ${code}, signal ${signal}\n${this.node(index).logTail()}`,
+        )
     } catch (error) {
       this.findings.add('a stop that was not in order', `node ${index}: ${(error as Error).message}`)
     }
@@ -117,7 +129,11 @@ export class Stage {
 
   /** A query on the regional database. */
   async sql<R extends Row>(query: string, values: unknown[] = []): Promise<R[]> {
-    const client = new pg.Client({ ...this.cluster.postgres.config, database: 'anvil_regional', connectionTimeoutMillis: 10_000 })
+    const client = new pg.Client({
+      ...this.cluster.postgres.config,
+      database: 'anvil_regional',
+      connectionTimeoutMillis: 10_000,
+    })
     client.on('error', () => undefined) // the query says it
     await client.connect()
     try {
@@ -134,27 +150,46 @@ export class Stage {
 
   /** All background work looks now, on all nodes. */
   async hurry(): Promise<void> {
-    await Promise.all(this.cluster.running.map((node) => runNow(node).catch(() => undefined /* one that is not up yet looks soon */)))
+    await Promise.all(
+      this.cluster.running.map((node) => runNow(node).catch(() => undefined /* one that is not up yet looks soon */)),
+    )
   }
 
-  /** Resolves when all nodes see each other, nothing waits for repair, and no data is on a drive that is lost or in a group that is narrower than the drives allow. */
+  /**
+   * Resolves when all nodes see each other, nothing waits for repair, and no data is on a drive that is lost or in a
+   * group that is narrower than the drives allow.
+   */
   async untilWhole(timeoutMs = PATIENCE_MS): Promise<void> {
     await this.cluster.untilWhole(this.cluster.nodes, timeoutMs)
     let left: unknown = null
-    await until('full redundancy', async () => {
-      await this.hurry()
-      left = await this.below()
-      return Object.values(left as Row).every((n) => n === 0)
-    }, { timeoutMs, everyMs: 1000, detail: () => JSON.stringify(left) })
+    await until(
+      'full redundancy',
+      async () => {
+        await this.hurry()
+        left = await this.below()
+        return Object.values(left as Row).every((n) => n === 0)
+      },
+      { timeoutMs, everyMs: 1000, detail: () => JSON.stringify(left) },
+    )
   }
 
   /** What is below full redundancy. */
   async below(): Promise<{ repairs: number; narrow: number; onLostDrives: number }> {
-    const [code] = await this.sql<{ k: number; m: number }>('SELECT k, m FROM placement_groups WHERE state = 0 ORDER BY m DESC, k DESC LIMIT 1')
+    const [code] = await this.sql<{ k: number; m: number }>(
+      'SELECT k, m FROM placement_groups WHERE state = 0 ORDER BY m DESC, k DESC LIMIT 1',
+    )
     return {
       repairs: await this.count('repair_queue'),
-      narrow: code === undefined ? 0 : await this.count('blobs b JOIN placement_groups g ON g.id = b.pg_id WHERE b.refs > 0 AND (g.m < $1 OR (g.m = $1 AND g.k < $2))', [code.m, code.k]),
-      onLostDrives: await this.count('blobs b JOIN placement_groups g ON g.id = b.pg_id WHERE b.refs > 0 AND g.members && ARRAY(SELECT drive_id FROM drives WHERE state = 1)'),
+      narrow:
+        code === undefined
+          ? 0
+          : await this.count(
+              'blobs b JOIN placement_groups g ON g.id = b.pg_id WHERE b.refs > 0 AND (g.m < $1 OR (g.m = $1 AND g.k < $2))',
+              [code.m, code.k],
+            ),
+      onLostDrives: await this.count(
+        'blobs b JOIN placement_groups g ON g.id = b.pg_id WHERE b.refs > 0 AND g.members && ARRAY(SELECT drive_id FROM drives WHERE state = 1)',
+      ),
     }
   }
 

@@ -45,7 +45,9 @@ export class Values {
 export const bodyOf = ({ size, seed }: Value): Buffer => bytes(size, seed)
 
 export function partsOf(body: Buffer): Buffer[] {
-  return Array.from({ length: Math.ceil(body.length / PART_BYTES) }, (_, i) => body.subarray(i * PART_BYTES, (i + 1) * PART_BYTES))
+  return Array.from({ length: Math.ceil(body.length / PART_BYTES) }, (_, i) =>
+    body.subarray(i * PART_BYTES, (i + 1) * PART_BYTES),
+  )
 }
 
 function partsEtag(body: Buffer): string {
@@ -54,7 +56,9 @@ function partsEtag(body: Buffer): string {
 }
 
 export const headersOf = ({ id, encrypted }: Value): Record<string, string> => ({
-  'x-amz-meta-op': String(id), 'content-type': contentType(id), ...(encrypted ? { 'x-amz-server-side-encryption': 'AES256' } : {}),
+  'x-amz-meta-op': String(id),
+  'content-type': contentType(id),
+  ...(encrypted ? { 'x-amz-server-side-encryption': 'AES256' } : {}),
 })
 
 export const contentType = (id: number): string => `application/x-op-${id}`

@@ -40,12 +40,28 @@ export class Weather {
   }
 
   note(node: number, what: string, answer: Answer): void {
-    this.outcomes.push({ node, what, status: answer.whole || answer.status >= 400 ? answer.status : 0, code: answer.code || answer.failure, beganMs: answer.beganMs, tookMs: answer.headMs - answer.beganMs })
+    this.outcomes.push({
+      node,
+      what,
+      status: answer.whole || answer.status >= 400 ? answer.status : 0,
+      code: answer.code || answer.failure,
+      beganMs: answer.beganMs,
+      tookMs: answer.headMs - answer.beganMs,
+    })
   }
 
-  /** Of the requests to these nodes that began in a time: those that failed, and those that took longer than `slowMs`. */
-  trouble(fromMs: number, toMs: number, nodes: (node: number) => boolean, slowMs: number): { failed: Outcome[]; slow: Outcome[] } {
-    const asked = this.outcomes.filter((one) => one.beganMs >= fromMs && one.beganMs < toMs && nodes(one.node)).toSorted((a, b) => a.beganMs - b.beganMs)
+  /**
+   * Of the requests to these nodes that began in a time: those that failed, and those that took longer than `slowMs`.
+   */
+  trouble(
+    fromMs: number,
+    toMs: number,
+    nodes: (node: number) => boolean,
+    slowMs: number,
+  ): { failed: Outcome[]; slow: Outcome[] } {
+    const asked = this.outcomes
+      .filter((one) => one.beganMs >= fromMs && one.beganMs < toMs && nodes(one.node))
+      .toSorted((a, b) => a.beganMs - b.beganMs)
     return { failed: asked.filter(isFailure), slow: asked.filter((one) => !isFailure(one) && one.tookMs > slowMs) }
   }
 }

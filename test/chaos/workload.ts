@@ -1,4 +1,6 @@
-/** A steady mixed load through all nodes: so many operations a second, whether or not those before have been answered. */
+/**
+ * A steady mixed load through all nodes: so many operations a second, whether or not those before have been answered.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { CheckedStore } from './checked.ts'
 import { ABSENT } from './history.ts'
@@ -24,8 +26,16 @@ const SIZES = [
 ]
 
 const OPERATIONS = [
-  { weight: 22, name: 'put hot' }, { weight: 22, name: 'put once' }, { weight: 6, name: 'put if' }, { weight: 6, name: 'delete' }, { weight: 5, name: 'copy' },
-  { weight: 1, name: 'multipart' }, { weight: 22, name: 'get' }, { weight: 8, name: 'range' }, { weight: 4, name: 'head' }, { weight: 4, name: 'list' },
+  { weight: 22, name: 'put hot' },
+  { weight: 22, name: 'put once' },
+  { weight: 6, name: 'put if' },
+  { weight: 6, name: 'delete' },
+  { weight: 5, name: 'copy' },
+  { weight: 1, name: 'multipart' },
+  { weight: 22, name: 'get' },
+  { weight: 8, name: 'range' },
+  { weight: 4, name: 'head' },
+  { weight: 4, name: 'list' },
 ] as const
 
 export interface WorkloadOptions {
@@ -77,16 +87,40 @@ export class Workload {
     const node = random.pick(targets())
     const other = random.pick(targets())
     switch (random.weighted(OPERATIONS).name) {
-      case 'put hot': return put(store, node, this.#value(this.#hot()))
-      case 'put once': return this.#putOnce(node)
-      case 'put if': return this.#putIf(node)
-      case 'delete': return this.#delete(node)
-      case 'copy': return this.#copy(node)
-      case 'multipart': return multipart(store, node, other, store.values.make(this.#hot(), random.between(PART_BYTES, 3 * PART_BYTES), { parts: true, encrypted: random.chance(0.2) }), random.pick(['complete', 'complete', 'complete', 'abort', 'leave']))
-      case 'get': return void (await store.read(node, 'GET', this.#any()))
-      case 'range': return this.#range(node)
-      case 'head': return void (await store.read(node, 'HEAD', this.#any()))
-      case 'list': return void (await list(store, node, random.pick(['hot/', `once/${random.between(0, 9)}`]), random.pick([7, 50, 1000])))
+      case 'put hot':
+        return put(store, node, this.#value(this.#hot()))
+      case 'put once':
+        return this.#putOnce(node)
+      case 'put if':
+        return this.#putIf(node)
+      case 'delete':
+        return this.#delete(node)
+      case 'copy':
+        return this.#copy(node)
+      case 'multipart':
+        return multipart(
+          store,
+          node,
+          other,
+          store.values.make(this.#hot(), random.between(PART_BYTES, 3 * PART_BYTES), {
+            parts: true,
+            encrypted: random.chance(0.2),
+          }),
+          random.pick(['complete', 'complete', 'complete', 'abort', 'leave']),
+        )
+      case 'get':
+        return void (await store.read(node, 'GET', this.#any()))
+      case 'range':
+        return this.#range(node)
+      case 'head':
+        return void (await store.read(node, 'HEAD', this.#any()))
+      case 'list':
+        return void (await list(
+          store,
+          node,
+          random.pick(['hot/', `once/${random.between(0, 9)}`]),
+          random.pick([7, 50, 1000]),
+        ))
     }
   }
 
@@ -148,7 +182,9 @@ export class Workload {
     await store.read(node, 'GET', key, { from, to: from + random.between(0, size) })
   }
 
-  /** What was acknowledged last, as far as anybody knows; null: nothing, or that its ETag is not known or not its own. */
+  /**
+   * What was acknowledged last, as far as anybody knows; null: nothing, or that its ETag is not known or not its own.
+   */
   #current(key: string): Value | null {
     const { store } = this.#options
     const last = store.history(key).last

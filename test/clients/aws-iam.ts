@@ -13,9 +13,14 @@ async function aws(context: Context, args: string[], env: Record<string, string>
   return text.trim() === '' ? {} : (JSON.parse(text) as Json)
 }
 
-const allowing = (Action: string, Resource: string): string => JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action, Resource }] })
+const allowing = (Action: string, Resource: string): string =>
+  JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action, Resource }] })
 
-const refused = (call: Promise<unknown>): Promise<string> => call.then(() => 'allowed', (error: Error) => /\((\w+)\)/.exec(error.message)?.[1] ?? error.message)
+const refused = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => 'allowed',
+    (error: Error) => /\((\w+)\)/.exec(error.message)?.[1] ?? error.message,
+  )
 
 async function users(context: Context): Promise<void> {
   const name = context.bucket
@@ -28,7 +33,15 @@ async function users(context: Context): Promise<void> {
   assertEqual(identity['Arn']!.replace(/^.*:/, ''), `user/${name}`, 'the caller')
   const list = ['s3api', 'list-objects-v2', '--bucket', name]
   assertEqual(await refused(aws(context, list, env)), 'AccessDenied', 'a user without policies')
-  await aws(context, ['iam', 'put-user-policy', ...user, '--policy-name', 'list', '--policy-document', allowing('s3:ListBucket', `arn:aws:s3:::${name}`)])
+  await aws(context, [
+    'iam',
+    'put-user-policy',
+    ...user,
+    '--policy-name',
+    'list',
+    '--policy-document',
+    allowing('s3:ListBucket', `arn:aws:s3:::${name}`),
+  ])
   await aws(context, list, env)
   assertEqual(await refused(aws(context, ['iam', 'list-users'], env)), 'AccessDenied', 'a user without iam:ListUsers')
   await aws(context, ['iam', 'delete-user-policy', ...user, '--policy-name', 'list'])
@@ -40,14 +53,39 @@ async function roles(context: Context): Promise<void> {
   const name = context.bucket
   await context.run(context.program('aws'), ['s3', 'mb', `s3://${name}`])
   const { Arn: caller } = (await aws(context, ['sts', 'get-caller-identity'])) as unknown as Record<string, string>
-  const trust = JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Allow', Principal: { AWS: caller }, Action: 'sts:AssumeRole' }] })
-  const { Role: role } = await aws(context, ['iam', 'create-role', '--role-name', name, '--assume-role-policy-document', trust])
+  const trust = JSON.stringify({
+    Version: '2012-10-17',
+    Statement: [{ Effect: 'Allow', Principal: { AWS: caller }, Action: 'sts:AssumeRole' }],
+  })
+  const { Role: role } = await aws(context, [
+    'iam',
+    'create-role',
+    '--role-name',
+    name,
+    '--assume-role-policy-document',
+    trust,
+  ])
   const policy = ['--role-name', name, '--policy-arn', 'arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess']
   await aws(context, ['iam', 'attach-role-policy', ...policy])
-  const { Credentials: made } = await aws(context, ['sts', 'assume-role', '--role-arn', role!['Arn']!, '--role-session-name', 'test'])
-  const env = { AWS_ACCESS_KEY_ID: made!['AccessKeyId']!, AWS_SECRET_ACCESS_KEY: made!['SecretAccessKey']!, AWS_SESSION_TOKEN: made!['SessionToken']! }
+  const { Credentials: made } = await aws(context, [
+    'sts',
+    'assume-role',
+    '--role-arn',
+    role!['Arn']!,
+    '--role-session-name',
+    'test',
+  ])
+  const env = {
+    AWS_ACCESS_KEY_ID: made!['AccessKeyId']!,
+    AWS_SECRET_ACCESS_KEY: made!['SecretAccessKey']!,
+    AWS_SESSION_TOKEN: made!['SessionToken']!,
+  }
   await aws(context, ['s3api', 'list-objects-v2', '--bucket', name], env)
-  assertEqual(await refused(aws(context, ['s3api', 'delete-bucket', '--bucket', name], env)), 'AccessDenied', 'what the role may not do')
+  assertEqual(
+    await refused(aws(context, ['s3api', 'delete-bucket', '--bucket', name], env)),
+    'AccessDenied',
+    'what the role may not do',
+  )
   await aws(context, ['iam', 'detach-role-policy', ...policy])
   await aws(context, ['iam', 'delete-role', '--role-name', name])
 }

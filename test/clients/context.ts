@@ -53,10 +53,20 @@ export function clientEnvironment(target: Target, home: string): Record<string, 
   }
 }
 
-export function runCommand(program: string, args: string[], options: { cwd: string; env: Record<string, string>; timeoutMs?: number }): Promise<string> {
+export function runCommand(
+  program: string,
+  args: string[],
+  options: { cwd: string; env: Record<string, string>; timeoutMs?: number },
+): Promise<string> {
   const { promise, resolve, reject } = Promise.withResolvers<string>()
   const { cwd, env, timeoutMs = COMMAND_TIMEOUT_MS } = options
-  const child = spawn(program, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: timeoutMs, killSignal: 'SIGKILL' })
+  const child = spawn(program, args, {
+    cwd,
+    env,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    timeout: timeoutMs,
+    killSignal: 'SIGKILL',
+  })
   let stdout = ''
   let everything = ''
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
@@ -67,7 +77,12 @@ export function runCommand(program: string, args: string[], options: { cwd: stri
   child.once('error', reject)
   child.once('close', (code, signal) => {
     if (code === 0) resolve(stdout)
-    else reject(new Error(`${path.basename(program)} ${args.join(' ')}: ${signal ?? `exit code ${code}`}\n${everything.slice(-SHOWN_CHARS)}`))
+    else
+      reject(
+        new Error(
+          `${path.basename(program)} ${args.join(' ')}: ${signal ?? `exit code ${code}`}\n${everything.slice(-SHOWN_CHARS)}`,
+        ),
+      )
   })
   return promise
 }

@@ -23,11 +23,37 @@ import { startServer } from './server.ts'
 import { installTools, type Tools } from './tools.ts'
 
 const root = path.resolve(import.meta.dirname, '../..')
-const clients: Record<string, Scenario[]> = { 'aws CLI': [...awsCli, ...awsIam], mc, rclone, s3cmd, s5cmd, restic, JuiceFS: juicefs, OpenTofu: opentofu, '@aws-sdk/client-s3': sdkJs }
-const names = ['aws CLI', 'boto3', 'AWS SDK for Java', 'minio-go', 'mc', 'rclone', 's3cmd', 's5cmd', 'restic', 'JuiceFS', 'OpenTofu', 'data tools', '@aws-sdk/client-s3']
+const clients: Record<string, Scenario[]> = {
+  'aws CLI': [...awsCli, ...awsIam],
+  mc,
+  rclone,
+  s3cmd,
+  s5cmd,
+  restic,
+  JuiceFS: juicefs,
+  OpenTofu: opentofu,
+  '@aws-sdk/client-s3': sdkJs,
+}
+const names = [
+  'aws CLI',
+  'boto3',
+  'AWS SDK for Java',
+  'minio-go',
+  'mc',
+  'rclone',
+  's3cmd',
+  's5cmd',
+  'restic',
+  'JuiceFS',
+  'OpenTofu',
+  'data tools',
+  '@aws-sdk/client-s3',
+]
 
 const wanted = process.argv.slice(2)
-const chosen = names.filter((name) => wanted.length === 0 || wanted.some((part) => name.toLowerCase().includes(part.toLowerCase())))
+const chosen = names.filter(
+  (name) => wanted.length === 0 || wanted.some((part) => name.toLowerCase().includes(part.toLowerCase())),
+)
 const tools = await installTools(path.join(root, '.cache', 'clients'), chosen)
 const work = await fs.mkdtemp(path.join(os.tmpdir(), 'anvil-clients-'))
 await fs.chmod(work, 0o755)
@@ -40,9 +66,15 @@ try {
   await fs.rm(work, { recursive: true, force: true })
 }
 printTable(results)
-if (givenTarget() === null) writeReport(results, { ...tools.versions, ...(chosen.includes('@aws-sdk/client-s3') ? { '@aws-sdk/client-s3': await sdkVersion() } : {}) })
+if (givenTarget() === null)
+  writeReport(results, {
+    ...tools.versions,
+    ...(chosen.includes('@aws-sdk/client-s3') ? { '@aws-sdk/client-s3': await sdkVersion() } : {}),
+  })
 const failed = results.filter(({ outcome }) => outcome === 'FAIL').length
-console.log(`${results.filter(({ outcome }) => outcome === 'pass').length} passed, ${failed} failed, ${results.filter(({ outcome }) => outcome === 'skipped').length} skipped`)
+console.log(
+  `${results.filter(({ outcome }) => outcome === 'pass').length} passed, ${failed} failed, ${results.filter(({ outcome }) => outcome === 'skipped').length} skipped`,
+)
 process.exit(failed === 0 && results.length > 0 ? 0 : 1)
 
 async function withServer(drives: number): Promise<void> {
@@ -59,18 +91,27 @@ async function withServer(drives: number): Promise<void> {
 async function runAll(target: Target, server: string): Promise<void> {
   for (const client of chosen) {
     if (client in scripted) results.push(...(await runScripted(client, target, tools, work, server)))
-    else for (const scenario of clients[client] ?? []) results.push(await runScenario(client, scenario, target, server, tools))
+    else
+      for (const scenario of clients[client] ?? [])
+        results.push(await runScenario(client, scenario, target, server, tools))
   }
 }
 
-async function runScenario(client: string, scenario: Scenario, target: Target, server: string, { program }: Tools): Promise<Result> {
+async function runScenario(
+  client: string,
+  scenario: Scenario,
+  target: Target,
+  server: string,
+  { program }: Tools,
+): Promise<Result> {
   const folder = await fs.mkdtemp(path.join(work, 'scenario-'))
   const context: Context = {
     target,
     program,
     folder,
     bucket: `clients-${randomBytes(6).toString('hex')}`,
-    run: (command, args, env = {}) => runCommand(command, args, { cwd: folder, env: { ...clientEnvironment(target, folder), ...env } }),
+    run: (command, args, env = {}) =>
+      runCommand(command, args, { cwd: folder, env: { ...clientEnvironment(target, folder), ...env } }),
   }
   const startedMs = performance.now()
   let detail = ''
@@ -80,19 +121,29 @@ async function runScenario(client: string, scenario: Scenario, target: Target, s
     detail = (error as Error).message
   }
   const seconds = (performance.now() - startedMs) / 1000
-  console.log(`${detail === '' ? '✔' : '✖'} ${client}: ${scenario.name} (${server}, ${seconds.toFixed(1)} s)${detail === '' ? '' : `\n${detail.replace(/^/gm, '    ')}`}`)
+  console.log(
+    `${detail === '' ? '✔' : '✖'} ${client}: ${scenario.name} (${server}, ${seconds.toFixed(1)} s)${detail === '' ? '' : `\n${detail.replace(/^/gm, '    ')}`}`,
+  )
   await fs.rm(folder, { recursive: true })
   return { client, scenario: scenario.name, server, outcome: detail === '' ? 'pass' : 'FAIL', detail, seconds }
 }
 
 function givenTarget(): Target | null {
-  const { ENDPOINT: endpoint, AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey, AWS_REGION: region = 'us-east-1' } = process.env
+  const {
+    ENDPOINT: endpoint,
+    AWS_ACCESS_KEY_ID: accessKey,
+    AWS_SECRET_ACCESS_KEY: secretKey,
+    AWS_REGION: region = 'us-east-1',
+  } = process.env
   if (endpoint === undefined) return null
-  if (accessKey === undefined || secretKey === undefined) throw new Error('ENDPOINT needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY')
+  if (accessKey === undefined || secretKey === undefined)
+    throw new Error('ENDPOINT needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY')
   return { endpoint, accessKey, secretKey, region }
 }
 
 async function sdkVersion(): Promise<string> {
-  const manifest = JSON.parse(await fs.readFile(path.join(root, 'node_modules/@aws-sdk/client-s3/package.json'), 'utf8')) as { version: string }
+  const manifest = JSON.parse(
+    await fs.readFile(path.join(root, 'node_modules/@aws-sdk/client-s3/package.json'), 'utf8'),
+  ) as { version: string }
   return manifest.version
 }

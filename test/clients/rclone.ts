@@ -26,7 +26,9 @@ async function size(context: Context): Promise<void> {
   const { folder, bucket } = context
   await sampleTree(`${folder}/in`)
   await run(context, 'copy', `${folder}/in`, `anvil:${bucket}`)
-  const [here, there] = await Promise.all([`${folder}/in`, `anvil:${bucket}`].map(async (place) => totals(await run(context, 'size', '--json', place))))
+  const [here, there] = await Promise.all(
+    [`${folder}/in`, `anvil:${bucket}`].map(async (place) => totals(await run(context, 'size', '--json', place))),
+  )
   assertEqual(there, here, 'rclone size')
 }
 
@@ -55,14 +57,18 @@ function totals(sizeJson: string): [number, number] {
 
 function run(context: Context, ...args: string[]): Promise<string> {
   const { target } = context
-  return context.run(context.program('rclone'), [...args, '--config', '/dev/null', '--retries', '1', '--low-level-retries', '1', '--stats', '0'], {
-    RCLONE_CONFIG_ANVIL_TYPE: 's3',
-    RCLONE_CONFIG_ANVIL_PROVIDER: 'Other',
-    RCLONE_CONFIG_ANVIL_ENDPOINT: target.endpoint,
-    RCLONE_CONFIG_ANVIL_ACCESS_KEY_ID: target.accessKey,
-    RCLONE_CONFIG_ANVIL_SECRET_ACCESS_KEY: target.secretKey,
-    RCLONE_CONFIG_ANVIL_REGION: target.region,
-    RCLONE_CONFIG_ANVIL_CHUNK_SIZE: '5Mi',
-    RCLONE_CONFIG_ANVIL_UPLOAD_CUTOFF: '10Mi',
-  })
+  return context.run(
+    context.program('rclone'),
+    [...args, '--config', '/dev/null', '--retries', '1', '--low-level-retries', '1', '--stats', '0'],
+    {
+      RCLONE_CONFIG_ANVIL_TYPE: 's3',
+      RCLONE_CONFIG_ANVIL_PROVIDER: 'Other',
+      RCLONE_CONFIG_ANVIL_ENDPOINT: target.endpoint,
+      RCLONE_CONFIG_ANVIL_ACCESS_KEY_ID: target.accessKey,
+      RCLONE_CONFIG_ANVIL_SECRET_ACCESS_KEY: target.secretKey,
+      RCLONE_CONFIG_ANVIL_REGION: target.region,
+      RCLONE_CONFIG_ANVIL_CHUNK_SIZE: '5Mi',
+      RCLONE_CONFIG_ANVIL_UPLOAD_CUTOFF: '10Mi',
+    },
+  )
 }

@@ -22,47 +22,75 @@ const FILE = path.resolve(import.meta.dirname, '../../docs/clients.md')
 /** Puts the results into docs/clients.md. Clients that did not run keep theirs: a run of all takes long. */
 export function writeReport(results: Result[], versions: Record<string, string>): void {
   const date = new Date().toISOString().slice(0, 10)
-  const failures = results.filter(({ outcome }) => outcome !== 'pass').map(({ client, scenario, server, outcome, detail }) => `| ${client} | ${scenario} | ${server}: ${outcome}, ${detail.trim().split('\n').at(-1)} |`)
+  const failures = results
+    .filter(({ outcome }) => outcome !== 'pass')
+    .map(
+      ({ client, scenario, server, outcome, detail }) =>
+        `| ${client} | ${scenario} | ${server}: ${outcome}, ${detail.trim().split('\n').at(-1)} |`,
+    )
   const ran = new Set(results.map(({ client }) => client))
-  const [, oldVersions = [], oldResults = [], oldFailures = []] = fs.readFileSync(FILE, 'utf8').split('\n## ').map((section) => rows(section).filter((row) => !ran.has(clientOf(row))))
-  const inOrder = (lines: string[]): string[] => lines.toSorted((a, b) => clientOf(a).localeCompare(clientOf(b), 'en', { sensitivity: 'base' }))
+  const [, oldVersions = [], oldResults = [], oldFailures = []] = fs
+    .readFileSync(FILE, 'utf8')
+    .split('\n## ')
+    .map((section) => rows(section).filter((row) => !ran.has(clientOf(row))))
+  const inOrder = (lines: string[]): string[] =>
+    lines.toSorted((a, b) => clientOf(a).localeCompare(clientOf(b), 'en', { sensitivity: 'base' }))
   const [head, line, ...fresh] = table(results)
   const allFailures = [...oldFailures, ...failures]
-  fs.writeFileSync(FILE, [
-    '# Clients that work with Anvil',
-    '',
-    'Written by `npm run test:clients`, which installs the clients, starts Anvil with one and with six drives, and checks every byte. `npm run test:clients -- rclone` runs one client; ENDPOINT, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY point it at a server that runs already (and then leave this file alone).',
-    '',
-    '## Versions',
-    '',
-    '| client | version | last run |',
-    '|---|---|---|',
-    ...inOrder([...oldVersions, ...Object.entries(versions).map(([client, version]) => `| ${client} | ${version} | ${date} |`)]),
-    '',
-    '## Results',
-    '',
-    head!,
-    line!,
-    ...inOrder([...oldResults, ...fresh]),
-    ...(allFailures.length === 0 ? [] : ['', '## What did not pass', '', '| client | scenario | why |', '|---|---|---|', ...inOrder(allFailures)]),
-    '',
-  ].join('\n'))
+  fs.writeFileSync(
+    FILE,
+    [
+      '# Clients that work with Anvil',
+      '',
+      'Written by `npm run test:clients`, which installs the clients, starts Anvil with one and with six drives, and checks every byte. `npm run test:clients -- rclone` runs one client; ENDPOINT, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY point it at a server that runs already (and then leave this file alone).',
+      '',
+      '## Versions',
+      '',
+      '| client | version | last run |',
+      '|---|---|---|',
+      ...inOrder([
+        ...oldVersions,
+        ...Object.entries(versions).map(([client, version]) => `| ${client} | ${version} | ${date} |`),
+      ]),
+      '',
+      '## Results',
+      '',
+      head!,
+      line!,
+      ...inOrder([...oldResults, ...fresh]),
+      ...(allFailures.length === 0
+        ? []
+        : ['', '## What did not pass', '', '| client | scenario | why |', '|---|---|---|', ...inOrder(allFailures)]),
+      '',
+    ].join('\n'),
+  )
 }
 
 /** Of the table of a section, without its head. */
-const rows = (section: string): string[] => section.split('\n').filter((text) => text.startsWith('| ')).slice(1)
+const rows = (section: string): string[] =>
+  section
+    .split('\n')
+    .filter((text) => text.startsWith('| '))
+    .slice(1)
 const clientOf = (row: string): string => row.split('|')[1]!.trim()
 
 function table(results: Result[]): string[] {
   const servers = [...new Set(results.map(({ server }) => server))]
-  const rows = [...new Map(results.map(({ client, scenario }) => [`${client}\0${scenario}`, { client, scenario }])).values()]
+  const rows = [
+    ...new Map(results.map(({ client, scenario }) => [`${client}\0${scenario}`, { client, scenario }])).values(),
+  ]
   const cell = (client: string, scenario: string, server: string): string => {
-    const found = results.find((result) => result.client === client && result.scenario === scenario && result.server === server)
+    const found = results.find(
+      (result) => result.client === client && result.scenario === scenario && result.server === server,
+    )
     return found === undefined ? '' : `${found.outcome} (${found.seconds.toFixed(1)} s)`
   }
   return [
     `| client | scenario | ${servers.join(' | ')} |`,
     `|---|---|${servers.map(() => '---|').join('')}`,
-    ...rows.map(({ client, scenario }) => `| ${client} | ${scenario} | ${servers.map((server) => cell(client, scenario, server)).join(' | ')} |`),
+    ...rows.map(
+      ({ client, scenario }) =>
+        `| ${client} | ${scenario} | ${servers.map((server) => cell(client, scenario, server)).join(' | ')} |`,
+    ),
   ]
 }

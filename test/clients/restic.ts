@@ -6,7 +6,11 @@ export const restic: Scenario[] = [{ name: 'init, backup, check --read-data, res
 
 async function backup(context: Context): Promise<void> {
   const { folder, bucket, target } = context
-  const repository = { RESTIC_REPOSITORY: `s3:${target.endpoint}/${bucket}/repository`, RESTIC_PASSWORD: 'of this test only', RESTIC_CACHE_DIR: path.join(folder, 'cache') }
+  const repository = {
+    RESTIC_REPOSITORY: `s3:${target.endpoint}/${bucket}/repository`,
+    RESTIC_PASSWORD: 'of this test only',
+    RESTIC_CACHE_DIR: path.join(folder, 'cache'),
+  }
   const run = (...args: string[]): Promise<string> => context.run(context.program('restic'), args, repository)
   await sampleTree(`${folder}/in`)
   await run('init')

@@ -1,6 +1,15 @@
 /** s3cmd: signs with SigV4 in its own code, and compares ETags with MD5s. */
 import fs from 'node:fs/promises'
-import { assertEqual, assertSameFile, assertSameTree, type Context, MIB, randomFile, type Scenario, sampleTree } from './context.ts'
+import {
+  assertEqual,
+  assertSameFile,
+  assertSameTree,
+  type Context,
+  MIB,
+  randomFile,
+  type Scenario,
+  sampleTree,
+} from './context.ts'
 
 export const s3cmd: Scenario[] = [
   { name: 'mb, put, ls, get, del, rb', run: basics },
@@ -13,7 +22,11 @@ async function basics(context: Context): Promise<void> {
   await run(context, 'mb', `s3://${bucket}`)
   await randomFile(`${folder}/in`, 54_321)
   await run(context, 'put', `${folder}/in`, `s3://${bucket}/a b/ü+1`)
-  assertEqual((await run(context, 'ls', '--recursive', `s3://${bucket}`)).includes(`s3://${bucket}/a b/ü+1`), true, 'ls shows the key')
+  assertEqual(
+    (await run(context, 'ls', '--recursive', `s3://${bucket}`)).includes(`s3://${bucket}/a b/ü+1`),
+    true,
+    'ls shows the key',
+  )
   await run(context, 'get', `s3://${bucket}/a b/ü+1`, `${folder}/out`)
   await assertSameFile(`${folder}/out`, `${folder}/in`)
   await run(context, 'del', `s3://${bucket}/a b/ü+1`)
@@ -45,7 +58,15 @@ function run(context: Context, ...args: string[]): Promise<string> {
   const { target } = context
   const { host, protocol } = new URL(target.endpoint)
   return context.run(context.program('s3cmd'), [
-    ...args, '--config=/dev/null', `--access_key=${target.accessKey}`, `--secret_key=${target.secretKey}`, `--region=${target.region}`, `--host=${host}`, `--host-bucket=${host}`,
-    protocol === 'https:' ? '--ssl' : '--no-ssl', '--no-progress', '--max-retries=1',
+    ...args,
+    '--config=/dev/null',
+    `--access_key=${target.accessKey}`,
+    `--secret_key=${target.secretKey}`,
+    `--region=${target.region}`,
+    `--host=${host}`,
+    `--host-bucket=${host}`,
+    protocol === 'https:' ? '--ssl' : '--no-ssl',
+    '--no-progress',
+    '--max-retries=1',
   ])
 }

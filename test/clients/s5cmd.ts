@@ -1,5 +1,14 @@
 /** s5cmd: many requests at once, wildcards, and the Go SDK of AWS (version 1). */
-import { assertEqual, assertSameFile, assertSameTree, type Context, MIB, randomFile, type Scenario, sampleTree } from './context.ts'
+import {
+  assertEqual,
+  assertSameFile,
+  assertSameTree,
+  type Context,
+  MIB,
+  randomFile,
+  type Scenario,
+  sampleTree,
+} from './context.ts'
 
 export const s5cmd: Scenario[] = [
   { name: 'cp multipart, pipe, cat, presign', run: files },
@@ -32,4 +41,5 @@ async function trees(context: Context): Promise<void> {
   await run(context, 'rb', `s3://${bucket}`)
 }
 
-const run = (context: Context, ...args: string[]): Promise<string> => context.run(context.program('s5cmd'), ['--endpoint-url', context.target.endpoint, '--retry-count', '0', ...args])
+const run = (context: Context, ...args: string[]): Promise<string> =>
+  context.run(context.program('s5cmd'), ['--endpoint-url', context.target.endpoint, '--retry-count', '0', ...args])

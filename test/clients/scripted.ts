@@ -23,20 +23,32 @@ export const scripted: Record<string, { program: string; script?: string }> = {
   'minio-go': { program: 'minio-go-scenarios' },
 }
 
-export async function runScripted(name: string, target: Target, { program }: Tools, folder: string, server: string): Promise<Result[]> {
+export async function runScripted(
+  name: string,
+  target: Target,
+  { program }: Tools,
+  folder: string,
+  server: string,
+): Promise<Result[]> {
   const { program: runner, script } = scripted[name]!
-  const output = await runCommand(program(runner), script === undefined ? [] : [path.join(import.meta.dirname, script)], {
-    cwd: folder,
-    env: clientEnvironment(target, folder),
-    timeoutMs: SCRIPT_TIMEOUT_MS,
-  })
+  const output = await runCommand(
+    program(runner),
+    script === undefined ? [] : [path.join(import.meta.dirname, script)],
+    {
+      cwd: folder,
+      env: clientEnvironment(target, folder),
+      timeoutMs: SCRIPT_TIMEOUT_MS,
+    },
+  )
   return output
     .trim()
     .split('\n')
     .map((line) => {
       const { client = name, name: scenario, seconds = 0, error, skipped } = JSON.parse(line) as Line
       const outcome = error !== undefined ? 'FAIL' : skipped !== undefined ? 'skipped' : 'pass'
-      console.log(`${outcome === 'pass' ? '✔' : outcome === 'skipped' ? '-' : '✖'} ${client}: ${scenario} (${server}, ${seconds.toFixed(1)} s)${error === undefined ? '' : `\n${error.replace(/^/gm, '    ')}`}`)
+      console.log(
+        `${outcome === 'pass' ? '✔' : outcome === 'skipped' ? '-' : '✖'} ${client}: ${scenario} (${server}, ${seconds.toFixed(1)} s)${error === undefined ? '' : `\n${error.replace(/^/gm, '    ')}`}`,
+      )
       return { client, scenario, server, outcome, detail: error ?? skipped ?? '', seconds }
     })
 }

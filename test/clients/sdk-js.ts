@@ -1,7 +1,15 @@
 /** @aws-sdk/client-s3 with lib-storage, in this process. */
 import { createHash, randomBytes } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { CreateBucketCommand, DeleteObjectCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, PutObjectCommand, S3Client } from '@aws-sdk/client-s3'
+import {
+  CreateBucketCommand,
+  DeleteObjectCommand,
+  GetObjectCommand,
+  HeadObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  S3Client,
+} from '@aws-sdk/client-s3'
 import { Upload } from '@aws-sdk/lib-storage'
 import { assertEqual, type Context, MIB, randomFile, type Scenario, sha256 } from './context.ts'
 
@@ -20,7 +28,11 @@ async function basics(client: S3Client, { bucket: Bucket }: Context): Promise<vo
   const head = await client.send(new HeadObjectCommand({ Bucket, Key }))
   assertEqual([head.ContentLength, head.Metadata], [Body.length, { colour: 'blue' }], 'head')
   const listed = await client.send(new ListObjectsV2Command({ Bucket, Prefix: 'ключ/' }))
-  assertEqual(listed.Contents?.map((entry) => entry.Key), [Key], 'list')
+  assertEqual(
+    listed.Contents?.map((entry) => entry.Key),
+    [Key],
+    'list',
+  )
   await client.send(new DeleteObjectCommand({ Bucket, Key }))
   await assertGone(client, Bucket, Key)
 }
@@ -29,7 +41,12 @@ async function upload(client: S3Client, { bucket: Bucket, folder }: Context): Pr
   const file = `${folder}/in`
   await randomFile(file, 50 * MIB + 1)
   await client.send(new CreateBucketCommand({ Bucket }))
-  await new Upload({ client, params: { Bucket, Key: 'big', Body: createReadStream(file) }, queueSize: 4, partSize: 8 * MIB }).done()
+  await new Upload({
+    client,
+    params: { Bucket, Key: 'big', Body: createReadStream(file) },
+    queueSize: 4,
+    partSize: 8 * MIB,
+  }).done()
   const got = await client.send(new GetObjectCommand({ Bucket, Key: 'big' }))
   const hash = createHash('sha256')
   for await (const chunk of got.Body as AsyncIterable<Uint8Array>) hash.update(chunk)
@@ -46,9 +63,18 @@ async function assertGone(client: S3Client, Bucket: string, Key: string): Promis
   throw new Error('the deleted object is still there')
 }
 
-async function withClient(context: Context, body: (client: S3Client, context: Context) => Promise<void>): Promise<void> {
+async function withClient(
+  context: Context,
+  body: (client: S3Client, context: Context) => Promise<void>,
+): Promise<void> {
   const { endpoint, region, accessKey, secretKey } = context.target
-  const client = new S3Client({ endpoint, region, forcePathStyle: true, maxAttempts: 1, credentials: { accessKeyId: accessKey, secretAccessKey: secretKey } })
+  const client = new S3Client({
+    endpoint,
+    region,
+    forcePathStyle: true,
+    maxAttempts: 1,
+    credentials: { accessKeyId: accessKey, secretAccessKey: secretKey },
+  })
   try {
     await body(client, context)
   } finally {

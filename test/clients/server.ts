@@ -61,7 +61,8 @@ export async function startServer(folder: string, drives: number): Promise<Serve
 async function ready(child: ChildProcess, endpoint: string): Promise<void> {
   const deadline = performance.now() + READY_TIMEOUT_MS
   while (performance.now() < deadline) {
-    if (child.exitCode !== null || child.signalCode !== null) throw new Error(`anvil ended with ${child.signalCode ?? child.exitCode}`)
+    if (child.exitCode !== null || child.signalCode !== null)
+      throw new Error(`anvil ended with ${child.signalCode ?? child.exitCode}`)
     if (await answers(`${endpoint}/-/readyz`)) return
     await sleep(200)
   }
@@ -79,7 +80,8 @@ async function answers(url: string): Promise<boolean> {
 }
 
 async function stop(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) throw new Error(`anvil ended by itself with ${child.signalCode ?? child.exitCode}`)
+  if (child.exitCode !== null || child.signalCode !== null)
+    throw new Error(`anvil ended by itself with ${child.signalCode ?? child.exitCode}`)
   const ended = once(child, 'exit')
   child.kill('SIGTERM')
   const late = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS)

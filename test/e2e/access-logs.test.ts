@@ -1,7 +1,14 @@
 /** Access logs of a real node: they come by themselves, and when it stops. */
 import assert from 'node:assert/strict'
 import { after, before, it } from 'node:test'
-import { CreateBucketCommand, GetObjectCommand, ListObjectsV2Command, PutBucketLoggingCommand, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3'
+import {
+  CreateBucketCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  PutBucketLoggingCommand,
+  PutObjectCommand,
+  type S3Client,
+} from '@aws-sdk/client-s3'
 import { NodeProcess } from '../support/node-process.ts'
 import { until } from '../support/until.ts'
 
@@ -12,14 +19,23 @@ before(async () => {
   node = await NodeProcess.started({ env: { ANVIL_GATEWAY_THREADS: '1', ANVIL_ACCESS_LOG_SECS: '1' } })
   s3 = node.s3()
   for (const Bucket of ['source', 'logs']) await s3.send(new CreateBucketCommand({ Bucket }))
-  await s3.send(new PutBucketLoggingCommand({ Bucket: 'source', BucketLoggingStatus: { LoggingEnabled: { TargetBucket: 'logs', TargetPrefix: 'l/' } } }))
+  await s3.send(
+    new PutBucketLoggingCommand({
+      Bucket: 'source',
+      BucketLoggingStatus: { LoggingEnabled: { TargetBucket: 'logs', TargetPrefix: 'l/' } },
+    }),
+  )
 })
 after(() => node?.dispose())
 
 /** Keys that were written, as the logs tell. */
 async function written(): Promise<string[]> {
   const { Contents = [] } = await s3.send(new ListObjectsV2Command({ Bucket: 'logs', Prefix: 'l/' }))
-  const texts = await Promise.all(Contents.map(async ({ Key }) => (await s3.send(new GetObjectCommand({ Bucket: 'logs', Key }))).Body!.transformToString()))
+  const texts = await Promise.all(
+    Contents.map(async ({ Key }) =>
+      (await s3.send(new GetObjectCommand({ Bucket: 'logs', Key }))).Body!.transformToString(),
+    ),
+  )
   return [...texts.join('').matchAll(/ REST\.PUT\.OBJECT (\S+) /g)].map(([, key]) => key!).sort()
 }
 

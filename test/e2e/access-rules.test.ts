@@ -19,8 +19,18 @@ after(() => stage?.node.dispose())
 const LOCK = { 'x-amz-bucket-object-lock-enabled': 'true' }
 const ACLS = { 'x-amz-object-ownership': 'ObjectWriter' }
 const SSE = 'x-amz-server-side-encryption'
-const allow = (Action: string | string[], more: Statement = {}): Statement => ({ Effect: 'Allow', Action, Resource: '*', ...more })
-const deny = (Action: string | string[], Condition: object): Statement => ({ Effect: 'Deny', Action, Resource: '*', Condition })
+const allow = (Action: string | string[], more: Statement = {}): Statement => ({
+  Effect: 'Allow',
+  Action,
+  Resource: '*',
+  ...more,
+})
+const deny = (Action: string | string[], Condition: object): Statement => ({
+  Effect: 'Deny',
+  Action,
+  Resource: '*',
+  Condition,
+})
 /** May do everything but this. */
 const allBut = (...denied: Parameters<typeof deny>) => stage.user(allow('*'), deny(...denied))
 
@@ -37,25 +47,40 @@ async function allowed(request: Promise<RawAnswer>): Promise<RawAnswer> {
 
 const put = async (bucket: string, key: string, headers: Record<string, string> = {}): Promise<string> =>
   String((await stage.must('PutObject', bucket, { key, headers, body: 'x' })).headers['x-amz-version-id'])
-const copyOf = (source: string, headers: Record<string, string> = {}): Sent => ({ headers: { 'x-amz-copy-source': source, ...headers } })
-const renameOf = (source: string, headers: Record<string, string> = {}): Sent => ({ headers: { 'x-amz-rename-source': source, ...headers } })
-const setPolicy = (bucket: string, ...statements: Statement[]) => stage.send(stage.owner, 'PutBucketPolicy', bucket, {
-  body: policyOf(...statements.map((statement) => ({ ...statement, Resource: `arn:aws:s3:::${bucket}/*` }))),
+const copyOf = (source: string, headers: Record<string, string> = {}): Sent => ({
+  headers: { 'x-amz-copy-source': source, ...headers },
 })
+const renameOf = (source: string, headers: Record<string, string> = {}): Sent => ({
+  headers: { 'x-amz-rename-source': source, ...headers },
+})
+const setPolicy = (bucket: string, ...statements: Statement[]) =>
+  stage.send(stage.owner, 'PutBucketPolicy', bucket, {
+    body: policyOf(...statements.map((statement) => ({ ...statement, Resource: `arn:aws:s3:::${bucket}/*` }))),
+  })
 
 describe('headers that do the work of another action', () => {
   it('the grant object:write cannot lock, and so cannot shorten the default retention', async () => {
     const bucket = await stage.bucket(LOCK)
     const writer = await stage.app(['object:write', bucket])
-    const headers = { 'x-amz-object-lock-mode': 'GOVERNANCE', 'x-amz-object-lock-retain-until-date': new Date(Date.now() + 60_000).toISOString() }
+    const headers = {
+      'x-amz-object-lock-mode': 'GOVERNANCE',
+      'x-amz-object-lock-retain-until-date': new Date(Date.now() + 60_000).toISOString(),
+    }
     await refused(stage.send(writer, 'PutObject', bucket, { headers, body: 'x' }))
-    await allowed(stage.send(writer, 'PutObject', bucket, { headers: { 'x-amz-object-lock-legal-hold': 'OFF' }, body: 'x' }))
+    await allowed(
+      stage.send(writer, 'PutObject', bucket, { headers: { 'x-amz-object-lock-legal-hold': 'OFF' }, body: 'x' }),
+    )
   })
 
   it('a policy can bound how long an object is locked', async () => {
     const bucket = await stage.bucket(LOCK)
-    const user = await allBut('s3:PutObjectRetention', { NumericGreaterThan: { 's3:object-lock-remaining-retention-days': 10 } })
-    const until = (date: string): Sent => ({ headers: { 'x-amz-object-lock-mode': 'GOVERNANCE', 'x-amz-object-lock-retain-until-date': date }, body: 'x' })
+    const user = await allBut('s3:PutObjectRetention', {
+      NumericGreaterThan: { 's3:object-lock-remaining-retention-days': 10 },
+    })
+    const until = (date: string): Sent => ({
+      headers: { 'x-amz-object-lock-mode': 'GOVERNANCE', 'x-amz-object-lock-retain-until-date': date },
+      body: 'x',
+    })
     await refused(stage.send(user, 'PutObject', bucket, until(FAR)))
     await allowed(stage.send(user, 'PutObject', bucket, until(new Date(Date.now() + 9 * 86_400_000).toISOString())))
     await refused(stage.send(user, 'PutObjectRetention', bucket, { body: xmlOf(DOCUMENTS.PutObjectRetention![0]!) }))
@@ -64,7 +89,8 @@ describe('headers that do the work of another action', () => {
   it('another tenant that may only put cannot make its object public', async () => {
     const bucket = await stage.bucket(ACLS)
     await allowed(setPolicy(bucket, allow('s3:PutObject', { Principal: { AWS: OTHER_ACCOUNT } })))
-    const write = (acl: string) => stage.send(stage.neighbour, 'PutObject', bucket, { headers: { 'x-amz-acl': acl }, body: 'x' })
+    const write = (acl: string) =>
+      stage.send(stage.neighbour, 'PutObject', bucket, { headers: { 'x-amz-acl': acl }, body: 'x' })
     await allowed(write('private'))
     await allowed(write('bucket-owner-full-control'))
     await refused(write('public-read'))
@@ -76,7 +102,14 @@ describe('headers that do the work of another action', () => {
     const writer = await stage.app(['object:write', `${bucket}/*`])
     const headers = { 'x-amz-acl': 'public-read' }
     await refused(stage.send(writer, 'PutObjectAcl', bucket, { headers }))
-    await refused(stage.send(writer, 'CopyObject', bucket, copyOf(`${bucket}/key`, { ...headers, 'x-amz-metadata-directive': 'REPLACE' })))
+    await refused(
+      stage.send(
+        writer,
+        'CopyObject',
+        bucket,
+        copyOf(`${bucket}/key`, { ...headers, 'x-amz-metadata-directive': 'REPLACE' }),
+      ),
+    )
     await refused(stage.send(null, 'GetObject', bucket))
     await allowed(stage.send(writer, 'PutObject', bucket, { key: 'own', headers, body: 'y' }))
     await allowed(stage.send(null, 'GetObject', bucket, { key: 'own' }))
@@ -84,7 +117,9 @@ describe('headers that do the work of another action', () => {
 
   it('the grant bucket:write sets only lifecycle rules that destroy no more than its holder may delete', async () => {
     const bucket = await stage.bucket()
-    const rule = (action: Tree): Sent => ({ body: xmlOf({ LifecycleConfiguration: { Rule: { Status: 'Enabled', Filter: {}, ...action } } }) })
+    const rule = (action: Tree): Sent => ({
+      body: xmlOf({ LifecycleConfiguration: { Rule: { Status: 'Enabled', Filter: {}, ...action } } }),
+    })
     const rules = [
       rule({ AbortIncompleteMultipartUpload: { DaysAfterInitiation: '1' } }),
       rule({ Expiration: { Days: '1' } }),
@@ -92,7 +127,9 @@ describe('headers that do the work of another action', () => {
     ]
     const statuses = async (...grants: [string, string][]): Promise<number[]> => {
       const app = await stage.app(['bucket:write', bucket], ...grants)
-      return (await Promise.all(rules.map((one) => stage.send(app, 'PutBucketLifecycleConfiguration', bucket, one)))).map(({ status }) => status)
+      return (
+        await Promise.all(rules.map((one) => stage.send(app, 'PutBucketLifecycleConfiguration', bucket, one)))
+      ).map(({ status }) => status)
     }
     assert.deepEqual(await statuses(['object:delete', `${bucket}/tmp/*`]), [200, 403, 403])
     assert.deepEqual(await statuses(['object:delete', `${bucket}/*`]), [200, 200, 403])
@@ -102,7 +139,9 @@ describe('headers that do the work of another action', () => {
     const app = await stage.app(['bucket:create', '*'])
     const bucket = stage.name('b')
     await allowed(stage.send(app, 'CreateBucket', bucket, { headers: { ...LOCK, ...ACLS } }))
-    await refused(stage.send(app, 'PutObjectLockConfiguration', bucket, { body: xmlOf(DOCUMENTS.PutObjectLockConfiguration![0]!) }))
+    await refused(
+      stage.send(app, 'PutObjectLockConfiguration', bucket, { body: xmlOf(DOCUMENTS.PutObjectLockConfiguration![0]!) }),
+    )
   })
 
   it('a rename does not bring a public object to where no ACL may be set', async () => {
@@ -118,7 +157,11 @@ describe('headers that do the work of another action', () => {
     const bucket = await stage.bucket()
     const user = await allBut(['s3:UntagResource', 's3:ListTagsForResource'], {})
     for (const method of ['GET', 'DELETE']) {
-      const request = { method, path: `/v20180820/tags/arn%3Aaws%3As3%3A%3A%3A${bucket}`, headers: { 'x-amz-account-id': ACCOUNT } }
+      const request = {
+        method,
+        path: `/v20180820/tags/arn%3Aaws%3As3%3A%3A%3A${bucket}`,
+        headers: { 'x-amz-account-id': ACCOUNT },
+      }
       await allowed(signedRequest(stage.node.port, stage.owner, request))
       await refused(signedRequest(stage.node.port, user, request))
     }
@@ -131,7 +174,10 @@ describe('replicas', () => {
   it('the holder of a presigned URL cannot add the header', async () => {
     const bucket = await stage.bucket(LOCK)
     const { port } = stage.node
-    const path = presign({ method: 'PUT', path: `/${bucket}/key`, headers: { host: `127.0.0.1:${port}` }, credentials: stage.owner }, 60)
+    const path = presign(
+      { method: 'PUT', path: `/${bucket}/key`, headers: { host: `127.0.0.1:${port}` }, credentials: stage.owner },
+      60,
+    )
     await refused(rawRequest(port, { method: 'PUT', path, headers: replica, body: Buffer.from('x') }))
     await allowed(rawRequest(port, { method: 'PUT', path, body: Buffer.from('x') }))
   })
@@ -146,7 +192,9 @@ describe('replicas', () => {
   it('cannot have a condition that they would not obey', async () => {
     const bucket = await stage.bucket(LOCK)
     await put(bucket, 'key')
-    const answer = await stage.send(stage.owner, 'DeleteObject', bucket, { headers: { ...replica, 'if-match': '0'.repeat(32) } })
+    const answer = await stage.send(stage.owner, 'DeleteObject', bucket, {
+      headers: { ...replica, 'if-match': '0'.repeat(32) },
+    })
     assert.equal(answer.code, 'InvalidRequest')
   })
 })
@@ -156,11 +204,22 @@ describe('values of conditions', () => {
     const bucket = await stage.bucket(LOCK)
     const [secret, open] = [await put(bucket, 'key', { 'x-amz-tagging': 'class=secret' }), await put(bucket, 'key')]
     const user = await allBut('s3:*', { StringEquals: { 's3:ExistingObjectTag/class': 'secret' } })
-    for (const [versionId, check] of [[secret, refused], [open, allowed]] as const) {
-      for (const operation of ['GetObject', 'HeadObject', 'GetObjectAcl', 'GetObjectTagging', 'DeleteObjectTagging'] as const) {
+    for (const [versionId, check] of [
+      [secret, refused],
+      [open, allowed],
+    ] as const) {
+      for (const operation of [
+        'GetObject',
+        'HeadObject',
+        'GetObjectAcl',
+        'GetObjectTagging',
+        'DeleteObjectTagging',
+      ] as const) {
         await check(stage.send(user, operation, bucket, { query: { versionId } }))
       }
-      await check(stage.send(user, 'CopyObject', bucket, { key: 'copy', ...copyOf(`${bucket}/key?versionId=${versionId}`) }))
+      await check(
+        stage.send(user, 'CopyObject', bucket, { key: 'copy', ...copyOf(`${bucket}/key?versionId=${versionId}`) }),
+      )
     }
   })
 
@@ -186,12 +245,22 @@ describe('values of conditions', () => {
     const bucket = await stage.bucket()
     await put(bucket, 'key')
     await put(bucket, 'source')
-    const user = await allBut('s3:PutObject', { Null: { 's3:if-none-match': true }, Bool: { 's3:ObjectCreationOperation': true } })
+    const user = await allBut('s3:PutObject', {
+      Null: { 's3:if-none-match': true },
+      Bool: { 's3:ObjectCreationOperation': true },
+    })
     await refused(stage.send(user, 'RenameObject', bucket, renameOf('source', { 'if-none-match': '"0"' })))
-    await allowed(stage.send(user, 'RenameObject', bucket, { key: 'new', ...renameOf('source', { 'if-none-match': '*' }) }))
+    await allowed(
+      stage.send(user, 'RenameObject', bucket, { key: 'new', ...renameOf('source', { 'if-none-match': '*' }) }),
+    )
     const uploadId = uploadOf((await allowed(stage.send(user, 'CreateMultipartUpload', bucket))).text)
     await allowed(stage.send(user, 'UploadPart', bucket, { query: { uploadId, partNumber: '1' }, body: 'x' }))
-    await refused(stage.send(user, 'CompleteMultipartUpload', bucket, { query: { uploadId }, body: xmlOf(DOCUMENTS.CompleteMultipartUpload![0]!) }))
+    await refused(
+      stage.send(user, 'CompleteMultipartUpload', bucket, {
+        query: { uploadId },
+        body: xmlOf(DOCUMENTS.CompleteMultipartUpload![0]!),
+      }),
+    )
   })
 
   it('a demand for encryption is met by what the object has, not by a header that is ignored', async () => {
@@ -202,10 +271,21 @@ describe('values of conditions', () => {
     const user = await allBut('s3:PutObject', { StringNotEquals: { [`s3:${SSE}`]: 'AES256' } })
     await refused(stage.send(user, 'RenameObject', bucket, renameOf('plain', encrypted)))
     await allowed(stage.send(user, 'RenameObject', bucket, renameOf('encrypted')))
-    for (const [begun, sent, check] of [[{}, encrypted, refused], [encrypted, {}, allowed]] as const) {
+    for (const [begun, sent, check] of [
+      [{}, encrypted, refused],
+      [encrypted, {}, allowed],
+    ] as const) {
       const uploadId = uploadOf((await stage.must('CreateMultipartUpload', bucket, { headers: begun })).text)
-      await check(stage.send(user, 'UploadPart', bucket, { query: { uploadId, partNumber: '1' }, headers: sent, body: 'x' }))
-      await check(stage.send(user, 'CompleteMultipartUpload', bucket, { query: { uploadId }, headers: sent, body: xmlOf(DOCUMENTS.CompleteMultipartUpload![0]!) }))
+      await check(
+        stage.send(user, 'UploadPart', bucket, { query: { uploadId, partNumber: '1' }, headers: sent, body: 'x' }),
+      )
+      await check(
+        stage.send(user, 'CompleteMultipartUpload', bucket, {
+          query: { uploadId },
+          headers: sent,
+          body: xmlOf(DOCUMENTS.CompleteMultipartUpload![0]!),
+        }),
+      )
     }
   })
 
@@ -213,8 +293,18 @@ describe('values of conditions', () => {
     const bucket = await stage.bucket()
     const KEY_ID = `${SSE}-aws-kms-key-id`
     const user = await allBut('s3:PutObject', { StringEquals: { [`s3:${KEY_ID}`]: 'aws/s3' } })
-    await refused(stage.send(user, 'PutObject', bucket, { headers: { [SSE]: 'aws:kms', [KEY_ID]: 'alias/aws/s3' }, body: 'x' }))
-    assert.equal((await stage.send(stage.owner, 'PutObject', bucket, { headers: { [SSE]: 'AES256', [KEY_ID]: 'aws/s3' }, body: 'x' })).code, 'InvalidArgument')
+    await refused(
+      stage.send(user, 'PutObject', bucket, { headers: { [SSE]: 'aws:kms', [KEY_ID]: 'alias/aws/s3' }, body: 'x' }),
+    )
+    assert.equal(
+      (
+        await stage.send(stage.owner, 'PutObject', bucket, {
+          headers: { [SSE]: 'AES256', [KEY_ID]: 'aws/s3' },
+          body: 'x',
+        })
+      ).code,
+      'InvalidArgument',
+    )
   })
 
   it('a copy has the tags that it gets, not those of an ignored header', async () => {
@@ -249,8 +339,15 @@ describe('values of conditions', () => {
     const bucket = await stage.bucket()
     await put(bucket, 'key')
     const user = await allBut('s3:DeleteObject', { Null: { 's3:if-match': true } })
-    await refused(stage.send(user, 'DeleteObjects', bucket, { headers: { 'if-match': '*' }, body: xmlOf({ Delete: { Object: { Key: 'key' } } }) }))
-    await allowed(stage.send(user, 'DeleteObjects', bucket, { body: xmlOf({ Delete: { Object: { Key: 'key', ETag: X.etag } } }) }))
+    await refused(
+      stage.send(user, 'DeleteObjects', bucket, {
+        headers: { 'if-match': '*' },
+        body: xmlOf({ Delete: { Object: { Key: 'key' } } }),
+      }),
+    )
+    await allowed(
+      stage.send(user, 'DeleteObjects', bucket, { body: xmlOf({ Delete: { Object: { Key: 'key', ETag: X.etag } } }) }),
+    )
   })
 
   it('an ACL in a document counts as the headers that say the same', async () => {
@@ -264,7 +361,11 @@ describe('values of conditions', () => {
   it('an append cannot name settings that the object does not get', async () => {
     const bucket = await stage.bucket(ACLS)
     await put(bucket, 'key', { 'x-amz-acl': 'public-read' })
-    const append = (headers: Record<string, string>) => stage.send(stage.owner, 'PutObject', bucket, { headers: { 'x-amz-write-offset-bytes': '1', ...headers }, body: 'y' })
+    const append = (headers: Record<string, string>) =>
+      stage.send(stage.owner, 'PutObject', bucket, {
+        headers: { 'x-amz-write-offset-bytes': '1', ...headers },
+        body: 'y',
+      })
     assert.equal((await append({ 'x-amz-acl': 'private' })).code, 'InvalidRequest')
     assert.equal((await append({ 'x-amz-storage-class': 'STANDARD_IA' })).code, 'InvalidRequest')
     await allowed(append({ 'x-amz-acl': 'public-read', 'x-amz-storage-class': 'STANDARD' }))
@@ -276,13 +377,19 @@ describe('values of conditions', () => {
       allow(['s3:GetObject*', 's3:PutObjectLegalHold']),
       allow('s3:ListBucket', { Condition: { StringLikeIfExists: { 's3:prefix': 'mine/*' } } }),
     )
-    for (const [key, status] of [['mine/none', 404], ['other/none', 403]] as const) {
+    for (const [key, status] of [
+      ['mine/none', 404],
+      ['other/none', 403],
+    ] as const) {
       const answers = await Promise.all([
         stage.send(user, 'GetObject', bucket, { key, query: { prefix: 'mine/' } }),
         stage.send(user, 'GetObject', bucket, { key, query: { versionId: 'null' } }),
         stage.send(user, 'PutObjectLegalHold', bucket, { key, body: xmlOf(DOCUMENTS.PutObjectLegalHold![0]!) }),
       ])
-      assert.deepEqual(answers.map((answer) => answer.status), [status, status, status])
+      assert.deepEqual(
+        answers.map((answer) => answer.status),
+        [status, status, status],
+      )
     }
   })
 
@@ -303,7 +410,8 @@ describe('values of conditions', () => {
     const open = (Condition: object) => setPolicy(bucket, allow('s3:GetObject', { Principal: '*', Condition }))
     await refused(open({ StringEquals: { 'aws:userid': 'anonymous' } }))
     await refused(open({ StringEqualsIgnoreCase: { 'aws:PrincipalAccount': 'Anonymous' } }))
-    for (const network of ['::/32', '::ffff:0.0.0.0/96', '::ffff:0:0/100']) await refused(open({ IpAddress: { 'aws:SourceIp': network } }))
+    for (const network of ['::/32', '::ffff:0.0.0.0/96', '::ffff:0:0/100'])
+      await refused(open({ IpAddress: { 'aws:SourceIp': network } }))
     await allowed(open({ IpAddress: { 'aws:SourceIp': ['10.0.0.0/8', '2001:db8::/32', '::1'] } }))
   })
 })
@@ -313,15 +421,22 @@ describe('parameters that protect', () => {
     const bucket = await stage.bucket()
     await put(bucket, 'source')
     for (const header of ['x-amz-expected-bucket-owner', 'x-amz-source-expected-bucket-owner']) {
-      for (const owner of [ACCOUNT, canonicalIdOf(1)]) await allowed(stage.send(stage.owner, 'CopyObject', bucket, copyOf(`${bucket}/source`, { [header]: owner })))
-      await refused(stage.send(stage.owner, 'CopyObject', bucket, copyOf(`${bucket}/source`, { [header]: OTHER_ACCOUNT })))
+      for (const owner of [ACCOUNT, canonicalIdOf(1)])
+        await allowed(stage.send(stage.owner, 'CopyObject', bucket, copyOf(`${bucket}/source`, { [header]: owner })))
+      await refused(
+        stage.send(stage.owner, 'CopyObject', bucket, copyOf(`${bucket}/source`, { [header]: OTHER_ACCOUNT })),
+      )
     }
   })
 
   it('a bucket that blocks SSE-C takes no such object', async () => {
     const bucket = await stage.bucket()
     const key = Buffer.alloc(32, 1)
-    const headers = { [`${SSE}-customer-algorithm`]: 'AES256', [`${SSE}-customer-key`]: key.toString('base64'), [`${SSE}-customer-key-md5`]: md5(key) }
+    const headers = {
+      [`${SSE}-customer-algorithm`]: 'AES256',
+      [`${SSE}-customer-key`]: key.toString('base64'),
+      [`${SSE}-customer-key-md5`]: md5(key),
+    }
     await put(bucket, 'key', headers)
     await stage.must('PutBucketEncryption', bucket, { body: xmlOf(DOCUMENTS.PutBucketEncryption![0]!) })
     await refused(stage.send(stage.owner, 'PutObject', bucket, { headers, body: 'x' }))
@@ -343,7 +458,10 @@ describe('parameters that protect', () => {
   })
 
   it('creating a bucket again does not claim an Object Lock that it lacks', async () => {
-    assert.equal((await stage.send(stage.owner, 'CreateBucket', await stage.bucket(), { headers: LOCK })).code, 'BucketAlreadyOwnedByYou')
+    assert.equal(
+      (await stage.send(stage.owner, 'CreateBucket', await stage.bucket(), { headers: LOCK })).code,
+      'BucketAlreadyOwnedByYou',
+    )
   })
 
   it('a quota counts the bytes that arrive, however they come', async () => {
@@ -357,10 +475,22 @@ describe('parameters that protect', () => {
     await stage.must('DeleteBucketTagging', bucket)
     const chunked = async (search: Record<string, string>): Promise<Pick<RawAnswer, 'code'>> => {
       const { host } = new URL(stage.node.endpoint)
-      const { headers } = sign({ method: 'PUT', path: `/${bucket}/key`, query: search, headers: { host }, payloadHash: UNSIGNED, credentials: stage.owner })
+      const { headers } = sign({
+        method: 'PUT',
+        path: `/${bucket}/key`,
+        query: search,
+        headers: { host },
+        payloadHash: UNSIGNED,
+        credentials: stage.owner,
+      })
       // The node closes the connection after its refusal. So the last byte that is sent must be the one too many.
       const stream = new ReadableStream({ start: (controller) => controller.enqueue(Buffer.alloc(100_001)) })
-      const answer = await fetch(`${stage.node.endpoint}/${bucket}/key?${queryString(search)}`, { method: 'PUT', headers, body: stream, duplex: 'half' })
+      const answer = await fetch(`${stage.node.endpoint}/${bucket}/key?${queryString(search)}`, {
+        method: 'PUT',
+        headers,
+        body: stream,
+        duplex: 'half',
+      })
       return { code: /<Code>(\w+)/.exec(await answer.text())?.[1] ?? '' }
     }
     const ways = {
@@ -369,7 +499,8 @@ describe('parameters that protect', () => {
       form: () => stage.send(stage.owner, 'PostObject', bucket, { body }),
       'chunked PUT': () => chunked({}),
       'chunked part': () => chunked(query),
-      'false length': () => stage.send(stage.owner, 'PutObject', bucket, { body, headers: { 'x-amz-decoded-content-length': '1' } }),
+      'false length': () =>
+        stage.send(stage.owner, 'PutObject', bucket, { body, headers: { 'x-amz-decoded-content-length': '1' } }),
     }
     for (const [way, send] of Object.entries(ways)) assert.equal((await send()).code, 'QuotaExceeded', way)
     // What was refused holds no room.
@@ -386,7 +517,16 @@ it('a CORS configuration has at most 64 KiB', async () => {
 it('the audit log has the parameters of a change of a bucket', async () => {
   const bucket = await stage.bucket(ACLS)
   await allowed(setPolicy(bucket, allow('s3:GetObject', { Principal: '*', Sid: 'a'.repeat(5000) })))
-  const entries = JSON.parse(await stage.node.admin('audit', '--json')) as { action: string; resource: string; details: Record<string, string> }[]
-  const details = Object.fromEntries(entries.filter(({ resource }) => resource.endsWith(bucket)).map((entry) => [entry.action, entry.details]))
-  assert.deepEqual(details, { CreateBucket: ACLS, PutBucketPolicy: { document: (await stage.must('GetBucketPolicy', bucket)).text } })
+  const entries = JSON.parse(await stage.node.admin('audit', '--json')) as {
+    action: string
+    resource: string
+    details: Record<string, string>
+  }[]
+  const details = Object.fromEntries(
+    entries.filter(({ resource }) => resource.endsWith(bucket)).map((entry) => [entry.action, entry.details]),
+  )
+  assert.deepEqual(details, {
+    CreateBucket: ACLS,
+    PutBucketPolicy: { document: (await stage.must('GetBucketPolicy', bucket)).text },
+  })
 })

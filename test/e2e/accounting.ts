@@ -42,25 +42,39 @@ export async function accountForEveryShard(node: NodeProcess): Promise<{ shards:
   const sql: Sql = (query) => node.sql(query)
   await checkReferences(sql)
   let wanted = new Set<string>()
-  await untilStatus(node, 'garbage and orphans are collected', async ({ metadata, driveStats }) => {
-    if (metadata.garbage > 0 || metadata.repairs > 0) return false
-    wanted = await wantedShards(sql)
-    return driveStats.reduce((sum, drive) => sum + drive.shards, 0) === wanted.size
-  }, { timeoutMs: 90_000 })
+  await untilStatus(
+    node,
+    'garbage and orphans are collected',
+    async ({ metadata, driveStats }) => {
+      if (metadata.garbage > 0 || metadata.repairs > 0) return false
+      wanted = await wantedShards(sql)
+      return driveStats.reduce((sum, drive) => sum + drive.shards, 0) === wanted.size
+    },
+    { timeoutMs: 90_000 },
+  )
   await checkReferences(sql)
   const drives = await drivesOf(sql)
   const { code } = await node.stop()
   assert.equal(code, 0, node.logTail())
   const found = await foundShards(drives)
-  assert.deepEqual([...wanted].filter((name) => !found.has(name)), [], 'referenced shards that are not on their drive')
-  assert.deepEqual([...found].filter((name) => !wanted.has(name)), [], 'shards on the drives that nothing references')
+  assert.deepEqual(
+    [...wanted].filter((name) => !found.has(name)),
+    [],
+    'referenced shards that are not on their drive',
+  )
+  assert.deepEqual(
+    [...found].filter((name) => !wanted.has(name)),
+    [],
+    'shards on the drives that nothing references',
+  )
   return { shards: found.size }
 }
 
 type DriveRow = { drive_id: string; path: string; deployment_id: string }
 
 /** Those that are not lost. */
-export const drivesOf = (sql: Sql): Promise<DriveRow[]> => sql<DriveRow>('SELECT drive_id, path, deployment_id FROM drives, regional_marker WHERE state = 0')
+export const drivesOf = (sql: Sql): Promise<DriveRow[]> =>
+  sql<DriveRow>('SELECT drive_id, path, deployment_id FROM drives, regional_marker WHERE state = 0')
 
 /** `drive/blob/pg/index` of everything that lies on these drives, whose nodes do not run. */
 export async function foundShards(drives: readonly DriveRow[]): Promise<Set<string>> {
@@ -69,7 +83,12 @@ export async function foundShards(drives: readonly DriveRow[]): Promise<Set<stri
     await withDrive(drive, async (native, driveId) => {
       let cursor: string | null = null
       do {
-        const page: Awaited<ReturnType<Native['listShards']>> = await native.listShards(driveId, cursor, 1000, Date.now() + 60_000)
+        const page: Awaited<ReturnType<Native['listShards']>> = await native.listShards(
+          driveId,
+          cursor,
+          1000,
+          Date.now() + 60_000,
+        )
         for (const shard of page.shards) found.add(`${driveId}/${shard.blobId}/${shard.pgId}/${shard.index}`)
         cursor = page.cursor
       } while (cursor !== null)
@@ -99,7 +118,12 @@ const SCRUB_STEP_BYTES = 16 * 1024 * 1024
 async function withDrive(drive: DriveRow, work: (native: Native, driveId: string) => Promise<void>): Promise<void> {
   const native = testNative()
   const driveId = drive.drive_id.replaceAll('-', '')
-  await native.openDrive({ path: drive.path, deploymentId: drive.deployment_id.replaceAll('-', ''), driveId, reserveBytes: 0 })
+  await native.openDrive({
+    path: drive.path,
+    deploymentId: drive.deployment_id.replaceAll('-', ''),
+    driveId,
+    reserveBytes: 0,
+  })
   try {
     await work(native, driveId)
   } finally {

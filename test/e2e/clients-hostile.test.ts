@@ -1,7 +1,16 @@
-/** Clients that send too little, too much, too slowly, the wrong thing or nothing. The node must stay up, small and right (rules `whole-bodies` and `admitted-uploads`). */
+/**
+ * Clients that send too little, too much, too slowly, the wrong thing or nothing. The node must stay up, small and
+ * right (rules `whole-bodies` and `admitted-uploads`).
+ */
 import assert from 'node:assert/strict'
 import { after, before, it } from 'node:test'
-import { CreateBucketCommand, GetObjectCommand, ListObjectsV2Command, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3'
+import {
+  CreateBucketCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  type S3Client,
+} from '@aws-sdk/client-s3'
 import { bytes } from '../support/bytes.ts'
 import { memoryOf, NodeProcess, statusOf } from '../support/node-process.ts'
 import { awsChunked, sha256Hex, STREAMING_UNSIGNED_TRAILER } from '../support/sigv4.ts'
@@ -14,8 +23,9 @@ const MIB = 1024 * 1024
 const BUCKET = 'hostile'
 const MEMORY_LIMIT = 256 * MIB
 /**
- * What a node needs beside its stripe buffers: the heap and the code of two JavaScript threads or more, sockets, the index,
- * and the idle buffers that it keeps (a sixteenth of the limit). 170 MiB of it are there before the first request.
+ * What a node needs beside its stripe buffers: the heap and the code of two JavaScript threads or more, sockets, the
+ * index, and the idle buffers that it keeps (a sixteenth of the limit). 170 MiB of it are there before the first
+ * request.
  */
 const BESIDE_BUFFERS = 320 * MIB
 const SLOW_UPLOADS = 1000
@@ -31,18 +41,34 @@ before(async () => {
 })
 after(() => node?.dispose())
 
-const upload = (key: string, length: number, more: object = {}): Promise<RawUpload> => beginUpload(node, { bucket: BUCKET, key, length, ...more })
+const upload = (key: string, length: number, more: object = {}): Promise<RawUpload> =>
+  beginUpload(node, { bucket: BUCKET, key, length, ...more })
 
 async function absent(key: string): Promise<void> {
   const { Contents = [] } = await s3.send(new ListObjectsV2Command({ Bucket: BUCKET, Prefix: key }))
-  assert.deepEqual(Contents.map((entry) => entry.Key), [], `${key} must not exist`)
+  assert.deepEqual(
+    Contents.map((entry) => entry.Key),
+    [],
+    `${key} must not exist`,
+  )
 }
 
 /** No upload is left in the node, and its buffers are given back. */
-const untilQuiet = () => untilStatus(node, 'no upload is left and buffers are free', ({ engine }) => engine.uploads === 0 && engine.memoryUsedBytes < 8 * MIB)
+const untilQuiet = () =>
+  untilStatus(
+    node,
+    'no upload is left and buffers are free',
+    ({ engine }) => engine.uploads === 0 && engine.memoryUsedBytes < 8 * MIB,
+  )
 
 it('a body that ends too early leaves nothing', async () => {
-  for (const [length, sent] of [[1000, 500], [1000, 0], [200_000, 199_999], [8 * MIB, 5 * MIB], [64 * MIB, 40 * MIB]] as const) {
+  for (const [length, sent] of [
+    [1000, 500],
+    [1000, 0],
+    [200_000, 199_999],
+    [8 * MIB, 5 * MIB],
+    [64 * MIB, 40 * MIB],
+  ] as const) {
     const { socket } = await upload(`short${length}-${sent}`, length)
     await send(socket, bytes(sent))
     socket.end()
@@ -74,7 +100,11 @@ it('chunks that decode to more or less than announced are refused', async () => 
     const framed = awsChunked(body, 8192, null, { name: 'x-amz-checksum-crc32', value: 'AAAAAA==' })
     const { socket, answer } = await upload(`decoded${decoded}`, framed.length, {
       payloadHash: STREAMING_UNSIGNED_TRAILER,
-      headers: { 'content-encoding': 'aws-chunked', 'x-amz-decoded-content-length': String(decoded), 'x-amz-trailer': 'x-amz-checksum-crc32' },
+      headers: {
+        'content-encoding': 'aws-chunked',
+        'x-amz-decoded-content-length': String(decoded),
+        'x-amz-trailer': 'x-amz-checksum-crc32',
+      },
     })
     await send(socket, framed)
     assert.equal(statusIn(await answer), 400, `announced ${decoded}`)
@@ -84,9 +114,16 @@ it('chunks that decode to more or less than announced are refused', async () => 
 })
 
 it('nonsense in chunked framing is refused', async () => {
-  for (const [i, framed] of ['zzz\r\n', '-5\r\nhello\r\n', 'ffffffffffffffff\r\nx', '5\r\nhelloX\r\n0\r\n\r\n', '5;chunk-signature\r\nhello\r\n'].entries()) {
+  for (const [i, framed] of [
+    'zzz\r\n',
+    '-5\r\nhello\r\n',
+    'ffffffffffffffff\r\nx',
+    '5\r\nhelloX\r\n0\r\n\r\n',
+    '5;chunk-signature\r\nhello\r\n',
+  ].entries()) {
     const { socket, answer } = await upload(`nonsense${i}`, framed.length, {
-      payloadHash: STREAMING_UNSIGNED_TRAILER, headers: { 'content-encoding': 'aws-chunked', 'x-amz-decoded-content-length': '5' },
+      payloadHash: STREAMING_UNSIGNED_TRAILER,
+      headers: { 'content-encoding': 'aws-chunked', 'x-amz-decoded-content-length': '5' },
     })
     await send(socket, Buffer.from(framed))
     const found = statusIn(await answer)
@@ -97,7 +134,8 @@ it('nonsense in chunked framing is refused', async () => {
 })
 
 it('a wrong signature is refused before the body is read', async () => {
-  const forged = (head: string): string => head.replace(/Signature=(.)/, (_, first: string) => `Signature=${first === '0' ? '1' : '0'}`)
+  const forged = (head: string): string =>
+    head.replace(/Signature=(.)/, (_, first: string) => `Signature=${first === '0' ? '1' : '0'}`)
   const { socket, answer } = await upload('forged', 1024 * MIB, { tamper: forged })
   assert.equal(statusIn(await answer), 403)
   socket.destroy()
@@ -120,11 +158,19 @@ it('an announced length beyond 5 GiB, or none at all, is refused', async () => {
 
 it('what is not HTTP, or too much of it, ends only its own connection', async () => {
   const attempts = [
-    '\0\0\0\0', 'hello\r\n\r\n', 'GET\r\n\r\n', 'GET / HTTP/9.9\r\n\r\n', `GET /${'x'.repeat(100_000)} HTTP/1.1\r\nhost: a\r\n\r\n`,
+    '\0\0\0\0',
+    'hello\r\n\r\n',
+    'GET\r\n\r\n',
+    'GET / HTTP/9.9\r\n\r\n',
+    `GET /${'x'.repeat(100_000)} HTTP/1.1\r\nhost: a\r\n\r\n`,
     `GET / HTTP/1.1\r\nhost: a\r\n${Array.from({ length: 2000 }, (_, i) => `x-${i}: ${'y'.repeat(100)}\r\n`).join('')}\r\n`,
-    'PUT /hostile/a HTTP/1.1\r\nhost: a\r\ncontent-length: 5\r\ncontent-length: 6\r\n\r\nhello', 'PUT /hostile/a HTTP/1.1\r\nhost: a\r\ncontent-length: -1\r\n\r\n',
-    'PUT /hostile/a HTTP/1.1\r\nhost: a\r\ntransfer-encoding: chunked\r\ncontent-length: 5\r\n\r\n0\r\n\r\n', 'GET http://[::1 HTTP/1.1\r\nhost: a\r\n\r\n',
-    'GET /%zz%00 HTTP/1.1\r\nhost: a\r\n\r\n', 'OPTIONS * HTTP/1.1\r\nhost: a\r\n\r\n', 'GET /hostile?%ff=%fe HTTP/1.1\r\nhost: a\r\n\r\n',
+    'PUT /hostile/a HTTP/1.1\r\nhost: a\r\ncontent-length: 5\r\ncontent-length: 6\r\n\r\nhello',
+    'PUT /hostile/a HTTP/1.1\r\nhost: a\r\ncontent-length: -1\r\n\r\n',
+    'PUT /hostile/a HTTP/1.1\r\nhost: a\r\ntransfer-encoding: chunked\r\ncontent-length: 5\r\n\r\n0\r\n\r\n',
+    'GET http://[::1 HTTP/1.1\r\nhost: a\r\n\r\n',
+    'GET /%zz%00 HTTP/1.1\r\nhost: a\r\n\r\n',
+    'OPTIONS * HTTP/1.1\r\nhost: a\r\n\r\n',
+    'GET /hostile?%ff=%fe HTTP/1.1\r\nhost: a\r\n\r\n',
   ]
   for (const text of attempts) {
     const { socket, answer } = await openSocket(node)
@@ -146,30 +192,46 @@ it('readers that stop reading or go away cost nothing that lasts', async () => {
   const { getSignedUrl } = await import('@aws-sdk/s3-request-presigner')
   const url = new URL(await getSignedUrl(s3, new GetObjectCommand({ Bucket: BUCKET, Key: 'big' }), { expiresIn: 600 }))
   const earlier = memoryOf(node.pid, 'VmRSS')
-  const readers = await Promise.all(Array.from({ length: 60 }, async () => {
-    const reader = await openSocket(node)
-    reader.socket.write(`GET ${url.pathname}${url.search} HTTP/1.1\r\nhost: 127.0.0.1:${node.port}\r\n\r\n`)
-    await reader.answer
-    reader.socket.pause()
-    return reader
-  }))
+  const readers = await Promise.all(
+    Array.from({ length: 60 }, async () => {
+      const reader = await openSocket(node)
+      reader.socket.write(`GET ${url.pathname}${url.search} HTTP/1.1\r\nhost: 127.0.0.1:${node.port}\r\n\r\n`)
+      await reader.answer
+      reader.socket.pause()
+      return reader
+    }),
+  )
   // a good client is served beside them
   sameBytes(await read(await s3.send(new GetObjectCommand({ Bucket: BUCKET, Key: 'big' }))), body)
   assert.ok(memoryOf(node.pid, 'VmRSS') < earlier + MEMORY_LIMIT + 64 * MIB, 'stalled readers pile up in memory')
   for (const { socket } of readers) socket.destroy()
-  await untilStatus(node, 'their reads are closed', ({ engine }) => engine.reads === 0 && engine.memoryUsedBytes < 8 * MIB)
+  await untilStatus(
+    node,
+    'their reads are closed',
+    ({ engine }) => engine.reads === 0 && engine.memoryUsedBytes < 8 * MIB,
+  )
 })
 
 const SIZE = 3 * MIB
-/** Of each of the thousand: on a busy machine all of them must end before the last one's client has been idle for too long. */
+/**
+ * Of each of the thousand: on a busy machine all of them must end before the last one's client has been idle for too
+ * long.
+ */
 const SLOW_SIZE = MIB
 
-/** Uploads that were admitted and have sent a little; below the smallest stripe, since clients this slow bring little at a time. */
+/**
+ * Uploads that were admitted and have sent a little; below the smallest stripe, since clients this slow bring little at
+ * a time.
+ */
 async function beginSlowly(prefix: string, count: number, size: number): Promise<RawUpload[]> {
   const slow: RawUpload[] = []
   for (let i = 0; i < count; i++) slow.push(await upload(`${prefix}${i}`, size))
   await Promise.all(slow.map(({ socket }) => send(socket, bytes(size).subarray(0, FIRST))))
-  await until('they are all admitted', async () => (await status(node)).engine.uploads >= count || slow.some(({ socket }) => socket.closed), { timeoutMs: 60_000 })
+  await until(
+    'they are all admitted',
+    async () => (await status(node)).engine.uploads >= count || slow.some(({ socket }) => socket.closed),
+    { timeoutMs: 60_000 },
+  )
   return slow
 }
 
@@ -188,14 +250,20 @@ function checkPeak(): void {
 it(`${SLOW_UPLOADS} slow uploads fit into the memory limit and do not block others`, async () => {
   const slow = await beginSlowly('slow', SLOW_UPLOADS, SLOW_SIZE)
   const rest = bytes(SLOW_SIZE).subarray(FIRST)
-  await until('an ordinary client gets through', () => s3.send(new PutObjectCommand({ Bucket: BUCKET, Key: 'ordinary', Body: bytes(5 * MIB) })), { timeoutMs: 30_000 })
+  await until(
+    'an ordinary client gets through',
+    () => s3.send(new PutObjectCommand({ Bucket: BUCKET, Key: 'ordinary', Body: bytes(5 * MIB) })),
+    { timeoutMs: 30_000 },
+  )
   sameBytes(await read(await s3.send(new GetObjectCommand({ Bucket: BUCKET, Key: 'ordinary' }))), bytes(5 * MIB))
   const { engine } = await status(node)
   assert.ok(engine.memoryPeakBytes <= MEMORY_LIMIT, `${engine.memoryPeakBytes} bytes of buffers`)
   const ended: number[] = []
-  await Promise.all(Array.from({ length: 16 }, async () => {
-    for (let one = slow.pop(); one !== undefined; one = slow.pop()) ended.push(await finish(one, rest))
-  }))
+  await Promise.all(
+    Array.from({ length: 16 }, async () => {
+      for (let one = slow.pop(); one !== undefined; one = slow.pop()) ended.push(await finish(one, rest))
+    }),
+  )
   assert.deepEqual(tally(ended), { 200: SLOW_UPLOADS })
   checkPeak()
   sameBytes(await read(await s3.send(new GetObjectCommand({ Bucket: BUCKET, Key: 'slow0' }))), bytes(SLOW_SIZE))
@@ -216,16 +284,24 @@ it('a burst of 500 of them stays within the limit, too, and none that was admitt
 })
 
 it('bodies that come with their heads, before anybody can have asked for them, are bounded as well', async () => {
-  const codes = tally(await Promise.all(Array.from({ length: 400 }, async (_, i) => {
-    const early = await upload(`early${i}`, SIZE)
-    const sent = send(early.socket, bytes(SIZE)).catch(() => {}) // one that was refused
-    const code = statusIn(await early.answer)
-    early.socket.destroy()
-    await sent
-    return code
-  })))
+  const codes = tally(
+    await Promise.all(
+      Array.from({ length: 400 }, async (_, i) => {
+        const early = await upload(`early${i}`, SIZE)
+        const sent = send(early.socket, bytes(SIZE)).catch(() => {}) // one that was refused
+        const code = statusIn(await early.answer)
+        early.socket.destroy()
+        await sent
+        return code
+      }),
+    ),
+  )
   // not admitted: there is more than fits
-  assert.deepEqual(Object.keys(codes).filter((code) => code !== '200' && code !== '503'), [], JSON.stringify(codes))
+  assert.deepEqual(
+    Object.keys(codes).filter((code) => code !== '200' && code !== '503'),
+    [],
+    JSON.stringify(codes),
+  )
   assert.ok((codes['200'] ?? 0) > 0, JSON.stringify(codes))
   checkPeak()
   await untilQuiet()

@@ -22,16 +22,22 @@ const events = async (node: NodeProcess, ...args: string[]): Promise<Event[]> =>
 }
 
 const untilEvent = (node: NodeProcess, kind: string, about = ''): Promise<Event[]> =>
-  until(`there is an event ${kind} ${about}`, async () => {
-    const found = (await events(node)).filter((event) => event.kind === kind && event.text.includes(about))
-    return found.length > 0 ? found : null
-  }, { everyMs: 500, timeoutMs: 60_000, detail: () => node.logTail() })
+  until(
+    `there is an event ${kind} ${about}`,
+    async () => {
+      const found = (await events(node)).filter((event) => event.kind === kind && event.text.includes(about))
+      return found.length > 0 ? found : null
+    },
+    { everyMs: 500, timeoutMs: 60_000, detail: () => node.logTail() },
+  )
 
 test('members, drives and operators', { timeout: 180_000 }, async () => {
   const cluster = await TestCluster.started({ nodes: 4, drives: 2 })
   try {
     const [first, second, third, fourth] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess, NodeProcess]
-    const { nodeId } = (await clusterState(fourth)).members.find(({ addrs }) => addrs.includes(cluster.addressOf(fourth)))!
+    const { nodeId } = (await clusterState(fourth)).members.find(({ addrs }) =>
+      addrs.includes(cluster.addressOf(fourth)),
+    )!
     assert.equal((await untilEvent(second, 'node-joined', nodeId)).length, 1)
     assert.equal((await events(second)).filter(({ kind }) => kind === 'drive-new').length, 8)
 
@@ -39,7 +45,10 @@ test('members, drives and operators', { timeout: 180_000 }, async () => {
     renameSync(folder, `${folder}-away`)
     const [offline] = await untilEvent(second, 'drive-offline', folder)
     assert.match(offline!.text, /is offline: its folder is gone/)
-    assert.equal(offline!.nodeId, (await clusterState(first)).members.find(({ addrs }) => addrs.includes(cluster.addressOf(first)))!.nodeId)
+    assert.equal(
+      offline!.nodeId,
+      (await clusterState(first)).members.find(({ addrs }) => addrs.includes(cluster.addressOf(first)))!.nodeId,
+    )
     renameSync(`${folder}-away`, folder)
     await untilEvent(second, 'drive-online', folder)
 
@@ -48,19 +57,35 @@ test('members, drives and operators', { timeout: 180_000 }, async () => {
     assert.equal((await untilEvent(second, 'node-dead', nodeId)).length, 1)
     await fourth.start()
     assert.equal((await untilEvent(third, 'node-started', nodeId)).length, 1)
-    assert.deepEqual((await events(second)).filter(({ kind }) => kind === 'node-back'), [], 'it is another process')
+    assert.deepEqual(
+      (await events(second)).filter(({ kind }) => kind === 'node-back'),
+      [],
+      'it is another process',
+    )
 
     await untilEvent(second, 'leader')
 
     let changing: Promise<string> | null = null
     const endMs = performance.now() + 60_000
-    const followed = await second.anvilKilled((printed) => {
-      changing ??= printed === '' ? null : first.admin('repair', 'rate', '200MB/s')
-      return (printed.includes('rate-changed') && printed.endsWith('}\n')) || performance.now() > endMs
-    }, 'cluster', 'events', '--follow', '--json')
+    const followed = await second.anvilKilled(
+      (printed) => {
+        changing ??= printed === '' ? null : first.admin('repair', 'rate', '200MB/s')
+        return (printed.includes('rate-changed') && printed.endsWith('}\n')) || performance.now() > endMs
+      },
+      'cluster',
+      'events',
+      '--follow',
+      '--json',
+    )
     await Promise.resolve(changing)
-    const shown = followed.stdout.trim().split('\n').map((one) => JSON.parse(one) as Event)
-    assert.ok(['node-joined', 'rate-changed'].every((kind) => shown.some((event) => event.kind === kind)), 'it shows the earlier events, and then the new one')
+    const shown = followed.stdout
+      .trim()
+      .split('\n')
+      .map((one) => JSON.parse(one) as Event)
+    assert.ok(
+      ['node-joined', 'rate-changed'].every((kind) => shown.some((event) => event.kind === kind)),
+      'it shows the earlier events, and then the new one',
+    )
     assert.equal(new Set(shown.map(({ id }) => id)).size, shown.length)
     const [rate] = await untilEvent(third, 'rate-changed')
     assert.match(rate!.text, /at most 191 MiB\/s .* \(by .+@.+\)$/)

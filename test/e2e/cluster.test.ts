@@ -1,4 +1,7 @@
-/** Nodes of one cluster on loopback, in processes of their own: they join, serve each other's objects, die and come back. */
+/**
+ * Nodes of one cluster on loopback, in processes of their own: they join, serve each other's objects, die and come
+ * back.
+ */
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -30,30 +33,36 @@ const get = (node: NodeProcess, key: string) =>
 
 /** Writes one object of each size; every write must be acknowledged. */
 async function write(cluster: TestCluster, node: NodeProcess): Promise<string[]> {
-  return Promise.all(SIZES.map(async (size) => {
-    const seed = ++seeds
-    const key = `object-${seed}`
-    const answer = await put(node, key, bytes(size, seed))
-    assert.equal(answer.status, 200, `${key}: ${answer.text}\n${cluster.logTails()}`)
-    written.set(key, { seed, size })
-    return key
-  }))
+  return Promise.all(
+    SIZES.map(async (size) => {
+      const seed = ++seeds
+      const key = `object-${seed}`
+      const answer = await put(node, key, bytes(size, seed))
+      assert.equal(answer.status, 200, `${key}: ${answer.text}\n${cluster.logTails()}`)
+      written.set(key, { seed, size })
+      return key
+    }),
+  )
 }
 
-/** Reads everything that was acknowledged; `or` is the one other status that is allowed. Answers how many could be read. */
+/**
+ * Reads everything that was acknowledged; `or` is the one other status that is allowed. Answers how many could be read.
+ */
 async function readAll(cluster: TestCluster, node: NodeProcess, or?: 503): Promise<number> {
   let readable = 0
   const waiting = [...written]
-  await Promise.all(Array.from({ length: 8 }, async () => {
-    for (let entry = waiting.pop(); entry !== undefined; entry = waiting.pop()) {
-      const [key, { seed, size }] = entry
-      const answer = await get(node, key)
-      if (answer.status === or) continue
-      assert.equal(answer.status, 200, `${key}: ${answer.text}\n${cluster.logTails()}`)
-      sameBytes(answer.body, bytes(size, seed), key)
-      readable++
-    }
-  }))
+  await Promise.all(
+    Array.from({ length: 8 }, async () => {
+      for (let entry = waiting.pop(); entry !== undefined; entry = waiting.pop()) {
+        const [key, { seed, size }] = entry
+        const answer = await get(node, key)
+        if (answer.status === or) continue
+        assert.equal(answer.status, 200, `${key}: ${answer.text}\n${cluster.logTails()}`)
+        sameBytes(answer.body, bytes(size, seed), key)
+        readable++
+      }
+    }),
+  )
   return readable
 }
 
@@ -62,7 +71,10 @@ const CROWDED = `
   SELECT g.id, n.zone FROM placement_groups g, unnest(g.members) AS member(drive_id) JOIN drives d USING (drive_id) JOIN nodes n USING (node_id)
   WHERE g.k = 4 AND n.zone <> '' AND EXISTS (SELECT FROM blobs b WHERE b.pg_id = g.id AND b.refs > 0) GROUP BY g.id, n.zone, g.m HAVING count(*) > g.m`
 
-async function clusterStatus(node: NodeProcess): Promise<{ redundancy: { singleDriveAtRisk: boolean; singleNodeAtRisk: boolean; singleZoneAtRisk: boolean }; warnings: string[] }> {
+async function clusterStatus(node: NodeProcess): Promise<{
+  redundancy: { singleDriveAtRisk: boolean; singleNodeAtRisk: boolean; singleZoneAtRisk: boolean }
+  warnings: string[]
+}> {
   const { code, stdout, stderr } = await node.anvil('cluster', 'status', '--json')
   assert.equal(code, 0, stderr)
   return JSON.parse(stdout)
@@ -109,10 +121,14 @@ describe('a cluster that grows to six in three zones and loses nodes', { timeout
 
   test('no group has more shards in a zone than it may lose, and the status says that a zone may go', async () => {
     assert.deepEqual(await cluster.sql(CROWDED), [])
-    await until('any one zone may be lost', async () => {
-      for (const node of cluster.nodes) await node.adminSocket('POST', '/run-now')
-      return !(await clusterStatus(cluster.node(3))).redundancy.singleZoneAtRisk
-    }, { timeoutMs: 90_000, everyMs: 1000, detail: () => cluster.logTails() })
+    await until(
+      'any one zone may be lost',
+      async () => {
+        for (const node of cluster.nodes) await node.adminSocket('POST', '/run-now')
+        return !(await clusterStatus(cluster.node(3))).redundancy.singleZoneAtRisk
+      },
+      { timeoutMs: 90_000, everyMs: 1000, detail: () => cluster.logTails() },
+    )
     assert.match((await cluster.node(3).anvil('cluster', 'status')).stdout, /any one drive, node or zone may be lost/)
   })
 
@@ -120,26 +136,41 @@ describe('a cluster that grows to six in three zones and loses nodes', { timeout
     const node = cluster.node(4)
     await node.stop()
     await node.start()
-    assert.deepEqual((await clusterStatus(node)).warnings.filter((line) => line.includes('cannot be read')), [])
+    assert.deepEqual(
+      (await clusterStatus(node)).warnings.filter((line) => line.includes('cannot be read')),
+      [],
+    )
     await cluster.untilWhole()
   })
 
   test('a bucket that is made through one node is there for the others at once', async () => {
     // asked for before, so that its absence is known by heart
-    for (const node of cluster.nodes) assert.equal((await signedRequest(node.port, node.credentials, { method: 'HEAD', path: '/told' })).status, 404)
-    await cluster.node(1).s3().send(new CreateBucketCommand({ Bucket: 'told' }))
+    for (const node of cluster.nodes)
+      assert.equal((await signedRequest(node.port, node.credentials, { method: 'HEAD', path: '/told' })).status, 404)
+    await cluster
+      .node(1)
+      .s3()
+      .send(new CreateBucketCommand({ Bucket: 'told' }))
     for (const node of cluster.nodes) {
-      await until('the bucket is known', async () => (await signedRequest(node.port, node.credentials, { method: 'HEAD', path: '/told' })).status === 200)
+      await until(
+        'the bucket is known',
+        async () =>
+          (await signedRequest(node.port, node.credentials, { method: 'HEAD', path: '/told' })).status === 200,
+      )
     }
   })
 
   test('an app that is disabled on one host is refused by all at once', async () => {
-    const made = JSON.parse(await cluster.first.admin('app', 'create', '--name', 'guest', '--json')) as { accessKey: string; secretKey: string }
+    const made = JSON.parse(await cluster.first.admin('app', 'create', '--name', 'guest', '--json')) as {
+      accessKey: string
+      secretKey: string
+    }
     await cluster.first.admin('policy', 'grant', '--app', made.accessKey, '--action', '*', '--resource', BUCKET)
     await cluster.first.admin('policy', 'grant', '--app', made.accessKey, '--action', '*', '--resource', `${BUCKET}/*`)
     const guest = { accessKeyId: made.accessKey, secretAccessKey: made.secretKey }
     const key = [...written.keys()][0]!
-    const read = async (node: NodeProcess) => (await signedRequest(node.port, guest, { method: 'GET', path: s3Path(BUCKET, key) })).status
+    const read = async (node: NodeProcess) =>
+      (await signedRequest(node.port, guest, { method: 'GET', path: s3Path(BUCKET, key) })).status
     for (const node of cluster.nodes) assert.equal(await read(node), 200)
     await cluster.first.admin('app', 'disable', '--app', made.accessKey)
     for (const node of cluster.nodes) await until('it is refused', async () => (await read(node)) === 403)
@@ -152,7 +183,9 @@ describe('a cluster that grows to six in three zones and loses nodes', { timeout
     await write(cluster, gateway)
     assert.equal(await readAll(cluster, gateway), written.size)
     assert.deepEqual(await gateway.stop(), { code: 0, signal: null })
-    await until('its goodbye is heard', async () => (await clusterState(cluster.first)).members.some((member) => member.state === 'left'))
+    await until('its goodbye is heard', async () =>
+      (await clusterState(cluster.first)).members.some((member) => member.state === 'left'),
+    )
     cluster.nodes.pop()
     await gateway.dispose()
   })
@@ -165,18 +198,41 @@ describe('a cluster that grows to six in three zones and loses nodes', { timeout
     await Promise.all([cluster.node(4).kill(), cluster.node(5).kill()])
     await sleep(8000)
     await load.stop()
-    assert.deepEqual(load.requests.filter((one) => one.wrong), [])
-    // On a busy machine, a request can take seconds. So leave out requests that were still running when the nodes were killed.
-    assert.deepEqual(load.failures(0, killedMs).filter(({ startedMs, tookMs }) => startedMs + tookMs < killedMs), [], cluster.logTails())
+    assert.deepEqual(
+      load.requests.filter((one) => one.wrong),
+      [],
+    )
+    // On a busy machine, a request can take seconds. So leave out requests that were still running when the nodes were
+    // killed.
+    assert.deepEqual(
+      load.failures(0, killedMs).filter(({ startedMs, tookMs }) => startedMs + tookMs < killedMs),
+      [],
+      cluster.logTails(),
+    )
     const lastMs = Math.max(0, ...load.failures(killedMs).map((one) => one.startedMs - killedMs))
-    t.diagnostic(`${load.requests.length} requests, ${load.failures(0).length} failed, the last of them began ${Math.round(lastMs)} ms after the kill`)
+    t.diagnostic(
+      `${load.requests.length} requests, ${load.failures(0).length} failed, the last of them began ${Math.round(lastMs)} ms after the kill`,
+    )
     // on a machine of its own it is a second: what began before the shard plane knew that two are gone
-    assert.ok(lastMs < 6000, `a request that began ${lastMs} ms after the kill failed: ${JSON.stringify(load.failures(killedMs).at(-1))}\n${cluster.logTails()}`)
+    assert.ok(
+      lastMs < 6000,
+      `a request that began ${lastMs} ms after the kill failed: ${JSON.stringify(load.failures(killedMs).at(-1))}\n${cluster.logTails()}`,
+    )
     for (const node of survivors.slice(0, 2)) assert.equal(await readAll(cluster, node), written.size)
-    await until('the status warns that nothing more may go', async () => {
-      const { redundancy, warnings } = await clusterStatus(cluster.node(1))
-      return redundancy.singleDriveAtRisk && redundancy.singleZoneAtRisk && warnings.some((line) => /^the loss of one more drive loses data: \d+ placement groups? can spare no shard/.test(line))
-    }, { everyMs: 1000, detail: () => cluster.logTails() })
+    await until(
+      'the status warns that nothing more may go',
+      async () => {
+        const { redundancy, warnings } = await clusterStatus(cluster.node(1))
+        return (
+          redundancy.singleDriveAtRisk &&
+          redundancy.singleZoneAtRisk &&
+          warnings.some((line) =>
+            /^the loss of one more drive loses data: \d+ placement groups? can spare no shard/.test(line),
+          )
+        )
+      },
+      { everyMs: 1000, detail: () => cluster.logTails() },
+    )
   })
 
   test('with three of six killed reads answer 503 where shards are missing, never wrong bytes; all is well when one returns', async () => {
@@ -185,7 +241,11 @@ describe('a cluster that grows to six in three zones and loses nodes', { timeout
     const readable = await readAll(cluster, cluster.node(1), 503)
     assert.ok(readable < written.size, 'what lies in 4+2 cannot be read from three drives')
     await cluster.node(3).start()
-    await until('everything is read again', async () => (await readAll(cluster, cluster.node(1), 503)) === written.size, { detail: () => cluster.logTails() })
+    await until(
+      'everything is read again',
+      async () => (await readAll(cluster, cluster.node(1), 503)) === written.size,
+      { detail: () => cluster.logTails() },
+    )
     await Promise.all([cluster.node(4).start(), cluster.node(5).start()])
     await cluster.untilWhole()
     for (const node of cluster.nodes) assert.equal(await code(node), '4+2')
@@ -205,14 +265,21 @@ describe('a cluster that grows to six in three zones and loses nodes', { timeout
     const load = new Load({ bucket: BUCKET, nodes: () => old, perSecond: 50, sizes: LOAD_SIZES }, written)
     const newcomer = await cluster.add()
     const readyMs = performance.now()
-    await until('it holds shards', async () => ((await newcomer.adminSocket('GET', '/status')) as Status).driveStats[0]!.shards > 0, { everyMs: 50 })
+    await until(
+      'it holds shards',
+      async () => ((await newcomer.adminSocket('GET', '/status')) as Status).driveStats[0]!.shards > 0,
+      { everyMs: 50 },
+    )
     t.diagnostic(`the newcomer held shards ${Math.round(performance.now() - readyMs)} ms after it was ready`)
     await sleep(1000)
     assert.deepEqual(await newcomer.stop(), { code: 0, signal: null })
     await sleep(1000)
     await load.stop()
     assert.deepEqual(load.failures(0), [], cluster.logTails())
-    assert.deepEqual(load.requests.filter((one) => one.wrong), [])
+    assert.deepEqual(
+      load.requests.filter((one) => one.wrong),
+      [],
+    )
     assert.equal(await readAll(cluster, cluster.first), written.size)
     await newcomer.start()
     await cluster.untilWhole()
@@ -230,7 +297,9 @@ describe('a cluster that grows to six in three zones and loses nodes', { timeout
   })
 
   test('the first node is back in its cluster without any bootstrap address, also under a new address and in another zone', async (t) => {
-    const { nodeId } = (await clusterState(cluster.first)).members.find((member) => member.addrs.includes(cluster.addressOf(cluster.first)))!
+    const { nodeId } = (await clusterState(cluster.first)).members.find((member) =>
+      member.addrs.includes(cluster.addressOf(cluster.first)),
+    )!
     await cluster.first.stop()
     cluster.first.env['QUIC_BIND_ADDR'] = '/ip4/127.0.0.1/udp/0/quic-v1'
     cluster.first.env['ANVIL_ZONE'] = 'b'
@@ -242,10 +311,14 @@ describe('a cluster that grows to six in three zones and loses nodes', { timeout
     assert.equal(await readAll(cluster, cluster.first), written.size)
     const crowded = await cluster.sql(CROWDED)
     t.diagnostic(`${crowded.length} groups had three shards in its new zone`)
-    await until('no group has more than two there', async () => {
-      for (const node of cluster.nodes) await node.adminSocket('POST', '/run-now')
-      return (await cluster.sql(CROWDED)).length === 0
-    }, { timeoutMs: 120_000, everyMs: 1000, detail: () => cluster.logTails() })
+    await until(
+      'no group has more than two there',
+      async () => {
+        for (const node of cluster.nodes) await node.adminSocket('POST', '/run-now')
+        return (await cluster.sql(CROWDED)).length === 0
+      },
+      { timeoutMs: 120_000, everyMs: 1000, detail: () => cluster.logTails() },
+    )
     assert.equal(await readAll(cluster, cluster.first), written.size)
   })
 
@@ -271,15 +344,24 @@ test('two hosts with three drives each: either may go; when one is gone for good
     await write(cluster, other)
     await other.kill()
     assert.equal(await readAll(cluster, one), written.size)
-    await until('a write is acknowledged', async () => (await put(one, 'alone', bytes(50_000, 1))).status === 200, { detail: () => cluster.logTails() })
+    await until('a write is acknowledged', async () => (await put(one, 'alone', bytes(50_000, 1))).status === 200, {
+      detail: () => cluster.logTails(),
+    })
     written.set('alone', { seed: 1, size: 50_000 })
-    await until('the warning is there', async () => (await status(one)).health.warnings.some((line) => line.includes('the loss of')), { detail: () => cluster.logTails() })
+    await until(
+      'the warning is there',
+      async () => (await status(one)).health.warnings.some((line) => line.includes('the loss of')),
+      { detail: () => cluster.logTails() },
+    )
     await other.start()
     await cluster.untilWhole()
     assert.equal((await clusterState(other)).code, '3+3')
     await untilStatus(other, 'nothing waits for repair', ({ metadata }) => metadata.repairs === 0)
     const protectedBy = async (code: string) => {
-      const rows = await cluster.sql<{ n: number }>(`SELECT count(*)::int AS n FROM blobs b JOIN placement_groups g ON g.id = b.pg_id WHERE b.refs > 0 AND g.k || '+' || g.m <> $1`, [code])
+      const rows = await cluster.sql<{ n: number }>(
+        `SELECT count(*)::int AS n FROM blobs b JOIN placement_groups g ON g.id = b.pg_id WHERE b.refs > 0 AND g.k || '+' || g.m <> $1`,
+        [code],
+      )
       if (rows[0]!.n === 0) return true
       for (const node of cluster.running) await node.adminSocket('POST', '/run-now')
       return false
@@ -292,7 +374,9 @@ test('two hosts with three drives each: either may go; when one is gone for good
     const goneMs = performance.now()
     await other.admin('repair', 'now')
     await until('all is 1+2 on the three drives that are left', () => protectedBy('1+2'), everyBlob)
-    t.diagnostic(`${written.size} objects were protected anew ${Math.round(performance.now() - goneMs)} ms after the repair was asked for`)
+    t.diagnostic(
+      `${written.size} objects were protected anew ${Math.round(performance.now() - goneMs)} ms after the repair was asked for`,
+    )
     assert.equal(await readAll(cluster, other), written.size)
   } finally {
     await cluster.dispose()
@@ -306,12 +390,19 @@ test('a node waits while the global database holds no deployment, and a port for
     const second = await cluster.prepare([], { QUIC_BIND_ADDR: cluster.addressOf(first) })
     second.launch()
     assert.equal((await second.exit).code, 2, second.logTail())
-    assert.match(second.log(), /QUIC_BIND_ADDR is \/ip4\/127\.0\.0\.1\/udp\/\d+\/quic-v1, must be an address that this node can listen on alone: .*in use/i)
+    assert.match(
+      second.log(),
+      /QUIC_BIND_ADDR is \/ip4\/127\.0\.0\.1\/udp\/\d+\/quic-v1, must be an address that this node can listen on alone: .*in use/i,
+    )
 
     await cluster.postgres.database('empty')
-    const early = await cluster.prepare([], { GLOBAL_DATABASE_URL: cluster.postgres.url.replace('/postgres?', '/empty?') })
+    const early = await cluster.prepare([], {
+      GLOBAL_DATABASE_URL: cluster.postgres.url.replace('/postgres?', '/empty?'),
+    })
     early.launch()
-    await until('it says what it waits for', () => /holds no deployment yet; waiting until its first node was started with --init-cluster/.test(early.log()))
+    await until('it says what it waits for', () =>
+      /holds no deployment yet; waiting until its first node was started with --init-cluster/.test(early.log()),
+    )
     assert.ok(early.running)
   } finally {
     await cluster.dispose()

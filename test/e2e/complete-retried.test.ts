@@ -1,10 +1,19 @@
 /**
- * Other stores have lost parts of an object when a client repeated a CompleteMultipartUpload whose commit had failed half way, or
- * when it copied the new object at once.
+ * Other stores have lost parts of an object when a client repeated a CompleteMultipartUpload whose commit had failed
+ * half way, or when it copied the new object at once.
  */
 import assert from 'node:assert/strict'
 import { after, before, it } from 'node:test'
-import { CompleteMultipartUploadCommand, CopyObjectCommand, CreateBucketCommand, CreateMultipartUploadCommand, GetObjectCommand, ListMultipartUploadsCommand, S3ServiceException, UploadPartCommand } from '@aws-sdk/client-s3'
+import {
+  CompleteMultipartUploadCommand,
+  CopyObjectCommand,
+  CreateBucketCommand,
+  CreateMultipartUploadCommand,
+  GetObjectCommand,
+  ListMultipartUploadsCommand,
+  S3ServiceException,
+  UploadPartCommand,
+} from '@aws-sdk/client-s3'
 import { MIB } from '../../src/shared/limits.ts'
 import { bytes } from '../support/bytes.ts'
 import { NodeProcess } from '../support/node-process.ts'
@@ -28,11 +37,14 @@ it('Postgres is killed during a Complete; repeating it gives one whole object, w
     const Key = `round ${round}`
     const { UploadId } = await s3.send(new CreateMultipartUploadCommand({ Bucket, Key }))
     const bodies = PARTS.map((size, i) => bytes(size, round * 10 + i))
-    const parts = await Promise.all(bodies.map(async (Body, i) => {
-      const { ETag } = await s3.send(new UploadPartCommand({ Bucket, Key, UploadId, PartNumber: i + 1, Body }))
-      return { ETag, PartNumber: i + 1 }
-    }))
-    const complete = () => s3.send(new CompleteMultipartUploadCommand({ Bucket, Key, UploadId, MultipartUpload: { Parts: parts } }))
+    const parts = await Promise.all(
+      bodies.map(async (Body, i) => {
+        const { ETag } = await s3.send(new UploadPartCommand({ Bucket, Key, UploadId, PartNumber: i + 1, Body }))
+        return { ETag, PartNumber: i + 1 }
+      }),
+    )
+    const complete = () =>
+      s3.send(new CompleteMultipartUploadCommand({ Bucket, Key, UploadId, MultipartUpload: { Parts: parts } }))
     const first = complete().catch((error: unknown) => error)
     if (round > 0) await new Promise((resolve) => setTimeout(resolve, round * 2))
     node.killPostgres()
@@ -48,8 +60,13 @@ it('Postgres is killed during a Complete; repeating it gives one whole object, w
       }
     })
     await s3.send(new CopyObjectCommand({ Bucket, Key: `copy ${round}`, CopySource: encodeURI(`${Bucket}/${Key}`) }))
-    for (const name of [Key, `copy ${round}`]) sameBytes(await read(await s3.send(new GetObjectCommand({ Bucket, Key: name }))), Buffer.concat(bodies), name)
+    for (const name of [Key, `copy ${round}`])
+      sameBytes(await read(await s3.send(new GetObjectCommand({ Bucket, Key: name }))), Buffer.concat(bodies), name)
     assert.equal((await s3.send(new GetObjectCommand({ Bucket, Key, Range: 'bytes=0-0' }))).ETag, ETag)
   }
-  assert.deepEqual((await s3.send(new ListMultipartUploadsCommand({ Bucket }))).Uploads ?? [], [], 'no upload is left over')
+  assert.deepEqual(
+    (await s3.send(new ListMultipartUploadsCommand({ Bucket }))).Uploads ?? [],
+    [],
+    'no upload is left over',
+  )
 })

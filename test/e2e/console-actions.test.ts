@@ -1,20 +1,33 @@
 /**
- * Presses the buttons of the console that console-story.test.ts leaves out, in a real browser against a real node, on a screen of 400 px.
- * S3, IAM and the node's API show the effects. Menus are used with the keyboard. axe checks each dialog, wide and narrow, light and dark.
+ * Presses the buttons of the console that console-story.test.ts leaves out, in a real browser against a real node, on a
+ * screen of 400 px. S3, IAM and the node's API show the effects. Menus are used with the keyboard. axe checks each
+ * dialog, wide and narrow, light and dark.
  */
 import assert from 'node:assert/strict'
 import fs from 'node:fs'
 import path from 'node:path'
 import { after, before, test } from 'node:test'
 import {
-  CreateBucketCommand, PutBucketEncryptionCommand, PutBucketVersioningCommand, PutObjectCommand,
+  CreateBucketCommand,
+  PutBucketEncryptionCommand,
+  PutBucketVersioningCommand,
+  PutObjectCommand,
 } from '@aws-sdk/client-s3'
 import { parquetWriteBuffer } from 'hyparquet-writer'
 import type { Browser, Locator, Page } from 'playwright-core'
 import { bytes as sizeText } from '../../src/console/ui/format.ts'
 import type { clusterStatus } from '../../src/main/console/api/cluster.ts'
 import type { TypeOf } from '../../src/main/console/api/schema.ts'
-import { accessibilityFaults, drop, getAs, launch, openConsole, recordVideo, signIn, withoutBrowser } from '../support/browser.ts'
+import {
+  accessibilityFaults,
+  drop,
+  getAs,
+  launch,
+  openConsole,
+  recordVideo,
+  signIn,
+  withoutBrowser,
+} from '../support/browser.ts'
 import { ConsoleClient } from '../support/console-client.ts'
 import { iamClient, type IamClient } from '../support/iam-client.ts'
 import { NodeProcess } from '../support/node-process.ts'
@@ -37,13 +50,21 @@ let root: ConsoleClient
 before(async () => {
   if (withoutBrowser !== false) return
   // With this code, a drive that was emptied stays empty until the data is balanced.
-  ;[node, browser] = await Promise.all([NodeProcess.started({ drives: 4, env: { ANVIL_ERASURE_CODE: '1+2', ANVIL_NOTIFY_TARGETS: 'orders=http://127.0.0.1:9' } }), launch()])
+  ;[node, browser] = await Promise.all([
+    NodeProcess.started({
+      drives: 4,
+      env: { ANVIL_ERASURE_CODE: '1+2', ANVIL_NOTIFY_TARGETS: 'orders=http://127.0.0.1:9' },
+    }),
+    launch(),
+  ])
   iam = iamClient(node.endpoint, node.credentials)
   root = new ConsoleClient(node)
   await root.signIn()
   await iam('CreateUser', { UserName: 'anna' })
   for (const Bucket of ['box', 'files']) await node.s3().send(new CreateBucketCommand({ Bucket }))
-  await node.s3().send(new PutBucketVersioningCommand({ Bucket: 'files', VersioningConfiguration: { Status: 'Enabled' } }))
+  await node
+    .s3()
+    .send(new PutBucketVersioningCommand({ Bucket: 'files', VersioningConfiguration: { Status: 'Enabled' } }))
   page = await openConsole(browser, node)
   await signIn(page, node.credentials)
   await page.setViewportSize(NARROW)
@@ -53,7 +74,8 @@ after(async () => {
   await node?.dispose()
 })
 
-const click = (name: string, within: Page | Locator = page): Promise<void> => within.getByRole('button', { name, exact: true }).first().click()
+const click = (name: string, within: Page | Locator = page): Promise<void> =>
+  within.getByRole('button', { name, exact: true }).first().click()
 const card = (name: string): Locator => page.getByRole('region', { name, exact: true })
 
 /** Opens a menu and chooses an entry, with the keyboard alone. */
@@ -66,11 +88,20 @@ async function choose(menu: string | Locator, entry: string): Promise<void> {
 async function look(title: string): Promise<Locator> {
   const dialog = page.getByRole('dialog', { name: title, exact: true })
   await dialog.waitFor()
-  for (const [size, colorScheme] of [[WIDE, 'light'], [NARROW, 'dark']] as const) {
+  for (const [size, colorScheme] of [
+    [WIDE, 'light'],
+    [NARROW, 'dark'],
+  ] as const) {
     await page.setViewportSize(size)
     await page.emulateMedia({ colorScheme })
     assert.deepEqual(await accessibilityFaults(page, 'dialog[open]'), [], title)
-    assert.equal(await page.evaluate(`[...document.querySelectorAll('dialog[open], .dialog-body')].some(({ scrollWidth, clientWidth }) => scrollWidth > clientWidth)`), false, `${title} scrolls sideways`)
+    assert.equal(
+      await page.evaluate(
+        `[...document.querySelectorAll('dialog[open], .dialog-body')].some(({ scrollWidth, clientWidth }) => scrollWidth > clientWidth)`,
+      ),
+      false,
+      `${title} scrolls sideways`,
+    )
   }
   return dialog
 }
@@ -82,16 +113,27 @@ async function complete(title: string, fields: Readonly<Record<string, string | 
     if (value === true) await dialog.getByLabel(label).check()
     else {
       const field = dialog.getByLabel(label, { exact: true })
-      const isList = await field.evaluate((element) => (element as unknown as { localName: string }).localName === 'select')
+      const isList = await field.evaluate(
+        (element) => (element as unknown as { localName: string }).localName === 'select',
+      )
       await (isList ? field.selectOption({ label: value }) : field.fill(value))
     }
   }
   await click(send, dialog)
-  await until(`the dialog has closed: ${title}`, async () => (await dialog.count()) === 0, { detail: async () => (await dialog.getByRole('alert').allInnerTexts()).join() })
+  await until(`the dialog has closed: ${title}`, async () => (await dialog.count()) === 0, {
+    detail: async () => (await dialog.getByRole('alert').allInnerTexts()).join(),
+  })
 }
 
 /** What S3 answers, such as a setting of a bucket. */
-const read = async (at: string, part?: string): Promise<string> => (await signedRequest(node.port, node.credentials, { method: 'GET', path: at, query: part === undefined ? {} : { [part]: '' } })).text
+const read = async (at: string, part?: string): Promise<string> =>
+  (
+    await signedRequest(node.port, node.credentials, {
+      method: 'GET',
+      path: at,
+      query: part === undefined ? {} : { [part]: '' },
+    })
+  ).text
 
 test('drives are emptied and used again', options, async () => {
   const [first, second] = node.drives as [string, string]
@@ -99,7 +141,10 @@ test('drives are emptied and used again', options, async () => {
     await runNow(node)
     return root.get('/cluster')
   }
-  const leaving = async (): Promise<string[]> => (await cluster()).nodes[0]!.drives.filter(({ drain }) => drain != null).map((drive) => drive.path).sort()
+  const leaving = async (): Promise<string[]> =>
+    (await cluster()).nodes[0]!.drives.filter(({ drain }) => drain != null)
+      .map((drive) => drive.path)
+      .sort()
   await page.goto('/operations/hosts')
   await choose(`Actions for ${first}`, 'Empty it')
   await complete(`Empty ${first}?`, {}, 'Empty it')
@@ -119,7 +164,11 @@ test('drives are emptied and used again', options, async () => {
 
   await choose(`Actions for ${second}`, 'Use it again')
   await until('the second drive is used again', async () => (await cluster()).redundancy.code === '1+2')
-  await Promise.all(Array.from({ length: 30 }, (_, i) => node.s3().send(new PutObjectCommand({ Bucket: 'files', Key: `data/${i}`, Body: Buffer.alloc(300_000, i) }))))
+  await Promise.all(
+    Array.from({ length: 30 }, (_, i) =>
+      node.s3().send(new PutObjectCommand({ Bucket: 'files', Key: `data/${i}`, Body: Buffer.alloc(300_000, i) })),
+    ),
+  )
   await choose(`Actions for ${first}`, 'Use it again')
   await until('the first drive is used again', async () => (await leaving()).length === 0)
 })
@@ -130,17 +179,29 @@ test('operators limit the speed, and even out the drives', options, async () => 
   await page.getByText('The new limit: 1.00 MB/s.').waitFor()
   await click('Add hours')
   await complete('Another limit for some hours', { From: '22:00', Until: '06:00' }, 'Save')
-  assert.partialDeepStrictEqual(await root.get('/cluster/rates'), { general: 1e6, windows: [{ from: 1320, to: 360, rate: 1e8 }] })
+  assert.partialDeepStrictEqual(await root.get('/cluster/rates'), {
+    general: 1e6,
+    windows: [{ from: 1320, to: 360, rate: 1e8 }],
+  })
   await click('Remove 22:00 to 06:00')
-  await until('the hours are removed', async () => (await root.get<{ windows: object[] }>('/cluster/rates')).windows.length === 0)
+  await until(
+    'the hours are removed',
+    async () => (await root.get<{ windows: object[] }>('/cluster/rates')).windows.length === 0,
+  )
 
-  await until('the node knows that the drives are not equally full', async () => (await root.get<{ movedBytes: number }>('/cluster/rebalancing')).movedBytes > 0)
+  await until(
+    'the node knows that the drives are not equally full',
+    async () => (await root.get<{ movedBytes: number }>('/cluster/rebalancing')).movedBytes > 0,
+  )
   await page.reload()
   await click('Rebalance')
   await click('Stop')
   await page.getByRole('button', { name: 'Rebalance' }).waitFor()
   const events = await root.get<{ kind: string }[]>('/cluster/events?limit=1000')
-  assert.deepEqual(events.map(({ kind }) => kind).filter((kind) => kind.startsWith('rebalancing')), ['rebalancing-begun', 'rebalancing-cancelled'])
+  assert.deepEqual(
+    events.map(({ kind }) => kind).filter((kind) => kind.startsWith('rebalancing')),
+    ['rebalancing-begun', 'rebalancing-cancelled'],
+  )
 })
 
 test('the whole region is checked', options, async () => {
@@ -152,17 +213,32 @@ test('the whole region is checked', options, async () => {
 })
 
 test('each setting of a bucket is changed, and the bucket is deleted', options, async () => {
-  await node.s3().send(new PutBucketEncryptionCommand({ Bucket: 'box', ServerSideEncryptionConfiguration: { Rules: [{
-    ApplyServerSideEncryptionByDefault: { SSEAlgorithm: 'aws:kms' },
-    BlockedEncryptionTypes: { EncryptionType: ['SSE-C'] },
-  }] } }))
+  await node.s3().send(
+    new PutBucketEncryptionCommand({
+      Bucket: 'box',
+      ServerSideEncryptionConfiguration: {
+        Rules: [
+          {
+            ApplyServerSideEncryptionByDefault: { SSEAlgorithm: 'aws:kms' },
+            BlockedEncryptionTypes: { EncryptionType: ['SSE-C'] },
+          },
+        ],
+      },
+    }),
+  )
   await page.goto('/buckets/box/settings')
-  await card('Protection').getByRole('switch', { name: /^Keep versions/ }).check()
+  await card('Protection')
+    .getByRole('switch', { name: /^Keep versions/ })
+    .check()
   await click('Change', card('Protection'))
   await complete('Encryption', { 'New objects': 'are encrypted with keys of Anvil' }, 'Save')
   assert.match(await read('/box', 'encryption'), /<SSEAlgorithm>AES256<.*<EncryptionType>SSE-C</)
   await click('Turn on')
-  await complete('Object Lock', { 'New objects': 'are locked; some people may bypass it', Days: '3' }, 'Turn on for good')
+  await complete(
+    'Object Lock',
+    { 'New objects': 'are locked; some people may bypass it', Days: '3' },
+    'Turn on for good',
+  )
   assert.match(await read('/box', 'object-lock'), /<Mode>GOVERNANCE<\/Mode><Days>3</)
   assert.match(await read('/box', 'versioning'), /<Status>Enabled</)
 
@@ -174,13 +250,21 @@ test('each setting of a bucket is changed, and the bucket is deleted', options, 
   await until('the rule is removed', async () => /NoSuchLifecycleConfiguration/.test(await read('/box', 'lifecycle')))
 
   await click('Add', card('Notifications'))
-  await complete('New notification', { Target: 'orders', 'When objects are': 'created', 'Names end with': '.jpg' }, 'Add')
+  await complete(
+    'New notification',
+    { Target: 'orders', 'When objects are': 'created', 'Names end with': '.jpg' },
+    'Add',
+  )
   assert.match(await read('/box', 'notification'), /:orders<.*<Event>s3:ObjectCreated:\*<.*<Value>\.jpg</)
   await choose('Actions for orders', 'Remove')
   await until('the notification is removed', async () => !/orders/.test(await read('/box', 'notification')))
 
   await click('Add', card('Web sites'))
-  await complete('New web site', { Sites: 'https://a.example https://b.example', 'These sites may also write': true }, 'Add')
+  await complete(
+    'New web site',
+    { Sites: 'https://a.example https://b.example', 'These sites may also write': true },
+    'Add',
+  )
   assert.match(await read('/box', 'cors'), /<AllowedMethod>PUT<.*<AllowedOrigin>https:\/\/b\.example</)
 
   await click('Set a limit')
@@ -205,9 +289,12 @@ test('each setting of a bucket is changed, and the bucket is deleted', options, 
   await choose('Actions for account 000000000001', 'Edit as JSON')
   await complete('Policy of box', { Policy: '' }, 'Remove the policy')
   assert.match(await read('/box', 'policy'), /NoSuchBucketPolicy/)
-  const isBlocked = async (): Promise<boolean> => /<BlockPublicPolicy>true</.test(await read('/box', 'publicAccessBlock'))
+  const isBlocked = async (): Promise<boolean> =>
+    /<BlockPublicPolicy>true</.test(await read('/box', 'publicAccessBlock'))
   const was = await isBlocked()
-  await card('Access').getByRole('switch', { name: /^Never public/ }).click()
+  await card('Access')
+    .getByRole('switch', { name: /^Never public/ })
+    .click()
   await until('the switch has changed the bucket', async () => (await isBlocked()) !== was)
 
   await click('Delete')
@@ -245,8 +332,10 @@ test('the console asks before a lifecycle rule deletes what is there, and says h
 })
 
 test('groups, policies, roles and keys are made, changed and deleted', options, async () => {
-  const policy = (Action: string, more: object = {}): string => JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action, ...more }] })
-  const missing = (action: string, parameters: Record<string, string>): Promise<void> => assert.rejects(iam(action, parameters), { name: 'NoSuchEntity' })
+  const policy = (Action: string, more: object = {}): string =>
+    JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action, ...more }] })
+  const missing = (action: string, parameters: Record<string, string>): Promise<void> =>
+    assert.rejects(iam(action, parameters), { name: 'NoSuchEntity' })
 
   await page.goto('/access/groups')
   await click('New group')
@@ -256,13 +345,20 @@ test('groups, policies, roles and keys are made, changed and deleted', options, 
   assert.deepEqual((await iam('GetGroup', { GroupName: 'editors' })).all('UserName'), ['anna'])
   await click('Add a policy')
   await complete('Add a policy to editors', { Policy: 'AmazonS3ReadOnlyAccess' }, 'Add')
-  assert.deepEqual((await iam('ListAttachedGroupPolicies', { GroupName: 'editors' })).all('PolicyName'), ['AmazonS3ReadOnlyAccess'])
+  assert.deepEqual((await iam('ListAttachedGroupPolicies', { GroupName: 'editors' })).all('PolicyName'), [
+    'AmazonS3ReadOnlyAccess',
+  ])
   await click('Add a policy')
   await click('New policy')
   await complete('Add a policy to editors', { Name: 'own' }, 'Add')
   await choose('Actions for own', 'Edit')
   await complete('own', { Policy: policy('s3:PutObject', { Resource: '*' }) }, 'Save')
-  assert.match(decodeURIComponent((await iam('GetGroupPolicy', { GroupName: 'editors', PolicyName: 'own' })).text('PolicyDocument')), /s3:PutObject/)
+  assert.match(
+    decodeURIComponent(
+      (await iam('GetGroupPolicy', { GroupName: 'editors', PolicyName: 'own' })).text('PolicyDocument'),
+    ),
+    /s3:PutObject/,
+  )
   await choose('Actions for own', 'Remove')
   await complete('Remove own?', {}, 'Remove')
   await missing('GetGroupPolicy', { GroupName: 'editors', PolicyName: 'own' })
@@ -286,8 +382,15 @@ test('groups, policies, roles and keys are made, changed and deleted', options, 
   await click('New role')
   await complete('New role', { Name: 'nightly' }, 'Create')
   await click('Edit')
-  await complete('Who may take on nightly', { Policy: policy('sts:AssumeRole', { Principal: { AWS: 'arn:aws:iam::000000000001:user/anna' } }) }, 'Save')
-  assert.match(decodeURIComponent((await iam('GetRole', { RoleName: 'nightly' })).text('AssumeRolePolicyDocument')), /user\/anna/)
+  await complete(
+    'Who may take on nightly',
+    { Policy: policy('sts:AssumeRole', { Principal: { AWS: 'arn:aws:iam::000000000001:user/anna' } }) },
+    'Save',
+  )
+  assert.match(
+    decodeURIComponent((await iam('GetRole', { RoleName: 'nightly' })).text('AssumeRolePolicyDocument')),
+    /user\/anna/,
+  )
   await click('Delete')
   await complete('Delete nightly?', {}, 'Delete role')
   await missing('GetRole', { RoleName: 'nightly' })
@@ -328,7 +431,11 @@ test('an upload is paused, goes on, and is cancelled with its parts', options, a
 
 test('an upload replaces an object only if the user agrees', options, async () => {
   const file = path.join(node.dir, 'list.txt')
-  for (const [content, answer, stored] of [['one', '', 'one'], ['two', 'Skip', 'one'], ['three', 'Replace', 'three']] as const) {
+  for (const [content, answer, stored] of [
+    ['one', '', 'one'],
+    ['two', 'Skip', 'one'],
+    ['three', 'Replace', 'three'],
+  ] as const) {
     fs.writeFileSync(file, content)
     await drop(page.locator('.drop-zone'), [file])
     if (answer !== '') await click(answer)
@@ -337,7 +444,8 @@ test('an upload replaces an object only if the user agrees', options, async () =
 })
 
 test('an old version is restored, and another one is deleted', options, async () => {
-  for (const Body of ['the first text', 'another text !']) await node.s3().send(new PutObjectCommand({ Bucket: 'files', Key: 'notes.txt', Body }))
+  for (const Body of ['the first text', 'another text !'])
+    await node.s3().send(new PutObjectCommand({ Bucket: 'files', Key: 'notes.txt', Body }))
   await page.goto('/buckets/files?object=notes.txt')
   const preview = page.getByLabel('Beginning of the text')
   await preview.filter({ hasText: 'another text !' }).waitFor()
@@ -358,13 +466,21 @@ test('videos and data files have a preview', options, async () => {
   length.writeBigUInt64LE(BigInt(header.length))
   const files = {
     'film.webm': await recordVideo(page.context()),
-    'cities.parquet': Buffer.from(parquetWriteBuffer({ columnData: [{ name: 'city', data: ['Berlin', 'Oslo'], type: 'STRING' }] })),
+    'cities.parquet': Buffer.from(
+      parquetWriteBuffer({ columnData: [{ name: 'city', data: ['Berlin', 'Oslo'], type: 'STRING' }] }),
+    ),
     'model.safetensors': Buffer.concat([length, header, Buffer.alloc(12)]),
   }
-  for (const [Key, Body] of Object.entries(files)) await node.s3().send(new PutObjectCommand({ Bucket: 'files', Key, Body }))
+  for (const [Key, Body] of Object.entries(files))
+    await node.s3().send(new PutObjectCommand({ Bucket: 'files', Key, Body }))
   // The browser asks for ranges of a video, and not for the whole file.
-  await Promise.all([page.waitForResponse((answer) => answer.url().includes('film.webm?') && answer.status() === 206), page.goto('/buckets/files?object=film.webm')])
-  await until('the video is shown', () => page.locator('video').evaluate((video) => (video as unknown as { videoWidth: number }).videoWidth > 0))
+  await Promise.all([
+    page.waitForResponse((answer) => answer.url().includes('film.webm?') && answer.status() === 206),
+    page.goto('/buckets/files?object=film.webm'),
+  ])
+  await until('the video is shown', () =>
+    page.locator('video').evaluate((video) => (video as unknown as { videoWidth: number }).videoWidth > 0),
+  )
   await page.goto('/buckets/files?object=cities.parquet')
   await page.getByRole('rowheader', { name: 'city' }).waitFor()
   await page.goto('/buckets/files?object=model.safetensors')
@@ -373,8 +489,13 @@ test('videos and data files have a preview', options, async () => {
 
 test('axe finds no fault in the dialogs that other tests use', options, async () => {
   const dialogs: readonly (readonly [address: string, button: string, title: string])[] = [
-    ['/buckets', 'New bucket', 'New bucket'], ['/buckets/files', 'New folder', 'New folder'], ['/buckets/files', 'Find by tag', 'Find objects by a tag'], ['/buckets/files?object=notes.txt', 'Share', 'Share notes.txt'],
-    ['/buckets/files?object=notes.txt', 'Delete notes.txt', 'Delete notes.txt?'], ['/buckets/files/settings', 'Give access', 'Give access'], ['/access/users', 'New user', 'New user'],
+    ['/buckets', 'New bucket', 'New bucket'],
+    ['/buckets/files', 'New folder', 'New folder'],
+    ['/buckets/files', 'Find by tag', 'Find objects by a tag'],
+    ['/buckets/files?object=notes.txt', 'Share', 'Share notes.txt'],
+    ['/buckets/files?object=notes.txt', 'Delete notes.txt', 'Delete notes.txt?'],
+    ['/buckets/files/settings', 'Give access', 'Give access'],
+    ['/access/users', 'New user', 'New user'],
     ['/access/users/first', 'Set a password', 'Password of first'],
   ]
   for (const [address, button, title] of dialogs) {
@@ -393,9 +514,17 @@ test('people change their own password, choose the colors and sign out', options
   await iam('CreateLoginProfile', { UserName: 'first', Password: 'a first password' })
   const account = page.getByRole('button', { name: /default$/ })
   await choose(account, 'Change your password')
-  await complete('Change your password', { 'Old password': 'a first password', 'New password': 'a better password' }, 'Change')
+  await complete(
+    'Change your password',
+    { 'Old password': 'a first password', 'New password': 'a better password' },
+    'Change',
+  )
   const elsewhere = new ConsoleClient(node)
-  assert.equal((await elsewhere.api('POST', '/session', { account: 'default', userName: 'first', password: 'a better password' })).status, 204)
+  assert.equal(
+    (await elsewhere.api('POST', '/session', { account: 'default', userName: 'first', password: 'a better password' }))
+      .status,
+    204,
+  )
 
   const colors = (): Promise<string> => page.evaluate(`getComputedStyle(document.documentElement).colorScheme`)
   await choose(account, 'Dark')
@@ -411,26 +540,36 @@ test('people change their own password, choose the colors and sign out', options
   assert.equal((await getAs(page, '/api/v1/session')).status(), 401)
 })
 
-test('drives that are away show in the redundancy; one that is needed is given up only after a warning, and used again', options, async () => {
-  const away = node.drives.slice(1)
-  await signIn(page, node.credentials)
-  await page.goto('/overview')
-  await card('Warnings').getByText('are on one file system').waitFor()
-  const { blocks, bsize } = fs.statfsSync(node.dir)
-  await card('State').getByText(`of ${sizeText(blocks * bsize)}`).waitFor()
-  for (const drive of away) fs.renameSync(drive, `${drive}.out`)
-  await card('State').getByRole('heading', { name: 'Some objects cannot be read' }).waitFor()
-  await card('Redundancy').getByText(/\d+ objects below full/).waitFor()
-  await page.goto('/operations/data')
-  await card('Repair').getByText(/Some of them cannot be read\. The repair waits for /).waitFor()
+test(
+  'drives that are away show in the redundancy; one that is needed is given up only after a warning, and used again',
+  options,
+  async () => {
+    const away = node.drives.slice(1)
+    await signIn(page, node.credentials)
+    await page.goto('/overview')
+    await card('Warnings').getByText('are on one file system').waitFor()
+    const { blocks, bsize } = fs.statfsSync(node.dir)
+    await card('State')
+      .getByText(`of ${sizeText(blocks * bsize)}`)
+      .waitFor()
+    for (const drive of away) fs.renameSync(drive, `${drive}.out`)
+    await card('State').getByRole('heading', { name: 'Some objects cannot be read' }).waitFor()
+    await card('Redundancy')
+      .getByText(/\d+ objects below full/)
+      .waitFor()
+    await page.goto('/operations/data')
+    await card('Repair')
+      .getByText(/Some of them cannot be read\. The repair waits for /)
+      .waitFor()
 
-  await page.goto('/operations/hosts')
-  await choose(`Actions for ${away[0]}`, 'It is gone for good')
-  await complete('Is this drive gone for good?', {}, 'Give it up')
-  await complete('This drive is still needed', {}, 'Give it up anyway')
-  await page.getByRole('cell', { name: 'lost', exact: true }).waitFor()
-  await choose(`Actions for ${away[0]}`, 'Use it again')
-  for (const drive of away) fs.renameSync(`${drive}.out`, drive)
-  await page.goto('/overview')
-  await card('Redundancy').getByText('full', { exact: true }).waitFor()
-})
+    await page.goto('/operations/hosts')
+    await choose(`Actions for ${away[0]}`, 'It is gone for good')
+    await complete('Is this drive gone for good?', {}, 'Give it up')
+    await complete('This drive is still needed', {}, 'Give it up anyway')
+    await page.getByRole('cell', { name: 'lost', exact: true }).waitFor()
+    await choose(`Actions for ${away[0]}`, 'Use it again')
+    for (const drive of away) fs.renameSync(`${drive}.out`, drive)
+    await page.goto('/overview')
+    await card('Redundancy').getByText('full', { exact: true }).waitFor()
+  },
+)

@@ -39,9 +39,17 @@ test('no text of any operation fails inside the node if it has a NUL or half of 
   for (const { at, query, body } of Object.values(routes)) {
     const [method = '', path = ''] = at.split(' ')
     const pathWith = (text: string): string => path.replace(/\{\w+\}/g, text)
-    for (const [bad, escaped] of [['\0', '%00'], ['\ud83d', '%ED%A0%BD']] as const) {
-      const queries = query === undefined ? [''] : valuesOf(query.document, '~').map((values) =>
-        `?${new URLSearchParams(values as Record<string, string>).toString().replace('%7E', escaped)}`)
+    for (const [bad, escaped] of [
+      ['\0', '%00'],
+      ['\ud83d', '%ED%A0%BD'],
+    ] as const) {
+      const queries =
+        query === undefined
+          ? ['']
+          : valuesOf(query.document, '~').map(
+              (values) =>
+                `?${new URLSearchParams(values as Record<string, string>).toString().replace('%7E', escaped)}`,
+            )
       const bodies = body === undefined ? [undefined] : valuesOf(body.document, bad)
       const requests: [address: string, body: unknown][] = [
         ...(path.includes('{') ? [[pathWith(`default${escaped}`) + queries[0], bodies[0]] as [string, unknown]] : []),
@@ -64,7 +72,9 @@ test('a password may have any character', async () => {
   await iam('CreateUser', { UserName: 'odd' })
   await iam('CreateLoginProfile', { UserName: 'odd', Password: password })
   const { status } = await new ConsoleClient(node).api('POST', '/session', {
-    account: 'default', userName: 'odd', password,
+    account: 'default',
+    userName: 'odd',
+    password,
   })
   assert.equal(status, 204)
 })
@@ -77,7 +87,8 @@ test('the boundary of an operator and the rate limit of a key hold for the API',
   await deputy.signIn(key)
   assert.equal((await deputy.api('GET', '/tenants')).status, 200)
   await iam('PutUserPermissionsBoundary', {
-    UserName: 'deputy', PermissionsBoundary: 'arn:aws:iam::aws:policy/AmazonS3FullAccess',
+    UserName: 'deputy',
+    PermissionsBoundary: 'arn:aws:iam::aws:policy/AmazonS3FullAccess',
   })
   assert.equal((await deputy.api('GET', '/tenants')).status, 403)
 
@@ -93,7 +104,12 @@ test('the root of a new tenant may do everything in it', async () => {
   const owner = new ConsoleClient(node)
   await owner.signIn({ accessKeyId: accessKey, secretAccessKey: secretKey })
   const statuses: number[] = []
-  for (const [method, path] of [['GET', '/'], ['PUT', '/papers'], ['PUT', '/papers/a'], ['GET', '/default']] as const) {
+  for (const [method, path] of [
+    ['GET', '/'],
+    ['PUT', '/papers'],
+    ['PUT', '/papers/a'],
+    ['GET', '/default'],
+  ] as const) {
     statuses.push((await owner.s3(method, path)).status)
   }
   assert.deepEqual(statuses, [200, 200, 200, 403])

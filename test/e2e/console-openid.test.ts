@@ -24,7 +24,12 @@ let root: ConsoleClient
 before(async () => {
   provider = await identityProvider()
   node = await NodeProcess.create()
-  if (withoutDex === false) dex = await Dex.started({ client: CLIENT, secret: 'secret', returnTo: `http://127.0.0.1:${node.consolePort}/api/v1/session/openid/return` })
+  if (withoutDex === false)
+    dex = await Dex.started({
+      client: CLIENT,
+      secret: 'secret',
+      returnTo: `http://127.0.0.1:${node.consolePort}/api/v1/session/openid/return`,
+    })
   const issuers = [provider.issuer, ...(dex === null ? [] : [dex.issuer])]
   node.env['ANVIL_OIDC_CLIENTS'] = issuers.map((issuer) => issuer.replace('//', `//${CLIENT}:secret@`)).join(',')
   await node.start()
@@ -42,11 +47,37 @@ after(async () => {
 async function trust(issuer: string): Promise<void> {
   const name = new URL(issuer).host
   const id = issuer.replace(/^https?:\/\//, '')
-  assert.equal((await root.iam({ Action: 'CreateOpenIDConnectProvider', Url: issuer, 'ClientIDList.member.1': CLIENT })).status, 200)
-  const policy = { Effect: 'Allow', Action: 'sts:AssumeRoleWithWebIdentity', Principal: { Federated: `arn:aws:iam::000000000001:oidc-provider/${id}` }, Condition: { StringEquals: { [`${id}:email`]: 'ann@example.org' } } }
+  assert.equal(
+    (await root.iam({ Action: 'CreateOpenIDConnectProvider', Url: issuer, 'ClientIDList.member.1': CLIENT })).status,
+    200,
+  )
+  const policy = {
+    Effect: 'Allow',
+    Action: 'sts:AssumeRoleWithWebIdentity',
+    Principal: { Federated: `arn:aws:iam::000000000001:oidc-provider/${id}` },
+    Condition: { StringEquals: { [`${id}:email`]: 'ann@example.org' } },
+  }
   const role = `people-of-${name.replace(':', '-')}`
-  assert.equal((await root.iam({ Action: 'CreateRole', RoleName: role, AssumeRolePolicyDocument: JSON.stringify({ Version: '2012-10-17', Statement: policy }) })).status, 200)
-  assert.equal((await root.iam({ Action: 'AttachRolePolicy', RoleName: role, PolicyArn: 'arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess' })).status, 200)
+  assert.equal(
+    (
+      await root.iam({
+        Action: 'CreateRole',
+        RoleName: role,
+        AssumeRolePolicyDocument: JSON.stringify({ Version: '2012-10-17', Statement: policy }),
+      })
+    ).status,
+    200,
+  )
+  assert.equal(
+    (
+      await root.iam({
+        Action: 'AttachRolePolicy',
+        RoleName: role,
+        PolicyArn: 'arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess',
+      })
+    ).status,
+    200,
+  )
 }
 
 /** Begins a sign-in. Returns the address to which the console sends the browser. */
@@ -58,19 +89,26 @@ async function begin(person: ConsoleClient, issuer: string, more = ''): Promise<
 
 /** The browser comes back from a page of the provider. Returns the address to which the console sends it. */
 async function comeBack(
-  person: ConsoleClient, location: string, headers: Record<string, string> = {},
+  person: ConsoleClient,
+  location: string,
+  headers: Record<string, string> = {},
 ): Promise<string> {
   const { pathname, search } = new URL(location)
-  const answer = await person.send('GET', pathname + search, { headers: { 'sec-fetch-site': 'cross-site', 'x-anvil-console': '', ...headers } })
+  const answer = await person.send('GET', pathname + search, {
+    headers: { 'sec-fetch-site': 'cross-site', 'x-anvil-console': '', ...headers },
+  })
   assert.equal(answer.status, 303, answer.text)
   return answer.headers.location!
 }
 
-const visit = async (url: string): Promise<string> => (await fetch(url, { redirect: 'manual' })).headers.get('location')!
+const visit = async (url: string): Promise<string> =>
+  (await fetch(url, { redirect: 'manual' })).headers.get('location')!
 
 test('a person takes on the role that trusts the provider', async () => {
   const person = new ConsoleClient(node)
-  assert.ok((await person.get<{ issuer: string }[]>('/session/providers')).some(({ issuer }) => issuer === provider.issuer))
+  assert.ok(
+    (await person.get<{ issuer: string }[]>('/session/providers')).some(({ issuer }) => issuer === provider.issuer),
+  )
   provider.claims = { email: 'ann@example.org' }
   assert.equal(await comeBack(person, await visit(await begin(person, provider.issuer))), '/')
   const who = await person.get<{ arn: string; userName: null; operator: boolean }>('/session')
@@ -149,12 +187,15 @@ test('an account that trusts everybody does not take the people of another accou
   const created = await later('CreateOpenIDConnectProvider', { Url: provider.issuer, 'ClientIDList.member.1': CLIENT })
   const Federated = created.text('OpenIDConnectProviderArn')
   t.after(() => later('DeleteOpenIDConnectProvider', { OpenIDConnectProviderArn: Federated }))
-  const trusting = (email: string): string => JSON.stringify({
-    Statement: {
-      Effect: 'Allow', Action: 'sts:AssumeRoleWithWebIdentity', Principal: { Federated },
-      Condition: { StringEquals: { [`${provider.issuer.slice('http://'.length)}:email`]: email } },
-    },
-  })
+  const trusting = (email: string): string =>
+    JSON.stringify({
+      Statement: {
+        Effect: 'Allow',
+        Action: 'sts:AssumeRoleWithWebIdentity',
+        Principal: { Federated },
+        Condition: { StringEquals: { [`${provider.issuer.slice('http://'.length)}:email`]: email } },
+      },
+    })
   // The roles are read in pages, and the one that counts is not on the first page.
   for (let i = 0; i < 101; i++) {
     await later('CreateRole', { RoleName: `other-${i}`, AssumeRolePolicyDocument: trusting('x') })
@@ -197,33 +238,42 @@ test('Dex signs a person in', { skip: withoutDex }, async () => {
   assert.match((await person.get<{ arn: string }>('/session')).arn, /\/ann@example\.org$/)
 })
 
-test('a browser signs in with a provider, and a person whom no role trusts is told why', { skip: withoutBrowser }, async () => {
-  const browser = await launch()
-  try {
-    const page = await openConsole(browser, node)
-    const signInWith = ({ issuer }: { issuer: string }): Promise<void> => page.getByRole('link', { name: `Sign in with ${new URL(issuer).host}` }).click()
-    provider.claims = { email: 'eve@example.org' }
-    await signInWith(provider)
-    await page.getByRole('alert').getByText('no role lets you in').waitFor()
-    provider.claims = { email: 'ann@example.org' }
-    await signInWith(dex ?? provider)
-    if (dex !== null) {
-      await page.locator('[name=login]').fill('ann@example.org')
-      await page.locator('[name=password]').fill('password')
-      await page.locator('[type=submit]').click()
+test(
+  'a browser signs in with a provider, and a person whom no role trusts is told why',
+  { skip: withoutBrowser },
+  async () => {
+    const browser = await launch()
+    try {
+      const page = await openConsole(browser, node)
+      const signInWith = ({ issuer }: { issuer: string }): Promise<void> =>
+        page.getByRole('link', { name: `Sign in with ${new URL(issuer).host}` }).click()
+      provider.claims = { email: 'eve@example.org' }
+      await signInWith(provider)
+      await page.getByRole('alert').getByText('no role lets you in').waitFor()
+      provider.claims = { email: 'ann@example.org' }
+      await signInWith(dex ?? provider)
+      if (dex !== null) {
+        await page.locator('[name=login]').fill('ann@example.org')
+        await page.locator('[name=password]').fill('password')
+        await page.locator('[type=submit]').click()
+      }
+      await page.getByRole('navigation', { name: 'Main' }).waitFor()
+      await page.reload()
+      await page.getByRole('navigation', { name: 'Main' }).waitFor()
+    } finally {
+      await browser.close()
     }
-    await page.getByRole('navigation', { name: 'Main' }).waitFor()
-    await page.reload()
-    await page.getByRole('navigation', { name: 'Main' }).waitFor()
-  } finally {
-    await browser.close()
-  }
-})
+  },
+)
 
 test('the command line signs in with a browser and an OpenID Connect provider', { skip: withoutBrowser }, async () => {
   const home = path.join(node.dir, 'home')
   fs.mkdirSync(home)
-  const anvil = (...args: string[]): ChildProcess => spawn(ANVIL, [...args, '--profile', 'ann'], { env: { PATH: process.env['PATH'], HOME: home, ANVIL_STATE_DIR: path.join(home, 'no-node') }, stdio: ['ignore', 'ignore', 'pipe'] })
+  const anvil = (...args: string[]): ChildProcess =>
+    spawn(ANVIL, [...args, '--profile', 'ann'], {
+      env: { PATH: process.env['PATH'], HOME: home, ANVIL_STATE_DIR: path.join(home, 'no-node') },
+      stdio: ['ignore', 'ignore', 'pipe'],
+    })
   const login = anvil('login', `http://127.0.0.1:${node.consolePort}`, '--browser')
   let shown = ''
   login.stderr!.setEncoding('utf8').on('data', (text: string) => void (shown += text))
@@ -239,18 +289,41 @@ test('the command line signs in with a browser and an OpenID Connect provider', 
   } finally {
     await browser.close()
   }
-  assert.deepEqual([(await ended)[0], (await once(anvil('ls'), 'close'))[0], (await once(anvil('mb', 'anvil://not-allowed'), 'close'))[0]], [0, 0, 4], shown)
+  assert.deepEqual(
+    [
+      (await ended)[0],
+      (await once(anvil('ls'), 'close'))[0],
+      (await once(anvil('mb', 'anvil://not-allowed'), 'close'))[0],
+    ],
+    [0, 0, 4],
+    shown,
+  )
 })
 
 test('a code for the command line works only for the command that began the sign-in', async () => {
   const verifier = 'v'.repeat(43)
-  const { json } = await root.api('POST', '/session/command-line', { challenge: createHash('sha256').update(verifier).digest('base64url') })
+  const { json } = await root.api('POST', '/session/command-line', {
+    challenge: createHash('sha256').update(verifier).digest('base64url'),
+  })
   const { code } = json as { code: string }
   const stranger = new ConsoleClient(node)
   assert.equal((await stranger.api('POST', '/session/command-line', { challenge: verifier })).status, 401)
-  for (const wrong of [{ code, verifier: 'w'.repeat(43) }, { code: `${code.slice(0, -8)}AAAAAAA=`, verifier }, { code: 'x', verifier }]) assert.equal((await stranger.api('POST', '/session/command-line/credentials', wrong)).status, 403)
+  for (const wrong of [
+    { code, verifier: 'w'.repeat(43) },
+    { code: `${code.slice(0, -8)}AAAAAAA=`, verifier },
+    { code: 'x', verifier },
+  ])
+    assert.equal((await stranger.api('POST', '/session/command-line/credentials', wrong)).status, 403)
   const answer = await stranger.api('POST', '/session/command-line/credentials', { code, verifier })
-  const { accessKeyId, secretAccessKey, sessionToken, endpoint } = answer.json as { accessKeyId: string; secretAccessKey: string; sessionToken: string; endpoint: string }
+  const { accessKeyId, secretAccessKey, sessionToken, endpoint } = answer.json as {
+    accessKeyId: string
+    secretAccessKey: string
+    sessionToken: string
+    endpoint: string
+  }
   assert.match(endpoint, /^http:/)
-  assert.match((await iamClient(node.endpoint, { accessKeyId, secretAccessKey, sessionToken })('GetCallerIdentity')).text('Arn'), /:user\/first$/)
+  assert.match(
+    (await iamClient(node.endpoint, { accessKeyId, secretAccessKey, sessionToken })('GetCallerIdentity')).text('Arn'),
+    /:user\/first$/,
+  )
 })

@@ -1,4 +1,7 @@
-/** Every page of the console: wide and narrow, light and dark, for screen readers, with the keyboard alone, and with many objects. */
+/**
+ * Every page of the console: wide and narrow, light and dark, for screen readers, with the keyboard alone, and with
+ * many objects.
+ */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { CreateBucketCommand, PutBucketVersioningCommand, PutObjectCommand } from '@aws-sdk/client-s3'
@@ -14,7 +17,9 @@ const options = { skip }
 let node: NodeProcess
 let browser: Browser
 let page: Page
-/** What the browser complains about, such as a breach of the page's own policy. Refusals by S3 are answers, not faults. */
+/**
+ * What the browser complains about, such as a breach of the page's own policy. Refusals by S3 are answers, not faults.
+ */
 const complaints: string[] = []
 
 before(async () => {
@@ -24,14 +29,34 @@ before(async () => {
   const iam = iamClient(node.endpoint, node.credentials)
   await s3.send(new CreateBucketCommand({ Bucket: 'docs' }))
   await Promise.all([
-    s3.send(new PutObjectCommand({ Bucket: 'docs', Key: 'notes/read me.md', Body: '# Notes\n', ContentType: 'text/markdown', Tagging: 'kind=note' })),
+    s3.send(
+      new PutObjectCommand({
+        Bucket: 'docs',
+        Key: 'notes/read me.md',
+        Body: '# Notes\n',
+        ContentType: 'text/markdown',
+        Tagging: 'kind=note',
+      }),
+    ),
     iam('CreateUser', { UserName: 'anna' }).then(() => iam('CreateAccessKey', { UserName: 'anna' })),
     iam('CreateGroup', { GroupName: 'staff' }),
-    iam('CreateRole', { RoleName: 'reader', AssumeRolePolicyDocument: JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Allow', Principal: { AWS: '000000000001' }, Action: 'sts:AssumeRole' }] }) }),
+    iam('CreateRole', {
+      RoleName: 'reader',
+      AssumeRolePolicyDocument: JSON.stringify({
+        Version: '2012-10-17',
+        Statement: [{ Effect: 'Allow', Principal: { AWS: '000000000001' }, Action: 'sts:AssumeRole' }],
+      }),
+    }),
   ])
   page = await openConsole(browser, node)
   page.on('pageerror', (error) => complaints.push(String(error)))
-  page.on('console', (message) => message.type() === 'error' && !message.text().startsWith('Failed to load resource') && complaints.push(message.text()))
+  page.on(
+    'console',
+    (message) =>
+      message.type() === 'error' &&
+      !message.text().startsWith('Failed to load resource') &&
+      complaints.push(message.text()),
+  )
   await signIn(page, node.credentials)
 })
 after(async () => {
@@ -41,11 +66,29 @@ after(async () => {
 
 /** The address of each page, and a text that appears when the page has loaded. */
 const PAGES: readonly (readonly [address: string, text: string])[] = [
-  ['/overview', 'Hosts and drives'], ['/buckets', 'docs'], ['/buckets/docs?folder=notes%2F', 'read me.md'], ['/buckets/docs?folder=notes%2F&object=notes%2Fread%20me.md', 'text/markdown'],
-  ['/buckets/docs/settings', 'Keep versions'], ['/access/users', 'anna'], ['/access/users/anna', 'never used'], ['/access/groups', 'staff'], ['/access/groups/staff', 'Add a user'],
-  ['/access/roles', 'reader'], ['/access/roles/reader', 'account 000000000001'], ['/access/policies', 'AdministratorAccess'], ['/access/policies/arn%3Aaws%3Aiam%3A%3Aaws%3Apolicy%2FAdministratorAccess', 'Allow'],
-  ['/access/check', 'Bucket or object'], ['/access/changes', 'CreateUser'], ['/operations/hosts', 'online'], ['/operations/data', 'Speed'], ['/operations/check', 'No check yet'], ['/operations/events', 'is a new drive'], ['/operations/background', 'idle'], ['/operations/regions', 'local'],
-  ['/command-line?port=1&challenge=x', 'Allow'], ['/nowhere', 'There is no such page'],
+  ['/overview', 'Hosts and drives'],
+  ['/buckets', 'docs'],
+  ['/buckets/docs?folder=notes%2F', 'read me.md'],
+  ['/buckets/docs?folder=notes%2F&object=notes%2Fread%20me.md', 'text/markdown'],
+  ['/buckets/docs/settings', 'Keep versions'],
+  ['/access/users', 'anna'],
+  ['/access/users/anna', 'never used'],
+  ['/access/groups', 'staff'],
+  ['/access/groups/staff', 'Add a user'],
+  ['/access/roles', 'reader'],
+  ['/access/roles/reader', 'account 000000000001'],
+  ['/access/policies', 'AdministratorAccess'],
+  ['/access/policies/arn%3Aaws%3Aiam%3A%3Aaws%3Apolicy%2FAdministratorAccess', 'Allow'],
+  ['/access/check', 'Bucket or object'],
+  ['/access/changes', 'CreateUser'],
+  ['/operations/hosts', 'online'],
+  ['/operations/data', 'Speed'],
+  ['/operations/check', 'No check yet'],
+  ['/operations/events', 'is a new drive'],
+  ['/operations/background', 'idle'],
+  ['/operations/regions', 'local'],
+  ['/command-line?port=1&challenge=x', 'Allow'],
+  ['/nowhere', 'There is no such page'],
 ]
 
 test('every page fits and has no fault that axe finds, wide and narrow, light and dark', options, async () => {
@@ -54,7 +97,15 @@ test('every page fits and has no fault that axe finds, wide and narrow, light an
   for (const [i, [address, text]] of PAGES.entries()) {
     await page.goto(address)
     await page.getByRole('main').getByText(text).first().waitFor()
-    for (const [width, colorScheme] of i % 2 === 0 ? [[1600, 'light'], [400, 'dark']] as const : [[400, 'light'], [1600, 'dark']] as const) {
+    for (const [width, colorScheme] of i % 2 === 0
+      ? ([
+          [1600, 'light'],
+          [400, 'dark'],
+        ] as const)
+      : ([
+          [400, 'light'],
+          [1600, 'dark'],
+        ] as const)) {
       await page.setViewportSize({ width, height: 900 })
       await page.emulateMedia({ colorScheme })
       const name = `${address} at ${width} px, ${colorScheme}`
@@ -68,7 +119,9 @@ test('every page fits and has no fault that axe finds, wide and narrow, light an
 test('the first page is small', options, async () => {
   await page.goto('/buckets')
   await page.getByRole('link', { name: 'docs' }).waitFor()
-  const bytes = await page.evaluate<number>(`performance.getEntriesByType('resource').filter(({ name }) => !name.includes('/s3/')).reduce((sum, { encodedBodySize }) => sum + encodedBodySize, 0)`)
+  const bytes = await page.evaluate<number>(
+    `performance.getEntriesByType('resource').filter(({ name }) => !name.includes('/s3/')).reduce((sum, { encodedBodySize }) => sum + encodedBodySize, 0)`,
+  )
   assert.ok(bytes > 50_000 && bytes < 200_000, `${bytes} bytes`)
 })
 
@@ -107,9 +160,12 @@ test('a folder with thousands of objects shows the first at once, and the rest o
   const s3 = node.s3()
   const COUNT = 1100
   const waiting = Array.from({ length: COUNT }, (_, i) => `many/${String(i).padStart(5, '0')}.txt`)
-  await Promise.all(Array.from({ length: 32 }, async () => {
-    for (let key = waiting.pop(); key !== undefined; key = waiting.pop()) await s3.send(new PutObjectCommand({ Bucket: 'docs', Key: key, Body: 'x' }))
-  }))
+  await Promise.all(
+    Array.from({ length: 32 }, async () => {
+      for (let key = waiting.pop(); key !== undefined; key = waiting.pop())
+        await s3.send(new PutObjectCommand({ Bucket: 'docs', Key: key, Body: 'x' }))
+    }),
+  )
   await page.goto('/buckets/docs?folder=many%2F')
   await page.getByRole('row', { name: /00000\.txt/ }).waitFor()
   assert.ok((await page.getByRole('row').count()) < 80)
@@ -141,9 +197,16 @@ test('a folder works as before when a hundred thousand rows are loaded', options
   await page.route(list, (route) => {
     const number = Number(new URL(route.request().url()).searchParams.get('continuation-token') ?? 0)
     asked.push(number)
-    const rows = Array.from({ length: PAGE }, (_, i) => `<Contents><Key>long/${String(number * PAGE + i).padStart(6, '0')}</Key><LastModified>2026-01-01T00:00:00Z</LastModified><ETag>"e"</ETag><Size>1</Size></Contents>`)
+    const rows = Array.from(
+      { length: PAGE },
+      (_, i) =>
+        `<Contents><Key>long/${String(number * PAGE + i).padStart(6, '0')}</Key><LastModified>2026-01-01T00:00:00Z</LastModified><ETag>"e"</ETag><Size>1</Size></Contents>`,
+    )
     const more = number + 1 < PAGES
-    return route.fulfill({ contentType: 'application/xml', body: `<ListBucketResult><IsTruncated>${more}</IsTruncated>${more ? `<NextContinuationToken>${number + 1}</NextContinuationToken>` : ''}${rows.join('')}</ListBucketResult>` })
+    return route.fulfill({
+      contentType: 'application/xml',
+      body: `<ListBucketResult><IsTruncated>${more}</IsTruncated>${more ? `<NextContinuationToken>${number + 1}</NextContinuationToken>` : ''}${rows.join('')}</ListBucketResult>`,
+    })
   })
   await page.goto('/buckets/docs?folder=long%2F')
   await page.getByRole('row', { name: /000000/ }).waitFor()
@@ -156,7 +219,10 @@ test('a folder works as before when a hundred thousand rows are loaded', options
   })
   assert.ok(Math.max(...drawn) < 80, drawn.join())
   // Each page was loaded once.
-  assert.deepEqual(asked, Array.from({ length: PAGES }, (_, i) => i))
+  assert.deepEqual(
+    asked,
+    Array.from({ length: PAGES }, (_, i) => i),
+  )
   await page.keyboard.press('Control+a')
   await page.getByText('100,000 selected').waitFor()
   await page.keyboard.press('Escape')
@@ -173,8 +239,14 @@ test('a list that is still loading is dropped when another folder opens', option
   // The page loads its list again after the deletion. This request gets no answer.
   const list = /list-type=2/
   await page.route(list, () => {}, { times: 1 })
-  const [request] = await Promise.all([page.waitForRequest(list), page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()])
-  await Promise.all([page.waitForEvent('requestfailed', (failed) => failed === request), page.getByRole('row', { name: /notes/ }).click()])
+  const [request] = await Promise.all([
+    page.waitForRequest(list),
+    page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click(),
+  ])
+  await Promise.all([
+    page.waitForEvent('requestfailed', (failed) => failed === request),
+    page.getByRole('row', { name: /notes/ }).click(),
+  ])
   await page.getByRole('row', { name: /read me/ }).waitFor()
 })
 
@@ -207,9 +279,11 @@ test('an object is found by its tag, gets another name, and shows all of its ver
 
   const COUNT = 1010
   let left = COUNT
-  await Promise.all(Array.from({ length: 32 }, async () => {
-    while (left-- > 0) await s3.send(new PutObjectCommand({ Bucket: 'docs', Key: 'notes/log.txt', Body: 'x' }))
-  }))
+  await Promise.all(
+    Array.from({ length: 32 }, async () => {
+      while (left-- > 0) await s3.send(new PutObjectCommand({ Bucket: 'docs', Key: 'notes/log.txt', Body: 'x' }))
+    }),
+  )
   await page.goto('/buckets/docs?folder=notes%2F&object=notes%2Flog.txt')
   await page.getByRole('button', { name: 'Older versions' }).click()
   await until('all versions are shown', async () => (await page.locator('.versions li').count()) === COUNT)
@@ -217,7 +291,11 @@ test('an object is found by its tag, gets another name, and shows all of its ver
 
 test('the page shows the first hundred buckets, and more on demand', options, async () => {
   const s3 = node.s3()
-  await Promise.all(Array.from({ length: 110 }, (_, i) => s3.send(new CreateBucketCommand({ Bucket: `more-${String(i).padStart(3, '0')}` }))))
+  await Promise.all(
+    Array.from({ length: 110 }, (_, i) =>
+      s3.send(new CreateBucketCommand({ Bucket: `more-${String(i).padStart(3, '0')}` })),
+    ),
+  )
   await page.goto('/buckets')
   await page.getByRole('row', { name: /docs.* kB/ }).waitFor()
   assert.equal(await page.getByRole('row').count(), 101)
@@ -229,7 +307,9 @@ test('the page shows the first hundred buckets, and more on demand', options, as
 /** Presses Tab until something with this name has the focus. */
 async function tabTo(name: string): Promise<void> {
   for (let tries = 0; tries < 40; tries++) {
-    const focused = await page.evaluate<string>(`(document.activeElement?.getAttribute('aria-label') ?? document.activeElement?.textContent ?? '').trim()`)
+    const focused = await page.evaluate<string>(
+      `(document.activeElement?.getAttribute('aria-label') ?? document.activeElement?.textContent ?? '').trim()`,
+    )
     if (focused === name) return
     await page.keyboard.press('Tab')
   }

@@ -23,7 +23,9 @@ test('a node whose console has no port starts without it, and says so', async ()
 
 test('the console serves objects while other threads serve S3', async () => {
   await node.start()
-  await until('the start tells the address', () => node.log().includes(`console       http://127.0.0.1:${node.consolePort}`))
+  await until('the start tells the address', () =>
+    node.log().includes(`console       http://127.0.0.1:${node.consolePort}`),
+  )
   const person = new ConsoleClient(node)
   await person.signIn()
   const body = randomBytes(12_000_000)

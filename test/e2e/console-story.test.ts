@@ -1,5 +1,6 @@
 /**
- * What people do in the console, in a real browser against a real node. With ANVIL_PICTURES=1, it also takes the pictures of docs/console.md.
+ * What people do in the console, in a real browser against a real node. With ANVIL_PICTURES=1, it also takes the
+ * pictures of docs/console.md.
  */
 import assert from 'node:assert/strict'
 import { createHash, randomBytes } from 'node:crypto'
@@ -9,7 +10,16 @@ import { after, before, test } from 'node:test'
 import type { Browser, Page } from 'playwright-core'
 import { codeOf, stepAt } from '../../src/main/secrets/one-time-codes.ts'
 import { fromBase32 } from '../support/base32.ts'
-import { drawPhotos, drop, getAs, launch, openConsole, signIn, smallPicture, withoutBrowser } from '../support/browser.ts'
+import {
+  drawPhotos,
+  drop,
+  getAs,
+  launch,
+  openConsole,
+  signIn,
+  smallPicture,
+  withoutBrowser,
+} from '../support/browser.ts'
 import { isInstalled } from '../hosts/commands.ts'
 import { iamClient } from '../support/iam-client.ts'
 import { NodeProcess } from '../support/node-process.ts'
@@ -38,20 +48,25 @@ after(async () => {
   await node?.dispose()
 })
 
-test('a newcomer opens the address that the node has printed and signs in, and learns when a key is wrong', options, async () => {
-  await page.goto(await until('the node has printed the address', () => /^ {2}console +(\S+)/m.exec(node.log())?.[1]))
-  await page.getByLabel('Access key', { exact: true }).fill('AKIAWRONG')
-  await page.getByLabel('Secret key').fill('wrong')
-  await page.getByRole('button', { name: 'Sign in' }).click()
-  await page.getByRole('alert').getByText('The access key or its secret is wrong.').waitFor()
-  await signIn(page, node.credentials)
-})
+test(
+  'a newcomer opens the address that the node has printed and signs in, and learns when a key is wrong',
+  options,
+  async () => {
+    await page.goto(await until('the node has printed the address', () => /^ {2}console +(\S+)/m.exec(node.log())?.[1]))
+    await page.getByLabel('Access key', { exact: true }).fill('AKIAWRONG')
+    await page.getByLabel('Secret key').fill('wrong')
+    await page.getByRole('button', { name: 'Sign in' }).click()
+    await page.getByRole('alert').getByText('The access key or its secret is wrong.').waitFor()
+    await signIn(page, node.credentials)
+  },
+)
 
 test('the newcomer makes a bucket and drops a folder of photos into it', options, async () => {
   const folder = path.join(node.dir, 'holiday')
   fs.mkdirSync(path.join(folder, 'iceland'), { recursive: true })
   const photos = await drawPhotos(page.context(), NAMES.length)
-  for (const [i, photo] of photos.entries()) fs.writeFileSync(path.join(folder, i < 4 ? '' : 'iceland', `${NAMES[i]!}.jpg`), photo)
+  for (const [i, photo] of photos.entries())
+    fs.writeFileSync(path.join(folder, i < 4 ? '' : 'iceland', `${NAMES[i]!}.jpg`), photo)
 
   await page.getByRole('link', { name: 'Buckets' }).click()
   await page.getByRole('button', { name: 'New bucket' }).first().click()
@@ -67,13 +82,20 @@ test('the newcomer makes a bucket and drops a folder of photos into it', options
   await page.getByRole('row', { name: /fjord\.jpg/ }).click()
   const details = page.getByRole('complementary', { name: 'fjord.jpg' })
   await details.getByText('image/jpeg').waitFor()
-  await until('the photo is shown', () => details.getByRole('img').evaluate((image) => (image as unknown as { naturalWidth: number }).naturalWidth === 960))
+  await until('the photo is shown', () =>
+    details.getByRole('img').evaluate((image) => (image as unknown as { naturalWidth: number }).naturalWidth === 960),
+  )
   await picture('objects')
-  const [download] = await Promise.all([page.waitForEvent('download'), details.getByRole('link', { name: 'Download' }).click()])
+  const [download] = await Promise.all([
+    page.waitForEvent('download'),
+    details.getByRole('link', { name: 'Download' }).click(),
+  ])
   assert.equal(download.suggestedFilename(), 'fjord.jpg')
   assert.equal(hash(fs.readFileSync(await download.path())), hash(photos[NAMES.indexOf('fjord')]!))
 
-  assert.partialDeepStrictEqual(await (await getAs(page, '/api/v1/buckets/usage?buckets=photos')).json(), { photos: { objects: 6 } })
+  assert.partialDeepStrictEqual(await (await getAs(page, '/api/v1/buckets/usage?buckets=photos')).json(), {
+    photos: { objects: 6 },
+  })
   const listed = await node.anvil('ls', '-r', 'anvil://photos')
   for (const name of NAMES) assert.match(listed.stdout, new RegExp(`${name}\\.jpg`))
 })
@@ -83,7 +105,10 @@ test('a link shares a photo with somebody who has no keys', options, async () =>
   const link = await page.getByLabel('Link', { exact: true }).innerText()
   const answer = await fetch(link)
   assert.equal(answer.status, 200)
-  assert.equal(hash(Buffer.from(await answer.arrayBuffer())), hash(fs.readFileSync(path.join(node.dir, 'holiday/fjord.jpg'))))
+  assert.equal(
+    hash(Buffer.from(await answer.arrayBuffer())),
+    hash(fs.readFileSync(path.join(node.dir, 'holiday/fjord.jpg'))),
+  )
   await page.keyboard.press('Escape')
 })
 
@@ -93,7 +118,10 @@ test('a second user gets read access', options, async () => {
   await page.getByLabel('Name').fill('anna')
   await page.getByRole('button', { name: 'Create' }).click()
   await page.getByText('shown only now').waitFor()
-  Object.assign(second, { accessKeyId: await page.getByLabel('Access key', { exact: true }).innerText(), secretAccessKey: await page.getByLabel('Secret key', { exact: true }).innerText() })
+  Object.assign(second, {
+    accessKeyId: await page.getByLabel('Access key', { exact: true }).innerText(),
+    secretAccessKey: await page.getByLabel('Secret key', { exact: true }).innerText(),
+  })
   await page.getByRole('button', { name: 'Done' }).click()
   await page.getByRole('heading', { name: 'anna' }).waitFor()
 
@@ -128,7 +156,10 @@ test('the console explains why the second user may read a photo', options, async
 test('the second user sees the photos, and is told what she may not do', options, async () => {
   const hers = await openConsole(browser, node)
   await signIn(hers, second)
-  assert.deepEqual(await hers.getByRole('navigation', { name: 'Main' }).getByRole('link').allInnerTexts(), ['Buckets', 'Access'])
+  assert.deepEqual(await hers.getByRole('navigation', { name: 'Main' }).getByRole('link').allInnerTexts(), [
+    'Buckets',
+    'Access',
+  ])
   // She may use this bucket, but may not list all buckets.
   assert.deepEqual(await (await getAs(hers, '/api/v1/buckets/usage?buckets=photos')).json(), {})
   assert.equal((await getAs(hers, '/api/v1/regions')).status(), 403)
@@ -136,7 +167,12 @@ test('the second user sees the photos, and is told what she may not do', options
   await hers.getByRole('button', { name: 'Open' }).click()
   await hers.getByRole('row', { name: /holiday/ }).click()
   await hers.getByRole('row', { name: /dunes\.jpg/ }).waitFor()
-  await drop(hers.locator('.drop-zone'), [path.join(node.dir, 'holiday/tide.jpg'), path.join(node.dir, 'holiday/dunes.jpg')].filter((file) => fs.existsSync(file)))
+  await drop(
+    hers.locator('.drop-zone'),
+    [path.join(node.dir, 'holiday/tide.jpg'), path.join(node.dir, 'holiday/dunes.jpg')].filter((file) =>
+      fs.existsSync(file),
+    ),
+  )
   await hers.getByText('Access Denied').first().waitFor()
   await hers.getByRole('link', { name: 'Access' }).click()
   await hers.getByText('You may not see this').waitFor()
@@ -205,13 +241,19 @@ test('a large upload that was cut off goes on in another page, with the parts th
 })
 
 test('what was deleted can be restored', options, async () => {
-  await page.getByRole('row', { name: /film\.bin/ }).getByRole('checkbox').check()
+  await page
+    .getByRole('row', { name: /film\.bin/ })
+    .getByRole('checkbox')
+    .check()
   await page.getByRole('button', { name: 'Delete' }).click()
   await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()
   await page.getByText('1 object deleted.').waitFor()
   await page.getByRole('row', { name: /film\.bin/ }).waitFor({ state: 'detached' })
   await page.getByRole('button', { name: 'Show deleted' }).click()
-  await page.getByRole('row', { name: /film\.bin/ }).getByRole('checkbox').check()
+  await page
+    .getByRole('row', { name: /film\.bin/ })
+    .getByRole('checkbox')
+    .check()
   await page.getByRole('button', { name: 'Restore' }).click()
   await page.getByText('1 object restored.').waitFor()
   assert.match((await node.anvil('ls', 'anvil://photos')).stdout, /film\.bin/)
@@ -221,17 +263,32 @@ test('the command line lists the same photos', options, async () => {
   assert.match((await node.anvil('ls', '-r', 'anvil://photos')).stdout, /holiday\/iceland\/lighthouse\.jpg/)
 })
 
-test('the commands of docs/console.md show the photos, the users and the access', { skip: skip === false ? !isInstalled('aws') && 'the AWS CLI is missing' : skip }, async () => {
-  const { accessKeyId, secretAccessKey } = node.credentials
-  const env = { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey, AWS_DEFAULT_REGION: 'us-east-1', AWS_ENDPOINT_URL: node.endpoint }
-  const said = await play([blockWith('docs/console.md', 'aws iam')], { node, env })
-  assert.match(said, /lighthouse\.jpg[^]*"anna",\s+"first"[^]*:user\/anna/)
-})
+test(
+  'the commands of docs/console.md show the photos, the users and the access',
+  { skip: skip === false ? !isInstalled('aws') && 'the AWS CLI is missing' : skip },
+  async () => {
+    const { accessKeyId, secretAccessKey } = node.credentials
+    const env = {
+      AWS_ACCESS_KEY_ID: accessKeyId,
+      AWS_SECRET_ACCESS_KEY: secretAccessKey,
+      AWS_DEFAULT_REGION: 'us-east-1',
+      AWS_ENDPOINT_URL: node.endpoint,
+    }
+    const said = await play([blockWith('docs/console.md', 'aws iam')], { node, env })
+    assert.match(said, /lighthouse\.jpg[^]*"anna",\s+"first"[^]*:user\/anna/)
+  },
+)
 
 test('operators see their hosts and drives', options, async () => {
   await page.goto('/overview')
   await page.getByText('All drives are online').waitFor()
-  assert.equal(await page.getByRole('region', { name: 'Hosts and drives' }).getByText(/drive\d: online/).count(), 6)
+  assert.equal(
+    await page
+      .getByRole('region', { name: 'Hosts and drives' })
+      .getByText(/drive\d: online/)
+      .count(),
+    6,
+  )
   await picture('overview')
 })
 

@@ -7,8 +7,12 @@ import { CreateBucketCommand, GetObjectCommand, PutObjectCommand } from '@aws-sd
 import { DRIVE_FILE } from '../../src/main/cluster/drives/drive-file.ts'
 import { NodeProcess } from '../support/node-process.ts'
 
-const drivesIn = (folder: string): string[] => fs.readdirSync(folder, { recursive: true, encoding: 'utf8' })
-  .filter((name) => name.endsWith(`/${DRIVE_FILE}`)).map((name) => join(name, '..')).toSorted()
+const drivesIn = (folder: string): string[] =>
+  fs
+    .readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith(`/${DRIVE_FILE}`))
+    .map((name) => join(name, '..'))
+    .toSorted()
 
 test('quotes, ~ and ranges are expanded', async (t) => {
   const node = await NodeProcess.create()
@@ -33,7 +37,10 @@ test('a node that has its data in folders with such names keeps them, also while
   fs.renameSync(join(node.dir, 'one'), join(node.dir, '~/c'))
   fs.renameSync(join(node.dir, 'two'), join(node.dir, 'd{1...4}'))
   Object.assign(node.env, { HOME: node.dir, ANVIL_DATA_DIRS: '~/c,d{1...4}' })
-  for (const drives of [['d{1...4}', '~/c'], ['unmounted', '~/c']]) {
+  for (const drives of [
+    ['d{1...4}', '~/c'],
+    ['unmounted', '~/c'],
+  ]) {
     await node.start()
     assert.equal(await (await node.s3().send(new GetObjectCommand(object))).Body!.transformToString(), Body)
     assert.deepEqual(drivesIn(node.dir), drives)

@@ -25,8 +25,12 @@ const head = (path: string, headers = {}): Promise<RawAnswer> =>
 
 test('the end of a lock is UTC if it has no zone, and must be in the calendar', async () => {
   const UNTIL = 'x-amz-object-lock-retain-until-date'
-  const byDocument = (date: string): Promise<RawAnswer> => put('/dates/key', { retention: '' },
-    `<Retention><Mode>GOVERNANCE</Mode><RetainUntilDate>${date}</RetainUntilDate></Retention>`)
+  const byDocument = (date: string): Promise<RawAnswer> =>
+    put(
+      '/dates/key',
+      { retention: '' },
+      `<Retention><Mode>GOVERNANCE</Mode><RetainUntilDate>${date}</RetainUntilDate></Retention>`,
+    )
   const byHeader = (date: string): Promise<RawAnswer> =>
     put('/dates/key', {}, 'x', { 'x-amz-object-lock-mode': 'GOVERNANCE', [UNTIL]: date })
   for (const lock of [byDocument, byHeader]) {
@@ -37,9 +41,14 @@ test('the end of a lock is UTC if it has no zone, and must be in the calendar', 
 })
 
 test('the day of a lifecycle rule is UTC if it has no zone, and must be in the calendar', async () => {
-  const expire = (date: string): Promise<RawAnswer> => put('/dates', { lifecycle: '' }, '<LifecycleConfiguration>' +
-    `<Rule><Filter/><Status>Enabled</Status><Expiration><Date>${date}</Date></Expiration></Rule>` +
-    '</LifecycleConfiguration>')
+  const expire = (date: string): Promise<RawAnswer> =>
+    put(
+      '/dates',
+      { lifecycle: '' },
+      '<LifecycleConfiguration>' +
+        `<Rule><Filter/><Status>Enabled</Status><Expiration><Date>${date}</Date></Expiration></Rule>` +
+        '</LifecycleConfiguration>',
+    )
   assert.equal((await expire('2099-01-01T00:00:00')).status, 200)
   assert.equal((await expire('2099-02-30')).code, 'MalformedXML')
 })

@@ -1,4 +1,7 @@
-/** Seven drives of one host, of which some die: what is rebuilt when, what operators are told, and what they may give up. */
+/**
+ * Seven drives of one host, of which some die: what is rebuilt when, what operators are told, and what they may give
+ * up.
+ */
 import assert from 'node:assert/strict'
 import { renameSync, statfsSync } from 'node:fs'
 import { it, type TestContext } from 'node:test'
@@ -18,14 +21,22 @@ async function host(t: TestContext, env: Record<string, string> = {}, drives = 7
   const node = await NodeProcess.started({ drives, env })
   t.after(() => node.dispose())
   await node.s3().send(new CreateBucketCommand({ Bucket: 'data' }))
-  for (let i = 0; i < OBJECTS; i++) await node.s3().send(new PutObjectCommand({ Bucket: 'data', Key: `${i}`, Body: bytes(50_000, i) }))
-  const untilDrives = (indexes: number[], state: string) => until(`they are ${state}`, async () => {
-    const now = (await status(node)).drives
-    return indexes.every((i) => now.find(({ path }) => path === node.drives[i])!.state === state)
-  }, PATIENCE)
+  for (let i = 0; i < OBJECTS; i++)
+    await node.s3().send(new PutObjectCommand({ Bucket: 'data', Key: `${i}`, Body: bytes(50_000, i) }))
+  const untilDrives = (indexes: number[], state: string) =>
+    until(
+      `they are ${state}`,
+      async () => {
+        const now = (await status(node)).drives
+        return indexes.every((i) => now.find(({ path }) => path === node.drives[i])!.state === state)
+      },
+      PATIENCE,
+    )
   const redundancy = async () => ((await node.adminSocket('GET', '/cluster')) as ClusterStatus__Output).redundancy!
   return {
-    node, redundancy, untilDrives,
+    node,
+    redundancy,
+    untilDrives,
     async pull(...indexes: number[]) {
       for (const i of indexes) renameSync(node.drives[i]!, `${node.drives[i]}.out`)
       await untilDrives(indexes, 'offline')
@@ -34,15 +45,28 @@ async function host(t: TestContext, env: Record<string, string> = {}, drives = 7
       for (const i of indexes) renameSync(`${node.drives[i]}.out`, node.drives[i]!)
       await untilDrives(indexes, 'online')
     },
-    untilFull: () => until('all is rebuilt', async () => (await redundancy()).objectsBelowFull === 0, { ...PATIENCE, detail: () => node.logTail() }),
+    untilFull: () =>
+      until('all is rebuilt', async () => (await redundancy()).objectsBelowFull === 0, {
+        ...PATIENCE,
+        detail: () => node.logTail(),
+      }),
     async readable() {
-      const answers = await Promise.all(Array.from({ length: OBJECTS }, (_, i) => signedRequest(node.port, node.credentials, { method: 'GET', path: `/data/${i}` })))
+      const answers = await Promise.all(
+        Array.from({ length: OBJECTS }, (_, i) =>
+          signedRequest(node.port, node.credentials, { method: 'GET', path: `/data/${i}` }),
+        ),
+      )
       return answers.filter(({ body }, i) => body.equals(bytes(50_000, i))).length
     },
-    health: async () => (await (await fetch(`${node.endpoint}/-/healthz`)).json() as { reason: string }).reason,
+    health: async () => ((await (await fetch(`${node.endpoint}/-/healthz`)).json()) as { reason: string }).reason,
     async metric(name: string) {
       const text = await (await fetch(`http://${node.env['ANVIL_METRICS_BIND_ADDR']}/metrics`)).text()
-      return Number(text.split('\n').find((line) => line.startsWith(`${name} `))?.split(' ')[1])
+      return Number(
+        text
+          .split('\n')
+          .find((line) => line.startsWith(`${name} `))
+          ?.split(' ')[1],
+      )
     },
     async refused(...words: string[]) {
       const { code, stderr } = await node.anvil('admin', ...words)
@@ -53,16 +77,22 @@ async function host(t: TestContext, env: Record<string, string> = {}, drives = 7
 }
 
 it('a drive that is away counts at once, and is rebuilt after the delay without a command; when it is back, it is used again', async (t) => {
-  const { node, pull, putBack, redundancy, untilFull, readable, health, metric } = await host(t, { ANVIL_REPAIR_DELAY_SECS: '10' })
+  const { node, pull, putBack, redundancy, untilFull, readable, health, metric } = await host(t, {
+    ANVIL_REPAIR_DELAY_SECS: '10',
+  })
   await pull(0)
   const { objectsBelowFull } = await redundancy()
-  const [{ objects }] = await node.sql<{ objects: number }>(
-    'SELECT count(*)::int AS objects FROM blobs JOIN placement_groups g ON g.id = pg_id JOIN drives ON drive_id = ANY(members) WHERE path = $1', [node.drives[0]],
-  ) as [{ objects: number }]
+  const [{ objects }] = (await node.sql<{ objects: number }>(
+    'SELECT count(*)::int AS objects FROM blobs JOIN placement_groups g ON g.id = pg_id JOIN drives ON drive_id = ANY(members) WHERE path = $1',
+    [node.drives[0]],
+  )) as [{ objects: number }]
   assert.ok(objects > 0)
   assert.equal(objectsBelowFull, objects)
   await untilFull()
-  await until('the metrics and the health say so, too', async () => await metric('anvil_objects_below_full') === 0 && !(await health()).includes('objects'))
+  await until(
+    'the metrics and the health say so, too',
+    async () => (await metric('anvil_objects_below_full')) === 0 && !(await health()).includes('objects'),
+  )
   await pull(1, 2)
   assert.equal(await readable(), OBJECTS, 'three drives are away')
   await putBack(0, 1, 2)
@@ -80,7 +110,10 @@ it('while the repair waits, everybody says the same, and for what; without a sha
   assert.equal(await metric('anvil_groups_incomplete'), groupsBelowFull)
   await until('the health says so', async () => (await health()).includes('objects lack shards'))
   const { stdout } = await node.anvil('cluster', 'status')
-  assert.match(stdout, new RegExp(` ${objectsBelowFull} objects below full redundancy.*\\n +the repair waits for drive `))
+  assert.match(
+    stdout,
+    new RegExp(` ${objectsBelowFull} objects below full redundancy.*\\n +the repair waits for drive `),
+  )
 
   await pull(1)
   await untilFull()
@@ -92,22 +125,35 @@ it('while the repair waits, everybody says the same, and for what; without a sha
 it('`repair now` does not wait for a drive', async (t) => {
   const { node, pull, untilFull } = await host(t)
   await pull(0)
-  await until('the node has noted it', async () => (await node.admin('repair', 'now')).includes('is rebuilt on other drives now'))
+  await until('the node has noted it', async () =>
+    (await node.admin('repair', 'now')).includes('is rebuilt on other drives now'),
+  )
   await untilFull()
 })
 
 it('a drive that works or is needed is given up only by force, and that can be undone', async (t) => {
-  const { node, pull, putBack, untilDrives, redundancy, untilFull, readable, health, metric, refused } = await host(t, {}, 6)
+  const { node, pull, putBack, untilDrives, redundancy, untilFull, readable, health, metric, refused } = await host(
+    t,
+    {},
+    6,
+  )
   const [first, second, third] = node.drives as [string, string, string]
-  assert.match(await refused('drive', 'replace', third), /works and is not drained.*one more drive may fail.*anvil admin drain drive/)
+  assert.match(
+    await refused('drive', 'replace', third),
+    /works and is not drained.*one more drive may fail.*anvil admin drain drive/,
+  )
   await node.stop()
   assert.match(await refused('drive', 'replace', third), /works and is not drained/, 'also while the node is stopped')
   assert.match(await refused('node', 'remove', await nodeIdOf(node)), /is needed/)
   for (const path of [first, second, third]) renameSync(path, `${path}.out`)
   assert.match(await refused('drive', 'replace', first), /is needed: without it, objects cannot be read/)
   await node.start()
-  assert.partialDeepStrictEqual(await redundancy(), { objectsBelowFull: OBJECTS, singleDriveAtRisk: true, repairWaitsFor: 'drives that are away: too few shards are left to rebuild from' })
-  assert.ok(await metric('anvil_groups_at_risk{risk="unreadable"}') > 0)
+  assert.partialDeepStrictEqual(await redundancy(), {
+    objectsBelowFull: OBJECTS,
+    singleDriveAtRisk: true,
+    repairWaitsFor: 'drives that are away: too few shards are left to rebuild from',
+  })
+  assert.ok((await metric('anvil_groups_at_risk{risk="unreadable"}')) > 0)
   await until('the health says so', async () => (await health()).includes('objects cannot be read'))
   assert.match(await refused('drive', 'replace', node.drives[3]!), /is needed/)
 
@@ -117,7 +163,9 @@ it('a drive that works or is needed is given up only by force, and that can be u
   renameSync(third, `${third}.new`)
   assert.match(await refused('drive', 'replace', '--undo', third), /holds no drive/)
   renameSync(`${third}.out`, third)
-  await until('the node says how to get it back', async () => (await status(node)).drives.some(({ reason }) => reason.includes(`replace --undo ${third}`)))
+  await until('the node says how to get it back', async () =>
+    (await status(node)).drives.some(({ reason }) => reason.includes(`replace --undo ${third}`)),
+  )
   assert.equal(await readable(), 0)
   await node.admin('drive', 'replace', '--undo', third)
   await untilDrives([2], 'online')
@@ -127,7 +175,10 @@ it('a drive that works or is needed is given up only by force, and that can be u
   await putBack(0, 1)
   await untilFull()
   await pull(2)
-  assert.match(await node.admin('drive', 'replace', third), /is given up: .* rebuilt, and until then one more drive may fail/)
+  assert.match(
+    await node.admin('drive', 'replace', third),
+    /is given up: .* rebuilt, and until then one more drive may fail/,
+  )
   await untilFull()
   assert.equal(await readable(), OBJECTS)
 })

@@ -34,12 +34,14 @@ after(() => node?.dispose())
 
 let seeds = 0
 async function write(count: number): Promise<void> {
-  await Promise.all(Array.from({ length: count }, async (_, i) => {
-    const seed = ++seeds
-    const size = SIZES[i % SIZES.length]!
-    await s3.send(new PutObjectCommand({ Bucket: BUCKET, Key: `object${seed}`, Body: bytes(size, seed) }))
-    objects.set(`object${seed}`, { size, seed })
-  }))
+  await Promise.all(
+    Array.from({ length: count }, async (_, i) => {
+      const seed = ++seeds
+      const size = SIZES[i % SIZES.length]!
+      await s3.send(new PutObjectCommand({ Bucket: BUCKET, Key: `object${seed}`, Body: bytes(size, seed) }))
+      objects.set(`object${seed}`, { size, seed })
+    }),
+  )
 }
 
 const get = (key: string) => signedRequest(node.port, node.credentials, { method: 'GET', path: s3Path(BUCKET, key) })
@@ -48,16 +50,18 @@ const get = (key: string) => signedRequest(node.port, node.credentials, { method
 async function readAll(or?: 503): Promise<number> {
   let readable = 0
   const waiting = [...objects]
-  await Promise.all(Array.from({ length: 8 }, async () => {
-    for (let entry = waiting.pop(); entry !== undefined; entry = waiting.pop()) {
-      const [key, { size, seed }] = entry
-      const answer = await get(key)
-      if (answer.status === or) continue
-      assert.equal(answer.status, 200, `${key}: ${answer.text}\n${node.logTail()}`)
-      sameBytes(answer.body, bytes(size, seed), key)
-      readable++
-    }
-  }))
+  await Promise.all(
+    Array.from({ length: 8 }, async () => {
+      for (let entry = waiting.pop(); entry !== undefined; entry = waiting.pop()) {
+        const [key, { size, seed }] = entry
+        const answer = await get(key)
+        if (answer.status === or) continue
+        assert.equal(answer.status, 200, `${key}: ${answer.text}\n${node.logTail()}`)
+        sameBytes(answer.body, bytes(size, seed), key)
+        readable++
+      }
+    }),
+  )
   return readable
 }
 
@@ -80,10 +84,18 @@ async function restartWith(...indexes: number[]): Promise<void> {
   await node.start()
 }
 
-const untilWhole = (what: string) => untilStatus(node, what, async ({ metadata, drives }) =>
-  drives.every((drive) => drive.state === 'online') && metadata.repairs === 0 && (await narrow()) === 0, { timeoutMs: 120_000 })
+const untilWhole = (what: string) =>
+  untilStatus(
+    node,
+    what,
+    async ({ metadata, drives }) =>
+      drives.every((drive) => drive.state === 'online') && metadata.repairs === 0 && (await narrow()) === 0,
+    { timeoutMs: 120_000 },
+  )
 
-/** Blobs that have fewer than 4+2 shards: their group is narrower, or a member of it is on a drive that was given up. */
+/**
+ * Blobs that have fewer than 4+2 shards: their group is narrower, or a member of it is on a drive that was given up.
+ */
 async function narrow(): Promise<number> {
   const [row] = await node.sql<{ n: number }>(`
     SELECT count(*)::int AS n FROM blobs b JOIN placement_groups g ON g.id = b.pg_id
@@ -99,13 +111,23 @@ it('six drives take 4+2', async () => {
 })
 
 it('with any two folders gone, everything is readable, and writes go on', async () => {
-  for (const [a, b] of [[0, 1], [2, 5], [3, 4]] as const) {
+  for (const [a, b] of [
+    [0, 1],
+    [2, 5],
+    [3, 4],
+  ] as const) {
     await restartWithout(a, b)
     const { drives, health } = await status(node)
-    assert.deepEqual(drives.map((drive) => drive.state === 'online'), node.drives.map((_, i) => i !== a && i !== b))
+    assert.deepEqual(
+      drives.map((drive) => drive.state === 'online'),
+      node.drives.map((_, i) => i !== a && i !== b),
+    )
     assert.equal(health.status, 'degraded')
     // strangers learn only this, and not where the drives are
-    assert.match(await (await fetch(`${node.endpoint}/-/healthz`)).text(), /^\{"status":"degraded","reason":"a drive is not online(; objects lack shards)?"\}\n$/)
+    assert.match(
+      await (await fetch(`${node.endpoint}/-/healthz`)).text(),
+      /^\{"status":"degraded","reason":"a drive is not online(; objects lack shards)?"\}\n$/,
+    )
     assert.equal(health.code, '2+2')
     await readAll()
     await write(5)
@@ -136,7 +158,11 @@ it('an upload outlives two folders that vanish in its middle', async () => {
   await untilStatus(node, 'it is under way', ({ engine }) => engine.uploads > 0 && engine.jobsRun > 0)
   remove(1)
   remove(4)
-  await untilStatus(node, 'both are noticed', ({ drives }) => drives.filter((drive) => drive.state === 'offline').length === 2)
+  await untilStatus(
+    node,
+    'both are noticed',
+    ({ drives }) => drives.filter((drive) => drive.state === 'offline').length === 2,
+  )
   await send(socket, body.subarray(size / 2))
   assert.equal(statusIn(await answer), 200, node.logTail())
   socket.destroy()
@@ -162,17 +188,29 @@ async function scrub(): Promise<number> {
   const counters = async () => (await status(node)).background.tasks.find((task) => task.name === 'scrubbing')!.counters
   const { passes = 0, damaged = 0 } = await counters()
   await node.adminSocket('POST', '/scrub')
-  await untilStatus(node, 'every drive was read through', async () => ((await counters())['passes'] ?? 0) >= passes + node.drives.length)
+  await untilStatus(
+    node,
+    'every drive was read through',
+    async () => ((await counters())['passes'] ?? 0) >= passes + node.drives.length,
+  )
   return ((await counters())['damaged'] ?? 0) - damaged
 }
 
 it('flipped bytes are found, counted and repaired, by reads and by scrubbing', async () => {
-  for (const [pair, find] of [[[0, 1], 'reads'], [[2, 3], 'scrubbing'], [[4, 5], 'scrubbing']] as const) {
+  for (const [pair, find] of [
+    [[0, 1], 'reads'],
+    [[2, 3], 'scrubbing'],
+    [[4, 5], 'scrubbing'],
+  ] as const) {
     const earlier = (await status(node)).background.damage.crc
     assert.ok(pair.reduce((sum: number, i) => sum + flipBytes(node.drives[i]!), 0) > 0)
     if (find === 'reads') await readAll()
     else assert.ok((await scrub()) > 0)
-    await untilStatus(node, `damage was found by ${find} and repaired`, ({ background, metadata }) => background.damage.crc > earlier && metadata.repairs === 0)
+    await untilStatus(
+      node,
+      `damage was found by ${find} and repaired`,
+      ({ background, metadata }) => background.damage.crc > earlier && metadata.repairs === 0,
+    )
     // what was reported is repaired when a pass over everything meets nothing more; only then may other drives be hurt
     await until('nothing damaged is left', async () => (await scrub()) === 0, { timeoutMs: 60_000 })
     await readAll()
@@ -217,7 +255,11 @@ it('an emptied drive is not filled by itself; `admin drive replace` fills a new 
   const { redundancy } = JSON.parse(stdout) as { redundancy: { objectsBelowFull: number; groupsBelowFull: number } }
   assert.ok(redundancy.objectsBelowFull + redundancy.groupsBelowFull > 0, stdout)
   await untilWhole('it is filled')
-  await until('the status no longer counts the old drive', async () => / 6\/6 /.test((await node.anvil('cluster', 'status')).stdout), { everyMs: 500 })
+  await until(
+    'the status no longer counts the old drive',
+    async () => / 6\/6 /.test((await node.anvil('cluster', 'status')).stdout),
+    { everyMs: 500 },
+  )
   await restartWithout(0, 1)
   assert.equal(await readAll(), objects.size)
   await restartWith(0, 1)
@@ -236,7 +278,8 @@ describe('two drives', () => {
     await pair.s3().send(new CreateBucketCommand({ Bucket: BUCKET }))
   })
   after(() => pair?.dispose())
-  const put = (key: string) => signedRequest(pair.port, pair.credentials, { method: 'PUT', path: s3Path(BUCKET, key), body: bytes(50_000) })
+  const put = (key: string) =>
+    signedRequest(pair.port, pair.credentials, { method: 'PUT', path: s3Path(BUCKET, key), body: bytes(50_000) })
 
   it('with one of them gone, reads go on and unprotected writes are refused, unless they are allowed', async () => {
     assert.equal((await put('before')).status, 200)

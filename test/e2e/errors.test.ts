@@ -20,13 +20,27 @@ after(() => world?.node.dispose())
 /** The request of the catalogue, with what the case changes. */
 async function send(name: S3OperationName, request: Request): Promise<RawAnswer> {
   const { node, apps, uploadId } = world
-  const [, method = '', path = '', parameters = '', header] = /^(\w+) ([^ ?]+)(?:\?(\S+))?(?: (\S+))?$/.exec(S3_OPERATIONS[name])!
+  const [, method = '', path = '', parameters = '', header] = /^(\w+) ([^ ?]+)(?:\?(\S+))?(?: (\S+))?$/.exec(
+    S3_OPERATIONS[name],
+  )!
   const values: Record<string, string> = { uploadId, partNumber: '1' }
-  const query = Object.fromEntries(parameters.split('&').filter((part) => part !== '').map((part) => {
-    const [parameter = '', value] = part.split('=')
-    return [parameter, value ?? values[parameter] ?? '']
-  }))
-  const { bucket = BUCKET, key = KEY, body, digest = true, as = 'owner', ...more } = typeof request === 'function' ? await request(world) : request
+  const query = Object.fromEntries(
+    parameters
+      .split('&')
+      .filter((part) => part !== '')
+      .map((part) => {
+        const [parameter = '', value] = part.split('=')
+        return [parameter, value ?? values[parameter] ?? '']
+      }),
+  )
+  const {
+    bucket = BUCKET,
+    key = KEY,
+    body,
+    digest = true,
+    as = 'owner',
+    ...more
+  } = typeof request === 'function' ? await request(world) : request
   const bytes = typeof body === 'string' ? Buffer.from(body) : body
   const asked = {
     method,
@@ -70,7 +84,9 @@ describe('every operation', () => {
 })
 
 describe('operations that Anvil does not have', () => {
-  for (const name of (Object.keys(S3_OPERATIONS) as S3OperationName[]).filter((one) => !operations.some((operation) => operation.name === one))) {
+  for (const name of (Object.keys(S3_OPERATIONS) as S3OperationName[]).filter(
+    (one) => !operations.some((operation) => operation.name === one),
+  )) {
     it(`${name}: NotImplemented`, async () => {
       check(await send(name, {}), 'NotImplemented', 501)
     })

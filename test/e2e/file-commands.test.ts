@@ -28,7 +28,12 @@ before(async () => {
 after(() => node.dispose())
 
 /** As in another shell: only the state folder is known. */
-const environment = (more: Record<string, string> = {}): NodeJS.ProcessEnv => ({ PATH: process.env['PATH'], HOME: node.dir, ANVIL_STATE_DIR: node.stateDir, ...more })
+const environment = (more: Record<string, string> = {}): NodeJS.ProcessEnv => ({
+  PATH: process.env['PATH'],
+  HOME: node.dir,
+  ANVIL_STATE_DIR: node.stateDir,
+  ...more,
+})
 
 interface RunOptions {
   env?: Record<string, string>
@@ -68,16 +73,25 @@ test('a tree with strange names goes there and back', async () => {
   for (const name of [...names, 'link']) assert.deepEqual(read(`back/${name}`), read(`tree/${name}`), name)
   assert.equal(fs.existsSync(join(work, 'back/empty')), false, 'S3 has no empty folders')
   assert.deepEqual(partials(join(work, 'back')), [])
-  assert.equal((await node.s3().send(new HeadObjectCommand({ Bucket: 'photos', Key: 'tree/deep/er/still.jpg' }))).ContentType, 'image/jpeg')
+  assert.equal(
+    (await node.s3().send(new HeadObjectCommand({ Bucket: 'photos', Key: 'tree/deep/er/still.jpg' }))).ContentType,
+    'image/jpeg',
+  )
 
   assert.equal(await ok('sync', 'tree', 'anvil://photos/tree'), '', 'nothing has changed')
   write('tree/nothing', 'something')
   fs.rmSync(join(work, 'tree/-dash'))
-  assert.match(await ok('sync', '--dry-run', '--delete', 'tree', 'anvil://photos/tree'), /would do: tree\/nothing[^]*would do: delete anvil:\/\/photos\/tree\/-dash/)
+  assert.match(
+    await ok('sync', '--dry-run', '--delete', 'tree', 'anvil://photos/tree'),
+    /would do: tree\/nothing[^]*would do: delete anvil:\/\/photos\/tree\/-dash/,
+  )
   await ok('sync', '--delete', 'tree', 'anvil://photos/tree')
   const listed = JSON.parse(await ok('ls', '-r', '--json', 'anvil://photos/tree/')) as { key: string; size: number }[]
   assert.equal(listed.find(({ key }) => key === 'tree/nothing')?.size, 9)
-  assert.equal(listed.some(({ key }) => key === 'tree/-dash'), false)
+  assert.equal(
+    listed.some(({ key }) => key === 'tree/-dash'),
+    false,
+  )
   assert.equal(JSON.parse(await ok('du', '--json', 'anvil://photos/tree')).objects, listed.length)
 
   await ok('mv', '--', 'anvil://photos/tree/a b/ü.txt', '-moved')
@@ -112,20 +126,29 @@ test('standard input and output, of any size', async () => {
 })
 
 /** Counts the bytes that pass in both directions, and lets no more pass than `limit`. */
-async function countingRelay(to: number): Promise<{ port: number; bytes: number; limit: number; close(): Promise<void> }> {
+async function countingRelay(
+  to: number,
+): Promise<{ port: number; bytes: number; limit: number; close(): Promise<void> }> {
   const sockets = new Set<net.Socket>()
-  const server = net.createServer((client) => {
-    const upstream = net.connect(to, '127.0.0.1')
-    for (const [from, other] of [[client, upstream], [upstream, client]] as const) {
-      sockets.add(from)
-      from.on('data', (chunk: Buffer) => {
-        relay.bytes += chunk.length
-        if (relay.bytes > relay.limit) from.unpipe(other).pause()
-      }).pipe(other)
-      // Either side may be killed; the other one follows.
-      from.on('error', () => other.destroy()).on('close', () => other.destroy())
-    }
-  }).listen(0, '127.0.0.1')
+  const server = net
+    .createServer((client) => {
+      const upstream = net.connect(to, '127.0.0.1')
+      for (const [from, other] of [
+        [client, upstream],
+        [upstream, client],
+      ] as const) {
+        sockets.add(from)
+        from
+          .on('data', (chunk: Buffer) => {
+            relay.bytes += chunk.length
+            if (relay.bytes > relay.limit) from.unpipe(other).pause()
+          })
+          .pipe(other)
+        // Either side may be killed; the other one follows.
+        from.on('error', () => other.destroy()).on('close', () => other.destroy())
+      }
+    })
+    .listen(0, '127.0.0.1')
   await once(server, 'listening')
   const relay = {
     port: (server.address() as net.AddressInfo).port,
@@ -144,7 +167,11 @@ test('a large copy that is cut goes on where it was, up and down', async () => {
   write('large', content)
   const proxy = await countingRelay(node.port)
   try {
-    const through = { AWS_ENDPOINT_URL: `http://127.0.0.1:${proxy.port}`, AWS_ACCESS_KEY_ID: node.credentials.accessKeyId, AWS_SECRET_ACCESS_KEY: node.credentials.secretAccessKey }
+    const through = {
+      AWS_ENDPOINT_URL: `http://127.0.0.1:${proxy.port}`,
+      AWS_ACCESS_KEY_ID: node.credentials.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: node.credentials.secretAccessKey,
+    }
     const cut = async (args: string[]): Promise<void> => {
       proxy.limit = proxy.bytes + 80 * MIB
       const child = spawn(ANVIL, args, { cwd: work, env: environment(through), stdio: 'ignore' })
@@ -177,7 +204,9 @@ test('a large copy that is cut goes on where it was, up and down', async () => {
 test('objects of other clients are checked by the checksum that they have', async () => {
   const content = randomBytes(20 * MIB)
   for (const ChecksumAlgorithm of ['CRC64NVME', 'SHA256'] as const) {
-    await node.s3().send(new PutObjectCommand({ Bucket: 'photos', Key: ChecksumAlgorithm, Body: content, ChecksumAlgorithm }))
+    await node
+      .s3()
+      .send(new PutObjectCommand({ Bucket: 'photos', Key: ChecksumAlgorithm, Body: content, ChecksumAlgorithm }))
     await ok('cp', `anvil://photos/${ChecksumAlgorithm}`, 'checked')
     assert.equal(content.equals(read('checked')), true)
     await ok('cat', `anvil://photos/${ChecksumAlgorithm}`)
@@ -185,20 +214,32 @@ test('objects of other clients are checked by the checksum that they have', asyn
 })
 
 test('a server may close its connections, and one that ignores ranges gives no wrong file', async () => {
-  const small = Array.from({ length: 9 }, (_, i) => `<Contents><Key>small/${i}</Key><Size>1</Size><LastModified>2026-01-01T00:00:00.000Z</LastModified></Contents>`)
+  const small = Array.from(
+    { length: 9 },
+    (_, i) =>
+      `<Contents><Key>small/${i}</Key><Size>1</Size><LastModified>2026-01-01T00:00:00.000Z</LastModified></Contents>`,
+  )
   const large = randomBytes(8 * MIB + 1)
   const waiting: http.ServerResponse[] = []
   let asked = 0
-  const server = http.createServer(({ method, url = '' }, response) => {
-    response.setHeader('connection', 'close')
-    if (url.includes('list-type')) return void response.end(`<ListBucketResult>${small.join('')}</ListBucketResult>`)
-    if (url.endsWith('/large')) return void response.setHeader('content-length', large.length).end(method === 'HEAD' ? undefined : large)
-    waiting.push(response)
-    // The server closes the connections of the first eight objects. For the ninth, the command has fewer than eight attempts.
-    if (++asked >= 8) for (const one of waiting.splice(0)) one.end('x')
-  }).listen(0, '127.0.0.1')
+  const server = http
+    .createServer(({ method, url = '' }, response) => {
+      response.setHeader('connection', 'close')
+      if (url.includes('list-type')) return void response.end(`<ListBucketResult>${small.join('')}</ListBucketResult>`)
+      if (url.endsWith('/large'))
+        return void response.setHeader('content-length', large.length).end(method === 'HEAD' ? undefined : large)
+      waiting.push(response)
+      // The server closes the connections of the first eight objects. For the ninth, the command has fewer than eight
+      // attempts.
+      if (++asked >= 8) for (const one of waiting.splice(0)) one.end('x')
+    })
+    .listen(0, '127.0.0.1')
   await once(server, 'listening')
-  const env = { AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as net.AddressInfo).port}`, AWS_ACCESS_KEY_ID: 'any', AWS_SECRET_ACCESS_KEY: 'any' }
+  const env = {
+    AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as net.AddressInfo).port}`,
+    AWS_ACCESS_KEY_ID: 'any',
+    AWS_SECRET_ACCESS_KEY: 'any',
+  }
   try {
     const closing = await anvil(['cp', '-r', '-j', '8', 'anvil://any/small', 'closing'], { env })
     assert.equal(closing.code, 0, closing.stderr)
@@ -217,7 +258,15 @@ test('a server may close its connections, and one that ignores ranges gives no w
 test('a full disk leaves no file', { skip: !fs.existsSync('/dev/full') }, async () => {
   await node.s3().send(new PutObjectCommand({ Bucket: 'photos', Key: 'small', Body: randomBytes(100_000) }))
   // A limit on the size of files is met like a full disk.
-  const child = spawn('sh', ['-c', 'ulimit -f 64; trap "" XFSZ; exec "$0" "$@"', ANVIL, 'cp', 'anvil://photos/small', 'full'], { cwd: work, env: environment({ NODE_COMPILE_CACHE: join(node.dir, 'cache') }), stdio: ['ignore', 'ignore', 'pipe'] })
+  const child = spawn(
+    'sh',
+    ['-c', 'ulimit -f 64; trap "" XFSZ; exec "$0" "$@"', ANVIL, 'cp', 'anvil://photos/small', 'full'],
+    {
+      cwd: work,
+      env: environment({ NODE_COMPILE_CACHE: join(node.dir, 'cache') }),
+      stdio: ['ignore', 'ignore', 'pipe'],
+    },
+  )
   let stderr = ''
   child.stderr.on('data', (chunk: Buffer) => void (stderr += chunk.toString()))
   assert.equal((await once(child, 'close'))[0], 1)
@@ -233,7 +282,9 @@ test('login keeps a profile that the AWS tools read, and wrong keys are said to 
   await ok('login', '--profile', 'mine')
   assert.equal(fs.statSync(file).mode & 0o777, 0o600)
   assert.match(fs.readFileSync(file, 'utf8'), /^\[default\]\naws_access_key_id = other\n\n\[mine\]\n/)
-  const wrong = await anvil(['login', node.endpoint, '--access-key', node.credentials.accessKeyId], { input: 'wrong\n' })
+  const wrong = await anvil(['login', node.endpoint, '--access-key', node.credentials.accessKeyId], {
+    input: 'wrong\n',
+  })
   assert.equal(wrong.code, 4, wrong.stderr)
   assert.match(wrong.stderr, /keys are wrong/)
   const elsewhere = { ANVIL_STATE_DIR: join(node.dir, 'no-node') }
@@ -242,9 +293,17 @@ test('login keeps a profile that the AWS tools read, and wrong keys are said to 
 })
 
 test('find selects objects by their tags', async () => {
-  for (const [Key, Tagging] of [['beach', 'kind=holiday&year=2026'], ['office', 'kind=work&year=2026'], ['plain', undefined]] as const) await node.s3().send(new PutObjectCommand({ Bucket: 'photos', Key: `tagged/${Key}`, Body: 'x', Tagging }))
+  for (const [Key, Tagging] of [
+    ['beach', 'kind=holiday&year=2026'],
+    ['office', 'kind=work&year=2026'],
+    ['plain', undefined],
+  ] as const)
+    await node.s3().send(new PutObjectCommand({ Bucket: 'photos', Key: `tagged/${Key}`, Body: 'x', Tagging }))
   assert.equal(await ok('find', 'anvil://photos', '--tag', 'kind=holiday'), 'anvil://photos/tagged/beach\n')
-  assert.equal(await ok('find', 'anvil://photos', '--tag', 'year=2026', '--tag', 'kind=work'), 'anvil://photos/tagged/office\n')
+  assert.equal(
+    await ok('find', 'anvil://photos', '--tag', 'year=2026', '--tag', 'kind=work'),
+    'anvil://photos/tagged/office\n',
+  )
   assert.equal((await anvil(['find', 'anvil://photos', '--tag', 'kind'])).code, 2)
 })
 
@@ -252,8 +311,15 @@ test('buckets and links', async () => {
   await ok('mb', 'anvil://links')
   write('shared', 'for you')
   await ok('cp', 'shared', 'anvil://links/sub/')
-  assert.equal(await (await fetch((await ok('share', 'anvil://links/sub/shared', '--expire', '1h')).trim())).text(), 'for you')
-  assert.equal((await fetch((await ok('share', '--upload', 'anvil://links/in')).trim(), { method: 'PUT', body: 'from you' })).status, 200)
+  assert.equal(
+    await (await fetch((await ok('share', 'anvil://links/sub/shared', '--expire', '1h')).trim())).text(),
+    'for you',
+  )
+  assert.equal(
+    (await fetch((await ok('share', '--upload', 'anvil://links/in')).trim(), { method: 'PUT', body: 'from you' }))
+      .status,
+    200,
+  )
   assert.equal(await ok('cat', 'anvil://links/in'), 'from you')
   assert.match((await anvil(['rb', 'anvil://links'])).stderr, /not empty/)
   await ok('rb', '--force', 'anvil://links')
@@ -262,35 +328,58 @@ test('buckets and links', async () => {
 
 test('other commands find the node as well', async () => {
   assert.match(await ok('cluster', 'status'), /any one drive|can lose data/)
-  const [socket, grpc] = await Promise.all([[], ['--host', `http://${node.env['GRPC_BIND_ADDR']}`]].map(async (host) => JSON.parse(await ok('cluster', 'status', '--json', ...host)) as { nodes: { drives: object[] }[] }))
+  const [socket, grpc] = await Promise.all(
+    [[], ['--host', `http://${node.env['GRPC_BIND_ADDR']}`]].map(
+      async (host) => JSON.parse(await ok('cluster', 'status', '--json', ...host)) as { nodes: { drives: object[] }[] },
+    ),
+  )
   // The free space changes all the time.
-  const steady = (status: typeof socket): unknown => JSON.parse(JSON.stringify(status, (name, value: unknown) => (name === 'freeBytes' ? 0 : value)))
+  const steady = (status: typeof socket): unknown =>
+    JSON.parse(JSON.stringify(status, (name, value: unknown) => (name === 'freeBytes' ? 0 : value)))
   assert.deepEqual(steady(socket), steady(grpc))
-  const [events, overGrpc] = await Promise.all([[], ['--host', `http://${node.env['GRPC_BIND_ADDR']}`]].map(async (host) => JSON.parse(await ok('cluster', 'events', '--json', ...host)) as object[]))
+  const [events, overGrpc] = await Promise.all(
+    [[], ['--host', `http://${node.env['GRPC_BIND_ADDR']}`]].map(
+      async (host) => JSON.parse(await ok('cluster', 'events', '--json', ...host)) as object[],
+    ),
+  )
   assert.deepEqual(events, overGrpc)
   assert.equal(events!.length > 0, true)
   assert.deepEqual(JSON.parse(await ok('cluster', 'events', '--json', '--since', '0s')), [])
   assert.match(await ok('admin', 'status'), /node {6}/)
 })
 
-test('a terminal shows a bar with the rate and the time left, and Ctrl-C stops the copy', { skip: withoutTerminal }, async () => {
-  write('watched', randomBytes(100 * MIB))
-  const proxy = await countingRelay(node.port)
-  // The proxy stops the copy before its end. So the bar stays until the test has seen it.
-  proxy.limit = 80 * MIB
-  const through = { AWS_ENDPOINT_URL: `http://127.0.0.1:${proxy.port}`, AWS_ACCESS_KEY_ID: node.credentials.accessKeyId, AWS_SECRET_ACCESS_KEY: node.credentials.secretAccessKey }
-  const terminal = new Terminal(`exec '${ANVIL}' cp watched anvil://photos/watched`, { cwd: work, env: environment(through) })
-  try {
-    const bar = /(█+)(░+) (\d+) % {2}[\d.]+ MiB, [\d.]+ [KM]iB\/s, 0 files, \d+ (s|min|h) left\r/
-    const [, full, empty, percent] = await until('the bar', () => bar.exec(terminal.output), { timeoutMs: 60_000, detail: () => terminal.output })
-    assert.equal(full!.length, Math.round(24 * Number(percent) / 100), `${percent} %`)
-    assert.equal(full!.length + empty!.length, 24)
-    terminal.type('\x03')
-    assert.equal(await terminal.ended, 130)
-    assert.match(terminal.output, /anvil: interrupted/)
-  } finally {
-    terminal.kill()
-    await proxy.close()
-  }
-  assert.equal((await anvil(['cp', 'watched', 'anvil://photos/watched'])).stderr, '', 'no bar without a terminal')
-})
+test(
+  'a terminal shows a bar with the rate and the time left, and Ctrl-C stops the copy',
+  { skip: withoutTerminal },
+  async () => {
+    write('watched', randomBytes(100 * MIB))
+    const proxy = await countingRelay(node.port)
+    // The proxy stops the copy before its end. So the bar stays until the test has seen it.
+    proxy.limit = 80 * MIB
+    const through = {
+      AWS_ENDPOINT_URL: `http://127.0.0.1:${proxy.port}`,
+      AWS_ACCESS_KEY_ID: node.credentials.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: node.credentials.secretAccessKey,
+    }
+    const terminal = new Terminal(`exec '${ANVIL}' cp watched anvil://photos/watched`, {
+      cwd: work,
+      env: environment(through),
+    })
+    try {
+      const bar = /(█+)(░+) (\d+) % {2}[\d.]+ MiB, [\d.]+ [KM]iB\/s, 0 files, \d+ (s|min|h) left\r/
+      const [, full, empty, percent] = await until('the bar', () => bar.exec(terminal.output), {
+        timeoutMs: 60_000,
+        detail: () => terminal.output,
+      })
+      assert.equal(full!.length, Math.round((24 * Number(percent)) / 100), `${percent} %`)
+      assert.equal(full!.length + empty!.length, 24)
+      terminal.type('\x03')
+      assert.equal(await terminal.ended, 130)
+      assert.match(terminal.output, /anvil: interrupted/)
+    } finally {
+      terminal.kill()
+      await proxy.close()
+    }
+    assert.equal((await anvil(['cp', 'watched', 'anvil://photos/watched'])).stderr, '', 'no bar without a terminal')
+  },
+)

@@ -30,8 +30,12 @@ before(async () => {
   fs.mkdirSync(work)
   await node.s3().send(new CreateBucketCommand({ Bucket }))
   env = {
-    PATH: process.env['PATH'], HOME: work, ANVIL_STATE_DIR: node.stateDir, AWS_ENDPOINT_URL: node.endpoint,
-    AWS_ACCESS_KEY_ID: node.credentials.accessKeyId, AWS_SECRET_ACCESS_KEY: node.credentials.secretAccessKey,
+    PATH: process.env['PATH'],
+    HOME: work,
+    ANVIL_STATE_DIR: node.stateDir,
+    AWS_ENDPOINT_URL: node.endpoint,
+    AWS_ACCESS_KEY_ID: node.credentials.accessKeyId,
+    AWS_SECRET_ACCESS_KEY: node.credentials.secretAccessKey,
   }
 })
 after(() => node.dispose())
@@ -69,7 +73,11 @@ async function unread(line: string, more?: object): Promise<unknown> {
 
 test('a command whose reader has gone finishes its work, and its exit code is that of the work', async () => {
   for (let i = 0; i < 100; i++) write(`many/${i}`)
-  for (const [command, folder] of [['sync', 'a'], ['cp -r', 'b'], ['mv -r', 'c']]) {
+  for (const [command, folder] of [
+    ['sync', 'a'],
+    ['cp -r', 'b'],
+    ['mv -r', 'c'],
+  ]) {
     assert.equal(await unread(`${command} -j 4 many s3://slips/many-${folder}`), 0)
     assert.equal((await namesIn(`many-${folder}/`)).length, 100, command)
   }
@@ -115,10 +123,14 @@ test('mv -r copies what is behind a link, and leaves it there', async () => {
 
 test('mv keeps a file that has changed while it was sent', async () => {
   write('growing')
-  const server = http.createServer((request, response) => request.resume().on('end', () => {
-    fs.appendFileSync(at('growing'), ' more')
-    response.setHeader('etag', '"1"').end()
-  })).listen(0, '127.0.0.1')
+  const server = http
+    .createServer((request, response) =>
+      request.resume().on('end', () => {
+        fs.appendFileSync(at('growing'), ' more')
+        response.setHeader('etag', '"1"').end()
+      }),
+    )
+    .listen(0, '127.0.0.1')
   await once(server, 'listening')
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   const { stderr } = await ends(1, `mv growing s3://slips/ --endpoint ${endpoint}`).finally(() => server.close())
@@ -160,8 +172,12 @@ test('a download into a pipe leaves it a pipe', async () => {
 
 test('a download into a device leaves it a device', async (t) => {
   // Twins of /dev/null and /dev/full.
-  const made = await outputOf(spawn('sh', ['-c', 'mknod null c 1 3 && mknod full c 1 7 && : > null'],
-    { cwd: work, stdio: ['ignore', 'pipe', 'pipe'] }))
+  const made = await outputOf(
+    spawn('sh', ['-c', 'mknod null c 1 3 && mknod full c 1 7 && : > null'], {
+      cwd: work,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    }),
+  )
   if (made.code !== 0) return t.skip(`devices cannot be made here: ${made.stderr}`)
   await put('device')
   await ends(0, 'cp s3://slips/device null')
@@ -243,12 +259,25 @@ test('the console and other web servers are not taken for an empty store', async
   assert.equal(read('precious'), 'precious')
 })
 
-const withFile = (name: string): { env: NodeJS.ProcessEnv } =>
-  ({ env: { ...env, AWS_SHARED_CREDENTIALS_FILE: at(name), AWS_CONFIG_FILE: at('config') } })
+const withFile = (name: string): { env: NodeJS.ProcessEnv } => ({
+  env: { ...env, AWS_SHARED_CREDENTIALS_FILE: at(name), AWS_CONFIG_FILE: at('config') },
+})
 const login = (profile: string): string => `login ${node.endpoint} --profile ${profile}`
 const FOREIGN = [
-  '\ufeff# all my keys', '[work]', '; from Ann', 'AWS_Access_Key_Id: AKIAOTHER', 'aws_secret_access_key = other',
-  'aws_session_token = stale', 's3 =', '  region = nested', 'output = json', '', '# about home', '[home]', 'a = b', '',
+  '\ufeff# all my keys',
+  '[work]',
+  '; from Ann',
+  'AWS_Access_Key_Id: AKIAOTHER',
+  'aws_secret_access_key = other',
+  'aws_session_token = stale',
+  's3 =',
+  '  region = nested',
+  'output = json',
+  '',
+  '# about home',
+  '[home]',
+  'a = b',
+  '',
 ].join('\r\n')
 
 test('login replaces the keys of another store only with --force, and keeps all other lines', async () => {
@@ -258,9 +287,21 @@ test('login replaces the keys of another store only with --force, and keeps all 
   await ends(0, `${login('work')} --force`, withFile('credentials'))
   const { accessKeyId, secretAccessKey } = node.credentials
   const expected = [
-    '\ufeff# all my keys', '[work]', '; from Ann', `aws_access_key_id = ${accessKeyId}`,
-    `aws_secret_access_key = ${secretAccessKey}`, 's3 =', '  region = nested', 'output = json', 'region = local',
-    `endpoint_url = ${node.endpoint}`, '', '# about home', '[home]', 'a = b', '',
+    '\ufeff# all my keys',
+    '[work]',
+    '; from Ann',
+    `aws_access_key_id = ${accessKeyId}`,
+    `aws_secret_access_key = ${secretAccessKey}`,
+    's3 =',
+    '  region = nested',
+    'output = json',
+    'region = local',
+    `endpoint_url = ${node.endpoint}`,
+    '',
+    '# about home',
+    '[home]',
+    'a = b',
+    '',
   ].join('\r\n')
   assert.equal(read('credentials'), expected)
   await ends(0, 'ls --profile work', withFile('credentials'))
@@ -282,7 +323,10 @@ test('login takes over neither a profile of single sign-on, nor a file that it c
 test('login reads both keys from a pipe, and says so if one is missing', async () => {
   const piped = (text: string): Promise<Output> => {
     const { AWS_ACCESS_KEY_ID: _key, AWS_SECRET_ACCESS_KEY: _secret, ...rest } = env
-    const child = spawn(process.execPath, [MAIN, ...login('piped').split(' ')], { cwd: work, env: { ...rest, AWS_SHARED_CREDENTIALS_FILE: at('piped') } })
+    const child = spawn(process.execPath, [MAIN, ...login('piped').split(' ')], {
+      cwd: work,
+      env: { ...rest, AWS_SHARED_CREDENTIALS_FILE: at('piped') },
+    })
     child.stdin.end(text)
     return outputOf(child)
   }
@@ -296,7 +340,11 @@ test('login reads both keys from a pipe, and says so if one is missing', async (
 
 test('on a terminal, login asks before it replaces the keys of another store', { skip: withoutTerminal }, async () => {
   write('asked', FOREIGN)
-  for (const [typed, code] of [['\n', 1], ['\x04', 1], ['y\n', 0]] as const) {
+  for (const [typed, code] of [
+    ['\n', 1],
+    ['\x04', 1],
+    ['y\n', 0],
+  ] as const) {
     const command = `'${process.execPath}' '${MAIN}' ${login('work')}`
     const terminal = new Terminal(command, { cwd: work, ...withFile('asked') })
     try {
@@ -315,14 +363,26 @@ test('no command overwrites or deletes what it has just written, or its own sour
     fs.mkdirSync(join(work, 'twins', name), { recursive: true })
     fs.writeFileSync(join(work, 'twins', name, 'x'), name)
   }
-  assert.match((await ends(1, `mv twins/a/x twins/b/x anvil://${Bucket}/twins/`)).stderr, /twins\/b\/x: skipped: it would overwrite/)
+  assert.match(
+    (await ends(1, `mv twins/a/x twins/b/x anvil://${Bucket}/twins/`)).stderr,
+    /twins\/b\/x: skipped: it would overwrite/,
+  )
   assert.equal((await ends(0, `cat anvil://${Bucket}/twins/x`)).stdout, 'a')
   assert.equal(fs.readFileSync(join(work, 'twins/b/x'), 'utf8'), 'b')
-  assert.match((await ends(1, `mv anvil://${Bucket}/twins/x anvil://${Bucket}/twins/`)).stderr, /skipped: it would overwrite itself/)
+  assert.match(
+    (await ends(1, `mv anvil://${Bucket}/twins/x anvil://${Bucket}/twins/`)).stderr,
+    /skipped: it would overwrite itself/,
+  )
 
   for (const Key of ['up/in/in/x', 'up/in/x']) await node.s3().send(new PutObjectCommand({ Bucket, Key, Body: Key }))
-  assert.match((await ends(2, `sync --delete anvil://${Bucket}/up/in anvil://${Bucket}/up`)).stderr, /would delete its own source/)
-  assert.match((await ends(1, `mv -r --jobs 1 anvil://${Bucket}/up/in anvil://${Bucket}/up`)).stderr, /up\/in\/in\/x: skipped/)
+  assert.match(
+    (await ends(2, `sync --delete anvil://${Bucket}/up/in anvil://${Bucket}/up`)).stderr,
+    /would delete its own source/,
+  )
+  assert.match(
+    (await ends(1, `mv -r --jobs 1 anvil://${Bucket}/up/in anvil://${Bucket}/up`)).stderr,
+    /up\/in\/in\/x: skipped/,
+  )
   assert.equal((await ends(0, `cat anvil://${Bucket}/up/x`)).stdout, 'up/in/x')
   assert.equal((await ends(0, `cat anvil://${Bucket}/up/in/in/x`)).stdout, 'up/in/in/x')
 })

@@ -1,4 +1,7 @@
-/** The first start of a deployment: it creates the buckets of ANVIL_BOOTSTRAP_BUCKETS, a first app whose secret key comes from a file, and a user with a policy. */
+/**
+ * The first start of a deployment: it creates the buckets of ANVIL_BOOTSTRAP_BUCKETS, a first app whose secret key
+ * comes from a file, and a user with a policy.
+ */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -18,8 +21,12 @@ before(async () => {
   cluster = await TestCluster.created({
     nodes: 3,
     env: {
-      ANVIL_BOOTSTRAP_BUCKETS: 'photos,logs:download', ANVIL_BOOTSTRAP_SECRET_KEY: '', ANVIL_BOOTSTRAP_SECRET_KEY_FILE: file,
-      ANVIL_BOOTSTRAP_USER_ACCESS_KEY: USER.accessKeyId, ANVIL_BOOTSTRAP_USER_SECRET_KEY: USER.secretAccessKey, ANVIL_BOOTSTRAP_USER_POLICY_FILE: policy,
+      ANVIL_BOOTSTRAP_BUCKETS: 'photos,logs:download',
+      ANVIL_BOOTSTRAP_SECRET_KEY: '',
+      ANVIL_BOOTSTRAP_SECRET_KEY_FILE: file,
+      ANVIL_BOOTSTRAP_USER_ACCESS_KEY: USER.accessKeyId,
+      ANVIL_BOOTSTRAP_USER_SECRET_KEY: USER.secretAccessKey,
+      ANVIL_BOOTSTRAP_USER_POLICY_FILE: policy,
     },
   })
   nodes = await Promise.all([0, 1, 2].map(() => cluster.prepare(['--init-cluster'])))
@@ -30,25 +37,43 @@ after(async () => {
   rmSync(secrets, { recursive: true })
 })
 
-const statusWithoutKeys = async (node: NodeProcess, bucket: string): Promise<number> => (await fetch(`${node.endpoint}/${bucket}`)).status
+const statusWithoutKeys = async (node: NodeProcess, bucket: string): Promise<number> =>
+  (await fetch(`${node.endpoint}/${bucket}`)).status
 
 test('a policy with a mistake stops the first start', async () => {
-  writeFileSync(policy, '{"Version": "2012-10-17", "Statement": {"Effect": "Maybe", "Action": "s3:*", "Resource": "*"}}')
+  writeFileSync(
+    policy,
+    '{"Version": "2012-10-17", "Statement": {"Effect": "Maybe", "Action": "s3:*", "Resource": "*"}}',
+  )
   const { code, stderr } = await nodes[0]!.anvil('--init-cluster')
   assert.notEqual(code, 0)
   assert.match(stderr, /ANVIL_BOOTSTRAP_USER_POLICY must be an IAM policy: .*Effect/i)
 })
 
 test('nodes that start at once have the first buckets when they are ready, and a later start changes nothing', async () => {
-  writeFileSync(policy, JSON.stringify({ Version: '2012-10-17', Statement: { Effect: 'Allow', Action: 's3:PutObject', Resource: 'arn:aws:s3:::photos/*' } }, null, 2))
+  writeFileSync(
+    policy,
+    JSON.stringify(
+      {
+        Version: '2012-10-17',
+        Statement: { Effect: 'Allow', Action: 's3:PutObject', Resource: 'arn:aws:s3:::photos/*' },
+      },
+      null,
+      2,
+    ),
+  )
   await Promise.all(nodes.map((node) => node.start()))
   for (const node of nodes) {
     const { Buckets } = await node.s3().send(new ListBucketsCommand({}))
-    assert.deepEqual(Buckets?.map(({ Name }) => Name), ['logs', 'photos'])
+    assert.deepEqual(
+      Buckets?.map(({ Name }) => Name),
+      ['logs', 'photos'],
+    )
     assert.deepEqual([await statusWithoutKeys(node, 'logs'), await statusWithoutKeys(node, 'photos')], [200, 403])
   }
   const first = nodes[0]!
-  const putAsUser = (Bucket: string) => first.s3({ credentials: USER }).send(new PutObjectCommand({ Bucket, Key: 'one', Body: 'one' }))
+  const putAsUser = (Bucket: string) =>
+    first.s3({ credentials: USER }).send(new PutObjectCommand({ Bucket, Key: 'one', Body: 'one' }))
   await putAsUser('photos')
   await assert.rejects(putAsUser('logs'), { name: 'AccessDenied' })
   await first.admin('app', 'delete', '--app', 'app')
@@ -58,5 +83,9 @@ test('nodes that start at once have the first buckets when they are ready, and a
   await first.start()
   assert.equal(await statusWithoutKeys(first, 'logs'), 403, 'a restart keeps later changes')
   await assert.rejects(putAsUser('photos'), { name: 'InvalidAccessKeyId' })
-  assert.match((await first.anvil('ls', 'anvil://photos')).stdout, /one/, 'the commands find the secret in its file as well')
+  assert.match(
+    (await first.anvil('ls', 'anvil://photos')).stdout,
+    /one/,
+    'the commands find the secret in its file as well',
+  )
 })

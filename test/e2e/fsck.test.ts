@@ -30,41 +30,58 @@ async function fsck(node: NodeProcess, ...args: string[]): Promise<Report> {
   return report
 }
 
-const put = (node: NodeProcess, key: string, size: number): Promise<unknown> => node.s3().send(new PutObjectCommand({ Bucket: BUCKET, Key: key, Body: bytes(size, size) }))
+const put = (node: NodeProcess, key: string, size: number): Promise<unknown> =>
+  node.s3().send(new PutObjectCommand({ Bucket: BUCKET, Key: key, Body: bytes(size, size) }))
 
-test('a lost file of a shard and a wrong counter are found, and mended with --repair', { timeout: 240_000 }, async () => {
-  const node = await NodeProcess.started({ drives: 3 })
-  try {
-    await node.s3().send(new CreateBucketCommand({ Bucket: BUCKET }))
-    for (const [key, size] of Object.entries({ small: 100, middle: 100_000, large: 12_000_000 })) await put(node, key, size)
-    const clean = await fsck(node)
-    assert.equal(clean.found, 0)
-    // fresh shards are looked at from one side: their rows may be on the way
-    assert.ok(clean.checked >= 2 * 3 + 3)
+test(
+  'a lost file of a shard and a wrong counter are found, and mended with --repair',
+  { timeout: 240_000 },
+  async () => {
+    const node = await NodeProcess.started({ drives: 3 })
+    try {
+      await node.s3().send(new CreateBucketCommand({ Bucket: BUCKET }))
+      for (const [key, size] of Object.entries({ small: 100, middle: 100_000, large: 12_000_000 }))
+        await put(node, key, size)
+      const clean = await fsck(node)
+      assert.equal(clean.found, 0)
+      // fresh shards are looked at from one side: their rows may be on the way
+      assert.ok(clean.checked >= 2 * 3 + 3)
 
-    const segments = join(node.drives[1]!, 'segments')
-    const files = readdirSync(segments).filter((name) => name.startsWith('d-') && statSync(join(segments, name)).size > 10_000_000)
-    assert.equal(files.length, 1)
-    rmSync(join(segments, files[0]!))
-    await node.sql('UPDATE bucket_usage SET objects = objects + 5')
+      const segments = join(node.drives[1]!, 'segments')
+      const files = readdirSync(segments).filter(
+        (name) => name.startsWith('d-') && statSync(join(segments, name)).size > 10_000_000,
+      )
+      assert.equal(files.length, 1)
+      rmSync(join(segments, files[0]!))
+      await node.sql('UPDATE bucket_usage SET objects = objects + 5')
 
-    const { findings } = await fsck(node, '--bucket', BUCKET)
-    assert.deepEqual(findings.map(({ kind, bucket, key }) => [kind, bucket, key]), [['missing-shard', BUCKET, 'large'], ['wrong-usage', BUCKET, null]])
-    const text = await node.anvil('admin', 'fsck', '--report')
-    assert.equal(text.code, 1)
-    assert.match(text.stdout, /2 findings\nBUCKET +KEY +FINDING\nchecked +large +shard \d of 1\+2 is missing on drive \w+\nchecked +- +holds 3 objects with 12100100 bytes, but its counters say 8/)
+      const { findings } = await fsck(node, '--bucket', BUCKET)
+      assert.deepEqual(
+        findings.map(({ kind, bucket, key }) => [kind, bucket, key]),
+        [
+          ['missing-shard', BUCKET, 'large'],
+          ['wrong-usage', BUCKET, null],
+        ],
+      )
+      const text = await node.anvil('admin', 'fsck', '--report')
+      assert.equal(text.code, 1)
+      assert.match(
+        text.stdout,
+        /2 findings\nBUCKET +KEY +FINDING\nchecked +large +shard \d of 1\+2 is missing on drive \w+\nchecked +- +holds 3 objects with 12100100 bytes, but its counters say 8/,
+      )
 
-    assert.equal((await fsck(node, '--repair')).found, 2)
-    await untilStatus(node, 'the shard is rebuilt', ({ metadata }) => metadata.repairs === 0)
-    assert.equal((await fsck(node)).found, 0)
-    assert.equal((await status(node)).metadata.objects, 3)
-    const unknown = await node.anvil('admin', 'fsck', '--bucket', 'nobody')
-    assert.equal(unknown.code, 1)
-    assert.match(unknown.stderr, /there is no bucket nobody/)
-  } finally {
-    await node.dispose()
-  }
-})
+      assert.equal((await fsck(node, '--repair')).found, 2)
+      await untilStatus(node, 'the shard is rebuilt', ({ metadata }) => metadata.repairs === 0)
+      assert.equal((await fsck(node)).found, 0)
+      assert.equal((await status(node)).metadata.objects, 3)
+      const unknown = await node.anvil('admin', 'fsck', '--bucket', 'nobody')
+      assert.equal(unknown.code, 1)
+      assert.match(unknown.stderr, /there is no bucket nobody/)
+    } finally {
+      await node.dispose()
+    }
+  },
+)
 
 test('while clients write, overwrite and delete, nothing is wrong', { timeout: 240_000 }, async () => {
   const node = await NodeProcess.started({ drives: 3 })
@@ -75,7 +92,13 @@ test('while clients write, overwrite and delete, nothing is wrong', { timeout: 2
       let answered = 0
       for (let i = 0; !isOver; i++) {
         const path = s3Path(BUCKET, `key${(i * 7 + client) % 15}`)
-        const { status: answer } = await signedRequest(node.port, node.credentials, i % 4 === 3 ? { method: 'DELETE', path } : { method: 'PUT', path, body: bytes([300, 30_000, 200_000][i % 3]!, i) })
+        const { status: answer } = await signedRequest(
+          node.port,
+          node.credentials,
+          i % 4 === 3
+            ? { method: 'DELETE', path }
+            : { method: 'PUT', path, body: bytes([300, 30_000, 200_000][i % 3]!, i) },
+        )
         assert.ok(answer < 300)
         answered++
       }
@@ -90,27 +113,39 @@ test('while clients write, overwrite and delete, nothing is wrong', { timeout: 2
   }
 })
 
-test('nodes share the work, and a check goes on when its command and a node are killed', { timeout: 240_000 }, async () => {
-  const cluster = await TestCluster.started({ nodes: 3 })
-  try {
-    const [first, second, third] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess]
-    await first.s3().send(new CreateBucketCommand({ Bucket: BUCKET }))
-    await Promise.all(Array.from({ length: 10 }, (_, i) => put(first, `object${i}`, 50_000 + i)))
-    assert.match(await first.admin('fsck', '--no-wait'), /the nodes check the region/)
-    await third.kill()
-    const report = await fsck(second)
-    assert.ok(report.findings.every(({ kind }) => kind === 'absent-drive'), JSON.stringify(report))
-    await third.start()
-    await cluster.untilWhole()
-    const whole = await fsck(second)
-    assert.equal(whole.found, 0, JSON.stringify(whole))
-    assert.ok(whole.checked >= 3 * 10 + 10)
-    const tasks = await Promise.all(cluster.nodes.map(async (node) => (await status(node)).background.tasks.find(({ name }) => name === 'check')!))
-    assert.ok(tasks.every(({ rounds, failures }) => rounds > 0 && failures === 0), JSON.stringify(tasks))
-  } finally {
-    await cluster.dispose()
-  }
-})
+test(
+  'nodes share the work, and a check goes on when its command and a node are killed',
+  { timeout: 240_000 },
+  async () => {
+    const cluster = await TestCluster.started({ nodes: 3 })
+    try {
+      const [first, second, third] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess]
+      await first.s3().send(new CreateBucketCommand({ Bucket: BUCKET }))
+      await Promise.all(Array.from({ length: 10 }, (_, i) => put(first, `object${i}`, 50_000 + i)))
+      assert.match(await first.admin('fsck', '--no-wait'), /the nodes check the region/)
+      await third.kill()
+      const report = await fsck(second)
+      assert.ok(
+        report.findings.every(({ kind }) => kind === 'absent-drive'),
+        JSON.stringify(report),
+      )
+      await third.start()
+      await cluster.untilWhole()
+      const whole = await fsck(second)
+      assert.equal(whole.found, 0, JSON.stringify(whole))
+      assert.ok(whole.checked >= 3 * 10 + 10)
+      const tasks = await Promise.all(
+        cluster.nodes.map(async (node) => (await status(node)).background.tasks.find(({ name }) => name === 'check')!),
+      )
+      assert.ok(
+        tasks.every(({ rounds, failures }) => rounds > 0 && failures === 0),
+        JSON.stringify(tasks),
+      )
+    } finally {
+      await cluster.dispose()
+    }
+  },
+)
 
 test('a check that was cancelled does not say that everything is right', { timeout: 240_000 }, async () => {
   const node = await NodeProcess.started()
@@ -118,13 +153,18 @@ test('a check that was cancelled does not say that everything is right', { timeo
     // The pieces look as if another node worked on them. So the check cannot end before it is cancelled.
     await node.sql(`ALTER TABLE check_pieces ALTER taken_until_ms SET DEFAULT ${Number.MAX_SAFE_INTEGER}`)
     const waiting = node.anvil('admin', 'fsck')
-    await until('the check has begun', async () => (await node.sql('SELECT FROM checks')).length > 0, { timeoutMs: 60_000 })
+    await until('the check has begun', async () => (await node.sql('SELECT FROM checks')).length > 0, {
+      timeoutMs: 60_000,
+    })
     await node.admin('fsck', '--cancel')
     for (const { code, stdout } of [await waiting, await node.anvil('admin', 'fsck', '--report')]) {
       assert.match(stdout, /then the check was cancelled: no findings so far/)
       assert.equal(code, 1)
     }
-    assert.partialDeepStrictEqual(JSON.parse((await node.anvil('admin', 'fsck', '--report', '--json')).stdout), { ended: true, cancelled: true })
+    assert.partialDeepStrictEqual(JSON.parse((await node.anvil('admin', 'fsck', '--report', '--json')).stdout), {
+      ended: true,
+      cancelled: true,
+    })
 
     await node.sql('ALTER TABLE check_pieces ALTER taken_until_ms SET DEFAULT 0')
     assert.partialDeepStrictEqual(await fsck(node), { cancelled: false, found: 0 })

@@ -50,19 +50,23 @@ let written = 0
 async function fill(): Promise<number> {
   const before = present.size
   let isFull = false
-  await Promise.all(Array.from({ length: WRITERS }, async () => {
-    while (!isFull) {
-      const key = `object${written++}`
-      const answer = await put(key)
-      if (answer === 200) present.add(key)
-      else isFull ||= answer === 507 || (await status(node)).drives.some(({ state }) => state === 'full')
-    }
-  }))
+  await Promise.all(
+    Array.from({ length: WRITERS }, async () => {
+      while (!isFull) {
+        const key = `object${written++}`
+        const answer = await put(key)
+        if (answer === 200) present.add(key)
+        else isFull ||= answer === 507 || (await status(node)).drives.some(({ state }) => state === 'full')
+      }
+    }),
+  )
   return present.size - before
 }
 
 async function deleteAll(): Promise<void> {
-  const { Errors } = await node.s3().send(new DeleteObjectsCommand({ Bucket: BUCKET, Delete: { Objects: [...present].map((Key) => ({ Key })) } }))
+  const { Errors } = await node
+    .s3()
+    .send(new DeleteObjectsCommand({ Bucket: BUCKET, Delete: { Objects: [...present].map((Key) => ({ Key })) } }))
   assert.equal(Errors, undefined)
   present.clear()
 }
@@ -72,14 +76,20 @@ it('takes as many writes again when everything is deleted', { skip }, async (tes
   assert.ok(first * OBJECT_BYTES > DRIVE_BYTES / 4, `only ${first} objects had room\n${node.logTail()}`)
   await deleteAll()
   const beganMs = performance.now()
-  const detail = async () => `${present.size} of ${first}\n${JSON.stringify((await status(node)).drives)}\n${node.logTail()}`
-  const said = (what: string): void => test.diagnostic(`${what} after ${((performance.now() - beganMs) / 1000).toFixed(1)} s`)
+  const detail = async () =>
+    `${present.size} of ${first}\n${JSON.stringify((await status(node)).drives)}\n${node.logTail()}`
+  const said = (what: string): void =>
+    test.diagnostic(`${what} after ${((performance.now() - beganMs) / 1000).toFixed(1)} s`)
   await until('it takes a write', async () => (await fill()) > 0, { everyMs: 250, timeoutMs: 60_000, detail })
   said('the first write')
-  await until('there is room for half as much', async () => {
-    await fill()
-    return present.size >= first / 2
-  }, { everyMs: 250, timeoutMs: 60_000, detail })
+  await until(
+    'there is room for half as much',
+    async () => {
+      await fill()
+      return present.size >= first / 2
+    },
+    { everyMs: 250, timeoutMs: 60_000, detail },
+  )
   said(`${first} objects, ${present.size} of them`)
 })
 

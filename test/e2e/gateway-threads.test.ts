@@ -38,18 +38,27 @@ async function get(key: string): Promise<Buffer> {
 }
 
 const acknowledged = new Map<string, Buffer>()
-const readAll = () => Promise.all([...acknowledged].map(async ([key, body]) => assert.equal(md5(await get(key)), md5(body), key)))
+const readAll = () =>
+  Promise.all([...acknowledged].map(async ([key, body]) => assert.equal(md5(await get(key)), md5(body), key)))
 
-// A node asks its threads for a report when it renews its lease. Without an answer, it could not release the lease when it stops.
+// A node asks its threads for a report when it renews its lease. Without an answer, it could not release the lease when
+// it stops.
 test('a question to a thread that is just ending gets an answer or an error', async () => {
   const loaded = loadNodeConfig(node.env, { mayGenerate: false, workingDir: node.dir })
   assert.ok('config' in loaded)
   const { config } = loaded
   const health = { ok: true, body: {} }
-  const gateways = await threadGateways(1, {
-    config, global: embeddedClientConfig(node.stateDir, EMBEDDED_DATABASES.global), regional: embeddedClientConfig(node.stateDir, EMBEDDED_DATABASES.regional),
-    view: { drives: { version: 0, drives: [], everTwoDrives: false }, health, ready: health }, rates: rateLimitMemory(),
-  }, { onFailure: assert.ifError, onChange: () => {} })
+  const gateways = await threadGateways(
+    1,
+    {
+      config,
+      global: embeddedClientConfig(node.stateDir, EMBEDDED_DATABASES.global),
+      regional: embeddedClientConfig(node.stateDir, EMBEDDED_DATABASES.regional),
+      view: { drives: { version: 0, drives: [], everTwoDrives: false }, health, ready: health },
+      rates: rateLimitMemory(),
+    },
+    { onFailure: assert.ifError, onChange: () => {} },
+  )
   let isClosed = false
   const closed = gateways.close().then(() => (isClosed = true))
   let open = 0
@@ -65,31 +74,37 @@ test('a question to a thread that is just ending gets an answer or an error', as
 
 test('objects of every way of storing go in and out, over many connections', async () => {
   const bodies = Array.from({ length: 40 }, (_, i) => [`key${i}`, bytes([200, 9000, MIB + 1][i % 3]!, i)] as const)
-  await Promise.all(bodies.map(async ([key, body]) => {
-    await put(key, body)
-    acknowledged.set(key, body)
-  }))
+  await Promise.all(
+    bodies.map(async ([key, body]) => {
+      await put(key, body)
+      acknowledged.set(key, body)
+    }),
+  )
   const big = bytes(12 * MIB, 99)
   await new Upload({ client: s3, params: { Bucket: BUCKET, Key: 'parts', Body: big }, partSize: 5 * MIB }).done()
   acknowledged.set('parts', big)
   await readAll()
-  const [open] = await node.sql<{ n: number }>(`SELECT count(*)::int AS n FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()`)
+  const [open] = await node.sql<{ n: number }>(
+    `SELECT count(*)::int AS n FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()`,
+  )
   assert.ok(open!.n <= CONNECTIONS, `${open!.n} connections to Postgres`)
 })
 
 test('what was acknowledged before kill -9 is there after the restart', async () => {
   let running = true
-  const writing = Promise.all(Array.from({ length: 4 }, async (_, writer) => {
-    for (let i = 0; running; i++) {
-      const [key, body] = [`killed${writer}-${i}`, bytes(50_000 + i, writer * 1000 + i)]
-      try {
-        await put(key, body)
-      } catch {
-        return // not acknowledged: anything may have become of it
+  const writing = Promise.all(
+    Array.from({ length: 4 }, async (_, writer) => {
+      for (let i = 0; running; i++) {
+        const [key, body] = [`killed${writer}-${i}`, bytes(50_000 + i, writer * 1000 + i)]
+        try {
+          await put(key, body)
+        } catch {
+          return // not acknowledged: anything may have become of it
+        }
+        acknowledged.set(key, body)
       }
-      acknowledged.set(key, body)
-    }
-  }))
+    }),
+  )
   await new Promise((resolve) => setTimeout(resolve, 500))
   await node.kill()
   running = false
@@ -100,7 +115,10 @@ test('what was acknowledged before kill -9 is there after the restart', async ()
 
 test('SIGTERM ends every thread, and nothing is cut', async () => {
   const body = bytes(8 * MIB, 7)
-  const last = put('last', body).then(() => 'acknowledged', () => 'refused')
+  const last = put('last', body).then(
+    () => 'acknowledged',
+    () => 'refused',
+  )
   await new Promise((resolve) => setTimeout(resolve, 20))
   const exit = await node.stop()
   assert.deepEqual(exit, { code: 0, signal: null }, node.logTail())
@@ -130,9 +148,16 @@ test('the threads of a node that starts know the drives of the others when its p
     await restarted.s3().send(new CreateBucketCommand({ Bucket: 'early' }))
     for (let starts = 0; starts < 3; starts++) {
       await restarted.stop()
-      const put = () => signedRequest(restarted.port, restarted.credentials, { method: 'PUT', path: '/early/first', body: Buffer.alloc(10_000) })
-        .catch(() => null) // The port is still closed.
-      const [first] = await Promise.all([until('the port is open', put, { everyMs: 5, timeoutMs: 60_000 }), restarted.start()])
+      const put = () =>
+        signedRequest(restarted.port, restarted.credentials, {
+          method: 'PUT',
+          path: '/early/first',
+          body: Buffer.alloc(10_000),
+        }).catch(() => null) // The port is still closed.
+      const [first] = await Promise.all([
+        until('the port is open', put, { everyMs: 5, timeoutMs: 60_000 }),
+        restarted.start(),
+      ])
       assert.equal(first.status, 200, first.text)
     }
   } finally {

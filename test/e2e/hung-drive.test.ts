@@ -29,12 +29,19 @@ after(async () => {
   await node?.dispose()
 })
 
-const write = (from: number): Promise<unknown> => Promise.all(Array.from({ length: OBJECTS }, (_, i) =>
-  s3.send(new PutObjectCommand({ Bucket: BUCKET, Key: `object${from + i}`, Body: bytes(BYTES, from + i) }))))
+const write = (from: number): Promise<unknown> =>
+  Promise.all(
+    Array.from({ length: OBJECTS }, (_, i) =>
+      s3.send(new PutObjectCommand({ Bucket: BUCKET, Key: `object${from + i}`, Body: bytes(BYTES, from + i) })),
+    ),
+  )
 
 async function readAll(count: number): Promise<void> {
   for (let seed = 0; seed < count; seed++) {
-    sameBytes(await read(await s3.send(new GetObjectCommand({ Bucket: BUCKET, Key: `object${seed}` }))), bytes(BYTES, seed))
+    sameBytes(
+      await read(await s3.send(new GetObjectCommand({ Bucket: BUCKET, Key: `object${seed}` }))),
+      bytes(BYTES, seed),
+    )
   }
 }
 

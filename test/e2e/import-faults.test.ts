@@ -1,4 +1,7 @@
-/** An import from a store whose answers are damaged or cut on the way: nothing wrong is kept, and clients get whole objects. */
+/**
+ * An import from a store whose answers are damaged or cut on the way: nothing wrong is kept, and clients get whole
+ * objects.
+ */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import http from 'node:http'
@@ -22,16 +25,27 @@ const whole: typeof deliver = (body, response) => void response.end(body)
 
 const proxy = http.createServer((request, response) => {
   const { method, url = '', headers } = request
-  request.pipe(http.request(`${old.endpoint}${url}`, { method, headers }, (answer) => void buffer(answer).then((body) => {
-    const key = /^\/[^/?]+\/([^?]+)(?:\?partNumber=\d+)?$/.exec(url)?.[1]
-    response.writeHead(answer.statusCode!, answer.headers)
-    if (method === 'GET' && key !== undefined && answer.statusCode! < 300) deliver(body, response, key)
-    else response.end(body)
-  })))
+  request.pipe(
+    http.request(
+      `${old.endpoint}${url}`,
+      { method, headers },
+      (answer) =>
+        void buffer(answer).then((body) => {
+          const key = /^\/[^/?]+\/([^?]+)(?:\?partNumber=\d+)?$/.exec(url)?.[1]
+          response.writeHead(answer.statusCode!, answer.headers)
+          if (method === 'GET' && key !== undefined && answer.statusCode! < 300) deliver(body, response, key)
+          else response.end(body)
+        }),
+    ),
+  )
 })
 
 before(async () => {
-  [node, old] = await Promise.all([NodeProcess.started(), NodeProcess.started(), once(proxy.listen(0, '127.0.0.1'), 'listening')])
+  ;[node, old] = await Promise.all([
+    NodeProcess.started(),
+    NodeProcess.started(),
+    once(proxy.listen(0, '127.0.0.1'), 'listening'),
+  ])
   node.env['AWS_SECRET_ACCESS_KEY'] = old.credentials.secretAccessKey
 })
 after(async () => {
@@ -44,17 +58,36 @@ async function begin(Bucket: string, objects: Record<string, Buffer>, rate: stri
   const client = old.s3()
   await client.send(new CreateBucketCommand({ Bucket }))
   for (const [Key, Body] of Object.entries(objects)) {
-    await (Key === 'parts' ? new Upload({ client, params: { Bucket, Key, Body } }).done() : client.send(new PutObjectCommand({ Bucket, Key, Body })))
+    await (Key === 'parts'
+      ? new Upload({ client, params: { Bucket, Key, Body } }).done()
+      : client.send(new PutObjectCommand({ Bucket, Key, Body })))
   }
-  await node.admin('bucket', 'import', Bucket, '--from', `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`, '--access-key', old.credentials.accessKeyId, '--rate', rate, '--no-wait')
+  await node.admin(
+    'bucket',
+    'import',
+    Bucket,
+    '--from',
+    `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+    '--access-key',
+    old.credentials.accessKeyId,
+    '--rate',
+    rate,
+    '--no-wait',
+  )
 }
 
-const get = async (Bucket: string, Key: string): Promise<Buffer> => read(await node.s3().send(new GetObjectCommand({ Bucket, Key })))
+const get = async (Bucket: string, Key: string): Promise<Buffer> =>
+  read(await node.s3().send(new GetObjectCommand({ Bucket, Key })))
 
-const untilState = (state: RegExp): Promise<unknown> => until(`the import says ${state}`, async () => {
-  await runNow(node)
-  return state.test(await node.admin('bucket', 'imports'))
-}, { timeoutMs: 60_000, everyMs: 300, detail: () => node.logTail() })
+const untilState = (state: RegExp): Promise<unknown> =>
+  until(
+    `the import says ${state}`,
+    async () => {
+      await runNow(node)
+      return state.test(await node.admin('bucket', 'imports'))
+    },
+    { timeoutMs: 60_000, everyMs: 300, detail: () => node.logTail() },
+  )
 
 test('an object with one wrong bit is not kept, and is copied again later', async () => {
   const objects = { inline: bytes(100, 1), blob: bytes(300_000, 2), parts: bytes(6 * MIB, 3) }
@@ -64,7 +97,9 @@ test('an object with one wrong bit is not kept, and is copied again later', asyn
     response.end(body.fill(body[50]! ^ 1, 50, 51))
   }
   await begin('damaged', objects, 'unlimited')
-  await until('each object was sent', async () => (await runNow(node), damaged.size === 3), { detail: () => node.logTail() })
+  await until('each object was sent', async () => (await runNow(node), damaged.size === 3), {
+    detail: () => node.logTail(),
+  })
   await untilState(/damaged .*3 of 3 objects are left/)
   await assert.rejects(get('damaged', 'blob'), { name: 'ServiceUnavailable' })
   deliver = whole

@@ -63,20 +63,39 @@ export class Journal {
     this.#writing = []
   }
 
-  /** Reads every key back; fails at the first that holds anything but what it may, or when there is nothing at all to read. */
+  /**
+   * Reads every key back; fails at the first that holds anything but what it may, or when there is nothing at all to
+   * read.
+   */
   async verify(): Promise<void> {
     const waiting = [...this.#keys]
-    await Promise.all(Array.from({ length: 16 }, async () => {
-      for (let entry = waiting.pop(); entry !== undefined; entry = waiting.pop()) await this.#verifyKey(...entry)
-    }))
-    assert.ok([...this.#keys.values()].some(({ acknowledged }) => acknowledged !== ABSENT), 'no object was there to be read')
+    await Promise.all(
+      Array.from({ length: 16 }, async () => {
+        for (let entry = waiting.pop(); entry !== undefined; entry = waiting.pop()) await this.#verifyKey(...entry)
+      }),
+    )
+    assert.ok(
+      [...this.#keys.values()].some(({ acknowledged }) => acknowledged !== ABSENT),
+      'no object was there to be read',
+    )
   }
 
   async #verifyKey(key: string, state: KeyState): Promise<void> {
-    const answer = await signedRequest(this.#node.port, this.#node.credentials, { method: 'GET', path: s3Path(this.#options.bucket, key) })
-    const found = answer.status === 404 ? ABSENT : answer.status === 200 ? sha256(answer.body) : `status ${answer.status} ${answer.code}`
+    const answer = await signedRequest(this.#node.port, this.#node.credentials, {
+      method: 'GET',
+      path: s3Path(this.#options.bucket, key),
+    })
+    const found =
+      answer.status === 404
+        ? ABSENT
+        : answer.status === 200
+          ? sha256(answer.body)
+          : `status ${answer.status} ${answer.code}`
     const allowed = [state.acknowledged, ...state.unknown]
-    assert.ok(allowed.includes(found), `${key} holds ${found} (${answer.body.length} bytes), allowed: ${allowed.join(', ')}\n${this.#node.logTail()}`)
+    assert.ok(
+      allowed.includes(found),
+      `${key} holds ${found} (${answer.body.length} bytes), allowed: ${allowed.join(', ')}\n${this.#node.logTail()}`,
+    )
     // what was found is what it is from now on
     this.#keys.set(key, { acknowledged: found, unknown: new Set() })
   }
@@ -99,7 +118,9 @@ export class Journal {
     const beganMs = performance.now()
     try {
       answer = await signedRequest(this.#node.port, this.#node.credentials, {
-        method, path: s3Path(this.#options.bucket, key), ...(body === null ? {} : { body }),
+        method,
+        path: s3Path(this.#options.bucket, key),
+        ...(body === null ? {} : { body }),
       })
     } catch {
       // the connection broke: nobody knows

@@ -6,8 +6,14 @@ import assert from 'node:assert/strict'
 import { Agent } from 'node:http'
 import { after, before, it } from 'node:test'
 import {
-  CopyObjectCommand, CreateBucketCommand, CreateMultipartUploadCommand, GetObjectCommand, PutObjectCommand,
-  type S3Client, UploadPartCommand, UploadPartCopyCommand,
+  CopyObjectCommand,
+  CreateBucketCommand,
+  CreateMultipartUploadCommand,
+  GetObjectCommand,
+  PutObjectCommand,
+  type S3Client,
+  UploadPartCommand,
+  UploadPartCopyCommand,
 } from '@aws-sdk/client-s3'
 import { NodeHttpHandler } from '@smithy/node-http-handler'
 import { bytes } from '../support/bytes.ts'

@@ -3,7 +3,13 @@ import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { after, before, it } from 'node:test'
 import {
-  CompleteMultipartUploadCommand, CreateBucketCommand, CreateMultipartUploadCommand, GetObjectCommand, UploadPartCommand, type CompletedPart, type S3Client,
+  CompleteMultipartUploadCommand,
+  CreateBucketCommand,
+  CreateMultipartUploadCommand,
+  GetObjectCommand,
+  UploadPartCommand,
+  type CompletedPart,
+  type S3Client,
 } from '@aws-sdk/client-s3'
 import { bytes } from '../support/bytes.ts'
 import { memoryOf, NodeProcess } from '../support/node-process.ts'
@@ -37,14 +43,20 @@ it(`${(PARTS * PART) / 1024 / MIB} GiB in parts of 64 MiB`, { timeout: 900_000 }
   const { UploadId } = await s3.send(new CreateMultipartUploadCommand({ Bucket: 'large', Key: 'k' }))
   const sent: CompletedPart[] = []
   const waiting = Array.from({ length: PARTS }, (_, i) => i + 1)
-  await Promise.all(Array.from({ length: PARALLEL }, async () => {
-    for (let PartNumber = waiting.shift(); PartNumber !== undefined; PartNumber = waiting.shift()) {
-      const { ETag } = await s3.send(new UploadPartCommand({ Bucket: 'large', Key: 'k', UploadId, PartNumber, Body: partBody(PartNumber) }))
-      sent.push({ PartNumber, ETag })
-    }
-  }))
+  await Promise.all(
+    Array.from({ length: PARALLEL }, async () => {
+      for (let PartNumber = waiting.shift(); PartNumber !== undefined; PartNumber = waiting.shift()) {
+        const { ETag } = await s3.send(
+          new UploadPartCommand({ Bucket: 'large', Key: 'k', UploadId, PartNumber, Body: partBody(PartNumber) }),
+        )
+        sent.push({ PartNumber, ETag })
+      }
+    }),
+  )
   sent.sort((a, b) => a.PartNumber! - b.PartNumber!)
-  await s3.send(new CompleteMultipartUploadCommand({ Bucket: 'large', Key: 'k', UploadId, MultipartUpload: { Parts: sent } }))
+  await s3.send(
+    new CompleteMultipartUploadCommand({ Bucket: 'large', Key: 'k', UploadId, MultipartUpload: { Parts: sent } }),
+  )
   const wanted = createHash('sha256')
   for (let number = 1; number <= PARTS; number++) wanted.update(partBody(number))
   const found = createHash('sha256')

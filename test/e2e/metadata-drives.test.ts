@@ -1,4 +1,7 @@
-/** Drives that hold the log of the metadata hang or are slow, and Postgres crashes meanwhile: writes go on, and nothing is lost. */
+/**
+ * Drives that hold the log of the metadata hang or are slow, and Postgres crashes meanwhile: writes go on, and nothing
+ * is lost.
+ */
 import assert from 'node:assert/strict'
 import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -32,7 +35,10 @@ after(async () => {
 
 const writesGoOn = (count = 200): Promise<unknown> => {
   const earlier = journal.acknowledged
-  return until('writes are acknowledged', () => journal.acknowledged >= earlier + count, { timeoutMs: 60_000, detail: () => node.logTail() })
+  return until('writes are acknowledged', () => journal.acknowledged >= earlier + count, {
+    timeoutMs: 60_000,
+    detail: () => node.logTail(),
+  })
 }
 
 /** Paths of the drives that hold the log since the newest backup. */
@@ -41,10 +47,15 @@ async function holders(): Promise<string[]> {
   return metadataCopies!.drives.map((driveId) => drives.find((drive) => drive.driveId === driveId)!.path)
 }
 
-const untilCopied = (without: readonly string[]) => untilStatus(node, 'three other drives hold the metadata', async ({ health }) => {
-  const now = await holders()
-  return now.length === 3 && !now.some((path) => without.includes(path)) && !health.warnings.some((line) => ONE_COPY.test(line))
-})
+const untilCopied = (without: readonly string[]) =>
+  untilStatus(node, 'three other drives hold the metadata', async ({ health }) => {
+    const now = await holders()
+    return (
+      now.length === 3 &&
+      !now.some((path) => without.includes(path)) &&
+      !health.warnings.some((line) => ONE_COPY.test(line))
+    )
+  })
 
 it('a restart goes on with the backup that is there, also after a crash', async () => {
   const { backupMs } = (await status(node)).metadataCopies!
@@ -70,7 +81,9 @@ it('a drive that hangs or is slow gives its place to another, and no write fails
 it('Postgres crashes meanwhile: writes go on, and the log is copied as before', async () => {
   node.killPostgres()
   await writesGoOn()
-  const [backend] = await node.sql<{ pid: number }>("SELECT pid FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()")
+  const [backend] = await node.sql<{ pid: number }>(
+    "SELECT pid FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()",
+  )
   process.kill(backend!.pid, 'SIGKILL')
   await writesGoOn()
   await untilCopied([])

@@ -3,7 +3,13 @@ import assert from 'node:assert/strict'
 import { readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, it } from 'node:test'
-import { CreateBucketCommand, DeleteObjectCommand, GetObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3'
+import {
+  CreateBucketCommand,
+  DeleteObjectCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+} from '@aws-sdk/client-s3'
 import { bytes } from '../support/bytes.ts'
 import { NodeProcess } from '../support/node-process.ts'
 import { blockWith } from '../support/pages.ts'
@@ -30,13 +36,24 @@ after(async () => {
 it('moves with every object; the drives keep everything until an operator confirms; the old databases are not used again', async () => {
   const s3 = node.s3()
   await s3.send(new CreateBucketCommand({ Bucket }))
-  for (const [i, size] of SIZES.entries()) await s3.send(new PutObjectCommand({ Bucket, Key: key(i), Body: bytes(size, i), ServerSideEncryption: i % 2 === 0 ? 'AES256' : undefined }))
+  for (const [i, size] of SIZES.entries())
+    await s3.send(
+      new PutObjectCommand({
+        Bucket,
+        Key: key(i),
+        Body: bytes(size, i),
+        ServerSideEncryption: i % 2 === 0 ? 'AES256' : undefined,
+      }),
+    )
   const file = join(node.dir, 'metadata.anvil')
   const early = await node.anvil('admin', 'metadata', 'export', '--to', node.dir)
   assert.match(early.stderr, /a node is running/)
   await s3.send(new PutObjectCommand({ Bucket, Key: 'late', Body: bytes(100_000, 9) }))
   await node.stop()
-  assert.match(await play([blockWith('docs/backup.md', 'metadata export')], { node, env: node.env }), /metadata\.anvil: the metadata of deployment/)
+  assert.match(
+    await play([blockWith('docs/backup.md', 'metadata export')], { node, env: node.env }),
+    /metadata\.anvil: the metadata of deployment/,
+  )
   assert.equal(statSync(file).mode & 0o777, 0o600)
   assert.ok(!readFileSync(file, 'latin1').includes(node.credentials.secretAccessKey), 'secrets are wrapped')
   assert.match((await node.anvil('admin', 'metadata', 'export', '--to', file)).stderr, /is there already/)
@@ -47,19 +64,33 @@ it('moves with every object; the drives keep everything until an operator confir
   await servers.database('anvil_regional')
   const url = (database: string): string => servers.url.replace('/postgres?', `/${database}?`)
   const own = {
-    GLOBAL_DATABASE_URL: url('anvil_global'), REGIONAL_DATABASE_URL: url('anvil_regional'), REGION: 'local', JWT_SECRET: kept['jwtSecret']!,
-    ANVIL_SECRET_ENCRYPTION_KEY: kept['encryptionKey']!, ANVIL_CLUSTER_SECRET: kept['clusterSecret']!,
+    GLOBAL_DATABASE_URL: url('anvil_global'),
+    REGIONAL_DATABASE_URL: url('anvil_regional'),
+    REGION: 'local',
+    JWT_SECRET: kept['jwtSecret']!,
+    ANVIL_SECRET_ENCRYPTION_KEY: kept['encryptionKey']!,
+    ANVIL_CLUSTER_SECRET: kept['clusterSecret']!,
   }
   Object.assign(node.env, own, { ANVIL_SECRET_ENCRYPTION_KEY: 'ab'.repeat(32) })
-  assert.match((await node.anvil('admin', 'metadata', 'import', '--from', file)).stderr, /^anvil: ANVIL_SECRET_ENCRYPTION_KEY lacks key/)
+  assert.match(
+    (await node.anvil('admin', 'metadata', 'import', '--from', file)).stderr,
+    /^anvil: ANVIL_SECRET_ENCRYPTION_KEY lacks key/,
+  )
   Object.assign(node.env, own, { REGION: 'elsewhere' })
-  assert.match((await node.anvil('admin', 'metadata', 'import', '--from', file)).stderr, /^anvil: the export is of region local, REGION is elsewhere/)
+  assert.match(
+    (await node.anvil('admin', 'metadata', 'import', '--from', file)).stderr,
+    /^anvil: the export is of region local, REGION is elsewhere/,
+  )
   Object.assign(node.env, own)
-  assert.match(await play([blockWith('docs/backup.md', 'metadata import')], { node, env: node.env }), /imported \d+ rows/)
+  assert.match(
+    await play([blockWith('docs/backup.md', 'metadata import')], { node, env: node.env }),
+    /imported \d+ rows/,
+  )
   assert.match((await node.anvil('admin', 'metadata', 'import', '--from', file)).stderr, /not empty/)
 
   const moved = node.s3()
-  for (const [i, size] of SIZES.entries()) sameBytes(await read(await moved.send(new GetObjectCommand({ Bucket, Key: key(i) }))), bytes(size, i), key(i))
+  for (const [i, size] of SIZES.entries())
+    sameBytes(await read(await moved.send(new GetObjectCommand({ Bucket, Key: key(i) }))), bytes(size, i), key(i))
   sameBytes(await read(await moved.send(new GetObjectCommand({ Bucket, Key: 'late' }))), bytes(100_000, 9))
   await moved.send(new DeleteObjectCommand({ Bucket, Key: key(2) }))
   await moved.send(new PutObjectCommand({ Bucket, Key: 'after the move', Body: bytes(200_000, 7) }))
@@ -69,7 +100,11 @@ it('moves with every object; the drives keep everything until an operator confir
   await runNow(node)
   assert.equal((await status(node)).metadata.garbage, 1)
   await play([blockWith('docs/backup.md', 'removal confirm')], { node })
-  await untilStatus(node, 'what was deleted is removed after the operator confirmed', ({ metadata, background }) => background.removalPaused === '' && metadata.garbage === 0)
+  await untilStatus(
+    node,
+    'what was deleted is removed after the operator confirmed',
+    ({ metadata, background }) => background.removalPaused === '' && metadata.garbage === 0,
+  )
   await node.stop()
 
   for (const name of Object.keys(own)) delete node.env[name]

@@ -1,9 +1,18 @@
-/** The disk with the embedded Postgres is lost at a random moment, with up to two of six drives. No acknowledged write may be lost. */
+/**
+ * The disk with the embedded Postgres is lost at a random moment, with up to two of six drives. No acknowledged write
+ * may be lost.
+ */
 import assert from 'node:assert/strict'
 import { readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, it } from 'node:test'
-import { CopyObjectCommand, CreateBucketCommand, DeleteObjectCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3'
+import {
+  CopyObjectCommand,
+  CreateBucketCommand,
+  DeleteObjectCommand,
+  GetObjectCommand,
+  PutObjectCommand,
+} from '@aws-sdk/client-s3'
 import { Upload } from '@aws-sdk/lib-storage'
 import { bytes } from '../support/bytes.ts'
 import { NodeProcess } from '../support/node-process.ts'
@@ -34,7 +43,8 @@ it('loses nothing that was acknowledged', { timeout: ROUNDS * 60_000 }, async (t
 })
 
 it('store-export makes a backup now', async () => {
-  const backupMs = async () => ((await node.adminSocket('GET', '/status')) as { metadataCopies: { backupMs: number } }).metadataCopies.backupMs
+  const backupMs = async () =>
+    ((await node.adminSocket('GET', '/status')) as { metadataCopies: { backupMs: number } }).metadataCopies.backupMs
   const earlier = await backupMs()
   const [, moment] = /^stored on the drives as of (\S+), /.exec(await node.admin('metadata', 'store-export')) ?? []
   assert.ok(Date.parse(moment!) > earlier)
@@ -44,7 +54,9 @@ it('store-export makes a backup now', async () => {
 it('with an empty state folder, the recovery key brings everything back, here as of a moment before a mistake', async () => {
   const Bucket = 'kept'
   await node.s3().send(new CreateBucketCommand({ Bucket }))
-  await node.s3().send(new PutObjectCommand({ Bucket, Key: 'dear', Body: bytes(300_000, 7), ServerSideEncryption: 'AES256' }))
+  await node
+    .s3()
+    .send(new PutObjectCommand({ Bucket, Key: 'dear', Body: bytes(300_000, 7), ServerSideEncryption: 'AES256' }))
   const before = new Date().toISOString()
   await node.s3().send(new DeleteObjectCommand({ Bucket, Key: 'dear' }))
   const key = (await node.admin('recovery-kit')).trim()
@@ -67,7 +79,10 @@ it('with an empty state folder, the recovery key brings everything back, here as
 it('a restore that was killed while its server runs is repeated at once; a third one leaves the database alone', async () => {
   rmSync(join(node.stateDir, 'postgres'), { recursive: true })
   await node.anvilKilled(() => node.postmasterPid() !== null, 'admin', 'metadata', 'restore')
-  assert.match((await node.anvil('admin', 'metadata', 'restore')).stdout, /Every write, delete and change that was acknowledged is there/)
+  assert.match(
+    (await node.anvil('admin', 'metadata', 'restore')).stdout,
+    /Every write, delete and change that was acknowledged is there/,
+  )
   assert.match((await node.anvil('admin', 'metadata', 'restore')).stderr, /there is a database in/)
 })
 
@@ -75,7 +90,11 @@ it('a restore that was killed while its server runs is repeated at once; a third
 const own = ({ stateDir }: NodeProcess): Record<string, string> => ({ ANVIL_STATE_DIR: stateDir })
 
 it('comes back with the commands of docs/backup.md', async () => {
-  const said = await play([blockWith('docs/backup.md', 'anvil-data/lost')], { node, env: own(node), standIns: [['/mnt/a,/mnt/b,/mnt/c', node.drives.join()]] })
+  const said = await play([blockWith('docs/backup.md', 'anvil-data/lost')], {
+    node,
+    env: own(node),
+    standIns: [['/mnt/a,/mnt/b,/mnt/c', node.drives.join()]],
+  })
   assert.match(said, /Every write, delete and change that was acknowledged is there/)
   await node.stop()
 })
@@ -104,7 +123,10 @@ it('does not claim that everything is there if the only remaining drive was away
 
 it('lists what a restore to an earlier moment cannot bring back', async () => {
   // what is deleted is removed at once
-  const short = await NodeProcess.started({ drives: 3, env: { ANVIL_METADATA_COPIES: 'auto', ANVIL_UNDELETE_SECS: '0' } })
+  const short = await NodeProcess.started({
+    drives: 3,
+    env: { ANVIL_METADATA_COPIES: 'auto', ANVIL_UNDELETE_SECS: '0' },
+  })
   try {
     const Bucket = 'window'
     const s3 = short.s3()
@@ -114,15 +136,43 @@ it('lists what a restore to an earlier moment cannot bring back', async () => {
     await s3.send(new CopyObjectCommand({ Bucket, Key: 'copy of\ngone', CopySource: `${Bucket}/gone` }))
     await new Upload({ client: s3, params: { Bucket, Key: 'gone parts', Body: bytes(6 * 1024 * 1024) } }).done()
     const before = new Date().toISOString()
-    for (const Key of ['gone', 'copy of\ngone', 'gone parts', 'in the row']) await s3.send(new DeleteObjectCommand({ Bucket, Key }))
-    await untilStatus(short, 'their data is removed', async () => (await short.sql('SELECT FROM blobs WHERE bucket_id > 0')).length === 1)
+    for (const Key of ['gone', 'copy of\ngone', 'gone parts', 'in the row'])
+      await s3.send(new DeleteObjectCommand({ Bucket, Key }))
+    await untilStatus(
+      short,
+      'their data is removed',
+      async () => (await short.sql('SELECT FROM blobs WHERE bucket_id > 0')).length === 1,
+    )
     await short.stop()
-    const stdout = await play([blockWith('docs/backup.md', 'restore --to')], { node: short, env: own(short), standIns: [['/mnt/a,/mnt/b,/mnt/c', short.drives.join()], ['2026-12-17 08:00', before]] })
-    const [, file] = /^3 of the objects cannot be read: their data was removed since\. They are listed in (.*)$/m.exec(stdout) ?? assert.fail(stdout)
-    assert.deepEqual(readFileSync(file!, 'utf8').trimEnd().split('\n').map((line) => JSON.parse(line) as string), ['copy of\ngone', 'gone', 'gone parts'].map((key) => `${Bucket}/${key}`))
+    const stdout = await play([blockWith('docs/backup.md', 'restore --to')], {
+      node: short,
+      env: own(short),
+      standIns: [
+        ['/mnt/a,/mnt/b,/mnt/c', short.drives.join()],
+        ['2026-12-17 08:00', before],
+      ],
+    })
+    const [, file] =
+      /^3 of the objects cannot be read: their data was removed since\. They are listed in (.*)$/m.exec(stdout) ??
+      assert.fail(stdout)
+    assert.deepEqual(
+      readFileSync(file!, 'utf8')
+        .trimEnd()
+        .split('\n')
+        .map((line) => JSON.parse(line) as string),
+      ['copy of\ngone', 'gone', 'gone parts'].map((key) => `${Bucket}/${key}`),
+    )
     sameBytes(await read(await short.s3().send(new GetObjectCommand({ Bucket, Key: 'kept' }))), bytes(100_000, 3))
-    assert.equal((await read(await short.s3().send(new GetObjectCommand({ Bucket, Key: 'in the row' })))).toString(), 'small')
-    await assert.rejects(short.s3().send(new GetObjectCommand({ Bucket, Key: 'gone' })).then(read))
+    assert.equal(
+      (await read(await short.s3().send(new GetObjectCommand({ Bucket, Key: 'in the row' })))).toString(),
+      'small',
+    )
+    await assert.rejects(
+      short
+        .s3()
+        .send(new GetObjectCommand({ Bucket, Key: 'gone' }))
+        .then(read),
+    )
   } finally {
     await short.dispose()
   }

@@ -24,9 +24,15 @@ async function notifying(t: TestContext, url: string): Promise<NodeProcess> {
   t.after(() => node.dispose())
   const s3 = node.s3()
   await s3.send(new CreateBucketCommand({ Bucket }))
-  await s3.send(new PutBucketNotificationConfigurationCommand({
-    Bucket, SkipDestinationValidation: true, NotificationConfiguration: { QueueConfigurations: [{ QueueArn: 'arn:aws:sqs:us-east-1::broker', Events: ['s3:ObjectCreated:*'] }] },
-  }))
+  await s3.send(
+    new PutBucketNotificationConfigurationCommand({
+      Bucket,
+      SkipDestinationValidation: true,
+      NotificationConfiguration: {
+        QueueConfigurations: [{ QueueArn: 'arn:aws:sqs:us-east-1::broker', Events: ['s3:ObjectCreated:*'] }],
+      },
+    }),
+  )
   return node
 }
 
@@ -38,28 +44,45 @@ const waitingKeys = async (node: NodeProcess): Promise<string[]> =>
  * @param received the bodies, in their order
  */
 async function everythingArrives(
-  t: TestContext, broker: Broker, url: string, received: () => Promise<string[]>,
+  t: TestContext,
+  broker: Broker,
+  url: string,
+  received: () => Promise<string[]>,
 ): Promise<void> {
   const node = await notifying(t, url)
   const s3 = node.s3()
   let size = 0
   const write = async (): Promise<void> => {
-    for (let i = 0; i < 5; i++) for (const Key of KEYS) await s3.send(new PutObjectCommand({ Bucket, Key, Body: 'x'.repeat(++size) }))
+    for (let i = 0; i < 5; i++)
+      for (const Key of KEYS) await s3.send(new PutObjectCommand({ Bucket, Key, Body: 'x'.repeat(++size) }))
   }
   /** Sizes by key. Repetitions do not count. */
   const arrived = async (): Promise<number[][]> => {
-    const objects = (await received()).map((body) => (JSON.parse(body) as { Records: [{ s3: { object: { key: string; size: number } } }] }).Records[0].s3.object)
+    const objects = (await received()).map(
+      (body) =>
+        (JSON.parse(body) as { Records: [{ s3: { object: { key: string; size: number } } }] }).Records[0].s3.object,
+    )
     return KEYS.map((key) => [...new Set(objects.filter((object) => object.key === key).map((object) => object.size))])
   }
   await write()
-  await until('the first events arrived', async () => (await arrived()).flat().length === size, { detail: () => node.logTail() })
+  await until('the first events arrived', async () => (await arrived()).flat().length === size, {
+    detail: () => node.logTail(),
+  })
   await broker.kill()
   await write()
-  await until('the node says that the broker is away', async () => /did not store it/.test(await node.admin('background')))
+  await until('the node says that the broker is away', async () =>
+    /did not store it/.test(await node.admin('background')),
+  )
   await broker.start()
   await write()
-  await until('all events arrived', async () => (await arrived()).flat().length === size, { timeoutMs: 90_000, detail: () => node.logTail() })
-  assert.deepEqual(await arrived(), KEYS.map((_, at) => Array.from({ length: size / KEYS.length }, (__, i) => i * KEYS.length + at + 1)))
+  await until('all events arrived', async () => (await arrived()).flat().length === size, {
+    timeoutMs: 90_000,
+    detail: () => node.logTail(),
+  })
+  assert.deepEqual(
+    await arrived(),
+    KEYS.map((_, at) => Array.from({ length: size / KEYS.length }, (__, i) => i * KEYS.length + at + 1)),
+  )
 }
 
 it('NATS stores every event in a stream, those of a key in their order', { skip: withoutNats }, async (t) => {
@@ -72,7 +95,12 @@ it('NATS stores every event in a stream, those of a key in their order', { skip:
   await broker.start()
 
   const ask = async <Answer>(subject: string, question: object): Promise<Answer> => {
-    const client = await connect({ servers: `127.0.0.1:${broker.port}`, reconnect: false, user: LOGIN.username, pass: LOGIN.password })
+    const client = await connect({
+      servers: `127.0.0.1:${broker.port}`,
+      reconnect: false,
+      user: LOGIN.username,
+      pass: LOGIN.password,
+    })
     try {
       return (await client.request(`$JS.API.STREAM.${subject}`, JSON.stringify(question))).json<Answer>()
     } finally {
@@ -91,8 +119,12 @@ it('NATS stores every event in a stream, those of a key in their order', { skip:
   })
   await ask('CREATE.S', { name: 'S', subjects: ['s3.>'], storage: 'file' })
   await everythingArrives(t, broker, `nats://${USER_INFO}@127.0.0.1:${broker.port}/s3.events`, async () => {
-    const { state: { messages } } = await ask<{ state: { messages: number } }>('INFO.S', {})
-    const found = await Promise.all(Array.from({ length: messages }, (_, i) => ask<{ message: { data: string } }>('MSG.GET.S', { seq: i + 1 })))
+    const {
+      state: { messages },
+    } = await ask<{ state: { messages: number } }>('INFO.S', {})
+    const found = await Promise.all(
+      Array.from({ length: messages }, (_, i) => ask<{ message: { data: string } }>('MSG.GET.S', { seq: i + 1 })),
+    )
     return found.map(({ message }) => Buffer.from(message.data, 'base64').toString())
   })
 })
@@ -106,7 +138,11 @@ it('Kafka stores every event, those of a key in their order', { skip: withoutKaf
   })
   await broker.start()
 
-  const access = { clientId: 'test', bootstrapBrokers: [`127.0.0.1:${broker.port}`], sasl: { mechanism: 'SCRAM-SHA-512' as const, ...LOGIN } }
+  const access = {
+    clientId: 'test',
+    bootstrapBrokers: [`127.0.0.1:${broker.port}`],
+    sasl: { mechanism: 'SCRAM-SHA-512' as const, ...LOGIN },
+  }
   const admin = new Admin(access)
   await until('the topic is made', () => admin.createTopics({ topics: ['events'], partitions: 3, replicas: 1 }))
   const configs = [{ name: 'max.message.bytes', value: '1500' }]
@@ -126,7 +162,12 @@ it('Kafka stores every event, those of a key in their order', { skip: withoutKaf
     const consumer = new Consumer({ ...access, groupId: randomUUID(), deserializers: stringDeserializers })
     const bodies: string[] = []
     try {
-      const stream = await consumer.consume({ topics: ['events'], mode: 'earliest', autocommit: false, maxWaitTime: 100 })
+      const stream = await consumer.consume({
+        topics: ['events'],
+        mode: 'earliest',
+        autocommit: false,
+        maxWaitTime: 100,
+      })
       stream.on('data', ({ value }) => bodies.push(value))
       await sleep(3000)
     } finally {

@@ -1,4 +1,7 @@
-/** Every S3 operation of one node over the SDK and over plain HTTP. One node serves all groups; each has its own buckets. */
+/**
+ * Every S3 operation of one node over the SDK and over plain HTTP. One node serves all groups; each has its own
+ * buckets.
+ */
 import { after, before, describe } from 'node:test'
 import { NodeProcess } from '../support/node-process.ts'
 import { aclTests } from './objects/acls.ts'

@@ -21,7 +21,14 @@ after(() => node.dispose())
 
 interface Status {
   region: string
-  nodes: { id: string; region: string; zone: string; addrs: string[]; state: string; drives: { state: string; path: string }[] }[]
+  nodes: {
+    id: string
+    region: string
+    zone: string
+    addrs: string[]
+    state: string
+    drives: { state: string; path: string }[]
+  }[]
   redundancy: { code: string; singleNodeAtRisk: boolean; singleDriveAtRisk: boolean }
   metadata: { global: { state: string; embedded: boolean } }
 }
@@ -30,9 +37,14 @@ test('anvil cluster status: a table for people, one object for programs', async 
   const { code, stdout, stderr } = await node.anvil('cluster', 'status', '--json')
   assert.equal(code, 0, stderr)
   const status = JSON.parse(stdout) as Status
-  assert.deepEqual(status.nodes.map(({ region, zone, state }) => ({ region, zone, state })), [{ region: 'local', zone: '', state: 'alive' }])
-  assert.deepEqual(status.nodes[0]!.drives.map(({ state, path }) => ({ state, path })).sort((a, b) => (a.path < b.path ? -1 : 1)),
-    node.drives.map((path) => ({ state: 'online', path })))
+  assert.deepEqual(
+    status.nodes.map(({ region, zone, state }) => ({ region, zone, state })),
+    [{ region: 'local', zone: '', state: 'alive' }],
+  )
+  assert.deepEqual(
+    status.nodes[0]!.drives.map(({ state, path }) => ({ state, path })).sort((a, b) => (a.path < b.path ? -1 : 1)),
+    node.drives.map((path) => ({ state: 'online', path })),
+  )
   assert.deepEqual(status.redundancy.code, '1+1')
   assert.deepEqual([status.redundancy.singleDriveAtRisk, status.redundancy.singleNodeAtRisk], [false, true])
   assert.deepEqual(status.metadata.global, { state: 'ok', reason: '', embedded: true })
@@ -62,12 +74,20 @@ test('/metrics adds up what all threads did', async () => {
   const s3 = node.s3()
   await s3.send(new CreateBucketCommand({ Bucket: 'seen' }))
   const requests = Array.from({ length: 8 }, (_, i) => `key-${i}`)
-  for (const Key of requests) await s3.send(new PutObjectCommand({ Bucket: 'seen', Key, Body: Buffer.alloc(100_000, 1) }))
-  for (const Key of requests) await (await s3.send(new GetObjectCommand({ Bucket: 'seen', Key }))).Body!.transformToByteArray()
+  for (const Key of requests)
+    await s3.send(new PutObjectCommand({ Bucket: 'seen', Key, Body: Buffer.alloc(100_000, 1) }))
+  for (const Key of requests)
+    await (await s3.send(new GetObjectCommand({ Bucket: 'seen', Key }))).Body!.transformToByteArray()
   const answer = await fetch(`http://${node.env['ANVIL_METRICS_BIND_ADDR']}/metrics`)
   assert.equal(answer.status, 200)
   const text = await answer.text()
-  const value = (sample: string): number => Number(text.split('\n').find((line) => line.startsWith(`${sample} `))?.slice(sample.length + 1))
+  const value = (sample: string): number =>
+    Number(
+      text
+        .split('\n')
+        .find((line) => line.startsWith(`${sample} `))
+        ?.slice(sample.length + 1),
+    )
   assert.equal(value('anvil_s3_requests_total{operation="PutObject",status="200"}'), 8)
   assert.equal(value('anvil_s3_request_duration_seconds_count{operation="GetObject"}'), 8)
   assert.ok(value('anvil_s3_received_bytes_total') >= 800_000)
@@ -83,14 +103,28 @@ test('/metrics adds up what all threads did', async () => {
 
 test('alerts and the dashboard name only metrics that exist', async () => {
   const folder = new URL('../../monitoring/', import.meta.url)
-  const rules = parse(readFileSync(new URL('anvil.rules.yml', folder), 'utf8')) as { groups: { rules: { alert: string; expr: string }[] }[] }
-  const dashboard = JSON.parse(readFileSync(new URL('grafana-dashboard.json', folder), 'utf8')) as { panels: { targets: { expr: string }[] }[] }
-  const expressions = [...rules.groups.flatMap((group) => group.rules), ...dashboard.panels.flatMap(({ targets }) => targets)].map(({ expr }) => expr)
+  const rules = parse(readFileSync(new URL('anvil.rules.yml', folder), 'utf8')) as {
+    groups: { rules: { alert: string; expr: string }[] }[]
+  }
+  const dashboard = JSON.parse(readFileSync(new URL('grafana-dashboard.json', folder), 'utf8')) as {
+    panels: { targets: { expr: string }[] }[]
+  }
+  const expressions = [
+    ...rules.groups.flatMap((group) => group.rules),
+    ...dashboard.panels.flatMap(({ targets }) => targets),
+  ].map(({ expr }) => expr)
   const named = new Set(expressions.flatMap((expression) => expression.match(/\banvil_\w+/g) ?? []))
   const text = await (await fetch(`http://${node.env['ANVIL_METRICS_BIND_ADDR']}/metrics`)).text()
-  const known = new Set([...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)].flatMap(([, name, type]) => (type === 'histogram' ? [`${name}_bucket`, `${name}_sum`, `${name}_count`] : [name])))
+  const known = new Set(
+    [...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)].flatMap(([, name, type]) =>
+      type === 'histogram' ? [`${name}_bucket`, `${name}_sum`, `${name}_count`] : [name],
+    ),
+  )
   assert.ok(named.size > 15)
-  assert.deepEqual([...named].filter((name) => !known.has(name)), [])
+  assert.deepEqual(
+    [...named].filter((name) => !known.has(name)),
+    [],
+  )
 })
 
 describe('a cluster of three', () => {
@@ -108,10 +142,16 @@ describe('a cluster of three', () => {
       const s3 = member.s3()
       for (let i = 0; i < REQUESTS; i++) await s3.send(new ListBucketsCommand({}))
     }
-    await until('the console shows them', async () => {
-      const { nodes, steps } = await operator.get<{ nodes: number; steps: { requests: number }[] }>('/cluster/metrics')
-      return nodes === 3 && steps.reduce((sum, { requests }) => sum + requests, 0) >= 3 * REQUESTS
-    }, { timeoutMs: 60_000, everyMs: 500 })
+    await until(
+      'the console shows them',
+      async () => {
+        const { nodes, steps } = await operator.get<{ nodes: number; steps: { requests: number }[] }>(
+          '/cluster/metrics',
+        )
+        return nodes === 3 && steps.reduce((sum, { requests }) => sum + requests, 0) >= 3 * REQUESTS
+      },
+      { timeoutMs: 60_000, everyMs: 500 },
+    )
   })
 
   test('what a peer logs about a shard names the request of the gateway', async () => {
@@ -127,13 +167,22 @@ describe('a cluster of three', () => {
       sameBytes(Buffer.from(await Body!.transformToByteArray()), bytes(300_000, 1), Key)
       requestIds.push($metadata.requestId!)
     }
-    const line = await until('the peer tells of a damaged shard', () => jsonLines(far).find(({ msg }) => msg.startsWith("a read of a peer's shard failed")), {
-      timeoutMs: 20_000, detail: () => cluster.logTails(),
-    })
+    const line = await until(
+      'the peer tells of a damaged shard',
+      () => jsonLines(far).find(({ msg }) => msg.startsWith("a read of a peer's shard failed")),
+      {
+        timeoutMs: 20_000,
+        detail: () => cluster.logTails(),
+      },
+    )
     assert.ok(requestIds.includes(line.requestId!), JSON.stringify(line))
   })
 })
 
 /** The lines of a node's log that are of pino. */
 const jsonLines = (node: NodeProcess): { msg: string; requestId?: string }[] =>
-  node.log().split('\n').filter((text) => text.startsWith('{') && text.endsWith('}')).map((text) => JSON.parse(text) as { msg: string; requestId?: string })
+  node
+    .log()
+    .split('\n')
+    .filter((text) => text.startsWith('{') && text.endsWith('}'))
+    .map((text) => JSON.parse(text) as { msg: string; requestId?: string })

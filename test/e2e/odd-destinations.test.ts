@@ -3,8 +3,19 @@ import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { after, before, test, type TestContext } from 'node:test'
 import {
-  CreateBucketCommand, DeleteBucketPolicyCommand, DeleteObjectCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, PutBucketLifecycleConfigurationCommand,
-  PutBucketPolicyCommand, PutObjectCommand, PutObjectTaggingCommand, RenameObjectCommand, S3Client, CopyObjectCommand,
+  CreateBucketCommand,
+  DeleteBucketPolicyCommand,
+  DeleteObjectCommand,
+  GetObjectCommand,
+  HeadObjectCommand,
+  ListObjectsV2Command,
+  PutBucketLifecycleConfigurationCommand,
+  PutBucketPolicyCommand,
+  PutObjectCommand,
+  PutObjectTaggingCommand,
+  RenameObjectCommand,
+  S3Client,
+  CopyObjectCommand,
 } from '@aws-sdk/client-s3'
 import { binaryOf, startPeer } from '../../bench/peers.ts'
 import { S3Client as RawClient } from '../../src/main/s3-client/s3-client.ts'
@@ -14,14 +25,24 @@ import { ask } from '../chaos/client.ts'
 import { bytes } from '../support/bytes.ts'
 import { NodeProcess } from '../support/node-process.ts'
 import { OddStore, refusal } from '../support/odd-store.ts'
-import { beginImport, createVersioned, replicateAll, untilAwake, untilImported, untilSent } from '../support/other-stores.ts'
+import {
+  beginImport,
+  createVersioned,
+  replicateAll,
+  untilAwake,
+  untilImported,
+  untilSent,
+} from '../support/other-stores.ts'
 import { fails, read, sameBytes, versions } from './objects/context.ts'
 
 let node: NodeProcess
 let other: NodeProcess
 let s3: S3Client
 before(async () => {
-  [node, other] = await Promise.all([NodeProcess.started({ env: { ANVIL_LIFECYCLE_DAY_SECS: '1' } }), NodeProcess.started()])
+  ;[node, other] = await Promise.all([
+    NodeProcess.started({ env: { ANVIL_LIFECYCLE_DAY_SECS: '1' } }),
+    NodeProcess.started(),
+  ])
   s3 = node.s3()
 })
 after(async () => {
@@ -35,16 +56,26 @@ async function oddStore(t: TestContext, hasVersions = false): Promise<OddStore> 
   return store
 }
 
-const put = (Bucket: string, Key: string, Body: string | Buffer = 'new', client = s3) => client.send(new PutObjectCommand({ Bucket, Key, Body }))
-const text = async (client: S3Client, Bucket: string, Key: string): Promise<string> => (await read(await client.send(new GetObjectCommand({ Bucket, Key })))).toString()
-const statusOf = async (Bucket: string, Key: string) => (await s3.send(new HeadObjectCommand({ Bucket, Key }))).ReplicationStatus
-const contents = (store: OddStore): Record<string, string> => Object.fromEntries([...store.current()].map(([key, { body }]) => [key, body!.toString()]))
+const put = (Bucket: string, Key: string, Body: string | Buffer = 'new', client = s3) =>
+  client.send(new PutObjectCommand({ Bucket, Key, Body }))
+const text = async (client: S3Client, Bucket: string, Key: string): Promise<string> =>
+  (await read(await client.send(new GetObjectCommand({ Bucket, Key })))).toString()
+const statusOf = async (Bucket: string, Key: string) =>
+  (await s3.send(new HeadObjectCommand({ Bucket, Key }))).ReplicationStatus
+const contents = (store: OddStore): Record<string, string> =>
+  Object.fromEntries([...store.current()].map(([key, { body }]) => [key, body!.toString()]))
 
 /** Sends header values as UTF-8, as curl and the clients in Go do. The SDK for JavaScript cannot. */
 async function putNamed(bucket: string, key: string, name: string): Promise<void> {
-  await s3.send(new PutBucketPolicyCommand({ Bucket: bucket, Policy: JSON.stringify({
-    Version: '2012-10-17', Statement: [{ Effect: 'Allow', Principal: '*', Action: 's3:PutObject', Resource: `arn:aws:s3:::${bucket}/*` }],
-  }) }))
+  await s3.send(
+    new PutBucketPolicyCommand({
+      Bucket: bucket,
+      Policy: JSON.stringify({
+        Version: '2012-10-17',
+        Statement: [{ Effect: 'Allow', Principal: '*', Action: 's3:PutObject', Resource: `arn:aws:s3:::${bucket}/*` }],
+      }),
+    }),
+  )
   const headers = { 'content-disposition': Buffer.from(name).toString('latin1') }
   assert.equal((await fetch(`${node.endpoint}/${bucket}/${key}`, { method: 'PUT', headers, body: 'x' })).status, 200)
 }
@@ -54,35 +85,49 @@ const ODD = ['d1//r', '/d2/r', 'd3/./r', 'd4/x/../r', 'd5\\r']
 
 for (const product of ['minio', 'seaweedfs', 'versitygw', 'garage']) {
   const skip = existsSync(binaryOf(product)) ? false : `there is no ${binaryOf(product)} (docs/development.md)`
-  test(`write-back to ${product} changes no object whose key it would fold, and sends headers as they are`, { skip }, async (t) => {
-    const Bucket = `folds-${product}`
-    const { host, port, credentials, stop } = await startPeer(product)
-    t.after(stop)
-    const endpoint = `http://${host}:${port}`
-    const old = new S3Client({ endpoint, region: 'us-east-1', credentials, forcePathStyle: true })
-    t.after(() => old.destroy())
-    await old.send(new CreateBucketCommand({ Bucket }))
-    for (const key of PLAIN) await put(Bucket, key, 'old', old)
-    await beginImport(node, Bucket, { endpoint, credentials }, '--write-back', '--rate', '1')
-    for (const Key of ODD) await s3.send(new DeleteObjectCommand({ Bucket, Key }))
-    // Garage refuses headers that are not ASCII.
-    const name = `inline; filename=${product === 'garage' ? 'report' : '報告'}.pdf`
-    await putNamed(Bucket, 'named', name)
-    await untilSent(node, Bucket)
-    for (const key of PLAIN) assert.deepEqual([await text(old, Bucket, key), await text(s3, Bucket, key)], ['old', 'old'], key)
-    const { ContentDisposition = '', ContentEncoding } = await old.send(new HeadObjectCommand({ Bucket, Key: 'named' }))
-    assert.deepEqual([Buffer.from(ContentDisposition, 'latin1').toString(), ContentEncoding], [name, undefined])
+  test(
+    `write-back to ${product} changes no object whose key it would fold, and sends headers as they are`,
+    { skip },
+    async (t) => {
+      const Bucket = `folds-${product}`
+      const { host, port, credentials, stop } = await startPeer(product)
+      t.after(stop)
+      const endpoint = `http://${host}:${port}`
+      const old = new S3Client({ endpoint, region: 'us-east-1', credentials, forcePathStyle: true })
+      t.after(() => old.destroy())
+      await old.send(new CreateBucketCommand({ Bucket }))
+      for (const key of PLAIN) await put(Bucket, key, 'old', old)
+      await beginImport(node, Bucket, { endpoint, credentials }, '--write-back', '--rate', '1')
+      for (const Key of ODD) await s3.send(new DeleteObjectCommand({ Bucket, Key }))
+      // Garage refuses headers that are not ASCII.
+      const name = `inline; filename=${product === 'garage' ? 'report' : '報告'}.pdf`
+      await putNamed(Bucket, 'named', name)
+      await untilSent(node, Bucket)
+      for (const key of PLAIN)
+        assert.deepEqual([await text(old, Bucket, key), await text(s3, Bucket, key)], ['old', 'old'], key)
+      const { ContentDisposition = '', ContentEncoding } = await old.send(
+        new HeadObjectCommand({ Bucket, Key: 'named' }),
+      )
+      assert.deepEqual([Buffer.from(ContentDisposition, 'latin1').toString(), ContentEncoding], [name, undefined])
 
-    for (const key of ODD) await put(Bucket, key)
-    const kept: string[] = { minio: ['d5\\r'], seaweedfs: [], versitygw: ['d5\\r'], garage: ODD.filter((key) => key !== '/d2/r') }[product]!
-    const waiting = ODD.filter((key) => !kept.includes(key))
-    await untilSent(node, Bucket, waiting.length)
-    const listed = JSON.parse(await node.admin('bucket', 'replication', '--json', '--keys')).find((one: { bucket: string }) => one.bucket === Bucket)
-    assert.deepEqual(listed.keys, waiting.toSorted())
-    for (const key of PLAIN) assert.equal(await text(old, Bucket, key), 'old', key)
-    const { Contents = [] } = await old.send(new ListObjectsV2Command({ Bucket }))
-    assert.deepEqual(Contents.map(({ Key }) => Key!).sort(), [...PLAIN, ...kept, 'named'].sort())
-  })
+      for (const key of ODD) await put(Bucket, key)
+      const kept: string[] = {
+        minio: ['d5\\r'],
+        seaweedfs: [],
+        versitygw: ['d5\\r'],
+        garage: ODD.filter((key) => key !== '/d2/r'),
+      }[product]!
+      const waiting = ODD.filter((key) => !kept.includes(key))
+      await untilSent(node, Bucket, waiting.length)
+      const listed = JSON.parse(await node.admin('bucket', 'replication', '--json', '--keys')).find(
+        (one: { bucket: string }) => one.bucket === Bucket,
+      )
+      assert.deepEqual(listed.keys, waiting.toSorted())
+      for (const key of PLAIN) assert.equal(await text(old, Bucket, key), 'old', key)
+      const { Contents = [] } = await old.send(new ListObjectsV2Command({ Bucket }))
+      assert.deepEqual(Contents.map(({ Key }) => Key!).sort(), [...PLAIN, ...kept, 'named'].sort())
+    },
+  )
 }
 
 test('replication changes no object whose key the destination would fold', async (t) => {
@@ -95,7 +140,11 @@ test('replication changes no object whose key the destination would fold', async
   for (const key of ODD) await put('folded', key)
   await untilSent(node, 'folded')
   assert.deepEqual(contents(there), Object.fromEntries(PLAIN.map((key) => [key, 'plain'])))
-  assert.deepEqual([...there.keys.values()].map(({ length }) => length), PLAIN.map(() => 1), 'finding it out leaves nothing there')
+  assert.deepEqual(
+    [...there.keys.values()].map(({ length }) => length),
+    PLAIN.map(() => 1),
+    'finding it out leaves nothing there',
+  )
   for (const key of ODD) assert.equal(await statusOf('folded', key), 'FAILED')
 })
 
@@ -166,7 +215,13 @@ test('changes become current in an old Anvil whose versions have later times', a
   const { accessKeyId: accessKey, secretAccessKey: secretKey } = other.credentials
   const raw = new RawClient({ endpoint: other.endpoint, region: 'us-east-1', accessKey, secretKey })
   for (const key of ['replaced', 'deleted']) {
-    await raw.text({ method: 'PUT', bucket: Bucket, key, body: 'old', headers: { [REPLICA_HEADER]: `version=${newVersionId()}&modified=${Date.now() + 120_000}` } })
+    await raw.text({
+      method: 'PUT',
+      bucket: Bucket,
+      key,
+      body: 'old',
+      headers: { [REPLICA_HEADER]: `version=${newVersionId()}&modified=${Date.now() + 120_000}` },
+    })
   }
   raw.close()
   // With these two in front, the rate keeps the others from being copied.
@@ -183,16 +238,36 @@ test('a version that becomes current again reaches the old store with its metada
   const Bucket = 'current-again'
   const old = await oddStore(t, true)
   await beginImport(node, Bucket, old, '--write-back')
-  const first = await s3.send(new PutObjectCommand({ Bucket, Key: 'labelled', Body: 'same', Metadata: { label: 'first' } }))
-  const second = await s3.send(new CopyObjectCommand({ Bucket, Key: 'labelled', CopySource: `${Bucket}/labelled`, MetadataDirective: 'REPLACE', Metadata: { label: 'second' } }))
+  const first = await s3.send(
+    new PutObjectCommand({ Bucket, Key: 'labelled', Body: 'same', Metadata: { label: 'first' } }),
+  )
+  const second = await s3.send(
+    new CopyObjectCommand({
+      Bucket,
+      Key: 'labelled',
+      CopySource: `${Bucket}/labelled`,
+      MetadataDirective: 'REPLACE',
+      Metadata: { label: 'second' },
+    }),
+  )
   const [older, newer] = [await put(Bucket, 'tagged'), await put(Bucket, 'tagged')]
-  await s3.send(new PutObjectTaggingCommand({ Bucket, Key: 'tagged', VersionId: older.VersionId, Tagging: { TagSet: [{ Key: 'team', Value: 'blue' }] } }))
+  await s3.send(
+    new PutObjectTaggingCommand({
+      Bucket,
+      Key: 'tagged',
+      VersionId: older.VersionId,
+      Tagging: { TagSet: [{ Key: 'team', Value: 'blue' }] },
+    }),
+  )
   await untilSent(node, Bucket)
   assert.equal(first.ETag, second.CopyObjectResult?.ETag)
   await s3.send(new DeleteObjectCommand({ Bucket, Key: 'labelled', VersionId: second.VersionId }))
   await s3.send(new DeleteObjectCommand({ Bucket, Key: 'tagged', VersionId: newer.VersionId }))
   await untilSent(node, Bucket)
-  assert.deepEqual([old.current().get('labelled')!.headers['x-amz-meta-label'], old.current().get('tagged')!.tags], ['first', 'team=blue'])
+  assert.deepEqual(
+    [old.current().get('labelled')!.headers['x-amz-meta-label'], old.current().get('tagged')!.tags],
+    ['first', 'team=blue'],
+  )
 })
 
 test('both sides end with the same versions if the destination fetches the older objects while replication is behind', async () => {
@@ -203,9 +278,22 @@ test('both sides end with the same versions if the destination fetches the older
   await replicateAll(node, Bucket, other)
   for (const key of keys) await put(Bucket, key, 'replicated')
   await untilSent(node, Bucket)
-  await other.s3().send(new PutBucketPolicyCommand({ Bucket, Policy: JSON.stringify({
-    Version: '2012-10-17', Statement: [{ Effect: 'Deny', Principal: '*', Action: ['s3:PutObject', 's3:DeleteObject'], Resource: `arn:aws:s3:::${Bucket}/*` }],
-  }) }))
+  await other.s3().send(
+    new PutBucketPolicyCommand({
+      Bucket,
+      Policy: JSON.stringify({
+        Version: '2012-10-17',
+        Statement: [
+          {
+            Effect: 'Deny',
+            Principal: '*',
+            Action: ['s3:PutObject', 's3:DeleteObject'],
+            Resource: `arn:aws:s3:::${Bucket}/*`,
+          },
+        ],
+      }),
+    }),
+  )
   for (const key of [...keys, 'changed', 'new', 'new']) await put(Bucket, key, `waits ${Math.random()}`)
   await s3.send(new DeleteObjectCommand({ Bucket, Key: 'deleted' }))
   await beginImport(other, Bucket, node)
@@ -221,15 +309,31 @@ test('lifecycle rules leave versions alone whose replication is PENDING or FAILE
   const there = await oddStore(t, true)
   await createVersioned(node, Bucket)
   await replicateAll(node, Bucket, there)
-  there.intercept = ({ key }) => (key === 'pending' ? refusal(403, 'AccessDenied') : key === 'failed' ? refusal(400, 'KeyTooLongError') : undefined)
+  there.intercept = ({ key }) =>
+    key === 'pending' ? refusal(403, 'AccessDenied') : key === 'failed' ? refusal(400, 'KeyTooLongError') : undefined
   for (const body of ['one', 'two']) for (const key of ['pending', 'failed', 'sent']) await put(Bucket, key, body)
-  await s3.send(new PutBucketLifecycleConfigurationCommand({ Bucket, LifecycleConfiguration: { Rules: [
-    { Status: 'Enabled', Filter: { Prefix: '' }, Expiration: { Days: 1 }, NoncurrentVersionExpiration: { NoncurrentDays: 1 } },
-  ] } }))
+  await s3.send(
+    new PutBucketLifecycleConfigurationCommand({
+      Bucket,
+      LifecycleConfiguration: {
+        Rules: [
+          {
+            Status: 'Enabled',
+            Filter: { Prefix: '' },
+            Expiration: { Days: 1 },
+            NoncurrentVersionExpiration: { NoncurrentDays: 1 },
+          },
+        ],
+      },
+    }),
+  )
   const left = async (): Promise<string[]> => (await versions(s3, Bucket)).map((one) => one.split(' ')[0]!)
   await untilAwake(node, 'what was replicated has expired', async () => !(await left()).includes('sent'))
   assert.deepEqual(await left(), ['failed', 'failed', 'pending', 'pending'])
   there.intercept = () => undefined
   await untilAwake(node, 'the rest has expired', async () => !(await left()).includes('pending'))
-  assert.deepEqual(there.keys.get('pending')!.map(({ body }) => body!.toString()), ['two', 'one'])
+  assert.deepEqual(
+    there.keys.get('pending')!.map(({ body }) => body!.toString()),
+    ['two', 'one'],
+  )
 })

@@ -26,51 +26,82 @@ let node: NodeProcess
 before(async () => (node = await NodeProcess.started()))
 after(() => node?.dispose())
 
-/** Until an object is copied, a list of versions shows only its current one (docs/migrate.md). A read by version id copies it. */
+/**
+ * Until an object is copied, a list of versions shows only its current one (docs/migrate.md). A read by version id
+ * copies it.
+ */
 const send: Send = async (what, call) => {
-  if (what === 'listVersions') await ask(node, { method: 'HEAD', path: `${call.path}/${call.query!['prefix']}`, query: { versionId: '1'.repeat(32) } })
+  if (what === 'listVersions')
+    await ask(node, {
+      method: 'HEAD',
+      path: `${call.path}/${call.query!['prefix']}`,
+      query: { versionId: '1'.repeat(32) },
+    })
   return ask(node, call)
 }
 
-async function play(options: (round: number) => Omit<RoundOptions, 'send' | 'random' | 'prefix' | 'dayMs'>): Promise<void> {
+async function play(
+  options: (round: number) => Omit<RoundOptions, 'send' | 'random' | 'prefix' | 'dayMs'>,
+): Promise<void> {
   const waiting = [...ROUNDS]
-  await Promise.all(Array.from({ length: LANES }, async () => {
-    for (let number = waiting.pop(); number !== undefined; number = waiting.pop()) {
-      const round = new Round({ ...options(number), send, random: new Random(SEED * 1000 + number), prefix: `${number}/`, dayMs: null })
-      await round.play()
-      assert.equal(violationOf(round), null, `ANVIL_TEST_SEED=${SEED}`)
-    }
-  }))
+  await Promise.all(
+    Array.from({ length: LANES }, async () => {
+      for (let number = waiting.pop(); number !== undefined; number = waiting.pop()) {
+        const round = new Round({
+          ...options(number),
+          send,
+          random: new Random(SEED * 1000 + number),
+          prefix: `${number}/`,
+          dayMs: null,
+        })
+        await round.play()
+        assert.equal(violationOf(round), null, `ANVIL_TEST_SEED=${SEED}`)
+      }
+    }),
+  )
 }
 
 /** Gives the keys of a round a past in the old store. */
 function fill(old: OddStore, round: number): Record<string, Version[]> {
   const random = new Random(SEED + round)
-  return Object.fromEntries(['a', 'b', 'c'].map((name) => {
-    const versions = Array.from({ length: random.between(0, old.hasVersions ? 3 : 1) }, (_, i): Version => {
-      const content: Content | null = i > 0 && random.chance(0.4) ? null : [[random.between(1, 1e9), 0, random.between(1, 20_000)]]
-      const [label, tags] = content === null ? ['', ''] : [`old${i}`, random.pick(['', 'n=old'])]
-      const { id, etag } = old.put(`${round}/${name}`, content && bytesOf(content), { headers: { [LABEL]: label }, tags })
-      return { id, content, etag: content === null ? '' : etag, label, tags, retention: 0, hold: false, sinceMs: 0 }
-    })
-    return [name, versions.toReversed()]
-  }))
+  return Object.fromEntries(
+    ['a', 'b', 'c'].map((name) => {
+      const versions = Array.from({ length: random.between(0, old.hasVersions ? 3 : 1) }, (_, i): Version => {
+        const content: Content | null =
+          i > 0 && random.chance(0.4) ? null : [[random.between(1, 1e9), 0, random.between(1, 20_000)]]
+        const [label, tags] = content === null ? ['', ''] : [`old${i}`, random.pick(['', 'n=old'])]
+        const { id, etag } = old.put(`${round}/${name}`, content && bytesOf(content), {
+          headers: { [LABEL]: label },
+          tags,
+        })
+        return { id, content, etag: content === null ? '' : etag, label, tags, retention: 0, hold: false, sinceMs: 0 }
+      })
+      return [name, versions.toReversed()]
+    }),
+  )
 }
 
 /** Now and then, the store fails a change. */
 function failSometimes(store: OddStore): void {
   const random = new Random(SEED)
-  store.intercept = ({ method }) => ((method === 'PUT' || method === 'DELETE') && random.chance(0.03) ? refusal(500, 'InternalError') : undefined)
+  store.intercept = ({ method }) =>
+    (method === 'PUT' || method === 'DELETE') && random.chance(0.03) ? refusal(500, 'InternalError') : undefined
 }
 
 async function assertEqual(bucket: string, store: OddStore, { withTags }: { withTags: boolean }): Promise<void> {
   const here: Record<string, unknown[]> = {}
   for (const { Key: key = '' } of (await node.s3().send(new ListObjectsV2Command({ Bucket: bucket }))).Contents ?? []) {
     const { body, headers } = await ask(node, { method: 'GET', path: s3Path(bucket, key) })
-    const { tags } = toldBy(await ask(node, { method: 'GET', path: s3Path(bucket, key), query: { tagging: '' } }), { kind: 'getTags', key })!
+    const { tags } = toldBy(await ask(node, { method: 'GET', path: s3Path(bucket, key), query: { tagging: '' } }), {
+      kind: 'getTags',
+      key,
+    })!
     here[key] = [md5(body), headers[LABEL], withTags && tags]
   }
-  const there = [...store.current()].map(([key, { body, headers, tags }]) => [key, [md5(body!), headers[LABEL], withTags && tags]])
+  const there = [...store.current()].map(([key, { body, headers, tags }]) => [
+    key,
+    [md5(body!), headers[LABEL], withTags && tags],
+  ])
   assert.deepEqual(Object.fromEntries(there), here, `ANVIL_TEST_SEED=${SEED}`)
 }
 

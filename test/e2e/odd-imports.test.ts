@@ -2,7 +2,14 @@
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
 import { after, before, test, type TestContext } from 'node:test'
-import { CreateBucketCommand, DeleteObjectCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3'
+import {
+  CreateBucketCommand,
+  DeleteObjectCommand,
+  GetObjectCommand,
+  HeadObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+} from '@aws-sdk/client-s3'
 import { ask } from '../chaos/client.ts'
 import { bytes } from '../support/bytes.ts'
 import { NodeProcess } from '../support/node-process.ts'
@@ -21,20 +28,25 @@ async function oldStore(t: TestContext, hasVersions = false): Promise<OddStore> 
   return store
 }
 
-const get = async (Bucket: string, Key: string): Promise<Buffer> => read(await node.s3({ maxAttempts: 1 }).send(new GetObjectCommand({ Bucket, Key })))
+const get = async (Bucket: string, Key: string): Promise<Buffer> =>
+  read(await node.s3({ maxAttempts: 1 }).send(new GetObjectCommand({ Bucket, Key })))
 const importAll = (bucket: string, old: OddStore, ...more: string[]) =>
   whileAwake([node], node.anvil('admin', 'bucket', 'import', bucket, '--from', old.endpoint, ...keysOf(old), ...more))
 
 async function report(bucket: string): Promise<{ code: number | null; keys: Record<string, string> }> {
   const { code, stdout } = await node.anvil('admin', 'bucket', 'import-report', bucket, '--json')
-  const lines = stdout.split('\n').filter((line) => line !== '').map((line) => JSON.parse(line))
+  const lines = stdout
+    .split('\n')
+    .filter((line) => line !== '')
+    .map((line) => JSON.parse(line))
   return { code, keys: Object.fromEntries(lines.map(({ key, kind }) => [key, kind])) }
 }
 
 /** The import cannot read the list of all keys until the returned function is called. */
 function holdList(old: OddStore): () => void {
   const { promise, resolve } = Promise.withResolvers<undefined>()
-  old.intercept = ({ key, query }) => (key === '' && query.get('max-keys') === '1000' && !query.get('prefix') ? promise : undefined)
+  old.intercept = ({ key, query }) =>
+    key === '' && query.get('max-keys') === '1000' && !query.get('prefix') ? promise : undefined
   return () => resolve(undefined)
 }
 
@@ -45,7 +57,10 @@ test('deleted objects stay deleted, although the store lists delete markers behi
   assert.equal((await importAll('markers', old)).code, 0)
   await fails(get('markers', 'deleted'), 'NoSuchKey', 404)
   const here = await ask(node, { method: 'GET', path: '/markers', query: { versions: '' } })
-  assert.deepEqual(here.body.toString().match(/(?<=<VersionId>)\w+/g), ['back', 'deleted'].flatMap((key) => old.keys.get(key)!.map(({ id }) => id)))
+  assert.deepEqual(
+    here.body.toString().match(/(?<=<VersionId>)\w+/g),
+    ['back', 'deleted'].flatMap((key) => old.keys.get(key)!.map(({ id }) => id)),
+  )
 })
 
 for (const hasVersions of [false, true]) {
@@ -68,7 +83,10 @@ for (const hasVersions of [false, true]) {
     assert.equal(code, 1, stdout)
     assert.match(stdout + stderr, /60 are missing here.*import-report/s)
     assert.equal((await get(bucket, 'late')).toString(), 'x')
-    const keys = Object.fromEntries([...long.map((key) => [key, 'impossible']), ...phantoms.map((key) => [key, 'unreadable'])])
+    const keys = Object.fromEntries([
+      ...long.map((key) => [key, 'impossible']),
+      ...phantoms.map((key) => [key, 'unreadable']),
+    ])
     assert.deepEqual(await report(bucket), { code: 1, keys })
   })
 
@@ -103,7 +121,10 @@ test('before the list is read, empty pages hide nothing, and a folded path is no
   old.put('d/r', 'x')
   const release = holdList(old)
   await beginImport(node, 'unlisted', old)
-  const list = async () => (await node.s3({ maxAttempts: 1 }).send(new ListObjectsV2Command({ Bucket: 'unlisted', MaxKeys: 10 }))).Contents?.map(({ Key }) => Key)
+  const list = async () =>
+    (
+      await node.s3({ maxAttempts: 1 }).send(new ListObjectsV2Command({ Bucket: 'unlisted', MaxKeys: 10 }))
+    ).Contents?.map(({ Key }) => Key)
   assert.deepEqual(await list(), ['d/r'])
   await fails(get('unlisted', 'd//r'), 'ServiceUnavailable', 503)
   release()
@@ -115,13 +136,18 @@ test('before the list is read, empty pages hide nothing, and a folded path is no
 test('objects come over whose ETag ends with a number of parts, but is not made of the parts that can be read', async (t) => {
   const old = await oldStore(t)
   const [a, b, none] = [bytes(70_000, 1), bytes(500, 2), Buffer.alloc(0)]
-  const etagOf = (...parts: Buffer[]): string => `${hash('md5', Buffer.concat(parts.map((part) => hash('md5', part, 'buffer'))))}-${parts.length}`
+  const etagOf = (...parts: Buffer[]): string =>
+    `${hash('md5', Buffer.concat(parts.map((part) => hash('md5', part, 'buffer'))))}-${parts.length}`
   const cases = {
-    'with SSE-KMS': { parts: { 1: a, 2: b }, etag: etagOf(b, a), headers: { 'x-amz-server-side-encryption': 'aws:kms' } },
+    'with SSE-KMS': {
+      parts: { 1: a, 2: b },
+      etag: etagOf(b, a),
+      headers: { 'x-amz-server-side-encryption': 'aws:kms' },
+    },
     'with an empty last part': { parts: { 1: a, 2: b, 3: none }, etag: etagOf(a, b, none) },
     'with a gap': { parts: { 1: a, 3: b }, etag: etagOf(a, b) },
     'from part 2 on': { parts: { 2: a, 3: b }, etag: etagOf(a, b) },
-    'appended': { parts: { 1: a, 2: b }, etag: etagOf(a, a) },
+    appended: { parts: { 1: a, 2: b }, etag: etagOf(a, a) },
     'damaged once': { parts: { 1: a, 2: b }, etag: etagOf(a, b) },
   }
   const whole = Buffer.concat([a, b])
@@ -129,7 +155,8 @@ test('objects come over whose ETag ends with a number of parts, but is not made 
   const damaged = old.keys.get('damaged once')![0]!
   let reads = 0
   old.intercept = ({ method, key, query }) => {
-    if (method === 'GET' && key === 'damaged once' && query.get('partNumber') === '2') damaged.parts = { 1: a, 2: reads++ === 0 ? bytes(500, 3) : b }
+    if (method === 'GET' && key === 'damaged once' && query.get('partNumber') === '2')
+      damaged.parts = { 1: a, 2: reads++ === 0 ? bytes(500, 3) : b }
     return undefined
   }
   await beginImport(node, 'parts', old)
@@ -143,7 +170,8 @@ test('objects come over whose ETag ends with a number of parts, but is not made 
 
 test('an object with two appends comes over from another Anvil', async () => {
   await node.s3().send(new CreateBucketCommand({ Bucket: 'appends' }))
-  for (const WriteOffsetBytes of [0, 2, 4]) await node.s3().send(new PutObjectCommand({ Bucket: 'appends', Key: 'a', Body: 'ab', WriteOffsetBytes }))
+  for (const WriteOffsetBytes of [0, 2, 4])
+    await node.s3().send(new PutObjectCommand({ Bucket: 'appends', Key: 'a', Body: 'ab', WriteOffsetBytes }))
   await beginImport(node, 'appends-copy', node, '--bucket', 'appends')
   assert.equal((await get('appends-copy', 'a')).toString(), 'ababab')
   await untilImported(node, 'appends-copy')
@@ -155,7 +183,11 @@ test('headers keep their text, in UTF-8 and in Latin-1', async (t) => {
   old.put('utf8', 'x', { headers: { 'content-disposition': Buffer.from('報告.pdf').toString('latin1') } })
   old.put('latin1', 'x', { headers: { 'content-disposition': 'Grüße.pdf' } })
   assert.equal((await importAll('headers', old)).code, 0)
-  const nameOf = async (key: string) => Buffer.from((await ask(node, { method: 'HEAD', path: `/headers/${key}` })).headers['content-disposition']!, 'latin1').toString()
+  const nameOf = async (key: string) =>
+    Buffer.from(
+      (await ask(node, { method: 'HEAD', path: `/headers/${key}` })).headers['content-disposition']!,
+      'latin1',
+    ).toString()
   assert.deepEqual([await nameOf('utf8'), await nameOf('latin1')], ['報告.pdf', 'Grüße.pdf'])
 })
 
@@ -175,10 +207,14 @@ test('objects that the old store refuses delay no others, and are named, also af
   let refusedBeforeFine = Infinity
   old.intercept = ({ key, query }) => {
     if (key === 'fine') refusedBeforeFine = Math.min(refusedBeforeFine, refused)
-    return key.startsWith('archived') && !query.has('tagging') ? (refused++, refusal(403, 'InvalidObjectState')) : undefined
+    return key.startsWith('archived') && !query.has('tagging')
+      ? (refused++, refusal(403, 'InvalidObjectState'))
+      : undefined
   }
   await beginImport(node, 'archive', old)
-  await untilAwake(node, 'each object was tried', async () => (await importOf(node, 'archive'))?.report.now.includes('900 could not be copied yet'))
+  await untilAwake(node, 'each object was tried', async () =>
+    (await importOf(node, 'archive'))?.report.now.includes('900 could not be copied yet'),
+  )
   assert.ok(refusedBeforeFine <= archived.length)
   assert.doesNotMatch(node.log(), /import of bucket archive was interrupted/)
   const keys = Object.fromEntries(archived.map((key) => [key, 'refused']))
@@ -192,7 +228,11 @@ test('temporary keys work and can be renewed, and the bucket can be a part of th
   old.put('a', 'x')
   let token = 'first'
   old.intercept = ({ headers }) =>
-    (headers.host !== `tokens.localhost:${old.port}` ? refusal(403, 'SecondLevelDomainForbidden') : headers['x-amz-security-token'] === token ? undefined : refusal(400, 'ExpiredToken'))
+    headers.host !== `tokens.localhost:${old.port}`
+      ? refusal(403, 'SecondLevelDomainForbidden')
+      : headers['x-amz-security-token'] === token
+        ? undefined
+        : refusal(400, 'ExpiredToken')
   const from = { endpoint: `http://localhost:${old.port}` }
   old.put('b', bytes(10_000, 1))
   old.put('c', 'x')
@@ -211,7 +251,8 @@ test('an older version does not take the place of a current one that cannot be r
   old.put('a', 'one')
   const { id } = old.put('a', 'two')
   let reads = 0
-  old.intercept = ({ query }) => (query.get('versionId') === id && reads++ === 0 ? refusal(404, 'NoSuchVersion') : undefined)
+  old.intercept = ({ query }) =>
+    query.get('versionId') === id && reads++ === 0 ? refusal(404, 'NoSuchVersion') : undefined
   assert.equal((await importAll('late-version', old)).code, 0)
   assert.equal((await get('late-version', 'a')).toString(), 'two')
   assert.equal((await versions(node.s3(), 'late-version')).length, 2)
@@ -239,10 +280,14 @@ test('a deleted object that the old store gets again after its versions were cop
 
 test('only the objects with which Anvil tries a store stay behind, not others with similar keys', async (t) => {
   const old = await oldStore(t)
-  for (const key of ['notes/anvil-checks-its-keys-why.txt', 'anvil-checks-its-keys-0123456789abcdef/a']) old.put(key, 'x')
+  for (const key of ['notes/anvil-checks-its-keys-why.txt', 'anvil-checks-its-keys-0123456789abcdef/a'])
+    old.put(key, 'x')
   assert.equal((await importAll('probes', old)).code, 0)
   const { Contents = [] } = await node.s3().send(new ListObjectsV2Command({ Bucket: 'probes' }))
-  assert.deepEqual(Contents.map(({ Key }) => Key), ['notes/anvil-checks-its-keys-why.txt'])
+  assert.deepEqual(
+    Contents.map(({ Key }) => Key),
+    ['notes/anvil-checks-its-keys-why.txt'],
+  )
 })
 
 test('new keys must be allowed to read tags, too, unless the operator gives them up then', async (t) => {
@@ -274,7 +319,8 @@ test('a second import does not begin while deletions wait to be written back, be
   const old = await oldStore(t)
   old.put('a', 'x')
   assert.equal((await importAll('twice', old, '--write-back')).code, 0)
-  old.intercept = ({ headers }) => (headers['x-amz-security-token'] === 'new' ? undefined : refusal(400, 'ExpiredToken'))
+  old.intercept = ({ headers }) =>
+    headers['x-amz-security-token'] === 'new' ? undefined : refusal(400, 'ExpiredToken')
   await node.s3().send(new DeleteObjectCommand({ Bucket: 'twice', Key: 'a' }))
   await assert.rejects(beginImport(node, 'twice', old, '--session-token', 'new'), /add-destination/)
   await node.admin('bucket', 'add-destination', 'twice', '--to', old.endpoint, ...keysOf(old), '--session-token', 'new')
@@ -310,10 +356,19 @@ test('a version that a client has deleted does not come back because an older on
 test('objects come over from a store that does not say whether a checksum is made of the parts, as Garage', async (t) => {
   const old = await oldStore(t)
   const [a, b] = [bytes(70_000, 1), bytes(500, 2)]
-  const ofParts = (algorithm: string, ...parts: Buffer[]): Buffer => hash(algorithm, Buffer.concat(parts.map((part) => hash(algorithm, part, 'buffer'))), 'buffer')
+  const ofParts = (algorithm: string, ...parts: Buffer[]): Buffer =>
+    hash(algorithm, Buffer.concat(parts.map((part) => hash(algorithm, part, 'buffer'))), 'buffer')
   const etagOf = (...parts: Buffer[]): string => `${ofParts('md5', ...parts).toString('hex')}-${parts.length}`
-  old.put('one part', a, { parts: { 1: a }, etag: etagOf(a), headers: { 'x-amz-checksum-sha256': ofParts('sha256', a).toString('base64') } })
-  old.put('two parts', Buffer.concat([a, b]), { parts: { 1: a, 2: b }, etag: etagOf(a, b), headers: { 'x-amz-checksum-crc32': '/YdHEg==' } })
+  old.put('one part', a, {
+    parts: { 1: a },
+    etag: etagOf(a),
+    headers: { 'x-amz-checksum-sha256': ofParts('sha256', a).toString('base64') },
+  })
+  old.put('two parts', Buffer.concat([a, b]), {
+    parts: { 1: a, 2: b },
+    etag: etagOf(a, b),
+    headers: { 'x-amz-checksum-crc32': '/YdHEg==' },
+  })
   await beginImport(node, 'untyped', old)
   for (const [key, { body }] of old.current()) sameBytes(await get('untyped', key), body!, key)
   await untilImported(node, 'untyped')

@@ -1,4 +1,6 @@
-/** Commands that only show something must change no row and no file. Every command must be in one of the two lists here. */
+/**
+ * Commands that only show something must change no row and no file. Every command must be in one of the two lists here.
+ */
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -14,11 +16,49 @@ const LOOKING = [...[...ONLY_LOOKING].map((command) => `admin ${command}`), 'clu
 /** Clients of S3: they open no database. */
 const FILES = ['completion', 'login', 'ls', 'cp', 'mv', 'sync', 'rm', 'cat', 'stat', 'mb', 'rb', 'share', 'du', 'find']
 const CHANGING = [
-  'admin app create', 'admin app delete', 'admin app set-rate-limit', 'admin app disable', 'admin app drop-old-secret', 'admin app enable', 'admin app rotate-secret',
-  'admin bucket add-destination', 'admin bucket delete-policy', 'admin bucket import', 'admin bucket remove-destination', 'admin bucket set-default-encryption', 'admin bucket set-quota', 'admin bucket set-public-access', 'admin drain drive', 'admin drain node', 'admin drive replace', 'admin fsck', 'admin kms-key create',
-  'admin kms-key disable', 'admin kms-key enable', 'admin kms-key rotate', 'admin metadata add-database', 'admin metadata import', 'admin metadata move-bucket', 'admin metadata restore', 'admin metadata set-database-url', 'admin metadata store-export',
-  'admin migrate', 'admin node remove', 'admin policy grant', 'admin policy revoke', 'admin recovery-kit', 'admin regions create',
-  'admin rebalance', 'admin regions set-endpoint', 'admin removal confirm', 'admin repair now', 'admin repair rate', 'admin scrub', 'admin tenant create', 'admin tenant set-quota', 'admin tenant delete',
+  'admin app create',
+  'admin app delete',
+  'admin app set-rate-limit',
+  'admin app disable',
+  'admin app drop-old-secret',
+  'admin app enable',
+  'admin app rotate-secret',
+  'admin bucket add-destination',
+  'admin bucket delete-policy',
+  'admin bucket import',
+  'admin bucket remove-destination',
+  'admin bucket set-default-encryption',
+  'admin bucket set-quota',
+  'admin bucket set-public-access',
+  'admin drain drive',
+  'admin drain node',
+  'admin drive replace',
+  'admin fsck',
+  'admin kms-key create',
+  'admin kms-key disable',
+  'admin kms-key enable',
+  'admin kms-key rotate',
+  'admin metadata add-database',
+  'admin metadata import',
+  'admin metadata move-bucket',
+  'admin metadata restore',
+  'admin metadata set-database-url',
+  'admin metadata store-export',
+  'admin migrate',
+  'admin node remove',
+  'admin policy grant',
+  'admin policy revoke',
+  'admin recovery-kit',
+  'admin regions create',
+  'admin rebalance',
+  'admin regions set-endpoint',
+  'admin removal confirm',
+  'admin repair now',
+  'admin repair rate',
+  'admin scrub',
+  'admin tenant create',
+  'admin tenant set-quota',
+  'admin tenant delete',
 ]
 
 let node: NodeProcess
@@ -34,15 +74,23 @@ test('every command is in one of the lists', async () => {
   assert.deepEqual(addExamples(program), [], 'commands without an example')
   addFileCommands(program)
   const leaves = (command: Command, path: string[]): string[] =>
-    command.commands.length === 0 ? [path.join(' ')] : command.commands.flatMap((one) => leaves(one, [...path, one.name()]))
+    command.commands.length === 0
+      ? [path.join(' ')]
+      : command.commands.flatMap((one) => leaves(one, [...path, one.name()]))
   assert.deepEqual(leaves(program, []).toSorted(), [...LOOKING, ...CHANGING, ...FILES].toSorted())
 })
 
 test('without a deployment, commands that only look do not create one', async () => {
-  for (const args of [['--version'], ['--init-cluster', '--help'], ['admin', 'drive', 'replace', '/data', '--help'], ['admin', 'migrate', '--help']]) {
+  for (const args of [
+    ['--version'],
+    ['--init-cluster', '--help'],
+    ['admin', 'drive', 'replace', '/data', '--help'],
+    ['admin', 'migrate', '--help'],
+  ]) {
     assert.equal((await node.anvil(...args)).code, 0, args.join(' '))
   }
-  for (const command of ['admin app list', 'admin status', 'cluster status']) assert.equal((await node.anvil(...command.split(' '))).code, 1, command)
+  for (const command of ['admin app list', 'admin status', 'cluster status'])
+    assert.equal((await node.anvil(...command.split(' '))).code, 1, command)
   assert.equal(existsSync(node.stateDir), false)
 })
 
@@ -50,14 +98,22 @@ test('with a running node, commands that only look write to no database', async 
   await node.start()
   // Postgres logs every statement that writes, for the sessions of the commands only.
   node.env['PGOPTIONS'] = '-c log_statement=mod'
-  const written = (): string[] => readFileSync(join(node.stateDir, 'postgres', 'postgres.log'), 'utf8').split('\n').filter((line) => / LOG: {2}(statement|execute)/.test(line))
+  const written = (): string[] =>
+    readFileSync(join(node.stateDir, 'postgres', 'postgres.log'), 'utf8')
+      .split('\n')
+      .filter((line) => / LOG: {2}(statement|execute)/.test(line))
   assert.equal((await node.anvil('admin', 'tenant', 'create', '--name', 'new')).code, 0)
   const before = written()
   assert.ok(before.length > 0, 'a command that writes shows in the log')
-  const needed: Record<string, string[]> = { 'admin metadata export': ['--to', '-'], 'admin policy list': ['--json', '--app', node.credentials.accessKeyId] }
-  await Promise.all(LOOKING.map(async (command) => {
-    const { code, stderr } = await node.anvil(...command.split(' '), ...(needed[command] ?? ['--json']))
-    assert.equal(code, 0, `${command}: ${stderr}`)
-  }))
+  const needed: Record<string, string[]> = {
+    'admin metadata export': ['--to', '-'],
+    'admin policy list': ['--json', '--app', node.credentials.accessKeyId],
+  }
+  await Promise.all(
+    LOOKING.map(async (command) => {
+      const { code, stderr } = await node.anvil(...command.split(' '), ...(needed[command] ?? ['--json']))
+      assert.equal(code, 0, `${command}: ${stderr}`)
+    }),
+  )
   assert.deepEqual(written(), before)
 })

@@ -1,6 +1,7 @@
 /**
- * Follows the documentation as a new user: README.md on a fresh node, and then every other page that has commands, each in a new shell.
- * So a wrong command or a missing step fails here. test/support/pages.ts says which commands run elsewhere.
+ * Follows the documentation as a new user: README.md on a fresh node, and then every other page that has commands, each
+ * in a new shell. So a wrong command or a missing step fails here. test/support/pages.ts says which commands run
+ * elsewhere.
  */
 import fs from 'node:fs'
 import path from 'node:path'
@@ -65,7 +66,9 @@ function standIns(): [string | RegExp, string][] {
 }
 
 const lacks = (blocks: readonly Block[]): string | false => {
-  const missing = PROGRAMS.filter((program) => !isInstalled(program) && blocks.some(({ text }) => new RegExp(`\\b${program} `).test(text)))
+  const missing = PROGRAMS.filter(
+    (program) => !isInstalled(program) && blocks.some(({ text }) => new RegExp(`\\b${program} `).test(text)),
+  )
   return missing.length > 0 && `this machine lacks ${missing.join(' and ')}`
 }
 

@@ -16,10 +16,12 @@ it('downloads that pause at every place of a stripe arrive whole', async (t) => 
   await s3.send(new CreateBucketCommand(name))
   await s3.send(new PutObjectCommand({ ...name, Body: body }))
   // Each pauses when the buffers of its connection are full, so the start of its range moves that place.
-  await Promise.all(Array.from({ length: 128 }, async (_, i) => {
-    const start = i * 8 * KIB
-    const { Body } = await s3.send(new GetObjectCommand({ ...name, Range: `bytes=${start}-` }))
-    await sleep(4 * SLOW_READER_MS)
-    assert.ok(body.subarray(start).equals(await Body!.transformToByteArray()), `from ${start}`)
-  }))
+  await Promise.all(
+    Array.from({ length: 128 }, async (_, i) => {
+      const start = i * 8 * KIB
+      const { Body } = await s3.send(new GetObjectCommand({ ...name, Range: `bytes=${start}-` }))
+      await sleep(4 * SLOW_READER_MS)
+      assert.ok(body.subarray(start).equals(await Body!.transformToByteArray()), `from ${start}`)
+    }),
+  )
 })

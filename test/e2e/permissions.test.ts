@@ -29,19 +29,22 @@ interface Variant {
 /** The headers that go with a header that needs a further action. */
 function headersFor(header: string): Record<string, string> {
   if (header.startsWith('x-amz-grant-')) return { [header]: `id=${canonicalIdOf(2)}` }
-  return {
-    'x-amz-acl': { 'x-amz-acl': 'public-read' },
-    'x-amz-tagging': { 'x-amz-tagging': 'a=b', 'x-amz-tagging-directive': 'REPLACE' },
-    'x-amz-object-lock-mode': { 'x-amz-object-lock-mode': 'COMPLIANCE', 'x-amz-object-lock-retain-until-date': FAR },
-    'x-amz-object-lock-legal-hold': { [header]: 'ON' },
-    'x-amz-object-ownership': { [header]: 'ObjectWriter' },
-    'if-match': { [header]: X.etag },
-  }[header] ?? { [header]: 'true' }
+  return (
+    {
+      'x-amz-acl': { 'x-amz-acl': 'public-read' },
+      'x-amz-tagging': { 'x-amz-tagging': 'a=b', 'x-amz-tagging-directive': 'REPLACE' },
+      'x-amz-object-lock-mode': { 'x-amz-object-lock-mode': 'COMPLIANCE', 'x-amz-object-lock-retain-until-date': FAR },
+      'x-amz-object-lock-legal-hold': { [header]: 'ON' },
+      'x-amz-object-ownership': { [header]: 'ObjectWriter' },
+      'if-match': { [header]: X.etag },
+    }[header] ?? { [header]: 'true' }
+  )
 }
 
 function nameVersion(operation: S3OperationName, { request, versions }: Scene): void {
   if (operation.includes('Copy')) request.headers['x-amz-copy-source'] += `?versionId=${versions.source}`
-  else if (operation === 'DeleteObjects') request.body = xmlOf({ Delete: { Object: { Key: 'key', VersionId: versions.key } } })
+  else if (operation === 'DeleteObjects')
+    request.body = xmlOf({ Delete: { Object: { Key: 'key', VersionId: versions.key } } })
   else request.query['versionId'] = versions.key
 }
 
@@ -51,11 +54,16 @@ function withHeader(operation: S3OperationName, header: string): Variant {
   const further = operation === 'CreateBucket' && /acl|grant/.test(header) ? ['x-amz-object-ownership'] : []
   return {
     name: `with ${header}`,
-    needed: [...actionsOf(operation, bypasses), ...[header, ...further].flatMap((one) => actionsOfHeader(operation, one))],
+    needed: [
+      ...actionsOf(operation, bypasses),
+      ...[header, ...further].flatMap((one) => actionsOfHeader(operation, one)),
+    ],
     async prepare(scene) {
       Object.assign(scene.request.headers, ...[header, ...further].map(headersFor))
       if (!bypasses) return
-      await stage.must('PutObjectRetention', scene.bucket, { body: xmlOf({ Retention: { Mode: 'GOVERNANCE', RetainUntilDate: '2100-01-01T00:00:00Z' } }) })
+      await stage.must('PutObjectRetention', scene.bucket, {
+        body: xmlOf({ Retention: { Mode: 'GOVERNANCE', RetainUntilDate: '2100-01-01T00:00:00Z' } }),
+      })
       nameVersion(operation, scene)
     },
   }
@@ -64,16 +72,30 @@ function withHeader(operation: S3OperationName, header: string): Variant {
 function variantsOf(operation: S3OperationName): Variant[] {
   const { headers, parameters, elements } = inputsOf(operation)
   // A form cannot have conditions as fields.
-  const further = headers.filter((header) => actionsOfHeader(operation, header).length > 0 && !(operation === 'PostObject' && header === 'if-match'))
-  const variants: Variant[] = [{ name: 'plain', needed: actionsOf(operation), prepare: () => {} }, ...further.map((header) => withHeader(operation, header))]
-  if (parameters.includes('versionId') || headers.includes('x-amz-copy-source') || elements.includes('Object/VersionId')) {
-    variants.push({ name: 'of a version', needed: actionsOf(operation, true), prepare: (scene) => nameVersion(operation, scene) })
+  const further = headers.filter(
+    (header) => actionsOfHeader(operation, header).length > 0 && !(operation === 'PostObject' && header === 'if-match'),
+  )
+  const variants: Variant[] = [
+    { name: 'plain', needed: actionsOf(operation), prepare: () => {} },
+    ...further.map((header) => withHeader(operation, header)),
+  ]
+  if (
+    parameters.includes('versionId') ||
+    headers.includes('x-amz-copy-source') ||
+    elements.includes('Object/VersionId')
+  ) {
+    variants.push({
+      name: 'of a version',
+      needed: actionsOf(operation, true),
+      prepare: (scene) => nameVersion(operation, scene),
+    })
   }
   if (/^(Copy|Rename)Object/.test(operation)) {
     variants.push({
       name: 'of a source with tags',
       needed: [...actionsOf(operation), ['s3:GetObjectTagging', 'source'], ['s3:PutObjectTagging', 'target']],
-      prepare: ({ bucket }) => stage.must('PutObjectTagging', bucket, { key: 'source', body: xmlOf(DOCUMENTS.PutObjectTagging![0]!) }),
+      prepare: ({ bucket }) =>
+        stage.must('PutObjectTagging', bucket, { key: 'source', body: xmlOf(DOCUMENTS.PutObjectTagging![0]!) }),
     })
   }
   return variants
@@ -82,7 +104,11 @@ function variantsOf(operation: S3OperationName): Variant[] {
 function statement(Effect: 'Allow' | 'Deny', [Action, on]: Needed): Statement {
   const isOfObject = /Object(?!LockConf)|Multipart(?!Uploads)|Governance/.test(Action)
   const bucket = Action === 's3:ListAllMyBuckets' ? '*' : 'b-?????'
-  return { Effect, Action, Resource: `arn:aws:s3:::${bucket}${isOfObject ? { 'target': '/key', 'source': '/source', 'all keys': '/*' }[on] : ''}` }
+  return {
+    Effect,
+    Action,
+    Resource: `arn:aws:s3:::${bucket}${isOfObject ? { target: '/key', source: '/source', 'all keys': '/*' }[on] : ''}`,
+  }
 }
 
 const EVERYTHING = { Effect: 'Allow', Action: '*', Resource: '*' }
@@ -94,7 +120,8 @@ for (const { name: operation, withoutBucket } of operations.filter(({ name }) =>
       it(`${name}: ${needed.map(([action]) => action).join(', ')}`, async () => {
         const scene = await sceneFor(stage, operation)
         await prepare(scene)
-        const play = async (...statements: Statement[]) => stage.send(await stage.user(...statements), operation, scene.bucket, scene.request)
+        const play = async (...statements: Statement[]) =>
+          stage.send(await stage.user(...statements), operation, scene.bucket, scene.request)
 
         for (const one of needed) {
           assert.ok(isRefused(await play(EVERYTHING, statement('Deny', one))), `allowed although ${one[0]} is denied`)
@@ -103,7 +130,10 @@ for (const { name: operation, withoutBucket } of operations.filter(({ name }) =>
         }
         assert.ok(isRefused(await stage.send(null, operation, scene.bucket, scene.request)), 'allowed without keys')
         if (withoutBucket !== true) {
-          assert.ok(isRefused(await stage.send(stage.neighbour, operation, scene.bucket, scene.request)), 'allowed for another tenant')
+          assert.ok(
+            isRefused(await stage.send(stage.neighbour, operation, scene.bucket, scene.request)),
+            'allowed for another tenant',
+          )
         }
 
         const answer = await play(...needed.map((one) => statement('Allow', one)))
@@ -111,7 +141,10 @@ for (const { name: operation, withoutBucket } of operations.filter(({ name }) =>
         // A configuration that is not set is 404. A new operation with a document is played without one.
         const lacksDocument = inputsOf(operation).elements.length > 0 && scene.request.body === undefined
         const isMissing = answer.status === 404 && S3_OPERATIONS[operation].startsWith('GET')
-        assert.ok(answer.status < 300 || isMissing || (lacksDocument && answer.status === 400), `${answer.status} ${answer.text}`)
+        assert.ok(
+          answer.status < 300 || isMissing || (lacksDocument && answer.status === 400),
+          `${answer.status} ${answer.text}`,
+        )
       })
     }
   })

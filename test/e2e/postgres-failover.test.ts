@@ -35,21 +35,33 @@ async function on(server: TestPostgres, statement: string): Promise<pg.QueryResu
 }
 
 before(async () => {
-  const tcp = async (): Promise<{ port: number; user: string; password: string }> => ({ port: await freePort(), user: 'anvil', password: PASSWORD })
+  const tcp = async (): Promise<{ port: number; user: string; password: string }> => ({
+    port: await freePort(),
+    user: 'anvil',
+    password: PASSWORD,
+  })
   primary = await startPostgres({ tcp: await tcp() })
   for (const name of ['anvil_global', 'anvil_regional']) await primary.database(name)
   standby = await startPostgres({ tcp: await tcp(), standbyOf: primary })
-  await until('the standby streams', async () => (await on(primary, `SELECT FROM pg_stat_replication WHERE state = 'streaming'`)).rowCount)
+  await until(
+    'the standby streams',
+    async () => (await on(primary, `SELECT FROM pg_stat_replication WHERE state = 'streaming'`)).rowCount,
+  )
   await on(primary, `ALTER SYSTEM SET synchronous_standby_names = 'standby'`)
   await on(primary, 'SELECT pg_reload_conf()')
 
   // The standby comes first, so the node has to look for the primary from the beginning.
-  const url = (database: string): string => `postgres://anvil:${PASSWORD}@127.0.0.1:${standby.config.port},127.0.0.1:${primary.config.port}/${database}`
+  const url = (database: string): string =>
+    `postgres://anvil:${PASSWORD}@127.0.0.1:${standby.config.port},127.0.0.1:${primary.config.port}/${database}`
   node = await NodeProcess.started({
     drives: 3,
     env: {
-      GLOBAL_DATABASE_URL: url('anvil_global'), REGIONAL_DATABASE_URL: url('anvil_regional'), REGION: CLUSTER_REGION, JWT_SECRET: 'test-jwt-secret-0000',
-      ANVIL_SECRET_ENCRYPTION_KEY: 'ab'.repeat(32), ANVIL_CLUSTER_SECRET: 'test-cluster-secret-0000',
+      GLOBAL_DATABASE_URL: url('anvil_global'),
+      REGIONAL_DATABASE_URL: url('anvil_regional'),
+      REGION: CLUSTER_REGION,
+      JWT_SECRET: 'test-jwt-secret-0000',
+      ANVIL_SECRET_ENCRYPTION_KEY: 'ab'.repeat(32),
+      ANVIL_CLUSTER_SECRET: 'test-cluster-secret-0000',
     },
   })
 })
@@ -68,7 +80,10 @@ it('finds the promoted standby; every acknowledged write is there, and nothing i
     for (let i = 0; writing; i++) {
       const Key = `${writer}/${i}`
       // Refusals while there is no primary are right; what counts is what was acknowledged.
-      await s3.send(new PutObjectCommand({ Bucket, Key, Body: Key.repeat(2000) })).then(() => acknowledged.push(Key), () => {})
+      await s3.send(new PutObjectCommand({ Bucket, Key, Body: Key.repeat(2000) })).then(
+        () => acknowledged.push(Key),
+        () => {},
+      )
     }
   })
   await until('objects are written', () => acknowledged.length > 50)
@@ -84,7 +99,8 @@ it('finds the promoted standby; every acknowledged write is there, and nothing i
   writing = false
   await Promise.all(writers)
 
-  for (const Key of acknowledged) assert.equal((await read(await s3.send(new GetObjectCommand({ Bucket, Key })))).toString(), Key.repeat(2000), Key)
+  for (const Key of acknowledged)
+    assert.equal((await read(await s3.send(new GetObjectCommand({ Bucket, Key })))).toString(), Key.repeat(2000), Key)
   await untilStatus(node, 'removal is paused', ({ background }) => background.removalPaused !== '')
   await node.admin('removal', 'confirm')
   await untilStatus(node, 'removal goes on', ({ background }) => background.removalPaused === '')
@@ -94,7 +110,8 @@ it('a node goes on writing where another one already knows the new primary', asy
   const cluster = await TestCluster.started({ nodes: 2, failoverHost: '127.0.0.1' })
   try {
     const [old, other] = cluster.nodes as [NodeProcess, NodeProcess]
-    const put = (by: NodeProcess, Key: string): Promise<unknown> => by.s3().send(new PutObjectCommand({ Bucket, Key, Body: bytes(50_000, 1) }))
+    const put = (by: NodeProcess, Key: string): Promise<unknown> =>
+      by.s3().send(new PutObjectCommand({ Bucket, Key, Body: bytes(50_000, 1) }))
     await old.s3().send(new CreateBucketCommand({ Bucket }))
     await put(old, 'before')
     const body = bytes(6_000_000, 2)
@@ -102,7 +119,8 @@ it('a node goes on writing where another one already knows the new primary', asy
     await send(upload.socket, body.subarray(0, 3_000_000))
 
     await cluster.failOver(await cluster.startStandby())
-    // After its restart, this node reads the placement group from the new primary. Its write tells the drives that there is a new primary.
+    // After its restart, this node reads the placement group from the new primary. Its write tells the drives that
+    // there is a new primary.
     await other.stop()
     await other.start()
     await cluster.untilWhole()
@@ -125,11 +143,18 @@ async function leaveBehind(behind: TestPostgres, of: TestPostgres): Promise<void
   await on(of, 'SELECT pg_reload_conf()')
   await on(behind, `ALTER SYSTEM SET primary_conninfo = ''`)
   await on(behind, 'SELECT pg_reload_conf()')
-  await until('nothing more reaches the standby', async () => (await on(of, 'SELECT FROM pg_stat_replication')).rowCount === 0)
+  await until(
+    'nothing more reaches the standby',
+    async () => (await on(of, 'SELECT FROM pg_stat_replication')).rowCount === 0,
+  )
 }
 
 it('if the standby lacked commits, an operator learns what is missing, and nothing is removed until then', async () => {
-  const cluster = await TestCluster.started({ nodes: 1, failoverHost: '127.0.0.1', env: { ANVIL_ORPHAN_AGE_SECS: '5' } })
+  const cluster = await TestCluster.started({
+    nodes: 1,
+    failoverHost: '127.0.0.1',
+    env: { ANVIL_ORPHAN_AGE_SECS: '5' },
+  })
   try {
     const node = cluster.first
     const s3 = node.s3()
@@ -148,15 +173,27 @@ it('if the standby lacked commits, an operator learns what is missing, and nothi
     await cluster.failOver(behind)
 
     await untilStatus(node, 'removal is paused', ({ background }) => background.removalPaused !== '')
-    await until('the events say so', async () => (await node.anvil('cluster', 'events')).stdout.includes('a standby was promoted: no unused data is removed until an operator has checked it'))
+    await until('the events say so', async () =>
+      (await node.anvil('cluster', 'events')).stdout.includes(
+        'a standby was promoted: no unused data is removed until an operator has checked it',
+      ),
+    )
     for (const key of ['kept', 'deleted']) sameBytes(await get(key), body)
     for (const key of lost) await assert.rejects(get(key), { name: 'NoSuchKey' })
-    // A check leaves out shards that were written in the last half minute, because their rows may not be in the database yet.
-    const found = await until('the check names the shards without rows', async () => {
-      const { findings } = JSON.parse((await node.anvil('admin', 'fsck', '--json')).stdout) as { findings: { kind: string; text: string }[] }
-      return findings.length === lost.length ? findings : null
-    }, { timeoutMs: 120_000, everyMs: 2000, detail: () => node.logTail() })
-    for (const { kind, text } of found) assert.match(`${kind}: ${text}`, /^orphan: shard 0 of blob \w+ on drive \w+ belongs to nothing/)
+    // A check leaves out shards that were written in the last half minute, because their rows may not be in the
+    // database yet.
+    const found = await until(
+      'the check names the shards without rows',
+      async () => {
+        const { findings } = JSON.parse((await node.anvil('admin', 'fsck', '--json')).stdout) as {
+          findings: { kind: string; text: string }[]
+        }
+        return findings.length === lost.length ? findings : null
+      },
+      { timeoutMs: 120_000, everyMs: 2000, detail: () => node.logTail() },
+    )
+    for (const { kind, text } of found)
+      assert.match(`${kind}: ${text}`, /^orphan: shard 0 of blob \w+ on drive \w+ belongs to nothing/)
     assert.equal(await shards(), lost.length + 2, 'nothing was removed')
 
     await node.admin('removal', 'confirm')

@@ -27,10 +27,15 @@ export interface RawUploadOptions {
 export async function beginUpload(node: NodeProcess, options: RawUploadOptions): Promise<RawUpload> {
   const path = s3Path(options.bucket, options.key)
   const { headers } = sign({
-    method: 'PUT', path, credentials: options.credentials ?? node.credentials, payloadHash: options.payloadHash ?? UNSIGNED,
+    method: 'PUT',
+    path,
+    credentials: options.credentials ?? node.credentials,
+    payloadHash: options.payloadHash ?? UNSIGNED,
     headers: { host: `127.0.0.1:${node.port}`, 'content-length': String(options.length), ...options.headers },
   })
-  const head = `PUT ${path} HTTP/1.1\r\n${Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`).join('')}\r\n`
+  const head = `PUT ${path} HTTP/1.1\r\n${Object.entries(headers)
+    .map(([name, value]) => `${name}: ${value}\r\n`)
+    .join('')}\r\n`
   const upload = await openSocket(node)
   await send(upload.socket, Buffer.from(options.tamper === undefined ? head : options.tamper(head)))
   return upload
@@ -58,4 +63,5 @@ export const send = (socket: Socket, data: Uint8Array): Promise<void> =>
   new Promise((resolve, reject) => socket.write(data, (error) => (error ? reject(error) : resolve())))
 
 /** Status of an answer; 0 when the connection was closed without one. */
-export const statusIn = (answer: string): number => Number(/^HTTP\/1\.1 (\d{3})/m.exec(answer.replace(/^HTTP\/1\.1 100[^]*?\r\n\r\n/, ''))?.[1] ?? 0)
+export const statusIn = (answer: string): number =>
+  Number(/^HTTP\/1\.1 (\d{3})/m.exec(answer.replace(/^HTTP\/1\.1 100[^]*?\r\n\r\n/, ''))?.[1] ?? 0)

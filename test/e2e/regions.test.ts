@@ -1,10 +1,22 @@
-/** Two regions of one deployment, three nodes each: one global database, one regional each (also rule `lost-events`). */
+/**
+ * Two regions of one deployment, three nodes each: one global database, one regional each (also rule `lost-events`).
+ */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
-  CreateBucketCommand, DeleteBucketCommand, GetBucketEncryptionCommand, GetObjectCommand, HeadBucketCommand, HeadObjectCommand, ListBucketsCommand, PutBucketEncryptionCommand,
-  PutBucketReplicationCommand, PutBucketVersioningCommand, PutObjectCommand, type S3ServiceException,
+  CreateBucketCommand,
+  DeleteBucketCommand,
+  GetBucketEncryptionCommand,
+  GetObjectCommand,
+  HeadBucketCommand,
+  HeadObjectCommand,
+  ListBucketsCommand,
+  PutBucketEncryptionCommand,
+  PutBucketReplicationCommand,
+  PutBucketVersioningCommand,
+  PutObjectCommand,
+  type S3ServiceException,
 } from '@aws-sdk/client-s3'
 import { Client } from 'pg'
 import { withPublicAccess } from '../../src/main/access/index.ts'
@@ -76,9 +88,21 @@ const succeeds = async (work: Promise<unknown>, ...expected: (string | number)[]
 }
 
 /** How long it took until it held on each of them, asked side by side. */
-const heldAfterMs = async (what: string, nodes: readonly NodeProcess[], holds: (node: NodeProcess) => Promise<boolean>): Promise<number> => {
+const heldAfterMs = async (
+  what: string,
+  nodes: readonly NodeProcess[],
+  holds: (node: NodeProcess) => Promise<boolean>,
+): Promise<number> => {
   const sinceMs = performance.now()
-  await Promise.all(nodes.map((node) => until(`${what} on ${node.endpoint}`, () => holds(node), { timeoutMs: PATIENCE_MS, everyMs: 20, detail: () => node.logTail() })))
+  await Promise.all(
+    nodes.map((node) =>
+      until(`${what} on ${node.endpoint}`, () => holds(node), {
+        timeoutMs: PATIENCE_MS,
+        everyMs: 20,
+        detail: () => node.logTail(),
+      }),
+    ),
+  )
   return Math.round(performance.now() - sinceMs)
 }
 
@@ -92,7 +116,10 @@ const globalSql = async (...statements: string[]): Promise<void> => {
   }
 }
 
-/** Runs `work` while the change sequence of the global database records no bucket: whoever asks for changes hears of none. */
+/**
+ * Runs `work` while the change sequence of the global database records no bucket: whoever asks for changes hears of
+ * none.
+ */
 const withoutChangeSequence = async (work: () => Promise<void>): Promise<void> => {
   await globalSql('ALTER TABLE bucket_configurations DISABLE TRIGGER bucket_configuration_changed')
   try {
@@ -102,7 +129,10 @@ const withoutChangeSequence = async (work: () => Promise<void>): Promise<void> =
   }
 }
 
-/** Each node reads the change sequence now. Otherwise it finds a change up to three seconds later, drops what it has cached, and tells the others again. */
+/**
+ * Each node reads the change sequence now. Otherwise it finds a change up to three seconds later, drops what it has
+ * cached, and tells the others again.
+ */
 const readChangeSequence = async (nodes: readonly NodeProcess[]): Promise<void> => {
   for (const node of nodes) await node.adminSocket('POST', '/directory-changed')
   await sleep(1000) // time for the messages between the nodes to arrive
@@ -111,26 +141,46 @@ const readChangeSequence = async (nodes: readonly NodeProcess[]): Promise<void> 
 test('a node whose region is not registered says which command registers it', async () => {
   const { code, stderr } = await america.first.anvil()
   assert.notEqual(code, 0)
-  assert.match(stderr, /region america-east-1 \(REGION\) is not registered: run `anvil admin regions create --name america-east-1`/)
+  assert.match(
+    stderr,
+    /region america-east-1 \(REGION\) is not registered: run `anvil admin regions create --name america-east-1`/,
+  )
 })
 
 test('a new region: its database, its name, and a node without any flag; three nodes in each, clusters of their own', async () => {
   const first = play([blockWith('docs/regions.md', 'regions create')], { node: america.first, env: america.first.env })
   await Promise.all([europe.complete(), first.then(() => america.complete())])
   assert.match(await first, /applied[^]*registered/)
-  const regions = JSON.parse(await europe.node(1).admin('regions', 'list', '--json')) as { name: string; endpoint: string }[]
-  assert.deepEqual(regions.map(({ name }) => name), [AMERICA, EUROPE])
-  const [inEurope, inAmerica] = await Promise.all([europe, america].map(async (region) => (await clusterState(region.first)).members.map(({ nodeId }) => nodeId)))
+  const regions = JSON.parse(await europe.node(1).admin('regions', 'list', '--json')) as {
+    name: string
+    endpoint: string
+  }[]
+  assert.deepEqual(
+    regions.map(({ name }) => name),
+    [AMERICA, EUROPE],
+  )
+  const [inEurope, inAmerica] = await Promise.all(
+    [europe, america].map(async (region) => (await clusterState(region.first)).members.map(({ nodeId }) => nodeId)),
+  )
   assert.equal(new Set([...inEurope!, ...inAmerica!]).size, 2 * NODES, 'nobody is a member of both')
-  const { problems } = await until('the seed in another region is told', async () => {
-    const state = await clusterState(america.first)
-    return state.problems.length > 0 ? state : null
-  }, { timeoutMs: PATIENCE_MS })
-  assert.deepEqual(problems.map(({ kind }) => kind), ['wrong-region'])
+  const { problems } = await until(
+    'the seed in another region is told',
+    async () => {
+      const state = await clusterState(america.first)
+      return state.problems.length > 0 ? state : null
+    },
+    { timeoutMs: PATIENCE_MS },
+  )
+  assert.deepEqual(
+    problems.map(({ kind }) => kind),
+    ['wrong-region'],
+  )
 })
 
 test('a bucket lives where it was made; any node elsewhere says where', async () => {
-  await s3(europe.first).send(new CreateBucketCommand({ Bucket: 'alps', CreateBucketConfiguration: { LocationConstraint: EUROPE as never } }))
+  await s3(europe.first).send(
+    new CreateBucketCommand({ Bucket: 'alps', CreateBucketConfiguration: { LocationConstraint: EUROPE as never } }),
+  )
   await s3(america.first).send(new CreateBucketCommand({ Bucket: 'rockies' }))
   await s3(europe.node(1)).send(new PutObjectCommand({ Bucket: 'alps', Key: 'k', Body: 'from europe' }))
   await s3(america.node(1)).send(new PutObjectCommand({ Bucket: 'rockies', Key: 'k', Body: 'from america' }))
@@ -150,9 +200,18 @@ test('a bucket lives where it was made; any node elsewhere says where', async ()
     assert.equal(malformed.name, 'AuthorizationHeaderMalformed')
     assert.equal((malformed as { Region?: string }).Region, EUROPE)
     const listed = await s3(node).send(new ListBucketsCommand({}))
-    assert.deepEqual(listed.Buckets?.map(({ Name, BucketRegion }) => [Name, BucketRegion]), [['alps', EUROPE], ['rockies', AMERICA]])
+    assert.deepEqual(
+      listed.Buckets?.map(({ Name, BucketRegion }) => [Name, BucketRegion]),
+      [
+        ['alps', EUROPE],
+        ['rockies', AMERICA],
+      ],
+    )
   }
-  const elsewhere = new CreateBucketCommand({ Bucket: 'andes', CreateBucketConfiguration: { LocationConstraint: AMERICA as never } })
+  const elsewhere = new CreateBucketCommand({
+    Bucket: 'andes',
+    CreateBucketConfiguration: { LocationConstraint: AMERICA as never },
+  })
   assert.equal((await failing(s3(europe.node(2)).send(elsewhere))).name, 'IllegalLocationConstraintException')
 })
 
@@ -161,50 +220,102 @@ test('what changes through one node holds on all nodes of its region by its goss
   await withoutChangeSequence(async () => {
     const others = europe.nodes.slice(1)
     const encrypted = async (node: NodeProcess): Promise<boolean> =>
-      succeeds(s3(node).send(new GetBucketEncryptionCommand({ Bucket: 'alps' })), 'ServerSideEncryptionConfigurationNotFoundError')
+      succeeds(
+        s3(node).send(new GetBucketEncryptionCommand({ Bucket: 'alps' })),
+        'ServerSideEncryptionConfigurationNotFoundError',
+      )
     for (const node of europe.nodes) assert.equal(await encrypted(node), false)
     const rules = { Rules: [{ ApplyServerSideEncryptionByDefault: { SSEAlgorithm: 'AES256' as const } }] }
-    await s3(europe.first).send(new PutBucketEncryptionCommand({ Bucket: 'alps', ServerSideEncryptionConfiguration: rules }))
+    await s3(europe.first).send(
+      new PutBucketEncryptionCommand({ Bucket: 'alps', ServerSideEncryptionConfiguration: rules }),
+    )
     const encryptionMs = await heldAfterMs('the default encryption holds', others, encrypted)
 
     await s3(europe.first).send(new CreateBucketCommand({ Bucket: 'jura' }))
-    const known = (node: NodeProcess): Promise<boolean> => succeeds(s3(node).send(new HeadBucketCommand({ Bucket: 'jura' })), 404)
+    const known = (node: NodeProcess): Promise<boolean> =>
+      succeeds(s3(node).send(new HeadBucketCommand({ Bucket: 'jura' })), 404)
     await heldAfterMs('the new bucket is known', others, known)
     await s3(europe.node(1)).send(new DeleteBucketCommand({ Bucket: 'jura' }))
-    const deletionMs = await heldAfterMs('the bucket is gone', [europe.first, europe.node(2)], async (node) => !(await known(node)))
-    console.log(`in its region a bucket's encryption held on the other nodes after ${encryptionMs} ms, its deletion after ${deletionMs} ms, by gossip alone`)
+    const deletionMs = await heldAfterMs(
+      'the bucket is gone',
+      [europe.first, europe.node(2)],
+      async (node) => !(await known(node)),
+    )
+    console.log(
+      `in its region a bucket's encryption held on the other nodes after ${encryptionMs} ms, its deletion after ${deletionMs} ms, by gossip alone`,
+    )
   })
 })
 
 test('what changes in one region holds on all nodes of the other within seconds', async () => {
-  const made = JSON.parse(await europe.first.admin('app', 'create', '--name', 'traveller', '--json')) as { accessKey: string; secretKey: string }
-  const policy = (verb: 'grant' | 'revoke') => europe.first.admin('policy', verb, '--app', 'traveller', '--action', 'object:read', '--resource', '*')
+  const made = JSON.parse(await europe.first.admin('app', 'create', '--name', 'traveller', '--json')) as {
+    accessKey: string
+    secretKey: string
+  }
+  const policy = (verb: 'grant' | 'revoke') =>
+    europe.first.admin('policy', verb, '--app', 'traveller', '--action', 'object:read', '--resource', '*')
   const credentials = { accessKeyId: made.accessKey, secretAccessKey: made.secretKey }
   const readable = (node: NodeProcess): Promise<boolean> =>
-    succeeds(node.s3({ region: regionOf(node), credentials }).send(new GetObjectCommand({ Bucket: bucketOf(node), Key: 'k' })), 'AccessDenied', 'InvalidAccessKeyId')
+    succeeds(
+      node.s3({ region: regionOf(node), credentials }).send(new GetObjectCommand({ Bucket: bucketOf(node), Key: 'k' })),
+      'AccessDenied',
+      'InvalidAccessKeyId',
+    )
   const all = [...europe.nodes, ...america.nodes]
   await policy('grant')
   await heldAfterMs('the grant holds', all, readable)
   await policy('revoke')
   const unreadable = async (node: NodeProcess): Promise<boolean> => !(await readable(node))
-  const [, tookMs] = await Promise.all([europe, america].map(({ nodes }) => heldAfterMs('the revocation holds', nodes, unreadable)))
-  console.log(`a revocation held on all nodes of the other region ${tookMs} ms after its command; promised: ${HOLDS_WITHIN_MS}`)
+  const [, tookMs] = await Promise.all(
+    [europe, america].map(({ nodes }) => heldAfterMs('the revocation holds', nodes, unreadable)),
+  )
+  console.log(
+    `a revocation held on all nodes of the other region ${tookMs} ms after its command; promised: ${HOLDS_WITHIN_MS}`,
+  )
 })
 
 test('a bucket is replicated to a bucket of the other region, which has another name', async () => {
   const there = america.node(1)
-  for (const [node, Bucket] of [[europe.first, 'photos'], [there, 'photos-america']] as const) {
+  for (const [node, Bucket] of [
+    [europe.first, 'photos'],
+    [there, 'photos-america'],
+  ] as const) {
     await s3(node).send(new CreateBucketCommand({ Bucket }))
     await s3(node).send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration: { Status: 'Enabled' } }))
   }
-  await play([blockWith('docs/regions.md', 'add-destination')], { node: europe.first, standIns: [['https://america.example.org', there.endpoint], ['KEY', there.credentials.accessKeyId]] })
-  const rule = { Status: 'Enabled', Priority: 1, Filter: { Prefix: '' }, DeleteMarkerReplication: { Status: 'Enabled' }, Destination: { Bucket: 'arn:aws:s3:::photos-america' } } as const
-  await until('the node knows the destination', () => succeeds(s3(europe.first).send(new PutBucketReplicationCommand({ Bucket: 'photos', ReplicationConfiguration: { Role: '', Rules: [rule] } })), 'InvalidRequest'))
-  const { VersionId } = await s3(europe.node(1)).send(new PutObjectCommand({ Bucket: 'photos', Key: 'k', Body: 'from europe' }))
-  await until('the copy is there', async () => {
-    await Promise.all(europe.nodes.map(runNow))
-    return succeeds(s3(there).send(new HeadObjectCommand({ Bucket: 'photos-america', Key: 'k', VersionId })), 404)
-  }, { timeoutMs: PATIENCE_MS, detail: () => europe.first.logTail() })
+  await play([blockWith('docs/regions.md', 'add-destination')], {
+    node: europe.first,
+    standIns: [
+      ['https://america.example.org', there.endpoint],
+      ['KEY', there.credentials.accessKeyId],
+    ],
+  })
+  const rule = {
+    Status: 'Enabled',
+    Priority: 1,
+    Filter: { Prefix: '' },
+    DeleteMarkerReplication: { Status: 'Enabled' },
+    Destination: { Bucket: 'arn:aws:s3:::photos-america' },
+  } as const
+  await until('the node knows the destination', () =>
+    succeeds(
+      s3(europe.first).send(
+        new PutBucketReplicationCommand({ Bucket: 'photos', ReplicationConfiguration: { Role: '', Rules: [rule] } }),
+      ),
+      'InvalidRequest',
+    ),
+  )
+  const { VersionId } = await s3(europe.node(1)).send(
+    new PutObjectCommand({ Bucket: 'photos', Key: 'k', Body: 'from europe' }),
+  )
+  await until(
+    'the copy is there',
+    async () => {
+      await Promise.all(europe.nodes.map(runNow))
+      return succeeds(s3(there).send(new HeadObjectCommand({ Bucket: 'photos-america', Key: 'k', VersionId })), 404)
+    },
+    { timeoutMs: PATIENCE_MS, detail: () => europe.first.logTail() },
+  )
   assert.equal(await textOf(there, 'photos-america', 'k'), 'from europe')
 })
 
@@ -213,10 +324,12 @@ test('known buckets and apps work from the cache of each node while the global d
   await readChangeSequence(all)
   for (const node of all) await textOf(node, bucketOf(node), 'k')
   await global.kill9()
-  await Promise.all(all.map(async (node, i) => {
-    await s3(node).send(new PutObjectCommand({ Bucket: bucketOf(node), Key: `cached-${i}`, Body: 'from the cache' }))
-    assert.equal(await textOf(node, bucketOf(node), `cached-${i}`), 'from the cache')
-  }))
+  await Promise.all(
+    all.map(async (node, i) => {
+      await s3(node).send(new PutObjectCommand({ Bucket: bucketOf(node), Key: `cached-${i}`, Body: 'from the cache' }))
+      assert.equal(await textOf(node, bucketOf(node), `cached-${i}`), 'from the cache')
+    }),
+  )
   const person = new ConsoleClient(europe.first)
   await person.signIn()
   assert.partialDeepStrictEqual((await person.api('GET', '/session')).json, { tenant: 'default', operator: true })
@@ -230,7 +343,11 @@ test('known buckets and apps work from the cache of each node while the global d
 
 test('a region goes on while the other is down', async () => {
   await america.postgres.kill9()
-  await Promise.all(america.nodes.map(async (node) => assert.equal((await failing(textOf(node, 'rockies', 'k'))).$metadata.httpStatusCode, 503)))
+  await Promise.all(
+    america.nodes.map(async (node) =>
+      assert.equal((await failing(textOf(node, 'rockies', 'k'))).$metadata.httpStatusCode, 503),
+    ),
+  )
   await Promise.all(america.nodes.map((node) => node.kill()))
   for (const [i, node] of europe.nodes.entries()) {
     await s3(node).send(new CreateBucketCommand({ Bucket: `alone-${i}` }))
@@ -242,14 +359,21 @@ test('a region goes on while the other is down', async () => {
   await america.postgres.restart()
   america.first.env['METADATA_CACHE_TTL_SECS'] = String(SHORT_TTL_SECS)
   await Promise.all(america.nodes.map((node) => node.start()))
-  await Promise.all(america.nodes.map((node) => until('america serves again', () => succeeds(textOf(node, 'rockies', 'k'), 503), { timeoutMs: PATIENCE_MS })))
+  await Promise.all(
+    america.nodes.map((node) =>
+      until('america serves again', () => succeeds(textOf(node, 'rockies', 'k'), 503), { timeoutMs: PATIENCE_MS }),
+    ),
+  )
 })
 
 test('a lost event costs no more than METADATA_CACHE_TTL_SECS', async () => {
   const [quick, slow] = [america.first, america.node(1)]
-  const readable = async (node: NodeProcess): Promise<boolean> => (await fetch(`${node.endpoint}/rockies/k`)).status === 200
+  const readable = async (node: NodeProcess): Promise<boolean> =>
+    (await fetch(`${node.endpoint}/rockies/k`)).status === 200
   assert.deepEqual([await readable(quick), await readable(slow)], [false, false])
-  await globalSql(`INSERT INTO bucket_configurations (bucket_id, kind, document) SELECT id, 'policy', '${withPublicAccess(null, 'rockies', true)}' FROM buckets WHERE name = 'rockies'`)
+  await globalSql(
+    `INSERT INTO bucket_configurations (bucket_id, kind, document) SELECT id, 'policy', '${withPublicAccess(null, 'rockies', true)}' FROM buckets WHERE name = 'rockies'`,
+  )
   await heldAfterMs('the public access holds', [quick, slow], readable)
   await readChangeSequence(america.nodes)
   assert.equal(await readable(slow), true)

@@ -1,6 +1,6 @@
 /**
- * Only registered nodes are peers. The stranger here has everything except the database: the cluster secret, the ids of deployment
- * and region, and a key of its own. A node that was removed is a stranger for ever.
+ * Only registered nodes are peers. The stranger here has everything except the database: the cluster secret, the ids of
+ * deployment and region, and a key of its own. A node that was removed is a stranger for ever.
  */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
@@ -41,25 +41,49 @@ test('a node that knows the cluster secret but is not registered cannot join or 
   const s3 = cluster.first.s3()
   await s3.send(new CreateBucketCommand({ Bucket: 'secrets' }))
   await s3.send(new PutObjectCommand({ Bucket: 'secrets', Key: 'one', Body: randomBytes(100_000) }))
-  const [shard] = await cluster.sql<{ bucket_id: string; blob_id: string; pg_id: string; generation: string; members: string[]; drive_id: string }>(
-    `SELECT b.*, g.generation, g.members, d.drive_id FROM blobs b JOIN placement_groups g ON g.id = b.pg_id JOIN drives d ON d.drive_id = ANY (g.members) WHERE d.node_id = $1`, [victim],
+  const [shard] = await cluster.sql<{
+    bucket_id: string
+    blob_id: string
+    pg_id: string
+    generation: string
+    members: string[]
+    drive_id: string
+  }>(
+    `SELECT b.*, g.generation, g.members, d.drive_id FROM blobs b JOIN placement_groups g ON g.id = b.pg_id JOIN drives d ON d.drive_id = ANY (g.members) WHERE d.node_id = $1`,
+    [victim],
   )
   const driveId = shard!.drive_id.replaceAll('-', '')
   const ref: ShardName = {
-    bucketId: Number(shard!.bucket_id), blobId: shard!.blob_id.replaceAll('-', ''), pgId: Number(shard!.pg_id), index: shard!.members.indexOf(shard!.drive_id),
+    bucketId: Number(shard!.bucket_id),
+    blobId: shard!.blob_id.replaceAll('-', ''),
+    pgId: Number(shard!.pg_id),
+    index: shard!.members.indexOf(shard!.drive_id),
   }
 
   const seed = randomBytes(32)
   const { nodeId } = await identityFromSeed(seed)
   const deploymentId = await deployment()
-  const common = { processId: 'stranger', deploymentId, region: CLUSTER_REGION, clusterSecrets: [cluster.first.env['ANVIL_CLUSTER_SECRET']!] }
+  const common = {
+    processId: 'stranger',
+    deploymentId,
+    region: CLUSTER_REGION,
+    clusterSecrets: [cluster.first.env['ANVIL_CLUSTER_SECRET']!],
+  }
   const stranger: TestTransport = await openTransport(t, { seed, ...common })
   await native.startPlane({ host: '127.0.0.1', port: 0, identitySeed: seed, nodeId, ...common })
   const addr = cluster.addressOf(cluster.first)
   native.setPeer({ nodeId: victim, processId: '', addrs: [{ host: '127.0.0.1', port: Number(addr.split('/')[4]) }] })
   native.setRemoteDrive(driveId, victim)
-  const join = (): Promise<string> => stranger.transport.connect(addr).then(() => 'joined', (error: unknown) => (error as PeerRefusal).kind)
-  const ask = (): Promise<boolean | string> => native.hasShards(driveId, [ref]).then(([has]) => has!, () => 'refused')
+  const join = (): Promise<string> =>
+    stranger.transport.connect(addr).then(
+      () => 'joined',
+      (error: unknown) => (error as PeerRefusal).kind,
+    )
+  const ask = (): Promise<boolean | string> =>
+    native.hasShards(driveId, [ref]).then(
+      ([has]) => has!,
+      () => 'refused',
+    )
 
   assert.equal(await join(), 'unregistered')
   assert.equal(await ask(), 'refused')
@@ -67,11 +91,16 @@ test('a node that knows the cluster secret but is not registered cannot join or 
   assert.ok((await clusterState(cluster.first)).members.every((member) => member.nodeId !== nodeId))
 
   // The registration was all that was missing: with it the same node is let in.
-  await cluster.sql(`INSERT INTO nodes (node_id, addrs, grpc_addr, zone, version, lease_until_ms, oldest_read_ms) VALUES ($1, '{}', '', '', '', 0, 0)`, [nodeId])
+  await cluster.sql(
+    `INSERT INTO nodes (node_id, addrs, grpc_addr, zone, version, lease_until_ms, oldest_read_ms) VALUES ($1, '{}', '', '', '', 0, 0)`,
+    [nodeId],
+  )
   await until('it is let in', async () => (await join()) === 'joined' && (await ask()) === true)
 
   await cluster.first.admin('node', 'remove', nodeId)
-  await until('it is cut off', async () => !stranger.transport.isConnected(victim) && (await ask()) === 'refused', { timeoutMs: 15_000 })
+  await until('it is cut off', async () => !stranger.transport.isConnected(victim) && (await ask()) === 'refused', {
+    timeoutMs: 15_000,
+  })
   assert.equal(await join(), 'removed')
 })
 

@@ -1,11 +1,30 @@
-/** Replication of buckets: between two nodes of Anvil in both directions, and to other products if they are installed (docs/development.md). */
+/**
+ * Replication of buckets: between two nodes of Anvil in both directions, and to other products if they are installed
+ * (docs/development.md).
+ */
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { after, before, describe, it } from 'node:test'
 import {
-  CompleteMultipartUploadCommand, CreateBucketCommand, CreateMultipartUploadCommand, DeleteBucketPolicyCommand, DeleteBucketReplicationCommand, DeleteObjectCommand, GetBucketReplicationCommand, GetObjectCommand, GetObjectTaggingCommand,
-  HeadObjectCommand, PutBucketPolicyCommand, PutBucketReplicationCommand, PutBucketVersioningCommand, PutObjectCommand, PutObjectTaggingCommand, S3Client, UploadPartCommand, type ReplicationRule,
+  CompleteMultipartUploadCommand,
+  CreateBucketCommand,
+  CreateMultipartUploadCommand,
+  DeleteBucketPolicyCommand,
+  DeleteBucketReplicationCommand,
+  DeleteObjectCommand,
+  GetBucketReplicationCommand,
+  GetObjectCommand,
+  GetObjectTaggingCommand,
+  HeadObjectCommand,
+  PutBucketPolicyCommand,
+  PutBucketReplicationCommand,
+  PutBucketVersioningCommand,
+  PutObjectCommand,
+  PutObjectTaggingCommand,
+  S3Client,
+  UploadPartCommand,
+  type ReplicationRule,
 } from '@aws-sdk/client-s3'
 import { binaryOf, startPeer } from '../../bench/peers.ts'
 import type { ObjectHead } from '../../src/main/metadata/contract.ts'
@@ -26,7 +45,7 @@ let there: NodeProcess
 let s3: S3Client
 let other: S3Client
 before(async () => {
-  [here, there] = await Promise.all([NodeProcess.started(), NodeProcess.started()])
+  ;[here, there] = await Promise.all([NodeProcess.started(), NodeProcess.started()])
   s3 = here.s3()
   other = there.s3()
 })
@@ -40,26 +59,62 @@ async function createVersioned(client: S3Client, Bucket: string): Promise<void> 
   await client.send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration: { Status: 'Enabled' } }))
 }
 
-const rule = (name: string, more: Partial<ReplicationRule> = {}): ReplicationRule =>
-  ({ ID: name, Priority: 1, Filter: { Prefix: '' }, Status: 'Enabled', DeleteMarkerReplication: { Status: 'Enabled' }, Destination: { Bucket: `arn:aws:s3:::${name}` }, ...more })
+const rule = (name: string, more: Partial<ReplicationRule> = {}): ReplicationRule => ({
+  ID: name,
+  Priority: 1,
+  Filter: { Prefix: '' },
+  Status: 'Enabled',
+  DeleteMarkerReplication: { Status: 'Enabled' },
+  Destination: { Bucket: `arn:aws:s3:::${name}` },
+  ...more,
+})
 
-async function replicate(from: NodeProcess, Bucket: string, to: { endpoint: string; credentials: NodeProcess['credentials'] }, ...Rules: ReplicationRule[]): Promise<void> {
+async function replicate(
+  from: NodeProcess,
+  Bucket: string,
+  to: { endpoint: string; credentials: NodeProcess['credentials'] },
+  ...Rules: ReplicationRule[]
+): Promise<void> {
   const { accessKeyId, secretAccessKey } = to.credentials
-  await from.admin('bucket', 'add-destination', Bucket, '--to', to.endpoint, '--access-key', accessKeyId, '--secret-key', secretAccessKey)
-  await until('the node knows the destination', () => from.s3().send(new PutBucketReplicationCommand({ Bucket, ReplicationConfiguration: { Role: '', Rules } })).then(() => true, (error: Error) => {
-    if (error.message.includes('Destination bucket must exist')) return false
-    throw error
-  }))
+  await from.admin(
+    'bucket',
+    'add-destination',
+    Bucket,
+    '--to',
+    to.endpoint,
+    '--access-key',
+    accessKeyId,
+    '--secret-key',
+    secretAccessKey,
+  )
+  await until('the node knows the destination', () =>
+    from
+      .s3()
+      .send(new PutBucketReplicationCommand({ Bucket, ReplicationConfiguration: { Role: '', Rules } }))
+      .then(
+        () => true,
+        (error: Error) => {
+          if (error.message.includes('Destination bucket must exist')) return false
+          throw error
+        },
+      ),
+  )
 }
 
 /** Waits until the node has replicated all changes. */
-const settled = (node: NodeProcess): Promise<unknown> => until('everything is replicated', async () => {
-  await runNow(node)
-  const rows = JSON.parse(await node.admin('bucket', 'replication', '--json')) as { waiting: number }[]
-  return rows.every(({ waiting }) => waiting === 0)
-}, { timeoutMs: 60_000, everyMs: 300, detail: () => node.logTail() })
+const settled = (node: NodeProcess): Promise<unknown> =>
+  until(
+    'everything is replicated',
+    async () => {
+      await runNow(node)
+      const rows = JSON.parse(await node.admin('bucket', 'replication', '--json')) as { waiting: number }[]
+      return rows.every(({ waiting }) => waiting === 0)
+    },
+    { timeoutMs: 60_000, everyMs: 300, detail: () => node.logTail() },
+  )
 
-const statusOf = async (client: S3Client, Bucket: string, Key: string): Promise<string | undefined> => (await client.send(new HeadObjectCommand({ Bucket, Key }))).ReplicationStatus
+const statusOf = async (client: S3Client, Bucket: string, Key: string): Promise<string | undefined> =>
+  (await client.send(new HeadObjectCommand({ Bucket, Key }))).ReplicationStatus
 
 describe('a bucket that two nodes replicate to each other', () => {
   const Bucket = 'both'
@@ -70,35 +125,85 @@ describe('a bucket that two nodes replicate to each other', () => {
   })
 
   it('has the same versions on both nodes, and no change goes round in a loop', async () => {
-    const put = (client: S3Client, Key: string, Body: string | Buffer): Promise<unknown> => client.send(new PutObjectCommand({ Bucket, Key, Body }))
+    const put = (client: S3Client, Key: string, Body: string | Buffer): Promise<unknown> =>
+      client.send(new PutObjectCommand({ Bucket, Key, Body }))
     for (const Body of ['one', 'two', 'three']) await put(s3, 'changed', Body)
     await put(other, 'from there', bytes(3 * MIB, 1))
     await put(s3, 'empty', '')
-    await s3.send(new PutObjectCommand({ Bucket, Key: 'ä/ö + ü%20&<>.txt', Body: 'x', ContentType: 'text/x-test', ContentEncoding: 'x-test', Metadata: { purpose: 'moving' }, Tagging: 'team=blue%20sky&stage=one' }))
+    await s3.send(
+      new PutObjectCommand({
+        Bucket,
+        Key: 'ä/ö + ü%20&<>.txt',
+        Body: 'x',
+        ContentType: 'text/x-test',
+        ContentEncoding: 'x-test',
+        Metadata: { purpose: 'moving' },
+        Tagging: 'team=blue%20sky&stage=one',
+      }),
+    )
     await put(s3, 'deleted', 'once')
     await s3.send(new DeleteObjectCommand({ Bucket, Key: 'deleted' }))
     await put(s3, 'deleted and back', 'once')
     await s3.send(new DeleteObjectCommand({ Bucket, Key: 'deleted and back' }))
     await put(s3, 'deleted and back', 'again')
     const { UploadId } = await s3.send(new CreateMultipartUploadCommand({ Bucket, Key: 'parts' }))
-    const Parts = await Promise.all([1, 2].map(async (PartNumber) => ({ PartNumber, ETag: (await s3.send(new UploadPartCommand({ Bucket, Key: 'parts', UploadId, PartNumber, Body: bytes(5 * MIB, PartNumber) }))).ETag })))
+    const Parts = await Promise.all(
+      [1, 2].map(async (PartNumber) => ({
+        PartNumber,
+        ETag: (
+          await s3.send(
+            new UploadPartCommand({ Bucket, Key: 'parts', UploadId, PartNumber, Body: bytes(5 * MIB, PartNumber) }),
+          )
+        ).ETag,
+      })),
+    )
     await s3.send(new CompleteMultipartUploadCommand({ Bucket, Key: 'parts', UploadId, MultipartUpload: { Parts } }))
     await put(s3, 'tagged', 'x')
-    await until('the object is replicated', async () => (await statusOf(s3, Bucket, 'tagged')) === 'COMPLETED', { detail: () => here.logTail() })
-    await s3.send(new PutObjectTaggingCommand({ Bucket, Key: 'tagged', Tagging: { TagSet: [{ Key: 'new', Value: 'a+b:c' }] } }))
+    await until('the object is replicated', async () => (await statusOf(s3, Bucket, 'tagged')) === 'COMPLETED', {
+      detail: () => here.logTail(),
+    })
+    await s3.send(
+      new PutObjectTaggingCommand({ Bucket, Key: 'tagged', Tagging: { TagSet: [{ Key: 'new', Value: 'a+b:c' }] } }),
+    )
     // Both sides write the same keys at the same time.
-    await Promise.all(Array.from({ length: 20 }, (_, i) => put(i % 2 === 0 ? s3 : other, `contested/${i % 5}`, `from ${i}`)))
+    await Promise.all(
+      Array.from({ length: 20 }, (_, i) => put(i % 2 === 0 ? s3 : other, `contested/${i % 5}`, `from ${i}`)),
+    )
     for (const node of [here, there, here]) await settled(node)
     const [a, b] = [await versions(s3, Bucket), await versions(other, Bucket)]
     assert.deepEqual(b.toSorted(), a.toSorted())
     assert.equal(a.length, 3 + 1 + 1 + 1 + 2 + 3 + 1 + 1 + 20)
-    assert.deepEqual((await other.send(new GetObjectTaggingCommand({ Bucket, Key: 'tagged' }))).TagSet, [{ Key: 'new', Value: 'a+b:c' }])
-    assert.deepEqual([await statusOf(s3, Bucket, 'changed'), await statusOf(other, Bucket, 'changed'), await statusOf(other, Bucket, 'from there')], ['COMPLETED', 'REPLICA', 'COMPLETED'])
+    assert.deepEqual((await other.send(new GetObjectTaggingCommand({ Bucket, Key: 'tagged' }))).TagSet, [
+      { Key: 'new', Value: 'a+b:c' },
+    ])
+    assert.deepEqual(
+      [
+        await statusOf(s3, Bucket, 'changed'),
+        await statusOf(other, Bucket, 'changed'),
+        await statusOf(other, Bucket, 'from there'),
+      ],
+      ['COMPLETED', 'REPLICA', 'COMPLETED'],
+    )
     const copy = await other.send(new GetObjectCommand({ Bucket, Key: 'ä/ö + ü%20&<>.txt' }))
-    assert.deepEqual([copy.ContentType, copy.ContentEncoding, copy.Metadata?.['purpose'], copy.TagCount], ['text/x-test', 'x-test', 'moving', 2])
-    assert.deepEqual(copy.Metadata, (await s3.send(new HeadObjectCommand({ Bucket, Key: 'ä/ö + ü%20&<>.txt' }))).Metadata)
-    assert.deepEqual((await other.send(new GetObjectTaggingCommand({ Bucket, Key: 'ä/ö + ü%20&<>.txt' }))).TagSet?.map(({ Value }) => Value).sort(), ['blue sky', 'one'])
-    sameBytes(await read(await other.send(new GetObjectCommand({ Bucket, Key: 'parts' }))), Buffer.concat([bytes(5 * MIB, 1), bytes(5 * MIB, 2)]), 'parts')
+    assert.deepEqual(
+      [copy.ContentType, copy.ContentEncoding, copy.Metadata?.['purpose'], copy.TagCount],
+      ['text/x-test', 'x-test', 'moving', 2],
+    )
+    assert.deepEqual(
+      copy.Metadata,
+      (await s3.send(new HeadObjectCommand({ Bucket, Key: 'ä/ö + ü%20&<>.txt' }))).Metadata,
+    )
+    assert.deepEqual(
+      (await other.send(new GetObjectTaggingCommand({ Bucket, Key: 'ä/ö + ü%20&<>.txt' }))).TagSet?.map(
+        ({ Value }) => Value,
+      ).sort(),
+      ['blue sky', 'one'],
+    )
+    sameBytes(
+      await read(await other.send(new GetObjectCommand({ Bucket, Key: 'parts' }))),
+      Buffer.concat([bytes(5 * MIB, 1), bytes(5 * MIB, 2)]),
+      'parts',
+    )
   })
 
   it('loses no change while one node is away', async () => {
@@ -106,7 +211,13 @@ describe('a bucket that two nodes replicate to each other', () => {
     const keys = Array.from({ length: 40 }, (_, i) => `away/${i}`)
     const beganMs = Date.now()
     for (const Key of keys) await s3.send(new PutObjectCommand({ Bucket, Key, Body: Key }))
-    const gone = await s3.send(new DeleteObjectCommand({ Bucket, Key: keys[0], VersionId: (await s3.send(new HeadObjectCommand({ Bucket, Key: keys[0] }))).VersionId }))
+    const gone = await s3.send(
+      new DeleteObjectCommand({
+        Bucket,
+        Key: keys[0],
+        VersionId: (await s3.send(new HeadObjectCommand({ Bucket, Key: keys[0] }))).VersionId,
+      }),
+    )
     assert.notEqual(gone.DeleteMarker, true)
     assert.equal(await statusOf(s3, Bucket, keys[1]!), 'PENDING')
     const metric = async (name: string): Promise<number> => {
@@ -114,16 +225,25 @@ describe('a bucket that two nodes replicate to each other', () => {
       const text = await (await fetch(`http://${here.env['ANVIL_METRICS_BIND_ADDR']}/metrics`)).text()
       return Number(new RegExp(`^${name}\\{bucket="both",destination="both"\\} (.+)$`, 'm').exec(text)?.[1])
     }
-    await until('the metrics show the waiting changes', async () => (await metric('anvil_replication_waiting')) > 30, { detail: () => here.logTail() })
+    await until('the metrics show the waiting changes', async () => (await metric('anvil_replication_waiting')) > 30, {
+      detail: () => here.logTail(),
+    })
     const lagSeconds = await metric('anvil_replication_lag_seconds')
-    assert.ok(lagSeconds > 0 && lagSeconds <= (Date.now() - beganMs) / 1000, `the oldest change has waited for ${lagSeconds} s`)
+    assert.ok(
+      lagSeconds > 0 && lagSeconds <= (Date.now() - beganMs) / 1000,
+      `the oldest change has waited for ${lagSeconds} s`,
+    )
     // After a restart, the node still knows the waiting changes.
     await here.stop()
     await Promise.all([here.start(), there.start()])
     await settled(here)
     for (const Key of keys.slice(1)) assert.equal(await statusOf(other, Bucket, Key), 'REPLICA')
     await fails(other.send(new HeadObjectCommand({ Bucket, Key: keys[0] })), 'NotFound', 404)
-    await until('the metrics show that nothing waits', async () => (await metric('anvil_replication_lag_seconds')) === 0, { detail: () => here.logTail() })
+    await until(
+      'the metrics show that nothing waits',
+      async () => (await metric('anvil_replication_lag_seconds')) === 0,
+      { detail: () => here.logTail() },
+    )
   })
 })
 
@@ -131,15 +251,43 @@ it('objects that a destination refuses do not delay others, and a destination th
   const Bucket = 'partly'
   for (const client of [s3, other]) await createVersioned(client, Bucket)
   await createVersioned(s3, 'mirror')
-  await here.admin('bucket', 'add-destination', Bucket, '--to', here.endpoint, '--bucket', 'mirror', '--access-key', here.credentials.accessKeyId, '--secret-key', here.credentials.secretAccessKey)
+  await here.admin(
+    'bucket',
+    'add-destination',
+    Bucket,
+    '--to',
+    here.endpoint,
+    '--bucket',
+    'mirror',
+    '--access-key',
+    here.credentials.accessKeyId,
+    '--secret-key',
+    here.credentials.secretAccessKey,
+  )
   await replicate(here, Bucket, there, rule(Bucket), rule('mirror'))
-  await other.send(new PutBucketPolicyCommand({ Bucket, Policy: JSON.stringify({
-    Version: '2012-10-17', Statement: [{ Effect: 'Deny', Principal: '*', Action: 's3:PutObject', Resource: `arn:aws:s3:::${Bucket}/denied/*` }],
-  }) }))
+  await other.send(
+    new PutBucketPolicyCommand({
+      Bucket,
+      Policy: JSON.stringify({
+        Version: '2012-10-17',
+        Statement: [
+          { Effect: 'Deny', Principal: '*', Action: 's3:PutObject', Resource: `arn:aws:s3:::${Bucket}/denied/*` },
+        ],
+      }),
+    }),
+  )
   const denied = Array.from({ length: 40 }, (_, i) => `denied/${i}`)
   for (const Key of [...denied, 'fine']) await s3.send(new PutObjectCommand({ Bucket, Key, Body: Key }))
-  const has = (client: S3Client, bucket: string, Key: string): Promise<boolean> => client.send(new HeadObjectCommand({ Bucket: bucket, Key })).then(() => true, () => false)
-  await until('the other objects are replicated', async () => (await has(other, Bucket, 'fine')) && has(s3, 'mirror', denied.at(-1)!), { detail: () => here.logTail() })
+  const has = (client: S3Client, bucket: string, Key: string): Promise<boolean> =>
+    client.send(new HeadObjectCommand({ Bucket: bucket, Key })).then(
+      () => true,
+      () => false,
+    )
+  await until(
+    'the other objects are replicated',
+    async () => (await has(other, Bucket, 'fine')) && has(s3, 'mirror', denied.at(-1)!),
+    { detail: () => here.logTail() },
+  )
   assert.deepEqual([await has(other, Bucket, denied[0]!), await statusOf(s3, Bucket, denied[0]!)], [false, 'PENDING'])
   await other.send(new DeleteBucketPolicyCommand({ Bucket }))
   await there.stop()
@@ -152,16 +300,38 @@ it('objects that a destination refuses do not delay others, and a destination th
 })
 
 it('only users with the permission s3:ReplicateObject can send replicas', async () => {
-  const { accessKey, secretKey } = JSON.parse(await there.admin('app', 'create', '--name', 'writer', '--json')) as { accessKey: string; secretKey: string }
+  const { accessKey, secretKey } = JSON.parse(await there.admin('app', 'create', '--name', 'writer', '--json')) as {
+    accessKey: string
+    secretKey: string
+  }
   await there.admin('policy', 'grant', '--app', 'writer', '--action', 'object:write', '--resource', 'both')
   const writer = new RawClient({ endpoint: there.endpoint, region: 'us-east-1', accessKey, secretKey })
-  const put = (headers: Record<string, string>): Promise<unknown> => writer.text({ method: 'PUT', bucket: 'both', key: 'forged', body: 'x', headers })
-  await until('the grant holds', () => put({}).then(() => true, () => false))
-  await assert.rejects(put({ [REPLICA_HEADER]: `version=${newVersionId()}&modified=1&etag=${'0'.repeat(32)}` }), { code: 'AccessDenied' })
+  const put = (headers: Record<string, string>): Promise<unknown> =>
+    writer.text({ method: 'PUT', bucket: 'both', key: 'forged', body: 'x', headers })
+  await until('the grant holds', () =>
+    put({}).then(
+      () => true,
+      () => false,
+    ),
+  )
+  await assert.rejects(put({ [REPLICA_HEADER]: `version=${newVersionId()}&modified=1&etag=${'0'.repeat(32)}` }), {
+    code: 'AccessDenied',
+  })
   writer.close()
   const { accessKeyId, secretAccessKey } = there.credentials
-  const owner = new RawClient({ endpoint: there.endpoint, region: 'us-east-1', accessKey: accessKeyId, secretKey: secretAccessKey })
-  const { headers } = await owner.text({ method: 'PUT', bucket: 'both', key: 'without an ETag', body: 'x', headers: { [REPLICA_HEADER]: `version=${newVersionId()}&modified=1` } })
+  const owner = new RawClient({
+    endpoint: there.endpoint,
+    region: 'us-east-1',
+    accessKey: accessKeyId,
+    secretKey: secretAccessKey,
+  })
+  const { headers } = await owner.text({
+    method: 'PUT',
+    bucket: 'both',
+    key: 'without an ETag',
+    body: 'x',
+    headers: { [REPLICA_HEADER]: `version=${newVersionId()}&modified=1` },
+  })
   assert.equal(headers.etag, `"${hash('md5', 'x')}"`)
   owner.close()
 })
@@ -170,27 +340,56 @@ it('rules choose by prefix, tags and priority', async () => {
   const Bucket = 'chosen'
   for (const client of [s3, other]) await createVersioned(client, Bucket)
   await s3.send(new PutObjectCommand({ Bucket, Key: 'docs/before', Body: 'x' }))
-  await replicate(here, Bucket, there,
+  await replicate(
+    here,
+    Bucket,
+    there,
     rule(Bucket, { ID: 'docs', Filter: { Prefix: 'docs/' }, DeleteMarkerReplication: { Status: 'Disabled' } }),
-    rule(Bucket, { ID: 'blue', Priority: 2, Filter: { Tag: { Key: 'team', Value: 'blue' } }, DeleteMarkerReplication: { Status: 'Disabled' } }),
-    rule(Bucket, { ID: 'off', Priority: 3, Status: 'Disabled' }))
+    rule(Bucket, {
+      ID: 'blue',
+      Priority: 2,
+      Filter: { Tag: { Key: 'team', Value: 'blue' } },
+      DeleteMarkerReplication: { Status: 'Disabled' },
+    }),
+    rule(Bucket, { ID: 'off', Priority: 3, Status: 'Disabled' }),
+  )
   await s3.send(new PutObjectCommand({ Bucket, Key: 'docs/one', Body: 'x' }))
   await s3.send(new PutObjectCommand({ Bucket, Key: 'docs/two', Body: 'x' }))
   await s3.send(new DeleteObjectCommand({ Bucket, Key: 'docs/two' }))
   await s3.send(new PutObjectCommand({ Bucket, Key: 'blue', Body: 'x', Tagging: 'team=blue' }))
   await s3.send(new PutObjectCommand({ Bucket, Key: 'red', Body: 'x', Tagging: 'team=red' }))
   await settled(here)
-  assert.deepEqual((await versions(other, Bucket)).map((one) => one.split(' ')[0]), ['blue', 'docs/one', 'docs/two'])
-  assert.deepEqual([await statusOf(s3, Bucket, 'blue'), await statusOf(s3, Bucket, 'red'), await statusOf(s3, Bucket, 'docs/before')], ['COMPLETED', undefined, undefined])
+  assert.deepEqual(
+    (await versions(other, Bucket)).map((one) => one.split(' ')[0]),
+    ['blue', 'docs/one', 'docs/two'],
+  )
+  assert.deepEqual(
+    [await statusOf(s3, Bucket, 'blue'), await statusOf(s3, Bucket, 'red'), await statusOf(s3, Bucket, 'docs/before')],
+    ['COMPLETED', undefined, undefined],
+  )
   const { ReplicationConfiguration } = await s3.send(new GetBucketReplicationCommand({ Bucket }))
-  assert.deepEqual(ReplicationConfiguration?.Rules?.map(({ ID, Priority, Filter }) => [ID, Priority, Filter]), [
-    ['docs', 1, { Prefix: 'docs/' }], ['blue', 2, { Tag: { Key: 'team', Value: 'blue' } }], ['off', 3, { Prefix: '' }],
-  ])
-  await fails(s3.send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration: { Status: 'Suspended' } })), 'InvalidBucketState', 409)
+  assert.deepEqual(
+    ReplicationConfiguration?.Rules?.map(({ ID, Priority, Filter }) => [ID, Priority, Filter]),
+    [
+      ['docs', 1, { Prefix: 'docs/' }],
+      ['blue', 2, { Tag: { Key: 'team', Value: 'blue' } }],
+      ['off', 3, { Prefix: '' }],
+    ],
+  )
+  await fails(
+    s3.send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration: { Status: 'Suspended' } })),
+    'InvalidBucketState',
+    409,
+  )
   await assert.rejects(here.admin('bucket', 'remove-destination', Bucket, '--name', Bucket), /delete the rule first/)
   await s3.send(new DeleteBucketReplicationCommand({ Bucket }))
   await here.admin('bucket', 'remove-destination', Bucket, '--name', Bucket)
-  await until('the rules are gone', () => s3.send(new GetBucketReplicationCommand({ Bucket })).then(() => false, ({ name }: Error) => name === 'ReplicationConfigurationNotFoundError'))
+  await until('the rules are gone', () =>
+    s3.send(new GetBucketReplicationCommand({ Bucket })).then(
+      () => false,
+      ({ name }: Error) => name === 'ReplicationConfigurationNotFoundError',
+    ),
+  )
 })
 
 it('the destination can fetch the older objects while replication runs', async () => {
@@ -205,8 +404,20 @@ it('the destination can fetch the older objects while replication runs', async (
   await put('a', 'three')
   const { accessKeyId, secretAccessKey } = here.credentials
   await Promise.all([
-    there.admin('bucket', 'import', Bucket, '--from', here.endpoint, '--access-key', accessKeyId, '--secret-key', secretAccessKey, '--no-wait'),
-    put('b', 'new'), put('d', 'new'),
+    there.admin(
+      'bucket',
+      'import',
+      Bucket,
+      '--from',
+      here.endpoint,
+      '--access-key',
+      accessKeyId,
+      '--secret-key',
+      secretAccessKey,
+      '--no-wait',
+    ),
+    put('b', 'new'),
+    put('d', 'new'),
   ])
   await untilImported(there, Bucket)
   await settled(here)
@@ -215,10 +426,19 @@ it('the destination can fetch the older objects while replication runs', async (
 
 it('locks are replicated with their objects', async () => {
   const Bucket = 'locked'
-  for (const client of [s3, other]) await client.send(new CreateBucketCommand({ Bucket, ObjectLockEnabledForBucket: true }))
+  for (const client of [s3, other])
+    await client.send(new CreateBucketCommand({ Bucket, ObjectLockEnabledForBucket: true }))
   await replicate(here, Bucket, there, rule(Bucket))
   const until = new Date(Date.now() + 3_600_000)
-  await s3.send(new PutObjectCommand({ Bucket, Key: 'a', Body: 'x', ObjectLockMode: 'GOVERNANCE', ObjectLockRetainUntilDate: until }))
+  await s3.send(
+    new PutObjectCommand({
+      Bucket,
+      Key: 'a',
+      Body: 'x',
+      ObjectLockMode: 'GOVERNANCE',
+      ObjectLockRetainUntilDate: until,
+    }),
+  )
   await settled(here)
   const { ObjectLockMode, ObjectLockRetainUntilDate } = await other.send(new HeadObjectCommand({ Bucket, Key: 'a' }))
   assert.deepEqual([ObjectLockMode, ObjectLockRetainUntilDate], ['GOVERNANCE', until])
@@ -228,21 +448,41 @@ it('an object that is too large for one request is sent in parts', async () => {
   const Bucket = 'large'
   await createVersioned(other, Bucket)
   const { accessKeyId: accessKey, secretAccessKey: secretKey } = there.credentials
-  const target = replicaTarget({ endpoint: there.endpoint, region: 'us-east-1', accessKey, secretKey }, Bucket, { largestPut: 6 * MIB, partBytes: 5 * MIB })
+  const target = replicaTarget({ endpoint: there.endpoint, region: 'us-east-1', accessKey, secretKey }, Bucket, {
+    largestPut: 6 * MIB,
+    partBytes: 5 * MIB,
+  })
   const body = bytes(12 * MIB + 5, 3)
   const object: ObjectHead = {
-    bucketId: 1 as BucketId, key: 'a b', versionId: newVersionId(), size: body.length, etag: '0'.repeat(32), modifiedMs: Date.now(), storageClass: 'STANDARD', headers: { 'content-type': 'text/x-test' }, userMetadata: {}, tags: {},
-    retention: null, legalHold: false, checksum: null, encryption: { kind: 'none' }, body: { kind: 'inline', blobId: newBlobId() },
+    bucketId: 1 as BucketId,
+    key: 'a b',
+    versionId: newVersionId(),
+    size: body.length,
+    etag: '0'.repeat(32),
+    modifiedMs: Date.now(),
+    storageClass: 'STANDARD',
+    headers: { 'content-type': 'text/x-test' },
+    userMetadata: {},
+    tags: {},
+    retention: null,
+    legalHold: false,
+    checksum: null,
+    encryption: { kind: 'none' },
+    body: { kind: 'inline', blobId: newBlobId() },
   }
   const cut = async function* (first: number, end: number): AsyncGenerator<Uint8Array> {
     await Promise.resolve()
-    for (let at = first; at < end; at += REPLICA_CHUNK_BYTES) yield body.subarray(at, Math.min(end, at + REPLICA_CHUNK_BYTES))
+    for (let at = first; at < end; at += REPLICA_CHUNK_BYTES)
+      yield body.subarray(at, Math.min(end, at + REPLICA_CHUNK_BYTES))
   }
   assert.equal(await target.put({ object, rule: {}, read: cut }), null)
   const copy = await other.send(new GetObjectCommand({ Bucket, Key: 'a b' }))
   assert.deepEqual([copy.ContentType, copy.ReplicationStatus], ['text/x-test', 'REPLICA'])
   sameBytes(await read(copy), body, 'the replica')
-  assert.match((await target.put({ object: { ...object, key: 'a'.repeat(1025), size: 1 }, rule: {}, read: cut }))!, /KeyTooLong/)
+  assert.match(
+    (await target.put({ object: { ...object, key: 'a'.repeat(1025), size: 1 }, rule: {}, read: cut }))!,
+    /KeyTooLong/,
+  )
   assert.match((await target.markDeleted('a'.repeat(1025), object))!, /KeyTooLong/)
   const broken = async function* (): AsyncGenerator<Uint8Array> {
     yield* cut(0, REPLICA_CHUNK_BYTES)
@@ -264,7 +504,15 @@ for (const product of ['minio', 'seaweedfs', 'versitygw', 'garage']) {
       await createVersioned(s3, Bucket)
       await replicate(here, Bucket, { endpoint, credentials }, rule(Bucket))
       const large = bytes(3 * MIB + 7, 2)
-      await s3.send(new PutObjectCommand({ Bucket, Key: 'a/large ü', Body: large, ContentType: 'text/x-test', Metadata: { purpose: 'moving' } }))
+      await s3.send(
+        new PutObjectCommand({
+          Bucket,
+          Key: 'a/large ü',
+          Body: large,
+          ContentType: 'text/x-test',
+          Metadata: { purpose: 'moving' },
+        }),
+      )
       await s3.send(new PutObjectCommand({ Bucket, Key: 'empty', Body: '' }))
       await s3.send(new PutObjectCommand({ Bucket, Key: 'deleted', Body: 'x' }))
       await s3.send(new DeleteObjectCommand({ Bucket, Key: 'deleted' }))

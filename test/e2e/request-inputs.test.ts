@@ -44,8 +44,10 @@ const stable = ({ status, headers, text }: RawAnswer): string =>
 function readersOf(operation: S3OperationName): S3OperationName[] {
   if (/^(Get|Head|List)/.test(operation)) return []
   if (operation.startsWith('UploadPart')) return ['ListParts']
-  if (operation === 'CreateBucket') return ['GetBucketAcl', 'GetBucketOwnershipControls', 'GetObjectLockConfiguration', 'GetBucketTagging']
-  if (/\/key/.test(S3_OPERATIONS[operation]) || operation === 'DeleteObjects') return ['HeadObject', 'GetObjectTagging', 'GetObjectAcl']
+  if (operation === 'CreateBucket')
+    return ['GetBucketAcl', 'GetBucketOwnershipControls', 'GetObjectLockConfiguration', 'GetBucketTagging']
+  if (/\/key/.test(S3_OPERATIONS[operation]) || operation === 'DeleteObjects')
+    return ['HeadObject', 'GetObjectTagging', 'GetObjectAcl']
   return [operation.replace(/^(Put|Delete)/, 'Get')].filter((name): name is S3OperationName => name in S3_OPERATIONS)
 }
 
@@ -53,15 +55,27 @@ async function outcomeOf(operation: S3OperationName, change: (scene: Scene) => S
   const scene = await sceneFor(stage, operation)
   const { bucket, request } = scene
   const changed = change(scene)
-  const sent = { ...request, ...changed, query: { ...request.query, ...changed.query }, headers: { ...request.headers, ...changed.headers } }
+  const sent = {
+    ...request,
+    ...changed,
+    query: { ...request.query, ...changed.query },
+    headers: { ...request.headers, ...changed.headers },
+  }
   const answers = [await stage.send(stage.owner, operation, bucket, sent)]
   if (operation === 'CreateMultipartUpload' && answers[0]!.status === 200) {
     const query = { uploadId: uploadOf(answers[0]!.text) }
     await stage.send(stage.owner, 'UploadPart', bucket, { query: { ...query, partNumber: '1' }, body: 'x' })
-    await stage.send(stage.owner, 'CompleteMultipartUpload', bucket, { query, body: xmlOf(DOCUMENTS.CompleteMultipartUpload![0]!) })
+    await stage.send(stage.owner, 'CompleteMultipartUpload', bucket, {
+      query,
+      body: xmlOf(DOCUMENTS.CompleteMultipartUpload![0]!),
+    })
   }
   for (const reader of readersOf(operation)) {
-    answers.push(await stage.send(stage.owner, reader, bucket, { query: Object.fromEntries(Object.entries(request.query).filter(([name]) => /^(id|uploadId)$/.test(name))) }))
+    answers.push(
+      await stage.send(stage.owner, reader, bucket, {
+        query: Object.fromEntries(Object.entries(request.query).filter(([name]) => /^(id|uploadId)$/.test(name))),
+      }),
+    )
   }
   return { status: answers[0]!.status, seen: answers.map(stable).join('\n') }
 }
@@ -73,7 +87,11 @@ function baseline(operation: S3OperationName, sent: Sent): Promise<Outcome> {
   const name = JSON.stringify([operation, sent])
   const twice = async (): Promise<Outcome> => {
     const outcome = await outcomeOf(operation, () => sent)
-    assert.deepEqual(await outcomeOf(operation, () => sent), outcome, 'equal requests differ, so any input would seem to be used')
+    assert.deepEqual(
+      await outcomeOf(operation, () => sent),
+      outcome,
+      'equal requests differ, so any input would seem to be used',
+    )
     return outcome
   }
   if (!baselines.has(name)) baselines.set(name, twice())
@@ -104,7 +122,11 @@ function withElement(tree: Tree, [name, ...rest]: string[], value: string | unde
 
 /** Valid values of elements that the documents do not have, because they would fail the request. */
 const CONDITIONS: Readonly<Record<string, string>> = {
-  ETag: '0'.repeat(32), Size: '5', LastModifiedTime: 'Sat, 01 Jan 2000 00:00:00 GMT', VersionId: '1'.repeat(32), Quiet: 'true',
+  ETag: '0'.repeat(32),
+  Size: '5',
+  LastModifiedTime: 'Sat, 01 Jan 2000 00:00:00 GMT',
+  VersionId: '1'.repeat(32),
+  Quiet: 'true',
 }
 
 async function verdictOfElement(operation: S3OperationName, path: string): Promise<Verdict> {
@@ -115,7 +137,10 @@ async function verdictOfElement(operation: S3OperationName, path: string): Promi
   const document = having ?? documents[0]!
   const without = await baseline(operation, { body: xmlOf(document) })
   assert.ok(without.status < 300, `${path}: the document itself is refused: ${without.seen}`)
-  const value = having === undefined ? (CONDITIONS[names.at(-1)!] ?? (path.includes('Checksum') ? X.crc32.replace('j', 'k') : 'Enabled')) : undefined
+  const value =
+    having === undefined
+      ? (CONDITIONS[names.at(-1)!] ?? (path.includes('Checksum') ? X.crc32.replace('j', 'k') : 'Enabled'))
+      : undefined
   const changed = await outcomeOf(operation, () => ({ body: xmlOf(withElement(document, names, value)) }))
   if (changed.seen === without.seen) return 'harmless'
   // A wrong checksum or region is refused because it is used.
@@ -125,7 +150,10 @@ async function verdictOfElement(operation: S3OperationName, path: string): Promi
 const matched = new Set<RegExp>()
 
 function listed(input: string): Verdict {
-  const [refused, harmless] = [REFUSED.find((form) => form.test(input)), HARMLESS.find(([form]) => form.test(input))?.[0]]
+  const [refused, harmless] = [
+    REFUSED.find((form) => form.test(input)),
+    HARMLESS.find(([form]) => form.test(input))?.[0],
+  ]
   for (const form of [refused, harmless]) if (form !== undefined) matched.add(form)
   return refused !== undefined ? 'refused' : harmless !== undefined ? 'harmless' : 'used'
 }
@@ -143,14 +171,21 @@ for (const { name: operation } of operations.filter(({ authenticates }) => authe
   it(operation, async () => {
     const { headers, parameters, elements } = inputsOf(operation)
     const found: [input: string, verdict: Verdict][] = []
-    for (const name of headers) if (!(name in SHOWN_ELSEWHERE)) found.push([name, await verdictOfValue(operation, name, 'headers')])
+    for (const name of headers)
+      if (!(name in SHOWN_ELSEWHERE)) found.push([name, await verdictOfValue(operation, name, 'headers')])
     for (const name of parameters) found.push([name, await verdictOfValue(operation, name, 'query')])
     for (const path of elements) found.push([path, await verdictOfElement(operation, path)])
     const wrong = found.filter(([input, verdict]) => listed(`${operation} ${input}`) !== verdict)
-    assert.deepEqual(wrong.map(([input, verdict]) => `${input} ${verdict === 'harmless' ? 'changes nothing' : `is ${verdict}`}`), [])
+    assert.deepEqual(
+      wrong.map(([input, verdict]) => `${input} ${verdict === 'harmless' ? 'changes nothing' : `is ${verdict}`}`),
+      [],
+    )
   })
 }
 
 it('every entry of the lists names an input', () => {
-  assert.deepEqual([...REFUSED, ...HARMLESS.map(([form]) => form)].filter((form) => !matched.has(form)), [])
+  assert.deepEqual(
+    [...REFUSED, ...HARMLESS.map(([form]) => form)].filter((form) => !matched.has(form)),
+    [],
+  )
 })

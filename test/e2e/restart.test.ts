@@ -18,7 +18,13 @@ describe('kill -9 under load', () => {
   before(async () => {
     node = await NodeProcess.started({ drives: 3, env: { ANVIL_ORPHAN_AGE_SECS: '1' } })
     await node.s3().send(new CreateBucketCommand({ Bucket: BUCKET }))
-    journal = new Journal(node, { bucket: BUCKET, writers: 12, keysPerWriter: 40, sizes: [100, 3000, 9000, 70_000, 150_000, 2 * MIB], deleteEvery: 11 })
+    journal = new Journal(node, {
+      bucket: BUCKET,
+      writers: 12,
+      keysPerWriter: 40,
+      sizes: [100, 3000, 9000, 70_000, 150_000, 2 * MIB],
+      deleteEvery: 11,
+    })
   })
   after(async () => {
     await journal?.stop()
@@ -27,15 +33,21 @@ describe('kill -9 under load', () => {
 
   const victims: [string, () => Promise<void>][] = [
     ['the node', () => node.kill()],
-    ['the node and Postgres', async () => {
-      node.killPostgres()
-      await node.kill()
-    }],
-    ['Postgres and then the node', async () => {
-      node.killPostgres()
-      await until('the node has noticed', () => node.postmasterPid() === null || journal.unanswered > 0)
-      await node.kill()
-    }],
+    [
+      'the node and Postgres',
+      async () => {
+        node.killPostgres()
+        await node.kill()
+      },
+    ],
+    [
+      'Postgres and then the node',
+      async () => {
+        node.killPostgres()
+        await until('the node has noticed', () => node.postmasterPid() === null || journal.unanswered > 0)
+        await node.kill()
+      },
+    ],
   ]
   for (const [name, kill] of victims) {
     it(`of ${name}: every acknowledged object is there after the next start`, async () => {
@@ -51,7 +63,10 @@ describe('kill -9 under load', () => {
     await underLoad(journal, 250)
     node.killPostgres()
     const earlier = journal.acknowledged
-    await until('writes are acknowledged again', () => journal.acknowledged > earlier + 250, { timeoutMs: 60_000, detail: () => node.logTail() })
+    await until('writes are acknowledged again', () => journal.acknowledged > earlier + 250, {
+      timeoutMs: 60_000,
+      detail: () => node.logTail(),
+    })
     await journal.stop()
     await journal.verify()
     assert.ok(node.running)
@@ -59,11 +74,13 @@ describe('kill -9 under load', () => {
   })
 
   it('leaves nothing on the drives that no object names', async () => {
-    const half = await Promise.all(Array.from({ length: 5 }, async (_, i) => {
-      const upload = await beginUpload(node, { bucket: BUCKET, key: `half${i}`, length: 20 * MIB })
-      await send(upload.socket, bytes(9 * MIB, i))
-      return upload
-    }))
+    const half = await Promise.all(
+      Array.from({ length: 5 }, async (_, i) => {
+        const upload = await beginUpload(node, { bucket: BUCKET, key: `half${i}`, length: 20 * MIB })
+        await send(upload.socket, bytes(9 * MIB, i))
+        return upload
+      }),
+    )
     await node.s3().send(new PutObjectCommand({ Bucket: BUCKET, Key: 'whole', Body: bytes(3 * MIB) }))
     await node.kill()
     for (const { socket } of half) socket.destroy()

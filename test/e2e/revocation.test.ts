@@ -42,10 +42,16 @@ async function signedIn(userName: string): Promise<ConsoleClient> {
 type Ways = Record<string, () => Promise<boolean>>
 
 const signs = (credentials: IamCredentials) => (): Promise<boolean> =>
-  iamClient(node.endpoint, credentials)('GetCallerIdentity').then(() => true, ({ name }: Error) => {
-    assert.match(name, /InvalidClientTokenId|SignatureDoesNotMatch/)
-    return false
-  })
+  iamClient(
+    node.endpoint,
+    credentials,
+  )('GetCallerIdentity').then(
+    () => true,
+    ({ name }: Error) => {
+      assert.match(name, /InvalidClientTokenId|SignatureDoesNotMatch/)
+      return false
+    },
+  )
 
 async function waysOfConsole(person: ConsoleClient): Promise<Ways> {
   const { url } = (await person.api('POST', '/share', { bucket: 'photos', key: 'a', seconds: 600 })).json as {
@@ -67,7 +73,7 @@ async function waysOfKey(key: IamCredentials): Promise<Ways> {
   return {
     token: signs(credentialsOf(await client('GetSessionToken'))),
     role: signs(credentialsOf(await client('AssumeRole', ROLE))),
-    ...await waysOfConsole(person),
+    ...(await waysOfConsole(person)),
   }
 }
 
@@ -89,7 +95,7 @@ test('what an old secret has made ends with that secret, also if it was made whi
   assert.deepEqual(await working(before), Object.keys(before))
 
   for (const command of ['disable', 'drop-old-secret', 'enable']) await node.admin('app', command, '--app', 'rotated')
-  await until('only the new secret works', async () => !(await signs(old)()) && await signs(fresh)())
+  await until('only the new secret works', async () => !(await signs(old)()) && (await signs(fresh)()))
   assert.deepEqual([await working(before), await working(during)], [[], []])
   assert.deepEqual(await working(ofFresh), Object.keys(ofFresh))
 })
@@ -142,7 +148,8 @@ test('disabling a key names the other keys of its user, which somebody may have 
   const second = credentialsOf(await iamClient(node.endpoint, key)('CreateAccessKey'))
   assert.match(await node.admin('app', 'disable', '--app', key.accessKeyId), new RegExp(second.accessKeyId))
   const activate = iamClient(node.endpoint, second)('UpdateAccessKey', {
-    AccessKeyId: key.accessKeyId, Status: 'Active',
+    AccessKeyId: key.accessKeyId,
+    Status: 'Active',
   })
   await assert.rejects(activate, { name: 'AccessDenied' })
 })
@@ -162,7 +169,10 @@ test('a password that is changed at sign-in is in the audit log', async () => {
   assert.equal((await new ConsoleClient(node).api('POST', '/session', who)).status, 204)
   const [entry] = await operator.get<object[]>('/audit')
   assert.partialDeepStrictEqual(entry, {
-    action: 'ChangePassword', actor: 'arn:aws:iam::000000000001:user/newcomer', address: '127.0.0.1', tenantId: 1,
+    action: 'ChangePassword',
+    actor: 'arn:aws:iam::000000000001:user/newcomer',
+    address: '127.0.0.1',
+    tenantId: 1,
   })
   assert.doesNotMatch(JSON.stringify(entry), /first password|second password/)
 })
@@ -174,7 +184,10 @@ test('aws:userid is the id that GetCallerIdentity returns, for every kind of cre
   const [client, withKey] = [iamClient(node.endpoint, key), new ConsoleClient(node)]
   await withKey.signIn(key)
   const policy = {
-    Effect: 'Allow', Principal: '*', Action: 's3:PutObject', Resource: 'arn:aws:s3:::photos/home/${aws:userid}/*',
+    Effect: 'Allow',
+    Principal: '*',
+    Action: 's3:PutObject',
+    Resource: 'arn:aws:s3:::photos/home/${aws:userid}/*',
   }
   await operator.s3('PUT', '/photos?policy', { body: JSON.stringify({ Version: '2012-10-17', Statement: policy }) })
   const paths = (id: string): string[] => [id, '', key.accessKeyId].map((home) => `home/${home}/x`)
@@ -183,7 +196,10 @@ test('aws:userid is the id that GetCallerIdentity returns, for every kind of cre
   assert.match(id, /^AIDA/)
   for (const person of [withKey, await signedIn('homely')]) {
     const answers = await Promise.all(paths(id).map((path) => person.s3('PUT', `/photos/${path}`)))
-    assert.deepEqual(answers.map(({ status }) => status), [200, 403, 403])
+    assert.deepEqual(
+      answers.map(({ status }) => status),
+      [200, 403, 403],
+    )
   }
   const sessions = [await client('GetSessionToken'), await client('AssumeRole', ROLE)].map(credentialsOf)
   for (const credentials of [key, ...sessions]) {
@@ -193,7 +209,10 @@ test('aws:userid is the id that GetCallerIdentity returns, for every kind of cre
       paths(own).map((Key) => s3.send(new PutObjectCommand({ Bucket: 'photos', Key }))),
     )
     s3.destroy()
-    assert.deepEqual(answers.map(({ status }) => status), ['fulfilled', 'rejected', 'rejected'])
+    assert.deepEqual(
+      answers.map(({ status }) => status),
+      ['fulfilled', 'rejected', 'rejected'],
+    )
   }
 })
 

@@ -49,7 +49,7 @@ it('uploads that were answered 200 around a SIGTERM are stored; one that a secon
   const acknowledged: number[] = []
   let next = 0
   const lane = async (): Promise<void> => {
-    for (let status = 200; status === 200; ) {
+    for (let status = 200; status === 200;) {
       const i = next++
       status = await put(`around-${i}`, bytes(sizes[i % 2]!, i))
       if (status === 200) acknowledged.push(i)
@@ -68,13 +68,22 @@ it('uploads that were answered 200 around a SIGTERM are stored; one that a secon
 
   await node.start()
   const s3 = node.s3()
-  for (const i of acknowledged) sameBytes(await read(await s3.send(new GetObjectCommand({ Bucket: BUCKET, Key: `around-${i}` }))), bytes(sizes[i % 2]!, i))
+  for (const i of acknowledged)
+    sameBytes(
+      await read(await s3.send(new GetObjectCommand({ Bucket: BUCKET, Key: `around-${i}` }))),
+      bytes(sizes[i % 2]!, i),
+    )
   await fails(s3.send(new GetObjectCommand({ Bucket: BUCKET, Key: 'cut' })), 'NoSuchKey', 404)
 })
 
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) {
   it(`${signal} twice at once, from the terminal and from npm, is one orderly end`, async () => {
-    const upload = await beginUpload(node, { bucket: BUCKET, key: signal, length: 2 * MIB, headers: { expect: '100-continue' } })
+    const upload = await beginUpload(node, {
+      bucket: BUCKET,
+      key: signal,
+      length: 2 * MIB,
+      headers: { expect: '100-continue' },
+    })
     await until('the node has the request', () => upload.socket.bytesRead > 0)
     await send(upload.socket, bytes(MIB))
     const stops = () => node.log().split('stopping: no new requests').length

@@ -1,4 +1,7 @@
-/** Hundreds of clients read or send a few KB/s. They may cost no more than their sockets, and everybody else must be served as usual (rule `slow-readers`). */
+/**
+ * Hundreds of clients read or send a few KB/s. They may cost no more than their sockets, and everybody else must be
+ * served as usual (rule `slow-readers`).
+ */
 import assert from 'node:assert/strict'
 import { readFileSync, statfsSync } from 'node:fs'
 import { after, before, it } from 'node:test'
@@ -22,7 +25,8 @@ const BIG = 64 * MIB
 let node: NodeProcess
 
 before(async () => {
-  // Written with much memory, so that the object has stripes of 4 MiB. There is not enough memory for one stripe per slow client.
+  // Written with much memory, so that the object has stripes of 4 MiB. There is not enough memory for one stripe per
+  // slow client.
   node = await NodeProcess.started({ env: { ANVIL_MEMORY_LIMIT: String(4096 * MIB) } })
   const s3 = node.s3({ requestChecksumCalculation: 'WHEN_REQUIRED' })
   await s3.send(new CreateBucketCommand({ Bucket: BUCKET }))
@@ -53,7 +57,11 @@ it(`${CROWD} anonymous readers of a few KB/s`, async () => {
   assert.ok(readers.length > CROWD / 2, `${readers.length} were served`)
   // Others are served while the crowd still holds memory, and again after it has stopped reading.
   await serveOthers('first')
-  const quiet = await untilStatus(node, 'stopped readers hold no memory', ({ engine }) => engine.memoryUsedBytes < 8 * MIB)
+  const quiet = await untilStatus(
+    node,
+    'stopped readers hold no memory',
+    ({ engine }) => engine.memoryUsedBytes < 8 * MIB,
+  )
   assert.equal(quiet.engine.reads, readers.length, 'they are still being served')
   assert.ok(unsentBytes() < readers.length * MIB, `the system keeps ${Math.round(unsentBytes() / MIB)} MiB for them`)
   await Promise.all(readers.map((reader) => reader.readOn()))
@@ -66,16 +74,21 @@ it(`${CROWD} anonymous readers of a few KB/s`, async () => {
 
 it(`${CROWD} writers of a few KB/s that announce 5 GiB each`, async () => {
   // The crowd has an access key of its own, so that it has a share of its own.
-  const app = JSON.parse(await node.admin('app', 'create', '--name', 'crowd', '--json')) as { accessKey: string; secretKey: string }
+  const app = JSON.parse(await node.admin('app', 'create', '--name', 'crowd', '--json')) as {
+    accessKey: string
+    secretKey: string
+  }
   await node.admin('policy', 'grant', '--app', app.accessKey, '--action', 'object:write', '--resource', `${BUCKET}/*`)
   const credentials = { accessKeyId: app.accessKey, secretAccessKey: app.secretKey }
   const space = statfsSync(node.dir)
   const writers: RawUpload[] = []
-  for (let i = 0; i < CROWD; i++) writers.push(await beginUpload(node, { bucket: BUCKET, key: `never${i}`, length: 5 * 1024 * MIB, credentials }))
+  for (let i = 0; i < CROWD; i++)
+    writers.push(await beginUpload(node, { bucket: BUCKET, key: `never${i}`, length: 5 * 1024 * MIB, credentials }))
   // More than one stripe: a drive makes the file with the second one.
   const [begin, few] = [bytes(400_000), bytes(4096)]
   const sendAll = async (data: Buffer): Promise<void> => {
-    for (const { socket } of writers) await send(socket, data).catch(() => {}) // it was refused, because the crowd has more than its share
+    // it was refused, because the crowd has more than its share
+    for (const { socket } of writers) await send(socket, data).catch(() => {})
   }
   await sendAll(begin)
   // They sent this faster than a drive can write it. From here on they are slow.
@@ -93,7 +106,11 @@ it(`${CROWD} writers of a few KB/s that announce 5 GiB each`, async () => {
   const taken = (space.bavail - statfsSync(node.dir).bavail) * space.bsize
   assert.ok(taken < 4 * CROWD * MIB, `${Math.round(taken / MIB)} MiB of the drive are gone`)
   for (const { socket } of writers) socket.destroy()
-  await untilStatus(node, 'nothing is left of them', ({ engine }) => engine.uploads === 0 && engine.memoryUsedBytes < 8 * MIB)
+  await untilStatus(
+    node,
+    'nothing is left of them',
+    ({ engine }) => engine.uploads === 0 && engine.memoryUsedBytes < 8 * MIB,
+  )
   checkPeak()
 })
 

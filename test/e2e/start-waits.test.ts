@@ -30,11 +30,15 @@ it('a node that has prepared its databases waits for the regional one, and says 
     return { cutAfter: 0 }
   }
   node.launch()
-  await until('the database goes away under it', () => proxy.refusing, { timeoutMs: 60_000, detail: () => node.logTail() })
+  await until('the database goes away under it', () => proxy.refusing, {
+    timeoutMs: 60_000,
+    detail: () => node.logTail(),
+  })
   proxy.cutAll()
   const log = (): string => readFileSync(node.logFile, 'utf8')
   await until('it says that it waits', () => !node.running || log().includes('waiting for the database'), {
-    timeoutMs: METADATA_WAIT_MS * 6, detail: () => node.logTail(),
+    timeoutMs: METADATA_WAIT_MS * 6,
+    detail: () => node.logTail(),
   })
   assert.ok(node.running, node.logTail())
   proxy.fault = null
@@ -45,7 +49,9 @@ it('a node that has prepared its databases waits for the regional one, and says 
 it('a node that is stopped holds no lease of background work any more', async () => {
   const { first } = cluster
   const leases = () => cluster.sql<{ name: string }>('SELECT name FROM leases')
-  await until('it has one', async () => (await leases()).some(({ name }) => name === 'placement groups'), { timeoutMs: 60_000 })
+  await until('it has one', async () => (await leases()).some(({ name }) => name === 'placement groups'), {
+    timeoutMs: 60_000,
+  })
   assert.equal((await first.stop()).code, 0, first.logTail())
   assert.deepEqual(await leases(), [])
 })

@@ -26,7 +26,9 @@ const authorKey = { accessKeyId: accessKey, secretAccessKey: secretKey }
 const author = new ConsoleClient(node)
 await author.signIn(authorKey)
 await author.iam({
-  Action: 'AttachUserPolicy', UserName: 'author', PolicyArn: 'arn:aws:iam::aws:policy/AmazonS3FullAccess',
+  Action: 'AttachUserPolicy',
+  UserName: 'author',
+  PolicyArn: 'arn:aws:iam::aws:policy/AmazonS3FullAccess',
 })
 await author.s3('PUT', '/pages')
 await node.admin('bucket', 'set-public-access', '--bucket', 'pages', '--allow')
@@ -34,32 +36,50 @@ await node.admin('bucket', 'set-public-access', '--bucket', 'pages', '--allow')
 const now = new Date().toISOString().replace(/[-:]|\.\d+/g, '')
 const scope = (service: string): string => `${accessKey}/${now.slice(0, 8)}/us-east-1/${service}/aws4_request`
 /** An address with a wrong signature over these headers. */
-const wronglySigned = (names: string): string => `/pages/x?${new URLSearchParams({
-  'X-Amz-Algorithm': 'AWS4-HMAC-SHA256', 'X-Amz-Credential': scope('s3'), 'X-Amz-Date': now, 'X-Amz-Expires': '3600',
-  'X-Amz-SignedHeaders': names, 'X-Amz-Signature': '0'.repeat(64),
-}).toString()}`
+const wronglySigned = (names: string): string =>
+  `/pages/x?${new URLSearchParams({
+    'X-Amz-Algorithm': 'AWS4-HMAC-SHA256',
+    'X-Amz-Credential': scope('s3'),
+    'X-Amz-Date': now,
+    'X-Amz-Expires': '3600',
+    'X-Amz-SignedHeaders': names,
+    'X-Amz-Signature': '0'.repeat(64),
+  }).toString()}`
 
 test('no answer on any port depends on a credential that a browser or a proxy adds by itself', async () => {
   const ports = [node.port, node.consolePort, Number(node.env['ANVIL_METRICS_BIND_ADDR']!.split(':')[1])]
   const signedFor = (service: string, name: string): Record<string, string> => ({
-    'x-amz-date': now, 'x-amz-content-sha256': 'UNSIGNED-PAYLOAD',
+    'x-amz-date': now,
+    'x-amz-content-sha256': 'UNSIGNED-PAYLOAD',
     authorization: `AWS4-HMAC-SHA256 Credential=${scope(service)}, SignedHeaders=${name};host, Signature=0`,
   })
   const added = [
-    ['cookie', 'anvil-console='], ['authorization', 'Basic '], ['authorization', 'Negotiate '], ['authorization', ''],
-    ['proxy-authorization', 'Basic '], ['x-forwarded-access-token', ''], ['x-amzn-oidc-data', ''],
+    ['cookie', 'anvil-console='],
+    ['authorization', 'Basic '],
+    ['authorization', 'Negotiate '],
+    ['authorization', ''],
+    ['proxy-authorization', 'Basic '],
+    ['x-forwarded-access-token', ''],
+    ['x-amzn-oidc-data', ''],
   ] as const
   for (const port of ports) {
     for (const [name, start] of added) {
       const requests: [method: string, path: string, headers?: Record<string, string>][] = [
-        ['GET', wronglySigned(`${name};host`)], ['GET', wronglySigned(`${name.toUpperCase()};host`)],
-        ['GET', '/pages/x', signedFor('s3', name)], ['POST', '/', signedFor('iam', name)],
-        ['GET', `/s3${wronglySigned(`${name};host`)}`], ['GET', '/pages/x'], ['TRACE', '/'], ['OPTIONS', '/pages/x'],
-        ['GET', '/x', { host: 'pages.sites.test' }], ['GET', '/api/v1/session'],
+        ['GET', wronglySigned(`${name};host`)],
+        ['GET', wronglySigned(`${name.toUpperCase()};host`)],
+        ['GET', '/pages/x', signedFor('s3', name)],
+        ['POST', '/', signedFor('iam', name)],
+        ['GET', `/s3${wronglySigned(`${name};host`)}`],
+        ['GET', '/pages/x'],
+        ['TRACE', '/'],
+        ['OPTIONS', '/pages/x'],
+        ['GET', '/x', { host: 'pages.sites.test' }],
+        ['GET', '/api/v1/session'],
       ]
       for (const [method, path, headers] of requests) {
-        const [one, other] = await Promise.all(['guessed', 'another'].map((secret) =>
-          answerTo(port, method, path, { [name]: start + secret, ...headers })))
+        const [one, other] = await Promise.all(
+          ['guessed', 'another'].map((secret) => answerTo(port, method, path, { [name]: start + secret, ...headers })),
+        )
         assert.equal(one, other, `${name} in ${method} ${path} on port ${port}`)
       }
     }
@@ -93,8 +113,12 @@ test('the session of a page needs its proof, and a ticket only reads objects', a
   assert.equal((await browser.s3('GET', link)).text, 'secret plans')
   const withTicket = `x-anvil-ticket=${ticket}`
   for (const [method, path] of [
-    ['DELETE', `/s3${link}`], ['GET', `/s3${link}&tagging`], ['GET', `/s3/private?${withTicket}`],
-    ['GET', `/s3/private/?${withTicket}`], ['GET', `/s3/?${withTicket}`], ['GET', `/api/v1/session?${withTicket}`],
+    ['DELETE', `/s3${link}`],
+    ['GET', `/s3${link}&tagging`],
+    ['GET', `/s3/private?${withTicket}`],
+    ['GET', `/s3/private/?${withTicket}`],
+    ['GET', `/s3/?${withTicket}`],
+    ['GET', `/api/v1/session?${withTicket}`],
     ['GET', `/s3${link}x`],
   ] as const) {
     assert.ok([401, 403].includes((await browser.send(method, path)).status), `${method} ${path}`)
@@ -136,54 +160,66 @@ async function inConsole(work: (page: Page) => Promise<void>): Promise<void> {
 
 const inBrowser = { skip: withoutBrowser }
 
-test('a stored page cannot read the cookie, which alone is no session', inBrowser, () => inConsole(async (page) => {
-  const { value } = (await page.context().cookies()).find(({ name }) => name === 'anvil-console')!
-  const seen = await runStored(page, `
+test('a stored page cannot read the cookie, which alone is no session', inBrowser, () =>
+  inConsole(async (page) => {
+    const { value } = (await page.context().cookies()).find(({ name }) => name === 'anvil-console')!
+    const seen = await runStored(
+      page,
+      `
     const answer = await fetch(${JSON.stringify(wronglySigned('cookie;host'))})
-    return document.cookie + JSON.stringify(localStorage) + await answer.text()`)
-  assert.match(seen, /SignatureDoesNotMatch/)
-  const start = value.slice(0, 20)
-  for (const form of [start, Buffer.from(start).toString('hex')]) assert.ok(!seen.replaceAll(' ', '').includes(form))
-  assert.ok(!seen.includes(await page.evaluate<string>('localStorage.getItem("proof")')))
+    return document.cookie + JSON.stringify(localStorage) + await answer.text()`,
+    )
+    assert.match(seen, /SignatureDoesNotMatch/)
+    const start = value.slice(0, 20)
+    for (const form of [start, Buffer.from(start).toString('hex')]) assert.ok(!seen.replaceAll(' ', '').includes(form))
+    assert.ok(!seen.includes(await page.evaluate<string>('localStorage.getItem("proof")')))
 
-  const thief = new ConsoleClient(node)
-  thief.cookie = `anvil-console=${value}`
-  assert.equal((await thief.api('GET', '/cluster')).status, 401)
-}))
+    const thief = new ConsoleClient(node)
+    thief.cookie = `anvil-console=${value}`
+    assert.equal((await thief.api('GET', '/cluster')).status, 401)
+  }),
+)
 
-test('a stored page cannot put a session of its own into the console', inBrowser, () => inConsole(async (page) => {
-  const bound = new ConsoleClient(node, { proof: 'a'.repeat(43) })
-  await bound.signIn(authorKey)
-  // Cookies with longer paths are sent first.
-  await runStored(page, `
+test('a stored page cannot put a session of its own into the console', inBrowser, () =>
+  inConsole(async (page) => {
+    const bound = new ConsoleClient(node, { proof: 'a'.repeat(43) })
+    await bound.signIn(authorKey)
+    // Cookies with longer paths are sent first.
+    await runStored(
+      page,
+      `
     document.cookie = '${author.cookie}; path=/api'
     document.cookie = '${bound.cookie}; path=/api/v1'
-    return 'planted'`)
-  assert.equal((await page.context().cookies()).filter(({ name }) => name === 'anvil-console').length, 3)
-  const tab = await page.context().newPage()
-  await tab.goto(`/#nonce=&proof=${'a'.repeat(43)}`)
-  assert.match((await tab.getByRole('button', { name: 'first' }).textContent())!, /default/)
+    return 'planted'`,
+    )
+    assert.equal((await page.context().cookies()).filter(({ name }) => name === 'anvil-console').length, 3)
+    const tab = await page.context().newPage()
+    await tab.goto(`/#nonce=&proof=${'a'.repeat(43)}`)
+    assert.match((await tab.getByRole('button', { name: 'first' }).textContent())!, /default/)
 
-  // A page can also push the real cookie out of the browser, by setting many. Then nobody is signed in.
-  await page.context().clearCookies({ path: '/' })
-  await tab.reload()
-  await tab.getByRole('button', { name: 'Sign in' }).waitFor()
-}))
+    // A page can also push the real cookie out of the browser, by setting many. Then nobody is signed in.
+    await page.context().clearCookies({ path: '/' })
+    await tab.reload()
+    await tab.getByRole('button', { name: 'Sign in' }).waitFor()
+  }),
+)
 
-test('a download opens in a new tab, and no stored page learns its ticket', inBrowser, () => inConsole(async (page) => {
-  const linkTo = async (name: string): Promise<string> => {
-    await page.goto('/buckets/private')
-    await page.getByText(name, { exact: true }).click()
-    return (await page.getByRole('link', { name: 'Download' }).getAttribute('href'))!
-  }
-  await root.s3('PUT', '/private/note.txt', { body: 'a note', headers: { 'content-type': 'text/plain' } })
-  const tab = await page.context().newPage()
-  await tab.goto(await linkTo('note.txt'))
-  assert.equal(await tab.locator('body').textContent(), 'a note')
+test('a download opens in a new tab, and no stored page learns its ticket', inBrowser, () =>
+  inConsole(async (page) => {
+    const linkTo = async (name: string): Promise<string> => {
+      await page.goto('/buckets/private')
+      await page.getByText(name, { exact: true }).click()
+      return (await page.getByRole('link', { name: 'Download' }).getAttribute('href'))!
+    }
+    await root.s3('PUT', '/private/note.txt', { body: 'a note', headers: { 'content-type': 'text/plain' } })
+    const tab = await page.context().newPage()
+    await tab.goto(await linkTo('note.txt'))
+    assert.equal(await tab.locator('body').textContent(), 'a note')
 
-  // If this were shown, the browser would send its address, with the ticket, to the page's author.
-  const body = `<meta name="referrer" content="unsafe-url"><img src="${node.endpoint}/pages/x">`
-  const headers = { 'content-type': 'text/html', 'content-disposition': 'inline' }
-  await root.s3('PUT', '/private/page.html', { body, headers })
-  await assert.rejects(tab.goto(await linkTo('page.html')), /Download is starting/)
-}))
+    // If this were shown, the browser would send its address, with the ticket, to the page's author.
+    const body = `<meta name="referrer" content="unsafe-url"><img src="${node.endpoint}/pages/x">`
+    const headers = { 'content-type': 'text/html', 'content-disposition': 'inline' }
+    await root.s3('PUT', '/private/page.html', { body, headers })
+    await assert.rejects(tab.goto(await linkTo('page.html')), /Download is starting/)
+  }),
+)

@@ -6,10 +6,20 @@ import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { after, before, it } from 'node:test'
 import {
-  CreateBucketCommand, DeleteBucketCommand, DeleteObjectCommand, HeadObjectCommand, ListObjectsV2Command,
-  PutBucketInventoryConfigurationCommand, PutBucketNotificationConfigurationCommand, PutBucketPolicyCommand,
-  PutBucketReplicationCommand, PutBucketVersioningCommand,
-  PutObjectCommand, type Destination, type InventoryS3BucketDestination, type S3Client,
+  CreateBucketCommand,
+  DeleteBucketCommand,
+  DeleteObjectCommand,
+  HeadObjectCommand,
+  ListObjectsV2Command,
+  PutBucketInventoryConfigurationCommand,
+  PutBucketNotificationConfigurationCommand,
+  PutBucketPolicyCommand,
+  PutBucketReplicationCommand,
+  PutBucketVersioningCommand,
+  PutObjectCommand,
+  type Destination,
+  type InventoryS3BucketDestination,
+  type S3Client,
 } from '@aws-sdk/client-s3'
 import { withClient } from '../../src/main/postgres/connection.ts'
 import { EMBEDDED_DATABASES, embeddedClientConfig } from '../../src/main/postgres/supervisor.ts'
@@ -27,10 +37,13 @@ let stranger: S3Client
 const notified = new Set<string>()
 
 before(async () => {
-  hook = createServer((request, response) => void text(request).then((body) => {
-    notified.add(/"bucket":\{"name":"(.*?)"/.exec(body)?.[1] ?? '')
-    return response.end()
-  })).listen(0, '127.0.0.1')
+  hook = createServer(
+    (request, response) =>
+      void text(request).then((body) => {
+        notified.add(/"bucket":\{"name":"(.*?)"/.exec(body)?.[1] ?? '')
+        return response.end()
+      }),
+  ).listen(0, '127.0.0.1')
   await once(hook, 'listening')
   const url = `http://127.0.0.1:${(hook.address() as AddressInfo).port}`
   node = await NodeProcess.started({
@@ -84,13 +97,26 @@ const counted = async (task: string, counter: string): Promise<number> =>
   (await status(node)).background.tasks.find(({ name }) => name === task)?.counters[counter] ?? 0
 
 const inventory = (
-  Bucket: string, Id: string, target: string, more: Partial<InventoryS3BucketDestination> = {}, IsEnabled = false,
+  Bucket: string,
+  Id: string,
+  target: string,
+  more: Partial<InventoryS3BucketDestination> = {},
+  IsEnabled = false,
   client = own,
 ) =>
-  client.send(new PutBucketInventoryConfigurationCommand({ Bucket, Id, InventoryConfiguration: {
-    Id, IsEnabled, IncludedObjectVersions: 'Current', Schedule: { Frequency: 'Daily' },
-    Destination: { S3BucketDestination: { Bucket: `arn:aws:s3:::${target}`, Format: 'CSV', ...more } },
-  } }))
+  client.send(
+    new PutBucketInventoryConfigurationCommand({
+      Bucket,
+      Id,
+      InventoryConfiguration: {
+        Id,
+        IsEnabled,
+        IncludedObjectVersions: 'Current',
+        Schedule: { Frequency: 'Daily' },
+        Destination: { S3BucketDestination: { Bucket: `arn:aws:s3:::${target}`, Format: 'CSV', ...more } },
+      },
+    }),
+  )
 
 /** Changes the stored inventories without a trace, as if they had been stored so. */
 const rewriteInventories = (pattern: string, replacement: string): Promise<unknown> =>
@@ -141,7 +167,10 @@ it('no inventory goes to a tenant that took its destination, also if an earlier 
 
 it('an inventory needs the right to write its manifest, too, and obeys the quota of its destination', async () => {
   for (const name of ['small', 'small-lists']) await create(own, name)
-  const limited = await appOf('default', 'lister', [['*', 'small'], ['object:write', 'small-lists/small/a/data/*']])
+  const limited = await appOf('default', 'lister', [
+    ['*', 'small'],
+    ['object:write', 'small-lists/small/a/data/*'],
+  ])
   await assert.rejects(inventory('small', 'a', 'small-lists', {}, false, limited), {
     name: 'InvalidS3DestinationBucket',
   })
@@ -189,21 +218,43 @@ const keyOptions = (): string[] => [
 ]
 
 const replicate = (
-  client: S3Client, Bucket: string, to: string, Prefix = '', more: Partial<Destination> = {},
+  client: S3Client,
+  Bucket: string,
+  to: string,
+  Prefix = '',
+  more: Partial<Destination> = {},
 ): Promise<unknown> =>
-  client.send(new PutBucketReplicationCommand({ Bucket, ReplicationConfiguration: { Role: '', Rules: [{
-    Status: 'Enabled', Priority: 1, Filter: { Prefix }, DeleteMarkerReplication: { Status: 'Disabled' },
-    Destination: { Bucket: `arn:aws:s3:::${to}`, ...more },
-  }] } }))
-
-const untilOwnerNoted = (bucket: string): Promise<unknown> => until(`the owner of ${bucket} is noted`, async () => {
-  await runNow(node)
-  const rows = await globalSql(
-    `SELECT FROM bucket_configurations WHERE document LIKE $1 AND document ~ '"owner":"\\w+"'`,
-    [`%"bucket":"${bucket}"%`],
+  client.send(
+    new PutBucketReplicationCommand({
+      Bucket,
+      ReplicationConfiguration: {
+        Role: '',
+        Rules: [
+          {
+            Status: 'Enabled',
+            Priority: 1,
+            Filter: { Prefix },
+            DeleteMarkerReplication: { Status: 'Disabled' },
+            Destination: { Bucket: `arn:aws:s3:::${to}`, ...more },
+          },
+        ],
+      },
+    }),
   )
-  return rows.length > 0
-}, { everyMs: 200 })
+
+const untilOwnerNoted = (bucket: string): Promise<unknown> =>
+  until(
+    `the owner of ${bucket} is noted`,
+    async () => {
+      await runNow(node)
+      const rows = await globalSql(
+        `SELECT FROM bucket_configurations WHERE document LIKE $1 AND document ~ '"owner":"\\w+"'`,
+        [`%"bucket":"${bucket}"%`],
+      )
+      return rows.length > 0
+    },
+    { everyMs: 200 },
+  )
 
 it('no replica goes to a tenant that took the name of the destination', async () => {
   await create(own, 'mirror')
@@ -217,8 +268,16 @@ it('no replica goes to a tenant that took the name of the destination', async ()
   await untilStatus(node, 'the replica is refused', () => /replication waits.*AccessDenied/.test(node.log()))
   assert.deepEqual(await keysIn(stranger, 'mirror'), [])
   // The operator can decide that the new owner is right.
-  await node.admin('bucket', 'add-destination', 'mirrored',
-    '--to', node.endpoint, '--bucket', 'mirror', ...keyOptions())
+  await node.admin(
+    'bucket',
+    'add-destination',
+    'mirrored',
+    '--to',
+    node.endpoint,
+    '--bucket',
+    'mirror',
+    ...keyOptions(),
+  )
   await untilStatus(node, 'it arrives', async () => (await keysIn(stranger, 'mirror')).length === 1)
 })
 
@@ -250,10 +309,21 @@ it('replication sends only what its caller may read', async () => {
   await create(own, 'outside')
   await replicated('secrets', 'outside')
   const limited = await appOf('default', 'replicator', [['object:read', 'secrets/public/*']])
-  await own.send(new PutBucketPolicyCommand({ Bucket: 'secrets', Policy: JSON.stringify({ Statement: [{
-    Effect: 'Allow', Principal: { AWS: `arn:aws:iam::${OWN}:user/replicator` },
-    Action: 's3:PutReplicationConfiguration', Resource: 'arn:aws:s3:::secrets',
-  }] }) }))
+  await own.send(
+    new PutBucketPolicyCommand({
+      Bucket: 'secrets',
+      Policy: JSON.stringify({
+        Statement: [
+          {
+            Effect: 'Allow',
+            Principal: { AWS: `arn:aws:iam::${OWN}:user/replicator` },
+            Action: 's3:PutReplicationConfiguration',
+            Resource: 'arn:aws:s3:::secrets',
+          },
+        ],
+      }),
+    }),
+  )
   await until('the node knows the destination', () => replicate(limited, 'secrets', 'outside', 'public/'))
   await assert.rejects(replicate(limited, 'secrets', 'outside'), { name: 'AccessDenied' })
 })

@@ -1,7 +1,16 @@
-/** A region with two Postgres servers: three nodes use both, one server dies and comes back, and the work on the drives goes on in both. */
+/**
+ * A region with two Postgres servers: three nodes use both, one server dies and comes back, and the work on the drives
+ * goes on in both.
+ */
 import assert from 'node:assert/strict'
 import { after, before, it } from 'node:test'
-import { CopyObjectCommand, CreateBucketCommand, GetObjectCommand, ListBucketsCommand, PutObjectCommand } from '@aws-sdk/client-s3'
+import {
+  CopyObjectCommand,
+  CreateBucketCommand,
+  GetObjectCommand,
+  ListBucketsCommand,
+  PutObjectCommand,
+} from '@aws-sdk/client-s3'
 import pg from 'pg'
 import { bytes } from '../support/bytes.ts'
 import { TestCluster } from '../support/cluster.ts'
@@ -26,17 +35,27 @@ interface Listed {
 let cluster: TestCluster
 let server: TestPostgres
 
-const databases = async (): Promise<Listed[]> => JSON.parse(await cluster.first.admin('metadata', 'databases', '--json')) as Listed[]
+const databases = async (): Promise<Listed[]> =>
+  JSON.parse(await cluster.first.admin('metadata', 'databases', '--json')) as Listed[]
 const body = (bucket: string, i: number): Buffer => bytes(SIZE, i + bucket.length * 1000)
 
 async function put(node: NodeProcess, Bucket: string): Promise<void> {
   const s3 = node.s3()
-  await Promise.all(Array.from({ length: OBJECTS }, (_, i) => s3.send(new PutObjectCommand({ Bucket, Key: `key${i}`, Body: body(Bucket, i) }))))
+  await Promise.all(
+    Array.from({ length: OBJECTS }, (_, i) =>
+      s3.send(new PutObjectCommand({ Bucket, Key: `key${i}`, Body: body(Bucket, i) })),
+    ),
+  )
 }
 
 async function check(node: NodeProcess, Bucket: string): Promise<void> {
   const s3 = node.s3()
-  for (let i = 0; i < OBJECTS; i++) sameBytes(await read(await s3.send(new GetObjectCommand({ Bucket, Key: `key${i}` }))), body(Bucket, i), `${Bucket}/key${i}`)
+  for (let i = 0; i < OBJECTS; i++)
+    sameBytes(
+      await read(await s3.send(new GetObjectCommand({ Bucket, Key: `key${i}` }))),
+      body(Bucket, i),
+      `${Bucket}/key${i}`,
+    )
 }
 
 async function inSecond(query: string): Promise<pg.QueryResult> {
@@ -51,15 +70,22 @@ async function inSecond(query: string): Promise<pg.QueryResult> {
 
 /** Of a counter of a task, over all nodes. */
 async function counted(task: string, counter: string): Promise<number> {
-  const all = await Promise.all(cluster.running.map(async (node) => {
-    await runNow(node)
-    return (await status(node)).background.tasks.find(({ name }) => name === task)?.counters[counter] ?? 0
-  }))
+  const all = await Promise.all(
+    cluster.running.map(async (node) => {
+      await runNow(node)
+      return (await status(node)).background.tasks.find(({ name }) => name === task)?.counters[counter] ?? 0
+    }),
+  )
   return all.reduce((sum, one) => sum + one)
 }
 
 before(async () => {
-  cluster = await TestCluster.started({ nodes: 3, drives: 1, env: { ANVIL_ORPHAN_AGE_SECS: '1' }, envOf: (index) => (index === 1 ? { ANVIL_GATEWAY_THREADS: '1' } : undefined) })
+  cluster = await TestCluster.started({
+    nodes: 3,
+    drives: 1,
+    env: { ANVIL_ORPHAN_AGE_SECS: '1' },
+    envOf: (index) => (index === 1 ? { ANVIL_GATEWAY_THREADS: '1' } : undefined),
+  })
   server = await startPostgres({ settings: { max_connections: '200' } })
 })
 after(async () => {
@@ -70,11 +96,24 @@ after(async () => {
 it('a further database gets buckets as soon as every node uses it', async () => {
   await cluster.first.s3().send(new CreateBucketCommand({ Bucket: 'one' }))
   await cluster.sql('CREATE TABLE filler AS SELECT repeat(md5(i::text), 30) FROM generate_series(1, 5000) AS i')
-  await play([blockWith('docs/postgres.md', 'add-database')], { node: cluster.first, standIns: [['postgres://anvil:PASSWORD@db4/anvil_regional_2', `'${server.url}'`]] })
+  await play([blockWith('docs/postgres.md', 'add-database')], {
+    node: cluster.first,
+    standIns: [['postgres://anvil:PASSWORD@db4/anvil_regional_2', `'${server.url}'`]],
+  })
   await assert.rejects(cluster.first.admin('metadata', 'add-database', server.url), /used already/)
-  await until('all nodes use it', async () => (await databases()).length === 2 && (await databases()).every(({ state }) => state === 'ok'), { timeoutMs: 90_000, everyMs: 1000, detail: () => cluster.logTails() })
+  await until(
+    'all nodes use it',
+    async () => (await databases()).length === 2 && (await databases()).every(({ state }) => state === 'ok'),
+    { timeoutMs: 90_000, everyMs: 1000, detail: () => cluster.logTails() },
+  )
   await cluster.first.s3().send(new CreateBucketCommand({ Bucket: 'second' }))
-  assert.deepEqual((await databases()).map(({ number, buckets }) => [number, buckets]), [[0, 1], [1, 1]])
+  assert.deepEqual(
+    (await databases()).map(({ number, buckets }) => [number, buckets]),
+    [
+      [0, 1],
+      [1, 1],
+    ],
+  )
 })
 
 it('every node reads and writes both, and copies between them', async () => {
@@ -82,7 +121,10 @@ it('every node reads and writes both, and copies between them', async () => {
     await put(cluster.first, Bucket)
     for (const node of cluster.nodes) await check(node, Bucket)
   }
-  for (const [from, to] of [['one', 'second'], ['second', 'one']] as const) {
+  for (const [from, to] of [
+    ['one', 'second'],
+    ['second', 'one'],
+  ] as const) {
     const s3 = cluster.node(1).s3()
     await s3.send(new CopyObjectCommand({ Bucket: to, Key: 'copy', CopySource: `${from}/key0` }))
     sameBytes(await read(await s3.send(new GetObjectCommand({ Bucket: to, Key: 'copy' }))), body(from, 0))
@@ -90,16 +132,27 @@ it('every node reads and writes both, and copies between them', async () => {
   assert.match(await cluster.first.admin('fsck'), /everything is right/)
   assert.match(await cluster.first.admin('fsck', '--bucket', 'second'), /everything is right/)
   const usage = JSON.parse(await cluster.first.admin('bucket', 'list', '--json')) as { objects: number }[]
-  assert.deepEqual(usage.map(({ objects }) => objects), [OBJECTS + 1, OBJECTS + 1])
+  assert.deepEqual(
+    usage.map(({ objects }) => objects),
+    [OBJECTS + 1, OBJECTS + 1],
+  )
 })
 
 it('a bucket moves to the other database under load, although the node that moves it is killed', async (t) => {
   const Bucket = 'one'
-  const taskOn = async (node: NodeProcess) => (await status(node)).background.tasks.find(({ name }) => name === 'moves of buckets')!
-  const mover = await until('one node is responsible for moves', async () => {
-    const isOther = (await Promise.all(cluster.nodes.map(taskOn))).map(({ last }) => last === 'another node does it')
-    return isOther.filter(Boolean).length === 2 ? cluster.nodes[isOther.indexOf(false)] : null
-  }, { timeoutMs: 60_000, detail: async () => `${JSON.stringify(await Promise.all(cluster.nodes.map(taskOn)))}\n${cluster.logTails()}` })
+  const taskOn = async (node: NodeProcess) =>
+    (await status(node)).background.tasks.find(({ name }) => name === 'moves of buckets')!
+  const mover = await until(
+    'one node is responsible for moves',
+    async () => {
+      const isOther = (await Promise.all(cluster.nodes.map(taskOn))).map(({ last }) => last === 'another node does it')
+      return isOther.filter(Boolean).length === 2 ? cluster.nodes[isOther.indexOf(false)] : null
+    },
+    {
+      timeoutMs: 60_000,
+      detail: async () => `${JSON.stringify(await Promise.all(cluster.nodes.map(taskOn)))}\n${cluster.logTails()}`,
+    },
+  )
   const others = cluster.nodes.filter((node) => node !== mover)
   // The copy is slow, so that the node is killed during the copy.
   await cluster.first.admin('repair', 'rate', '100KiB')
@@ -119,8 +172,18 @@ it('a bucket moves to the other database under load, although the node that move
   }
   const clients = Promise.all(others.flatMap((node, i) => [client(node, i * 2), client(node, i * 2 + 1)]))
   try {
-    const moved = play([blockWith('docs/postgres.md', 'move-bucket')], { node: others[0]!, standIns: [['photos', Bucket]] })
-    await Promise.race([clients, moved, until('the bucket is copied', async () => (await taskOn(mover)).now.includes('copying'), { timeoutMs: 60_000, detail: () => mover.logTail() })])
+    const moved = play([blockWith('docs/postgres.md', 'move-bucket')], {
+      node: others[0]!,
+      standIns: [['photos', Bucket]],
+    })
+    await Promise.race([
+      clients,
+      moved,
+      until('the bucket is copied', async () => (await taskOn(mover)).now.includes('copying'), {
+        timeoutMs: 60_000,
+        detail: () => mover.logTail(),
+      }),
+    ])
     await mover.kill()
     await others[0]!.admin('repair', 'rate', 'unlimited')
     assert.match((await Promise.race([clients, moved])) as string, /is in database 1/)
@@ -131,17 +194,36 @@ it('a bucket moves to the other database under load, although the node that move
   await mover.start()
   // The moved objects lie on the other nodes. A node that starts waits only a few seconds for them.
   await cluster.untilWhole()
-  t.diagnostic(`${[...acknowledged.values()].reduce((sum, one) => sum + one)} writes, the slowest took ${Math.round(slowestMs)} ms`)
-  assert.deepEqual((await databases()).map(({ buckets }) => buckets), [0, 2])
+  t.diagnostic(
+    `${[...acknowledged.values()].reduce((sum, one) => sum + one)} writes, the slowest took ${Math.round(slowestMs)} ms`,
+  )
+  assert.deepEqual(
+    (await databases()).map(({ buckets }) => buckets),
+    [0, 2],
+  )
   for (const node of cluster.nodes) {
     await check(node, Bucket)
     for (const [Key, version] of acknowledged) {
-      assert.equal(Number.parseInt(await (await node.s3().send(new GetObjectCommand({ Bucket, Key }))).Body!.transformToString()), version)
+      assert.equal(
+        Number.parseInt(await (await node.s3().send(new GetObjectCommand({ Bucket, Key }))).Body!.transformToString()),
+        version,
+      )
     }
   }
-  await until('nothing of it is left in the old database', async () => (await cluster.sql(`SELECT FROM objects UNION ALL SELECT FROM blobs WHERE refs > 0 UNION ALL SELECT FROM pg_trigger WHERE tgname LIKE 'bucket_%_moves%'`)).length === 0, {
-    timeoutMs: 60_000, everyMs: 500, detail: () => cluster.logTails(),
-  })
+  await until(
+    'nothing of it is left in the old database',
+    async () =>
+      (
+        await cluster.sql(
+          `SELECT FROM objects UNION ALL SELECT FROM blobs WHERE refs > 0 UNION ALL SELECT FROM pg_trigger WHERE tgname LIKE 'bucket_%_moves%'`,
+        )
+      ).length === 0,
+    {
+      timeoutMs: 60_000,
+      everyMs: 500,
+      detail: () => cluster.logTails(),
+    },
+  )
   // The other tests need one bucket in each database.
   assert.match(await cluster.first.admin('metadata', 'move-bucket', Bucket, '--to', '0'), /is in database 0/)
   for (const node of cluster.nodes) await check(node, Bucket)
@@ -156,18 +238,31 @@ it('while one is away, its buckets get 503 and the others go on, also on a node 
     await put(node, 'one')
     await check(node, 'one')
     const s3 = node.s3({ maxAttempts: 1 })
-    await assert.rejects(s3.send(new GetObjectCommand({ Bucket: 'second', Key: 'key0' })), (error: { $metadata: { httpStatusCode: number }; $response: { headers: Record<string, string> } }) => {
-      assert.equal(error.$metadata.httpStatusCode, 503)
-      assert.ok(Number(error.$response.headers['retry-after']) > 0)
-      return true
-    })
+    await assert.rejects(
+      s3.send(new GetObjectCommand({ Bucket: 'second', Key: 'key0' })),
+      (error: { $metadata: { httpStatusCode: number }; $response: { headers: Record<string, string> } }) => {
+        assert.equal(error.$metadata.httpStatusCode, 503)
+        assert.ok(Number(error.$response.headers['retry-after']) > 0)
+        return true
+      },
+    )
     assert.equal((await s3.send(new ListBucketsCommand({}))).Buckets?.length, 2)
-    assert.ok((await status(node)).health.warnings.some((warning) => warning.startsWith('database 1 of the region is away')))
+    assert.ok(
+      (await status(node)).health.warnings.some((warning) => warning.startsWith('database 1 of the region is away')),
+    )
   }
   assert.match((await databases())[1]!.state, /^away/)
   await server.restart()
   for (const node of cluster.nodes) {
-    await until('the other bucket is back', () => check(node, 'second').then(() => true, () => false), { timeoutMs: 60_000, everyMs: 500, detail: () => node.logTail() })
+    await until(
+      'the other bucket is back',
+      () =>
+        check(node, 'second').then(
+          () => true,
+          () => false,
+        ),
+      { timeoutMs: 60_000, everyMs: 500, detail: () => node.logTail() },
+    )
   }
 })
 
@@ -176,7 +271,11 @@ it('damage is repaired in both', async () => {
   assert.ok(flipBytes(node.drives[0]!) > 0)
   await node.adminSocket('POST', '/scrub')
   for (const task of ['repair', 'repair (database 1)']) {
-    await until(`${task} rebuilds shards`, async () => (await counted(task, 'shards rebuilt')) >= OBJECTS, { timeoutMs: 90_000, everyMs: 500, detail: () => cluster.logTails() })
+    await until(`${task} rebuilds shards`, async () => (await counted(task, 'shards rebuilt')) >= OBJECTS, {
+      timeoutMs: 90_000,
+      everyMs: 500,
+      detail: () => cluster.logTails(),
+    })
   }
   for (const Bucket of ['one', 'second']) await check(node, Bucket)
 })
@@ -199,10 +298,22 @@ it('orphans are collected in both, and each leaves alone what the other one know
   await cluster.sql(forget)
   await inSecond(forget)
   for (const task of ['orphan collection', 'orphan collection (database 1)']) {
-    await until(`${task} removes shards`, async () => (await counted(task, 'shards removed')) >= 3, { timeoutMs: 90_000, everyMs: 500, detail: () => cluster.logTails() })
+    await until(`${task} removes shards`, async () => (await counted(task, 'shards removed')) >= 3, {
+      timeoutMs: 90_000,
+      everyMs: 500,
+      detail: () => cluster.logTails(),
+    })
   }
-  assert.equal(await counted('orphan collection', 'shards of unknown groups') + await counted('orphan collection (database 1)', 'shards of unknown groups'), 0)
+  assert.equal(
+    (await counted('orphan collection', 'shards of unknown groups')) +
+      (await counted('orphan collection (database 1)', 'shards of unknown groups')),
+    0,
+  )
   for (const Bucket of ['one', 'second']) {
-    for (let i = 1; i < OBJECTS; i++) sameBytes(await read(await cluster.first.s3().send(new GetObjectCommand({ Bucket, Key: `key${i}` }))), body(Bucket, i))
+    for (let i = 1; i < OBJECTS; i++)
+      sameBytes(
+        await read(await cluster.first.s3().send(new GetObjectCommand({ Bucket, Key: `key${i}` }))),
+        body(Bucket, i),
+      )
   }
 })

@@ -46,9 +46,10 @@ for (const operation of Object.keys(DOCUMENTS) as S3OperationName[]) {
   })
 }
 
-const lifecycle = (...rules: string[]): string => `<LifecycleConfiguration>${rules.map((more) =>
-  `<Rule><Status>Enabled</Status><Expiration><Days>1</Days></Expiration>${more}</Rule>`).join('')
-}</LifecycleConfiguration>`
+const lifecycle = (...rules: string[]): string =>
+  `<LifecycleConfiguration>${rules
+    .map((more) => `<Rule><Status>Enabled</Status><Expiration><Days>1</Days></Expiration>${more}</Rule>`)
+    .join('')}</LifecycleConfiguration>`
 const versioning = (more: string): string =>
   `<VersioningConfiguration><Status>Enabled</Status>${more}</VersioningConfiguration>`
 
@@ -66,8 +67,11 @@ it('a truth value is true or false', async () => {
 })
 
 it('a document may be written by hand, on Windows', async () => {
-  const body = `\ufeff<?xml version="1.0"?>\r\n<!-- old logs -->\r\n${lifecycle('<Filter>\r\n\t</Filter>')}\r\n`
-    .replace('<LifecycleConfiguration', '$& xmlns="http://s3.amazonaws.com/doc/2006-03-01/" xmlns:a="b"')
+  const body =
+    `\ufeff<?xml version="1.0"?>\r\n<!-- old logs -->\r\n${lifecycle('<Filter>\r\n\t</Filter>')}\r\n`.replace(
+      '<LifecycleConfiguration',
+      '$& xmlns="http://s3.amazonaws.com/doc/2006-03-01/" xmlns:a="b"',
+    )
   assert.equal((await send('PutBucketLifecycleConfiguration', body.replaceAll('><', '>\r\n  <'))).status, 200)
 })
 
@@ -103,11 +107,16 @@ it('a tag of a filter may lack its value, which is empty then', async () => {
 it('a replication rule may have the empty elements that minio-go writes for what is not set', async () => {
   const scene = await sceneFor(stage, 'PutBucketReplication')
   const unset = (name: string): string => `<${name}><Status></Status></${name}>`
-  const put = (filter: string): Promise<RawAnswer> => sendIn(scene, 'PutBucketReplication', `<ReplicationConfiguration><Rule>
+  const put = (filter: string): Promise<RawAnswer> =>
+    sendIn(
+      scene,
+      'PutBucketReplication',
+      `<ReplicationConfiguration><Rule>
     <Status>Enabled</Status><Priority>1</Priority>${unset('DeleteMarkerReplication')}${unset('DeleteReplication')}
     <Destination><Bucket>arn:aws:s3:::${TARGET}</Bucket></Destination><Filter>${filter}</Filter>
     <SourceSelectionCriteria>${unset('ReplicaModifications')}</SourceSelectionCriteria>${unset('ExistingObjectReplication')}
-  </Rule><Role></Role></ReplicationConfiguration>`)
+  </Rule><Role></Role></ReplicationConfiguration>`,
+    )
   const tag = '<Tag><Key>k</Key><Value>v</Value></Tag>'
   for (const [sent, kept] of [
     ['<Prefix></Prefix><And></And><Tag></Tag>', ''],
@@ -120,5 +129,6 @@ it('a replication rule may have the empty elements that minio-go writes for what
     const { text } = await stage.must('GetBucketReplication', scene.bucket)
     assert.ok(text.includes(`<Filter>${kept}</Filter>`), text)
   }
-  for (const wrong of ['<Tag></Tag>', `<Prefix>a/</Prefix><And></And>${tag}`]) assert.equal((await put(wrong)).code, 'MalformedXML', wrong)
+  for (const wrong of ['<Tag></Tag>', `<Prefix>a/</Prefix><And></And>${tag}`])
+    assert.equal((await put(wrong)).code, 'MalformedXML', wrong)
 })

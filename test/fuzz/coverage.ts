@@ -18,7 +18,10 @@ export class Coverage {
     this.#session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true })
   }
 
-  /** Whether any code has run since the last call that never ran before. @param remember whether to count that code as known now */
+  /**
+   * Whether any code has run since the last call that never ran before.
+   * @param remember whether to count that code as known now
+   */
   isNew(remember: boolean): boolean {
     let isNew = false
     for (const { url, functions } of this.#take()) {
@@ -37,7 +40,8 @@ export class Coverage {
     const { startOffset: start, endOffset: end } = ranges[0]!
     const runs = new Uint8Array(end - start)
     // Inner blocks follow the outer ones.
-    for (const { startOffset, endOffset, count } of ranges) runs.fill(Math.min(count, 1), startOffset - start, endOffset - start)
+    for (const { startOffset, endOffset, count } of ranges)
+      runs.fill(Math.min(count, 1), startOffset - start, endOffset - start)
     let ran = this.#ran.get(url) ?? new Uint8Array()
     if (ran.length < end) {
       const longer = new Uint8Array(end)

@@ -1,4 +1,6 @@
-/** Runs one target until its time is over or an input fails. That input is saved, and every later run tries it again. */
+/**
+ * Runs one target until its time is over or an input fails. That input is saved, and every later run tries it again.
+ */
 import { createHash } from 'node:crypto'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -13,7 +15,8 @@ const MEMORY_MIB = 512
 export async function fuzz(options: FuzzOptions): Promise<FuzzResult> {
   const running = new SharedArrayBuffer(RUNNING_HEAD_BYTES + MAX_INPUT_BYTES)
   const worker = new Worker(new URL('worker.ts', import.meta.url), {
-    workerData: { ...options, savedDir, running } satisfies WorkerInput, resourceLimits: { maxOldGenerationSizeMb: MEMORY_MIB },
+    workerData: { ...options, savedDir, running } satisfies WorkerInput,
+    resourceLimits: { maxOldGenerationSizeMb: MEMORY_MIB },
   })
   const { promise, resolve, reject } = Promise.withResolvers<FuzzResult>()
   worker.once('message', resolve)
@@ -27,7 +30,11 @@ export async function fuzz(options: FuzzOptions): Promise<FuzzResult> {
   }, HANG_MS)
   const result = await promise.catch((error: Error): FuzzResult => {
     const input = shown.subarray(RUNNING_HEAD_BYTES, RUNNING_HEAD_BYTES + shown.readUInt32LE(8))
-    return { runs: shown.readDoubleLE(), kept: 0, failure: { input: Uint8Array.from(input), text: error.stack ?? error.message } }
+    return {
+      runs: shown.readDoubleLE(),
+      kept: 0,
+      failure: { input: Uint8Array.from(input), text: error.stack ?? error.message },
+    }
   })
   clearInterval(watch)
   await worker.terminate()

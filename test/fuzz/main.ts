@@ -1,4 +1,7 @@
-/** `npm run fuzz -- --minutes 10 --seed 1 --target xml` runs all targets, or the named ones, one after the other. They share the time. */
+/**
+ * `npm run fuzz -- --minutes 10 --seed 1 --target xml` runs all targets, or the named ones, one after the other. They
+ * share the time.
+ */
 import { randomInt } from 'node:crypto'
 import { readdirSync } from 'node:fs'
 import path from 'node:path'
@@ -16,9 +19,18 @@ const native: Record<string, string> = {
   'wal-records': 'wal::fuzz::wal_records',
 }
 
-const { values } = parseArgs({ options: { minutes: { type: 'string', default: '10' }, seed: { type: 'string' }, target: { type: 'string', multiple: true } } })
+const { values } = parseArgs({
+  options: {
+    minutes: { type: 'string', default: '10' },
+    seed: { type: 'string' },
+    target: { type: 'string', multiple: true },
+  },
+})
 const seed = Number(values.seed ?? randomInt(1, 2 ** 31))
-const all = [...Object.keys(native), ...readdirSync(path.join(import.meta.dirname, 'targets')).map((file) => path.basename(file, '.ts'))]
+const all = [
+  ...Object.keys(native),
+  ...readdirSync(path.join(import.meta.dirname, 'targets')).map((file) => path.basename(file, '.ts')),
+]
 const targets = values.target ?? all
 const unknown = targets.filter((target) => !all.includes(target))
 if (unknown.length > 0 || !(Number(values.minutes) > 0) || !Number.isSafeInteger(seed)) {
@@ -27,13 +39,28 @@ if (unknown.length > 0 || !(Number(values.minutes) > 0) || !Number.isSafeInteger
 }
 
 /** Always the same crates: with others Cargo would compile the dependencies again. */
-const cargoTest = ['test', '--manifest-path', path.join(root, 'native/Cargo.toml'), '--lib', '-p', 'anvil-body', '-p', 'anvil-engine', '-p', 'anvil-plane', '-p', 'anvil-store']
+const cargoTest = [
+  'test',
+  '--manifest-path',
+  path.join(root, 'native/Cargo.toml'),
+  '--lib',
+  '-p',
+  'anvil-body',
+  '-p',
+  'anvil-engine',
+  '-p',
+  'anvil-plane',
+  '-p',
+  'anvil-store',
+]
 
 async function fuzzNative(target: string, seconds: number): Promise<void> {
   const env = { ...process.env, RUSTC_WORKSPACE_WRAPPER: path.join(root, 'native/fuzz/instrumented-rustc') }
   const built = await run('cargo', [...cargoTest, '--no-run'], { env })
   if (built.code !== 0) throw new Error(built.output)
-  const { code, output } = await run('cargo', [...cargoTest, '--', '--exact', native[target]!, '--nocapture'], { env: { ...env, ANVIL_FUZZ_SECONDS: String(seconds), ANVIL_FUZZ_SEED: String(seed) } })
+  const { code, output } = await run('cargo', [...cargoTest, '--', '--exact', native[target]!, '--nocapture'], {
+    env: { ...env, ANVIL_FUZZ_SECONDS: String(seconds), ANVIL_FUZZ_SEED: String(seed) },
+  })
   if (code !== 0) throw new Error(output)
   console.log(output.split('\n').find((line) => line.includes(' inputs, ')) ?? output)
 }

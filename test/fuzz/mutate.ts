@@ -37,7 +37,8 @@ function changed(input: Buffer, corpus: readonly Buffer[], tokens: readonly stri
     }
     default: {
       const copy = Buffer.from(input)
-      if (at < copy.length) copy[at] = below(2) === 0 ? copy[at]! ^ (1 << below(8)) : INTERESTING[below(INTERESTING.length)]!
+      if (at < copy.length)
+        copy[at] = below(2) === 0 ? copy[at]! ^ (1 << below(8)) : INTERESTING[below(INTERESTING.length)]!
       return copy
     }
   }

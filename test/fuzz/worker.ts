@@ -1,4 +1,6 @@
-/** Fuzzes one target in a thread of its own, so that the main thread can report an input that hangs or takes all memory. */
+/**
+ * Fuzzes one target in a thread of its own, so that the main thread can report an input that hangs or takes all memory.
+ */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { inspect } from 'node:util'
@@ -9,14 +11,21 @@ import { mutated } from './mutate.ts'
 import { type FuzzResult, type FuzzTarget, MAX_INPUT_BYTES, RUNNING_HEAD_BYTES, type WorkerInput } from './target.ts'
 
 /**
- * An input that takes longer than this fails; most take microseconds. It is measured as CPU time of a second try, since the first one
- * may include compilation or garbage collection.
+ * An input that takes longer than this fails; most take microseconds. It is measured as CPU time of a second try, since
+ * the first one may include compilation or garbage collection.
  */
 const SLOW_MS = 200
 const MIN_BATCH = 64
 const MAX_BATCH = 1024
 
-const { target: name, seed, runs: maxRuns = Number.POSITIVE_INFINITY, ms = Number.POSITIVE_INFINITY, savedDir, running } = workerData as WorkerInput
+const {
+  target: name,
+  seed,
+  runs: maxRuns = Number.POSITIVE_INFINITY,
+  ms = Number.POSITIVE_INFINITY,
+  savedDir,
+  running,
+} = workerData as WorkerInput
 const target = ((await import(`./targets/${name}.ts`)) as { default: FuzzTarget }).default
 const random = mulberry32(seed)
 const below = (end: number): number => Math.floor(random() * end)
@@ -41,7 +50,8 @@ async function failureOf(input: Buffer): Promise<unknown> {
     if (performance.now() - startedMs < SLOW_MS) return null
     if (before === undefined) continue
     const { user, system } = process.threadCpuUsage(before)
-    if (user + system > SLOW_MS * 1000) return new Error(`${Math.round((user + system) / 1000)} ms for ${input.length} bytes of input`)
+    if (user + system > SLOW_MS * 1000)
+      return new Error(`${Math.round((user + system) / 1000)} ms for ${input.length} bytes of input`)
   }
   return null
 }
@@ -50,7 +60,7 @@ async function failureOf(input: Buffer): Promise<unknown> {
 async function smallest(input: Buffer): Promise<Buffer> {
   let small = input
   for (let piece = small.length >> 1; piece > 0; piece >>= 1) {
-    for (let at = 0; at < small.length; ) {
+    for (let at = 0; at < small.length;) {
       const shorter = Buffer.concat([small.subarray(0, at), small.subarray(at + piece)])
       if ((await failureOf(shorter)) === null) at += piece
       else small = shorter
@@ -66,8 +76,8 @@ async function fuzz(): Promise<FuzzResult> {
   const corpus: Buffer[] = []
 
   /**
-   * Runs all inputs and keeps those that reach new code. Asking V8 for the coverage costs as much as many inputs, so a batch that has
-   * reached something is halved until the inputs are found.
+   * Runs all inputs and keeps those that reach new code. Asking V8 for the coverage costs as much as many inputs, so a
+   * batch that has reached something is halved until the inputs are found.
    */
   async function run(batch: readonly Buffer[]): Promise<FuzzResult['failure']> {
     for (const input of batch) {
@@ -90,7 +100,8 @@ async function fuzz(): Promise<FuzzResult> {
   for (;;) {
     const kept = corpus.length
     const failure = await run(batch)
-    if (failure !== undefined || runs >= maxRuns || performance.now() > endMs) return { runs, kept: corpus.length, ...(failure === undefined ? {} : { failure }) }
+    if (failure !== undefined || runs >= maxRuns || performance.now() > endMs)
+      return { runs, kept: corpus.length, ...(failure === undefined ? {} : { failure }) }
     const size = corpus.length > kept ? MIN_BATCH : Math.min(2 * batch.length, MAX_BATCH)
     batch = Array.from({ length: size }, () => mutated(corpus, target.tokens ?? [], below).subarray(0, MAX_INPUT_BYTES))
   }

@@ -18,11 +18,16 @@ export async function runHistories(seed: number, seconds: number): Promise<Outco
     const findings: string[] = []
     const random = new Random(seed)
     const load = new HistoryLoad({
-      seed, lanes: 4, pauseMs: 0,
+      seed,
+      lanes: 4,
+      pauseMs: 0,
       found: (violation) => findings.push(violation),
       async send(_, call) {
         const answer = await ask(random.pick(cluster.nodes), call)
-        if (answer.status >= 500 || !answer.whole) findings.push(`${call.method} ${call.path}: ${answer.status} ${answer.failure} ${answer.body.toString().slice(0, 300)}`)
+        if (answer.status >= 500 || !answer.whole)
+          findings.push(
+            `${call.method} ${call.path}: ${answer.status} ${answer.failure} ${answer.body.toString().slice(0, 300)}`,
+          )
         return answer
       },
     })

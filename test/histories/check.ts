@@ -36,10 +36,28 @@ export function violationOf({ initial, entries, dayMs }: History, mostSituations
     if (seen.has(name)) continue
     if (seen.add(name).size > mostSituations) return `the search gave up\n${storyOf(entries)}`
     if (untilMs > furthest.untilMs) furthest = { untilMs, state }
-    if (isChanged && isDeadEnd(state, open.map((i) => entries[i]!))) continue
-    // The last one is tried first: the operations in the order of their answers, and expiries only if nothing else fits.
-    const ready = open.filter((i) => entries[i]!.beganMs <= untilMs).sort((a, b) => entries[b]!.endedMs - entries[a]!.endedMs || 0)
-    const expired = dayMs === null ? [] : expiries(state, untilMs, dayMs, ready.map((i) => entries[i]!))
+    if (
+      isChanged &&
+      isDeadEnd(
+        state,
+        open.map((i) => entries[i]!),
+      )
+    )
+      continue
+    // The last one is tried first: the operations in the order of their answers, and expiries only if nothing else
+    // fits.
+    const ready = open
+      .filter((i) => entries[i]!.beganMs <= untilMs)
+      .sort((a, b) => entries[b]!.endedMs - entries[a]!.endedMs || 0)
+    const expired =
+      dayMs === null
+        ? []
+        : expiries(
+            state,
+            untilMs,
+            dayMs,
+            ready.map((i) => entries[i]!),
+          )
     waiting.push(...expired.map((after) => ({ state: after, done, isChanged: true })))
     for (const i of ready) {
       const progress = { done: done.with(i, done[i]! + 1), isChanged: !READS.has(entries[i]!.operation.kind) }
@@ -53,8 +71,11 @@ export function violationOf({ initial, entries, dayMs }: History, mostSituations
 function storyOf(entries: readonly Entry[], marked?: Entry): string {
   const firstMs = Math.min(...entries.map(({ beganMs }) => beganMs))
   const at = (ms: number): string => (ms === Infinity ? '?' : (ms - firstMs).toFixed(1))
-  return entries.toSorted((a, b) => a.beganMs - b.beganMs).map((entry) => {
-    const { client, operation, told, beganMs, endedMs } = entry
-    return `${entry === marked ? '>' : ' '} ${at(beganMs)}–${at(endedMs)} ${client} ${JSON.stringify(operation)} → ${JSON.stringify(told)}`
-  }).join('\n')
+  return entries
+    .toSorted((a, b) => a.beganMs - b.beganMs)
+    .map((entry) => {
+      const { client, operation, told, beganMs, endedMs } = entry
+      return `${entry === marked ? '>' : ' '} ${at(beganMs)}–${at(endedMs)} ${client} ${JSON.stringify(operation)} → ${JSON.stringify(told)}`
+    })
+    .join('\n')
 }

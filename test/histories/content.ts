@@ -8,7 +8,8 @@ export type Content = readonly Piece[]
 
 export const sizeOf = (content: Content): number => content.reduce((sum, [, from, to]) => sum + to - from, 0)
 
-export const bytesOf = (content: Content): Buffer => Buffer.concat(content.map(([seed, from, to]) => bytes(to, seed).subarray(from)))
+export const bytesOf = (content: Content): Buffer =>
+  Buffer.concat(content.map(([seed, from, to]) => bytes(to, seed).subarray(from)))
 
 /** The bytes [start, end) of it. */
 export function slice(content: Content, start: number, end: number): Content {

@@ -1,8 +1,8 @@
 /**
  * Tells the search early that a state cannot fit the answers that are still to come.
  *
- * A bucket with versions remembers how each race ended: in which order two writes came, which version a copy has read, which one
- * got a tag. Often only the last reads show that. Without this look ahead, each race would double the search.
+ * A bucket with versions remembers how each race ended: in which order two writes came, which version a copy has read,
+ * which one got a tag. Often only the last reads show that. Without this look ahead, each race would double the search.
  * A mistake here can only reject a right history. It cannot let a wrong one pass.
  */
 import { type State, stepsOf, UNKNOWN, type Version } from './model.ts'
@@ -17,7 +17,10 @@ export function isDeadEnd(state: State, open: readonly Entry[]): boolean {
     if (!versions.some(hasOwnId)) return false
     const about = open.filter(({ operation }) => 'key' in operation && operation.key === key)
     const listings = about.filter(({ told }) => told?.versions !== undefined)
-    return !listings.every((listing) => canBeListed(versions, listing)) || !canBeRead(state, versions, about, listings.at(-1))
+    return (
+      !listings.every((listing) => canBeListed(versions, listing)) ||
+      !canBeRead(state, versions, about, listings.at(-1))
+    )
   })
 }
 
@@ -40,7 +43,12 @@ function canBeListed(versions: readonly Version[], listing: Entry): boolean {
 }
 
 /** What nothing will change any more in a version must be as later reads have seen it. */
-function canBeRead(state: State, versions: readonly Version[], open: readonly Entry[], listing: Entry | undefined): boolean {
+function canBeRead(
+  state: State,
+  versions: readonly Version[],
+  open: readonly Entry[],
+  listing: Entry | undefined,
+): boolean {
   const listed = idsIn(listing)
   // Versions below this one are not current until the listing.
   const cover = versions.findIndex((version) => hasOwnId(version) && listed.includes(version.id))

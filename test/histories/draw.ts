@@ -1,4 +1,7 @@
-/** Chooses the next operation of a client. It goes by what all clients of the round were told, so that many conditions hold. */
+/**
+ * Chooses the next operation of a client. It goes by what all clients of the round were told, so that many conditions
+ * hold.
+ */
 import type { Random } from '../chaos/random.ts'
 import type { Content } from './content.ts'
 import { type Condition, type Entry, EXPIRING, type Name, type Operation } from './operations.ts'
@@ -9,7 +12,16 @@ export type BucketKind = 'plain' | 'versioned' | 'locked' | 'suspended' | 'switc
 /** An upload is several requests, of which the model sees only the part copy and the completion. */
 export type Choice = Exclude<Operation['kind'], 'copyPart' | 'complete'> | 'copyOntoItself' | 'deleteVersion' | 'upload'
 
-const ALWAYS: readonly Choice[] = ['put', 'copy', 'copyOntoItself', 'upload', 'tag', 'delete', 'getTags', 'listVersions']
+const ALWAYS: readonly Choice[] = [
+  'put',
+  'copy',
+  'copyOntoItself',
+  'upload',
+  'tag',
+  'delete',
+  'getTags',
+  'listVersions',
+]
 const BY_KIND: Record<BucketKind, readonly Choice[]> = {
   plain: ['append', 'append', 'append', 'rename'],
   versioned: ['deleteVersion'],
@@ -18,7 +30,12 @@ const BY_KIND: Record<BucketKind, readonly Choice[]> = {
   switching: ['append', 'rename', 'deleteVersion', 'versioning', 'versioning'],
 }
 
-const SIZES = [{ weight: 5, most: 16 }, { weight: 2, most: 4096 }, { weight: 4, most: 100_000 }, { weight: 0.2, most: 2_500_000 }]
+const SIZES = [
+  { weight: 5, most: 16 },
+  { weight: 2, most: 4096 },
+  { weight: 4, most: 100_000 },
+  { weight: 0.2, most: 2_500_000 },
+]
 
 export class Draw {
   readonly keys: readonly string[]
@@ -31,7 +48,11 @@ export class Draw {
    * A round has only some kinds of operations, so that these meet often (Groce and others, "Swarm Testing", 2012).
    * @param entries the history so far
    */
-  constructor(random: Random, entries: readonly Entry[], { kind, expires, without = [] }: { kind: BucketKind; expires: boolean; without?: readonly Choice[] }) {
+  constructor(
+    random: Random,
+    entries: readonly Entry[],
+    { kind, expires, without = [] }: { kind: BucketKind; expires: boolean; without?: readonly Choice[] },
+  ) {
     const possible = [...ALWAYS, ...BY_KIND[kind]].filter((choice) => !without.includes(choice))
     const some = random.chance(0.3) ? possible : random.some(possible, random.between(2, 4))
     this.#choices = [...some, ...some, 'get', 'get', ...(random.chance(0.5) ? ['put' as const] : [])]
@@ -51,16 +72,32 @@ export class Draw {
     const encrypted = random.chance(0.15)
     switch (choice) {
       case 'put':
-        return { kind: 'put', key, content: this.content(), label: this.label(), tags: this.#tags(), condition: this.condition(key), encrypted }
+        return {
+          kind: 'put',
+          key,
+          content: this.content(),
+          label: this.label(),
+          tags: this.#tags(),
+          condition: this.condition(key),
+          encrypted,
+        }
       case 'append':
         return { kind: 'append', key, content: this.content(1), offset: this.#lastSize(key) }
       case 'copy': {
         const source = this.name()
-        const label = (source.key === key && source.versionId === undefined) || random.chance(0.5) ? this.label() : undefined
+        const label =
+          (source.key === key && source.versionId === undefined) || random.chance(0.5) ? this.label() : undefined
         return { kind: 'copy', key, source, label, condition: this.condition(key), encrypted }
       }
       case 'copyOntoItself':
-        return { kind: 'copy', key, source: { key }, label: this.label(), condition: random.chance(0.2) ? this.condition(key) : {}, encrypted }
+        return {
+          kind: 'copy',
+          key,
+          source: { key },
+          label: this.label(),
+          condition: random.chance(0.2) ? this.condition(key) : {},
+          encrypted,
+        }
       case 'rename':
         return { kind: 'rename', key, from: this.key(), condition: random.chance(0.3) ? { ifNoneMatch: true } : {} }
       case 'tag':
@@ -103,7 +140,9 @@ export class Draw {
 
   range(): readonly [number, number] | undefined {
     const start = this.#random.between(0, this.#random.pick([8, 5000]))
-    return this.#random.chance(0.3) ? [start, start + this.#random.between(1, this.#random.pick([8, 70_000]))] : undefined
+    return this.#random.chance(0.3)
+      ? [start, start + this.#random.between(1, this.#random.pick([8, 70_000]))]
+      : undefined
   }
 
   condition(key: string): Condition {
@@ -121,7 +160,9 @@ export class Draw {
   }
 
   #versionOf(key: string): string {
-    const ids = this.#about(key).flatMap(({ told }) => told?.versionId ?? told?.versions?.map(({ versionId }) => versionId) ?? [])
+    const ids = this.#about(key).flatMap(
+      ({ told }) => told?.versionId ?? told?.versions?.map(({ versionId }) => versionId) ?? [],
+    )
     return this.#random.pick(ids.length === 0 ? ['null'] : ids.slice(-4))
   }
 

@@ -22,7 +22,11 @@ export interface LoadOptions {
 }
 
 const KINDS = [
-  { weight: 5, kind: 'plain' }, { weight: 1, kind: 'versioned' }, { weight: 2, kind: 'locked' }, { weight: 1, kind: 'suspended' }, { weight: 1, kind: 'switching' },
+  { weight: 5, kind: 'plain' },
+  { weight: 1, kind: 'versioned' },
+  { weight: 2, kind: 'locked' },
+  { weight: 1, kind: 'suspended' },
+  { weight: 1, kind: 'switching' },
 ] as const
 
 const LIFECYCLE = `<LifecycleConfiguration><Rule>
@@ -49,7 +53,9 @@ export class HistoryLoad {
   async start(): Promise<void> {
     for (const { kind } of KINDS) if (kind !== 'switching') await this.#createLasting(kind)
     await sleep(KNOWN_MS)
-    this.#lanes = Array.from({ length: this.#options.lanes }, () => this.#lane().catch((error: unknown) => this.#options.found(String(error))))
+    this.#lanes = Array.from({ length: this.#options.lanes }, () =>
+      this.#lane().catch((error: unknown) => this.#options.found(String(error))),
+    )
   }
 
   /** Resolves when the running rounds are over. */
@@ -61,17 +67,21 @@ export class HistoryLoad {
   /** Reads everything once more, after repairs and garbage collection had their time. */
   async readAgain(): Promise<void> {
     const waiting = this.rounds.splice(0)
-    await Promise.all(Array.from({ length: 4 }, async () => {
-      for (let round = waiting.pop(); round !== undefined; round = waiting.pop()) {
-        await round.readAll()
-        this.#check(round)
-      }
-    }))
+    await Promise.all(
+      Array.from({ length: 4 }, async () => {
+        for (let round = waiting.pop(); round !== undefined; round = waiting.pop()) {
+          await round.readAll()
+          this.#check(round)
+        }
+      }),
+    )
   }
 
   /** How often each kind of operation had each outcome. */
   counts(): Map<string, number> {
-    const outcomes = this.rounds.flatMap(({ entries }) => entries.map(({ operation, told }) => `${operation.kind} ${told === null ? 'unanswered' : told.code || 'done'}`))
+    const outcomes = this.rounds.flatMap(({ entries }) =>
+      entries.map(({ operation, told }) => `${operation.kind} ${told === null ? 'unanswered' : told.code || 'done'}`),
+    )
     outcomes.push(...this.rounds.filter(showsExpiry).map(() => 'expiry done'))
     return new Map([...Map.groupBy(outcomes.sort(), String)].map(([outcome, all]) => [outcome, all.length]))
   }
@@ -84,7 +94,14 @@ export class HistoryLoad {
       const { kind } = random.weighted(KINDS)
       const bucket = kind === 'switching' ? `model-${number}` : `model-${kind}`
       if (kind === 'switching') await this.#create(bucket)
-      const round = new Round({ kind, bucket, prefix: `${number}/`, send, random, dayMs: kind === 'switching' ? null : DAY_MS })
+      const round = new Round({
+        kind,
+        bucket,
+        prefix: `${number}/`,
+        send,
+        random,
+        dayMs: kind === 'switching' ? null : DAY_MS,
+      })
       await round.play()
       this.#check(round)
       await sleep(pauseMs)
@@ -102,7 +119,12 @@ export class HistoryLoad {
     await this.#create(path.slice(1), { 'x-amz-bucket-object-lock-enabled': String(kind === 'locked') })
     const status = { versioned: 'Enabled', suspended: 'Suspended' }[kind as string]
     if (status !== undefined) {
-      await this.#must({ method: 'PUT', path, query: { versioning: '' }, ...withDigest(`<VersioningConfiguration><Status>${status}</Status></VersioningConfiguration>`) })
+      await this.#must({
+        method: 'PUT',
+        path,
+        query: { versioning: '' },
+        ...withDigest(`<VersioningConfiguration><Status>${status}</Status></VersioningConfiguration>`),
+      })
     }
     await this.#must({ method: 'PUT', path, query: { lifecycle: '' }, ...withDigest(LIFECYCLE) })
   }
@@ -116,16 +138,26 @@ export class HistoryLoad {
     for (; ; await sleep(500)) {
       const { status, code, body } = await this.#options.send('setUp', call)
       if ((status > 0 && status < 300) || code === 'BucketAlreadyOwnedByYou') return
-      if (status !== 0 && status !== 503 && code !== 'NoSuchBucket') throw new Error(`${call.method} ${call.path}: ${status} ${body.toString()}`)
+      if (status !== 0 && status !== 503 && code !== 'NoSuchBucket')
+        throw new Error(`${call.method} ${call.path}: ${status} ${body.toString()}`)
     }
   }
 }
 
-/** The rule leaves no entry. It has worked if the last listing lacks a version that was written, and that no client has deleted. */
+/**
+ * The rule leaves no entry. It has worked if the last listing lacks a version that was written, and that no client has
+ * deleted.
+ */
 function showsExpiry({ entries }: Round): boolean {
-  const lastListings = new Map(entries.flatMap(({ operation, told }) => (operation.kind === 'listVersions' ? [[operation.key, told!.versions ?? []]] : [])))
+  const lastListings = new Map(
+    entries.flatMap(({ operation, told }) =>
+      operation.kind === 'listVersions' ? [[operation.key, told!.versions ?? []]] : [],
+    ),
+  )
   const explained = new Set([
-    'null', undefined, ...[...lastListings.values()].flat().map(({ versionId }) => versionId),
+    'null',
+    undefined,
+    ...[...lastListings.values()].flat().map(({ versionId }) => versionId),
     ...entries.flatMap(({ operation }) => (operation.kind === 'delete' ? [operation.versionId] : [])),
   ])
   return entries.some(({ operation, told }) => operation.kind === 'put' && !explained.has(told?.versionId))

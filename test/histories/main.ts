@@ -1,12 +1,14 @@
 /**
- * `npm run histories -- --seed 1 --minutes 20`: clients send random mixes of every operation that changes an object, and
- * each history must be one that a small model of S3 allows (model.ts). The seed chooses the operations; how they meet
- * depends on the machine's timing.
+ * `npm run histories -- --seed 1 --minutes 20`: clients send random mixes of every operation that changes an object,
+ * and each history must be one that a small model of S3 allows (model.ts). The seed chooses the operations; how they
+ * meet depends on the machine's timing.
  */
 import { parseArgs } from 'node:util'
 import { runHistories } from './campaign.ts'
 
-const { values } = parseArgs({ options: { seed: { type: 'string', default: '1' }, minutes: { type: 'string', default: '1' } } })
+const { values } = parseArgs({
+  options: { seed: { type: 'string', default: '1' }, minutes: { type: 'string', default: '1' } },
+})
 const [seed, minutes] = [Number(values.seed), Number(values.minutes)]
 if (!Number.isInteger(seed) || !(minutes > 0)) throw new Error('--seed and --minutes take numbers')
 // The nodes must not outlive an interrupted run.

@@ -2,8 +2,8 @@
  * What S3 does with the keys of one bucket, if requests come one after the other. It is pure: a step takes a state, and
  * returns every state that can follow and fits what the client was told.
  *
- * A store chooses version ids and ETags. The model takes them from the answers. After a write without an answer they are
- * UNKNOWN, until a read shows them.
+ * A store chooses version ids and ETags. The model takes them from the answers. After a write without an answer they
+ * are UNKNOWN, until a read shows them.
  */
 import { type Content, digestOf, sizeOf, slice } from './content.ts'
 import { type Condition, type Entry, EXPIRING, type Name, type Operation, type Told } from './operations.ts'
@@ -45,21 +45,26 @@ export function stepsOf(entry: Entry): Step[] {
   if (operation.kind !== 'copy') return [(state) => stepOf(state, operation, entry)]
   const name = `${entry.client} ${entry.beganMs}`
   const read: Step = (state) => onObject(state, operation.source, told, (source) => [holding(state, name, source)])
-  return told !== null && /^(NoSuchVersion|InvalidRequest|MethodNotAllowed)$/.test(told.code) ? [read] : [read, (state) => writeCopy(state, name, operation, entry)]
+  return told !== null && /^(NoSuchVersion|InvalidRequest|MethodNotAllowed)$/.test(told.code)
+    ? [read]
+    : [read, (state) => writeCopy(state, name, operation, entry)]
 }
 
 /**
- * What the lifecycle rule may do until then, one deletion at a time. A noncurrent version goes only just before an operation that
- * would notice it. Otherwise, every subset of such versions would be a state.
+ * What the lifecycle rule may do until then, one deletion at a time. A noncurrent version goes only just before an
+ * operation that would notice it. Otherwise, every subset of such versions would be a state.
  * @param next the entries that can come next
  */
 export function expiries(state: State, untilMs: number, dayMs: number, next: readonly Entry[]): State[] {
-  return Object.entries(state.keys).flatMap(([key, versions]) => versions.flatMap((version, at) => {
-    if (version.tags !== EXPIRING || version.sinceMs + dayMs > untilMs) return []
-    if (at === 0) return [markDeleted(state, key, UNKNOWN, version.sinceMs)]
-    if (version.hold || version.retention > 0 || !next.some((entry) => wouldNotice(entry, key, versions, at))) return []
-    return [withVersions(state, key, versions.toSpliced(at, 1))]
-  }))
+  return Object.entries(state.keys).flatMap(([key, versions]) =>
+    versions.flatMap((version, at) => {
+      if (version.tags !== EXPIRING || version.sinceMs + dayMs > untilMs) return []
+      if (at === 0) return [markDeleted(state, key, UNKNOWN, version.sinceMs)]
+      if (version.hold || version.retention > 0 || !next.some((entry) => wouldNotice(entry, key, versions, at)))
+        return []
+      return [withVersions(state, key, versions.toSpliced(at, 1))]
+    }),
+  )
 }
 
 /** Whether it matters to the entry that the noncurrent version `at` is gone. */
@@ -69,7 +74,8 @@ function wouldNotice({ operation, told }: Entry, key: string, versions: readonly
   if (!('key' in name) || name.key !== key) return false
   if (operation.kind === 'listVersions') {
     // The versions that a listing lacks go one after the other.
-    const isMissing = (version: Version): boolean => version.id !== UNKNOWN && told?.versions?.some(({ versionId }) => versionId === version.id) === false
+    const isMissing = (version: Version): boolean =>
+      version.id !== UNKNOWN && told?.versions?.some(({ versionId }) => versionId === version.id) === false
     return id === UNKNOWN || versions.findLastIndex(isMissing) === at
   }
   const named = 'versionId' in name ? name.versionId : undefined
@@ -85,14 +91,21 @@ function stepOf(state: State, operation: Exclude<Operation, { kind: 'copy' }>, e
     case 'complete': {
       const copied = operation.isCopied ? state.held[operation.upload]?.content : []
       if (copied == null) return []
-      return write(state, operation, { content: [...operation.before, ...copied], label: operation.label, tags: '' }, entry)
+      return write(
+        state,
+        operation,
+        { content: [...operation.before, ...copied], label: operation.label, tags: '' },
+        entry,
+      )
     }
     case 'copyPart':
       return onObject(state, operation.source, told, (source) => {
         const [start, end] = operation.range ?? [0, sizeOf(source.content!)]
         if (end > sizeOf(source.content!)) return refused(state, told, 'InvalidArgument')
         const content = slice(source.content!, start, end)
-        return fits(told, { digest: () => digestOf(content) }) ? [holding(state, operation.upload, { content, label: '', tags: '' })] : []
+        return fits(told, { digest: () => digestOf(content) })
+          ? [holding(state, operation.upload, { content, label: '', tags: '' })]
+          : []
       })
     case 'append':
       return append(state, operation, entry)
@@ -103,7 +116,9 @@ function stepOf(state: State, operation: Exclude<Operation, { kind: 'copy' }>, e
     case 'hold':
       return change(state, operation, told, () => ({ hold: operation.hold }))
     case 'retain':
-      return change(state, operation, told, ({ retention }) => (operation.retention < retention && !operation.bypass ? null : { retention: operation.retention }))
+      return change(state, operation, told, ({ retention }) =>
+        operation.retention < retention && !operation.bypass ? null : { retention: operation.retention },
+      )
     case 'delete':
       return remove(state, operation, entry)
     case 'versioning':
@@ -117,10 +132,15 @@ function stepOf(state: State, operation: Exclude<Operation, { kind: 'copy' }>, e
 }
 
 const versionsOf = ({ keys }: State, key: string): readonly Version[] => keys[key] ?? []
-const withVersions = (state: State, key: string, versions: readonly Version[]): State => ({ ...state, keys: { ...state.keys, [key]: versions } })
+const withVersions = (state: State, key: string, versions: readonly Version[]): State => ({
+  ...state,
+  keys: { ...state.keys, [key]: versions },
+})
 
-const holding = (state: State, name: string, { content, label, tags }: Written): State =>
-  ({ ...state, held: { ...state.held, [name]: { content, label, tags } } })
+const holding = (state: State, name: string, { content, label, tags }: Written): State => ({
+  ...state,
+  held: { ...state.held, [name]: { content, label, tags } },
+})
 
 /** undefined if the key has no version, or a delete marker hides it. */
 function currentOf(state: State, key: string): Version | undefined {
@@ -129,28 +149,50 @@ function currentOf(state: State, key: string): Version | undefined {
 }
 
 /** The state stays as it is, if the client was told this, or nothing. */
-const refused = (state: State, told: Told | null, ...codes: string[]): State[] => (told === null || codes.includes(told.code) ? [state] : [])
+const refused = (state: State, told: Told | null, ...codes: string[]): State[] =>
+  told === null || codes.includes(told.code) ? [state] : []
 
 type Expected = { [Field in keyof Told]?: Told[Field] | (() => Told[Field]) }
 
 /** Whether the client was told of a success with these values, or nothing. */
 function fits(told: Told | null, expected: Expected): boolean {
   if (told === null) return true
-  return told.code === '' && Object.entries(expected).every(([field, value]) => {
-    const given = told[field as keyof Told]
-    return given === undefined || value === UNKNOWN || given === (typeof value === 'function' ? value() : value)
-  })
+  return (
+    told.code === '' &&
+    Object.entries(expected).every(([field, value]) => {
+      const given = told[field as keyof Told]
+      return given === undefined || value === UNKNOWN || given === (typeof value === 'function' ? value() : value)
+    })
+  )
 }
 
 /** Runs `then` with the version that is named, unless there is none. */
-function onObject(state: State, { key, versionId }: Name, told: Told | null, then: (version: Version) => State[]): State[] {
-  const version = versionId === undefined ? currentOf(state, key) : versionsOf(state, key).find(({ id }) => id === versionId)
-  if (version === undefined) return refused(state, told, versionId === undefined ? 'NoSuchKey' : 'NoSuchVersion', ...(versionId === 'null' ? ['NoSuchKey'] : []))
+function onObject(
+  state: State,
+  { key, versionId }: Name,
+  told: Told | null,
+  then: (version: Version) => State[],
+): State[] {
+  const version =
+    versionId === undefined ? currentOf(state, key) : versionsOf(state, key).find(({ id }) => id === versionId)
+  if (version === undefined)
+    return refused(
+      state,
+      told,
+      versionId === undefined ? 'NoSuchKey' : 'NoSuchVersion',
+      ...(versionId === 'null' ? ['NoSuchKey'] : []),
+    )
   return version.content === null ? refused(state, told, 'MethodNotAllowed', 'InvalidRequest') : then(version)
 }
 
 /** Runs `then` if the condition holds. With an ETag that nobody knows, it may hold or not. */
-function when(state: State, key: string, { ifMatch, ifNoneMatch }: Condition, told: Told | null, then: () => State[]): State[] {
+function when(
+  state: State,
+  key: string,
+  { ifMatch, ifNoneMatch }: Condition,
+  told: Told | null,
+  then: () => State[],
+): State[] {
   const current = currentOf(state, key)
   const failed = refused(state, told, 'PreconditionFailed')
   if (ifNoneMatch === true && current !== undefined) return failed
@@ -173,12 +215,24 @@ const isNewId = ({ versioning }: State, told: Told | null): boolean =>
 const UNLOCKED = { retention: 0, hold: false }
 
 function write(
-  state: State, { key, condition }: { key: string; condition: Condition }, { content, label, tags }: Written,
+  state: State,
+  { key, condition }: { key: string; condition: Condition },
+  { content, label, tags }: Written,
   { told, beganMs }: Entry,
 ): State[] {
   return when(state, key, condition, told, () => {
     if (!fits(told, {}) || !isNewId(state, told)) return []
-    return [push(state, key, { id: told?.versionId ?? UNKNOWN, content, etag: told?.etag ?? UNKNOWN, label, tags, ...UNLOCKED, sinceMs: beganMs })]
+    return [
+      push(state, key, {
+        id: told?.versionId ?? UNKNOWN,
+        content,
+        etag: told?.etag ?? UNKNOWN,
+        label,
+        tags,
+        ...UNLOCKED,
+        sinceMs: beganMs,
+      }),
+    ]
   })
 }
 
@@ -189,7 +243,10 @@ function writeCopy(state: State, name: string, operation: Extract<Operation, { k
   const { key, source: from, label = source.label } = operation
   // A copy onto itself must not bring back bytes that were replaced or appended to meanwhile.
   const current = currentOf(state, key)
-  const isStale = from.key === key && from.versionId === undefined && (current === undefined || digestOf(current.content!) !== digestOf(source.content!))
+  const isStale =
+    from.key === key &&
+    from.versionId === undefined &&
+    (current === undefined || digestOf(current.content!) !== digestOf(source.content!))
   return isStale ? [] : write({ ...state, held }, operation, { ...source, label }, entry)
 }
 
@@ -199,21 +256,39 @@ function append(state: State, { key, content, offset }: Extract<Operation, { kin
   const wrong = refused(state, told, 'InvalidWriteOffset')
   // A node refuses appends from the moment when it learns that versioning is being turned on.
   if (told?.code === 'InvalidBucketState') return state.switches ? [state] : []
-  if (current === undefined) return offset === 0 ? write(state, { key, condition: {} }, { content, label: '', tags: '' }, entry) : wrong
+  if (current === undefined)
+    return offset === 0 ? write(state, { key, condition: {} }, { content, label: '', tags: '' }, entry) : wrong
   if (offset !== sizeOf(current.content!)) return wrong
   if (state.versioning !== 'Off') return refused(state, told)
-  const grown = { ...current, content: [...current.content!, ...content], etag: told?.etag ?? UNKNOWN, sinceMs: beganMs }
+  const grown = {
+    ...current,
+    content: [...current.content!, ...content],
+    etag: told?.etag ?? UNKNOWN,
+    sinceMs: beganMs,
+  }
   return fits(told, { size: sizeOf(grown.content) }) ? [withVersions(state, key, [grown])] : []
 }
 
-function rename(state: State, { key, from, condition }: Extract<Operation, { kind: 'rename' }>, told: Told | null): State[] {
+function rename(
+  state: State,
+  { key, from, condition }: Extract<Operation, { kind: 'rename' }>,
+  told: Told | null,
+): State[] {
   if (state.versioning !== 'Off') return refused(state, told, 'InvalidBucketState')
-  return onObject(state, { key: from }, told, (source) => when(state, key, condition, told, () =>
-    (fits(told, {}) ? [withVersions(withVersions(state, from, []), key, [source])] : [])))
+  return onObject(state, { key: from }, told, (source) =>
+    when(state, key, condition, told, () =>
+      fits(told, {}) ? [withVersions(withVersions(state, from, []), key, [source])] : [],
+    ),
+  )
 }
 
 /** @param changed null if a lock forbids it */
-function change(state: State, name: Name, told: Told | null, changed: (version: Version) => Partial<Version> | null): State[] {
+function change(
+  state: State,
+  name: Name,
+  told: Told | null,
+  changed: (version: Version) => Partial<Version> | null,
+): State[] {
   return onObject(state, name, told, (version) => {
     const fields = changed(version)
     if (fields === null) return refused(state, told, 'AccessDenied')
@@ -222,22 +297,40 @@ function change(state: State, name: Name, told: Told | null, changed: (version: 
 }
 
 const replaced = (state: State, key: string, version: Version, fields: Partial<Version>): State =>
-  withVersions(state, key, versionsOf(state, key).map((one) => (one === version ? { ...one, ...fields } : one)))
+  withVersions(
+    state,
+    key,
+    versionsOf(state, key).map((one) => (one === version ? { ...one, ...fields } : one)),
+  )
 
 function markDeleted(state: State, key: string, id: string, sinceMs: number): State {
   if (state.versioning === 'Off') return withVersions(state, key, [])
   return push(state, key, { id, content: null, etag: '', label: '', tags: '', ...UNLOCKED, sinceMs })
 }
 
-function remove(state: State, { key, versionId, condition, bypass }: Extract<Operation, { kind: 'delete' }>, { told, beganMs }: Entry): State[] {
+function remove(
+  state: State,
+  { key, versionId, condition, bypass }: Extract<Operation, { kind: 'delete' }>,
+  { told, beganMs }: Entry,
+): State[] {
   if (versionId === undefined) {
     return when(state, key, condition, told, () =>
-      (fits(told, {}) && isNewId(state, told) ? [markDeleted(state, key, told?.versionId ?? UNKNOWN, beganMs)] : []))
+      fits(told, {}) && isNewId(state, told) ? [markDeleted(state, key, told?.versionId ?? UNKNOWN, beganMs)] : [],
+    )
   }
   const versions = versionsOf(state, key)
   const version = versions.find(({ id }) => id === versionId)
-  if (version !== undefined && (version.hold || (version.retention > 0 && !bypass))) return refused(state, told, 'AccessDenied')
-  return fits(told, {}) ? [withVersions(state, key, versions.filter((one) => one !== version))] : []
+  if (version !== undefined && (version.hold || (version.retention > 0 && !bypass)))
+    return refused(state, told, 'AccessDenied')
+  return fits(told, {})
+    ? [
+        withVersions(
+          state,
+          key,
+          versions.filter((one) => one !== version),
+        ),
+      ]
+    : []
 }
 
 function read(state: State, operation: Extract<Operation, { kind: 'get' | 'getTags' }>, told: Told): State[] {
@@ -254,8 +347,15 @@ function read(state: State, operation: Extract<Operation, { kind: 'get' | 'getTa
 
 function list(state: State, key: string, { code, versions: listed = [] }: Told): State[] {
   const versions = versionsOf(state, key)
-  const isSame = ({ id, content, etag }: Version, at: number): boolean => (content === null) === (listed[at]!.etag === undefined) &&
+  const isSame = ({ id, content, etag }: Version, at: number): boolean =>
+    (content === null) === (listed[at]!.etag === undefined) &&
     fits({ code, ...listed[at] }, { versionId: id, etag, size: sizeOf(content ?? []) })
   if (listed.length !== versions.length || !versions.every(isSame)) return []
-  return [withVersions(state, key, versions.map((version, at) => ({ ...version, id: listed[at]!.versionId, etag: listed[at]!.etag ?? '' })))]
+  return [
+    withVersions(
+      state,
+      key,
+      versions.map((version, at) => ({ ...version, id: listed[at]!.versionId, etag: listed[at]!.etag ?? '' })),
+    ),
+  ]
 }

@@ -15,13 +15,31 @@ export interface Name {
 
 /** Tags are one text, as in the header x-amz-tagging. A retention is a number: the greater, the later it ends. */
 export type Operation =
-  | { kind: 'put'; key: string; content: Content; label: string; tags: string; condition: Condition; encrypted: boolean }
+  | {
+      kind: 'put'
+      key: string
+      content: Content
+      label: string
+      tags: string
+      condition: Condition
+      encrypted: boolean
+    }
   | { kind: 'append'; key: string; content: Content; offset: number }
   /** Without `label`, the copy keeps that of its source. It always keeps the tags. */
   | { kind: 'copy'; key: string; source: Name; label?: string; condition: Condition; encrypted: boolean }
-  /** `upload` names the upload among those of the round. The part comes after `before`, the parts that were uploaded. */
+  /**
+   * `upload` names the upload among those of the round. The part comes after `before`, the parts that were uploaded.
+   */
   | { kind: 'copyPart'; upload: string; source: Name; range?: readonly [start: number, end: number] }
-  | { kind: 'complete'; key: string; upload: string; before: Content; isCopied: boolean; label: string; condition: Condition }
+  | {
+      kind: 'complete'
+      key: string
+      upload: string
+      before: Content
+      isCopied: boolean
+      label: string
+      condition: Condition
+    }
   | { kind: 'rename'; key: string; from: string; condition: Pick<Condition, 'ifNoneMatch'> }
   | ({ kind: 'tag'; tags: string } & Name)
   | ({ kind: 'retain'; retention: number; bypass: boolean } & Name)

@@ -24,43 +24,73 @@ export const LABEL = 'x-amz-meta-label'
 const RETENTION_MS = Date.UTC(2100, 0, 1)
 const DAY_MS = 86_400_000
 
-export const withDigest = (text: string): Pick<Call, 'body' | 'headers'> =>
-  ({ body: Buffer.from(text), headers: { 'content-md5': md5Base64(Buffer.from(text)) } })
+export const withDigest = (text: string): Pick<Call, 'body' | 'headers'> => ({
+  body: Buffer.from(text),
+  headers: { 'content-md5': md5Base64(Buffer.from(text)) },
+})
 
-export const textOf = (xml: string, name: string): string | undefined => new RegExp(`<${name}>([^<]*)</${name}>`).exec(xml)?.[1]
+export const textOf = (xml: string, name: string): string | undefined =>
+  new RegExp(`<${name}>([^<]*)</${name}>`).exec(xml)?.[1]
 
 /** Leaves out what is not given. */
 const given = (fields: Record<string, string | false | undefined>): Record<string, string> =>
   Object.fromEntries(Object.entries(fields).filter((field): field is [string, string] => typeof field[1] === 'string'))
 
-const conditionOf = ({ ifMatch, ifNoneMatch }: Condition) => given({ 'if-match': ifMatch, 'if-none-match': ifNoneMatch && '*' })
+const conditionOf = ({ ifMatch, ifNoneMatch }: Condition) =>
+  given({ 'if-match': ifMatch, 'if-none-match': ifNoneMatch && '*' })
 const rangeOf = (range?: readonly [number, number]): string | undefined => range && `bytes=${range[0]}-${range[1] - 1}`
 
 /** @param upload of a part copy or a completion */
 export function requestOf({ bucket, prefix }: Place, operation: Operation, upload?: Upload): Call {
   const pathOf = (key: string): string => s3Path(bucket, prefix + key)
-  const sourceOf = ({ key, versionId }: Name): string => pathOf(key) + (versionId === undefined ? '' : `?versionId=${versionId}`)
-  const on = (method: string, { key, versionId }: Name, subresource?: string): Call =>
-    ({ method, path: pathOf(key), query: given({ versionId, ...(subresource === undefined ? {} : { [subresource]: '' }) }) })
+  const sourceOf = ({ key, versionId }: Name): string =>
+    pathOf(key) + (versionId === undefined ? '' : `?versionId=${versionId}`)
+  const on = (method: string, { key, versionId }: Name, subresource?: string): Call => ({
+    method,
+    path: pathOf(key),
+    query: given({ versionId, ...(subresource === undefined ? {} : { [subresource]: '' }) }),
+  })
   const headers = given({
     ...('condition' in operation ? conditionOf(operation.condition) : {}),
     'x-amz-server-side-encryption': 'encrypted' in operation && operation.encrypted && 'AES256',
     'x-amz-bypass-governance-retention': 'bypass' in operation && operation.bypass && 'true',
   })
-  const document = (text: string): Pick<Call, 'body' | 'headers'> => ({ ...withDigest(text), headers: { ...withDigest(text).headers, ...headers } })
+  const document = (text: string): Pick<Call, 'body' | 'headers'> => ({
+    ...withDigest(text),
+    headers: { ...withDigest(text).headers, ...headers },
+  })
   switch (operation.kind) {
     case 'put':
-      return { ...on('PUT', operation), body: bytesOf(operation.content), headers: { ...headers, [LABEL]: operation.label, 'x-amz-tagging': operation.tags } }
+      return {
+        ...on('PUT', operation),
+        body: bytesOf(operation.content),
+        headers: { ...headers, [LABEL]: operation.label, 'x-amz-tagging': operation.tags },
+      }
     case 'append':
-      return { ...on('PUT', operation), body: bytesOf(operation.content), headers: { 'x-amz-write-offset-bytes': String(operation.offset) } }
+      return {
+        ...on('PUT', operation),
+        body: bytesOf(operation.content),
+        headers: { 'x-amz-write-offset-bytes': String(operation.offset) },
+      }
     case 'copy': {
-      const metadata = given({ [LABEL]: operation.label, 'x-amz-metadata-directive': operation.label !== undefined && 'REPLACE' })
-      return { ...on('PUT', operation), headers: { ...headers, ...metadata, 'x-amz-copy-source': sourceOf(operation.source) } }
+      const metadata = given({
+        [LABEL]: operation.label,
+        'x-amz-metadata-directive': operation.label !== undefined && 'REPLACE',
+      })
+      return {
+        ...on('PUT', operation),
+        headers: { ...headers, ...metadata, 'x-amz-copy-source': sourceOf(operation.source) },
+      }
     }
     case 'copyPart':
       return {
-        method: 'PUT', path: pathOf(upload!.key), query: { uploadId: upload!.uploadId, partNumber: String(upload!.etags.length + 1) },
-        headers: given({ 'x-amz-copy-source': sourceOf(operation.source), 'x-amz-copy-source-range': rangeOf(operation.range) }),
+        method: 'PUT',
+        path: pathOf(upload!.key),
+        query: { uploadId: upload!.uploadId, partNumber: String(upload!.etags.length + 1) },
+        headers: given({
+          'x-amz-copy-source': sourceOf(operation.source),
+          'x-amz-copy-source-range': rangeOf(operation.range),
+        }),
       }
     case 'complete': {
       const parts = upload!.etags.map((etag, i) => `<Part><PartNumber>${i + 1}</PartNumber><ETag>${etag}</ETag></Part>`)
@@ -68,25 +98,36 @@ export function requestOf({ bucket, prefix }: Place, operation: Operation, uploa
       return { ...on('POST', operation), query: { uploadId: upload!.uploadId }, ...document(text) }
     }
     case 'rename':
-      return { ...on('PUT', operation, 'renameObject'), headers: { ...headers, 'x-amz-rename-source': pathOf(operation.from) } }
+      return {
+        ...on('PUT', operation, 'renameObject'),
+        headers: { ...headers, 'x-amz-rename-source': pathOf(operation.from) },
+      }
     case 'tag': {
-      const tags = [...new URLSearchParams(operation.tags)].map(([key, value]) => `<Tag><Key>${key}</Key><Value>${value}</Value></Tag>`)
+      const tags = [...new URLSearchParams(operation.tags)].map(
+        ([key, value]) => `<Tag><Key>${key}</Key><Value>${value}</Value></Tag>`,
+      )
       return tags.length === 0
         ? on('DELETE', operation, 'tagging')
         : { ...on('PUT', operation, 'tagging'), ...document(`<Tagging><TagSet>${tags.join('')}</TagSet></Tagging>`) }
     }
     case 'retain': {
       const until = new Date(RETENTION_MS + operation.retention * DAY_MS).toISOString()
-      const inner = operation.retention === 0 ? '' : `<Mode>GOVERNANCE</Mode><RetainUntilDate>${until}</RetainUntilDate>`
+      const inner =
+        operation.retention === 0 ? '' : `<Mode>GOVERNANCE</Mode><RetainUntilDate>${until}</RetainUntilDate>`
       return { ...on('PUT', operation, 'retention'), ...document(`<Retention>${inner}</Retention>`) }
     }
     case 'hold':
-      return { ...on('PUT', operation, 'legal-hold'), ...document(`<LegalHold><Status>${operation.hold ? 'ON' : 'OFF'}</Status></LegalHold>`) }
+      return {
+        ...on('PUT', operation, 'legal-hold'),
+        ...document(`<LegalHold><Status>${operation.hold ? 'ON' : 'OFF'}</Status></LegalHold>`),
+      }
     case 'delete':
       return { ...on('DELETE', operation), headers }
     case 'versioning':
       return {
-        method: 'PUT', path: s3Path(bucket), query: { versioning: '' },
+        method: 'PUT',
+        path: s3Path(bucket),
+        query: { versioning: '' },
         ...document(`<VersioningConfiguration><Status>${operation.status}</Status></VersioningConfiguration>`),
       }
     case 'get':
@@ -115,19 +156,32 @@ export function toldBy({ status, code, headers, body, whole }: Answer, operation
     case 'get': {
       const until = header('x-amz-object-lock-retain-until-date')
       return {
-        code: '', versionId, etag, digest: md5(body), label: header(LABEL) ?? '',
+        code: '',
+        versionId,
+        etag,
+        digest: md5(body),
+        label: header(LABEL) ?? '',
         size: Number(header('content-range')?.split('/')[1] ?? body.length),
         retention: until === undefined ? 0 : (Date.parse(until) - RETENTION_MS) / DAY_MS,
         hold: header('x-amz-object-lock-legal-hold') === 'ON',
       }
     }
     case 'getTags':
-      return { code: '', versionId, tags: [...text.matchAll(/<Key>(.*?)<\/Key><Value>(.*?)<\/Value>/g)].map(([, key, value]) => `${key}=${value}`).join('&') }
+      return {
+        code: '',
+        versionId,
+        tags: [...text.matchAll(/<Key>(.*?)<\/Key><Value>(.*?)<\/Value>/g)]
+          .map(([, key, value]) => `${key}=${value}`)
+          .join('&'),
+      }
     case 'listVersions':
-      return { code: '', versions: [...text.matchAll(/<(Version|DeleteMarker)>(.*?)<\/\1>/g)].map(([, kind, inner = '']) => ({
-        versionId: textOf(inner, 'VersionId')!,
-        ...(kind === 'Version' ? { etag: unquoted(textOf(inner, 'ETag')), size: Number(textOf(inner, 'Size')) } : {}),
-      })) }
+      return {
+        code: '',
+        versions: [...text.matchAll(/<(Version|DeleteMarker)>(.*?)<\/\1>/g)].map(([, kind, inner = '']) => ({
+          versionId: textOf(inner, 'VersionId')!,
+          ...(kind === 'Version' ? { etag: unquoted(textOf(inner, 'ETag')), size: Number(textOf(inner, 'Size')) } : {}),
+        })),
+      }
     case 'copyPart':
       return { code: '', digest: etag }
     case 'append':

@@ -40,7 +40,9 @@ export class Round implements History {
 
   constructor(options: RoundOptions) {
     const { kind, bucket, prefix, dayMs, keys = {}, random, without } = options
-    const versioning = ({ plain: 'Off', switching: 'Off', versioned: 'Enabled', locked: 'Enabled', suspended: 'Suspended' } as const)[kind]
+    const versioning = (
+      { plain: 'Off', switching: 'Off', versioned: 'Enabled', locked: 'Enabled', suspended: 'Suspended' } as const
+    )[kind]
     this.initial = { versioning, switches: kind === 'switching', keys, held: {} }
     this.dayMs = dayMs
     this.place = { bucket, prefix }
@@ -73,7 +75,8 @@ export class Round implements History {
   async #client(client: string, pauseMs: number): Promise<void> {
     for (let left = 12; left > 0; left--) {
       const choice = this.#draw.choice()
-      const told = choice === 'upload' ? await this.#upload(client) : await this.#ask(client, this.#draw.operation(choice))
+      const told =
+        choice === 'upload' ? await this.#upload(client) : await this.#ask(client, this.#draw.operation(choice))
       if (told === null) return
       if (pauseMs > 0) await sleep(this.#options.random.between(0, pauseMs))
     }
@@ -82,9 +85,16 @@ export class Round implements History {
   async #ask(client: string, operation: Operation, upload?: Upload): Promise<Told | null> {
     const answer = await this.#options.send(operation.kind, requestOf(this.place, operation, upload))
     const told = toldBy(answer, operation)
-    // A read without an answer has changed nothing. The same holds for a part, because its upload is never completed then.
+    // A read without an answer has changed nothing. The same holds for a part, because its upload is never completed
+    // then.
     if (told !== null || !(READS.has(operation.kind) || operation.kind === 'copyPart')) {
-      this.entries.push({ client, operation, told, beganMs: answer.beganMs, endedMs: told === null ? Infinity : answer.endedMs })
+      this.entries.push({
+        client,
+        operation,
+        told,
+        beganMs: answer.beganMs,
+        endedMs: told === null ? Infinity : answer.endedMs,
+      })
     }
     return told
   }
@@ -102,21 +112,37 @@ export class Round implements History {
     const draw = this.#draw
     const [key, label, isCopied] = [draw.key(), draw.label(), random.chance(0.5)]
     const path = s3Path(bucket, prefix + key)
-    const begun = await send('createUpload', { method: 'POST', path, query: { uploads: '' }, headers: { [LABEL]: label } })
+    const begun = await send('createUpload', {
+      method: 'POST',
+      path,
+      query: { uploads: '' },
+      headers: { [LABEL]: label },
+    })
     if (begun.status !== 200 || !begun.whole) return null
     const upload: Upload = { key, uploadId: textOf(begun.body.toString(), 'UploadId')!, etags: [] }
     const { uploadId, etags } = upload
     const parts = [...(random.chance(0.05) ? [draw.content(0, PART_BYTES)] : []), ...(isCopied ? [] : [draw.content()])]
     for (const part of parts) {
-      const sent = await send('uploadPart', { method: 'PUT', path, query: { uploadId, partNumber: String(etags.length + 1) }, body: bytesOf(part) })
+      const sent = await send('uploadPart', {
+        method: 'PUT',
+        path,
+        query: { uploadId, partNumber: String(etags.length + 1) },
+        body: bytesOf(part),
+      })
       if (sent.status !== 200) return null
       etags.push(sent.headers.etag!)
     }
     const name = `upload ${++this.#uploads}`
-    let told: Told | null = isCopied ? await this.#ask(client, { kind: 'copyPart', upload: name, source: draw.name(), range: draw.range() }, upload) : { code: '' }
+    let told: Told | null = isCopied
+      ? await this.#ask(client, { kind: 'copyPart', upload: name, source: draw.name(), range: draw.range() }, upload)
+      : { code: '' }
     if (told?.code === '') {
       if (isCopied) etags.push(told.digest!)
-      told = await this.#ask(client, { kind: 'complete', key, upload: name, before: parts.flat(), isCopied, label, condition: draw.condition(key) }, upload)
+      told = await this.#ask(
+        client,
+        { kind: 'complete', key, upload: name, before: parts.flat(), isCopied, label, condition: draw.condition(key) },
+        upload,
+      )
     }
     if (told !== null && told.code !== '') await send('abortUpload', { method: 'DELETE', path, query: { uploadId } })
     return told

@@ -11,7 +11,13 @@ const MIB = 1024 * 1024
 export function documentTests(target: () => Target): void {
   const send = (method: string, path: string, parameter: string, text: string): Promise<RawAnswer> => {
     const body = Buffer.from(text)
-    return target().signed({ method, path, query: { [parameter]: '' }, headers: { 'content-md5': createHash('md5').update(body).digest('base64') }, body })
+    return target().signed({
+      method,
+      path,
+      query: { [parameter]: '' },
+      headers: { 'content-md5': createHash('md5').update(body).digest('base64') },
+      body,
+    })
   }
 
   before(() => target().signed({ method: 'PUT', path: `/${BUCKET}` }))
@@ -45,18 +51,36 @@ export function documentTests(target: () => Target): void {
       const metrics = await (await fetch(`http://${target().node.env['ANVIL_METRICS_BIND_ADDR']}/metrics`)).text()
       return Number(/^anvil_metadata_batch_rows_sum\S* (\d+)/m.exec(metrics)![1])
     }
-    for (const key of ['a', 'b']) await target().signed({ method: 'PUT', path: `/${BUCKET}/${key}`, body: Buffer.from('x') })
+    for (const key of ['a', 'b'])
+      await target().signed({ method: 'PUT', path: `/${BUCKET}/${key}`, body: Buffer.from('x') })
     const before = await rows()
-    const named = ['a', ...Array.from({ length: 900 }, () => 'b')].map((key) => `<Object><Key>${key}</Key></Object>`).join('')
-    const { text } = await send('POST', `/${BUCKET}`, 'delete', `<Delete>${named}<Object><Key>a</Key><ETag>other</ETag></Object></Delete>`)
+    const named = ['a', ...Array.from({ length: 900 }, () => 'b')]
+      .map((key) => `<Object><Key>${key}</Key></Object>`)
+      .join('')
+    const { text } = await send(
+      'POST',
+      `/${BUCKET}`,
+      'delete',
+      `<Delete>${named}<Object><Key>a</Key><ETag>other</ETag></Object></Delete>`,
+    )
     assert.deepEqual([text.match(/<Deleted>/g)?.length, text.match(/<Code>\w+/g)], [901, ['<Code>InvalidRequest']])
     assert.equal(await rows(), before + 2)
-    for (const key of ['a', 'b']) assert.equal((await target().signed({ method: 'HEAD', path: `/${BUCKET}/${key}` })).status, 404)
+    for (const key of ['a', 'b'])
+      assert.equal((await target().signed({ method: 'HEAD', path: `/${BUCKET}/${key}` })).status, 404)
   })
 
   it('refuses policies that are deep, huge, or for JavaScript', async () => {
     const deep = '['.repeat(9000) + ']'.repeat(9000)
-    const policies = ['['.repeat(MIB), deep, `{"Statement":${deep}}`, `{"Statement":${'{"a":'.repeat(MIB / 8)}`, '{"__proto__":{"Statement":[]}}', '{"Statement":[{"__proto__":{"Effect":"Allow"}}]}', '{"Statement":[null]}', '{"Statement":[{"Effect":"Allow","Principal":null,"Action":null,"Resource":null}]}']
+    const policies = [
+      '['.repeat(MIB),
+      deep,
+      `{"Statement":${deep}}`,
+      `{"Statement":${'{"a":'.repeat(MIB / 8)}`,
+      '{"__proto__":{"Statement":[]}}',
+      '{"Statement":[{"__proto__":{"Effect":"Allow"}}]}',
+      '{"Statement":[null]}',
+      '{"Statement":[{"Effect":"Allow","Principal":null,"Action":null,"Resource":null}]}',
+    ]
     for (const json of policies) {
       const { status, code } = await send('PUT', `/${BUCKET}`, 'policy', json)
       assert.deepEqual([status, code], [400, 'MalformedPolicy'], json.slice(0, 80))

@@ -18,7 +18,16 @@ function isClean({ status, headers, text }: RawAnswer, what: string): void {
 
 export function echoedTextTests(target: () => Target): void {
   const presigned = (method: string, path: string, query: Record<string, string>): string =>
-    presign({ method, path, headers: { host: `127.0.0.1:${target().node.port}` }, credentials: target().node.credentials, query }, 60)
+    presign(
+      {
+        method,
+        path,
+        headers: { host: `127.0.0.1:${target().node.port}` },
+        credentials: target().node.credentials,
+        query,
+      },
+      60,
+    )
 
   before(async () => {
     await target().signed({ method: 'PUT', path: `/${BUCKET}` })
@@ -27,12 +36,23 @@ export function echoedTextTests(target: () => Target): void {
 
   it('stores no name or value from a URL that no header can have', async () => {
     const parameters: Record<string, string>[] = [
-      { [`X-Amz-Meta-A: b${INJECTED}`]: '1' }, { 'X-Amz-Meta-A b': '1' }, { 'X-Amz-Meta-A:': '1' }, { 'X-Amz-Meta-ü': '1' }, { 'x-amz-meta-\u0001': '1' },
-      { 'X-Amz-Meta-A': `b${INJECTED}` }, { 'X-Amz-Meta-A': 'b\nc' }, { 'X-Amz-Website-Redirect-Location': `/${INJECTED}` }, { 'X-Amz-Storage-Class': INJECTED },
+      { [`X-Amz-Meta-A: b${INJECTED}`]: '1' },
+      { 'X-Amz-Meta-A b': '1' },
+      { 'X-Amz-Meta-A:': '1' },
+      { 'X-Amz-Meta-ü': '1' },
+      { 'x-amz-meta-\u0001': '1' },
+      { 'X-Amz-Meta-A': `b${INJECTED}` },
+      { 'X-Amz-Meta-A': 'b\nc' },
+      { 'X-Amz-Website-Redirect-Location': `/${INJECTED}` },
+      { 'X-Amz-Storage-Class': INJECTED },
     ]
     for (const query of parameters) {
       const what = JSON.stringify(query)
-      const answer = await target().raw({ method: 'PUT', path: presigned('PUT', `/${BUCKET}/refused`, query), body: Buffer.from('x') })
+      const answer = await target().raw({
+        method: 'PUT',
+        path: presigned('PUT', `/${BUCKET}/refused`, query),
+        body: Buffer.from('x'),
+      })
       assert.equal(answer.status, 400, what)
       isClean(answer, what)
     }
@@ -62,11 +82,27 @@ export function echoedTextTests(target: () => Target): void {
   it('lets no text of a request add headers or control characters to an answer', async () => {
     const overrides = ['type', 'language', 'disposition', 'encoding'].map((name) => `response-content-${name}`)
     for (const name of [...overrides, 'response-expires', 'response-cache-control']) {
-      const answer = await target().signed({ method: 'GET', path: `/${BUCKET}/%01%0D%0Ax`, query: { [name]: `a${INJECTED}` } })
+      const answer = await target().signed({
+        method: 'GET',
+        path: `/${BUCKET}/%01%0D%0Ax`,
+        query: { [name]: `a${INJECTED}` },
+      })
       assert.equal(answer.status, 200, name)
       isClean(answer, name)
     }
-    const parameters = ['prefix', 'delimiter', 'marker', 'start-after', 'key-marker', 'upload-id-marker', 'version-id-marker', 'continuation-token', 'encoding-type', 'max-keys', 'x-id']
+    const parameters = [
+      'prefix',
+      'delimiter',
+      'marker',
+      'start-after',
+      'key-marker',
+      'upload-id-marker',
+      'version-id-marker',
+      'continuation-token',
+      'encoding-type',
+      'max-keys',
+      'x-id',
+    ]
     const kinds: Record<string, string>[] = [{}, { 'list-type': '2' }, { versions: '' }, { uploads: '' }]
     for (const kind of kinds) {
       for (const name of parameters) {
@@ -75,8 +111,13 @@ export function echoedTextTests(target: () => Target): void {
       }
       isClean(await target().signed({ method: 'GET', path: `/${BUCKET}`, query: kind }), JSON.stringify(kind))
     }
-    for (const path of [`/${BUCKET}%0D%0Aset-cookie:%20a`, `/${BUCKET}/%0D%0Aset-cookie:%20a`, '/-/%0D%0Aset-cookie:%20a']) {
-      for (const method of ['GET', 'HEAD', 'PUT', 'POST', 'DELETE', 'OPTIONS']) isClean(await target().signed({ method, path }), `${method} ${path}`)
+    for (const path of [
+      `/${BUCKET}%0D%0Aset-cookie:%20a`,
+      `/${BUCKET}/%0D%0Aset-cookie:%20a`,
+      '/-/%0D%0Aset-cookie:%20a',
+    ]) {
+      for (const method of ['GET', 'HEAD', 'PUT', 'POST', 'DELETE', 'OPTIONS'])
+        isClean(await target().signed({ method, path }), `${method} ${path}`)
     }
   })
 }

@@ -1,8 +1,18 @@
-/** nginx and HAProxy in front of a gateway, configured as in docs/proxies.md. S3 clients must work through them, and request smuggling must not. */
+/**
+ * nginx and HAProxy in front of a gateway, configured as in docs/proxies.md. S3 clients must work through them, and
+ * request smuggling must not.
+ */
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { Readable } from 'node:stream'
-import { CreateBucketCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3'
+import {
+  CreateBucketCommand,
+  GetObjectCommand,
+  HeadObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  type S3Client,
+} from '@aws-sdk/client-s3'
 import { getSignedUrl } from '@aws-sdk/s3-request-presigner'
 import { type Harness, startHarness } from '../integration/gateway/harness.ts'
 import { signed, signedChunks } from '../integration/gateway/sign.ts'
@@ -51,9 +61,21 @@ for (const kind of ['nginx', 'haproxy'] satisfies ProxyKind[]) {
     test('large bodies: Expect: 100-continue, chunks with trailers, signed chunks, ranges', async () => {
       const body = bytes(LARGE_BYTES)
       await client.send(new PutObjectCommand({ Bucket: 'proxied', Key: 'expect', Body: body }))
-      await client.send(new PutObjectCommand({ Bucket: 'proxied', Key: 'stream', Body: Readable.from([body.subarray(0, 1), body.subarray(1)]), ContentLength: body.length }))
+      await client.send(
+        new PutObjectCommand({
+          Bucket: 'proxied',
+          Key: 'stream',
+          Body: Readable.from([body.subarray(0, 1), body.subarray(1)]),
+          ContentLength: body.length,
+        }),
+      )
       for (const Key of ['expect', 'stream']) {
-        assert.equal(sha256(await (await client.send(new GetObjectCommand({ Bucket: 'proxied', Key }))).Body!.transformToByteArray()), sha256(body))
+        assert.equal(
+          sha256(
+            await (await client.send(new GetObjectCommand({ Bucket: 'proxied', Key }))).Body!.transformToByteArray(),
+          ),
+          sha256(body),
+        )
         assert.equal((await client.send(new HeadObjectCommand({ Bucket: 'proxied', Key }))).ContentLength, body.length)
       }
       const range = await client.send(new GetObjectCommand({ Bucket: 'proxied', Key: 'expect', Range: 'bytes=-10' }))
@@ -61,7 +83,12 @@ for (const kind of ['nginx', 'haproxy'] satisfies ProxyKind[]) {
 
       const headers = { 'x-amz-decoded-content-length': '10', 'content-encoding': 'aws-chunked' }
       const sign = (length: number): ReturnType<typeof signed> =>
-        signed({ method: 'PUT', target: '/proxied/chunks', payloadHash: 'STREAMING-AWS4-HMAC-SHA256-PAYLOAD', headers: { ...headers, 'content-length': String(length) } })
+        signed({
+          method: 'PUT',
+          target: '/proxied/chunks',
+          payloadHash: 'STREAMING-AWS4-HMAC-SHA256-PAYLOAD',
+          headers: { ...headers, 'content-length': String(length) },
+        })
       const seed = sign(signedChunks(['hello', 'hello'], sign(0)).length)
       const raw = await RawSocket.open(proxy.port)
       assert.equal((await raw.send(seed.head, signedChunks(['hello', 'hello'], seed)).answer()).status, 200)
@@ -69,8 +96,8 @@ for (const kind of ['nginx', 'haproxy'] satisfies ProxyKind[]) {
     })
 
     /**
-     * Proxy and node must see the same requests. So the node may serve only requests that the proxy has logged, and the next clients
-     * on the proxy's connections must get their own answers.
+     * Proxy and node must see the same requests. So the node may serve only requests that the proxy has logged, and the
+     * next clients on the proxy's connections must get their own answers.
      */
     test('smuggling', async () => {
       for (const [i, { name, head, rest }] of smugglingCases('/hidden/key').entries()) {
@@ -78,7 +105,8 @@ for (const kind of ['nginx', 'haproxy'] satisfies ProxyKind[]) {
         const asked = proxy.seen().length
         const attacker = await RawSocket.open(proxy.port)
         attacker.send(Buffer.from(head + rest, 'latin1'))
-        await attacker.answer({ head: head.startsWith('HEAD') }).catch(() => undefined) // the connection ended without an answer
+        // the connection ended without an answer
+        await attacker.answer({ head: head.startsWith('HEAD') }).catch(() => undefined)
         for (const next of ['one', 'two', 'three']) {
           const path = `/next-${next}/${i}`
           const raw = await RawSocket.open(proxy.port)
@@ -87,10 +115,18 @@ for (const kind of ['nginx', 'haproxy'] satisfies ProxyKind[]) {
           assert.match(body, new RegExp(`<Resource>${path}</Resource>`), name)
         }
         attacker.close()
-        const served = gateway.lines.slice(logged).flatMap(({ fields }) => (fields as { path?: string }).path ?? []).filter((path) => !path.startsWith('/-/'))
-        await until(`${kind} knows what was served for ${name}`, () => served.every((path) => proxy.seen().slice(asked).includes(path)), {
-          timeoutMs: 10_000, detail: () => `served: ${served.join(' ')}\nknown: ${proxy.seen().slice(asked).join(' ')}`,
-        })
+        const served = gateway.lines
+          .slice(logged)
+          .flatMap(({ fields }) => (fields as { path?: string }).path ?? [])
+          .filter((path) => !path.startsWith('/-/'))
+        await until(
+          `${kind} knows what was served for ${name}`,
+          () => served.every((path) => proxy.seen().slice(asked).includes(path)),
+          {
+            timeoutMs: 10_000,
+            detail: () => `served: ${served.join(' ')}\nknown: ${proxy.seen().slice(asked).join(' ')}`,
+          },
+        )
       }
     })
   })

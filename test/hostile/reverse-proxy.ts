@@ -20,12 +20,15 @@ const docs = path.resolve(import.meta.dirname, '../../docs/proxies.md')
 
 /** On Debian both are in /usr/sbin, which is not on every PATH. */
 export const installedProxy = (kind: ProxyKind): string | undefined =>
-  [...(process.env['PATH'] ?? '').split(':'), '/usr/sbin'].map((folder) => path.join(folder, kind)).find((file) => existsSync(file))
+  [...(process.env['PATH'] ?? '').split(':'), '/usr/sbin']
+    .map((folder) => path.join(folder, kind))
+    .find((file) => existsSync(file))
 
 export async function startProxy(kind: ProxyKind, anvilPort: number): Promise<ReverseProxy> {
   const folder = mkdtempSync(path.join(tmpdir(), `anvil-${kind}-`))
   const port = await freePort()
-  const documented = new RegExp(`^\`\`\`${kind}\n(.*?)^\`\`\``, 'ms').exec(readFileSync(docs, 'utf8'))![1]!
+  const documented = new RegExp(`^\`\`\`${kind}\n(.*?)^\`\`\``, 'ms')
+    .exec(readFileSync(docs, 'utf8'))![1]!
     .replaceAll('127.0.0.1:9000', `127.0.0.1:${anvilPort}`)
     .replace(/(listen |bind :)80\b/, kind === 'nginx' ? `listen 127.0.0.1:${port}` : `bind 127.0.0.1:${port}`)
   const { config, args } = (kind === 'nginx' ? aroundNginx : aroundHaproxy)(folder, documented)
@@ -38,13 +41,21 @@ export async function startProxy(kind: ProxyKind, anvilPort: number): Promise<Re
   const child = spawn(installedProxy(kind)!, [...args, file], { stdio: ['ignore', log, log] })
   closeSync(log)
   const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()))
-  await until(`${kind} listens`, () => new Promise((resolve, reject) => {
-    const socket = connect(port, '127.0.0.1', () => resolve(socket.destroy()))
-    socket.once('error', reject)
-  }), { detail: output })
+  await until(
+    `${kind} listens`,
+    () =>
+      new Promise((resolve, reject) => {
+        const socket = connect(port, '127.0.0.1', () => resolve(socket.destroy()))
+        socket.once('error', reject)
+      }),
+    { detail: output },
+  )
   return {
     port,
-    seen: () => output().split('\n').flatMap((line) => /^seen (.*)$/.exec(line)?.[1] ?? []),
+    seen: () =>
+      output()
+        .split('\n')
+        .flatMap((line) => /^seen (.*)$/.exec(line)?.[1] ?? []),
     async stop() {
       child.kill('SIGTERM')
       await exited

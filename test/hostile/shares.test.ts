@@ -24,10 +24,16 @@ const greedy: RawSocket[] = []
 before(async () => {
   node = await NodeProcess.started({
     env: { ANVIL_MEMORY_LIMIT: String(64 * MIB) },
-    host: { address: '127.0.0.1', command: (program, args) => ['prlimit', [`--nofile=${OPEN_FILES}`, program, ...args]] },
+    host: {
+      address: '127.0.0.1',
+      command: (program, args) => ['prlimit', [`--nofile=${OPEN_FILES}`, program, ...args]],
+    },
   })
   await node.s3().send(new CreateBucketCommand({ Bucket: BUCKET }))
-  const { accessKey, secretKey } = JSON.parse(await node.admin('app', 'create', '--name', 'modest', '--json')) as { accessKey: string; secretKey: string }
+  const { accessKey, secretKey } = JSON.parse(await node.admin('app', 'create', '--name', 'modest', '--json')) as {
+    accessKey: string
+    secretKey: string
+  }
   await node.admin('policy', 'grant', '--app', 'modest', '--action', '*', '--resource', '*')
   modest = node.s3({
     credentials: { accessKeyId: accessKey, secretAccessKey: secretKey },
@@ -55,7 +61,11 @@ test('one access key cannot take all memory for bodies', async () => {
   const begin = async (key: string): Promise<RawSocket> => {
     const path = s3Path(BUCKET, key)
     const { headers } = sign({
-      method: 'PUT', path, credentials: node.credentials, payloadHash: UNSIGNED, headers: { host: 'localhost', 'content-length': String(MIB) },
+      method: 'PUT',
+      path,
+      credentials: node.credentials,
+      payloadHash: UNSIGNED,
+      headers: { host: 'localhost', 'content-length': String(MIB) },
     })
     const socket = await RawSocket.open(node.port)
     greedy.push(socket)
@@ -64,7 +74,10 @@ test('one access key cannot take all memory for bodies', async () => {
   const refused = (): RawSocket[] => greedy.filter(({ received }) => received.length > 0)
   while (refused().length === 0) {
     await Promise.all(Array.from({ length: 100 }, (_, i) => begin(`slow${greedy.length}-${i}`)))
-    await until('all are admitted or refused', async () => (await status(node)).engine.uploads + refused().length >= greedy.length)
+    await until(
+      'all are admitted or refused',
+      async () => (await status(node)).engine.uploads + refused().length >= greedy.length,
+    )
   }
   const answer = await refused()[0]!.answer()
   assert.deepEqual([answer.status, answer.headers['retry-after']], [503, '1'])
@@ -72,7 +85,8 @@ test('one access key cannot take all memory for bodies', async () => {
 })
 
 test('one address cannot take all connections, nor the files that the node needs itself', async () => {
-  while (greedy.length < 1.2 * OPEN_FILES) greedy.push(...(await Promise.all(Array.from({ length: 100 }, () => RawSocket.open(node.port)))))
+  while (greedy.length < 1.2 * OPEN_FILES)
+    greedy.push(...(await Promise.all(Array.from({ length: 100 }, () => RawSocket.open(node.port)))))
   await modestGoesOn()
   assert.match(await metrics(), /^anvil_s3_limited_total\{limit="connections"\} \d{3,}$/m)
 })
@@ -84,7 +98,11 @@ test('invented names from one address do not stop the lookup of others', async (
     greedy.push(socket)
     for (let i = 0; inventing; i++) {
       const { headers } = sign({
-        method: 'GET', path: '/', payloadHash: UNSIGNED, headers: { host: 'localhost' }, credentials: { ...node.credentials, accessKeyId: `INVENTED${connection}-${i}` },
+        method: 'GET',
+        path: '/',
+        payloadHash: UNSIGNED,
+        headers: { host: 'localhost' },
+        credentials: { ...node.credentials, accessKeyId: `INVENTED${connection}-${i}` },
       })
       const { status } = await socket.send(`GET / HTTP/1.1\r\n${headerLines(headers)}\r\n`).answer()
       assert.equal(status, 403)
@@ -100,6 +118,10 @@ test('invented names from one address do not stop the lookup of others', async (
   await flood
 })
 
-const headerLines = (headers: Record<string, string>): string => Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`).join('')
+const headerLines = (headers: Record<string, string>): string =>
+  Object.entries(headers)
+    .map(([name, value]) => `${name}: ${value}\r\n`)
+    .join('')
 
-const metrics = async (): Promise<string> => (await fetch(`http://${node.env['ANVIL_METRICS_BIND_ADDR']}/metrics`)).text()
+const metrics = async (): Promise<string> =>
+  (await fetch(`http://${node.env['ANVIL_METRICS_BIND_ADDR']}/metrics`)).text()

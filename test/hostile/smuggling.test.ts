@@ -29,7 +29,8 @@ async function ask(raw: RawSocket, path: string): Promise<void> {
   assert.match(body, new RegExp(`<Resource>${path}</Resource>`))
 }
 
-const served = (from: number): unknown[] => gateway.lines.slice(from).filter(({ fields }) => (fields as { path?: string }).path === HIDDEN)
+const served = (from: number): unknown[] =>
+  gateway.lines.slice(from).filter(({ fields }) => (fields as { path?: string }).path === HIDDEN)
 
 async function askAnew(path: string): Promise<void> {
   const raw = await RawSocket.open(gateway.port)
@@ -37,7 +38,10 @@ async function askAnew(path: string): Promise<void> {
   raw.close()
 }
 
-/** Sends the rest of a request that has its answer. The connection must last until the last byte, and then end without a reset. */
+/**
+ * Sends the rest of a request that has its answer. The connection must last until the last byte, and then end without a
+ * reset.
+ */
 async function sendRest(raw: RawSocket, rest: string): Promise<void> {
   raw.send(rest.slice(0, 1))
   await askAnew('/other/key') // when this is answered, the gateway has read that byte
@@ -75,7 +79,8 @@ for (const { name, head, rest, alone } of smugglingCases(HIDDEN).filter((one) =>
         if (alone !== 'waits') {
           const answer = await answerOf(raw, head.startsWith('HEAD'))
           // If the hidden request comes in the same piece, the connection may end without an answer.
-          if (alone === 'refuses' && (parts.length > 1 || answer !== undefined)) assert.ok(answer?.status === 400 || answer?.status === 505, `${answer?.status}`)
+          if (alone === 'refuses' && (parts.length > 1 || answer !== undefined))
+            assert.ok(answer?.status === 400 || answer?.status === 505, `${answer?.status}`)
           if (alone === 'takes') assert.equal(answer!.headers['connection'], isEarly ? 'close' : undefined)
         }
         if (isEarly) await sendRest(raw, rest)

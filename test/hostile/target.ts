@@ -1,6 +1,6 @@
 /**
- * The node that gets all hostile requests. It has every kind of secret, also a database password, so that the tests can search for
- * them. All answers are remembered for that.
+ * The node that gets all hostile requests. It has every kind of secret, also a database password, so that the tests can
+ * search for them. All answers are remembered for that.
  */
 import { randomBytes } from 'node:crypto'
 import { Client, type QueryResultRow } from 'pg'
@@ -35,16 +35,29 @@ export class Target {
     for (const database of ['anvil_global', 'anvil_regional']) await postgres.database(database)
     const node = await NodeProcess.started({
       env: {
-        GLOBAL_DATABASE_URL: url('anvil_global'), REGIONAL_DATABASE_URL: url('anvil_regional'), REGION: 'us-east-1',
-        JWT_SECRET: jwt, ANVIL_SECRET_ENCRYPTION_KEY: encryption, ANVIL_CLUSTER_SECRET: cluster, RUST_LOG: 'trace',
+        GLOBAL_DATABASE_URL: url('anvil_global'),
+        REGIONAL_DATABASE_URL: url('anvil_regional'),
+        REGION: 'us-east-1',
+        JWT_SECRET: jwt,
+        ANVIL_SECRET_ENCRYPTION_KEY: encryption,
+        ANVIL_CLUSTER_SECRET: cluster,
+        RUST_LOG: 'trace',
       },
     }).catch(async (error: unknown) => {
       await postgres.stop()
       throw error
     })
-    return new Target(node, postgres, new Map([
-      ['access secret', node.credentials.secretAccessKey], ['JWT_SECRET', jwt], ['encryption key', encryption], ['cluster secret', cluster], ['database password', password],
-    ]))
+    return new Target(
+      node,
+      postgres,
+      new Map([
+        ['access secret', node.credentials.secretAccessKey],
+        ['JWT_SECRET', jwt],
+        ['encryption key', encryption],
+        ['cluster secret', cluster],
+        ['database password', password],
+      ]),
+    )
   }
 
   async dispose(): Promise<void> {
@@ -64,7 +77,10 @@ export class Target {
   /** Sends exactly these bytes on a new connection. Status 0: it was closed without an answer. */
   async wire(...parts: (string | Uint8Array)[]): Promise<WireAnswer> {
     const socket = await RawSocket.open(this.node.port)
-    const answer = await socket.send(...parts).answer().catch((): WireAnswer => ({ status: 0, headers: {}, body: '' }))
+    const answer = await socket
+      .send(...parts)
+      .answer()
+      .catch((): WireAnswer => ({ status: 0, headers: {}, body: '' }))
     socket.close()
     this.answers.push(JSON.stringify(answer.headers), answer.body)
     return answer
@@ -72,8 +88,12 @@ export class Target {
 
   /** Makes an app with these grants. */
   async app(name: string, grants: readonly (readonly [action: string, resource: string])[]): Promise<Credentials> {
-    const { accessKey, secretKey } = JSON.parse(await this.node.admin('app', 'create', '--name', name, '--json')) as { accessKey: string; secretKey: string }
-    for (const [action, resource] of grants) await this.node.admin('policy', 'grant', '--app', name, '--action', action, '--resource', resource)
+    const { accessKey, secretKey } = JSON.parse(await this.node.admin('app', 'create', '--name', name, '--json')) as {
+      accessKey: string
+      secretKey: string
+    }
+    for (const [action, resource] of grants)
+      await this.node.admin('policy', 'grant', '--app', name, '--action', action, '--resource', resource)
     this.secrets.set(`access secret of ${name}`, secretKey)
     return { accessKeyId: accessKey, secretAccessKey: secretKey }
   }

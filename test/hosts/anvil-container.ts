@@ -9,7 +9,13 @@ const STOP_TIMEOUT_SECONDS = 60
 export const LIMITS = ['nofile=20000:20000', 'nproc=32768:32768']
 
 /** The restrictions of the compose files. */
-const CONFINED = ['--cap-drop=ALL', '--security-opt=no-new-privileges', '--read-only', '--read-only-tmpfs=false', '--tmpfs=/tmp']
+const CONFINED = [
+  '--cap-drop=ALL',
+  '--security-opt=no-new-privileges',
+  '--read-only',
+  '--read-only-tmpfs=false',
+  '--tmpfs=/tmp',
+]
 
 export class AnvilContainer implements AnvilNode {
   readonly settings: NodeSettings
@@ -34,12 +40,20 @@ export class AnvilContainer implements AnvilNode {
     await this.remove()
     const { namespace, env, args, user } = this.settings
     await podman([
-      'run', '--detach', '--name', this.container, `--network=ns:${namespace.path}`, ...LIMITS.flatMap((limit) => ['--ulimit', limit]), ...CONFINED,
+      'run',
+      '--detach',
+      '--name',
+      this.container,
+      `--network=ns:${namespace.path}`,
+      ...LIMITS.flatMap((limit) => ['--ulimit', limit]),
+      ...CONFINED,
       ...Object.entries(env).flatMap(([name, value]) => ['--env', `${name}=${value}`]),
       ...this.#volumes.flatMap(([volume, folder]) => ['--volume', `${volume}:${folder}`]),
-      // With `--passwd=false`, a user id without a name stays without one, as in Docker. Podman would otherwise add a name.
+      // With `--passwd=false`, a user id without a name stays without one, as in Docker. Podman would otherwise add a
+      // name.
       ...(user === undefined ? [] : ['--user', String(user), '--passwd=false']),
-      IMAGE, ...args,
+      IMAGE,
+      ...args,
     ])
   }
 
@@ -51,7 +65,8 @@ export class AnvilContainer implements AnvilNode {
   async stop(): Promise<number | null> {
     const began = performance.now()
     await podman(['stop', '--time', String(STOP_TIMEOUT_SECONDS), this.container])
-    if (performance.now() - began > STOP_TIMEOUT_SECONDS * 1000) throw new Error(`${this.name} did not stop within ${STOP_TIMEOUT_SECONDS} s of SIGTERM`)
+    if (performance.now() - began > STOP_TIMEOUT_SECONDS * 1000)
+      throw new Error(`${this.name} did not stop within ${STOP_TIMEOUT_SECONDS} s of SIGTERM`)
     return Number(await this.#inspect('{{.State.ExitCode}}'))
   }
 

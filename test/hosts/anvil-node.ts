@@ -45,7 +45,10 @@ export interface AnvilNode {
 }
 
 export const S3_PORT = 9000
-export const CREDENTIALS = { accessKeyId: 'AKIAANVILTEST0000001', secretAccessKey: 'anvil-test-secret-key-0000000000000000001' }
+export const CREDENTIALS = {
+  accessKeyId: 'AKIAANVILTEST0000001',
+  secretAccessKey: 'anvil-test-secret-key-0000000000000000001',
+}
 const READY_TIMEOUT_MS = 120_000
 const LOG_TAIL_CHARS = 4000
 
@@ -59,11 +62,15 @@ export async function startNode(node: AnvilNode): Promise<number> {
 
 export async function untilReady(node: AnvilNode, timeoutMs = READY_TIMEOUT_MS): Promise<void> {
   let ended = false
-  await until(`${node.name} is ready`, async () => {
-    if ((await readiness(node)) === 200) return true
-    ended = !(await node.running())
-    return ended
-  }, { timeoutMs, everyMs: 50, detail: () => logTail(node) })
+  await until(
+    `${node.name} is ready`,
+    async () => {
+      if ((await readiness(node)) === 200) return true
+      ended = !(await node.running())
+      return ended
+    },
+    { timeoutMs, everyMs: 50, detail: () => logTail(node) },
+  )
   if (ended) throw new Error(`${node.name} ended before it was ready\n${await logTail(node)}`)
 }
 
@@ -87,7 +94,14 @@ export function s3(node: AnvilNode): S3Client {
   const region = node.settings.env['REGION'] ?? 'local'
   // Only an agent with a timeout follows the Keep-Alive header (docs/limits.md).
   const httpAgent = new Agent({ keepAlive: true, timeout: 60_000 })
-  return new S3Client({ endpoint: endpoint(node), region, credentials: CREDENTIALS, forcePathStyle: true, maxAttempts: 1, requestHandler: { httpAgent } })
+  return new S3Client({
+    endpoint: endpoint(node),
+    region,
+    credentials: CREDENTIALS,
+    forcePathStyle: true,
+    maxAttempts: 1,
+    requestHandler: { httpAgent },
+  })
 }
 
 /** @throws Error when it fails */

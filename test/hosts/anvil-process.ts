@@ -1,4 +1,6 @@
-/** A node of this checkout as a plain process in its host's network, with nothing but its settings in the environment. */
+/**
+ * A node of this checkout as a plain process in its host's network, with nothing but its settings in the environment.
+ */
 import { type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import fs from 'node:fs'
@@ -34,7 +36,11 @@ export class AnvilProcess implements AnvilNode {
     if (this.#child !== null) throw new Error(`${this.name} runs already`)
     const log = fs.openSync(this.#logFile, 'a')
     const { namespace, args } = this.settings
-    const child = namespace.spawn(this.#program, args[0] === 'anvil' ? args.slice(1) : args, { cwd: this.#dir, env: this.#environment(), stdio: ['ignore', log, log] })
+    const child = namespace.spawn(this.#program, args[0] === 'anvil' ? args.slice(1) : args, {
+      cwd: this.#dir,
+      env: this.#environment(),
+      stdio: ['ignore', log, log],
+    })
     fs.closeSync(log)
     await once(child, 'spawn')
     child.once('exit', (code, signal) => {
@@ -69,7 +75,10 @@ export class AnvilProcess implements AnvilNode {
   }
 
   anvil(...args: string[]): Promise<Outcome> {
-    return outcomeOf(...this.settings.namespace.command(this.#program, args), { cwd: this.#dir, env: this.#environment() })
+    return outcomeOf(...this.settings.namespace.command(this.#program, args), {
+      cwd: this.#dir,
+      env: this.#environment(),
+    })
   }
 
   async log(): Promise<string> {

@@ -1,7 +1,16 @@
-/** Clients that put, read and list all the time, each through any of the nodes in use. If a node asks them to try again, they do, as SDKs do. */
+/**
+ * Clients that put, read and list all the time, each through any of the nodes in use. If a node asks them to try again,
+ * they do, as SDKs do.
+ */
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { CreateBucketCommand, GetObjectCommand, ListObjectsV2Command, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3'
+import {
+  CreateBucketCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  type S3Client,
+} from '@aws-sdk/client-s3'
 import { type AnvilNode, s3 } from './anvil-node.ts'
 
 const CLIENTS = 4
@@ -80,11 +89,13 @@ export class ClientLoad {
 
   /** Writes one object through each node in use, without a second try. Resolves with the time that each took, in ms. */
   writeThroughEach(): Promise<number[]> {
-    return Promise.all([...this.#targets.values()].map(async ({ name, client }) => {
-      const began = performance.now()
-      await this.#write(client, `${name}/1`)
-      return performance.now() - began
-    }))
+    return Promise.all(
+      [...this.#targets.values()].map(async ({ name, client }) => {
+        const began = performance.now()
+        await this.#write(client, `${name}/1`)
+        return performance.now() - began
+      }),
+    )
   }
 
   /** Reads everything that was acknowledged, through every node in use. */
@@ -105,7 +116,10 @@ export class ClientLoad {
       await this.#request('PUT', (client) => this.#write(client, key))
       const older = this.#acknowledged[(i * 7919) % Math.max(1, this.#acknowledged.length)]
       if (older !== undefined) await this.#request('GET', (client) => this.#read(client, older))
-      if (i % 10 === 0) await this.#request('LIST', (client) => client.send(new ListObjectsV2Command({ Bucket: this.#bucket, Prefix: `${index}/`, MaxKeys: 50 })))
+      if (i % 10 === 0)
+        await this.#request('LIST', (client) =>
+          client.send(new ListObjectsV2Command({ Bucket: this.#bucket, Prefix: `${index}/`, MaxKeys: 50 })),
+        )
       await sleep(this.#pauseMs)
     }
   }
@@ -128,7 +142,10 @@ export class ClientLoad {
         this.refused++
         return true
       }
-      this.failures.push({ beganMs: began, text: `${what} through ${name} failed ${Math.round(performance.now() - sentMs)} ms after it was sent, ${ms} ms after the first try: ${String(error)}` })
+      this.failures.push({
+        beganMs: began,
+        text: `${what} through ${name} failed ${Math.round(performance.now() - sentMs)} ms after it was sent, ${ms} ms after the first try: ${String(error)}`,
+      })
     } finally {
       if (!this.#killed.has(name)) this.slowestMs = Math.max(this.slowestMs, performance.now() - sentMs)
       this.#running.set(name, this.#running.get(name)! - 1)

@@ -33,11 +33,16 @@ export class ClusterWatch {
     this.#node = node
     const { PATH, HOME } = process.env
     const { host, env } = node.settings
-    const child = host.namespace.spawn(ANVIL, ['cluster', 'status', '--watch', '--json'], { env: { PATH, HOME, ...env }, stdio: ['ignore', 'pipe', 'pipe'] })
+    const child = host.namespace.spawn(ANVIL, ['cluster', 'status', '--watch', '--json'], {
+      env: { PATH, HOME, ...env },
+      stdio: ['ignore', 'pipe', 'pipe'],
+    })
     createInterface({ input: child.stdout! }).on('line', (line) => {
       this.#last = JSON.parse(line) as ClusterState
     })
-    child.stderr!.setEncoding('utf8').on('data', (text: string) => (this.#stderr = (this.#stderr + text).slice(-SHOWN_CHARS)))
+    child
+      .stderr!.setEncoding('utf8')
+      .on('data', (text: string) => (this.#stderr = (this.#stderr + text).slice(-SHOWN_CHARS)))
     this.#child = child
   }
 
@@ -64,7 +69,9 @@ export class ClusterWatch {
 
 /** The node that listens on this host, as another one knows it. */
 export function nodeOn(state: ClusterState, address: string): ClusterNode | undefined {
-  return state.nodes.find(({ addrs }) => addrs.some((addr) => addr.startsWith(`/${address.includes(':') ? 'ip6' : 'ip4'}/${address}/`)))
+  return state.nodes.find(({ addrs }) =>
+    addrs.some((addr) => addr.startsWith(`/${address.includes(':') ? 'ip6' : 'ip4'}/${address}/`)),
+  )
 }
 
 export function isAlive(state: ClusterState, address: string): boolean {

@@ -29,14 +29,22 @@ const SHOWN_ARGUMENTS_CHARS = 500
 export async function run(program: string, args: readonly string[], options: RunOptions = {}): Promise<string> {
   const { code, stdout, stderr } = await outcomeOf(program, args, options)
   if (code === 0) return stdout
-  throw new Error(`${program} ${args.join(' ').slice(0, SHOWN_ARGUMENTS_CHARS)}: exit code ${code}\n${(stdout + stderr).slice(-SHOWN_CHARS)}`)
+  throw new Error(
+    `${program} ${args.join(' ').slice(0, SHOWN_ARGUMENTS_CHARS)}: exit code ${code}\n${(stdout + stderr).slice(-SHOWN_CHARS)}`,
+  )
 }
 
 /** The same for programs whose failure is an answer. */
 export async function outcomeOf(program: string, args: readonly string[], options: RunOptions = {}): Promise<Outcome> {
   const { promise, resolve, reject } = Promise.withResolvers<Outcome>()
   const { cwd, env, timeoutMs = TIMEOUT_MS, logFile } = options
-  const child = spawn(program, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: timeoutMs, killSignal: 'SIGKILL' })
+  const child = spawn(program, args, {
+    cwd,
+    env,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    timeout: timeoutMs,
+    killSignal: 'SIGKILL',
+  })
   running.add(child)
   const log = logFile === undefined ? null : fs.openSync(logFile, 'a')
   let stdout = ''
@@ -69,7 +77,9 @@ export function stopCommands(): void {
 
 /** Whether a program of this name is on PATH. */
 export function isInstalled(program: string): boolean {
-  return (process.env['PATH'] ?? '').split(path.delimiter).some((folder) => folder !== '' && isExecutable(path.join(folder, program)))
+  return (process.env['PATH'] ?? '')
+    .split(path.delimiter)
+    .some((folder) => folder !== '' && isExecutable(path.join(folder, program)))
 }
 
 function isExecutable(file: string): boolean {

@@ -1,4 +1,6 @@
-/** The compose files of docker/, as far as the tests need them: what a service's settings are once .env is filled in. */
+/**
+ * The compose files of docker/, as far as the tests need them: what a service's settings are once .env is filled in.
+ */
 import fs from 'node:fs'
 import path from 'node:path'
 import { parse } from 'yaml'
@@ -19,7 +21,11 @@ interface ComposeFile {
 const folder = path.resolve(import.meta.dirname, '../../docker')
 
 /** @param variables what stands in .env @throws Error where one is needed that is not there */
-export function composeService(file: 'docker-compose.yml' | 'docker-compose.node.yml' | 'docker-compose.ha.yml', name: string, variables: Record<string, string>): Service {
+export function composeService(
+  file: 'docker-compose.yml' | 'docker-compose.node.yml' | 'docker-compose.ha.yml',
+  name: string,
+  variables: Record<string, string>,
+): Service {
   const text = fs.readFileSync(path.join(folder, file), 'utf8')
   const { services } = interpolated(parse(text, { merge: true }), variables) as ComposeFile
   const service = services[name]
@@ -34,13 +40,19 @@ function interpolated(value: unknown, variables: Record<string, string>): unknow
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, interpolated(item, variables)]))
 }
 
-/** Replaces `${NAME:-default}`, where the default may contain another variable, `${NAME:?message}`, and `$$` for a dollar. */
+/**
+ * Replaces `${NAME:-default}`, where the default may contain another variable, `${NAME:?message}`, and `$$` for a
+ * dollar.
+ */
 function interpolate(text: string, variables: Record<string, string>): string {
-  return text.replace(/\$\$|\$\{(\w+)(?::([-?])((?:[^{}]|\{[^}]*\})*))?\}/g, (_, name?: string, kind?: string, rest?: string) => {
-    if (name === undefined) return '$'
-    const value = variables[name] ?? ''
-    if (value !== '') return value
-    if (kind === '-') return interpolate(rest ?? '', variables)
-    throw new Error(`${name}: ${rest ?? 'not set'}`)
-  })
+  return text.replace(
+    /\$\$|\$\{(\w+)(?::([-?])((?:[^{}]|\{[^}]*\})*))?\}/g,
+    (_, name?: string, kind?: string, rest?: string) => {
+      if (name === undefined) return '$'
+      const value = variables[name] ?? ''
+      if (value !== '') return value
+      if (kind === '-') return interpolate(rest ?? '', variables)
+      throw new Error(`${name}: ${rest ?? 'not set'}`)
+    },
+  )
 }

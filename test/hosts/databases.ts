@@ -1,6 +1,6 @@
 /**
- * Runs both Postgres servers of docker/docker-compose.yml as processes, with the settings, the certificate, the pg_hba.conf and the
- * role that they have there.
+ * Runs both Postgres servers of docker/docker-compose.yml as processes, with the settings, the certificate, the
+ * pg_hba.conf and the role that they have there.
  */
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -27,7 +27,10 @@ const NOBODY = 65534
 /** Both servers of host A, in whose network this process runs. */
 export async function startServers(variables: Record<string, string>): Promise<Databases> {
   const folder = mkdtempSync(path.join(tmpdir(), 'anvil-compose-'))
-  const [global, regional] = await Promise.all([start('postgres-global', variables, folder), start('postgres-regional', variables, folder)])
+  const [global, regional] = await Promise.all([
+    start('postgres-global', variables, folder),
+    start('postgres-regional', variables, folder),
+  ])
   const stop = async (): Promise<void> => {
     await Promise.all([global.stop(), regional.stop()])
     rmSync(folder, { recursive: true })
@@ -40,14 +43,18 @@ async function start(service: string, variables: Record<string, string>, folder:
   const { port, hba_file: access, ...settings } = await settingsOf(command, path.join(folder, service))
   const password = environment['POSTGRES_PASSWORD']!
   const postgres = await startPostgres({
-    tcp: { port: Number(port), user: 'postgres', password }, access: readFileSync(access!, 'utf8'), settings: quoted(settings),
+    tcp: { port: Number(port), user: 'postgres', password },
+    access: readFileSync(access!, 'utf8'),
+    settings: quoted(settings),
   })
   const config = await postgres.database(environment['POSTGRES_DB']!)
   await withClient(config, (client) => client.query(roleSql(password, config.database)))
   return { ...postgres, config }
 }
 
-/** Runs docker/postgres/start with a stand-in for the image's own entrypoint, which prints the arguments that it gets. */
+/**
+ * Runs docker/postgres/start with a stand-in for the image's own entrypoint, which prints the arguments that it gets.
+ */
 async function settingsOf(command: readonly string[], folder: string): Promise<Record<string, string>> {
   mkdirSync(folder)
   writeFileSync(path.join(folder, 'docker-entrypoint.sh'), '#!/bin/sh\nprintf "%s\\n" "$@"\n', { mode: 0o755 })

@@ -27,22 +27,49 @@ export const startDatabases = (): Promise<Databases> => startServers(variables)
 
 /** anvil1 of docker/docker-compose.yml; the tutorial's is on host A. */
 export function firstNode(host: Host, namespace: Namespace = host.namespace): NodeSettings {
-  const { environment, command = [] } = composeService('docker-compose.yml', 'anvil1', { ...variables, HOST_A: host.address })
+  const { environment, command = [] } = composeService('docker-compose.yml', 'anvil1', {
+    ...variables,
+    HOST_A: host.address,
+  })
   // The names that the compose network has for the databases.
-  const env = Object.fromEntries(Object.entries(environment).map(([name, value]) => [name, value.replace(/@postgres-(global|regional):/, `@${HOST_A}:`)]))
+  const env = Object.fromEntries(
+    Object.entries(environment).map(([name, value]) => [
+      name,
+      value.replace(/@postgres-(global|regional):/, `@${HOST_A}:`),
+    ]),
+  )
   return { name: 'anvil1', host, namespace, env, args: command, volumes: ['/data', '/state'] }
 }
 
 /** anvil2 of docker/docker-compose.node.yml on another host: only its address differs from the tutorial's. */
-export function furtherNode(host: Host, number: number, bootstrap: Host, namespace: Namespace = host.namespace): NodeSettings {
+export function furtherNode(
+  host: Host,
+  number: number,
+  bootstrap: Host,
+  namespace: Namespace = host.namespace,
+): NodeSettings {
   const { environment, command = [] } = composeService('docker-compose.node.yml', 'anvil2', {
-    ...variables, HOST_A, HOST_B: host.address, BOOTSTRAP_HOST: bootstrap.address,
+    ...variables,
+    HOST_A,
+    HOST_B: host.address,
+    BOOTSTRAP_HOST: bootstrap.address,
   })
   return { name: `anvil${number}`, host, namespace, env: environment, args: command }
 }
 
 /** A node of docker/docker-compose.ha.yml. @param addresses HOST_A, HOST_B and HOST_C */
 export function redundantNode(host: Host, number: number, addresses: Record<string, string>): NodeSettings {
-  const { environment, command = [] } = composeService('docker-compose.ha.yml', 'anvil', { ...variables, ...addresses, HOST: host.address })
-  return { name: `anvil${number}`, host, namespace: host.namespace, env: environment, args: command, volumes: ['/data', '/state'] }
+  const { environment, command = [] } = composeService('docker-compose.ha.yml', 'anvil', {
+    ...variables,
+    ...addresses,
+    HOST: host.address,
+  })
+  return {
+    name: `anvil${number}`,
+    host,
+    namespace: host.namespace,
+    env: environment,
+    args: command,
+    volumes: ['/data', '/state'],
+  }
 }

@@ -1,4 +1,7 @@
-/** A Docker engine on one host of the test: Podman serves Docker's API on a socket there, and `docker compose` speaks to it. */
+/**
+ * A Docker engine on one host of the test: Podman serves Docker's API on a socket there, and `docker compose` speaks to
+ * it.
+ */
 import { type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import fs from 'node:fs'
@@ -23,7 +26,8 @@ const own = path.join(checkout, '.cache', 'compose', 'bin', 'docker-compose')
 const program = fs.existsSync(own) ? own : 'docker-compose'
 
 /** What a scenario lacks to run `docker compose`; null if it is installed. */
-export const lacksCompose = (): string | null => (program === own || isInstalled(program) ? null : 'docker-compose (docs/development.md)')
+export const lacksCompose = (): string | null =>
+  program === own || isInstalled(program) ? null : 'docker-compose (docs/development.md)'
 
 export class DockerEngine {
   readonly #stage: Stage
@@ -40,7 +44,10 @@ export class DockerEngine {
     const configuration = path.join(stage.folder, 'containers.conf')
     fs.writeFileSync(configuration, `[containers]\ndefault_ulimits = ${JSON.stringify(LIMITS)}\n`)
     const [service, args] = podmanCommand(['system', 'service', '--time', '0', `unix://${this.#socket}`])
-    this.#service = host.namespace.spawn(service, args, { stdio: ['ignore', log, log], env: { ...process.env, CONTAINERS_CONF: configuration } })
+    this.#service = host.namespace.spawn(service, args, {
+      stdio: ['ignore', log, log],
+      env: { ...process.env, CONTAINERS_CONF: configuration },
+    })
     fs.closeSync(log)
   }
 
@@ -66,10 +73,18 @@ export class DockerEngine {
   compose(name: string, variables: Record<string, string>, ...args: string[]): Promise<string> {
     const settings = path.join(this.#stage.folder, `${this.#host.label}.env`)
     // Single quotes keep every character as it is.
-    fs.writeFileSync(settings, Object.entries(variables).map(([name, value]) => `${name}='${value}'\n`).join(''))
+    fs.writeFileSync(
+      settings,
+      Object.entries(variables)
+        .map(([name, value]) => `${name}='${value}'\n`)
+        .join(''),
+    )
     const file = path.resolve(checkout, 'docker', name)
     const files = [file, ...this.#fewerFiles(file)].flatMap((each) => ['--file', each])
-    return run(program, ['--project-name', this.project, '--env-file', settings, ...files, ...args], { env: this.environment, timeoutMs: UP_TIMEOUT_MS })
+    return run(program, ['--project-name', this.project, '--env-file', settings, ...files, ...args], {
+      env: this.environment,
+      timeoutMs: UP_TIMEOUT_MS,
+    })
   }
 
   /** Runs the commands of a page, such as `docker compose -f docker/docker-compose.yml up -d`, with this .env. */
@@ -82,22 +97,48 @@ export class DockerEngine {
     return said
   }
 
-  /** If this process may not open as many files as the services ask for, the engine cannot allow that either. Then this writes another compose file with lower limits. */
+  /**
+   * If this process may not open as many files as the services ask for, the engine cannot allow that either. Then this
+   * writes another compose file with lower limits.
+   */
   #fewerFiles(file: string): string[] {
     const most = Number(/^Max open files\s+\d+\s+(\d+)/m.exec(fs.readFileSync('/proc/self/limits', 'utf8'))![1])
     if (most >= OPEN_FILES) return []
-    const ulimits = Object.fromEntries(LIMITS.map((limit) => limit.split(/[=:]/)).map(([name, soft, hard]) => [name, { soft: Number(soft), hard: Number(hard) }]))
-    const { services } = parse(fs.readFileSync(file, 'utf8'), { merge: true }) as { services: Record<string, { ulimits?: object }> }
+    const ulimits = Object.fromEntries(
+      LIMITS.map((limit) => limit.split(/[=:]/)).map(([name, soft, hard]) => [
+        name,
+        { soft: Number(soft), hard: Number(hard) },
+      ]),
+    )
+    const { services } = parse(fs.readFileSync(file, 'utf8'), { merge: true }) as {
+      services: Record<string, { ulimits?: object }>
+    }
     const limited = Object.entries(services).filter(([, { ulimits }]) => ulimits !== undefined)
     const override = path.join(this.#stage.folder, `fewer-${path.basename(file)}`)
-    fs.writeFileSync(override, stringify({ services: Object.fromEntries(limited.map(([name]) => [name, { ulimits }])) }))
+    fs.writeFileSync(
+      override,
+      stringify({ services: Object.fromEntries(limited.map(([name]) => [name, { ulimits }])) }),
+    )
     return [override]
   }
 
-  /** Podman leaves health checks to systemd, which the machines of tests may not have. Each check takes much CPU time, so a container that is healthy gets no more. */
+  /**
+   * Podman leaves health checks to systemd, which the machines of tests may not have. Each check takes much CPU time,
+   * so a container that is healthy gets no more.
+   */
   async #checkHealth(): Promise<void> {
     while (!this.#stopped.signal.aborted) {
-      const { stdout } = await podmanOutcome(['ps', '--filter', `name=^${this.project}-`, '--filter', 'health=starting', '--filter', 'health=unhealthy', '--format', '{{.Names}}'])
+      const { stdout } = await podmanOutcome([
+        'ps',
+        '--filter',
+        `name=^${this.project}-`,
+        '--filter',
+        'health=starting',
+        '--filter',
+        'health=unhealthy',
+        '--format',
+        '{{.Names}}',
+      ])
       for (const name of stdout.split('\n').filter(Boolean)) await podmanOutcome(['healthcheck', 'run', name])
       await sleep(CHECK_EVERY_MS)
     }

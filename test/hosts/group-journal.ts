@@ -1,6 +1,6 @@
 /**
- * Every change of a placement group, as a trigger in the regional database notes it: a look from time to time would miss
- * a move that was begun and given up.
+ * Every change of a placement group, as a trigger in the regional database notes it: a look from time to time would
+ * miss a move that was begun and given up.
  */
 import pg from 'pg'
 import type { Databases } from './databases.ts'

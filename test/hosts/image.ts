@@ -21,13 +21,32 @@ export async function buildImages(pull: boolean): Promise<BuiltImage> {
     await makeStandIns()
     await makePostgresStandIn()
   }
-  const bud = ['bud', '--isolation=chroot', '--format', 'docker', '--force-rm', '--layers', ...(pull ? [] : ['--pull-never'])]
-  const build = (log: string, ...args: string[]) => buildah([...bud, ...args], { cwd: checkout, timeoutMs: BUILD_TIMEOUT_MS, logFile: buildLog(log) })
+  const bud = [
+    'bud',
+    '--isolation=chroot',
+    '--format',
+    'docker',
+    '--force-rm',
+    '--layers',
+    ...(pull ? [] : ['--pull-never']),
+  ]
+  const build = (log: string, ...args: string[]) =>
+    buildah([...bud, ...args], { cwd: checkout, timeoutMs: BUILD_TIMEOUT_MS, logFile: buildLog(log) })
   // `docker compose` looks for this name when it reads docker/docker-compose.ha.yml.
-  await build('postgres-ha', ...pythonRegistrySettings(), '--tag', 'docker.io/library/anvil-postgres-ha', 'docker/postgres-ha')
+  await build(
+    'postgres-ha',
+    ...pythonRegistrySettings(),
+    '--tag',
+    'docker.io/library/anvil-postgres-ha',
+    'docker/postgres-ha',
+  )
   const began = performance.now()
   await build('image', ...registrySettings(), '--tag', IMAGE, '--file', 'docker/Dockerfile', '.')
-  return { seconds: (performance.now() - began) / 1000, bytes: await size(IMAGE), baseBytes: await size('docker.io/library/debian:trixie-slim') }
+  return {
+    seconds: (performance.now() - began) / 1000,
+    bytes: await size(IMAGE),
+    baseBytes: await size('docker.io/library/debian:trixie-slim'),
+  }
 }
 
 async function size(image: string): Promise<number> {

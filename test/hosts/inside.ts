@@ -5,7 +5,9 @@ import { playScenario, type Tally } from './steps.ts'
 
 const [owner = '', folder = '', kind = '', ...wanted] = process.argv.slice(2)
 const all = scenarios[kind as Kind]
-const chosen = all.filter(({ title }) => wanted.length === 0 || wanted.some((part) => title.toLowerCase().includes(part.toLowerCase())))
+const chosen = all.filter(
+  ({ title }) => wanted.length === 0 || wanted.some((part) => title.toLowerCase().includes(part.toLowerCase())),
+)
 process.once('SIGTERM', () => process.exit(143)).once('SIGINT', () => process.exit(130))
 
 runInNetworkOf(Number(owner))

@@ -22,7 +22,9 @@ const wanted = rest.filter((argument) => argument !== '--pull')
 
 const lacking = missing({ containers, standIns: !pull })
 if (lacking.length > 0) {
-  console.log(`npm run test:${kind} needs\n${lacking.map((line) => `  - ${line}`).join('\n')}\n0 passed, 0 failed, 1 skipped`)
+  console.log(
+    `npm run test:${kind} needs\n${lacking.map((line) => `  - ${line}`).join('\n')}\n0 passed, 0 failed, 1 skipped`,
+  )
   process.exit(0)
 }
 
@@ -55,15 +57,23 @@ try {
 }
 
 async function build(): Promise<void> {
-  console.log(`building the images of docker/${pull ? '' : ' on stand-ins for their base images'} (minutes the first time; logs in .cache/containers)`)
+  console.log(
+    `building the images of docker/${pull ? '' : ' on stand-ins for their base images'} (minutes the first time; logs in .cache/containers)`,
+  )
   const image = await buildImages(pull)
   const ownBytes = image.bytes - image.baseBytes
-  console.log(`  ghcr.io/worka-ai/anvil:main in ${image.seconds.toFixed(1)} s: ${Math.round(image.bytes / MB)} MB, of which ${Math.round(ownBytes / MB)} MB above its base image`)
+  console.log(
+    `  ghcr.io/worka-ai/anvil:main in ${image.seconds.toFixed(1)} s: ${Math.round(image.bytes / MB)} MB, of which ${Math.round(ownBytes / MB)} MB above its base image`,
+  )
 }
 
 async function playInside(): Promise<number> {
   const { namespace } = await makeHostA(owner)
-  const child = namespace.spawn(process.execPath, [path.join(import.meta.dirname, 'inside.ts'), String(owner), folder, kind, ...wanted], { stdio: 'inherit' })
+  const child = namespace.spawn(
+    process.execPath,
+    [path.join(import.meta.dirname, 'inside.ts'), String(owner), folder, kind, ...wanted],
+    { stdio: 'inherit' },
+  )
   stopInside = () => void child.kill('SIGTERM')
   const [code] = (await once(child, 'exit')) as [number | null]
   return code ?? 1

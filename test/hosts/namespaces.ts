@@ -1,6 +1,6 @@
 /**
- * Network namespaces as hosts. The names carry the pid of the test that made them, so that it removes its own and nobody
- * else's, and a later test those of one that was killed.
+ * Network namespaces as hosts. The names carry the pid of the test that made them, so that it removes its own and
+ * nobody else's, and a later test those of one that was killed.
  */
 import { type ChildProcess, spawn, type SpawnOptions } from 'node:child_process'
 import fs from 'node:fs'
@@ -80,7 +80,10 @@ async function removeNamespace(name: string): Promise<void> {
 async function killIn(name: string): Promise<void> {
   for (let round = 0; round < 50; round++) {
     const { stdout } = await outcomeOf('ip', ['netns', 'pids', name])
-    const pids = stdout.split('\n').map(Number).filter((pid) => pid > 0 && pid !== process.pid)
+    const pids = stdout
+      .split('\n')
+      .map(Number)
+      .filter((pid) => pid > 0 && pid !== process.pid)
     if (pids.length === 0) break
     for (const pid of pids) kill(pid)
     await sleep(50)

@@ -44,12 +44,32 @@ const addAddress6 = (namespace: Namespace, number: number, device: string): Prom
   namespace.ip('addr', 'add', `${address6(number)}/${PREFIX_BITS_6}`, 'dev', device, 'nodad')
 
 /** One more host, `203.0.113.<number>` and where it is wanted `2001:db8::<number>`: 2 is the tutorial's host B. */
-export async function joinHost(owner: number, number: number, families: readonly Family[] = ['ip4'], mtuBytes = ETHERNET_MTU_BYTES): Promise<Host> {
+export async function joinHost(
+  owner: number,
+  number: number,
+  families: readonly Family[] = ['ip4'],
+  mtuBytes = ETHERNET_MTU_BYTES,
+): Promise<Host> {
   const a = hostA(owner)
   const label = String.fromCodePoint('a'.charCodeAt(0) + number - 1)
   const namespace = await Namespace.add(owner, label)
   const address4 = `203.0.113.${number}`
-  await namespace.ip('link', 'add', 'eth0', 'mtu', String(mtuBytes), 'type', 'veth', 'peer', 'name', `to-${label}`, 'mtu', String(mtuBytes), 'netns', a.namespace.name)
+  await namespace.ip(
+    'link',
+    'add',
+    'eth0',
+    'mtu',
+    String(mtuBytes),
+    'type',
+    'veth',
+    'peer',
+    'name',
+    `to-${label}`,
+    'mtu',
+    String(mtuBytes),
+    'netns',
+    a.namespace.name,
+  )
   await a.namespace.ip('link', 'set', `to-${label}`, 'master', BRIDGE, 'up')
   if (families.includes('ip4')) await namespace.ip('addr', 'add', `${address4}/${PREFIX_BITS}`, 'dev', 'eth0')
   if (families.includes('ip6')) await addAddress6(namespace, number, 'eth0')
@@ -61,7 +81,10 @@ export async function joinHost(owner: number, number: number, families: readonly
 export const unplug = ({ namespace }: Host): Promise<void> => namespace.ip('link', 'set', 'eth0', 'down')
 
 /** Where the tests' nodes run. */
-export const nodeHost = ({ address, namespace }: Host): NodeHost => ({ address, command: (program, args) => namespace.command(program, args) })
+export const nodeHost = ({ address, namespace }: Host): NodeHost => ({
+  address,
+  command: (program, args) => namespace.command(program, args),
+})
 
 export interface ContainerNetwork {
   namespace: Namespace
@@ -83,6 +106,18 @@ export async function containerNetwork(owner: number, host: Host): Promise<Conta
   await namespace.ip('link', 'set', 'eth0', 'up')
   await namespace.ip('route', 'add', 'default', 'via', gateway)
   await host.namespace.run('sh', ['-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward'])
-  await host.namespace.run('iptables', ['-t', 'nat', '-A', 'POSTROUTING', '-s', '10.88.0.0/24', '!', '-o', 'inside0', '-j', 'MASQUERADE'])
+  await host.namespace.run('iptables', [
+    '-t',
+    'nat',
+    '-A',
+    'POSTROUTING',
+    '-s',
+    '10.88.0.0/24',
+    '!',
+    '-o',
+    'inside0',
+    '-j',
+    'MASQUERADE',
+  ])
   return { namespace, address }
 }

@@ -1,7 +1,13 @@
 /** Objects of a test: of every size class, random, and looked at again whenever something has happened. */
 import assert from 'node:assert/strict'
 import { createHash, randomBytes } from 'node:crypto'
-import { CreateBucketCommand, GetObjectCommand, PutObjectCommand, type S3Client, S3ServiceException } from '@aws-sdk/client-s3'
+import {
+  CreateBucketCommand,
+  GetObjectCommand,
+  PutObjectCommand,
+  type S3Client,
+  S3ServiceException,
+} from '@aws-sdk/client-s3'
 import { type AnvilNode, s3 } from './anvil-node.ts'
 
 /** Key of one that has shards on drives, of those that `put` makes. */
@@ -42,7 +48,9 @@ export class StoredObjects {
   async offer(node: AnvilNode, key: string, size: number): Promise<boolean> {
     const body = randomBytes(size)
     try {
-      await withClient(node, (client) => client.send(new PutObjectCommand({ Bucket: this.bucket, Key: key, Body: body })))
+      await withClient(node, (client) =>
+        client.send(new PutObjectCommand({ Bucket: this.bucket, Key: key, Body: body })),
+      )
     } catch (error) {
       if (error instanceof S3ServiceException && error.$metadata.httpStatusCode === 503) return false
       throw error

@@ -13,7 +13,10 @@ export async function restartOnHostA(program: string): Promise<number> {
   await removeLeftNamespaces(process.pid)
   try {
     const { namespace } = await makeHostA(process.pid)
-    const child = namespace.spawn(process.execPath, [program, ...process.argv.slice(2)], { stdio: 'inherit', env: { ...process.env, [OWNER]: String(process.pid) } })
+    const child = namespace.spawn(process.execPath, [program, ...process.argv.slice(2)], {
+      stdio: 'inherit',
+      env: { ...process.env, [OWNER]: String(process.pid) },
+    })
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => void child.kill('SIGTERM'))
     const [code] = (await once(child, 'exit')) as [number | null]
     return code ?? 1

@@ -1,4 +1,6 @@
-/** A network that falls into two: hosts of different sides do not hear each other, and all of them still hear host A. */
+/**
+ * A network that falls into two: hosts of different sides do not hear each other, and all of them still hear host A.
+ */
 import type { Host } from './network.ts'
 
 type Sides = readonly [readonly Host[], readonly Host[]]
@@ -14,7 +16,8 @@ async function drop([left, right]: Sides, rule: '-A' | '-D'): Promise<void> {
   function between(hosts: readonly Host[], others: readonly Host[]): Promise<void>[] {
     return hosts.map(async ({ namespace }) => {
       // one after the other: iptables locks its table
-      for (const { address } of others) await namespace.run('iptables', ['-w', rule, 'INPUT', '-s', address, '-j', 'DROP'])
+      for (const { address } of others)
+        await namespace.run('iptables', ['-w', rule, 'INPUT', '-s', address, '-j', 'DROP'])
     })
   }
 }

@@ -1,4 +1,7 @@
-/** Runs etcd and Patroni of docker/docker-compose.ha.yml as processes, one pair for each host, with the commands and settings there. */
+/**
+ * Runs etcd and Patroni of docker/docker-compose.ha.yml as processes, one pair for each host, with the commands and
+ * settings there.
+ */
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import fs from 'node:fs'
@@ -17,7 +20,9 @@ const PATH = `${installed}:${process.env['PATH']}`
 const NOBODY = 65534
 const PATIENCE_MS = 120_000
 
-export const patroniIsInstalled = (): boolean => fs.existsSync(path.join(installed, 'patroni')) || (isInstalled('patroni') && isInstalled('etcd') && isInstalled('pg_rewind'))
+export const patroniIsInstalled = (): boolean =>
+  fs.existsSync(path.join(installed, 'patroni')) ||
+  (isInstalled('patroni') && isInstalled('etcd') && isInstalled('pg_rewind'))
 
 export class PatroniHost {
   readonly host: Host
@@ -38,10 +43,16 @@ export class PatroniHost {
     for (const name of ['etcd', 'postgres']) {
       const { command = [], environment } = composeService('docker-compose.ha.yml', name, this.#variables)
       const [program = '', ...args] = command.map((part) => this.#here(part))
-      const env = Object.fromEntries(Object.entries(environment).map(([variable, value]) => [variable, this.#here(value)]))
+      const env = Object.fromEntries(
+        Object.entries(environment).map(([variable, value]) => [variable, this.#here(value)]),
+      )
       const log = fs.openSync(this.#logFile(name), 'a')
       const user = [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups']
-      const child = this.host.namespace.spawn('setpriv', [...user, program, ...args], { cwd: this.#folder, env: { PATH, ...env }, stdio: ['ignore', log, log] })
+      const child = this.host.namespace.spawn('setpriv', [...user, program, ...args], {
+        cwd: this.#folder,
+        env: { PATH, ...env },
+        stdio: ['ignore', log, log],
+      })
       fs.closeSync(log)
       this.#children.add(child)
       child.once('exit', () => this.#children.delete(child))
@@ -63,7 +74,11 @@ export class PatroniHost {
   }
 
   log(): string {
-    return ['etcd', 'postgres'].map((name) => `--- ${name} on ${this.host.address}:\n${fs.readFileSync(this.#logFile(name), 'utf8').slice(-3000)}`).join('\n')
+    return ['etcd', 'postgres']
+      .map(
+        (name) => `--- ${name} on ${this.host.address}:\n${fs.readFileSync(this.#logFile(name), 'utf8').slice(-3000)}`,
+      )
+      .join('\n')
   }
 
   #logFile(name: string): string {
@@ -76,11 +91,26 @@ export class PatroniHost {
   }
 }
 
-/** The address of the primary, once there is one that takes writes. @param url as the nodes have it @param servers their logs explain a failure */
+/**
+ * The address of the primary, once there is one that takes writes.
+ * @param url as the nodes have it
+ * @param servers their logs explain a failure
+ */
 export function untilPrimary(url: string, servers: readonly { log(): string | Promise<string> }[]): Promise<string> {
-  return until('a primary takes writes', () => withClient(clientConfigOfUrl(url), async (client) => {
-    // A commit ends when a standby has it.
-    const { rowCount } = await client.query(`SELECT FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')`)
-    return rowCount === 0 ? null : client.host
-  }), { timeoutMs: PATIENCE_MS, everyMs: 200, detail: async () => (await Promise.all(servers.map(async (server) => server.log()))).join('\n') })
+  return until(
+    'a primary takes writes',
+    () =>
+      withClient(clientConfigOfUrl(url), async (client) => {
+        // A commit ends when a standby has it.
+        const { rowCount } = await client.query(
+          `SELECT FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')`,
+        )
+        return rowCount === 0 ? null : client.host
+      }),
+    {
+      timeoutMs: PATIENCE_MS,
+      everyMs: 200,
+      detail: async () => (await Promise.all(servers.map(async (server) => server.log()))).join('\n'),
+    },
+  )
 }

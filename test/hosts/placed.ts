@@ -11,7 +11,9 @@ export async function nodesHolding(databases: Databases, key: string): Promise<s
       `SELECT DISTINCT d.node_id FROM objects o
        JOIN placement_groups g ON g.id = o.pg_id
        JOIN drives d ON d.drive_id = ANY (g.members)
-       WHERE o.key = $1`, [key])
+       WHERE o.key = $1`,
+      [key],
+    )
     return rows.map((row) => row.node_id)
   } finally {
     await client.end()

@@ -1,6 +1,6 @@
 /**
- * Podman and buildah with a storage of the checkout's own: stand-ins never lie beside a person's images, and what a test
- * made goes with .cache. The running state lies in /run, whose paths are short and do not outlive a boot.
+ * Podman and buildah with a storage of the checkout's own: stand-ins never lie beside a person's images, and what a
+ * test made goes with .cache. The running state lies in /run, whose paths are short and do not outlive a boot.
  */
 import { createHash } from 'node:crypto'
 import fs from 'node:fs'
@@ -11,7 +11,19 @@ export const checkout = path.resolve(import.meta.dirname, '../..')
 const cache = path.join(checkout, '.cache', 'containers')
 const state = `/run/anvil-test-${createHash('sha256').update(checkout).digest('hex').slice(0, 8)}`
 const storage = ['--root', path.join(cache, 'storage'), '--runroot', path.join(state, 'storage')]
-const podmanOptions = [...storage, '--tmpdir', path.join(state, 'podman'), '--cgroup-manager', 'cgroupfs', '--events-backend', 'file', '--runtime', 'runc', '--network-backend', 'netavark']
+const podmanOptions = [
+  ...storage,
+  '--tmpdir',
+  path.join(state, 'podman'),
+  '--cgroup-manager',
+  'cgroupfs',
+  '--events-backend',
+  'file',
+  '--runtime',
+  'runc',
+  '--network-backend',
+  'netavark',
+]
 
 let machinesNetwork: string[] = []
 
@@ -39,7 +51,10 @@ function command(args: readonly string[]): [program: string, args: string[]] {
 }
 
 /** The command that runs Podman in the network of the caller. */
-export const podmanCommand = (args: readonly string[]): [program: string, args: string[]] => ['podman', [...podmanOptions, ...args]]
+export const podmanCommand = (args: readonly string[]): [program: string, args: string[]] => [
+  'podman',
+  [...podmanOptions, ...args],
+]
 
 /** Its temporary folder holds the caches that a Dockerfile's RUN may mount. */
 export function buildah(args: readonly string[], options: RunOptions = {}): Promise<string> {
@@ -72,14 +87,18 @@ export function takeStorage(owner: number): void {
   const file = path.join(cache, 'owner')
   fs.mkdirSync(cache, { recursive: true })
   const other = fs.existsSync(file) ? Number(fs.readFileSync(file, 'utf8')) : 0
-  if (other > 0 && other !== owner && fs.existsSync(`/proc/${other}`)) throw new Error(`the container test of process ${other} is running in this checkout`)
+  if (other > 0 && other !== owner && fs.existsSync(`/proc/${other}`))
+    throw new Error(`the container test of process ${other} is running in this checkout`)
   fs.writeFileSync(file, String(owner))
 }
 
 /** What builds and containers left mounted, also those that were cut off. Images and caches stay. */
 export async function releaseStorage(): Promise<void> {
   await buildah(['rm', '--all'])
-  const mounted = fs.readFileSync('/proc/self/mounts', 'utf8').split('\n').map((line) => line.split(' ')[1] ?? '')
+  const mounted = fs
+    .readFileSync('/proc/self/mounts', 'utf8')
+    .split('\n')
+    .map((line) => line.split(' ')[1] ?? '')
   const ours = mounted.filter((folder) => folder.startsWith(`${cache}/`) || folder.startsWith(`${state}/`))
   for (const folder of ours.toReversed()) await run('umount', [folder])
   fs.rmSync(path.join(cache, 'owner'), { force: true })

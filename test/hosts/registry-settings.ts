@@ -1,6 +1,6 @@
 /**
- * How this machine reaches the registries of packages, and which certificates it trusts: mounted into a build, so that nothing of it
- * stays in an image. All functions return options of `buildah bud`.
+ * How this machine reaches the registries of packages, and which certificates it trusts: mounted into a build, so that
+ * nothing of it stays in an image. All functions return options of `buildah bud`.
  */
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
@@ -21,7 +21,10 @@ export function registrySettings(): string[] {
   ])
 }
 
-/** For PyPI. The certificates are mounted at a path of their own, because Debian's package of pip installs files at the usual path. */
+/**
+ * For PyPI. The certificates are mounted at a path of their own, because Debian's package of pip installs files at the
+ * usual path.
+ */
 export function pythonRegistrySettings(): string[] {
   return mounted([
     [certificates(), '/etc/pip-certificates.crt'],

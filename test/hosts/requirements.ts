@@ -18,11 +18,24 @@ export interface Wanted {
 /** One line for each thing that is missing; none when all is there. */
 export function missing({ containers, standIns }: Wanted): string[] {
   const programs = { ...NETWORK, ...(containers ? CONTAINERS : {}), ...(containers && standIns ? STAND_INS : {}) }
-  const packages = Object.entries(programs).filter(([program]) => !isInstalled(program)).map(([, name]) => name)
-  if (containers) packages.push(...PODMAN_PROGRAMS.filter((name) => !['lib', 'libexec'].some((folder) => existsSync(`/usr/${folder}/podman/${name}`))))
+  const packages = Object.entries(programs)
+    .filter(([program]) => !isInstalled(program))
+    .map(([, name]) => name)
+  if (containers)
+    packages.push(
+      ...PODMAN_PROGRAMS.filter(
+        (name) => !['lib', 'libexec'].some((folder) => existsSync(`/usr/${folder}/podman/${name}`)),
+      ),
+    )
   return [
     ...(process.getuid?.() === 0 ? [] : ['root, to make network namespaces: run it with sudo']),
-    ...(packages.length === 0 ? [] : [`the Debian packages ${packages.join(', ')}: apt-get install -y --no-install-recommends ${packages.join(' ')}`]),
-    ...(containers && standIns && !isInstalled('micromamba') ? ['micromamba, which installs Postgres in the stand-in for its image: https://mamba.readthedocs.io'] : []),
+    ...(packages.length === 0
+      ? []
+      : [
+          `the Debian packages ${packages.join(', ')}: apt-get install -y --no-install-recommends ${packages.join(' ')}`,
+        ]),
+    ...(containers && standIns && !isInstalled('micromamba')
+      ? ['micromamba, which installs Postgres in the stand-in for its image: https://mamba.readthedocs.io']
+      : []),
   ]
 }

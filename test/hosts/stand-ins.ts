@@ -1,6 +1,7 @@
 /**
  * Stand-ins for the base images that the Dockerfiles name, under their names, for machines that reach no image
- * registry: Debian by debootstrap, Node as the registry package that the checkout runs on, the host's own Rust, Postgres from conda-forge.
+ * registry: Debian by debootstrap, Node as the registry package that the checkout runs on, the host's own Rust,
+ * Postgres from conda-forge.
  */
 import { createHash } from 'node:crypto'
 import fs from 'node:fs'
@@ -27,45 +28,78 @@ export async function makeStandIns(): Promise<void> {
       await run('npm', ['install', '--global', '--prefix', context, '--no-audit', '--no-fund', 'npm@11'])
       fs.copyFileSync(node, path.join(context, 'bin', 'node'))
       await fromRecipe('node', name, label, context)
-    }))
-  await makeIfOther('docker.io/library/rust:1-slim-trixie', recipe('rust', rustVersion), (name, label) => fromRecipe('rust', name, label, rust))
+    }),
+  )
+  await makeIfOther('docker.io/library/rust:1-slim-trixie', recipe('rust', rustVersion), (name, label) =>
+    fromRecipe('rust', name, label, rust),
+  )
 }
 
 /** Makes a stand-in for the image postgres:18, which the compose files use. */
 export async function makePostgresStandIn(): Promise<void> {
   const entrypoint = path.join(recipes, 'postgres-entrypoint')
-  await makeIfOther('docker.io/library/postgres:18', recipe('postgres', fs.readFileSync(entrypoint, 'utf8')), (name, label) =>
-    withFolder(async (context) => {
-      // Programs of conda-forge contain the path of the folder in which they will run.
-      const place = ['--prefix', path.join(context, 'server'), '--relocate-prefix', '/usr/local/postgresql']
-      await run('micromamba', ['create', '--yes', ...place, '--channel', 'conda-forge', 'postgresql=18'], { timeoutMs: STEP_TIMEOUT_MS })
-      fs.copyFileSync(entrypoint, path.join(context, 'postgres-entrypoint'))
-      await fromRecipe('postgres', name, label, context)
-    }))
+  await makeIfOther(
+    'docker.io/library/postgres:18',
+    recipe('postgres', fs.readFileSync(entrypoint, 'utf8')),
+    (name, label) =>
+      withFolder(async (context) => {
+        // Programs of conda-forge contain the path of the folder in which they will run.
+        const place = ['--prefix', path.join(context, 'server'), '--relocate-prefix', '/usr/local/postgresql']
+        await run('micromamba', ['create', '--yes', ...place, '--channel', 'conda-forge', 'postgresql=18'], {
+          timeoutMs: STEP_TIMEOUT_MS,
+        })
+        fs.copyFileSync(entrypoint, path.join(context, 'postgres-entrypoint'))
+        await fromRecipe('postgres', name, label, context)
+      }),
+  )
 }
 
 async function debian(name: string, label: string): Promise<void> {
   await withFolder(async (folder) => {
     const root = path.join(folder, 'root')
-    await run('debootstrap', ['--variant=minbase', RELEASE, root], { timeoutMs: STEP_TIMEOUT_MS, logFile: buildLog('debootstrap') })
+    await run('debootstrap', ['--variant=minbase', RELEASE, root], {
+      timeoutMs: STEP_TIMEOUT_MS,
+      logFile: buildLog('debootstrap'),
+    })
     // Slim: without the packages it was made of, manuals and translations.
     for (const part of ['var/cache/apt', 'var/lib/apt/lists', 'usr/share/doc', 'usr/share/man', 'usr/share/locale']) {
       fs.rmSync(path.join(root, part), { recursive: true })
       fs.mkdirSync(path.join(root, part))
     }
     const archive = path.join(folder, 'root.tar')
-    await run('tar', ['--create', '--file', archive, '--directory', root, '--numeric-owner', '--xattrs', '.'], { timeoutMs: STEP_TIMEOUT_MS })
-    await podman(['import', '--change', 'CMD ["bash"]', '--change', `LABEL ${RECIPE_LABEL}=${label}`, archive, name], { timeoutMs: STEP_TIMEOUT_MS })
+    await run('tar', ['--create', '--file', archive, '--directory', root, '--numeric-owner', '--xattrs', '.'], {
+      timeoutMs: STEP_TIMEOUT_MS,
+    })
+    await podman(['import', '--change', 'CMD ["bash"]', '--change', `LABEL ${RECIPE_LABEL}=${label}`, archive, name], {
+      timeoutMs: STEP_TIMEOUT_MS,
+    })
   })
 }
 
 async function fromRecipe(kind: string, name: string, label: string, context: string): Promise<void> {
-  const args = ['bud', '--isolation=chroot', '--format', 'docker', '--force-rm', '--no-cache', '--pull-never', '--label', `${RECIPE_LABEL}=${label}`]
+  const args = [
+    'bud',
+    '--isolation=chroot',
+    '--format',
+    'docker',
+    '--force-rm',
+    '--no-cache',
+    '--pull-never',
+    '--label',
+    `${RECIPE_LABEL}=${label}`,
+  ]
   const file = path.join(recipes, `${kind}.Containerfile`)
-  await buildah([...args, '--tag', name, '--file', file, context], { timeoutMs: STEP_TIMEOUT_MS, logFile: buildLog(`stand-in-${kind}`) })
+  await buildah([...args, '--tag', name, '--file', file, context], {
+    timeoutMs: STEP_TIMEOUT_MS,
+    logFile: buildLog(`stand-in-${kind}`),
+  })
 }
 
-async function makeIfOther(name: string, label: string, make: (name: string, label: string) => Promise<void>): Promise<void> {
+async function makeIfOther(
+  name: string,
+  label: string,
+  make: (name: string, label: string) => Promise<void>,
+): Promise<void> {
   if ((await labelOf(name)) === label) return
   const began = performance.now()
   await make(name, label)

@@ -28,7 +28,11 @@ export interface Tally {
 /** Thrown through a scenario whose step has failed and been reported. */
 class StepFailed extends Error {}
 
-export async function playScenario(tally: Tally, scenario: Scenario, place: { owner: number; folder: string }): Promise<void> {
+export async function playScenario(
+  tally: Tally,
+  scenario: Scenario,
+  place: { owner: number; folder: string },
+): Promise<void> {
   console.log(`\n${scenario.title}`)
   const lacking = scenario.lacks?.() ?? null
   if (lacking !== null) {

@@ -11,47 +11,73 @@ import { chart, helm, lacksHelm, lacksSchemas, refused, render, statefulSet } fr
 
 const missing = lacksHelm()
 const examples = fs.readdirSync(path.join(chart, 'examples')).map((name) => path.join(chart, 'examples', name))
-const named = (objects: ReturnType<typeof render>, kind: string) => objects.filter((one) => one.kind === kind).map(({ metadata: { name } }) => name)
+const named = (objects: ReturnType<typeof render>, kind: string) =>
+  objects.filter((one) => one.kind === kind).map(({ metadata: { name } }) => name)
 
 describe('the Helm chart', { skip: missing === null ? false : `this machine lacks ${missing}` }, () => {
   test('Helm finds nothing to criticize, with any of the examples', () => {
-    for (const values of [[], ...examples.map((file) => ['--values', file])]) assert.match(helm('lint', '--strict', chart, ...values), /0 chart\(s\) failed/)
+    for (const values of [[], ...examples.map((file) => ['--values', file])])
+      assert.match(helm('lint', '--strict', chart, ...values), /0 chart\(s\) failed/)
   })
 
   const unknown = lacksSchemas()
-  test('the API of Kubernetes accepts every object', { skip: unknown === null ? false : `this machine lacks ${unknown}` }, () => {
-    for (const values of [[], ...examples.map((file) => ['--values', file])]) assert.deepEqual(refused(render(...values)), [])
-    const [first] = render()
-    assert.equal(refused([{ ...first!, spec: { wrong: true } }]).length, 1)
-  })
+  test(
+    'the API of Kubernetes accepts every object',
+    { skip: unknown === null ? false : `this machine lacks ${unknown}` },
+    () => {
+      for (const values of [[], ...examples.map((file) => ['--values', file])])
+        assert.deepEqual(refused(render(...values)), [])
+      const [first] = render()
+      assert.equal(refused([{ ...first!, spec: { wrong: true } }]).length, 1)
+    },
+  )
 
   test('a Kubernetes that does not tell pods their zone is refused', () => {
     assert.throws(() => render('--kube-version', '1.34.9'), /requires kubeVersion: >=1\.35/)
   })
 
   test('a value that does not exist, or has a wrong form, is refused', () => {
-    for (const wrong of ['replica=3', 'drives.count=17', 'drives.size=lots', 'settings.REGION=null', 'postgres.create=maybe']) {
+    for (const wrong of [
+      'replica=3',
+      'drives.count=17',
+      'drives.size=lots',
+      'settings.REGION=null',
+      'postgres.create=maybe',
+    ]) {
       assert.throws(() => render('--set', wrong), /values don't meet the specifications of the schema/, wrong)
     }
   })
 
   test('docs/kubernetes.md names values and objects that the chart has', () => {
-    const page = blocksOf('docs/kubernetes.md').map(({ text }) => text).join('')
-    const options = [...page.matchAll(/^helm (?:install|upgrade) .*$/gm)].map(([command]) => [...command.matchAll(/--set (\S+)/g)].flatMap(([, value]) => ['--set', value!]))
+    const page = blocksOf('docs/kubernetes.md')
+      .map(({ text }) => text)
+      .join('')
+    const options = [...page.matchAll(/^helm (?:install|upgrade) .*$/gm)].map(([command]) =>
+      [...command.matchAll(/--set (\S+)/g)].flatMap(([, value]) => ['--set', value!]),
+    )
     const objects = options.map((values) => render(...values))[0]!
     const known = objects.map(({ kind, metadata: { name } }) => `${kind.toLowerCase()}/${name}`)
     const volumes = statefulSet(objects).volumeClaimTemplates.map(({ metadata: { name } }) => `${name}-anvil-`)
     const mentioned = [...page.matchAll(/\b(?:statefulset|service)\/\S+|\b\S+-anvil-(?=\d\b)/g)].map(([name]) => name)
-    assert.deepEqual(mentioned.filter((name) => ![...known, ...volumes].includes(name)), [])
-    for (const one of ['statefulset/anvil', 'service/anvil-console', 'state-anvil-']) assert.ok(mentioned.includes(one), `the page no longer mentions ${one}`)
+    assert.deepEqual(
+      mentioned.filter((name) => ![...known, ...volumes].includes(name)),
+      [],
+    )
+    for (const one of ['statefulset/anvil', 'service/anvil-console', 'state-anvil-'])
+      assert.ok(mentioned.includes(one), `the page no longer mentions ${one}`)
   })
 
   test('each drive has a volume, and each setting can be replaced', () => {
-    const set = statefulSet(render('--set', 'drives.count=3,settings.ANVIL_ZONE=rack-7,settings.BOOTSTRAP_ADDRS=/dns/other/udp/7443/quic-v1'))
+    const set = statefulSet(
+      render('--set', 'drives.count=3,settings.ANVIL_ZONE=rack-7,settings.BOOTSTRAP_ADDRS=/dns/other/udp/7443/quic-v1'),
+    )
     const [{ env, volumeMounts }] = set.template.spec.containers
     const settings = Object.fromEntries(env.map(({ name, value }) => [name, value]))
     assert.equal(settings['ANVIL_DATA_DIRS'], '/drives/1,/drives/2,/drives/3')
-    assert.deepEqual(volumeMounts.map(({ mountPath }) => mountPath), ['/state', '/tmp', '/drives/1', '/drives/2', '/drives/3'])
+    assert.deepEqual(
+      volumeMounts.map(({ mountPath }) => mountPath),
+      ['/state', '/tmp', '/drives/1', '/drives/2', '/drives/3'],
+    )
     assert.deepEqual([settings['ANVIL_ZONE'], settings['BOOTSTRAP_ADDRS']], ['rack-7', '/dns/other/udp/7443/quic-v1'])
     assert.equal(new Set(env.map(({ name }) => name)).size, env.length)
     // Kubernetes replaces $(NAME) only with variables that stand before.
@@ -62,23 +88,42 @@ describe('the Helm chart', { skip: missing === null ? false : `this machine lack
     const rules = fs.readFileSync(path.join(chart, '../../monitoring/anvil.rules.yml'), 'utf8')
     const known = new RegExp(`^(?:${/up\{job=~"(.*?)"\}/.exec(rules)![1]})$`)
     // The job has the name of the service.
-    for (const release of ['anvil', 'production']) assert.match(/^  name: (\S+-nodes)$/m.exec(helm('template', release, chart))![1]!, known)
+    for (const release of ['anvil', 'production'])
+      assert.match(/^  name: (\S+-nodes)$/m.exec(helm('template', release, chart))![1]!, known)
   })
 
   test('a service of another type publishes S3 alone, because the console needs TLS', () => {
-    const services = render('--set', 'service.type=LoadBalancer').filter(({ kind }) => kind === 'Service').map(({ spec }) => spec as { type?: string; ports: { name: string }[] })
-    assert.deepEqual(services.filter(({ type }) => type === 'LoadBalancer').map(({ ports }) => ports.map(({ name }) => name)), [['s3']])
+    const services = render('--set', 'service.type=LoadBalancer')
+      .filter(({ kind }) => kind === 'Service')
+      .map(({ spec }) => spec as { type?: string; ports: { name: string }[] })
+    assert.deepEqual(
+      services.filter(({ type }) => type === 'LoadBalancer').map(({ ports }) => ports.map(({ name }) => name)),
+      [['s3']],
+    )
   })
 
   test('Anvil accepts the settings that it gets', () => {
     const { jwtSecret, encryptionKey, clusterSecret } = generateSecrets()
     const url = 'postgres://anvil:password@db/anvil'
-    const secret = { JWT_SECRET: jwtSecret, ANVIL_SECRET_ENCRYPTION_KEY: encryptionKey, ANVIL_CLUSTER_SECRET: clusterSecret, GLOBAL_DATABASE_URL: url, REGIONAL_DATABASE_URL: url }
+    const secret = {
+      JWT_SECRET: jwtSecret,
+      ANVIL_SECRET_ENCRYPTION_KEY: encryptionKey,
+      ANVIL_CLUSTER_SECRET: clusterSecret,
+      GLOBAL_DATABASE_URL: url,
+      REGIONAL_DATABASE_URL: url,
+    }
     for (const values of [[], ...examples.map((file) => ['--values', file])]) {
-      const { enableServiceLinks = true, containers: [{ env }] } = statefulSet(render(...values)).template.spec
+      const {
+        enableServiceLinks = true,
+        containers: [{ env }],
+      } = statefulSet(render(...values)).template.spec
       // Kubernetes tells pods about services with variables that look like settings.
       const links = enableServiceLinks ? { ANVIL_SERVICE_HOST: '10.0.0.1', ANVIL_PORT: 'tcp://10.0.0.1:9000' } : {}
-      const settings = Object.fromEntries(env.filter(({ valueFrom }) => valueFrom?.secretKeyRef === undefined).map(({ name, value = 'zone' }) => [name, value.replace('$(POSTGRES_PASSWORD)', 'password')]))
+      const settings = Object.fromEntries(
+        env
+          .filter(({ valueFrom }) => valueFrom?.secretKeyRef === undefined)
+          .map(({ name, value = 'zone' }) => [name, value.replace('$(POSTGRES_PASSWORD)', 'password')]),
+      )
       const loaded = loadConfig({ ...links, ...secret, ...settings }, platformFacts(), generateSecrets())
       assert.deepEqual('config' in loaded ? loaded.warnings : loaded.mistakes, [])
     }
@@ -88,8 +133,14 @@ describe('the Helm chart', { skip: missing === null ? false : `this machine lack
     assert.deepEqual(named(render(), 'Cluster'), ['anvil-postgres'])
     const own = render('--set', 'postgres.create=false')
     assert.deepEqual(named(own, 'Cluster'), [])
-    // Without the URLs, each pod would begin a deployment on its embedded Postgres. A reference to a missing entry keeps it from starting.
-    const required = statefulSet(own).template.spec.containers[0].env.filter(({ valueFrom }) => valueFrom?.secretKeyRef !== undefined)
-    assert.deepEqual(required.map(({ name, valueFrom }) => [name, valueFrom!.secretKeyRef]), ['GLOBAL_DATABASE_URL', 'REGIONAL_DATABASE_URL'].map((key) => [key, { name: 'anvil', key }]))
+    // Without the URLs, each pod would begin a deployment on its embedded Postgres. A reference to a missing entry
+    // keeps it from starting.
+    const required = statefulSet(own).template.spec.containers[0].env.filter(
+      ({ valueFrom }) => valueFrom?.secretKeyRef !== undefined,
+    )
+    assert.deepEqual(
+      required.map(({ name, valueFrom }) => [name, valueFrom!.secretKeyRef]),
+      ['GLOBAL_DATABASE_URL', 'REGIONAL_DATABASE_URL'].map((key) => [key, { name: 'anvil', key }]),
+    )
   })
 })

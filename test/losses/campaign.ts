@@ -1,6 +1,7 @@
 /**
- * Rounds of random losses of the metadata. Clients work until the node is killed; the folder of the embedded Postgres goes, or all of
- * the state folder, and up to two drives with it. After `anvil admin metadata restore` all that was answered must be as it was.
+ * Rounds of random losses of the metadata. Clients work until the node is killed; the folder of the embedded Postgres
+ * goes, or all of the state folder, and up to two drives with it. After `anvil admin metadata restore` all that was
+ * answered must be as it was.
  */
 import assert from 'node:assert/strict'
 import { existsSync, renameSync, rmSync } from 'node:fs'
@@ -33,9 +34,15 @@ export class LossCampaign {
     this.#recoveryKey = recoveryKey
   }
 
-  /** With a node of its own, which `end` removes. What was deleted or is an orphan goes at once: a restore must not need it. */
+  /**
+   * With a node of its own, which `end` removes. What was deleted or is an orphan goes at once: a restore must not need
+   * it.
+   */
   static async begun(seed: number): Promise<LossCampaign> {
-    const node = await NodeProcess.started({ drives: DRIVES, env: { ANVIL_METADATA_COPIES: 'auto', ANVIL_UNDELETE_SECS: '0', ANVIL_ORPHAN_AGE_SECS: '5' } })
+    const node = await NodeProcess.started({
+      drives: DRIVES,
+      env: { ANVIL_METADATA_COPIES: 'auto', ANVIL_UNDELETE_SECS: '0', ANVIL_ORPHAN_AGE_SECS: '5' },
+    })
     return new LossCampaign(node, seed, (await node.admin('recovery-kit')).trim())
   }
 
@@ -51,7 +58,11 @@ export class LossCampaign {
     const gone: string[] = []
     const answered = await this.#clients.work(async () => {
       const enough = this.#clients.answered + this.#random.between(10, 500)
-      await until('requests are answered', () => this.#clients.answered >= enough, { everyMs: 1, timeoutMs: 120_000, detail: () => node.logTail() })
+      await until('requests are answered', () => this.#clients.answered >= enough, {
+        everyMs: 1,
+        timeoutMs: 120_000,
+        detail: () => node.logTail(),
+      })
       if (moment === 'in a backup') {
         gone.push(await this.#loseDriveWithLog())
         await this.#untilBackup()
@@ -60,7 +71,11 @@ export class LossCampaign {
     })
     const drives = (number + Math.floor(number / MOMENTS.length)) % 3
     if (gone.length > drives) gone.splice(0).forEach(bringBack)
-    for (const path of this.#random.some(node.drives.filter((one) => !gone.includes(one)), drives - gone.length)) gone.push(loseDrive(path))
+    for (const path of this.#random.some(
+      node.drives.filter((one) => !gone.includes(one)),
+      drives - gone.length,
+    ))
+      gone.push(loseDrive(path))
 
     const lost = this.#loseDatabase()
     if (moment === 'in a restore') await this.#interruptedRestore()
@@ -93,10 +108,15 @@ export class LossCampaign {
 
   /** Some time after a backup has begun. */
   async #untilBackup(): Promise<void> {
-    await until('a backup is made', async () => {
-      if (this.#node.running) await this.#node.adminSocket('POST', '/run-now').catch(() => {}) // while it starts, it has none yet
-      return (await this.#node.sql('SELECT FROM pg_stat_progress_basebackup')).length > 0
-    }, { everyMs: 20, detail: () => this.#node.logTail() })
+    await until(
+      'a backup is made',
+      async () => {
+        // while it starts, it has none yet
+        if (this.#node.running) await this.#node.adminSocket('POST', '/run-now').catch(() => {})
+        return (await this.#node.sql('SELECT FROM pg_stat_progress_basebackup')).length > 0
+      },
+      { everyMs: 20, detail: () => this.#node.logTail() },
+    )
     await sleep(this.#random.between(0, 500))
   }
 
@@ -140,8 +160,11 @@ export class LossCampaign {
     if (stops) assert.equal((await this.#node.stop()).code, 0, this.#node.logTail())
     gone.forEach(bringBack)
     if (stops) await this.#node.start()
-    await untilStatus(this.#node, 'the drives are back and have what they missed', ({ drives, metadata }) =>
-      drives.every(({ state }) => state === 'online') && metadata.repairs === 0)
+    await untilStatus(
+      this.#node,
+      'the drives are back and have what they missed',
+      ({ drives, metadata }) => drives.every(({ state }) => state === 'online') && metadata.repairs === 0,
+    )
   }
 }
 

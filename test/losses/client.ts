@@ -1,13 +1,25 @@
 /**
- * A client that remembers what it was answered. Its buckets are its own and it does one thing at a time, so each key holds what was
- * acknowledged last, or what was sent since without an answer.
+ * A client that remembers what it was answered. Its buckets are its own and it does one thing at a time, so each key
+ * holds what was acknowledged last, or what was sent since without an answer.
  */
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
-  AbortMultipartUploadCommand, CompleteMultipartUploadCommand, CopyObjectCommand, CreateBucketCommand, CreateMultipartUploadCommand, DeleteBucketCommand,
-  DeleteObjectCommand, DeleteObjectsCommand, GetObjectCommand, ListMultipartUploadsCommand, ListObjectsV2Command, ListPartsCommand, PutObjectCommand,
-  type S3Client, UploadPartCommand,
+  AbortMultipartUploadCommand,
+  CompleteMultipartUploadCommand,
+  CopyObjectCommand,
+  CreateBucketCommand,
+  CreateMultipartUploadCommand,
+  DeleteBucketCommand,
+  DeleteObjectCommand,
+  DeleteObjectsCommand,
+  GetObjectCommand,
+  ListMultipartUploadsCommand,
+  ListObjectsV2Command,
+  ListPartsCommand,
+  PutObjectCommand,
+  type S3Client,
+  UploadPartCommand,
 } from '@aws-sdk/client-s3'
 import type { Random } from '../chaos/random.ts'
 import { read } from '../e2e/objects/context.ts'
@@ -59,7 +71,12 @@ export class Client {
     this.#node = node
     this.#random = random
     this.#s3 = node.s3()
-    this.#buckets = Array.from({ length: BUCKETS }, (_, i) => ({ name: `${name}-${i}`, state: 'absent', keys: new Map(), uploads: [] }))
+    this.#buckets = Array.from({ length: BUCKETS }, (_, i) => ({
+      name: `${name}-${i}`,
+      state: 'absent',
+      keys: new Map(),
+      uploads: [],
+    }))
   }
 
   /** Requests until it is told to stop. @throws Error when an answer cannot be right */
@@ -105,9 +122,14 @@ export class Client {
         }
       }
       for (const { key, id, parts } of bucket.uploads) {
-        const { Parts = [] } = await this.#s3.send(new ListPartsCommand({ Bucket: bucket.name, Key: key, UploadId: id }))
+        const { Parts = [] } = await this.#s3.send(
+          new ListPartsCommand({ Bucket: bucket.name, Key: key, UploadId: id }),
+        )
         for (const part of parts) {
-          assert.ok(Parts.some(({ PartNumber, ETag }) => PartNumber === part.PartNumber && ETag === part.ETag), `part ${part.PartNumber} of ${bucket.name}/${key} is gone`)
+          assert.ok(
+            Parts.some(({ PartNumber, ETag }) => PartNumber === part.PartNumber && ETag === part.ETag),
+            `part ${part.PartNumber} of ${bucket.name}/${key} is gone`,
+          )
         }
       }
     }
@@ -129,16 +151,23 @@ export class Client {
     const Key = `key ${random.between(1, KEYS)}`
     const dice = random.between(1, 100)
     if (dice <= 1) return this.#remove(bucket)
-    if (dice <= 15) return this.#change(bucket, Key, null, () => this.#s3.send(new DeleteObjectCommand({ Bucket, Key })))
+    if (dice <= 15)
+      return this.#change(bucket, Key, null, () => this.#s3.send(new DeleteObjectCommand({ Bucket, Key })))
     if (dice <= 30) return this.#upload(bucket, Key)
-    const source = [...bucket.keys].find(([key, contents]) => key !== Key && contents.length === 1 && contents[0] !== null)
+    const source = [...bucket.keys].find(
+      ([key, contents]) => key !== Key && contents.length === 1 && contents[0] !== null,
+    )
     if (dice <= 40 && source !== undefined) {
       const [from, [content]] = source as [string, [Content]]
-      return this.#change(bucket, Key, content, () => this.#s3.send(new CopyObjectCommand({ Bucket, Key, CopySource: encodeURIComponent(`${Bucket}/${from}`) })))
+      return this.#change(bucket, Key, content, () =>
+        this.#s3.send(new CopyObjectCommand({ Bucket, Key, CopySource: encodeURIComponent(`${Bucket}/${from}`) })),
+      )
     }
     const piece = this.#piece()
     const encrypted = random.chance(0.2) ? { ServerSideEncryption: 'AES256' as const } : {}
-    return this.#change(bucket, Key, [piece], () => this.#s3.send(new PutObjectCommand({ Bucket, Key, Body: bodyOf([piece]), ...encrypted })))
+    return this.#change(bucket, Key, [piece], () =>
+      this.#s3.send(new PutObjectCommand({ Bucket, Key, Body: bodyOf([piece]), ...encrypted })),
+    )
   }
 
   #piece(size = this.#random.pick(SIZES)): Piece {
@@ -163,9 +192,13 @@ export class Client {
     bucket.state = 'removing'
     const keys = await this.#list(bucket)
     if (keys !== null) {
-      if (keys.size > 0) await this.#s3.send(new DeleteObjectsCommand({ Bucket, Delete: { Objects: [...keys].map((Key) => ({ Key })) } }))
+      if (keys.size > 0)
+        await this.#s3.send(
+          new DeleteObjectsCommand({ Bucket, Delete: { Objects: [...keys].map((Key) => ({ Key })) } }),
+        )
       const { Uploads = [] } = await this.#s3.send(new ListMultipartUploadsCommand({ Bucket }))
-      for (const { Key, UploadId } of Uploads) await this.#s3.send(new AbortMultipartUploadCommand({ Bucket, Key, UploadId }))
+      for (const { Key, UploadId } of Uploads)
+        await this.#s3.send(new AbortMultipartUploadCommand({ Bucket, Key, UploadId }))
       await this.#s3.send(new DeleteBucketCommand({ Bucket }))
     }
     Object.assign(bucket, { state: 'absent', keys: new Map(), uploads: [] })
@@ -190,8 +223,12 @@ export class Client {
     }
     bucket.uploads.shift()
     const Parts = upload.parts.map(({ PartNumber, ETag }) => ({ PartNumber, ETag }))
-    await this.#change(bucket, upload.key, upload.parts.map(({ piece }) => piece), () =>
-      this.#s3.send(new CompleteMultipartUploadCommand({ ...place, MultipartUpload: { Parts } })))
+    await this.#change(
+      bucket,
+      upload.key,
+      upload.parts.map(({ piece }) => piece),
+      () => this.#s3.send(new CompleteMultipartUploadCommand({ ...place, MultipartUpload: { Parts } })),
+    )
   }
 
   /** null: there is no such bucket. */
@@ -217,12 +254,16 @@ export class Client {
 
 const bodyOf = (pieces: readonly Piece[]): Buffer => Buffer.concat(pieces.map(({ size, seed }) => bytes(size, seed)))
 
-const statusOf = (error: unknown): number => (error as { $metadata?: { httpStatusCode?: number } }).$metadata?.httpStatusCode ?? 0
+const statusOf = (error: unknown): number =>
+  (error as { $metadata?: { httpStatusCode?: number } }).$metadata?.httpStatusCode ?? 0
 
 /** The node was gone, or refused for now. */
-const isUnanswered = (error: unknown): boolean => !(error instanceof assert.AssertionError) && (statusOf(error) < 400 || statusOf(error) >= 500)
+const isUnanswered = (error: unknown): boolean =>
+  !(error instanceof assert.AssertionError) && (statusOf(error) < 400 || statusOf(error) >= 500)
 
 /** For an answer that says that it is done already. */
-const unless = (name: string) => (error: Error): undefined => {
-  if (error.name !== name) throw error
-}
+const unless =
+  (name: string) =>
+  (error: Error): undefined => {
+    if (error.name !== name) throw error
+  }

@@ -13,7 +13,10 @@ export class Clients {
 
   constructor(node: NodeProcess, seed: number) {
     this.#node = node
-    this.#clients = Array.from({ length: CLIENTS }, (_, i) => new Client(node, new Random(seed * CLIENTS + i), `client${i}`))
+    this.#clients = Array.from(
+      { length: CLIENTS },
+      (_, i) => new Client(node, new Random(seed * CLIENTS + i), `client${i}`),
+    )
   }
 
   get answered(): number {
@@ -35,8 +38,8 @@ export class Clients {
   }
 
   /**
-   * @returns how many objects need a drive that is gone. A write may be answered when one member of its group was too slow; until that
-   * is repaired, it outlives one loss less.
+   * @returns how many objects need a drive that is gone. A write may be answered when one member of its group was too
+   *   slow; until that is repaired, it outlives one loss less.
    */
   async check(): Promise<number> {
     const { repairs } = (await status(this.#node)).metadata

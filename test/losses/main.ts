@@ -8,9 +8,16 @@ import { parseArgs } from 'node:util'
 import { LossCampaign } from './campaign.ts'
 import { PowerCuts } from './power.ts'
 
-const { values } = parseArgs({ options: { seed: { type: 'string', default: '1' }, rounds: { type: 'string', default: '100' }, power: { type: 'boolean', default: false } } })
+const { values } = parseArgs({
+  options: {
+    seed: { type: 'string', default: '1' },
+    rounds: { type: 'string', default: '100' },
+    power: { type: 'boolean', default: false },
+  },
+})
 const [seed, rounds] = [Number(values.seed), Number(values.rounds)]
-if (!Number.isSafeInteger(seed) || !Number.isSafeInteger(rounds)) throw new Error('--seed and --rounds take whole numbers')
+if (!Number.isSafeInteger(seed) || !Number.isSafeInteger(rounds))
+  throw new Error('--seed and --rounds take whole numbers')
 // the end of this process ends the node, too
 process.once('SIGTERM', () => process.exit(143)).once('SIGINT', () => process.exit(130))
 

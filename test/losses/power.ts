@@ -1,6 +1,6 @@
 /**
- * Power cuts: all of a node lies on a file system of its own, which is shut down in the middle of the load. Whatever was not flushed
- * is gone then, as on a disk whose power fails. Needs root and xfs_io.
+ * Power cuts: all of a node lies on a file system of its own, which is shut down in the middle of the load. Whatever
+ * was not flushed is gone then, as on a disk whose power fails. Needs root and xfs_io.
  */
 import assert from 'node:assert/strict'
 import { chmodSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
@@ -30,7 +30,10 @@ export class PowerCuts {
   }
 
   static async begun(seed: number): Promise<PowerCuts> {
-    const node = await NodeProcess.create({ drives: DRIVES, env: { ANVIL_METADATA_COPIES: 'auto', ANVIL_ORPHAN_AGE_SECS: '5' } })
+    const node = await NodeProcess.create({
+      drives: DRIVES,
+      env: { ANVIL_METADATA_COPIES: 'auto', ANVIL_ORPHAN_AGE_SECS: '5' },
+    })
     const cuts = new PowerCuts(node, seed)
     try {
       await run('truncate', ['--size', String(DISK_BYTES), cuts.#image])
@@ -56,7 +59,11 @@ export class PowerCuts {
     const node = this.#node
     const answered = await this.#clients.work(async () => {
       const enough = this.#clients.answered + this.#random.between(10, 300)
-      await until('requests are answered', () => this.#clients.answered >= enough, { everyMs: 1, timeoutMs: 120_000, detail: () => node.logTail() })
+      await until('requests are answered', () => this.#clients.answered >= enough, {
+        everyMs: 1,
+        timeoutMs: 120_000,
+        detail: () => node.logTail(),
+      })
       await sleep(this.#random.between(0, 30))
       // Without -f, the journal is not flushed either.
       await run('xfs_io', ['-x', '-c', 'shutdown', this.#disk])
@@ -89,13 +96,23 @@ export class PowerCuts {
     }
   }
 
-  /** Processes that were killed may hold it for a moment. A file system that was shut down may refuse every call, so the kernel is asked what is mounted. */
+  /**
+   * Processes that were killed may hold it for a moment. A file system that was shut down may refuse every call, so the
+   * kernel is asked what is mounted.
+   */
   async #unmount(): Promise<void> {
     const isMounted = (folder: string): boolean => readFileSync('/proc/mounts', 'utf8').includes(` ${folder} `)
     for (const folder of [...this.#folders, this.#disk]) {
-      await until(`${folder} is unmounted`, async () => !isMounted(folder) || (await outcomeOf('umount', [folder])).code === 0)
+      await until(
+        `${folder} is unmounted`,
+        async () => !isMounted(folder) || (await outcomeOf('umount', [folder])).code === 0,
+      )
     }
-    // Another process may still use the file system in a mount namespace of its own. Until it ends, a new mount would show the same file system, which is shut down.
-    await until('the file system has ended', async () => (await run('losetup', ['--associated', this.#image])) === '', { timeoutMs: 120_000, everyMs: 50 })
+    // Another process may still use the file system in a mount namespace of its own. Until it ends, a new mount would
+    // show the same file system, which is shut down.
+    await until('the file system has ended', async () => (await run('losetup', ['--associated', this.#image])) === '', {
+      timeoutMs: 120_000,
+      everyMs: 50,
+    })
   }
 }

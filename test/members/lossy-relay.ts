@@ -9,7 +9,11 @@ export interface LossyRelay {
   close(): void
 }
 
-export async function openLossyRelay(host: string, target: { host: string; port: number }, loss: number): Promise<LossyRelay> {
+export async function openLossyRelay(
+  host: string,
+  target: { host: string; port: number },
+  loss: number,
+): Promise<LossyRelay> {
   const front = createSocket('udp4')
   const backs = new Map<string, Socket>()
   let lost = 0

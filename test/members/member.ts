@@ -1,4 +1,6 @@
-/** One member in a process of its own: the real transport and the real membership, nothing else. Ends with its parent. */
+/**
+ * One member in a process of its own: the real transport and the real membership, nothing else. Ends with its parent.
+ */
 import { randomUUID } from 'node:crypto'
 import { pino } from 'pino'
 import type { DeploymentId } from '../../src/shared/ids.ts'
@@ -21,13 +23,34 @@ const logger = pino({ level: 'debug', base: null }, pino.destination({ dest: set
 const deploymentId = 'd0'.repeat(16) as DeploymentId
 const addrs = publicAddrs.length > 0 ? publicAddrs : [formatAddress(host, port)]
 const listen = settings.behindPlane ? { host: '127.0.0.1', port: 0 } : { host, port }
-const transport = await startTransport({ identity, processId, deploymentId, region, clusterSecrets: [clusterSecret], refusal: () => Promise.resolve(null), listen, publicAddrs: addrs, mdns: null, logger })
+const transport = await startTransport({
+  identity,
+  processId,
+  deploymentId,
+  region,
+  clusterSecrets: [clusterSecret],
+  refusal: () => Promise.resolve(null),
+  listen,
+  publicAddrs: addrs,
+  mdns: null,
+  logger,
+})
 if (settings.behindPlane) await openPlane()
 const membership = await createMembership({
-  identity, transport, bootstrapAddrs, logger,
+  identity,
+  transport,
+  bootstrapAddrs,
+  logger,
   knownNodes: () => Promise.resolve([]),
   record: {
-    processId, region, zone: '', addrs, grpcAddr: 'http://localhost:50051', version: '0.0.0', startedMs: Date.now(), drives: [],
+    processId,
+    region,
+    zone: '',
+    addrs,
+    grpcAddr: 'http://localhost:50051',
+    version: '0.0.0',
+    startedMs: Date.now(),
+    drives: [],
   },
 })
 
@@ -55,14 +78,37 @@ process.on('SIGTERM', () => {
 async function openPlane(): Promise<void> {
   const native = loadNative()
   native.init({ memoryLimitBytes: 64 * MIB, logFilter: 'warn', runtimeThreads: 2 })
-  await native.startPlane({ host, port, identitySeed: identity.seed, nodeId: identity.nodeId, processId, deploymentId, region, clusterSecrets: [clusterSecret] })
+  await native.startPlane({
+    host,
+    port,
+    identitySeed: identity.seed,
+    nodeId: identity.nodeId,
+    processId,
+    deploymentId,
+    region,
+    clusterSecrets: [clusterSecret],
+  })
   native.setPlaneRelay(transport.listening.port, transport.listening.knownPort)
 }
 
 function tell(): void {
   const { sentBytes, receivedBytes } = transport.stats()
   const members = membership.members.map(({ nodeId, state, incarnation, processId: process, addrs }) => ({
-    nodeId, state, incarnation, processId: process, addrs, seen: [...(seen.get(nodeId) ?? [])],
+    nodeId,
+    state,
+    incarnation,
+    processId: process,
+    addrs,
+    seen: [...(seen.get(nodeId) ?? [])],
   }))
-  process.send?.({ nodeId: identity.nodeId, processId, members, problems: [...membership.problems], events, health: membership.health, sentBytes, receivedBytes } satisfies View)
+  process.send?.({
+    nodeId: identity.nodeId,
+    processId,
+    members,
+    problems: [...membership.problems],
+    events,
+    health: membership.health,
+    sentBytes,
+    receivedBytes,
+  } satisfies View)
 }

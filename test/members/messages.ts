@@ -19,7 +19,14 @@ export interface MemberSettings {
 export interface View {
   nodeId: string
   processId: string
-  members: { nodeId: string; state: MemberState; incarnation: number; processId: string; addrs: string[]; seen: MemberState[] }[]
+  members: {
+    nodeId: string
+    state: MemberState
+    incarnation: number
+    processId: string
+    addrs: string[]
+    seen: MemberState[]
+  }[]
   problems: PeerProblem[]
   events: ClusterEvent[]
   health: number

@@ -1,8 +1,8 @@
 /**
- * What members of a cluster go through, with real processes over real sockets: all find each other along a chain, some behind
- * a relay that loses datagrams, half of them behind the addon's relay as nodes are. One is paused, one is killed and comes
- * back under another address, one leaves, and strangers are refused. `npm run test:members` plays it with twenty, the
- * end-to-end tests with five.
+ * What members of a cluster go through, with real processes over real sockets: all find each other along a chain, some
+ * behind a relay that loses datagrams, half of them behind the addon's relay as nodes are. One is paused, one is killed
+ * and comes back under another address, one leaves, and strangers are refused. `npm run test:members` plays it with
+ * twenty, the end-to-end tests with five.
  */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
@@ -79,16 +79,33 @@ class Scenario {
       const before = this.#members.at(-1)
       const bootstrapAddrs = before === undefined ? [] : [before.addr]
       if (i === 1) bootstrapAddrs.push(publicAddrs[0] ?? formatAddress(host, port), dead)
-      this.#members.push(new MemberProcess(`member ${i + 1}`, { host, port, publicAddrs, bootstrapAddrs, behindPlane: i === 0 || i > members / 2, logFile: join(dir, `member-${i + 1}.log`) }))
+      this.#members.push(
+        new MemberProcess(`member ${i + 1}`, {
+          host,
+          port,
+          publicAddrs,
+          bootstrapAddrs,
+          behindPlane: i === 0 || i > members / 2,
+          logFile: join(dir, `member-${i + 1}.log`),
+        }),
+      )
       await this.#members.at(-1)!.start()
     }
     const upMs = performance.now()
     await this.#all('all know all', (one) => this.#members.every((other) => one.sees(other)?.state === 'alive'))
-    say(`${members} members, ${lossy} of them behind ${LOSS * 100} % loss: started in ${seconds(startedMs, upMs)}, all knew all ${seconds(upMs)} after the last start`)
+    say(
+      `${members} members, ${lossy} of them behind ${LOSS * 100} % loss: started in ${seconds(startedMs, upMs)}, all knew all ${seconds(upMs)} after the last start`,
+    )
     const second = this.#members[1]!
-    await until('its own address and the dead one are told', () => ['own-address', 'unreachable'].every((kind) => second.view.problems.some((problem) => problem.kind === kind)), {
-      timeoutMs: PATIENCE_MS, detail: () => JSON.stringify(second.view.problems),
-    })
+    await until(
+      'its own address and the dead one are told',
+      () =>
+        ['own-address', 'unreachable'].every((kind) => second.view.problems.some((problem) => problem.kind === kind)),
+      {
+        timeoutMs: PATIENCE_MS,
+        detail: () => JSON.stringify(second.view.problems),
+      },
+    )
     assert.equal(linesWith(second.log, 'is the address of this node itself'), 1)
     assert.equal(linesWith(second.log, `peer ${dead}: no answer`), 1)
   }
@@ -111,7 +128,9 @@ class Scenario {
     try {
       await Promise.all([
         sleep(PAUSE_MS),
-        until('somebody suspects it', () => others.some((one) => one.sees(paused)?.state === 'suspect'), { timeoutMs: PATIENCE_MS }),
+        until('somebody suspects it', () => others.some((one) => one.sees(paused)?.state === 'suspect'), {
+          timeoutMs: PATIENCE_MS,
+        }),
       ])
     } finally {
       paused.resume()
@@ -119,22 +138,35 @@ class Scenario {
     const pausedMs = performance.now() - atMs
     await this.#all('it is alive to all again', (one) => one.sees(paused)?.state === 'alive')
     const suspecting = others.filter((one) => one.sees(paused)!.seen.includes('suspect')).length
-    this.#options.say(`paused for ${(pausedMs / 1000).toFixed(1)} s: suspected by ${suspecting} of ${others.length}, dead to none, alive to all ${seconds(atMs + pausedMs)} later`)
-    for (const one of others) assert.ok(!one.sees(paused)!.seen.includes('dead'), `${one.name} held the paused one for dead`)
+    this.#options.say(
+      `paused for ${(pausedMs / 1000).toFixed(1)} s: suspected by ${suspecting} of ${others.length}, dead to none, alive to all ${seconds(atMs + pausedMs)} later`,
+    )
+    for (const one of others)
+      assert.ok(!one.sees(paused)!.seen.includes('dead'), `${one.name} held the paused one for dead`)
   }
 
   async #refuseStrangers(): Promise<void> {
     const first = this.#members[0]!
-    for (const [kind, other] of [['wrong-secret', { clusterSecret: 'the secret of another cluster' }], ['wrong-region', { region: 'elsewhere' }]] as const) {
+    for (const [kind, other] of [
+      ['wrong-secret', { clusterSecret: 'the secret of another cluster' }],
+      ['wrong-region', { region: 'elsewhere' }],
+    ] as const) {
       const stranger = new MemberProcess(`stranger with the ${kind}`, {
-        host: `127.0.1.${this.#strangers.length + 2}`, port: await freePort(), bootstrapAddrs: [first.addr], logFile: join(this.#options.dir, `stranger-${kind}.log`), ...other,
+        host: `127.0.1.${this.#strangers.length + 2}`,
+        port: await freePort(),
+        bootstrapAddrs: [first.addr],
+        logFile: join(this.#options.dir, `stranger-${kind}.log`),
+        ...other,
       })
       this.#strangers.push(stranger)
       await stranger.start()
-      await until(`${kind} is told on both sides`, () => (
-        stranger.view.problems.some((problem) => problem.kind === kind && problem.peer === first.addr)
-        && first.view.problems.some((problem) => problem.kind === kind && problem.peer === stranger.nodeId)
-      ), { timeoutMs: PATIENCE_MS, detail: () => JSON.stringify([stranger.view.problems, first.view.problems]) })
+      await until(
+        `${kind} is told on both sides`,
+        () =>
+          stranger.view.problems.some((problem) => problem.kind === kind && problem.peer === first.addr) &&
+          first.view.problems.some((problem) => problem.kind === kind && problem.peer === stranger.nodeId),
+        { timeoutMs: PATIENCE_MS, detail: () => JSON.stringify([stranger.view.problems, first.view.problems]) },
+      )
       await stranger.killed()
       assert.equal(stranger.view.members.length, 1)
       assert.equal(first.sees(stranger), null)
@@ -172,7 +204,9 @@ class Scenario {
     const others = this.#members.slice(0, -1)
     const atMs = performance.now()
     const exit = leaver.stop()
-    await until('all know that it has left', () => others.every((one) => one.sees(leaver)?.state === 'left'), { timeoutMs: PATIENCE_MS })
+    await until('all know that it has left', () => others.every((one) => one.sees(leaver)?.state === 'left'), {
+      timeoutMs: PATIENCE_MS,
+    })
     this.#options.say(`SIGTERM: left to all ${seconds(atMs)} later`)
     assert.equal(await exit, 0)
   }
@@ -188,11 +222,19 @@ class Scenario {
   }
 
   async #all(what: string, holds: (one: MemberProcess) => boolean): Promise<void> {
-    const detail = (): string => this.#members.filter((one) => !holds(one)).map((one) => `${one.name}: ${JSON.stringify(one.view.members.map(({ nodeId, state }) => [nodeId.slice(-6), state]))} ${JSON.stringify(one.view.problems)}`).join('\n')
+    const detail = (): string =>
+      this.#members
+        .filter((one) => !holds(one))
+        .map(
+          (one) =>
+            `${one.name}: ${JSON.stringify(one.view.members.map(({ nodeId, state }) => [nodeId.slice(-6), state]))} ${JSON.stringify(one.view.problems)}`,
+        )
+        .join('\n')
     await until(what, () => this.#members.every(holds), { timeoutMs: PATIENCE_MS, everyMs: 20, detail })
   }
 }
 
 const seconds = (fromMs: number, toMs = performance.now()): string => `${((toMs - fromMs) / 1000).toFixed(1)} s`
 
-const linesWith = (log: string, text: string): number => log.split('\n').filter((line) => line.includes(text) && line.includes('"level":40')).length
+const linesWith = (log: string, text: string): number =>
+  log.split('\n').filter((line) => line.includes(text) && line.includes('"level":40')).length

@@ -9,19 +9,28 @@ import { signedRequest } from '../support/raw-http.ts'
 /** @param node runs the code of the checkout */
 export async function interfaceOf(checkout: string, node: NodeProcess): Promise<string[]> {
   const lines = [
-    ...settingsOf(checkout), ...await commandsOf(node, []), ...await s3OperationsOf(node), ...await probesOf(node),
-    ...iamCallsOf(checkout), ...routesOf(checkout), ...await metricsOf(checkout, node), ...grpcOf(checkout),
+    ...settingsOf(checkout),
+    ...(await commandsOf(node, [])),
+    ...(await s3OperationsOf(node)),
+    ...(await probesOf(node)),
+    ...iamCallsOf(checkout),
+    ...routesOf(checkout),
+    ...(await metricsOf(checkout, node)),
+    ...grpcOf(checkout),
   ]
   return [...new Set(lines)].sort()
 }
 
 const textOf = (file: string): string => (existsSync(file) ? readFileSync(file, 'utf8') : '')
-const found = (text: string, form: RegExp): string[] => [...text.matchAll(form)].map((match) => match.slice(1).join(' '))
+const found = (text: string, form: RegExp): string[] =>
+  [...text.matchAll(form)].map((match) => match.slice(1).join(' '))
 
 /** The first cells of the tables of settings. */
 function settingsOf(checkout: string): string[] {
   const page = textOf(join(checkout, 'docs/settings.md')) || textOf(join(checkout, 'README.md'))
-  return found(page, /^\| ([A-Z][A-Z\d_, *†]+) \|/gm).flatMap((cell) => cell.match(/\w+/g)!).map((name) => `setting ${name}`)
+  return found(page, /^\| ([A-Z][A-Z\d_, *†]+) \|/gm)
+    .flatMap((cell) => cell.match(/\w+/g)!)
+    .map((name) => `setting ${name}`)
 }
 
 /** Commands with their arguments and flags, from their help. */
@@ -30,11 +39,14 @@ async function commandsOf(node: NodeProcess, words: readonly string[]): Promise<
   const name = ['anvil', ...words].join(' ')
   const [help = ''] = stdout.split('\nExamples:')
   const flags = found(help, /^ {2}((?:-\w, )?--[\w-]+)/gm).flatMap((both) => both.split(', '))
-  const commands = found(help.replace(/^(Arguments|Options):\n(.+\n)*/gm, ''), /^ {2}([a-z][a-z-]*)(?:[| ]|$)/gm).filter((word) => word !== 'help')
+  const commands = found(
+    help.replace(/^(Arguments|Options):\n(.+\n)*/gm, ''),
+    /^ {2}([a-z][a-z-]*)(?:[| ]|$)/gm,
+  ).filter((word) => word !== 'help')
   // A call with the arguments of then must not lack one now.
   const required = found(/^Usage: .*/.exec(help)?.[0] ?? '', /(<[^>]+>)/g).length
   const lines = [`command ${name} with ${required} arguments`, ...flags.map((flag) => `command ${name} ${flag}`)]
-  for (const word of commands) lines.push(...await commandsOf(node, [...words, word]))
+  for (const word of commands) lines.push(...(await commandsOf(node, [...words, word])))
   return lines
 }
 
@@ -44,7 +56,9 @@ async function s3OperationsOf(node: NodeProcess): Promise<string[]> {
   for (const [name, request] of Object.entries(S3_OPERATIONS)) {
     const [, method = '', path = '', query = '', header] = /^(\w+) ([^ ?]+)(?:\?(\S+))?(?: (\S+))?$/.exec(request)!
     const { status } = await signedRequest(node.port, node.credentials, {
-      method, path: path.replace(/^(\/bucket|\*)/, '/No_Such_Bucket'), query: Object.fromEntries(new URLSearchParams(query)),
+      method,
+      path: path.replace(/^(\/bucket|\*)/, '/No_Such_Bucket'),
+      query: Object.fromEntries(new URLSearchParams(query)),
       headers: header === undefined ? {} : { [header]: 'a/b' },
     })
     if (status !== 501 && status !== 405) lines.push(`S3 ${name}`)
@@ -61,11 +75,16 @@ async function probesOf(node: NodeProcess): Promise<string[]> {
 /** A test of IAM holds this page to the code. */
 const iamCallsOf = (checkout: string): string[] =>
   found(textOf(join(checkout, 'docs/iam.md')).split('\n## ')[0]!, /^\|[^|]*\|(.*)\|$/gm)
-    .flatMap((cell) => cell.match(/\b[A-Z][a-z]+[A-Z]\w+/g) ?? []).map((name) => `IAM ${name}`)
+    .flatMap((cell) => cell.match(/\b[A-Z][a-z]+[A-Z]\w+/g) ?? [])
+    .map((name) => `IAM ${name}`)
 
 function routesOf(checkout: string): string[] {
-  const { paths = {} } = JSON.parse(textOf(join(checkout, 'docs/openapi.json')) || '{}') as { paths?: Record<string, object> }
-  return Object.entries(paths).flatMap(([path, methods]) => Object.keys(methods).map((method) => `route ${method.toUpperCase()} /api/v1${path}`))
+  const { paths = {} } = JSON.parse(textOf(join(checkout, 'docs/openapi.json')) || '{}') as {
+    paths?: Record<string, object>
+  }
+  return Object.entries(paths).flatMap(([path, methods]) =>
+    Object.keys(methods).map((method) => `route ${method.toUpperCase()} /api/v1${path}`),
+  )
 }
 
 async function metricsOf(checkout: string, node: NodeProcess): Promise<string[]> {
@@ -80,8 +99,17 @@ interface Message {
 
 function grpcOf(checkout: string): string[] {
   const folder = join(checkout, 'proto/anvil/v1')
-  const definitions = loadSync(readdirSync(folder).map((file) => join(folder, file)), { keepCase: true, includeDirs: [join(checkout, 'proto')] })
-  return Object.entries(definitions).flatMap(([name, definition]) => ('format' in definition
-    ? ((definition as Message).type.field ?? []).map((field) => `gRPC ${name}.${field.name} = ${field.number} ${field.label} ${field.typeName || field.type}`)
-    : Object.values(definition).map(({ path, requestStream, responseStream }) => `gRPC ${path} streams ${requestStream} ${responseStream}`)))
+  const definitions = loadSync(
+    readdirSync(folder).map((file) => join(folder, file)),
+    { keepCase: true, includeDirs: [join(checkout, 'proto')] },
+  )
+  return Object.entries(definitions).flatMap(([name, definition]) =>
+    'format' in definition
+      ? ((definition as Message).type.field ?? []).map(
+          (field) => `gRPC ${name}.${field.name} = ${field.number} ${field.label} ${field.typeName || field.type}`,
+        )
+      : Object.values(definition).map(
+          ({ path, requestStream, responseStream }) => `gRPC ${path} streams ${requestStream} ${responseStream}`,
+        ),
+  )
 }

@@ -16,7 +16,8 @@ export type Read =
 export type Answered = string[]
 
 /** Headers that tell something about the object. */
-const KEPT = /^(etag|last-modified|cache-control|expires|content-(type|language|encoding|disposition|range)|x-amz-(?!request-id|id-2))/
+const KEPT =
+  /^(etag|last-modified|cache-control|expires|content-(type|language|encoding|disposition|range)|x-amz-(?!request-id|id-2))/
 /** Elements whose values are not stored, or stand for something that a later release may name better. */
 export const CHANGING = /^<(RequestId|HostId|Message|DisplayName|ID|Resource|BucketRegion)>/
 
@@ -26,21 +27,28 @@ const leavesOf = (xml: string): string[] =>
 export async function answerTo(node: NodeProcess, read: Read): Promise<Answered> {
   if ('signIn' in read) {
     const { status } = await fetch(`http://127.0.0.1:${node.consolePort}/api/v1/session`, {
-      method: 'POST', headers: { 'x-anvil-console': '1', 'content-type': 'application/json' }, body: JSON.stringify(read.signIn),
+      method: 'POST',
+      headers: { 'x-anvil-console': '1', 'content-type': 'application/json' },
+      body: JSON.stringify(read.signIn),
     })
     return [`status ${status}`]
   }
   if ('iam' in read) {
-    return iamClient(node.endpoint, read.as ?? node.credentials)(read.iam, read.parameters).then(({ xml }) => ['status 200', ...leavesOf(xml)], (error: unknown) => {
-      if (error instanceof IamFailure) return [`status ${error.status}`]
-      throw error
-    })
+    return iamClient(node.endpoint, read.as ?? node.credentials)(read.iam, read.parameters).then(
+      ({ xml }) => ['status 200', ...leavesOf(xml)],
+      (error: unknown) => {
+        if (error instanceof IamFailure) return [`status ${error.status}`]
+        throw error
+      },
+    )
   }
   const { as = node.credentials, ...request } = read
   const { status, headers, body, text } = await (as === null
     ? rawRequest(node.port, { method: 'GET', ...request })
     : signedRequest(node.port, as, { method: 'GET', ...request }))
   if (headers['content-type'] === 'application/xml') return [`status ${status}`, ...leavesOf(text)]
-  const kept = Object.entries(headers).filter(([name]) => KEPT.test(name)).map(([name, value]) => `${name} ${String(value)}`)
+  const kept = Object.entries(headers)
+    .filter(([name]) => KEPT.test(name))
+    .map(([name, value]) => `${name} ${String(value)}`)
   return [`status ${status}`, ...kept, `${body.length} bytes with SHA-256 ${sha256(body)}`]
 }

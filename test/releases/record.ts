@@ -14,7 +14,8 @@ import { interfaceOf } from './interface.ts'
 import { answerTo } from './reads.ts'
 
 const [name, checkout] = process.argv.slice(2)
-if (name === undefined || checkout === undefined) throw new Error('give the name of the release, and the folder of its checkout')
+if (name === undefined || checkout === undefined)
+  throw new Error('give the name of the release, and the folder of its checkout')
 const folder = join(import.meta.dirname, 'recorded', name)
 mkdirSync(folder, { recursive: true })
 
@@ -24,7 +25,9 @@ try {
   writeFileSync(join(folder, 'interface.txt'), `${offered.join('\n')}\n`)
   const reads = await fill(node, (line) => offered.includes(line))
   // Otherwise the unfinished upload would expire a week after the store was recorded.
-  const columns = await node.sql<{ name: string }>("SELECT column_name AS name FROM information_schema.columns WHERE table_name = 'uploads' AND column_name LIKE '%\\_ms' AND is_nullable = 'NO'")
+  const columns = await node.sql<{ name: string }>(
+    "SELECT column_name AS name FROM information_schema.columns WHERE table_name = 'uploads' AND column_name LIKE '%\\_ms' AND is_nullable = 'NO'",
+  )
   await node.sql(`UPDATE uploads SET ${columns.map(({ name }) => `${name} = ${Date.parse(FAR)}`).join()}`)
   // The node learns of the changes of commands within two seconds.
   await sleep(3000)

@@ -1,4 +1,7 @@
-/** How often the nodes of a quiet region ask the databases, in simulated time: the rate stays small with a thousand nodes. */
+/**
+ * How often the nodes of a quiet region ask the databases, in simulated time: the rate stays small with a thousand
+ * nodes.
+ */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { test, type TestContext } from 'node:test'
@@ -26,7 +29,15 @@ const logger = { debug() {}, info() {}, warn() {}, error() {} }
 
 /** How many statements a second a thousand nodes may send, by their purpose. */
 const MOST = {
-  leases: 51, looks: 18, notifications: 11, repairs: 1, redundancy: 22, addresses: 1.5, orphans: 4, removals: 4, drives: 4,
+  leases: 51,
+  looks: 18,
+  notifications: 11,
+  repairs: 1,
+  redundancy: 22,
+  addresses: 1.5,
+  orphans: 4,
+  removals: 4,
+  drives: 4,
   /** Only these statements go to the global database. */
   buckets: 22,
 }
@@ -41,7 +52,15 @@ function simulateTime(t: TestContext): void {
 
 function orphans(more: Partial<OrphanOptions>): BackgroundTask {
   const native = { listShards: () => Promise.resolve({ shards: [], cursor: null }) }
-  return orphanCollection({ native, drives: () => ['drive'], reachable: () => ['drive'], minAgeMs: 0, processId: '', groups: {}, ...more } as unknown as OrphanOptions)
+  return orphanCollection({
+    native,
+    drives: () => ['drive'],
+    reachable: () => ['drive'],
+    minAgeMs: 0,
+    processId: '',
+    groups: {},
+    ...more,
+  } as unknown as OrphanOptions)
 }
 
 /** Statements a second, by their kind. */
@@ -50,25 +69,45 @@ async function statements(t: TestContext, count: number): Promise<Record<Kind, n
   // Each lease flushes a file there.
   const stateDir = mkdtempSync('/dev/shm/anvil-database-work-')
   const counts = Object.fromEntries(Object.keys(MOST).map((kind) => [kind, 0])) as Record<Kind, number>
-  const counting = <Result>(kind: Kind, result: Result) => (): Promise<Result> => (counts[kind]++, Promise.resolve(result))
+  const counting =
+    <Result>(kind: Kind, result: Result) =>
+    (): Promise<Result> => (counts[kind]++, Promise.resolve(result))
   const metadata = {
     workState: { look: counting('looks', { waits: false, drives: count, mark: '' }) },
     events: { waiting: counting('notifications', new Map()) },
     repairs: { list: counting('repairs', []) },
     nodes: {
-      register: () => Promise.resolve(true), takeOverLease: () => Promise.resolve(), renewLease: counting('leases', true), releaseLease: () => Promise.resolve(),
+      register: () => Promise.resolve(true),
+      takeOverLease: () => Promise.resolve(),
+      renewLease: counting('leases', true),
+      releaseLease: () => Promise.resolve(),
       registrations: counting('removals', { registered: [], removed: [] }),
     },
     drives: { list: () => Promise.resolve([]), outOfUse: counting('drives', { drained: [], lost: [] }) },
   } as unknown as ObjectMetadata
-  const ofRedundancy = { groups: { ofShare: counting('redundancy', []) }, blobs: metadata.blobs, shareReports: { exchange: counting('redundancy', []) } }
-  const ofOrphans = { groups: { getMany: () => Promise.resolve(new Map()) }, leases: { take: counting('orphans', false) } } as unknown as ObjectMetadata
+  const ofRedundancy = {
+    groups: { ofShare: counting('redundancy', []) },
+    blobs: metadata.blobs,
+    shareReports: { exchange: counting('redundancy', []) },
+  }
+  const ofOrphans = {
+    groups: { getMany: () => Promise.resolve(new Map()) },
+    leases: { take: counting('orphans', false) },
+  } as unknown as ObjectMetadata
   const guard = { database: counting('orphans', {}) } as unknown as OrphanOptions['guard']
   const directory = { configuredBuckets: counting('buckets', []) }
   const nodes = Array.from({ length: count }, (_, i) => `node ${String(i).padStart(4, '0')}` as NodeId)
   const parts: { stop(): unknown }[] = []
   for (const self of nodes) {
-    const watch = new RegionWatch({ databases: () => [metadata], self, nodes: () => nodes, drives: () => count, tell: () => {}, logger, settledMs: 0 })
+    const watch = new RegionWatch({
+      databases: () => [metadata],
+      self,
+      nodes: () => nodes,
+      drives: () => count,
+      tell: () => {},
+      logger,
+      settledMs: 0,
+    })
     const work = new BackgroundWork(logger, () => count, watch)
     work.start(waitingNotifications({ metadata, directory, region: '', targets: [], limit: 1, logger }))
     work.start(shardRepair({ metadata, native: {} as Native, groups: {} as PlacementGroups, logger, drives: () => [] }))
@@ -76,17 +115,47 @@ async function statements(t: TestContext, count: number): Promise<Record<Kind, n
     work.start(replication({ directory, region: '', logger } as unknown as ReplicationOptions))
     work.start(bucketImports({ directory, region: '', logger } as unknown as BucketImportOptions))
     const lease = new NodeLease({
-      metadata, stateDir, logger, processId: self, node: { nodeId: self, addrs: [], grpcAddr: '', zone: '', version: '' },
-      report: () => Promise.resolve({ oldestReadMs: null, inUse: new Set() }), wanted: () => new Set(), nodes: () => count, quiet: () => watch.quiet, onLost: assert.fail,
+      metadata,
+      stateDir,
+      logger,
+      processId: self,
+      node: { nodeId: self, addrs: [], grpcAddr: '', zone: '', version: '' },
+      report: () => Promise.resolve({ oldestReadMs: null, inUse: new Set() }),
+      wanted: () => new Set(),
+      nodes: () => count,
+      quiet: () => watch.quiet,
+      onLost: assert.fail,
     })
     await lease.start()
     const seeds = new Seeds({
-      nodeId: self, bootstrapAddrs: [], resolved: () => {}, found: () => {}, others: () => count - 1, knownNodes: counting('addresses', []), logger,
+      nodeId: self,
+      bootstrapAddrs: [],
+      resolved: () => {},
+      found: () => {},
+      others: () => count - 1,
+      knownNodes: counting('addresses', []),
+      logger,
     })
     seeds.start()
-    const drives = new LocalDrives({ native: { driveStats: () => [] } as unknown as Native, metadata, logger, stateDir, paths: [], deploymentId: '' as DeploymentId, nodeId: self, news: watch })
+    const drives = new LocalDrives({
+      native: { driveStats: () => [] } as unknown as Native,
+      metadata,
+      logger,
+      stateDir,
+      paths: [],
+      deploymentId: '' as DeploymentId,
+      nodeId: self,
+      news: watch,
+    })
     await drives.start()
-    const redundancy = new Redundancy({ metadata: ofRedundancy, readable: () => [], self, nodes: () => nodes, share: () => ({ from: 0, to: 1 }), logger })
+    const redundancy = new Redundancy({
+      metadata: ofRedundancy,
+      readable: () => [],
+      self,
+      nodes: () => nodes,
+      share: () => ({ from: 0, to: 1 }),
+      logger,
+    })
     redundancy.start()
     parts.push(watch, work, lease, seeds, drives, redundancy, new RegisteredNodes({ metadata, logger, news: watch }))
   }
@@ -99,7 +168,9 @@ async function statements(t: TestContext, count: number): Promise<Record<Kind, n
   await run(120) // until all tasks rest
   const before = { ...counts }
   await run(SECONDS)
-  const perSecond = Object.fromEntries(Object.entries(counts).map(([kind, now]) => [kind, (now - before[kind as Kind]) / SECONDS])) as Record<Kind, number>
+  const perSecond = Object.fromEntries(
+    Object.entries(counts).map(([kind, now]) => [kind, (now - before[kind as Kind]) / SECONDS]),
+  ) as Record<Kind, number>
   await Promise.all(parts.map((part) => part.stop()))
   t.mock.timers.reset()
   t.mock.restoreAll()
@@ -110,14 +181,20 @@ async function statements(t: TestContext, count: number): Promise<Record<Kind, n
 test('a thousand nodes of a quiet region ask the databases little more than a hundred times a second', async (t) => {
   for (const count of [10, 1000]) {
     const found = await statements(t, count)
-    t.diagnostic(`${count} nodes, statements a second: ${Object.entries(found).map(([kind, rate]) => `${kind} ${rate.toFixed(2)}`).join(', ')}`)
+    t.diagnostic(
+      `${count} nodes, statements a second: ${Object.entries(found)
+        .map(([kind, rate]) => `${kind} ${rate.toFixed(2)}`)
+        .join(', ')}`,
+    )
     // Each node asks for changes once a minute, in case it has missed a message.
     assert.ok(found.looks > 0.9 && found.looks < 1.1 + count / 60)
     for (const [kind, rate] of Object.entries(found)) assert.ok(rate <= MOST[kind as Kind], `${kind}: ${rate}`)
-    for (const kind of ['redundancy', 'addresses', 'orphans'] as const) assert.ok(found[kind] > 0, `nobody looks for ${kind}`)
+    for (const kind of ['redundancy', 'addresses', 'orphans'] as const)
+      assert.ok(found[kind] > 0, `nobody looks for ${kind}`)
   }
 })
 
 test('looking up all shards takes ten connections to the database at most, however many nodes do it', () => {
-  for (const count of [1, 10, 100, 1000]) assert.ok(count / (1 + orphans({ nodes: () => count }).rest!) <= 10, `${count} nodes`)
+  for (const count of [1, 10, 100, 1000])
+    assert.ok(count / (1 + orphans({ nodes: () => count }).rest!) <= 10, `${count} nodes`)
 })

@@ -31,7 +31,12 @@ const numbers = {
 }
 
 const { values } = parseArgs({
-  options: Object.fromEntries(Object.entries({ ...numbers, 'slow-kind': 'cpu' }).map(([name, value]) => [name, { type: 'string' as const, default: value }])),
+  options: Object.fromEntries(
+    Object.entries({ ...numbers, 'slow-kind': 'cpu' }).map(([name, value]) => [
+      name,
+      { type: 'string' as const, default: value },
+    ]),
+  ),
 })
 
 function option(name: keyof typeof numbers): number {
@@ -64,5 +69,6 @@ const scenario: Omit<Scenario, 'seed'> = {
 
 const started = performance.now()
 const outcomes: { seed: number; outcome: Outcome }[] = []
-for (let seed = option('seed'); outcomes.length < option('seeds'); seed++) outcomes.push({ seed, outcome: play({ ...scenario, seed }) })
+for (let seed = option('seed'); outcomes.length < option('seeds'); seed++)
+  outcomes.push({ seed, outcome: play({ ...scenario, seed }) })
 printReport(summarize(outcomes), (performance.now() - started) / 1000)

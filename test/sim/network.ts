@@ -1,7 +1,7 @@
 /**
- * A cluster of gossip cores in simulated time: one queue of events in milliseconds, one seed for all chance, messages handed
- * over as objects and counted at their exact encoded length. Small messages are datagrams that may be lost; large ones go
- * over a stream, where a loss costs a retransmission.
+ * A cluster of gossip cores in simulated time: one queue of events in milliseconds, one seed for all chance, messages
+ * handed over as objects and counted at their exact encoded length. Small messages are datagrams that may be lost;
+ * large ones go over a stream, where a loss costs a retransmission.
  */
 import { Swim } from '../../src/main/cluster/gossip/swim.ts'
 import type { Message, Output, SwimConfig } from '../../src/main/cluster/gossip/contract.ts'
@@ -39,7 +39,10 @@ export interface SimNode {
   sentBytes: number
 }
 
-type Event = { kind: 'message'; from: SimNode; to: SimNode; message: Message } | { kind: 'tick'; at: number } | { kind: 'do'; what: () => void }
+type Event =
+  | { kind: 'message'; from: SimNode; to: SimNode; message: Message }
+  | { kind: 'tick'; at: number }
+  | { kind: 'do'; what: () => void }
 
 export interface NetworkOptions {
   seed: number
@@ -136,7 +139,10 @@ export class Network {
   private start(table: Table): SimNode {
     const index = this.nodes.length
     const self = recordOf(index, 1 + this.nowMs)
-    const swim = new Swim({ self, config: this.options.config, random: this.random, nowMs: this.nowMs, sign, verify }, table)
+    const swim = new Swim(
+      { self, config: this.options.config, random: this.random, nowMs: this.nowMs, sign, verify },
+      table,
+    )
     const node: SimNode = {
       tick: { kind: 'tick', at: index },
       index,
@@ -215,7 +221,10 @@ export class Network {
 
   private send(from: SimNode, to: SimNode | undefined, message: Message, isStream: boolean): void {
     from.sentMessages++
-    from.sentBytes += this.sent.add(message, to !== undefined && to.startedMs > 0 && this.nowMs - to.startedMs < NEWCOMER_MS)
+    from.sentBytes += this.sent.add(
+      message,
+      to !== undefined && to.startedMs > 0 && this.nowMs - to.startedMs < NEWCOMER_MS,
+    )
     if (from.cutUntilMs > this.nowMs) {
       if (from.outbox.length < MAX_MAIL) from.outbox.push(() => this.transmit(from, to, message, isStream))
     } else this.transmit(from, to, message, isStream)
@@ -265,6 +274,11 @@ function recordOf(index: number, incarnation: number): MemberRecord {
     grpcAddr: `http://10.0.0.1:50051`,
     version: '0.1.0',
     startedMs: 1_700_000_000_000,
-    drives: [0, 1].map((drive) => ({ driveId: String(2 * index + drive).padStart(32, '0') as DriveId, state: 'online' as const, totalBytes: 4e12, freeBytes: 1e12 })),
+    drives: [0, 1].map((drive) => ({
+      driveId: String(2 * index + drive).padStart(32, '0') as DriveId,
+      state: 'online' as const,
+      totalBytes: 4e12,
+      freeBytes: 1e12,
+    })),
   }
 }

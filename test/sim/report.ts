@@ -34,7 +34,8 @@ export interface Summary {
 export function summarize(runs: readonly { seed: number; outcome: Outcome }[]): Summary {
   const outcomes = runs.map(({ outcome }) => outcome)
   const spreadOf = (pick: (outcome: Outcome) => number[]): Spread => spread(outcomes.flatMap(pick))
-  const total = (pick: (outcome: Outcome) => number): number => outcomes.reduce((sum, outcome) => sum + pick(outcome), 0)
+  const total = (pick: (outcome: Outcome) => number): number =>
+    outcomes.reduce((sum, outcome) => sum + pick(outcome), 0)
   return {
     seeds: runs.length,
     detectedMs: spreadOf(({ detectedMs }) => detectedMs),
@@ -48,7 +49,15 @@ export function summarize(runs: readonly { seed: number; outcome: Outcome }[]): 
     stoppedSuspected: total(({ stoppedSuspected }) => stoppedSuspected),
     wrongViews: total(({ wrongViews }) => wrongViews),
     suspicions: total(({ suspicions }) => suspicions),
-    badSeeds: runs.filter(({ outcome }) => outcome.falseDeaths > 0 || outcome.stoppedDeaths > 0 || outcome.wrongViews > 0 || outcome.healedMs.includes(Infinity)).map(({ seed }) => seed),
+    badSeeds: runs
+      .filter(
+        ({ outcome }) =>
+          outcome.falseDeaths > 0 ||
+          outcome.stoppedDeaths > 0 ||
+          outcome.wrongViews > 0 ||
+          outcome.healedMs.includes(Infinity),
+      )
+      .map(({ seed }) => seed),
     messagesPerNodeSecond: total(({ messagesPerNodeSecond }) => messagesPerNodeSecond) / runs.length,
     bytesPerNodeSecond: total(({ bytesPerNodeSecond }) => bytesPerNodeSecond) / runs.length,
     maxBytesPerNodeSecond: Math.max(...outcomes.map(({ maxBytesPerNodeSecond }) => maxBytesPerNodeSecond)),
@@ -70,10 +79,14 @@ export function printReport(summary: Summary, tookSeconds: number): void {
   times('leave known to all', summary.leaveKnownMs)
   times('partition healed', summary.healedMs)
   line('false positives', `${summary.falseDeaths} (healthy nodes held for dead by healthy ones)`)
-  if (summary.stoppedSuspected > 0) line('stopped for a while', `${summary.stoppedSuspected} suspected, ${summary.stoppedDeaths} held for dead`)
+  if (summary.stoppedSuspected > 0)
+    line('stopped for a while', `${summary.stoppedSuspected} suspected, ${summary.stoppedDeaths} held for dead`)
   line('wrong views at the end', `${summary.wrongViews}, and ${summary.suspicions} momentary suspicions`)
   if (summary.badSeeds.length > 0) line('seeds to look at', summary.badSeeds.join(' '))
-  line('sent per node and second', `${summary.messagesPerNodeSecond.toFixed(2)} messages, ${summary.bytesPerNodeSecond.toFixed(0)} bytes (busiest node: ${summary.maxBytesPerNodeSecond.toFixed(0)} bytes)`)
+  line(
+    'sent per node and second',
+    `${summary.messagesPerNodeSecond.toFixed(2)} messages, ${summary.bytesPerNodeSecond.toFixed(0)} bytes (busiest node: ${summary.maxBytesPerNodeSecond.toFixed(0)} bytes)`,
+  )
   const counts = (name: string, { count, bytes }: Count): void => {
     const each = [count, bytes].map((value) => (value / summary.nodeSeconds).toFixed(2).padStart(9)).join('')
     line(`  ${name}`, each)

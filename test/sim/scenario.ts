@@ -32,7 +32,9 @@ export interface Scenario {
 export interface Outcome {
   /** From each kill to the first that held it for dead. */
   detectedMs: number[]
-  /** From each kill until each healthy node held it for dead, one figure for each pair. Those that never did: Infinity. */
+  /**
+   * From each kill until each healthy node held it for dead, one figure for each pair. Those that never did: Infinity.
+   */
   knownMs: number[]
   /** From each kill until the last healthy node knew. */
   allKnowMs: number[]
@@ -46,7 +48,10 @@ export interface Outcome {
   stoppedSuspected: number
   /** From the end of a partition until all were alive to all again; Infinity: never. */
   healedMs: number[]
-  /** (observer, subject) at the end that are not what they should be: a living one held for dead or not known, a dead one for alive. */
+  /**
+   * (observer, subject) at the end that are not what they should be: a living one held for dead or not known, a dead
+   * one for alive.
+   */
   wrongViews: number
   /** Living ones under suspicion at the end. */
   suspicions: number
@@ -73,7 +78,10 @@ const WARM_UP_MS = 5000
 export function play(scenario: Scenario): Outcome {
   const watched = new Map<NodeId, Watched>()
   const wrong = { falseDeaths: 0, stoppedDeaths: new Set<SimNode>(), stoppedSuspected: new Set<SimNode>() }
-  /** As each observer last saw a subject change, by the subject's index and then the observer's: a Map of pairs would be full at 2^24. */
+  /**
+   * As each observer last saw a subject change, by the subject's index and then the observer's: a Map of pairs would be
+   * full at 2^24.
+   */
   const incarnations: Float64Array[] = []
   const stopped = new Set<SimNode>()
   const byId = new Map<NodeId, SimNode>()
@@ -93,10 +101,12 @@ export function play(scenario: Scenario): Outcome {
     const subject = byId.get(member.nodeId)
     if (subject === undefined) return
     const seen = (incarnations[subject.index] ??= new Float64Array(scenario.nodes + scenario.join))
-    if (member.incarnation < seen[observer.index]!) throw new Error(`seed ${scenario.seed}: an incarnation of ${subject.index} went back at ${observer.index}`)
+    if (member.incarnation < seen[observer.index]!)
+      throw new Error(`seed ${scenario.seed}: an incarnation of ${subject.index} went back at ${observer.index}`)
     seen[observer.index] = member.incarnation
     const watch = watched.get(member.nodeId)
-    if (watch !== undefined && member.state === watch.state && watch.seenMs[observer.index] === 0) watch.seenMs[observer.index] = network.nowMs
+    if (watch !== undefined && member.state === watch.state && watch.seenMs[observer.index] === 0)
+      watch.seenMs[observer.index] = network.nowMs
     if (member.state === 'alive' || member.state === 'left') return
     if (stopped.has(subject)) (member.state === 'dead' ? wrong.stoppedDeaths : wrong.stoppedSuspected).add(subject)
     else if (member.state === 'dead' && isHealthy(observer) && isHealthy(subject) && !cutOff) wrong.falseDeaths++
@@ -108,25 +118,41 @@ export function play(scenario: Scenario): Outcome {
     for (const node of slowOnes) starve(node)
     const spread = (count: number, what: (i: number) => void): void => {
       const spanMs = (scenario.seconds * 1000) / 2 - WARM_UP_MS
-      for (let i = 0; i < count; i++) network.at(Math.round(WARM_UP_MS + (spanMs * (i + random())) / count), () => what(i))
+      for (let i = 0; i < count; i++)
+        network.at(Math.round(WARM_UP_MS + (spanMs * (i + random())) / count), () => what(i))
     }
     spread(scenario.kill, () => {
       const [node] = draw(1)
       if (node === undefined) return
       network.kill(node)
-      watched.set(node.id, { node, sinceMs: network.nowMs, state: 'dead', seenMs: new Uint32Array(scenario.nodes + scenario.join) })
+      watched.set(node.id, {
+        node,
+        sinceMs: network.nowMs,
+        state: 'dead',
+        seenMs: new Uint32Array(scenario.nodes + scenario.join),
+      })
     })
     spread(scenario.leave, () => {
       const [node] = draw(1)
       if (node === undefined) return
-      watched.set(node.id, { node, sinceMs: network.nowMs, state: 'left', seenMs: new Uint32Array(scenario.nodes + scenario.join) })
+      watched.set(node.id, {
+        node,
+        sinceMs: network.nowMs,
+        state: 'left',
+        seenMs: new Uint32Array(scenario.nodes + scenario.join),
+      })
       network.leave(node)
     })
     spread(scenario.join, () => {
       const [seed] = draw(1)
       const node = network.join(seed!)
       byId.set(node.id, node)
-      watched.set(node.id, { node, sinceMs: network.nowMs, state: 'alive', seenMs: new Uint32Array(scenario.nodes + scenario.join) })
+      watched.set(node.id, {
+        node,
+        sinceMs: network.nowMs,
+        state: 'alive',
+        seenMs: new Uint32Array(scenario.nodes + scenario.join),
+      })
     })
     spread(scenario.stop, () => {
       const [node] = draw(1)
@@ -226,10 +252,14 @@ export function play(scenario: Scenario): Outcome {
     const { wrong: wrongViews, suspicions } = views()
     const all = [...watched.values()]
     const known = (watch: Watched): number[] =>
-      healthy.filter((node) => node !== watch.node && node.startedMs < watch.sinceMs).map((node) => (watch.seenMs[node.index] || Infinity) - watch.sinceMs)
-    const last = (state: MemberState): number[] => all.filter((watch) => watch.state === state).map((watch) => Math.max(0, ...known(watch)))
+      healthy
+        .filter((node) => node !== watch.node && node.startedMs < watch.sinceMs)
+        .map((node) => (watch.seenMs[node.index] || Infinity) - watch.sinceMs)
+    const last = (state: MemberState): number[] =>
+      all.filter((watch) => watch.state === state).map((watch) => Math.max(0, ...known(watch)))
     const kills = all.filter(({ state }) => state === 'dead')
-    const seconds = (node: SimNode): number => Math.max(1, (Math.min(network.nowMs, node.endedMs) - node.startedMs) / 1000)
+    const seconds = (node: SimNode): number =>
+      Math.max(1, (Math.min(network.nowMs, node.endedMs) - node.startedMs) / 1000)
     const sum = (value: (node: SimNode) => number): number => healthy.reduce((total, node) => total + value(node), 0)
     return {
       detectedMs: kills.map((watch) => Math.min(...known(watch))),

@@ -64,8 +64,14 @@ test('a thousand members cost each what a hundred do, with as many joins and dea
   const part = { join: 3, kill: 3, seconds: 40 }
   const small = run({ ...part, nodes: 100 })
   const large = run({ ...part, nodes: 1000 })
-  assert.ok(large.bytesPerNodeSecond < 1.1 * small.bytesPerNodeSecond, `${small.bytesPerNodeSecond} ${large.bytesPerNodeSecond}`)
-  assert.ok(large.messagesPerNodeSecond < 1.1 * small.messagesPerNodeSecond, `${small.messagesPerNodeSecond} ${large.messagesPerNodeSecond}`)
+  assert.ok(
+    large.bytesPerNodeSecond < 1.1 * small.bytesPerNodeSecond,
+    `${small.bytesPerNodeSecond} ${large.bytesPerNodeSecond}`,
+  )
+  assert.ok(
+    large.messagesPerNodeSecond < 1.1 * small.messagesPerNodeSecond,
+    `${small.messagesPerNodeSecond} ${large.messagesPerNodeSecond}`,
+  )
   assert.ok(Math.max(...large.allKnowMs) < 15_000, large.allKnowMs.join(' '))
 })
 

@@ -30,7 +30,11 @@ export class TrafficMeter {
         countOf(this.news, news.kind, news.bytes)
       }
     }
-    countOf(this.messages, toNewcomer && message.kind === 'entries' ? 'table for a newcomer' : message.kind, bytes - newsBytes)
+    countOf(
+      this.messages,
+      toNewcomer && message.kind === 'entries' ? 'table for a newcomer' : message.kind,
+      bytes - newsBytes,
+    )
     return bytes
   }
 
@@ -63,4 +67,5 @@ function countOf<K>(counts: Map<K, Count>, kind: K, bytes: number): void {
   }
 }
 
-const plain = (counts: Map<string, Count>): Record<string, Count> => Object.fromEntries([...counts].sort(([a], [b]) => (a < b ? -1 : 1)))
+const plain = (counts: Map<string, Count>): Record<string, Count> =>
+  Object.fromEntries([...counts].sort(([a], [b]) => (a < b ? -1 : 1)))

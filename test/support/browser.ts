@@ -30,8 +30,16 @@ export interface Look {
   dark: boolean
 }
 
-export async function openConsole(browser: Browser, node: NodeProcess, { width, dark }: Look = { width: 1440, dark: false }): Promise<Page> {
-  const context = await browser.newContext({ baseURL: `http://127.0.0.1:${node.consolePort}`, viewport: { width, height: 900 }, colorScheme: dark ? 'dark' : 'light' })
+export async function openConsole(
+  browser: Browser,
+  node: NodeProcess,
+  { width, dark }: Look = { width: 1440, dark: false },
+): Promise<Page> {
+  const context = await browser.newContext({
+    baseURL: `http://127.0.0.1:${node.consolePort}`,
+    viewport: { width, height: 900 },
+    colorScheme: dark ? 'dark' : 'light',
+  })
   context.setDefaultTimeout(WAIT_MS)
   const page = await context.newPage()
   await page.goto('/')
@@ -56,7 +64,8 @@ export async function drop(target: Locator, files: string[]): Promise<void> {
   const { x, y, width, height } = (await target.boundingBox())!
   const session = await target.page().context().newCDPSession(target.page())
   const at = { x: x + width / 2, y: y + height / 2, data: { items: [], files, dragOperationsMask: 1 } }
-  for (const type of ['dragEnter', 'dragOver', 'drop'] as const) await session.send('Input.dispatchDragEvent', { type, ...at })
+  for (const type of ['dragEnter', 'dragOver', 'drop'] as const)
+    await session.send('Input.dispatchDragEvent', { type, ...at })
   await session.detach()
 }
 
@@ -67,16 +76,24 @@ interface Finding {
 }
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 
-/** What axe finds wrong with the page as it is, one text for each. @param part a CSS selector for the part of the page to check */
+/**
+ * What axe finds wrong with the page as it is, one text for each.
+ * @param part a CSS selector for the part of the page to check
+ */
 export async function accessibilityFaults(page: Page, part = 'html'): Promise<string[]> {
   // The debugger runs this code, because the page's Content-Security-Policy forbids other scripts.
   if (!(await page.evaluate<boolean>('"axe" in window'))) await page.evaluate(`{ ${axe} }`)
-  const findings = await page.evaluate<Finding[]>(`axe.run(${JSON.stringify(part)}, { resultTypes: ['violations'] }).then(({ violations }) => violations)`)
-  return findings.flatMap(({ id, help, nodes }) => nodes.map(({ html, failureSummary }) => `${id} (${help}): ${html.slice(0, 200)} ${failureSummary}`))
+  const findings = await page.evaluate<Finding[]>(
+    `axe.run(${JSON.stringify(part)}, { resultTypes: ['violations'] }).then(({ violations }) => violations)`,
+  )
+  return findings.flatMap(({ id, help, nodes }) =>
+    nodes.map(({ html, failureSummary }) => `${id} (${help}): ${html.slice(0, 200)} ${failureSummary}`),
+  )
 }
 
 /** Whether something is wider than the window, so that the whole page would scroll sideways. */
-export const overflows = (page: Page): Promise<boolean> => page.evaluate('document.documentElement.scrollWidth > innerWidth')
+export const overflows = (page: Page): Promise<boolean> =>
+  page.evaluate('document.documentElement.scrollWidth > innerWidth')
 
 /** A screenshot as WebP, a third of the size of a PNG. Playwright cannot make WebP, so a page converts the PNG. */
 export async function smallPicture(page: Page): Promise<Buffer> {

@@ -12,7 +12,8 @@ const own = path.join(kubernetesTools, 'bin', 'helm')
 const program = fs.existsSync(own) ? own : 'helm'
 
 /** What a test lacks to run Helm; null if Helm is installed. */
-export const lacksHelm = (): string | null => (spawnSync(program, ['version']).status === 0 ? null : 'Helm (docs/development.md)')
+export const lacksHelm = (): string | null =>
+  spawnSync(program, ['version']).status === 0 ? null : 'Helm (docs/development.md)'
 
 export interface Rendered {
   apiVersion: string
@@ -25,21 +26,32 @@ const kubeconform = path.join(kubernetesTools, 'bin', 'kubeconform')
 const schemas = path.join(kubernetesTools, 'schemas')
 
 /** What a test lacks to check objects against the API of Kubernetes; null if everything is installed. */
-export const lacksSchemas = (): string | null => (fs.existsSync(kubeconform) && fs.existsSync(schemas) ? null : 'kubeconform and its schemas (docs/development.md)')
+export const lacksSchemas = (): string | null =>
+  fs.existsSync(kubeconform) && fs.existsSync(schemas) ? null : 'kubeconform and its schemas (docs/development.md)'
 
 /** The errors that the API of Kubernetes would find in these objects, one line each. */
 export function refused(objects: readonly Rendered[]): string[] {
   const location = path.join(schemas, '{{ .ResourceKind }}{{ .KindSuffix }}.json')
-  const { stdout, stderr } = spawnSync(kubeconform, ['-schema-location', location], { input: objects.map((one) => `---\n${JSON.stringify(one)}\n`).join(''), encoding: 'utf8' })
+  const { stdout, stderr } = spawnSync(kubeconform, ['-schema-location', location], {
+    input: objects.map((one) => `---\n${JSON.stringify(one)}\n`).join(''),
+    encoding: 'utf8',
+  })
   return `${stdout}${stderr}`.split('\n').filter((line) => line !== '')
 }
 
 /** Runs Helm, and returns its output. @throws Error with the error message of Helm */
-export const helm = (...args: string[]): string => execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'], env: { PATH: process.env['PATH'], HOME: kubernetesTools } })
+export const helm = (...args: string[]): string =>
+  execFileSync(program, args, {
+    encoding: 'utf8',
+    stdio: ['ignore', 'pipe', 'pipe'],
+    env: { PATH: process.env['PATH'], HOME: kubernetesTools },
+  })
 
 /** Returns the objects of the chart. @param args options of Helm, such as `--set replicas=3` */
 export const render = (...args: string[]): Rendered[] =>
-  parseAllDocuments(helm('template', 'anvil', chart, ...args)).map((document) => document.toJS() as Rendered | null).filter((one) => one !== null)
+  parseAllDocuments(helm('template', 'anvil', chart, ...args))
+    .map((document) => document.toJS() as Rendered | null)
+    .filter((one) => one !== null)
 
 export interface StatefulSet {
   replicas: number
@@ -49,11 +61,18 @@ export interface StatefulSet {
 
 interface PodSpec {
   enableServiceLinks?: boolean
-  containers: [{
-    envFrom: { secretRef: { name: string } }[]
-    env: { name: string; value?: string; valueFrom?: { fieldRef?: { fieldPath: string }; secretKeyRef?: { name: string; key: string } } }[]
-    volumeMounts: { name: string; mountPath: string }[]
-  }]
+  containers: [
+    {
+      envFrom: { secretRef: { name: string } }[]
+      env: {
+        name: string
+        value?: string
+        valueFrom?: { fieldRef?: { fieldPath: string }; secretKeyRef?: { name: string; key: string } }
+      }[]
+      volumeMounts: { name: string; mountPath: string }[]
+    },
+  ]
 }
 
-export const statefulSet = (objects: readonly Rendered[]): StatefulSet => objects.find(({ kind }) => kind === 'StatefulSet')!.spec as StatefulSet
+export const statefulSet = (objects: readonly Rendered[]): StatefulSet =>
+  objects.find(({ kind }) => kind === 'StatefulSet')!.spec as StatefulSet

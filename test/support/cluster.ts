@@ -1,6 +1,6 @@
 /**
- * A real cluster for the tests: node processes on loopback that share two databases of a real Postgres, each with its own
- * ports, state and drives, joined through the first one's address. Small on purpose: one drive and one worker each.
+ * A real cluster for the tests: node processes on loopback that share two databases of a real Postgres, each with its
+ * own ports, state and drives, joined through the first one's address. Small on purpose: one drive and one worker each.
  */
 import { rmSync } from 'node:fs'
 import { Client, type QueryResultRow } from 'pg'
@@ -21,9 +21,15 @@ export interface ClusterOptions extends NodeOptions {
   database?: Record<string, string>
   /** @default CLUSTER_REGION */
   region?: string
-  /** The global database that several regions share; the cluster's own server then holds the regional one only. @default one of its own */
+  /**
+   * The global database that several regions share; the cluster's own server then holds the regional one only.
+   * @default one of its own
+   */
   globalDatabaseUrl?: string
-  /** Where nodes reach this process, for a regional database that can fail over. @default a Unix socket, and no failover */
+  /**
+   * Where nodes reach this process, for a regional database that can fail over.
+   * @default a Unix socket, and no failover
+   */
   failoverHost?: string
 }
 
@@ -31,7 +37,8 @@ export const CLUSTER_REGION = 'us-east-1'
 const DATABASE_LOGIN = { user: 'anvil', password: 'test-password' }
 
 const settingsOf = ({ database }: ClusterOptions): Record<string, string> => ({ max_connections: '300', ...database })
-const tcpOf = (port: number | undefined): { port: number; user: string; password: string } | undefined => (port === undefined ? undefined : { port, ...DATABASE_LOGIN })
+const tcpOf = (port: number | undefined): { port: number; user: string; password: string } | undefined =>
+  port === undefined ? undefined : { port, ...DATABASE_LOGIN }
 
 export class TestCluster {
   readonly nodes: NodeProcess[] = []
@@ -46,11 +53,16 @@ export class TestCluster {
     const { failoverHost: host } = options
     const servers = ports.map((port) => `${host}:${port}`).join()
     const url = (database: string): string =>
-      (host === undefined ? postgres.url.replace('/postgres?', `/${database}?`) : `postgres://${DATABASE_LOGIN.user}:${DATABASE_LOGIN.password}@${servers}/${database}`)
+      host === undefined
+        ? postgres.url.replace('/postgres?', `/${database}?`)
+        : `postgres://${DATABASE_LOGIN.user}:${DATABASE_LOGIN.password}@${servers}/${database}`
     this.#postgres = postgres
     this.#ports = ports
     this.#options = options
-    this.#databases = { GLOBAL_DATABASE_URL: options.globalDatabaseUrl ?? url('anvil_global'), REGIONAL_DATABASE_URL: url('anvil_regional') }
+    this.#databases = {
+      GLOBAL_DATABASE_URL: options.globalDatabaseUrl ?? url('anvil_global'),
+      REGIONAL_DATABASE_URL: url('anvil_regional'),
+    }
   }
 
   /** Another one after a failover. */
@@ -73,7 +85,10 @@ export class TestCluster {
     return cluster
   }
 
-  /** Starts the first node with `--init-cluster`, then all others at once; resolves when each sees all of them alive and answering. */
+  /**
+   * Starts the first node with `--init-cluster`, then all others at once; resolves when each sees all of them alive and
+   * answering.
+   */
   static async started(options: ClusterOptions): Promise<TestCluster> {
     const cluster = await TestCluster.created(options)
     try {
@@ -86,7 +101,10 @@ export class TestCluster {
     return cluster
   }
 
-  /** Adds what is missing to the wanted number of nodes, all at once; resolves when each sees all of them alive and answering. */
+  /**
+   * Adds what is missing to the wanted number of nodes, all at once; resolves when each sees all of them alive and
+   * answering.
+   */
   async complete(): Promise<void> {
     await Promise.all(Array.from({ length: this.#options.nodes - this.nodes.length }, () => this.add()))
     await this.untilWhole()
@@ -94,14 +112,26 @@ export class TestCluster {
 
   /** A synchronous standby of the regional database: what is acknowledged from now on is on both. */
   async startStandby(): Promise<TestPostgres> {
-    const standby = await startPostgres({ settings: settingsOf(this.#options), tcp: tcpOf(this.#ports[1]), standbyOf: this.#postgres })
+    const standby = await startPostgres({
+      settings: settingsOf(this.#options),
+      tcp: tcpOf(this.#ports[1]),
+      standbyOf: this.#postgres,
+    })
     const client = new Client(this.#postgres.config)
     await client.connect()
     try {
-      await until('the standby streams', async () => (await client.query(`SELECT FROM pg_stat_replication WHERE state = 'streaming'`)).rowCount, { timeoutMs: 60_000 })
+      await until(
+        'the standby streams',
+        async () => (await client.query(`SELECT FROM pg_stat_replication WHERE state = 'streaming'`)).rowCount,
+        { timeoutMs: 60_000 },
+      )
       await client.query(`ALTER SYSTEM SET synchronous_standby_names = 'standby'`)
       await client.query('SELECT pg_reload_conf()')
-      await until('the standby is synchronous', async () => (await client.query(`SELECT FROM pg_stat_replication WHERE sync_state = 'sync'`)).rowCount, { timeoutMs: 60_000 })
+      await until(
+        'the standby is synchronous',
+        async () => (await client.query(`SELECT FROM pg_stat_replication WHERE sync_state = 'sync'`)).rowCount,
+        { timeoutMs: 60_000 },
+      )
     } finally {
       await client.end()
     }
@@ -152,7 +182,10 @@ export class TestCluster {
   async #prepare(args: readonly string[], env: Record<string, string>): Promise<NodeProcess> {
     const index = this.nodes.length
     const node = await NodeProcess.create({
-      drives: this.#options.drives, checkout: this.#options.checkout, args, host: await this.#options.nextHost?.(),
+      drives: this.#options.drives,
+      checkout: this.#options.checkout,
+      args,
+      host: await this.#options.nextHost?.(),
       env: {
         ...this.#databases,
         REGION: this.#options.region ?? CLUSTER_REGION,
@@ -178,13 +211,23 @@ export class TestCluster {
 
   /** Resolves when every node that runs sees exactly these alive, with their drives taking new shards. */
   async untilWhole(expected: readonly NodeProcess[] = this.running, timeoutMs = 30_000): Promise<void> {
-    const drives = expected.reduce((sum, node) => sum + (node.env['ANVIL_DATA_DIRS'] === 'none' ? 0 : node.drives.length), 0)
+    const drives = expected.reduce(
+      (sum, node) => sum + (node.env['ANVIL_DATA_DIRS'] === 'none' ? 0 : node.drives.length),
+      0,
+    )
     for (const node of expected) {
       let last: ClusterState | null = null
-      await until(`node ${this.nodes.indexOf(node)} sees ${expected.length} nodes and ${drives} drives`, async () => {
-        last = await clusterState(node)
-        return last.members.filter((member) => member.state === 'alive').length === expected.length && last.placeable === drives
-      }, { timeoutMs, everyMs: 100, detail: () => `${JSON.stringify(last)}\n${node.logTail()}` })
+      await until(
+        `node ${this.nodes.indexOf(node)} sees ${expected.length} nodes and ${drives} drives`,
+        async () => {
+          last = await clusterState(node)
+          return (
+            last.members.filter((member) => member.state === 'alive').length === expected.length &&
+            last.placeable === drives
+          )
+        },
+        { timeoutMs, everyMs: 100, detail: () => `${JSON.stringify(last)}\n${node.logTail()}` },
+      )
     }
   }
 
@@ -205,13 +248,16 @@ export class TestCluster {
   }
 
   async dispose(): Promise<void> {
-    await Promise.all(this.nodes.map(async (node) => {
-      // one that was paused by a test does not even die
-      if (node.running) node.signal('SIGCONT')
-      await node.dispose()
-    }))
+    await Promise.all(
+      this.nodes.map(async (node) => {
+        // one that was paused by a test does not even die
+        if (node.running) node.signal('SIGCONT')
+        await node.dispose()
+      }),
+    )
     await this.#postgres.stop()
-    for (const node of this.nodes) if (process.env['E2E_KEEP'] !== '1') rmSync(node.dir, { recursive: true, force: true })
+    for (const node of this.nodes)
+      if (process.env['E2E_KEEP'] !== '1') rmSync(node.dir, { recursive: true, force: true })
   }
 }
 

@@ -27,7 +27,8 @@ export class ConsoleClient {
   proof: string | null
 
   constructor(
-    node: Pick<NodeProcess, 'consolePort' | 'credentials'>, { proof = null }: { proof?: string | null } = {},
+    node: Pick<NodeProcess, 'consolePort' | 'credentials'>,
+    { proof = null }: { proof?: string | null } = {},
   ) {
     this.#node = node
     this.proof = proof
@@ -56,11 +57,21 @@ export class ConsoleClient {
   }
 
   /** Sends a request to /api/v1, and checks the answer against the OpenAPI document. */
-  async api(method: string, path: string, json?: unknown, headers: Record<string, string> = {}): Promise<ConsoleAnswer> {
-    const answer = await this.send(method, `/api/v1${path}`, { headers, ...(json === undefined ? {} : { body: JSON.stringify(json) }) })
+  async api(
+    method: string,
+    path: string,
+    json?: unknown,
+    headers: Record<string, string> = {},
+  ): Promise<ConsoleAnswer> {
+    const answer = await this.send(method, `/api/v1${path}`, {
+      headers,
+      ...(json === undefined ? {} : { body: JSON.stringify(json) }),
+    })
     if (answer.status === 200) {
       const asked = `${method} ${path.split('?', 1)[0]}`
-      const route = Object.values(routes).find(({ at }) => new RegExp(`^${at.replace(/\{\w+\}/g, '[^/]+')}$`).test(asked))
+      const route = Object.values(routes).find(({ at }) =>
+        new RegExp(`^${at.replace(/\{\w+\}/g, '[^/]+')}$`).test(asked),
+      )
       if (route?.result !== undefined) route.result.read(answer.json, asked)
     }
     return answer
@@ -84,12 +95,22 @@ export class ConsoleClient {
   /** Headers with the value '' are left out. */
   async send(method: string, path: string, { headers = {}, body = '' }: Sent = {}): Promise<ConsoleAnswer> {
     const all = {
-      'sec-fetch-site': 'same-origin', 'x-anvil-console': '1', 'x-anvil-proof': this.proof ?? '', cookie: this.cookie,
+      'sec-fetch-site': 'same-origin',
+      'x-anvil-console': '1',
+      'x-anvil-proof': this.proof ?? '',
+      cookie: this.cookie,
       ...headers,
     }
     const call = request({
-      host: '127.0.0.1', port: this.#node.consolePort, method, path, agent: false,
-      headers: { ...Object.fromEntries(Object.entries(all).filter(([, value]) => value !== '')), ...(body.length === 0 ? {} : { 'content-length': String(Buffer.byteLength(body)) }) },
+      host: '127.0.0.1',
+      port: this.#node.consolePort,
+      method,
+      path,
+      agent: false,
+      headers: {
+        ...Object.fromEntries(Object.entries(all).filter(([, value]) => value !== '')),
+        ...(body.length === 0 ? {} : { 'content-length': String(Buffer.byteLength(body)) }),
+      },
     })
     call.end(body)
     const [response] = (await once(call, 'response')) as [IncomingMessage]
@@ -98,7 +119,7 @@ export class ConsoleClient {
       if (set.includes('Max-Age=0')) this.#cookies.delete(pair.slice(0, pair.indexOf('=')))
       else this.#take(pair)
     }
-    const bytes = Buffer.concat(await response.toArray() as Buffer[])
+    const bytes = Buffer.concat((await response.toArray()) as Buffer[])
     const text = bytes.toString()
     return { status: response.statusCode ?? 0, headers: response.headers, bytes, text, json: parsed(text) }
   }

@@ -27,30 +27,53 @@ export class Dex {
     this.#process = process
   }
 
-  static async started({ client, secret, returnTo }: { client: string; secret: string; returnTo: string }): Promise<Dex> {
+  static async started({
+    client,
+    secret,
+    returnTo,
+  }: {
+    client: string
+    secret: string
+    returnTo: string
+  }): Promise<Dex> {
     const port = await freePort()
     const issuer = `http://127.0.0.1:${port}/dex`
     const folder = mkdtempSync(join(tmpdir(), 'anvil-dex-'))
     const config = join(folder, 'config.json')
-    writeFileSync(config, JSON.stringify({
-      issuer, storage: { type: 'memory' }, web: { http: `127.0.0.1:${port}` }, oauth2: { skipApprovalScreen: true }, enablePasswordDB: true,
-      staticClients: [{ id: client, secret, name: 'Anvil', redirectURIs: [returnTo] }], staticPasswords: [{ email: 'ann@example.org', hash: HASH, username: 'ann', userID: '1' }],
-    }))
+    writeFileSync(
+      config,
+      JSON.stringify({
+        issuer,
+        storage: { type: 'memory' },
+        web: { http: `127.0.0.1:${port}` },
+        oauth2: { skipApprovalScreen: true },
+        enablePasswordDB: true,
+        staticClients: [{ id: client, secret, name: 'Anvil', redirectURIs: [returnTo] }],
+        staticPasswords: [{ email: 'ann@example.org', hash: HASH, username: 'ann', userID: '1' }],
+      }),
+    )
     const child = spawn(PROGRAM, ['serve', config], { stdio: 'ignore' })
     process.once('exit', () => child.kill('SIGKILL'))
     await until('Dex answers', async () => (await fetch(`${issuer}/.well-known/openid-configuration`)).ok)
     return new Dex(issuer, folder, child)
   }
 
-  /** Follows the pages of Dex as a browser does, and types the password. Returns where Dex sends the browser at the end. */
+  /**
+   * Follows the pages of Dex as a browser does, and types the password. Returns where Dex sends the browser at the end.
+   */
   async signIn(url: string): Promise<string> {
     let next = url
     for (let page = 0; next.startsWith(this.issuer); page++) {
       if (page > 10) throw new Error(`Dex does not come to an end: ${next}`)
       let answer = await fetch(next, { redirect: 'manual' })
-      const action = answer.status === 200 ? /<form method="post" action="([^"]+)"/.exec(await answer.text())?.[1] : undefined
+      const action =
+        answer.status === 200 ? /<form method="post" action="([^"]+)"/.exec(await answer.text())?.[1] : undefined
       if (action !== undefined) {
-        answer = await fetch(new URL(action.replaceAll('&amp;', '&'), next), { method: 'POST', redirect: 'manual', body: new URLSearchParams({ login: 'ann@example.org', password: 'password' }) })
+        answer = await fetch(new URL(action.replaceAll('&amp;', '&'), next), {
+          method: 'POST',
+          redirect: 'manual',
+          body: new URLSearchParams({ login: 'ann@example.org', password: 'password' }),
+        })
       }
       const location = answer.headers.get('location')
       if (location === null) throw new Error(`Dex answered ${answer.status} at ${next}`)

@@ -24,8 +24,8 @@ export interface Connection {
 }
 
 /**
- * What happens to a chunk: it passes; only its first bytes do and the connection is cut; other bytes pass in its place; it
- * is dropped (and so is all that follows in this direction); it waits until `release`.
+ * What happens to a chunk: it passes; only its first bytes do and the connection is cut; other bytes pass in its place;
+ * it is dropped (and so is all that follows in this direction); it waits until `release`.
  */
 export type Verdict = 'pass' | { cutAfter: number } | { replace: Buffer } | 'swallow' | 'hold'
 
@@ -45,7 +45,12 @@ export interface FaultProxy {
 
 const KEPT_BYTES = 64 * 1024
 
-export async function startFaultProxy(target: { host: string; port: number; user: string; database: string }): Promise<FaultProxy> {
+export async function startFaultProxy(target: {
+  host: string
+  port: number
+  user: string
+  database: string
+}): Promise<FaultProxy> {
   const folder = await mkdtemp(path.join(tmpdir(), 'anvil-proxy-'))
   await chmod(folder, 0o755)
   const open = new Map<number, { connection: Connection; held: (() => void)[] }>()
@@ -89,7 +94,13 @@ export async function startFaultProxy(target: { host: string; port: number; user
     pass('to-client', upstream, client, connection, held)
   })
 
-  function pass(direction: Passing['direction'], from: net.Socket, to: net.Socket, connection: Connection, held: (() => void)[]): void {
+  function pass(
+    direction: Passing['direction'],
+    from: net.Socket,
+    to: net.Socket,
+    connection: Connection,
+    held: (() => void)[],
+  ): void {
     let before = 0
     let swallowing = false
     let holding = false

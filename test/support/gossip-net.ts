@@ -40,7 +40,16 @@ export class Net {
 
   /** @param number another's name, for its double */
   add(seeds: string[], part: Partial<MemberRecord> = {}, number = this.nodes.length): NetNode {
-    const node: NetNode = { swim: this.swim(number, part), log: [], running: true, mail: [], paused: false, deaf: false, peers: new Map(), number }
+    const node: NetNode = {
+      swim: this.swim(number, part),
+      log: [],
+      running: true,
+      mail: [],
+      paused: false,
+      deaf: false,
+      peers: new Map(),
+      number,
+    }
     this.nodes.push(node)
     node.swim.join(seeds, this.nowMs)
     return node
@@ -80,7 +89,7 @@ export class Net {
   }
 
   run(ms: number): void {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs += STEP_MS
       const due = this.flying.filter(({ atMs }) => atMs <= this.nowMs)
       this.flying = this.flying.filter(({ atMs }) => atMs > this.nowMs)
@@ -90,7 +99,11 @@ export class Net {
   }
 
   states(node: NetNode): Record<string, MemberState> {
-    return Object.fromEntries([...node.swim.members()].map(({ nodeId, state }) => [nodeId, state] as const).sort(([a], [b]) => (a < b ? -1 : 1)))
+    return Object.fromEntries(
+      [...node.swim.members()]
+        .map(({ nodeId, state }) => [nodeId, state] as const)
+        .sort(([a], [b]) => (a < b ? -1 : 1)),
+    )
   }
 
   problems(at: number): string[] {
@@ -142,7 +155,10 @@ export function recordOf(index: number, part: Partial<MemberRecord> = {}): Membe
 }
 
 /** Stand-ins for Ed25519: a signature is its signer's name. */
-export function fakeKeys(index: number): { sign(body: Uint8Array): Uint8Array; verify(nodeId: NodeId, body: Uint8Array, signature: Uint8Array): boolean } {
+export function fakeKeys(index: number): {
+  sign(body: Uint8Array): Uint8Array
+  verify(nodeId: NodeId, body: Uint8Array, signature: Uint8Array): boolean
+} {
   return {
     sign: () => Buffer.from(nodeName(index).padEnd(64)),
     verify: (nodeId, _body, signature) => Buffer.from(signature).toString().trimEnd() === nodeId,

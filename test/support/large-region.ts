@@ -1,4 +1,7 @@
-/** The rows of a large region in a real Postgres, and the background work of its nodes on them. No byte is written: the drives are only rows. */
+/**
+ * The rows of a large region in a real Postgres, and the background work of its nodes on them. No byte is written: the
+ * drives are only rows.
+ */
 import { Redundancy } from '../../src/main/cluster/redundancy.ts'
 import type { ClusterView } from '../../src/main/maintenance/cluster-view.ts'
 import { rebalancing } from '../../src/main/maintenance/repair/rebalancing.ts'
@@ -33,14 +36,18 @@ export class LargeRegion {
   async join(hosts: number): Promise<void> {
     const nodes = Array.from({ length: hosts }, () => nodeOf(this.#hosts++))
     await this.#rig.sql(
-      `INSERT INTO nodes (node_id, addrs, grpc_addr, zone, version, process_id, lease_until_ms, oldest_read_ms) SELECT id, '{}', '', '', '', id, 1e15, 0 FROM unnest($1::text[]) AS id`, [nodes],
+      `INSERT INTO nodes (node_id, addrs, grpc_addr, zone, version, process_id, lease_until_ms, oldest_read_ms) SELECT id, '{}', '', '', '', id, 1e15, 0 FROM unnest($1::text[]) AS id`,
+      [nodes],
     )
     const rows = await this.#rig.sql<[string, string]>(
       `INSERT INTO drives (drive_id, node_id, path, total_bytes) SELECT md5(id || '/' || i)::uuid, id, i::text, $3 FROM unnest($1::text[]) AS id, generate_series(0, $2 - 1) AS i
        RETURNING replace(drive_id::text, '-', ''), node_id`,
       [nodes, this.#drivesPerHost, DRIVE_BYTES],
     )
-    this.#see([...this.#nodes, ...nodes], [...this.#drives, ...rows.map(([driveId, nodeId]) => ({ driveId, nodeId, zone: '', totalBytes: DRIVE_BYTES }))])
+    this.#see(
+      [...this.#nodes, ...nodes],
+      [...this.#drives, ...rows.map(([driveId, nodeId]) => ({ driveId, nodeId, zone: '', totalBytes: DRIVE_BYTES }))],
+    )
   }
 
   /** Closed groups of 4 + 2, each with a blob, on six hosts in a row. All drives get about as many. */
@@ -61,7 +68,10 @@ export class LargeRegion {
   async lose(...gone: NodeId[]): Promise<DriveId[]> {
     await this.#rig.sql('UPDATE nodes SET lease_until_ms = 0 WHERE node_id = ANY($1)', [gone])
     const lost = this.#drives.filter(({ nodeId }) => gone.includes(nodeId as NodeId))
-    this.#see(this.#nodes.filter((nodeId) => !gone.includes(nodeId)), this.#drives.filter((drive) => !lost.includes(drive)))
+    this.#see(
+      this.#nodes.filter((nodeId) => !gone.includes(nodeId)),
+      this.#drives.filter((drive) => !lost.includes(drive)),
+    )
     return lost.map(({ driveId }) => driveId as DriveId)
   }
 
@@ -73,17 +83,35 @@ export class LargeRegion {
   work(self: NodeId, metadata: ObjectMetadata) {
     const driveIds = (): DriveId[] => this.#drives.map(({ driveId }) => driveId as DriveId)
     const cluster: ClusterView = {
-      processId: self, self, nodes: () => this.#nodes, isGone: (nodeId) => !this.#nodes.includes(nodeId), local: driveIds, reachable: driveIds, placeable: () => this.#drives, freeBytes: () => DRIVE_BYTES,
+      processId: self,
+      self,
+      nodes: () => this.#nodes,
+      isGone: (nodeId) => !this.#nodes.includes(nodeId),
+      local: driveIds,
+      reachable: driveIds,
+      placeable: () => this.#drives,
+      freeBytes: () => DRIVE_BYTES,
     }
     const groups = new PlacementGroups({
-      metadata, native: { setPg() {}, forgetPg() {} }, view: () => ({ version: this.#version, drives: this.#drives, everTwoDrives: true }), erasureCode: 'auto', allowUnprotectedWrites: false,
+      metadata,
+      native: { setPg() {}, forgetPg() {} },
+      view: () => ({ version: this.#version, drives: this.#drives, everTwoDrives: true }),
+      erasureCode: 'auto',
+      allowUnprotectedWrites: false,
     })
     const common = { metadata, groups, cluster, logger, delayMs: 0 }
     return {
       share: () => ownShare(cluster),
       /** Starts the check as a node does, and stops it after its first look. */
       risk: async () => {
-        const redundancy = new Redundancy({ metadata, logger, self, nodes: () => this.#nodes, readable: () => this.#drives, share: () => ownShare(cluster) })
+        const redundancy = new Redundancy({
+          metadata,
+          logger,
+          self,
+          nodes: () => this.#nodes,
+          readable: () => this.#drives,
+          share: () => ownShare(cluster),
+        })
         redundancy.start()
         await redundancy.stop()
         return redundancy.risk

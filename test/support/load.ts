@@ -1,4 +1,7 @@
-/** A fixed number of requests a second, whether or not the ones before have been answered: puts and gets of small objects. */
+/**
+ * A fixed number of requests a second, whether or not the ones before have been answered: puts and gets of small
+ * objects.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { bytes } from './bytes.ts'
 import type { NodeProcess } from './node-process.ts'
@@ -74,11 +77,16 @@ export class Load {
     const known = [...this.written.keys()]
     const kind = number % 2 === 0 || known.length === 0 ? 'put' : 'get'
     const key = kind === 'put' ? `load-${number}` : known[(number * 7919) % known.length]!
-    const { seed, size } = kind === 'put' ? { seed: number, size: sizes[(number >> 1) % sizes.length]! } : this.written.get(key)!
+    const { seed, size } =
+      kind === 'put' ? { seed: number, size: sizes[(number >> 1) % sizes.length]! } : this.written.get(key)!
     const request: LoadRequest = { kind, key, startedMs: performance.now(), tookMs: 0, status: 0, wrong: false }
     try {
       const body = kind === 'put' ? bytes(size, seed) : undefined
-      const answer = await signedRequest(node.port, node.credentials, { method: kind.toUpperCase(), path: s3Path(bucket, key), body })
+      const answer = await signedRequest(node.port, node.credentials, {
+        method: kind.toUpperCase(),
+        path: s3Path(bucket, key),
+        body,
+      })
       request.status = answer.status
       request.wrong = kind === 'get' && answer.status === 200 && !answer.body.equals(bytes(size, seed))
       if (kind === 'put' && answer.status === 200) this.written.set(key, { seed, size })

@@ -27,8 +27,21 @@ export async function member(t: TestContext, options: TestMemberOptions = {}): P
   const processId = randomUUID()
   const opened = await openTransport(t, { seed, processId, ...options.transport })
   const membership = await createMembership({
-    identity: await identityFromSeed(seed), transport: opened.transport, bootstrapAddrs: [], knownNodes: () => Promise.resolve([]), logger: pino({ level: 'silent' }),
-    record: { processId, region: 'test', zone: '', addrs: [opened.addr, ...(options.moreAddrs ?? [])], grpcAddr: 'http://localhost:50051', version: '0.0.0', startedMs: Date.now(), drives: [] },
+    identity: await identityFromSeed(seed),
+    transport: opened.transport,
+    bootstrapAddrs: [],
+    knownNodes: () => Promise.resolve([]),
+    logger: pino({ level: 'silent' }),
+    record: {
+      processId,
+      region: 'test',
+      zone: '',
+      addrs: [opened.addr, ...(options.moreAddrs ?? [])],
+      grpcAddr: 'http://localhost:50051',
+      version: '0.0.0',
+      startedMs: Date.now(),
+      drives: [],
+    },
     ...options.membership,
   })
   const end = async (): Promise<void> => {
@@ -51,10 +64,29 @@ function endWith(t: TestContext, one: TestMember): void {
   t.after(() => Promise.all(members.map(({ end }) => end())))
 }
 
-export const known = ({ transport, addr }: TestMember): { nodeId: NodeId; addrs: string[]; leaseUntilMs: number } => ({ nodeId: transport.nodeId, addrs: [addr], leaseUntilMs: Date.now() })
+export const known = ({ transport, addr }: TestMember): { nodeId: NodeId; addrs: string[]; leaseUntilMs: number } => ({
+  nodeId: transport.nodeId,
+  addrs: [addr],
+  leaseUntilMs: Date.now(),
+})
 
-export const seenBy = (one: TestMember, other: TestMember): Member | undefined => one.membership.members.find(({ nodeId }) => nodeId === other.transport.nodeId)
+export const seenBy = (one: TestMember, other: TestMember): Member | undefined =>
+  one.membership.members.find(({ nodeId }) => nodeId === other.transport.nodeId)
 
-export const knowEachOther = (members: TestMember[], timeoutMs = 60_000): Promise<boolean> => until('all know all', () => (
-  members.every((one) => members.every((other) => seenBy(one, other)?.state === 'alive' && seenBy(one, other)?.addrs[0] === other.addr))
-), { timeoutMs, detail: () => JSON.stringify(members.map(({ membership }) => membership.members.map(({ nodeId, state, addrs }) => [nodeId.slice(-6), state, addrs]))) })
+export const knowEachOther = (members: TestMember[], timeoutMs = 60_000): Promise<boolean> =>
+  until(
+    'all know all',
+    () =>
+      members.every((one) =>
+        members.every((other) => seenBy(one, other)?.state === 'alive' && seenBy(one, other)?.addrs[0] === other.addr),
+      ),
+    {
+      timeoutMs,
+      detail: () =>
+        JSON.stringify(
+          members.map(({ membership }) =>
+            membership.members.map(({ nodeId, state, addrs }) => [nodeId.slice(-6), state, addrs]),
+          ),
+        ),
+    },
+  )

@@ -31,22 +31,48 @@ export class Broker {
   }
 
   static nats(port: number, folder: string): Broker {
-    return new Broker(port, [NATS, '-a', '127.0.0.1', '-p', String(port), '-js', '-sd', folder, '--user', LOGIN.username, '--pass', LOGIN.password])
+    return new Broker(port, [
+      NATS,
+      '-a',
+      '127.0.0.1',
+      '-p',
+      String(port),
+      '-js',
+      '-sd',
+      folder,
+      '--user',
+      LOGIN.username,
+      '--pass',
+      LOGIN.password,
+    ])
   }
 
   /** One broker, which is its own controller. */
   static kafka(port: number, controllerPort: number, folder: string): Broker {
     const settings = join(folder, 'server.properties')
     const login = `org.apache.kafka.common.security.scram.ScramLoginModule required username="${LOGIN.username}" password="${LOGIN.password}";`
-    writeFileSync(settings, Object.entries({
-      'process.roles': 'broker,controller', 'node.id': 1, 'controller.quorum.voters': `1@127.0.0.1:${controllerPort}`, 'controller.listener.names': 'CONTROLLER',
-      listeners: `SASL_PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`, 'log.dirs': join(folder, 'data'), 'offsets.topic.replication.factor': 1,
-      'offsets.topic.num.partitions': 1, 'group.initial.rebalance.delay.ms': 0, 'listener.security.protocol.map': 'CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT',
-      'security.inter.broker.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-512',
-      'sasl.enabled.mechanisms': 'SCRAM-SHA-512,SCRAM-SHA-256',
-      'listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config': login,
-      'listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config': login,
-    }).map((pair) => pair.join('=')).join('\n'))
+    writeFileSync(
+      settings,
+      Object.entries({
+        'process.roles': 'broker,controller',
+        'node.id': 1,
+        'controller.quorum.voters': `1@127.0.0.1:${controllerPort}`,
+        'controller.listener.names': 'CONTROLLER',
+        listeners: `SASL_PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`,
+        'log.dirs': join(folder, 'data'),
+        'offsets.topic.replication.factor': 1,
+        'offsets.topic.num.partitions': 1,
+        'group.initial.rebalance.delay.ms': 0,
+        'listener.security.protocol.map': 'CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT',
+        'security.inter.broker.protocol': 'SASL_PLAINTEXT',
+        'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-512',
+        'sasl.enabled.mechanisms': 'SCRAM-SHA-512,SCRAM-SHA-256',
+        'listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config': login,
+        'listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config': login,
+      })
+        .map((pair) => pair.join('='))
+        .join('\n'),
+    )
     const java = ['-Xmx256m', '-cp', join(KAFKA, '*')]
     const account = `SCRAM-SHA-512=[name=${LOGIN.username},password=${LOGIN.password}]`
     const other = `SCRAM-SHA-256=[name=${LOGIN_256.username},password=${LOGIN_256.password}]`

@@ -3,13 +3,25 @@ import pg from 'pg'
 import { openObjectMetadata, type MetadataOptions } from '../../src/main/metadata/index.ts'
 import type { ObjectMetadata, ObjectRecord, PlacementGroup, UploadRecord } from '../../src/main/metadata/contract.ts'
 import type { Logger } from '../../src/shared/logger.ts'
-import { newBlobId, newUploadId, randomId, type BlobId, type BucketId, type DriveId, type PgId, type UploadId } from '../../src/shared/ids.ts'
+import {
+  newBlobId,
+  newUploadId,
+  randomId,
+  type BlobId,
+  type BucketId,
+  type DriveId,
+  type PgId,
+  type UploadId,
+} from '../../src/shared/ids.ts'
 import { migrate, startPostgres, type StartOptions, type TestPostgres } from './postgres.ts'
 
 export const silent: Logger = { debug() {}, info() {}, warn() {}, error() {} }
 
 /** The same metadata with other methods in some places. */
-export function metadataWith(real: ObjectMetadata, changes: { [Family in keyof ObjectMetadata]?: Partial<ObjectMetadata[Family]> }): ObjectMetadata {
+export function metadataWith(
+  real: ObjectMetadata,
+  changes: { [Family in keyof ObjectMetadata]?: Partial<ObjectMetadata[Family]> },
+): ObjectMetadata {
   const changed = Object.entries(changes).map(([family, methods]) => {
     const table = real[family as keyof ObjectMetadata]
     const get = (_: object, name: string): unknown => {
@@ -35,12 +47,21 @@ export interface TestMetadata {
   stop(): Promise<void>
 }
 
-export async function startMetadata(options: Partial<MetadataOptions> = {}, start: StartOptions = {}): Promise<TestMetadata> {
+export async function startMetadata(
+  options: Partial<MetadataOptions> = {},
+  start: StartOptions = {},
+): Promise<TestMetadata> {
   const postgres = await startPostgres(start)
   await migrate(postgres.config, 'regional')
   const opened: ObjectMetadata[] = []
   const open = async (more: Partial<MetadataOptions> = {}): Promise<ObjectMetadata> => {
-    const metadata = await openObjectMetadata({ connection: postgres.config, logger: silent, tidyEveryMs: 0, ...options, ...more })
+    const metadata = await openObjectMetadata({
+      connection: postgres.config,
+      logger: silent,
+      tidyEveryMs: 0,
+      ...options,
+      ...more,
+    })
     opened.push(metadata)
     return metadata
   }
@@ -85,7 +106,12 @@ const plain = {
   encryption: { kind: 'none' as const },
 }
 
-export const inlineRecord = (bucketId: BucketId, key: string, data = 'x', more: Partial<ObjectRecord> = {}): ObjectRecord => ({
+export const inlineRecord = (
+  bucketId: BucketId,
+  key: string,
+  data = 'x',
+  more: Partial<ObjectRecord> = {},
+): ObjectRecord => ({
   ...plain,
   bucketId,
   key,
@@ -94,15 +120,39 @@ export const inlineRecord = (bucketId: BucketId, key: string, data = 'x', more: 
   ...more,
 })
 
-export function blobRecord(bucketId: BucketId, key: string, pgId: PgId, more: Partial<ObjectRecord> & { blobId?: BlobId } = {}): ObjectRecord {
+export function blobRecord(
+  bucketId: BucketId,
+  key: string,
+  pgId: PgId,
+  more: Partial<ObjectRecord> & { blobId?: BlobId } = {},
+): ObjectRecord {
   const { blobId = newBlobId(), ...rest } = more
   const size = rest.size ?? 100_000
-  return { ...plain, bucketId, key, size, body: { kind: 'blob', blob: { blobId, pgId, size, stripeBytes: 65536 } }, ...rest }
+  return {
+    ...plain,
+    bucketId,
+    key,
+    size,
+    body: { kind: 'blob', blob: { blobId, pgId, size, stripeBytes: 65536 } },
+    ...rest,
+  }
 }
 
 export const uploadRecord = (bucketId: BucketId, key: string, more: Partial<UploadRecord> = {}): UploadRecord => ({
-  bucketId, key, uploadId: newUploadId(), initiator: 'app', startedMs: 0, storageClass: 'STANDARD', headers: {}, userMetadata: {}, tags: {}, retention: null,
-  legalHold: false, checksumAlgorithm: null, checksumType: null, encryption: { kind: 'none' },
+  bucketId,
+  key,
+  uploadId: newUploadId(),
+  initiator: 'app',
+  startedMs: 0,
+  storageClass: 'STANDARD',
+  headers: {},
+  userMetadata: {},
+  tags: {},
+  retention: null,
+  legalHold: false,
+  checksumAlgorithm: null,
+  checksumType: null,
+  encryption: { kind: 'none' },
   ...more,
 })
 
@@ -112,7 +162,10 @@ export function contentOf({ body }: ObjectRecord): BlobId | UploadId {
 }
 
 /** A transaction on a connection of its own that stays open until `end`. */
-export async function openTransaction({ postgres }: Pick<TestMetadata, 'postgres'>, ...statements: string[]): Promise<{ end(how: 'COMMIT' | 'ROLLBACK'): Promise<void> }> {
+export async function openTransaction(
+  { postgres }: Pick<TestMetadata, 'postgres'>,
+  ...statements: string[]
+): Promise<{ end(how: 'COMMIT' | 'ROLLBACK'): Promise<void> }> {
   const client = new pg.Client(postgres.config)
   await client.connect()
   for (const statement of ['BEGIN', ...statements]) await client.query(statement)

@@ -4,7 +4,18 @@
  */
 import { spawn, type ChildProcess, type ChildProcessByStdio } from 'node:child_process'
 import { once } from 'node:events'
-import { appendFileSync, chmodSync, closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, readlinkSync, realpathSync, rmSync } from 'node:fs'
+import {
+  appendFileSync,
+  chmodSync,
+  closeSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  rmSync,
+} from 'node:fs'
 import { request } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -74,7 +85,10 @@ export class NodeProcess {
   readonly drives: readonly string[]
   readonly port: number
   readonly consolePort: number
-  readonly credentials: Credentials = { accessKeyId: 'AKIAANVILTEST0000001', secretAccessKey: 'anvil-test-secret-key-0000000000000000001' }
+  readonly credentials: Credentials = {
+    accessKeyId: 'AKIAANVILTEST0000001',
+    secretAccessKey: 'anvil-test-secret-key-0000000000000000001',
+  }
   readonly logFile: string
   /** Changes hold from the next start on. */
   readonly env: Record<string, string>
@@ -92,7 +106,10 @@ export class NodeProcess {
     this.dir = dir
     this.#args = options.args ?? ['--init-cluster']
     // `npm test` has already built this checkout, so the check of bin/anvil would only cost time.
-    this.#program = options.checkout === undefined ? [process.execPath, join(ROOT, 'src', 'main', 'cli', 'main.ts')] : [join(options.checkout, 'bin', 'anvil')]
+    this.#program =
+      options.checkout === undefined
+        ? [process.execPath, join(ROOT, 'src', 'main', 'cli', 'main.ts')]
+        : [join(options.checkout, 'bin', 'anvil')]
     // This is the default without ANVIL_STATE_DIR. So commands that run in `dir` find the node.
     this.stateDir = join(dir, 'anvil-data')
     this.drives = Array.from({ length: options.drives ?? 1 }, (_, i) => join(dir, `drive${i + 1}`))
@@ -122,7 +139,11 @@ export class NodeProcess {
     const dir = mkdtempSync(join(tmpdir(), 'anvil-e2e-'))
     // As root, the embedded Postgres runs under another account, which must get through.
     chmodSync(dir, 0o755)
-    return new NodeProcess(dir, [await freePort(), await freePort(), await freePort(), await freePort(), await freePort()], options)
+    return new NodeProcess(
+      dir,
+      [await freePort(), await freePort(), await freePort(), await freePort(), await freePort()],
+      options,
+    )
   }
 
   static async started(options: NodeOptions = {}): Promise<NodeProcess> {
@@ -166,7 +187,11 @@ export class NodeProcess {
   launch(): void {
     if (this.#child !== null) throw new Error('the node runs already')
     const log = openSync(this.logFile, 'a')
-    const child = spawn(...this.#run(this.#args), { cwd: this.dir, env: this.#environment(), stdio: ['ignore', log, log] })
+    const child = spawn(...this.#run(this.#args), {
+      cwd: this.dir,
+      env: this.#environment(),
+      stdio: ['ignore', log, log],
+    })
     closeSync(log)
     live.add(this)
     this.#child = child
@@ -179,9 +204,15 @@ export class NodeProcess {
 
   /** Resolves at the first 200 of /-/readyz; rejects at once when the process ends before. */
   async untilReady(timeoutMs = START_TIMEOUT_MS): Promise<void> {
-    await until('the node is ready', async () => !this.running || (await statusOf(this.port, '/-/readyz', this.host.address)) === 200, {
-      timeoutMs, everyMs: 50, detail: () => this.logTail(),
-    })
+    await until(
+      'the node is ready',
+      async () => !this.running || (await statusOf(this.port, '/-/readyz', this.host.address)) === 200,
+      {
+        timeoutMs,
+        everyMs: 50,
+        detail: () => this.logTail(),
+      },
+    )
     if (!this.running) throw new Error(`the node ended before it was ready\n${this.logTail()}`)
   }
 
@@ -191,7 +222,8 @@ export class NodeProcess {
     const timer = setTimeout(() => this.signal('SIGKILL'), STOP_TIMEOUT_MS)
     const exit = await this.#exit
     clearTimeout(timer)
-    if (exit.signal === 'SIGKILL') throw new Error(`the node did not stop within ${STOP_TIMEOUT_MS} ms of SIGTERM\n${this.logTail()}`)
+    if (exit.signal === 'SIGKILL')
+      throw new Error(`the node did not stop within ${STOP_TIMEOUT_MS} ms of SIGTERM\n${this.logTail()}`)
     return exit
   }
 
@@ -249,9 +281,14 @@ export class NodeProcess {
   /** A client of the SDK, without retries: a test sees each answer as it came. */
   s3(config: S3ClientConfig = {}): S3Client {
     const client = new S3Client({
-      endpoint: this.endpoint, region: 'us-east-1', credentials: this.credentials, forcePathStyle: true, maxAttempts: 1,
+      endpoint: this.endpoint,
+      region: 'us-east-1',
+      credentials: this.credentials,
+      forcePathStyle: true,
+      maxAttempts: 1,
       // Without a timeout, the agent ignores `Keep-Alive`, and may use a connection just when the node closes it.
-      requestHandler: { httpAgent: { keepAlive: true, timeout: IDLE_CONNECTION_MS } }, ...config,
+      requestHandler: { httpAgent: { keepAlive: true, timeout: IDLE_CONNECTION_MS } },
+      ...config,
     })
     this.#clients.push(client)
     return client
@@ -268,12 +305,19 @@ export class NodeProcess {
     return outputOf(this.#command(args))
   }
 
-  /** Runs a command as `anvil` does, and kills it with SIGKILL when `isTime` says so. @param isTime gets what the command has printed so far */
+  /**
+   * Runs a command as `anvil` does, and kills it with SIGKILL when `isTime` says so.
+   * @param isTime gets what the command has printed so far
+   */
   anvilKilled(isTime: (printed: string) => boolean, ...args: string[]): Promise<Output> {
     return this.anvilSignalled('SIGKILL', isTime, ...args)
   }
 
-  async anvilSignalled(signal: NodeJS.Signals, isTime: (printed: string) => boolean, ...args: string[]): Promise<Output> {
+  async anvilSignalled(
+    signal: NodeJS.Signals,
+    isTime: (printed: string) => boolean,
+    ...args: string[]
+  ): Promise<Output> {
     const child = this.#command(args)
     let printed = ''
     child.stdout.on('data', (text: string) => (printed += text))
@@ -296,7 +340,8 @@ export class NodeProcess {
     call.end()
     const [response] = (await once(call, 'response')) as [import('node:http').IncomingMessage]
     const body = await json(response)
-    if (response.statusCode !== 200) throw new Error(`${method} ${path} on the admin socket: ${response.statusCode} ${JSON.stringify(body)}`)
+    if (response.statusCode !== 200)
+      throw new Error(`${method} ${path} on the admin socket: ${response.statusCode} ${JSON.stringify(body)}`)
     return body
   }
 
@@ -329,7 +374,16 @@ export class NodeProcess {
     mkdirSync(this.dir, { recursive: true })
     const { PATH, HOME, LANG, CARGO_HOME, RUSTUP_HOME, TMPDIR } = process.env
     // the sources are stripped and compiled once for all the starts of a test: half of what a start costs
-    return { PATH, HOME, LANG, CARGO_HOME, RUSTUP_HOME, TMPDIR, NODE_COMPILE_CACHE: join(ROOT, '.cache', 'compile'), ...this.env }
+    return {
+      PATH,
+      HOME,
+      LANG,
+      CARGO_HOME,
+      RUSTUP_HOME,
+      TMPDIR,
+      NODE_COMPILE_CACHE: join(ROOT, '.cache', 'compile'),
+      ...this.env,
+    }
   }
 }
 

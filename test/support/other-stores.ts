@@ -11,19 +11,36 @@ export interface OtherStore {
   credentials?: Credentials
 }
 
-export const keysOf = ({ credentials }: OtherStore): string[] =>
-  ['--access-key', credentials?.accessKeyId ?? 'any', '--secret-key', credentials?.secretAccessKey ?? 'any']
+export const keysOf = ({ credentials }: OtherStore): string[] => [
+  '--access-key',
+  credentials?.accessKeyId ?? 'any',
+  '--secret-key',
+  credentials?.secretAccessKey ?? 'any',
+]
 
 export const beginImport = (node: NodeProcess, bucket: string, from: OtherStore, ...more: string[]): Promise<string> =>
   node.admin('bucket', 'import', bucket, '--from', from.endpoint, ...keysOf(from), '--no-wait', ...more)
 
 /** Keeps background work awake until `condition` holds. */
 export const untilAwake = (node: NodeProcess, what: string, condition: () => unknown): Promise<unknown> =>
-  until(what, async () => (await runNow(node), condition()), { timeoutMs: 90_000, everyMs: 200, detail: () => node.logTail() })
+  until(what, async () => (await runNow(node), condition()), {
+    timeoutMs: 90_000,
+    everyMs: 200,
+    detail: () => node.logTail(),
+  })
 
-export async function importOf(node: NodeProcess, bucket: string): Promise<{ phase: string; from: string; report: { now: string } } | undefined> {
-  return (JSON.parse(await node.admin('bucket', 'imports', '--json')) as { bucket: string; phase: string; from: string; report: { now: string } }[])
-    .find((one) => one.bucket === bucket)
+export async function importOf(
+  node: NodeProcess,
+  bucket: string,
+): Promise<{ phase: string; from: string; report: { now: string } } | undefined> {
+  return (
+    JSON.parse(await node.admin('bucket', 'imports', '--json')) as {
+      bucket: string
+      phase: string
+      from: string
+      report: { now: string }
+    }[]
+  ).find((one) => one.bucket === bucket)
 }
 
 export const untilImported = (node: NodeProcess, bucket: string): Promise<unknown> =>
@@ -31,8 +48,14 @@ export const untilImported = (node: NodeProcess, bucket: string): Promise<unknow
 
 /** Waits until only so many changes of the bucket are left in the queue of its destination. */
 export const untilSent = (node: NodeProcess, bucket: string, left = 0): Promise<unknown> =>
-  untilAwake(node, `${left} changes of ${bucket} wait`, async () =>
-    (JSON.parse(await node.admin('bucket', 'replication', '--json')) as { bucket: string; waiting: number }[]).find((one) => one.bucket === bucket)?.waiting === left)
+  untilAwake(
+    node,
+    `${left} changes of ${bucket} wait`,
+    async () =>
+      (JSON.parse(await node.admin('bucket', 'replication', '--json')) as { bucket: string; waiting: number }[]).find(
+        (one) => one.bucket === bucket,
+      )?.waiting === left,
+  )
 
 export async function createVersioned(node: NodeProcess, Bucket: string): Promise<void> {
   await node.s3().send(new CreateBucketCommand({ Bucket }))
@@ -40,13 +63,38 @@ export async function createVersioned(node: NodeProcess, Bucket: string): Promis
 }
 
 /** Replicates everything, also delete markers, to the bucket of the same name. */
-export async function replicateAll(node: NodeProcess, Bucket: string, to: OtherStore, ...more: string[]): Promise<void> {
+export async function replicateAll(
+  node: NodeProcess,
+  Bucket: string,
+  to: OtherStore,
+  ...more: string[]
+): Promise<void> {
   await node.admin('bucket', 'add-destination', Bucket, '--to', to.endpoint, ...keysOf(to), ...more)
-  const command = new PutBucketReplicationCommand({ Bucket, ReplicationConfiguration: { Role: '', Rules: [{
-    Priority: 1, Filter: { Prefix: '' }, Status: 'Enabled', DeleteMarkerReplication: { Status: 'Enabled' }, Destination: { Bucket: `arn:aws:s3:::${Bucket}` },
-  }] } })
-  await until('the node knows the destination', () => node.s3().send(command).then(() => true, (error: Error) => {
-    if (error.message.includes('Destination bucket must exist')) return false
-    throw error
-  }))
+  const command = new PutBucketReplicationCommand({
+    Bucket,
+    ReplicationConfiguration: {
+      Role: '',
+      Rules: [
+        {
+          Priority: 1,
+          Filter: { Prefix: '' },
+          Status: 'Enabled',
+          DeleteMarkerReplication: { Status: 'Enabled' },
+          Destination: { Bucket: `arn:aws:s3:::${Bucket}` },
+        },
+      ],
+    },
+  })
+  await until('the node knows the destination', () =>
+    node
+      .s3()
+      .send(command)
+      .then(
+        () => true,
+        (error: Error) => {
+          if (error.message.includes('Destination bucket must exist')) return false
+          throw error
+        },
+      ),
+  )
 }

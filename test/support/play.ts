@@ -13,7 +13,10 @@ export interface Reader {
   env?: Readonly<Record<string, string>>
 }
 
-/** These commands start the node: `npm start`, `ANVIL_DATA_DIRS=/mnt/a,/mnt/b npm start`, `npx anvil`, `npx anvil --init-cluster`. */
+/**
+ * These commands start the node: `npm start`, `ANVIL_DATA_DIRS=/mnt/a,/mnt/b npm start`, `npx anvil`,
+ * `npx anvil --init-cluster`.
+ */
 const START = /^((?:\w+=\S+ )*)(?:npm start|(?:npx )?anvil(?: --init-cluster)?)\s*(?:#.*)?$/
 const TIMEOUT_MS = 180_000
 const SHOWN_CHARS = 4000
@@ -22,7 +25,10 @@ const root = path.resolve(import.meta.dirname, '../..')
 /** The command of this checkout. If it asks for a secret key, it gets that of the first app. */
 const ANVIL = `anvil() { "${process.execPath}" "${path.join(root, 'src/main/cli/main.ts')}" "$@" <<< "$SECRET_KEY"; }\nnpx() { "$@"; }\n`
 
-/** All blocks run in one shell, like a page that is read from top to bottom. The first command that fails ends it. @returns what the commands wrote to standard output */
+/**
+ * All blocks run in one shell, like a page that is read from top to bottom. The first command that fails ends it.
+ * @returns what the commands wrote to standard output
+ */
 export async function play(blocks: readonly Block[], reader: Reader): Promise<string> {
   const { node, standIns = [] } = reader
   let said = ''
@@ -42,14 +48,24 @@ export async function play(blocks: readonly Block[], reader: Reader): Promise<st
       await node.start()
     }
   }
-  return said + await shell(script, reader)
+  return said + (await shell(script, reader))
 }
 
 async function shell(script: string, { node, env = {} }: Reader): Promise<string> {
   const { PATH, LANG, PYENV_ROOT } = process.env
   const child = spawn('bash', ['-euxo', 'pipefail', '-c', ANVIL + script], {
-    cwd: node.dir, stdio: ['ignore', 'pipe', 'pipe'],
-    env: { PATH, LANG, PYENV_ROOT, HOME: node.dir, AWS_PAGER: '', NODE_COMPILE_CACHE: path.join(root, '.cache', 'compile'), SECRET_KEY: node.credentials.secretAccessKey, ...env },
+    cwd: node.dir,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    env: {
+      PATH,
+      LANG,
+      PYENV_ROOT,
+      HOME: node.dir,
+      AWS_PAGER: '',
+      NODE_COMPILE_CACHE: path.join(root, '.cache', 'compile'),
+      SECRET_KEY: node.credentials.secretAccessKey,
+      ...env,
+    },
   })
   const late = setTimeout(() => {
     child.kill('SIGKILL')
@@ -59,6 +75,7 @@ async function shell(script: string, { node, env = {} }: Reader): Promise<string
   const { code, stdout, stderr } = await outputOf(child)
   clearTimeout(late)
   // The shell writes each command to standard error before it runs.
-  if (code !== 0) throw new Error(`exit code ${code}:\n${stderr.slice(-SHOWN_CHARS)}${stdout.slice(-SHOWN_CHARS)}\n${node.logTail()}`)
+  if (code !== 0)
+    throw new Error(`exit code ${code}:\n${stderr.slice(-SHOWN_CHARS)}${stdout.slice(-SHOWN_CHARS)}\n${node.logTail()}`)
   return stdout
 }

@@ -64,13 +64,26 @@ export async function startPostgres(options: StartOptions = {}): Promise<TestPos
   const access = password === undefined ? ['-A', 'trust'] : ['-A', 'scram-sha-256', `--pwfile=${passwordFile}`]
   const { standbyOf } = options
   if (standbyOf === undefined) {
-    await run(native, 'initdb', ['-D', data, '-U', user, ...access, '-E', 'UTF8', '--locale-provider=builtin', '--locale=C.UTF-8', '--no-sync'])
-    if (password !== undefined) await appendFile(path.join(data, 'pg_hba.conf'), 'host all,replication all all scram-sha-256\n')
+    await run(native, 'initdb', [
+      '-D',
+      data,
+      '-U',
+      user,
+      ...access,
+      '-E',
+      'UTF8',
+      '--locale-provider=builtin',
+      '--locale=C.UTF-8',
+      '--no-sync',
+    ])
+    if (password !== undefined)
+      await appendFile(path.join(data, 'pg_hba.conf'), 'host all,replication all all scram-sha-256\n')
   } else {
     await standbyOf.copyTo(data)
     await writeFile(path.join(data, 'standby.signal'), '')
   }
-  if (options.access !== undefined) await writeFile(path.join(data, 'pg_hba.conf'), `local all all trust\n${options.access}`)
+  if (options.access !== undefined)
+    await writeFile(path.join(data, 'pg_hba.conf'), `local all all trust\n${options.access}`)
   const settings: Record<string, string> = {
     listen_addresses: options.tcp === undefined ? "''" : "'*'",
     unix_socket_directories: `'${folder}'`,
@@ -79,14 +92,18 @@ export async function startPostgres(options: StartOptions = {}): Promise<TestPos
     max_connections: '100',
     shared_buffers: '64MB',
     max_wal_size: '2GB',
-    ...(standbyOf === undefined ? {} : {
-      primary_conninfo: `'host=127.0.0.1 port=${standbyOf.config.port} user=${standbyOf.config.user} password=${standbyOf.config.password} application_name=standby'`,
-    }),
+    ...(standbyOf === undefined
+      ? {}
+      : {
+          primary_conninfo: `'host=127.0.0.1 port=${standbyOf.config.port} user=${standbyOf.config.user} password=${standbyOf.config.password} application_name=standby'`,
+        }),
     ...options.settings,
   }
   await writeFile(
     path.join(data, 'postgresql.auto.conf'),
-    Object.entries(settings).map(([name, value]) => `${name} = ${value}\n`).join(''),
+    Object.entries(settings)
+      .map(([name, value]) => `${name} = ${value}\n`)
+      .join(''),
   )
 
   const log: string[] = []
@@ -177,7 +194,8 @@ export async function startPostgres(options: StartOptions = {}): Promise<TestPos
       // Recovery from an archive that has nothing ends at once, on a timeline of its own.
       await appendFile(path.join(data, 'postgresql.auto.conf'), "restore_command = 'false'\n")
       await writeFile(path.join(data, 'recovery.signal'), '')
-      if (unprivileged.uid !== undefined) await chown(path.join(data, 'recovery.signal'), unprivileged.uid, unprivileged.gid)
+      if (unprivileged.uid !== undefined)
+        await chown(path.join(data, 'recovery.signal'), unprivileged.uid, unprivileged.gid)
       await restart()
       const client = new pg.Client(config)
       await client.connect()
@@ -187,7 +205,8 @@ export async function startPostgres(options: StartOptions = {}): Promise<TestPos
     async copyTo(folder) {
       await end('SIGINT')
       await cp(data, folder, { recursive: true })
-      if (unprivileged.uid !== undefined) await execute('chown', ['-R', `${unprivileged.uid}:${unprivileged.gid}`, folder])
+      if (unprivileged.uid !== undefined)
+        await execute('chown', ['-R', `${unprivileged.uid}:${unprivileged.gid}`, folder])
       await restart()
     },
   }
@@ -223,7 +242,12 @@ function environment(native: string): NodeJS.ProcessEnv {
 }
 
 async function run(native: string, command: string, args: string[]): Promise<void> {
-  const child = spawn(path.join(native, 'bin', command), args, { ...unprivileged, cwd: '/', env: environment(native), stdio: ['ignore', 'pipe', 'pipe'] })
+  const child = spawn(path.join(native, 'bin', command), args, {
+    ...unprivileged,
+    cwd: '/',
+    env: environment(native),
+    stdio: ['ignore', 'pipe', 'pipe'],
+  })
   let output = ''
   child.stdout.on('data', (chunk: Buffer) => (output += chunk))
   child.stderr.on('data', (chunk: Buffer) => (output += chunk))
@@ -233,19 +257,27 @@ async function run(native: string, command: string, args: string[]): Promise<voi
 
 /** Without install scripts the package lacks the links of its shared libraries. */
 async function linkLibraries(native: string): Promise<void> {
-  const links = JSON.parse(await readFile(path.join(native, 'pg-symlinks.json'), 'utf8')) as { source: string; target: string }[]
+  const links = JSON.parse(await readFile(path.join(native, 'pg-symlinks.json'), 'utf8')) as {
+    source: string
+    target: string
+  }[]
   for (const { source, target } of links) {
     const at = path.join(path.dirname(native), target)
-    await symlink(path.relative(path.dirname(at), path.join(path.dirname(native), source)), at).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== 'EEXIST') throw error
-    })
+    await symlink(path.relative(path.dirname(at), path.join(path.dirname(native), source)), at).catch(
+      (error: NodeJS.ErrnoException) => {
+        if (error.code !== 'EEXIST') throw error
+      },
+    )
   }
 }
 
 /** Process ids of the direct children of `parent`. */
 async function children(parent: number): Promise<number[]> {
   const text = await readFile(`/proc/${parent}/task/${parent}/children`, 'utf8').catch(() => '')
-  return text.split(' ').filter((pid) => pid !== '').map(Number)
+  return text
+    .split(' ')
+    .filter((pid) => pid !== '')
+    .map(Number)
 }
 
 function kill(pid: number): void {

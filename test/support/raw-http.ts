@@ -25,16 +25,33 @@ export interface RawRequest {
   body?: Uint8Array
 }
 
-export async function rawRequest(port: number, { host = LOOPBACK, method, path, headers, body }: RawRequest): Promise<RawAnswer> {
+export async function rawRequest(
+  port: number,
+  { host = LOOPBACK, method, path, headers, body }: RawRequest,
+): Promise<RawAnswer> {
   const request = httpRequest({
-    host, port, method, path, agent: false,
-    headers: { host: `${host}:${port}`, ...(body === undefined ? {} : { 'content-length': String(body.length) }), ...headers },
+    host,
+    port,
+    method,
+    path,
+    agent: false,
+    headers: {
+      host: `${host}:${port}`,
+      ...(body === undefined ? {} : { 'content-length': String(body.length) }),
+      ...headers,
+    },
   })
   request.end(body)
   const [response] = (await once(request, 'response')) as [import('node:http').IncomingMessage]
   const bytes = await buffer(response)
   const text = bytes.toString('utf8')
-  return { status: response.statusCode!, headers: response.headers, body: bytes, text, code: /<Code>([\w.]+)<\/Code>/.exec(text)?.[1] ?? '' }
+  return {
+    status: response.statusCode!,
+    headers: response.headers,
+    body: bytes,
+    text,
+    code: /<Code>([\w.]+)<\/Code>/.exec(text)?.[1] ?? '',
+  }
 }
 
 export interface SignedRequest {
@@ -56,9 +73,23 @@ export interface SignedRequest {
 export function signedRequest(port: number, credentials: Credentials, input: SignedRequest): Promise<RawAnswer> {
   const { host = LOOPBACK, method, path, query = {}, headers = {}, body, region = 'us-east-1' } = input
   const payloadHash = input.payloadHash ?? sha256Hex(body ?? '')
-  const signed = sign({ method, path, query, headers: { host: `${host}:${port}`, ...headers }, payloadHash, credentials, region })
+  const signed = sign({
+    method,
+    path,
+    query,
+    headers: { host: `${host}:${port}`, ...headers },
+    payloadHash,
+    credentials,
+    region,
+  })
   const suffix = Object.keys(query).length === 0 ? '' : `?${queryString(query)}`
-  return rawRequest(port, { host, method, path: `${path}${suffix}`, headers: signed.headers, ...(body === undefined ? {} : { body }) })
+  return rawRequest(port, {
+    host,
+    method,
+    path: `${path}${suffix}`,
+    headers: signed.headers,
+    ...(body === undefined ? {} : { body }),
+  })
 }
 
 export { encodeUri }

@@ -55,7 +55,10 @@ export class RawSocket {
     })
   }
 
-  /** What has been received and not yet taken. Joined only when it is looked at, so that large bodies cost no more than once. */
+  /**
+   * What has been received and not yet taken. Joined only when it is looked at, so that large bodies cost no more than
+   * once.
+   */
   get received(): Buffer {
     if (this.#chunks.length !== 1) this.#chunks = [Buffer.concat(this.#chunks)]
     return this.#chunks[0]!
@@ -66,11 +69,19 @@ export class RawSocket {
     return this
   }
 
-  /** The next answer; interim ones are handed out as they are. Bodies by Content-Length or chunked. @throws when the connection ends before */
+  /**
+   * The next answer; interim ones are handed out as they are. Bodies by Content-Length or chunked.
+   * @throws when the connection ends before
+   */
   async answer({ head = false } = {}): Promise<RawAnswer> {
     const end = await this.#until(() => this.received.indexOf('\r\n\r\n'))
     const [line = '', ...fields] = this.received.toString('latin1', 0, end).split('\r\n')
-    const headers = Object.fromEntries(fields.map((field) => [field.slice(0, field.indexOf(':')).toLowerCase(), field.slice(field.indexOf(':') + 1).trim()]))
+    const headers = Object.fromEntries(
+      fields.map((field) => [
+        field.slice(0, field.indexOf(':')).toLowerCase(),
+        field.slice(field.indexOf(':') + 1).trim(),
+      ]),
+    )
     this.#take(end + 4)
     const status = Number(line.split(' ')[1])
     if (headers['transfer-encoding'] === 'chunked') return { status, headers, body: await this.#chunked() }

@@ -1,6 +1,6 @@
 /**
- * The whole of `npm test`. Arguments: names of stages, and parts of file names that narrow the stages of node:test files
- * (`npm test -- unit`, `npm test -- listing.test`). The last line is `N passed, N failed, N skipped`.
+ * The whole of `npm test`. Arguments: names of stages, and parts of file names that narrow the stages of node:test
+ * files (`npm test -- unit`, `npm test -- listing.test`). The last line is `N passed, N failed, N skipped`.
  */
 import { stopEverything } from './runner/process.ts'
 import { stages } from './runner/stages.ts'
@@ -27,7 +27,9 @@ for (const stage of chosen) {
     console.log(`✖ ${stage.name}: no test ran`)
     counts.failed++
   }
-  console.log(`${counts.failed > 0 ? '✖' : '✔'} ${stage.name}: ${summary(counts)} (${((performance.now() - startedMs) / 1000).toFixed(1)} s)`)
+  console.log(
+    `${counts.failed > 0 ? '✖' : '✔'} ${stage.name}: ${summary(counts)} (${((performance.now() - startedMs) / 1000).toFixed(1)} s)`,
+  )
   total = plus(total, counts)
 }
 if (isEmpty(total)) {

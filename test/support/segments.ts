@@ -1,6 +1,6 @@
 /**
- * The records in the segment files of a drive, read from outside while its node runs. The format is that of native/store/src/lib.rs.
- * Only what is valid in its place counts: bytes of an earlier use of a file do not.
+ * The records in the segment files of a drive, read from outside while its node runs. The format is that of
+ * native/store/src/lib.rs. Only what is valid in its place counts: bytes of an earlier use of a file do not.
  */
 import { closeSync, fstatSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs'
 import { join } from 'node:path'
@@ -43,7 +43,9 @@ interface Place {
 
 export function segmentRecords(drive: string): SegmentRecord[] {
   const folder = join(drive, 'segments')
-  return readdirSync(folder).filter((name) => name.endsWith('.seg')).flatMap((name) => recordsIn(join(folder, name)))
+  return readdirSync(folder)
+    .filter((name) => name.endsWith('.seg'))
+    .flatMap((name) => recordsIn(join(folder, name)))
 }
 
 function recordsIn(file: string): SegmentRecord[] {
@@ -66,9 +68,15 @@ function recordsIn(file: string): SegmentRecord[] {
 
 /** What the headers of the file say of its present use; null when its records count no more. */
 function placeOf(bytes: Buffer): Place | null {
-  const copies = [0, PAGE_BYTES].filter((at) => at + PAGE_BYTES <= bytes.length && bytes.toString('latin1', at, at + 4) === SEGMENT_MAGIC)
+  const copies = [0, PAGE_BYTES].filter(
+    (at) => at + PAGE_BYTES <= bytes.length && bytes.toString('latin1', at, at + 4) === SEGMENT_MAGIC,
+  )
   if (copies.length === 0) return null
-  const newest = copies.toSorted((a, b) => Number(bytes.readBigUInt64LE(b + 32) - bytes.readBigUInt64LE(a + 32)) || Number(bytes.readBigUInt64LE(b + 8) - bytes.readBigUInt64LE(a + 8)))[0]!
+  const newest = copies.toSorted(
+    (a, b) =>
+      Number(bytes.readBigUInt64LE(b + 32) - bytes.readBigUInt64LE(a + 32)) ||
+      Number(bytes.readBigUInt64LE(b + 8) - bytes.readBigUInt64LE(a + 8)),
+  )[0]!
   const header = bytes.subarray(newest, newest + PAGE_BYTES)
   if (header.readBigUInt64LE(8) === FREE) return null
   return { drive: header.subarray(16, 32), epoch: header.subarray(32, 40), salt: header.subarray(40, 48) }
@@ -84,10 +92,17 @@ function recordAt(file: string, bytes: Buffer, at: number, place: Place): Segmen
   if (!headerChecksum(place, at, header, tail).equals(header.subarray(120, 128))) return null
   const align = kind === 'block' ? PAGE_BYTES : ALIGN_BYTES
   return {
-    file, offset: at, kind,
-    blobId: header.toString('hex', 16, 32), pgId: Number(header.readBigUInt64LE(32)), index: header[7]!, block: header.readUInt32LE(72),
-    checksumsAt: at + HEADER_BYTES, checksumsBytes,
-    dataAt: at + Math.ceil((HEADER_BYTES + checksumsBytes) / align) * align, dataBytes: kind === 'sealed' ? 0 : header.readUInt32LE(76),
+    file,
+    offset: at,
+    kind,
+    blobId: header.toString('hex', 16, 32),
+    pgId: Number(header.readBigUInt64LE(32)),
+    index: header[7]!,
+    block: header.readUInt32LE(72),
+    checksumsAt: at + HEADER_BYTES,
+    checksumsBytes,
+    dataAt: at + Math.ceil((HEADER_BYTES + checksumsBytes) / align) * align,
+    dataBytes: kind === 'sealed' ? 0 : header.readUInt32LE(76),
   }
 }
 

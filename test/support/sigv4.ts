@@ -46,12 +46,16 @@ export const sha256Hex = (data: Uint8Array | string): string => createHash('sha2
 export const hmac = (key: Uint8Array | string, text: string): Buffer => createHmac('sha256', key).update(text).digest()
 
 export function encodeUri(text: string, keepSlash = false): string {
-  const encoded = encodeURIComponent(text).replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)
+  const encoded = encodeURIComponent(text).replace(
+    /[!'()*]/g,
+    (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`,
+  )
   return keepSlash ? encoded.replaceAll('%2F', '/') : encoded
 }
 
 /** Path of a bucket or an object as it is sent. */
-export const s3Path = (bucket: string, key?: string): string => (key === undefined ? `/${bucket}` : `/${bucket}/${encodeUri(key, true)}`)
+export const s3Path = (bucket: string, key?: string): string =>
+  key === undefined ? `/${bucket}` : `/${bucket}/${encodeUri(key, true)}`
 
 export const queryString = (query: Record<string, string>): string =>
   Object.entries(query)
@@ -74,14 +78,27 @@ export function signingKey({ secretAccessKey }: Credentials, date: string, regio
   return key
 }
 
-function signatureOf(input: SignInput, query: Record<string, string>, headers: Record<string, string>, amzDate: string): Omit<Signed, 'headers' | 'amzDate'> & { names: string } {
+function signatureOf(
+  input: SignInput,
+  query: Record<string, string>,
+  headers: Record<string, string>,
+  amzDate: string,
+): Omit<Signed, 'headers' | 'amzDate'> & { names: string } {
   const date = amzDate.slice(0, 8)
   const region = input.region ?? 'us-east-1'
   const scope = `${date}/${region}/s3/aws4_request`
-  const sorted = Object.entries(headers).map(([name, value]): [string, string] => [name.toLowerCase(), value.trim()]).sort(([a], [b]) => (a < b ? -1 : 1))
+  const sorted = Object.entries(headers)
+    .map(([name, value]): [string, string] => [name.toLowerCase(), value.trim()])
+    .sort(([a], [b]) => (a < b ? -1 : 1))
   const names = sorted.map(([name]) => name).join(';')
   const canonical = [
-    input.method, input.path, queryString(query), ...sorted.map(([name, value]) => `${name}:${value}`), '', names, input.payloadHash,
+    input.method,
+    input.path,
+    queryString(query),
+    ...sorted.map(([name, value]) => `${name}:${value}`),
+    '',
+    names,
+    input.payloadHash,
   ].join('\n')
   const key = signingKey(input.credentials, date, region)
   const signature = hmac(key, [ALGORITHM, amzDate, scope, sha256Hex(canonical)].join('\n')).toString('hex')
@@ -91,9 +108,14 @@ function signatureOf(input: SignInput, query: Record<string, string>, headers: R
 /** Signs in the Authorization header. */
 export function sign(input: SignInput): Signed {
   const amzDate = formatDate(input.at ?? new Date())
-  const headers: Record<string, string> = { ...input.headers, 'x-amz-date': amzDate, 'x-amz-content-sha256': input.payloadHash }
+  const headers: Record<string, string> = {
+    ...input.headers,
+    'x-amz-date': amzDate,
+    'x-amz-content-sha256': input.payloadHash,
+  }
   const { names, ...signed } = signatureOf(input, input.query ?? {}, headers, amzDate)
-  headers['authorization'] = `${ALGORITHM} Credential=${input.credentials.accessKeyId}/${signed.scope}, SignedHeaders=${names}, Signature=${signed.signature}`
+  headers['authorization'] =
+    `${ALGORITHM} Credential=${input.credentials.accessKeyId}/${signed.scope}, SignedHeaders=${names}, Signature=${signed.signature}`
   return { headers, amzDate, ...signed }
 }
 
@@ -106,7 +128,10 @@ export function presign(input: Omit<SignInput, 'payloadHash'>, expiresSeconds: n
     'X-Amz-Credential': `${input.credentials.accessKeyId}/${amzDate.slice(0, 8)}/${input.region ?? 'us-east-1'}/s3/aws4_request`,
     'X-Amz-Date': amzDate,
     'X-Amz-Expires': String(expiresSeconds),
-    'X-Amz-SignedHeaders': Object.keys(input.headers).map((name) => name.toLowerCase()).sort().join(';'),
+    'X-Amz-SignedHeaders': Object.keys(input.headers)
+      .map((name) => name.toLowerCase())
+      .sort()
+      .join(';'),
   }
   const { signature } = signatureOf({ ...input, payloadHash: UNSIGNED }, query, input.headers, amzDate)
   return `${input.path}?${queryString(query)}&X-Amz-Signature=${signature}`
@@ -122,11 +147,14 @@ export function awsChunked(data: Uint8Array, chunkBytes: number, seed: Signed | 
   const pieces: Uint8Array[] = []
   let previous = seed?.signature ?? ''
   const next = (kind: string, ...hashes: string[]): string => {
-    previous = hmac(seed!.signingKey, [kind, seed!.amzDate, seed!.scope, previous, ...hashes].join('\n')).toString('hex')
+    previous = hmac(seed!.signingKey, [kind, seed!.amzDate, seed!.scope, previous, ...hashes].join('\n')).toString(
+      'hex',
+    )
     return previous
   }
   const chunk = (bytes: Uint8Array): void => {
-    const signature = seed === null ? '' : `;chunk-signature=${next(`${ALGORITHM}-PAYLOAD`, EMPTY_SHA256, sha256Hex(bytes))}`
+    const signature =
+      seed === null ? '' : `;chunk-signature=${next(`${ALGORITHM}-PAYLOAD`, EMPTY_SHA256, sha256Hex(bytes))}`
     pieces.push(Buffer.from(`${bytes.length.toString(16)}${signature}\r\n`))
     if (bytes.length > 0) pieces.push(bytes, Buffer.from('\r\n'))
   }

@@ -27,12 +27,15 @@ export class SlowReader {
   /** Reads one piece, 64 KiB at most, and stops again. */
   readOn(): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#socket.once('error', reject).once('data', (chunk) => {
-        // Pause before anything else: data that arrives without a listener is lost.
-        this.#socket.pause().off('error', reject)
-        this.#chunks.push(chunk)
-        resolve()
-      }).resume()
+      this.#socket
+        .once('error', reject)
+        .once('data', (chunk) => {
+          // Pause before anything else: data that arrives without a listener is lost.
+          this.#socket.pause().off('error', reject)
+          this.#chunks.push(chunk)
+          resolve()
+        })
+        .resume()
     })
   }
 

@@ -36,7 +36,12 @@ export interface StorageRig {
   put(bucket: Bucket, key: string, data: Buffer, encryption?: RequestedEncryption): Promise<void>
   get(bucket: Bucket, key: string, readKey?: ReadKey): Promise<Buffer>
   /** A store of another gateway thread: caches of its own, the same drives and database. */
-  thread(metadata?: ObjectMetadata, native?: Native, storageOf?: ObjectStoreOptions['storageOf'], groupsIn?: ObjectStoreOptions['groupsIn']): { store: AnvilObjectStore; groups: PlacementGroups }
+  thread(
+    metadata?: ObjectMetadata,
+    native?: Native,
+    storageOf?: ObjectStoreOptions['storageOf'],
+    groupsIn?: ObjectStoreOptions['groupsIn'],
+  ): { store: AnvilObjectStore; groups: PlacementGroups }
   stop(): Promise<void>
 }
 
@@ -65,12 +70,39 @@ export async function startStorage(drives: number): Promise<StorageRig> {
     look()
   }
   const thread: StorageRig['thread'] = (own = metadata, addon = native, storageOf, groupsIn) => {
-    const groups = new PlacementGroups({ metadata: own, native: addon, view: () => view, erasureCode: 'auto', allowUnprotectedWrites: false })
-    return { groups, store: new AnvilObjectStore({ native: addon, groups, etag: 'md5', metadata: own, keys, directory: {} as Directory, runningReads, storageOf, groupsIn }) }
+    const groups = new PlacementGroups({
+      metadata: own,
+      native: addon,
+      view: () => view,
+      erasureCode: 'auto',
+      allowUnprotectedWrites: false,
+    })
+    return {
+      groups,
+      store: new AnvilObjectStore({
+        native: addon,
+        groups,
+        etag: 'md5',
+        metadata: own,
+        keys,
+        directory: {} as Directory,
+        runningReads,
+        storageOf,
+        groupsIn,
+      }),
+    }
   }
   const { groups, store } = thread()
   const rig: StorageRig = {
-    native, database, metadata, groups, runningReads, store, folderOf, openDrive, thread,
+    native,
+    database,
+    metadata,
+    groups,
+    runningReads,
+    store,
+    folderOf,
+    openDrive,
+    thread,
     online: () => [...open],
     async addDrive() {
       const driveId = randomId<DriveId>()
@@ -86,11 +118,28 @@ export async function startStorage(drives: number): Promise<StorageRig> {
     },
     async bucket(more = {}) {
       const id = await database.bucket()
-      return { id, name: `bucket${id}`, tenantId: 1 as TenantId, region: 'local', regionEndpoint: '', createdMs: 0, kmsKeys: [], configuration: {}, ...more }
+      return {
+        id,
+        name: `bucket${id}`,
+        tenantId: 1 as TenantId,
+        region: 'local',
+        regionEndpoint: '',
+        createdMs: 0,
+        kmsKeys: [],
+        configuration: {},
+        ...more,
+      }
     },
     async put(bucket, key, data, encryption = { kind: 'bucket-default' }) {
       const sink = await store.putObject({
-        bucket, key, headers: {}, userMetadata: {}, storageClass: 'STANDARD', body: unspecifiedBody(data.length, null), encryption, condition: {},
+        bucket,
+        key,
+        headers: {},
+        userMetadata: {},
+        storageClass: 'STANDARD',
+        body: unspecifiedBody(data.length, null),
+        encryption,
+        condition: {},
       })
       await feed(sink, data)
     },
@@ -108,7 +157,8 @@ export async function startStorage(drives: number): Promise<StorageRig> {
 }
 
 export async function feed<Result>(sink: BodySink<Result>, data: Buffer): Promise<Result> {
-  for (let at = 0; at < data.length; at += 256 * 1024) if (!sink.write(data.subarray(at, at + 256 * 1024))) await sink.drained()
+  for (let at = 0; at < data.length; at += 256 * 1024)
+    if (!sink.write(data.subarray(at, at + 256 * 1024))) await sink.drained()
   return sink.finish()
 }
 

@@ -16,7 +16,11 @@ export class Terminal {
 
   /** @param command a line for sh */
   constructor(command: string, { cwd, env }: { cwd: string; env: NodeJS.ProcessEnv }) {
-    this.#script = spawn('script', ['-qefc', command, '/dev/null'], { cwd, env: { TERM: 'xterm', ...env }, stdio: ['pipe', 'pipe', 'inherit'] })
+    this.#script = spawn('script', ['-qefc', command, '/dev/null'], {
+      cwd,
+      env: { TERM: 'xterm', ...env },
+      stdio: ['pipe', 'pipe', 'inherit'],
+    })
     this.#script.stdout.setEncoding('utf8').on('data', (text: string) => void (this.output += text))
     this.ended = once(this.#script, 'close').then(([code]) => code as number | null)
   }

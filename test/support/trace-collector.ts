@@ -53,26 +53,42 @@ export class TraceCollector {
   }
 }
 
-/** The numbers of the fields are from https://github.com/open-telemetry/opentelemetry-proto/blob/main/opentelemetry/proto/trace/v1/trace.proto */
+/**
+ * The numbers of the fields are from
+ * https://github.com/open-telemetry/opentelemetry-proto/blob/main/opentelemetry/proto/trace/v1/trace.proto
+ */
 const spansOf = (request: Buffer): CollectedSpan[] =>
   messages(request, 1).flatMap((ofResource) => {
     const resource = attributesOf(messages(ofResource, 1)[0]!, 1)
-    return messages(ofResource, 2).flatMap((ofScope) => messages(ofScope, 2)).map((span): CollectedSpan => {
-      const [traceId, spanId, parentId] = [1, 2, 4].map((field) => messages(span, field)[0]?.toString('hex') ?? '') as [string, string, string]
-      const [start, end] = [7, 8].map((field) => messages(span, field)[0]!.readBigUInt64LE()) as [bigint, bigint]
-      const status = messages(span, 15)[0]
-      return {
-        traceId, spanId, parentId, name: String(messages(span, 5)[0]), start, end, resource, attributes: attributesOf(span, 9),
-        isError: status !== undefined && fields(status).some(({ field, value }) => field === 3 && value === 2),
-      }
-    })
+    return messages(ofResource, 2)
+      .flatMap((ofScope) => messages(ofScope, 2))
+      .map((span): CollectedSpan => {
+        const [traceId, spanId, parentId] = [1, 2, 4].map(
+          (field) => messages(span, field)[0]?.toString('hex') ?? '',
+        ) as [string, string, string]
+        const [start, end] = [7, 8].map((field) => messages(span, field)[0]!.readBigUInt64LE()) as [bigint, bigint]
+        const status = messages(span, 15)[0]
+        return {
+          traceId,
+          spanId,
+          parentId,
+          name: String(messages(span, 5)[0]),
+          start,
+          end,
+          resource,
+          attributes: attributesOf(span, 9),
+          isError: status !== undefined && fields(status).some(({ field, value }) => field === 3 && value === 2),
+        }
+      })
   })
 
 function attributesOf(message: Buffer, field: number): Record<string, string | number> {
-  return Object.fromEntries(messages(message, field).map((pair) => {
-    const [{ value }] = fields(messages(pair, 2)[0]!) as [Field]
-    return [String(messages(pair, 1)[0]), typeof value === 'number' ? value : value.toString()]
-  }))
+  return Object.fromEntries(
+    messages(message, field).map((pair) => {
+      const [{ value }] = fields(messages(pair, 2)[0]!) as [Field]
+      return [String(messages(pair, 1)[0]), typeof value === 'number' ? value : value.toString()]
+    }),
+  )
 }
 
 interface Field {

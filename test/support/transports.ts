@@ -24,10 +24,22 @@ export interface TestTransportOptions extends Partial<TransportOptions> {
   seed?: Buffer
 }
 
-export async function openTransport(t: TestContext, { host = '127.0.0.1', seed = randomBytes(32), ...other }: TestTransportOptions = {}): Promise<TestTransport> {
+export async function openTransport(
+  t: TestContext,
+  { host = '127.0.0.1', seed = randomBytes(32), ...other }: TestTransportOptions = {},
+): Promise<TestTransport> {
   const transport = await startTransport({
-    identity: await identityFromSeed(seed), processId: randomUUID(), deploymentId: DEPLOYMENT, region: 'test', clusterSecrets: ['the secret of the test cluster'], refusal: () => Promise.resolve(null),
-    listen: { host, port: 0 }, publicAddrs: [], mdns: null, logger: pino({ level: 'silent' }), ...other,
+    identity: await identityFromSeed(seed),
+    processId: randomUUID(),
+    deploymentId: DEPLOYMENT,
+    region: 'test',
+    clusterSecrets: ['the secret of the test cluster'],
+    refusal: () => Promise.resolve(null),
+    listen: { host, port: 0 },
+    publicAddrs: [],
+    mdns: null,
+    logger: pino({ level: 'silent' }),
+    ...other,
   })
   t.after(() => transport.close())
   const packets: TestTransport['packets'] = []

@@ -11,7 +11,11 @@ export interface UntilOptions {
 }
 
 /** Polls until `condition` gives something truthy, which it resolves with. What it throws counts as not yet. */
-export async function until<T>(what: string, condition: () => T | Promise<T>, options: UntilOptions = {}): Promise<NonNullable<T>> {
+export async function until<T>(
+  what: string,
+  condition: () => T | Promise<T>,
+  options: UntilOptions = {},
+): Promise<NonNullable<T>> {
   const deadline = Date.now() + (options.timeoutMs ?? 30_000)
   let last: unknown
   for (;;) {

@@ -13,12 +13,18 @@ import { handWritten } from './sources.ts'
 const blocks = pages().flatMap(blocksOf)
 
 test('a block with a command that no test can run has no other commands', () => {
-  const mixed = blocks.filter((block) => unrunOf(block).length > 0 && unrunOf(block).length < commandsOf(block.text).length)
+  const mixed = blocks.filter(
+    (block) => unrunOf(block).length > 0 && unrunOf(block).length < commandsOf(block.text).length,
+  )
   assert.deepEqual(mixed, [])
 })
 
 test('the commands that no test can run are still in the pages', () => {
-  const gone = UNRUN.flatMap(({ page, commands }) => commands.filter((start) => !blocksOf(page).some(({ text }) => commandsOf(text).some((command) => command.startsWith(start)))))
+  const gone = UNRUN.flatMap(({ page, commands }) =>
+    commands.filter(
+      (start) => !blocksOf(page).some(({ text }) => commandsOf(text).some((command) => command.startsWith(start))),
+    ),
+  )
   assert.deepEqual(gone, [])
 })
 
@@ -40,7 +46,8 @@ test('the commands of Anvil that the pages name exist, with their options', asyn
     [...text.matchAll(/(?:`|^\$? ?|npx |-- |sudo |exec \S+ )anvil( [^`\n]*)/gm)].flatMap(([, words]) => {
       const mistake = mistakeIn(anvil, words!.replace(/ [#|>].*$/, '').match(/'[^']*'|"[^"]*"|\S+/g) ?? [])
       return mistake === null ? [] : [`${file}: anvil${words}: ${mistake}`]
-    }))
+    }),
+  )
   assert.deepEqual(wrong, [])
 })
 

@@ -23,15 +23,23 @@ test('every page is in the index of its folder', () => {
   for (const folder of ['docs', 'docs/design']) {
     const index = fs.readFileSync(path.join(root, folder, 'README.md'), 'utf8')
     const pages = fs.readdirSync(path.join(root, folder)).filter((name) => name.endsWith('.md') && name !== 'README.md')
-    assert.deepEqual(pages.filter((name) => !index.includes(`](${name})`)), [], folder)
+    assert.deepEqual(
+      pages.filter((name) => !index.includes(`](${name})`)),
+      [],
+      folder,
+    )
   }
 })
 
 test('links between pages lead to a file, and to a heading in it', () => {
   const broken = handWritten(['.'], ['.md']).flatMap(({ file, text }) =>
     [...text.matchAll(/\]\((?!https?:|mailto:)([^)\s#]*)(?:#([^)\s]+))?\)/g)]
-      .filter(([, target, heading]) => !leadsSomewhere(target === '' ? file : path.join(path.dirname(file), target!), heading))
-      .map(([link]) => `${file}: ${link.slice(1)}`))
+      .filter(
+        ([, target, heading]) =>
+          !leadsSomewhere(target === '' ? file : path.join(path.dirname(file), target!), heading),
+      )
+      .map(([link]) => `${file}: ${link.slice(1)}`),
+  )
   assert.deepEqual(broken, [])
 })
 
@@ -40,15 +48,23 @@ test('source files that the pages name are there', () => {
   const gone = handWritten(['docs', 'README.md', 'SECURITY.md'], ['.md']).flatMap(({ file, text }) =>
     [...text.matchAll(/`([\w.-]+\/[\w./-]+\.(?:ts|rs|sql|proto|mjs))`/g)]
       .filter(([, name]) => !known.some((one) => one === name || one.endsWith(`/${name}`)))
-      .map(([name]) => `${file}: ${name}`))
+      .map(([name]) => `${file}: ${name}`),
+  )
   assert.deepEqual(gone, [])
 })
 
 function leadsSomewhere(file: string, heading?: string): boolean {
   const there = path.join(root, file)
   if (!fs.existsSync(there)) return false
-  return heading === undefined || [...fs.readFileSync(there, 'utf8').matchAll(/^#+ (.+)$/gm)].some(([, title]) => anchorOf(title!) === heading)
+  return (
+    heading === undefined ||
+    [...fs.readFileSync(there, 'utf8').matchAll(/^#+ (.+)$/gm)].some(([, title]) => anchorOf(title!) === heading)
+  )
 }
 
 /** As GitHub names the anchor of a heading. */
-const anchorOf = (title: string): string => title.toLowerCase().replace(/[^\p{L}\p{N}\s_-]/gu, '').replaceAll(' ', '-')
+const anchorOf = (title: string): string =>
+  title
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N}\s_-]/gu, '')
+    .replaceAll(' ', '-')

@@ -1,10 +1,15 @@
-/** Dependencies point one way: shared <- pure cores <- adapters <- gateway, grpc, maintenance <- the composition root. */
+/**
+ * Dependencies point one way: shared <- pure cores <- adapters <- gateway, grpc, maintenance <- the composition root.
+ */
 import assert from 'node:assert/strict'
 import path from 'node:path'
 import { test } from 'node:test'
 import { handWritten, type Source } from './sources.ts'
 
-/** A folder of src/main, perhaps one in another. In the table `metadata/contract` is only that folder's contract.ts: types, no behaviour. */
+/**
+ * A folder of src/main, perhaps one in another. In the table `metadata/contract` is only that folder's contract.ts:
+ * types, no behaviour.
+ */
 type Room = string
 
 const every = '*'
@@ -27,18 +32,62 @@ const allowed: Record<Room, Room[]> = {
   'cluster/drives': ['shared', 'placement', 'secrets', 'metadata/contract'],
   'cluster/transport': ['shared', 'secrets', 'config/contract'],
   'cluster/membership': ['shared', 'cluster/gossip', 'cluster/transport', 'placement', 'metadata/contract'],
-  cluster: ['shared', 'placement', 'cluster/drives', 'cluster/transport', 'cluster/membership/contract', 'metadata/contract'],
+  cluster: [
+    'shared',
+    'placement',
+    'cluster/drives',
+    'cluster/transport',
+    'cluster/membership/contract',
+    'metadata/contract',
+  ],
   objects: ['shared', 'placement', 'secrets', 'metadata/contract', 'directory/contract'],
   's3-client': ['shared', 'secrets', 'directory', 'gateway', 'objects/contract', 'metadata/contract'],
   // protocols and background work
-  gateway: ['shared', 'access', 'observability', 'config/contract', 'objects/contract', 'metadata/contract', 'directory/contract'],
+  gateway: [
+    'shared',
+    'access',
+    'observability',
+    'config/contract',
+    'objects/contract',
+    'metadata/contract',
+    'directory/contract',
+  ],
   grpc: ['shared', 'access', 'objects/contract', 'metadata/contract', 'directory/contract'],
   operators: ['shared', 'placement', 'metadata', 'directory', 'maintenance', 'grpc'],
-  console: ['shared', 'access', 'secrets', 'observability', 'directory', 'gateway', 'maintenance', 'operators', 'metadata/contract'],
-  maintenance: ['shared', 'access', 'placement', 'cluster/drives', 'objects/contract', 'metadata/contract', 'directory/contract'],
+  console: [
+    'shared',
+    'access',
+    'secrets',
+    'observability',
+    'directory',
+    'gateway',
+    'maintenance',
+    'operators',
+    'metadata/contract',
+  ],
+  maintenance: [
+    'shared',
+    'access',
+    'placement',
+    'cluster/drives',
+    'objects/contract',
+    'metadata/contract',
+    'directory/contract',
+  ],
   // composition: a gateway's runtime (also inside a thread), the node, the commands
   'gateway/threads': [
-    'shared', 'placement', 'secrets', 'observability', 'config/contract', 'postgres', 'metadata', 'directory', 'objects', 'gateway', 's3-client', 'cluster/membership/contract',
+    'shared',
+    'placement',
+    'secrets',
+    'observability',
+    'config/contract',
+    'postgres',
+    'metadata',
+    'directory',
+    'objects',
+    'gateway',
+    's3-client',
+    'cluster/membership/contract',
   ],
   node: [every],
   cli: [every],
@@ -78,7 +127,10 @@ const sources = everything.filter((source) => !isBrowserApp(source))
 const production = sources.filter(({ file }) => !file.endsWith('.test.ts'))
 
 test('every room is in the table', () => {
-  assert.deepEqual([...new Set(sources.map(({ file }) => roomOf(file)))].filter((room) => allowed[room] === undefined), [])
+  assert.deepEqual(
+    [...new Set(sources.map(({ file }) => roomOf(file)))].filter((room) => allowed[room] === undefined),
+    [],
+  )
 })
 
 test('rooms import only what the table allows', () => {
@@ -105,9 +157,13 @@ test('the browser app gets only types from the node, and pure code from access a
   const wrong = everything.filter(isBrowserApp).flatMap((source) =>
     localImports({ ...source, text: source.text.replace(/^import type .*$/gm, '') })
       .filter((target) => !/^src\/(console|shared|main\/access)\//.test(target))
-      .map((target) => `${source.file} imports ${target}`))
+      .map((target) => `${source.file} imports ${target}`),
+  )
   assert.deepEqual(wrong, [])
-  assert.deepEqual(sources.flatMap((source) => localImports(source).filter((target) => target.startsWith('src/console/'))), [])
+  assert.deepEqual(
+    sources.flatMap((source) => localImports(source).filter((target) => target.startsWith('src/console/'))),
+    [],
+  )
 })
 
 test('packages stay in their homes', () => {
@@ -121,13 +177,24 @@ test('packages stay in their homes', () => {
 
 test('uWebSockets.js is loaded by its loader alone', () => {
   const typesOnly = /import type [^'"]+from 'uWebSockets\.js'/g
-  const wrong = production.filter(({ file, text }) => file !== 'src/main/gateway/http/load-uws.ts' && /from 'uWebSockets\.js'/.test(text.replace(typesOnly, '')))
-  assert.deepEqual(wrong.map(({ file }) => file), [])
+  const wrong = production.filter(
+    ({ file, text }) =>
+      file !== 'src/main/gateway/http/load-uws.ts' && /from 'uWebSockets\.js'/.test(text.replace(typesOnly, '')),
+  )
+  assert.deepEqual(
+    wrong.map(({ file }) => file),
+    [],
+  )
 })
 
 test('the addon is named by its loader alone', () => {
-  const wrong = production.filter(({ file, text }) => file !== 'src/shared/load-native.ts' && /['"`/]anvil\.node['"`]/.test(text))
-  assert.deepEqual(wrong.map(({ file }) => file), [])
+  const wrong = production.filter(
+    ({ file, text }) => file !== 'src/shared/load-native.ts' && /['"`/]anvil\.node['"`]/.test(text),
+  )
+  assert.deepEqual(
+    wrong.map(({ file }) => file),
+    [],
+  )
 })
 
 function mayImport(from: Room, target: string): boolean {

@@ -13,26 +13,46 @@ const PATH = [path.join(root, '.cache', 'lintactions', 'bin'), process.env['PATH
 const hasActionlint = spawnSync('actionlint', ['-version'], { env: { PATH } }).status === 0
 
 function outputOf(program: string, ...args: string[]): string {
-  const { stdout, stderr, error } = spawnSync(program, args, { cwd: root, env: { ...process.env, PATH }, encoding: 'utf8' })
+  const { stdout, stderr, error } = spawnSync(program, args, {
+    cwd: root,
+    env: { ...process.env, PATH },
+    encoding: 'utf8',
+  })
   if (error !== undefined) throw error
   return stdout + stderr
 }
 
-test('actionlint finds no mistake in the workflow for GitHub', { skip: hasActionlint ? false : 'actionlint is not installed: docs/development.md has the command' }, () => {
-  assert.equal(outputOf('actionlint', ...files(['.github/workflows'])), '')
-})
+test(
+  'actionlint finds no mistake in the workflow for GitHub',
+  { skip: hasActionlint ? false : 'actionlint is not installed: docs/development.md has the command' },
+  () => {
+    assert.equal(outputOf('actionlint', ...files(['.github/workflows'])), '')
+  },
+)
 
-test('systemd accepts the service of the Debian package', { skip: isInstalled('systemd-analyze') ? false : 'systemd-analyze is not installed' }, (t) => {
-  const system = fs.mkdtempSync(path.join(os.tmpdir(), 'anvil-systemd-'))
-  t.after(() => fs.rmSync(system, { recursive: true }))
-  const verify = (unit: string): string => {
-    fs.writeFileSync(path.join(system, 'usr/lib/systemd/system/anvil.service'), unit)
-    return outputOf('systemd-analyze', 'verify', '--man=no', '--recursive-errors=no', `--root=${system}`, 'anvil.service')
-  }
-  for (const folder of ['usr/lib/systemd/system', 'usr/bin']) fs.mkdirSync(path.join(system, folder), { recursive: true })
-  // systemd checks whether the program exists.
-  fs.writeFileSync(path.join(system, 'usr/bin/anvil'), '', { mode: 0o755 })
-  const unit = fs.readFileSync(path.join(root, 'scripts/package/debian/anvil.service'), 'utf8')
-  assert.equal(verify(unit), '')
-  assert.match(verify(unit.replace('KillMode=', 'KilMode=')), /KilMode/)
-})
+test(
+  'systemd accepts the service of the Debian package',
+  { skip: isInstalled('systemd-analyze') ? false : 'systemd-analyze is not installed' },
+  (t) => {
+    const system = fs.mkdtempSync(path.join(os.tmpdir(), 'anvil-systemd-'))
+    t.after(() => fs.rmSync(system, { recursive: true }))
+    const verify = (unit: string): string => {
+      fs.writeFileSync(path.join(system, 'usr/lib/systemd/system/anvil.service'), unit)
+      return outputOf(
+        'systemd-analyze',
+        'verify',
+        '--man=no',
+        '--recursive-errors=no',
+        `--root=${system}`,
+        'anvil.service',
+      )
+    }
+    for (const folder of ['usr/lib/systemd/system', 'usr/bin'])
+      fs.mkdirSync(path.join(system, folder), { recursive: true })
+    // systemd checks whether the program exists.
+    fs.writeFileSync(path.join(system, 'usr/bin/anvil'), '', { mode: 0o755 })
+    const unit = fs.readFileSync(path.join(root, 'scripts/package/debian/anvil.service'), 'utf8')
+    assert.equal(verify(unit), '')
+    assert.match(verify(unit.replace('KillMode=', 'KilMode=')), /KilMode/)
+  },
+)

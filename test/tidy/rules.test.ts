@@ -16,13 +16,28 @@ const CITATION = /\brules?((?:(?:,| and)? `[a-z-]+`)+)/gi
 
 test('every cited rule is in the pages, once, and the code cites every rule', () => {
   const cited = handWritten(['src', 'native', 'test', 'docs'], ['.ts', '.rs', '.md']).flatMap(({ file, text }) =>
-    [...text.matchAll(CITATION)].flatMap(([, list]) => [...list!.matchAll(/`(.+?)`/g)].map(([, name]) => ({ file, name: name! }))))
-  assert.deepEqual(cited.filter(({ name }) => !names.includes(name)), [])
-  assert.deepEqual(names.filter((rule) => !cited.some(({ file, name }) => name === rule && !file.startsWith('docs/'))), [])
+    [...text.matchAll(CITATION)].flatMap(([, list]) =>
+      [...list!.matchAll(/`(.+?)`/g)].map(([, name]) => ({ file, name: name! })),
+    ),
+  )
+  assert.deepEqual(
+    cited.filter(({ name }) => !names.includes(name)),
+    [],
+  )
+  assert.deepEqual(
+    names.filter((rule) => !cited.some(({ file, name }) => name === rule && !file.startsWith('docs/'))),
+    [],
+  )
   assert.equal(new Set(names).size, names.length)
 })
 
 test('every rule names its tests, and they are there', () => {
-  const tests = rules.map(({ name, text }) => ({ name, files: [...text.matchAll(/`([\w./-]+\.(?:ts|rs))`/g)].map(([, file]) => file!) }))
-  assert.deepEqual(tests.filter(({ files }) => files.length === 0 || !files.every((file) => fs.existsSync(path.join(root, file)))), [])
+  const tests = rules.map(({ name, text }) => ({
+    name,
+    files: [...text.matchAll(/`([\w./-]+\.(?:ts|rs))`/g)].map(([, file]) => file!),
+  }))
+  assert.deepEqual(
+    tests.filter(({ files }) => files.length === 0 || !files.every((file) => fs.existsSync(path.join(root, file)))),
+    [],
+  )
 })

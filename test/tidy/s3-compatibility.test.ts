@@ -29,10 +29,16 @@ test('every supported operation is in the table of errors, with those that its r
   const missing = operations.flatMap(({ name }) => {
     const codes = table.get(name)?.map(([code]) => code)
     if (codes === undefined) return [`${name} (test/e2e/errors/error-case.ts says how to add it)`]
-    return usualErrors(S3_OPERATIONS[name]).filter((code) => !codes.some((one) => one.startsWith(code))).map((code) => `${name}: ${code}`)
+    return usualErrors(S3_OPERATIONS[name])
+      .filter((code) => !codes.some((one) => one.startsWith(code)))
+      .map((code) => `${name}: ${code}`)
   })
   assert.deepEqual(missing, [])
-  assert.deepEqual([...table.keys()].filter((name) => !operations.some((operation) => operation.name === name)), [], 'not supported')
+  assert.deepEqual(
+    [...table.keys()].filter((name) => !operations.some((operation) => operation.name === name)),
+    [],
+    'not supported',
+  )
 })
 
 /** Of a request as the catalogue has it. errors.test.ts asks all operations for NoSuchBucket and AccessDenied. */
@@ -40,11 +46,22 @@ function usualErrors(request: string): string[] {
   const [, method = '', target, subresources = ''] = /^(\w+) ([^ ?]+)\??(\S*)/.exec(request)!
   if (subresources.includes('uploadId')) return ['NoSuchUpload', ...(method === 'POST' ? ['MalformedXML'] : [])]
   const reads = method === 'GET' || method === 'HEAD'
-  const hasDocument = (method === 'PUT' || method === 'POST') && subresources !== '' && subresources !== 'uploads' && subresources !== 'renameObject'
-  return [...(target === '/bucket/key' && (reads || (subresources !== '' && subresources !== 'uploads')) ? ['NoSuchKey'] : []), ...(hasDocument ? ['Malformed'] : [])]
+  const hasDocument =
+    (method === 'PUT' || method === 'POST') &&
+    subresources !== '' &&
+    subresources !== 'uploads' &&
+    subresources !== 'renameObject'
+  return [
+    ...(target === '/bucket/key' && (reads || (subresources !== '' && subresources !== 'uploads'))
+      ? ['NoSuchKey']
+      : []),
+    ...(hasDocument ? ['Malformed'] : []),
+  ]
 }
 
 test('errors that other tests show are in these tests', () => {
-  const gone = shownElsewhere.filter(([code, , , file]) => !fs.readFileSync(path.join(root, file), 'utf8').includes(code))
+  const gone = shownElsewhere.filter(
+    ([code, , , file]) => !fs.readFileSync(path.join(root, file), 'utf8').includes(code),
+  )
   assert.deepEqual(gone, [])
 })

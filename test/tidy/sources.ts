@@ -19,6 +19,10 @@ export function handWritten(folders: string[], extensions: string[]): Source[] {
 }
 
 export function files(folders: string[]): string[] {
-  const listed = execFileSync('git', ['-c', 'safe.directory=*', 'ls-files', '-z', '--cached', '--others', '--exclude-standard', '--', ...folders], { cwd: root, encoding: 'utf8' })
+  const listed = execFileSync(
+    'git',
+    ['-c', 'safe.directory=*', 'ls-files', '-z', '--cached', '--others', '--exclude-standard', '--', ...folders],
+    { cwd: root, encoding: 'utf8' },
+  )
   return listed.split('\0').filter((file) => file !== '' && fs.existsSync(path.join(root, file)))
 }

@@ -1,7 +1,8 @@
 /**
- * `npm run test:workflow`: a release by .github/workflows/build.yml, without GitHub. nektos/act runs the commands of all jobs in fresh
- * clones of this commit, with the variables that GitHub sets. `actions/` has a short stand-in for each action that the workflow uses,
- * and github.ts for the registry and for GitHub's API. Nothing is signed. There is no arm64 host here: small files stand for its results.
+ * `npm run test:workflow`: a release by .github/workflows/build.yml, without GitHub. nektos/act runs the commands of
+ * all jobs in fresh clones of this commit, with the variables that GitHub sets. `actions/` has a short stand-in for
+ * each action that the workflow uses, and github.ts for the registry and for GitHub's API. Nothing is signed. There is
+ * no arm64 host here: small files stand for its results.
  */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
@@ -23,12 +24,20 @@ interface Workflow {
   jobs: Record<string, { container?: string; permissions?: object; steps: { uses?: string }[] }>
 }
 
-process.env['PATH'] = [path.join(tools, 'bin'), path.join(root, '.cache', 'kubernetes', 'bin'), process.env['PATH']].join(path.delimiter)
-const lacking = ['act', 'gh', 'docker', 'docker-registry', 'helm', 'buildah', 'openssl', 'unshare'].filter((program) => !isInstalled(program))
+process.env['PATH'] = [
+  path.join(tools, 'bin'),
+  path.join(root, '.cache', 'kubernetes', 'bin'),
+  process.env['PATH'],
+].join(path.delimiter)
+const lacking = ['act', 'gh', 'docker', 'docker-registry', 'helm', 'buildah', 'openssl', 'unshare'].filter(
+  (program) => !isInstalled(program),
+)
 if (spawnSync('docker', ['buildx', 'version']).status !== 0) lacking.push('docker buildx')
 if (process.getuid?.() !== 0) lacking.push('root')
 if (lacking.length > 0) {
-  console.log(`npm run test:workflow needs ${lacking.join(', ')}: docs/development.md has the commands\n0 passed, 0 failed, 1 skipped`)
+  console.log(
+    `npm run test:workflow needs ${lacking.join(', ')}: docs/development.md has the commands\n0 passed, 0 failed, 1 skipped`,
+  )
   process.exit(0)
 }
 
@@ -53,17 +62,32 @@ async function release({ hosts, certificates, release: published, files }: Githu
   for (const name of ['artifacts', 'docker', 'buildah']) fs.mkdirSync(at(name), { recursive: true })
   fs.writeFileSync(at('docker/config.json'), '{}')
   const environment = {
-    ...process.env, SSL_CERT_FILE: certificates, DOCKER_CONFIG: at('docker'), HELM_CONFIG_HOME: at('helm'), GH_CONFIG_DIR: at('gh'), GH_REPO: 'worka-ai/anvil',
-    REPOSITORY: at('repository'), ARTIFACTS: at('artifacts'), BUILDAH_ROOT: at('buildah'), CARGO_TARGET_DIR: path.join(tools, 'target'),
+    ...process.env,
+    SSL_CERT_FILE: certificates,
+    DOCKER_CONFIG: at('docker'),
+    HELM_CONFIG_HOME: at('helm'),
+    GH_CONFIG_DIR: at('gh'),
+    GH_REPO: 'worka-ai/anvil',
+    REPOSITORY: at('repository'),
+    ARTIFACTS: at('artifacts'),
+    BUILDAH_ROOT: at('buildah'),
+    CARGO_TARGET_DIR: path.join(tools, 'target'),
   }
   const onGithub = (program: string, args: readonly string[], logFile?: string): Promise<string> =>
-    run('unshare', ['--mount', 'sh', '-c', 'mount --bind "$0" /etc/hosts && exec "$@"', hosts, program, ...args], { env: environment, timeoutMs: TIMEOUT_MS, ...(logFile === undefined ? {} : { logFile }) })
+    run('unshare', ['--mount', 'sh', '-c', 'mount --bind "$0" /etc/hosts && exec "$@"', hosts, program, ...args], {
+      env: environment,
+      timeoutMs: TIMEOUT_MS,
+      ...(logFile === undefined ? {} : { logFile }),
+    })
 
   // The results of the jobs on arm64.
   const arm = `anvil-${version}-linux-arm64.tar.gz`
   for (const name of ['packages-ARM64', 'digest-ARM64']) fs.mkdirSync(at('artifacts', name))
   fs.writeFileSync(at('artifacts/packages-ARM64', arm), 'packages')
-  fs.writeFileSync(at('artifacts/packages-ARM64/SHA256SUMS'), `${createHash('sha256').update('packages').digest('hex')}  ${arm}\n`)
+  fs.writeFileSync(
+    at('artifacts/packages-ARM64/SHA256SUMS'),
+    `${createHash('sha256').update('packages').digest('hex')}  ${arm}\n`,
+  )
   const digest = await onGithub('sh', [path.join(actions, 'docker/build-push-action/push'), 'arm64'])
   fs.writeFileSync(at('artifacts/digest-ARM64', digest.replace('sha256:', '')), '')
 
@@ -72,10 +96,18 @@ async function release({ hosts, certificates, release: published, files }: Githu
   console.log(`act runs the jobs, and compiles Anvil (log: ${path.relative(root, log)})`)
   await onGithub('act', actArguments(version), log)
 
-  assert.deepEqual(published, { tag_name: `v${version}`, name: `Anvil ${version}`, body: notes, draft: false, prerelease: false })
+  assert.deepEqual(published, {
+    tag_name: `v${version}`,
+    name: `Anvil ${version}`,
+    body: notes,
+    draft: false,
+    prerelease: false,
+  })
   const sums = (await run('sha256sum', ['--check', 'SHA256SUMS'], { cwd: files })).trim().split('\n')
   assert.equal(fs.readdirSync(files).length, sums.length + 1)
-  const image = JSON.parse(await onGithub('docker', ['buildx', 'imagetools', 'inspect', '--raw', 'ghcr.io/worka-ai/anvil:latest'])) as { manifests: { platform: { architecture: string } }[] }
+  const image = JSON.parse(
+    await onGithub('docker', ['buildx', 'imagetools', 'inspect', '--raw', 'ghcr.io/worka-ai/anvil:latest']),
+  ) as { manifests: { platform: { architecture: string } }[] }
   assert.deepEqual(image.manifests.map(({ platform }) => platform.architecture).toSorted(), ['amd64', 'arm64'])
   await onGithub('helm', ['show', 'chart', 'oci://ghcr.io/worka-ai/charts/anvil', '--version', version])
   console.log(`${sums.join('\n')}\nthe image for ${image.manifests.length} architectures: ok\nthe chart: ok`)
@@ -91,8 +123,29 @@ function actArguments(version: string): string[] {
   fs.writeFileSync(at('event.json'), JSON.stringify({ ref: `refs/tags/v${version}` }))
   const used = new Set(Object.values(workflow.jobs).flatMap(({ steps }) => steps.flatMap(({ uses = [] }) => uses)))
   return [
-    'push', '--directory', at('repository'), '--no-skip-checkout', '--workflows', at('build.yml'), '--eventpath', at('event.json'), '--platform', 'ubuntu-24.04=-self-hosted', '--matrix', 'runner:ubuntu-24.04', '--concurrent-jobs', '1', '--no-cache-server',
-    '--action-cache-path', at('act'), '--actor', 'maria', '--secret', 'GITHUB_TOKEN=token-of-the-test', '--env', 'GITHUB_REPOSITORY=worka-ai/anvil',
+    'push',
+    '--directory',
+    at('repository'),
+    '--no-skip-checkout',
+    '--workflows',
+    at('build.yml'),
+    '--eventpath',
+    at('event.json'),
+    '--platform',
+    'ubuntu-24.04=-self-hosted',
+    '--matrix',
+    'runner:ubuntu-24.04',
+    '--concurrent-jobs',
+    '1',
+    '--no-cache-server',
+    '--action-cache-path',
+    at('act'),
+    '--actor',
+    'maria',
+    '--secret',
+    'GITHUB_TOKEN=token-of-the-test',
+    '--env',
+    'GITHUB_REPOSITORY=worka-ai/anvil',
     ...[...used].flatMap((name) => ['--local-repository', `${name}=${path.join(actions, name.split('@')[0]!)}`]),
   ]
 }
@@ -100,13 +153,22 @@ function actArguments(version: string): string[] {
 /** What docs/releasing.md asks for, in a clone. Returns the release notes. */
 async function commitRelease(version: string): Promise<string> {
   const repository = at('repository')
-  const git = (...args: string[]): Promise<string> => run('git', ['-C', repository, '-c', 'user.name=Maria', '-c', 'user.email=maria@example.com', ...args])
+  const git = (...args: string[]): Promise<string> =>
+    run('git', ['-C', repository, '-c', 'user.name=Maria', '-c', 'user.email=maria@example.com', ...args])
   await run('git', ['clone', '--quiet', '--no-hardlinks', root, repository])
   const read = (file: string): string => fs.readFileSync(path.join(repository, file), 'utf8')
-  fs.writeFileSync(path.join(repository, 'CHANGELOG.md'), read('CHANGELOG.md').replace(`## ${version} (unreleased)`, `## ${version} (2027-01-15)`))
+  fs.writeFileSync(
+    path.join(repository, 'CHANGELOG.md'),
+    read('CHANGELOG.md').replace(`## ${version} (unreleased)`, `## ${version} (2027-01-15)`),
+  )
   // The tests of this commit have run before.
   fs.writeFileSync(path.join(repository, '.ci/run'), '#!/bin/sh\necho tests\n')
   await git('commit', '--quiet', '--all', '--message', 'Release')
   await git('tag', `v${version}`)
-  return releaseNotes({ version, chart: read('charts/anvil/Chart.yaml'), changelog: read('CHANGELOG.md'), tag: `v${version}` })
+  return releaseNotes({
+    version,
+    chart: read('charts/anvil/Chart.yaml'),
+    changelog: read('CHANGELOG.md'),
+    tag: `v${version}`,
+  })
 }

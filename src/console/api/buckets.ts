@@ -14,13 +14,22 @@ export async function listBuckets(signal?: AbortSignal): Promise<Bucket[]> {
   do {
     const page = parseXml(await (await send(s3Path('', '', { 'continuation-token': token }), { signal })).text())
     const buckets = child(page, 'Buckets')
-    if (buckets !== undefined) found.push(...all(buckets, 'Bucket').map((bucket) => ({ name: text(bucket, 'Name'), created: text(bucket, 'CreationDate') })))
+    if (buckets !== undefined)
+      found.push(
+        ...all(buckets, 'Bucket').map((bucket) => ({
+          name: text(bucket, 'Name'),
+          created: text(bucket, 'CreationDate'),
+        })),
+      )
     token = text(page, 'ContinuationToken') || undefined
   } while (token !== undefined)
   return found
 }
 
-export async function createBucket(name: string, { versioning, lock }: { versioning: boolean; lock: boolean }): Promise<void> {
+export async function createBucket(
+  name: string,
+  { versioning, lock }: { versioning: boolean; lock: boolean },
+): Promise<void> {
   await s3(name, '', {}, { method: 'PUT', headers: lock ? { 'x-amz-bucket-object-lock-enabled': 'true' } : {} })
   if (versioning && !lock) await putVersioning(name, true)
 }
@@ -30,8 +39,14 @@ export const deleteBucket = async (name: string): Promise<void> => {
 }
 
 export type Versioning = 'Enabled' | 'Suspended' | ''
-export const versioningOf = async (bucket: string, signal?: AbortSignal): Promise<Versioning> => text(await s3Xml(bucket, '', { versioning: '' }, { signal }), 'Status') as Versioning
-export const putVersioning = (bucket: string, on: boolean): Promise<void> => putConfiguration(bucket, 'versioning', s3Document(xml('VersioningConfiguration', xml('Status', on ? 'Enabled' : 'Suspended'))))
+export const versioningOf = async (bucket: string, signal?: AbortSignal): Promise<Versioning> =>
+  text(await s3Xml(bucket, '', { versioning: '' }, { signal }), 'Status') as Versioning
+export const putVersioning = (bucket: string, on: boolean): Promise<void> =>
+  putConfiguration(
+    bucket,
+    'versioning',
+    s3Document(xml('VersioningConfiguration', xml('Status', on ? 'Enabled' : 'Suspended'))),
+  )
 
 const isUnset = (error: unknown): boolean => isMissing(error) && (error as ApiError).code !== 'NoSuchBucket'
 

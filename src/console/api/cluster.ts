@@ -16,14 +16,23 @@ export type Drive = ClusterNode['drives'][number]
 export type ClusterEvent = TypeOf<typeof event>
 export type TrafficStep = TypeOf<typeof step>
 
-export async function api<T>(method: string, path: string, { body, signal }: { body?: object; signal?: AbortSignal | undefined } = {}): Promise<T> {
-  const answer = await send(`/api/v1${path}`, { method, signal, ...(body === undefined ? {} : { body: JSON.stringify(body), headers: { 'content-type': 'application/json' } }) })
+export async function api<T>(
+  method: string,
+  path: string,
+  { body, signal }: { body?: object; signal?: AbortSignal | undefined } = {},
+): Promise<T> {
+  const answer = await send(`/api/v1${path}`, {
+    method,
+    signal,
+    ...(body === undefined ? {} : { body: JSON.stringify(body), headers: { 'content-type': 'application/json' } }),
+  })
   return (answer.status === 204 ? undefined : await answer.json()) as T
 }
 
 export const clusterState = (signal?: AbortSignal): Promise<ClusterStatus> => api('GET', '/cluster', { signal })
 /** The newest events, sorted from old to new. @param before an id: only events older than this one */
-export const lastEvents = (limit: number, before?: number, signal?: AbortSignal): Promise<ClusterEvent[]> => api('GET', `/cluster/events?limit=${limit}${before === undefined ? '' : `&before=${before}`}`, { signal })
+export const lastEvents = (limit: number, before?: number, signal?: AbortSignal): Promise<ClusterEvent[]> =>
+  api('GET', `/cluster/events?limit=${limit}${before === undefined ? '' : `&before=${before}`}`, { signal })
 
 /** A short name for people: the address of the node, or the end of its id. */
 export function nodeName({ id, addrs }: Pick<ClusterNode, 'id' | 'addrs'>): string {
@@ -32,12 +41,28 @@ export function nodeName({ id, addrs }: Pick<ClusterNode, 'id' | 'addrs'>): stri
 }
 
 /** Shortens the long ids in a text of the node. */
-export const shortened = (text: string): string => text.replace(/\b12D3Koo\w{37}(\w{8})\b/g, '…$1').replace(/\b[\da-f]{24}([\da-f]{8})\b/g, '…$1')
+export const shortened = (text: string): string =>
+  text.replace(/\b12D3Koo\w{37}(\w{8})\b/g, '…$1').replace(/\b[\da-f]{24}([\da-f]{8})\b/g, '…$1')
 
 export type Health = 'good' | 'warn' | 'bad' | 'off'
-const DRIVE_HEALTH: Readonly<Record<string, Health>> = { online: 'good', full: 'warn', drained: 'off', hung: 'bad', failed: 'bad', offline: 'bad', lost: 'bad' }
-const NODE_HEALTH: Readonly<Record<string, Health>> = { alive: 'good', suspect: 'warn', dead: 'bad', left: 'off', refused: 'bad' }
-export const driveHealth = ({ state, drain }: Drive): Health => (state === 'online' && drain != null ? 'warn' : (DRIVE_HEALTH[state] ?? 'warn'))
+const DRIVE_HEALTH: Readonly<Record<string, Health>> = {
+  online: 'good',
+  full: 'warn',
+  drained: 'off',
+  hung: 'bad',
+  failed: 'bad',
+  offline: 'bad',
+  lost: 'bad',
+}
+const NODE_HEALTH: Readonly<Record<string, Health>> = {
+  alive: 'good',
+  suspect: 'warn',
+  dead: 'bad',
+  left: 'off',
+  refused: 'bad',
+}
+export const driveHealth = ({ state, drain }: Drive): Health =>
+  state === 'online' && drain != null ? 'warn' : (DRIVE_HEALTH[state] ?? 'warn')
 export const nodeHealth = ({ state }: ClusterNode): Health => NODE_HEALTH[state] ?? 'warn'
 
 export type BucketUsage = TypeOf<typeof bucketUsage>

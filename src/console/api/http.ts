@@ -30,7 +30,12 @@ export function whenRefused(listener: () => void): void {
 export async function send(path: string, { method = 'GET', headers = {}, body, signal }: Send = {}): Promise<Response> {
   let response: Response
   try {
-    response = await fetch(path, { method, headers: { ...guard(), ...headers }, body: body ?? null, signal: signal ?? null })
+    response = await fetch(path, {
+      method,
+      headers: { ...guard(), ...headers },
+      body: body ?? null,
+      signal: signal ?? null,
+    })
   } catch (error) {
     if (signal?.aborted === true) throw error
     throw new ApiError(0, 'Unreachable', 'The node does not answer. Is it running, and can this computer reach it?')
@@ -50,7 +55,11 @@ export async function refusal(status: number, text: string): Promise<ApiError> {
     return new ApiError(status, code, message)
   }
   const answer = new DOMParser().parseFromString(text, 'application/xml')
-  return new ApiError(status, answer.querySelector('Code')?.textContent ?? String(status), answer.querySelector('Message')?.textContent ?? usual(status))
+  return new ApiError(
+    status,
+    answer.querySelector('Code')?.textContent ?? String(status),
+    answer.querySelector('Message')?.textContent ?? usual(status),
+  )
 }
 
 function usual(status: number): string {

@@ -11,15 +11,33 @@ export async function iam(action: string, parameters: Parameters = {}, signal?: 
     if (typeof value === 'string') body.set(name, value)
     else value?.forEach((one, i) => body.set(`${name}.member.${i + 1}`, one))
   }
-  const answer = parseXml(await (await send('/iam', { method: 'POST', headers: { 'content-type': 'application/x-www-form-urlencoded' }, body: body.toString(), signal })).text())
+  const answer = parseXml(
+    await (
+      await send('/iam', {
+        method: 'POST',
+        headers: { 'content-type': 'application/x-www-form-urlencoded' },
+        body: body.toString(),
+        signal,
+      })
+    ).text(),
+  )
   return child(answer, `${action}Result`) ?? answer
 }
 
 /** All pages of a list. */
-export async function iamList(action: string, list: string, parameters: Parameters = {}, signal?: AbortSignal): Promise<Element[]> {
+export async function iamList(
+  action: string,
+  list: string,
+  parameters: Parameters = {},
+  signal?: AbortSignal,
+): Promise<Element[]> {
   const found: Element[] = []
   for (let marker: string | undefined = ''; marker !== undefined;) {
-    const page: Element = await iam(action, { MaxItems: '1000', ...parameters, ...(marker === '' ? {} : { Marker: marker }) }, signal)
+    const page: Element = await iam(
+      action,
+      { MaxItems: '1000', ...parameters, ...(marker === '' ? {} : { Marker: marker }) },
+      signal,
+    )
     const members = child(page, list)
     if (members !== undefined) found.push(...all(members, 'member'))
     marker = text(page, 'IsTruncated') === 'true' ? text(page, 'Marker') : undefined
@@ -32,11 +50,20 @@ export interface Named {
   arn: string
   created: string
 }
-const named = (kind: string) => (item: Element): Named => ({ name: text(item, `${kind}Name`), arn: text(item, 'Arn'), created: text(item, 'CreateDate') })
+const named =
+  (kind: string) =>
+  (item: Element): Named => ({
+    name: text(item, `${kind}Name`),
+    arn: text(item, 'Arn'),
+    created: text(item, 'CreateDate'),
+  })
 
-export const listUsers = async (signal?: AbortSignal): Promise<Named[]> => (await iamList('ListUsers', 'Users', {}, signal)).map(named('User'))
-export const listGroups = async (signal?: AbortSignal): Promise<Named[]> => (await iamList('ListGroups', 'Groups', {}, signal)).map(named('Group'))
-export const listRoles = async (signal?: AbortSignal): Promise<Named[]> => (await iamList('ListRoles', 'Roles', {}, signal)).map(named('Role'))
+export const listUsers = async (signal?: AbortSignal): Promise<Named[]> =>
+  (await iamList('ListUsers', 'Users', {}, signal)).map(named('User'))
+export const listGroups = async (signal?: AbortSignal): Promise<Named[]> =>
+  (await iamList('ListGroups', 'Groups', {}, signal)).map(named('Group'))
+export const listRoles = async (signal?: AbortSignal): Promise<Named[]> =>
+  (await iamList('ListRoles', 'Roles', {}, signal)).map(named('Role'))
 
 export interface ManagedPolicy extends Named {
   attachments: number
@@ -44,7 +71,11 @@ export interface ManagedPolicy extends Named {
 }
 /** The policies of the tenant and the ones that AWS defines. */
 export const listPolicies = async (signal?: AbortSignal): Promise<ManagedPolicy[]> =>
-  (await iamList('ListPolicies', 'Policies', { Scope: 'All' }, signal)).map((item) => ({ ...named('Policy')(item), attachments: Number(text(item, 'AttachmentCount')), version: text(item, 'DefaultVersionId') }))
+  (await iamList('ListPolicies', 'Policies', { Scope: 'All' }, signal)).map((item) => ({
+    ...named('Policy')(item),
+    attachments: Number(text(item, 'AttachmentCount')),
+    version: text(item, 'DefaultVersionId'),
+  }))
 
 export interface AccessKey {
   id: string
@@ -52,7 +83,11 @@ export interface AccessKey {
   created: string
 }
 export const listKeys = async (userName: string, signal?: AbortSignal): Promise<AccessKey[]> =>
-  (await iamList('ListAccessKeys', 'AccessKeyMetadata', { UserName: userName }, signal)).map((item) => ({ id: text(item, 'AccessKeyId'), active: text(item, 'Status') === 'Active', created: text(item, 'CreateDate') }))
+  (await iamList('ListAccessKeys', 'AccessKeyMetadata', { UserName: userName }, signal)).map((item) => ({
+    id: text(item, 'AccessKeyId'),
+    active: text(item, 'Status') === 'Active',
+    created: text(item, 'CreateDate'),
+  }))
 
 /** When a key was last used; null if it never was. */
 export async function keyLastUsed(id: string, signal?: AbortSignal): Promise<string | null> {
@@ -90,16 +125,29 @@ export async function policiesOf(holder: Holder, name: string, signal?: AbortSig
 }
 
 /** The text of a policy, in JSON. */
-export async function policyDocument(holder: Holder, name: string, policy: HeldPolicy, signal?: AbortSignal): Promise<string> {
+export async function policyDocument(
+  holder: Holder,
+  name: string,
+  policy: HeldPolicy,
+  signal?: AbortSignal,
+): Promise<string> {
   if (policy.arn !== null) return managedDocument(policy.arn, undefined, signal)
-  return decodeURIComponent(text(await iam(`Get${holder}Policy`, { ...nameOf(holder, name), PolicyName: policy.name }, signal), 'PolicyDocument'))
+  return decodeURIComponent(
+    text(
+      await iam(`Get${holder}Policy`, { ...nameOf(holder, name), PolicyName: policy.name }, signal),
+      'PolicyDocument',
+    ),
+  )
 }
 export async function managedDocument(arn: string, version?: string, signal?: AbortSignal): Promise<string> {
   const id = version ?? text(child(await iam('GetPolicy', { PolicyArn: arn }, signal), 'Policy')!, 'DefaultVersionId')
-  return decodeURIComponent(text(child(await iam('GetPolicyVersion', { PolicyArn: arn, VersionId: id }, signal), 'PolicyVersion')!, 'Document'))
+  return decodeURIComponent(
+    text(child(await iam('GetPolicyVersion', { PolicyArn: arn, VersionId: id }, signal), 'PolicyVersion')!, 'Document'),
+  )
 }
 
-export const groupsOf = async (userName: string, signal?: AbortSignal): Promise<string[]> => (await iamList('ListGroupsForUser', 'Groups', { UserName: userName }, signal)).map((item) => text(item, 'GroupName'))
+export const groupsOf = async (userName: string, signal?: AbortSignal): Promise<string[]> =>
+  (await iamList('ListGroupsForUser', 'Groups', { UserName: userName }, signal)).map((item) => text(item, 'GroupName'))
 
 export interface SignInWays {
   hasPassword: boolean
@@ -108,13 +156,19 @@ export interface SignInWays {
 }
 export async function signInOf(userName: string, signal?: AbortSignal): Promise<SignInWays> {
   const [hasPassword, devices] = await Promise.all([
-    iam('GetLoginProfile', { UserName: userName }, signal).then(() => true, (error: unknown) => {
-      if (isMissing(error)) return false
-      throw error
-    }),
+    iam('GetLoginProfile', { UserName: userName }, signal).then(
+      () => true,
+      (error: unknown) => {
+        if (isMissing(error)) return false
+        throw error
+      },
+    ),
     iamList('ListMFADevices', 'MFADevices', { UserName: userName }, signal),
   ])
-  return { hasPassword, devices: devices.map((device) => ({ serial: text(device, 'SerialNumber'), enabled: text(device, 'EnableDate') })) }
+  return {
+    hasPassword,
+    devices: devices.map((device) => ({ serial: text(device, 'SerialNumber'), enabled: text(device, 'EnableDate') })),
+  }
 }
 export async function removeDevice(userName: string, serial: string): Promise<void> {
   await iam('DeactivateMFADevice', { UserName: userName, SerialNumber: serial })
@@ -124,7 +178,12 @@ export async function removeDevice(userName: string, serial: string): Promise<vo
 /** Deletes a user with its keys, policies and sign-in. IAM refuses to delete a user that still has any of them. */
 export async function deleteUser(userName: string): Promise<void> {
   const user = { UserName: userName }
-  const [keys, policies, groups, signIn] = await Promise.all([listKeys(userName), policiesOf('User', userName), groupsOf(userName), signInOf(userName)])
+  const [keys, policies, groups, signIn] = await Promise.all([
+    listKeys(userName),
+    policiesOf('User', userName),
+    groupsOf(userName),
+    signInOf(userName),
+  ])
   await Promise.all([
     ...(signIn.hasPassword ? [iam('DeleteLoginProfile', user)] : []),
     ...signIn.devices.map(({ serial }) => removeDevice(userName, serial)),

@@ -20,8 +20,16 @@ export type Level = 'read' | 'write' | 'all'
 
 const READ = ['s3:GetObject', 's3:GetObjectVersion', 's3:ListBucket']
 /** What each level allows in a bucket. */
-export const LEVELS: Readonly<Record<Level, readonly string[]>> = { read: READ, write: [...READ, 's3:PutObject', 's3:DeleteObject', 's3:AbortMultipartUpload', 's3:ListMultipartUploadParts'], all: ['s3:*'] }
-export const LEVEL_NAMES: Readonly<Record<Level, string>> = { read: 'Read', write: 'Read and write', all: 'Everything, including settings' }
+export const LEVELS: Readonly<Record<Level, readonly string[]>> = {
+  read: READ,
+  write: [...READ, 's3:PutObject', 's3:DeleteObject', 's3:AbortMultipartUpload', 's3:ListMultipartUploadParts'],
+  all: ['s3:*'],
+}
+export const LEVEL_NAMES: Readonly<Record<Level, string>> = {
+  read: 'Read',
+  write: 'Read and write',
+  all: 'Everything, including settings',
+}
 
 export const parsed = (document: string): PolicyDocument => {
   if (document === '') return { Version: '2012-10-17', Statement: [] }
@@ -31,15 +39,31 @@ export const parsed = (document: string): PolicyDocument => {
 export const written = (policy: PolicyDocument): string => JSON.stringify(policy, null, 2)
 
 /** Adds a grant to a policy. @param who an ARN, an account, or `*` for everybody */
-export function withGrant(document: string, bucket: string, { who, level, folder }: { who: string; level: Level; folder: string }): string {
+export function withGrant(
+  document: string,
+  bucket: string,
+  { who, level, folder }: { who: string; level: Level; folder: string },
+): string {
   const policy = parsed(document)
   const arn = `arn:aws:s3:::${bucket}`
-  const granted: Statement[] = folder === '' || level === 'all'
-    ? [{ Effect: 'Allow', Principal: principal(who), Action: [...LEVELS[level]], Resource: [arn, `${arn}/*`] }]
-    : [
-        { Effect: 'Allow', Principal: principal(who), Action: LEVELS[level].filter((action) => action !== 's3:ListBucket'), Resource: `${arn}/${folder}*` },
-        { Effect: 'Allow', Principal: principal(who), Action: 's3:ListBucket', Resource: arn, Condition: { StringLike: { 's3:prefix': `${folder}*` } } },
-      ]
+  const granted: Statement[] =
+    folder === '' || level === 'all'
+      ? [{ Effect: 'Allow', Principal: principal(who), Action: [...LEVELS[level]], Resource: [arn, `${arn}/*`] }]
+      : [
+          {
+            Effect: 'Allow',
+            Principal: principal(who),
+            Action: LEVELS[level].filter((action) => action !== 's3:ListBucket'),
+            Resource: `${arn}/${folder}*`,
+          },
+          {
+            Effect: 'Allow',
+            Principal: principal(who),
+            Action: 's3:ListBucket',
+            Resource: arn,
+            Condition: { StringLike: { 's3:prefix': `${folder}*` } },
+          },
+        ]
   return written({ ...policy, Statement: [...policy.Statement, ...granted] })
 }
 const principal = (who: string): unknown => (who === '*' ? '*' : { AWS: who })
@@ -53,12 +77,25 @@ export interface Words {
   conditional: boolean
 }
 
-export function inWords({ Effect, Principal, NotPrincipal, Action, NotAction, Resource, NotResource, Condition }: Statement): Words {
+export function inWords({
+  Effect,
+  Principal,
+  NotPrincipal,
+  Action,
+  NotAction,
+  Resource,
+  NotResource,
+  Condition,
+}: Statement): Words {
   return {
     who: NotPrincipal === undefined ? whoIs(Principal) : `everybody but ${whoIs(NotPrincipal)}`,
     may: Action === undefined ? `all but ${list(NotAction).join(', ')}` : mayDo(list(Action)),
-    where: Resource === undefined ? `all but ${list(NotResource).map(place).join(', ')}` : [...new Set(list(Resource).map(place))].join(', '),
-    denies: Effect === 'Deny', conditional: Condition !== undefined,
+    where:
+      Resource === undefined
+        ? `all but ${list(NotResource).map(place).join(', ')}`
+        : [...new Set(list(Resource).map(place))].join(', '),
+    denies: Effect === 'Deny',
+    conditional: Condition !== undefined,
   }
 }
 
@@ -67,12 +104,22 @@ const list = (value: string | string[] | undefined): string[] => (value === unde
 function whoIs(value: unknown): string {
   if (value === '*' || value === undefined) return 'Everybody'
   const names = Object.values(value as Record<string, string | string[]>).flat()
-  return names.includes('*') ? 'Everybody' : names.map((name) => /^arn:aws:(?:iam|sts)::\d+:(?:user|role|assumed-role)\/(.+)$/.exec(name)?.[1] ?? name.replace(/^(?:arn:aws:iam::)?(\d{12})(?::root)?$/, 'account $1')).join(', ')
+  return names.includes('*')
+    ? 'Everybody'
+    : names
+        .map(
+          (name) =>
+            /^arn:aws:(?:iam|sts)::\d+:(?:user|role|assumed-role)\/(.+)$/.exec(name)?.[1] ??
+            name.replace(/^(?:arn:aws:iam::)?(\d{12})(?::root)?$/, 'account $1'),
+        )
+        .join(', ')
 }
 
 function mayDo(actions: string[]): string {
   const wanted = new Set(actions)
-  const level = (Object.keys(LEVELS) as Level[]).find((name) => wanted.size === LEVELS[name].length && LEVELS[name].every((action) => wanted.has(action)))
+  const level = (Object.keys(LEVELS) as Level[]).find(
+    (name) => wanted.size === LEVELS[name].length && LEVELS[name].every((action) => wanted.has(action)),
+  )
   if (level !== undefined) return LEVEL_NAMES[level]
   return actions.includes('*') ? 'Everything' : actions.map((action) => action.replace(/^s3:/, '')).join(', ')
 }

@@ -1,4 +1,6 @@
-/** S3 requests in the name of the signed-in user. The console serves S3 under /s3, in path style, without signatures. */
+/**
+ * S3 requests in the name of the signed-in user. The console serves S3 under /s3, in path style, without signatures.
+ */
 import { crc32Base64 } from './crc32.ts'
 import { ApiError, send, type Send } from './http.ts'
 import { all, child, parseXml, s3Document, text, xml } from './xml.ts'
@@ -37,15 +39,19 @@ export interface ObjectHead {
 type Query = Record<string, string | number | undefined>
 
 /**
- * The bucket may come from the address bar, and a key may hold anything. Both are encoded as one segment each, so that `../` in them cannot lead to
- * another address. Browsers also resolve the whole segments `.` and `..`: the console cannot open objects with exactly these keys.
+ * The bucket may come from the address bar, and a key may hold anything. Both are encoded as one segment each, so that
+ * `../` in them cannot lead to another address. Browsers also resolve the whole segments `.` and `..`: the console
+ * cannot open objects with exactly these keys.
  */
 export function s3Path(bucket = '', key = '', query: Query = {}): string {
-  const pairs = Object.entries(query).filter(([, value]) => value !== undefined).map(([name, value]) => (value === '' ? name : `${name}=${encodeURIComponent(value!)}`))
+  const pairs = Object.entries(query)
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => (value === '' ? name : `${name}=${encodeURIComponent(value!)}`))
   return `/s3/${encodeURIComponent(bucket)}${key === '' ? '' : `/${encodeURIComponent(key)}`}${pairs.length === 0 ? '' : `?${pairs.join('&')}`}`
 }
 
-export const s3 = (bucket: string, key: string, query: Query = {}, options: Send = {}): Promise<Response> => send(s3Path(bucket, key, query), options)
+export const s3 = (bucket: string, key: string, query: Query = {}, options: Send = {}): Promise<Response> =>
+  send(s3Path(bucket, key, query), options)
 export async function s3Xml(bucket: string, key: string, query: Query = {}, options: Send = {}): Promise<Element> {
   const answer = parseXml(await (await s3(bucket, key, query, options)).text())
   // CopyObject and CompleteMultipartUpload may fail after they have answered 200. Then the body is the error.
@@ -54,16 +60,51 @@ export async function s3Xml(bucket: string, key: string, query: Query = {}, opti
 }
 
 /** Sends a document, such as a setting or a list of keys. S3 accepts some of them only with a checksum. */
-export const sendDocument = (bucket: string, key: string, query: Query, body: string, options: Send = {}): Promise<Response> =>
-  s3(bucket, key, query, { method: 'PUT', body, headers: { 'x-amz-checksum-crc32': crc32Base64(new TextEncoder().encode(body)) }, ...options })
+export const sendDocument = (
+  bucket: string,
+  key: string,
+  query: Query,
+  body: string,
+  options: Send = {},
+): Promise<Response> =>
+  s3(bucket, key, query, {
+    method: 'PUT',
+    body,
+    headers: { 'x-amz-checksum-crc32': crc32Base64(new TextEncoder().encode(body)) },
+    ...options,
+  })
 
 /** Keys may hold characters that XML does not allow, so the node sends keys percent-encoded. */
 const LISTED = { 'encoding-type': 'url', 'max-keys': 1000 } as const
 const decoded = (written: string): string => decodeURIComponent(written.replaceAll('+', ' '))
 
-/** @param tags lists only objects with these tags, written as a query string. A page of such a list may be empty even if more pages follow */
-export async function listObjects(bucket: string, { prefix, delimiter = '/', token, tags, signal }: { prefix: string; delimiter?: string; token?: string; tags?: string; signal?: AbortSignal }): Promise<Listing> {
-  const page = await s3Xml(bucket, '', { 'list-type': 2, ...LISTED, prefix, ...(delimiter === '' ? {} : { delimiter }), 'continuation-token': token, 'x-anvil-tagging': tags }, { signal })
+/**
+ * @param tags lists only objects with these tags, written as a query string. A page of such a list may be empty even if
+ *   more pages follow
+ */
+export async function listObjects(
+  bucket: string,
+  {
+    prefix,
+    delimiter = '/',
+    token,
+    tags,
+    signal,
+  }: { prefix: string; delimiter?: string; token?: string; tags?: string; signal?: AbortSignal },
+): Promise<Listing> {
+  const page = await s3Xml(
+    bucket,
+    '',
+    {
+      'list-type': 2,
+      ...LISTED,
+      prefix,
+      ...(delimiter === '' ? {} : { delimiter }),
+      'continuation-token': token,
+      'x-anvil-tagging': tags,
+    },
+    { signal },
+  )
   return {
     folders: all(page, 'CommonPrefixes').map((folder) => decoded(text(folder, 'Prefix'))),
     objects: all(page, 'Contents').map(objectOf),
@@ -73,7 +114,10 @@ export async function listObjects(bucket: string, { prefix, delimiter = '/', tok
 }
 
 const objectOf = (item: Element): S3Object => ({
-  key: decoded(text(item, 'Key')), size: Number(text(item, 'Size')), modified: text(item, 'LastModified'), etag: text(item, 'ETag').replaceAll('"', ''),
+  key: decoded(text(item, 'Key')),
+  size: Number(text(item, 'Size')),
+  modified: text(item, 'LastModified'),
+  etag: text(item, 'ETag').replaceAll('"', ''),
 })
 
 export interface VersionPage {
@@ -82,31 +126,69 @@ export interface VersionPage {
   next: { key: string; versionId: string } | null
 }
 
-export async function listVersions(bucket: string, { prefix, delimiter, after, signal }: { prefix: string; delimiter?: string; after?: VersionPage['next']; signal?: AbortSignal }): Promise<VersionPage> {
-  const page = await s3Xml(bucket, '', { versions: '', ...LISTED, prefix, delimiter, 'key-marker': after?.key, 'version-id-marker': after?.versionId }, { signal })
+export async function listVersions(
+  bucket: string,
+  {
+    prefix,
+    delimiter,
+    after,
+    signal,
+  }: { prefix: string; delimiter?: string; after?: VersionPage['next']; signal?: AbortSignal },
+): Promise<VersionPage> {
+  const page = await s3Xml(
+    bucket,
+    '',
+    { versions: '', ...LISTED, prefix, delimiter, 'key-marker': after?.key, 'version-id-marker': after?.versionId },
+    { signal },
+  )
   return {
     folders: all(page, 'CommonPrefixes').map((folder) => decoded(text(folder, 'Prefix'))),
-    versions: [...page.children].filter(({ localName }) => localName === 'Version' || localName === 'DeleteMarker').map((item) => ({
-      ...objectOf(item), versionId: text(item, 'VersionId'), isLatest: text(item, 'IsLatest') === 'true', isDeleteMarker: item.localName === 'DeleteMarker',
-    })),
-    next: text(page, 'IsTruncated') === 'true' ? { key: decoded(text(page, 'NextKeyMarker')), versionId: text(page, 'NextVersionIdMarker') } : null,
+    versions: [...page.children]
+      .filter(({ localName }) => localName === 'Version' || localName === 'DeleteMarker')
+      .map((item) => ({
+        ...objectOf(item),
+        versionId: text(item, 'VersionId'),
+        isLatest: text(item, 'IsLatest') === 'true',
+        isDeleteMarker: item.localName === 'DeleteMarker',
+      })),
+    next:
+      text(page, 'IsTruncated') === 'true'
+        ? { key: decoded(text(page, 'NextKeyMarker')), versionId: text(page, 'NextVersionIdMarker') }
+        : null,
   }
 }
 
-export async function headObject(bucket: string, key: string, versionId?: string, signal?: AbortSignal): Promise<ObjectHead> {
+export async function headObject(
+  bucket: string,
+  key: string,
+  versionId?: string,
+  signal?: AbortSignal,
+): Promise<ObjectHead> {
   const { headers } = await s3(bucket, key, { versionId }, { method: 'HEAD', signal })
   const of = (name: string): string => headers.get(name) ?? ''
   return {
-    size: Number(of('content-length')), type: of('content-type'), modified: of('last-modified'), etag: of('etag').replaceAll('"', ''), versionId: of('x-amz-version-id'),
+    size: Number(of('content-length')),
+    type: of('content-type'),
+    modified: of('last-modified'),
+    etag: of('etag').replaceAll('"', ''),
+    versionId: of('x-amz-version-id'),
     headers: [...headers].filter(([name]) => SHOWN_HEADERS.test(name)),
   }
 }
-const SHOWN_HEADERS = /^(x-amz-(?!request-id|id-2|version-id)|cache-control|content-(disposition|encoding|language)|expires)/
+const SHOWN_HEADERS =
+  /^(x-amz-(?!request-id|id-2|version-id)|cache-control|content-(disposition|encoding|language)|expires)/
 
 /** @param range the first and the last byte; or a number, for so many bytes from the end */
-export async function readBytes(bucket: string, key: string, range: readonly [number, number] | number, options: { versionId?: string; signal?: AbortSignal } = {}): Promise<ArrayBuffer> {
+export async function readBytes(
+  bucket: string,
+  key: string,
+  range: readonly [number, number] | number,
+  options: { versionId?: string; signal?: AbortSignal } = {},
+): Promise<ArrayBuffer> {
   const asked = typeof range === 'number' ? `bytes=-${range}` : `bytes=${range[0]}-${range[1]}`
-  return (await s3(bucket, key, { versionId: options.versionId }, { headers: { range: asked }, signal: options.signal })).arrayBuffer()
+  return (
+    await s3(bucket, key, { versionId: options.versionId }, { headers: { range: asked }, signal: options.signal })
+  ).arrayBuffer()
 }
 
 export interface Refused {
@@ -118,13 +200,32 @@ export interface Refused {
 export const MAX_DELETED = 1000
 
 /** Deletes at most MAX_DELETED objects. Resolves with the objects that could not be deleted. */
-export async function deleteObjects(bucket: string, items: readonly { key: string; versionId?: string }[], signal?: AbortSignal): Promise<Refused[]> {
-  const body = s3Document(xml('Delete', xml('Quiet', true), items.map(({ key, versionId }) => xml('Object', xml('Key', key), versionId === undefined ? null : xml('VersionId', versionId)))))
-  const answer = parseXml(await (await sendDocument(bucket, '', { delete: '' }, body, { method: 'POST', signal })).text())
+export async function deleteObjects(
+  bucket: string,
+  items: readonly { key: string; versionId?: string }[],
+  signal?: AbortSignal,
+): Promise<Refused[]> {
+  const body = s3Document(
+    xml(
+      'Delete',
+      xml('Quiet', true),
+      items.map(({ key, versionId }) =>
+        xml('Object', xml('Key', key), versionId === undefined ? null : xml('VersionId', versionId)),
+      ),
+    ),
+  )
+  const answer = parseXml(
+    await (await sendDocument(bucket, '', { delete: '' }, body, { method: 'POST', signal })).text(),
+  )
   return all(answer, 'Error').map((error) => ({ key: text(error, 'Key'), message: text(error, 'Message') }))
 }
 
-export async function copyObject(bucket: string, key: string, from: { bucket: string; key: string; versionId?: string }, headers: Record<string, string> = {}): Promise<void> {
+export async function copyObject(
+  bucket: string,
+  key: string,
+  from: { bucket: string; key: string; versionId?: string },
+  headers: Record<string, string> = {},
+): Promise<void> {
   const source = `/${from.bucket}/${encodeURIComponent(from.key)}${from.versionId === undefined ? '' : `?versionId=${from.versionId}`}`
   await s3Xml(bucket, key, {}, { method: 'PUT', headers: { ...headers, 'x-amz-copy-source': source } })
 }
@@ -133,14 +234,20 @@ export async function copyObject(bucket: string, key: string, from: { bucket: st
 export async function renameObject(bucket: string, from: string, to: string): Promise<void> {
   const unlessThere = { 'if-none-match': '*' }
   try {
-    return void await s3(bucket, to, { renameObject: '' }, { method: 'PUT', headers: { ...unlessThere, 'x-amz-rename-source': `/${bucket}/${encodeURIComponent(from)}` } })
+    return void (await s3(
+      bucket,
+      to,
+      { renameObject: '' },
+      { method: 'PUT', headers: { ...unlessThere, 'x-amz-rename-source': `/${bucket}/${encodeURIComponent(from)}` } },
+    ))
   } catch (error) {
     if (!(error instanceof ApiError && error.code === 'InvalidBucketState')) throw error
   }
   // In a bucket with versions, the versions stay under the old name.
   await copyObject(bucket, to, { bucket, key: from }, unlessThere)
   const [refused] = await deleteObjects(bucket, [{ key: from }])
-  if (refused !== undefined) throw new Error(`The object has the new name too, because the old one could not be deleted: ${refused.message}`)
+  if (refused !== undefined)
+    throw new Error(`The object has the new name too, because the old one could not be deleted: ${refused.message}`)
 }
 
 export async function objectTags(bucket: string, key: string, signal?: AbortSignal): Promise<[string, string][]> {
@@ -151,4 +258,12 @@ export const tagsOf = (document: Element): [string, string][] => {
   return set === undefined ? [] : all(set, 'Tag').map((tag) => [text(tag, 'Key'), text(tag, 'Value')])
 }
 export const taggingXml = (tags: readonly (readonly [string, string])[]): string =>
-  s3Document(xml('Tagging', xml('TagSet', tags.map(([key, value]) => xml('Tag', xml('Key', key), xml('Value', value))))))
+  s3Document(
+    xml(
+      'Tagging',
+      xml(
+        'TagSet',
+        tags.map(([key, value]) => xml('Tag', xml('Key', key), xml('Value', value))),
+      ),
+    ),
+  )

@@ -41,7 +41,9 @@ export async function signOut(): Promise<void> {
 }
 
 let asked: Promise<void> | null = null
-/** S3 answers 403 when the session has ended. So ask the node who is signed in. If nobody is, the sign-in page opens. */
+/**
+ * S3 answers 403 when the session has ended. So ask the node who is signed in. If nobody is, the sign-in page opens.
+ */
 whenRefused(() => {
   if (session.value == null || asked !== null) return
   asked = refreshSession()

@@ -2,18 +2,23 @@
 
 export function parseXml(text: string): Element {
   const { documentElement } = new DOMParser().parseFromString(text, 'application/xml')
-  if (documentElement.querySelector('parsererror') !== null || documentElement.localName === 'parsererror') throw new Error('The node answered with XML that cannot be read.')
+  if (documentElement.querySelector('parsererror') !== null || documentElement.localName === 'parsererror')
+    throw new Error('The node answered with XML that cannot be read.')
   return documentElement
 }
 
 /** The children with this name. */
-export const all = (parent: Element, name: string): Element[] => [...parent.children].filter((child) => child.localName === name)
+export const all = (parent: Element, name: string): Element[] =>
+  [...parent.children].filter((child) => child.localName === name)
 export const child = (parent: Element, name: string): Element | undefined => all(parent, name)[0]
 /** The text of the first child with this name; '' if there is none. */
 export const text = (parent: Element, name: string): string => child(parent, name)?.textContent ?? ''
-export const texts = (parent: Element, name: string): string[] => all(parent, name).map((element) => element.textContent ?? '')
+export const texts = (parent: Element, name: string): string[] =>
+  all(parent, name).map((element) => element.textContent ?? '')
 
-export interface Markup { readonly markup: string }
+export interface Markup {
+  readonly markup: string
+}
 type Content = string | number | boolean | Markup | null | undefined | readonly Content[]
 
 /** `xml('Tag', xml('Key', 'a'), xml('Value', 'b'))`. Texts are escaped. */
@@ -21,7 +26,8 @@ export const xml = (name: string, ...content: Content[]): Markup => ({ markup: `
 /** Writes an element again as the node sent it. */
 export const unchanged = (element: Element): Markup => ({ markup: new XMLSerializer().serializeToString(element) })
 
-export const s3Document = ({ markup }: Markup): string => markup.replace(/^<(\w+)>/, '<$1 xmlns="http://s3.amazonaws.com/doc/2006-03-01/">')
+export const s3Document = ({ markup }: Markup): string =>
+  markup.replace(/^<(\w+)>/, '<$1 xmlns="http://s3.amazonaws.com/doc/2006-03-01/">')
 
 function write(content: Content): string {
   if (content == null) return ''

@@ -25,8 +25,18 @@ export function Finder({ onClose }: { onClose: () => void }): VNode {
   useLayoutEffect(() => box.current!.showModal(), [])
 
   const places: Place[] = [
-    ...(buckets.value ?? []).map(({ name }): Place => ({ name, about: 'Bucket', to: href('/buckets', name), icon: 'bucket' })),
-    ...(session.value!.operator ? [{ name: 'Overview', about: 'Page', to: '/overview', icon: 'overview' as const }, { name: 'Operations', about: 'Page', to: '/operations', icon: 'operations' as const }] : []),
+    ...(buckets.value ?? []).map(({ name }): Place => ({
+      name,
+      about: 'Bucket',
+      to: href('/buckets', name),
+      icon: 'bucket',
+    })),
+    ...(session.value!.operator
+      ? [
+          { name: 'Overview', about: 'Page', to: '/overview', icon: 'overview' as const },
+          { name: 'Operations', about: 'Page', to: '/operations', icon: 'operations' as const },
+        ]
+      : []),
     { name: 'Buckets', about: 'Page', to: '/buckets', icon: 'bucket' },
     { name: 'Users', about: 'Access', to: '/access/users', icon: 'people' },
     { name: 'Groups', about: 'Access', to: '/access/groups', icon: 'people' },
@@ -34,7 +44,9 @@ export function Finder({ onClose }: { onClose: () => void }): VNode {
     { name: 'Policies', about: 'Access', to: '/access/policies', icon: 'people' },
     { name: 'Who may do what?', about: 'Access', to: '/access/check', icon: 'people' },
   ]
-  const found = places.filter(({ name }) => name.toLowerCase().includes(wanted.trim().toLowerCase())).slice(0, MAX_SHOWN)
+  const found = places
+    .filter(({ name }) => name.toLowerCase().includes(wanted.trim().toLowerCase()))
+    .slice(0, MAX_SHOWN)
   const choose = (place: Place | undefined): void => {
     if (place === undefined) return
     onClose()
@@ -48,18 +60,44 @@ export function Finder({ onClose }: { onClose: () => void }): VNode {
     setAt((at + step + found.length) % Math.max(1, found.length))
   }
   return (
-    <dialog ref={box} class="finder" aria-label="Find" onClose={onClose} onClick={(event) => event.target === box.current && onClose()}>
+    <dialog
+      ref={box}
+      class="finder"
+      aria-label="Find"
+      onClose={onClose}
+      onClick={(event) => event.target === box.current && onClose()}
+    >
       <div class="finder-input">
         <Icon name="search" />
-        <input type="text" role="combobox" aria-label="Find a bucket or a page" aria-expanded="true" aria-controls="finder-list" aria-activedescendant={found.length > 0 ? `place-${at}` : undefined} placeholder="Find a bucket or a page" value={wanted} onKeyDown={press} onInput={(event) => {
-          setWanted(event.currentTarget.value)
-          setAt(0)
-        }} />
+        <input
+          type="text"
+          role="combobox"
+          aria-label="Find a bucket or a page"
+          aria-expanded="true"
+          aria-controls="finder-list"
+          aria-activedescendant={found.length > 0 ? `place-${at}` : undefined}
+          placeholder="Find a bucket or a page"
+          value={wanted}
+          onKeyDown={press}
+          onInput={(event) => {
+            setWanted(event.currentTarget.value)
+            setAt(0)
+          }}
+        />
       </div>
       <div id="finder-list" role="listbox" aria-label="Places">
         {found.map((place, i) => (
-          <div key={place.to} id={`place-${i}`} role="option" aria-selected={i === at} onClick={() => choose(place)} onPointerMove={() => setAt(i)}>
-            <Icon name={place.icon} /><span class="grow cut">{place.name}</span><span class="muted small">{place.about}</span>
+          <div
+            key={place.to}
+            id={`place-${i}`}
+            role="option"
+            aria-selected={i === at}
+            onClick={() => choose(place)}
+            onPointerMove={() => setAt(i)}
+          >
+            <Icon name={place.icon} />
+            <span class="grow cut">{place.name}</span>
+            <span class="muted small">{place.about}</span>
           </div>
         ))}
       </div>

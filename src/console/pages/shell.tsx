@@ -34,24 +34,46 @@ export function Shell({ children }: { children: ComponentChildren }): VNode {
   return (
     <div class="shell">
       <aside class="side" aria-label="Anvil">
-        <a class="brand" href="/"><Mark /> Anvil</a>
-        <button type="button" class="find" onClick={() => setFinding(true)}><Icon name="search" /><span class="grow">Find</span><kbd>{navigator.platform.startsWith('Mac') ? '⌘' : 'Ctrl'} K</kbd></button>
+        <a class="brand" href="/">
+          <Mark /> Anvil
+        </a>
+        <button type="button" class="find" onClick={() => setFinding(true)}>
+          <Icon name="search" />
+          <span class="grow">Find</span>
+          <kbd>{navigator.platform.startsWith('Mac') ? '⌘' : 'Ctrl'} K</kbd>
+        </button>
         <nav class="nav" aria-label="Main">
-          {ROOMS.filter(({ forOperators }) => operator || forOperators === undefined).map(({ path, name: title, icon }) => (
-            <a key={path} href={`/${path}`} aria-current={route.value.path[0] === path ? 'page' : undefined}><Icon name={icon} />{title}</a>
-          ))}
+          {ROOMS.filter(({ forOperators }) => operator || forOperators === undefined).map(
+            ({ path, name: title, icon }) => (
+              <a key={path} href={`/${path}`} aria-current={route.value.path[0] === path ? 'page' : undefined}>
+                <Icon name={icon} />
+                {title}
+              </a>
+            ),
+          )}
         </nav>
         <span class="grow spacer" />
-        <Menu label="Your account" class="who" items={[
-          { text: 'Same as the system', icon: theme.value === 'system' ? 'check' : 'sun', run: () => chooseTheme('system') },
-          { text: 'Light', icon: theme.value === 'light' ? 'check' : 'sun', run: () => chooseTheme('light') },
-          { text: 'Dark', icon: theme.value === 'dark' ? 'check' : 'sun', run: () => chooseTheme('dark') },
-          'line',
-          userName !== null && { text: 'Change your password', icon: 'key', run: () => setChanging(true) },
-          { text: 'Sign out', icon: 'out', run: signOut },
-        ]}>
+        <Menu
+          label="Your account"
+          class="who"
+          items={[
+            {
+              text: 'Same as the system',
+              icon: theme.value === 'system' ? 'check' : 'sun',
+              run: () => chooseTheme('system'),
+            },
+            { text: 'Light', icon: theme.value === 'light' ? 'check' : 'sun', run: () => chooseTheme('light') },
+            { text: 'Dark', icon: theme.value === 'dark' ? 'check' : 'sun', run: () => chooseTheme('dark') },
+            'line',
+            userName !== null && { text: 'Change your password', icon: 'key', run: () => setChanging(true) },
+            { text: 'Sign out', icon: 'out', run: signOut },
+          ]}
+        >
           <Icon name="key" />
-          <span class="names grow"><b class="cut">{name}</b><span class="small cut">{tenant}</span></span>
+          <span class="names grow">
+            <b class="cut">{name}</b>
+            <span class="small cut">{tenant}</span>
+          </span>
           <Icon name="more" class="more" />
         </Menu>
       </aside>

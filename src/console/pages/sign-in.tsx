@@ -24,17 +24,30 @@ const REFUSALS: Readonly<Record<string, string>> = {
   AccountNeeded: 'Several accounts would let you in. Enter yours, and sign in again.',
   ProviderFailed: 'The provider does not answer. Try again, or sign in another way.',
 }
-const refusal = (code: string | null): string => (code === null ? '' : (REFUSALS[code] ?? 'The sign-in did not work. Try again, or sign in another way.'))
+const refusal = (code: string | null): string =>
+  code === null ? '' : (REFUSALS[code] ?? 'The sign-in did not work. Try again, or sign in another way.')
 
 export function SignInPage(): VNode {
   const [way, setWay] = useState<Way>((localStorage.getItem('sign-in') as Way | null) ?? 'keys')
-  const [fields, setFields] = useState({ accessKeyId: '', secretAccessKey: '', account: 'default', userName: '', password: '', code: '', newPassword: '' })
+  const [fields, setFields] = useState({
+    accessKeyId: '',
+    secretAccessKey: '',
+    account: 'default',
+    userName: '',
+    password: '',
+    code: '',
+    newPassword: '',
+  })
   /** What the node has asked for besides the password. */
   const [asked, setAsked] = useState({ code: false, newPassword: false })
   const [error, setError] = useState(() => refusal(route.value.query.get('refused')))
   const providers = useLoad('providers', (signal) => api<Provider[]>('GET', '/session/providers', { signal }))
   const [busy, setBusy] = useState(false)
-  const field = (name: keyof typeof fields) => ({ name, value: fields[name], onInput: (value: string) => setFields({ ...fields, [name]: value }) })
+  const field = (name: keyof typeof fields) => ({
+    name,
+    value: fields[name],
+    onInput: (value: string) => setFields({ ...fields, [name]: value }),
+  })
   useEffect(() => {
     document.title = 'Sign in – Anvil'
   }, [])
@@ -45,7 +58,17 @@ export function SignInPage(): VNode {
     setError('')
     const { accessKeyId, secretAccessKey, account, userName, password, code, newPassword } = fields
     try {
-      await signIn(way === 'keys' ? { accessKeyId: accessKeyId.trim(), secretAccessKey: secretAccessKey.trim() } : { account: account.trim(), userName, password, ...(code === '' ? {} : { code }), ...(newPassword === '' ? {} : { newPassword }) })
+      await signIn(
+        way === 'keys'
+          ? { accessKeyId: accessKeyId.trim(), secretAccessKey: secretAccessKey.trim() }
+          : {
+              account: account.trim(),
+              userName,
+              password,
+              ...(code === '' ? {} : { code }),
+              ...(newPassword === '' ? {} : { newPassword }),
+            },
+      )
       localStorage.setItem('sign-in', way)
     } catch (problem) {
       const refused = problem instanceof ApiError ? problem.code : ''
@@ -59,28 +82,91 @@ export function SignInPage(): VNode {
   return (
     <main class="sign-in">
       <form onSubmit={(event) => void submit(event)}>
-        <h1 class="brand"><Mark size={34} /> Anvil</h1>
+        <h1 class="brand">
+          <Mark size={34} /> Anvil
+        </h1>
         <div class="card">
-          <Segments label="How to sign in" value={way} onChange={setWay} options={[['keys', 'Access key'], ['password', 'Password']]} />
+          <Segments
+            label="How to sign in"
+            value={way}
+            onChange={setWay}
+            options={[
+              ['keys', 'Access key'],
+              ['password', 'Password'],
+            ]}
+          />
           {way === 'keys' ? (
             <>
-              <TextField key="id" label="Access key" required autocomplete="username" placeholder="AKIA…" {...field('accessKeyId')} />
-              <TextField key="secret" label="Secret key" required type="password" autocomplete="current-password" {...field('secretAccessKey')} />
+              <TextField
+                key="id"
+                label="Access key"
+                required
+                autocomplete="username"
+                placeholder="AKIA…"
+                {...field('accessKeyId')}
+              />
+              <TextField
+                key="secret"
+                label="Secret key"
+                required
+                type="password"
+                autocomplete="current-password"
+                {...field('secretAccessKey')}
+              />
             </>
           ) : (
             <>
-              <TextField key="account" label="Account" required hint="The name of your tenant, or its twelve digits." {...field('account')} />
+              <TextField
+                key="account"
+                label="Account"
+                required
+                hint="The name of your tenant, or its twelve digits."
+                {...field('account')}
+              />
               <TextField key="user" label="User name" required autocomplete="username" {...field('userName')} />
-              <TextField key="password" label="Password" required type="password" autocomplete="current-password" {...field('password')} />
-              {asked.code && <TextField key="code" label="Code" required autocomplete="one-time-code" pattern="\d{6}" hint="Six digits from your authenticator app." {...field('code')} />}
-              {asked.newPassword && <TextField key="new" label="New password" required type="password" autocomplete="new-password" hint="You must choose a password of your own: 10 characters or more." {...field('newPassword')} />}
+              <TextField
+                key="password"
+                label="Password"
+                required
+                type="password"
+                autocomplete="current-password"
+                {...field('password')}
+              />
+              {asked.code && (
+                <TextField
+                  key="code"
+                  label="Code"
+                  required
+                  autocomplete="one-time-code"
+                  pattern="\d{6}"
+                  hint="Six digits from your authenticator app."
+                  {...field('code')}
+                />
+              )}
+              {asked.newPassword && (
+                <TextField
+                  key="new"
+                  label="New password"
+                  required
+                  type="password"
+                  autocomplete="new-password"
+                  hint="You must choose a password of your own: 10 characters or more."
+                  {...field('newPassword')}
+                />
+              )}
             </>
           )}
           {error !== '' && <Note kind="bad">{error}</Note>}
-          <Button type="submit" kind="primary" class="large" busy={busy}>Sign in</Button>
+          <Button type="submit" kind="primary" class="large" busy={busy}>
+            Sign in
+          </Button>
           {providers.value !== undefined && providers.value.length > 0 && <ProviderLinks providers={providers.value} />}
         </div>
-        {way === 'keys' && <p class="small muted">At its first start, Anvil printed the first access key, or the name of the file that contains it.</p>}
+        {way === 'keys' && (
+          <p class="small muted">
+            At its first start, Anvil printed the first access key, or the name of the file that contains it.
+          </p>
+        )}
       </form>
     </main>
   )
@@ -102,14 +188,20 @@ function ProviderLinks({ providers }: { providers: readonly Provider[] }): VNode
     <>
       {asksAccount && (
         <TextField
-          label="Your account" hint="For the sign-in below: the name of your tenant, or its twelve digits."
-          value={account} onInput={setAccount}
+          label="Your account"
+          hint="For the sign-in below: the name of your tenant, or its twelve digits."
+          value={account}
+          onInput={setAccount}
         />
       )}
       {role !== '' && <p class="small muted">With the role {role}:</p>}
       {providers.map(({ issuer, name }) => {
         const to = withQuery('/api/v1/session/openid', { issuer, role, account: account.trim(), nonce: signInNonce() })
-        return <a key={issuer} class="button large" href={to} onClick={leave}>Sign in with {name}</a>
+        return (
+          <a key={issuer} class="button large" href={to} onClick={leave}>
+            Sign in with {name}
+          </a>
+        )
       })}
     </>
   )

@@ -13,12 +13,14 @@ export async function droppedFiles(data: DataTransfer): Promise<Chosen[]> {
   return found
 }
 
-export const chosenFiles = (files: Iterable<File>): Chosen[] => [...files].map((file) => ({ path: file.webkitRelativePath || file.name, file }))
+export const chosenFiles = (files: Iterable<File>): Chosen[] =>
+  [...files].map((file) => ({ path: file.webkitRelativePath || file.name, file }))
 
 async function collect(entry: FileSystemEntry, found: Chosen[]): Promise<void> {
   if (entry.isFile) {
     const file = await new Promise<File>((resolve, reject) => (entry as FileSystemFileEntry).file(resolve, reject))
-    if (file.name !== '.DS_Store' && file.name !== 'Thumbs.db') found.push({ path: entry.fullPath.replace(/^\//, ''), file })
+    if (file.name !== '.DS_Store' && file.name !== 'Thumbs.db')
+      found.push({ path: entry.fullPath.replace(/^\//, ''), file })
     return
   }
   const reader = (entry as FileSystemDirectoryEntry).createReader()

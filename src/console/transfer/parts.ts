@@ -14,5 +14,9 @@ export interface Part {
 
 export function partsOf(size: number): Part[] {
   const partBytes = Math.max(MIN_PART_BYTES, Math.ceil(size / MAX_PARTS))
-  return Array.from({ length: Math.max(1, Math.ceil(size / partBytes)) }, (_, i) => ({ number: i + 1, start: i * partBytes, end: Math.min(size, (i + 1) * partBytes) }))
+  return Array.from({ length: Math.max(1, Math.ceil(size / partBytes)) }, (_, i) => ({
+    number: i + 1,
+    start: i * partBytes,
+    end: Math.min(size, (i + 1) * partBytes),
+  }))
 }

@@ -42,7 +42,10 @@ test('an object that exists is replaced only on demand', async () => {
 
 test('if only the answer to an upload was lost, the upload is done, and does not count as an object that existed before', async () => {
   let tries = 0
-  const small = setup({ put: () => Promise.reject(refusal(++tries === 1 ? 0 : 412)), holds: () => Promise.resolve(true) })
+  const small = setup({
+    put: () => Promise.reject(refusal(++tries === 1 ? 0 : 412)),
+    holds: () => Promise.resolve(true),
+  })
   assert.equal(await small.ends(file(10)), 'done')
 
   // A large file: the node does not answer until the user tries again.
@@ -85,7 +88,10 @@ test('a large file goes on with the parts that the node has, also in another pag
   assert.equal(await setup(parts, kept).ends(large), 'failed')
   assert.equal(kept.size, 1)
   isCut = false
-  assert.equal(await setup({ ...parts, begin: () => Promise.reject(new Error('a second upload')) }, kept).ends(large), 'done')
+  assert.equal(
+    await setup({ ...parts, begin: () => Promise.reject(new Error('a second upload')) }, kept).ends(large),
+    'done',
+  )
   assert.deepEqual(sent.sort(), [1, 2, 3])
   assert.equal(kept.size, 0)
 })
@@ -116,7 +122,15 @@ test('a pause stops the requests, and cancelling has the node forget the parts',
 function setup(overrides: Partial<Transport>, kept = new Map<string, string>()) {
   const done = (): Promise<void> => Promise.resolve()
   const transport: Transport = {
-    exists: () => Promise.resolve(false), put: done, holds: () => Promise.resolve(false), begin: () => Promise.resolve('upload-1'), parts: () => Promise.resolve(new Map()), putPart: () => Promise.resolve('e'), complete: done, abort: done, ...overrides,
+    exists: () => Promise.resolve(false),
+    put: done,
+    holds: () => Promise.resolve(false),
+    begin: () => Promise.resolve('upload-1'),
+    parts: () => Promise.resolve(new Map()),
+    putPart: () => Promise.resolve('e'),
+    complete: done,
+    abort: done,
+    ...overrides,
   }
   const memory: Memory = {
     read: (name) => kept.get(name) ?? null,
@@ -127,13 +141,14 @@ function setup(overrides: Partial<Transport>, kept = new Map<string, string>()) 
   }
   let changed = (): void => {}
   const queue = new UploadQueue({ transport, memory, changed: () => changed(), wait: done })
-  const settled = (): Promise<string> => new Promise((resolve) => {
-    changed = () => {
-      const { state } = queue.uploads[0]!
-      if (state !== 'running' && state !== 'waiting') resolve(state)
-    }
-    changed()
-  })
+  const settled = (): Promise<string> =>
+    new Promise((resolve) => {
+      changed = () => {
+        const { state } = queue.uploads[0]!
+        if (state !== 'running' && state !== 'waiting') resolve(state)
+      }
+      changed()
+    })
   const ends = (one: File): Promise<string> => {
     queue.add('b', [{ key: 'k', file: one }])
     return settled()

@@ -1,7 +1,7 @@
 /**
- * Uploads many files. Small files are sent in one piece, large files in parts. Only a few requests run at a time. An interrupted upload
- * continues with the parts that the node already has, even in a new page, if the user chooses the same file again. An existing object is
- * replaced only if the user agrees.
+ * Uploads many files. Small files are sent in one piece, large files in parts. Only a few requests run at a time. An
+ * interrupted upload continues with the parts that the node already has, even in a new page, if the user chooses the
+ * same file again. An existing object is replaced only if the user agrees.
  */
 import { ONE_PIECE_BYTES, type Part, partsOf } from './parts.ts'
 
@@ -26,8 +26,19 @@ export interface Transport {
   holds(target: Target, file: Blob, signal: AbortSignal): Promise<boolean>
   begin(target: Target, type: string, signal: AbortSignal): Promise<string>
   parts(target: Target, uploadId: string, signal: AbortSignal): Promise<Map<number, SentPart>>
-  putPart(target: Target, uploadId: string, number: number, body: Blob, options: { onSent: OnSent; signal: AbortSignal }): Promise<string>
-  complete(target: Target, uploadId: string, etags: readonly string[], options: { replace: boolean; signal: AbortSignal }): Promise<void>
+  putPart(
+    target: Target,
+    uploadId: string,
+    number: number,
+    body: Blob,
+    options: { onSent: OnSent; signal: AbortSignal },
+  ): Promise<string>
+  complete(
+    target: Target,
+    uploadId: string,
+    etags: readonly string[],
+    options: { replace: boolean; signal: AbortSignal },
+  ): Promise<void>
   abort(target: Target, uploadId: string): Promise<void>
 }
 
@@ -69,7 +80,12 @@ export class UploadQueue {
   #requests = 0
   readonly #waiting: (() => void)[] = []
 
-  constructor({ transport, memory, changed, wait = (ms) => new Promise((resolve) => setTimeout(resolve, ms)) }: {
+  constructor({
+    transport,
+    memory,
+    changed,
+    wait = (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
+  }: {
     transport: Transport
     memory: Memory
     changed: () => void
@@ -87,7 +103,18 @@ export class UploadQueue {
 
   add(bucket: string, files: readonly { key: string; file: File }[]): void {
     for (const { key, file } of files) {
-      this.#entries.push({ id: ++this.#lastId, bucket, key, file, state: 'waiting', sent: 0, error: '', replace: false, parts: null, abort: new AbortController() })
+      this.#entries.push({
+        id: ++this.#lastId,
+        bucket,
+        key,
+        file,
+        state: 'waiting',
+        sent: 0,
+        error: '',
+        replace: false,
+        parts: null,
+        abort: new AbortController(),
+      })
     }
     this.#fill()
   }
@@ -96,7 +123,12 @@ export class UploadQueue {
   resume(upload: Upload, { replace = false } = {}): void {
     const entry = upload as Entry
     if (!['paused', 'failed', 'exists'].includes(entry.state)) return
-    Object.assign(entry, { state: 'waiting', error: '', replace: entry.replace || replace, abort: new AbortController() })
+    Object.assign(entry, {
+      state: 'waiting',
+      error: '',
+      replace: entry.replace || replace,
+      abort: new AbortController(),
+    })
     this.#fill()
   }
 
@@ -159,10 +191,13 @@ export class UploadQueue {
   async #sendWhole(entry: Entry, signal: AbortSignal): Promise<void> {
     const { replace, file } = entry
     try {
-      await this.#request(signal, () => this.#transport.put(entry, file, { replace, signal, onSent: (bytes) => this.#count(entry, signal, bytes) }))
+      await this.#request(signal, () =>
+        this.#transport.put(entry, file, { replace, signal, onSent: (bytes) => this.#count(entry, signal, bytes) }),
+      )
     } catch (error) {
       // If the answer to an earlier try was lost, the object that exists is this file.
-      if (statusOf(error) !== 412 || !(await this.#request(signal, () => this.#transport.holds(entry, file, signal)))) throw error
+      if (statusOf(error) !== 412 || !(await this.#request(signal, () => this.#transport.holds(entry, file, signal))))
+        throw error
     }
     if (!signal.aborted) this.#count(entry, signal, file.size)
   }
@@ -170,7 +205,9 @@ export class UploadQueue {
   async #sendParts(entry: Entry, signal: AbortSignal): Promise<void> {
     const { uploadId, etags } = (entry.parts ??= await this.#sendMissing(entry, signal))
     // The node answers a repeated `complete` as it answered the first one.
-    await this.#request(signal, () => this.#transport.complete(entry, uploadId, etags, { replace: entry.replace, signal }))
+    await this.#request(signal, () =>
+      this.#transport.complete(entry, uploadId, etags, { replace: entry.replace, signal }),
+    )
     this.#memory.write(nameOf(entry), null)
   }
 
@@ -183,7 +220,11 @@ export class UploadQueue {
     const sent = new Map<number, number>()
     const tell = (number: number, bytes: number): void => {
       sent.set(number, bytes)
-      this.#count(entry, signal, sent.values().reduce((sum, one) => sum + one, 0))
+      this.#count(
+        entry,
+        signal,
+        sent.values().reduce((sum, one) => sum + one, 0),
+      )
     }
     const missing: Part[] = []
     for (const part of parts) {
@@ -196,7 +237,12 @@ export class UploadQueue {
     const sendSome = async (): Promise<void> => {
       for (let part = missing.shift(); part !== undefined; part = missing.shift()) {
         const { number, start, end } = part
-        etags[number - 1] = await this.#request(signal, () => this.#transport.putPart(entry, uploadId, number, file.slice(start, end), { signal, onSent: (bytes) => tell(number, bytes) }))
+        etags[number - 1] = await this.#request(signal, () =>
+          this.#transport.putPart(entry, uploadId, number, file.slice(start, end), {
+            signal,
+            onSent: (bytes) => tell(number, bytes),
+          }),
+        )
         tell(number, end - start)
       }
     }
@@ -206,11 +252,15 @@ export class UploadQueue {
 
   async #begin(entry: Entry, signal: AbortSignal): Promise<{ uploadId: string; there: Map<number, SentPart> }> {
     // Ask first. Otherwise the user learns only after gigabytes that the object exists.
-    if (!entry.replace && (await this.#request(signal, () => this.#transport.exists(entry, signal)))) throw Object.assign(new Error('An object with this name exists.'), { status: 412 })
+    if (!entry.replace && (await this.#request(signal, () => this.#transport.exists(entry, signal))))
+      throw Object.assign(new Error('An object with this name exists.'), { status: 412 })
     const known = this.#memory.read(nameOf(entry))
     if (known !== null) {
       try {
-        return { uploadId: known, there: await this.#request(signal, () => this.#transport.parts(entry, known, signal)) }
+        return {
+          uploadId: known,
+          there: await this.#request(signal, () => this.#transport.parts(entry, known, signal)),
+        }
       } catch (error) {
         if (statusOf(error) !== 404) throw error // the node has deleted this upload: begin a new one
       }
@@ -226,7 +276,10 @@ export class UploadQueue {
     this.#changed()
   }
 
-  /** Waits until fewer than MAX_REQUESTS are running. Repeats a request after a failed connection or an error of the node. */
+  /**
+   * Waits until fewer than MAX_REQUESTS are running. Repeats a request after a failed connection or an error of the
+   * node.
+   */
   async #request<T>(signal: AbortSignal, run: () => Promise<T>): Promise<T> {
     for (let tries = 1; ; tries++) {
       await this.#slot()

@@ -11,37 +11,75 @@ export const transport: Transport = {
       await headObject(bucket, key, undefined, signal)
       return true
     } catch (error) {
-      if (isMissing(error) || isRefused(error)) return false // a user without read permission gets 403; the upload itself then finds an existing object
+      // a user without read permission gets 403; the upload itself then finds an existing object
+      if (isMissing(error) || isRefused(error)) return false
       throw error
     }
   },
   async put({ bucket, key }, file, { replace, ...options }) {
-    await put(s3Path(bucket, key), file, { 'content-type': file.type || 'application/octet-stream', 'x-amz-checksum-algorithm': 'CRC32', ...unlessThere(replace) }, options)
+    await put(
+      s3Path(bucket, key),
+      file,
+      {
+        'content-type': file.type || 'application/octet-stream',
+        'x-amz-checksum-algorithm': 'CRC32',
+        ...unlessThere(replace),
+      },
+      options,
+    )
   },
   async holds({ bucket, key }, file, signal) {
     try {
-      const { headers } = await s3(bucket, key, {}, { method: 'HEAD', headers: { 'x-amz-checksum-mode': 'ENABLED' }, signal })
-      return Number(headers.get('content-length')) === file.size && headers.get('x-amz-checksum-crc32') === crc32Base64(new Uint8Array(await file.arrayBuffer()))
+      const { headers } = await s3(
+        bucket,
+        key,
+        {},
+        { method: 'HEAD', headers: { 'x-amz-checksum-mode': 'ENABLED' }, signal },
+      )
+      return (
+        Number(headers.get('content-length')) === file.size &&
+        headers.get('x-amz-checksum-crc32') === crc32Base64(new Uint8Array(await file.arrayBuffer()))
+      )
     } catch (error) {
       if (isMissing(error) || isRefused(error)) return false
       throw error
     }
   },
   async begin({ bucket, key }, type, signal) {
-    return text(await s3Xml(bucket, key, { uploads: '' }, { method: 'POST', headers: { 'content-type': type || 'application/octet-stream' }, signal }), 'UploadId')
+    return text(
+      await s3Xml(
+        bucket,
+        key,
+        { uploads: '' },
+        { method: 'POST', headers: { 'content-type': type || 'application/octet-stream' }, signal },
+      ),
+      'UploadId',
+    )
   },
   async parts({ bucket, key }, uploadId, signal) {
     const found = new Map<number, SentPart>()
     for (let marker: string | undefined = ''; marker !== undefined;) {
-      const page: Element = await s3Xml(bucket, key, { uploadId, 'part-number-marker': marker === '' ? undefined : marker }, { signal })
-      for (const part of all(page, 'Part')) found.set(Number(text(part, 'PartNumber')), { etag: text(part, 'ETag'), size: Number(text(part, 'Size')) })
+      const page: Element = await s3Xml(
+        bucket,
+        key,
+        { uploadId, 'part-number-marker': marker === '' ? undefined : marker },
+        { signal },
+      )
+      for (const part of all(page, 'Part'))
+        found.set(Number(text(part, 'PartNumber')), { etag: text(part, 'ETag'), size: Number(text(part, 'Size')) })
       marker = text(page, 'IsTruncated') === 'true' ? text(page, 'NextPartNumberMarker') : undefined
     }
     return found
   },
-  putPart: ({ bucket, key }, uploadId, number, body, options) => put(s3Path(bucket, key, { partNumber: number, uploadId }), body, {}, options),
+  putPart: ({ bucket, key }, uploadId, number, body, options) =>
+    put(s3Path(bucket, key, { partNumber: number, uploadId }), body, {}, options),
   async complete({ bucket, key }, uploadId, etags, { replace, signal }) {
-    const body = s3Document(xml('CompleteMultipartUpload', etags.map((etag, i) => xml('Part', xml('PartNumber', i + 1), xml('ETag', etag)))))
+    const body = s3Document(
+      xml(
+        'CompleteMultipartUpload',
+        etags.map((etag, i) => xml('Part', xml('PartNumber', i + 1), xml('ETag', etag))),
+      ),
+    )
     await s3Xml(bucket, key, { uploadId }, { method: 'POST', body, headers: unlessThere(replace), signal })
   },
   async abort({ bucket, key }, uploadId) {
@@ -52,7 +90,12 @@ export const transport: Transport = {
 const unlessThere = (replace: boolean): Record<string, string> => (replace ? {} : { 'if-none-match': '*' })
 
 /** Sends a body with PUT, and resolves with its ETag. */
-function put(path: string, body: Blob, headers: Record<string, string>, { onSent, signal }: { onSent: (bytes: number) => void; signal: AbortSignal }): Promise<string> {
+function put(
+  path: string,
+  body: Blob,
+  headers: Record<string, string>,
+  { onSent, signal }: { onSent: (bytes: number) => void; signal: AbortSignal },
+): Promise<string> {
   const { promise, resolve, reject } = Promise.withResolvers<string>()
   const request = new XMLHttpRequest()
   request.open('PUT', path)
@@ -62,7 +105,9 @@ function put(path: string, body: Blob, headers: Record<string, string>, { onSent
     if (request.status < 300) resolve(request.getResponseHeader('etag') ?? '')
     else refusal(request.status, request.responseText).then(reject, reject)
   })
-  request.addEventListener('error', () => reject(new ApiError(0, 'Unreachable', 'The connection to the node was cut, or the file can no longer be read.')))
+  request.addEventListener('error', () =>
+    reject(new ApiError(0, 'Unreachable', 'The connection to the node was cut, or the file can no longer be read.')),
+  )
   request.addEventListener('abort', () => reject(new DOMException('The upload was stopped.', 'AbortError')))
   const stop = (): void => request.abort()
   signal.addEventListener('abort', stop)

@@ -20,7 +20,17 @@ interface ButtonProps {
   'aria-expanded'?: boolean
 }
 
-export function Button({ icon, kind, type = 'button', onClick, busy = false, disabled = false, class: className = '', children, ...others }: ButtonProps): VNode {
+export function Button({
+  icon,
+  kind,
+  type = 'button',
+  onClick,
+  busy = false,
+  disabled = false,
+  class: className = '',
+  children,
+  ...others
+}: ButtonProps): VNode {
   const [running, setRunning] = useState(false)
   const isBusy = busy || running
   const click = async (event: MouseEvent): Promise<void> => {
@@ -36,7 +46,14 @@ export function Button({ icon, kind, type = 'button', onClick, busy = false, dis
     }
   }
   return (
-    <button {...others} type={type} disabled={disabled || isBusy} aria-busy={isBusy} class={`button ${kind ?? ''} ${children == null ? 'icon' : ''} ${className}`} onClick={onClick === undefined ? undefined : (event) => void click(event)}>
+    <button
+      {...others}
+      type={type}
+      disabled={disabled || isBusy}
+      aria-busy={isBusy}
+      class={`button ${kind ?? ''} ${children == null ? 'icon' : ''} ${className}`}
+      onClick={onClick === undefined ? undefined : (event) => void click(event)}
+    >
       {isBusy ? <Icon name="spinner" /> : icon !== undefined && <Icon name={icon} />}
       {children}
     </button>
@@ -53,9 +70,15 @@ export function Field({ label, hint, children }: FieldProps): VNode {
   const id = useId()
   return (
     <div class="field">
-      <label class="label" for={id}>{label}</label>
+      <label class="label" for={id}>
+        {label}
+      </label>
       {children({ id, 'aria-describedby': hint === undefined ? undefined : `${id}-hint` })}
-      {hint !== undefined && <span class="hint" id={`${id}-hint`}>{hint}</span>}
+      {hint !== undefined && (
+        <span class="hint" id={`${id}-hint`}>
+          {hint}
+        </span>
+      )}
     </div>
   )
 }
@@ -80,7 +103,17 @@ export function TextField({ label, hint, onInput, type = 'text', ...input }: Tex
   return (
     <Field label={label} hint={hint}>
       {/* oxlint-disable-next-line typescript/no-unnecessary-type-assertion -- Preact has one type for each kind of input, and `type` may be any of these kinds */}
-      {(names) => <input class="input" type={type as 'text'} spellcheck={false} autocapitalize="off" {...input} {...names} onInput={(event) => onInput(event.currentTarget.value)} />}
+      {(names) => (
+        <input
+          class="input"
+          type={type as 'text'}
+          spellcheck={false}
+          autocapitalize="off"
+          {...input}
+          {...names}
+          onInput={(event) => onInput(event.currentTarget.value)}
+        />
+      )}
     </Field>
   )
 }
@@ -98,32 +131,69 @@ export function SelectField<T extends string>({ label, hint, value, options, onC
     <Field label={label} hint={hint}>
       {(names) => (
         <select class="select" {...names} value={value} onChange={(event) => onChange(event.currentTarget.value as T)}>
-          {options.map(([name, text]) => <option key={name} value={name} selected={name === value}>{text}</option>)}
+          {options.map(([name, text]) => (
+            <option key={name} value={name} selected={name === value}>
+              {text}
+            </option>
+          ))}
         </select>
       )}
     </Field>
   )
 }
 
-export function Check({ label, hint, checked, onChange }: { label: ComponentChildren; hint?: ComponentChildren; checked: boolean; onChange: (checked: boolean) => void }): VNode {
+export function Check({
+  label,
+  hint,
+  checked,
+  onChange,
+}: {
+  label: ComponentChildren
+  hint?: ComponentChildren
+  checked: boolean
+  onChange: (checked: boolean) => void
+}): VNode {
   return (
     <label class="check">
       <input type="checkbox" checked={checked} onChange={(event) => onChange(event.currentTarget.checked)} />
-      <span>{label}{hint !== undefined && <span class="hint">{hint}</span>}</span>
+      <span>
+        {label}
+        {hint !== undefined && <span class="hint">{hint}</span>}
+      </span>
     </label>
   )
 }
 
 /** A row of buttons. One of them is chosen. */
-export function Segments<T extends string>({ label, value, options, onChange }: { label: string; value: T; options: readonly (readonly [T, string])[]; onChange: (value: T) => void }): VNode {
+export function Segments<T extends string>({
+  label,
+  value,
+  options,
+  onChange,
+}: {
+  label: string
+  value: T
+  options: readonly (readonly [T, string])[]
+  onChange: (value: T) => void
+}): VNode {
   return (
     <div class="segments" role="group" aria-label={label}>
-      {options.map(([name, text]) => <button key={name} type="button" aria-pressed={name === value} onClick={() => onChange(name)}>{text}</button>)}
+      {options.map(([name, text]) => (
+        <button key={name} type="button" aria-pressed={name === value} onClick={() => onChange(name)}>
+          {text}
+        </button>
+      ))}
     </div>
   )
 }
 
-export function Note({ kind = '', children }: { kind?: '' | 'good' | 'warn' | 'bad'; children: ComponentChildren }): VNode {
+export function Note({
+  kind = '',
+  children,
+}: {
+  kind?: '' | 'good' | 'warn' | 'bad'
+  children: ComponentChildren
+}): VNode {
   return (
     <div class={`note ${kind}`} role={kind === 'bad' ? 'alert' : undefined}>
       <Icon name={kind === 'good' ? 'check' : kind === '' ? 'info' : 'warning'} />
@@ -132,7 +202,17 @@ export function Note({ kind = '', children }: { kind?: '' | 'good' | 'warn' | 'b
   )
 }
 
-export function Empty({ icon, title, children, actions }: { icon: IconName; title: string; children?: ComponentChildren; actions?: ComponentChildren }): VNode {
+export function Empty({
+  icon,
+  title,
+  children,
+  actions,
+}: {
+  icon: IconName
+  title: string
+  children?: ComponentChildren
+  actions?: ComponentChildren
+}): VNode {
   return (
     <div class="empty">
       <Icon name={icon} size={28} />
@@ -143,14 +223,26 @@ export function Empty({ icon, title, children, actions }: { icon: IconName; titl
   )
 }
 
-export function CopyButton({ text, label = 'Copy', kind }: { text: string; label?: string; kind?: 'primary' | 'plain' }): VNode {
+export function CopyButton({
+  text,
+  label = 'Copy',
+  kind,
+}: {
+  text: string
+  label?: string
+  kind?: 'primary' | 'plain'
+}): VNode {
   const [done, setDone] = useState(false)
   return (
-    <Button kind={kind ?? 'plain'} icon={done ? 'check' : 'copy'} onClick={async () => {
-      await copyText(text)
-      setDone(true)
-      setTimeout(() => setDone(false), 1500)
-    }}>
+    <Button
+      kind={kind ?? 'plain'}
+      icon={done ? 'check' : 'copy'}
+      onClick={async () => {
+        await copyText(text)
+        setDone(true)
+        setTimeout(() => setDone(false), 1500)
+      }}
+    >
       {done ? 'Copied' : label}
     </Button>
   )
@@ -171,5 +263,12 @@ async function copyText(text: string): Promise<void> {
 
 /** A text with a button that copies it. */
 export function Copyable({ text, label, long = false }: { text: string; label: string; long?: boolean }): VNode {
-  return <div class="secret"><code class={long ? 'cut' : ''} aria-label={label}>{text}</code><CopyButton text={text} kind={long ? 'primary' : 'plain'} /></div>
+  return (
+    <div class="secret">
+      <code class={long ? 'cut' : ''} aria-label={label}>
+        {text}
+      </code>
+      <CopyButton text={text} kind={long ? 'primary' : 'plain'} />
+    </div>
+  )
 }

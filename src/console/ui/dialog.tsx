@@ -1,6 +1,6 @@
 /**
- * Dialogs use the browser's <dialog>, which keeps the focus inside and closes with Escape. A click beside a dialog does not close it. Otherwise,
- * people would lose what they have typed if they select text and release the mouse outside.
+ * Dialogs use the browser's <dialog>, which keeps the focus inside and closes with Escape. A click beside a dialog does
+ * not close it. Otherwise, people would lose what they have typed if they select text and release the mouse outside.
  */
 import { signal } from '@preact/signals'
 import type { ComponentChildren, VNode } from 'preact'
@@ -41,16 +41,33 @@ export function Dialog({ title, onClose, wide = false, children, submit }: Dialo
       setBusy(false)
     }
   }
-  const body = <div class="dialog-body">{children}{error !== '' && <Note kind="bad">{error}</Note>}</div>
+  const body = (
+    <div class="dialog-body">
+      {children}
+      {error !== '' && <Note kind="bad">{error}</Note>}
+    </div>
+  )
   return (
     <dialog ref={box} class={wide ? 'wide' : ''} aria-label={title} onClose={onClose}>
-      <div class="dialog-head"><h2 class="grow">{title}</h2><Button kind="plain" icon="close" aria-label="Close" onClick={onClose} /></div>
-      {submit === undefined ? body : (
+      <div class="dialog-head">
+        <h2 class="grow">{title}</h2>
+        <Button kind="plain" icon="close" aria-label="Close" onClick={onClose} />
+      </div>
+      {submit === undefined ? (
+        body
+      ) : (
         <form onSubmit={(event) => void run(event)} style={{ display: 'contents' }}>
           {body}
           <div class="dialog-foot">
             <Button onClick={onClose}>Cancel</Button>
-            <Button type="submit" kind={submit.danger === true ? 'danger primary' : 'primary'} busy={busy} disabled={submit.disabled === true}>{submit.text}</Button>
+            <Button
+              type="submit"
+              kind={submit.danger === true ? 'danger primary' : 'primary'}
+              busy={busy}
+              disabled={submit.disabled === true}
+            >
+              {submit.text}
+            </Button>
           </div>
         </form>
       )}
@@ -77,5 +94,9 @@ export function Confirmation(): VNode | null {
   const close = (): void => {
     question.value = null
   }
-  return <Dialog title={title} onClose={close} submit={{ text: action, danger: true, run: () => run().then(close) }}><p class="muted">{text}</p></Dialog>
+  return (
+    <Dialog title={title} onClose={close} submit={{ text: action, danger: true, run: () => run().then(close) }}>
+      <p class="muted">{text}</p>
+    </Dialog>
+  )
 }

@@ -15,7 +15,8 @@ export function bytes(count: number): string {
 
 const numbers = new Intl.NumberFormat('en')
 export const number = (value: number): string => numbers.format(value)
-export const count = (value: number, one: string, many = `${one}s`): string => `${number(value)} ${value === 1 ? one : many}`
+export const count = (value: number, one: string, many = `${one}s`): string =>
+  `${number(value)} ${value === 1 ? one : many}`
 export const percent = (part: number): string => `${part > 0 && part < 0.01 ? '<1' : Math.round(part * 100)}%`
 
 const dates = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short', year: 'numeric' })
@@ -24,7 +25,7 @@ const exactTimes = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeS
 
 /** NaN if the text is not a date. */
 const timeMs = (time: string | number): number =>
-  (typeof time === 'number' ? time : (parseIsoDate(time) ?? parseHttpDate(time) ?? Number.NaN))
+  typeof time === 'number' ? time : (parseIsoDate(time) ?? parseHttpDate(time) ?? Number.NaN)
 
 /** `Today, 10:41` or `24 Dec 2026` */
 export function when(time: string | number, now = Date.now()): string {

@@ -15,7 +15,12 @@ export interface Loaded<T> {
 /** @param key the name of the data. When the key changes, the hook loads again. */
 export function useLoad<T>(key: string, load: (signal: AbortSignal) => Promise<T>, { everyMs = 0 } = {}): Loaded<T> {
   const [, redraw] = useState(0)
-  const state = useRef<{ key: string; value: T | undefined; error: unknown; abort: AbortController | null }>({ key: '', value: undefined, error: null, abort: null })
+  const state = useRef<{ key: string; value: T | undefined; error: unknown; abort: AbortController | null }>({
+    key: '',
+    value: undefined,
+    error: null,
+    abort: null,
+  })
   if (state.current.key !== key) {
     state.current.abort?.abort()
     state.current = { key, value: kept.get(key) as T | undefined, error: null, abort: null }
@@ -43,22 +48,32 @@ export function useLoad<T>(key: string, load: (signal: AbortSignal) => Promise<T
 
   useEffect(() => {
     void reload()
-    // An answer may take longer than `everyMs`. A new load would abort the running one, and the page would never show anything.
-    const timer = everyMs > 0 ? setInterval(() => document.visibilityState === 'visible' && state.current.abort === null && void reload(), everyMs) : undefined
+    // An answer may take longer than `everyMs`. A new load would abort the running one, and the page would never show
+    // anything.
+    const timer =
+      everyMs > 0
+        ? setInterval(
+            () => document.visibilityState === 'visible' && state.current.abort === null && void reload(),
+            everyMs,
+          )
+        : undefined
     return () => {
       clearInterval(timer)
       state.current.abort?.abort()
     }
   }, [reload, everyMs])
 
-  const put = useCallback((value: T) => {
-    // A load that began before the change would bring back the old value.
-    state.current.abort?.abort()
-    state.current.abort = null
-    keep(key, value)
-    state.current.value = value
-    redraw((count) => count + 1)
-  }, [key])
+  const put = useCallback(
+    (value: T) => {
+      // A load that began before the change would bring back the old value.
+      state.current.abort?.abort()
+      state.current.abort = null
+      keep(key, value)
+      state.current.value = value
+      redraw((count) => count + 1)
+    },
+    [key],
+  )
   return { value: state.current.value, error: state.current.error, reload, put }
 }
 

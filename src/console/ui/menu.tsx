@@ -5,7 +5,11 @@ import { messageOf } from '../api/http.ts'
 import { Icon, type IconName } from './icons.tsx'
 import { toast } from './toast.tsx'
 
-export type MenuItem = { text: string; icon?: IconName; danger?: boolean; run: () => unknown } | { text: string; icon?: IconName; href: string; download: string } | 'line' | false
+export type MenuItem =
+  | { text: string; icon?: IconName; danger?: boolean; run: () => unknown }
+  | { text: string; icon?: IconName; href: string; download: string }
+  | 'line'
+  | false
 
 interface MenuProps {
   label: string
@@ -40,15 +44,58 @@ export function Menu({ label, items, class: className = 'button plain icon', chi
   }
   return (
     <>
-      <button ref={button} type="button" class={className} aria-label={children === undefined ? label : undefined} aria-haspopup="menu" popovertarget={id}>{children ?? <Icon name="more" />}</button>
-      <div ref={menu} id={id} class="menu" popover="auto" role="menu" aria-label={label} onKeyDown={move} onToggle={(event) => event.newState === 'open' && place()}>
+      <button
+        ref={button}
+        type="button"
+        class={className}
+        aria-label={children === undefined ? label : undefined}
+        aria-haspopup="menu"
+        popovertarget={id}
+      >
+        {children ?? <Icon name="more" />}
+      </button>
+      <div
+        ref={menu}
+        id={id}
+        class="menu"
+        popover="auto"
+        role="menu"
+        aria-label={label}
+        onKeyDown={move}
+        onToggle={(event) => event.newState === 'open' && place()}
+      >
         {items.map((item, i) => {
           if (item === false) return null
           if (item === 'line') return <hr key={i} />
-          const content = <>{item.icon !== undefined && <Icon name={item.icon} />}{item.text}</>
-          return 'href' in item
-            ? <a key={item.text} role="menuitem" tabIndex={-1} href={item.href} download={item.download} onClick={() => menu.current!.hidePopover()}>{content}</a>
-            : <button key={item.text} type="button" role="menuitem" tabIndex={-1} class={item.danger === true ? 'danger' : ''} onClick={() => choose(item.run)}>{content}</button>
+          const content = (
+            <>
+              {item.icon !== undefined && <Icon name={item.icon} />}
+              {item.text}
+            </>
+          )
+          return 'href' in item ? (
+            <a
+              key={item.text}
+              role="menuitem"
+              tabIndex={-1}
+              href={item.href}
+              download={item.download}
+              onClick={() => menu.current!.hidePopover()}
+            >
+              {content}
+            </a>
+          ) : (
+            <button
+              key={item.text}
+              type="button"
+              role="menuitem"
+              tabIndex={-1}
+              class={item.danger === true ? 'danger' : ''}
+              onClick={() => choose(item.run)}
+            >
+              {content}
+            </button>
+          )
         })}
       </div>
     </>

@@ -31,7 +31,13 @@ export function Page({ title, actions, tabs, flush = false, filled = false, chil
           {title.map((part, i) => (
             <Fragment key={i}>
               {i > 0 && <Icon name="right" size={12} />}
-              {typeof part === 'string' ? <span class="cut">{part}</span> : <a class="cut" href={part[1]}>{part[0]}</a>}
+              {typeof part === 'string' ? (
+                <span class="cut">{part}</span>
+              ) : (
+                <a class="cut" href={part[1]}>
+                  {part[0]}
+                </a>
+              )}
             </Fragment>
           ))}
         </h1>
@@ -39,25 +45,71 @@ export function Page({ title, actions, tabs, flush = false, filled = false, chil
       </header>
       {tabs !== undefined && (
         <nav class="tabs" aria-label="Parts of this page">
-          {tabs.map(([text, to]) => <a key={to} href={to} aria-current={location.pathname === to ? 'page' : undefined}>{text}</a>)}
+          {tabs.map(([text, to]) => (
+            <a key={to} href={to} aria-current={location.pathname === to ? 'page' : undefined}>
+              {text}
+            </a>
+          ))}
         </nav>
       )}
-      <div class={`page-body ${flush || filled ? 'flush' : ''}`} tabIndex={filled ? undefined : 0} role="region" aria-label={name}>{children}</div>
+      <div
+        class={`page-body ${flush || filled ? 'flush' : ''}`}
+        tabIndex={filled ? undefined : 0}
+        role="region"
+        aria-label={name}
+      >
+        {children}
+      </div>
     </>
   )
 }
 
 /** Shows the content when it has loaded. Until then, shows a spinner or the error. */
-export function Shown<T>({ of: { value, error, reload }, children }: { of: Loaded<T>; children: (value: T) => ComponentChildren }): VNode {
+export function Shown<T>({
+  of: { value, error, reload },
+  children,
+}: {
+  of: Loaded<T>
+  children: (value: T) => ComponentChildren
+}): VNode {
   if (value !== undefined) return <>{children(value)}</>
   return error === null ? <Waiting /> : <Failure error={error} retry={reload} />
 }
 
-const Waiting = (): VNode => <div class="empty waiting" role="status"><Icon name="spinner" size={20} /><span class="hidden-text">Loading</span></div>
+const Waiting = (): VNode => (
+  <div class="empty waiting" role="status">
+    <Icon name="spinner" size={20} />
+    <span class="hidden-text">Loading</span>
+  </div>
+)
 
 export function Failure({ error, retry }: { error: unknown; retry?: () => Promise<void> }): VNode {
-  if (isRefused(error)) return <Empty icon="lock" title="You may not see this">{messageOf(error)} Ask an administrator for the permission.</Empty>
-  if (isMissing(error)) return <Empty icon="search" title="Nothing is here">{messageOf(error)}</Empty>
+  if (isRefused(error))
+    return (
+      <Empty icon="lock" title="You may not see this">
+        {messageOf(error)} Ask an administrator for the permission.
+      </Empty>
+    )
+  if (isMissing(error))
+    return (
+      <Empty icon="search" title="Nothing is here">
+        {messageOf(error)}
+      </Empty>
+    )
   const title = error instanceof ApiError && error.status === 0 ? 'The node cannot be reached' : 'This did not work'
-  return <Empty icon="warning" title={title} actions={retry && <Button icon="refresh" onClick={retry}>Try again</Button>}>{messageOf(error)}</Empty>
+  return (
+    <Empty
+      icon="warning"
+      title={title}
+      actions={
+        retry && (
+          <Button icon="refresh" onClick={retry}>
+            Try again
+          </Button>
+        )
+      }
+    >
+      {messageOf(error)}
+    </Empty>
+  )
 }

@@ -7,7 +7,9 @@ import { Field, Note } from './controls.tsx'
 
 export type PolicyOf = { bucket: string } | 'identity' | 'trust'
 
-/** What is wrong with a policy; '' if it is valid. For a bucket, an empty text is valid: the bucket then has no policy. */
+/**
+ * What is wrong with a policy; '' if it is valid. For a bucket, an empty text is valid: the bucket then has no policy.
+ */
 export function fault(document: string, of: PolicyOf): string {
   if (typeof of !== 'string' && document.trim() === '') return ''
   try {
@@ -24,14 +26,42 @@ export function fault(document: string, of: PolicyOf): string {
   }
 }
 
-export function PolicyEditor({ value, onInput, of, label = 'Policy', rows = 16 }: { value: string; onInput: (value: string) => void; of: PolicyOf; label?: string; rows?: number }): VNode {
+export function PolicyEditor({
+  value,
+  onInput,
+  of,
+  label = 'Policy',
+  rows = 16,
+}: {
+  value: string
+  onInput: (value: string) => void
+  of: PolicyOf
+  label?: string
+  rows?: number
+}): VNode {
   const wrong = fault(value, of)
   return (
     <div class="stack">
       <Field label={label}>
-        {(names) => <textarea class="area" {...names} rows={rows} spellcheck={false} value={value} aria-invalid={wrong !== ''} onInput={(event) => onInput(event.currentTarget.value)} />}
+        {(names) => (
+          <textarea
+            class="area"
+            {...names}
+            rows={rows}
+            spellcheck={false}
+            value={value}
+            aria-invalid={wrong !== ''}
+            onInput={(event) => onInput(event.currentTarget.value)}
+          />
+        )}
       </Field>
-      {wrong !== '' ? <Note kind="warn">{wrong}</Note> : value.trim() === '' ? <Note>The bucket will have no policy.</Note> : <Note kind="good">The policy is valid.</Note>}
+      {wrong !== '' ? (
+        <Note kind="warn">{wrong}</Note>
+      ) : value.trim() === '' ? (
+        <Note>The bucket will have no policy.</Note>
+      ) : (
+        <Note kind="good">The policy is valid.</Note>
+      )}
     </div>
   )
 }

@@ -39,7 +39,9 @@ export function Toasts(): VNode {
         <div key={id} class={`toast ${kind}`}>
           <Icon name={kind === 'good' ? 'check' : 'warning'} />
           <span class="grow">{text}</span>
-          <button type="button" aria-label="Close" onClick={() => close(id)}><Icon name="close" size={14} /></button>
+          <button type="button" aria-label="Close" onClick={() => close(id)}>
+            <Icon name="close" size={14} />
+          </button>
         </div>
       ))}
     </div>

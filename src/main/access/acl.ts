@@ -1,4 +1,6 @@
-/** ACLs as policies of a resource. https://docs.aws.amazon.com/AmazonS3/latest/userguide/acl-overview.html#permissions */
+/**
+ * ACLs as policies of a resource. https://docs.aws.amazon.com/AmazonS3/latest/userguide/acl-overview.html#permissions
+ */
 import type { AclGrant, AclPermission } from '../../shared/acl.ts'
 import type { S3Action } from './actions.ts'
 import type { Policy } from './policy.ts'
@@ -25,8 +27,12 @@ const MEANING: Record<'bucket' | 'object', Record<Exclude<AclPermission, 'FULL_C
 /** The policy of the one bucket or object that has the ACL. */
 export function aclPolicy(grants: readonly AclGrant[], of: 'bucket' | 'object'): Policy {
   const meaning = MEANING[of]
-  const givingTo = (action: string): AclGrant[] => grants.filter(({ permission }) =>
-    (permission === 'FULL_CONTROL' ? Object.values(meaning).flat() : meaning[permission]).includes(action as S3Action))
+  const givingTo = (action: string): AclGrant[] =>
+    grants.filter(({ permission }) =>
+      (permission === 'FULL_CONTROL' ? Object.values(meaning).flat() : meaning[permission]).includes(
+        action as S3Action,
+      ),
+    )
   return {
     evaluate({ principal, action }) {
       const grantees = givingTo(action).map(({ grantee }) => grantee)
@@ -40,4 +46,5 @@ export function aclPolicy(grants: readonly AclGrant[], of: 'bucket' | 'object'):
 const isTenant = (grantee: string, { account }: Principal): boolean => grantee === canonicalIdOf(Number(account))
 
 /** Whether it is for people who are in no tenant that the ACL names. */
-export const isPublicGrant = ({ grantee }: AclGrant): boolean => grantee === ALL_USERS || grantee === AUTHENTICATED_USERS
+export const isPublicGrant = ({ grantee }: AclGrant): boolean =>
+  grantee === ALL_USERS || grantee === AUTHENTICATED_USERS

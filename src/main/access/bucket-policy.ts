@@ -21,12 +21,18 @@ export interface BucketPolicy extends Policy {
 /** @throws PolicyError */
 export function parseBucketPolicy(document: string, bucket: string): BucketPolicy {
   // The console uses this function in the browser, which has no Buffer.
-  if (new TextEncoder().encode(document).length > MAX_BUCKET_POLICY_BYTES) throw new PolicyError(`Policy exceeds the maximum allowed document size of ${MAX_BUCKET_POLICY_BYTES} bytes`)
+  if (new TextEncoder().encode(document).length > MAX_BUCKET_POLICY_BYTES)
+    throw new PolicyError(`Policy exceeds the maximum allowed document size of ${MAX_BUCKET_POLICY_BYTES} bytes`)
   const policy = parsePolicy(document, 'bucket')
   const statements = listOf((JSON.parse(document) as Fields)['Statement']) as Fields[]
   if (statements.length === 0) throw new PolicyError('Could not parse the policy: Statement is empty')
   for (const statement of statements) checkStatement(statement, `arn:aws:s3:::${bucket}`)
-  return { ...policy, document, isPublic: statements.some(isPublic), principals: [...new Set(statements.flatMap(principalsOf))].filter((name) => name !== '*') }
+  return {
+    ...policy,
+    document,
+    isPublic: statements.some(isPublic),
+    principals: [...new Set(statements.flatMap(principalsOf))].filter((name) => name !== '*'),
+  }
 }
 
 /** What `anvil admin bucket set-public-access` adds to a bucket's policy, and removes. */
@@ -37,15 +43,26 @@ export function withPublicAccess(document: string | null, bucket: string, allowe
   const policy = document === null ? { Version: '2012-10-17' } : (JSON.parse(document) as Fields)
   const others = (listOf(policy['Statement']) as Fields[]).filter((statement) => statement['Sid'] !== PUBLIC_ACCESS)
   const statement = {
-    Sid: PUBLIC_ACCESS, Effect: 'Allow', Principal: '*',
-    Action: ['s3:GetObject', 's3:GetObjectAttributes', 's3:ListBucket', 's3:ListBucketVersions', 's3:GetBucketLocation'],
+    Sid: PUBLIC_ACCESS,
+    Effect: 'Allow',
+    Principal: '*',
+    Action: [
+      's3:GetObject',
+      's3:GetObjectAttributes',
+      's3:ListBucket',
+      's3:ListBucketVersions',
+      's3:GetBucketLocation',
+    ],
     Resource: [`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`],
   }
   const statements = allowed ? [...others, statement] : others
   return statements.length === 0 ? null : JSON.stringify({ ...policy, Statement: statements })
 }
 
-/** Its resources must be in the bucket, and each of its actions must exist and be possible on one of them. @throws PolicyError */
+/**
+ * Its resources must be in the bucket, and each of its actions must exist and be possible on one of them.
+ * @throws PolicyError
+ */
 function checkStatement(statement: Fields, bucketArn: string): void {
   const resources = textsOf(statement['Resource'] ?? statement['NotResource'], 'Resource')
   const outside = resources.find((name) => name !== bucketArn && !name.startsWith(`${bucketArn}/`))
@@ -78,12 +95,31 @@ function principalsOf(statement: Fields): string[] {
 function isPublic(statement: Fields): boolean {
   if (statement['Effect'] !== 'Allow' || !principalsOf(statement).includes('*')) return false
   const conditions = Object.entries((statement['Condition'] ?? {}) as Record<string, Fields>)
-  return !conditions.some(([operator, keys]) => LIMITING_OPERATORS.has(operator) && Object.entries(keys).some(([key, values]) =>
-    LIMITING_KEYS.has(key.toLowerCase()) && textsOf(values, key).every(isFixed)))
+  return !conditions.some(
+    ([operator, keys]) =>
+      LIMITING_OPERATORS.has(operator) &&
+      Object.entries(keys).some(
+        ([key, values]) => LIMITING_KEYS.has(key.toLowerCase()) && textsOf(values, key).every(isFixed),
+      ),
+  )
 }
 
-const LIMITING_OPERATORS: ReadonlySet<string> = new Set(['StringEquals', 'StringEqualsIgnoreCase', 'StringLike', 'ArnEquals', 'ArnLike', 'IpAddress'])
-const LIMITING_KEYS: ReadonlySet<string> = new Set(['aws:sourceip', 'aws:principalarn', 'aws:principalaccount', 'aws:userid', 'aws:sourcearn', 'aws:sourceaccount'])
+const LIMITING_OPERATORS: ReadonlySet<string> = new Set([
+  'StringEquals',
+  'StringEqualsIgnoreCase',
+  'StringLike',
+  'ArnEquals',
+  'ArnLike',
+  'IpAddress',
+])
+const LIMITING_KEYS: ReadonlySet<string> = new Set([
+  'aws:sourceip',
+  'aws:principalarn',
+  'aws:principalaccount',
+  'aws:userid',
+  'aws:sourcearn',
+  'aws:sourceaccount',
+])
 
 /** Without wildcards and variables, no wide network, and not the value that all anonymous callers have. */
 function isFixed(value: string): boolean {

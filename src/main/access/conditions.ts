@@ -1,5 +1,6 @@
 /**
- * Conditions of policies: https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_elements_condition_operators.html
+ * Conditions of policies:
+ * https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_elements_condition_operators.html
  */
 import { NATIVE_CHARS_PER_STEP, spend } from './budget.ts'
 import { addressNumber, contains, parseNetwork } from './networks.ts'
@@ -17,27 +18,31 @@ type Options = Pick<PatternOptions, 'variables' | 'noValueMatches'>
  */
 type Operator = (wanted: readonly string[], options: Options) => Matcher
 
-const text = (form: { wildcards: boolean; ignoreCase?: boolean }): Operator => (wanted, options) => {
-  const matchers = wanted.map((value) => pattern(value, { ...form, ...options }))
-  return (actual, context) => {
-    const folded = form.ignoreCase === true ? actual.toLowerCase() : actual
-    return matchers.some((matches) => matches(folded, context))
+const text =
+  (form: { wildcards: boolean; ignoreCase?: boolean }): Operator =>
+  (wanted, options) => {
+    const matchers = wanted.map((value) => pattern(value, { ...form, ...options }))
+    return (actual, context) => {
+      const folded = form.ignoreCase === true ? actual.toLowerCase() : actual
+      return matchers.some((matches) => matches(folded, context))
+    }
   }
-}
 
 type Comparison = (actual: number, wanted: number) => boolean
 
 type Parse = (text: string) => number
 
-const compared = (parse: Parse, what: string, holds: Comparison, parseWanted = parse): Operator => (wanted) => {
-  const numbers = wanted.map(parseWanted)
-  const wrong = numbers.findIndex(Number.isNaN)
-  if (wrong >= 0) throw new Error(`${wanted[wrong]} is not ${what}`)
-  return (actual) => {
-    const given = parse(actual)
-    return numbers.some((one) => holds(given, one)) // false for what is no number
+const compared =
+  (parse: Parse, what: string, holds: Comparison, parseWanted = parse): Operator =>
+  (wanted) => {
+    const numbers = wanted.map(parseWanted)
+    const wrong = numbers.findIndex(Number.isNaN)
+    if (wrong >= 0) throw new Error(`${wanted[wrong]} is not ${what}`)
+    return (actual) => {
+      const given = parse(actual)
+      return numbers.some((one) => holds(given, one)) // false for what is no number
+    }
   }
-}
 
 const number = (value: string): number => (value.trim() === '' ? Number.NaN : Number(value))
 
@@ -53,7 +58,9 @@ const address: Operator = (wanted) => {
   }
 }
 
-/** Each of the six parts of an ARN is a pattern of its own: an asterisk does not reach over a colon, but in the last. */
+/**
+ * Each of the six parts of an ARN is a pattern of its own: an asterisk does not reach over a colon, but in the last.
+ */
 const arn: Operator = (wanted, options) => {
   const arns = wanted.map((value) => arnParts(value, options.variables).map((part) => pattern(part, options)))
   return (actual, context) => {
@@ -121,8 +128,14 @@ const negated = new Map([
 ])
 
 /** One key of one operator, with the values that the policy gives. @throws Error */
-export function condition(name: string, key: string, wanted: readonly string[], { variables, effect }: { variables: boolean; effect: 'Allow' | 'Deny' }): Condition {
-  const [, quantifier, operatorName = '', ifExists] = /^(?:(ForAllValues|ForAnyValue):)?(\w+?)(IfExists)?$/.exec(name) ?? []
+export function condition(
+  name: string,
+  key: string,
+  wanted: readonly string[],
+  { variables, effect }: { variables: boolean; effect: 'Allow' | 'Deny' },
+): Condition {
+  const [, quantifier, operatorName = '', ifExists] =
+    /^(?:(ForAllValues|ForAnyValue):)?(\w+?)(IfExists)?$/.exec(name) ?? []
   const lowerKey = key.toLowerCase()
   const isNull = OF_TAG.test(lowerKey) ? isAbsent : isAbsentOrEmpty
   if (operatorName === 'Null' && quantifier === undefined && ifExists === undefined) {

@@ -11,7 +11,10 @@ export interface Policies {
   boundary?: Policy | null
   /** Of the bucket: its policy, and its ACL as one. */
   resource: readonly Policy[]
-  /** Whether the resource's policies can allow something to its own account only (RestrictPublicBuckets). @default false */
+  /**
+   * Whether the resource's policies can allow something to its own account only (RestrictPublicBuckets).
+   * @default false
+   */
   ownAccountOnly?: boolean
 }
 
@@ -19,7 +22,11 @@ export interface Policies {
  * An explicit deny wins. Inside the owner's account, either side may allow; from another account, both must.
  * `owner` is the account that the resource belongs to.
  */
-export function isAllowed(request: AccessRequest, owner: string, { identity, session = null, boundary = null, resource, ownAccountOnly = false }: Policies): boolean {
+export function isAllowed(
+  request: AccessRequest,
+  owner: string,
+  { identity, session = null, boundary = null, resource, ownAccountOnly = false }: Policies,
+): boolean {
   const { principal } = request
   const isOwn = principal?.account === owner
   if (!isOwn && (ownAccountOnly || OWNER_ONLY.has(request.action))) return false
@@ -39,7 +46,7 @@ export function isAllowed(request: AccessRequest, owner: string, { identity, ses
 
 /** What the policies of a principal say, as far as its boundary lets them. */
 const within = (byBoundary: Verdict, byIdentity: Verdict): Verdict =>
-  (byBoundary === 'allow' || byIdentity === 'deny' ? byIdentity : byBoundary)
+  byBoundary === 'allow' || byIdentity === 'deny' ? byIdentity : byBoundary
 
 /**
  * Inside an account, a boundary does not limit what a resource allows a user or a session. It limits what a resource
@@ -57,26 +64,41 @@ export const deniesBounded = (request: AccessRequest, resource: readonly Policy[
 const NAMED_NOWHERE: Principal = { account: '', arn: '' }
 
 /**
- * Whether the principal may take on a role. Other than a bucket's policy, the trust policy of the role must always allow it. If it names
- * the account alone, a policy of the principal must allow it as well. Identity providers have no account and no policies.
+ * Whether the principal may take on a role. Other than a bucket's policy, the trust policy of the role must always
+ * allow it. If it names the account alone, a policy of the principal must allow it as well. Identity providers have no
+ * account and no policies.
  */
-export function mayAssumeRole(request: AccessRequest, owner: string, { identity, session = null, boundary = null }: Omit<Policies, 'resource'>, trust: Policy): boolean {
+export function mayAssumeRole(
+  request: AccessRequest,
+  owner: string,
+  { identity, session = null, boundary = null }: Omit<Policies, 'resource'>,
+  trust: Policy,
+): boolean {
   const { principal } = request
   if (principal === null) return false
   const byTrust = trust.evaluate(request)
   const byBoundary = boundary?.evaluate(request) ?? 'allow'
   const byIdentity = within(byBoundary, identity?.evaluate(request) ?? 'none')
-  if ((byTrust !== 'allow' && byTrust !== 'account') || byIdentity === 'deny' || (session?.evaluate(request) ?? 'allow') !== 'allow') return false
+  if (
+    (byTrust !== 'allow' && byTrust !== 'account') ||
+    byIdentity === 'deny' ||
+    (session?.evaluate(request) ?? 'allow') !== 'allow'
+  )
+    return false
   if (byIdentity === 'allow') return true
   const isOwn = principal.account === owner || principal.account === ''
   return byTrust === 'allow' && isOwn && (byBoundary === 'allow' || allowsDirectly(request, [trust]))
 }
 
 /**
- * Whether these policies can allow the action on any resource at all. For requests whose resources are known only once their body is
- * read: it refuses early who has no chance. Each resource still needs `isAllowed`.
+ * Whether these policies can allow the action on any resource at all. For requests whose resources are known only once
+ * their body is read: it refuses early who has no chance. Each resource still needs `isAllowed`.
  */
-export function isAllowedSomewhere({ principal, action }: Pick<AccessRequest, 'principal' | 'action'>, owner: string, { identity, resource }: Policies): boolean {
+export function isAllowedSomewhere(
+  { principal, action }: Pick<AccessRequest, 'principal' | 'action'>,
+  owner: string,
+  { identity, resource }: Policies,
+): boolean {
   const byIdentity = identity?.allowsSomewhere(action) === true
   const byResource = resource.some((policy) => policy.allowsSomewhere(action))
   if (principal === null) return byResource
@@ -85,7 +107,12 @@ export function isAllowedSomewhere({ principal, action }: Pick<AccessRequest, 'p
 
 /** As on S3, other accounts never manage a bucket's policy, even if a policy with `s3:*` names them. */
 const OWNER_ONLY: ReadonlySet<string> = new Set([
-  's3:GetBucketPolicy', 's3:PutBucketPolicy', 's3:DeleteBucketPolicy', 's3:GetBucketPolicyStatus', 's3:GetBucketPublicAccessBlock', 's3:PutBucketPublicAccessBlock',
+  's3:GetBucketPolicy',
+  's3:PutBucketPolicy',
+  's3:DeleteBucketPolicy',
+  's3:GetBucketPolicyStatus',
+  's3:GetBucketPublicAccessBlock',
+  's3:PutBucketPublicAccessBlock',
 ])
 
 /** Whether a policy denies the request explicitly. */

@@ -24,17 +24,27 @@ export interface Delivery {
 /** What the policy of the target says. */
 export function deliveryVerdict({ service, source, target, key }: Delivery): Verdict {
   const values: Readonly<Record<string, string>> = {
-    'aws:sourcearn': `arn:aws:s3:::${source.name}`, 'aws:sourceaccount': accountOf(source.tenantId),
-    'aws:resourceaccount': accountOf(target.tenantId), 's3:resourceaccount': accountOf(target.tenantId),
-    'aws:securetransport': 'true', 's3:x-amz-acl': 'bucket-owner-full-control',
+    'aws:sourcearn': `arn:aws:s3:::${source.name}`,
+    'aws:sourceaccount': accountOf(source.tenantId),
+    'aws:resourceaccount': accountOf(target.tenantId),
+    's3:resourceaccount': accountOf(target.tenantId),
+    'aws:securetransport': 'true',
+    's3:x-amz-acl': 'bucket-owner-full-control',
   }
-  return target.configuration.policy?.evaluate({
-    principal: { account: '', arn: service }, action: 's3:PutObject', resource: `arn:aws:s3:::${target.name}/${key}`,
-    values: (condition) => (values[condition] === undefined ? undefined : [values[condition]]),
-  }) ?? 'none'
+  return (
+    target.configuration.policy?.evaluate({
+      principal: { account: '', arn: service },
+      action: 's3:PutObject',
+      resource: `arn:aws:s3:::${target.name}/${key}`,
+      values: (condition) => (values[condition] === undefined ? undefined : [values[condition]]),
+    }) ?? 'none'
+  )
 }
 
-/** Inside a tenant, the policy need not allow a delivery if whoever has set it up could write there. It can still deny it. */
+/**
+ * Inside a tenant, the policy need not allow a delivery if whoever has set it up could write there. It can still deny
+ * it.
+ */
 export function mayDeliver(delivery: Delivery): boolean {
   const verdict = deliveryVerdict(delivery)
   return (

@@ -6,15 +6,18 @@ import { policyOfGrants, type Action, type Grant } from './grants.ts'
 /** `key` is the prefix for listings; undefined where there is none. */
 function granted(grants: Grant[], action: S3Action, bucket: string, key?: string): boolean {
   const ofObject = S3_ACTIONS[action] === 'object'
-  return policyOfGrants(grants).evaluate({
-    principal: { account: '000000000001', arn: 'arn:aws:iam::000000000001:user/app' },
-    action,
-    resource: `arn:aws:s3:::${bucket}${ofObject ? `/${key}` : ''}`,
-    values: (name) => (name === 's3:prefix' && !ofObject && key !== undefined ? [key] : undefined),
-  }) === 'allow'
+  return (
+    policyOfGrants(grants).evaluate({
+      principal: { account: '000000000001', arn: 'arn:aws:iam::000000000001:user/app' },
+      action,
+      resource: `arn:aws:s3:::${bucket}${ofObject ? `/${key}` : ''}`,
+      values: (name) => (name === 's3:prefix' && !ofObject && key !== undefined ? [key] : undefined),
+    }) === 'allow'
+  )
 }
 
-const allowed = (resource: string, action: Action | '*', asked: S3Action, bucket: string, key?: string): boolean => granted([{ action, resource }], asked, bucket, key)
+const allowed = (resource: string, action: Action | '*', asked: S3Action, bucket: string, key?: string): boolean =>
+  granted([{ action, resource }], asked, bucket, key)
 
 test('`*` is everything', () => {
   assert.ok(allowed('*', 'bucket:create', 's3:CreateBucket', 'b'))
@@ -64,7 +67,8 @@ test('what a grant names is no pattern', () => {
 })
 
 test('anything else grants nothing', () => {
-  for (const resource of ['', '/', 'b/', 'b/k', 'b*', 'b/logs*', '*/*', '**', 'B']) assert.ok(!allowed(resource, 'object:read', 's3:GetObject', 'b', 'k'), resource)
+  for (const resource of ['', '/', 'b/', 'b/k', 'b*', 'b/logs*', '*/*', '**', 'B'])
+    assert.ok(!allowed(resource, 'object:read', 's3:GetObject', 'b', 'k'), resource)
 })
 
 test('an action grants itself, `*` grants all', () => {

@@ -3,7 +3,9 @@ import { S3_ACTIONS, type S3Action } from './actions.ts'
 import { literal } from './pattern.ts'
 import { compilePolicy, type Policy } from './policy.ts'
 
-const READS_OF_BUCKETS = (Object.keys(S3_ACTIONS) as S3Action[]).filter((action) => S3_ACTIONS[action] === 'bucket' && action.startsWith('s3:Get'))
+const READS_OF_BUCKETS = (Object.keys(S3_ACTIONS) as S3Action[]).filter(
+  (action) => S3_ACTIONS[action] === 'bucket' && action.startsWith('s3:Get'),
+)
 
 /** What each short action stands for. What lists keys, or asks whether a bucket is there, is on the bucket. */
 const MEANING = {
@@ -17,17 +19,51 @@ const MEANING = {
     listing: ['s3:HeadBucket', 's3:GetBucketLocation'],
     bucket: ['s3:ListAllMyBuckets', ...READS_OF_BUCKETS],
   },
-  'bucket:write': { bucket: ['s3:PutEncryptionConfiguration', 's3:PutBucketTagging', 's3:PutBucketCORS', 's3:PutBucketWebsite', 's3:DeleteBucketWebsite', 's3:PutBucketRequestPayment', 's3:PutLifecycleRules'] },
-  'object:read': { object: [
-    's3:GetObject', 's3:GetObjectAttributes', 's3:GetObjectAcl', 's3:GetObjectTagging', 's3:GetObjectRetention', 's3:GetObjectLegalHold',
-    's3:GetObjectVersion', 's3:GetObjectVersionAttributes', 's3:GetObjectVersionAcl', 's3:GetObjectVersionTagging',
-  ] },
-  'object:write': { object: [
-    's3:PutObject', 's3:PutObjectTagging', 's3:DeleteObjectTagging', 's3:AbortMultipartUpload', 's3:ListMultipartUploadParts',
-    's3:PutObjectVersionTagging', 's3:DeleteObjectVersionTagging',
-  ], newObject: ['s3:PutObjectAcl'] },
+  'bucket:write': {
+    bucket: [
+      's3:PutEncryptionConfiguration',
+      's3:PutBucketTagging',
+      's3:PutBucketCORS',
+      's3:PutBucketWebsite',
+      's3:DeleteBucketWebsite',
+      's3:PutBucketRequestPayment',
+      's3:PutLifecycleRules',
+    ],
+  },
+  'object:read': {
+    object: [
+      's3:GetObject',
+      's3:GetObjectAttributes',
+      's3:GetObjectAcl',
+      's3:GetObjectTagging',
+      's3:GetObjectRetention',
+      's3:GetObjectLegalHold',
+      's3:GetObjectVersion',
+      's3:GetObjectVersionAttributes',
+      's3:GetObjectVersionAcl',
+      's3:GetObjectVersionTagging',
+    ],
+  },
+  'object:write': {
+    object: [
+      's3:PutObject',
+      's3:PutObjectTagging',
+      's3:DeleteObjectTagging',
+      's3:AbortMultipartUpload',
+      's3:ListMultipartUploadParts',
+      's3:PutObjectVersionTagging',
+      's3:DeleteObjectVersionTagging',
+    ],
+    newObject: ['s3:PutObjectAcl'],
+  },
   'object:list': {
-    listing: ['s3:ListBucket', 's3:ListBucketVersions', 's3:ListBucketMultipartUploads', 's3:HeadBucket', 's3:GetBucketLocation'],
+    listing: [
+      's3:ListBucket',
+      's3:ListBucketVersions',
+      's3:ListBucketMultipartUploads',
+      's3:HeadBucket',
+      's3:GetBucketLocation',
+    ],
     object: ['s3:ListMultipartUploadParts'],
   },
   'object:delete': { object: ['s3:DeleteObject'], listing: ['s3:PutLifecycleExpiration'] },
@@ -35,10 +71,13 @@ const MEANING = {
 
 /**
  * Actions by what they are done to.
- * - `listing`: a grant on all keys gives them for the bucket, and a grant on some of the keys for listings of these keys.
+ * - `listing`: a grant on all keys gives them for the bucket, and a grant on some of the keys for listings of these
+ *   keys.
  * - `newBucket`, `newObject`: only as a part of the request that creates it.
  */
-type Meaning = Partial<Record<'bucket' | 'newBucket' | 'listing' | 'object' | 'newObject', readonly (S3Action | 's3:*')[]>>
+type Meaning = Partial<
+  Record<'bucket' | 'newBucket' | 'listing' | 'object' | 'newObject', readonly (S3Action | 's3:*')[]>
+>
 
 export type Action = keyof typeof MEANING
 export const ACTIONS = Object.keys(MEANING) as Action[]
@@ -56,21 +95,32 @@ export interface Grant {
   resource: string
 }
 
-export const policyOfGrants = (grants: readonly Grant[]): Policy => compilePolicy({ Version: '2012-10-17', Statement: grants.flatMap(statements) }, 'identity')
+export const policyOfGrants = (grants: readonly Grant[]): Policy =>
+  compilePolicy({ Version: '2012-10-17', Statement: grants.flatMap(statements) }, 'identity')
 
-const EVERYTHING: Meaning = { bucket: ['s3:*'], object: ['s3:*'], listing: Object.values<Meaning>(MEANING).flatMap(({ listing = [] }) => listing) }
+const EVERYTHING: Meaning = {
+  bucket: ['s3:*'],
+  object: ['s3:*'],
+  listing: Object.values<Meaning>(MEANING).flatMap(({ listing = [] }) => listing),
+}
 
 function statements({ action, resource }: Grant): object[] {
   const meaning: Meaning = action === '*' ? EVERYTHING : MEANING[action]
   const allow = (kinds: readonly (keyof Meaning)[], on: string, more: object = {}): object[] => {
     const actions = kinds.flatMap((kind) => meaning[kind] ?? [])
-    return actions.length === 0 ? [] : [{ Effect: 'Allow', Action: actions, Resource: on === '*' ? on : `arn:aws:s3:::${on}`, ...more }]
+    return actions.length === 0
+      ? []
+      : [{ Effect: 'Allow', Action: actions, Resource: on === '*' ? on : `arn:aws:s3:::${on}`, ...more }]
   }
   // Only requests that create a bucket or an object have a value for these keys.
-  const onBucket = (name: string): object[] =>
-    [...allow(['bucket', 'listing'], name), ...allow(['newBucket'], name, having('s3:LocationConstraint'))]
-  const onObjects = (names: string): object[] =>
-    [...allow(['object'], names), ...allow(['newObject'], names, having('s3:ObjectCreationOperation'))]
+  const onBucket = (name: string): object[] => [
+    ...allow(['bucket', 'listing'], name),
+    ...allow(['newBucket'], name, having('s3:LocationConstraint')),
+  ]
+  const onObjects = (names: string): object[] => [
+    ...allow(['object'], names),
+    ...allow(['newObject'], names, having('s3:ObjectCreationOperation')),
+  ]
   if (resource === '*') return [...onBucket('*'), ...onObjects('*')]
   const [, bucket, prefix] = /^([^/*]+)(?:\/(.*\/)?\*)?$/s.exec(resource) ?? []
   if (bucket === undefined) return []

@@ -3,11 +3,16 @@ import { test } from 'node:test'
 import { isAllowed } from './decide.ts'
 import { identityOf, type IdentityDescription } from './identity.ts'
 
-const policy = (Effect: string, Action: string, Resource = '*'): string => JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect, Action, Resource }] })
+const policy = (Effect: string, Action: string, Resource = '*'): string =>
+  JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect, Action, Resource }] })
 
 function may(description: Partial<IdentityDescription>, action: string, resource = 'arn:aws:s3:::photos/a'): boolean {
   const { principal, policy: identity, session } = identityOf({ tenantId: 1, name: 'user', grants: [], ...description })
-  return isAllowed({ principal, action, resource, values: () => undefined }, '000000000001', { identity, session, resource: [] })
+  return isAllowed({ principal, action, resource, values: () => undefined }, '000000000001', {
+    identity,
+    session,
+    resource: [],
+  })
 }
 
 test('grants and policies add up, and a deny in any of them wins', () => {
@@ -16,7 +21,10 @@ test('grants and policies add up, and a deny in any of them wins', () => {
   assert.equal(may({ grants }, 's3:GetObject'), true)
   assert.equal(may({ grants, policies: [policy('Allow', 's3:PutObject')] }, 's3:GetObject'), true)
   assert.equal(may({ grants, policies: [policy('Allow', 's3:PutObject')] }, 's3:PutObject'), true)
-  assert.equal(may({ grants, policies: [policy('Allow', 's3:*'), policy('Deny', 's3:GetObject')] }, 's3:GetObject'), false)
+  assert.equal(
+    may({ grants, policies: [policy('Allow', 's3:*'), policy('Deny', 's3:GetObject')] }, 's3:GetObject'),
+    false,
+  )
 })
 
 test('a policy of AWS is meant by its ARN', () => {

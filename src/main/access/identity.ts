@@ -1,4 +1,6 @@
-/** Who sent a request, and the compiled policies that apply. Compiled once for each app that the directory has loaded. */
+/**
+ * Who sent a request, and the compiled policies that apply. Compiled once for each app that the directory has loaded.
+ */
 import { AWS_POLICIES } from './aws-policies.ts'
 import { policyOfGrants, type Grant } from './grants.ts'
 import { parsePolicy, type Policy } from './policy.ts'
@@ -12,7 +14,10 @@ export interface IdentityDescription extends PrincipalNames {
   boundary?: string | undefined
   /** It may do everything in IAM. */
   root?: boolean
-  /** For temporary credentials: the user or role whose permissions they have. Its policies are compiled once for all sessions. */
+  /**
+   * For temporary credentials: the user or role whose permissions they have. Its policies are compiled once for all
+   * sessions.
+   */
   base?: IdentityDescription
   /** For temporary credentials: the session policies. One of them must allow the request as well. */
   sessionPolicies?: readonly string[]
@@ -51,7 +56,10 @@ function policyOf({ grants, policies = [], root = false }: IdentityDescription):
 const boundaryOf = ({ boundary }: IdentityDescription): Policy | null =>
   boundary === undefined ? null : policyOfText(boundary)
 
-const ROOT = JSON.stringify({ Version: '2012-10-17', Statement: { Effect: 'Allow', Action: ['iam:*', 'sts:*', 'anvil:*'], Resource: '*' } })
+const ROOT = JSON.stringify({
+  Version: '2012-10-17',
+  Statement: { Effect: 'Allow', Action: ['iam:*', 'sts:*', 'anvil:*'], Resource: '*' },
+})
 
 const policyOfText = (text: string): Policy => parsePolicy(AWS_POLICIES.get(text) ?? text, 'identity')
 

@@ -1,4 +1,7 @@
-/** IP addresses and networks as numbers. Not BlockList: it takes kilobytes for each network, and a policy can have a thousand. */
+/**
+ * IP addresses and networks as numbers. Not BlockList: it takes kilobytes for each network, and a policy can have a
+ * thousand.
+ */
 import { isIP } from 'node:net'
 
 /** The addresses whose first bits are `start`. All have 128 bits: an IPv4 address counts as ::ffff:a.b.c.d. */
@@ -36,7 +39,10 @@ export function addressNumber(address: string): bigint | null {
   const family = isIP(address)
   if (family === 0 || address.includes('%')) return null
   const hex = (high: string, low: string): string => (Number(high) * 256 + Number(low)).toString(16)
-  const groups = (family === 4 ? `::ffff:${address}` : address).replace(/(\d+)\.(\d+)\.(\d+)\.(\d+)$/, (_, a: string, b: string, c: string, d: string) => `${hex(a, b)}:${hex(c, d)}`)
+  const groups = (family === 4 ? `::ffff:${address}` : address).replace(
+    /(\d+)\.(\d+)\.(\d+)\.(\d+)$/,
+    (_, a: string, b: string, c: string, d: string) => `${hex(a, b)}:${hex(c, d)}`,
+  )
   const [front = [], back = []] = groups.split('::').map((part) => part.split(':').filter((group) => group !== ''))
   const all = [...front, ...Array<string>(8 - front.length - back.length).fill('0'), ...back]
   return BigInt(`0x${all.map((group) => group.padStart(4, '0')).join('')}`)

@@ -1,6 +1,7 @@
 /**
  * Text patterns of policies: `*` stands for any text, `?` for one character, `${key}` for a value of the request, and
- * `${key, 'text'}` for `text` where the request has no such value. `${*}`, `${?}` and `${$}` are those characters themselves.
+ * `${key, 'text'}` for `text` where the request has no such value. `${*}`, `${?}` and `${$}` are those characters
+ * themselves.
  */
 import { NATIVE_CHARS_PER_STEP, spend } from './budget.ts'
 import { isConditionKey } from './condition-keys.ts'
@@ -38,9 +39,14 @@ type Token = string | typeof ANY | typeof ONE | Variable
 export class PatternError extends Error {}
 
 /** @throws PatternError for a variable that is not closed */
-export function pattern(source: string, { wildcards = true, variables = true, ignoreCase = false, noValueMatches = false }: PatternOptions = {}): Matcher {
+export function pattern(
+  source: string,
+  { wildcards = true, variables = true, ignoreCase = false, noValueMatches = false }: PatternOptions = {},
+): Matcher {
   const fold = (text: string): string => (ignoreCase ? text.toLowerCase() : text)
-  const tokens = tokensOf(source, wildcards, variables).map((token) => (typeof token === 'string' ? fold(token) : token))
+  const tokens = tokensOf(source, wildcards, variables).map((token) =>
+    typeof token === 'string' ? fold(token) : token,
+  )
   if (!tokens.some(isVariable)) return glob(tokens as Exclude<Token, Variable>[])
   return (text, context) => {
     const resolved = tokens.map((token) => {
@@ -86,13 +92,14 @@ function tokensOf(source: string, wildcards: boolean, variables: boolean): Token
 function variable(inside: string): Token {
   if (inside === '*' || inside === '?' || inside === '$') return inside
   const [, key, fallback] = /^([^,]*)(?:,\s*'([^']*)')?$/s.exec(inside) ?? []
-  if (!key || !isConditionKey(key.trim())) throw new PatternError(`\${${inside}} is no variable that Anvil has a value for`)
+  if (!key || !isConditionKey(key.trim()))
+    throw new PatternError(`\${${inside}} is no variable that Anvil has a value for`)
   return { key: key.trim().toLowerCase(), fallback: fallback ?? null }
 }
 
 /**
- * Text between two asterisks is looked for once, from left to right: the first place where it stands leaves the most room for the
- * rest.
+ * Text between two asterisks is looked for once, from left to right: the first place where it stands leaves the most
+ * room for the rest.
  */
 function glob(tokens: readonly Exclude<Token, Variable>[]): Matcher {
   const pieces: Piece[] = [{ text: '', wild: [] }]
@@ -138,7 +145,10 @@ function standsAt(text: string, piece: Piece, at: number): boolean {
   return text.startsWith(piece.text.slice(from), at + from)
 }
 
-/** Not String's indexOf for the whole piece: that knows no `?`, and its worst case is the product of both lengths, too, but cannot be stopped. */
+/**
+ * Not String's indexOf for the whole piece: that knows no `?`, and its worst case is the product of both lengths, too,
+ * but cannot be stopped.
+ */
 function indexOf(text: string, { text: wanted, wild }: Piece, from: number, context: Context): number {
   let steps = 0
   let found = -1

@@ -3,7 +3,7 @@ import { parseIsoDate } from '../../shared/dates.ts'
 
 /** NaN if it is not a date. */
 export const dateMs = (value: string): number =>
-  (/^\d+$/.test(value) ? Number(value) * 1000 : (parseIsoDate(value) ?? Number.NaN))
+  /^\d+$/.test(value) ? Number(value) * 1000 : (parseIsoDate(value) ?? Number.NaN)
 
 /**
  * Earlier versions stored policies with dates such as 30 February. These keep their meaning, because a policy that

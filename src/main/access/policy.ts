@@ -22,7 +22,8 @@ export interface AccessRequest {
 }
 
 /**
- * `account`: the statement names the principal's account, not the principal. So a policy of the principal must allow it as well.
+ * `account`: the statement names the principal's account, not the principal. So a policy of the principal must allow it
+ * as well.
  */
 export type Verdict = 'allow' | 'account' | 'deny' | 'none'
 
@@ -53,7 +54,9 @@ function policyOf(statements: readonly Statement[]): Policy {
     evaluate: (request) => withinBudget<Verdict>('deny', () => verdictOf(statements, request)),
     allowsSomewhere(action) {
       const context = { values: noValues }
-      return withinBudget(false, () => statements.some(({ effect, actions }) => effect === 'Allow' && actions(action, context)))
+      return withinBudget(false, () =>
+        statements.some(({ effect, actions }) => effect === 'Allow' && actions(action, context)),
+      )
     },
   }
 }
@@ -71,22 +74,38 @@ function verdictOf(statements: readonly Statement[], request: AccessRequest): Ve
   return verdict
 }
 
-function matchOf({ principals, actions, resources, conditions }: Statement, request: AccessRequest): 'principal' | 'account' | null {
+function matchOf(
+  { principals, actions, resources, conditions }: Statement,
+  request: AccessRequest,
+): 'principal' | 'account' | null {
   if (!actions(request.action, request)) return null
   const match = principals === null ? 'principal' : principals(request.principal)
-  return match !== null && resources(request.resource, request) && conditions.every((holds) => holds(request)) ? match : null
+  return match !== null && resources(request.resource, request) && conditions.every((holds) => holds(request))
+    ? match
+    : null
 }
 
 const VERSIONS = ['2012-10-17', '2008-10-17']
 const ROOT_FIELDS = new Set(['Version', 'Id', 'Statement'])
-const FIELDS = new Set(['Sid', 'Effect', 'Principal', 'NotPrincipal', 'Action', 'NotAction', 'Resource', 'NotResource', 'Condition'])
+const FIELDS = new Set([
+  'Sid',
+  'Effect',
+  'Principal',
+  'NotPrincipal',
+  'Action',
+  'NotAction',
+  'Resource',
+  'NotResource',
+  'Condition',
+])
 
 /** @throws PolicyError */
 export function parsePolicy(document: string, kind: PolicyKind): Policy {
   try {
     return compilePolicy(JSON.parse(document), kind)
   } catch (error) {
-    if (error instanceof SyntaxError) throw new PolicyError('Policies must be valid JSON and the first byte must be \'{\'')
+    if (error instanceof SyntaxError)
+      throw new PolicyError("Policies must be valid JSON and the first byte must be '{'")
     throw error
   }
 }
@@ -101,9 +120,12 @@ export function checkNewPolicy(document: string, kind: PolicyKind): void {
 /** Of a parsed document. @throws PolicyError */
 export function compilePolicy(root: unknown, kind: PolicyKind): Policy {
   const { Version: version = '2008-10-17', Statement: statements } = fieldsOf(root, ROOT_FIELDS, 'the policy')
-  if (!VERSIONS.includes(version as string)) throw new PolicyError(`The policy must contain a valid version string: ${VERSIONS.join(' or ')}`)
+  if (!VERSIONS.includes(version as string))
+    throw new PolicyError(`The policy must contain a valid version string: ${VERSIONS.join(' or ')}`)
   if (statements === undefined) throw new PolicyError('Missing required field Statement')
-  return policyOf(listOf(statements).map((one) => statementOf(fieldsOf(one, FIELDS, 'a statement'), kind, version === '2012-10-17')))
+  return policyOf(
+    listOf(statements).map((one) => statementOf(fieldsOf(one, FIELDS, 'a statement'), kind, version === '2012-10-17')),
+  )
 }
 
 export type Fields = Readonly<Record<string, unknown>>
@@ -112,8 +134,10 @@ function statementOf(fields: Fields, kind: PolicyKind, variables: boolean): Stat
   const effect = fields['Effect']
   if (effect !== 'Allow' && effect !== 'Deny') throw new PolicyError('Effect must be Allow or Deny')
   const principal = oneOf(fields, 'Principal', kind !== 'identity')
-  if (kind === 'identity' && principal !== null) throw new PolicyError('A policy of an identity must not have a Principal: it always applies to that identity')
-  if (principal?.not === true && effect === 'Allow') throw new PolicyError('NotPrincipal is for Deny alone: with Allow it would let in everybody else')
+  if (kind === 'identity' && principal !== null)
+    throw new PolicyError('A policy of an identity must not have a Principal: it always applies to that identity')
+  if (principal?.not === true && effect === 'Allow')
+    throw new PolicyError('NotPrincipal is for Deny alone: with Allow it would let in everybody else')
   if (typeof (fields['Sid'] ?? '') !== 'string') throw new PolicyError('Invalid policy syntax: Sid must be a text')
   const action = oneOf(fields, 'Action', true)!
   const resource = oneOf(fields, 'Resource', kind !== 'trust')
@@ -122,7 +146,13 @@ function statementOf(fields: Fields, kind: PolicyKind, variables: boolean): Stat
     effect,
     principals: principal === null ? null : principalsOf(principal.value, principal.not),
     actions: actionsOf(textsOf(action.value, 'Action'), action.not),
-    resources: resource === null ? () => true : resourcesOf(textsOf(resource.value, 'Resource'), resource.not, { variables, noValueMatches: resource.not && effect === 'Allow' }),
+    resources:
+      resource === null
+        ? () => true
+        : resourcesOf(textsOf(resource.value, 'Resource'), resource.not, {
+            variables,
+            noValueMatches: resource.not && effect === 'Allow',
+          }),
     conditions: conditionsOf(fields['Condition'], variables, effect, kind),
   }
 }
@@ -130,7 +160,8 @@ function statementOf(fields: Fields, kind: PolicyKind, variables: boolean): Stat
 /** `Action` or `NotAction`, and so on. */
 function oneOf(fields: Fields, name: string, required: boolean): { value: unknown; not: boolean } | null {
   const [value, opposite] = [fields[name], fields[`Not${name}`]]
-  if (value !== undefined && opposite !== undefined) throw new PolicyError(`A statement has ${name} or Not${name}, not both`)
+  if (value !== undefined && opposite !== undefined)
+    throw new PolicyError(`A statement has ${name} or Not${name}, not both`)
   if (value === undefined && opposite === undefined) {
     if (required) throw new PolicyError(`Missing required field ${name}`)
     return null
@@ -140,7 +171,8 @@ function oneOf(fields: Fields, name: string, required: boolean): { value: unknow
 
 /** What an action is called does not depend on letter case. */
 function actionsOf(names: readonly string[], not: boolean): Matcher {
-  for (const name of names) if (!/^(\*|[\w-]+:[\w*?-]+)$/.test(name)) throw new PolicyError(`Policy has invalid action: ${name}`)
+  for (const name of names)
+    if (!/^(\*|[\w-]+:[\w*?-]+)$/.test(name)) throw new PolicyError(`Policy has invalid action: ${name}`)
   const matchers = names.map((name) => pattern(name, { variables: false, ignoreCase: true }))
   const known = new Map<string, boolean>()
   return (action, context) => {
@@ -159,7 +191,8 @@ const MOST_KNOWN_ACTIONS = 256
 const noValues: Values = () => undefined
 
 function resourcesOf(names: readonly string[], not: boolean, options: PatternOptions): Matcher {
-  for (const name of names) if (name !== '*' && !/^arn:([^:]*:){4}./.test(name)) throw new PolicyError(`Policy has invalid resource: ${name}`)
+  for (const name of names)
+    if (name !== '*' && !/^arn:([^:]*:){4}./.test(name)) throw new PolicyError(`Policy has invalid resource: ${name}`)
   const matchers = names.map((name) => checked(() => pattern(name, options)))
   return (resource, context) => matchers.some((matches) => matches(resource, context)) !== not
 }
@@ -169,12 +202,17 @@ const ROOT = /^arn:aws:iam::(\d{12}):root$/
 const NAMED = /^arn:aws:(?:iam|sts)::\d{12}:[\w-]+\/[^*?]+$/
 
 function principalsOf(value: unknown, not: boolean): Exclude<Statement['principals'], null> {
-  const byKind = value === '*' ? { AWS: '*' } : fieldsOf(value, new Set(['AWS', 'CanonicalUser', 'Federated', 'Service']), 'Principal')
-  if (byKind['CanonicalUser'] !== undefined) throw new PolicyError('Invalid principal in policy: name the account by its number, not by its canonical id')
+  const byKind =
+    value === '*'
+      ? { AWS: '*' }
+      : fieldsOf(value, new Set(['AWS', 'CanonicalUser', 'Federated', 'Service']), 'Principal')
+  if (byKind['CanonicalUser'] !== undefined)
+    throw new PolicyError('Invalid principal in policy: name the account by its number, not by its canonical id')
   const names = new Set<string>()
   const accounts = new Set<string>()
   // Services write logs and inventories (deliveries.ts). Identities of other providers take on roles.
-  for (const name of [...listOf(byKind['Service']), ...listOf(byKind['Federated'])]) if (typeof name === 'string' && /^[\w.:/-]+$/.test(name)) names.add(name)
+  for (const name of [...listOf(byKind['Service']), ...listOf(byKind['Federated'])])
+    if (typeof name === 'string' && /^[\w.:/-]+$/.test(name)) names.add(name)
   for (const name of byKind['AWS'] === undefined ? [] : textsOf(byKind['AWS'], 'Principal')) {
     const account = ACCOUNT.test(name) ? name : ROOT.exec(name)?.[1]
     if (account !== undefined) accounts.add(account)
@@ -182,7 +220,9 @@ function principalsOf(value: unknown, not: boolean): Exclude<Statement['principa
     else throw new PolicyError(`Invalid principal in policy: ${name}`)
   }
   return (principal) => {
-    const named = names.has('*') || (principal !== null && (names.has(principal.arn) || (principal.role !== undefined && names.has(principal.role))))
+    const named =
+      names.has('*') ||
+      (principal !== null && (names.has(principal.arn) || (principal.role !== undefined && names.has(principal.role))))
     const ofAccount = principal !== null && accounts.has(principal.account)
     // In NotPrincipal, an account stands for its root, not for all its users.
     if (not) return named || (ofAccount && principal.isRoot === true) ? null : 'principal'
@@ -197,14 +237,17 @@ function conditionsOf(value: unknown, variables: boolean, effect: Statement['eff
   if (value === undefined) return []
   return Object.entries(fieldsOf(value, null, 'Condition')).flatMap(([operator, keys]) =>
     Object.entries(fieldsOf(keys, null, operator)).map(([key, wanted]) => {
-      if (!isConditionKey(key) && !(kind === 'trust' && CLAIM.test(key))) throw new PolicyError(`Policy has an invalid condition key, or one that Anvil has no value for: ${key}`)
+      if (!isConditionKey(key) && !(kind === 'trust' && CLAIM.test(key)))
+        throw new PolicyError(`Policy has an invalid condition key, or one that Anvil has no value for: ${key}`)
       return checked(() => condition(operator, key, textsOf(wanted, key), { variables, effect }))
-    }))
+    }),
+  )
 }
 
 /** @throws PolicyError when it is no object, or has a field that does not belong there */
 function fieldsOf(value: unknown, known: ReadonlySet<string> | null, what: string): Fields {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new PolicyError(`Invalid policy syntax: ${what} must be an object`)
+  if (typeof value !== 'object' || value === null || Array.isArray(value))
+    throw new PolicyError(`Invalid policy syntax: ${what} must be an object`)
   const unknown = known === null ? undefined : Object.keys(value).find((name) => !known.has(name))
   if (unknown !== undefined) throw new PolicyError(`Invalid policy syntax: ${what} has no field ${unknown}`)
   return value as Fields
@@ -215,7 +258,8 @@ export const listOf = (value: unknown): unknown[] => (Array.isArray(value) ? val
 /** One text or a list of them; numbers and truth values count as their text. */
 export function textsOf(value: unknown, what: string): string[] {
   const all = listOf(value)
-  if (all.length === 0 || !all.every((one) => ['string', 'number', 'boolean'].includes(typeof one))) throw new PolicyError(`Invalid policy syntax: ${what} must be a text or a list of texts`)
+  if (all.length === 0 || !all.every((one) => ['string', 'number', 'boolean'].includes(typeof one)))
+    throw new PolicyError(`Invalid policy syntax: ${what} must be a text or a list of texts`)
   return all.map(String)
 }
 

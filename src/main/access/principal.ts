@@ -27,7 +27,11 @@ export const accountOf = (tenantId: number): string => String(tenantId).padStart
 export const principalOf = ({ tenantId, name, path = '/', roleSession }: PrincipalNames): Principal => {
   const account = accountOf(tenantId)
   if (roleSession === undefined) return { account, arn: `arn:aws:iam::${account}:user${path}${name}` }
-  return { account, arn: `arn:aws:sts::${account}:assumed-role/${name}/${roleSession}`, role: `arn:aws:iam::${account}:role${path}${name}` }
+  return {
+    account,
+    arn: `arn:aws:sts::${account}:assumed-role/${name}/${roleSession}`,
+    role: `arn:aws:iam::${account}:role${path}${name}`,
+  }
 }
 
 /**
@@ -40,5 +44,9 @@ export function userIdOf(app: { clientId: string; userId?: string; roleSession?:
   return app.roleSession === undefined ? id : `${id}:${app.roleSession}`
 }
 
-/** A tenant in the form of S3's canonical user ids, which ACLs and listings have. The directory computes the same (`unknownPrincipal`). */
-export const canonicalIdOf = (tenantId: number): string => createHash('sha256').update(`anvil tenant ${tenantId}`).digest('hex')
+/**
+ * A tenant in the form of S3's canonical user ids, which ACLs and listings have. The directory computes the same
+ * (`unknownPrincipal`).
+ */
+export const canonicalIdOf = (tenantId: number): string =>
+  createHash('sha256').update(`anvil tenant ${tenantId}`).digest('hex')

@@ -1,6 +1,17 @@
 /** anvil admin app … */
 import type { Command } from 'commander'
-import { type AppReference, createApp, deleteApp, dropOldSecret, findApp, listApps, otherActiveKeys, rotateSecret, setAppDisabled, setRateLimit } from '../directory/admin-apps.ts'
+import {
+  type AppReference,
+  createApp,
+  deleteApp,
+  dropOldSecret,
+  findApp,
+  listApps,
+  otherActiveKeys,
+  rotateSecret,
+  setAppDisabled,
+  setRateLimit,
+} from '../directory/admin-apps.ts'
 import { AdminError } from '../directory/admin-error.ts'
 import { requireName, tenantId } from '../directory/admin-tenants.ts'
 import { withDirectory } from './admin-databases.ts'
@@ -19,7 +30,11 @@ export function addAppCommands(admin: Command): void {
     .option('--json', 'print JSON')
     .action(async ({ name, tenant, root, json }: { name: string; tenant: string; root?: boolean; json?: boolean }) => {
       const made = await withDirectory(async (client, keyring) =>
-        createApp(client, keyring, { tenantId: await tenantId(client, tenant), name: requireName(name), root: root === true }),
+        createApp(client, keyring, {
+          tenantId: await tenantId(client, tenant),
+          name: requireName(name),
+          root: root === true,
+        }),
       )
       printCredentials(made, { json })
     })
@@ -36,7 +51,9 @@ export function addAppCommands(admin: Command): void {
     .description('give the app a second secret; both work until `drop-old-secret`')
     .option('--json', 'print JSON')
     .action(async ({ json, ...which }: AppReference & { json?: boolean }) => {
-      const made = await withDirectory(async (client, keyring) => rotateSecret(client, keyring, await findApp(client, which)))
+      const made = await withDirectory(async (client, keyring) =>
+        rotateSecret(client, keyring, await findApp(client, which)),
+      )
       printCredentials(made, { json })
     })
   addAppOptions(app.command('set-rate-limit'))
@@ -44,12 +61,26 @@ export function addAppCommands(admin: Command): void {
     .option('--requests <number>', 'requests per second', readCount)
     .option('--bytes <size>', 'bytes per second, received and sent together, such as 50MB', readSize)
     .option('--none', 'remove the limit')
-    .action(async ({ requests, bytes, none = false, ...which }: AppReference & { requests?: number; bytes?: number; none?: boolean }) => {
-      if (none === (requests !== undefined || bytes !== undefined) || requests === 0 || bytes === 0) throw new AdminError('give --requests, --bytes or both, each above 0, or give --none')
-      const name = await changeApp(which, (client, id) => setRateLimit(client, id, { requests, bytes }))
-      printLine(`the limit of app ${name} is set`)
-    })
-  const change = (name: string, description: string, done: string, work: Parameters<typeof changeApp>[1], options?: Parameters<typeof findApp>[2]): void => {
+    .action(
+      async ({
+        requests,
+        bytes,
+        none = false,
+        ...which
+      }: AppReference & { requests?: number; bytes?: number; none?: boolean }) => {
+        if (none === (requests !== undefined || bytes !== undefined) || requests === 0 || bytes === 0)
+          throw new AdminError('give --requests, --bytes or both, each above 0, or give --none')
+        const name = await changeApp(which, (client, id) => setRateLimit(client, id, { requests, bytes }))
+        printLine(`the limit of app ${name} is set`)
+      },
+    )
+  const change = (
+    name: string,
+    description: string,
+    done: string,
+    work: Parameters<typeof changeApp>[1],
+    options?: Parameters<typeof findApp>[2],
+  ): void => {
     addAppOptions(app.command(name))
       .description(description)
       .action(async (which: AppReference) => printLine(`app ${await changeApp(which, work, options)} ${done}`))
@@ -62,10 +93,20 @@ export function addAppCommands(admin: Command): void {
     }
   })
   change('enable', 'accept its requests again', 'enabled', (client, id) => setAppDisabled(client, id, false))
-  change('delete', 'delete the app with its grants, policies and keys; buckets belong to the tenant and stay', 'deleted', deleteApp, { anyKey: true })
+  change(
+    'delete',
+    'delete the app with its grants, policies and keys; buckets belong to the tenant and stay',
+    'deleted',
+    deleteApp,
+    { anyKey: true },
+  )
 }
 
-const changeApp = (which: AppReference, work: (client: Parameters<typeof findApp>[0], clientId: string) => Promise<void>, options?: Parameters<typeof findApp>[2]): Promise<string> =>
+const changeApp = (
+  which: AppReference,
+  work: (client: Parameters<typeof findApp>[0], clientId: string) => Promise<void>,
+  options?: Parameters<typeof findApp>[2],
+): Promise<string> =>
   withDirectory(async (client) => {
     const clientId = await findApp(client, which, options)
     await work(client, clientId)

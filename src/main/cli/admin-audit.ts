@@ -15,7 +15,11 @@ export function addAuditCommand(admin: Command): void {
     .option('--json', 'print JSON')
     .action(async ({ since, tenant, json }: { since: number; tenant?: string; json?: boolean }) => {
       const records = await withDirectory(async (client) =>
-        selectAudit(client, { sinceMs: Date.now() - since, tenantId: tenant === undefined ? null : await tenantId(client, tenant) }))
+        selectAudit(client, {
+          sinceMs: Date.now() - since,
+          tenantId: tenant === undefined ? null : await tenantId(client, tenant),
+        }),
+      )
       printRows(records, ['time', 'actor', 'address', 'action', 'resource', 'details'], { json })
     })
 }

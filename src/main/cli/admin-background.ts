@@ -9,8 +9,22 @@ import { printJson, printLine, printRows } from './output.ts'
 
 interface NodeStatus {
   health: HealthReport
-  drives: { path: string; driveId: string | null; state: string; reason: string; totalBytes: number; freeBytes: number }[]
-  driveStats: { driveId: string; liveBytes: number; deadBytes: number; shards: number; crcErrors: number; ioErrors: number }[]
+  drives: {
+    path: string
+    driveId: string | null
+    state: string
+    reason: string
+    totalBytes: number
+    freeBytes: number
+  }[]
+  driveStats: {
+    driveId: string
+    liveBytes: number
+    deadBytes: number
+    shards: number
+    crcErrors: number
+    ioErrors: number
+  }[]
   engine: Record<string, number>
   metadata: Record<string, number>
   background: ReturnType<Maintenance['status']>
@@ -50,7 +64,9 @@ export function addBackgroundCommands(admin: Command): void {
         state: task.state,
         now: task.now,
         last: task.last,
-        done: Object.entries(task.counters).map(([name, value]) => `${name} ${value}`).join(', '),
+        done: Object.entries(task.counters)
+          .map(([name, value]) => `${name} ${value}`)
+          .join(', '),
         failures: task.failures,
         error: task.lastError,
       }))
@@ -68,11 +84,25 @@ export function addBackgroundCommands(admin: Command): void {
     .command('removal')
     .description('deletion of data that no object uses any more')
     .command('confirm')
-    .description('say that the database was checked after a restore or promotion: Anvil may delete data from the drives again')
+    .description(
+      'say that the database was checked after a restore or promotion: Anvil may delete data from the drives again',
+    )
     .action(async () => {
       await ask('POST', '/removal/confirm')
-      const [{ withMetadata }, { noteOperator }, { operatorName }] = await Promise.all([import('./region-metadata.ts'), import('../operators/journal.ts'), import('./operator.ts')])
-      await withMetadata((metadata) => noteOperator({ metadata, by: operatorName() }, { kind: 'removal-confirmed', text: 'the regional database was checked: the node of this host may remove unused data again' }))
+      const [{ withMetadata }, { noteOperator }, { operatorName }] = await Promise.all([
+        import('./region-metadata.ts'),
+        import('../operators/journal.ts'),
+        import('./operator.ts'),
+      ])
+      await withMetadata((metadata) =>
+        noteOperator(
+          { metadata, by: operatorName() },
+          {
+            kind: 'removal-confirmed',
+            text: 'the regional database was checked: the node of this host may remove unused data again',
+          },
+        ),
+      )
       printLine('removal goes on')
     })
 }
@@ -81,23 +111,38 @@ function printStatus({ health, drives, driveStats, metadata, metadataCopies }: N
   printLine(`node      ${health.status}, version ${health.version}, code ${health.code ?? 'none'}`)
   printLine(`metadata  ${health.metadata.state}${health.metadata.reason === '' ? '' : `: ${health.metadata.reason}`}`)
   if (metadataCopies !== null) printLine(`metadata  ${copiesText(metadataCopies)}`)
-  printLine(`counts    ${Object.entries(metadata).map(([name, value]) => `${name} ${value}`).join(', ')}`)
+  printLine(
+    `counts    ${Object.entries(metadata)
+      .map(([name, value]) => `${name} ${value}`)
+      .join(', ')}`,
+  )
   for (const warning of health.warnings) printLine(`warning   ${warning}`)
   printLine('')
   const stats = new Map(driveStats.map((one) => [one.driveId, one]))
-  printRows(drives.map((drive) => {
-    const one = drive.driveId === null ? undefined : stats.get(drive.driveId)
-    return {
-      path: drive.path, state: drive.state, liveGiB: gib(one?.liveBytes ?? 0), freeGiB: gib(drive.freeBytes), totalGiB: gib(drive.totalBytes),
-      shards: one?.shards ?? 0, errors: (one?.crcErrors ?? 0) + (one?.ioErrors ?? 0),
-    }
-  }), ['path', 'state', 'liveGiB', 'freeGiB', 'totalGiB', 'shards', 'errors'])
+  printRows(
+    drives.map((drive) => {
+      const one = drive.driveId === null ? undefined : stats.get(drive.driveId)
+      return {
+        path: drive.path,
+        state: drive.state,
+        liveGiB: gib(one?.liveBytes ?? 0),
+        freeGiB: gib(drive.freeBytes),
+        totalGiB: gib(drive.totalBytes),
+        shards: one?.shards ?? 0,
+        errors: (one?.crcErrors ?? 0) + (one?.ioErrors ?? 0),
+      }
+    }),
+    ['path', 'state', 'liveGiB', 'freeGiB', 'totalGiB', 'shards', 'errors'],
+  )
 }
 
 function copiesText({ wanted, drives, onOtherDisks, restorableSinceMs }: CopiesStatus): string {
   if (wanted === 0) return 'one copy, in the embedded Postgres'
-  if (drives.length === 0 || restorableSinceMs === null) return 'one copy, in the embedded Postgres; the drives hold none yet'
+  if (drives.length === 0 || restorableSinceMs === null)
+    return 'one copy, in the embedded Postgres; the drives hold none yet'
   const since = new Date(restorableSinceMs).toISOString()
-  const disks = onOtherDisks ? '' : '; but all of them are on the disk of ANVIL_STATE_DIR: if it is lost, everything is lost'
+  const disks = onOtherDisks
+    ? ''
+    : '; but all of them are on the disk of ANVIL_STATE_DIR: if it is lost, everything is lost'
   return `in the embedded Postgres and on ${drives.length} drives; can be restored as of any moment since ${since}${disks}`
 }

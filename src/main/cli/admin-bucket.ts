@@ -32,10 +32,21 @@ export function addBucketCommands(admin: Command): void {
     .option('--json', 'print JSON')
     .action(async ({ tenant, json }: { tenant?: string; json?: boolean }) => {
       const rows = await withDirectory(async (client, _, databases) => {
-        const [usage, buckets] = await Promise.all([withRegion(databases, (metadata) => metadata.buckets.usage()), listBuckets(client, tenant ?? null)])
-        return buckets.map((each) => ({ ...each, objects: usage.get(each.id)?.objects ?? null, bytes: usage.get(each.id)?.bytes ?? null }))
+        const [usage, buckets] = await Promise.all([
+          withRegion(databases, (metadata) => metadata.buckets.usage()),
+          listBuckets(client, tenant ?? null),
+        ])
+        return buckets.map((each) => ({
+          ...each,
+          objects: usage.get(each.id)?.objects ?? null,
+          bytes: usage.get(each.id)?.bytes ?? null,
+        }))
       })
-      printRows(rows, ['name', 'tenant', 'region', 'publicAccess', 'defaultEncryption', 'objects', 'bytes', 'quota', 'createdAt'], { json })
+      printRows(
+        rows,
+        ['name', 'tenant', 'region', 'publicAccess', 'defaultEncryption', 'objects', 'bytes', 'quota', 'createdAt'],
+        { json },
+      )
     })
   bucket
     .command('set-public-access')
@@ -45,8 +56,14 @@ export function addBucketCommands(admin: Command): void {
     .option('--deny', 'only apps that have a grant for it')
     .action(async ({ bucket: name, allow, deny }: Switch) => {
       const allowed = requireEither('--allow', allow, '--deny', deny)
-      await configure(name, 'policy', ({ configuration }) => withPublicAccess(configuration.policy?.document ?? null, name, allowed))
-      printLine(allowed ? `anyone may read and list bucket ${name}` : `anyone may no longer read and list bucket ${name}, unless its policy says so`)
+      await configure(name, 'policy', ({ configuration }) =>
+        withPublicAccess(configuration.policy?.document ?? null, name, allowed),
+      )
+      printLine(
+        allowed
+          ? `anyone may read and list bucket ${name}`
+          : `anyone may no longer read and list bucket ${name}, unless its policy says so`,
+      )
     })
   bucket
     .command('delete-policy')
@@ -64,17 +81,22 @@ export function addBucketCommands(admin: Command): void {
     .option('--off', 'encrypt only if the request asks for it')
     .action(async ({ bucket: name, on, off }: Switch) => {
       const defaultEncryption = requireEither('--on', on, '--off', off)
-      await configure(name, 'encryption', ({ configuration: { encryption } }) => (defaultEncryption
-        ? JSON.stringify({ algorithm: 'AES256', blocksCustomerKeys: encryption?.blocksCustomerKeys })
-        : null))
-      printLine(`new objects in bucket ${name} are ${defaultEncryption ? 'encrypted' : 'not encrypted unless asked for'}`)
+      await configure(name, 'encryption', ({ configuration: { encryption } }) =>
+        defaultEncryption
+          ? JSON.stringify({ algorithm: 'AES256', blocksCustomerKeys: encryption?.blocksCustomerKeys })
+          : null,
+      )
+      printLine(
+        `new objects in bucket ${name} are ${defaultEncryption ? 'encrypted' : 'not encrypted unless asked for'}`,
+      )
     })
-  addQuotaOptions(bucket.command('set-quota').description('limit what a bucket may hold').requiredOption('--bucket <name>'))
-    .action(async ({ bucket: name, ...options }: QuotaOptions & { bucket: string }) => {
-      const quota = quotaOf(options)
-      await configure(name, 'quota', () => (options.none === true ? null : JSON.stringify(quota)))
-      printLine(`bucket ${name} may hold ${quotaText(quota)}`)
-    })
+  addQuotaOptions(
+    bucket.command('set-quota').description('limit what a bucket may hold').requiredOption('--bucket <name>'),
+  ).action(async ({ bucket: name, ...options }: QuotaOptions & { bucket: string }) => {
+    const quota = quotaOf(options)
+    await configure(name, 'quota', () => (options.none === true ? null : JSON.stringify(quota)))
+    printLine(`bucket ${name} may hold ${quotaText(quota)}`)
+  })
   addImportCommands(bucket)
   addReplicationCommands(bucket)
 }
@@ -84,17 +106,28 @@ async function listBuckets(client: Client, tenant: string | null) {
   const { rows } = await client.query<{ id: number; name: string }>('SELECT id, name FROM tenants')
   const names = new Map(rows.map((row) => [row.id, row.name]))
   const buckets: Bucket[] = []
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const page = await selectBuckets(client, of, { after })
-    const found = await selectNamedBuckets(client, page.map(({ name }) => name))
+    const found = await selectNamedBuckets(
+      client,
+      page.map(({ name }) => name),
+    )
     buckets.push(...page.flatMap(({ name }) => found.get(name)?.() ?? []))
     const last = page.at(-1)
     if (!last) break
     after = last.name
   }
-  return buckets.map(({ createdMs, tenantId: id, configuration: { policy, encryption, quota }, database, ...rest }) => ({
-    ...rest, database: database?.number ?? 0, tenant: names.get(id) ?? String(id), publicAccess: policy?.isPublic === true, defaultEncryption: encryption !== undefined, quota: quota ?? null, createdAt: new Date(createdMs),
-  }))
+  return buckets.map(
+    ({ createdMs, tenantId: id, configuration: { policy, encryption, quota }, database, ...rest }) => ({
+      ...rest,
+      database: database?.number ?? 0,
+      tenant: names.get(id) ?? String(id),
+      publicAccess: policy?.isPublic === true,
+      defaultEncryption: encryption !== undefined,
+      quota: quota ?? null,
+      createdAt: new Date(createdMs),
+    }),
+  )
 }
 
 function requireEither(yes: string, saidYes: boolean | undefined, no: string, saidNo: boolean | undefined): boolean {
@@ -102,7 +135,11 @@ function requireEither(yes: string, saidYes: boolean | undefined, no: string, sa
   return saidYes === true
 }
 
-async function configure(name: string, kind: ConfigurationName, change: (bucket: Bucket) => string | null): Promise<void> {
+async function configure(
+  name: string,
+  kind: ConfigurationName,
+  change: (bucket: Bucket) => string | null,
+): Promise<void> {
   await withDirectory(async (client) => {
     const found = await selectBucket(client, name)
     if (!found) throw new AdminError(`there is no bucket ${name}`)

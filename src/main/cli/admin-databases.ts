@@ -31,32 +31,44 @@ export interface AdminDatabases {
 }
 
 /**
- * Loads the settings. A command (`mayGenerate: false`) takes missing ones from the node that runs on this host. Writes every mistake to standard error.
+ * Loads the settings. A command (`mayGenerate: false`) takes missing ones from the node that runs on this host. Writes
+ * every mistake to standard error.
  * @returns `nodeRuns` is true if there is such a node
  * @throws ExitError
  */
-export function requireConfig(options: { mayGenerate: boolean | 'unkept' }): { config: Config; warnings: string[]; nodeRuns: boolean } {
+export function requireConfig(options: { mayGenerate: boolean | 'unkept' }): {
+  config: Config
+  warnings: string[]
+  nodeRuns: boolean
+} {
   // If the command names databases, it may be about another deployment.
   const node = options.mayGenerate === false && !namesServers(process.env) ? runningNode(process.env) : null
-  const loaded = node === null
-    ? loadNodeConfig(process.env, options)
-    : loadNodeConfig(
-      { ...node.env, ...process.env, HOME: node.env['HOME'], ANVIL_STATE_DIR: node.stateDir },
-      { ...options, workingDir: node.workingDir },
-    )
+  const loaded =
+    node === null
+      ? loadNodeConfig(process.env, options)
+      : loadNodeConfig(
+          { ...node.env, ...process.env, HOME: node.env['HOME'], ANVIL_STATE_DIR: node.stateDir },
+          { ...options, workingDir: node.workingDir },
+        )
   if (!('mistakes' in loaded)) return { ...loaded, nodeRuns: node !== null }
   for (const mistake of loaded.mistakes) process.stderr.write(`anvil: ${mistakeLine(mistake)}\n`)
   throw new ExitError(EXIT_USAGE)
 }
 
 /**
- * Runs `work` while both databases can be reached. On the embedded default, that is the Postgres of the running node. If no
- * node runs, Postgres is started for as long as the command takes.
+ * Runs `work` while both databases can be reached. On the embedded default, that is the Postgres of the running node.
+ * If no node runs, Postgres is started for as long as the command takes.
  */
 export async function withDatabases<T>(work: (databases: AdminDatabases) => Promise<T>): Promise<T> {
   const { config, nodeRuns } = requireConfig({ mayGenerate: false })
   if (config.globalDatabaseUrl !== null && config.regionalDatabaseUrl !== null) {
-    return work({ config, global: clientConfigOfUrl(config.globalDatabaseUrl), regional: clientConfigOfUrl(config.regionalDatabaseUrl), nodeRuns: false, embedded: false })
+    return work({
+      config,
+      global: clientConfigOfUrl(config.globalDatabaseUrl),
+      regional: clientConfigOfUrl(config.regionalDatabaseUrl),
+      nodeRuns: false,
+      embedded: false,
+    })
   }
   refuseEmbeddedAfterMove(config.stateDir)
   requireNoLostDatabase(config)
@@ -73,7 +85,9 @@ export async function withDatabases<T>(work: (databases: AdminDatabases) => Prom
     return work({ ...databases, nodeRuns: true })
   }
   const starting = startEmbeddedPostgres({ stateDir: config.stateDir, logger: problemsOnly })
-  const stopListening = onStopSignal({ stop: (signal) => void starting.then((postgres) => postgres.stop()).finally(() => exitAs(signal)) })
+  const stopListening = onStopSignal({
+    stop: (signal) => void starting.then((postgres) => postgres.stop()).finally(() => exitAs(signal)),
+  })
   try {
     const postgres = await starting
     try {
@@ -88,15 +102,24 @@ export async function withDatabases<T>(work: (databases: AdminDatabases) => Prom
 }
 
 /** Runs `work` on the global database. The deployment must exist, and this command must have its keys. */
-export async function withDirectory<T>(work: (client: Client, keyring: Keyring, databases: AdminDatabases) => Promise<T>): Promise<T> {
+export async function withDirectory<T>(
+  work: (client: Client, keyring: Keyring, databases: AdminDatabases) => Promise<T>,
+): Promise<T> {
   return withDatabases(async (databases) => {
     const { config, global } = databases
     const { empty, pending } = await schemaState(global, MIGRATIONS.global)
-    if (empty) throw new AdminError('the global database holds no deployment yet: start its first node with `anvil --init-cluster`')
-    if (pending.length > 0) throw new AdminError(`the global database lacks ${pending.join(', ')}: run \`anvil admin migrate\``)
+    if (empty)
+      throw new AdminError(
+        'the global database holds no deployment yet: start its first node with `anvil --init-cluster`',
+      )
+    if (pending.length > 0)
+      throw new AdminError(`the global database lacks ${pending.join(', ')}: run \`anvil admin migrate\``)
     return withClient(global, async (client) => {
       const id = await deploymentId(client)
-      if (id === null) throw new AdminError('the global database holds no deployment yet: start its first node with `anvil --init-cluster`')
+      if (id === null)
+        throw new AdminError(
+          'the global database holds no deployment yet: start its first node with `anvil --init-cluster`',
+        )
       await checkKeys(client, id, config.encryptionKeys)
       const result = await work(client, createKeyring(config.encryptionKeys), databases)
       await noteCommand(client)
@@ -130,7 +153,7 @@ const REACHABLE_WITHIN_MS = 30_000
 
 /** The node may have started a moment ago, while its Postgres is still starting. */
 async function untilReachable(config: ClientConfig): Promise<void> {
-  for (const deadline = Date.now() + REACHABLE_WITHIN_MS; ; ) {
+  for (const deadline = Date.now() + REACHABLE_WITHIN_MS; ;) {
     try {
       return await withClient(config, async (client) => void (await client.query('SELECT')))
     } catch (error) {

@@ -18,20 +18,33 @@ export function addKmsKeyCommands(admin: Command): void {
       .requiredOption('--name <name>')
       .option('--tenant <name>', 'tenant that it belongs to', 'default')
       .action(async ({ name, tenant }: { name: string; tenant: string }) => {
-        await withDirectory(async (client, keyring) => work(client, keyring, await tenantId(client, tenant), requireName(name)))
+        await withDirectory(async (client, keyring) =>
+          work(client, keyring, await tenantId(client, tenant), requireName(name)),
+        )
         printLine(`key ${name} ${done}`)
       })
   }
   change('create', 'create a key', 'created', createKmsKey)
   change('rotate', 'encrypt new objects with a new secret; the old ones stay readable', 'rotated', rotateKmsKey)
-  change('disable', 'refuse to read and write its objects, until `enable`', 'disabled', (client, _keyring, tenant, name) => setKmsKeyDisabled(client, tenant, name, true))
-  change('enable', 'use it again', 'enabled', (client, _keyring, tenant, name) => setKmsKeyDisabled(client, tenant, name, false))
+  change(
+    'disable',
+    'refuse to read and write its objects, until `enable`',
+    'disabled',
+    (client, _keyring, tenant, name) => setKmsKeyDisabled(client, tenant, name, true),
+  )
+  change('enable', 'use it again', 'enabled', (client, _keyring, tenant, name) =>
+    setKmsKeyDisabled(client, tenant, name, false),
+  )
   key
     .command('list')
     .description('show all keys, and how many secrets each has')
     .option('--tenant <name>', 'only of this tenant')
     .option('--json', 'print JSON')
     .action(async ({ tenant, ...options }: { tenant?: string; json?: boolean }) => {
-      printRows(await withDirectory((client) => listKmsKeys(client, tenant ?? null)), ['tenant', 'name', 'disabled', 'versions', 'createdAt'], options)
+      printRows(
+        await withDirectory((client) => listKmsKeys(client, tenant ?? null)),
+        ['tenant', 'name', 'disabled', 'versions', 'createdAt'],
+        options,
+      )
     })
 }

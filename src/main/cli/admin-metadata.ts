@@ -19,29 +19,45 @@ import { share, withProgress } from './progress.ts'
 import { connectionsOf } from './region-metadata.ts'
 
 export function addMetadataCommands(admin: Command): void {
-  const metadata = admin.command('metadata').description('the metadata of the deployment: export, import, and the copies on the drives')
+  const metadata = admin
+    .command('metadata')
+    .description('the metadata of the deployment: export, import, and the copies on the drives')
   metadata
     .command('export')
-    .description('write both databases to a file, each as of one moment; secrets in it stay encrypted with ANVIL_SECRET_ENCRYPTION_KEY')
+    .description(
+      'write both databases to a file, each as of one moment; secrets in it stay encrypted with ANVIL_SECRET_ENCRYPTION_KEY',
+    )
     .requiredOption('--to <path>', 'a new file, a folder, or - for standard output')
     .action(async ({ to }: { to: string }) => exportTo(to))
   metadata
     .command('import')
-    .description('fill two empty databases (GLOBAL_DATABASE_URL, REGIONAL_DATABASE_URL) from an export: all of it or nothing')
+    .description(
+      'fill two empty databases (GLOBAL_DATABASE_URL, REGIONAL_DATABASE_URL) from an export: all of it or nothing',
+    )
     .requiredOption('--from <path>', 'a file, or - for standard input')
     .action(async ({ from }: { from: string }) => importFrom(from))
   metadata
     .command('store-export')
-    .description('store a backup of the embedded Postgres on the drives now, beside those that the node makes by itself')
+    .description(
+      'store a backup of the embedded Postgres on the drives now, beside those that the node makes by itself',
+    )
     .action(async () => {
       const { config } = requireConfig({ mayGenerate: false })
-      const { exportedMs, bytes } = (await askNode(config.stateDir, 'POST', '/metadata/export')) as { exportedMs: number; bytes: number }
+      const { exportedMs, bytes } = (await askNode(config.stateDir, 'POST', '/metadata/export')) as {
+        exportedMs: number
+        bytes: number
+      }
       printLine(`stored on the drives as of ${new Date(exportedMs).toISOString()}, ${formatBytes(bytes)}`)
     })
   metadata
     .command('restore')
-    .description('bring a lost embedded Postgres back from the drives, with every acknowledged write; stop the node first')
-    .option('--to <moment>', 'restore the state of this moment, such as "2026-12-17 08:00", for example if somebody deleted too much')
+    .description(
+      'bring a lost embedded Postgres back from the drives, with every acknowledged write; stop the node first',
+    )
+    .option(
+      '--to <moment>',
+      'restore the state of this moment, such as "2026-12-17 08:00", for example if somebody deleted too much',
+    )
     .option('--key <key>', 'the recovery key; needed if the secrets in ANVIL_STATE_DIR are lost as well')
     .action(async (options: RestoreArguments) => {
       const { restoreMetadata } = await import('./restore-metadata.ts')
@@ -50,7 +66,7 @@ export function addMetadataCommands(admin: Command): void {
   addFurtherDatabaseCommands(metadata)
   admin
     .command('recovery-kit')
-    .description('show the recovery key, which opens the copy of this node\'s secrets on its drives; keep it elsewhere')
+    .description("show the recovery key, which opens the copy of this node's secrets on its drives; keep it elsewhere")
     .action(() => {
       const { config } = requireConfig({ mayGenerate: false })
       printLine(recoveryKey(config.stateDir).key)
@@ -61,7 +77,9 @@ async function exportTo(to: string): Promise<void> {
   await withDatabases(async (databases) => {
     const { global, regional, nodeRuns } = databases
     if ((await connectionsOf(databases)).size > 1) {
-      throw new AdminError('an export holds one regional database, and this region has several: back each up with the tools of Postgres (docs/postgres.md)')
+      throw new AdminError(
+        'an export holds one regional database, and this region has several: back each up with the tools of Postgres (docs/postgres.md)',
+      )
     }
     await withExport({ global, regional }, VERSION, async (facts, bytes, progress) => {
       const moment = new Date(facts.exportedMs).toISOString()
@@ -70,9 +88,14 @@ async function exportTo(to: string): Promise<void> {
       else {
         const path = newFilePath(to, `anvil-metadata-${facts.region}-${moment.replaceAll(':', '')}.export`)
         const size = await withProgress(describe, () => writeNewFile(path, bytes))
-        printLine(`${path}: the metadata of deployment ${facts.deploymentId}, region ${facts.region}, as of ${moment}; ${formatBytes(size)}`)
+        printLine(
+          `${path}: the metadata of deployment ${facts.deploymentId}, region ${facts.region}, as of ${moment}; ${formatBytes(size)}`,
+        )
       }
-      if (nodeRuns) process.stderr.write('anvil: a node is running on these databases, and the export lacks what it writes from now on. To move the deployment, stop the node first\n')
+      if (nodeRuns)
+        process.stderr.write(
+          'anvil: a node is running on these databases, and the export lacks what it writes from now on. To move the deployment, stop the node first\n',
+        )
     })
   })
 }
@@ -92,14 +115,23 @@ async function importFrom(from: string): Promise<void> {
       () => `imported ${formatBytes(bytes)}${share(bytes, wholeBytes)}`,
       () => importMetadata({ global, regional }, counted(), { check: importCheck(config) }),
     )
-    printLine(`imported ${rows} rows of deployment ${head.deploymentId}, region ${head.region}, as of ${new Date(head.exportedMs).toISOString()}`)
-    printLine('The drives know another database, so nodes delete nothing from them until you run `anvil admin removal confirm` on each host.')
-    printLine('Check first that the objects are there and can be read. Objects that were written after the export are missing, and their data may be deleted once you confirm.')
+    printLine(
+      `imported ${rows} rows of deployment ${head.deploymentId}, region ${head.region}, as of ${new Date(head.exportedMs).toISOString()}`,
+    )
+    printLine(
+      'The drives know another database, so nodes delete nothing from them until you run `anvil admin removal confirm` on each host.',
+    )
+    printLine(
+      'Check first that the objects are there and can be read. Objects that were written after the export are missing, and their data may be deleted once you confirm.',
+    )
   })
 }
 
 /** The export must be of this node's region, and this node must have its keys. @throws AdminError, DeploymentError */
-const importCheck = (config: Config): ImportCheck => async (head, global) => {
-  if (head.region !== config.region) throw new AdminError(`the export is of region ${head.region}, REGION is ${config.region}`)
-  await checkKeys(global, fromUuid<DeploymentId>(head.deploymentId), config.encryptionKeys)
-}
+const importCheck =
+  (config: Config): ImportCheck =>
+  async (head, global) => {
+    if (head.region !== config.region)
+      throw new AdminError(`the export is of region ${head.region}, REGION is ${config.region}`)
+    await checkKeys(global, fromUuid<DeploymentId>(head.deploymentId), config.encryptionKeys)
+  }

@@ -8,7 +8,9 @@ import { connectionsOf } from './region-metadata.ts'
 export function addMigrateCommand(admin: Command): void {
   admin
     .command('migrate')
-    .description('bring the databases to the schema of this version of anvil; safe to run at any time, from several hosts at once')
+    .description(
+      'bring the databases to the schema of this version of anvil; safe to run at any time, from several hosts at once',
+    )
     .option('--global', 'only the global database')
     .option('--regional', 'only the databases of this region')
     .action(async (options: { global?: boolean; regional?: boolean }) => {
@@ -24,4 +26,6 @@ export function addMigrateCommand(admin: Command): void {
 }
 
 const say = (which: string, applied: string[]): void =>
-  printLine(applied.length === 0 ? `${which} database: nothing to do` : `${which} database: applied ${applied.join(', ')}`)
+  printLine(
+    applied.length === 0 ? `${which} database: nothing to do` : `${which} database: applied ${applied.join(', ')}`,
+  )

@@ -18,20 +18,36 @@ export function addPolicyCommands(admin: Command): void {
     addAppOptions(command)
       .requiredOption('--action <action>', `${ACTIONS.join(', ')}, or *`)
       .requiredOption('--resource <resource>', 'BUCKET, BUCKET/*, BUCKET/PREFIX/*, or *')
-  target(policy.command('grant').description('allow an app an action on a resource')).action(async (options: Target) => {
-    const wanted = parseGrant(options.action, options.resource)
-    const made = await withDirectory(async (client) => grant(client, await findApp(client, options, { anyKey: true }), wanted))
-    printLine(made ? `${options.app} may ${wanted.action} on ${wanted.resource}` : `${options.app} had ${wanted.action} on ${wanted.resource} already`)
-  })
-  target(policy.command('revoke').description('take back a grant; action and resource must be the same as in the grant')).action(async (options: Target) => {
+  target(policy.command('grant').description('allow an app an action on a resource')).action(
+    async (options: Target) => {
+      const wanted = parseGrant(options.action, options.resource)
+      const made = await withDirectory(async (client) =>
+        grant(client, await findApp(client, options, { anyKey: true }), wanted),
+      )
+      printLine(
+        made
+          ? `${options.app} may ${wanted.action} on ${wanted.resource}`
+          : `${options.app} had ${wanted.action} on ${wanted.resource} already`,
+      )
+    },
+  )
+  target(
+    policy.command('revoke').description('take back a grant; action and resource must be the same as in the grant'),
+  ).action(async (options: Target) => {
     const { action, resource } = options
-    await withDirectory(async (client) => revoke(client, await findApp(client, options, { anyKey: true }), parseGrant(action, resource)))
+    await withDirectory(async (client) =>
+      revoke(client, await findApp(client, options, { anyKey: true }), parseGrant(action, resource)),
+    )
     printLine(`${options.app} has ${action} on ${resource} no more`)
   })
   addAppOptions(policy.command('list'))
     .description('show what an app was granted')
     .option('--json', 'print JSON')
     .action(async ({ json, ...which }: AppReference & { json?: boolean }) => {
-      printRows(await withDirectory(async (client) => listGrants(client, await findApp(client, which, { anyKey: true }))), ['action', 'resource'], { json })
+      printRows(
+        await withDirectory(async (client) => listGrants(client, await findApp(client, which, { anyKey: true }))),
+        ['action', 'resource'],
+        { json },
+      )
     })
 }

@@ -22,13 +22,14 @@ interface RebalanceOptions extends NodeAddress {
 const LOOK_MS = 1000
 
 export function addRebalanceCommands(admin: Command): void {
-  admin.command('rebalance')
+  admin
+    .command('rebalance')
     .description('move data until all drives are about equally full')
     .option('--cancel', 'end it; what has moved stays where it is')
     .option('--no-wait', 'return at once; `anvil cluster status` shows how far it is')
     .option(...RATE_OPTION)
     .option('--host <url>', 'gRPC address of the node to ask (default: PUBLIC_GRPC_ADDR)')
-    .option('--tls-ca <file>', 'certificates to trust beside the system\'s')
+    .option('--tls-ca <file>', "certificates to trust beside the system's")
     .action(rebalance)
 }
 
@@ -41,11 +42,15 @@ interface Hours {
 /** Minutes since midnight. */
 export function readTime(text: string): number {
   const [, hour, minute] = /^(\d{1,2}):(\d\d)$/.exec(text)?.map(Number) ?? []
-  if (hour === undefined || minute === undefined || hour > 23 || minute > 59) throw new AdminError(`the time is ${text}, must be like 22:00`)
+  if (hour === undefined || minute === undefined || hour > 23 || minute > 59)
+    throw new AdminError(`the time is ${text}, must be like 22:00`)
   return hour * 60 + minute
 }
 
-export async function changeRate(text: string, { from, to, timezone = Intl.DateTimeFormat().resolvedOptions().timeZone }: Hours): Promise<void> {
+export async function changeRate(
+  text: string,
+  { from, to, timezone = Intl.DateTimeFormat().resolvedOptions().timeZone }: Hours,
+): Promise<void> {
   const isGeneral = from === undefined && to === undefined
   const rate = text === 'normal' && !isGeneral ? undefined : readRate(text)
   await withMetadata(async (metadata) => {
@@ -75,18 +80,25 @@ async function rebalance({ cancel = false, wait, rate, ...where }: RebalanceOpti
     const percent = (share: number): string => `${Math.round(share * 100)} %`
     if (before.moves.length === 0) return printLine(`nothing to move: drives are ${percent(before.apart)} apart`)
     const least = `at least ${formatBytes(before.leastBytes)} would have to move for all to be equally full`
-    printLine(`drives are ${percent(before.apart)} apart; about ${formatBytes(before.movedBytes)} move, and they are ${percent(before.apartAfter)} apart then (${least})`)
+    printLine(
+      `drives are ${percent(before.apart)} apart; about ${formatBytes(before.movedBytes)} move, and they are ${percent(before.apartAfter)} apart then (${least})`,
+    )
     if (!wait) return
     const { dataMoves } = region.metadata
     let text = 'the rebalancing goes on if you stop this command'
     let movedBytes = 0
-    await withProgress(() => text, async () => {
-      for (let now = await dataMoves.rebalancing(); now !== null; now = await dataMoves.rebalancing()) {
-        movedBytes = now.movedBytes
-        text = rebalancingText({ ...now, bytesPerSecond: now.movedBytes * 1000 / Math.max(now.elapsedMs, 1) })
-        await sleep(LOOK_MS)
-      }
-    })
-    printLine(`${formatBytes(movedBytes)} have moved; drives are ${percent((await planRebalancing(region)).apart)} apart`)
+    await withProgress(
+      () => text,
+      async () => {
+        for (let now = await dataMoves.rebalancing(); now !== null; now = await dataMoves.rebalancing()) {
+          movedBytes = now.movedBytes
+          text = rebalancingText({ ...now, bytesPerSecond: (now.movedBytes * 1000) / Math.max(now.elapsedMs, 1) })
+          await sleep(LOOK_MS)
+        }
+      },
+    )
+    printLine(
+      `${formatBytes(movedBytes)} have moved; drives are ${percent((await planRebalancing(region)).apart)} apart`,
+    )
   })
 }

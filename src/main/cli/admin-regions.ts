@@ -12,7 +12,10 @@ export function addRegionCommands(admin: Command): void {
     .command('create')
     .description('register a region; nodes with REGION set to it may then start')
     .requiredOption('--name <name>', 'lower-case letters, digits and dashes')
-    .option('--endpoint <url>', 'S3 endpoint that clients of other regions are sent to (default: that of its first node)')
+    .option(
+      '--endpoint <url>',
+      'S3 endpoint that clients of other regions are sent to (default: that of its first node)',
+    )
     .action(async ({ name, endpoint = '' }: { name: string; endpoint?: string }) => {
       const read = regionName(name)
       if ('must' in read) throw new AdminError(`the name must be ${read.must}`)

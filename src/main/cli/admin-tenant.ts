@@ -25,12 +25,16 @@ export function addTenantCommands(admin: Command): void {
     .action(async (options: { json?: boolean }) => {
       printRows(await withDirectory(listTenants), ['name', 'id', 'apps', 'buckets', 'quota', 'createdAt'], options)
     })
-  addQuotaOptions(tenant.command('set-quota').description('limit what all buckets of a tenant may hold together').requiredOption('--name <name>'))
-    .action(async ({ name, ...options }: QuotaOptions & { name: string }) => {
-      const quota = quotaOf(options)
-      await withDirectory((client) => setTenantQuota(client, name, quota))
-      printLine(`the buckets of tenant ${name} may hold ${quotaText(quota)}`)
-    })
+  addQuotaOptions(
+    tenant
+      .command('set-quota')
+      .description('limit what all buckets of a tenant may hold together')
+      .requiredOption('--name <name>'),
+  ).action(async ({ name, ...options }: QuotaOptions & { name: string }) => {
+    const quota = quotaOf(options)
+    await withDirectory((client) => setTenantQuota(client, name, quota))
+    printLine(`the buckets of tenant ${name} may hold ${quotaText(quota)}`)
+  })
   tenant
     .command('delete')
     .description('delete a tenant without apps and buckets')

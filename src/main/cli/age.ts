@@ -5,7 +5,8 @@ import { AdminError } from '../directory/admin-error.ts'
 const UNITS_MS: Record<string, number> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
 /** The option `--since`. Its value is in milliseconds. @param preset the default, such as `7d` */
-export const sinceOption = (description: string, preset: string): Option => new Option('--since <time>', description).argParser(readAge).default(readAge(preset), preset)
+export const sinceOption = (description: string, preset: string): Option =>
+  new Option('--since <time>', description).argParser(readAge).default(readAge(preset), preset)
 
 /** @throws AdminError */
 function readAge(text: string): number {

@@ -6,14 +6,22 @@ import { addAdminCommands } from './admin.ts'
 import { auditCommand, noteCommand } from './audited.ts'
 
 const written: string[] = []
-const client = { query: (_: string, values: unknown[]) => Promise.resolve(written.push(JSON.stringify(values))) } as unknown as ClientBase
+const client = {
+  query: (_: string, values: unknown[]) => Promise.resolve(written.push(JSON.stringify(values))),
+} as unknown as ClientBase
 
 test('a command is written down once, without the passwords of its URLs', async () => {
-  auditCommand('anvil admin metadata set-database-url', { number: '1', url: 'postgres://anvil:hunter2@db.test/anvil?password=hunter2', endpoint: 'https://a:hunter2@b.test', json: true })
+  auditCommand('anvil admin metadata set-database-url', {
+    number: '1',
+    url: 'postgres://anvil:hunter2@db.test/anvil?password=hunter2',
+    endpoint: 'https://a:hunter2@b.test',
+    json: true,
+  })
   await noteCommand(client)
   await noteCommand(client)
   assert.equal(written.length, 1)
-  for (const part of ['set-database-url', 'db.test/anvil', 'https://a:…@b.test']) assert.ok(written[0]!.includes(part), written[0])
+  for (const part of ['set-database-url', 'db.test/anvil', 'https://a:…@b.test'])
+    assert.ok(written[0]!.includes(part), written[0])
   assert.ok(!written[0]!.includes('hunter2'))
 })
 

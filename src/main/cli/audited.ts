@@ -13,7 +13,15 @@ export const mayChange = (): boolean => changes
 /** Remembers the command until `noteCommand`. */
 export function auditCommand(action: string, given: Record<string, unknown>): void {
   changes = true
-  audited = { action, details: auditDetails(Object.entries(given).map(([name, value]) => [name, withoutPassword(typeof value === 'string' ? value : JSON.stringify(value))])) }
+  audited = {
+    action,
+    details: auditDetails(
+      Object.entries(given).map(([name, value]) => [
+        name,
+        withoutPassword(typeof value === 'string' ? value : JSON.stringify(value)),
+      ]),
+    ),
+  }
 }
 
 /** Call this when the command has changed the global database. The entry is written only once. */
@@ -26,5 +34,7 @@ export async function noteCommand(client: ClientBase): Promise<void> {
 
 function withoutPassword(value: string): string {
   const database = parseDatabaseUrl(value)
-  return database === null ? value.replaceAll(/(:\/\/[^:/@\s]*):[^@/\s]*@/g, '$1:…@') : `${database.server}/${database.database}`
+  return database === null
+    ? value.replaceAll(/(:\/\/[^:/@\s]*):[^@/\s]*@/g, '$1:…@')
+    : `${database.server}/${database.database}`
 }

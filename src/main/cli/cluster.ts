@@ -26,20 +26,22 @@ interface StatusOptions extends ConnectOptions {
 
 export function addClusterCommands(program: Command): void {
   const cluster = program.command('cluster').description('the cluster of a region, as one of its nodes sees it')
-  cluster.command('status')
+  cluster
+    .command('status')
     .description('nodes, drives, redundancy, databases')
     .option('--watch', 'keep running, and show each change')
     .option('--json', 'print JSON: one object, or with --watch one for each change')
     .option('--host <url>', 'gRPC address of the node to ask (default: PUBLIC_GRPC_ADDR)')
-    .option('--tls-ca <file>', 'certificates to trust beside the system\'s')
+    .option('--tls-ca <file>', "certificates to trust beside the system's")
     .action(status)
-  cluster.command('events')
+  cluster
+    .command('events')
     .description('what happened in the region and why, in the last 30 days')
     .addOption(sinceOption('how far back, such as 30m, 12h or 7d', '1d'))
     .option('--follow', 'keep running, and show each new event')
     .option('--json', 'print JSON: one array, or with --follow one object for each event')
     .option('--host <url>', 'gRPC address of the node to ask (default: PUBLIC_GRPC_ADDR)')
-    .option('--tls-ca <file>', 'certificates to trust beside the system\'s')
+    .option('--tls-ca <file>', "certificates to trust beside the system's")
     .action(events)
 }
 
@@ -59,15 +61,19 @@ async function connect({ host, tlsCa }: ConnectOptions): Promise<ClusterClient> 
   return clusterClient({ url: host ?? config.publicGrpcAddr, jwtSecret: config.jwtSecret, caFile: tlsCa })
 }
 
-/** How many of the last events are asked for again. Events that are written at the same moment may become visible out of order. */
+/**
+ * How many of the last events are asked for again. Events that are written at the same moment may become visible out of
+ * order.
+ */
 const OVERLAP = 100
 
 async function events({ since, follow = false, json = false, ...where }: EventsOptions): Promise<void> {
   endWithReader()
   const node = follow || where.host !== undefined ? null : ownNode()
   const client = node === null ? await connect(where) : null
-  const next = (after: number): Promise<Event__Output[]> => client?.events({ youngerThanMs: since, afterId: after }, ANSWER_MS)
-    ?? askNode(node!.stateDir, 'GET', `/events?younger=${since}&after=${after}`, ANSWER_MS) as Promise<Event__Output[]>
+  const next = (after: number): Promise<Event__Output[]> =>
+    client?.events({ youngerThanMs: since, afterId: after }, ANSWER_MS) ??
+    (askNode(node!.stateDir, 'GET', `/events?younger=${since}&after=${after}`, ANSWER_MS) as Promise<Event__Output[]>)
   let shown = new Set<number>()
   let last = 0
   /** Events that were not shown yet. */
@@ -100,12 +106,18 @@ async function events({ since, follow = false, json = false, ...where }: EventsO
   }
 }
 
-const eventJson = ({ timeMs, details, ...event }: Event__Output): object =>
-  ({ time: new Date(timeMs).toISOString(), ...event, details: details === '' ? {} : JSON.parse(details) as object })
+const eventJson = ({ timeMs, details, ...event }: Event__Output): object => ({
+  time: new Date(timeMs).toISOString(),
+  ...event,
+  details: details === '' ? {} : (JSON.parse(details) as object),
+})
 
 /** `2026-03-01 12:30:05  12D3KooW…  drive /mnt/a is full`, with the time of this host. */
 function eventLine({ timeMs, nodeId, text }: Event__Output): string {
-  const time = new Date(timeMs - new Date(timeMs).getTimezoneOffset() * 60_000).toISOString().slice(0, 19).replace('T', ' ')
+  const time = new Date(timeMs - new Date(timeMs).getTimezoneOffset() * 60_000)
+    .toISOString()
+    .slice(0, 19)
+    .replace('T', ' ')
   return `${time}  ${(nodeId === '' ? 'operator' : nodeId.slice(-8)).padEnd(8)}  ${text}`
 }
 
@@ -122,7 +134,10 @@ async function keepLooking(look: () => Promise<void>): Promise<never> {
   }
 }
 
-/** The node of this host, if it has a socket. Commands use the socket instead of gRPC, because gRPC takes too long to load. */
+/**
+ * The node of this host, if it has a socket. Commands use the socket instead of gRPC, because gRPC takes too long to
+ * load.
+ */
 function ownNode(): { stateDir: string } | null {
   const node = runningNode(process.env)
   return node !== null && existsSync(adminSocketPath(node.stateDir)) ? node : null
@@ -137,7 +152,7 @@ async function status({ watch = false, json = false, ...where }: StatusOptions):
     if (watch) printLine('')
   }
   const node = watch || where.host !== undefined ? null : ownNode()
-  if (node !== null) return show(await askNode(node.stateDir, 'GET', '/cluster', ANSWER_MS) as ClusterStatus__Output)
+  if (node !== null) return show((await askNode(node.stateDir, 'GET', '/cluster', ANSWER_MS)) as ClusterStatus__Output)
   const client = await connect(where)
   try {
     if (!watch) return show(await client.status(ANSWER_MS))

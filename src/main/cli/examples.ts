@@ -19,7 +19,10 @@ const EXAMPLES: Record<string, string[]> = {
   'admin app disable': ['--app website'],
   'admin app enable': ['--app website'],
   'admin app delete': ['--app website'],
-  'admin policy grant': ['--app website --action s3:GetObject --resource "photos/*"', '--app website --tenant research --action "*" --resource "*"'],
+  'admin policy grant': [
+    '--app website --action s3:GetObject --resource "photos/*"',
+    '--app website --tenant research --action "*" --resource "*"',
+  ],
   'admin policy revoke': ['--app website --action s3:GetObject --resource "photos/*"'],
   'admin policy list': ['--app website'],
   'admin bucket list': ['', '--tenant research --json'],
@@ -27,9 +30,17 @@ const EXAMPLES: Record<string, string[]> = {
   'admin bucket delete-policy': ['--bucket photos'],
   'admin bucket set-default-encryption': ['--bucket photos --on'],
   'admin bucket set-quota': ['--bucket photos --size 2TB --objects 10000000'],
-  'admin bucket import': ['photos --from https://minio.example.org:9000 --access-key AKIA…', 'photos --from https://minio.example.org:9000 --access-key AKIA… --write-back', 'photos --rate 50MB/s', 'photos --cancel'],
+  'admin bucket import': [
+    'photos --from https://minio.example.org:9000 --access-key AKIA…',
+    'photos --from https://minio.example.org:9000 --access-key AKIA… --write-back',
+    'photos --rate 50MB/s',
+    'photos --cancel',
+  ],
   'admin bucket imports': ['', '--json'],
-  'admin bucket add-destination': ['photos --to https://s3.berlin.example.org --access-key AKIA…', 'photos --name archive --bucket old-photos --to https://s3.eu-central-1.amazonaws.com --region eu-central-1 --access-key AKIA…'],
+  'admin bucket add-destination': [
+    'photos --to https://s3.berlin.example.org --access-key AKIA…',
+    'photos --name archive --bucket old-photos --to https://s3.eu-central-1.amazonaws.com --region eu-central-1 --access-key AKIA…',
+  ],
   'admin bucket remove-destination': ['photos --name archive'],
   'admin bucket replication': ['', '--json'],
   'admin kms-key create': ['--name payroll', '--name payroll --tenant research'],
@@ -66,7 +77,8 @@ const EXAMPLES: Record<string, string[]> = {
 
 /** Adds them to all commands below. @returns the commands that have none */
 export function addExamples(command: Command, path = ''): string[] {
-  if (command.commands.length > 0) return command.commands.flatMap((one) => addExamples(one, `${path} ${one.name()}`.trim()))
+  if (command.commands.length > 0)
+    return command.commands.flatMap((one) => addExamples(one, `${path} ${one.name()}`.trim()))
   const lines = EXAMPLES[path]
   if (lines === undefined) return [path]
   command.addHelpText('after', `\nExamples:\n${lines.map((line) => `  anvil ${path} ${line}`.trimEnd()).join('\n')}`)

@@ -1,4 +1,6 @@
-/** How commands fail: with one line on standard error if the operator can fix it, with the whole stack if it is a bug. */
+/**
+ * How commands fail: with one line on standard error if the operator can fix it, with the whole stack if it is a bug.
+ */
 import { CommanderError } from 'commander'
 import { AnvilError } from '../../shared/errors.ts'
 import { DeploymentError } from '../directory/deployment.ts'
@@ -26,7 +28,15 @@ export class ExitError extends Error {
   }
 }
 
-const FOR_THE_OPERATOR = [AdminError, DatabaseTlsError, DeploymentError, NoDeploymentError, SchemaError, StateInUseError, TransferError]
+const FOR_THE_OPERATOR = [
+  AdminError,
+  DatabaseTlsError,
+  DeploymentError,
+  NoDeploymentError,
+  SchemaError,
+  StateInUseError,
+  TransferError,
+]
 
 /** Writes the error, and returns the exit code. */
 export function report(error: unknown): number {
@@ -36,8 +46,15 @@ export function report(error: unknown): number {
     process.stderr.write(`anvil: ${String(error)}\n`)
     return EXIT_FAILURE
   }
-  const plain = namesSetting(error) || FOR_THE_OPERATOR.some((kind) => error instanceof kind) || isUnavailable(error) || sqlState(error) !== null || 'syscall' in error
-  const text = plain ? withoutSecrets(error.message || String((error as NodeJS.ErrnoException).code)) : (error.stack ?? error.message)
+  const plain =
+    namesSetting(error) ||
+    FOR_THE_OPERATOR.some((kind) => error instanceof kind) ||
+    isUnavailable(error) ||
+    sqlState(error) !== null ||
+    'syscall' in error
+  const text = plain
+    ? withoutSecrets(error.message || String((error as NodeJS.ErrnoException).code))
+    : (error.stack ?? error.message)
   process.stderr.write(`anvil: ${text}\n`)
   return EXIT_FAILURE
 }

@@ -1,4 +1,6 @@
-/** Calls Anvil's gRPC services for commands. Each call has an administrator's token of its own, made with JWT_SECRET. */
+/**
+ * Calls Anvil's gRPC services for commands. Each call has an administrator's token of its own, made with JWT_SECRET.
+ */
 import { readFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { ChannelCredentials, credentials, Metadata, type ServiceError, status as code } from '@grpc/grpc-js'
@@ -15,7 +17,10 @@ export interface ClusterClient {
   status(timeoutMs: number): Promise<ClusterStatus__Output>
   /** The next events after one, none if there are no more. @throws AdminError */
   events(wanted: { youngerThanMs: number; afterId: number }, timeoutMs: number): Promise<Event__Output[]>
-  /** Each change. Goes on with a new token when one expires. @throws AdminError when the node does not answer any more */
+  /**
+   * Each change. Goes on with a new token when one expires.
+   * @throws AdminError when the node does not answer any more
+   */
   watch(): AsyncIterable<ClusterStatus__Output>
   close(): void
 }
@@ -31,25 +36,38 @@ export interface ClusterClientOptions {
 /** How long to wait for the challenge of a watch. The watch itself has no deadline. */
 const CHALLENGE_TIMEOUT_MS = 10_000
 
-export async function clusterClient({ url, jwtSecret, caFile, tokenSeconds = ADMIN_TOKEN_SECONDS }: ClusterClientOptions): Promise<ClusterClient> {
+export async function clusterClient({
+  url,
+  jwtSecret,
+  caFile,
+  tokenSeconds = ADMIN_TOKEN_SECONDS,
+}: ClusterClientOptions): Promise<ClusterClient> {
   const { target, secure } = parseTarget(url)
   const ca = caFile === undefined ? null : await readFile(caFile)
   const channelCredentials = secure ? credentials.createSsl(ca) : ChannelCredentials.createInsecure()
   const client = new ClusterService(target, channelCredentials)
   // Both services share one connection, so that the call reaches the node that gave the challenge.
   const auth = new AuthService(target, channelCredentials, { channelOverride: client.getChannel() })
-  const answered = <T>(call: (done: (error: ServiceError | null, answer?: T) => void) => void): Promise<T> => new Promise((resolve, reject) => {
-    call((error, answer) => {
-      if (error !== null) reject(failure(error, url))
-      else resolve(answer!)
+  const answered = <T>(call: (done: (error: ServiceError | null, answer?: T) => void) => void): Promise<T> =>
+    new Promise((resolve, reject) => {
+      call((error, answer) => {
+        if (error !== null) reject(failure(error, url))
+        else resolve(answer!)
+      })
     })
-  })
   const challenge = async (timeoutMs: number): Promise<string> =>
-    (await answered<GetChallengeResponse__Output>((done) => auth.getChallenge({}, { deadline: Date.now() + timeoutMs }, done))).challenge
+    (
+      await answered<GetChallengeResponse__Output>((done) =>
+        auth.getChallenge({}, { deadline: Date.now() + timeoutMs }, done),
+      )
+    ).challenge
   const tokenFor = async ({ path }: { path: string }, timeoutMs: number): Promise<Metadata> => {
     const call = { path, challenge: await challenge(timeoutMs) }
     const metadata = new Metadata()
-    metadata.set('authorization', `Bearer ${await mintToken(jwtSecret, { role: 'admin', subject: `anvil@${hostname()}`, call }, tokenSeconds)}`)
+    metadata.set(
+      'authorization',
+      `Bearer ${await mintToken(jwtSecret, { role: 'admin', subject: `anvil@${hostname()}`, call }, tokenSeconds)}`,
+    )
     return metadata
   }
   return {
@@ -59,11 +77,15 @@ export async function clusterClient({ url, jwtSecret, caFile, tokenSeconds = ADM
     },
     async events(wanted, timeoutMs) {
       const metadata = await tokenFor(ClusterService.service.ListEvents, timeoutMs)
-      return (await answered<ListEventsResponse__Output>((done) => client.listEvents(wanted, metadata, { deadline: Date.now() + timeoutMs }, done))).events
+      return (
+        await answered<ListEventsResponse__Output>((done) =>
+          client.listEvents(wanted, metadata, { deadline: Date.now() + timeoutMs }, done),
+        )
+      ).events
     },
     async *watch() {
       let last = ''
-      for (let isOver = false; !isOver; ) {
+      for (let isOver = false; !isOver;) {
         isOver = true
         let isAnswered = false
         const call = client.watchStatus({}, await tokenFor(ClusterService.service.WatchStatus, CHALLENGE_TIMEOUT_MS))
@@ -77,7 +99,8 @@ export async function clusterClient({ url, jwtSecret, caFile, tokenSeconds = ADM
           }
         } catch (error) {
           // The token was accepted a moment ago, so it has expired.
-          if (!isAnswered || (error as ServiceError).code !== code.UNAUTHENTICATED) throw failure(error as ServiceError, url)
+          if (!isAnswered || (error as ServiceError).code !== code.UNAUTHENTICATED)
+            throw failure(error as ServiceError, url)
           isOver = false
         } finally {
           call.cancel()
@@ -90,12 +113,16 @@ export async function clusterClient({ url, jwtSecret, caFile, tokenSeconds = ADM
 
 function parseTarget(url: string): { target: string; secure: boolean } {
   const parsed = URL.parse(url.includes('://') ? url : `http://${url}`)
-  if (parsed === null || (parsed.protocol !== 'http:' && parsed.protocol !== 'https:')) throw new AdminError(`--host is ${url}, must be a URL like http://host:50051`)
+  if (parsed === null || (parsed.protocol !== 'http:' && parsed.protocol !== 'https:'))
+    throw new AdminError(`--host is ${url}, must be a URL like http://host:50051`)
   const secure = parsed.protocol === 'https:'
   return { target: `${parsed.hostname}:${parsed.port === '' ? (secure ? 443 : 80) : parsed.port}`, secure }
 }
 
 function failure(error: ServiceError, url: string): AdminError {
-  const why = error.code === code.UNAUTHENTICATED ? `${error.details} (is JWT_SECRET the same as on the node?)` : error.details || error.message
+  const why =
+    error.code === code.UNAUTHENTICATED
+      ? `${error.details} (is JWT_SECRET the same as on the node?)`
+      : error.details || error.message
   return new AdminError(`the node at ${url} did not answer: ${why}`)
 }

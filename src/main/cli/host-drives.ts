@@ -6,9 +6,14 @@ import { DRIVE_FILE } from '../cluster/drives/drive-file.ts'
 import { KnownDrives } from '../cluster/drives/known-drives.ts'
 import type { RegionMetadata } from '../metadata/whole-region.ts'
 
-/** Whether each drive of this host is in its folder. It leaves out those that a running node cannot use, because their disks may hang. */
+/**
+ * Whether each drive of this host is in its folder. It leaves out those that a running node cannot use, because their
+ * disks may hang.
+ */
 export async function drivesOfHost(metadata: RegionMetadata, stateDir: string): Promise<Map<DriveId, boolean>> {
-  const away = new Set((await metadata.drives.list()).filter(({ awayMs }) => awayMs !== null).map(({ driveId }) => driveId))
+  const away = new Set(
+    (await metadata.drives.list()).filter(({ awayMs }) => awayMs !== null).map(({ driveId }) => driveId),
+  )
   const looked = KnownDrives.load(stateDir).all.filter(({ driveId }) => !away.has(driveId))
   return new Map(looked.map(({ path, driveId }) => [driveId, driveIn(path) === driveId]))
 }

@@ -6,11 +6,16 @@ import { AdminError } from '../directory/admin-error.ts'
 import { DRIVE_FILE } from '../cluster/drives/drive-file.ts'
 import { hasDatabase } from '../postgres/restored-files.ts'
 
-/** Call it before anything is created in the state folder. @throws AdminError with the command that restores the database */
+/**
+ * Call it before anything is created in the state folder.
+ * @throws AdminError with the command that restores the database
+ */
 export function requireNoLostDatabase({ globalDatabaseUrl, stateDir, dataDirs }: Config): void {
   if (globalDatabaseUrl !== null || hasDatabase(stateDir)) return
   const held = dataDirs.filter((path) => existsSync(join(path, DRIVE_FILE)))
   if (held.length === 0) return
-  throw new AdminError(`${stateDir} (ANVIL_STATE_DIR) has no database, but there is data in ${held.join(', ')}.\n`
-    + 'To bring the database back from these drives: anvil admin metadata restore. To start with nothing: empty these folders')
+  throw new AdminError(
+    `${stateDir} (ANVIL_STATE_DIR) has no database, but there is data in ${held.join(', ')}.\n` +
+      'To bring the database back from these drives: anvil admin metadata restore. To start with nothing: empty these folders',
+  )
 }

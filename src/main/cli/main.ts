@@ -8,15 +8,16 @@
  * - `anvil cluster …` asks any node over gRPC (grpc-client.ts).
  *
  * Rules:
- * - Commands that only show something write to no database (test/e2e/only-looking.test.ts, which also lists every command).
+ * - Commands that only show something write to no database (test/e2e/only-looking.test.ts, which also lists every
+ *   command).
  * - A mistake of the operator is one line that says what to do; a mistake of ours shows its stack (failure.ts).
  * - Standard output is for results, standard error for everything else. `--json` prints one object.
  * - A command finishes its work although nobody reads its output any more (output.ts).
- * - Every command answers within 0.3 s. This file loads the group that is asked for alone, and no command loads the addon
- *   before its action runs.
+ * - Every command answers within 0.3 s. This file loads the group that is asked for alone, and no command loads the
+ *   addon before its action runs.
  *
- * To add a command: a file here, a line in admin.ts, an example in examples.ts, and its name in the list of that test. Then
- * `npm run generate:reference` writes it into docs/commands.md.
+ * To add a command: a file here, a line in admin.ts, an example in examples.ts, and its name in the list of that test.
+ * Then `npm run generate:reference` writes it into docs/commands.md.
  */
 import { CommanderError } from 'commander'
 import { outliveReaders } from './output.ts'
@@ -26,12 +27,14 @@ const program = anvilCommand()
 
 // `anvil admin …` and `anvil help admin` load their commands.
 const words = process.argv.slice(2, 4)
-if (words.includes('admin')) await (await import('./admin.ts')).addAdminCommands(program, words[0] === 'admin' ? words[1] : undefined)
+if (words.includes('admin'))
+  await (await import('./admin.ts')).addAdminCommands(program, words[0] === 'admin' ? words[1] : undefined)
 else program.command('admin').description('manage the deployment')
 if (words.includes('cluster')) (await import('./cluster.ts')).addClusterCommands(program)
 else program.command('cluster').description('the cluster of a region, as one of its nodes sees it')
 
-if (process.argv.includes('--help') || process.argv.includes('-h') || words[0] === 'help') (await import('./examples.ts')).addExamples(program)
+if (process.argv.includes('--help') || process.argv.includes('-h') || words[0] === 'help')
+  (await import('./examples.ts')).addExamples(program)
 
 outliveReaders()
 
@@ -39,5 +42,6 @@ try {
   await program.parseAsync()
 } catch (error) {
   // Help and version end like this too, and need none of what failure.ts loads.
-  if (!(error instanceof CommanderError && error.exitCode === 0)) process.exitCode = (await import('./failure.ts')).report(error)
+  if (!(error instanceof CommanderError && error.exitCode === 0))
+    process.exitCode = (await import('./failure.ts')).report(error)
 }

@@ -16,8 +16,11 @@ export function askNode(stateDir: string, method: 'GET' | 'POST', path: string, 
         else reject(new AdminError(body.error ?? `the node answered ${response.statusCode}`))
       })
     })
-    call.on('error', (error) => reject(new AdminError(`no node runs on ${stateDir} (ANVIL_STATE_DIR): ${error.message}`)))
-    if (timeoutMs !== undefined) call.setTimeout(timeoutMs, () => call.destroy(new Error(`no answer within ${timeoutMs} ms`)))
+    call.on('error', (error) =>
+      reject(new AdminError(`no node runs on ${stateDir} (ANVIL_STATE_DIR): ${error.message}`)),
+    )
+    if (timeoutMs !== undefined)
+      call.setTimeout(timeoutMs, () => call.destroy(new Error(`no answer within ${timeoutMs} ms`)))
     call.end()
   })
 }

@@ -17,7 +17,11 @@ export const endWithReader = (): void => void process.stdout.once('error', () =>
 export const printJson = (value: unknown): void => printLine(JSON.stringify(value, null, 2))
 
 /** Rows as a table with the given columns, or as a JSON array of whole rows. */
-export function printRows<T extends object>(rows: readonly T[], columns: readonly (keyof T & string)[], { json = false }: { json?: boolean } = {}): void {
+export function printRows<T extends object>(
+  rows: readonly T[],
+  columns: readonly (keyof T & string)[],
+  { json = false }: { json?: boolean } = {},
+): void {
   if (json) return printJson(rows)
   for (const line of tableLines(rows, columns)) printLine(line)
 }
@@ -27,14 +31,22 @@ export function tableLines<T extends object>(rows: readonly T[], columns: readon
   if (rows.length === 0) return ['(none)']
   const cells = [columns.map(heading), ...rows.map((row) => columns.map((column) => cell(row[column])))]
   const widths = columns.map((_, i) => Math.max(...cells.map((line) => line[i]!.length)))
-  return cells.map((line) => line.map((text, i) => text.padEnd(widths[i]!)).join('  ').trimEnd())
+  return cells.map((line) =>
+    line
+      .map((text, i) => text.padEnd(widths[i]!))
+      .join('  ')
+      .trimEnd(),
+  )
 }
 
 /** `driveId` is DRIVE ID, `liveGiB` is LIVE GIB. */
 const heading = (column: string): string => column.replace(/(?<=[a-z0-9])[A-Z](?=[a-z])/g, ' $&').toUpperCase()
 
 /** Credentials of an app. The secret is shown only once. */
-export function printCredentials(credentials: { accessKey: string; secretKey: string }, { json = false }: { json?: boolean } = {}): void {
+export function printCredentials(
+  credentials: { accessKey: string; secretKey: string },
+  { json = false }: { json?: boolean } = {},
+): void {
   if (json) return printJson(credentials)
   printLine(`access key  ${credentials.accessKey}`)
   printLine(`secret key  ${credentials.secretKey}`)

@@ -8,7 +8,10 @@ export function anvilCommand(): Command {
   const program = new Command('anvil')
     .description('S3-compatible, erasure-coded, strictly durable object store. Without a command: run a node.')
     .version(VERSION)
-    .option('--init-cluster', 'for the first node: create the databases\' tables, the region and the first app; does no harm if they exist')
+    .option(
+      '--init-cluster',
+      "for the first node: create the databases' tables, the region and the first app; does no harm if they exist",
+    )
     .allowExcessArguments(false)
     .addHelpText('after', '\nSettings are environment variables: docs/settings.md lists them.')
     .showHelpAfterError('(see anvil --help)')
@@ -22,7 +25,11 @@ export function anvilCommand(): Command {
 /** All commands with their examples: for the reference in docs/, the completion of shells, and tests. */
 export async function allCommands(): Promise<Command> {
   const program = anvilCommand()
-  const [{ addClusterCommands }, { addAdminCommands }, { addExamples }] = await Promise.all([import('./cluster.ts'), import('./admin.ts'), import('./examples.ts')])
+  const [{ addClusterCommands }, { addAdminCommands }, { addExamples }] = await Promise.all([
+    import('./cluster.ts'),
+    import('./admin.ts'),
+    import('./examples.ts'),
+  ])
   addClusterCommands(program)
   await addAdminCommands(program)
   addExamples(program)

@@ -6,7 +6,11 @@ async function written(isTTY: boolean, ms: number): Promise<string> {
   let text = ''
   let seconds = 0
   const out = { isTTY, write: (more: string): boolean => Boolean((text += more)) }
-  await withProgress(() => `${++seconds} rows`, async () => test.mock.timers.tick(ms), out)
+  await withProgress(
+    () => `${++seconds} rows`,
+    async () => test.mock.timers.tick(ms),
+    out,
+  )
   return text
 }
 

@@ -1,10 +1,17 @@
-/** The progress of a long command, on standard error. On a terminal, one line that is kept up to date; otherwise a line now and then. */
+/**
+ * The progress of a long command, on standard error. On a terminal, one line that is kept up to date; otherwise a line
+ * now and then.
+ */
 
 const TERMINAL_MS = 250
 const LINE_MS = 10_000
 const CLEAR_LINE = '\x1b[K'
 
-export async function withProgress<T>(describe: () => string, work: () => Promise<T>, out: Pick<NodeJS.WriteStream, 'isTTY' | 'write'> = process.stderr): Promise<T> {
+export async function withProgress<T>(
+  describe: () => string,
+  work: () => Promise<T>,
+  out: Pick<NodeJS.WriteStream, 'isTTY' | 'write'> = process.stderr,
+): Promise<T> {
   // The cursor goes back to the start of the line, so that a warning overwrites it.
   const show = (): boolean => out.write(out.isTTY ? `${CLEAR_LINE}${describe()}\r` : `${describe()}\n`)
   const timer = setInterval(show, out.isTTY ? TERMINAL_MS : LINE_MS)
@@ -17,4 +24,5 @@ export async function withProgress<T>(describe: () => string, work: () => Promis
 }
 
 /** ` (12 %)`, or '' if the total is not known. */
-export const share = (done: number, whole: number): string => (whole > 0 ? ` (${Math.min(Math.floor((done / whole) * 100), 99)} %)` : '')
+export const share = (done: number, whole: number): string =>
+  whole > 0 ? ` (${Math.min(Math.floor((done / whole) * 100), 99)} %)` : ''

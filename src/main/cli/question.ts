@@ -3,7 +3,10 @@ import { createInterface } from 'node:readline/promises'
 import { Writable } from 'node:stream'
 import { AdminError } from '../directory/admin-error.ts'
 
-/** Reads the answer from the terminal, or from a line of standard input. @throws AdminError if there is no further line */
+/**
+ * Reads the answer from the terminal, or from a line of standard input.
+ * @throws AdminError if there is no further line
+ */
 export async function answer(question: string, isSecret: boolean): Promise<string> {
   process.stderr.write(question)
   if (!process.stdin.isTTY) return (await nextLine().finally(() => process.stderr.write('\n'))).trim()

@@ -9,19 +9,24 @@ export interface QuotaOptions {
   none?: boolean
 }
 
-export const addQuotaOptions = (command: Command): Command => command
-  .option('--size <size>', 'the most bytes, such as 500GB or 2TiB', readSize)
-  .option('--objects <number>', 'the most objects, old versions included', readCount)
-  .option('--none', 'remove the limit')
+export const addQuotaOptions = (command: Command): Command =>
+  command
+    .option('--size <size>', 'the most bytes, such as 500GB or 2TiB', readSize)
+    .option('--objects <number>', 'the most objects, old versions included', readCount)
+    .option('--none', 'remove the limit')
 
 /** @throws AdminError */
 export function quotaOf({ size, objects, none = false }: QuotaOptions): Quota {
-  if (none === (size !== undefined || objects !== undefined)) throw new AdminError('give --size, --objects or both, or give --none')
+  if (none === (size !== undefined || objects !== undefined))
+    throw new AdminError('give --size, --objects or both, or give --none')
   return { ...(size === undefined ? {} : { bytes: size }), ...(objects === undefined ? {} : { objects }) }
 }
 
 export function quotaText({ bytes, objects }: Quota): string {
-  const limits = [...(bytes === undefined ? [] : [`${bytes} bytes`]), ...(objects === undefined ? [] : [`${objects} objects`])]
+  const limits = [
+    ...(bytes === undefined ? [] : [`${bytes} bytes`]),
+    ...(objects === undefined ? [] : [`${objects} objects`]),
+  ]
   return limits.length === 0 ? 'any amount' : `at most ${limits.join(' and ')}`
 }
 

@@ -18,4 +18,8 @@ export interface GivenRate {
 
 export const givenRate = (text: string): GivenRate => ({ bytes: readRate(text) })
 
-export const RATE_OPTION = ['--rate <rate>', 'what each node may write for repair, drains and rebalancing, such as 200MB/s, or unlimited to give way to clients (the default); it stays until it is changed', givenRate] as const
+export const RATE_OPTION = [
+  '--rate <rate>',
+  'what each node may write for repair, drains and rebalancing, such as 200MB/s, or unlimited to give way to clients (the default); it stays until it is changed',
+  givenRate,
+] as const

@@ -1,4 +1,6 @@
-/** anvil admin metadata restore: brings the embedded Postgres back from the drives, complete or as of an earlier moment. */
+/**
+ * anvil admin metadata restore: brings the embedded Postgres back from the drives, complete or as of an earlier moment.
+ */
 import { appendFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline/promises'
@@ -34,12 +36,17 @@ export async function restoreMetadata({ to, key }: RestoreArguments): Promise<vo
   const until = to === undefined ? null : moment(to)
   // The secrets of the state folder may be lost, too, so the settings are read without them.
   const { config } = requireConfig({ mayGenerate: 'unkept' })
-  if (config.globalDatabaseUrl !== null) throw new AdminError('the metadata is on your own Postgres servers: restore their backup, or use `anvil admin metadata import`')
+  if (config.globalDatabaseUrl !== null)
+    throw new AdminError(
+      'the metadata is on your own Postgres servers: restore their backup, or use `anvil admin metadata import`',
+    )
   const lock = await lockState(config.stateDir, 'admin')
   onStopSignal({ stop: exitAs })
   try {
     if (hasDatabase(config.stateDir)) {
-      throw new AdminError(`there is a database in ${config.stateDir}/postgres: move that folder away first, and keep it until you have seen that everything is there`)
+      throw new AdminError(
+        `there is a database in ${config.stateDir}/postgres: move that folder away first, and keep it until you have seen that everything is there`,
+      )
     }
     const native = loadNative()
     native.init({ memoryLimitBytes: config.memoryLimitBytes, logFilter: 'error', runtimeThreads: 2 })
@@ -52,12 +59,27 @@ export async function restoreMetadata({ to, key }: RestoreArguments): Promise<vo
       const unreadable = (names: readonly string[]): void =>
         appendFileSync(list, names.map((name) => `${JSON.stringify(name)}\n`).join(''), { mode: 0o600 })
       const progress = { now: 'looking for a backup' }
-      const restored = await withProgress(() => progress.now, () =>
-        restoreEmbedded({ native, drives, stateDir: config.stateDir, until, logger: problemsOnly, warn, unreadable, progress }))
-      if (restored === null) throw new AdminError('no backup of the metadata that can be read was found on the drives: are drives missing?')
+      const restored = await withProgress(
+        () => progress.now,
+        () =>
+          restoreEmbedded({
+            native,
+            drives,
+            stateDir: config.stateDir,
+            until,
+            logger: problemsOnly,
+            warn,
+            unreadable,
+            progress,
+          }),
+      )
+      if (restored === null)
+        throw new AdminError('no backup of the metadata that can be read was found on the drives: are drives missing?')
       report(restored, until)
       if (restored.unreadable > 0) {
-        printLine(`${restored.unreadable} of the objects cannot be read: their data was removed since${restored.missing.length > 0 ? ', or lies on the missing drives' : ''}. They are listed in ${list}`)
+        printLine(
+          `${restored.unreadable} of the objects cannot be read: their data was removed since${restored.missing.length > 0 ? ', or lies on the missing drives' : ''}. They are listed in ${list}`,
+        )
       }
     } finally {
       await workers.close()
@@ -90,7 +112,9 @@ async function openDrives(native: Native, { dataDirs }: Config): Promise<DriveId
   if (first === undefined) throw new AdminError('no drive was found: set ANVIL_DATA_DIRS as the node has it')
   const other = drives.find(({ deploymentId }) => deploymentId !== first.deploymentId)
   if (other !== undefined) {
-    throw new AdminError(`the drives at ${first.path} and ${other.path} belong to different deployments (${first.deploymentId}, ${other.deploymentId}): set ANVIL_DATA_DIRS to the drives of one`)
+    throw new AdminError(
+      `the drives at ${first.path} and ${other.path} belong to different deployments (${first.deploymentId}, ${other.deploymentId}): set ANVIL_DATA_DIRS to the drives of one`,
+    )
   }
   const ids: DriveId[] = []
   for (const { path, deploymentId, driveId } of drives) {
@@ -105,19 +129,28 @@ async function openDrives(native: Native, { dataDirs }: Config): Promise<DriveId
 }
 
 /** If the state folder has lost its secrets, brings them back with the recovery key. */
-async function requireSecrets(native: Native, { stateDir }: Config, drives: readonly DriveId[], given: string | undefined): Promise<void> {
+async function requireSecrets(
+  native: Native,
+  { stateDir }: Config,
+  drives: readonly DriveId[],
+  given: string | undefined,
+): Promise<void> {
   try {
     requireConfig({ mayGenerate: false })
   } catch (error) {
     if (!(error instanceof NoDeploymentError)) throw error
     const key = given ?? process.env['ANVIL_RECOVERY_KEY'] ?? (await askForKey())
-    if (!restoreRecoveryKit(native, stateDir, drives, key)) throw new AdminError('the recovery key does not open the kit on these drives')
+    if (!restoreRecoveryKit(native, stateDir, drives, key))
+      throw new AdminError('the recovery key does not open the kit on these drives')
     printLine('the secrets and the identity of this node are back')
   }
 }
 
 async function askForKey(): Promise<string> {
-  if (!process.stdin.isTTY) throw new AdminError('the secrets of this node are lost as well: give the recovery key with --key or in ANVIL_RECOVERY_KEY')
+  if (!process.stdin.isTTY)
+    throw new AdminError(
+      'the secrets of this node are lost as well: give the recovery key with --key or in ANVIL_RECOVERY_KEY',
+    )
   const terminal = createInterface({ input: process.stdin, output: process.stderr })
   try {
     return await terminal.question('Recovery key (shown at the first start, `anvil admin recovery-kit`): ')
@@ -129,11 +162,14 @@ async function askForKey(): Promise<string> {
 function report({ missing, isWhole, adopted, objects }: Restored, until: Date | null): void {
   printLine(`restored the metadata of ${objects} objects${until === null ? '' : ` as of ${until.toISOString()}`}`)
   if (missing.length > 0) printLine(`${missing.length} of its drives are missing`)
-  if (adopted > 0) printLine(`${adopted} members of placement groups had moved to other drives since then, and were found there`)
+  if (adopted > 0)
+    printLine(`${adopted} members of placement groups had moved to other drives since then, and were found there`)
   if (isWhole) {
     printLine('Every write, delete and change that was acknowledged is there. Start the node.')
     return
   }
   printLine('Start the node and check that the objects you need are there.')
-  printLine('Nothing is removed from the drives until you run `anvil admin removal confirm`. After that, data that belongs to no object is deleted.')
+  printLine(
+    'Nothing is removed from the drives until you run `anvil admin removal confirm`. After that, data that belongs to no object is deleted.',
+  )
 }

@@ -15,7 +15,9 @@ export async function runNodeCommand({ initCluster = false }: { initCluster?: bo
   const { config, warnings } = requireConfig({ mayGenerate: true })
   // Loaded here, so that the other commands start without the addon and the HTTP server.
   const [{ startNode, StartError }, { createLogger }, { reportUnhandledRejections }] = await Promise.all([
-    import('../node/node.ts'), import('../observability/logger.ts'), import('../observability/unhandled.ts'),
+    import('../node/node.ts'),
+    import('../observability/logger.ts'),
+    import('../observability/unhandled.ts'),
   ])
   const logger = createLogger(config.rustLog)
   reportUnhandledRejections(logger)
@@ -33,7 +35,11 @@ export async function runNodeCommand({ initCluster = false }: { initCluster?: bo
   }
   let removeNote: () => void
   try {
-    removeNote = leaveNote({ stateDir: config.stateDir, endpoint: localEndpoint(config, node.port), region: config.region })
+    removeNote = leaveNote({
+      stateDir: config.stateDir,
+      endpoint: localEndpoint(config, node.port),
+      region: config.region,
+    })
   } catch (error) {
     // Without this, the node would keep running and ignore SIGTERM.
     await node.stop()

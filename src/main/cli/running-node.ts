@@ -1,8 +1,9 @@
 /**
- * Finds the node that runs on this host, and reads its settings. So commands also work in a shell that does not have them.
+ * Finds the node that runs on this host, and reads its settings. So commands also work in a shell that does not have
+ * them.
  *
- * A running node leaves a small file without secrets in its state folder, and in the checkout for shells that do not know
- * that folder. The settings themselves are read from the node's process, as only its user (and root) can.
+ * A running node leaves a small file without secrets in its state folder, and in the checkout for shells that do not
+ * know that folder. The settings themselves are read from the node's process, as only its user (and root) can.
  */
 import { readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -45,8 +46,8 @@ export function leaveNote(node: Pick<Note, 'stateDir' | 'endpoint' | 'region'>):
 }
 
 /**
- * The node of ANVIL_STATE_DIR. Without that setting, the one of the default folder, or else the only one that was started from this
- * checkout. @throws AdminError if there are several
+ * The node of ANVIL_STATE_DIR. Without that setting, the one of the default folder, or else the only one that was
+ * started from this checkout. @throws AdminError if there are several
  */
 export function runningNode(env: Environment): FoundNode | null {
   const given = env['ANVIL_STATE_DIR']?.trim()
@@ -57,21 +58,27 @@ export function runningNode(env: Environment): FoundNode | null {
   const usual = find(noteIn(resolve(DEFAULT_STATE_DIR)))
   if (usual !== null) return usual
   const others = notesOfCheckout().flatMap((file) => find(file) ?? [])
-  if (others.length > 1) throw new AdminError(`several nodes run on this host: name the folder of one in ANVIL_STATE_DIR (${others.map(({ stateDir }) => stateDir).join(', ')})`)
+  if (others.length > 1)
+    throw new AdminError(
+      `several nodes run on this host: name the folder of one in ANVIL_STATE_DIR (${others.map(({ stateDir }) => stateDir).join(', ')})`,
+    )
   return others[0] ?? null
 }
 
 /** Removes those of nodes that were killed. */
 function notesOfCheckout(): string[] {
   try {
-    return readdirSync(CHECKOUT_NOTES).filter((name) => /^\d+$/.test(name)).flatMap((name) => {
-      const file = join(CHECKOUT_NOTES, name)
-      if (startOf(Number(name)) !== null) return file
-      rmSync(file, { force: true })
-      return []
-    })
+    return readdirSync(CHECKOUT_NOTES)
+      .filter((name) => /^\d+$/.test(name))
+      .flatMap((name) => {
+        const file = join(CHECKOUT_NOTES, name)
+        if (startOf(Number(name)) !== null) return file
+        rmSync(file, { force: true })
+        return []
+      })
   } catch (error) {
-    if (hasCode(error, 'ENOENT') || hasCode(error, 'EACCES') || hasCode(error, 'EROFS')) return [] // none yet, or another user's
+    // none yet, or another user's
+    if (hasCode(error, 'ENOENT') || hasCode(error, 'EACCES') || hasCode(error, 'EROFS')) return []
     throw error
   }
 }
@@ -80,11 +87,21 @@ function find(file: string): FoundNode | null {
   const note = read(file)
   if (note === null || startOf(note.pid) !== note.started) return null
   try {
-    const variables = readFileSync(`/proc/${note.pid}/environ`, 'utf8').split('\0').filter((one) => one.includes('='))
-    const env = Object.fromEntries(variables.map((one) => [one.slice(0, one.indexOf('=')), one.slice(one.indexOf('=') + 1)]))
-    return { ...note, env: { ...env, ANVIL_STATE_DIR: note.stateDir }, workingDir: readlinkSync(`/proc/${note.pid}/cwd`) }
+    const variables = readFileSync(`/proc/${note.pid}/environ`, 'utf8')
+      .split('\0')
+      .filter((one) => one.includes('='))
+    const env = Object.fromEntries(
+      variables.map((one) => [one.slice(0, one.indexOf('=')), one.slice(one.indexOf('=') + 1)]),
+    )
+    return {
+      ...note,
+      env: { ...env, ANVIL_STATE_DIR: note.stateDir },
+      workingDir: readlinkSync(`/proc/${note.pid}/cwd`),
+    }
   } catch (error) {
-    if (hasCode(error, 'EACCES') || hasCode(error, 'EPERM') || hasCode(error, 'ENOENT') || hasCode(error, 'ESRCH')) return null // somebody else's, or it has ended just now
+    // somebody else's, or it has ended just now
+    if (hasCode(error, 'EACCES') || hasCode(error, 'EPERM') || hasCode(error, 'ENOENT') || hasCode(error, 'ESRCH'))
+      return null
     throw error
   }
 }
@@ -92,7 +109,7 @@ function find(file: string): FoundNode | null {
 function read(file: string): Note | null {
   try {
     const text = readPrivateFile(file)
-    return text === null ? null : JSON.parse(text) as Note
+    return text === null ? null : (JSON.parse(text) as Note)
   } catch (error) {
     if (hasCode(error, 'EACCES') || error instanceof SyntaxError) return null // somebody else's
     throw error
@@ -106,7 +123,8 @@ function write(file: string, note: Note): boolean {
     return true
   } catch (error) {
     // ENOENT: the file system is read-only, and a parent folder is missing.
-    if (hasCode(error, 'EACCES') || hasCode(error, 'EROFS') || hasCode(error, 'EPERM') || hasCode(error, 'ENOENT')) return false
+    if (hasCode(error, 'EACCES') || hasCode(error, 'EROFS') || hasCode(error, 'EPERM') || hasCode(error, 'ENOENT'))
+      return false
     throw error
   }
 }
@@ -114,7 +132,11 @@ function write(file: string, note: Note): boolean {
 /** The 22nd field of /proc/PID/stat; the second, the name, may contain spaces. */
 function startOf(pid: number): string | null {
   try {
-    return readFileSync(`/proc/${pid}/stat`, 'latin1').replace(/^.*\) /s, '').split(' ')[19] ?? null
+    return (
+      readFileSync(`/proc/${pid}/stat`, 'latin1')
+        .replace(/^.*\) /s, '')
+        .split(' ')[19] ?? null
+    )
   } catch (error) {
     if (hasCode(error, 'ENOENT') || hasCode(error, 'ESRCH')) return null
     throw error

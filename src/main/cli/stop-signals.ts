@@ -4,7 +4,9 @@ import { constants } from 'node:os'
 const STOP_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const
 type StopSignal = (typeof STOP_SIGNALS)[number]
 
-/** A signal to a process group comes twice, because npm and sudo pass their own on. Signals within this time are one. */
+/**
+ * A signal to a process group comes twice, because npm and sudo pass their own on. Signals within this time are one.
+ */
 const REPEAT_MS = 2000
 
 export interface StopHandlers {
@@ -33,7 +35,10 @@ export function onStopSignal({ stop, slow }: StopHandlers): () => void {
   }
 }
 
-/** Ends the process with the code that a shell gives for the signal. Unlike the signal itself, this ends an embedded Postgres, too. */
+/**
+ * Ends the process with the code that a shell gives for the signal. Unlike the signal itself, this ends an embedded
+ * Postgres, too.
+ */
 export function exitAs(signal: StopSignal): never {
   process.exit(128 + constants.signals[signal])
 }

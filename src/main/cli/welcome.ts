@@ -11,18 +11,36 @@ export function welcome(config: Config, { port, consolePort, databases, newRecov
   stream.write(text)
 }
 
-export function welcomeText(config: Config, port: number, shown: Pick<RunningNode['databases'], 'firstApp' | 'embedded'> & { consolePort?: number | null; newRecoveryKey?: string | null }): string {
+export function welcomeText(
+  config: Config,
+  port: number,
+  shown: Pick<RunningNode['databases'], 'firstApp' | 'embedded'> & {
+    consolePort?: number | null
+    newRecoveryKey?: string | null
+  },
+): string {
   const endpoint = localEndpoint(config, port)
   const { firstApp, newRecoveryKey } = shown
-  const lines = ['', `  S3 endpoint   ${endpoint}   region ${config.region}`, ...consoleLine(config, shown.consolePort), `  data          ${config.dataDirs.join(', ') || 'none: this node serves the drives of other nodes'}`]
+  const lines = [
+    '',
+    `  S3 endpoint   ${endpoint}   region ${config.region}`,
+    ...consoleLine(config, shown.consolePort),
+    `  data          ${config.dataDirs.join(', ') || 'none: this node serves the drives of other nodes'}`,
+  ]
   if (shown.embedded) lines.push(`  metadata      ${config.stateDir}/postgres (embedded Postgres)`)
   if (firstApp !== null) lines.push(`  access key    ${firstApp.accessKey}`, `  secret key    ${secretLine(firstApp)}`)
-  if (newRecoveryKey) lines.push(`  recovery key  ${newRecoveryKey}`, '                keep it elsewhere: if this host is lost, this key and the drives bring everything back')
+  if (newRecoveryKey)
+    lines.push(
+      `  recovery key  ${newRecoveryKey}`,
+      '                keep it elsewhere: if this host is lost, this key and the drives bring everything back',
+    )
   return [...lines, '', ...toTry(config, endpoint, firstApp), ''].join('\n')
 }
 
 const consoleLine = ({ console, tls }: Config, port: number | null = null): string[] =>
-  (console === null || port === null ? [] : [`  console       ${localUrl(console.host, port, tls !== null)}   sign in with the access key`])
+  console === null || port === null
+    ? []
+    : [`  console       ${localUrl(console.host, port, tls !== null)}   sign in with the access key`]
 
 /** The S3 address for clients on this host. */
 export const localEndpoint = ({ http, tls }: Config, port: number): string => localUrl(http.host, port, tls !== null)
@@ -34,7 +52,9 @@ function localUrl(address: string, port: number, tls: boolean): string {
 
 type FirstApp = NonNullable<RunningNode['databases']['firstApp']>
 
-/** Only a secret that Anvil made is shown, and only once. Operators know their own secrets, and others may read the log. */
+/**
+ * Only a secret that Anvil made is shown, and only once. Operators know their own secrets, and others may read the log.
+ */
 const isShown = ({ created, file }: FirstApp): boolean => created && file !== null
 
 function secretLine(app: FirstApp): string {
@@ -50,7 +70,9 @@ function toTry(config: Config, endpoint: string, firstApp: FirstApp | null): str
   const secret = firstApp !== null && isShown(firstApp) ? firstApp.secretKey : 'SECRET_KEY'
   return [
     '  To try, in another shell:',
-    isCheckout() ? '    npx anvil mb anvil://photos && npx anvil cp README.md anvil://photos/ && npx anvil ls anvil://photos' : '    anvil mb anvil://photos && anvil ls',
+    isCheckout()
+      ? '    npx anvil mb anvil://photos && npx anvil cp README.md anvil://photos/ && npx anvil ls anvil://photos'
+      : '    anvil mb anvil://photos && anvil ls',
     '  With other clients:',
     `    export AWS_ACCESS_KEY_ID=${access} AWS_SECRET_ACCESS_KEY=${secret} AWS_REGION=${config.region} AWS_DEFAULT_REGION=${config.region} AWS_ENDPOINT_URL=${endpoint}`,
     '    aws s3 ls',

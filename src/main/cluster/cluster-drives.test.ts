@@ -10,11 +10,29 @@ import type { Member, MemberDrive, MembershipEvents } from './membership/contrac
 import { ClusterDrives } from './cluster-drives.ts'
 
 const driveId = (name: string) => name as DriveId
-const drive = (name: string, more: Partial<MemberDrive> = {}): MemberDrive => ({ driveId: driveId(name), state: 'online', totalBytes: TIB, freeBytes: TIB, ...more })
+const drive = (name: string, more: Partial<MemberDrive> = {}): MemberDrive => ({
+  driveId: driveId(name),
+  state: 'online',
+  totalBytes: TIB,
+  freeBytes: TIB,
+  ...more,
+})
 
 const member = (name: string, more: Partial<Member> = {}): Member => ({
-  nodeId: name as NodeId, processId: `${name}-1`, incarnation: 1, region: 'r', zone: '', addrs: ['/ip4/192.0.2.1/udp/7443/quic-v1'], grpcAddr: '',
-  version: '', startedMs: 1, drives: [drive(`${name}-d`)], state: 'alive', changedMs: 0, self: false, ...more,
+  nodeId: name as NodeId,
+  processId: `${name}-1`,
+  incarnation: 1,
+  region: 'r',
+  zone: '',
+  addrs: ['/ip4/192.0.2.1/udp/7443/quic-v1'],
+  grpcAddr: '',
+  version: '',
+  startedMs: 1,
+  drives: [drive(`${name}-d`)],
+  state: 'alive',
+  changedMs: 0,
+  self: false,
+  ...more,
 })
 
 /** This node `me` with one drive, and a plane that notes what it is told. */
@@ -26,10 +44,25 @@ function rig() {
   const announced: MemberDrive[][] = []
   const told: string[] = []
   let listener: (state: PlanePeerState) => void = () => {}
-  const mine: LocalDrive = { path: '/d', driveId: driveId('me-d'), state: 'online', reason: '', drained: false, fileSystem: '', totalBytes: TIB, freeBytes: TIB }
-  const local = Object.assign(new EventEmitter<{ change: []; online: [DriveId] }>(), { all: [mine] as const, everTwoDrives: false })
+  const mine: LocalDrive = {
+    path: '/d',
+    driveId: driveId('me-d'),
+    state: 'online',
+    reason: '',
+    drained: false,
+    fileSystem: '',
+    totalBytes: TIB,
+    freeBytes: TIB,
+  }
+  const local = Object.assign(new EventEmitter<{ change: []; online: [DriveId] }>(), {
+    all: [mine] as const,
+    everTwoDrives: false,
+  })
   const drives = new ClusterDrives({
-    nodeId: 'me' as NodeId, zone: '', local, logger: pino({ level: 'silent' }),
+    nodeId: 'me' as NodeId,
+    zone: '',
+    local,
+    logger: pino({ level: 'silent' }),
     membership: {
       get members() {
         return [...members.values()]
@@ -40,14 +73,18 @@ function rig() {
     },
     registered: Object.assign(registered, { has: (nodeId: NodeId) => !strangers.has(nodeId) }),
     plane: {
-      setPeer: ({ nodeId, processId, addrs }) => void told.push(`peer ${nodeId} ${processId} ${addrs.map(({ host, port }) => `${host}:${port}`).join()}`),
+      setPeer: ({ nodeId, processId, addrs }) =>
+        void told.push(`peer ${nodeId} ${processId} ${addrs.map(({ host, port }) => `${host}:${port}`).join()}`),
       removePeer: (nodeId) => void told.push(`no peer ${nodeId}`),
       setRemoteDrive: (id, nodeId) => void told.push(`${id} on ${nodeId}`),
       setPeerListener: (one) => (listener = one),
     },
   })
   return {
-    drives, mine, local, announced,
+    drives,
+    mine,
+    local,
+    announced,
     register(name: string, isRegistered: boolean) {
       if (isRegistered) strangers.delete(name as NodeId)
       else strangers.add(name as NodeId)
@@ -63,7 +100,11 @@ function rig() {
       membership.emit('change')
     },
     answer: (name: string, answering: boolean) => listener({ nodeId: name, answering, reason: '' }),
-    placeable: () => drives.view().drives.map((one) => one.driveId).sort(),
+    placeable: () =>
+      drives
+        .view()
+        .drives.map((one) => one.driveId)
+        .sort(),
     reachable: () => drives.reachable.map((one) => one.driveId),
   }
 }
@@ -75,7 +116,13 @@ test('a member that is not registered, or was removed, is never asked for shards
   assert.deepEqual(told(), [])
   register('b', true)
   answer('b', true)
-  assert.deepEqual([told(), placeable()], [['peer b b-1 192.0.2.1:7443', 'b-d on b'], ['b-d', 'me-d']])
+  assert.deepEqual(
+    [told(), placeable()],
+    [
+      ['peer b b-1 192.0.2.1:7443', 'b-d on b'],
+      ['b-d', 'me-d'],
+    ],
+  )
   register('b', false)
   assert.deepEqual([told(), placeable()], [['no peer b', 'b-d on null'], ['me-d']])
 })
@@ -135,26 +182,38 @@ test('one that leaves is let go when it has stopped to answer; a restarted one i
 test('a drive that was carried to another host belongs to the living and younger process, and to this node if it is open here', () => {
   const { drives, set, told, mine, local } = rig()
   set(member('b', { drives: [drive('x')], startedMs: 5 }), member('c', { drives: [drive('x')], startedMs: 9 }))
-  assert.deepEqual(told().filter((line) => line.includes('on')), ['x on c'])
+  assert.deepEqual(
+    told().filter((line) => line.includes('on')),
+    ['x on c'],
+  )
   set(member('c', { drives: [drive('x')], startedMs: 9, state: 'suspect' }))
   assert.deepEqual(told(), ['x on b'])
   mine.driveId = driveId('x')
   local.emit('change')
   assert.deepEqual(told(), ['x on null'])
-  assert.deepEqual(drives.view().drives.map((one) => one.nodeId), ['me'])
+  assert.deepEqual(
+    drives.view().drives.map((one) => one.nodeId),
+    ['me'],
+  )
   drives.stop()
 })
 
 test('own drives are announced when they change', () => {
   const { drives, announced, mine, local } = rig()
-  assert.deepEqual(announced.map((list) => list.map((one) => one.state)), [['online']])
+  assert.deepEqual(
+    announced.map((list) => list.map((one) => one.state)),
+    [['online']],
+  )
   local.emit('change')
   assert.equal(announced.length, 1)
   mine.state = 'full'
   local.emit('change')
   mine.state = 'failed'
   local.emit('change')
-  assert.deepEqual(announced.map((list) => list.map((one) => one.state)), [['online'], ['full'], []])
+  assert.deepEqual(
+    announced.map((list) => list.map((one) => one.state)),
+    [['online'], ['full'], []],
+  )
   assert.deepEqual(drives.view().drives, [])
   drives.stop()
 })

@@ -6,11 +6,12 @@
  *     membership/   runs gossip over the transport, for everybody else in the process
  *     drives/       the drives of this host
  *
- * This file joins them into one view of the region's drives. It tells placement which drives take new shards, the shard plane where
- * each drive is, and membership what this node has.
+ * This file joins them into one view of the region's drives. It tells placement which drives take new shards, the shard
+ * plane where each drive is, and membership what this node has.
  *
  * Rules:
- * - New shards go only to members that are registered, alive, and answer on the shard plane (rule `new-shards`, cluster-drives.test.ts).
+ * - New shards go only to members that are registered, alive, and answer on the shard plane (rule `new-shards`,
+ *   cluster-drives.test.ts).
  * - Suspect members, and drives that are full or drained, are still read (the same test).
  * - The database is the truth about data. Nothing here decides that data may be removed or moved.
  */
@@ -54,8 +55,12 @@ export interface ReachableDrive extends MemberDrive {
 const SPACE_EVERY_MS = 10_000
 const SPACE_SHARE = 0.01
 
-export const announcementOf = (drives: LocalDrives['all']): MemberDrive[] => drives.flatMap(({ driveId, state, drained, totalBytes, freeBytes }) =>
-  (driveId !== null && (state === 'online' || state === 'full') ? [{ driveId, state: drained ? 'drained' : state, totalBytes, freeBytes }] : []))
+export const announcementOf = (drives: LocalDrives['all']): MemberDrive[] =>
+  drives.flatMap(({ driveId, state, drained, totalBytes, freeBytes }) =>
+    driveId !== null && (state === 'online' || state === 'full')
+      ? [{ driveId, state: drained ? 'drained' : state, totalBytes, freeBytes }]
+      : [],
+  )
 
 /** Events: `change` when the view has changed. */
 export class ClusterDrives extends EventEmitter<{ change: [] }> {
@@ -133,20 +138,32 @@ export class ClusterDrives extends EventEmitter<{ change: [] }> {
     const { nodeId, zone, local, membership } = this.#options
     const peers = membership.members.filter((member) => !member.self && this.#isAsked(member))
     this.#tellPeers(peers)
-    const reachable: ReachableDrive[] = announcementOf(local.all)
-      .map((drive) => ({ ...drive, nodeId, zone, placeable: drive.state === 'online' }))
+    const reachable: ReachableDrive[] = announcementOf(local.all).map((drive) => ({
+      ...drive,
+      nodeId,
+      zone,
+      placeable: drive.state === 'online',
+    }))
     const own = new Set(reachable.map((drive) => drive.driveId))
     const owners = ownersOf(peers)
     this.#tellDrives(owners, own)
     for (const [driveId, { member, drive }] of owners) {
       if (own.has(driveId) || !this.answers(member.nodeId)) continue
-      reachable.push({ ...drive, nodeId: member.nodeId, zone: member.zone, placeable: drive.state === 'online' && member.state === 'alive' })
+      reachable.push({
+        ...drive,
+        nodeId: member.nodeId,
+        zone: member.zone,
+        placeable: drive.state === 'online' && member.state === 'alive',
+      })
     }
     this.#reachable = reachable.sort((a, b) => (a.driveId < b.driveId ? -1 : 1))
     this.#refreshView(own.size + owners.size)
   }
 
-  /** Forgets members that are dead or have left, but only when they no longer answer. Until then, a leaving node can finish what it has begun. */
+  /**
+   * Forgets members that are dead or have left, but only when they no longer answer. Until then, a leaving node can
+   * finish what it has begun.
+   */
   #isAsked({ nodeId, state }: Member): boolean {
     return this.#options.registered.has(nodeId) && (state === 'alive' || state === 'suspect' || this.answers(nodeId))
   }
@@ -158,7 +175,11 @@ export class ClusterDrives extends EventEmitter<{ change: [] }> {
       if (this.#peers.get(nodeId) === told) continue
       this.#peers.set(nodeId, told)
       const dialled = addrs.flatMap((addr) => parseAddress(addr) ?? []).map(({ host, port }) => ({ host, port }))
-      if (dialled.length === 0) logger.warn({ node: nodeId, addrs }, `node ${nodeId} announces no address at which its drives can be reached (PUBLIC_ADDRS)`)
+      if (dialled.length === 0)
+        logger.warn(
+          { node: nodeId, addrs },
+          `node ${nodeId} announces no address at which its drives can be reached (PUBLIC_ADDRS)`,
+        )
       plane.setPeer({ nodeId, processId, addrs: dialled })
     }
     const there = new Set(peers.map((peer) => peer.nodeId))
@@ -183,7 +204,8 @@ export class ClusterDrives extends EventEmitter<{ change: [] }> {
   }
 
   #refreshView(known: number): void {
-    const drives: PlacementDrive[] = this.#reachable.filter((drive) => drive.placeable)
+    const drives: PlacementDrive[] = this.#reachable
+      .filter((drive) => drive.placeable)
       .map(({ driveId, nodeId, zone, totalBytes }) => ({ driveId, nodeId, zone, totalBytes }))
     const everTwoDrives = this.#view.everTwoDrives || this.#options.local.everTwoDrives || known > 1
     const { version, ...before } = this.#view
@@ -199,7 +221,10 @@ interface Owner {
   drive: MemberDrive
 }
 
-/** The node of each drive. A drive that was carried to another host may be in two records: the living node wins, then the younger process. */
+/**
+ * The node of each drive. A drive that was carried to another host may be in two records: the living node wins, then
+ * the younger process.
+ */
 function ownersOf(peers: readonly Member[]): Map<DriveId, Owner> {
   const owners = new Map<DriveId, Owner>()
   const rank = ({ state, startedMs }: Member): number => (state === 'alive' ? 1e15 : 0) + startedMs
@@ -213,9 +238,16 @@ function ownersOf(peers: readonly Member[]): Map<DriveId, Owner> {
 }
 
 function differs(before: readonly MemberDrive[], now: readonly MemberDrive[]): boolean {
-  return before.length !== now.length || now.some((drive, i) => {
-    const old = before[i]!
-    return old.driveId !== drive.driveId || old.state !== drive.state || old.totalBytes !== drive.totalBytes
-      || Math.abs(old.freeBytes - drive.freeBytes) > drive.totalBytes * SPACE_SHARE
-  })
+  return (
+    before.length !== now.length ||
+    now.some((drive, i) => {
+      const old = before[i]!
+      return (
+        old.driveId !== drive.driveId ||
+        old.state !== drive.state ||
+        old.totalBytes !== drive.totalBytes ||
+        Math.abs(old.freeBytes - drive.freeBytes) > drive.totalBytes * SPACE_SHARE
+      )
+    })
+  )
 }

@@ -1,6 +1,6 @@
 /**
- * How well the data of the region is protected now. Status, console, metrics and health all show this one figure. A drive that cannot be
- * read counts as missing from the first moment, whether or not its repair has begun.
+ * How well the data of the region is protected now. Status, console, metrics and health all show this one figure. A
+ * drive that cannot be read counts as missing from the first moment, whether or not its repair has begun.
  */
 import type { DriveId } from '../../shared/ids.ts'
 import { formatAge } from '../../shared/amounts.ts'
@@ -28,7 +28,17 @@ const FRESH_MS = 2000
 
 export class RegionRedundancy {
   readonly #options: RedundancyFigureOptions
-  #last: RedundancyFigure = { groups: 0, bytes: 0, blobs: 0, incomplete: 0, withoutSpare: 0, unreadable: 0, leastSpare: null, lostDrives: [], absent: [] }
+  #last: RedundancyFigure = {
+    groups: 0,
+    bytes: 0,
+    blobs: 0,
+    incomplete: 0,
+    withoutSpare: 0,
+    unreadable: 0,
+    leastSpare: null,
+    lostDrives: [],
+    absent: [],
+  }
   #asked = { view: '', ms: -Infinity }
   #asking: Promise<void> | null = null
 
@@ -61,8 +71,16 @@ export class RegionRedundancy {
 
   async #ask(readable: ReadonlySet<string>, code: ErasureCode | null, view: string): Promise<void> {
     const { metadata } = this.#options
-    const absent = (await metadata.drives.list()).filter(({ driveId, state }) => state === 'lost' || !readable.has(driveId))
-    this.#last = { ...await metadata.groups.belowFull(code, absent.map(({ driveId }): DriveId => driveId)), absent }
+    const absent = (await metadata.drives.list()).filter(
+      ({ driveId, state }) => state === 'lost' || !readable.has(driveId),
+    )
+    this.#last = {
+      ...(await metadata.groups.belowFull(
+        code,
+        absent.map(({ driveId }): DriveId => driveId),
+      )),
+      absent,
+    }
     this.#asked = { view, ms: performance.now() }
   }
 }
@@ -81,9 +99,11 @@ export interface RepairSituation {
 export function repairWaitsFor({ figure, nodes, code, isRepairing, delayMs }: RepairSituation): string {
   if (figure.incomplete === 0) return ''
   if (figure.leastSpare === null) return 'drives that are away: too few shards are left to rebuild from'
-  if (!isRepairing && (code === null || code.m <= figure.leastSpare)) return 'more drives: those that are left cannot protect the data better'
+  if (!isRepairing && (code === null || code.m <= figure.leastSpare))
+    return 'more drives: those that are left cannot protect the data better'
   const nodeAwayMs = new Map(nodes.map(({ nodeId, awayMs }) => [nodeId, awayMs]))
-  const waiting = figure.absent.filter(({ state, drain }) => state === 'active' && drain?.state !== 'empty')
+  const waiting = figure.absent
+    .filter(({ state, drain }) => state === 'active' && drain?.state !== 'empty')
     .map(({ path, nodeId, awayMs }) => ({ path, leftMs: delayMs - Math.max(awayMs ?? 0, nodeAwayMs.get(nodeId) ?? 0) }))
     .filter(({ leftMs }) => leftMs > 0)
   if (waiting.length === 0) return ''

@@ -1,6 +1,6 @@
 /**
- * Checks now and then which placement groups with data would be in danger if one more drive, node or zone were lost. Each node checks its own
- * share of the groups, and adds what the others have found in theirs (rule `own-share`).
+ * Checks now and then which placement groups with data would be in danger if one more drive, node or zone were lost.
+ * Each node checks its own share of the groups, and adds what the others have found in theirs (rule `own-share`).
  */
 import { eachInSlices } from '../../shared/time-slices.ts'
 import { AnvilError } from '../../shared/errors.ts'
@@ -19,7 +19,10 @@ export interface RedundancyOptions {
   /** Nodes that answer, this one among them. */
   nodes(): readonly NodeId[]
   share(): GroupShare
-  /** Brings the figure of the whole region up to date (redundancy-figure.ts). true: groups lack members, so it may change soon. */
+  /**
+   * Brings the figure of the whole region up to date (redundancy-figure.ts). true: groups lack members, so it may
+   * change soon.
+   */
   refresh?(): Promise<boolean>
   /** How often to check whether drives have come or gone. In a large cluster, the pause is longer. @default 5 s */
   everyMs?: number
@@ -30,9 +33,15 @@ const EVERY_MS = 5000
 const LOOKS_PER_SECOND = 10
 /** How often the groups are checked if no drive or node comes or goes. The risk changes slowly then. */
 const LOOK_AGAIN_MS = 30_000
-/** After a change, this many rounds in a row look. By the last one, the other nodes have noticed the change, too, and have reported. */
+/**
+ * After a change, this many rounds in a row look. By the last one, the other nodes have noticed the change, too, and
+ * have reported.
+ */
 const LOOKS_AFTER_CHANGE = 4
-/** A round checks at most this many groups for data. Others count as if they had data. With more than MANY_NODES nodes, each checks fewer. */
+/**
+ * A round checks at most this many groups for data. Others count as if they had data. With more than MANY_NODES nodes,
+ * each checks fewer.
+ */
 const MAX_LOOKED_INTO = 200
 const MANY_NODES = 50
 
@@ -81,9 +90,12 @@ export class Redundancy {
     }
     if (this.#stopped) return
     // The pause is random. Otherwise, nodes that started together would always look at the same time.
-    this.#timer = setTimeout(() => {
-      this.#looking = this.#round()
-    }, randomPauseMs({ nodes: this.#nodes, perSecond: LOOKS_PER_SECOND, leastMs: this.#options.everyMs ?? EVERY_MS }))
+    this.#timer = setTimeout(
+      () => {
+        this.#looking = this.#round()
+      },
+      randomPauseMs({ nodes: this.#nodes, perSecond: LOOKS_PER_SECOND, leastMs: this.#options.everyMs ?? EVERY_MS }),
+    )
   }
 
   async #look(): Promise<void> {
@@ -95,7 +107,9 @@ export class Redundancy {
     if (isDue || this.#isIncomplete) this.#isIncomplete = (await this.#options.refresh?.()) ?? false
     if (!isDue) return
     const risks = await this.#risksOfShare()
-    this.#risk = sumOfRisks(await metadata.shareReports.exchange('risk', this.#options, risks.length === 0 ? null : sumOfRisks(risks)))
+    this.#risk = sumOfRisks(
+      await metadata.shareReports.exchange('risk', this.#options, risks.length === 0 ? null : sumOfRisks(risks)),
+    )
     this.#looksLeft = Math.max(0, this.#looksLeft - 1)
     this.#lookedMs = performance.now()
   }
@@ -115,7 +129,8 @@ export class Redundancy {
     })
     const most = MAX_LOOKED_INTO * Math.min(1, MANY_NODES / this.#nodes)
     const risks: Partial<LossRisk>[] = []
-    for (const [looked, { group, risk }] of endangered.entries()) if (looked >= most || (await this.#holdsData(group))) risks.push(risk)
+    for (const [looked, { group, risk }] of endangered.entries())
+      if (looked >= most || (await this.#holdsData(group))) risks.push(risk)
     return risks
   }
 

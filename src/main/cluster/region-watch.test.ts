@@ -14,11 +14,22 @@ function rig(t: TestContext, { all = true } = {}) {
   const watches: RegionWatch[] = []
   for (const self of nodes) {
     const watch = new RegionWatch({
-      self, nodes: () => nodes, drives: () => seen.drives, logger: pino({ level: 'silent' }), everyMs: all || self === 'a' ? 5 : 3_600_000, settledMs: 20,
-      databases: () => [{ workState: { look() {
-        database.looks++
-        return database.away ? Promise.reject(new Error('away')) : Promise.resolve({ ...database })
-      } } }],
+      self,
+      nodes: () => nodes,
+      drives: () => seen.drives,
+      logger: pino({ level: 'silent' }),
+      everyMs: all || self === 'a' ? 5 : 3_600_000,
+      settledMs: 20,
+      databases: () => [
+        {
+          workState: {
+            look() {
+              database.looks++
+              return database.away ? Promise.reject(new Error('away')) : Promise.resolve({ ...database })
+            },
+          },
+        },
+      ],
       tell: (state) => watches.filter((other) => other !== watch).forEach((other) => other.hear(state)),
     })
     watch.on('change', () => seen.changes++)
@@ -36,7 +47,10 @@ test('a region is quiet when it has no work and all drives, and nothing changes'
   database.waits = false
   await until('it is quiet again', allQuiet)
   seen.drives = 2
-  assert.ok(watches.every(({ quiet }) => !quiet), 'a drive is missing')
+  assert.ok(
+    watches.every(({ quiet }) => !quiet),
+    'a drive is missing',
+  )
   seen.drives = 3
   await until('it is quiet again', allQuiet)
   watches[0]!.changed()

@@ -1,6 +1,7 @@
 /**
- * Finds out whether the region has work for its nodes, so that background work can rest while there is none. The nodes take turns: each second,
- * one of them asks the database. If something has changed, that node tells the others (rule `quiet-region`).
+ * Finds out whether the region has work for its nodes, so that background work can rest while there is none. The nodes
+ * take turns: each second, one of them asks the database. If something has changed, that node tells the others (rule
+ * `quiet-region`).
  */
 import { EventEmitter } from 'node:events'
 import { createHash } from 'node:crypto'
@@ -22,7 +23,10 @@ export interface RegionWatchOptions {
   logger: Logger
   /** How often one of the nodes asks the database. @default 1 s */
   everyMs?: number
-  /** The region is quiet after this time without a change. By then, background work has seen the last change. @default 20 s */
+  /**
+   * The region is quiet after this time without a change. By then, background work has seen the last change.
+   * @default 20 s
+   */
   settledMs?: number
 }
 
@@ -32,7 +36,10 @@ const SETTLED_MS = 20_000
 /** Event `change`: something has changed in the region, or may have changed. */
 export class RegionWatch extends EventEmitter<{ change: [] }> {
   readonly #options: RegionWatchOptions
-  /** The state that nodes send to each other: `work` or `idle`, the number of drives, and a digest, with slashes in between. '' while it is unknown. */
+  /**
+   * The state that nodes send to each other: `work` or `idle`, the number of drives, and a digest, with slashes in
+   * between. '' while it is unknown.
+   */
   #state = ''
   #failed = false
   /** Drives that could be reached at the last look. */
@@ -50,8 +57,12 @@ export class RegionWatch extends EventEmitter<{ change: [] }> {
   /** True if there is no background work, all drives can be reached, and nothing has changed for a while. */
   get quiet(): boolean {
     const [waits, drives] = this.#state.split('/')
-    return waits === 'idle' && !this.#failed && Number(drives) === this.#options.drives()
-      && performance.now() - this.#changedMs >= (this.#options.settledMs ?? SETTLED_MS)
+    return (
+      waits === 'idle' &&
+      !this.#failed &&
+      Number(drives) === this.#options.drives() &&
+      performance.now() - this.#changedMs >= (this.#options.settledMs ?? SETTLED_MS)
+    )
   }
 
   /** Call this with the state that another node has sent. */
@@ -74,17 +85,23 @@ export class RegionWatch extends EventEmitter<{ change: [] }> {
 
   #schedule(): void {
     const { self, nodes, everyMs = EVERY_MS } = this.#options
-    this.#timer = setTimeout(() => {
-      void this.#look().finally(() => {
-        if (!this.#stopped) this.#schedule()
-      })
-    }, untilTurn({ self, nodes: nodes() }, everyMs)).unref()
+    this.#timer = setTimeout(
+      () => {
+        void this.#look().finally(() => {
+          if (!this.#stopped) this.#schedule()
+        })
+      },
+      untilTurn({ self, nodes: nodes() }, everyMs),
+    ).unref()
   }
 
   async #look(): Promise<void> {
     try {
       const states = await Promise.all([...this.#options.databases()].map((database) => database.workState.look()))
-      const digest = createHash('sha256').update(states.map(({ mark }) => mark).join()).digest('hex').slice(0, 16)
+      const digest = createHash('sha256')
+        .update(states.map(({ mark }) => mark).join())
+        .digest('hex')
+        .slice(0, 16)
       const state = `${states.some(({ waits }) => waits) ? 'work' : 'idle'}/${states[0]!.drives}/${digest}`
       const isNews = this.#state !== '' && state !== this.#state
       const drives = this.#options.drives()
@@ -95,7 +112,11 @@ export class RegionWatch extends EventEmitter<{ change: [] }> {
       if (state !== this.#state) this.hear(state)
       else if (mayHaveMissed) this.changed()
     } catch (error) {
-      if (!this.#failed) this.#options.logger.debug({ err: error }, 'the database could not be asked whether there is work, so background work does not rest')
+      if (!this.#failed)
+        this.#options.logger.debug(
+          { err: error },
+          'the database could not be asked whether there is work, so background work does not rest',
+        )
       this.#failed = true
     }
   }

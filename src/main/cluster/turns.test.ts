@@ -8,7 +8,8 @@ function turnsOf(count: number, ms: number): { node: NodeId; atMs: number }[] {
   const nodes = Array.from({ length: count }, (_, i) => `node ${String(i).padStart(4, '0')}` as NodeId)
   const turns = nodes.flatMap((self) => {
     const own: { node: NodeId; atMs: number }[] = []
-    for (let atMs = untilTurn({ self, nodes }, 1000, 0); atMs < ms; atMs += untilTurn({ self, nodes }, 1000, atMs)) own.push({ node: self, atMs })
+    for (let atMs = untilTurn({ self, nodes }, 1000, 0); atMs < ms; atMs += untilTurn({ self, nodes }, 1000, atMs))
+      own.push({ node: self, atMs })
     return own
   })
   return turns.toSorted((a, b) => a.atMs - b.atMs)
@@ -18,7 +19,10 @@ test('up to sixty nodes have one turn a second in all, one after the other', () 
   for (const count of [1, 3, 20, 60]) {
     const turns = turnsOf(count, 600_000)
     assert.ok(Math.abs(turns.length - 600) <= 1, `${count} nodes: ${turns.length}`)
-    assert.ok(turns.every(({ atMs }, i) => i === 0 || atMs - turns[i - 1]!.atMs === 1000), `${count} nodes`)
+    assert.ok(
+      turns.every(({ atMs }, i) => i === 0 || atMs - turns[i - 1]!.atMs === 1000),
+      `${count} nodes`,
+    )
   }
 })
 

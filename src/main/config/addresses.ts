@@ -3,7 +3,10 @@ import type { PlatformFacts } from './platform.ts'
 
 const UNSPECIFIED = new Set(['0.0.0.0', '::'])
 
-/** What peers dial if PUBLIC_ADDRS is not set: the bind address, or every address of this host if it binds them all. None for port 0. */
+/**
+ * What peers dial if PUBLIC_ADDRS is not set: the bind address, or every address of this host if it binds them all.
+ * None for port 0.
+ */
 export function publicAddrsOf(quicBindAddr: string, facts: Pick<PlatformFacts, 'addresses'>): string[] {
   const [, family, address = '', , port] = quicBindAddr.split('/')
   if (port === '0') return []
@@ -13,7 +16,11 @@ export function publicAddrsOf(quicBindAddr: string, facts: Pick<PlatformFacts, '
   return hosts.map((one) => `/${one.includes(':') ? 'ip6' : 'ip4'}/${one}/udp/${port}/quic-v1`)
 }
 
-export function publicUrlOf(bind: { host: string; port: number }, tls: boolean, facts: Pick<PlatformFacts, 'addresses'>): string {
+export function publicUrlOf(
+  bind: { host: string; port: number },
+  tls: boolean,
+  facts: Pick<PlatformFacts, 'addresses'>,
+): string {
   const host = UNSPECIFIED.has(bind.host) ? (facts.addresses[0] ?? '127.0.0.1') : bind.host
   return `${tls ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${bind.port}`
 }

@@ -14,17 +14,30 @@ const purposes = Object.values(ofRequests)
 
 /** All that a gateway thread can use. */
 const GATEWAY = DIRECTORY_CONNECTIONS + purposes.reduce((sum, one) => sum + one)
-/** The least for a gateway thread: one for each purpose and a second one for writes, so that one that waits for a lock stops no others. */
+/**
+ * The least for a gateway thread: one for each purpose and a second one for writes, so that one that waits for a lock
+ * stops no others.
+ */
 const LEAST_GATEWAY = DIRECTORY_CONNECTIONS + purposes.length + 1
 /** All that a main thread can use that serves requests as well. */
 const ALONE = GATEWAY + background + lease
-/** For a main thread that leaves requests to others: one for each purpose, and a second one for writes, requests and background work. */
+/**
+ * For a main thread that leaves requests to others: one for each purpose, and a second one for writes, requests and
+ * background work.
+ */
 const MAIN = DIRECTORY_CONNECTIONS + Object.keys(DATABASE_CONNECTIONS).length + 3
 
 export const leastConnections = (gatewayThreads: number): number => MAIN + LEAST_GATEWAY * gatewayThreads
 
 export const defaultConnections = (gatewayThreads: number): number =>
-  gatewayThreads === 0 ? ALONE : Math.max(leastConnections(gatewayThreads), Math.min(MAIN + GATEWAY * gatewayThreads, DEFAULT_DATABASE_CONNECTIONS))
+  gatewayThreads === 0
+    ? ALONE
+    : Math.max(
+        leastConnections(gatewayThreads),
+        Math.min(MAIN + GATEWAY * gatewayThreads, DEFAULT_DATABASE_CONNECTIONS),
+      )
 
 export const connectionShares = (total: number, gatewayThreads: number): DatabaseConnections =>
-  gatewayThreads === 0 ? { total, main: total, gateway: 0 } : { total, main: MAIN, gateway: Math.floor((total - MAIN) / gatewayThreads) }
+  gatewayThreads === 0
+    ? { total, main: total, gateway: 0 }
+    : { total, main: MAIN, gateway: Math.floor((total - MAIN) / gatewayThreads) }

@@ -69,7 +69,7 @@ function itemsOf(text: string): [written: string, name: string][] {
 }
 
 const withHome = (name: string, { homeDir }: FolderFacts): string =>
-  (homeDir !== undefined && /^~(\/|$)/.test(name) ? join(homeDir, name.slice(1)) : name)
+  homeDir !== undefined && /^~(\/|$)/.test(name) ? join(homeDir, name.slice(1)) : name
 
 /** The names that the ranges stand for. A range that runs backwards has none. Of too many, the rest is left out. */
 function expanded(name: string): string[] {

@@ -4,12 +4,16 @@ import { loadConfig, type Environment, type LoadedConfig } from './load.ts'
 import { folderFacts, platformFacts } from './platform.ts'
 
 /**
- * @param mayGenerate on the embedded default, whether missing secrets may be made and kept. A node may; `anvil admin` may not,
- *   since it would make keys that the node's data does not have. `unkept`: the command needs no real secrets; made-up ones are used and not kept
+ * @param mayGenerate on the embedded default, whether missing secrets may be made and kept. A node may; `anvil admin`
+ *   may not, since it would make keys that the node's data does not have. `unkept`: the command needs no real secrets;
+ *   made-up ones are used and not kept
  * @param workingDir where relative paths start. @default that of this process
  * @throws Error when the kept secrets are damaged, cannot be read or cannot be written
  */
-export function loadNodeConfig(env: Environment, { mayGenerate, workingDir }: { mayGenerate: boolean | 'unkept'; workingDir?: string }): LoadedConfig {
+export function loadNodeConfig(
+  env: Environment,
+  { mayGenerate, workingDir }: { mayGenerate: boolean | 'unkept'; workingDir?: string },
+): LoadedConfig {
   const facts = { ...platformFacts(), ...folderFacts(env), ...(workingDir === undefined ? {} : { workingDir }) }
   const fresh = generateSecrets()
   const loaded = loadConfig(env, facts, fresh)

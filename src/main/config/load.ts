@@ -26,19 +26,30 @@ export function loadConfig(env: Environment, facts: PlatformFacts, generated: Ge
   const read = <T>(variable: string, setting: Setting<T>): T => {
     known.add(variable)
     if (setting.secret) known.add(fileVariable(variable))
-    const fromFile = setting.secret ? secretFromFile(env, variable, (path) => facts.readText(resolve(facts.workingDir, path))) : null
+    const fromFile = setting.secret
+      ? secretFromFile(env, variable, (path) => facts.readText(resolve(facts.workingDir, path)))
+      : null
     if (fromFile !== null && 'must' in fromFile) {
-      mistakes.push({ variable: fileVariable(variable), was: shown(textOf(env, fileVariable(variable))), must: fromFile.must })
+      mistakes.push({
+        variable: fileVariable(variable),
+        was: shown(textOf(env, fileVariable(variable))),
+        must: fromFile.must,
+      })
       return setting.unset
     }
     const text = fromFile?.value ?? textOf(env, variable)
     const mistake = (must: string): T => {
-      mistakes.push({ variable: fromFile === null ? variable : fileVariable(variable), was: shown(text, setting.secret), must })
+      mistakes.push({
+        variable: fromFile === null ? variable : fileVariable(variable),
+        was: shown(text, setting.secret),
+        must,
+      })
       return setting.unset
     }
     if (text === null) {
       if (ownServers && setting.requiredWithServers !== undefined) return mistake(setting.requiredWithServers)
-      if (setting.together !== undefined && isSet(env, setting.together)) return mistake(`set, since ${setting.together} is`)
+      if (setting.together !== undefined && isSet(env, setting.together))
+        return mistake(`set, since ${setting.together} is`)
       return setting.unset
     }
     const result = setting.read(text)
@@ -50,10 +61,12 @@ export function loadConfig(env: Environment, facts: PlatformFacts, generated: Ge
 }
 
 /** Whether the settings name Postgres servers. Then the node starts no embedded Postgres, and generates no secrets. */
-export const namesServers = (env: Environment): boolean => isSet(env, 'GLOBAL_DATABASE_URL') || isSet(env, 'REGIONAL_DATABASE_URL')
+export const namesServers = (env: Environment): boolean =>
+  isSet(env, 'GLOBAL_DATABASE_URL') || isSet(env, 'REGIONAL_DATABASE_URL')
 
 /** One line per mistake, for standard error. */
-export const mistakeLine = (mistake: ConfigMistake): string => `${mistake.variable}: was ${mistake.was}, must be ${mistake.must}`
+export const mistakeLine = (mistake: ConfigMistake): string =>
+  `${mistake.variable}: was ${mistake.was}, must be ${mistake.must}`
 
 function shown(text: string | null, secret = false): string {
   if (text === null) return 'not set'
@@ -70,5 +83,6 @@ function unknownVariables(env: Environment, known: Set<string>): string[] {
 
 /** Settings of earlier releases whose work is now done without them. */
 export const NOT_NEEDED: Readonly<Record<string, string>> = {
-  ANVIL_METADATA_EXPORT_PERIOD_SECS: 'it is not needed: every commit is copied to the drives at once (ANVIL_METADATA_COPIES)',
+  ANVIL_METADATA_EXPORT_PERIOD_SECS:
+    'it is not needed: every commit is copied to the drives at once (ANVIL_METADATA_COPIES)',
 }

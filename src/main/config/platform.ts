@@ -14,7 +14,10 @@ export interface PlatformFacts {
   memoryBytes: number
   /** How many files and sockets this process may have open. */
   openFiles: number
-  /** Addresses of the interfaces that other hosts can reach (no loopback, no link-local, no bridge of containers), IPv4 first. */
+  /**
+   * Addresses of the interfaces that other hosts can reach (no loopback, no link-local, no bridge of containers), IPv4
+   * first.
+   */
   addresses: string[]
   /** Whether this process can read the file. */
   readable(path: string): boolean
@@ -56,17 +59,27 @@ export function folderFacts(env: Readonly<Record<string, string | undefined>>) {
 const isEmptyFolder = (path: string): boolean => statSync(path).isDirectory() && readdirSync(path).length === 0
 
 /** Node raises its soft limit to the hard one when it starts. */
-const maxOpenFiles = (): number => Number(/^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1] ?? Number.POSITIVE_INFINITY)
+const maxOpenFiles = (): number =>
+  Number(/^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1] ?? Number.POSITIVE_INFINITY)
 
-/** Bridges and pairs of virtual machines and containers: their addresses are the same on many hosts, and lead nowhere from others. */
+/**
+ * Bridges and pairs of virtual machines and containers: their addresses are the same on many hosts, and lead nowhere
+ * from others.
+ */
 const INSIDE_THE_HOST = /^(docker|br-|veth|virbr|vnet|cni|flannel|cali|podman|lxcbr|lxdbr)/
 
 /** @param interfaces as `os.networkInterfaces` gives them */
 export function reachableAddresses(interfaces = networkInterfaces()): string[] {
-  const named = Object.entries(interfaces).flatMap(([name, addresses]) => (addresses ?? []).map((one) => ({ name, ...one })))
-  const usable = named.filter((one) => !one.internal && !one.address.startsWith('fe80:') && !one.address.startsWith('169.254.'))
+  const named = Object.entries(interfaces).flatMap(([name, addresses]) =>
+    (addresses ?? []).map((one) => ({ name, ...one })),
+  )
+  const usable = named.filter(
+    (one) => !one.internal && !one.address.startsWith('fe80:') && !one.address.startsWith('169.254.'),
+  )
   const outside = usable.filter((one) => !INSIDE_THE_HOST.test(one.name))
-  return (outside.length > 0 ? outside : usable).toSorted((a, b) => a.family.localeCompare(b.family)).map((one) => one.address)
+  return (outside.length > 0 ? outside : usable)
+    .toSorted((a, b) => a.family.localeCompare(b.family))
+    .map((one) => one.address)
 }
 
 function readable(path: string): boolean {

@@ -1,6 +1,6 @@
 /**
- * Reads secrets from files, because Docker and Kubernetes provide secrets as files. The name of the variable then ends with `_FILE`:
- * `JWT_SECRET_FILE=/run/secrets/jwt` instead of `JWT_SECRET=…`.
+ * Reads secrets from files, because Docker and Kubernetes provide secrets as files. The name of the variable then ends
+ * with `_FILE`: `JWT_SECRET_FILE=/run/secrets/jwt` instead of `JWT_SECRET=…`.
  */
 import type { Environment } from './load.ts'
 import type { Read } from './values.ts'
@@ -11,14 +11,19 @@ export const textOf = (env: Environment, variable: string): string | null => env
 export const fileVariable = (variable: string): string => `${variable}_FILE`
 
 /** Whether a setting has a value, either in its own variable or in a file. */
-export const isSet = (env: Environment, variable: string): boolean => textOf(env, variable) !== null || textOf(env, fileVariable(variable)) !== null
+export const isSet = (env: Environment, variable: string): boolean =>
+  textOf(env, variable) !== null || textOf(env, fileVariable(variable)) !== null
 
 /**
- * Reads a secret from the file that `VARIABLE_FILE` names. Returns null if `VARIABLE_FILE` is not set. If the file cannot be used, the result says
- * what `VARIABLE_FILE` must be.
+ * Reads a secret from the file that `VARIABLE_FILE` names. Returns null if `VARIABLE_FILE` is not set. If the file
+ * cannot be used, the result says what `VARIABLE_FILE` must be.
  * @param readText returns the content of a file, or throws an error if the file cannot be read
  */
-export function secretFromFile(env: Environment, variable: string, readText: (path: string) => string): Read<string> | null {
+export function secretFromFile(
+  env: Environment,
+  variable: string,
+  readText: (path: string) => string,
+): Read<string> | null {
   const path = textOf(env, fileVariable(variable))
   if (path === null) return null
   if (textOf(env, variable) !== null) return { must: `not set, since ${variable} is set as well` }

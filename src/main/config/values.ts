@@ -33,7 +33,20 @@ export function oneOf<T extends string>(text: string, choices: readonly T[]): Re
 }
 
 const UNITS: Record<string, number> = {
-  '': 1, b: 1, k: KIB, kb: 1000, kib: KIB, m: MIB, mb: 1e6, mib: MIB, g: GIB, gb: 1e9, gib: GIB, t: TIB, tb: 1e12, tib: TIB,
+  '': 1,
+  b: 1,
+  k: KIB,
+  kb: 1000,
+  kib: KIB,
+  m: MIB,
+  mb: 1e6,
+  mib: MIB,
+  g: GIB,
+  gb: 1e9,
+  gib: GIB,
+  t: TIB,
+  tb: 1e12,
+  tib: TIB,
 }
 
 /** Bytes: `536870912`, `512MiB`, `2G`, `1.5GB`. K, M, G, T alone are powers of 1024. */
@@ -47,7 +60,9 @@ export function bytes(text: string, least: number): Read<number> {
 
 /** `20`, as a share. */
 export function percent(text: string): Read<number> {
-  return /^\d{1,3}$/.test(text) && Number(text) <= 100 ? { value: Number(text) / 100 } : { must: 'a number from 0 to 100' }
+  return /^\d{1,3}$/.test(text) && Number(text) <= 100
+    ? { value: Number(text) / 100 }
+    : { must: 'a number from 0 to 100' }
 }
 
 /** Reads a share from 0 to 1, such as `0.1`. */
@@ -65,18 +80,27 @@ export function hostPort(text: string): Read<{ host: string; port: number }> {
   return port > 65535 ? must : { value: { host: match[1] ?? (match[2] || '0.0.0.0'), port } }
 }
 
-const MULTIADDR = /^\/(ip4|ip6|dns|dns4|dns6)\/([A-Za-z0-9:._-]{1,253})\/udp\/(\d{1,5})\/quic-v1(?:\/p2p\/([1-9A-HJ-NP-Za-km-z]{20,80}))?$/
+const MULTIADDR =
+  /^\/(ip4|ip6|dns|dns4|dns6)\/([A-Za-z0-9:._-]{1,253})\/udp\/(\d{1,5})\/quic-v1(?:\/p2p\/([1-9A-HJ-NP-Za-km-z]{20,80}))?$/
 const ANY_HOST = new Set(['0.0.0.0', '::'])
 
-/** A QUIC multiaddr. `bind`: an address of this host, without a peer id; port 0 takes a free one. `dial`: what others can reach. */
+/**
+ * A QUIC multiaddr. `bind`: an address of this host, without a peer id; port 0 takes a free one. `dial`: what others
+ * can reach.
+ */
 export function multiaddr(text: string, use: 'bind' | 'dial'): Read<string> {
   const [, family = '', host = '', port = '', peer] = MULTIADDR.exec(text) ?? []
-  const hostFits = family.startsWith('dns') ? !host.includes(':') : family !== '' && isIP(host) === Number(family.slice(2))
-  const fits = use === 'bind' ? !family.startsWith('dns') && peer === undefined : Number(port) > 0 && !ANY_HOST.has(host)
+  const hostFits = family.startsWith('dns')
+    ? !host.includes(':')
+    : family !== '' && isIP(host) === Number(family.slice(2))
+  const fits =
+    use === 'bind' ? !family.startsWith('dns') && peer === undefined : Number(port) > 0 && !ANY_HOST.has(host)
   if (hostFits && fits && Number(port) <= 65535) return { value: text }
   return use === 'bind'
     ? { must: 'a multiaddr of this host, such as /ip4/0.0.0.0/udp/7443/quic-v1' }
-    : { must: 'multiaddrs that peers can reach, separated by commas, such as /ip4/192.0.2.1/udp/7443/quic-v1 or /dns/host/udp/7443/quic-v1/p2p/ID' }
+    : {
+        must: 'multiaddrs that peers can reach, separated by commas, such as /ip4/192.0.2.1/udp/7443/quic-v1 or /dns/host/udp/7443/quic-v1/p2p/ID',
+      }
 }
 
 /** What a node joins by: a QUIC multiaddr that others can reach, or a list of them in the name service. */
@@ -87,7 +111,11 @@ export function bootstrapAddr(text: string): Read<string> {
 }
 
 /** A comma-separated list; blanks around the items do not count, empty items are dropped. */
-export const list = (text: string): string[] => text.split(',').map((item) => item.trim()).filter((item) => item !== '')
+export const list = (text: string): string[] =>
+  text
+    .split(',')
+    .map((item) => item.trim())
+    .filter((item) => item !== '')
 
 /** A comma-separated list in which every item must read; the first that does not decides. */
 export function listOf<T>(text: string, read: (item: string) => Read<T>): Read<T[]> {
@@ -111,20 +139,31 @@ export function network(text: string): Read<string> {
 export function databaseUrl(text: string): Read<string> {
   return parseDatabaseUrl(text)
     ? { value: text }
-    : { must: 'a URL such as postgresql://user:password@host:5432/database, special characters of the password percent-encoded' }
+    : {
+        must: 'a URL such as postgresql://user:password@host:5432/database, special characters of the password percent-encoded',
+      }
 }
 
 export function webUrl(text: string): Read<string> {
   const url = URL.canParse(text) ? new URL(text) : null
-  const fits = url !== null && (url.protocol === 'http:' || url.protocol === 'https:') && url.pathname === '/' && url.search === ''
+  const fits =
+    url !== null && (url.protocol === 'http:' || url.protocol === 'https:') && url.pathname === '/' && url.search === ''
   return fits ? { value: url.origin } : { must: 'a URL such as http://host:50051 or https://host:50051' }
 }
 
 /** As the provider writes it in its tokens, so it stays as it is. */
 export function issuerUrl(text: string): Read<string> {
   const url = URL.parse(text)
-  const fits = url !== null && (url.protocol === 'http:' || url.protocol === 'https:') && url.username === '' && url.password === '' && url.search === '' && url.hash === ''
-  return fits ? { value: text } : { must: 'issuer URLs separated by commas, such as https://id.example.org/realms/main' }
+  const fits =
+    url !== null &&
+    (url.protocol === 'http:' || url.protocol === 'https:') &&
+    url.username === '' &&
+    url.password === '' &&
+    url.search === '' &&
+    url.hash === ''
+  return fits
+    ? { value: text }
+    : { must: 'issuer URLs separated by commas, such as https://id.example.org/realms/main' }
 }
 
 /** Reads the URL of an OpenTelemetry collector. It may have a path. */
@@ -136,24 +175,41 @@ export function collectorUrl(text: string): Read<string> {
 /** `https://CLIENT:SECRET@id.example.org/realms/main`. For a client without a secret, `https://CLIENT@…`. */
 export function oidcClient(text: string): Read<OidcClient> {
   const url = URL.parse(text)
-  const must = { must: 'issuer URLs with the client in front of the host, special characters percent-encoded, separated by commas, such as https://CLIENT:SECRET@id.example.org/realms/main' }
+  const must = {
+    must: 'issuer URLs with the client in front of the host, special characters percent-encoded, separated by commas, such as https://CLIENT:SECRET@id.example.org/realms/main',
+  }
   const read = issuerUrl(text.replace(/\/\/[^/]*@/, '//'))
   if (url === null || url.username === '' || !('value' in read)) return must
   try {
-    return { value: { issuer: read.value, clientId: decodeURIComponent(url.username), clientSecret: decodeURIComponent(url.password) } }
+    return {
+      value: {
+        issuer: read.value,
+        clientId: decodeURIComponent(url.username),
+        clientSecret: decodeURIComponent(url.password),
+      },
+    }
   } catch {
     return must // a broken percent escape
   }
 }
 
 const NOTIFICATION_KINDS: Record<string, NotificationTarget['kind']> = {
-  'http:': 'webhook', 'https:': 'webhook', 'nats:': 'nats', 'nats+tls:': 'nats', 'kafka:': 'kafka', 'kafka+tls:': 'kafka',
+  'http:': 'webhook',
+  'https:': 'webhook',
+  'nats:': 'nats',
+  'nats+tls:': 'nats',
+  'kafka:': 'kafka',
+  'kafka+tls:': 'kafka',
 }
-const NOTIFICATION_TARGETS = { must: 'different names with their URLs, separated by commas, such as orders=https://SECRET@hooks.example.org/orders' }
+const NOTIFICATION_TARGETS = {
+  must: 'different names with their URLs, separated by commas, such as orders=https://SECRET@hooks.example.org/orders',
+}
 
 export function notificationTargets(text: string): Read<NotificationTarget[]> {
   const targets = listOf(text, notificationTarget)
-  return 'value' in targets && new Set(targets.value.map(({ name }) => name)).size < targets.value.length ? NOTIFICATION_TARGETS : targets
+  return 'value' in targets && new Set(targets.value.map(({ name }) => name)).size < targets.value.length
+    ? NOTIFICATION_TARGETS
+    : targets
 }
 
 /** `TARGET=TENANT`, for one of these targets. */
@@ -180,7 +236,9 @@ function notificationTarget(text: string): Read<NotificationTarget> {
   if (kind === 'kafka' && kafkaMechanism(address) === null) {
     return { must: 'URLs of Kafka whose mechanism is PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512' }
   }
-  return kind === 'webhook' || address.pathname.length > 1 ? { value: { name, kind, url } } : { must: 'URLs that name a subject or topic, such as kafka://host:9092/TOPIC' }
+  return kind === 'webhook' || address.pathname.length > 1
+    ? { value: { name, kind, url } }
+    : { must: 'URLs that name a subject or topic, such as kafka://host:9092/TOPIC' }
 }
 
 function isPercentEncoded(text: string): boolean {
@@ -214,7 +272,9 @@ export function domain(text: string): Read<string> {
 }
 
 export function zone(text: string): Read<string> {
-  return /^[\x21-\x7e]{1,128}$/.test(text) ? { value: text } : { must: 'a name of at most 128 visible ASCII characters without blanks' }
+  return /^[\x21-\x7e]{1,128}$/.test(text)
+    ? { value: text }
+    : { must: 'a name of at most 128 visible ASCII characters without blanks' }
 }
 
 export function accessKey(text: string): Read<string> {
@@ -231,18 +291,25 @@ export interface FirstBucket {
   isPublic: boolean
 }
 
-/** Reads `photos`, or `photos:download` for a public bucket. The word comes from MinIO, which has `mc anonymous set download`. */
+/**
+ * Reads `photos`, or `photos:download` for a public bucket. The word comes from MinIO, which has
+ * `mc anonymous set download`.
+ */
 export function firstBucket(text: string): Read<FirstBucket> {
   const name = text.replace(/:download$/, '')
   return isBucketName(name)
     ? { value: { name, isPublic: name !== text } }
-    : { must: 'names of buckets separated by commas: 3 to 63 lower-case letters, digits, dots and dashes; each may end with :download' }
+    : {
+        must: 'names of buckets separated by commas: 3 to 63 lower-case letters, digits, dots and dashes; each may end with :download',
+      }
 }
 
 export const MIN_SECRET_CHARACTERS = 16
 
 export function longSecret(text: string): Read<string> {
-  return text.length >= MIN_SECRET_CHARACTERS ? { value: text } : { must: `a secret of at least ${MIN_SECRET_CHARACTERS} characters` }
+  return text.length >= MIN_SECRET_CHARACTERS
+    ? { value: text }
+    : { must: `a secret of at least ${MIN_SECRET_CHARACTERS} characters` }
 }
 
 export function clusterSecrets(text: string): Read<string[]> {
@@ -253,8 +320,11 @@ export function clusterSecrets(text: string): Read<string[]> {
 
 export function encryptionKeys(text: string): Read<EncryptionKey[]> {
   const digits = list(text).map((one) => one.toLowerCase())
-  const fits = digits.length > 0 && new Set(digits).size === digits.length && digits.every((one) => /^[0-9a-f]{64}$/.test(one))
-  return fits ? { value: digits.map(encryptionKey) } : { must: '64 hex digits; several different keys separated by commas while they rotate, the current one first' }
+  const fits =
+    digits.length > 0 && new Set(digits).size === digits.length && digits.every((one) => /^[0-9a-f]{64}$/.test(one))
+  return fits
+    ? { value: digits.map(encryptionKey) }
+    : { must: '64 hex digits; several different keys separated by commas while they rotate, the current one first' }
 }
 
 export function encryptionKey(hexDigits: string): EncryptionKey {

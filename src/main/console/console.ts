@@ -1,5 +1,6 @@
 /**
- * The console: the browser app and what it needs, on a port of its own (ANVIL_CONSOLE_BIND_ADDR). docs/console.md explains how to use it.
+ * The console: the browser app and what it needs, on a port of its own (ANVIL_CONSOLE_BIND_ADDR). docs/console.md
+ * explains how to use it.
  *
  * | path | what answers |
  * |---|---|
@@ -8,7 +9,8 @@
  * | /api/v1/… | JSON, described by /api/v1/openapi.json (api/) |
  * | the rest | the files of the browser app (files.ts) |
  *
- * A cookie holds the session of the person, sealed (directory/sessions.ts). So every node can read the session, and no table is needed.
+ * A cookie holds the session of the person, sealed (directory/sessions.ts). So every node can read the session, and no
+ * table is needed.
  *
  * Rules (test/e2e/console.test.ts):
  * - A page of another origin can neither change nor read anything (origin.ts).
@@ -49,7 +51,10 @@ export function createConsole(options: ConsoleOptions): Front {
     if (head.method !== 'GET' || head.rawPath !== RETURN_PATH) refuseForeign(head)
     const session = await sessionOf(directory, head)
     if (room === 'api') return request.answer(await answerApi(options, request, context, session))
-    await context.serve(room === 's3' ? asObject(request) : { ...wrapped(request), head: { ...head, rawPath: '/' } }, session?.app ?? null)
+    await context.serve(
+      room === 's3' ? asObject(request) : { ...wrapped(request), head: { ...head, rawPath: '/' } },
+      session?.app ?? null,
+    )
   }
 
   return async (request, context) => {
@@ -60,8 +65,16 @@ export function createConsole(options: ConsoleOptions): Front {
       const problem = toProblem(error)
       // Strangers can cause any number of refusals such as SlowDown. These must not flood the log.
       const log = problem.retrySeconds === null ? logger.error : logger.debug
-      if (problem.status >= 500) log.call(logger, { err: error, requestId: context.requestId, path: request.head.rawPath }, 'a request to the console failed')
-      request.answer({ ...problemAnswer(problem, context.requestId), ...(error instanceof S3Error && error.close ? { close: true } : {}) })
+      if (problem.status >= 500)
+        log.call(
+          logger,
+          { err: error, requestId: context.requestId, path: request.head.rawPath },
+          'a request to the console failed',
+        )
+      request.answer({
+        ...problemAnswer(problem, context.requestId),
+        ...(error instanceof S3Error && error.close ? { close: true } : {}),
+      })
     }
   }
 }
@@ -74,4 +87,8 @@ function misdirected({ rawPath }: RequestHead, { requestId }: FrontContext): Ans
   return errorAnswer(error, { resource: rawPath, requestId, hostId: '' })
 }
 
-const wrapped = (request: Request): Request => ({ head: request.head, body: request.body, answer: (answer) => request.answer(answer) })
+const wrapped = (request: Request): Request => ({
+  head: request.head,
+  body: request.body,
+  answer: (answer) => request.answer(answer),
+})

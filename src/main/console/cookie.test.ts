@@ -4,12 +4,20 @@ import type { RequestHead } from '../gateway/http/exchange.ts'
 import { RequestHeaders } from '../gateway/http/headers.ts'
 import { sessionCookies, setSession } from './cookie.ts'
 
-const head = (secure: boolean, ...headers: [string, string][]): RequestHead => ({ method: 'POST', rawPath: '/', rawQuery: '', headers: RequestHeaders.of(headers), remoteAddress: '127.0.0.1', secure })
+const head = (secure: boolean, ...headers: [string, string][]): RequestHead => ({
+  method: 'POST',
+  rawPath: '/',
+  rawQuery: '',
+  headers: RequestHeaders.of(headers),
+  remoteAddress: '127.0.0.1',
+  secure,
+})
 
 test('no script and no other site gets the cookie, and over TLS it never goes out in the clear', () => {
   const [, plain] = setSession(head(false), 'x', 10)
   assert.equal(plain, 'anvil-console=x; Path=/; Max-Age=10; HttpOnly; SameSite=Strict')
-  for (const one of [head(true), head(false, ['x-forwarded-proto', 'https'])]) assert.equal(setSession(one, 'x', 10)[1], `${plain}; Secure`)
+  for (const one of [head(true), head(false, ['x-forwarded-proto', 'https'])])
+    assert.equal(setSession(one, 'x', 10)[1], `${plain}; Secure`)
 })
 
 test('each cookie of the name is found among others, once', () => {

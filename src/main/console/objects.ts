@@ -1,6 +1,7 @@
 /**
- * Requests under /s3. Objects come from people who may be hostile, and the console's own origin serves them here. So a browser must never
- * run an object as a part of the console: pages are sandboxed, and scripts and style sheets are sent as plain text. HEAD shows the stored type.
+ * Requests under /s3. Objects come from people who may be hostile, and the console's own origin serves them here. So a
+ * browser must never run an object as a part of the console: pages are sandboxed, and scripts and style sheets are sent
+ * as plain text. HEAD shows the stored type.
  */
 import type { Request } from '../gateway/index.ts'
 import type { Answer } from '../gateway/http/answer.ts'
@@ -14,7 +15,11 @@ const ACTIVE = /javascript|ecmascript|jscript|livescript|css/i
 export function asObject(request: Request): Request {
   const { head, body } = request
   // Without `origin`, the CORS rules of the bucket do not apply. No page of another site may read anything here.
-  const headers = RequestHeaders.of([...head.headers.names()].filter((name) => !DROPPED.has(name)).flatMap((name) => head.headers.all(name).map((value) => [name, value] as const)))
+  const headers = RequestHeaders.of(
+    [...head.headers.names()]
+      .filter((name) => !DROPPED.has(name))
+      .flatMap((name) => head.headers.all(name).map((value) => [name, value] as const)),
+  )
   const link = linkOf(head)
   return {
     head: { ...head, headers, rawPath: head.rawPath.slice('/s3'.length) || '/', rawQuery: (link ?? head).rawQuery },
@@ -32,7 +37,12 @@ const DROPPED = new Set(['origin', 'cookie', 'authorization', PROOF_HEADER, 'cac
 const withoutScripts = (answer: Answer): Answer => ({
   ...answer,
   headers: [
-    ...answer.headers.filter(([name]) => name !== 'Cache-Control').map(([name, value]): [string, string] => [name, name === 'Content-Type' && ACTIVE.test(value) ? 'text/plain' : value]),
+    ...answer.headers
+      .filter(([name]) => name !== 'Cache-Control')
+      .map(([name, value]): [string, string] => [
+        name,
+        name === 'Content-Type' && ACTIVE.test(value) ? 'text/plain' : value,
+      ]),
     ['Cache-Control', 'private, no-cache'],
   ],
 })
@@ -55,5 +65,11 @@ function withoutPages(answer: Answer): Answer {
 }
 
 const hardened = (answer: Answer): Answer => ({
-  ...answer, headers: [...answer.headers, ['Content-Security-Policy', 'sandbox'], ['X-Content-Type-Options', 'nosniff'], ['Cross-Origin-Resource-Policy', 'same-origin']],
+  ...answer,
+  headers: [
+    ...answer.headers,
+    ['Content-Security-Policy', 'sandbox'],
+    ['X-Content-Type-Options', 'nosniff'],
+    ['Cross-Origin-Resource-Policy', 'same-origin'],
+  ],
 })

@@ -1,6 +1,6 @@
 /**
- * Sign-in with OpenID Connect: the authorization code flow with PKCE (RFC 7636). A sealed cookie keeps what is needed when the
- * person comes back from the provider. So another node can finish the sign-in.
+ * Sign-in with OpenID Connect: the authorization code flow with PKCE (RFC 7636). A sealed cookie keeps what is needed
+ * when the person comes back from the provider. So another node can finish the sign-in.
  */
 import { createHash, randomBytes } from 'node:crypto'
 import type { OidcClient } from '../../shared/oidc-client.ts'
@@ -26,7 +26,9 @@ export const JOURNEY_SECONDS = 600
 const PURPOSE = 'openid journey'
 const TIMEOUT_MS = 5000
 
-/** Strangers can begin a sign-in at any time. So the answer of a provider is kept for a while, and so is its failure. */
+/**
+ * Strangers can begin a sign-in at any time. So the answer of a provider is kept for a while, and so is its failure.
+ */
 const KNOWN_MS = 600_000
 const RETRY_AFTER_MS = 5000
 const providers = new Map<string, Promise<Provider>>()
@@ -36,7 +38,10 @@ function providerOf(issuer: string): Promise<Provider> {
   if (found === undefined) {
     providers.set(issuer, (found = discoverProvider(issuer)))
     const forgetAfter = (ms: number): void => void setTimeout(() => providers.delete(issuer), ms).unref()
-    found.then(() => forgetAfter(KNOWN_MS), () => forgetAfter(RETRY_AFTER_MS))
+    found.then(
+      () => forgetAfter(KNOWN_MS),
+      () => forgetAfter(RETRY_AFTER_MS),
+    )
   }
   return found
 }
@@ -44,27 +49,63 @@ function providerOf(issuer: string): Promise<Provider> {
 export const random = (): string => randomBytes(32).toString('base64url')
 
 /** Where the person signs in, and what to remember meanwhile. @throws Error when the provider does not answer */
-export async function beginJourney({ issuer, clientId }: OidcClient, wanted: Pick<Journey, 'redirectUri' | 'role' | 'account' | 'appNonce'>): Promise<{ url: string; journey: Journey }> {
+export async function beginJourney(
+  { issuer, clientId }: OidcClient,
+  wanted: Pick<Journey, 'redirectUri' | 'role' | 'account' | 'appNonce'>,
+): Promise<{ url: string; journey: Journey }> {
   const { authorizationEndpoint } = await providerOf(issuer)
-  const journey: Journey = { issuer, state: random(), nonce: random(), verifier: random(), ...wanted, endsMs: Date.now() + JOURNEY_SECONDS * 1000 }
+  const journey: Journey = {
+    issuer,
+    state: random(),
+    nonce: random(),
+    verifier: random(),
+    ...wanted,
+    endsMs: Date.now() + JOURNEY_SECONDS * 1000,
+  }
   const url = new URL(authorizationEndpoint)
   const challenge = createHash('sha256').update(journey.verifier).digest('base64url')
   const parameters = {
-    response_type: 'code', client_id: clientId, redirect_uri: wanted.redirectUri, scope: 'openid email profile', state: journey.state, nonce: journey.nonce, code_challenge: challenge, code_challenge_method: 'S256',
+    response_type: 'code',
+    client_id: clientId,
+    redirect_uri: wanted.redirectUri,
+    scope: 'openid email profile',
+    state: journey.state,
+    nonce: journey.nonce,
+    code_challenge: challenge,
+    code_challenge_method: 'S256',
   }
   for (const [name, value] of Object.entries(parameters)) url.searchParams.set(name, value)
   return { url: url.href, journey }
 }
 
 /** The token that says who the person is. It is not verified yet. @throws Error when the provider refuses the code */
-export async function tokenOf({ clientId, clientSecret, issuer }: OidcClient, { verifier, redirectUri }: Journey, code: string): Promise<string> {
+export async function tokenOf(
+  { clientId, clientSecret, issuer }: OidcClient,
+  { verifier, redirectUri }: Journey,
+  code: string,
+): Promise<string> {
   const { tokenEndpoint } = await providerOf(issuer)
-  const body = new URLSearchParams({ grant_type: 'authorization_code', code, redirect_uri: redirectUri, code_verifier: verifier, ...(clientSecret === '' ? { client_id: clientId } : {}) })
+  const body = new URLSearchParams({
+    grant_type: 'authorization_code',
+    code,
+    redirect_uri: redirectUri,
+    code_verifier: verifier,
+    ...(clientSecret === '' ? { client_id: clientId } : {}),
+  })
   // RFC 6749 §2.3.1: both are encoded before they are joined.
   const authorization = `Basic ${Buffer.from(`${encodeURIComponent(clientId)}:${encodeURIComponent(clientSecret)}`).toString('base64')}`
-  const response = await fetch(tokenEndpoint, { method: 'POST', body, headers: clientSecret === '' ? {} : { authorization }, redirect: 'error', signal: AbortSignal.timeout(TIMEOUT_MS) })
-  if (!response.ok) throw new Error(`the provider ${issuer} answered ${response.status} to the code: ${(await response.text()).slice(0, 300)}`)
-  const { id_token: token } = await response.json() as { id_token?: unknown }
+  const response = await fetch(tokenEndpoint, {
+    method: 'POST',
+    body,
+    headers: clientSecret === '' ? {} : { authorization },
+    redirect: 'error',
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  })
+  if (!response.ok)
+    throw new Error(
+      `the provider ${issuer} answered ${response.status} to the code: ${(await response.text()).slice(0, 300)}`,
+    )
+  const { id_token: token } = (await response.json()) as { id_token?: unknown }
   // The answer may hold other tokens, so it must not be in the log.
   if (typeof token !== 'string') throw new Error(`the provider ${issuer} accepted the code, but sent no id_token`)
   return token

@@ -25,11 +25,16 @@ export interface AppSummary {
  * A new app, which may do nothing until it is granted something. A root is granted everything, like the first app.
  * @throws AdminError when the tenant has an app of that name
  */
-export async function createApp(client: ClientBase, keyring: Keyring, { root = false, ...app }: { tenantId: number; name: string; root?: boolean }): Promise<Credentials> {
+export async function createApp(
+  client: ClientBase,
+  keyring: Keyring,
+  { root = false, ...app }: { tenantId: number; name: string; root?: boolean },
+): Promise<Credentials> {
   const credentials = makeCredentials()
   return inTransaction(client, async () => {
     const { rowCount } = await client.query(
-      `INSERT INTO identities (id, tenant_id, kind, name, root) VALUES (new_identity_id('AIDA'), $1, 'user', $2, $3) ON CONFLICT DO NOTHING`, [app.tenantId, app.name, root],
+      `INSERT INTO identities (id, tenant_id, kind, name, root) VALUES (new_identity_id('AIDA'), $1, 'user', $2, $3) ON CONFLICT DO NOTHING`,
+      [app.tenantId, app.name, root],
     )
     if (!rowCount) throw new AdminError(`the tenant has an app ${app.name} already`)
     await insertApp(client, keyring, { ...credentials, ...app })
@@ -49,9 +54,19 @@ export async function listApps(client: ClientBase, tenant: string | null): Promi
   return rows
 }
 
-/** Sets how many requests and bytes a second each node allows this access key. An absent field means no limit. @throws AdminError */
-export async function setRateLimit(client: ClientBase, clientId: string, { requests = null, bytes = null }: { requests?: number | null; bytes?: number | null }): Promise<void> {
-  const { rowCount } = await client.query('UPDATE apps SET requests_per_second = $2, bytes_per_second = $3 WHERE client_id = $1', [clientId, requests, bytes])
+/**
+ * Sets how many requests and bytes a second each node allows this access key. An absent field means no limit.
+ * @throws AdminError
+ */
+export async function setRateLimit(
+  client: ClientBase,
+  clientId: string,
+  { requests = null, bytes = null }: { requests?: number | null; bytes?: number | null },
+): Promise<void> {
+  const { rowCount } = await client.query(
+    'UPDATE apps SET requests_per_second = $2, bytes_per_second = $3 WHERE client_id = $1',
+    [clientId, requests, bytes],
+  )
   if (!rowCount) throw new AdminError(`there is no access key ${clientId}`)
 }
 
@@ -68,7 +83,11 @@ export interface AppReference {
  * @returns the client id
  * @throws AdminError
  */
-export async function findApp(client: ClientBase, { app, tenant }: AppReference, { anyKey = false } = {}): Promise<string> {
+export async function findApp(
+  client: ClientBase,
+  { app, tenant }: AppReference,
+  { anyKey = false } = {},
+): Promise<string> {
   const { rows } = await client.query<{ client_id: string; user_id: string; tenant: string; exact: boolean }>(
     `SELECT a.client_id, a.user_id, t.name AS tenant, a.client_id = $1 AS exact FROM apps a JOIN tenants t ON t.id = a.tenant_id
      WHERE (a.client_id = $1 OR a.name = $1 OR t.name || '/' || a.name = $1) AND ($2::text IS NULL OR t.name = $2) ORDER BY exact DESC, t.name`,
@@ -77,12 +96,21 @@ export async function findApp(client: ClientBase, { app, tenant }: AppReference,
   const [first, second] = rows
   if (!first) throw new AdminError(`there is no app ${app}${tenant === undefined ? '' : ` in tenant ${tenant}`}`)
   const isOneUser = rows.every(({ user_id }) => user_id === first.user_id)
-  if (second && !first.exact && isOneUser && !anyKey) throw new AdminError(`${app} has several access keys; name one of them: ${rows.map(({ client_id }) => client_id).join(', ')}`)
-  if (second && !first.exact && !isOneUser) throw new AdminError(`several tenants have an app ${app}; name one of them with --tenant: ${[...new Set(rows.map((row) => row.tenant))].join(', ')}`)
+  if (second && !first.exact && isOneUser && !anyKey)
+    throw new AdminError(
+      `${app} has several access keys; name one of them: ${rows.map(({ client_id }) => client_id).join(', ')}`,
+    )
+  if (second && !first.exact && !isOneUser)
+    throw new AdminError(
+      `several tenants have an app ${app}; name one of them with --tenant: ${[...new Set(rows.map((row) => row.tenant))].join(', ')}`,
+    )
   return first.client_id
 }
 
-/** Gives the app a second secret. Both are valid until the old one is dropped. @throws AdminError if it has two already */
+/**
+ * Gives the app a second secret. Both are valid until the old one is dropped.
+ * @throws AdminError if it has two already
+ */
 export async function rotateSecret(client: ClientBase, keyring: Keyring, clientId: string): Promise<Credentials> {
   const secretKey = makeSecretKey()
   const { keyId, wrapped } = wrapAppSecret(keyring, clientId, secretKey)
@@ -90,14 +118,18 @@ export async function rotateSecret(client: ClientBase, keyring: Keyring, clientI
     `UPDATE apps SET old_secret_key_id = secret_key_id, old_secret = secret, secret_key_id = $2, secret = $3 WHERE client_id = $1 AND old_secret IS NULL`,
     [clientId, keyId, wrapped],
   )
-  if (!rowCount) throw new AdminError(`app ${clientId} has two live secrets already; drop the old one first: anvil admin app drop-old-secret --app ${clientId}`)
+  if (!rowCount)
+    throw new AdminError(
+      `app ${clientId} has two live secrets already; drop the old one first: anvil admin app drop-old-secret --app ${clientId}`,
+    )
   return { accessKey: clientId, secretKey }
 }
 
 /** @throws AdminError when it has one secret only */
 export async function dropOldSecret(client: ClientBase, clientId: string): Promise<void> {
   const { rowCount } = await client.query(
-    'UPDATE apps SET old_secret = NULL, old_secret_key_id = NULL WHERE client_id = $1 AND old_secret IS NOT NULL', [clientId],
+    'UPDATE apps SET old_secret = NULL, old_secret_key_id = NULL WHERE client_id = $1 AND old_secret IS NOT NULL',
+    [clientId],
   )
   if (!rowCount) throw new AdminError(`app ${clientId} has no old secret`)
 }
@@ -106,7 +138,8 @@ export async function dropOldSecret(client: ClientBase, clientId: string): Promi
 export async function otherActiveKeys(client: ClientBase, clientId: string): Promise<string[]> {
   const { rows } = await client.query<{ client_id: string }>(
     `SELECT client_id FROM apps WHERE user_id = (SELECT user_id FROM apps WHERE client_id = $1)
-       AND client_id <> $1 AND NOT disabled ORDER BY client_id`, [clientId],
+       AND client_id <> $1 AND NOT disabled ORDER BY client_id`,
+    [clientId],
   )
   return rows.map((row) => row.client_id)
 }
@@ -117,7 +150,8 @@ export async function otherActiveKeys(client: ClientBase, clientId: string): Pro
  */
 export async function setAppDisabled(client: ClientBase, clientId: string, disabled: boolean): Promise<void> {
   const { rowCount } = await client.query('UPDATE apps SET disabled = $2, locked = $2 WHERE client_id = $1', [
-    clientId, disabled,
+    clientId,
+    disabled,
   ])
   if (!rowCount) throw new AdminError(`there is no access key ${clientId}`)
 }

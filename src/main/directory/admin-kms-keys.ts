@@ -20,24 +20,48 @@ const newSecret = (keyring: Keyring, tenantId: number, name: string): [keyId: st
 }
 
 /** @throws AdminError when the tenant has one of that name */
-export async function createKmsKey(client: ClientBase, keyring: Keyring, tenantId: number, name: string): Promise<void> {
+export async function createKmsKey(
+  client: ClientBase,
+  keyring: Keyring,
+  tenantId: number,
+  name: string,
+): Promise<void> {
   const { rowCount } = await client.query(
-    'INSERT INTO kms_keys (tenant_id, name, secret_key_ids, secrets) VALUES ($1, $2, ARRAY[$3::text], ARRAY[$4::text]) ON CONFLICT DO NOTHING', [tenantId, name, ...newSecret(keyring, tenantId, name)],
+    'INSERT INTO kms_keys (tenant_id, name, secret_key_ids, secrets) VALUES ($1, $2, ARRAY[$3::text], ARRAY[$4::text]) ON CONFLICT DO NOTHING',
+    [tenantId, name, ...newSecret(keyring, tenantId, name)],
   )
   if (!rowCount) throw new AdminError(`the tenant has a key ${name} already`)
 }
 
 /** New objects are encrypted with a new secret. @throws AdminError when there is none of that name */
-export async function rotateKmsKey(client: ClientBase, keyring: Keyring, tenantId: number, name: string): Promise<void> {
+export async function rotateKmsKey(
+  client: ClientBase,
+  keyring: Keyring,
+  tenantId: number,
+  name: string,
+): Promise<void> {
   const { rowCount } = await client.query(
-    'UPDATE kms_keys SET secret_key_ids = array_append(secret_key_ids, $3), secrets = array_append(secrets, $4) WHERE tenant_id = $1 AND name = $2', [tenantId, name, ...newSecret(keyring, tenantId, name)],
+    'UPDATE kms_keys SET secret_key_ids = array_append(secret_key_ids, $3), secrets = array_append(secrets, $4) WHERE tenant_id = $1 AND name = $2',
+    [tenantId, name, ...newSecret(keyring, tenantId, name)],
   )
   if (!rowCount) throw noSuchKey(name)
 }
 
-/** While it is disabled, its objects can be neither read nor written. @throws AdminError when there is none of that name */
-export async function setKmsKeyDisabled(client: ClientBase, tenantId: number, name: string, disabled: boolean): Promise<void> {
-  const { rowCount } = await client.query('UPDATE kms_keys SET disabled = $3 WHERE tenant_id = $1 AND name = $2', [tenantId, name, disabled])
+/**
+ * While it is disabled, its objects can be neither read nor written.
+ * @throws AdminError when there is none of that name
+ */
+export async function setKmsKeyDisabled(
+  client: ClientBase,
+  tenantId: number,
+  name: string,
+  disabled: boolean,
+): Promise<void> {
+  const { rowCount } = await client.query('UPDATE kms_keys SET disabled = $3 WHERE tenant_id = $1 AND name = $2', [
+    tenantId,
+    name,
+    disabled,
+  ])
   if (!rowCount) throw noSuchKey(name)
 }
 

@@ -11,7 +11,10 @@ export interface Region {
 
 /** False when it was registered already. `endpoint` '': its first node names it. */
 export async function createRegion(client: ClientBase, name: string, endpoint = ''): Promise<boolean> {
-  const { rowCount } = await client.query('INSERT INTO regions (name, endpoint) VALUES ($1, $2) ON CONFLICT DO NOTHING', [name, endpoint])
+  const { rowCount } = await client.query(
+    'INSERT INTO regions (name, endpoint) VALUES ($1, $2) ON CONFLICT DO NOTHING',
+    [name, endpoint],
+  )
   return rowCount === 1
 }
 

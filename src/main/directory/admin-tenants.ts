@@ -17,7 +17,10 @@ export interface Tenant {
 
 /** @throws AdminError when the name is taken */
 export async function createTenant(client: ClientBase, name: string): Promise<{ id: number; name: string }> {
-  const { rows } = await client.query<{ id: number; name: string }>('INSERT INTO tenants (name) VALUES ($1) ON CONFLICT DO NOTHING RETURNING id, name', [name])
+  const { rows } = await client.query<{ id: number; name: string }>(
+    'INSERT INTO tenants (name) VALUES ($1) ON CONFLICT DO NOTHING RETURNING id, name',
+    [name],
+  )
   if (!rows[0]) throw new AdminError(`there is a tenant ${name} already`)
   return rows[0]
 }
@@ -38,7 +41,10 @@ export async function deleteTenant(client: ClientBase, name: string): Promise<vo
     await inTransaction(client, async () => {
       const id = await tenantId(client, name)
       // Nobody can use what is left of an account without keys.
-      await client.query('DELETE FROM identities i WHERE tenant_id = $1 AND NOT EXISTS (SELECT FROM apps a WHERE a.user_id = i.id)', [id])
+      await client.query(
+        'DELETE FROM identities i WHERE tenant_id = $1 AND NOT EXISTS (SELECT FROM apps a WHERE a.user_id = i.id)',
+        [id],
+      )
       await client.query('DELETE FROM managed_policies WHERE tenant_id = $1', [id])
       await client.query('DELETE FROM tenants WHERE id = $1', [id])
     })
@@ -55,7 +61,10 @@ export async function tenantId(client: ClientBase, name: string): Promise<number
   return rows[0].id
 }
 
-/** Checks the name of a tenant or an app. Names have no slashes, so that `tenant/app` is not ambiguous. @throws AdminError */
+/**
+ * Checks the name of a tenant or an app. Names have no slashes, so that `tenant/app` is not ambiguous.
+ * @throws AdminError
+ */
 export function requireName(name: string): string {
   if (/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/.test(name)) return name
   throw new AdminError(`${name} is not a name; use at most 63 letters, digits, dots, dashes and underscores`)

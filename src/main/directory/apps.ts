@@ -41,15 +41,21 @@ export const RATE_LIMIT = `CASE WHEN coalesce(a.requests_per_second, a.bytes_per
   THEN json_strip_nulls(json_build_object('requests', a.requests_per_second, 'bytes', a.bytes_per_second)) END`
 
 export async function insertApp(
-  client: ClientBase, keyring: Keyring, app: { accessKey: string; secretKey: string; tenantId: number; name: string },
+  client: ClientBase,
+  keyring: Keyring,
+  app: { accessKey: string; secretKey: string; tenantId: number; name: string },
 ): Promise<void> {
   const secret = wrapAppSecret(keyring, app.accessKey, app.secretKey)
-  await client.query('INSERT INTO apps (client_id, tenant_id, name, secret_key_id, secret) VALUES ($1, $2, $3, $4, $5)', [
-    app.accessKey, app.tenantId, app.name, secret.keyId, secret.wrapped,
-  ])
+  await client.query(
+    'INSERT INTO apps (client_id, tenant_id, name, secret_key_id, secret) VALUES ($1, $2, $3, $4, $5)',
+    [app.accessKey, app.tenantId, app.name, secret.keyId, secret.wrapped],
+  )
 }
 
-/** Reads apps, roles and users with passwords, together with their permissions, in one query. `clientIds` are access keys, or ids of roles and users. */
+/**
+ * Reads apps, roles and users with passwords, together with their permissions, in one query. `clientIds` are access
+ * keys, or ids of roles and users.
+ */
 export async function selectApps(client: ClientBase, keyring: Keyring, clientIds: string[]): Promise<FoundRows<App>> {
   const { rows } = await client.query<AppRow>({
     name: 'apps',
@@ -77,7 +83,8 @@ function appOf(row: AppRow, keyring: Keyring): App {
     }
   }
   const secrets = row.secret !== null && row.secret_key_id !== null ? [unwrap(row.secret_key_id, row.secret)] : []
-  if (row.old_secret !== null && row.old_secret_key_id !== null) secrets.push(unwrap(row.old_secret_key_id, row.old_secret))
+  if (row.old_secret !== null && row.old_secret_key_id !== null)
+    secrets.push(unwrap(row.old_secret_key_id, row.old_secret))
   return {
     clientId: row.client_id,
     tenantId: row.tenant_id as TenantId,

@@ -1,4 +1,6 @@
-/** The log of changes in the global database. A change by the IAM API and its entry are written in the same transaction. */
+/**
+ * The log of changes in the global database. A change by the IAM API and its entry are written in the same transaction.
+ */
 import type { ClientBase } from 'pg'
 
 export interface AuditEntry {
@@ -41,7 +43,10 @@ export function auditDetails(parameters: Iterable<[string, string]>): Record<str
 /** Postgres refuses NUL, and in JSON also half of a surrogate pair, which a cut can leave. */
 const storable = (text: string): string => text.toWellFormed().replaceAll('\0', '\ufffd')
 
-export async function insertAudit(client: ClientBase, { tenantId, actor, address, action, resource, details = {} }: AuditEntry): Promise<void> {
+export async function insertAudit(
+  client: ClientBase,
+  { tenantId, actor, address, action, resource, details = {} }: AuditEntry,
+): Promise<void> {
   const stored = Object.fromEntries(Object.entries(details).map(([name, value]) => [storable(name), storable(value)]))
   await client.query(
     `WITH old AS (DELETE FROM audit_log WHERE changed_at < now() - interval '400 days')
@@ -51,7 +56,15 @@ export async function insertAudit(client: ClientBase, { tenantId, actor, address
 }
 
 /** Entries of the log, the latest first. */
-export async function selectAudit(client: ClientBase, { tenantId = null, sinceMs = 0, before = null, limit = 1000 }: { tenantId?: number | null; sinceMs?: number; before?: number | null; limit?: number } = {}): Promise<AuditRecord[]> {
+export async function selectAudit(
+  client: ClientBase,
+  {
+    tenantId = null,
+    sinceMs = 0,
+    before = null,
+    limit = 1000,
+  }: { tenantId?: number | null; sinceMs?: number; before?: number | null; limit?: number } = {},
+): Promise<AuditRecord[]> {
   const { rows } = await client.query<Omit<AuditRecord, 'id'> & { id: string }>(
     `SELECT id, changed_at AS time, tenant_id AS "tenantId", actor, address, action, resource, details FROM audit_log
      WHERE ($1::integer IS NULL OR tenant_id = $1) AND changed_at >= to_timestamp($2 / 1000.0) AND ($3::bigint IS NULL OR id < $3) ORDER BY id DESC LIMIT $4`,

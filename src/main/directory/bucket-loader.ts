@@ -39,25 +39,32 @@ export class BucketLoader {
 
   async named(client: ClientBase, names: string[]): Promise<FoundRows<Bucket | Promise<Bucket | null>>> {
     const { rows } = await client.query<BucketRow>({
-      name: 'cached buckets', text: `SELECT ${COLUMNS} FROM buckets WHERE name = ANY($1)`, values: [names],
+      name: 'cached buckets',
+      text: `SELECT ${COLUMNS} FROM buckets WHERE name = ANY($1)`,
+      values: [names],
     })
     return new Map(rows.map((row) => [row.name, () => (isSmall(row) ? bucketOf(row) : this.#queued(row))]))
   }
 
   async withId(id: BucketId): Promise<Bucket | null> {
-    const { rows: [row] } = await this.#inBackground((client) =>
-      client.query<BucketRow>(`SELECT ${COLUMNS} FROM buckets WHERE id = $1`, [id]))
+    const {
+      rows: [row],
+    } = await this.#inBackground((client) =>
+      client.query<BucketRow>(`SELECT ${COLUMNS} FROM buckets WHERE id = $1`, [id]),
+    )
     if (row === undefined) return null
     return isSmall(row) ? bucketOf(row) : this.#large(row, this.#inBackground)
   }
 
   async configured(region: string, kind: ConfigurationName): Promise<ConfiguredBucket[]> {
-    const { rows } = await this.#inBackground((client) => client.query<ConfiguredBucket>(
-      `SELECT id, name, tenant_id AS "tenantId", coalesce(database_number, 0) AS "databaseNumber",
+    const { rows } = await this.#inBackground((client) =>
+      client.query<ConfiguredBucket>(
+        `SELECT id, name, tenant_id AS "tenantId", coalesce(database_number, 0) AS "databaseNumber",
          (extract(epoch FROM c.changed_at) * 1000)::float8 AS "changedMs"
        FROM buckets JOIN bucket_configurations c ON c.bucket_id = id WHERE region = $1 AND c.kind = $2 ORDER BY id`,
-      [region, kind],
-    ))
+        [region, kind],
+      ),
+    )
     return rows
   }
 
@@ -76,11 +83,13 @@ export class BucketLoader {
     const known = this.#kept.get(row.id)
     if (known?.mark === markOf(row)) return this.#keep(row, known.configuration)
     // The bucket is read again with its documents. A bucket that is gone must not look like one without a policy.
-    const { rows } = await read((client) => client.query<BucketRow & { kind: string | null; document: string }>(
-      `SELECT b.*, c.kind, c.document FROM (SELECT ${UNCONFIGURED_COLUMNS} FROM buckets WHERE id = $1) AS b
+    const { rows } = await read((client) =>
+      client.query<BucketRow & { kind: string | null; document: string }>(
+        `SELECT b.*, c.kind, c.document FROM (SELECT ${UNCONFIGURED_COLUMNS} FROM buckets WHERE id = $1) AS b
        LEFT JOIN bucket_configurations c ON c.bucket_id = b.id`,
-      [row.id],
-    ))
+        [row.id],
+      ),
+    )
     if (rows[0] === undefined) return null
     const configuration: BucketConfiguration = {}
     const slices = new TimeSlices()

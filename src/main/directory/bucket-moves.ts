@@ -7,50 +7,101 @@ import { inTransaction } from '../postgres/connection.ts'
 
 export async function selectBucketMoves(client: ClientBase, region: string): Promise<WantedMove[]> {
   const { rows } = await client.query<{ id: number; from: number; to: number }>(
-    `SELECT b.id, b.database_number AS from, m.database_number AS to FROM bucket_moves AS m JOIN buckets AS b ON b.id = m.bucket_id WHERE b.region = $1 ORDER BY m.begun_at`, [region],
+    `SELECT b.id, b.database_number AS from, m.database_number AS to FROM bucket_moves AS m JOIN buckets AS b ON b.id = m.bucket_id WHERE b.region = $1 ORDER BY m.begun_at`,
+    [region],
   )
   return rows.map(({ id, from, to }) => ({ bucketId: id as BucketId, from, to }))
 }
 
 /**
- * Orders the move of a bucket to database `to`. If the bucket is in that database already, this undoes an unfinished move.
+ * Orders the move of a bucket to database `to`. If the bucket is in that database already, this undoes an unfinished
+ * move.
  * @throws AnvilError NoSuchBucket, InvalidRequest
  */
-export async function wantBucketMove(client: ClientBase, region: string, name: string, to: number): Promise<{ id: BucketId; from: number }> {
+export async function wantBucketMove(
+  client: ClientBase,
+  region: string,
+  name: string,
+  to: number,
+): Promise<{ id: BucketId; from: number }> {
   return inTransaction(client, async () => {
-    const { rows: [bucket] } = await client.query<{ id: number; database_number: number; region: string }>('SELECT id, database_number, region FROM buckets WHERE name = $1 FOR UPDATE', [name])
+    const {
+      rows: [bucket],
+    } = await client.query<{ id: number; database_number: number; region: string }>(
+      'SELECT id, database_number, region FROM buckets WHERE name = $1 FOR UPDATE',
+      [name],
+    )
     if (bucket === undefined) throw new AnvilError('NoSuchBucket', `there is no bucket ${name}`)
-    if (bucket.region !== region) throw new AnvilError('InvalidRequest', `the bucket ${name} is in region ${bucket.region}: run this command in that region`)
-    const { rowCount } = await client.query('SELECT FROM regional_databases WHERE region = $1 AND number = $2 AND bytes IS NOT NULL', [region, to])
-    if (!rowCount) throw new AnvilError('InvalidRequest', `the region has no database ${to}, or not all nodes use it yet: \`anvil admin metadata databases\` shows the databases`)
-    const { rowCount: imports } = await client.query(`SELECT FROM bucket_configurations WHERE bucket_id = $1 AND kind = 'import'`, [bucket.id])
-    if (imports) throw new AnvilError('InvalidRequest', `the bucket ${name} still takes over the objects of another store: it can move when \`anvil admin bucket imports\` shows that the import has ended`)
-    if (bucket.database_number === to) await client.query('UPDATE bucket_moves SET database_number = $2 WHERE bucket_id = $1', [bucket.id, to])
+    if (bucket.region !== region)
+      throw new AnvilError(
+        'InvalidRequest',
+        `the bucket ${name} is in region ${bucket.region}: run this command in that region`,
+      )
+    const { rowCount } = await client.query(
+      'SELECT FROM regional_databases WHERE region = $1 AND number = $2 AND bytes IS NOT NULL',
+      [region, to],
+    )
+    if (!rowCount)
+      throw new AnvilError(
+        'InvalidRequest',
+        `the region has no database ${to}, or not all nodes use it yet: \`anvil admin metadata databases\` shows the databases`,
+      )
+    const { rowCount: imports } = await client.query(
+      `SELECT FROM bucket_configurations WHERE bucket_id = $1 AND kind = 'import'`,
+      [bucket.id],
+    )
+    if (imports)
+      throw new AnvilError(
+        'InvalidRequest',
+        `the bucket ${name} still takes over the objects of another store: it can move when \`anvil admin bucket imports\` shows that the import has ended`,
+      )
+    if (bucket.database_number === to)
+      await client.query('UPDATE bucket_moves SET database_number = $2 WHERE bucket_id = $1', [bucket.id, to])
     else {
       await client.query(
-        `INSERT INTO bucket_moves (bucket_id, database_number) VALUES ($1, $2) ON CONFLICT (bucket_id) DO UPDATE SET database_number = excluded.database_number`, [bucket.id, to],
+        `INSERT INTO bucket_moves (bucket_id, database_number) VALUES ($1, $2) ON CONFLICT (bucket_id) DO UPDATE SET database_number = excluded.database_number`,
+        [bucket.id, to],
       )
     }
     return { id: bucket.id as BucketId, from: bucket.database_number }
   })
 }
 
-/** Saves what the move does now. Returns the number of the database that the bucket must move to, or null if there is no such order any more. */
+/**
+ * Saves what the move does now. Returns the number of the database that the bucket must move to, or null if there is no
+ * such order any more.
+ */
 export async function noteBucketMove(client: ClientBase, bucketId: BucketId, state: string): Promise<number | null> {
-  const { rows: [row] } = await client.query<{ to: number }>('UPDATE bucket_moves SET state = $2 WHERE bucket_id = $1 RETURNING database_number AS to', [bucketId, state])
+  const {
+    rows: [row],
+  } = await client.query<{ to: number }>(
+    'UPDATE bucket_moves SET state = $2 WHERE bucket_id = $1 RETURNING database_number AS to',
+    [bucketId, state],
+  )
   return row?.to ?? null
 }
 
 /** What the move does now, or why it does not go on. null if the move has ended. */
 export async function stateOfBucketMove(client: ClientBase, bucketId: BucketId): Promise<string | null> {
-  const { rows: [row] } = await client.query<{ state: string }>('SELECT state FROM bucket_moves WHERE bucket_id = $1', [bucketId])
+  const {
+    rows: [row],
+  } = await client.query<{ state: string }>('SELECT state FROM bucket_moves WHERE bucket_id = $1', [bucketId])
   return row?.state ?? null
 }
 
 /** Saves that the bucket is in this database now. Returns the name of the bucket, or null if the bucket was deleted. */
-export async function setBucketDatabase(client: ClientBase, bucketId: BucketId, database: number): Promise<string | null> {
+export async function setBucketDatabase(
+  client: ClientBase,
+  bucketId: BucketId,
+  database: number,
+): Promise<string | null> {
   return inTransaction(client, async () => {
-    const { rows: [bucket] } = await client.query<{ name: string }>('UPDATE buckets SET database_number = $2 WHERE id = $1 RETURNING name', [bucketId, database])
+    const {
+      rows: [bucket],
+    } = await client.query<{ name: string }>('UPDATE buckets SET database_number = $2 WHERE id = $1 RETURNING name', [
+      bucketId,
+      database,
+    ])
     await client.query('DELETE FROM bucket_moves WHERE bucket_id = $1 AND database_number = $2', [bucketId, database])
     return bucket?.name ?? null
   })

@@ -32,7 +32,8 @@ export interface BucketRow extends ListedRow {
   document_bytes: number
 }
 
-const LISTED_COLUMNS = 'id, name, tenant_id, region, created_at, (SELECT r.endpoint FROM regions r WHERE r.name = buckets.region) AS region_endpoint'
+const LISTED_COLUMNS =
+  'id, name, tenant_id, region, created_at, (SELECT r.endpoint FROM regions r WHERE r.name = buckets.region) AS region_endpoint'
 const LINKED_COLUMNS = `(SELECT json_agg(k) FROM kms_keys k WHERE k.tenant_id = buckets.tenant_id) AS kms_keys, ${LINK_OF_BUCKET} AS database, (SELECT ${TENANT_QUOTA} FROM tenants t WHERE t.id = buckets.tenant_id) AS tenant_quota`
 const OF_BUCKET = 'FROM bucket_configurations c WHERE c.bucket_id = buckets.id'
 export const DOCUMENTS = `(SELECT json_object_agg(c.kind, c.document) ${OF_BUCKET})`
@@ -45,27 +46,41 @@ export const UNCONFIGURED_COLUMNS = `${LISTED_COLUMNS}, ${LINKED_COLUMNS}, ${DOC
 const COLUMNS = `${UNCONFIGURED_COLUMNS}, ${DOCUMENTS} AS documents`
 
 export async function selectNamedBuckets(client: ClientBase, names: string[]): Promise<FoundRows<Bucket>> {
-  const { rows } = await client.query<BucketRow>({ name: 'buckets', text: `SELECT ${COLUMNS} FROM buckets WHERE name = ANY($1)`, values: [names] })
+  const { rows } = await client.query<BucketRow>({
+    name: 'buckets',
+    text: `SELECT ${COLUMNS} FROM buckets WHERE name = ANY($1)`,
+    values: [names],
+  })
   return new Map(rows.map((row) => [row.name, () => bucketOf(row)]))
 }
 
-export const selectBucket = async (client: ClientBase, name: string): Promise<Bucket | null> => (await selectNamedBuckets(client, [name])).get(name)?.() ?? null
+export const selectBucket = async (client: ClientBase, name: string): Promise<Bucket | null> =>
+  (await selectNamedBuckets(client, [name])).get(name)?.() ?? null
 
-export async function selectConfiguredBuckets(client: ClientBase, region: string, kind: ConfigurationName): Promise<Bucket[]> {
+export async function selectConfiguredBuckets(
+  client: ClientBase,
+  region: string,
+  kind: ConfigurationName,
+): Promise<Bucket[]> {
   const { rows } = await client.query<BucketRow>(
-    `SELECT ${COLUMNS} FROM buckets WHERE region = $1 AND id IN (SELECT c.bucket_id FROM bucket_configurations AS c WHERE c.kind = $2) ORDER BY id`, [region, kind],
+    `SELECT ${COLUMNS} FROM buckets WHERE region = $1 AND id IN (SELECT c.bucket_id FROM bucket_configurations AS c WHERE c.kind = $2) ORDER BY id`,
+    [region, kind],
   )
   return rows.map(bucketOf)
 }
 
 export async function selectBucketWithId(client: ClientBase, id: BucketId): Promise<Bucket | null> {
-  const { rows: [row] } = await client.query<BucketRow>(`SELECT ${COLUMNS} FROM buckets WHERE id = $1`, [id])
+  const {
+    rows: [row],
+  } = await client.query<BucketRow>(`SELECT ${COLUMNS} FROM buckets WHERE id = $1`, [id])
   return row === undefined ? null : bucketOf(row)
 }
 
 /** By name. `tenantId` null: those of all tenants. */
 export async function selectBuckets(
-  client: ClientBase, tenantId: TenantId | null, { prefix = '', after = '', limit = 10_000 }: { prefix?: string; after?: string; limit?: number } = {},
+  client: ClientBase,
+  tenantId: TenantId | null,
+  { prefix = '', after = '', limit = 10_000 }: { prefix?: string; after?: string; limit?: number } = {},
 ): Promise<ListedBucket[]> {
   const { rows } = await client.query<ListedRow>(
     `SELECT ${LISTED_COLUMNS} FROM buckets WHERE ($1::integer IS NULL OR tenant_id = $1) AND name > $2 AND starts_with(name, $3) ORDER BY name LIMIT $4`,
@@ -78,7 +93,10 @@ export async function selectBuckets(
  * Names are unique in the deployment: of any number of creators at once one wins, the others hear who has it.
  * @throws AnvilError BucketAlreadyOwnedByYou, BucketAlreadyExists, InvalidArgument (a region that is not registered)
  */
-export async function insertBucket(client: ClientBase, { name, tenantId, region, configuration = {} }: NewBucket): Promise<Bucket> {
+export async function insertBucket(
+  client: ClientBase,
+  { name, tenantId, region, configuration = {} }: NewBucket,
+): Promise<Bucket> {
   // The holder of a name may vanish between the two statements; then the name is free again.
   for (let tries = 0; tries < 5; tries++) {
     const { rows } = await client.query<Omit<BucketRow, 'documents'>>(
@@ -94,11 +112,20 @@ export async function insertBucket(client: ClientBase, { name, tenantId, region,
     const holder = await selectBucket(client, name)
     if (holder) {
       throw holder.tenantId === tenantId
-        ? new AnvilError('BucketAlreadyOwnedByYou', 'Your previous request to create the named bucket succeeded and you already own it.')
-        : new AnvilError('BucketAlreadyExists', 'The requested bucket name is not available. The bucket namespace is shared by all users of the system. Select a different name and try again.')
+        ? new AnvilError(
+            'BucketAlreadyOwnedByYou',
+            'Your previous request to create the named bucket succeeded and you already own it.',
+          )
+        : new AnvilError(
+            'BucketAlreadyExists',
+            'The requested bucket name is not available. The bucket namespace is shared by all users of the system. Select a different name and try again.',
+          )
     }
     const known = await client.query('SELECT FROM regions WHERE name = $1', [region])
-    if (!known.rowCount) throw new AnvilError('InvalidArgument', `There is no region ${region}.`, { details: { argument: 'LocationConstraint', value: region } })
+    if (!known.rowCount)
+      throw new AnvilError('InvalidArgument', `There is no region ${region}.`, {
+        details: { argument: 'LocationConstraint', value: region },
+      })
   }
   throw new AnvilError('ConditionalRequestConflict', 'The bucket is being created and deleted at the same time.')
 }
@@ -110,21 +137,33 @@ export async function deleteBucket(client: ClientBase, id: BucketId): Promise<st
 }
 
 /**
- * Sets one kind of configuration. Changes of one bucket run one after the other, so each is checked against what is set.
+ * Sets one kind of configuration. Changes of one bucket run one after the other, so each is checked against what is
+ * set.
  * @param change the new document, from the bucket as it is; null: nothing is set any more
  * @returns the bucket's name
  * @throws AnvilError NoSuchBucket, InvalidConfiguration, AccessDenied
  */
-export async function configureBucket(client: ClientBase, id: BucketId, kind: ConfigurationName, change: (present: Bucket) => string | null): Promise<string> {
+export async function configureBucket(
+  client: ClientBase,
+  id: BucketId,
+  kind: ConfigurationName,
+  change: (present: Bucket) => string | null,
+): Promise<string> {
   return inTransaction(client, async () => {
-    const { rows: [locked] } = await client.query<{ name: string }>('SELECT name FROM buckets WHERE id = $1 FOR NO KEY UPDATE', [id])
+    const {
+      rows: [locked],
+    } = await client.query<{ name: string }>('SELECT name FROM buckets WHERE id = $1 FOR NO KEY UPDATE', [id])
     const bucket = locked === undefined ? null : await selectBucket(client, locked.name)
     if (bucket === null) throw new AnvilError('NoSuchBucket', 'The specified bucket does not exist.')
     const document = change(bucket)
-    if (document === null) await client.query('DELETE FROM bucket_configurations WHERE bucket_id = $1 AND kind = $2', [id, kind])
+    if (document === null)
+      await client.query('DELETE FROM bucket_configurations WHERE bucket_id = $1 AND kind = $2', [id, kind])
     else {
       const { parse, checkWrite } = configurationKind(kind)
-      await checkWrite?.(parse(document, bucket.name), { present: bucket.configuration, unknownPrincipal: (principals) => unknownPrincipal(client, principals) })
+      await checkWrite?.(parse(document, bucket.name), {
+        present: bucket.configuration,
+        unknownPrincipal: (principals) => unknownPrincipal(client, principals),
+      })
       await client.query(
         `INSERT INTO bucket_configurations (bucket_id, kind, document) VALUES ($1, $2, $3)
          ON CONFLICT (bucket_id, kind) DO UPDATE SET document = excluded.document, changed_at = now()`,
@@ -145,7 +184,14 @@ async function unknownPrincipal(client: ClientBase, principals: readonly string[
      WHERE t.id = ANY($1::bigint[]) OR encode(sha256(convert_to('anvil tenant ' || t.id, 'UTF8')), 'hex') = ANY($3)`,
     [named.map(([, account]) => account), apps, canonicalIds],
   )
-  const existing = new Set(rows.flatMap(({ id, app }) => [accountOf(id), canonicalIdOf(id), `arn:aws:iam::${accountOf(id)}:root`, ...(app === null ? [] : [`arn:aws:iam::${accountOf(id)}:${app}`])]))
+  const existing = new Set(
+    rows.flatMap(({ id, app }) => [
+      accountOf(id),
+      canonicalIdOf(id),
+      `arn:aws:iam::${accountOf(id)}:root`,
+      ...(app === null ? [] : [`arn:aws:iam::${accountOf(id)}:${app}`]),
+    ]),
+  )
   for (const session of await sessionsOfRoles(client, principals)) existing.add(session)
   return principals.find((name) => !existing.has(name)) ?? null
 }

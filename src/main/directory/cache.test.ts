@@ -18,7 +18,10 @@ function rig({ ttlMs = 1000, absentTtlMs = 100, maxEntries = 100, weightOf = (_v
       return value
     },
     isAway: (error) => error === AWAY,
-    ttlMs, absentTtlMs, maxEntries, weightOf,
+    ttlMs,
+    absentTtlMs,
+    maxEntries,
+    weightOf,
     nowMs: () => rigged.nowMs,
   })
   return Object.assign(rigged, { cache })
@@ -48,7 +51,10 @@ test('absence is remembered for a short time', async () => {
 test('loads of one key at a time are one load', async () => {
   const r = rig()
   r.table.set('a', '1')
-  assert.deepEqual(await Promise.all(Array.from({ length: 50 }, () => r.cache.get('a'))), Array.from({ length: 50 }, () => '1'))
+  assert.deepEqual(
+    await Promise.all(Array.from({ length: 50 }, () => r.cache.get('a'))),
+    Array.from({ length: 50 }, () => '1'),
+  )
   assert.equal(r.loads, 1)
 })
 
@@ -88,7 +94,12 @@ test('an error of another kind is told, even with an old value', async () => {
   let fail = false
   let nowMs = 0
   const cache = createCache<string>({
-    load: () => (fail ? Promise.reject(broken) : Promise.resolve('1')), isAway: () => false, ttlMs: 10, absentTtlMs: 10, maxEntries: 10, nowMs: () => nowMs,
+    load: () => (fail ? Promise.reject(broken) : Promise.resolve('1')),
+    isAway: () => false,
+    ttlMs: 10,
+    absentTtlMs: 10,
+    maxEntries: 10,
+    nowMs: () => nowMs,
   })
   await cache.get('a')
   fail = true
@@ -158,8 +169,12 @@ test('a tenant with many or heavy values pushes out only its own', async () => {
   let loads = 0
   const cache = createCache<string>({
     load: (key) => Promise.resolve(key).finally(() => loads++),
-    isAway: () => false, ttlMs: 60_000, absentTtlMs: 0, maxEntries: 100,
-    weightOf: (value) => (value === 'modest' ? 1 : 10), groupOf: (value) => (value === 'modest' ? 1 : 2),
+    isAway: () => false,
+    ttlMs: 60_000,
+    absentTtlMs: 0,
+    maxEntries: 100,
+    weightOf: (value) => (value === 'modest' ? 1 : 10),
+    groupOf: (value) => (value === 'modest' ? 1 : 2),
   })
   await cache.get('modest')
   for (let i = 0; i < 100; i++) await cache.get(`greedy ${i}`)

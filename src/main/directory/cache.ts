@@ -1,7 +1,8 @@
 /**
  * A cache of one kind of row for the request path.
  *
- * - A value is served for `ttlMs`; absence for `absentTtlMs`, which is short, since what is missing now may be made elsewhere.
+ * - A value is served for `ttlMs`; absence for `absentTtlMs`, which is short, since what is missing now may be made
+ *   elsewhere.
  * - Loads of one key at a time are one load.
  * - A value that is too old is loaded again. While the database is away, the old value is served.
  * - An invalidated key is loaded again before it is served, and a load that began before the invalidation is not kept.
@@ -46,7 +47,16 @@ const REFRESH_WAIT_MS = 1000
 /** After a failed refresh the old value is served for this long before the next try. */
 const RETRY_AFTER_MS = 1000
 
-export function createCache<V>({ load, isAway, ttlMs, absentTtlMs, maxEntries, weightOf = () => 1, groupOf = () => 0, nowMs = Date.now }: CacheOptions<V>): Cache<V> {
+export function createCache<V>({
+  load,
+  isAway,
+  ttlMs,
+  absentTtlMs,
+  maxEntries,
+  weightOf = () => 1,
+  groupOf = () => 0,
+  nowMs = Date.now,
+}: CacheOptions<V>): Cache<V> {
   const values = new Map<string, Entry<V>>()
   const absences = new Map<string, number>()
   const loads = new Map<string, Promise<V | null>>()
@@ -125,9 +135,13 @@ export function createCache<V>({ load, isAway, ttlMs, absentTtlMs, maxEntries, w
     const loading = start(key, true)
     loading.catch(() => {}) // after the timeout, nobody waits for this error
     try {
-      return await Promise.race([loading, sleep(REFRESH_WAIT_MS, undefined, { signal: wait.signal, ref: false }).then(() => Promise.reject(LATE))])
+      return await Promise.race([
+        loading,
+        sleep(REFRESH_WAIT_MS, undefined, { signal: wait.signal, ref: false }).then(() => Promise.reject(LATE)),
+      ])
     } catch (error) {
-      if (values.get(key) !== old || (error !== LATE && !isAway(error))) return error === LATE ? loading : Promise.reject(error)
+      if (values.get(key) !== old || (error !== LATE && !isAway(error)))
+        return error === LATE ? loading : Promise.reject(error)
       old.expiresMs = nowMs() + RETRY_AFTER_MS
       return old.value
     } finally {

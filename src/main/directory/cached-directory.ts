@@ -55,7 +55,8 @@ export interface CachedDirectory extends Directory, BucketOrders {
   guesses: Guesses
   /**
    * Checks a password for the console. Call it only in `guesses.attempt`.
-   * @throws IamError PasswordPolicyViolation for a new password, TooManyAttempts, AnvilError MetadataUnavailable, SlowDown
+   * @throws IamError PasswordPolicyViolation for a new password, TooManyAttempts, AnvilError MetadataUnavailable,
+   *   SlowDown
    */
   signIn(who: PasswordSignIn, tryCode: (userId: string) => Promise<void>): Promise<PasswordOutcome>
   /** Verifies a token of an OpenID Connect provider, and returns its content. @throws IamError */
@@ -78,10 +79,15 @@ export interface CachedDirectory extends Directory, BucketOrders {
   close(): Promise<void>
 }
 
-/** A compiled policy takes up to 70 times the memory of its text. A bucket without one takes about a kilobyte, as 256 bytes of other documents do. */
-const weightOf = ({ configuration: { policy }, documentBytes = 0 }: Bucket): number => 1 + Math.ceil((policy?.document.length ?? 0) / 32) + Math.floor(documentBytes / 256)
+/**
+ * A compiled policy takes up to 70 times the memory of its text. A bucket without one takes about a kilobyte, as 256
+ * bytes of other documents do.
+ */
+const weightOf = ({ configuration: { policy }, documentBytes = 0 }: Bucket): number =>
+  1 + Math.ceil((policy?.document.length ?? 0) / 32) + Math.floor(documentBytes / 256)
 
-const weightOfApp = ({ policies = [], boundary = '' }: App): number => 1 + Math.ceil(policies.reduce((sum, { length }) => sum + length, boundary.length) / 32)
+const weightOfApp = ({ policies = [], boundary = '' }: App): number =>
+  1 + Math.ceil(policies.reduce((sum, { length }) => sum + length, boundary.length) / 32)
 
 const MAX_TOLD_CHANGES = 50
 /** Sent instead of very many changes. The other nodes then ask the database for the changes. */
@@ -93,7 +99,19 @@ const MAX_HEARD_CHANGES = 10_000
 const ABSENT_TTL_MS = 500
 
 export async function openDirectory(options: DirectoryOptions): Promise<CachedDirectory> {
-  const { database, keyring, cacheTtlMs, logger, region = 'us-east-1', oidcIssuers = [], onOwnChange = () => {}, onDatabase = () => {}, waitMs, pollPauseMs, usesEveryMs } = options
+  const {
+    database,
+    keyring,
+    cacheTtlMs,
+    logger,
+    region = 'us-east-1',
+    oidcIssuers = [],
+    onOwnChange = () => {},
+    onDatabase = () => {},
+    waitMs,
+    pollPauseMs,
+    usesEveryMs,
+  } = options
   const pool = openGlobalPool(database, { logger, waitMs })
   const shared = {
     isAway: (error: unknown) => AnvilError.is(error, 'MetadataUnavailable'),
@@ -104,12 +122,22 @@ export async function openDirectory(options: DirectoryOptions): Promise<CachedDi
   }
   const loader = <V>(select: (client: ClientBase, names: string[]) => Promise<FoundRows<V | Promise<V | null>>>) => {
     const known = gatherLookups<V>((names, sinceMs) => pool.read((client) => select(client, names), { sinceMs }))
-    const others = gatherLookups<V>((names, sinceMs) => pool.read((client) => select(client, names), { sinceMs, lane: 'unknown names' }))
+    const others = gatherLookups<V>((names, sinceMs) =>
+      pool.read((client) => select(client, names), { sinceMs, lane: 'unknown names' }),
+    )
     return (name: string, isKnown: boolean): Promise<V | null> => (isKnown ? known : others)(name)
   }
-  const apps = createCache<App>({ ...shared, load: loader<App>((client, clientIds) => selectApps(client, keyring, clientIds)), weightOf: weightOfApp })
+  const apps = createCache<App>({
+    ...shared,
+    load: loader<App>((client, clientIds) => selectApps(client, keyring, clientIds)),
+    weightOf: weightOfApp,
+  })
   const bucketLoader = new BucketLoader(pool)
-  const buckets = createCache<Bucket>({ ...shared, load: loader<Bucket>((client, names) => bucketLoader.named(client, names)), weightOf })
+  const buckets = createCache<Bucket>({
+    ...shared,
+    load: loader<Bucket>((client, names) => bucketLoader.named(client, names)),
+    weightOf,
+  })
 
   const invalidate = ({ kind, key }: Change): void => (kind === 'app' ? apps : buckets).invalidate(key)
   const onGap = (): void => {
@@ -118,8 +146,8 @@ export async function openDirectory(options: DirectoryOptions): Promise<CachedDi
     onDatabase()
   }
   /**
-   * Changes that this node has made or heard of since the last poll, and how often. The next poll finds the same changes. They must not be sent to
-   * the other nodes again.
+   * Changes that this node has made or heard of since the last poll, and how often. The next poll finds the same
+   * changes. They must not be sent to the other nodes again.
    */
   const heard = new Map<string, number>()
   const nameOf = ({ kind, key }: Change): string => `${kind} ${key}`
@@ -151,18 +179,33 @@ export async function openDirectory(options: DirectoryOptions): Promise<CachedDi
     // This node may have received its own messages. They must not hide later changes.
     heard.clear()
   }
-  const feed = await followChanges({ pool, logger, pauseMs: pollPauseMs, onChange: invalidate, onDatabase, onGap, onPolled })
+  const feed = await followChanges({
+    pool,
+    logger,
+    pauseMs: pollPauseMs,
+    onChange: invalidate,
+    onDatabase,
+    onGap,
+    onPolled,
+  })
 
   const verifyWebIdentity = createWebIdentities(oidcIssuers)
   const guesses = new Guesses(attemptsInDatabase(pool))
   const turns = new Turns()
   const uses = followKeyUses({ pool, logger, region, everyMs: usesEveryMs })
-  const readInBackground = <T>(work: (client: ClientBase) => Promise<T>): Promise<T> => pool.read(work, { lane: 'background' })
+  const readInBackground = <T>(work: (client: ClientBase) => Promise<T>): Promise<T> =>
+    pool.read(work, { lane: 'background' })
   /** One change of IAM may concern many keys. The database knows these keys, so poll it now. */
   const identitiesChanged = async (): Promise<void> => void (await feed.now())
 
   return {
-    iam: (action, parameters, caller) => runIam({ pool, keyring, guesses, turns, issuers: oidcIssuers, verify: verifyWebIdentity, changed: identitiesChanged }, action, parameters, caller),
+    iam: (action, parameters, caller) =>
+      runIam(
+        { pool, keyring, guesses, turns, issuers: oidcIssuers, verify: verifyWebIdentity, changed: identitiesChanged },
+        action,
+        parameters,
+        caller,
+      ),
     audit: (entry) => pool.write((client) => insertAudit(client, entry)),
     used: uses.note,
     session: openSessions({ keyring, find: (key) => apps.get(key) }),
@@ -184,7 +227,11 @@ export async function openDirectory(options: DirectoryOptions): Promise<CachedDi
       if (name !== null) bucketChanged(name)
     },
     async configureBucket(id, kind, document) {
-      bucketChanged(await pool.write((client) => configureBucket(client, id, kind, typeof document === 'function' ? document : () => document)))
+      bucketChanged(
+        await pool.write((client) =>
+          configureBucket(client, id, kind, typeof document === 'function' ? document : () => document),
+        ),
+      )
     },
     guesses,
     async signIn(who, tryCode) {
@@ -202,7 +249,8 @@ export async function openDirectory(options: DirectoryOptions): Promise<CachedDi
       return result
     },
     databases: (region) => readInBackground((client) => selectDatabases(client, region)),
-    noteDatabaseSize: (region, number, bytes) => pool.write((client) => noteDatabaseSize(client, region, number, bytes)),
+    noteDatabaseSize: (region, number, bytes) =>
+      pool.write((client) => noteDatabaseSize(client, region, number, bytes)),
     bucketMoves: (region) => readInBackground((client) => selectBucketMoves(client, region)),
     noteBucketMove: (id, state) => pool.write((client) => noteBucketMove(client, id, state)),
     async setBucketDatabase(id, number) {

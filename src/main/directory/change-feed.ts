@@ -1,4 +1,7 @@
-/** Follows the change sequence of the global database, so that what an admin or another region changed reaches this node's cache. */
+/**
+ * Follows the change sequence of the global database, so that what an admin or another region changed reaches this
+ * node's cache.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Logger } from '../../shared/logger.ts'
 import type { GlobalPool } from './global-pool.ts'
@@ -22,7 +25,10 @@ interface FeedOptions {
   onDatabase?(): void
   /** Called when changes may have been missed. Everything cached may be old. */
   onGap(): void
-  /** Called after each poll with the changes that it has found. If `more` is true, there are changes that are not in this list, so the other nodes must poll as well. */
+  /**
+   * Called after each poll with the changes that it has found. If `more` is true, there are changes that are not in
+   * this list, so the other nodes must poll as well.
+   */
   onPolled?(changes: readonly Change[], more: boolean): void
   logger: Logger
   /** The time until the next poll. @default 2 s */
@@ -43,21 +49,32 @@ interface FeedRow {
 }
 
 /** Resolves after the first poll. If the database was away, `onGap` is called once it is back. */
-export async function followChanges({ pool, onChange, onDatabase = () => {}, onGap, onPolled = () => {}, logger, pauseMs = () => PAUSE_MS }: FeedOptions): Promise<ChangeFeed> {
+export async function followChanges({
+  pool,
+  onChange,
+  onDatabase = () => {},
+  onGap,
+  onPolled = () => {},
+  logger,
+  pauseMs = () => PAUSE_MS,
+}: FeedOptions): Promise<ChangeFeed> {
   const stopping = new AbortController()
   /** The number of the last change that was seen. null: none yet, so everything cached may be old. */
   let position: number | null = null
   let recent: { change: Change; seenMs: number }[] = []
 
   const poll = async (): Promise<void> => {
-    const rows = await pool.read(async (client) => {
-      const result = await client.query<FeedRow>({
-        name: 'changes',
-        text: 'SELECT h.number AS head, c.kind, c.key FROM change_head h LEFT JOIN changes c ON c.number > $1 ORDER BY c.number',
-        values: [position ?? Number.MAX_SAFE_INTEGER],
-      })
-      return result.rows
-    }, { lane: 'background' })
+    const rows = await pool.read(
+      async (client) => {
+        const result = await client.query<FeedRow>({
+          name: 'changes',
+          text: 'SELECT h.number AS head, c.kind, c.key FROM change_head h LEFT JOIN changes c ON c.number > $1 ORDER BY c.number',
+          values: [position ?? Number.MAX_SAFE_INTEGER],
+        })
+        return result.rows
+      },
+      { lane: 'background' },
+    )
     const head = Number(rows[0]?.head ?? 0)
     // The head is lower than before if the database was restored from a backup.
     const isGap = position === null || head < position || head - position > KEPT
@@ -69,7 +86,8 @@ export async function followChanges({ pool, onChange, onDatabase = () => {}, onG
       return
     }
     const changes: Change[] = []
-    for (const { kind, key } of rows) if ((kind === 'app' || kind === 'bucket') && key !== null) changes.push({ kind, key })
+    for (const { kind, key } of rows)
+      if ((kind === 'app' || kind === 'bucket') && key !== null) changes.push({ kind, key })
     const isDatabase = rows.some(({ kind }) => kind === 'database')
     for (const change of changes) seen(change)
     if (isDatabase) onDatabase()
@@ -85,14 +103,21 @@ export async function followChanges({ pool, onChange, onDatabase = () => {}, onG
   /** Polls run one after the other. With two at once, the slower answer could report old changes as new. */
   let last = Promise.resolve()
   const tryPoll = (): Promise<void> => {
-    last = last.then(poll).catch((error: unknown) => logger.debug({ err: error }, 'the change sequence of the global database could not be read'))
+    last = last
+      .then(poll)
+      .catch((error: unknown) =>
+        logger.debug({ err: error }, 'the change sequence of the global database could not be read'),
+      )
     return last
   }
 
   await tryPoll()
   const following = (async () => {
     while (!stopping.signal.aborted) {
-      await sleep(position === null ? PAUSE_MS : pauseMs(), undefined, { signal: stopping.signal, ref: false }).catch(() => {}) // aborted by stop()
+      // aborted by stop()
+      await sleep(position === null ? PAUSE_MS : pauseMs(), undefined, { signal: stopping.signal, ref: false }).catch(
+        () => {},
+      )
       if (!stopping.signal.aborted) await tryPoll()
     }
   })()

@@ -30,7 +30,10 @@ export interface App {
   policies?: readonly string[]
   /** The permissions boundary: a document or an ARN. @default none */
   boundary?: string
-  /** Set if this app stands for a user with a password. Its client id is then the id of the user. The mark changes with the password. */
+  /**
+   * Set if this app stands for a user with a password. Its client id is then the id of the user. The mark changes with
+   * the password.
+   */
   passwordMark?: string
   /** A secret of this key has been dropped. @default false */
   secretDropped?: boolean
@@ -116,7 +119,10 @@ export interface WantedMove {
 /** Orders of operators to move buckets. All methods use the global database, not the cache. */
 export interface BucketOrders {
   bucketMoves(region: string): Promise<WantedMove[]>
-  /** Saves what the move does now, for the operator. Returns the number of the database that the bucket must move to, or null if there is no such order any more. */
+  /**
+   * Saves what the move does now, for the operator. Returns the number of the database that the bucket must move to, or
+   * null if there is no such order any more.
+   */
   noteBucketMove(id: BucketId, state: string): Promise<number | null>
   /** Saves that the bucket is in this database now. This ends a move to that database. */
   setBucketDatabase(id: BucketId, database: number): Promise<void>
@@ -214,7 +220,10 @@ export interface Session {
 }
 
 export interface Directory {
-  /** The session of a token. null if the token is not valid for this key, or if its user or role is gone. @throws AnvilError MetadataUnavailable */
+  /**
+   * The session of a token. null if the token is not valid for this key, or if its user or role is gone.
+   * @throws AnvilError MetadataUnavailable
+   */
   session(accessKeyId: string, token: string): Promise<Session | null>
   /** Runs an operation of the IAM API. @throws IamError, AnvilError MetadataUnavailable */
   iam(action: string, parameters: ReadonlyMap<string, string>, caller: IamCaller): Promise<IamResult>
@@ -229,7 +238,10 @@ export interface Directory {
   /** As it is now, past the cache: for background work. */
   bucketWithId(id: BucketId): Promise<Bucket | null>
   /** By name, all buckets of the tenant. */
-  listBuckets(tenantId: TenantId, options?: { prefix?: string; after?: string; limit?: number }): Promise<ListedBucket[]>
+  listBuckets(
+    tenantId: TenantId,
+    options?: { prefix?: string; after?: string; limit?: number },
+  ): Promise<ListedBucket[]>
   /** Buckets of a region that have such a configuration. Not from the cache. */
   configuredBuckets(region: string, kind: ConfigurationName): Promise<ConfiguredBucket[]>
   /** Buckets of a region that have a quota, or whose tenant has a quota. */
@@ -243,8 +255,13 @@ export interface Directory {
   /** Removes the row of an emptied bucket (the last step of DeleteBucket). No error if it is gone. */
   removeBucket(id: BucketId): Promise<void>
   /**
-   * Sets one kind of configuration; null: nothing any more. A function gets the bucket as it is now, and nobody changes it meanwhile.
+   * Sets one kind of configuration; null: nothing any more. A function gets the bucket as it is now, and nobody changes
+   * it meanwhile.
    * @throws AnvilError NoSuchBucket, InvalidConfiguration, AccessDenied, and what the function throws
    */
-  configureBucket(id: BucketId, kind: ConfigurationName, document: string | null | ((present: Bucket) => string | null)): Promise<void>
+  configureBucket(
+    id: BucketId,
+    kind: ConfigurationName,
+    document: string | null | ((present: Bucket) => string | null),
+  ): Promise<void>
 }

@@ -18,4 +18,5 @@ export const makeAccessKey = (): string => `ANVL${pick(UPPER, 16)}`
 /** 40 letters and digits, 238 random bits. Shells and URLs need no escapes for them. */
 export const makeSecretKey = (): string => pick(ALPHANUMERIC, 40)
 
-const pick = (alphabet: string, length: number): string => Array.from({ length }, () => alphabet[randomInt(alphabet.length)]).join('')
+const pick = (alphabet: string, length: number): string =>
+  Array.from({ length }, () => alphabet[randomInt(alphabet.length)]).join('')

@@ -1,4 +1,7 @@
-/** The deployment in the global database: its id, its encryption keys (rule `encryption-keys`), its regions, and its first app. */
+/**
+ * The deployment in the global database: its id, its encryption keys (rule `encryption-keys`), its regions, and its
+ * first app.
+ */
 import type { Client } from 'pg'
 import { fromUuid, randomId, type DeploymentId } from '../../shared/ids.ts'
 import { checkNewPolicy, PolicyError } from '../access/index.ts'
@@ -32,15 +35,21 @@ export async function deploymentId(client: Client): Promise<DeploymentId | null>
 }
 
 /**
- * Creates what is missing of the deployment: its row, this region, the first tenant and the first app. Several processes may do this
- * at once, and again at any time.
+ * Creates what is missing of the deployment: its row, this region, the first tenant and the first app. Several
+ * processes may do this at once, and again at any time.
  * @returns the first app's credentials if this call made it
  * @throws DeploymentError when the deployment has another encryption key
  */
-export async function ensureDeployment(client: Client, options: DeploymentOptions, logger: Logger): Promise<{ id: DeploymentId; made: Credentials | null }> {
+export async function ensureDeployment(
+  client: Client,
+  options: DeploymentOptions,
+  logger: Logger,
+): Promise<{ id: DeploymentId; made: Credentials | null }> {
   return inTransaction(client, async () => {
     await client.query(`SELECT pg_advisory_xact_lock(${BEGIN_LOCK})`)
-    await client.query('INSERT INTO deployment (id) SELECT $1 WHERE NOT EXISTS (SELECT FROM deployment)', [randomId<DeploymentId>()])
+    await client.query('INSERT INTO deployment (id) SELECT $1 WHERE NOT EXISTS (SELECT FROM deployment)', [
+      randomId<DeploymentId>(),
+    ])
     const id = (await deploymentId(client))!
     await checkKeys(client, id, options.encryptionKeys)
     const region = await client.query('INSERT INTO regions (name) VALUES ($1) ON CONFLICT DO NOTHING', [options.region])
@@ -51,12 +60,14 @@ export async function ensureDeployment(client: Client, options: DeploymentOption
 }
 
 /**
- * Refuses a node that lacks a key of the deployment. A new first key is recorded if the node proves that it has all of the
- * others (rotation). To rotate: list `old,new` on every node, then `new,old` on every node.
+ * Refuses a node that lacks a key of the deployment. A new first key is recorded if the node proves that it has all of
+ * the others (rotation). To rotate: list `old,new` on every node, then `new,old` on every node.
  * @throws DeploymentError
  */
 export async function checkKeys(client: Client, id: DeploymentId, keys: readonly EncryptionKey[]): Promise<void> {
-  const { rows } = await client.query<{ key_id: string; verifier: Buffer }>('SELECT key_id, verifier FROM encryption_keys ORDER BY created_at')
+  const { rows } = await client.query<{ key_id: string; verifier: Buffer }>(
+    'SELECT key_id, verifier FROM encryption_keys ORDER BY created_at',
+  )
   for (const row of rows) {
     const key = keys.find((one) => one.id === row.key_id)
     if (!key || !verifierMatches(key.key, id, row.verifier)) {
@@ -68,7 +79,10 @@ export async function checkKeys(client: Client, id: DeploymentId, keys: readonly
   }
   const current = keys[0]!
   if (rows.some((row) => row.key_id === current.id)) return
-  await client.query('INSERT INTO encryption_keys (key_id, verifier) VALUES ($1, $2) ON CONFLICT DO NOTHING', [current.id, keyVerifier(current.key, id)])
+  await client.query('INSERT INTO encryption_keys (key_id, verifier) VALUES ($1, $2) ON CONFLICT DO NOTHING', [
+    current.id,
+    keyVerifier(current.key, id),
+  ])
 }
 
 export async function isRegionRegistered(client: Client, name: string): Promise<boolean> {
@@ -87,31 +101,44 @@ export const FIRST_TENANT = 'default'
 /** 'anvilbeg' in ASCII. */
 const BEGIN_LOCK = '0x616e76696c626567'
 
-async function createFirstApp(client: Client, { stateDir, encryptionKeys, credentials, user }: DeploymentOptions): Promise<Credentials | null> {
+async function createFirstApp(
+  client: Client,
+  { stateDir, encryptionKeys, credentials, user }: DeploymentOptions,
+): Promise<Credentials | null> {
   const apps = await client.query('SELECT FROM apps LIMIT 1')
   if (apps.rowCount) return null
   if (user != null) requirePolicy(user.policy)
   const tenant = await client.query<{ id: number }>(
-    'INSERT INTO tenants (name) VALUES ($1) ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING id', [FIRST_TENANT],
+    'INSERT INTO tenants (name) VALUES ($1) ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING id',
+    [FIRST_TENANT],
   )
   // Write the file before the commit. Otherwise a crash could leave an app whose secret nobody knows.
   const chosen = credentials ?? firstAppFile(stateDir).keep(makeCredentials())
   await insertApp(client, createKeyring(encryptionKeys), { ...chosen, tenantId: tenant.rows[0]!.id, name: 'first' })
   await client.query(`INSERT INTO grants (client_id, action, resource) VALUES ($1, '*', '*')`, [chosen.accessKey])
-  await client.query('UPDATE identities SET root = true WHERE id = (SELECT user_id FROM apps WHERE client_id = $1)', [chosen.accessKey])
+  await client.query('UPDATE identities SET root = true WHERE id = (SELECT user_id FROM apps WHERE client_id = $1)', [
+    chosen.accessKey,
+  ])
   if (user != null) {
-    if (user.accessKey === chosen.accessKey) throw new DeploymentError('ANVIL_BOOTSTRAP_USER_ACCESS_KEY must differ from the access key of the first app')
+    if (user.accessKey === chosen.accessKey)
+      throw new DeploymentError('ANVIL_BOOTSTRAP_USER_ACCESS_KEY must differ from the access key of the first app')
     await insertApp(client, createKeyring(encryptionKeys), { ...user, tenantId: tenant.rows[0]!.id, name: 'app' })
-    await client.query(`INSERT INTO inline_policies (identity_id, name, document) SELECT user_id, 'bootstrap', $2 FROM apps WHERE client_id = $1`, [user.accessKey, user.policy])
+    await client.query(
+      `INSERT INTO inline_policies (identity_id, name, document) SELECT user_id, 'bootstrap', $2 FROM apps WHERE client_id = $1`,
+      [user.accessKey, user.policy],
+    )
   }
   return chosen
 }
 
 function requirePolicy(document: string): void {
-  if (document.replace(/\s/g, '').length > MAX_INLINE_CHARS.user) throw new DeploymentError(`ANVIL_BOOTSTRAP_USER_POLICY has more than ${MAX_INLINE_CHARS.user} characters`)
+  if (document.replace(/\s/g, '').length > MAX_INLINE_CHARS.user)
+    throw new DeploymentError(`ANVIL_BOOTSTRAP_USER_POLICY has more than ${MAX_INLINE_CHARS.user} characters`)
   try {
     checkNewPolicy(document, 'identity')
   } catch (error) {
-    throw error instanceof PolicyError ? new DeploymentError(`ANVIL_BOOTSTRAP_USER_POLICY must be an IAM policy: ${error.message}`) : error
+    throw error instanceof PolicyError
+      ? new DeploymentError(`ANVIL_BOOTSTRAP_USER_POLICY must be an IAM policy: ${error.message}`)
+      : error
   }
 }

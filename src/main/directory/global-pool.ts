@@ -15,9 +15,15 @@ export interface ReadOptions {
 }
 
 export interface GlobalPool {
-  /** Tried again while the database is away, so `work` must only read. @throws AnvilError MetadataUnavailable after `waitMs` */
+  /**
+   * Tried again while the database is away, so `work` must only read.
+   * @throws AnvilError MetadataUnavailable after `waitMs`
+   */
   read<T>(work: (client: PoolClient) => Promise<T>, options?: ReadOptions): Promise<T>
-  /** Waits for a connection, then runs once. If the answer is lost, it throws MetadataUnavailable, and the S3 client tries again. */
+  /**
+   * Waits for a connection, then runs once. If the answer is lost, it throws MetadataUnavailable, and the S3 client
+   * tries again.
+   */
   write<T>(work: (client: PoolClient) => Promise<T>): Promise<T>
   health(): { state: 'ok' | 'away'; reason: string }
   close(): Promise<void>
@@ -30,7 +36,10 @@ const ANSWER_TIMEOUT_MS = 6000
 const BACK_OFF_FIRST_MS = 50
 const BACK_OFF_MOST_MS = 500
 
-export function openGlobalPool(config: ClientConfig, { logger, waitMs = METADATA_WAIT_MS }: { logger: Logger; waitMs?: number }): GlobalPool {
+export function openGlobalPool(
+  config: ClientConfig,
+  { logger, waitMs = METADATA_WAIT_MS }: { logger: Logger; waitMs?: number },
+): GlobalPool {
   const lane = (max: number): Pool => {
     const pool = new Pool({
       ...config,
@@ -44,11 +53,14 @@ export function openGlobalPool(config: ClientConfig, { logger, waitMs = METADATA
     // The pool replaces an idle connection that was lost. The next query tells whether the database is away.
     pool.on('error', (error) => logger.debug({ err: error }, 'an idle connection to the global database was lost'))
     // If a connection is lost while it is in use, its query fails, and pg emits the error here, too.
-    pool.on('connect', (client) => client.on('error', (error) => logger.debug({ err: error }, 'a connection to the global database was lost')))
+    pool.on('connect', (client) =>
+      client.on('error', (error) => logger.debug({ err: error }, 'a connection to the global database was lost')),
+    )
     return pool
   }
-  // Clients can invent any number of names, so their lookups have a lane of their own. So has the feed of changes: no request may delay a
-  // revocation. It shares its connection with the short reads of background work, so an idle node needs only this one.
+  // Clients can invent any number of names, so their lookups have a lane of their own. So has the feed of changes: no
+  // request may delay a revocation. It shares its connection with the short reads of background work, so an idle node
+  // needs only this one.
   const lanes = { requests: lane(DIRECTORY_CONNECTIONS - 2), 'unknown names': lane(1), background: lane(1) }
   let away: string | null = null
 
@@ -114,14 +126,19 @@ export function openGlobalPool(config: ClientConfig, { logger, waitMs = METADATA
   }
 }
 
-/** Whether the pool or the server has no free connection. The database is not away then: open connections still work. */
-const isBusy = (error: unknown): boolean => sqlState(error) === '53300' || (error instanceof Error && error.message === 'timeout exceeded when trying to connect')
+/**
+ * Whether the pool or the server has no free connection. The database is not away then: open connections still work.
+ */
+const isBusy = (error: unknown): boolean =>
+  sqlState(error) === '53300' || (error instanceof Error && error.message === 'timeout exceeded when trying to connect')
 
 /** The result of the attempt, or MetadataUnavailable at the deadline. The attempt goes on until its own timeout. */
 async function inTime<T>(attempt: Promise<T>, deadlineMs: number): Promise<T> {
   attempt.catch(() => {}) // after the deadline, nobody waits for this error
   const done = new AbortController()
-  const late = sleep(Math.max(0, deadlineMs - Date.now()), undefined, { signal: done.signal }).then(() => Promise.reject(unavailable(new Error('no answer in time'))))
+  const late = sleep(Math.max(0, deadlineMs - Date.now()), undefined, { signal: done.signal }).then(() =>
+    Promise.reject(unavailable(new Error('no answer in time'))),
+  )
   try {
     return await Promise.race([attempt, late])
   } finally {

@@ -9,7 +9,16 @@ let nowMs = 1_000_000
 const counter = () => attemptsInMemory(() => nowMs)
 const newGuesses = (shared = counter()): Guesses => new Guesses(shared, counter())
 /** @param code the password is right, and this attempt also sends a one-time code */
-const attempt = async (guesses: Guesses, address: string, { user = 'acme/ann', browser = null, right = false, code = false }: { user?: string; browser?: string | null; right?: boolean; code?: boolean } = {}): Promise<'heard' | 'refused'> => {
+const attempt = async (
+  guesses: Guesses,
+  address: string,
+  {
+    user = 'acme/ann',
+    browser = null,
+    right = false,
+    code = false,
+  }: { user?: string; browser?: string | null; right?: boolean; code?: boolean } = {},
+): Promise<'heard' | 'refused'> => {
   try {
     return await guesses.attempt({ address, user, browser }, async (tryCode) => {
       if (code) await tryCode('ann')
@@ -20,7 +29,8 @@ const attempt = async (guesses: Guesses, address: string, { user = 'acme/ann', b
     return 'refused'
   }
 }
-const heardOf = async (count: number, one: () => Promise<string>): Promise<number> => (await Promise.all(Array.from({ length: count }, one))).filter((answer) => answer === 'heard').length
+const heardOf = async (count: number, one: () => Promise<string>): Promise<number> =>
+  (await Promise.all(Array.from({ length: count }, one))).filter((answer) => answer === 'heard').length
 
 test('an address with too many wrong attempts has to wait, but other addresses do not', async () => {
   const guesses = newGuesses()
@@ -62,12 +72,18 @@ test('a user has the same number of wrong attempts at all nodes together', async
   const nodes = Array.from({ length: 10 }, () => newGuesses(shared))
   let sent = 0
   assert.equal(await heardOf(500, () => attempt(nodes[sent % 10]!, `198.51.100.${sent++ % 250}`)), 60)
-  assert.equal(await heardOf(100, () => attempt(nodes[sent++ % 10]!, `203.0.113.${sent % 250}`, { user: 'acme/bob', code: true })), 10)
+  assert.equal(
+    await heardOf(100, () => attempt(nodes[sent++ % 10]!, `203.0.113.${sent % 250}`, { user: 'acme/bob', code: true })),
+    10,
+  )
 })
 
 test('an attempt that failed for another reason does not count', async () => {
   const guesses = newGuesses()
-  const failing = (): Promise<unknown> => guesses.attempt({ address: '192.0.2.1', user: 'acme/ann', browser: null }, () => Promise.reject(new AnvilError('MetadataUnavailable', 'away')))
+  const failing = (): Promise<unknown> =>
+    guesses.attempt({ address: '192.0.2.1', user: 'acme/ann', browser: null }, () =>
+      Promise.reject(new AnvilError('MetadataUnavailable', 'away')),
+    )
   for (let i = 0; i < 50; i++) await assert.rejects(failing, { message: 'away' })
   assert.equal(await attempt(guesses, '192.0.2.1'), 'heard')
 })

@@ -9,7 +9,17 @@ export interface KeyUses {
   stop(): Promise<void>
 }
 
-export function followKeyUses({ pool, logger, region, everyMs = 60_000 }: { pool: GlobalPool; logger: Logger; region: string; everyMs?: number }): KeyUses {
+export function followKeyUses({
+  pool,
+  logger,
+  region,
+  everyMs = 60_000,
+}: {
+  pool: GlobalPool
+  logger: Logger
+  region: string
+  everyMs?: number
+}): KeyUses {
   /** Access keys that were used, with the service that each key was last used for. */
   let used = new Map<string, string>()
 
@@ -19,12 +29,14 @@ export function followKeyUses({ pool, logger, region, everyMs = 60_000 }: { pool
     used = new Map()
     try {
       // A key may have been deleted since.
-      await pool.write((client) => client.query(
-        `INSERT INTO key_uses (client_id, used_at, service, region)
+      await pool.write((client) =>
+        client.query(
+          `INSERT INTO key_uses (client_id, used_at, service, region)
          SELECT a.client_id, now(), u.service, $3 FROM unnest($1::text[], $2::text[]) AS u (client_id, service) JOIN apps a USING (client_id) ORDER BY a.client_id
          ON CONFLICT (client_id) DO UPDATE SET used_at = excluded.used_at, service = excluded.service, region = excluded.region`,
-        [noted.map(([key]) => key), noted.map(([, service]) => service), region],
-      ))
+          [noted.map(([key]) => key), noted.map(([, service]) => service), region],
+        ),
+      )
     } catch (error) {
       used = new Map([...noted, ...used])
       logger.debug({ err: error }, 'the last uses of access keys could not be written')

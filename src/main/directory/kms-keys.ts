@@ -14,10 +14,21 @@ export interface KmsKeyRow {
 const MANAGED = 'aws/s3'
 
 export function kmsKeysOf(tenantId: number, region: string, rows: readonly KmsKeyRow[] | null): KmsKey[] {
-  const key = (name: string): KmsKey => ({ name, arn: `arn:aws:kms:${region}:${accountOf(tenantId)}:key/${name}`, disabled: false, secrets: null, purpose: kmsKeyPurpose(tenantId, name) })
-  return [key(MANAGED), ...(rows ?? []).map(({ name, secret_key_ids, secrets, disabled }) => ({
-    ...key(name), disabled, secrets: secrets.map((wrapped, i) => ({ keyId: secret_key_ids[i]!, wrapped })),
-  }))]
+  const key = (name: string): KmsKey => ({
+    name,
+    arn: `arn:aws:kms:${region}:${accountOf(tenantId)}:key/${name}`,
+    disabled: false,
+    secrets: null,
+    purpose: kmsKeyPurpose(tenantId, name),
+  })
+  return [
+    key(MANAGED),
+    ...(rows ?? []).map(({ name, secret_key_ids, secrets, disabled }) => ({
+      ...key(name),
+      disabled,
+      secrets: secrets.map((wrapped, i) => ({ keyId: secret_key_ids[i]!, wrapped })),
+    })),
+  ]
 }
 
 /** Binds a wrapped secret to its key. */

@@ -7,10 +7,17 @@ import type { App } from './contract.ts'
 import { browserToken, knownBrowser } from './known-browsers.ts'
 
 const keyring = createKeyring([{ id: 'one', key: randomBytes(32) }])
-const app = (name: string): Promise<App> => Promise.resolve({
-  clientId: name, name, tenantId: 7 as TenantId, tenant: 'acme', secrets: [], grants: [], disabled: false,
-  passwordMark: 'present',
-})
+const app = (name: string): Promise<App> =>
+  Promise.resolve({
+    clientId: name,
+    name,
+    tenantId: 7 as TenantId,
+    tenant: 'acme',
+    secrets: [],
+    grants: [],
+    disabled: false,
+    passwordMark: 'present',
+  })
 const known = (tokens: string[], account = 'acme'): Promise<string | null> =>
   knownBrowser({ directory: { app }, keyring }, tokens, { account, userName: 'ann' })
 const own = (): string => browserToken(keyring, { userId: 'ann', mark: 'present' })
@@ -25,7 +32,9 @@ test('cookies of other users and of earlier passwords count for nothing, and hid
   const planted = [
     browserToken(keyring, { userId: 'bob', mark: 'present' }),
     browserToken(keyring, { userId: 'ann', mark: 'earlier' }),
-    'x', 'one.x', own().slice(4),
+    'x',
+    'one.x',
+    own().slice(4),
   ]
   assert.equal(await known(planted), null)
   assert.equal(await known([...planted, own()]), await known([own()]))

@@ -26,7 +26,8 @@ export function browserToken(keyring: Keyring, { userId, mark }: Known): string 
  * @throws AnvilError MetadataUnavailable
  */
 export async function knownBrowser(
-  { directory, keyring }: { directory: Pick<Directory, 'app'>; keyring: Keyring }, tokens: readonly string[],
+  { directory, keyring }: { directory: Pick<Directory, 'app'>; keyring: Keyring },
+  tokens: readonly string[],
   { account, userName }: Pick<PasswordSignIn, 'account' | 'userName'>,
 ): Promise<string | null> {
   for (const token of tokens) {

@@ -1,6 +1,7 @@
 /**
- * Collects lookups of names and runs one query at a time for all of them. So any number of names costs one connection and a few
- * queries a second. A lookup never joins a query that is already running: its answer could be older than the lookup.
+ * Collects lookups of names and runs one query at a time for all of them. So any number of names costs one connection
+ * and a few queries a second. A lookup never joins a query that is already running: its answer could be older than the
+ * lookup.
  */
 import { TimeSlices } from '../../shared/time-slices.ts'
 import { AnvilError } from '../../shared/errors.ts'
@@ -17,7 +18,9 @@ interface Waiting<V> {
 }
 
 /** @param find `sinceMs` is when the first of the names began to wait, by this host's clock */
-export function gatherLookups<V>(find: (names: string[], sinceMs: number) => Promise<FoundRows<V | Promise<V | null>>>): (name: string) => Promise<V | null> {
+export function gatherLookups<V>(
+  find: (names: string[], sinceMs: number) => Promise<FoundRows<V | Promise<V | null>>>,
+): (name: string) => Promise<V | null> {
   const next: Waiting<V>[] = []
   let busy = false
 
@@ -44,9 +47,11 @@ export function gatherLookups<V>(find: (names: string[], sinceMs: number) => Pro
     busy = false
   }
 
-  return (name) => new Promise((resolve, reject) => {
-    if (next.length >= MAX_LOOKUPS_WAITING) return reject(new AnvilError('SlowDown', 'too many names are being looked up'))
-    next.push({ name, sinceMs: Date.now(), resolve, reject })
-    if (!busy) void send()
-  })
+  return (name) =>
+    new Promise((resolve, reject) => {
+      if (next.length >= MAX_LOOKUPS_WAITING)
+        return reject(new AnvilError('SlowDown', 'too many names are being looked up'))
+      next.push({ name, sinceMs: Date.now(), resolve, reject })
+      if (!busy) void send()
+    })
 }

@@ -49,20 +49,29 @@ interface UserRow {
  * @throws IamError PasswordPolicyViolation, AnvilError MetadataUnavailable, SlowDown, and what `tryCode` throws
  */
 export async function signInWithPassword(
-  pool: GlobalPool, keyring: Keyring, who: PasswordSignIn, tryCode: (userId: string) => Promise<void>,
+  pool: GlobalPool,
+  keyring: Keyring,
+  who: PasswordSignIn,
+  tryCode: (userId: string) => Promise<void>,
 ): Promise<PasswordOutcome> {
   const { account, userName, password, code, newPassword, address = '' } = who
-  const { rows: [user] } = await pool.read((client) => client.query<UserRow>(
-    `SELECT i.id, i.tenant_id AS "tenantId", i.name, i.path, p.password, p.reset_required,
+  const {
+    rows: [user],
+  } = await pool.read((client) =>
+    client.query<UserRow>(
+      `SELECT i.id, i.tenant_id AS "tenantId", i.name, i.path, p.password, p.reset_required,
        coalesce((SELECT json_agg(d) FROM mfa_devices d WHERE d.user_id = i.id), '[]') AS devices
      FROM identities i JOIN login_profiles p ON p.user_id = i.id JOIN tenants t ON t.id = i.tenant_id
      WHERE i.kind = 'user' AND i.name = $2 AND (t.name = $1 OR lpad(t.id::text, 12, '0') = $1) AND NOT ${PASSWORD_IS_LOCKED}
-     ORDER BY t.name = $1 DESC LIMIT 1`, [account, userName],
-  ))
+     ORDER BY t.name = $1 DESC LIMIT 1`,
+      [account, userName],
+    ),
+  )
   // The check takes as long for a user that does not exist. So its duration does not tell whether the user exists.
   if (!(await isPassword(password, user?.password ?? null)) || user === undefined) return { kind: 'wrong' }
   // Check the new password before the code is used. A code works only once, and the next request needs it.
-  if (user.reset_required && (newPassword === undefined || newPassword === password)) return { kind: 'new password needed' }
+  if (user.reset_required && (newPassword === undefined || newPassword === password))
+    return { kind: 'new password needed' }
   const chosen = user.reset_required ? checked(newPassword!) : null
   const hasSecondFactor = user.devices.length > 0
   if (hasSecondFactor) {
@@ -76,17 +85,22 @@ export async function signInWithPassword(
 
 /** Resolves with the hash of the new password, or with null if somebody else has changed the password meanwhile. */
 async function replacePassword(
-  pool: GlobalPool, user: UserRow, password: string, address: string,
+  pool: GlobalPool,
+  user: UserRow,
+  password: string,
+  address: string,
 ): Promise<string | null> {
   const hash = await hashPassword(password)
-  return pool.write((client) => inTransaction(client, async () => {
-    const { rowCount } = await client.query(
-      'UPDATE login_profiles SET password = $2, reset_required = false WHERE user_id = $1 AND password = $3',
-      [user.id, hash, user.password],
-    )
-    if (!rowCount) return null
-    const actor = principalOf(user).arn
-    await insertAudit(client, { tenantId: user.tenantId, actor, address, action: 'ChangePassword', resource: actor })
-    return hash
-  }))
+  return pool.write((client) =>
+    inTransaction(client, async () => {
+      const { rowCount } = await client.query(
+        'UPDATE login_profiles SET password = $2, reset_required = false WHERE user_id = $1 AND password = $3',
+        [user.id, hash, user.password],
+      )
+      if (!rowCount) return null
+      const actor = principalOf(user).arn
+      await insertAudit(client, { tenantId: user.tenantId, actor, address, action: 'ChangePassword', resource: actor })
+      return hash
+    }),
+  )
 }

@@ -1,4 +1,7 @@
-/** Prepares both databases for a node: connects, migrates, and checks that they belong to its deployment and know its region. */
+/**
+ * Prepares both databases for a node: connects, migrates, and checks that they belong to its deployment and know its
+ * region.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClientConfig } from 'pg'
 import type { DeploymentId } from '../../shared/ids.ts'
@@ -10,7 +13,14 @@ import { lockState } from '../postgres/state-lock.ts'
 import { EMBEDDED_DATABASES, startEmbeddedPostgres, type EmbeddedPostgres } from '../postgres/supervisor.ts'
 import { whileAway } from '../postgres/while-away.ts'
 import type { Credentials } from './credentials.ts'
-import { ensureDeployment, checkKeys, DeploymentError, deploymentId, isRegionRegistered, setDefaultEndpoint } from './deployment.ts'
+import {
+  ensureDeployment,
+  checkKeys,
+  DeploymentError,
+  deploymentId,
+  isRegionRegistered,
+  setDefaultEndpoint,
+} from './deployment.ts'
 import { firstAppFile } from './first-app-file.ts'
 import { rememberExternalDatabases, refuseEmbeddedAfterMove } from './external-databases.ts'
 
@@ -22,7 +32,10 @@ export interface PreparedDatabases {
   deploymentId: DeploymentId
   /** The first app, if this node has its credentials. `created`: in this start, so they are printed. */
   firstApp: (Credentials & { created: boolean; file: string | null }) | null
-  /** Stops the embedded Postgres and unlocks the state folder. Call it when nothing uses the databases any more. Idempotent. */
+  /**
+   * Stops the embedded Postgres and unlocks the state folder. Call it when nothing uses the databases any more.
+   * Idempotent.
+   */
   stop(): Promise<void>
 }
 
@@ -38,8 +51,8 @@ const RETRY_MS = 1000
 const LOG_EVERY_MS = 30_000
 
 /**
- * Locks the state folder, starts the embedded Postgres if the settings name no database, and waits for databases that cannot be
- * reached yet. With `initCluster` it creates what is missing; without, it waits for a deployment.
+ * Locks the state folder, starts the embedded Postgres if the settings name no database, and waits for databases that
+ * cannot be reached yet. With `initCluster` it creates what is missing; without, it waits for a deployment.
  * @throws StateInUseError, SchemaError, DeploymentError: the message is for the operator
  */
 export async function prepareDatabases(config: Config, options: PrepareOptions): Promise<PreparedDatabases> {
@@ -78,7 +91,12 @@ async function findServers(config: Config, logger: Logger, signal?: AbortSignal)
     }
   }
   refuseEmbeddedAfterMove(config.stateDir)
-  const postgres = await startEmbeddedPostgres({ stateDir: config.stateDir, logger, connections: config.databaseConnections.total, signal })
+  const postgres = await startEmbeddedPostgres({
+    stateDir: config.stateDir,
+    logger,
+    connections: config.databaseConnections.total,
+    signal,
+  })
   return {
     global: postgres.clientConfig(EMBEDDED_DATABASES.global),
     regional: postgres.clientConfig(EMBEDDED_DATABASES.regional),
@@ -89,27 +107,43 @@ async function findServers(config: Config, logger: Logger, signal?: AbortSignal)
 
 type Begun = Pick<PreparedDatabases, 'deploymentId' | 'firstApp'>
 
-async function begin(config: Config, { global, regional }: Servers, { logger, signal }: PrepareOptions): Promise<Begun> {
+async function begin(
+  config: Config,
+  { global, regional }: Servers,
+  { logger, signal }: PrepareOptions,
+): Promise<Begun> {
   await whenReachable(global, logger, signal, () => migrate(global, MIGRATIONS.global, logger))
   await whenReachable(regional, logger, signal, () => migrate(regional, MIGRATIONS.regional, logger))
   const { bootstrapAccessKey: accessKey, bootstrapSecretKey: secretKey } = config
   const credentials = accessKey !== null && secretKey !== null ? { accessKey, secretKey } : null
-  const { id, made } = await whenReachable(global, logger, signal, () => withClient(global, async (client) => {
-    const begun = await ensureDeployment(client, { ...config, credentials, user: firstUser(config) }, logger)
-    await setDefaultEndpoint(client, config.region, s3Endpoint(config))
-    return begun
-  }))
-  return { deploymentId: id, firstApp: made ? { ...made, created: true, file: credentials ? null : firstAppFile(config.stateDir).path } : storedFirstApp(config) }
+  const { id, made } = await whenReachable(global, logger, signal, () =>
+    withClient(global, async (client) => {
+      const begun = await ensureDeployment(client, { ...config, credentials, user: firstUser(config) }, logger)
+      await setDefaultEndpoint(client, config.region, s3Endpoint(config))
+      return begun
+    }),
+  )
+  return {
+    deploymentId: id,
+    firstApp: made
+      ? { ...made, created: true, file: credentials ? null : firstAppFile(config.stateDir).path }
+      : storedFirstApp(config),
+  }
 }
 
 async function join(config: Config, servers: Servers, { logger, signal }: PrepareOptions): Promise<Begun> {
   const { global, regional, embedded } = servers
   const id = await waitForDeployment(config, servers, logger, signal)
-  await whenReachable(global, logger, signal, () => withClient(global, async (client) => {
-    await checkKeys(client, id, config.encryptionKeys)
-    if (await isRegionRegistered(client, config.region)) return setDefaultEndpoint(client, config.region, s3Endpoint(config))
-    throw new DeploymentError(`region ${config.region} (REGION) is not registered: run \`anvil admin regions create --name ${config.region}\`, or correct REGION`)
-  }))
+  await whenReachable(global, logger, signal, () =>
+    withClient(global, async (client) => {
+      await checkKeys(client, id, config.encryptionKeys)
+      if (await isRegionRegistered(client, config.region))
+        return setDefaultEndpoint(client, config.region, s3Endpoint(config))
+      throw new DeploymentError(
+        `region ${config.region} (REGION) is not registered: run \`anvil admin regions create --name ${config.region}\`, or correct REGION`,
+      )
+    }),
+  )
   await whenReachable(regional, logger, signal, async () => {
     const state = await schemaState(regional, MIGRATIONS.regional)
     // The first node of a region finds its database empty. Elsewhere an operator decides when the schema changes.
@@ -119,7 +153,12 @@ async function join(config: Config, servers: Servers, { logger, signal }: Prepar
   return { deploymentId: id, firstApp: storedFirstApp(config) }
 }
 
-async function waitForDeployment(config: Config, { global, embedded }: Servers, logger: Logger, signal?: AbortSignal): Promise<DeploymentId> {
+async function waitForDeployment(
+  config: Config,
+  { global, embedded }: Servers,
+  logger: Logger,
+  signal?: AbortSignal,
+): Promise<DeploymentId> {
   const look = async (): Promise<DeploymentId | null> => {
     if (embedded !== null) await migrate(global, MIGRATIONS.global, logger)
     const state = await schemaState(global, MIGRATIONS.global)
@@ -127,22 +166,27 @@ async function waitForDeployment(config: Config, { global, embedded }: Servers, 
     requireMigrated('global', global, state.pending)
     return withClient(global, deploymentId)
   }
-  for (let loggedMs = -Infinity; ; ) {
+  for (let loggedMs = -Infinity; ;) {
     const id = await whenReachable(global, logger, signal, look)
     if (id !== null) return id
     if (performance.now() - loggedMs > LOG_EVERY_MS) {
       loggedMs = performance.now()
-      const what = embedded !== null
-        ? `there is no deployment in ${config.stateDir} (ANVIL_STATE_DIR) yet; stop this process and start it with --init-cluster to make one`
-        : `the global database ${describe(global)} holds no deployment yet; waiting until its first node was started with --init-cluster`
+      const what =
+        embedded !== null
+          ? `there is no deployment in ${config.stateDir} (ANVIL_STATE_DIR) yet; stop this process and start it with --init-cluster to make one`
+          : `the global database ${describe(global)} holds no deployment yet; waiting until its first node was started with --init-cluster`
       logger.warn({}, what)
     }
     await sleep(RETRY_MS, undefined, { signal })
   }
 }
 
-const firstUser = ({ bootstrapUserAccessKey: accessKey, bootstrapUserSecretKey: secretKey, bootstrapUserPolicy: policy }: Config): (Credentials & { policy: string }) | null =>
-  (accessKey === null || secretKey === null || policy === null ? null : { accessKey, secretKey, policy })
+const firstUser = ({
+  bootstrapUserAccessKey: accessKey,
+  bootstrapUserSecretKey: secretKey,
+  bootstrapUserPolicy: policy,
+}: Config): (Credentials & { policy: string }) | null =>
+  accessKey === null || secretKey === null || policy === null ? null : { accessKey, secretKey, policy }
 
 /** The URL of S3 on this node: the host of PUBLIC_GRPC_ADDR, and the port that S3 listens on. */
 function s3Endpoint({ publicGrpcAddr, http, tls }: Config): string {
@@ -151,12 +195,27 @@ function s3Endpoint({ publicGrpcAddr, http, tls }: Config): string {
 
 function requireMigrated(which: 'global' | 'regional', config: ClientConfig, pending: string[]): void {
   if (pending.length === 0) return
-  throw new SchemaError(`the ${which} database ${describe(config)} lacks ${pending.join(', ')}: run \`anvil admin migrate\``)
+  throw new SchemaError(
+    `the ${which} database ${describe(config)} lacks ${pending.join(', ')}: run \`anvil admin migrate\``,
+  )
 }
 
 /** Runs `work`, and tries again while the database cannot be reached. It may start after this node. */
-const whenReachable = <T>(config: ClientConfig, logger: Logger, signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> =>
-  whileAway({ what: describe(config), isAway: (error) => !(error instanceof SchemaError) && isUnavailable(error), logger, signal }, work)
+const whenReachable = <T>(
+  config: ClientConfig,
+  logger: Logger,
+  signal: AbortSignal | undefined,
+  work: () => Promise<T>,
+): Promise<T> =>
+  whileAway(
+    {
+      what: describe(config),
+      isAway: (error) => !(error instanceof SchemaError) && isUnavailable(error),
+      logger,
+      signal,
+    },
+    work,
+  )
 
 function storedFirstApp(config: Config): PreparedDatabases['firstApp'] {
   const file = firstAppFile(config.stateDir)

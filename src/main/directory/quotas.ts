@@ -10,7 +10,9 @@ export const TENANT_QUOTA = `CASE WHEN coalesce(t.quota_bytes, t.quota_objects) 
 
 /** Buckets of a region that have a quota, or whose tenant has a quota. */
 export async function selectLimitedBuckets(client: ClientBase, region: string): Promise<LimitedBuckets> {
-  const { rows: [row] } = await client.query<{ at: string; buckets: LimitedBuckets['buckets'] }>(
+  const {
+    rows: [row],
+  } = await client.query<{ at: string; buckets: LimitedBuckets['buckets'] }>(
     `SELECT now()::text AS at, coalesce(json_agg(json_build_object('id', b.id, 'database', b.database_number)), '[]') AS buckets FROM buckets b JOIN tenants t ON t.id = b.tenant_id
      WHERE b.region = $1 AND (coalesce(t.quota_bytes, t.quota_objects) IS NOT NULL OR EXISTS (SELECT FROM bucket_configurations c WHERE c.bucket_id = b.id AND c.kind = 'quota'))`,
     [region],
@@ -19,7 +21,10 @@ export async function selectLimitedBuckets(client: ClientBase, region: string): 
 }
 
 /** Saves the sizes of buckets, unless newer sizes of the same database are saved already. */
-export async function noteBucketSizes(client: ClientBase, { region, database, at, sizes }: MeasuredSizes): Promise<void> {
+export async function noteBucketSizes(
+  client: ClientBase,
+  { region, database, at, sizes }: MeasuredSizes,
+): Promise<void> {
   const rows = [...sizes].map(([id, { objects, bytes }]) => ({ id, objects, bytes }))
   await client.query(
     `WITH measured AS (
@@ -33,8 +38,13 @@ export async function noteBucketSizes(client: ClientBase, { region, database, at
   )
 }
 
-export async function selectHeld(client: ClientBase, { id, tenantId, region }: Pick<Bucket, 'id' | 'tenantId' | 'region'>): Promise<MeasuredBucket> {
-  const { rows: [row] } = await client.query<{ bucket: Held | null; tenant: Held; ago_ms: number | null }>(
+export async function selectHeld(
+  client: ClientBase,
+  { id, tenantId, region }: Pick<Bucket, 'id' | 'tenantId' | 'region'>,
+): Promise<MeasuredBucket> {
+  const {
+    rows: [row],
+  } = await client.query<{ bucket: Held | null; tenant: Held; ago_ms: number | null }>(
     `SELECT (SELECT json_build_object('objects', objects, 'bytes', bytes) FROM bucket_sizes WHERE bucket_id = $1) AS bucket,
        json_build_object('objects', coalesce(sum(s.objects), 0), 'bytes', coalesce(sum(s.bytes), 0)) AS tenant,
        (extract(epoch FROM now() - min(t.measured_at) FILTER (WHERE b.region = $3)) * 1000)::float8 AS ago_ms
@@ -42,11 +52,23 @@ export async function selectHeld(client: ClientBase, { id, tenantId, region }: P
      WHERE b.tenant_id = $2`,
     [id, tenantId, region],
   )
-  return { bucket: row!.bucket ?? { objects: 0, bytes: 0 }, tenant: row!.tenant, agoMs: row!.ago_ms ?? Number.POSITIVE_INFINITY }
+  return {
+    bucket: row!.bucket ?? { objects: 0, bytes: 0 },
+    tenant: row!.tenant,
+    agoMs: row!.ago_ms ?? Number.POSITIVE_INFINITY,
+  }
 }
 
 /** @throws AdminError when there is no such tenant */
-export async function setTenantQuota(client: ClientBase, name: string, { bytes = null, objects = null }: { [Limit in keyof Quota]: Quota[Limit] | null }): Promise<void> {
-  const { rowCount } = await client.query('UPDATE tenants SET quota_bytes = $2, quota_objects = $3 WHERE name = $1', [name, bytes, objects])
+export async function setTenantQuota(
+  client: ClientBase,
+  name: string,
+  { bytes = null, objects = null }: { [Limit in keyof Quota]: Quota[Limit] | null },
+): Promise<void> {
+  const { rowCount } = await client.query('UPDATE tenants SET quota_bytes = $2, quota_objects = $3 WHERE name = $1', [
+    name,
+    bytes,
+    objects,
+  ])
   if (!rowCount) throw new AdminError(`there is no tenant ${name}`)
 }

@@ -1,4 +1,7 @@
-/** The databases of a region that has more than one. The list is in the global database, and each bucket names the database that it is in. */
+/**
+ * The databases of a region that has more than one. The list is in the global database, and each bucket names the
+ * database that it is in.
+ */
 import type { ClientBase, ClientConfig } from 'pg'
 import { clientConfigOfUrl } from '../postgres/connection.ts'
 import type { Keyring } from '../secrets/keyring.ts'
@@ -18,7 +21,10 @@ export const LINK_OF_BUCKET = `CASE WHEN buckets.database_number > 0 THEN (
   SELECT json_build_object('number', d.number, 'keyId', d.url_key_id, 'wrapped', d.url) FROM regional_databases d
   WHERE d.region = buckets.region AND d.number = buckets.database_number) END`
 
-/** SQL: the number of the database that a new bucket of region `r.name` goes to. Databases whose size was not measured lately are probably away, so they come last. */
+/**
+ * SQL: the number of the database that a new bucket of region `r.name` goes to. Databases whose size was not measured
+ * lately are probably away, so they come last.
+ */
 export const LEAST_USED = `coalesce((SELECT d.number FROM regional_databases d WHERE d.region = r.name AND d.bytes IS NOT NULL
   ORDER BY d.measured_at > now() - interval '1 minute' DESC, d.bytes, d.number LIMIT 1), 0)`
 
@@ -26,32 +32,75 @@ export const LEAST_USED = `coalesce((SELECT d.number FROM regional_databases d W
 const purpose = (region: string, number: number): string => `regional-database/${region}/${number}`
 
 /** @throws KeyringError */
-export const connectionOf = (keyring: Keyring, region: string, { number, keyId, wrapped }: DatabaseLink): ClientConfig =>
-  clientConfigOfUrl(keyring.unwrap(keyId, wrapped, purpose(region, number)).toString())
+export const connectionOf = (
+  keyring: Keyring,
+  region: string,
+  { number, keyId, wrapped }: DatabaseLink,
+): ClientConfig => clientConfigOfUrl(keyring.unwrap(keyId, wrapped, purpose(region, number)).toString())
 
 /** Number 0 is among them if there are others. */
 export async function selectDatabases(client: ClientBase, region: string): Promise<ListedDatabase[]> {
-  const { rows } = await client.query<{ number: number; url_key_id: string | null; url: string | null; bytes: string | null; buckets: number }>(
+  const { rows } = await client.query<{
+    number: number
+    url_key_id: string | null
+    url: string | null
+    bytes: string | null
+    buckets: number
+  }>(
     `SELECT number, url_key_id, url, bytes, (SELECT count(*)::integer FROM buckets b WHERE b.region = d.region AND b.database_number = d.number) AS buckets
-     FROM regional_databases d WHERE region = $1 ORDER BY number`, [region],
+     FROM regional_databases d WHERE region = $1 ORDER BY number`,
+    [region],
   )
   return rows.map(({ number, url_key_id: keyId, url: wrapped, bytes, buckets }) => ({
-    number, link: keyId === null || wrapped === null ? null : { number, keyId, wrapped }, bytes: bytes === null ? null : Number(bytes), buckets,
+    number,
+    link: keyId === null || wrapped === null ? null : { number, keyId, wrapped },
+    bytes: bytes === null ? null : Number(bytes),
+    buckets,
   }))
 }
 
 /** Enters a database that has been prepared. The first one is entered with database 0. */
-export async function insertDatabase(client: ClientBase, keyring: Keyring, region: string, number: number, url: string): Promise<void> {
+export async function insertDatabase(
+  client: ClientBase,
+  keyring: Keyring,
+  region: string,
+  number: number,
+  url: string,
+): Promise<void> {
   const { keyId, wrapped } = keyring.wrap(Buffer.from(url), purpose(region, number))
   await client.query('INSERT INTO regional_databases (region, number) VALUES ($1, 0) ON CONFLICT DO NOTHING', [region])
-  await client.query('INSERT INTO regional_databases (region, number, url_key_id, url) VALUES ($1, $2, $3, $4)', [region, number, keyId, wrapped])
+  await client.query('INSERT INTO regional_databases (region, number, url_key_id, url) VALUES ($1, $2, $3, $4)', [
+    region,
+    number,
+    keyId,
+    wrapped,
+  ])
 }
 
-export async function setDatabaseUrl(client: ClientBase, keyring: Keyring, region: string, number: number, url: string): Promise<void> {
+export async function setDatabaseUrl(
+  client: ClientBase,
+  keyring: Keyring,
+  region: string,
+  number: number,
+  url: string,
+): Promise<void> {
   const { keyId, wrapped } = keyring.wrap(Buffer.from(url), purpose(region, number))
-  await client.query('UPDATE regional_databases SET url_key_id = $3, url = $4 WHERE region = $1 AND number = $2', [region, number, keyId, wrapped])
+  await client.query('UPDATE regional_databases SET url_key_id = $3, url = $4 WHERE region = $1 AND number = $2', [
+    region,
+    number,
+    keyId,
+    wrapped,
+  ])
 }
 
-export async function noteDatabaseSize(client: ClientBase, region: string, number: number, bytes: number): Promise<void> {
-  await client.query('UPDATE regional_databases SET bytes = $3, measured_at = now() WHERE region = $1 AND number = $2', [region, number, bytes])
+export async function noteDatabaseSize(
+  client: ClientBase,
+  region: string,
+  number: number,
+  bytes: number,
+): Promise<void> {
+  await client.query(
+    'UPDATE regional_databases SET bytes = $3, measured_at = now() WHERE region = $1 AND number = $2',
+    [region, number, bytes],
+  )
 }

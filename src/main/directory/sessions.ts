@@ -1,7 +1,8 @@
 /**
- * Temporary credentials. Their token holds everything about the session, encrypted with the deployment's keys, so that no table has them.
- * The token does not contain the permissions. Each request looks up the user or role. So a session ends when its user or role is deleted.
- * It also ends with the secret or password that it came from, through any chain of roles.
+ * Temporary credentials. Their token holds everything about the session, encrypted with the deployment's keys, so that
+ * no table has them. The token does not contain the permissions. Each request looks up the user or role. So a session
+ * ends when its user or role is deleted. It also ends with the secret or password that it came from, through any chain
+ * of roles.
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
 import { MAX_SESSION_TOKEN_CHARS } from '../../shared/limits.ts'
@@ -29,7 +30,11 @@ const MAX_CLAIMS_BYTES = 64 * 1024
 const purpose = (accessKey: string): string => `session/${accessKey}`
 
 /** @returns null when its token would be too long */
-export function makeSession(keyring: Keyring, claims: SessionClaims, { accessKey, secretKey } = makeCredentials()): (Credentials & { token: string }) | null {
+export function makeSession(
+  keyring: Keyring,
+  claims: SessionClaims,
+  { accessKey, secretKey } = makeCredentials(),
+): (Credentials & { token: string }) | null {
   const sealed: Sealed = { ...claims, secretKey }
   const { keyId, wrapped } = keyring.wrap(deflateRawSync(JSON.stringify(sealed)), purpose(accessKey))
   const token = `${keyId}.${wrapped}`
@@ -39,9 +44,9 @@ export function makeSession(keyring: Keyring, claims: SessionClaims, { accessKey
 const COOKIE_KEY = 'COOKIE'
 
 /**
- * Makes the cookie of a session. A token of STS must not work as a cookie: shared links contain such
- * tokens, and the tokens are useless without their secret key. So the access key of a cookie has a prefix, and a token works only with the
- * access key that it was made for.
+ * Makes the cookie of a session. A token of STS must not work as a cookie: shared links contain such tokens, and the
+ * tokens are useless without their secret key. So the access key of a cookie has a prefix, and a token works only with
+ * the access key that it was made for.
  */
 export function makeCookie(keyring: Keyring, claims: SessionClaims): string | null {
   const { accessKey, secretKey } = makeCredentials()
@@ -49,27 +54,51 @@ export function makeCookie(keyring: Keyring, claims: SessionClaims): string | nu
   return made === null ? null : `${made.accessKey}.${made.token}`
 }
 
-/** The session of a cookie, or null if the cookie is not valid or the session has ended. @throws AnvilError MetadataUnavailable */
-export async function sessionOfCookie(directory: Pick<Directory, 'session'>, cookie: string, nowMs: number): Promise<Session | null> {
+/**
+ * The session of a cookie, or null if the cookie is not valid or the session has ended.
+ * @throws AnvilError MetadataUnavailable
+ */
+export async function sessionOfCookie(
+  directory: Pick<Directory, 'session'>,
+  cookie: string,
+  nowMs: number,
+): Promise<Session | null> {
   const dot = cookie.indexOf('.')
   if (!cookie.startsWith(COOKIE_KEY) || dot < 0) return null
   const session = await directory.session(cookie.slice(0, dot), cookie.slice(dot + 1))
   return session === null || session.endsMs <= nowMs ? null : session
 }
 
-/** Makes credentials with the permissions of a session, as far as the policies allow. They end with the key, role or user of the session. The session itself must have no policies. */
-export const makePart = (keyring: Keyring, { origin }: Pick<Session, 'origin'>, policies: readonly string[], endsMs: number): (Credentials & { token: string }) | null =>
-  makeSession(keyring, { ...origin, policies, endsMs })
+/**
+ * Makes credentials with the permissions of a session, as far as the policies allow. They end with the key, role or
+ * user of the session. The session itself must have no policies.
+ */
+export const makePart = (
+  keyring: Keyring,
+  { origin }: Pick<Session, 'origin'>,
+  policies: readonly string[],
+  endsMs: number,
+): (Credentials & { token: string }) | null => makeSession(keyring, { ...origin, policies, endsMs })
 
 /** @param find finds an app by its access key, or a role or a user by its id, in the cache */
-export function openSessions({ keyring, find }: { keyring: Keyring; find: (key: string) => Promise<App | null> }): Directory['session'] {
+export function openSessions({
+  keyring,
+  find,
+}: {
+  keyring: Keyring
+  find: (key: string) => Promise<App | null>
+}): Directory['session'] {
   const known = new Map<string, { claims: Sealed; source: App | null; base: App | null; session: Session | null }>()
 
   const open = (accessKey: string, token: string): Sealed | null => {
     const dot = token.indexOf('.')
     if (dot < 0 || token.length > MAX_SESSION_TOKEN_CHARS) return null
     try {
-      return JSON.parse(inflateRawSync(keyring.unwrap(token.slice(0, dot), token.slice(dot + 1), purpose(accessKey)), { maxOutputLength: MAX_CLAIMS_BYTES }).toString()) as Sealed
+      return JSON.parse(
+        inflateRawSync(keyring.unwrap(token.slice(0, dot), token.slice(dot + 1), purpose(accessKey)), {
+          maxOutputLength: MAX_CLAIMS_BYTES,
+        }).toString(),
+      ) as Sealed
     } catch (error) {
       if (error instanceof KeyringError) return null
       throw error
@@ -111,7 +140,13 @@ function sessionOf(clientId: string, claims: Sealed, source: App | null, base: A
   const { secretKey, policies, endsMs, binding, ...origin } = claims
   const { sourceKey, sourceMark, roleId, roleSession, passwordMark, mfaMs } = origin
   const app: App = {
-    ...base, base, clientId, secrets: [secretKey], sessionPolicies: policies, rateLimit: source?.rateLimit, mfaMs,
+    ...base,
+    base,
+    clientId,
+    secrets: [secretKey],
+    sessionPolicies: policies,
+    rateLimit: source?.rateLimit,
+    mfaMs,
     ...(passwordMark === undefined ? { sourceKey, sourceMark } : { sourceKey: roleId, sourceMark: passwordMark }),
     ...(roleSession === '' ? {} : { roleSession }),
   }

@@ -39,8 +39,9 @@ export function attemptsInMemory(now: () => number = Date.now): AttemptCounter {
 }
 
 /**
- * The table has a fixed number of rows, and a hash of the name chooses one. So strangers who invent names cannot fill the table, and the table does
- * not contain passwords that people have typed into the wrong field. Two names may share a row and its attempts. This is rare and does little harm.
+ * The table has a fixed number of rows, and a hash of the name chooses one. So strangers who invent names cannot fill
+ * the table, and the table does not contain passwords that people have typed into the wrong field. Two names may share
+ * a row and its attempts. This is rare and does little harm.
  */
 const SLOTS = 65_536
 const slotOf = (name: string): number => hash('sha256', name, 'buffer').readUInt32BE() % SLOTS
@@ -56,11 +57,20 @@ const TAKE = `
 
 export const attemptsInDatabase = (pool: GlobalPool): AttemptCounter => ({
   async take(name, { free, everyMs }) {
-    const most = (free - 1) * everyMs / 1000
-    const { rows: [row] } = await pool.write((client) => client.query<{ taken: boolean; counted: number | null }>(TAKE, [slotOf(name), everyMs / 1000, most]))
+    const most = ((free - 1) * everyMs) / 1000
+    const {
+      rows: [row],
+    } = await pool.write((client) =>
+      client.query<{ taken: boolean; counted: number | null }>(TAKE, [slotOf(name), everyMs / 1000, most]),
+    )
     return row!.taken ? 0 : Math.max(1, ((row!.counted ?? 0) - most) * 1000)
   },
   async giveBack(name, { everyMs }) {
-    await pool.write((client) => client.query('UPDATE wrong_attempts SET ends_at = ends_at - make_interval(secs => $2) WHERE slot = $1', [slotOf(name), everyMs / 1000]))
+    await pool.write((client) =>
+      client.query('UPDATE wrong_attempts SET ends_at = ends_at - make_interval(secs => $2) WHERE slot = $1', [
+        slotOf(name),
+        everyMs / 1000,
+      ]),
+    )
   },
 })

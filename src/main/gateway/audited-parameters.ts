@@ -8,14 +8,25 @@ const HEADER = /^x-amz-(acl|grant-[a-z-]+|object-ownership|bucket-object-lock-en
 const PARAMETERS = ['id', 'tagKeys']
 
 /** A policy is kept whole. Longer documents are cut. */
-export function auditedParameters(
-  { headers, query, document }: { headers: RequestHeaders; query: Query; document: Buffer | null },
-): Record<string, string> {
+export function auditedParameters({
+  headers,
+  query,
+  document,
+}: {
+  headers: RequestHeaders
+  query: Query
+  document: Buffer | null
+}): Record<string, string> {
   const details: Record<string, string> = {}
   for (const name of headers.names()) if (HEADER.test(name)) details[name] = headers.get(name)!
   for (const name of PARAMETERS) {
-    if (query.has(name)) details[name] = query.entries.filter(([given]) => given === name).map(([, value]) => value).join()
+    if (query.has(name))
+      details[name] = query.entries
+        .filter(([given]) => given === name)
+        .map(([, value]) => value)
+        .join()
   }
-  if (document !== null && document.length > 0) details['document'] = document.toString('utf8', 0, MAX_BUCKET_POLICY_BYTES)
+  if (document !== null && document.length > 0)
+    details['document'] = document.toString('utf8', 0, MAX_BUCKET_POLICY_BYTES)
   return details
 }

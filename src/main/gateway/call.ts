@@ -16,7 +16,15 @@ import type { Tracer } from '../observability/tracing.ts'
 import type { LoggedAccess } from './access-log/record.ts'
 import type { AuthenticateContext, Authentication } from './auth/authenticate.ts'
 import { type ErrorContext, errorElement } from './error-answer.ts'
-import { accessDenied, invalidArgument, invalidRequest, malformedXml, noSuchBucket, S3Error, toS3Error } from './errors.ts'
+import {
+  accessDenied,
+  invalidArgument,
+  invalidRequest,
+  malformedXml,
+  noSuchBucket,
+  S3Error,
+  toS3Error,
+} from './errors.ts'
 import type { Answer } from './http/answer.ts'
 import { ClientGone, type RequestHead } from './http/exchange.ts'
 import type { RequestHeaders } from './http/headers.ts'
@@ -129,11 +137,16 @@ export class OperationCall implements Call, AskingRequest {
     return this.#bucket === null ? this.#components.store : this.#storeOf(this.#bucket)
   }
 
-  /** An operator may have named this deployment as the old store of the bucket. Then the bucket must not ask itself again. */
+  /**
+   * An operator may have named this deployment as the old store of the bucket. Then the bucket must not ask itself
+   * again.
+   */
   #storeOf(bucket: Bucket): ObjectStore {
     const id = bucket.configuration.import?.id
     const isOwn = id !== undefined && this.headers.get(IMPORT_HEADER) === id
-    return this.#components.store.of(isOwn ? { ...bucket, configuration: { ...bucket.configuration, import: undefined } } : bucket)
+    return this.#components.store.of(
+      isOwn ? { ...bucket, configuration: { ...bucket.configuration, import: undefined } } : bucket,
+    )
   }
 
   get bucket(): Bucket {
@@ -160,7 +173,10 @@ export class OperationCall implements Call, AskingRequest {
     for (const intent of also) await this.permissions.demand(intent)
     await this.permissions.demand((this.#intent = { ...does, ...this.intent }))
     const { adds } = this.#input.operation
-    const limited = adds === undefined ? null : this.#components.quotas.admit(this.bucket, { bytes, objects: adds === 'object' ? 1 : 0 })
+    const limited =
+      adds === undefined
+        ? null
+        : this.#components.quotas.admit(this.bucket, { bytes, objects: adds === 'object' ? 1 : 0 })
     if (limited === null) return run()
     const reservation = (this.#reservation = await limited)
     try {
@@ -189,7 +205,8 @@ export class OperationCall implements Call, AskingRequest {
     await this.#demandDeclared(bucket, early)
     this.checkOwner('x-amz-expected-bucket-owner', bucket)
     if (bucket.region !== this.region && !anyRegion) throw this.#redirect(bucket)
-    if (this.versionId !== undefined && versionAccess === undefined) throw invalidArgument('This operation does not accept a version-id.', 'versionId', this.versionId ?? 'null')
+    if (this.versionId !== undefined && versionAccess === undefined)
+      throw invalidArgument('This operation does not accept a version-id.', 'versionId', this.versionId ?? 'null')
   }
 
   async #demandDeclared(bucket: AccessedBucket, early: boolean): Promise<void> {
@@ -213,7 +230,8 @@ export class OperationCall implements Call, AskingRequest {
   }
 
   #log(bucket: Bucket, access: Omit<LoggedAccess, 'bucket' | 'authentication'>): void {
-    if (bucket.configuration.logging !== undefined) this.#input.logged({ ...access, bucket, authentication: this.authentication })
+    if (bucket.configuration.logging !== undefined)
+      this.#input.logged({ ...access, bucket, authentication: this.authentication })
   }
 
   app(): App {
@@ -236,7 +254,8 @@ export class OperationCall implements Call, AskingRequest {
 
   async readDocument({ digestRequired = false, checksumOfDocument = true }: ReadDocumentOptions = {}): Promise<Buffer> {
     const { payload } = this.authentication
-    if (payload.kind === 'chunked') throw new AnvilError('NotImplemented', 'aws-chunked framing of a request that is a document is not implemented')
+    if (payload.kind === 'chunked')
+      throw new AnvilError('NotImplemented', 'aws-chunked framing of a request that is a document is not implemented')
     const length = this.headers.get('content-length')
     if (length !== undefined && Number(length) > MAX_XML_BODY_BYTES) throw malformedXml()
     const md5 = parseContentMd5(this.headers)
@@ -253,7 +272,10 @@ export class OperationCall implements Call, AskingRequest {
       throw new AnvilError('BadDigest', 'The Content-MD5 you specified did not match what we received.')
     }
     if (checksum !== null && digestBase64(checksum.algorithm, document) !== checksum.value) {
-      throw new AnvilError('BadDigest', `The ${checksum.algorithm.toUpperCase()} you specified did not match the calculated checksum.`)
+      throw new AnvilError(
+        'BadDigest',
+        `The ${checksum.algorithm.toUpperCase()} you specified did not match the calculated checksum.`,
+      )
     }
     return (this.document = document)
   }
@@ -272,7 +294,12 @@ export class OperationCall implements Call, AskingRequest {
     return errorElement(this.lateError(error), this.#input.errorContext)
   }
 
-  runAs(authentication: Authentication, key: string, headers: RequestHeaders, plan: (call: Call) => Plan): Promise<Answer> {
+  runAs(
+    authentication: Authentication,
+    key: string,
+    headers: RequestHeaders,
+    plan: (call: Call) => Plan,
+  ): Promise<Answer> {
     this.#input.countForKey(authentication.app)
     const { head, address } = this.#input
     const input = { ...this.#input, head: { ...head, headers }, address: { ...address, key }, authentication }
@@ -297,7 +324,12 @@ export class OperationCall implements Call, AskingRequest {
 
   checkOwner(header: string, bucket: Bucket): void {
     const expected = this.headers.get(header)
-    if (expected !== undefined && expected !== accountOf(bucket.tenantId) && expected !== canonicalIdOf(bucket.tenantId)) throw accessDenied()
+    if (
+      expected !== undefined &&
+      expected !== accountOf(bucket.tenantId) &&
+      expected !== canonicalIdOf(bucket.tenantId)
+    )
+      throw accessDenied()
   }
 
   /** If somebody wrote an invalid endpoint into the database, the answer leaves it out. */
@@ -323,12 +355,19 @@ function hostOf(endpoint: string): string | null {
   return url !== null && (url.protocol === 'http:' || url.protocol === 'https:') ? url.host : null
 }
 
-/** `host` has the port, too. Clients behind a proxy may reach the region in another way, so the answer names it as well. */
+/**
+ * `host` has the port, too. Clients behind a proxy may reach the region in another way, so the answer names it as well.
+ */
 function permanentRedirect(bucket: Bucket, host: string | null): S3Error {
   const region = regionForClients(bucket.region)
   const endpoint = host === null ? [] : [['Endpoint', host] as const]
-  return new S3Error('PermanentRedirect', 301, 'The bucket you are attempting to access must be addressed using the specified endpoint. Please send all future requests to this endpoint.', {
-    elements: [...endpoint, ['Bucket', bucket.name], ['Region', region]],
-    headers: [['x-amz-bucket-region', region]],
-  })
+  return new S3Error(
+    'PermanentRedirect',
+    301,
+    'The bucket you are attempting to access must be addressed using the specified endpoint. Please send all future requests to this endpoint.',
+    {
+      elements: [...endpoint, ['Bucket', bucket.name], ['Region', region]],
+      headers: [['x-amz-bucket-region', region]],
+    },
+  )
 }

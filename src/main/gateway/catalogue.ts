@@ -1,9 +1,11 @@
 /**
- * Every operation of S3 and the request that it is, from https://docs.aws.amazon.com/AmazonS3/latest/API/API_Operations_Amazon_Simple_Storage_Service.html.
- * These are facts of the protocol, whether Anvil has the operation or not. catalogue.test.ts compares them with the AWS SDK.
+ * Every operation of S3 and the request that it is, from
+ * https://docs.aws.amazon.com/AmazonS3/latest/API/API_Operations_Amazon_Simple_Storage_Service.html. These are facts of
+ * the protocol, whether Anvil has the operation or not. catalogue.test.ts compares them with the AWS SDK.
  *
- * `PUT /bucket/key?partNumber&uploadId x-amz-copy-source` is a method, what it addresses, the sub-resources that the query must name,
- * and a header that must be there. `list-type=2` and `id=*` (any value) are no sub-resources: they only tell two operations apart.
+ * `PUT /bucket/key?partNumber&uploadId x-amz-copy-source` is a method, what it addresses, the sub-resources that the
+ * query must name, and a header that must be there. `list-type=2` and `id=*` (any value) are no sub-resources: they
+ * only tell two operations apart.
  */
 export const S3_OPERATIONS = {
   ListBuckets: 'GET /',

@@ -1,6 +1,6 @@
 /**
- * Dates in answers. `Date` prints a date through printf, which took a sixth of the time of a listing. So the text of the last day
- * is kept, and the time of day is computed.
+ * Dates in answers. `Date` prints a date through printf, which took a sixth of the time of a listing. So the text of
+ * the last day is kept, and the time of day is computed.
  */
 import { DAY_MS } from '../../shared/lifecycle.ts'
 

@@ -1,4 +1,7 @@
-/** Limits the memory of documents that clients are sending, such as the lists of DeleteObjects and CompleteMultipartUpload. */
+/**
+ * Limits the memory of documents that clients are sending, such as the lists of DeleteObjects and
+ * CompleteMultipartUpload.
+ */
 import { MAX_DOCUMENT_BYTES_PER_TENANT, MAX_DOCUMENT_BYTES_PER_KEY } from '../../shared/limits.ts'
 import { groupOf, type Holder } from './holder.ts'
 import type { KeptBytes } from './http/request-body.ts'
@@ -21,8 +24,9 @@ export class DocumentMemory {
     }
     return {
       take: (bytes) => {
-        const fits = (this.#ofHolders.get(holder) ?? 0) + bytes <= MAX_DOCUMENT_BYTES_PER_KEY
-          && (this.#ofGroups.get(groupOf(holder)) ?? 0) + bytes <= MAX_DOCUMENT_BYTES_PER_TENANT
+        const fits =
+          (this.#ofHolders.get(holder) ?? 0) + bytes <= MAX_DOCUMENT_BYTES_PER_KEY &&
+          (this.#ofGroups.get(groupOf(holder)) ?? 0) + bytes <= MAX_DOCUMENT_BYTES_PER_TENANT
         if (fits) count(bytes)
         else this.#refused()
         return fits

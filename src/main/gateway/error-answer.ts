@@ -19,9 +19,18 @@ export function errorDocument(error: S3Error, context: ErrorContext): string {
 }
 
 export const errorElement = (error: S3Error, { resource, requestId, hostId }: ErrorContext): string =>
-  `<Error>${([
-    ['Code', error.code], ['Message', error.message], ...error.elements, ['Resource', resource], ['RequestId', requestId], ['HostId', hostId],
-  ] as const).map(([name, value]) => element(name, bounded(value))).join('')}</Error>`
+  `<Error>${(
+    [
+      ['Code', error.code],
+      ['Message', error.message],
+      ...error.elements,
+      ['Resource', resource],
+      ['RequestId', requestId],
+      ['HostId', hostId],
+    ] as const
+  )
+    .map(([name, value]) => element(name, bounded(value)))
+    .join('')}</Error>`
 
 const bounded = (text: string): string =>
   text.length <= MAX_ERROR_TEXT_CHARS ? text : `${text.slice(0, MAX_ERROR_TEXT_CHARS).toWellFormed()}…`
@@ -29,8 +38,9 @@ const bounded = (text: string): string =>
 export function errorAnswer(error: S3Error, context: ErrorContext): Answer {
   const headers: [string, string][] = error.headers.map(([name, value]) => [name, value])
   // 304 has no body. For a HEAD, the connection leaves the body out.
-  const body: Answer['body'] = error.status === 304
-    ? { kind: 'none' }
-    : { kind: 'text', text: errorDocument(error, context), contentType: XML_TYPE }
+  const body: Answer['body'] =
+    error.status === 304
+      ? { kind: 'none' }
+      : { kind: 'text', text: errorDocument(error, context), contentType: XML_TYPE }
   return { status: error.status, headers, body, ...(error.close ? { close: true } : {}) }
 }

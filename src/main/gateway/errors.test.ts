@@ -18,7 +18,11 @@ test('every kind has an S3 code and a status that fits it', () => {
     assert.match(error.code, /^(KMS\.)?[A-Z][A-Za-z0-9]+$/)
     assert.ok(error.status === 304 || (error.status >= 400 && error.status < 600), kind)
     assert.ok(error.message.length > 0)
-    if (error.status === 503) assert.ok(error.headers.some(([name]) => name === 'Retry-After'), kind)
+    if (error.status === 503)
+      assert.ok(
+        error.headers.some(([name]) => name === 'Retry-After'),
+        kind,
+      )
     parseXml(Buffer.from(errorDocument(error, { resource: '/b/k', requestId: 'r', hostId: 'h' })))
   }
 })
@@ -37,14 +41,38 @@ test('what is unknown is InternalError, and its cause is not told', () => {
 test('details become elements and headers', () => {
   const range = toS3Error(new AnvilError('InvalidRange', 'x', { details: { range: 'bytes=9-', size: 3 } }))
   assert.deepEqual(range.headers, [['Content-Range', 'bytes */3']])
-  assert.deepEqual(range.elements, [['RangeRequested', 'bytes=9-'], ['ActualObjectSize', '3']])
+  assert.deepEqual(range.elements, [
+    ['RangeRequested', 'bytes=9-'],
+    ['ActualObjectSize', '3'],
+  ])
   const unmodified = toS3Error(new AnvilError('NotModified', 'x', { details: { etag: 'e', modifiedMs: 0 } }))
-  assert.deepEqual(unmodified.headers, [['ETag', '"e"'], ['Last-Modified', 'Thu, 01 Jan 1970 00:00:00 GMT']])
+  assert.deepEqual(unmodified.headers, [
+    ['ETag', '"e"'],
+    ['Last-Modified', 'Thu, 01 Jan 1970 00:00:00 GMT'],
+  ])
   const own = new S3Error('Code', 400, 'm')
   assert.equal(toS3Error(own), own)
 })
 
 test('the document is escaped', () => {
-  const root = parseXml(Buffer.from(errorDocument(new S3Error('A', 400, '<&>', { elements: [['Key', 'a&b']] }), { resource: '/b/<k>', requestId: 'r', hostId: 'h' })))
-  assert.deepEqual(root.children.map(({ name, text }) => [name, text]), [['Code', 'A'], ['Message', '<&>'], ['Key', 'a&b'], ['Resource', '/b/<k>'], ['RequestId', 'r'], ['HostId', 'h']])
+  const root = parseXml(
+    Buffer.from(
+      errorDocument(new S3Error('A', 400, '<&>', { elements: [['Key', 'a&b']] }), {
+        resource: '/b/<k>',
+        requestId: 'r',
+        hostId: 'h',
+      }),
+    ),
+  )
+  assert.deepEqual(
+    root.children.map(({ name, text }) => [name, text]),
+    [
+      ['Code', 'A'],
+      ['Message', '<&>'],
+      ['Key', 'a&b'],
+      ['Resource', '/b/<k>'],
+      ['RequestId', 'r'],
+      ['HostId', 'h'],
+    ],
+  )
 })

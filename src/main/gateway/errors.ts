@@ -47,7 +47,9 @@ function fromAnvil(error: AnvilError): S3Error {
     new S3Error(code, status, options.message ?? message, { cause: error, ...options })
   /** The given details as elements of the error document, under these names. */
   const elements = (names: Record<string, string>): ErrorElements =>
-    Object.entries(names).flatMap(([detail, element]) => (details[detail] === undefined ? [] : [[element, String(details[detail])] as const]))
+    Object.entries(names).flatMap(([detail, element]) =>
+      details[detail] === undefined ? [] : [[element, String(details[detail])] as const],
+    )
 
   switch (kind) {
     case 'InvalidArgument':
@@ -59,9 +61,13 @@ function fromAnvil(error: AnvilError): S3Error {
     case 'BadDigest':
       return as('BadDigest', 400)
     case 'ContentSha256Mismatch':
-      return as('XAmzContentSHA256Mismatch', 400, { message: "The provided 'x-amz-content-sha256' header does not match what was computed." })
+      return as('XAmzContentSHA256Mismatch', 400, {
+        message: "The provided 'x-amz-content-sha256' header does not match what was computed.",
+      })
     case 'IncompleteBody':
-      return as('IncompleteBody', 400, { message: 'You did not provide the number of bytes specified by the Content-Length HTTP header' })
+      return as('IncompleteBody', 400, {
+        message: 'You did not provide the number of bytes specified by the Content-Length HTTP header',
+      })
     case 'MissingContentLength':
       return as('MissingContentLength', 411)
     case 'EntityTooLarge':
@@ -72,15 +78,23 @@ function fromAnvil(error: AnvilError): S3Error {
     case 'EntityTooSmall':
       return as('EntityTooSmall', 400, {
         message: 'Your proposed upload is smaller than the minimum allowed size',
-        elements: elements({ proposed: 'ProposedSize', minimum: 'MinSizeAllowed', partNumber: 'PartNumber', etag: 'ETag' }),
+        elements: elements({
+          proposed: 'ProposedSize',
+          minimum: 'MinSizeAllowed',
+          partNumber: 'PartNumber',
+          etag: 'ETag',
+        }),
       })
     case 'InvalidPart':
       return as('InvalidPart', 400, {
-        message: "One or more of the specified parts could not be found. The part may not have been uploaded, or the specified entity tag may not match the part's entity tag.",
+        message:
+          "One or more of the specified parts could not be found. The part may not have been uploaded, or the specified entity tag may not match the part's entity tag.",
         elements: elements({ uploadId: 'UploadId', partNumber: 'PartNumber', etag: 'ETag' }),
       })
     case 'InvalidPartOrder':
-      return as('InvalidPartOrder', 400, { message: 'The list of parts was not in ascending order. Parts must be ordered by part number.' })
+      return as('InvalidPartOrder', 400, {
+        message: 'The list of parts was not in ascending order. Parts must be ordered by part number.',
+      })
     case 'InvalidWriteOffset':
     case 'TooManyParts':
     case 'EncryptionTypeMismatch':
@@ -101,7 +115,10 @@ function fromAnvil(error: AnvilError): S3Error {
     case 'MalformedChunk':
       return as('InvalidChunkSizeError', 400)
     case 'MalformedTrailer':
-      return as('MalformedTrailerError', 400, { message: 'The request contained trailing data that was not well-formed or did not conform to our published schema.' })
+      return as('MalformedTrailerError', 400, {
+        message:
+          'The request contained trailing data that was not well-formed or did not conform to our published schema.',
+      })
     case 'RequestTimeout':
       return as('RequestTimeout', 400, { close: true })
     case 'PreconditionFailed':
@@ -135,7 +152,8 @@ function fromAnvil(error: AnvilError): S3Error {
       return as('AccessDenied', 403, { message: 'Access Denied because object protected by object lock.' })
     case 'SignatureDoesNotMatch':
       return as('SignatureDoesNotMatch', 403, {
-        message: 'The request signature we calculated does not match the signature you provided. Check your key and signing method.',
+        message:
+          'The request signature we calculated does not match the signature you provided. Check your key and signing method.',
       })
     case 'WrongEncryptionKey':
       return as('AccessDenied', 403, { message: 'Access Denied' })
@@ -146,26 +164,40 @@ function fromAnvil(error: AnvilError): S3Error {
     case 'NoSuchBucket':
       return as('NoSuchBucket', 404, { message: 'The specified bucket does not exist' })
     case 'NoSuchKey':
-      return as('NoSuchKey', 404, { message: 'The specified key does not exist.', headers: markerHeaders(details['deleteMarker']) })
+      return as('NoSuchKey', 404, {
+        message: 'The specified key does not exist.',
+        headers: markerHeaders(details['deleteMarker']),
+      })
     case 'NoSuchVersion':
-      return as('NoSuchVersion', 404, { message: 'The specified version does not exist.', elements: elements({ key: 'Key', versionId: 'VersionId' }) })
+      return as('NoSuchVersion', 404, {
+        message: 'The specified version does not exist.',
+        elements: elements({ key: 'Key', versionId: 'VersionId' }),
+      })
     case 'IsDeleteMarker':
       return as('MethodNotAllowed', 405, {
         message: 'The specified method is not allowed against this resource.',
         elements: [['ResourceType', 'DeleteMarker']],
-        headers: [...markerHeaders(details['versionId']), ['Allow', 'DELETE'], ['Last-Modified', new Date(Number(details['modifiedMs'])).toUTCString()]],
+        headers: [
+          ...markerHeaders(details['versionId']),
+          ['Allow', 'DELETE'],
+          ['Last-Modified', new Date(Number(details['modifiedMs'])).toUTCString()],
+        ],
       })
     case 'NoSuchUpload':
       return as('NoSuchUpload', 404, {
-        message: 'The specified upload does not exist. The upload ID may be invalid, or the upload may have been aborted or completed.',
+        message:
+          'The specified upload does not exist. The upload ID may be invalid, or the upload may have been aborted or completed.',
         elements: elements({ uploadId: 'UploadId' }),
       })
     case 'BucketAlreadyExists':
       return as('BucketAlreadyExists', 409, {
-        message: 'The requested bucket name is not available. The bucket namespace is shared by all users of the system. Please select a different name and try again.',
+        message:
+          'The requested bucket name is not available. The bucket namespace is shared by all users of the system. Please select a different name and try again.',
       })
     case 'BucketAlreadyOwnedByYou':
-      return as('BucketAlreadyOwnedByYou', 409, { message: 'Your previous request to create the named bucket succeeded and you already own it.' })
+      return as('BucketAlreadyOwnedByYou', 409, {
+        message: 'Your previous request to create the named bucket succeeded and you already own it.',
+      })
     case 'BucketNotEmpty':
       return as('BucketNotEmpty', 409)
     case 'InvalidBucketState':
@@ -177,13 +209,26 @@ function fromAnvil(error: AnvilError): S3Error {
     case 'InsufficientStorage':
       return as('InsufficientStorage', 507, { message: 'There is not enough free space to store this.' })
     case 'ShardsUnavailable':
-      return as('ServiceUnavailable', 503, { message: 'Too few of the pieces of this object can be read now. Please try again.', headers: RETRY_AFTER })
+      return as('ServiceUnavailable', 503, {
+        message: 'Too few of the pieces of this object can be read now. Please try again.',
+        headers: RETRY_AFTER,
+      })
     case 'SourceUnavailable':
-      return as('ServiceUnavailable', 503, { message: 'This request needs the old store of the bucket, which cannot be read now. Please try again.', headers: RETRY_AFTER })
+      return as('ServiceUnavailable', 503, {
+        message: 'This request needs the old store of the bucket, which cannot be read now. Please try again.',
+        headers: RETRY_AFTER,
+      })
     case 'MetadataUnavailable':
-      return as('ServiceUnavailable', 503, { message: 'The metadata cannot be reached now. Please try again.', headers: RETRY_AFTER })
+      return as('ServiceUnavailable', 503, {
+        message: 'The metadata cannot be reached now. Please try again.',
+        headers: RETRY_AFTER,
+      })
     case 'ShuttingDown':
-      return as('ServiceUnavailable', 503, { message: 'This node is shutting down. Please try again.', headers: RETRY_AFTER, close: true })
+      return as('ServiceUnavailable', 503, {
+        message: 'This node is shutting down. Please try again.',
+        headers: RETRY_AFTER,
+        close: true,
+      })
     case 'Internal':
       return as('InternalError', 500, { message: 'We encountered an internal error. Please try again.' })
     default:
@@ -193,14 +238,25 @@ function fromAnvil(error: AnvilError): S3Error {
 
 /** @param versionId of a delete marker that hides the key */
 const markerHeaders = (versionId: string | number | undefined): readonly (readonly [string, string])[] =>
-  versionId === undefined ? [] : [['x-amz-delete-marker', 'true'], ['x-amz-version-id', String(versionId)]]
+  versionId === undefined
+    ? []
+    : [
+        ['x-amz-delete-marker', 'true'],
+        ['x-amz-version-id', String(versionId)],
+      ]
 
 // The gateway's own errors that more than one place needs.
 
-export const accessDenied = (message = 'Access Denied', options: S3ErrorOptions = {}): S3Error => new S3Error('AccessDenied', 403, message, options)
+export const accessDenied = (message = 'Access Denied', options: S3ErrorOptions = {}): S3Error =>
+  new S3Error('AccessDenied', 403, message, options)
 
 export const invalidArgument = (message: string, name: string, value: string): S3Error =>
-  new S3Error('InvalidArgument', 400, message, { elements: [['ArgumentName', name], ['ArgumentValue', value]] })
+  new S3Error('InvalidArgument', 400, message, {
+    elements: [
+      ['ArgumentName', name],
+      ['ArgumentValue', value],
+    ],
+  })
 
 export const invalidRequest = (message: string): S3Error => new S3Error('InvalidRequest', 400, message)
 
@@ -211,7 +267,11 @@ export const malformedXml = (detail?: string): S3Error =>
   new S3Error('MalformedXML', 400, detail === undefined ? MALFORMED_XML : `${MALFORMED_XML}: ${detail}`)
 
 export const notImplemented = (feature: string): S3Error =>
-  new S3Error('NotImplemented', 501, `A header or parameter you provided implies functionality that is not implemented: ${feature}`)
+  new S3Error(
+    'NotImplemented',
+    501,
+    `A header or parameter you provided implies functionality that is not implemented: ${feature}`,
+  )
 
 export const noSuchBucket = (bucket: string): S3Error =>
   new S3Error('NoSuchBucket', 404, 'The specified bucket does not exist', { elements: [['BucketName', bucket]] })

@@ -1,4 +1,7 @@
-/** A front answers the requests of another port, such as the console's. It passes requests for S3 and IAM on to the handler of the S3 port. */
+/**
+ * A front answers the requests of another port, such as the console's. It passes requests for S3 and IAM on to the
+ * handler of the S3 port.
+ */
 import type { App, IamCaller } from '../directory/contract.ts'
 import type { Exchange } from './http/exchange.ts'
 import type { KeptBytes } from './http/request-body.ts'
@@ -13,14 +16,18 @@ export interface FrontContext {
   /** Names the operation in the log and the metrics. */
   name(operation: string): void
   /**
-   * Counts the request for its caller, or for its address if there is no caller. Returns the counter for the memory of the request's body.
+   * Counts the request for its caller, or for its address if there is no caller. Returns the counter for the memory of
+   * the request's body.
    * @throws AnvilError SlowDown when something is scarce and the caller has more running requests than its share, or
    * when its access key exceeds its rate limit
    */
   admit(caller: App | null): KeptBytes
   /** What the caller may do, for requests that neither S3 nor IAM answers. */
   permissions(caller: App | null): IamCaller
-  /** Lets S3, IAM or STS answer the request for this caller. Signatures in the request are ignored. Do not call this after `admit`. */
+  /**
+   * Lets S3, IAM or STS answer the request for this caller. Signatures in the request are ignored. Do not call this
+   * after `admit`.
+   */
   serve(request: Request, caller: App | null): Promise<void>
 }
 

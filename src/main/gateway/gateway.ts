@@ -1,6 +1,7 @@
 /**
- * Runs the gateway on a port: limits, and the end of requests. It runs on the main thread, or in any number of worker threads that
- * share the port. A thread must drain its gateway before it ends: if sockets are still open then, libuv aborts the process.
+ * Runs the gateway on a port: limits, and the end of requests. It runs on the main thread, or in any number of worker
+ * threads that share the port. A thread must drain its gateway before it ends: if sockets are still open then, libuv
+ * aborts the process.
  */
 import {
   MANY_REQUESTS_WAITING,
@@ -75,7 +76,10 @@ export interface GatewayOptions {
   limits?: GatewayLimits
   /** How many requests of this thread wait for the metadata database. @default none */
   waiting?: () => number
-  /** Shared by all gateways of the process, to limit the rates of access keys. @default this gateway shares its limits with no other */
+  /**
+   * Shared by all gateways of the process, to limit the rates of access keys.
+   * @default this gateway shares its limits with no other
+   */
   rates?: SharedArrayBuffer
   /** Milliseconds since the epoch. @default Date.now */
   clock?: () => number
@@ -93,7 +97,10 @@ export interface GatewayOptions {
   onListening?: (port: number) => void
   /** @default requests are not traced */
   tracer?: Tracer | null
-  /** After this time, copies and CompleteMultipartUpload send their 200 before the result is known. Milliseconds. @default 10000 */
+  /**
+   * After this time, copies and CompleteMultipartUpload send their 200 before the result is known. Milliseconds.
+   * @default 10000
+   */
   patienceMs?: number
 }
 
@@ -107,9 +114,14 @@ export interface GatewayLimits {
 }
 
 export interface Gateway {
-  /** Resolves with the port, which the system chose if the configured one is 0. @throws Error when it cannot be bound */
+  /**
+   * Resolves with the port, which the system chose if the configured one is 0.
+   * @throws Error when it cannot be bound
+   */
   listen(): Promise<{ port: number }>
-  /** Takes no new connections and requests, lets running ones end for at most `ms`, then closes everything. Idempotent. */
+  /**
+   * Takes no new connections and requests, lets running ones end for at most `ms`, then closes everything. Idempotent.
+   */
   drain(ms: number): Promise<void>
   /** Requests under way. */
   readonly active: number
@@ -160,9 +172,36 @@ class S3Gateway implements Gateway {
   #idle: (() => void) | null = null
 
   constructor({
-    front, store, directory, logger, region, listen, tls, s3Domain, websiteDomain = null, answers = 'S3, IAM and STS', defaultObjectOwnership = 'BucketOwnerEnforced', lifecycleDayMs = DAY_MS,
-    notificationTargets = [], accessLog = { intervalMs: ACCESS_LOG_MS, maxBytes: MAX_ACCESS_LOG_BYTES }, onLogLines = () => {}, health, ready, clock, tlsPollMs, tickMs, patienceMs, intake = UNBOUNDED, limits = UNLIMITED, waiting = () => 0, rates = rateLimitMemory(),
-    onRequest = () => {}, onLimited = () => {}, onConnection = () => {}, onListening = () => {}, tracer = null,
+    front,
+    store,
+    directory,
+    logger,
+    region,
+    listen,
+    tls,
+    s3Domain,
+    websiteDomain = null,
+    answers = 'S3, IAM and STS',
+    defaultObjectOwnership = 'BucketOwnerEnforced',
+    lifecycleDayMs = DAY_MS,
+    notificationTargets = [],
+    accessLog = { intervalMs: ACCESS_LOG_MS, maxBytes: MAX_ACCESS_LOG_BYTES },
+    onLogLines = () => {},
+    health,
+    ready,
+    clock,
+    tlsPollMs,
+    tickMs,
+    patienceMs,
+    intake = UNBOUNDED,
+    limits = UNLIMITED,
+    waiting = () => 0,
+    rates = rateLimitMemory(),
+    onRequest = () => {},
+    onLimited = () => {},
+    onConnection = () => {},
+    onListening = () => {},
+    tracer = null,
     memoryWaitMs = MEMORY_WAIT_MS,
   }: GatewayOptions) {
     this.#front = front ?? null
@@ -200,7 +239,10 @@ class S3Gateway implements Gateway {
     })
     this.#rateLimits = new RateLimits(rates)
     this.#handler = new RequestHandler({
-      store, directory, logger, tracer,
+      store,
+      directory,
+      logger,
+      tracer,
       quotas: new Quotas(directory),
       rateLimits: this.#rateLimits,
       keys: new SigningKeys(),
@@ -223,7 +265,9 @@ class S3Gateway implements Gateway {
       },
       documentMemory: this.#documentMemory,
       health: health ?? (() => ({ ok: true, body: { status: 'ok' } })),
-      ready: ready ?? (() => ({ ok: this.#draining === null, body: { status: this.#draining === null ? 'ok' : 'unavailable' } })),
+      ready:
+        ready ??
+        (() => ({ ok: this.#draining === null, body: { status: this.#draining === null ? 'ok' : 'unavailable' } })),
     })
     this.#listener = new Listener(loadUws(), {
       ...listen,
@@ -246,7 +290,7 @@ class S3Gateway implements Gateway {
   }
 
   async listen(): Promise<{ port: number }> {
-    const port = this.#port = await this.#listener.listen()
+    const port = (this.#port = await this.#listener.listen())
     this.#ticker = setInterval(() => {
       for (const exchange of this.#exchanges) exchange.tick()
     }, this.#tickMs)
@@ -270,7 +314,8 @@ class S3Gateway implements Gateway {
       const timer = setTimeout(resolve, ms)
       await promise
       clearTimeout(timer)
-      if (this.#exchanges.size > 0) this.#logger.warn({ requests: this.#exchanges.size }, 'requests were still running at the end of the drain')
+      if (this.#exchanges.size > 0)
+        this.#logger.warn({ requests: this.#exchanges.size }, 'requests were still running at the end of the drain')
       // uWS may still have the last answers in its buffers. It sends them before the next turn of the event loop.
       await new Promise((done) => setImmediate(done))
     }
@@ -283,7 +328,14 @@ class S3Gateway implements Gateway {
   #accept(res: HttpResponse, req: HttpRequest, secure: boolean): void {
     const requestId = newRequestId()
     const startedMs = this.#now()
-    const outcome: Outcome = { operation: 'unknown', error: null, holder: null, bucketName: '', tenantId: null, logged: [] }
+    const outcome: Outcome = {
+      operation: 'unknown',
+      error: null,
+      holder: null,
+      bucketName: '',
+      tenantId: null,
+      logged: [],
+    }
     const exchange = new Exchange(res, req, {
       secure,
       now: this.#now,
@@ -297,36 +349,53 @@ class S3Gateway implements Gateway {
       },
       ended: () => {
         this.#ended(exchange, requestId, outcome, startedMs)
-        if (span !== null) endRequestSpan(span, exchange, outcome, { requestId, clientAddress: this.#clientAddress(exchange.head) })
+        if (span !== null)
+          endRequestSpan(span, exchange, outcome, { requestId, clientAddress: this.#clientAddress(exchange.head) })
         // The client may be gone while work for it, such as a copy, still runs.
         void handled.then(() => {
           if (outcome.holder !== null) this.#shares.give(outcome.holder)
         })
       },
       sourceFailed: (error) => {
-        this.#logger.error({ requestId, operation: outcome.operation, err: error }, 'an answer was cut: the rest of the object cannot be read')
+        this.#logger.error(
+          { requestId, operation: outcome.operation, err: error },
+          'an answer was cut: the rest of the object cannot be read',
+        )
       },
     })
     this.#exchanges.add(exchange)
     if (this.#gate.closed) exchange.hold()
     const span = this.#tracer?.begin(exchange.head.headers.get('traceparent')) ?? null
-    const handle = (): Promise<void> => (this.#front === null ? this.#handler.handle(exchange, requestId, outcome) : this.#front(exchange, {
-      requestId,
-      clientAddress: this.#clientAddress(exchange.head),
-      name: (operation) => {
-        outcome.operation = operation
-      },
-      admit: (caller) => {
-        const holder = outcome.holder = this.#countFor(caller, exchange.head)
-        this.#shares.check(holder)
-        if (caller !== null) outcome.spend = this.#rateLimits.admit(caller)
-        return this.#documentMemory.of(holder)
-      },
-      permissions: (caller) => callerOf(caller, caller === null ? ANONYMOUS : { ...ANONYMOUS, app: caller, authType: 'REST-HEADER', signedMs: startedMs }, {
-        head: exchange.head, region: this.#region, signatures: { nowMs: startedMs }, clientAddress: () => this.#clientAddress(exchange.head),
-      }),
-      serve: (request, caller) => this.#handler.handle(request, requestId, outcome, caller),
-    }))
+    const handle = (): Promise<void> =>
+      this.#front === null
+        ? this.#handler.handle(exchange, requestId, outcome)
+        : this.#front(exchange, {
+            requestId,
+            clientAddress: this.#clientAddress(exchange.head),
+            name: (operation) => {
+              outcome.operation = operation
+            },
+            admit: (caller) => {
+              const holder = (outcome.holder = this.#countFor(caller, exchange.head))
+              this.#shares.check(holder)
+              if (caller !== null) outcome.spend = this.#rateLimits.admit(caller)
+              return this.#documentMemory.of(holder)
+            },
+            permissions: (caller) =>
+              callerOf(
+                caller,
+                caller === null
+                  ? ANONYMOUS
+                  : { ...ANONYMOUS, app: caller, authType: 'REST-HEADER', signedMs: startedMs },
+                {
+                  head: exchange.head,
+                  region: this.#region,
+                  signatures: { nowMs: startedMs },
+                  clientAddress: () => this.#clientAddress(exchange.head),
+                },
+              ),
+            serve: (request, caller) => this.#handler.handle(request, requestId, outcome, caller),
+          })
     const handled = span === null ? handle() : this.#tracer!.run(span, handle)
   }
 
@@ -346,31 +415,64 @@ class S3Gateway implements Gateway {
     const durationMs = this.#now() - startedMs
     const { head, body, sentBytes, status, aborted } = exchange
     outcome.spend?.(body.received + sentBytes)
-    this.#onRequest({ operation: outcome.operation, status, durationMs, receivedBytes: body.received, sentBytes, aborted })
-    this.#logger.debug({
-      requestId, operation: outcome.operation, method: head.method, path: head.rawPath, status, durationMs, aborted,
-      receivedBytes: body.received, sentBytes, ...(outcome.error === null ? {} : { code: outcome.error.code }),
-    }, aborted ? 'a client went away' : 'a request was answered')
+    this.#onRequest({
+      operation: outcome.operation,
+      status,
+      durationMs,
+      receivedBytes: body.received,
+      sentBytes,
+      aborted,
+    })
+    this.#logger.debug(
+      {
+        requestId,
+        operation: outcome.operation,
+        method: head.method,
+        path: head.rawPath,
+        status,
+        durationMs,
+        aborted,
+        receivedBytes: body.received,
+        sentBytes,
+        ...(outcome.error === null ? {} : { code: outcome.error.code }),
+      },
+      aborted ? 'a client went away' : 'a request was answered',
+    )
     if (outcome.logged.length > 0) this.#logAccess(exchange, requestId, outcome, startedMs)
     if (this.#exchanges.size === 0) this.#idle?.()
   }
 
-  #logAccess({ head, receivedMs, status, sentBytes, body }: Exchange, requestId: string, { operation, error, logged, answered }: Outcome, startedMs: number): void {
+  #logAccess(
+    { head, receivedMs, status, sentBytes, body }: Exchange,
+    requestId: string,
+    { operation, error, logged, answered }: Outcome,
+    startedMs: number,
+  ): void {
     const endedMs = this.#now()
     const request = {
-      head, requestId, startedMs, endedMs, hostId: this.#hostId, clientAddress: this.#clientAddress(head),
+      head,
+      requestId,
+      startedMs,
+      endedMs,
+      hostId: this.#hostId,
+      clientAddress: this.#clientAddress(head),
       turnAroundMs: answered === undefined || receivedMs === 0 ? null : Math.max(0, answered.atMs - receivedMs),
     }
     for (const access of logged) {
       const isItself = access.operation === undefined
       const { error: failure = error } = access
       this.#accessLog.add({
-        ...access, ...request,
+        ...access,
+        ...request,
         operation: access.operation ?? operationText(operation, head.method, access.key),
         status: access.error === undefined ? status : (failure?.status ?? 204),
         error: failure?.code ?? '',
         sentBytes: isItself ? sentBytes : 0,
-        objectBytes: isItself ? (WRITES.has(operation) ? Number(head.headers.get('x-amz-decoded-content-length') ?? body.received) : (answered?.objectBytes ?? null)) : null,
+        objectBytes: isItself
+          ? WRITES.has(operation)
+            ? Number(head.headers.get('x-amz-decoded-content-length') ?? body.received)
+            : (answered?.objectBytes ?? null)
+          : null,
       })
     }
   }

@@ -64,7 +64,10 @@ export interface HandlerComponents {
   draining: () => boolean
   /** Counts the request for its client until all work for it has ended. Returns the holder: a user or an address. */
   countFor: (app: App | null, head: RequestHead) => string
-  /** @throws AnvilError SlowDown when something that the operation needs is scarce and the holder has more than its share */
+  /**
+   * @throws AnvilError SlowDown when something that the operation needs is scarce and the holder has more than its
+   *   share
+   */
   checkShare: (holder: string, operation: Pick<Operation, 'carriesBytes'>) => Promise<void>
   documentMemory: DocumentMemory
   health: () => GatewayHealth | Promise<GatewayHealth>
@@ -119,12 +122,21 @@ export class RequestHandler {
   }
 
   /**
-   * Resolves when all work for the request has ended. Never rejects: every error becomes an answer, unless the client has gone.
+   * Resolves when all work for the request has ended. Never rejects: every error becomes an answer, unless the client
+   * has gone.
    * @param caller the caller, if the console knows who it is. @default the signature says who the caller is
    */
   async handle(exchange: Request, requestId: string, outcome: Outcome, caller?: App | null): Promise<void> {
     const { head } = exchange
-    const context: RequestContext = { resource: head.rawPath, requestId, hostId: this.#components.hostId, bucketName: '', key: '', isVisit: false, ...(caller === undefined ? {} : { caller }) }
+    const context: RequestContext = {
+      resource: head.rawPath,
+      requestId,
+      hostId: this.#components.hostId,
+      bucketName: '',
+      key: '',
+      isVisit: false,
+      ...(caller === undefined ? {} : { caller }),
+    }
     let answer: Answer
     try {
       answer = await this.#answer(exchange, context, outcome)
@@ -137,8 +149,9 @@ export class RequestHandler {
     }
     // Every answer passes here, errors too. Headers that all answers need are added here.
     answer.headers.push(['x-amz-request-id', requestId], ['x-amz-id-2', context.hostId])
-    if (head.headers.has('origin')) answer.headers.push(...await this.#corsHeaders(head, context))
-    if (outcome.logged.length > 0) outcome.answered = { atMs: this.#components.now(), objectBytes: objectBytesOf(answer) }
+    if (head.headers.has('origin')) answer.headers.push(...(await this.#corsHeaders(head, context)))
+    if (outcome.logged.length > 0)
+      outcome.answered = { atMs: this.#components.now(), objectBytes: objectBytesOf(answer) }
     exchange.answer(answer)
     if (answer.body.kind === 'late') await answer.body.rest
   }
@@ -158,7 +171,9 @@ export class RequestHandler {
   async #corsHeaders({ method, headers }: RequestHead, { bucketName }: RequestContext): Promise<[string, string][]> {
     if (bucketName === '' || method === 'OPTIONS') return []
     try {
-      return corsHeaders((await this.#components.directory.bucket(bucketName))?.configuration.cors, method, headers) ?? []
+      return (
+        corsHeaders((await this.#components.directory.bucket(bucketName))?.configuration.cors, method, headers) ?? []
+      )
     } catch (error) {
       // The bucket's rules are not known. So the page cannot read the answer, which is an error for the same reason.
       this.#components.logger.debug({ err: error, bucketName }, 'an answer goes out without CORS headers')
@@ -168,7 +183,8 @@ export class RequestHandler {
 
   async #answer(exchange: Request, context: RequestContext, outcome: Outcome): Promise<Answer> {
     const { head } = exchange
-    const { directory, keys, region, s3Domain, websiteDomain, answers, now, draining, countFor, checkShare } = this.#components
+    const { directory, keys, region, s3Domain, websiteDomain, answers, now, draining, countFor, checkShare } =
+      this.#components
     const host = checkHead(head)
     const site = websiteDomain === null ? null : parseAddress(host, head.rawPath, websiteDomain)
     if (site?.virtualHost === true) return this.#visit(exchange, site, context, outcome)
@@ -181,11 +197,17 @@ export class RequestHandler {
     context.bucketName = outcome.bucketName = address.bucket
     context.key = address.key
     if (isIamRequest(head, address)) return this.#iam(exchange, context, outcome)
-    if (answers === 'IAM and STS') throw new S3Error('MethodNotAllowed', 405, 'This port answers IAM and STS, and not S3.')
+    if (answers === 'IAM and STS')
+      throw new S3Error('MethodNotAllowed', 405, 'This port answers IAM and STS, and not S3.')
     const query = new Query(head.rawQuery)
     const headers = effectiveHeaders(head.headers, query)
     const signatures: AuthenticateContext = {
-      directory, keys, region, nowMs: now(), bucketRegion: async () => (address.bucket === '' ? null : ((await directory.bucket(address.bucket))?.region ?? null)),
+      directory,
+      keys,
+      region,
+      nowMs: now(),
+      bucketRegion: async () =>
+        address.bucket === '' ? null : ((await directory.bucket(address.bucket))?.region ?? null),
       ...(address.virtualHost ? { hostedBucket: address.bucket } : {}),
       ...(context.caller === undefined ? {} : { caller: context.caller }),
     }
@@ -197,13 +219,23 @@ export class RequestHandler {
     outcome.operation = operation.name
     const authentication = operation.authenticates === true ? ANONYMOUS : await authenticate(head, query, signatures)
     this.#countForKey(authentication.app, outcome)
-    const holder = outcome.holder = countFor(authentication.app, head)
+    const holder = (outcome.holder = countFor(authentication.app, head))
     await checkShare(holder, operation)
     const call = this.#call(exchange, context, outcome, {
-      head: headers === head.headers ? head : { ...head, headers }, query, address, authentication, signatures, operation,
+      head: headers === head.headers ? head : { ...head, headers },
+      query,
+      address,
+      authentication,
+      signatures,
+      operation,
     })
     const answer = await call.run()
-    if (address.bucket !== '' && address.key === '' && (CHANGES_BUCKET.has(head.method) || (control !== null && head.method === 'POST'))) await this.#audit(call, operation.name, head)
+    if (
+      address.bucket !== '' &&
+      address.key === '' &&
+      (CHANGES_BUCKET.has(head.method) || (control !== null && head.method === 'POST'))
+    )
+      await this.#audit(call, operation.name, head)
     return answer
   }
 
@@ -215,12 +247,22 @@ export class RequestHandler {
     outcome.spend = this.#components.rateLimits.admit(app)
   }
 
-  /** The change is already made. So if the audit log cannot be written, the request does not fail, and the entry goes to the log of the node. */
+  /**
+   * The change is already made. So if the audit log cannot be written, the request does not fail, and the entry goes to
+   * the log of the node.
+   */
   async #audit(call: OperationCall, action: string, head: RequestHead): Promise<void> {
-    const { authentication: { app }, bucketName } = call
+    const {
+      authentication: { app },
+      bucketName,
+    } = call
     const { directory, logger, clientAddress } = this.#components
     const entry = {
-      tenantId: app?.tenantId ?? null, actor: app === null ? 'anonymous' : (identityOf(app).principal?.arn ?? app.name), address: clientAddress(head), action, resource: `arn:aws:s3:::${bucketName}`,
+      tenantId: app?.tenantId ?? null,
+      actor: app === null ? 'anonymous' : (identityOf(app).principal?.arn ?? app.name),
+      address: clientAddress(head),
+      action,
+      resource: `arn:aws:s3:::${bucketName}`,
       details: auditedParameters(call),
     }
     try {
@@ -231,15 +273,28 @@ export class RequestHandler {
   }
 
   async #iam({ head, body }: Request, { requestId, caller }: RequestContext, outcome: Outcome): Promise<Answer> {
-    const { directory, keys, region, answers, now, countFor, checkShare, documentMemory, clientAddress } = this.#components
+    const { directory, keys, region, answers, now, countFor, checkShare, documentMemory, clientAddress } =
+      this.#components
     outcome.operation = 'IAM'
     // Until the signature is checked, the body counts for the address.
-    const holder = outcome.holder = countFor(null, head)
+    const holder = (outcome.holder = countFor(null, head))
     await checkShare(holder, {})
     return answerIam({
-      head, body, directory, region, requestId, onlySts: answers === 'S3 and STS',
+      head,
+      body,
+      directory,
+      region,
+      requestId,
+      onlySts: answers === 'S3 and STS',
       documentMemory: documentMemory.of(holder),
-      signatures: { directory, keys, region, nowMs: now(), bucketRegion: () => Promise.resolve(null), ...(caller === undefined ? {} : { caller }) },
+      signatures: {
+        directory,
+        keys,
+        region,
+        nowMs: now(),
+        bucketRegion: () => Promise.resolve(null),
+        ...(caller === undefined ? {} : { caller }),
+      },
       clientAddress: () => clientAddress(head),
       countForKey: (app, service) => this.#countForKey(app, outcome, service),
       refused: (error) => {
@@ -251,50 +306,75 @@ export class RequestHandler {
 
   /** The outcome's holder is known. */
   #call(
-    exchange: Request, context: RequestContext, outcome: Outcome,
+    exchange: Request,
+    context: RequestContext,
+    outcome: Outcome,
     input: Pick<CallInput, 'head' | 'query' | 'address' | 'authentication' | 'signatures' | 'operation'>,
   ): OperationCall {
     const { checkShare, documentMemory } = this.#components
     const holder = outcome.holder!
-    return new OperationCall({
-      ...input,
-      body: exchange.body,
-      checkShare: () => checkShare(holder, input.operation),
-      countForKey: (app) => {
-        this.#countForKey(app, outcome)
+    return new OperationCall(
+      {
+        ...input,
+        body: exchange.body,
+        checkShare: () => checkShare(holder, input.operation),
+        countForKey: (app) => {
+          this.#countForKey(app, outcome)
+        },
+        documentMemory: documentMemory.of(holder),
+        logged: (access) => {
+          // A request is logged once, although a visit may open several pages, and a form is checked again when its key
+          // is known.
+          if (!isRequestItself(access) || !outcome.logged.some(isRequestItself)) outcome.logged.push(access)
+        },
+        errorContext: context,
+        report: (error) => {
+          this.#report(error, exchange.head, context, outcome)
+        },
       },
-      documentMemory: documentMemory.of(holder),
-      logged: (access) => {
-        // A request is logged once, although a visit may open several pages, and a form is checked again when its key is known.
-        if (!isRequestItself(access) || !outcome.logged.some(isRequestItself)) outcome.logged.push(access)
-      },
-      errorContext: context,
-      report: (error) => {
-        this.#report(error, exchange.head, context, outcome)
-      },
-    }, this.#components)
+      this.#components,
+    )
   }
 
   /** Visitors of websites are anonymous, whatever they send. */
-  async #visit(exchange: Request, { bucket: bucketName, key }: Address, context: RequestContext, outcome: Outcome): Promise<Answer> {
+  async #visit(
+    exchange: Request,
+    { bucket: bucketName, key }: Address,
+    context: RequestContext,
+    outcome: Outcome,
+  ): Promise<Answer> {
     const { head } = exchange
     const { directory, keys, region, now, draining, countFor, checkShare } = this.#components
     context.isVisit = true
     context.bucketName = outcome.bucketName = bucketName
     if (draining()) throw new AnvilError('ShuttingDown', 'this node is shutting down')
     const operation = { GET: getObject, HEAD: headObject }[head.method]
-    if (operation === undefined) throw new S3Error('MethodNotAllowed', 405, 'The specified method is not allowed against this resource.')
+    if (operation === undefined)
+      throw new S3Error('MethodNotAllowed', 405, 'The specified method is not allowed against this resource.')
     outcome.operation = 'WebsiteVisit'
-    await checkShare(outcome.holder = countFor(null, head), operation)
+    await checkShare((outcome.holder = countFor(null, head)), operation)
     const bucket = await directory.bucket(bucketName)
     if (bucket === null) throw noSuchBucket(bucketName)
-    const signatures: AuthenticateContext = { directory, keys, region, nowMs: now(), bucketRegion: async () => bucket.region }
+    const signatures: AuthenticateContext = {
+      directory,
+      keys,
+      region,
+      nowMs: now(),
+      bucketRegion: async () => bucket.region,
+    }
     return visitWebsite({
-      bucket, key, secure: head.secure, host: head.headers.get('host')!,
+      bucket,
+      key,
+      secure: head.secure,
+      host: head.headers.get('host')!,
       open: async (openedKey, asAsked) => {
         const call = this.#call(exchange, context, outcome, {
           head: asAsked ? head : { ...head, headers: new RequestHeaders() },
-          query: new Query(''), address: { bucket: bucketName, key: openedKey, virtualHost: true }, authentication: ANONYMOUS, signatures, operation,
+          query: new Query(''),
+          address: { bucket: bucketName, key: openedKey, virtualHost: true },
+          authentication: ANONYMOUS,
+          signatures,
+          operation,
         })
         return call.run()
       },
@@ -305,7 +385,8 @@ export class RequestHandler {
     outcome.operation = 'Probe'
     const name = probes[head.rawPath]
     if (name === undefined) throw new S3Error('NoSuchKey', 404, 'There is nothing of that name.')
-    if (head.method !== 'GET' && head.method !== 'HEAD') throw new S3Error('MethodNotAllowed', 405, 'The specified method is not allowed against this resource.')
+    if (head.method !== 'GET' && head.method !== 'HEAD')
+      throw new S3Error('MethodNotAllowed', 405, 'The specified method is not allowed against this resource.')
     const answer = await this.#components[name]()
     return jsonAnswer(answer.body, answer.ok ? 200 : 503)
   }
@@ -332,7 +413,10 @@ const probes: Record<string, 'health' | 'ready'> = {
   '/minio/health/cluster': 'ready',
 }
 
-/** Compose files and charts that were written for MinIO ask for its paths. A signed request for them means a bucket named `minio`. */
+/**
+ * Compose files and charts that were written for MinIO ask for its paths. A signed request for them means a bucket
+ * named `minio`.
+ */
 const isProbe = ({ rawPath, rawQuery, headers }: RequestHead): boolean =>
   rawPath.startsWith('/-/') || (!headers.has('authorization') && rawPath in probes && rawQuery === '')
 
@@ -340,15 +424,17 @@ const isProbe = ({ rawPath, rawQuery, headers }: RequestHead): boolean =>
 function checkHead({ headers }: RequestHead): string {
   checkFraming(headers)
   const host = headers.all('host')
-  if (host.length !== 1) throw new S3Error('InvalidRequest', 400, 'Exactly one Host header is required', { close: true })
+  if (host.length !== 1)
+    throw new S3Error('InvalidRequest', 400, 'Exactly one Host header is required', { close: true })
   return host[0]!
 }
 
-const resourceOf = ({ bucket, key }: Address): string => (bucket === '' ? '/' : `/${bucket}${key === '' ? '' : `/${key}`}`)
+const resourceOf = ({ bucket, key }: Address): string =>
+  bucket === '' ? '/' : `/${bucket}${key === '' ? '' : `/${key}`}`
 
 /**
- * Presigned URLs have x-amz-* headers in the query, where the signature covers them. They count as headers, except for checksums: an SDK
- * that signs a URL has no body yet, and signs the checksum of an empty one. S3 ignores that, too.
+ * Presigned URLs have x-amz-* headers in the query, where the signature covers them. They count as headers, except for
+ * checksums: an SDK that signs a URL has no body yet, and signs the checksum of an empty one. S3 ignores that, too.
  */
 function effectiveHeaders(sent: RequestHeaders, query: Query): RequestHeaders {
   if (sent.has('authorization') || !(isPresigned(query) || isSignedV2(query))) return sent
@@ -357,9 +443,14 @@ function effectiveHeaders(sent: RequestHeaders, query: Query): RequestHeaders {
     return lower.startsWith('x-amz-') && !ofSignature.has(lower) && !/^x-amz-(sdk-)?checksum-/.test(lower)
   })
   if (hoisted.length === 0) return sent
-  const headers = RequestHeaders.of([...sent.names()].flatMap((name) => sent.all(name).map((value) => [name, value] as const)))
+  const headers = RequestHeaders.of(
+    [...sent.names()].flatMap((name) => sent.all(name).map((value) => [name, value] as const)),
+  )
   for (const [name, value] of hoisted) {
-    if (!isHeaderName(name) || !isHeaderValue(value)) throw invalidRequest('Query parameters that begin with x-amz- count as headers, and this one has characters that no header can have.')
+    if (!isHeaderName(name) || !isHeaderValue(value))
+      throw invalidRequest(
+        'Query parameters that begin with x-amz- count as headers, and this one has characters that no header can have.',
+      )
     if (headers.has(name.toLowerCase())) throw invalidRequest(`${name} is given as a header and in the query`)
     headers.add(name, value)
   }
@@ -367,6 +458,13 @@ function effectiveHeaders(sent: RequestHeaders, query: Query): RequestHeaders {
 }
 
 const ofSignature = new Set([
-  'x-amz-algorithm', 'x-amz-credential', 'x-amz-signature', 'x-amz-date', 'x-amz-signedheaders', 'x-amz-expires', 'x-amz-content-sha256',
-  'x-amz-security-token', 'x-amz-user-agent',
+  'x-amz-algorithm',
+  'x-amz-credential',
+  'x-amz-signature',
+  'x-amz-date',
+  'x-amz-signedheaders',
+  'x-amz-expires',
+  'x-amz-content-sha256',
+  'x-amz-security-token',
+  'x-amz-user-agent',
 ])

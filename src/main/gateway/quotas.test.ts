@@ -6,9 +6,18 @@ import { AnvilError } from '../../shared/errors.ts'
 import type { MeasuredBucket } from '../directory/contract.ts'
 import { Quotas } from './quotas.ts'
 
-const bucket = (id: number, quota?: Quota, tenantQuota?: Quota) =>
-  ({ id: id as BucketId, tenantId: 7 as TenantId, region: 'local', configuration: quota === undefined ? {} : { quota }, ...(tenantQuota === undefined ? {} : { tenantQuota }) })
-const holding = (bytes: number, agoMs: number): MeasuredBucket => ({ bucket: { bytes, objects: 1 }, tenant: { bytes: bytes * 2, objects: 2 }, agoMs })
+const bucket = (id: number, quota?: Quota, tenantQuota?: Quota) => ({
+  id: id as BucketId,
+  tenantId: 7 as TenantId,
+  region: 'local',
+  configuration: quota === undefined ? {} : { quota },
+  ...(tenantQuota === undefined ? {} : { tenantQuota }),
+})
+const holding = (bytes: number, agoMs: number): MeasuredBucket => ({
+  bucket: { bytes, objects: 1 },
+  tenant: { bytes: bytes * 2, objects: 2 },
+  agoMs,
+})
 const object = (bytes: number) => ({ bytes, objects: 1 })
 const EXCEEDED = { kind: 'QuotaExceeded' }
 
@@ -40,7 +49,11 @@ it('the quota of a tenant counts all its buckets', async () => {
   ;(await quotas.admit(bucket(1, undefined, limit), object(700)))!.end(true)
   await assert.rejects(async () => quotas.admit(bucket(2, undefined, limit), object(101)), EXCEEDED)
   await quotas.admit(bucket(2, undefined, limit), object(100))
-  await assert.rejects(async () => quotas.admit(bucket(1, undefined, limit), object(0)), EXCEEDED, 'four objects are there')
+  await assert.rejects(
+    async () => quotas.admit(bucket(1, undefined, limit), object(0)),
+    EXCEEDED,
+    'four objects are there',
+  )
   await quotas.admit(bucket(1, undefined, limit), { bytes: 0, objects: 0 })
 })
 

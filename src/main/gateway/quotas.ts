@@ -1,7 +1,7 @@
 /**
- * Refuses writes when a bucket or its tenant has reached its quota. The global database knows the sizes of all buckets, but some seconds
- * late. So each thread adds what it has written since then. It does not know what other threads and nodes have written in these seconds, so
- * a quota can be exceeded by that amount.
+ * Refuses writes when a bucket or its tenant has reached its quota. The global database knows the sizes of all buckets,
+ * but some seconds late. So each thread adds what it has written since then. It does not know what other threads and
+ * nodes have written in these seconds, so a quota can be exceeded by that amount.
  */
 import { AnvilError } from '../../shared/errors.ts'
 import { monotonicMs } from '../../shared/monotonic.ts'
@@ -45,7 +45,9 @@ export class Quotas {
    * @returns null if the bucket has no quota
    */
   admit(bucket: LimitedBucket, brought: Held): Promise<Reservation> | null {
-    return bucket.configuration.quota === undefined && bucket.tenantQuota === undefined ? null : this.#admitLimited(bucket, brought)
+    return bucket.configuration.quota === undefined && bucket.tenantQuota === undefined
+      ? null
+      : this.#admitLimited(bucket, brought)
   }
 
   /** @throws AnvilError QuotaExceeded */
@@ -106,7 +108,10 @@ export class Quotas {
   }
 }
 
-const UNKNOWN: Figures = { held: { bucket: { bytes: 0, objects: 0 }, tenant: { bytes: 0, objects: 0 } }, atMs: Number.NEGATIVE_INFINITY }
+const UNKNOWN: Figures = {
+  held: { bucket: { bytes: 0, objects: 0 }, tenant: { bytes: 0, objects: 0 } },
+  atMs: Number.NEGATIVE_INFINITY,
+}
 
 function checkRoom(quota: Quota, amounts: readonly Held[], holder: string): void {
   for (const limit of ['bytes', 'objects'] as const) {

@@ -22,7 +22,11 @@ it('a key has as many requests in a second as its limit, on all threads together
   const app = { clientId: 'A', rateLimit: { requests: 20 } }
   const now = 10n * SECOND
   assert.equal(admitted(threads[0]!, app, now, 5) + admitted(threads[1]!, app, now), 20)
-  assert.equal(admitted(threads[1]!, { clientId: 'session', sourceKey: 'A', rateLimit: { requests: 20 } }, now), 0, 'temporary credentials count for their key')
+  assert.equal(
+    admitted(threads[1]!, { clientId: 'session', sourceKey: 'A', rateLimit: { requests: 20 } }, now),
+    0,
+    'temporary credentials count for their key',
+  )
   assert.equal(admitted(threads[0]!, { clientId: 'B', rateLimit: { requests: 3 } }, now), 3)
   assert.equal(admitted(threads[0]!, app, now + SECOND / 2n), 10)
 })

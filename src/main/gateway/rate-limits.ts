@@ -1,7 +1,7 @@
 /**
- * Limits the requests and bytes per second of each access key, for all gateways of a node together. For each limited key, the gateways share
- * two times: until when the key has used up its requests, and until when its bytes. Each request moves these times forward. A request is
- * refused if one of them would be more than a second ahead.
+ * Limits the requests and bytes per second of each access key, for all gateways of a node together. For each limited
+ * key, the gateways share two times: until when the key has used up its requests, and until when its bytes. Each
+ * request moves these times forward. A request is refused if one of them would be more than a second ahead.
  */
 import { AnvilError } from '../../shared/errors.ts'
 import type { App } from '../directory/contract.ts'
@@ -15,7 +15,8 @@ const SECOND = 1_000_000n
 const MOST_TRIED = 16
 
 /** Makes the memory that all gateways of a process share. */
-export const rateLimitMemory = (): SharedArrayBuffer => new SharedArrayBuffer(SLOTS * FIELDS * BigInt64Array.BYTES_PER_ELEMENT)
+export const rateLimitMemory = (): SharedArrayBuffer =>
+  new SharedArrayBuffer(SLOTS * FIELDS * BigInt64Array.BYTES_PER_ELEMENT)
 
 export class RateLimits {
   readonly #slots: BigInt64Array
@@ -25,16 +26,23 @@ export class RateLimits {
   }
 
   /**
-   * @returns a function to call with the bytes of the request when it has ended, or null if the key has no limit for bytes
+   * @returns a function to call with the bytes of the request when it has ended, or null if the key has no limit for
+   *   bytes
    * @throws AnvilError SlowDown
    */
-  admit({ clientId, sourceKey, rateLimit }: Pick<App, 'clientId' | 'sourceKey' | 'rateLimit'>, now = microseconds()): ((bytes: number) => void) | null {
+  admit(
+    { clientId, sourceKey, rateLimit }: Pick<App, 'clientId' | 'sourceKey' | 'rateLimit'>,
+    now = microseconds(),
+  ): ((bytes: number) => void) | null {
     if (rateLimit === undefined) return null
     const { requests, bytes } = rateLimit
     const slot = this.#slotOf(sourceKey || clientId, now)
     if (bytes !== undefined && Atomics.load(this.#slots, slot + BYTES) > now + SECOND) throw tooFast('bytes')
-    if (requests !== undefined && !this.#use(slot + REQUESTS, SECOND / BigInt(requests), now, now + SECOND)) throw tooFast('requests')
-    return bytes === undefined ? null : (count) => void this.#use(slot + BYTES, (BigInt(count) * SECOND) / BigInt(bytes), microseconds())
+    if (requests !== undefined && !this.#use(slot + REQUESTS, SECOND / BigInt(requests), now, now + SECOND))
+      throw tooFast('requests')
+    return bytes === undefined
+      ? null
+      : (count) => void this.#use(slot + BYTES, (BigInt(count) * SECOND) / BigInt(bytes), microseconds())
   }
 
   /** @returns false if the time would go beyond `limit`. Then the time stays as it was */
@@ -47,7 +55,9 @@ export class RateLimits {
     }
   }
 
-  /** Finds the slot of a key, or takes a free slot for the key. A slot is free again when both of its times have passed. */
+  /**
+   * Finds the slot of a key, or takes a free slot for the key. A slot is free again when both of its times have passed.
+   */
   #slotOf(key: string, now: bigint): number {
     const hash = hashOf(key)
     const home = Number(BigInt.asUintN(32, hash)) % SLOTS
@@ -65,7 +75,8 @@ export class RateLimits {
 
 const microseconds = (): bigint => process.hrtime.bigint() / 1000n
 
-const tooFast = (what: string): AnvilError => new AnvilError('SlowDown', `the access key has exceeded its limit of ${what} per second`)
+const tooFast = (what: string): AnvilError =>
+  new AnvilError('SlowDown', `the access key has exceeded its limit of ${what} per second`)
 
 /** FNV-1a, 64 bits. */
 function hashOf(key: string): bigint {

@@ -1,4 +1,7 @@
-/** Ids of requests. They are random, so that no two nodes or threads make the same one. Many are made at once, which is faster. */
+/**
+ * Ids of requests. They are random, so that no two nodes or threads make the same one. Many are made at once, which is
+ * faster.
+ */
 import { randomBytes, randomFillSync } from 'node:crypto'
 
 const ID_BYTES = 8

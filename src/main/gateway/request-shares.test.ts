@@ -33,7 +33,11 @@ test('a tenant gets no more by having many users', () => {
 })
 
 test('within a tenant, the greedy user is refused and the others are not', () => {
-  const { shares, now } = sharesWith([[user(1, 'greedy'), 1000], [user(1, 'busy'), 50], [user(1, 'modest'), 1]])
+  const { shares, now } = sharesWith([
+    [user(1, 'greedy'), 1000],
+    [user(1, 'busy'), 50],
+    [user(1, 'modest'), 1],
+  ])
   now.scarcity = 1.1
   assert.throws(() => shares.check(user(1, 'greedy')), SLOW_DOWN)
   shares.check(user(1, 'busy'))

@@ -5,7 +5,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AnvilError } from '../../shared/errors.ts'
 import {
-  ALWAYS_IN_SHARE, ALWAYS_IN_TENANT_SHARE, MAX_WAITING_FOR_MEMORY, MEMORY_RETRY_MS,
+  ALWAYS_IN_SHARE,
+  ALWAYS_IN_TENANT_SHARE,
+  MAX_WAITING_FOR_MEMORY,
+  MEMORY_RETRY_MS,
 } from '../../shared/limits.ts'
 import { groupOf, type Holder } from './holder.ts'
 import { Shares } from './shares.ts'

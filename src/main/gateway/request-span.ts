@@ -1,28 +1,38 @@
-/** The span of a request, with the names that OpenTelemetry has for HTTP and S3: https://opentelemetry.io/docs/specs/semconv/http/http-spans/ */
+/**
+ * The span of a request, with the names that OpenTelemetry has for HTTP and S3:
+ * https://opentelemetry.io/docs/specs/semconv/http/http-spans/
+ */
 import { withoutUrlSecrets } from '../../shared/url-secrets.ts'
 import type { Span } from '../observability/tracing.ts'
 import type { Outcome } from './handler.ts'
 import type { Exchange } from './http/exchange.ts'
 
 export function endRequestSpan(
-  span: Span, { head, status, aborted }: Exchange, { operation, bucketName, tenantId, error }: Outcome, { requestId, clientAddress }: { requestId: string; clientAddress: string },
+  span: Span,
+  { head, status, aborted }: Exchange,
+  { operation, bucketName, tenantId, error }: Outcome,
+  { requestId, clientAddress }: { requestId: string; clientAddress: string },
 ): void {
   // Health checks come every few seconds, and their traces would be useless.
   if (operation === 'Probe') return
   const isFailure = status >= 500
-  span.end(operation, {
-    'http.request.method': head.method,
-    // Never add the query or other headers: they have signatures, session tokens and SSE-C keys.
-    'url.path': withoutUrlSecrets(head.rawPath),
-    'url.scheme': head.secure ? 'https' : 'http',
-    'client.address': clientAddress,
-    'user_agent.original': withoutUrlSecrets(head.headers.get('user-agent') ?? ''),
-    'aws.request_id': requestId,
-    ...(bucketName === '' ? {} : { 'aws.s3.bucket': bucketName }),
-    ...(tenantId === null ? {} : { 'anvil.tenant': tenantId }),
-    // Without a status, the client went away before its answer.
-    ...(aborted ? {} : { 'http.response.status_code': status }),
-    ...(error === null ? {} : { 'anvil.error': error.code }),
-    ...(isFailure ? { 'error.type': String(status) } : {}),
-  }, isFailure ? (error?.message ?? 'the request failed') : '')
+  span.end(
+    operation,
+    {
+      'http.request.method': head.method,
+      // Never add the query or other headers: they have signatures, session tokens and SSE-C keys.
+      'url.path': withoutUrlSecrets(head.rawPath),
+      'url.scheme': head.secure ? 'https' : 'http',
+      'client.address': clientAddress,
+      'user_agent.original': withoutUrlSecrets(head.headers.get('user-agent') ?? ''),
+      'aws.request_id': requestId,
+      ...(bucketName === '' ? {} : { 'aws.s3.bucket': bucketName }),
+      ...(tenantId === null ? {} : { 'anvil.tenant': tenantId }),
+      // Without a status, the client went away before its answer.
+      ...(aborted ? {} : { 'http.response.status_code': status }),
+      ...(error === null ? {} : { 'anvil.error': error.code }),
+      ...(isFailure ? { 'error.type': String(status) } : {}),
+    },
+    isFailure ? (error?.message ?? 'the request failed') : '',
+  )
 }

@@ -29,11 +29,16 @@ test('every request of the catalogue is answered by its operation, or with NotIm
 
 test('a write with a sub-resource is never the operation without one', () => {
   const plain = new Set(['CreateBucket', 'DeleteBucket', 'PostObject', 'PutObject', 'DeleteObject'])
-  const subresources = new Set(Object.values(S3_OPERATIONS).flatMap((request) => (/\?([^ ]+)/.exec(request)?.[1] ?? '').split('&').filter((name) => /^[^=]+$/.test(name))))
+  const subresources = new Set(
+    Object.values(S3_OPERATIONS).flatMap((request) =>
+      (/\?([^ ]+)/.exec(request)?.[1] ?? '').split('&').filter((name) => /^[^=]+$/.test(name)),
+    ),
+  )
   assert.ok(subresources.size > 30)
   for (const name of subresources) {
     for (const method of ['PUT', 'POST', 'DELETE']) {
-      for (const path of ['/bucket', '/bucket/key']) assert.ok(!plain.has(answerTo(`${method} ${path}?${name}`)), `${method} ${path}?${name}`)
+      for (const path of ['/bucket', '/bucket/key'])
+        assert.ok(!plain.has(answerTo(`${method} ${path}?${name}`)), `${method} ${path}?${name}`)
     }
   }
 })
@@ -41,10 +46,20 @@ test('a write with a sub-resource is never the operation without one', () => {
 test('requests that are close to an operation', () => {
   const answers = {
     // Unknown parameters are ignored, and reads ignore sub-resources that only writes have.
-    'GET /bucket/key?x-id=GetObject&partNumber=1&versionId=null': 'GetObject', 'PUT /bucket/key?x=y': 'PutObject', 'HEAD /bucket/key?acl': 'HeadObject', 'GET /bucket?delete': 'ListObjects',
-    'GET /bucket?list-type=1': 'ListObjects', 'GET /bucket?id=1': 'ListObjects', 'OPTIONS /bucket/key?uploads': 'PreflightRequest',
-    'PATCH /bucket/key': 'MethodNotAllowed', 'POST /': 'MethodNotAllowed', 'POST /bucket/key': 'MethodNotAllowed', 'DELETE /bucket?location': 'MethodNotAllowed',
-    'PUT /bucket/key?uploadId=1': 'InvalidArgument', 'PUT /bucket/key?partNumber=1': 'InvalidArgument', 'DELETE /bucket?encryption&lifecycle': 'InvalidArgument',
+    'GET /bucket/key?x-id=GetObject&partNumber=1&versionId=null': 'GetObject',
+    'PUT /bucket/key?x=y': 'PutObject',
+    'HEAD /bucket/key?acl': 'HeadObject',
+    'GET /bucket?delete': 'ListObjects',
+    'GET /bucket?list-type=1': 'ListObjects',
+    'GET /bucket?id=1': 'ListObjects',
+    'OPTIONS /bucket/key?uploads': 'PreflightRequest',
+    'PATCH /bucket/key': 'MethodNotAllowed',
+    'POST /': 'MethodNotAllowed',
+    'POST /bucket/key': 'MethodNotAllowed',
+    'DELETE /bucket?location': 'MethodNotAllowed',
+    'PUT /bucket/key?uploadId=1': 'InvalidArgument',
+    'PUT /bucket/key?partNumber=1': 'InvalidArgument',
+    'DELETE /bucket?encryption&lifecycle': 'InvalidArgument',
     'GET //key': 'InvalidBucketName',
   }
   for (const [request, answer] of Object.entries(answers)) assert.equal(answerTo(request), answer, request)
@@ -55,7 +70,13 @@ test('a table in which two operations answer the same request is refused', () =>
   assert.throws(make({ A: 'PUT /bucket?x', B: 'PUT /bucket?x' }), /can be the same request/)
   assert.throws(make({ A: 'PUT /bucket/key?x&a=1', B: 'PUT /bucket/key?x x-header' }), /can be the same request/)
   assert.throws(make({ A: 'OPTIONS *', B: 'OPTIONS /bucket' }), /can be the same request/)
-  make({ A: 'PUT /bucket?x', B: 'PUT /bucket?x&a=1', C: 'PUT /bucket/key?x', D: 'GET /bucket?x', E: 'PUT /bucket?x&y' })()
+  make({
+    A: 'PUT /bucket?x',
+    B: 'PUT /bucket?x&a=1',
+    C: 'PUT /bucket/key?x',
+    D: 'GET /bucket?x',
+    E: 'PUT /bucket?x&y',
+  })()
   const [operation] = operations as [Operation]
   assert.throws(() => new Router([operation, { ...operation }]), /same name/)
 })

@@ -25,7 +25,12 @@ interface Routes {
   bySubresources: Map<number, Route[]>
 }
 
-const targets: Readonly<Record<string, readonly Target[]>> = { '/': ['SERVICE'], '/bucket': ['BUCKET'], '/bucket/key': ['OBJECT'], '*': ['SERVICE', 'BUCKET', 'OBJECT'] }
+const targets: Readonly<Record<string, readonly Target[]>> = {
+  '/': ['SERVICE'],
+  '/bucket': ['BUCKET'],
+  '/bucket/key': ['OBJECT'],
+  '*': ['SERVICE', 'BUCKET', 'OBJECT'],
+}
 type Target = 'SERVICE' | 'BUCKET' | 'OBJECT'
 
 export class Router {
@@ -37,12 +42,16 @@ export class Router {
   constructor(operations: readonly Operation[], catalogue: Readonly<Record<string, string>> = S3_OPERATIONS) {
     const byName = new Map(operations.map((operation) => [operation.name, operation]))
     if (byName.size < operations.length) throw new Error('two operations have the same name')
-    for (const [name, request] of Object.entries(catalogue)) this.#add(request, byName.get(name as S3OperationName) ?? null)
+    for (const [name, request] of Object.entries(catalogue))
+      this.#add(request, byName.get(name as S3OperationName) ?? null)
   }
 
   /** Returns errors instead of throwing them, because a wrong signature must be reported first. */
   find(method: string, { bucket, key }: Address, query: Query, headers: RequestHeaders): Operation | S3Error {
-    if (bucket === '' && key !== '') return new S3Error('InvalidBucketName', 400, 'The specified bucket is not valid.', { elements: [['BucketName', '']] })
+    if (bucket === '' && key !== '')
+      return new S3Error('InvalidBucketName', 400, 'The specified bucket is not valid.', {
+        elements: [['BucketName', '']],
+      })
     const target = bucket === '' ? 'SERVICE' : key === '' ? 'BUCKET' : 'OBJECT'
     const routes = this.#routes[target].get(method)
     if (routes === undefined) return methodNotAllowed(method, target)
@@ -58,7 +67,11 @@ export class Router {
       return route.operation ?? notImplemented(route.request)
     }
     if (subresources === 0) return methodNotAllowed(method, target)
-    return invalidArgument('Conflicting or missing query string parameters', 'ResourceType', query.entries.map(([name]) => name).join(', '))
+    return invalidArgument(
+      'Conflicting or missing query string parameters',
+      'ResourceType',
+      query.entries.map(([name]) => name).join(', '),
+    )
   }
 
   #add(request: string, operation: Operation | null): void {
@@ -73,7 +86,12 @@ export class Router {
         this.#subresources.add(name)
         if (!routes.subresources.has(name)) routes.subresources.set(name, routes.subresources.size + 1)
       }
-      insert(routes.bySubresources, subresources.map((name) => routes.subresources.get(name)!).reduce(combined, 0), { operation, request, parameters, header })
+      insert(routes.bySubresources, subresources.map((name) => routes.subresources.get(name)!).reduce(combined, 0), {
+        operation,
+        request,
+        parameters,
+        header,
+      })
     }
   }
 }
@@ -97,15 +115,20 @@ function insert(table: Map<number, Route[]>, subresources: number, route: Route)
   const own = conditions(route)
   for (const other of routes) {
     const others = conditions(other)
-    if (own.size === others.size || !(own.isSubsetOf(others) || others.isSubsetOf(own))) throw new Error(`${other.request} and ${route.request} can be the same request`)
+    if (own.size === others.size || !(own.isSubsetOf(others) || others.isSubsetOf(own)))
+      throw new Error(`${other.request} and ${route.request} can be the same request`)
   }
   routes.push(route)
   routes.sort((a, b) => conditions(b).size - conditions(a).size)
 }
 
-const conditions = ({ parameters, header }: Route): Set<string> => new Set([...parameters.map(String), ...(header === '' ? [] : [header])])
+const conditions = ({ parameters, header }: Route): Set<string> =>
+  new Set([...parameters.map(String), ...(header === '' ? [] : [header])])
 
 const methodNotAllowed = (method: string, resourceType: string): S3Error =>
   new S3Error('MethodNotAllowed', 405, 'The specified method is not allowed against this resource.', {
-    elements: [['Method', method], ['ResourceType', resourceType]],
+    elements: [
+      ['Method', method],
+      ['ResourceType', resourceType],
+    ],
   })

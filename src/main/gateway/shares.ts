@@ -1,6 +1,6 @@
 /**
- * Max-min fair shares of something limited, such as connections. While there is enough, anybody may take any number. When it gets
- * scarce, whoever holds more than the others is refused first.
+ * Max-min fair shares of something limited, such as connections. While there is enough, anybody may take any number.
+ * When it gets scarce, whoever holds more than the others is refused first.
  */
 import { fairLevel } from '../../shared/fair-level.ts'
 import { ALWAYS_IN_SHARE } from '../../shared/limits.ts'
@@ -50,7 +50,10 @@ export class Shares {
     this.#changesUntilNewLevel--
   }
 
-  /** The fair share. Computing it looks at all holders. With n holders it is done once per n changes, so a request costs the same with many. */
+  /**
+   * The fair share. Computing it looks at all holders. With n holders it is done once per n changes, so a request costs
+   * the same with many.
+   */
   level(scarcity: number): number {
     if (this.#changesUntilNewLevel <= 0) {
       this.#level = fairLevel(this.#held.values(), this.#total / scarcity)

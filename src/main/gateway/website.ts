@@ -1,6 +1,7 @@
 /**
- * Buckets as websites: what a browser gets at `BUCKET.` and the domain of ANVIL_WEBSITE_DOMAIN. Visitors are anonymous, so the bucket's
- * policy must let everybody read. https://docs.aws.amazon.com/AmazonS3/latest/userguide/WebsiteHosting.html
+ * Buckets as websites: what a browser gets at `BUCKET.` and the domain of ANVIL_WEBSITE_DOMAIN. Visitors are anonymous,
+ * so the bucket's policy must let everybody read.
+ * https://docs.aws.amazon.com/AmazonS3/latest/userguide/WebsiteHosting.html
  */
 import type { Bucket } from '../directory/contract.ts'
 import { S3Error, toS3Error } from './errors.ts'
@@ -18,7 +19,11 @@ export interface WebsiteVisit {
   key: string
   secure: boolean
   host: string
-  /** The object as an anonymous GET or HEAD is answered. @param asAsked with the visitor's range and conditions. @throws S3Error */
+  /**
+   * The object as an anonymous GET or HEAD is answered.
+   * @param asAsked with the visitor's range and conditions.
+   * @throws S3Error
+   */
   open(key: string, asAsked: boolean): Promise<Answer>
 }
 
@@ -29,7 +34,8 @@ export async function visitWebsite(visit: WebsiteVisit): Promise<Answer> {
   if (website === undefined) throw noWebsite(bucket.name)
   if (website.redirectAll !== undefined) return redirected(visit, website.redirectAll)
   const { index, error: errorKey, rules } = website
-  const ruleFor = (status?: number) => rules.find(({ ifPrefix = '', ifStatus }) => ifStatus === status && key.startsWith(ifPrefix))
+  const ruleFor = (status?: number) =>
+    rules.find(({ ifPrefix = '', ifStatus }) => ifStatus === status && key.startsWith(ifPrefix))
   const first = ruleFor()
   if (first !== undefined) return redirected(visit, first.redirect, first.ifPrefix)
   try {
@@ -44,10 +50,11 @@ export async function visitWebsite(visit: WebsiteVisit): Promise<Answer> {
     const rule = ruleFor(error.status)
     if (rule !== undefined) return redirected(visit, rule.redirect, rule.ifPrefix)
     if (error.status >= 500) throw error
-    if (!key.endsWith('/') && key !== '' && (await isThere(open, `${key}/${index}`))) return emptyAnswer(302, [['Location', pathOf(`${key}/`)]])
+    if (!key.endsWith('/') && key !== '' && (await isThere(open, `${key}/${index}`)))
+      return emptyAnswer(302, [['Location', pathOf(`${key}/`)]])
     if (errorKey === undefined) throw error
     try {
-      return { ...await open(errorKey, false), status: error.status }
+      return { ...(await open(errorKey, false)), status: error.status }
     } catch (cause) {
       throw new S3Error(error.code, error.status, error.message, { cause })
     }
@@ -65,10 +72,17 @@ async function isThere(open: WebsiteVisit['open'], key: string): Promise<boolean
   }
 }
 
-function redirected({ key, host, secure }: WebsiteVisit, { protocol, host: otherHost, status = 301, prefix, key: otherKey }: Redirect, ifPrefix = ''): Answer {
+function redirected(
+  { key, host, secure }: WebsiteVisit,
+  { protocol, host: otherHost, status = 301, prefix, key: otherKey }: Redirect,
+  ifPrefix = '',
+): Answer {
   const path = pathOf(otherKey ?? (prefix === undefined ? key : prefix + key.slice(ifPrefix.length)))
   // A proxy may have ended TLS. So the address is as the visitor has it, unless the rule changes it.
-  const site = protocol === undefined && otherHost === undefined ? '' : `${protocol ?? (secure ? 'https' : 'http')}://${otherHost ?? host}`
+  const site =
+    protocol === undefined && otherHost === undefined
+      ? ''
+      : `${protocol ?? (secure ? 'https' : 'http')}://${otherHost ?? host}`
   return emptyAnswer(status, [['Location', site + path]])
 }
 
@@ -79,9 +93,12 @@ const pathOf = (key: string): string => `/${uriEncodePath(key).replace(/^\//, '%
 export const errorPage = ({ status, code, message, headers }: S3Error): Answer => ({
   status,
   headers: headers.map(([name, value]) => [name, value]),
-  body: status === 304 ? { kind: 'none' } : {
-    kind: 'text',
-    contentType: 'text/html; charset=utf-8',
-    text: `<!doctype html>\n<title>${status} ${escapeText(code)}</title>\n<h1>${status} ${escapeText(code)}</h1>\n<p>${escapeText(message)}</p>\n`,
-  },
+  body:
+    status === 304
+      ? { kind: 'none' }
+      : {
+          kind: 'text',
+          contentType: 'text/html; charset=utf-8',
+          text: `<!doctype html>\n<title>${status} ${escapeText(code)}</title>\n<h1>${status} ${escapeText(code)}</h1>\n<p>${escapeText(message)}</p>\n`,
+        },
 })

@@ -16,12 +16,21 @@ export interface AuthServiceOptions extends Authority {
   logger: Logger
 }
 
-export function authService({ directory, challenges, jwtSecret, hasTls, logger }: AuthServiceOptions): AuthServiceHandlers {
+export function authService({
+  directory,
+  challenges,
+  jwtSecret,
+  hasTls,
+  logger,
+}: AuthServiceOptions): AuthServiceHandlers {
   const token = async (call: ServerUnaryCall<GetAccessTokenRequest__Output, unknown>): Promise<string> => {
     const { clientId, clientSecret, challenge, proof } = call.request
     const hasSecret = clientSecret !== ''
     if (hasSecret && !isConfidential(call, { hasTls })) {
-      throw new RpcError(status.INVALID_ARGUMENT, 'client_secret must not be sent from another host without TLS: others on the network may have read it. Rotate this secret, and send a proof instead, as docs/grpc.md shows')
+      throw new RpcError(
+        status.INVALID_ARGUMENT,
+        'client_secret must not be sent from another host without TLS: others on the network may have read it. Rotate this secret, and send a proof instead, as docs/grpc.md shows',
+      )
     }
     if (clientId === '' || (!hasSecret && (challenge === '' || proof === ''))) {
       throw new RpcError(status.INVALID_ARGUMENT, 'client_id is needed, with challenge and proof or with client_secret')
@@ -30,14 +39,17 @@ export function authService({ directory, challenges, jwtSecret, hasTls, logger }
     // Compare for unknown apps as well. Otherwise the time of the answer would tell whether an app exists.
     const secrets = app === null || app.disabled ? [''] : app.secrets
     const isRight = (secret: string): boolean =>
-      (hasSecret ? sameText(clientSecret, secret) : sameText(proof, proofOf(secret, call.getPath(), clientId, challenge)))
+      hasSecret ? sameText(clientSecret, secret) : sameText(proof, proofOf(secret, call.getPath(), clientId, challenge))
     const matches = secrets.map(isRight).includes(true)
     if (app === null || app.disabled || !matches || !(hasSecret || challenges.use(challenge))) throw notKnown()
     return mintToken(jwtSecret, { role: 'app', subject: clientId }, TOKEN_SECONDS)
   }
   return {
     GetChallenge: unary(logger, () => Promise.resolve({ challenge: challenges.make() })),
-    GetAccessToken: unary(logger, async (call) => ({ accessToken: await token(call), expiresInSeconds: TOKEN_SECONDS })),
+    GetAccessToken: unary(logger, async (call) => ({
+      accessToken: await token(call),
+      expiresInSeconds: TOKEN_SECONDS,
+    })),
   }
 }
 
@@ -45,4 +57,5 @@ export function authService({ directory, challenges, jwtSecret, hasTls, logger }
 export const proofOf = (secret: string, path: string, clientId: string, challenge: string): string =>
   createHmac('sha256', secret).update([path, clientId, challenge].join('\n')).digest('hex')
 
-const notKnown = (): RpcError => new RpcError(status.UNAUTHENTICATED, 'client id, secret, challenge or proof are not right')
+const notKnown = (): RpcError =>
+  new RpcError(status.UNAUTHENTICATED, 'client id, secret, challenge or proof are not right')

@@ -20,7 +20,8 @@ export const isConfidential = (call: { getPeer(): string }, { hasTls }: Pick<Aut
 async function callerOf(metadata: Metadata, jwtSecret: string): Promise<VerifiedToken> {
   const header = metadata.get('authorization')[0]
   const token = typeof header === 'string' ? /^bearer +(\S+)$/i.exec(header)?.[1] : undefined
-  if (token === undefined) throw new RpcError(status.UNAUTHENTICATED, 'the call needs the metadata authorization: Bearer TOKEN')
+  if (token === undefined)
+    throw new RpcError(status.UNAUTHENTICATED, 'the call needs the metadata authorization: Bearer TOKEN')
   return verifyToken(jwtSecret, token)
 }
 
@@ -34,21 +35,32 @@ const POLICIES: Record<Role, Policy> = {
 const OPERATOR = accountOf(0)
 
 /** `/anvil.v1.ClusterService/GetStatus` is the action `anvil:GetStatus`. */
-const mayCall = ({ role, subject }: VerifiedToken, path: string): boolean => isAllowed({
-  principal: { account: OPERATOR, arn: `arn:aws:iam::${OPERATOR}:${role}/${subject}` },
-  action: `anvil:${path.slice(path.lastIndexOf('/') + 1)}`,
-  resource: 'arn:aws:anvil:::cluster',
-  values: () => undefined,
-}, OPERATOR, { identity: POLICIES[role], resource: [] })
+const mayCall = ({ role, subject }: VerifiedToken, path: string): boolean =>
+  isAllowed(
+    {
+      principal: { account: OPERATOR, arn: `arn:aws:iam::${OPERATOR}:${role}/${subject}` },
+      action: `anvil:${path.slice(path.lastIndexOf('/') + 1)}`,
+      resource: 'arn:aws:anvil:::cluster',
+      values: () => undefined,
+    },
+    OPERATOR,
+    { identity: POLICIES[role], resource: [] },
+  )
 
 /** @throws RpcError UNAUTHENTICATED, PERMISSION_DENIED */
-export async function authorize(call: { metadata: Metadata; getPath(): string; getPeer(): string }, authority: Authority): Promise<VerifiedToken> {
+export async function authorize(
+  call: { metadata: Metadata; getPath(): string; getPeer(): string },
+  authority: Authority,
+): Promise<VerifiedToken> {
   const { jwtSecret, challenges } = authority
   const caller = await callerOf(call.metadata, jwtSecret)
   if (!mayCall(caller, call.getPath())) throw new RpcError(status.PERMISSION_DENIED, 'only administrators may do this')
   if (caller.call === undefined && isConfidential(call, authority)) return caller
   if (caller.call?.path !== call.getPath() || !challenges.use(caller.call.challenge)) {
-    throw new RpcError(status.UNAUTHENTICATED, 'the token is not for this call: each call needs a token of its own, with a new challenge of this node')
+    throw new RpcError(
+      status.UNAUTHENTICATED,
+      'the token is not for this call: each call needs a token of its own, with a new challenge of this node',
+    )
   }
   return caller
 }

@@ -1,7 +1,7 @@
 /**
- * Challenges are random texts that make a proof good for a single call to this process. Each carries the time when it expires and a
- * mark that only this process can make, so nothing is kept of challenges that are never used. Used ones are remembered until they
- * expire.
+ * Challenges are random texts that make a proof good for a single call to this process. Each carries the time when it
+ * expires and a mark that only this process can make, so nothing is kept of challenges that are never used. Used ones
+ * are remembered until they expire.
  */
 import { createHmac, hash, randomBytes, timingSafeEqual } from 'node:crypto'
 import { GRPC_CHALLENGE_MS } from '../../shared/limits.ts'
@@ -17,8 +17,8 @@ export class Challenges {
   }
 
   /**
-   * Whether this process made the challenge, it has not expired, and this is its first use. Call it only after the proof was found
-   * right, so that strangers cannot fill the memory.
+   * Whether this process made the challenge, it has not expired, and this is its first use. Call it only after the
+   * proof was found right, so that strangers cannot fill the memory.
    */
   use(challenge: string): boolean {
     const nowMs = Date.now()
@@ -29,7 +29,8 @@ export class Challenges {
     const dot = challenge.lastIndexOf('.')
     const open = challenge.slice(0, dot)
     const endMs = Number.parseInt(open, 10)
-    if (!sameText(challenge.slice(dot + 1), this.#mark(open)) || endMs <= nowMs || this.#used.has(challenge)) return false
+    if (!sameText(challenge.slice(dot + 1), this.#mark(open)) || endMs <= nowMs || this.#used.has(challenge))
+      return false
     this.#used.set(challenge, endMs)
     return true
   }

@@ -23,7 +23,13 @@ export interface ClusterServiceOptions extends Authority {
   everyMs?: number
 }
 
-export function clusterService({ status, metadata, logger, everyMs = 1000, ...authority }: ClusterServiceOptions): ClusterServiceHandlers {
+export function clusterService({
+  status,
+  metadata,
+  logger,
+  everyMs = 1000,
+  ...authority
+}: ClusterServiceOptions): ClusterServiceHandlers {
   return {
     GetStatus: unary(logger, async (call) => {
       await authorize(call, authority)
@@ -35,23 +41,35 @@ export function clusterService({ status, metadata, logger, everyMs = 1000, ...au
     }),
     // An emitted error becomes the status of the stream. Destroying the stream would send none.
     WatchStatus(call) {
-      watch(call, status, authority, everyMs).catch((error: unknown) => call.emit('error', toServiceError(error, logger)))
+      watch(call, status, authority, everyMs).catch((error: unknown) =>
+        call.emit('error', toServiceError(error, logger)),
+      )
     },
   }
 }
 
 /** Returns the next events after `afterId`. Until the answer is empty, more events may follow. */
-export async function nextEvents({ journal }: MetadataPart<{ journal: 'list' }>, { youngerThanMs, afterId }: { youngerThanMs?: number; afterId?: number }) {
-  const entries = await journal.list(Math.max(0, Math.floor(youngerThanMs || 0)), Math.max(0, Math.floor(afterId || 0)), EVENTS_AT_ONCE)
+export async function nextEvents(
+  { journal }: MetadataPart<{ journal: 'list' }>,
+  { youngerThanMs, afterId }: { youngerThanMs?: number; afterId?: number },
+) {
+  const entries = await journal.list(
+    Math.max(0, Math.floor(youngerThanMs || 0)),
+    Math.max(0, Math.floor(afterId || 0)),
+    EVENTS_AT_ONCE,
+  )
   return entries.map(({ entryId, ...entry }) => ({ id: entryId, ...entry }))
 }
 
 /**
- * Ends when the client does, or with UNAUTHENTICATED when its token has expired. A slow client skips states: when it reads on, it
- * gets the newest.
+ * Ends when the client does, or with UNAUTHENTICATED when its token has expired. A slow client skips states: when it
+ * reads on, it gets the newest.
  */
 async function watch(
-  call: ServerWritableStream<unknown, ClusterStatus>, status: StatusSource, authority: Authority, everyMs: number,
+  call: ServerWritableStream<unknown, ClusterStatus>,
+  status: StatusSource,
+  authority: Authority,
+  everyMs: number,
 ): Promise<void> {
   const { expiresMs } = await authorize(call, authority)
   const leftMs = (): number => expiresMs - Date.now()
@@ -101,7 +119,10 @@ function pause(call: ServerWritableStream<unknown, ClusterStatus>, ms: number): 
 }
 
 /** Resolves when what `start` waits for happens, or the call ends. */
-function woken(call: ServerWritableStream<unknown, ClusterStatus>, start: (done: () => void) => () => void): Promise<void> {
+function woken(
+  call: ServerWritableStream<unknown, ClusterStatus>,
+  start: (done: () => void) => () => void,
+): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
       stop()

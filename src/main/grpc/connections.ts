@@ -1,6 +1,6 @@
 /**
- * The listening socket of the gRPC server. Anybody may connect, and all calls share the main thread with gossip. So the number of
- * connections is limited, and each address may have only a part of them.
+ * The listening socket of the gRPC server. Anybody may connect, and all calls share the main thread with gossip. So the
+ * number of connections is limited, and each address may have only a part of them.
  */
 import type { ConnectionInjector } from '@grpc/grpc-js'
 import { createServer, type AddressInfo } from 'node:net'
@@ -14,7 +14,10 @@ export interface Connections {
 }
 
 /** @throws Error when the address cannot be listened on */
-export async function listen({ host, port }: { host: string; port: number }, server: ConnectionInjector): Promise<Connections> {
+export async function listen(
+  { host, port }: { host: string; port: number },
+  server: ConnectionInjector,
+): Promise<Connections> {
   const open = new Map<string, number>()
   const listener = createServer((socket) => {
     // no address: it has closed already

@@ -24,7 +24,8 @@ export function toServiceError(error: unknown, logger: Logger): ServiceError {
 function codeAndMessage(error: unknown): { code: status; message: string } {
   if (error instanceof RpcError) return error
   if (error instanceof TokenError) return { code: status.UNAUTHENTICATED, message: error.message }
-  if (error instanceof AnvilError && error.kind !== 'Internal') return { code: codeOf(error.kind), message: error.message }
+  if (error instanceof AnvilError && error.kind !== 'Internal')
+    return { code: codeOf(error.kind), message: error.message }
   return { code: status.INTERNAL, message: 'an internal error; the log of the node has it' }
 }
 

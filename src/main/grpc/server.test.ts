@@ -25,7 +25,14 @@ import { AuthService, ClusterService } from './services.ts'
 import { mintToken, verifyToken } from './tokens.ts'
 
 const JWT_SECRET = 'a secret of the tests, long enough for HMAC-SHA256'
-const APP: App = { clientId: 'APP1', tenantId: 1 as TenantId, name: 'first', secrets: ['new secret', 'old secret'], grants: [], disabled: false }
+const APP: App = {
+  clientId: 'APP1',
+  tenantId: 1 as TenantId,
+  name: 'first',
+  secrets: ['new secret', 'old secret'],
+  grants: [],
+  disabled: false,
+}
 
 const NO_EVENTS = { journal: { list: () => Promise.resolve([]) } }
 
@@ -44,8 +51,13 @@ after(async () => {
 
 function start(tls: { certFile: string; keyFile: string } | null): Promise<GrpcServer> {
   return startGrpcServer({
-    listen: { host: '127.0.0.1', port: 0 }, tls, jwtSecret: JWT_SECRET, logger: pino({ level: 'silent' }),
-    directory: { app: (id) => Promise.resolve(id === APP.clientId ? APP : id === 'OFF' ? { ...APP, disabled: true } : null) },
+    listen: { host: '127.0.0.1', port: 0 },
+    tls,
+    jwtSecret: JWT_SECRET,
+    logger: pino({ level: 'silent' }),
+    directory: {
+      app: (id) => Promise.resolve(id === APP.clientId ? APP : id === 'OFF' ? { ...APP, disabled: true } : null),
+    },
     status: () => (failure === null ? Promise.resolve(state) : Promise.reject(failure)),
     metadata: NO_EVENTS,
   })
@@ -86,7 +98,8 @@ async function proven(clientId: string, secret: string, path = GET_ACCESS_TOKEN)
   return { clientId, challenge, proof: proofOf(secret, path, clientId, challenge) }
 }
 
-const accessToken = async (clientId: string, secret: string): Promise<string> => sendProof(await proven(clientId, secret))
+const accessToken = async (clientId: string, secret: string): Promise<string> =>
+  sendProof(await proven(clientId, secret))
 
 interface AdminOptions {
   jwtSecret?: string
@@ -95,7 +108,10 @@ interface AdminOptions {
   channel?: ChannelCredentials
 }
 
-async function adminFor(path: string, { jwtSecret = JWT_SECRET, seconds = 60, port = server.port, channel = plain }: AdminOptions = {}): Promise<Metadata> {
+async function adminFor(
+  path: string,
+  { jwtSecret = JWT_SECRET, seconds = 60, port = server.port, channel = plain }: AdminOptions = {},
+): Promise<Metadata> {
   const call = { path, challenge: await newChallenge(port, channel) }
   return bearer(await mintToken(jwtSecret, { role: 'admin', subject: 'test', call }, seconds))
 }
@@ -122,7 +138,12 @@ test("an app's credentials give a token, during rotation with either secret", as
 
 test('what is not right is refused without saying which', async () => {
   const refusals: string[] = []
-  for (const [id, secret] of [['APP1', 'wrong'], ['NOBODY', 'new secret'], ['OFF', 'new secret'], ['x'.repeat(5000), 'y']] as const) {
+  for (const [id, secret] of [
+    ['APP1', 'wrong'],
+    ['NOBODY', 'new secret'],
+    ['OFF', 'new secret'],
+    ['x'.repeat(5000), 'y'],
+  ] as const) {
     await assert.rejects(accessToken(id, secret), (error: ServiceError) => {
       refusals.push(error.details)
       return code(status.UNAUTHENTICATED)(error)
@@ -136,18 +157,30 @@ test('a proof is good for one call to one node', async () => {
   const proof = await proven('APP1', 'new secret')
   const other = await start(null)
   try {
-    await assert.rejects(sendProof(proof, other.port), code(status.UNAUTHENTICATED), 'another node has not asked for it')
+    await assert.rejects(
+      sendProof(proof, other.port),
+      code(status.UNAUTHENTICATED),
+      'another node has not asked for it',
+    )
     await sendProof(proof)
     await assert.rejects(sendProof(proof), code(status.UNAUTHENTICATED), 'somebody who has listened sends it again')
   } finally {
     await other.close()
   }
-  await assert.rejects(sendProof(await proven('APP1', 'new secret', GET_STATUS)), code(status.UNAUTHENTICATED), 'made for another call')
+  await assert.rejects(
+    sendProof(await proven('APP1', 'new secret', GET_STATUS)),
+    code(status.UNAUTHENTICATED),
+    'made for another call',
+  )
 })
 
 test('from the same host, the secret itself gets a token, and a token of an administrator needs no challenge', async () => {
   for (const clientSecret of APP.secrets) await sendProof({ clientId: 'APP1', clientSecret })
-  for (const [clientId, clientSecret] of [['APP1', 'wrong'], ['OFF', 'new secret'], ['NONE', 'new secret']]) {
+  for (const [clientId, clientSecret] of [
+    ['APP1', 'wrong'],
+    ['OFF', 'new secret'],
+    ['NONE', 'new secret'],
+  ]) {
     await assert.rejects(sendProof({ clientId, clientSecret }), code(status.UNAUTHENTICATED))
   }
   const lasting = bearer(await mintToken(JWT_SECRET, { role: 'admin', subject: 'test' }, 60))
@@ -161,37 +194,65 @@ test('from another host, both need TLS', async () => {
   const accepted = async (peer: string, hasTls: boolean): Promise<boolean[]> => {
     const authority = { jwtSecret: JWT_SECRET, challenges: new Challenges(), hasTls }
     const call = { metadata, request, getPeer: () => peer, getPath: () => GET_STATUS }
-    const { GetAccessToken } = authService({ ...authority, directory: { app: () => Promise.resolve(APP) }, logger: pino({ level: 'silent' }) })
+    const { GetAccessToken } = authService({
+      ...authority,
+      directory: { app: () => Promise.resolve(APP) },
+      logger: pino({ level: 'silent' }),
+    })
     return [
       await new Promise((resolve) => GetAccessToken(call as never, (error) => resolve(error === null))),
-      await authorize(call, authority).then(() => true, () => false),
+      await authorize(call, authority).then(
+        () => true,
+        () => false,
+      ),
     ]
   }
-  for (const peer of ['10.0.0.1:5000', '2001:db8::1:5000', 'unknown']) assert.deepEqual(await accepted(peer, false), [false, false], peer)
-  for (const peer of ['::1:5000', '[::1]:5000', '::ffff:127.0.0.1:5000']) assert.deepEqual(await accepted(peer, false), [true, true], peer)
+  for (const peer of ['10.0.0.1:5000', '2001:db8::1:5000', 'unknown'])
+    assert.deepEqual(await accepted(peer, false), [false, false], peer)
+  for (const peer of ['::1:5000', '[::1]:5000', '::ffff:127.0.0.1:5000'])
+    assert.deepEqual(await accepted(peer, false), [true, true], peer)
   assert.deepEqual(await accepted('10.0.0.1:5000', true), [true, true])
 })
 
 /** The block of docs/grpc.md that has `mark` in it. */
 function example(language: string, mark: string): string {
   const text = readFileSync(new URL('../../../docs/grpc.md', import.meta.url), 'utf8')
-  const block = [...text.matchAll(/^```(\w+)\n(.*?)^```/gms)].find(([, name, lines]) => name === language && lines!.includes(mark))
+  const block = [...text.matchAll(/^```(\w+)\n(.*?)^```/gms)].find(
+    ([, name, lines]) => name === language && lines!.includes(mark),
+  )
   assert.ok(block, `docs/grpc.md has no example in ${language} with ${mark}`)
   return block[2]!
 }
 
 const examples = [
-  { tool: 'python3', program: 'python3', lines: `${example('python', 'def proof(')}\nimport os\nprint(proof(os.environ["AWS_ACCESS_KEY_ID"], os.environ["AWS_SECRET_ACCESS_KEY"], os.environ["challenge"]))` },
-  { tool: 'openssl', program: 'sh', lines: `${/^proof=.*\n.*$/m.exec(example('sh', 'openssl dgst'))![0]}\necho "$proof"` },
+  {
+    tool: 'python3',
+    program: 'python3',
+    lines: `${example('python', 'def proof(')}\nimport os\nprint(proof(os.environ["AWS_ACCESS_KEY_ID"], os.environ["AWS_SECRET_ACCESS_KEY"], os.environ["challenge"]))`,
+  },
+  {
+    tool: 'openssl',
+    program: 'sh',
+    lines: `${/^proof=.*\n.*$/m.exec(example('sh', 'openssl dgst'))![0]}\necho "$proof"`,
+  },
 ]
 for (const { tool, program, lines } of examples) {
   const isThere = spawnSync(tool, ['version']).error === undefined
-  test(`the proof that docs/grpc.md makes with ${tool} is taken`, { skip: !isThere && `${tool} is not installed` }, async () => {
-    const challenge = await newChallenge()
-    const env = { PATH: process.env['PATH'], AWS_ACCESS_KEY_ID: 'APP1', AWS_SECRET_ACCESS_KEY: 'new secret', challenge }
-    const proof = execFileSync(program, ['-c', lines], { env, encoding: 'utf8' }).trim()
-    await sendProof({ clientId: 'APP1', challenge, proof })
-  })
+  test(
+    `the proof that docs/grpc.md makes with ${tool} is taken`,
+    { skip: !isThere && `${tool} is not installed` },
+    async () => {
+      const challenge = await newChallenge()
+      const env = {
+        PATH: process.env['PATH'],
+        AWS_ACCESS_KEY_ID: 'APP1',
+        AWS_SECRET_ACCESS_KEY: 'new secret',
+        challenge,
+      }
+      const proof = execFileSync(program, ['-c', lines], { env, encoding: 'utf8' }).trim()
+      await sendProof({ clientId: 'APP1', challenge, proof })
+    },
+  )
 }
 
 test("an administrator's token is good for one call to one node", async () => {
@@ -208,10 +269,16 @@ test("an administrator's token is good for one call to one node", async () => {
 })
 
 test('the state of the cluster is for administrators', async () => {
-  assert.deepEqual((await clusterStatus(await adminFor(GET_STATUS))).nodes.map((node) => node.id), ['n1'])
+  assert.deepEqual(
+    (await clusterStatus(await adminFor(GET_STATUS))).nodes.map((node) => node.id),
+    ['n1'],
+  )
   await assert.rejects(clusterStatus(new Metadata()), code(status.UNAUTHENTICATED))
   await assert.rejects(clusterStatus(bearer('nonsense')), code(status.UNAUTHENTICATED))
-  await assert.rejects(clusterStatus(await adminFor(GET_STATUS, { jwtSecret: 'another secret that is long enough as well' })), code(status.UNAUTHENTICATED))
+  await assert.rejects(
+    clusterStatus(await adminFor(GET_STATUS, { jwtSecret: 'another secret that is long enough as well' })),
+    code(status.UNAUTHENTICATED),
+  )
   await assert.rejects(clusterStatus(await adminFor(GET_STATUS, { seconds: -120 })), code(status.UNAUTHENTICATED))
   await assert.rejects(clusterStatus(bearer(await accessToken('APP1', 'new secret'))), code(status.PERMISSION_DENIED))
 })
@@ -221,7 +288,10 @@ test('errors have their code, and no cause', async () => {
     failure = new AnvilError('MetadataUnavailable', 'the database is away')
     await assert.rejects(clusterStatus(await adminFor(GET_STATUS)), code(status.UNAVAILABLE))
     failure = new Error('password=hunter2')
-    await assert.rejects(clusterStatus(await adminFor(GET_STATUS)), (error: ServiceError) => !error.message.includes('hunter2') && code(status.INTERNAL)(error))
+    await assert.rejects(
+      clusterStatus(await adminFor(GET_STATUS)),
+      (error: ServiceError) => !error.message.includes('hunter2') && code(status.INTERNAL)(error),
+    )
   } finally {
     failure = null
   }
@@ -232,9 +302,9 @@ test('a watch tells the state now and each change, and ends with its client', as
   const call = client.watchStatus({}, await adminFor(WATCH_STATUS))
   call.on('error', (error: ServiceError) => assert.equal(error.code, status.CANCELLED))
   const seen = call[Symbol.asyncIterator]()
-  assert.equal((await seen.next() as IteratorResult<ClusterStatus__Output>).value.nodes[0]!.state, 'alive')
+  assert.equal(((await seen.next()) as IteratorResult<ClusterStatus__Output>).value.nodes[0]!.state, 'alive')
   state = { ...state, nodes: [{ id: 'n1', state: 'suspect' }] }
-  assert.equal((await seen.next() as IteratorResult<ClusterStatus__Output>).value.nodes[0]!.state, 'suspect')
+  assert.equal(((await seen.next()) as IteratorResult<ClusterStatus__Output>).value.nodes[0]!.state, 'suspect')
   call.cancel()
   const refused = client.watchStatus({}, new Metadata())
   await assert.rejects(async () => {
@@ -269,7 +339,11 @@ test('a watch ends when its token has expired, also where nobody reads', async (
 })
 
 test('the client watches on over the end of its tokens, and shows each state once', async () => {
-  const client = await clusterClient({ url: `http://127.0.0.1:${server.port}`, jwtSecret: JWT_SECRET, tokenSeconds: 2 - 60 })
+  const client = await clusterClient({
+    url: `http://127.0.0.1:${server.port}`,
+    jwtSecret: JWT_SECRET,
+    tokenSeconds: 2 - 60,
+  })
   const calm = state
   try {
     const seen = client.watch()[Symbol.asyncIterator]()
@@ -287,16 +361,26 @@ test('the client watches on over the end of its tokens, and shows each state onc
     state = calm
     client.close()
   }
-  const stranger = await clusterClient({ url: `http://127.0.0.1:${server.port}`, jwtSecret: 'another secret, as long as it must be', tokenSeconds: 60 })
+  const stranger = await clusterClient({
+    url: `http://127.0.0.1:${server.port}`,
+    jwtSecret: 'another secret, as long as it must be',
+    tokenSeconds: 60,
+  })
   await assert.rejects(stranger.watch()[Symbol.asyncIterator]().next(), /is JWT_SECRET the same as on the node/)
   stranger.close()
 })
 
 test('one address cannot keep the others out', async () => {
-  const sockets = Array.from({ length: 600 }, () => connect({ host: '127.0.0.1', localAddress: '127.0.0.2', port: server.port }))
+  const sockets = Array.from({ length: 600 }, () =>
+    connect({ host: '127.0.0.1', localAddress: '127.0.0.2', port: server.port }),
+  )
   try {
     let refused = 0
-    for (const socket of sockets) socket.on('error', () => socket.destroy()).once('close', () => refused++).resume()
+    for (const socket of sockets)
+      socket
+        .on('error', () => socket.destroy())
+        .once('close', () => refused++)
+        .resume()
     await until('most of them are refused', () => refused === 600 - MAX_GRPC_CONNECTIONS_PER_ADDRESS)
     await clusterStatus(await adminFor(GET_STATUS))
   } finally {
@@ -305,19 +389,46 @@ test('one address cannot keep the others out', async () => {
 })
 
 test('a second server on the same address is an error', async () => {
-  await assert.rejects(startGrpcServer({
-    listen: { host: '127.0.0.1', port: server.port }, tls: null, jwtSecret: JWT_SECRET, logger: pino({ level: 'silent' }),
-    directory: { app: () => Promise.resolve(null) }, status: () => Promise.resolve(state), metadata: NO_EVENTS,
-  }))
+  await assert.rejects(
+    startGrpcServer({
+      listen: { host: '127.0.0.1', port: server.port },
+      tls: null,
+      jwtSecret: JWT_SECRET,
+      logger: pino({ level: 'silent' }),
+      directory: { app: () => Promise.resolve(null) },
+      status: () => Promise.resolve(state),
+      metadata: NO_EVENTS,
+    }),
+  )
 })
 
 test('TLS: a replaced certificate is served, one that does not fit is not', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'anvil-grpc-tls-'))
   const files = { certFile: join(dir, 'cert.pem'), keyFile: join(dir, 'key.pem') }
-  const pair = (name: string): void => void execFileSync('openssl', [
-    'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-days', '2', '-subj', `/CN=${name}`,
-    '-addext', 'subjectAltName=DNS:localhost', '-keyout', join(dir, `${name}.key`), '-out', join(dir, `${name}.crt`),
-  ], { stdio: 'ignore' })
+  const pair = (name: string): void =>
+    void execFileSync(
+      'openssl',
+      [
+        'req',
+        '-x509',
+        '-newkey',
+        'ec',
+        '-pkeyopt',
+        'ec_paramgen_curve:prime256v1',
+        '-nodes',
+        '-days',
+        '2',
+        '-subj',
+        `/CN=${name}`,
+        '-addext',
+        'subjectAltName=DNS:localhost',
+        '-keyout',
+        join(dir, `${name}.key`),
+        '-out',
+        join(dir, `${name}.crt`),
+      ],
+      { stdio: 'ignore' },
+    )
   pair('one')
   pair('two')
   const use = (cert: string, key: string): void => {

@@ -1,6 +1,6 @@
 /**
- * gRPC: the services of proto/anvil/v1 on GRPC_BIND_ADDR. Health and reflection are for everybody, AuthService gives tokens to apps,
- * ClusterService shows the state of the cluster to administrators. docs/grpc.md is for clients.
+ * gRPC: the services of proto/anvil/v1 on GRPC_BIND_ADDR. Health and reflection are for everybody, AuthService gives
+ * tokens to apps, ClusterService shows the state of the cluster to administrators. docs/grpc.md is for clients.
  *
  * It keeps no data but the challenges that were used in the last minute.
  *
@@ -8,9 +8,11 @@
  * - Without TLS, no client of another host sends a secret, and nothing that it sends can be used for a second call
  *   (challenges.test.ts, server.test.ts).
  * - The evaluator of `access` decides who may call what (caller.ts, server.test.ts).
- * - Strangers take a bounded number of connections, because all calls share the main thread with gossip (server.test.ts).
+ * - Strangers take a bounded number of connections, because all calls share the main thread with gossip
+ *   (server.test.ts).
  *
- * To add a call: its .proto file, `npm run generate:grpc`, and a method in the file of its service, which calls `authorize` first.
+ * To add a call: its .proto file, `npm run generate:grpc`, and a method in the file of its service, which calls
+ * `authorize` first.
  */
 import { experimental, Server, ServerCredentials } from '@grpc/grpc-js'
 import { ReflectionService } from '@grpc/reflection'
@@ -63,14 +65,16 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   server.addService(AuthService.service, authService({ directory, logger, ...authority }))
   server.addService(ClusterService.service, clusterService({ status, metadata, logger, ...authority }))
   const setServing = (serving: boolean): void => {
-    for (const service of ['', 'anvil.v1.AuthService', 'anvil.v1.ClusterService']) health.setStatus(service, serving ? 'SERVING' : 'NOT_SERVING')
+    for (const service of ['', 'anvil.v1.AuthService', 'anvil.v1.ClusterService'])
+      health.setStatus(service, serving ? 'SERVING' : 'NOT_SERVING')
   }
   setServing(true)
 
   const tls = options.tls === null ? null : await TlsFiles.open(options.tls, logger)
-  const credentials = tls === null
-    ? ServerCredentials.createInsecure()
-    : experimental.createCertificateProviderServerCredentials(tls, null, false)
+  const credentials =
+    tls === null
+      ? ServerCredentials.createInsecure()
+      : experimental.createCertificateProviderServerCredentials(tls, null, false)
   try {
     const connections = await listen(address, server.createConnectionInjector(credentials))
     const stop = async (): Promise<void> => {

@@ -9,7 +9,11 @@ const PROTO_DIR = fileURLToPath(new URL('../../../proto', import.meta.url))
 
 /** The same options as in scripts/generate-grpc-types.mjs, which makes the types. */
 export const packageDefinition = loadSync(['anvil/v1/auth.proto', 'anvil/v1/cluster.proto'], {
-  includeDirs: [PROTO_DIR], longs: Number, enums: String, defaults: true, oneofs: true,
+  includeDirs: [PROTO_DIR],
+  longs: Number,
+  enums: String,
+  defaults: true,
+  oneofs: true,
 })
 
 const types = loadPackageDefinition(packageDefinition) as unknown as AuthTypes & ClusterTypes

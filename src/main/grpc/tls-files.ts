@@ -1,4 +1,7 @@
-/** The certificate and key of the gRPC server, read again when the files change. If they do not fit together, the last good pair stays in use. */
+/**
+ * The certificate and key of the gRPC server, read again when the files change. If they do not fit together, the last
+ * good pair stays in use.
+ */
 import { readFile } from 'node:fs/promises'
 import { createSecureContext } from 'node:tls'
 import type { experimental } from '@grpc/grpc-js'
@@ -77,6 +80,7 @@ async function read({ certFile, keyFile }: { certFile: string; keyFile: string }
   return { certificate, privateKey }
 }
 
-const assertUsable = ({ certificate, privateKey }: Pair): void => void createSecureContext({ cert: certificate, key: privateKey })
+const assertUsable = ({ certificate, privateKey }: Pair): void =>
+  void createSecureContext({ cert: certificate, key: privateKey })
 
 const samePair = (a: Pair, b: Pair): boolean => a.certificate.equals(b.certificate) && a.privateKey.equals(b.privateKey)

@@ -1,7 +1,7 @@
 /**
  * Access tokens: JWTs (RFC 7519) signed with JWT_SECRET (HMAC-SHA256). An app's token comes from AuthService; an
- * administrator's is made by whoever has JWT_SECRET: the node, and the command line on its host. Without TLS and from another host,
- * it must be for one call, so that nobody who reads it on the network can use it again.
+ * administrator's is made by whoever has JWT_SECRET: the node, and the command line on its host. Without TLS and from
+ * another host, it must be for one call, so that nobody who reads it on the network can use it again.
  */
 import { errors, jwtVerify, SignJWT } from 'jose'
 
@@ -41,7 +41,11 @@ export class TokenError extends Error {
   override readonly name = 'TokenError'
 }
 
-export async function mintToken(jwtSecret: string, { role, subject, call }: TokenClaims, seconds: number): Promise<string> {
+export async function mintToken(
+  jwtSecret: string,
+  { role, subject, call }: TokenClaims,
+  seconds: number,
+): Promise<string> {
   return new SignJWT(call === undefined ? { role } : { role, aud: call.path, challenge: call.challenge })
     .setProtectedHeader({ alg: ALGORITHM })
     .setIssuer(ISSUER)
@@ -57,7 +61,10 @@ export const expired = (): TokenError => new TokenError('the token has expired')
 export async function verifyToken(jwtSecret: string, token: string): Promise<VerifiedToken> {
   try {
     const { payload } = await jwtVerify(token, Buffer.from(jwtSecret), {
-      issuer: ISSUER, algorithms: [ALGORITHM], requiredClaims: ['exp', 'sub'], clockTolerance: CLOCK_TOLERANCE_SECONDS,
+      issuer: ISSUER,
+      algorithms: [ALGORITHM],
+      requiredClaims: ['exp', 'sub'],
+      clockTolerance: CLOCK_TOLERANCE_SECONDS,
     })
     const { role, aud: path, challenge } = payload
     if (role !== 'app' && role !== 'admin') throw new TokenError('the token has no role')

@@ -3,7 +3,10 @@ import type { handleUnaryCall, sendUnaryData, ServerUnaryCall } from '@grpc/grpc
 import type { Logger } from '../../shared/logger.ts'
 import { toServiceError } from './errors.ts'
 
-export function unary<Request, Answer>(logger: Logger, work: (call: ServerUnaryCall<Request, Answer>) => Promise<Answer>): handleUnaryCall<Request, Answer> {
+export function unary<Request, Answer>(
+  logger: Logger,
+  work: (call: ServerUnaryCall<Request, Answer>) => Promise<Answer>,
+): handleUnaryCall<Request, Answer> {
   const answer = async (call: ServerUnaryCall<Request, Answer>): Promise<Parameters<sendUnaryData<Answer>>> => {
     try {
       return [null, await work(call)]

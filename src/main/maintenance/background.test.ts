@@ -11,7 +11,8 @@ test('what a round says right before it ends is there until the next one has end
   const says = ['two groups have no room', '', new Error('away')]
   const seen: string[] = []
   work.start({
-    name: 'task', idleMs: 3_600_000,
+    name: 'task',
+    idleMs: 3_600_000,
     round: async (progress) => {
       seen.push(progress.now)
       const next = says.shift()!

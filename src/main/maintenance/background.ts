@@ -21,11 +21,21 @@ export interface BackgroundTask {
   idleMs: number
   /** The pause between rounds while there is more to do. @default 0 */
   busyMs?: number
-  /** While there is more to do, the task pauses this many times as long as its last round took. So it takes less on a busy host. @default 0 */
+  /**
+   * While there is more to do, the task pauses this many times as long as its last round took. So it takes less on a
+   * busy host.
+   * @default 0
+   */
   rest?: number
-  /** Whether this node does the work for all others now. Then it does not pause longer in a large cluster. @default it does not */
+  /**
+   * Whether this node does the work for all others now. Then it does not pause longer in a large cluster.
+   * @default it does not
+   */
   leads?(): boolean
-  /** Whether the task gets new work only when something changes in the region. Then it rests until there is such news. @default it does not rest */
+  /**
+   * Whether the task gets new work only when something changes in the region. Then it rests until there is such news.
+   * @default it does not rest
+   */
   waitsForNews?(): boolean
   /** One bounded round. True: there is more to do. */
   round(progress: Progress, signal: AbortSignal): Promise<boolean>
@@ -53,8 +63,8 @@ interface Running {
 
 const RETRY_MS = 5000
 /**
- * Each round asks the database whether there is something to do. All nodes together ask at most this often for each task, so a large
- * cluster costs the database no more than one of fifty nodes.
+ * Each round asks the database whether there is something to do. All nodes together ask at most this often for each
+ * task, so a large cluster costs the database no more than one of fifty nodes.
  */
 const IDLE_ROUNDS_PER_SECOND = 10
 /** Without news, a resting task runs again after REST_MS. In a large cluster, the pause is this long for each node. */
@@ -79,7 +89,15 @@ export class BackgroundWork {
 
   start(task: BackgroundTask): void {
     const status: TaskStatus = {
-      name: task.name, state: 'idle', rounds: 0, failures: 0, lastError: '', lastRoundMs: null, now: '', last: '', counters: {},
+      name: task.name,
+      state: 'idle',
+      rounds: 0,
+      failures: 0,
+      lastError: '',
+      lastRoundMs: null,
+      now: '',
+      last: '',
+      counters: {},
     }
     const entry: Running = { status, task, loop: Promise.resolve(), rests: false, wake: () => {} }
     entry.loop = this.#loop(entry)
@@ -100,7 +118,10 @@ export class BackgroundWork {
     this.#news.off('change', this.#wakeResting)
     this.#abort.abort()
     for (const entry of this.#running) entry.wake()
-    await Promise.race([Promise.all(this.#running.map(({ loop }) => loop)), sleep(BACKGROUND_END_MS, undefined, { ref: false })])
+    await Promise.race([
+      Promise.all(this.#running.map(({ loop }) => loop)),
+      sleep(BACKGROUND_END_MS, undefined, { ref: false }),
+    ])
   }
 
   async #loop(entry: Running): Promise<void> {
@@ -121,7 +142,11 @@ export class BackgroundWork {
       } catch (error) {
         status.failures++
         status.lastError = error instanceof Error ? error.message : String(error)
-        if (!signal.aborted) this.#logger.warn({ err: error, task: task.name }, `background work failed, trying again: ${status.lastError}`)
+        if (!signal.aborted)
+          this.#logger.warn(
+            { err: error, task: task.name },
+            `background work failed, trying again: ${status.lastError}`,
+          )
         pauseMs = RETRY_MS
       }
       status.state = 'idle'
@@ -131,11 +156,14 @@ export class BackgroundWork {
     }
   }
 
-  /** Each node waits for a random time, so that not all of them ask the database at once. More news does not make that time longer. */
+  /**
+   * Each node waits for a random time, so that not all of them ask the database at once. More news does not make that
+   * time longer.
+   */
   readonly #wakeResting = (): void => {
     for (const entry of this.#running.filter(({ rests }) => rests)) {
       entry.rests = false
-      entry.wake(Math.random() * this.#nodes() * 1000 / IDLE_ROUNDS_PER_SECOND)
+      entry.wake((Math.random() * this.#nodes() * 1000) / IDLE_ROUNDS_PER_SECOND)
     }
   }
 
@@ -162,7 +190,8 @@ export class BackgroundWork {
 }
 
 /** How long a node waits before it asks the database the same thing again. In a large cluster, the pause is longer. */
-export const pauseAmong = (nodes: number, leastMs: number): number => Math.max(leastMs, nodes * 1000 / IDLE_ROUNDS_PER_SECOND)
+export const pauseAmong = (nodes: number, leastMs: number): number =>
+  Math.max(leastMs, (nodes * 1000) / IDLE_ROUNDS_PER_SECOND)
 
 /** Adds to a counter of a task. */
 export function count(progress: Progress, counter: string, by = 1): void {

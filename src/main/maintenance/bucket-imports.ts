@@ -1,6 +1,7 @@
 /**
- * Copies objects into buckets that take over another S3 store (docs/design/bucket-imports.md). One node reads the list of the old store, and compares
- * both stores at the end. All nodes copy objects, each node its share of the keys. After a restart, the work goes on where it was.
+ * Copies objects into buckets that take over another S3 store (docs/design/bucket-imports.md). One node reads the list
+ * of the old store, and compares both stores at the end. All nodes copy objects, each node its share of the keys. After
+ * a restart, the work goes on where it was.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { formatBytes } from '../../shared/amounts.ts'
@@ -19,7 +20,11 @@ import { Pace } from './repair/pace.ts'
 import { isMine } from './shares.ts'
 
 export interface BucketImportOptions {
-  metadata: MetadataPart<{ imports: 'begin' | 'note' | 'add' | 'settle' | 'pending' | 'left' | 'noteFailure' | 'failures' | 'forgetCompared'; leases: 'take' }> & ComparisonOptions['metadata']
+  metadata: MetadataPart<{
+    imports: 'begin' | 'note' | 'add' | 'settle' | 'pending' | 'left' | 'noteFailure' | 'failures' | 'forgetCompared'
+    leases: 'take'
+  }> &
+    ComparisonOptions['metadata']
   directory: Pick<Directory, 'configuredBuckets' | 'bucketWithId' | 'configureBucket'>
   region: string
   importer: Importer
@@ -32,9 +37,15 @@ export interface BucketImportOptions {
 const IDLE_MS = 15_000
 /** The pause before the next attempt if the old store is away or refuses objects. */
 const AGAIN_MS = 5000
-/** If the node that leads dies, another one takes over within this time. A round with a large object may take longer than the lease. Then two nodes lead for a moment, which does no harm. */
+/**
+ * If the node that leads dies, another one takes over within this time. A round with a large object may take longer
+ * than the lease. Then two nodes lead for a moment, which does no harm.
+ */
 const LEASE_MS = 10_000
-/** After this time, a round begins no more copies. So an import with a low rate does not delay others, a new rate is noticed, and the lease is renewed. */
+/**
+ * After this time, a round begins no more copies. So an import with a low rate does not delay others, a new rate is
+ * noticed, and the lease is renewed.
+ */
 const ROUND_MS = 5000
 /** How many keys are read from the database at once. */
 const KEYS = 1000
@@ -86,9 +97,13 @@ export function bucketImports(options: BucketImportOptions): BackgroundTask {
     async round(progress, signal) {
       const buckets = await directory.configuredBuckets(region, 'import')
       listed = buckets.length
-      for (const id of imports.keys()) if (!running.has(id) && !buckets.some((bucket) => bucket.id === id)) imports.delete(id)
+      for (const id of imports.keys())
+        if (!running.has(id) && !buckets.some((bucket) => bucket.id === id)) imports.delete(id)
       for (const bucket of buckets.filter(({ id }) => !running.has(id))) {
-        running.set(bucket.id, run(bucket, progress, signal).finally(() => running.delete(bucket.id)))
+        running.set(
+          bucket.id,
+          run(bucket, progress, signal).finally(() => running.delete(bucket.id)),
+        )
       }
       const runs = Promise.all(running.values())
       if (running.size > 0) await Promise.race([runs, sleep(AGAIN_MS, undefined, { ref: false })])
@@ -118,7 +133,8 @@ class BucketImport {
 
   constructor(options: BucketImportOptions) {
     this.#options = options
-    const rate = (): Promise<number | null> => (monotonicMs() > this.#endMs ? Promise.reject(new RoundOver()) : Promise.resolve(this.#rate))
+    const rate = (): Promise<number | null> =>
+      monotonicMs() > this.#endMs ? Promise.reject(new RoundOver()) : Promise.resolve(this.#rate)
     this.#pace = new Pace({ dataMoves: { rate, noteRepaired: () => Promise.resolve() } })
   }
 
@@ -140,7 +156,10 @@ class BucketImport {
       if (leads && !signal.aborted) {
         // The round may have saved some progress.
         const now = await metadata.imports.begin(bucket.id, id)
-        await this.#note(bucket, { ...now, report: { ...now.report, now: `waits: ${error instanceof Error ? error.message : String(error)}` } })
+        await this.#note(bucket, {
+          ...now,
+          report: { ...now.report, now: `waits: ${error instanceof Error ? error.message : String(error)}` },
+        })
       }
       throw error
     }
@@ -163,9 +182,20 @@ class BucketImport {
       listed.objects += keys.length
       listed.bytes += keys.reduce((sum, { current }) => sum + (current?.size ?? 0), 0)
       refused.objects += page.keys.length - keys.length
-      refused.examples = [...refused.examples, ...page.keys.flatMap(({ key }) => (isKey(key) ? [] : [key.replaceAll('\0', '')]))].slice(0, EXAMPLES)
+      refused.examples = [
+        ...refused.examples,
+        ...page.keys.flatMap(({ key }) => (isKey(key) ? [] : [key.replaceAll('\0', '')])),
+      ].slice(0, EXAMPLES)
       next = page.next
-      await this.#note(bucket, { phase: next === null ? 'copying' : 'listing', place: next ?? '', report: { now: `reads the list of the old store: ${listed.objects} objects`, listed, ...(refused.objects === 0 ? {} : { refused }) } })
+      await this.#note(bucket, {
+        phase: next === null ? 'copying' : 'listing',
+        place: next ?? '',
+        report: {
+          now: `reads the list of the old store: ${listed.objects} objects`,
+          listed,
+          ...(refused.objects === 0 ? {} : { refused }),
+        },
+      })
     }
     return true
   }
@@ -175,11 +205,18 @@ class BucketImport {
   }
 
   /** Copies a page of keys. */
-  async #copy(bucket: Bucket, state: ImportProgress, leads: boolean, progress: Progress, signal: AbortSignal): Promise<boolean> {
+  async #copy(
+    bucket: Bucket,
+    state: ImportProgress,
+    leads: boolean,
+    progress: Progress,
+    signal: AbortSignal,
+  ): Promise<boolean> {
     const { metadata, cluster } = this.#options
     const page = await metadata.imports.pending(bucket.id, this.#after, KEYS)
     const mine = page.filter(({ key }) => isMine(cluster, key))
-    // If a client has written the key, only a bucket with versions still needs the old object: it becomes an older version.
+    // If a client has written the key, only a bucket with versions still needs the old object: it becomes an older
+    // version.
     const needsCopy = ({ isHere }: PendingKey): boolean => !isHere || bucket.configuration.versioning !== undefined
     const wanted = mine.filter((one) => needsCopy(one) && one.hasFailed === this.#retries)
     const settled = mine.filter((one) => !needsCopy(one)).map(({ key }) => key)
@@ -188,7 +225,11 @@ class BucketImport {
     let failedInARow = 0
     let last = this.#after
     const worker = async (): Promise<void> => {
-      for (let next = wanted.shift(); next !== undefined && !signal.aborted && failedInARow < MANY_FAILURES; next = wanted.shift()) {
+      for (
+        let next = wanted.shift();
+        next !== undefined && !signal.aborted && failedInARow < MANY_FAILURES;
+        next = wanted.shift()
+      ) {
         last = next.key
         try {
           await this.#pace.take(next.size)
@@ -224,7 +265,11 @@ class BucketImport {
     if (leads && state.phase === 'copying') {
       const left = await this.#measure(bucket, state, page.length < KEYS)
       if (left?.objects === 0) {
-        await this.#note(bucket, { phase: 'comparing', place: '', report: { ...state.report, now: 'compares', left, compared: NOTHING_COMPARED } })
+        await this.#note(bucket, {
+          phase: 'comparing',
+          place: '',
+          report: { ...state.report, now: 'compares', left, compared: NOTHING_COMPARED },
+        })
         return true
       }
     }
@@ -233,12 +278,19 @@ class BucketImport {
 
   async #noteFailure(bucket: Bucket, { key }: PendingKey, error: unknown): Promise<void> {
     const text = error instanceof Error ? error.message : String(error)
-    this.#options.logger.debug({ err: error, bucket: bucket.name, key }, 'an object could not be copied from the old store of its bucket')
+    this.#options.logger.debug(
+      { err: error, bucket: bucket.name, key },
+      'an object could not be copied from the old store of its bucket',
+    )
     await this.#options.metadata.imports.noteFailure(bucket.id, key, text)
   }
 
   /** From time to time, counts what is left to copy, and saves it for operators. */
-  async #measure(bucket: Bucket, { phase, place, report }: ImportProgress, now = false): Promise<{ objects: number; bytes: number } | null> {
+  async #measure(
+    bucket: Bucket,
+    { phase, place, report }: ImportProgress,
+    now = false,
+  ): Promise<{ objects: number; bytes: number } | null> {
     const { imports } = this.#options.metadata
     const beganMs = monotonicMs()
     if (!now && beganMs - this.#notedMs < Math.max(NOTE_MS, this.#countMs / COUNT_SHARE)) return null
@@ -247,8 +299,12 @@ class BucketImport {
     this.#countMs = monotonicMs() - beganMs
     this.#measured ??= { bytes: left.bytes, ms: beganMs }
     const elapsedMs = beganMs - this.#measured.ms
-    const bytesPerSecond = elapsedMs < NOTE_MS ? 0 : Math.round((this.#measured.bytes - left.bytes) / elapsedMs * 1000)
-    const failed = failures.first === null ? '' : `; ${failures.objects} could not be copied yet, the first is ${JSON.stringify(failures.first.key)}: ${failures.first.failure}`
+    const bytesPerSecond =
+      elapsedMs < NOTE_MS ? 0 : Math.round(((this.#measured.bytes - left.bytes) / elapsedMs) * 1000)
+    const failed =
+      failures.first === null
+        ? ''
+        : `; ${failures.objects} could not be copied yet, the first is ${JSON.stringify(failures.first.key)}: ${failures.first.failure}`
     await this.#note(bucket, { phase, place, report: { ...report, now: `copies${failed}`, left, bytesPerSecond } })
     return left
   }
@@ -261,11 +317,19 @@ class BucketImport {
       const page = await this.#keys(bucket, next)
       compared = await comparePage(this.#options, bucket, page.keys, compared)
       if (compared === null) {
-        await this.#note(bucket, { phase: 'copying', place: '', report: { ...state.report, now: 'copies what is new in the old store' } })
+        await this.#note(bucket, {
+          phase: 'copying',
+          place: '',
+          report: { ...state.report, now: 'copies what is new in the old store' },
+        })
         return true
       }
       next = page.next
-      await this.#note(bucket, { phase: next === null ? 'ended' : 'comparing', place: next ?? '', report: { ...state.report, now: next === null ? 'has ended' : 'compares', compared } })
+      await this.#note(bucket, {
+        phase: next === null ? 'ended' : 'comparing',
+        place: next ?? '',
+        report: { ...state.report, now: next === null ? 'has ended' : 'compares', compared },
+      })
     }
     return true
   }
@@ -273,16 +337,29 @@ class BucketImport {
   /** Removes the old store and its access key from the configuration of the bucket. */
   async #letGo(bucket: Bucket, { report: { compared = NOTHING_COMPARED, listed } }: ImportProgress): Promise<boolean> {
     const { directory, journal } = this.#options
-    await directory.configureBucket(bucket.id, 'import', (present) => {
-      const { import: now } = present.configuration
-      return now === undefined || now.id === bucket.configuration.import!.id ? null : JSON.stringify(now)
-    }).catch((error: unknown) => {
-      if (!AnvilError.is(error, 'NoSuchBucket')) throw error
-    })
+    await directory
+      .configureBucket(bucket.id, 'import', (present) => {
+        const { import: now } = present.configuration
+        return now === undefined || now.id === bucket.configuration.import!.id ? null : JSON.stringify(now)
+      })
+      .catch((error: unknown) => {
+        if (!AnvilError.is(error, 'NoSuchBucket')) throw error
+      })
     const { missing = 0 } = compared
-    const outcome = missing === 0 ? 'all objects of its old store' : `ended its import, but ${missing} objects of its old store are missing`
+    const outcome =
+      missing === 0
+        ? 'all objects of its old store'
+        : `ended its import, but ${missing} objects of its old store are missing`
     journal.note({
-      kind: 'import-ended', once: `import-ended ${bucket.configuration.import!.id}`, details: { bucket: bucket.name, equal: compared.equal, changedHere: compared.changedHere, changedThere: compared.changedThere, missing },
+      kind: 'import-ended',
+      once: `import-ended ${bucket.configuration.import!.id}`,
+      details: {
+        bucket: bucket.name,
+        equal: compared.equal,
+        changedHere: compared.changedHere,
+        changedThere: compared.changedThere,
+        missing,
+      },
       text: `bucket ${bucket.name} has ${outcome} (${formatBytes(listed?.bytes ?? 0)}): ${compared.equal} are equal, ${compared.changedHere} were changed here, ${compared.changedThere} in the old store after they were copied`,
     })
     return true

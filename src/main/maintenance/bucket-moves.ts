@@ -1,7 +1,8 @@
 /**
- * Moves buckets to another database of the region when an operator asks for it (docs/design/bucket-moves.md). An attempt copies the whole bucket
- * while clients use it. Then it copies the changes. It stops the writers only for the last changes. If an attempt fails, the next attempt begins
- * from the start, but does not copy blobs again that are in the new database already.
+ * Moves buckets to another database of the region when an operator asks for it (docs/design/bucket-moves.md). An
+ * attempt copies the whole bucket while clients use it. Then it copies the changes. It stops the writers only for the
+ * last changes. If an attempt fails, the next attempt begins from the start, but does not copy blobs again that are in
+ * the new database already.
  */
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -67,7 +68,10 @@ export function bucketMoves(options: BucketMoveOptions): BackgroundTask {
         } catch (error) {
           if (signal.aborted || error instanceof Superseded) return false
           logger.warn({ err: error, bucketId, to }, 'a bucket could not be moved to another database, trying again')
-          await directory.noteBucketMove(bucketId, `trying again after an error: ${error instanceof Error ? error.message : String(error)}`)
+          await directory.noteBucketMove(
+            bucketId,
+            `trying again after an error: ${error instanceof Error ? error.message : String(error)}`,
+          )
         }
       }
       if (moved > 0) return true
@@ -89,11 +93,17 @@ const placeOf = ({ databases }: BucketMoveOptions, number: number): MovePlace =>
 }
 
 /**
- * Finds the database that has the bucket, and corrects the directory. If an attempt has left the writers waiting, they go on.
+ * Finds the database that has the bucket, and corrects the directory. If an attempt has left the writers waiting, they
+ * go on.
  * @param said the number of the database that has the bucket according to the directory
  * @returns the number of the database, or null if that database does not know the bucket
  */
-async function settle(options: BucketMoveOptions, bucketId: BucketId, moveId: string, said: number): Promise<number | null> {
+async function settle(
+  options: BucketMoveOptions,
+  bucketId: BucketId,
+  moveId: string,
+  said: number,
+): Promise<number | null> {
   const { metadata } = placeOf(options, said)
   const other = await metadata.buckets.movedTo(bucketId)
   if (other === null) return said
@@ -110,11 +120,14 @@ async function settle(options: BucketMoveOptions, bucketId: BucketId, moveId: st
 /** Removes what a move has left in a database. */
 async function tidyUp(options: BucketMoveOptions, bucketId: BucketId, number: number): Promise<void> {
   const moveId = randomUUID()
-  const { metadata: { buckets, bucketMoves: own } } = placeOf(options, number)
+  const {
+    metadata: { buckets, bucketMoves: own },
+  } = placeOf(options, number)
   const bucket = await options.directory.bucketWithId(bucketId)
   const home = bucket === null ? null : await settle(options, bucketId, moveId, bucket.database?.number ?? 0)
   const elsewhere = await buckets.movedTo(bucketId)
-  const isMine = elsewhere == null ? await own.takeOver(bucketId, moveId, null) : await own.expect(bucketId, moveId, elsewhere)
+  const isMine =
+    elsewhere == null ? await own.takeOver(bucketId, moveId, null) : await own.expect(bucketId, moveId, elsewhere)
   if (!isMine || !(await own.untrack(bucketId, moveId))) return
   if (elsewhere != null) {
     // A failover of the new database must not bring back a state from before the move (rule `lesser-database`).
@@ -166,14 +179,24 @@ class BucketMove {
     for (let attempt = 1; ; attempt++) {
       while ((await this.#catchUp()) >= FEW_CHANGES) await this.#note(() => 'copying what has changed meanwhile')
       if (await this.#switch(from)) break
-      await this.#note(() => 'writes could not be stopped: a transaction, a connection or the last changes took too long, or very many notifications wait. Trying again', true)
+      await this.#note(
+        () =>
+          'writes could not be stopped: a transaction, a connection or the last changes took too long, or very many notifications wait. Trying again',
+        true,
+      )
       await sleep(Math.min(attempt * AGAIN_MS, MOST_AGAIN_MS), undefined, { signal: this.#signal })
     }
-    journal.note({ kind: 'bucket-moved', text: `bucket ${id} has moved from database ${from} to database ${this.#to}`, details: { bucketId: id, from, to: this.#to } })
+    journal.note({
+      kind: 'bucket-moved',
+      text: `bucket ${id} has moved from database ${from} to database ${this.#to}`,
+      details: { bucketId: id, from, to: this.#to },
+    })
   }
 
   async #copy(): Promise<void> {
-    const { metadata: { bucketMoves: source } } = this.#source
+    const {
+      metadata: { bucketMoves: source },
+    } = this.#source
     const lastBlob = await source.lastKey(this.#bucketId, 'blobs')
     for (let after: BlobId | null = null; lastBlob !== null;) {
       const blobs = await source.blobs(this.#bucketId, after, lastBlob[0])
@@ -195,19 +218,28 @@ class BucketMove {
 
   /** Drops blobs that an earlier attempt has copied and that were deleted since. */
   async #dropUnknownBlobs(): Promise<void> {
-    const { metadata: { bucketMoves: target } } = this.#target
-    for (let blobs = await target.blobs(this.#bucketId, null); blobs.length > 0; blobs = await target.blobs(this.#bucketId, blobs.at(-1)!.blobId)) {
+    const {
+      metadata: { bucketMoves: target },
+    } = this.#target
+    for (
+      let blobs = await target.blobs(this.#bucketId, null);
+      blobs.length > 0;
+      blobs = await target.blobs(this.#bucketId, blobs.at(-1)!.blobId)
+    ) {
       await this.#takeBlobs(blobs.map(({ blobId }) => blobId))
     }
   }
 
   /** Copies the oldest recorded changes. Returns their number. */
   async #catchUp(): Promise<number> {
-    const { metadata: { bucketMoves: source } } = this.#source
+    const {
+      metadata: { bucketMoves: source },
+    } = this.#source
     const { ids, pages, blobIds } = await source.changes(this.#bucketId)
     if (ids.length === 0) return 0
     await this.#takeBlobs(blobIds)
-    for (const page of pages) mustBe(await this.#target.metadata.bucketMoves.receive(this.#bucketId, this.#moveId, page))
+    for (const page of pages)
+      mustBe(await this.#target.metadata.bucketMoves.receive(this.#bucketId, this.#moveId, page))
     await source.forgetChanges(this.#bucketId, ids)
     return ids.length
   }
@@ -225,7 +257,10 @@ class BucketMove {
         if (left === 0) {
           const rows = await source.wholeRows(id)
           if ((await source.disconnectAll()) && (await target.open(id, moveId, rows))) {
-            this.#options.logger.info({ bucketId: id, to: this.#to, stoppedMs: Math.round(monotonicMs() - begunMs) }, 'a bucket has moved to another database')
+            this.#options.logger.info(
+              { bucketId: id, to: this.#to, stoppedMs: Math.round(monotonicMs() - begunMs) },
+              'a bucket has moved to another database',
+            )
             return true
           }
         }
@@ -239,9 +274,13 @@ class BucketMove {
 
   /** Copies blobs that are missing in the new database. For the others, it copies only the number of references. */
   async #takeBlobs(ids: readonly BlobId[]): Promise<void> {
-    const [old, known] = await Promise.all([this.#source, this.#target].map(({ metadata }) => metadata.blobs.getMany(this.#bucketId, [...ids])))
+    const [old, known] = await Promise.all(
+      [this.#source, this.#target].map(({ metadata }) => metadata.blobs.getMany(this.#bucketId, [...ids])),
+    )
     const isKnown = (i: number): boolean => (known![i]?.references ?? 0) > 0
-    const references = new Map(ids.flatMap((blobId, i) => (isKnown(i) ? [[blobId, old![i]?.references ?? 0] as const] : [])))
+    const references = new Map(
+      ids.flatMap((blobId, i) => (isKnown(i) ? [[blobId, old![i]?.references ?? 0] as const] : [])),
+    )
     mustBe(await this.#target.metadata.bucketMoves.setReferences(this.#bucketId, this.#moveId, references))
     let missing = old!.filter((row, i): row is BlobRow => row !== null && row.references > 0 && !isKnown(i))
     while (missing.length > 0) missing = await this.#write(missing)
@@ -262,7 +301,8 @@ class BucketMove {
       for (const end of ended) if (end.status === 'rejected') throw end.reason
       const refused = await this.#target.metadata.bucketMoves.receiveBlobs(this.#bucketId, this.#moveId, written)
       if (refused === null) throw new Superseded()
-      for (const pgId of new Set(written.filter(({ blobId }) => refused.includes(blobId)).map(({ pgId }) => pgId))) await this.#target.groups.retire(pgId)
+      for (const pgId of new Set(written.filter(({ blobId }) => refused.includes(blobId)).map(({ pgId }) => pgId)))
+        await this.#target.groups.retire(pgId)
       return rows.filter(({ blobId }) => refused.includes(blobId))
     } finally {
       for (const { release } of written) release()
@@ -282,7 +322,12 @@ class BucketMove {
         count(this.#progress, 'blobs')
         count(this.#progress, 'bytes', now.size)
         this.#bytes += now.size
-        return { ...now, pgId: group.id, missing: left.map((index) => ({ blobId: row.blobId, pgId: group.id, index })), release }
+        return {
+          ...now,
+          pgId: group.id,
+          missing: left.map((index) => ({ blobId: row.blobId, pgId: group.id, index })),
+          release,
+        }
       } catch (error) {
         release()
         // Maybe the blob was deleted or moved to another group, or some drives do not answer for a moment.
@@ -296,7 +341,10 @@ class BucketMove {
     }
   }
 
-  /** Shows the operator what the move does now. @throws Superseded if the operator has changed the order, or this node is stopping */
+  /**
+   * Shows the operator what the move does now.
+   * @throws Superseded if the operator has changed the order, or this node is stopping
+   */
   async #note(state: () => string, always = false): Promise<void> {
     if (this.#signal.aborted) throw new Superseded()
     if (!always && monotonicMs() - this.#notedMs < NOTE_MS) return

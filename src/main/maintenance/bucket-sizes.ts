@@ -21,7 +21,8 @@ export function bucketSizes({ metadata, directory, region, database }: BucketSiz
       const { at, buckets } = await directory.limitedBuckets(region)
       const ids = buckets.flatMap((bucket) => (bucket.database === database ? bucket.id : []))
       progress.now = `${ids.length} buckets have a quota`
-      if (ids.length > 0) await directory.noteBucketSizes({ region, database, at, sizes: await metadata.buckets.stored(ids) })
+      if (ids.length > 0)
+        await directory.noteBucketSizes({ region, database, at, sizes: await metadata.buckets.stored(ids) })
       return false
     },
   }

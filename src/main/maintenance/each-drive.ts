@@ -12,5 +12,9 @@ export async function eachDrive(drives: readonly DriveId[], work: (driveId: Driv
     }
   }
   if (errors.length === 1) throw errors[0]
-  if (errors.length > 1) throw new AggregateError(errors, errors.map((error) => (error instanceof Error ? error.message : String(error))).join('; '))
+  if (errors.length > 1)
+    throw new AggregateError(
+      errors,
+      errors.map((error) => (error instanceof Error ? error.message : String(error))).join('; '),
+    )
 }

@@ -1,5 +1,6 @@
 /**
- * Maintenance: all background work of a node, started and stopped together. docs/design/maintenance.md explains each task.
+ * Maintenance: all background work of a node, started and stopped together. docs/design/maintenance.md explains each
+ * task.
  *
  *     repair/       data that could be protected better: damaged and missing shards, lost drives, scrubbing
  *     check/        the check of the whole region that an operator begins
@@ -10,19 +11,23 @@
  *     notifications/  sends events of objects to the targets that their buckets name
  *
  * Rules:
- * - Every removal asks the removal guard first (rule `lesser-database`, test/integration/maintenance/removal-guard.test.ts).
- * - Two nodes that do the same work at once lose nothing (rule `safe-twice`, test/integration/maintenance/races.test.ts). So sharing
- *   out the work (shares.ts, one-at-a-time.ts) saves effort, and safety does not depend on it.
- * - A node that is away for a while costs no placement group, and no data moves (rule `away-is-not-gone`, groups-upkeep.test.ts there).
+ * - Every removal asks the removal guard first (rule `lesser-database`,
+ *   test/integration/maintenance/removal-guard.test.ts).
+ * - Two nodes that do the same work at once lose nothing (rule `safe-twice`,
+ *   test/integration/maintenance/races.test.ts). So sharing out the work (shares.ts, one-at-a-time.ts) saves effort,
+ *   and safety does not depend on it.
+ * - A node that is away for a while costs no placement group, and no data moves (rule `away-is-not-gone`,
+ *   groups-upkeep.test.ts there).
  * - Only a closed group that nothing names is deleted (rule `empty-groups`, empty-groups.test.ts there).
- * - A notification is sent at least once, those of a key in their order, and no target waits for another (test/e2e/notifications.test.ts).
+ * - A notification is sent at least once, those of a key in their order, and no target waits for another
+ *   (test/e2e/notifications.test.ts).
  * - One tenant's failing or huge work does not stop that of others (tenant-turns.ts,
  *   test/integration/maintenance/tenant-shares.test.ts).
  * - A round that fails is tried again and never ends the node (background.ts).
  *
- * To add a task: a function in one of the folders that returns a `BackgroundTask`, and a line in `tasks` below. Keep a round
- * short, since a stop waits for it, and count what it does with `count`. Wrap it in `alone` if one node is enough. If it removes
- * anything, read docs/design/durability.md first.
+ * To add a task: a function in one of the folders that returns a `BackgroundTask`, and a line in `tasks` below. Keep a
+ * round short, since a stop waits for it, and count what it does with `count`. Wrap it in `alone` if one node is
+ * enough. If it removes anything, read docs/design/durability.md first.
  */
 import { databaseOf, type DriveId, type PgId } from '../../shared/ids.ts'
 import type { Journal } from '../../shared/journal.ts'
@@ -79,8 +84,8 @@ const STATES_GOOD_MS = 4000
 export interface MaintenanceOptions {
   native: Native
   /**
-   * Which of the region's databases `metadata` is. Each has background work of its own, which leaves alone what belongs to others. What concerns
-   * drives alone is done with that of the first. @default 0
+   * Which of the region's databases `metadata` is. Each has background work of its own, which leaves alone what belongs
+   * to others. What concerns drives alone is done with that of the first. @default 0
    */
   database?: number
   /** What this host has written for repair, drains and rebalancing, whichever database the work is for. */
@@ -120,12 +125,17 @@ export interface MaintenanceOptions {
   /** Whether the drives that are not drained hold enough copies of the embedded Postgres. @default always */
   metadataIsCopied?: () => boolean
   periods: MaintenancePeriods
-  /** Drives are evened out when they are further apart than this share of their size. 0: only when an operator wants it. */
+  /**
+   * Drives are evened out when they are further apart than this share of their size. 0: only when an operator wants it.
+   */
   rebalanceAt: number
 }
 
 export interface MaintenancePeriods {
-  /** Within this time, every live byte is read and verified once, and every drive is asked for the shards that it should have. */
+  /**
+   * Within this time, every live byte is read and verified once, and every drive is asked for the shards that it should
+   * have.
+   */
   scrubMs: number
   /** Younger records are not suspected to be orphans. */
   orphanAgeMs: number
@@ -136,9 +146,18 @@ export interface MaintenancePeriods {
 }
 
 export interface Maintenance {
-  /** Starts the tasks. Call it after the node has found its peers: until then, it takes all placement groups for its own share. */
+  /**
+   * Starts the tasks. Call it after the node has found its peers: until then, it takes all placement groups for its own
+   * share.
+   */
   start(): void
-  status(): { tasks: readonly TaskStatus[]; damage: Record<string, number>; removalPaused: string; moving: MovingData[]; replicating: readonly ReplicationLag[] }
+  status(): {
+    tasks: readonly TaskStatus[]
+    damage: Record<string, number>
+    removalPaused: string
+    moving: MovingData[]
+    replicating: readonly ReplicationLag[]
+  }
   /** Reasons why data cannot be protected better, a line each for people. */
   warnings(): string[]
   /** Call this for each damaged shard of this database that is found. */
@@ -153,17 +172,47 @@ export interface Maintenance {
 }
 
 export function createMaintenance(options: MaintenanceOptions): Maintenance {
-  const { native, database = 0, written, metadata, directory, store, importer, replicaTargets, region, groups, logger, journal, cluster, news, inUse, publishNow, groupsSealed, turned, groupChanged, backups, notificationTargets, notificationsKept, deletedBeforeMs, atRisk, metadataIsCopied = () => true, periods, rebalanceAt } = options
+  const {
+    native,
+    database = 0,
+    written,
+    metadata,
+    directory,
+    store,
+    importer,
+    replicaTargets,
+    region,
+    groups,
+    logger,
+    journal,
+    cluster,
+    news,
+    inUse,
+    publishNow,
+    groupsSealed,
+    turned,
+    groupChanged,
+    backups,
+    notificationTargets,
+    notificationsKept,
+    deletedBeforeMs,
+    atRisk,
+    metadataIsCopied = () => true,
+    periods,
+    rebalanceAt,
+  } = options
   const drives = (): DriveId[] => cluster.local()
   const reachable = (): DriveId[] => cluster.reachable()
   const nodes = (): number => cluster.nodes().length
   const delayMs = periods.repairDelayMs
-  const alone = (task: BackgroundTask, able?: () => boolean): BackgroundTask => oneAtATime(task, { metadata, holder: cluster.processId, able, nodes })
+  const alone = (task: BackgroundTask, able?: () => boolean): BackgroundTask =>
+    oneAtATime(task, { metadata, holder: cluster.processId, able, nodes })
   const work = new BackgroundWork(logger, nodes, news)
   const isOwn = ({ pgId }: { pgId: number }): boolean => databaseOf(pgId) === database
   /** Only the buckets of this database. */
   const ownBuckets: Pick<Directory, 'configuredBuckets' | 'bucket' | 'bucketWithId' | 'configureBucket'> = {
-    configuredBuckets: async (...asked) => (await directory.configuredBuckets(...asked)).filter(({ databaseNumber }) => databaseNumber === database),
+    configuredBuckets: async (...asked) =>
+      (await directory.configuredBuckets(...asked)).filter(({ databaseNumber }) => databaseNumber === database),
     bucket: (name) => directory.bucket(name),
     async bucketWithId(id) {
       const bucket = await directory.bucketWithId(id)
@@ -175,22 +224,56 @@ export function createMaintenance(options: MaintenanceOptions): Maintenance {
   const damage = new DamageReports(metadata, logger)
 
   const scrub = scrubbing({ native, drives, periodMs: periods.scrubMs })
-  const missed = inventory({ native, database, metadata, drives, periodMs: periods.scrubMs, report: (one) => damage.add(one) })
+  const missed = inventory({
+    native,
+    database,
+    metadata,
+    drives,
+    periodMs: periods.scrubMs,
+    report: (one) => damage.add(one),
+  })
   const pace = new Pace(metadata, { ahead: written, nodes })
   const figures = new MoveFigures()
-  const repair = shardRepair({ native, metadata, groups, logger, drives: reachable, share: () => ownShare(cluster), pace })
-  // Moves, re-encoding and their progress read the same rows every few seconds. An old identity is safe: if the database has changed since, the work fails.
+  const repair = shardRepair({
+    native,
+    metadata,
+    groups,
+    logger,
+    drives: reachable,
+    share: () => ownShare(cluster),
+    pace,
+  })
+  // Moves, re-encoding and their progress read the same rows every few seconds. An old identity is safe: if the
+  // database has changed since, the work fails.
   const goodMs = (): number => pauseAmong(nodes(), STATES_GOOD_MS)
   const withStates = {
-    ...metadata, database: { identity: remembered(goodMs, () => metadata.database.identity()) },
-    nodes: { list: remembered(goodMs, () => metadata.nodes.list()) }, drives: { list: remembered(goodMs, () => metadata.drives.list()) },
+    ...metadata,
+    database: { identity: remembered(goodMs, () => metadata.database.identity()) },
+    nodes: { list: remembered(goodMs, () => metadata.nodes.list()) },
+    drives: { list: remembered(goodMs, () => metadata.drives.list()) },
   }
   const reencode = reencoding({ native, metadata: withStates, groups, cluster, logger, delayMs, pace })
   const moving: MoveOptions = {
-    native, metadata: withStates, groups, cluster, logger, delayMs, pace, moved: groupChanged, noRoom: (pgId) => reencode.noRoom.has(pgId),
+    native,
+    metadata: withStates,
+    groups,
+    cluster,
+    logger,
+    delayMs,
+    pace,
+    moved: groupChanged,
+    noRoom: (pgId) => reencode.noRoom.has(pgId),
   }
   const moves = shardMoves(moving)
-  const repairing = repairProgress({ metadata: withStates, groups, cluster, journal, figures, delayMs, noRoom: reencode.noRoom })
+  const repairing = repairProgress({
+    metadata: withStates,
+    groups,
+    cluster,
+    journal,
+    figures,
+    delayMs,
+    noRoom: reencode.noRoom,
+  })
   const waiting = waitingNotifications({
     metadata,
     directory,
@@ -200,24 +283,73 @@ export function createMaintenance(options: MaintenanceOptions): Maintenance {
     logger,
   })
   const replicating = replication({
-    metadata, directory: { configuredBuckets: (...asked) => ownBuckets.configuredBuckets(...asked), bucketWithId: (id) => directory.bucketWithId(id) }, region, store, importer, replicaTargets, holder: cluster.processId, logger,
+    metadata,
+    directory: {
+      configuredBuckets: (...asked) => ownBuckets.configuredBuckets(...asked),
+      bucketWithId: (id) => directory.bucketWithId(id),
+    },
+    region,
+    store,
+    importer,
+    replicaTargets,
+    holder: cluster.processId,
+    logger,
   })
   const tasks = [
     groupUpkeep({
-      metadata, groups, cluster, journal, delayMs: periods.repairDelayMs, inUse, groupsSealed, turned, changed: groupChanged,
-      database: () => guard.database(), emptyForMs: periods.orphanAgeMs + ORPHANS_FOUND_MS,
+      metadata,
+      groups,
+      cluster,
+      journal,
+      delayMs: periods.repairDelayMs,
+      inUse,
+      groupsSealed,
+      turned,
+      changed: groupChanged,
+      database: () => guard.database(),
+      emptyForMs: periods.orphanAgeMs + ORPHANS_FOUND_MS,
     }),
     usableDrives({ metadata, cluster, delayMs, journal }),
     repair,
     moves,
     reencode,
-    alone(drains({ metadata, groups, cluster, logger, journal, figures, delayMs, noRoom: repairing.noRoom, metadataIsCopied }), () => drives().length > 0),
+    alone(
+      drains({
+        metadata,
+        groups,
+        cluster,
+        logger,
+        journal,
+        figures,
+        delayMs,
+        noRoom: repairing.noRoom,
+        metadataIsCopied,
+      }),
+      () => drives().length > 0,
+    ),
     repairing,
-    alone(rebalancing({ metadata, groups, cluster, logger, journal, figures, delayMs, beginAt: rebalanceAt }), () => drives().length > 0),
-    alone(garbageCollection({ native, metadata, groups, guard, logger, drives: reachable, deletedBeforeMs }), () => drives().length > 0),
+    alone(
+      rebalancing({ metadata, groups, cluster, logger, journal, figures, delayMs, beginAt: rebalanceAt }),
+      () => drives().length > 0,
+    ),
+    alone(
+      garbageCollection({ native, metadata, groups, guard, logger, drives: reachable, deletedBeforeMs }),
+      () => drives().length > 0,
+    ),
     orphanCollection({
-      native, metadata, groups, guard, drives, reachable, isOwn, nodes, minAgeMs: periods.orphanAgeMs, processId: cluster.processId, deletedBeforeMs,
-      takeBack: async (move, progress, signal) => moveShards(moving, move, await metadata.database.identity(), progress, signal),
+      native,
+      metadata,
+      groups,
+      guard,
+      drives,
+      reachable,
+      isOwn,
+      nodes,
+      minAgeMs: periods.orphanAgeMs,
+      processId: cluster.processId,
+      deletedBeforeMs,
+      takeBack: async (move, progress, signal) =>
+        moveShards(moving, move, await metadata.database.identity(), progress, signal),
     }),
     ...(database === 0 ? [compaction({ native, drives }), scrub] : []),
     missed,
@@ -229,10 +361,14 @@ export function createMaintenance(options: MaintenanceOptions): Maintenance {
     alone(strayQueues({ metadata, directory })),
     bucketImports({ metadata, directory: ownBuckets, region, importer, cluster, logger, journal }),
     ...(database === 0 ? [alone(remoteOwners({ directory, region, importer, replicaTargets, logger }))] : []),
-    ...(options.bucketMoves === undefined ? [] : [alone(bucketMoves({ ...options.bucketMoves, native, region, pace, logger, journal }))]),
+    ...(options.bucketMoves === undefined
+      ? []
+      : [alone(bucketMoves({ ...options.bucketMoves, native, region, pace, logger, journal }))]),
     alone(bucketSizes({ metadata, directory, region, database })),
     ...(backups === null ? [] : [backups]),
-    ...notificationTargets.map((target) => delivery({ metadata, directory, region, target, logger, holder: cluster.processId, sender: senderTo(target) })),
+    ...notificationTargets.map((target) =>
+      delivery({ metadata, directory, region, target, logger, holder: cluster.processId, sender: senderTo(target) }),
+    ),
     waiting,
     replicating,
   ]
@@ -243,7 +379,13 @@ export function createMaintenance(options: MaintenanceOptions): Maintenance {
 
   return {
     start: () => tasks.forEach((task) => work.start(task)),
-    status: () => ({ tasks: work.status, damage: { ...damage.counters }, removalPaused: guard.reason, moving: figures.all, replicating: replicating.lags() }),
+    status: () => ({
+      tasks: work.status,
+      damage: { ...damage.counters },
+      removalPaused: guard.reason,
+      moving: figures.all,
+      replicating: replicating.lags(),
+    }),
     warnings: () => [...repairing.warnings(), ...waiting.warnings(), ...replicating.warnings()],
     damaged: (one) => damage.add(one),
     driveOnline() {

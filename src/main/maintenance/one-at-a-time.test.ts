@@ -6,9 +6,15 @@ test('a node that was refused the lease leaves it to the others to ask for a whi
   let asked = 0
   let free = false
   let done = 0
-  const task = (nodes?: () => number) => oneAtATime({ name: 'work', idleMs: 1, round: () => Promise.resolve(++done < 0) }, {
-    metadata: { leases: { take: () => Promise.resolve(++asked > 0 && free) } }, holder: 'me', nodes,
-  })
+  const task = (nodes?: () => number) =>
+    oneAtATime(
+      { name: 'work', idleMs: 1, round: () => Promise.resolve(++done < 0) },
+      {
+        metadata: { leases: { take: () => Promise.resolve(++asked > 0 && free) } },
+        holder: 'me',
+        nodes,
+      },
+    )
   const round = (of: ReturnType<typeof task>) => of.round({ now: '', counters: {} }, new AbortController().signal)
   const many = task(() => 1000)
   for (let i = 0; i < 5; i++) await round(many)

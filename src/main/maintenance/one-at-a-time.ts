@@ -21,7 +21,10 @@ export interface LeaseHolder {
 }
 
 /** Makes the rounds of a task run only while this process has the lease with the task's name. */
-export function oneAtATime(task: BackgroundTask, { metadata, holder, able = () => true, nodes = () => 0 }: LeaseHolder): BackgroundTask {
+export function oneAtATime(
+  task: BackgroundTask,
+  { metadata, holder, able = () => true, nodes = () => 0 }: LeaseHolder,
+): BackgroundTask {
   let leads = false
   let askAgainMs = -Infinity
   return {
@@ -41,7 +44,10 @@ export function oneAtATime(task: BackgroundTask, { metadata, holder, able = () =
         return false
       }
       // If a renewal fails, the lease ends, and two nodes may do the same work. That does no harm.
-      const renewal = setInterval(() => void metadata.leases.take(task.name, holder, LEASE_MS).catch(() => false), RENEW_MS)
+      const renewal = setInterval(
+        () => void metadata.leases.take(task.name, holder, LEASE_MS).catch(() => false),
+        RENEW_MS,
+      )
       try {
         return await task.round(progress, signal)
       } finally {

@@ -28,7 +28,8 @@ export function remoteOwners(options: RemoteOwnersOptions): BackgroundTask {
     if (asked === undefined || asked.owner !== undefined) return
     const owner = await importer.sourceOf(bucket).owner()
     await directory.configureBucket(bucket.id, 'import', ({ configuration: { import: now } }) =>
-      (now === undefined ? null : JSON.stringify(now.id === asked.id ? { owner, ...now } : now)))
+      now === undefined ? null : JSON.stringify(now.id === asked.id ? { owner, ...now } : now),
+    )
     count(progress, 'noted')
   }
 
@@ -39,7 +40,8 @@ export function remoteOwners(options: RemoteOwnersOptions): BackgroundTask {
     const withOwner = (one: Destination): Destination =>
       JSON.stringify(one) === JSON.stringify(asked) ? { ...one, owner } : one
     await directory.configureBucket(bucket.id, 'destinations', ({ configuration: { destinations: now } }) =>
-      (now === undefined ? null : JSON.stringify(now.map(withOwner))))
+      now === undefined ? null : JSON.stringify(now.map(withOwner)),
+    )
     count(progress, 'noted')
   }
 
@@ -51,15 +53,17 @@ export function remoteOwners(options: RemoteOwnersOptions): BackgroundTask {
         ...(await directory.configuredBuckets(region, 'destinations')),
         ...(await directory.configuredBuckets(region, 'import')),
       ]
-      const outcomes = await Promise.allSettled([...new Set(listed.map(({ id }) => id))].map(async (id) => {
-        const bucket = await directory.bucketWithId(id)
-        if (bucket === null) return []
-        const destinations = bucket.configuration.destinations ?? []
-        return Promise.allSettled([
-          noteImport(bucket, progress),
-          ...destinations.map((to) => noteDestination(bucket, to, progress)),
-        ])
-      }))
+      const outcomes = await Promise.allSettled(
+        [...new Set(listed.map(({ id }) => id))].map(async (id) => {
+          const bucket = await directory.bucketWithId(id)
+          if (bucket === null) return []
+          const destinations = bucket.configuration.destinations ?? []
+          return Promise.allSettled([
+            noteImport(bucket, progress),
+            ...destinations.map((to) => noteDestination(bucket, to, progress)),
+          ])
+        }),
+      )
       // Replication and imports tell operators themselves if a store is away.
       for (const outcome of outcomes.flatMap((one) => (one.status === 'fulfilled' ? one.value : [one]))) {
         if (outcome.status === 'rejected')

@@ -3,7 +3,8 @@ import { test } from 'node:test'
 import type { NodeId, PgId } from '../../shared/ids.ts'
 import { isMine } from './shares.ts'
 
-const owners = (pgId: number, among: readonly NodeId[]) => among.filter((self) => isMine({ self, nodes: () => among }, pgId as PgId))
+const owners = (pgId: number, among: readonly NodeId[]) =>
+  among.filter((self) => isMine({ self, nodes: () => among }, pgId as PgId))
 
 test('each group goes to exactly one node, and groups that were opened one after the other are spread over all nodes', () => {
   for (const count of [1, 3, 7, 20]) {
@@ -15,7 +16,8 @@ test('each group goes to exactly one node, and groups that were opened one after
         assert.ok(owner !== undefined && more.length === 0)
         counts.set(owner, (counts.get(owner) ?? 0) + 1)
       }
-      for (const node of nodes) assert.ok(counts.get(node)! >= 8 && counts.get(node)! <= 12, `${node} of ${count}: ${counts.get(node)}`)
+      for (const node of nodes)
+        assert.ok(counts.get(node)! >= 8 && counts.get(node)! <= 12, `${node} of ${count}: ${counts.get(node)}`)
     }
   }
 })
@@ -27,7 +29,14 @@ test('a node that the others do not see works on no group', () => {
 
 test('work that has a name instead of a group also goes to exactly one node', () => {
   const nodes = ['a', 'b', 'c'] as NodeId[]
-  const counts = nodes.map((self) => Array.from({ length: 3000 }, (_, i) => isMine({ self, nodes: () => nodes }, `photos/${i}.jpg`)).filter(Boolean).length)
-  assert.equal(counts.reduce((sum, count) => sum + count), 3000)
+  const counts = nodes.map(
+    (self) =>
+      Array.from({ length: 3000 }, (_, i) => isMine({ self, nodes: () => nodes }, `photos/${i}.jpg`)).filter(Boolean)
+        .length,
+  )
+  assert.equal(
+    counts.reduce((sum, count) => sum + count),
+    3000,
+  )
   for (const count of counts) assert.ok(count > 900 && count < 1100, counts.join())
 })

@@ -20,7 +20,10 @@ export class TenantTurns {
   next<Bucket extends TenantBucket>(waiting: readonly Bucket[]): Bucket | undefined {
     const nowMs = monotonicMs()
     for (const [id, untilMs] of this.#resting) if (untilMs <= nowMs) this.#resting.delete(id)
-    const ready = Map.groupBy(waiting.filter(({ id }) => !this.#resting.has(id)), ({ tenantId }) => tenantId)
+    const ready = Map.groupBy(
+      waiting.filter(({ id }) => !this.#resting.has(id)),
+      ({ tenantId }) => tenantId,
+    )
     // A tenant that gets work begins level with the one that has used the least. It cannot save time while it is idle.
     const leastMs = ready
       .keys()
@@ -30,8 +33,11 @@ export class TenantTurns {
     this.#tenants = new Map(ready.keys().map((id) => [id, known.get(id) ?? { ...newcomer }]))
     if (ready.size === 0) return undefined
     // Among equals, a newcomer goes first.
-    const [tenantId, tenant] = this.#tenants.entries().reduce((best, one) =>
-      (one[1].usedMs < best[1].usedMs || (one[1].usedMs === best[1].usedMs && one[1].lastId < 0) ? one : best))
+    const [tenantId, tenant] = this.#tenants
+      .entries()
+      .reduce((best, one) =>
+        one[1].usedMs < best[1].usedMs || (one[1].usedMs === best[1].usedMs && one[1].lastId < 0) ? one : best,
+      )
     const buckets = ready.get(tenantId)!
     const later = buckets.filter(({ id }) => id > tenant.lastId)
     const bucket = (later.length > 0 ? later : buckets).reduce((first, one) => (one.id < first.id ? one : first))

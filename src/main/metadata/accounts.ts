@@ -1,6 +1,7 @@
 /**
- * Counts a bucket again, for a check: its objects and bytes, the references of its blobs, and those of its lists of parts. Each
- * transaction changes objects and counters together. So in one snapshot they agree, also while clients write.
+ * Counts a bucket again, for a check: its objects and bytes, the references of its blobs, and those of its lists of
+ * parts. Each transaction changes objects and counters together. So in one snapshot they agree, also while clients
+ * write.
  */
 import type { BlobId, BucketId } from '../../shared/ids.ts'
 import type { BucketAccounts, Finding } from './contract.ts'
@@ -23,7 +24,8 @@ export async function bucketAccounts(pool: Pool, bucketId: BucketId, repairs: bo
     await session.query('BEGIN ISOLATION LEVEL REPEATABLE READ')
     const usage = await wrongUsage(session, bucketId, repairs)
     const { findings } = usage
-    for (const find of [wrongReferences, wrongManifests, wrongParts, unknownGroups]) findings.push(...(await find(session, bucketId)))
+    for (const find of [wrongReferences, wrongManifests, wrongParts, unknownGroups])
+      findings.push(...(await find(session, bucketId)))
     await session.query('COMMIT')
     return { rows: usage.rows, findings }
   } catch (error) {
@@ -44,7 +46,12 @@ async function wrongUsage(session: Session, bucketId: BucketId, repairs: boolean
   const [objects, bytes, saidObjects, saidBytes] = row!
   if (objects === saidObjects && bytes === saidBytes) return { rows: objects, findings: [] }
   // Like any other change of the bucket: it is added to what others change meanwhile.
-  if (repairs) await session.query('INSERT INTO usage_changes (bucket_id, objects, bytes) VALUES ($1, $2, $3)', [bucketId, objects - saidObjects, bytes - saidBytes])
+  if (repairs)
+    await session.query('INSERT INTO usage_changes (bucket_id, objects, bytes) VALUES ($1, $2, $3)', [
+      bucketId,
+      objects - saidObjects,
+      bytes - saidBytes,
+    ])
   const text = `holds ${objects} objects with ${bytes} bytes, but its counters say ${saidObjects} and ${saidBytes}`
   return { rows: objects, findings: [{ kind: 'wrong-usage', name: String(bucketId), bucketId, blobId: null, text }] }
 }
@@ -62,8 +69,14 @@ async function wrongReferences(session: Session, bucketId: BucketId): Promise<Fi
     [bucketId],
   )
   return rows.map(([blobId, refs, held]) => ({
-    kind: 'wrong-references', name: blobId, bucketId, blobId,
-    text: refs === null ? `blob ${blobId} has no row, and ${held} objects or parts need it` : `blob ${blobId} counts ${refs} references and has ${held}`,
+    kind: 'wrong-references',
+    name: blobId,
+    bucketId,
+    blobId,
+    text:
+      refs === null
+        ? `blob ${blobId} has no row, and ${held} objects or parts need it`
+        : `blob ${blobId} counts ${refs} references and has ${held}`,
   }))
 }
 
@@ -75,11 +88,18 @@ async function wrongManifests(session: Session, bucketId: BucketId): Promise<Fin
     [bucketId],
   )
   return rows.map(([uploadId, refs, held]) => ({
-    kind: 'wrong-references', name: uploadId, bucketId, blobId: uploadId, text: `the list of parts ${uploadId} counts ${refs} references and has ${held}`,
+    kind: 'wrong-references',
+    name: uploadId,
+    bucketId,
+    blobId: uploadId,
+    text: `the list of parts ${uploadId} counts ${refs} references and has ${held}`,
   }))
 }
 
-/** Objects whose parts overlap, leave a gap, or do not have the size of the object together. A read of those may return wrong bytes. */
+/**
+ * Objects whose parts overlap, leave a gap, or do not have the size of the object together. A read of those may return
+ * wrong bytes.
+ */
 async function wrongParts(session: Session, bucketId: BucketId): Promise<Finding[]> {
   const rows = await session.query<[BlobId, number, number, number | null]>(
     `WITH placed AS (
@@ -94,7 +114,10 @@ async function wrongParts(session: Session, bucketId: BucketId): Promise<Finding
     [bucketId],
   )
   return rows.map(([uploadId, size, partsSize, wrongFrom]) => ({
-    kind: 'wrong-parts', name: uploadId, bucketId, blobId: uploadId,
+    kind: 'wrong-parts',
+    name: uploadId,
+    bucketId,
+    blobId: uploadId,
     text: `has ${size} bytes, and its parts have ${partsSize}${wrongFrom === null ? '' : `; they overlap or leave a gap from byte ${wrongFrom} on`}. Upload it again`,
   }))
 }
@@ -105,5 +128,11 @@ async function unknownGroups(session: Session, bucketId: BucketId): Promise<Find
      WHERE b.bucket_id = $1 AND b.refs > 0 AND g.id IS NULL ORDER BY 1 LIMIT ${FINDINGS}`,
     [bucketId],
   )
-  return rows.map(([blobId, pgId]) => ({ kind: 'unknown-group', name: blobId, bucketId, blobId, text: `blob ${blobId} lies in placement group ${pgId}, which does not exist` }))
+  return rows.map(([blobId, pgId]) => ({
+    kind: 'unknown-group',
+    name: blobId,
+    bucketId,
+    blobId,
+    text: `blob ${blobId} lies in placement group ${pgId}, which does not exist`,
+  }))
 }

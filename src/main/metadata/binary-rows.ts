@@ -1,8 +1,9 @@
 /**
- * Rows in Postgres' binary format: nothing is printed by the server and parsed here, and a body of n bytes is not 2n digits.
+ * Rows in Postgres' binary format: nothing is printed by the server and parsed here, and a body of n bytes is not 2n
+ * digits.
  *
- * pg can ask for this format but cannot read it, because its parser turns every field into text. So `keepRowsBinary` takes the rows
- * out of what a connection receives and leaves the rest to pg.
+ * pg can ask for this format but cannot read it, because its parser turns every field into text. So `keepRowsBinary`
+ * takes the rows out of what a connection receives and leaves the rest to pg.
  * https://www.postgresql.org/docs/18/protocol-message-formats.html, "DataRow"
  */
 import { EventEmitter } from 'node:events'

@@ -10,10 +10,24 @@ import { DROP_LISTED_REFERENCES, missingMask, reportMissing } from './references
 import { RolledBack, type Lane, type Transactions } from './transaction.ts'
 
 const COLUMNS = 'bucket_id, blob_id, pg_id, size, stripe_bytes, encrypted, refs'
-type Row = [bucketId: BucketId, blobId: BlobId, pgId: PgId, size: number, stripeBytes: number, encrypted: boolean, refs: number]
+type Row = [
+  bucketId: BucketId,
+  blobId: BlobId,
+  pgId: PgId,
+  size: number,
+  stripeBytes: number,
+  encrypted: boolean,
+  refs: number,
+]
 
 const blobOf = ([bucketId, blobId, pgId, size, stripeBytes, encrypted, references]: Row): BlobRow => ({
-  bucketId, blobId, pgId, size, stripeBytes, encrypted, references,
+  bucketId,
+  blobId,
+  pgId,
+  size,
+  stripeBytes,
+  encrypted,
+  references,
 })
 
 export class Blobs implements BlobTable {
@@ -30,12 +44,20 @@ export class Blobs implements BlobTable {
   }
 
   async get(bucketId: BucketId, blobId: BlobId): Promise<BlobRow | null> {
-    const [row] = await this.#pool.query<Row>(`SELECT ${COLUMNS} FROM blobs WHERE bucket_id = $1 AND blob_id = $2`, [bucketId, blobId], 'blob')
+    const [row] = await this.#pool.query<Row>(
+      `SELECT ${COLUMNS} FROM blobs WHERE bucket_id = $1 AND blob_id = $2`,
+      [bucketId, blobId],
+      'blob',
+    )
     return row === undefined ? null : blobOf(row)
   }
 
   async getMany(bucketId: BucketId, blobIds: BlobId[]): Promise<(BlobRow | null)[]> {
-    const rows = await this.#background.query<Row>(`SELECT ${COLUMNS} FROM blobs WHERE bucket_id = $1 AND blob_id = ANY($2::uuid[])`, [bucketId, blobIds], 'blobs')
+    const rows = await this.#background.query<Row>(
+      `SELECT ${COLUMNS} FROM blobs WHERE bucket_id = $1 AND blob_id = ANY($2::uuid[])`,
+      [bucketId, blobIds],
+      'blobs',
+    )
     const byId = new Map(rows.map((row) => [row[1], blobOf(row)]))
     return blobIds.map((id) => byId.get(id) ?? null)
   }
@@ -49,9 +71,10 @@ export class Blobs implements BlobTable {
         [bucketId, blobId, pgId, size, stripeBytes],
       )
       if (missing.length > 0) {
-        await session.query(reportMissing('SELECT $1::int8 AS bucket_id, $2::uuid AS content_id, $3::int8 AS pg_id, $4::int8 AS missing'), [
-          bucketId, blobId, pgId, missingMask(missing),
-        ])
+        await session.query(
+          reportMissing('SELECT $1::int8 AS bucket_id, $2::uuid AS content_id, $3::int8 AS pg_id, $4::int8 AS missing'),
+          [bucketId, blobId, pgId, missingMask(missing)],
+        )
       }
       this.#groups.addBytes(pgId, size)
     })
@@ -59,13 +82,20 @@ export class Blobs implements BlobTable {
 
   drop(bucketId: BucketId, blobId: BlobId): Promise<void> {
     return this.#transactions.run(async (session) => {
-      const [row] = await session.query<[number]>('SELECT refs FROM blobs WHERE bucket_id = $1 AND blob_id = $2 FOR UPDATE', [bucketId, blobId])
-      if (row !== undefined && row[0] > 0) await session.query(DROP_LISTED_REFERENCES, [[bucketId], [blobId], [BODY_BLOB]])
+      const [row] = await session.query<[number]>(
+        'SELECT refs FROM blobs WHERE bucket_id = $1 AND blob_id = $2 FOR UPDATE',
+        [bucketId, blobId],
+      )
+      if (row !== undefined && row[0] > 0)
+        await session.query(DROP_LISTED_REFERENCES, [[bucketId], [blobId], [BODY_BLOB]])
     })
   }
 
   async kept(bucketId: BucketId): Promise<BlobRow[]> {
-    const rows = await this.#background.query<Row>(`SELECT ${COLUMNS} FROM blobs WHERE bucket_id = $1 AND refs > 0 ORDER BY blob_id`, [bucketId])
+    const rows = await this.#background.query<Row>(
+      `SELECT ${COLUMNS} FROM blobs WHERE bucket_id = $1 AND refs > 0 ORDER BY blob_id`,
+      [bucketId],
+    )
     return rows.map(blobOf)
   }
 
@@ -73,7 +103,10 @@ export class Blobs implements BlobTable {
     // The index begins with the bucket. In its order, Postgres can skip from one bucket to the next.
     const rows =
       after === null
-        ? await this.#background.query<Row>(`SELECT ${COLUMNS} FROM blobs WHERE pg_id = $1 ORDER BY bucket_id, blob_id LIMIT $2`, [pgId, limit])
+        ? await this.#background.query<Row>(
+            `SELECT ${COLUMNS} FROM blobs WHERE pg_id = $1 ORDER BY bucket_id, blob_id LIMIT $2`,
+            [pgId, limit],
+          )
         : await this.#background.query<Row>(
             `SELECT * FROM (
                (SELECT ${COLUMNS} FROM blobs WHERE pg_id = $1 AND bucket_id = $2 AND blob_id > $3 ORDER BY blob_id LIMIT $4)
@@ -86,7 +119,14 @@ export class Blobs implements BlobTable {
   }
 
   /** Re-encoding is a commit into `to` like any other (rules `orphans` and `group-lock`). */
-  move(bucketId: BucketId, blobId: BlobId, from: PgId, to: PgId, missing: MissingShard[], under?: DatabaseIdentity): Promise<boolean> {
+  move(
+    bucketId: BucketId,
+    blobId: BlobId,
+    from: PgId,
+    to: PgId,
+    missing: MissingShard[],
+    under?: DatabaseIdentity,
+  ): Promise<boolean> {
     return this.#transactions.run(async (session) => {
       await requireIdentity(session, under)
       try {
@@ -100,11 +140,16 @@ export class Blobs implements BlobTable {
         [bucketId, blobId, from, to],
       )
       if (moved === undefined) throw new RolledBack(false)
-      await session.query('DELETE FROM repair_queue WHERE bucket_id = $1 AND blob_id = $2 AND pg_id = $3', [bucketId, blobId, from])
+      await session.query('DELETE FROM repair_queue WHERE bucket_id = $1 AND blob_id = $2 AND pg_id = $3', [
+        bucketId,
+        blobId,
+        from,
+      ])
       if (missing.length > 0) {
-        await session.query(reportMissing('SELECT $1::int8 AS bucket_id, $2::uuid AS content_id, $3::int8 AS pg_id, $4::int8 AS missing'), [
-          bucketId, blobId, to, missingMask(missing),
-        ])
+        await session.query(
+          reportMissing('SELECT $1::int8 AS bucket_id, $2::uuid AS content_id, $3::int8 AS pg_id, $4::int8 AS missing'),
+          [bucketId, blobId, to, missingMask(missing)],
+        )
       }
       this.#groups.addBytes(to, moved[0])
       this.#groups.addBytes(from, -moved[0])

@@ -1,12 +1,21 @@
 /**
- * The SQL that moves a bucket from one database to another (docs/design/bucket-moves.md). Rows are copied as JSON, so a new column needs no
- * change here. A new table with rows of buckets needs a line in TABLES or WHOLE_TABLES.
+ * The SQL that moves a bucket from one database to another (docs/design/bucket-moves.md). Rows are copied as JSON, so a
+ * new column needs no change here. A new table with rows of buckets needs a line in TABLES or WHOLE_TABLES.
  *
- * Each change names the attempt that makes it. After a later attempt has taken over, the database refuses changes by earlier attempts.
+ * Each change names the attempt that makes it. After a later attempt has taken over, the database refuses changes by
+ * earlier attempts.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { BlobId, BucketId, PgId } from '../../shared/ids.ts'
-import type { BlobRow, BucketChanges, BucketMoveTable, BucketPage, MissingShard, MovedTable, WholeRows } from './contract.ts'
+import type {
+  BlobRow,
+  BucketChanges,
+  BucketMoveTable,
+  BucketPage,
+  MissingShard,
+  MovedTable,
+  WholeRows,
+} from './contract.ts'
 import type { PlacementGroups } from './placement-groups.ts'
 import type { Pool } from './pool.ts'
 import { BODY_BLOB } from './records.ts'
@@ -25,9 +34,14 @@ const TABLES: Readonly<Record<MovedTable, Readonly<Record<string, string>>>> = {
   completed_uploads: { upload_id: 'uuid' },
   renames: { token: 'text' },
 }
-/** The key of a blob. Blobs are copied with their bytes, and of an existing blob only the number of references matters. */
+/**
+ * The key of a blob. Blobs are copied with their bytes, and of an existing blob only the number of references matters.
+ */
 const BLOBS = { blob_id: 'uuid' }
-/** Tables with few rows for each bucket. They are copied while the writers wait. A bucket moves only after its import has ended, so `import_keys` is not copied. Neither is `import_differences`, which has no limit. */
+/**
+ * Tables with few rows for each bucket. They are copied while the writers wait. A bucket moves only after its import
+ * has ended, so `import_keys` is not copied. Neither is `import_differences`, which has no limit.
+ */
 const WHOLE_TABLES = ['events', 'lifecycle_passes', 'inventories', 'bucket_imports'] as const
 /** A bucket with more undelivered events than this does not move. */
 const MAX_EVENTS = 100_000
@@ -35,23 +49,40 @@ const MAX_EVENTS = 100_000
 const EVENT_ID_GAP = 1_000_000
 /** Columns of `bucket_state` that move with the bucket. */
 const STATE = [
-  'created_ms', 'versioning', 'object_lock', 'deleting', 'deleted', 'listeners', 'default_retention_mode', 'default_retention_days', 'default_retention_years',
+  'created_ms',
+  'versioning',
+  'object_lock',
+  'deleting',
+  'deleted',
+  'listeners',
+  'default_retention_mode',
+  'default_retention_days',
+  'default_retention_years',
 ]
 
-/** How long CREATE TRIGGER waits for its table. All writers of the table wait behind it. So it gives up after this time, lets them go on, and is repeated. */
+/**
+ * How long CREATE TRIGGER waits for its table. All writers of the table wait behind it. So it gives up after this time,
+ * lets them go on, and is repeated.
+ */
 const TABLE_LOCK_MS = 1000
 /** How long `stop` waits for running transactions. */
 const HORIZON_WAIT_MS = 5000
 /** Busy connections are ended after this time. */
 const BUSY_MS = 2000
-/** How long all connections may take to end. Writers wait meanwhile: with STOPPED_MS (maintenance/bucket-moves.ts), less than METADATA_WAIT_MS. */
+/**
+ * How long all connections may take to end. Writers wait meanwhile: with STOPPED_MS (maintenance/bucket-moves.ts), less
+ * than METADATA_WAIT_MS.
+ */
 const DISCONNECT_MS = 3000
 const LOOK_AGAIN_MS = 20
 const ROWS = 2000
 const BLOBS_AT_ONCE = 200
 const LAST_ID = 'f'.repeat(32)
 
-const placeholders = (columns: Readonly<Record<string, string>>, from: number): string => Object.values(columns).map((type, i) => `$${from + i}::${type}`).join(', ')
+const placeholders = (columns: Readonly<Record<string, string>>, from: number): string =>
+  Object.values(columns)
+    .map((type, i) => `$${from + i}::${type}`)
+    .join(', ')
 const joined = (columns: Readonly<Record<string, string>>, a: string, b: string): string =>
   ['bucket_id', ...Object.keys(columns)].map((name) => `${a}.${name} = ${b}.${name}`).join(' AND ')
 
@@ -68,7 +99,9 @@ export class BucketMoves implements BucketMoveTable {
   }
 
   async unfinished(): Promise<BucketId[]> {
-    const rows = await this.#pool.query<[BucketId]>('SELECT bucket_id FROM bucket_state WHERE move_id IS NOT NULL ORDER BY bucket_id')
+    const rows = await this.#pool.query<[BucketId]>(
+      'SELECT bucket_id FROM bucket_state WHERE move_id IS NOT NULL ORDER BY bucket_id',
+    )
     return rows.map(([bucketId]) => bucketId)
   }
 
@@ -94,28 +127,45 @@ export class BucketMoves implements BucketMoveTable {
   /** Creating a trigger waits for all transactions that have written to the table. So the triggers miss no change. */
   async track(bucketId: BucketId, moveId: string): Promise<boolean> {
     for (const [table, columns] of [['blobs', BLOBS], ...Object.entries(TABLES)] as const) {
-      const call = `FOR EACH ROW WHEN (ROW.bucket_id = ${Number(bucketId)}) EXECUTE FUNCTION note_bucket_change(${Object.keys(columns).map((name) => `'${name}'`).join(', ')})`
-      const triggers = [`CREATE OR REPLACE TRIGGER ${triggerOf(bucketId)} AFTER INSERT OR UPDATE ${table === 'blobs' ? 'OF refs' : ''} ON ${table} ${call.replace('ROW.', 'NEW.')}`]
+      const call = `FOR EACH ROW WHEN (ROW.bucket_id = ${Number(bucketId)}) EXECUTE FUNCTION note_bucket_change(${Object.keys(
+        columns,
+      )
+        .map((name) => `'${name}'`)
+        .join(', ')})`
+      const triggers = [
+        `CREATE OR REPLACE TRIGGER ${triggerOf(bucketId)} AFTER INSERT OR UPDATE ${table === 'blobs' ? 'OF refs' : ''} ON ${table} ${call.replace('ROW.', 'NEW.')}`,
+      ]
       // Deleted blobs need no trigger: a blob loses its last reference before its row is deleted.
-      if (table !== 'blobs') triggers.push(`CREATE OR REPLACE TRIGGER ${triggerOf(bucketId)}_delete AFTER DELETE ON ${table} ${call.replace('ROW.', 'OLD.')}`)
+      if (table !== 'blobs')
+        triggers.push(
+          `CREATE OR REPLACE TRIGGER ${triggerOf(bucketId)}_delete AFTER DELETE ON ${table} ${call.replace('ROW.', 'OLD.')}`,
+        )
       if (!(await this.#alter(bucketId, moveId, triggers.join('; ')))) return false
     }
     return true
   }
 
-  /** Each statement checks that this attempt is still the current one. So it cannot remove the triggers of a later attempt. */
+  /**
+   * Each statement checks that this attempt is still the current one. So it cannot remove the triggers of a later
+   * attempt.
+   */
   async untrack(bucketId: BucketId, moveId: string): Promise<boolean> {
     const isOwn = `EXISTS (SELECT FROM bucket_state WHERE bucket_id = $1 AND move_id = $2)`
     const triggers = await this.#pool.query<[table: string, name: string]>(
-      'SELECT tgrelid::regclass::text, tgname::text FROM pg_trigger WHERE tgname = ANY ($1::text[])', [[triggerOf(bucketId), `${triggerOf(bucketId)}_delete`]],
+      'SELECT tgrelid::regclass::text, tgname::text FROM pg_trigger WHERE tgname = ANY ($1::text[])',
+      [[triggerOf(bucketId), `${triggerOf(bucketId)}_delete`]],
     )
     for (const [table, name] of triggers) {
       if (!(await this.#alter(bucketId, moveId, `DROP TRIGGER IF EXISTS ${name} ON ${table}`))) return false
     }
-    while ((await this.#pool.query(
-      `DELETE FROM bucket_changes WHERE bucket_id = $1 AND ${isOwn} AND change_id IN (SELECT change_id FROM bucket_changes WHERE bucket_id = $1 ORDER BY change_id LIMIT ${ROWS}) RETURNING 1`,
-      [bucketId, moveId],
-    )).length > 0);
+    while (
+      (
+        await this.#pool.query(
+          `DELETE FROM bucket_changes WHERE bucket_id = $1 AND ${isOwn} AND change_id IN (SELECT change_id FROM bucket_changes WHERE bucket_id = $1 ORDER BY change_id LIMIT ${ROWS}) RETURNING 1`,
+          [bucketId, moveId],
+        )
+      ).length > 0
+    );
     return true
   }
 
@@ -123,7 +173,10 @@ export class BucketMoves implements BucketMoveTable {
     return this.#transactions.run(async (session) => {
       await session.query(`SET LOCAL lock_timeout = ${TABLE_LOCK_MS}`)
       await session.query(statement)
-      const own = await session.query('SELECT FROM bucket_state WHERE bucket_id = $1 AND move_id = $2 FOR SHARE', [bucketId, moveId])
+      const own = await session.query('SELECT FROM bucket_state WHERE bucket_id = $1 AND move_id = $2 FOR SHARE', [
+        bucketId,
+        moveId,
+      ])
       if (own.length === 0) throw new RolledBack(false)
       return true
     })
@@ -132,12 +185,18 @@ export class BucketMoves implements BucketMoveTable {
   async lastKey(bucketId: BucketId, table: MovedTable | 'blobs'): Promise<string[] | null> {
     const names = Object.keys(table === 'blobs' ? BLOBS : TABLES[table])
     const [row] = await this.#pool.query<string[]>(
-      `SELECT ${names.map((name) => `${name}::text`).join(', ')} FROM ${table} WHERE bucket_id = $1 ORDER BY ${names.map((name) => `${name} DESC`).join(', ')} LIMIT 1`, [bucketId],
+      `SELECT ${names.map((name) => `${name}::text`).join(', ')} FROM ${table} WHERE bucket_id = $1 ORDER BY ${names.map((name) => `${name} DESC`).join(', ')} LIMIT 1`,
+      [bucketId],
     )
     return row ?? null
   }
 
-  async page(bucketId: BucketId, table: MovedTable, after: string[] | null, upTo: string[]): Promise<BucketPage | null> {
+  async page(
+    bucketId: BucketId,
+    table: MovedTable,
+    after: string[] | null,
+    upTo: string[],
+  ): Promise<BucketPage | null> {
     const columns = TABLES[table]
     const names = Object.keys(columns)
     const key = `(${names.join(', ')})`
@@ -156,7 +215,15 @@ export class BucketMoves implements BucketMoveTable {
       `SELECT blob_id, pg_id, size, stripe_bytes, encrypted, refs FROM blobs WHERE bucket_id = $1 AND refs > 0 AND blob_id <= $2 ${after === null ? '' : 'AND blob_id > $3'} ORDER BY blob_id LIMIT ${BLOBS_AT_ONCE}`,
       after === null ? [bucketId, upTo] : [bucketId, upTo, after],
     )
-    return rows.map(([blobId, pgId, size, stripeBytes, encrypted, references]) => ({ bucketId, blobId, pgId, size, stripeBytes, encrypted, references }))
+    return rows.map(([blobId, pgId, size, stripeBytes, encrypted, references]) => ({
+      bucketId,
+      blobId,
+      pgId,
+      size,
+      stripeBytes,
+      encrypted,
+      references,
+    }))
   }
 
   async changes(bucketId: BucketId): Promise<BucketChanges> {
@@ -174,7 +241,8 @@ export class BucketMoves implements BucketMoveTable {
       }
       // The rows as they are now. If a row changes again, that is recorded as another change.
       const [row] = await this.#pool.query<[string | null]>(
-        `SELECT json_agg(t)::text FROM jsonb_populate_recordset(NULL::${table}, $1::jsonb) AS k JOIN ${table} AS t ON ${joined(TABLES[table], 't', 'k')}`, [keys],
+        `SELECT json_agg(t)::text FROM jsonb_populate_recordset(NULL::${table}, $1::jsonb) AS k JOIN ${table} AS t ON ${joined(TABLES[table], 't', 'k')}`,
+        [keys],
       )
       pages.push({ table, rows: row![0] ?? '[]', keys, last: [] })
     }
@@ -182,58 +250,97 @@ export class BucketMoves implements BucketMoveTable {
   }
 
   async forgetChanges(bucketId: BucketId, ids: readonly number[]): Promise<void> {
-    await this.#pool.query('DELETE FROM bucket_changes WHERE bucket_id = $1 AND change_id = ANY ($2::int8[])', [bucketId, ids])
+    await this.#pool.query('DELETE FROM bucket_changes WHERE bucket_id = $1 AND change_id = ANY ($2::int8[])', [
+      bucketId,
+      ids,
+    ])
   }
 
   receive(bucketId: BucketId, moveId: string, { table, rows, keys }: BucketPage): Promise<boolean> {
     return this.#under(bucketId, moveId, async (session) => {
-      await session.query(`DELETE FROM ${table} AS t USING json_populate_recordset(NULL::${table}, $1) AS k WHERE ${joined(TABLES[table], 't', 'k')}`, [keys])
+      await session.query(
+        `DELETE FROM ${table} AS t USING json_populate_recordset(NULL::${table}, $1) AS k WHERE ${joined(TABLES[table], 't', 'k')}`,
+        [keys],
+      )
       await session.query(`INSERT INTO ${table} SELECT * FROM json_populate_recordset(NULL::${table}, $1)`, [rows])
       // Transaction ids of the old database mean nothing in this one.
       if (table === 'manifests') {
         await session.query(
-          `UPDATE manifests AS t SET dropped_by = pg_current_xact_id() FROM json_populate_recordset(NULL::manifests, $1) AS k WHERE ${joined(TABLES.manifests, 't', 'k')} AND t.dropped_by IS NOT NULL`, [rows],
+          `UPDATE manifests AS t SET dropped_by = pg_current_xact_id() FROM json_populate_recordset(NULL::manifests, $1) AS k WHERE ${joined(TABLES.manifests, 't', 'k')} AND t.dropped_by IS NOT NULL`,
+          [rows],
         )
       }
-      const content = table === 'parts' ? 'blob_id' : table === 'objects' || table === 'object_versions' ? 'content_id' : null
+      const content =
+        table === 'parts' ? 'blob_id' : table === 'objects' || table === 'object_versions' ? 'content_id' : null
       if (content === null) return
       await session.query(
         `UPDATE ${table} AS t SET pg_id = b.pg_id FROM json_populate_recordset(NULL::${table}, $1) AS k JOIN blobs AS b ON b.bucket_id = k.bucket_id AND b.blob_id = k.${content}
-         WHERE ${joined(TABLES[table], 't', 'k')} AND t.body = ${BODY_BLOB}`, [rows],
+         WHERE ${joined(TABLES[table], 't', 'k')} AND t.body = ${BODY_BLOB}`,
+        [rows],
       )
     })
   }
 
-  async receiveBlobs(bucketId: BucketId, moveId: string, blobs: readonly (BlobRow & { missing: MissingShard[] })[]): Promise<BlobId[] | null> {
+  async receiveBlobs(
+    bucketId: BucketId,
+    moveId: string,
+    blobs: readonly (BlobRow & { missing: MissingShard[] })[],
+  ): Promise<BlobId[] | null> {
     let refused: BlobId[] = []
     const isDone = await this.#under(bucketId, moveId, async (session) => {
       const ids = blobs.map(({ blobId }) => blobId)
       const groups = [...new Set(blobs.map(({ pgId }) => pgId))].sort((a, b) => a - b)
       // The same checks as in every commit (rules `orphans` and `group-lock`).
-      const open = new Set((await session.query<[PgId]>('SELECT id FROM placement_groups WHERE id = ANY ($1::int8[]) AND state < 2 ORDER BY id FOR SHARE', [groups])).map(([id]) => id))
-      const condemned = await session.query<[BlobId, PgId]>('SELECT blob_id, pg_id FROM condemned WHERE bucket_id = $1 AND blob_id = ANY ($2::uuid[])', [bucketId, ids])
-      const known = await session.query<[BlobId, PgId, number]>(
-        'SELECT blob_id, pg_id, refs FROM blobs WHERE bucket_id = $1 AND blob_id = ANY ($2::uuid[]) ORDER BY blob_id FOR UPDATE', [bucketId, ids],
+      const open = new Set(
+        (
+          await session.query<[PgId]>(
+            'SELECT id FROM placement_groups WHERE id = ANY ($1::int8[]) AND state < 2 ORDER BY id FOR SHARE',
+            [groups],
+          )
+        ).map(([id]) => id),
       )
-      // An earlier move may have left the same blob as garbage in this group. Its shards may be removed at any moment, so the blob needs another group.
+      const condemned = await session.query<[BlobId, PgId]>(
+        'SELECT blob_id, pg_id FROM condemned WHERE bucket_id = $1 AND blob_id = ANY ($2::uuid[])',
+        [bucketId, ids],
+      )
+      const known = await session.query<[BlobId, PgId, number]>(
+        'SELECT blob_id, pg_id, refs FROM blobs WHERE bucket_id = $1 AND blob_id = ANY ($2::uuid[]) ORDER BY blob_id FOR UPDATE',
+        [bucketId, ids],
+      )
+      // An earlier move may have left the same blob as garbage in this group. Its shards may be removed at any moment,
+      // so the blob needs another group.
       const taken = new Set([...condemned, ...known].map(([blobId, pgId]) => `${blobId} ${pgId}`))
       const accepted = blobs.filter(({ blobId, pgId }) => open.has(pgId) && !taken.has(`${blobId} ${pgId}`))
       refused = ids.filter((id) => !accepted.some(({ blobId }) => blobId === id))
       if (accepted.length === 0) return
-      await session.query('DELETE FROM gc_queue WHERE bucket_id = $1 AND blob_id = ANY ($2::uuid[])', [bucketId, accepted.map(({ blobId }) => blobId)])
-      await session.query('DELETE FROM repair_queue WHERE bucket_id = $1 AND blob_id = ANY ($2::uuid[])', [bucketId, accepted.map(({ blobId }) => blobId)])
+      await session.query('DELETE FROM gc_queue WHERE bucket_id = $1 AND blob_id = ANY ($2::uuid[])', [
+        bucketId,
+        accepted.map(({ blobId }) => blobId),
+      ])
+      await session.query('DELETE FROM repair_queue WHERE bucket_id = $1 AND blob_id = ANY ($2::uuid[])', [
+        bucketId,
+        accepted.map(({ blobId }) => blobId),
+      ])
       await session.query(
         `INSERT INTO blobs (bucket_id, blob_id, pg_id, size, stripe_bytes, refs, encrypted)
          SELECT $1::int8, * FROM unnest($2::uuid[], $3::int8[], $4::int8[], $5::int4[], $6::int4[], $7::bool[]) AS new (blob_id) ORDER BY blob_id
          ON CONFLICT (bucket_id, blob_id) DO UPDATE SET pg_id = excluded.pg_id, refs = excluded.refs`,
         [
-          bucketId, accepted.map(({ blobId }) => blobId), accepted.map(({ pgId }) => pgId), accepted.map(({ size }) => size), accepted.map(({ stripeBytes }) => stripeBytes),
-          accepted.map(({ references }) => references), accepted.map(({ encrypted }) => encrypted),
+          bucketId,
+          accepted.map(({ blobId }) => blobId),
+          accepted.map(({ pgId }) => pgId),
+          accepted.map(({ size }) => size),
+          accepted.map(({ stripeBytes }) => stripeBytes),
+          accepted.map(({ references }) => references),
+          accepted.map(({ encrypted }) => encrypted),
         ],
       )
       for (const { blobId, pgId, missing } of accepted) {
         if (missing.length === 0) continue
-        await session.query(reportMissing('SELECT $1::int8 AS bucket_id, $2::uuid AS content_id, $3::int8 AS pg_id, $4::int8 AS missing'), [bucketId, blobId, pgId, missingMask(missing)])
+        await session.query(
+          reportMissing('SELECT $1::int8 AS bucket_id, $2::uuid AS content_id, $3::int8 AS pg_id, $4::int8 AS missing'),
+          [bucketId, blobId, pgId, missingMask(missing)],
+        )
       }
     })
     if (!isDone) return null
@@ -256,10 +363,23 @@ export class BucketMoves implements BucketMoveTable {
   }
 
   async clear(bucketId: BucketId, moveId: string): Promise<boolean> {
-    for (const table of [...this.tables, ...WHOLE_TABLES, 'import_keys', 'import_differences', 'bucket_usage', 'usage_changes']) {
+    for (const table of [
+      ...this.tables,
+      ...WHOLE_TABLES,
+      'import_keys',
+      'import_differences',
+      'bucket_usage',
+      'usage_changes',
+    ]) {
       for (let left = true; left;) {
         const goesOn = await this.#under(bucketId, moveId, async (session) => {
-          left = (await session.query(`DELETE FROM ${table} WHERE ctid = ANY (ARRAY(SELECT ctid FROM ${table} WHERE bucket_id = $1 LIMIT ${ROWS})) RETURNING 1`, [bucketId])).length > 0
+          left =
+            (
+              await session.query(
+                `DELETE FROM ${table} WHERE ctid = ANY (ARRAY(SELECT ctid FROM ${table} WHERE bucket_id = $1 LIMIT ${ROWS})) RETURNING 1`,
+                [bucketId],
+              )
+            ).length > 0
         })
         if (!goesOn) return false
       }
@@ -277,7 +397,8 @@ export class BucketMoves implements BucketMoveTable {
   }
 
   async wholeRows(bucketId: BucketId): Promise<WholeRows> {
-    const all = (table: string): string => `(SELECT coalesce(json_agg(t), '[]') FROM ${table} AS t WHERE bucket_id = $1)`
+    const all = (table: string): string =>
+      `(SELECT coalesce(json_agg(t), '[]') FROM ${table} AS t WHERE bucket_id = $1)`
     const [row] = await this.#pool.query<[string]>(
       `SELECT json_build_object(${[...WHOLE_TABLES, 'bucket_state'].map((table) => `'${table}', ${all(table)}`).join(', ')}, 'usage', (
          SELECT json_build_object('objects', coalesce(sum(objects), 0), 'bytes', coalesce(sum(bytes), 0)) FROM (TABLE bucket_usage UNION ALL TABLE usage_changes) AS u WHERE bucket_id = $1
@@ -317,7 +438,10 @@ export class BucketMoves implements BucketMoveTable {
     return this.#under(bucketId, moveId, async (session) => {
       for (const table of WHOLE_TABLES) {
         await session.query(`DELETE FROM ${table} WHERE bucket_id = $1`, [bucketId])
-        await session.query(`INSERT INTO ${table} SELECT * FROM json_populate_recordset(NULL::${table}, $1::json -> '${table}')`, [rows])
+        await session.query(
+          `INSERT INTO ${table} SELECT * FROM json_populate_recordset(NULL::${table}, $1::json -> '${table}')`,
+          [rows],
+        )
       }
       // New events need higher ids than all earlier ones, also those that are delivered (rule `events-in-order`).
       // The lock lets only one move change the sequence at a time.
@@ -328,7 +452,10 @@ export class BucketMoves implements BucketMoveTable {
         [rows],
       )
       await session.query('DELETE FROM bucket_usage WHERE bucket_id = $1', [bucketId])
-      await session.query(`INSERT INTO bucket_usage SELECT $1::int8, (u ->> 'objects')::int8, (u ->> 'bytes')::int8 FROM (SELECT $2::json -> 'usage' AS u) AS usage`, [bucketId, rows])
+      await session.query(
+        `INSERT INTO bucket_usage SELECT $1::int8, (u ->> 'objects')::int8, (u ->> 'bytes')::int8 FROM (SELECT $2::json -> 'usage' AS u) AS usage`,
+        [bucketId, rows],
+      )
       await session.query(
         `UPDATE bucket_state AS b SET moved_to = NULL, ${STATE.map((column) => `${column} = s.${column}`).join(', ')}
          FROM json_populate_recordset(NULL::bucket_state, $2::json -> 'bucket_state') AS s WHERE b.bucket_id = $1`,
@@ -338,13 +465,21 @@ export class BucketMoves implements BucketMoveTable {
   }
 
   async finish(bucketId: BucketId, moveId: string): Promise<void> {
-    await this.#pool.query('UPDATE bucket_state SET move_id = NULL WHERE bucket_id = $1 AND move_id = $2', [bucketId, moveId])
+    await this.#pool.query('UPDATE bucket_state SET move_id = NULL WHERE bucket_id = $1 AND move_id = $2', [
+      bucketId,
+      moveId,
+    ])
   }
 
-  /** Runs `work` in a transaction. Returns false if another attempt has taken over, or if this database has the bucket. */
+  /**
+   * Runs `work` in a transaction. Returns false if another attempt has taken over, or if this database has the bucket.
+   */
   async #under(bucketId: BucketId, moveId: string, work: (session: Session) => Promise<void>): Promise<boolean> {
     return this.#transactions.run(async (session) => {
-      const own = await session.query('SELECT FROM bucket_state WHERE bucket_id = $1 AND move_id = $2 AND moved_to IS NOT NULL FOR NO KEY UPDATE', [bucketId, moveId])
+      const own = await session.query(
+        'SELECT FROM bucket_state WHERE bucket_id = $1 AND move_id = $2 AND moved_to IS NOT NULL FOR NO KEY UPDATE',
+        [bucketId, moveId],
+      )
       if (own.length === 0) return false
       await work(session)
       return true

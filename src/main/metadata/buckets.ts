@@ -33,7 +33,11 @@ export class Buckets implements BucketTable {
   }
 
   async versions(bucketId: BucketId): Promise<BucketVersions> {
-    const [row] = await this.#pool.query<StateRow>(`SELECT ${STATE} FROM bucket_state WHERE bucket_id = $1 AND NOT deleting`, [bucketId], 'bucket-versions')
+    const [row] = await this.#pool.query<StateRow>(
+      `SELECT ${STATE} FROM bucket_state WHERE bucket_id = $1 AND NOT deleting`,
+      [bucketId],
+      'bucket-versions',
+    )
     if (row === undefined) throw noSuchBucket()
     return versionsOf(row)
   }
@@ -41,18 +45,33 @@ export class Buckets implements BucketTable {
   async setVersioning(bucketId: BucketId, status: 'Enabled' | 'Suspended'): Promise<void> {
     await this.#change(bucketId, async (session, { objectLock }) => {
       if (objectLock && status === 'Suspended') {
-        throw new AnvilError('InvalidBucketState', 'An Object Lock configuration is present on this bucket, so the versioning state cannot be changed.')
+        throw new AnvilError(
+          'InvalidBucketState',
+          'An Object Lock configuration is present on this bucket, so the versioning state cannot be changed.',
+        )
       }
-      await session.query('UPDATE bucket_state SET versioning = $2 WHERE bucket_id = $1', [bucketId, status === 'Enabled' ? VERSIONING.ENABLED : VERSIONING.SUSPENDED])
+      await session.query('UPDATE bucket_state SET versioning = $2 WHERE bucket_id = $1', [
+        bucketId,
+        status === 'Enabled' ? VERSIONING.ENABLED : VERSIONING.SUSPENDED,
+      ])
     })
   }
 
   async setObjectLock(bucketId: BucketId, retention: DefaultRetention | null): Promise<void> {
     await this.#change(bucketId, async (session, { versioning }) => {
-      if (versioning !== 'Enabled') throw new AnvilError('InvalidBucketState', "Versioning must be 'Enabled' on the bucket to apply a Object Lock configuration")
+      if (versioning !== 'Enabled')
+        throw new AnvilError(
+          'InvalidBucketState',
+          "Versioning must be 'Enabled' on the bucket to apply a Object Lock configuration",
+        )
       await session.query(
         'UPDATE bucket_state SET object_lock = true, default_retention_mode = $2, default_retention_days = $3, default_retention_years = $4 WHERE bucket_id = $1',
-        [bucketId, retention === null ? null : RETENTION_MODES.indexOf(retention.mode), retention?.days ?? null, retention?.years ?? null],
+        [
+          bucketId,
+          retention === null ? null : RETENTION_MODES.indexOf(retention.mode),
+          retention?.days ?? null,
+          retention?.years ?? null,
+        ],
       )
     })
   }
@@ -60,7 +79,10 @@ export class Buckets implements BucketTable {
   /** Under the exclusive lock: no commit is under way in the bucket. */
   async #change(bucketId: BucketId, work: (session: Session, present: BucketVersions) => Promise<void>): Promise<void> {
     await this.#transactions.run(async (session) => {
-      const [row] = await session.query<StateRow>(`SELECT ${STATE} FROM bucket_state WHERE bucket_id = $1 AND NOT deleting FOR UPDATE`, [bucketId])
+      const [row] = await session.query<StateRow>(
+        `SELECT ${STATE} FROM bucket_state WHERE bucket_id = $1 AND NOT deleting FOR UPDATE`,
+        [bucketId],
+      )
       if (row === undefined) throw noSuchBucket()
       await work(session, versionsOf(row))
     })
@@ -69,7 +91,10 @@ export class Buckets implements BucketTable {
   /** Idempotent. @throws AnvilError BucketNotEmpty, NoSuchBucket */
   async beginDelete(bucketId: BucketId): Promise<void> {
     await this.#transactions.run(async (session) => {
-      const [state] = await session.query<[boolean, number]>('SELECT deleted, versioning FROM bucket_state WHERE bucket_id = $1 FOR UPDATE', [bucketId])
+      const [state] = await session.query<[boolean, number]>(
+        'SELECT deleted, versioning FROM bucket_state WHERE bucket_id = $1 FOR UPDATE',
+        [bucketId],
+      )
       if (state === undefined || state[0]) throw new AnvilError('NoSuchBucket', 'the bucket does not exist')
       // A new statement, so that it sees every commit that held the lock before.
       const [found] = await session.query<[boolean]>(
@@ -106,18 +131,30 @@ export class Buckets implements BucketTable {
   }
 
   async movedTo(bucketId: BucketId): Promise<number | null | undefined> {
-    const [row] = await this.#pool.query<[number | null]>('SELECT moved_to FROM bucket_state WHERE bucket_id = $1', [bucketId], 'moved-to')
+    const [row] = await this.#pool.query<[number | null]>(
+      'SELECT moved_to FROM bucket_state WHERE bucket_id = $1',
+      [bucketId],
+      'moved-to',
+    )
     return row?.[0]
   }
 
   async deleting(): Promise<BucketId[]> {
-    const rows = await this.#background.query<[BucketId]>('SELECT bucket_id FROM bucket_state WHERE deleting AND NOT deleted AND moved_to IS NULL ORDER BY bucket_id')
+    const rows = await this.#background.query<[BucketId]>(
+      'SELECT bucket_id FROM bucket_state WHERE deleting AND NOT deleted AND moved_to IS NULL ORDER BY bucket_id',
+    )
     return rows.map(([bucketId]) => bucketId)
   }
 }
 
 const STATE = 'versioning, object_lock, default_retention_mode, default_retention_days, default_retention_years'
-type StateRow = [versioning: number, objectLock: boolean, mode: number | null, days: number | null, years: number | null]
+type StateRow = [
+  versioning: number,
+  objectLock: boolean,
+  mode: number | null,
+  days: number | null,
+  years: number | null,
+]
 
 const versionsOf = ([versioning, objectLock, mode, days, years]: StateRow): BucketVersions => ({
   versioning: versioning === VERSIONING.ENABLED ? 'Enabled' : versioning === VERSIONING.SUSPENDED ? 'Suspended' : null,
@@ -130,12 +167,21 @@ const noSuchBucket = (): AnvilError => new AnvilError('NoSuchBucket', 'the bucke
 /** SQL: buckets that are in another database, or are moving there. Background work must not touch their rows. */
 export const MOVED_BUCKETS = 'ARRAY(SELECT bucket_id FROM bucket_state WHERE moved_to IS NOT NULL)'
 
-/** Like `lockBucket`, for changes that are allowed while the bucket is being deleted. @throws AnvilError MetadataUnavailable if the bucket is in another database */
-export const lockPresentBucket = async (session: Session, bucketId: BucketId): Promise<void> => void (await lockedState(session, bucketId))
+/**
+ * Like `lockBucket`, for changes that are allowed while the bucket is being deleted.
+ * @throws AnvilError MetadataUnavailable if the bucket is in another database
+ */
+export const lockPresentBucket = async (session: Session, bucketId: BucketId): Promise<void> =>
+  void (await lockedState(session, bucketId))
 
-async function lockedState(session: Session, bucketId: BucketId): Promise<[deleting: boolean, versioning: number, objectLock: boolean, hasListeners: boolean] | null> {
+async function lockedState(
+  session: Session,
+  bucketId: BucketId,
+): Promise<[deleting: boolean, versioning: number, objectLock: boolean, hasListeners: boolean] | null> {
   const [state] = await session.query<[boolean, number, boolean, boolean, boolean]>(
-    'SELECT deleting, versioning, object_lock, listeners IS NOT NULL, moved_to IS NOT NULL FROM bucket_state WHERE bucket_id = $1 FOR SHARE', [bucketId], 'lock-bucket',
+    'SELECT deleting, versioning, object_lock, listeners IS NOT NULL, moved_to IS NOT NULL FROM bucket_state WHERE bucket_id = $1 FOR SHARE',
+    [bucketId],
+    'lock-bucket',
   )
   if (state === undefined) return null
   const [deleting, versioning, objectLock, hasListeners, isMoved] = state
@@ -143,8 +189,14 @@ async function lockedState(session: Session, bucketId: BucketId): Promise<[delet
   return [deleting, versioning, objectLock, hasListeners]
 }
 
-/** The shared lock that every commit takes. @throws AnvilError NoSuchBucket, MetadataUnavailable if the bucket is in another database */
-export async function lockBucket(session: Session, bucketId: BucketId): Promise<{ hasVersions: boolean; objectLock: boolean; hasListeners: boolean }> {
+/**
+ * The shared lock that every commit takes.
+ * @throws AnvilError NoSuchBucket, MetadataUnavailable if the bucket is in another database
+ */
+export async function lockBucket(
+  session: Session,
+  bucketId: BucketId,
+): Promise<{ hasVersions: boolean; objectLock: boolean; hasListeners: boolean }> {
   const state = await lockedState(session, bucketId)
   if (state === null || state[0]) throw noSuchBucket()
   return { hasVersions: state[1] !== VERSIONING.NEVER, objectLock: state[2], hasListeners: state[3] }

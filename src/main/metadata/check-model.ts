@@ -38,13 +38,20 @@ export interface CheckPiece {
 
 export type FindingKind =
   /** A row wants a shard that its drive does not have, or has in another size. */
-  | 'missing-shard' | 'wrong-size'
+  | 'missing-shard'
+  | 'wrong-size'
   /** A shard that no row names and that was not condemned yet. */
   | 'orphan'
-  /** A blob whose placement group does not exist; a drive that placement groups need and that is gone, or could not be asked. */
-  | 'unknown-group' | 'lost-drive' | 'absent-drive'
+  /**
+   * A blob whose placement group does not exist; a drive that placement groups need and that is gone, or could not be
+   * asked.
+   */
+  | 'unknown-group'
+  | 'lost-drive'
+  | 'absent-drive'
   /** Accounts that do not add up: objects and bytes of a bucket, references of blobs and of lists of parts. */
-  | 'wrong-usage' | 'wrong-references'
+  | 'wrong-usage'
+  | 'wrong-references'
   /** An object whose parts overlap, leave a gap, or do not add up to its size. */
   | 'wrong-parts'
 

@@ -2,7 +2,16 @@
 import { randomUUID } from 'node:crypto'
 import type { BlobId, BucketId, DriveId } from '../../shared/ids.ts'
 import { bucketAccounts } from './accounts.ts'
-import type { BucketAccounts, CheckOptions, CheckPiece, CheckTable, Finding, FindingKind, NamedFinding, RegionCheck } from './contract.ts'
+import type {
+  BucketAccounts,
+  CheckOptions,
+  CheckPiece,
+  CheckTable,
+  Finding,
+  FindingKind,
+  NamedFinding,
+  RegionCheck,
+} from './contract.ts'
 import type { Pool } from './pool.ts'
 import { CLOCK_MS } from './references.ts'
 import type { Transactions } from './transaction.ts'
@@ -11,8 +20,26 @@ import type { Transactions } from './transaction.ts'
 const FINDINGS_KEPT = 100_000
 
 const PIECE = 'name, drive_id, bucket_id, place, done, whole, found, ended'
-type PieceRow = [name: string, driveId: DriveId | null, bucketId: BucketId | null, place: string, done: number, whole: number, found: number, ended: boolean]
-const pieceOf = ([name, driveId, bucketId, place, done, whole, found, ended]: PieceRow): CheckPiece => ({ name, driveId, bucketId, place, done, whole, found, ended })
+type PieceRow = [
+  name: string,
+  driveId: DriveId | null,
+  bucketId: BucketId | null,
+  place: string,
+  done: number,
+  whole: number,
+  found: number,
+  ended: boolean,
+]
+const pieceOf = ([name, driveId, bucketId, place, done, whole, found, ended]: PieceRow): CheckPiece => ({
+  name,
+  driveId,
+  bucketId,
+  place,
+  done,
+  whole,
+  found,
+  ended,
+})
 
 /** The piece that ends last. */
 export const REST = 'groups'
@@ -60,7 +87,18 @@ export class Checks implements CheckTable {
     )
     if (row === undefined) return null
     const [id, ended, piecesLeft, elapsedMs, repairs, deep, bucketId] = row
-    return { id, ended, cancelled: ended && piecesLeft, elapsedMs, repairs, deep, bucketId, done: 0, whole: 0, found: 0 }
+    return {
+      id,
+      ended,
+      cancelled: ended && piecesLeft,
+      elapsedMs,
+      repairs,
+      deep,
+      bucketId,
+      done: 0,
+      whole: 0,
+      found: 0,
+    }
   }
 
   async progress(): Promise<RegionCheck | null> {
@@ -77,11 +115,17 @@ export class Checks implements CheckTable {
   }
 
   async ofDrives(driveIds: readonly DriveId[]): Promise<CheckPiece[]> {
-    return (await this.#pool.query<PieceRow>(`SELECT ${PIECE} FROM check_pieces WHERE NOT ended AND name = ANY($1::text[])`, [driveIds.map(pieceName)])).map(pieceOf)
+    return (
+      await this.#pool.query<PieceRow>(`SELECT ${PIECE} FROM check_pieces WHERE NOT ended AND name = ANY($1::text[])`, [
+        driveIds.map(pieceName),
+      ])
+    ).map(pieceOf)
   }
 
   async openDrives(): Promise<CheckPiece[]> {
-    return (await this.#pool.query<PieceRow>(`SELECT ${PIECE} FROM check_pieces WHERE NOT ended AND drive_id IS NOT NULL`)).map(pieceOf)
+    return (
+      await this.#pool.query<PieceRow>(`SELECT ${PIECE} FROM check_pieces WHERE NOT ended AND drive_id IS NOT NULL`)
+    ).map(pieceOf)
   }
 
   async take(leaseMs: number): Promise<CheckPiece | null> {
@@ -98,7 +142,11 @@ export class Checks implements CheckTable {
     await this.#pool.query(`UPDATE check_pieces SET taken_until_ms = ${CLOCK_MS} + $2 WHERE name = $1`, [name, leaseMs])
   }
 
-  async note(checkId: string, { name, place, done, whole, found, ended }: CheckPiece, findings: readonly Finding[]): Promise<void> {
+  async note(
+    checkId: string,
+    { name, place, done, whole, found, ended }: CheckPiece,
+    findings: readonly Finding[],
+  ): Promise<void> {
     await this.#pool.query(
       `WITH piece AS (
          UPDATE check_pieces SET place = $3, done = $4, whole = $5, found = $6, ended = $7
@@ -108,8 +156,18 @@ export class Checks implements CheckTable {
        SELECT f.* FROM piece, unnest($8::text[], $9::text[], $10::int8[], $11::uuid[], $12::text[]) AS f (kind, name, bucket_id, blob_id, text)
        WHERE (SELECT sum(found) FROM check_pieces) < ${FINDINGS_KEPT} ON CONFLICT DO NOTHING`,
       [
-        checkId, name, place, done, whole, found, ended,
-        findings.map((one) => one.kind), findings.map((one) => one.name), findings.map((one) => one.bucketId), findings.map((one) => one.blobId), findings.map((one) => one.text),
+        checkId,
+        name,
+        place,
+        done,
+        whole,
+        found,
+        ended,
+        findings.map((one) => one.kind),
+        findings.map((one) => one.name),
+        findings.map((one) => one.bucketId),
+        findings.map((one) => one.blobId),
+        findings.map((one) => one.text),
       ],
     )
   }
@@ -150,4 +208,5 @@ export class Checks implements CheckTable {
   }
 }
 
-export const pieceName = (driveId: DriveId): string => `drive ${driveId.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')}`
+export const pieceName = (driveId: DriveId): string =>
+  `drive ${driveId.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')}`

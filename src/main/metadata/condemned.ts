@@ -1,7 +1,7 @@
 /**
- * Rule `orphans`. A suspect is a blob in a group that has shards on a drive, but no row. It is condemned first: from then on no
- * commit may name it. Transactions that began earlier may not know that. When they have all ended and there is still no row, the
- * shards can be removed.
+ * Rule `orphans`. A suspect is a blob in a group that has shards on a drive, but no row. It is condemned first: from
+ * then on no commit may name it. Transactions that began earlier may not know that. When they have all ended and there
+ * is still no row, the shards can be removed.
  */
 import type { BlobId, BucketId, PgId } from '../../shared/ids.ts'
 import type { CondemnedTable, DatabaseIdentity } from './contract.ts'
@@ -56,7 +56,10 @@ export class Condemned implements CondemnedTable {
   }
 
   async among(suspects: Suspect[]): Promise<Suspect[]> {
-    const rows = await this.#pool.query<[BucketId, BlobId, PgId]>(`SELECT bucket_id, blob_id, pg_id FROM ${GIVEN} JOIN condemned USING (bucket_id, blob_id, pg_id)`, columns(suspects))
+    const rows = await this.#pool.query<[BucketId, BlobId, PgId]>(
+      `SELECT bucket_id, blob_id, pg_id FROM ${GIVEN} JOIN condemned USING (bucket_id, blob_id, pg_id)`,
+      columns(suspects),
+    )
     return rows.map(([bucketId, blobId, pgId]) => ({ bucketId, blobId, pgId }))
   }
 
@@ -81,8 +84,8 @@ export class Condemned implements CondemnedTable {
     if (pairs.length === 0 || !(await this.#pastHorizon())) return []
     const orphans = await this.#transactions.run(async (session) => {
       await requireIdentity(session, under)
-      // Judged by the blobs' rows and not by what this statement could delete: another node that judges the same pairs may
-      // have taken a known one out of `condemned` after this snapshot, which still shows it there.
+      // Judged by the blobs' rows and not by what this statement could delete: another node that judges the same pairs
+      // may have taken a known one out of `condemned` after this snapshot, which still shows it there.
       const rows = await session.query<[BucketId, BlobId, PgId]>(
         `WITH known AS (
            DELETE FROM condemned AS c USING (SELECT b.bucket_id, b.blob_id, b.pg_id FROM ${GIVEN} JOIN blobs AS b USING (bucket_id, blob_id, pg_id)) AS b

@@ -23,7 +23,11 @@ export class Copies {
     this.#objects = objects
   }
 
-  async putReference(record: ObjectRecord, condition: WriteCondition, origin?: EventOrigin): Promise<PutOutcome | null> {
+  async putReference(
+    record: ObjectRecord,
+    condition: WriteCondition,
+    origin?: EventOrigin,
+  ): Promise<PutOutcome | null> {
     // An inline body is copied with its row.
     if (record.body.kind === 'inline') return this.#objects.put(record, condition, [], 'copy', origin)
     checkRecord(record)
@@ -40,35 +44,49 @@ export class Copies {
       const { hasVersions } = await lockBucket(session, bucketId)
       if (hasVersions) await session.query(LOCK_KEY, [bucketId, key], 'lock-versions')
       const [row] = await session.rows(
-        `SELECT ${WHOLE.columns} FROM objects WHERE bucket_id = $1 AND key = $2 FOR UPDATE`, [bucketId, key], 'lock-copied', WHOLE.read,
+        `SELECT ${WHOLE.columns} FROM objects WHERE bucket_id = $1 AND key = $2 FOR UPDATE`,
+        [bucketId, key],
+        'lock-copied',
+        WHOLE.read,
       )
       const copy = row === undefined ? null : copyOf(objectOf(bucketId, row))
       if (copy === null) throw new RolledBack(null)
       checkRecord(copy)
-      return { ...await writeCopy(session, copy, { condition, origin, hasVersions }), copy }
+      return { ...(await writeCopy(session, copy, { condition, origin, hasVersions })), copy }
     })
   }
 }
 
 /** @throws RolledBack with null if the bytes of the source are gone, or its list of parts has grown */
 async function writeCopy(
-  session: Session, record: ObjectRecord,
+  session: Session,
+  record: ObjectRecord,
   { condition, origin, hasVersions }: { condition: WriteCondition; origin?: EventOrigin; hasVersions: boolean },
 ): Promise<PutOutcome> {
   const { bucketId, key, body } = record
   await noteOrigin(session, bucketId, [key], origin)
   // Keys are locked before blobs everywhere, so that no two writers wait for each other.
   const { modifiedMs, versionId, replaced } = await writeLiveObject(session, record, condition, 'copy', hasVersions)
-  // Also if the key held this content before: an append may have made its list of parts longer since the source was read.
-  const added = body.kind === 'inline' ||
-    (await (body.kind === 'parts' ? addToManifest(session, record, body.uploadId, replaced) : addToBlob(session, record, body.blob.blobId, replaced)))
+  // Also if the key held this content before: an append may have made its list of parts longer since the source was
+  // read.
+  const added =
+    body.kind === 'inline' ||
+    (await (body.kind === 'parts'
+      ? addToManifest(session, record, body.uploadId, replaced)
+      : addToBlob(session, record, body.blob.blobId, replaced)))
   if (!added) throw new RolledBack(null)
-  if (replaced !== null) await session.query(DROP_LISTED_REFERENCES, [[bucketId], [replaced.contentId], [replaced.body]], 'drop-references')
+  if (replaced !== null)
+    await session.query(DROP_LISTED_REFERENCES, [[bucketId], [replaced.contentId], [replaced.body]], 'drop-references')
   return { modifiedMs, versionId }
 }
 
 /** False when the blob has no reference left. */
-async function addToBlob(session: Session, { bucketId, key }: ObjectRecord, blobId: string, replaced: { contentId: string; body: number } | null): Promise<boolean> {
+async function addToBlob(
+  session: Session,
+  { bucketId, key }: ObjectRecord,
+  blobId: string,
+  replaced: { contentId: string; body: number } | null,
+): Promise<boolean> {
   // Lock all blobs that this transaction changes, in the order of their ids.
   const ids = replaced?.body === BODY_BLOB ? [blobId, replaced.contentId] : [blobId]
   const rows = await session.query<[string, PgId, number]>(
@@ -79,14 +97,27 @@ async function addToBlob(session: Session, { bucketId, key }: ObjectRecord, blob
   const source = rows.find(([id]) => id === blobId)
   if (source === undefined || source[2] === 0) return false
   await refuseCondemned(session, bucketId, blobId as BlobId, source[1])
-  await session.query('UPDATE blobs SET refs = refs + 1 WHERE bucket_id = $1 AND blob_id = $2', [bucketId, blobId], 'add-reference')
+  await session.query(
+    'UPDATE blobs SET refs = refs + 1 WHERE bucket_id = $1 AND blob_id = $2',
+    [bucketId, blobId],
+    'add-reference',
+  )
   // The source's row may name a group that the blob has left since.
-  await session.query('UPDATE objects SET pg_id = $3 WHERE bucket_id = $1 AND key = $2 AND pg_id <> $3', [bucketId, key, source[1]], 'set-hint')
+  await session.query(
+    'UPDATE objects SET pg_id = $3 WHERE bucket_id = $1 AND key = $2 AND pg_id <> $3',
+    [bucketId, key, source[1]],
+    'set-hint',
+  )
   return true
 }
 
 /** False when the manifest has no reference left, or has grown since the source was read (appends.ts). */
-async function addToManifest(session: Session, { bucketId, size }: ObjectRecord, uploadId: string, replaced: { contentId: string; body: number } | null): Promise<boolean> {
+async function addToManifest(
+  session: Session,
+  { bucketId, size }: ObjectRecord,
+  uploadId: string,
+  replaced: { contentId: string; body: number } | null,
+): Promise<boolean> {
   const ids = replaced?.body === BODY_PARTS ? [uploadId, replaced.contentId] : [uploadId]
   const rows = await session.query<[string, number, number]>(
     'SELECT upload_id, refs, size FROM manifests WHERE bucket_id = $1 AND upload_id = ANY($2::uuid[]) ORDER BY upload_id FOR UPDATE',
@@ -95,6 +126,10 @@ async function addToManifest(session: Session, { bucketId, size }: ObjectRecord,
   )
   const source = rows.find(([id]) => id === uploadId)
   if (source === undefined || source[1] === 0 || source[2] !== size) return false
-  await session.query('UPDATE manifests SET refs = refs + 1 WHERE bucket_id = $1 AND upload_id = $2', [bucketId, uploadId], 'add-manifest-reference')
+  await session.query(
+    'UPDATE manifests SET refs = refs + 1 WHERE bucket_id = $1 AND upload_id = $2',
+    [bucketId, uploadId],
+    'add-manifest-reference',
+  )
   return true
 }

@@ -24,7 +24,10 @@ export interface RepairProgress {
   waitsFor: string
 }
 
-/** The placement groups that a node works on: those whose numbers are at least `from` and below `to` (maintenance/shares.ts). */
+/**
+ * The placement groups that a node works on: those whose numbers are at least `from` and below `to`
+ * (maintenance/shares.ts).
+ */
 export interface GroupShare {
   from: number
   to: number
@@ -51,6 +54,8 @@ export interface LossCost {
   /** Groups with data on these drives, and the bytes of their objects (approximate). */
   groups: number
   bytes: number
-  /** The fewest further shards that a blob in them can lose. Negative: it cannot be read. null: there is no such group. */
+  /**
+   * The fewest further shards that a blob in them can lose. Negative: it cannot be read. null: there is no such group.
+   */
   leastSpare: number | null
 }

@@ -12,7 +12,9 @@ export class DataMoves implements DataMoveTable {
   }
 
   async rate(): Promise<number | null> {
-    const [row] = await this.#pool.query<[number | null, string, number]>(`SELECT rate, rate_windows, ${CLOCK_MS} FROM data_moves`)
+    const [row] = await this.#pool.query<[number | null, string, number]>(
+      `SELECT rate, rate_windows, ${CLOCK_MS} FROM data_moves`,
+    )
     return row === undefined ? null : rateAt(row[0], JSON.parse(row[1]) as RateWindow[], row[2])
   }
 
@@ -22,7 +24,9 @@ export class DataMoves implements DataMoveTable {
   }
 
   async setWindow(window: RateWindow): Promise<void> {
-    await this.#changeWindows((windows) => [...windows.filter((one) => windowName(one) !== windowName(window)), window].toSorted((a, b) => a.from - b.from))
+    await this.#changeWindows((windows) =>
+      [...windows.filter((one) => windowName(one) !== windowName(window)), window].toSorted((a, b) => a.from - b.from),
+    )
   }
 
   async removeWindow(window: Omit<RateWindow, 'rate'>): Promise<boolean> {
@@ -49,7 +53,10 @@ export class DataMoves implements DataMoveTable {
   }
 
   async setRate(bytesPerSecond: number | null): Promise<void> {
-    await this.#pool.query('INSERT INTO data_moves (rate) VALUES ($1) ON CONFLICT (singleton) DO UPDATE SET rate = excluded.rate', [bytesPerSecond])
+    await this.#pool.query(
+      'INSERT INTO data_moves (rate) VALUES ($1) ON CONFLICT (singleton) DO UPDATE SET rate = excluded.rate',
+      [bytesPerSecond],
+    )
   }
 
   async rebalancing(): Promise<Rebalancing | null> {

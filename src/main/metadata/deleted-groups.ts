@@ -1,6 +1,6 @@
 /**
- * Deletes closed placement groups that hold nothing (docs/design/maintenance.md). Their ids are kept as ranges. So a group that was
- * deleted because it was empty can be told from one that this database has never known.
+ * Deletes closed placement groups that hold nothing (docs/design/maintenance.md). Their ids are kept as ranges. So a
+ * group that was deleted because it was empty can be told from one that this database has never known.
  */
 import type { PgId } from '../../shared/ids.ts'
 import type { DatabaseIdentity, DeletedGroupTable } from './contract.ts'
@@ -28,9 +28,13 @@ export class DeletedGroups implements DeletedGroupTable {
       await requireIdentity(session, under)
       // A commit that waits for this lock finds the group closed, or gone.
       const locked = await session.query<[PgId]>(
-        'SELECT id FROM placement_groups WHERE id = ANY($1::int8[]) AND state = 2 AND incoming_drive IS NULL ORDER BY id FOR UPDATE', [ids],
+        'SELECT id FROM placement_groups WHERE id = ANY($1::int8[]) AND state = 2 AND incoming_drive IS NULL ORDER BY id FOR UPDATE',
+        [ids],
       )
-      const empty = await withoutNames(session, locked.map(([id]) => id))
+      const empty = await withoutNames(
+        session,
+        locked.map(([id]) => id),
+      )
       if (empty.length === 0) return []
       await session.query('DELETE FROM placement_groups WHERE id = ANY($1::int8[])', [empty])
       await session.query('DELETE FROM placement_group_sizes WHERE pg_id = ANY($1::int8[])', [empty])
@@ -42,7 +46,8 @@ export class DeletedGroups implements DeletedGroupTable {
   async generation(id: PgId): Promise<number | null> {
     // The highest generation of this timeline: above every one that a drive may know of the group.
     const [row] = await this.#pool.query<[number]>(
-      `SELECT (${TIMELINE} + 1)::int8 * ${GENERATION_SPAN} - 1 FROM deleted_groups WHERE $1::int8 BETWEEN first_id AND last_id`, [id],
+      `SELECT (${TIMELINE} + 1)::int8 * ${GENERATION_SPAN} - 1 FROM deleted_groups WHERE $1::int8 BETWEEN first_id AND last_id`,
+      [id],
     )
     return row?.[0] ?? null
   }
@@ -59,17 +64,25 @@ export class DeletedGroups implements DeletedGroupTable {
 
 /** Locked groups that no row names. The hints in rows of objects and parts do not count, only the blob's row does. */
 async function withoutNames(session: Session, ids: readonly PgId[]): Promise<PgId[]> {
-  const named = new Set((await session.query<[PgId]>(
-    `SELECT pg_id FROM condemned WHERE pg_id = ANY($1::int8[])
+  const named = new Set(
+    (
+      await session.query<[PgId]>(
+        `SELECT pg_id FROM condemned WHERE pg_id = ANY($1::int8[])
      UNION SELECT pg_id FROM repair_queue WHERE pg_id = ANY($1::int8[])
      UNION SELECT g.id FROM nodes AS n, unnest(n.in_use) AS g (id) WHERE g.id = ANY($1::int8[]) AND n.process_id IS NOT NULL AND n.lease_until_ms >= ${CLOCK_MS}`,
-    [ids],
-  )).map(([id]) => id))
+        [ids],
+      )
+    ).map(([id]) => id),
+  )
   const empty: PgId[] = []
   for (const id of ids) {
     if (named.has(id)) continue
     // The index begins with the bucket. In its order, Postgres can skip from one bucket to the next.
-    const blobs = await session.query('SELECT 1 FROM blobs WHERE pg_id = $1 ORDER BY bucket_id, blob_id LIMIT 1', [id], 'blob-in-group')
+    const blobs = await session.query(
+      'SELECT 1 FROM blobs WHERE pg_id = $1 ORDER BY bucket_id, blob_id LIMIT 1',
+      [id],
+      'blob-in-group',
+    )
     if (blobs.length === 0) empty.push(id)
   }
   return empty
@@ -88,6 +101,9 @@ async function remember(session: Session, ids: readonly PgId[]): Promise<void> {
      SELECT lower(r), upper(r) - 1 FROM unnest((
        SELECT range_agg(int8range(first_id, last_id, '[]')) FROM unnest($1::int8[], $2::int8[]) AS given (first_id, last_id)
      )) AS r`,
-    [[...ids, ...touched.map(([first]) => first)], [...ids, ...touched.map(([, last]) => last)]],
+    [
+      [...ids, ...touched.map(([first]) => first)],
+      [...ids, ...touched.map(([, last]) => last)],
+    ],
   )
 }

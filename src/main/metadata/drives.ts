@@ -15,15 +15,54 @@ const EMPTYING_WEAKER = 2
 export const EMPTY = 3
 
 type Row = [
-  driveId: DriveId, nodeId: NodeId, path: string, totalBytes: number, state: number,
-  drain: number, elapsedMs: number, bytes: number, leftBytes: number, waitsFor: string, awayMs: number | null, fileSystem: string,
+  driveId: DriveId,
+  nodeId: NodeId,
+  path: string,
+  totalBytes: number,
+  state: number,
+  drain: number,
+  elapsedMs: number,
+  bytes: number,
+  leftBytes: number,
+  waitsFor: string,
+  awayMs: number | null,
+  fileSystem: string,
 ]
 
-function driveOf([driveId, nodeId, path, totalBytes, state, drain, elapsedMs, bytes, leftBytes, waitsFor, awayMs, fileSystem]: Row): DriveRecord {
+function driveOf([
+  driveId,
+  nodeId,
+  path,
+  totalBytes,
+  state,
+  drain,
+  elapsedMs,
+  bytes,
+  leftBytes,
+  waitsFor,
+  awayMs,
+  fileSystem,
+]: Row): DriveRecord {
   const isEmpty = drain === EMPTY
   return {
-    driveId, nodeId, path, totalBytes, state: STATES[state]!, awayMs, fileSystem,
-    drain: drain === NOT_DRAINED ? null : { state: isEmpty ? 'empty' : 'emptying', weaker: drain === EMPTYING_WEAKER, elapsedMs, bytes, leftBytes, waitsFor },
+    driveId,
+    nodeId,
+    path,
+    totalBytes,
+    state: STATES[state]!,
+    awayMs,
+    fileSystem,
+    drain:
+      drain === NOT_DRAINED
+        ? null
+        : {
+            state: isEmpty ? 'empty' : 'emptying',
+            weaker: drain === EMPTYING_WEAKER,
+            elapsedMs,
+            bytes,
+            leftBytes,
+            waitsFor,
+          },
   }
 }
 
@@ -78,7 +117,10 @@ export class Drives implements DriveTable {
   }
 
   async setState(driveId: DriveId, state: DriveRecord['state']): Promise<void> {
-    await this.#pool.query('UPDATE drives SET state = $2, lost_with_node = false WHERE drive_id = $1', [driveId, STATES.indexOf(state)])
+    await this.#pool.query('UPDATE drives SET state = $2, lost_with_node = false WHERE drive_id = $1', [
+      driveId,
+      STATES.indexOf(state),
+    ])
   }
 
   async list(): Promise<DriveRecord[]> {
@@ -104,14 +146,22 @@ export class Drives implements DriveTable {
 
   cancelDrain(what: DriveId | { nodeId: NodeId }): Promise<void> {
     return this.#ofNodeToo(what, async (session, condition, id) => {
-      if (typeof what !== 'string') await session.query(`UPDATE nodes SET drain = ${NOT_DRAINED} WHERE node_id = $1`, [id])
-      await session.query(`UPDATE drives SET drain = ${NOT_DRAINED}, drain_bytes = 0, drain_left = 0, drain_waits = '' WHERE ${condition}`, [id])
+      if (typeof what !== 'string')
+        await session.query(`UPDATE nodes SET drain = ${NOT_DRAINED} WHERE node_id = $1`, [id])
+      await session.query(
+        `UPDATE drives SET drain = ${NOT_DRAINED}, drain_bytes = 0, drain_left = 0, drain_waits = '' WHERE ${condition}`,
+        [id],
+      )
     })
   }
 
   async outOfUse(nodeId: NodeId): Promise<{ drained: DriveId[]; lost: DriveId[] }> {
-    const rows = await this.#pool.query<[DriveId, number]>(`SELECT drive_id, state FROM drives WHERE node_id = $1 AND (drain > ${NOT_DRAINED} OR state > 0)`, [nodeId])
-    const inState = (wanted: DriveRecord['state']): DriveId[] => rows.filter(([, state]) => STATES[state] === wanted).map(([driveId]) => driveId)
+    const rows = await this.#pool.query<[DriveId, number]>(
+      `SELECT drive_id, state FROM drives WHERE node_id = $1 AND (drain > ${NOT_DRAINED} OR state > 0)`,
+      [nodeId],
+    )
+    const inState = (wanted: DriveRecord['state']): DriveId[] =>
+      rows.filter(([, state]) => STATES[state] === wanted).map(([driveId]) => driveId)
     return { drained: inState('active'), lost: inState('lost') }
   }
 
@@ -130,16 +180,27 @@ export class Drives implements DriveTable {
   /** Rule `drained-is-empty`. */
   finishDrain(driveId: DriveId): Promise<boolean> {
     return this.#transactions.run(async (session) => {
-      // Opening a group and beginning a move take this lock, too. So the next statement sees all that have begun, and no other begins before the end.
-      const [drive] = await session.query(`SELECT FROM drives WHERE drive_id = $1 AND drain IN (${EMPTYING}, ${EMPTYING_WEAKER}) FOR UPDATE`, [driveId])
+      // Opening a group and beginning a move take this lock, too. So the next statement sees all that have begun, and
+      // no other begins before the end.
+      const [drive] = await session.query(
+        `SELECT FROM drives WHERE drive_id = $1 AND drain IN (${EMPTYING}, ${EMPTYING_WEAKER}) FOR UPDATE`,
+        [driveId],
+      )
       if (drive === undefined || (await session.query(GROUPS_ON, [driveId])).length > 0) return false
-      await session.query(`UPDATE drives SET drain = ${EMPTY}, drain_left = 0, drain_waits = '' WHERE drive_id = $1`, [driveId])
+      await session.query(`UPDATE drives SET drain = ${EMPTY}, drain_left = 0, drain_waits = '' WHERE drive_id = $1`, [
+        driveId,
+      ])
       return true
     })
   }
 
   /** Runs `work` with the condition that selects the drives, whose parameter is $1. */
-  #ofNodeToo(what: DriveId | { nodeId: NodeId }, work: (session: Session, condition: string, id: string) => Promise<void>): Promise<void> {
-    return this.#transactions.run((session) => (typeof what === 'string' ? work(session, 'drive_id = $1', what) : work(session, 'node_id = $1', what.nodeId)))
+  #ofNodeToo(
+    what: DriveId | { nodeId: NodeId },
+    work: (session: Session, condition: string, id: string) => Promise<void>,
+  ): Promise<void> {
+    return this.#transactions.run((session) =>
+      typeof what === 'string' ? work(session, 'drive_id = $1', what) : work(session, 'node_id = $1', what.nodeId),
+    )
   }
 }

@@ -1,11 +1,11 @@
 /**
- * What happened to objects, for buckets that somebody listens to. The transaction that changes an object inserts its events, so there
- * is an event exactly if the change was committed.
+ * What happened to objects, for buckets that somebody listens to. The transaction that changes an object inserts its
+ * events, so there is an event exactly if the change was committed.
  *
- * The events of a key are delivered in the order of its commits (rule `events-in-order`). A writer gets the id of its event while it
- * holds the lock of the key, so the next writer's id is higher, and whoever sees the later event sees the earlier one too. Ids of
- * different keys may appear in any order. That does no harm: a listener deletes what it has delivered, and keeps no position that could
- * skip a late one.
+ * The events of a key are delivered in the order of its commits (rule `events-in-order`). A writer gets the id of its
+ * event while it holds the lock of the key, so the next writer's id is higher, and whoever sees the later event sees
+ * the earlier one too. Ids of different keys may appear in any order. That does no harm: a listener deletes what it has
+ * delivered, and keeps no position that could skip a late one.
  */
 import type { BucketId, VersionId } from '../../shared/ids.ts'
 import { GIVEN_UP_AT_ONCE } from '../../shared/limits.ts'
@@ -15,7 +15,18 @@ import { CLOCK_MS } from './references.ts'
 import type { Session } from './session.ts'
 import type { Lane } from './transaction.ts'
 
-const KINDS: readonly ObjectEvent['kind'][] = ['put', 'copy', 'complete', 'delete', 'post', 'deleteMarker', 'expire', 'expireMarker', 'test', 'tags']
+const KINDS: readonly ObjectEvent['kind'][] = [
+  'put',
+  'copy',
+  'complete',
+  'delete',
+  'post',
+  'deleteMarker',
+  'expire',
+  'expireMarker',
+  'test',
+  'tags',
+]
 export const eventKind = (kind: ObjectEvent['kind']): number => KINDS.indexOf(kind)
 
 /** Whose request changed each object. The version is empty unless the change removes versions. */
@@ -24,19 +35,31 @@ export type Origins = [bucketId: BucketId, versionId: VersionId | 'null' | '', k
 /** The text that `appendEvents` reads from the setting ORIGINS of the transaction: JSON in ASCII, or '' for none. */
 export function originsText(origins: Origins): string {
   if (origins.length === 0) return ''
-  const byName = Object.fromEntries(origins.map(([bucketId, versionId, key, origin]) => [`${bucketId}/${versionId}/${key}`, origin]))
+  const byName = Object.fromEntries(
+    origins.map(([bucketId, versionId, key, origin]) => [`${bucketId}/${versionId}/${key}`, origin]),
+  )
   return JSON.stringify(byName).replace(/[^\0-~]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }
 export const ORIGINS = 'anvil.origins'
 
 /** Tells the transaction whose request changes these keys. */
-export async function noteOrigin(session: Session, bucketId: BucketId, keys: string[], origin: EventOrigin | undefined): Promise<void> {
+export async function noteOrigin(
+  session: Session,
+  bucketId: BucketId,
+  keys: string[],
+  origin: EventOrigin | undefined,
+): Promise<void> {
   if (origin === undefined) return
-  await session.query(`SELECT set_config('${ORIGINS}', $1, true)`, [originsText(keys.map((key) => [bucketId, '', key, origin]))], 'note-origin')
+  await session.query(
+    `SELECT set_config('${ORIGINS}', $1, true)`,
+    [originsText(keys.map((key) => [bucketId, '', key, origin]))],
+    'note-origin',
+  )
 }
 
 /** Postgres runs the subquery once for all rows, and only if there is an event. */
-const originAt = (versionId: string): string => `(SELECT nullif(current_setting('${ORIGINS}', true), '')::jsonb) ->> concat(s.bucket_id, '/', ${versionId}, '/', s.key)`
+const originAt = (versionId: string): string =>
+  `(SELECT nullif(current_setting('${ORIGINS}', true), '')::jsonb) ->> concat(s.bucket_id, '/', ${versionId}, '/', s.key)`
 
 /**
  * Run after the transaction has locked the buckets: nobody begins or ends listening meanwhile.
@@ -50,7 +73,16 @@ export const appendEvents = (source: string, buckets: string, kind: string): str
   FROM (SELECT bucket_id, unnest(listeners) AS listener FROM bucket_state WHERE bucket_id ${buckets} AND listeners IS NOT NULL) AS l
   JOIN ${source} AS s USING (bucket_id)`
 
-type Row = [eventId: number, timeMs: number, size: number | null, versionId: VersionId | null, kind: number, key: string, etag: string | null, origin: string | null]
+type Row = [
+  eventId: number,
+  timeMs: number,
+  size: number | null,
+  versionId: VersionId | null,
+  kind: number,
+  key: string,
+  etag: string | null,
+  origin: string | null,
+]
 
 /** Buckets that `take` looks at: others may take the first ones at the same moment. */
 const CANDIDATES = 10
@@ -74,18 +106,26 @@ export class Events implements EventTable {
 
   async ignore(bucketId: BucketId, listener: string): Promise<void> {
     await this.#lane.transactions.run(async (session) => {
-      await session.query(`UPDATE bucket_state SET listeners = nullif(array_remove(listeners, $2::text), '{}') WHERE bucket_id = $1`, [bucketId, listener])
+      await session.query(
+        `UPDATE bucket_state SET listeners = nullif(array_remove(listeners, $2::text), '{}') WHERE bucket_id = $1`,
+        [bucketId, listener],
+      )
       await session.query('DELETE FROM events WHERE listener = $2 AND bucket_id = $1', [bucketId, listener])
     })
   }
 
   async listeners(bucketId: BucketId): Promise<string[]> {
-    const rows = await this.#lane.pool.query<[string]>('SELECT unnest(listeners) FROM bucket_state WHERE bucket_id = $1', [bucketId])
+    const rows = await this.#lane.pool.query<[string]>(
+      'SELECT unnest(listeners) FROM bucket_state WHERE bucket_id = $1',
+      [bucketId],
+    )
     return rows.map(([listener]) => listener)
   }
 
   async allListeners(): Promise<{ bucketId: BucketId; listener: string }[]> {
-    const rows = await this.#lane.pool.query<[BucketId, string]>('SELECT bucket_id, unnest(listeners) FROM bucket_state WHERE listeners IS NOT NULL AND NOT deleted AND moved_to IS NULL')
+    const rows = await this.#lane.pool.query<[BucketId, string]>(
+      'SELECT bucket_id, unnest(listeners) FROM bucket_state WHERE listeners IS NOT NULL AND NOT deleted AND moved_to IS NULL',
+    )
     return rows.map(([bucketId, listener]) => ({ bucketId, listener }))
   }
 
@@ -145,7 +185,13 @@ export class Events implements EventTable {
     return row![0]
   }
 
-  async take(listener: string, holder: string, limit: number, leaseMs: number, without: readonly string[] = []): Promise<EventBatch | null> {
+  async take(
+    listener: string,
+    holder: string,
+    limit: number,
+    leaseMs: number,
+    without: readonly string[] = [],
+  ): Promise<EventBatch | null> {
     for (const bucketId of (await this.ready(listener, holder)).slice(0, CANDIDATES)) {
       const batch = await this.takeFrom(bucketId, listener, holder, limit, leaseMs, without)
       if (batch !== null) return batch
@@ -165,7 +211,14 @@ export class Events implements EventTable {
     return rows.map(([bucketId]) => bucketId)
   }
 
-  async takeFrom(bucketId: BucketId, listener: string, holder: string, limit: number, leaseMs: number, without: readonly string[] = []): Promise<EventBatch | null> {
+  async takeFrom(
+    bucketId: BucketId,
+    listener: string,
+    holder: string,
+    limit: number,
+    leaseMs: number,
+    without: readonly string[] = [],
+  ): Promise<EventBatch | null> {
     if (!(await this.#leases.take(leaseName(listener, bucketId), holder, leaseMs))) return null
     // Read under the lease: whoever had it before has deleted what it delivered.
     const rows = await this.#lane.pool.query<Row>(
@@ -177,9 +230,10 @@ export class Events implements EventTable {
 
   async delivered({ listener, bucketId, events }: EventBatch): Promise<void> {
     if (events.length === 0) return
-    await this.#lane.pool.query('DELETE FROM events WHERE listener = $1 AND bucket_id = $2 AND event_id = ANY($3::int8[])', [
-      listener, bucketId, events.map(({ eventId }) => eventId),
-    ])
+    await this.#lane.pool.query(
+      'DELETE FROM events WHERE listener = $1 AND bucket_id = $2 AND event_id = ANY($3::int8[])',
+      [listener, bucketId, events.map(({ eventId }) => eventId)],
+    )
   }
 
   async done(batch: EventBatch, pauseMs = 0): Promise<void> {
@@ -190,5 +244,13 @@ export class Events implements EventTable {
 
 const leaseName = (listener: string, bucketId: BucketId): string => `events/${listener}/${bucketId}`
 
-const eventOf = ([eventId, timeMs, size, versionId, kind, key, etag, origin]: Row): ObjectEvent =>
-  ({ eventId, kind: KINDS[kind]!, key, timeMs, size, etag, versionId, origin: origin === null ? null : (JSON.parse(origin) as EventOrigin) })
+const eventOf = ([eventId, timeMs, size, versionId, kind, key, etag, origin]: Row): ObjectEvent => ({
+  eventId,
+  kind: KINDS[kind]!,
+  key,
+  timeMs,
+  size,
+  etag,
+  versionId,
+  origin: origin === null ? null : (JSON.parse(origin) as EventOrigin),
+})

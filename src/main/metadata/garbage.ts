@@ -1,8 +1,9 @@
 /**
  * Blobs without references. Their shards may be removed when no running read can need them (rule `running-reads`).
  *
- * Every node publishes when its oldest read began. A blob is free if the transaction that dropped its last reference had ended before
- * that. To know this, snapshots are taken from time to time: when one is taken, all transactions below its `xmin` have ended.
+ * Every node publishes when its oldest read began. A blob is free if the transaction that dropped its last reference
+ * had ended before that. To know this, snapshots are taken from time to time: when one is taken, all transactions below
+ * its `xmin` have ended.
  */
 import type { DatabaseIdentity, Garbage, GarbageTable } from './contract.ts'
 import { requireIdentity, type Identity } from './identity.ts'
@@ -15,7 +16,10 @@ const MAX_SAMPLES = 1000
 const ZERO_ID = '00000000000000000000000000000000'
 
 export interface GarbageOptions {
-  /** Nodes whose lease ended longer ago do not hold garbage back. Nodes that have released their lease or were removed never do. */
+  /**
+   * Nodes whose lease ended longer ago do not hold garbage back. Nodes that have released their lease or were removed
+   * never do.
+   */
   deadNodeGraceMs: number
   /** Told of blobs whose rows were deleted, by their placement group. */
   onForgotten(pgId: PgId, bytes: number): void
@@ -49,7 +53,14 @@ export class GarbageQueue implements GarbageTable {
       `SELECT g.bucket_id, g.blob_id, b.pg_id, g.deleted_ms FROM gc_queue AS g JOIN blobs AS b USING (bucket_id, blob_id)
        WHERE b.refs = 0 AND g.dropped_by < $1::xid8 AND g.deleted_ms < $6 AND (g.deleted_ms, g.bucket_id, g.blob_id) > ($3, $4, $5)
        ORDER BY g.deleted_ms, g.bucket_id, g.blob_id LIMIT $2`,
-      [horizon, limit, after?.deletedMs ?? -1, after?.bucketId ?? -1, after?.blobId ?? ZERO_ID, deletedBeforeMs ?? Number.MAX_SAFE_INTEGER],
+      [
+        horizon,
+        limit,
+        after?.deletedMs ?? -1,
+        after?.bucketId ?? -1,
+        after?.blobId ?? ZERO_ID,
+        deletedBeforeMs ?? Number.MAX_SAFE_INTEGER,
+      ],
     )
     if (rows.length === 0 || !(await this.#identity.flushedOnStandbys())) return []
     return rows.map(([bucketId, blobId, pgId, deletedMs]) => ({ bucketId, blobId, pgId, deletedMs }))
@@ -92,7 +103,8 @@ export class GarbageQueue implements GarbageTable {
     const known = this.#samples.findLastIndex(({ takenMs }) => takenMs < readMs)
     if (known > 0) this.#samples = this.#samples.slice(known)
     // A read may run for a day: keep fewer samples, the first and the newest among them.
-    if (this.#samples.length > MAX_SAMPLES) this.#samples = this.#samples.filter((_, at, all) => at % 2 === 0 || at === all.length - 1)
+    if (this.#samples.length > MAX_SAMPLES)
+      this.#samples = this.#samples.filter((_, at, all) => at % 2 === 0 || at === all.length - 1)
     return known < 0 ? null : this.#samples[0]!.xmin
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The metadata writer. Mutations that arrive while a batch commits make up the next one. A batch has only one mutation of a key; the
- * next one of that key waits until the outcome is known.
+ * The metadata writer. Mutations that arrive while a batch commits make up the next one. A batch has only one mutation
+ * of a key; the next one of that key waits until the outcome is known.
  */
 import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -18,10 +18,15 @@ import { ConnectionLost, isReadOnly, isTransient, isUniqueViolation, type Backen
 
 const RETRY_MS = 20
 const ACKNOWLEDGED_AT_ONCE = 50
-/** A second batch starts beside the first when so many rows wait, or one has waited so long. Small batches cost more for each row. */
+/**
+ * A second batch starts beside the first when so many rows wait, or one has waited so long. Small batches cost more for
+ * each row.
+ */
 const OVERLAP_ROWS = 128
 const OVERLAP_MS = 15
-/** A batch that failed is split into this many. With halves, the rows that did not cause the failure would wait longer. */
+/**
+ * A batch that failed is split into this many. With halves, the rows that did not cause the failure would wait longer.
+ */
 const PIECES = 8
 
 interface Pending {
@@ -48,7 +53,10 @@ export interface GroupCommitOptions {
   onBatch(rows: number, durationMs: number): void
   /** Told of committed bytes, per placement group. */
   onCommitted(pgId: number, bytes: number): void
-  /** Whether the key has this content already, because the same commit was sent twice. @throws AnvilError MetadataUnavailable */
+  /**
+   * Whether the key has this content already, because the same commit was sent twice.
+   * @throws AnvilError MetadataUnavailable
+   */
   holds(mutation: Mutation): Promise<boolean>
 }
 
@@ -61,8 +69,8 @@ export class GroupCommit {
   /** Rows of running batches whose last attempt had no effect. */
   readonly #failed = new Set<Pending>()
   /**
-   * These rows in smaller batches: one of them may wait for a lock, or all together may take too long. Only one piece runs at a time,
-   * so that new rows need not wait.
+   * These rows in smaller batches: one of them may wait for a lock, or all together may take too long. Only one piece
+   * runs at a time, so that new rows need not wait.
    */
   readonly #pieces: Pending[][] = []
   #pieceUnderWay = false
@@ -130,10 +138,11 @@ export class GroupCommit {
         if (kind === null) return
         const waitedMs = performance.now() - kind[0]!.readyMs
         if (this.#busy > 0 && kind.length < OVERLAP_ROWS && waitedMs < OVERLAP_MS) {
-          if (this.#overlap === null) this.#overlap = setTimeout(() => {
-            this.#overlap = null
-            this.#schedule()
-          }, OVERLAP_MS - waitedMs)
+          if (this.#overlap === null)
+            this.#overlap = setTimeout(() => {
+              this.#overlap = null
+              this.#schedule()
+            }, OVERLAP_MS - waitedMs)
           return
         }
         void this.#run(takeBatch(kind))
@@ -165,7 +174,7 @@ export class GroupCommit {
         if (this.#failed.delete(pending)) failed.push(pending)
         else this.#next(pending)
       }
-      for (const size = Math.ceil(failed.length / PIECES); failed.length > 0; ) this.#pieces.push(failed.splice(0, size))
+      for (const size = Math.ceil(failed.length / PIECES); failed.length > 0;) this.#pieces.push(failed.splice(0, size))
       this.#schedule()
       if (this.#chains.size === 0) this.#onIdle?.()
     }
@@ -214,9 +223,15 @@ export class GroupCommit {
       encodeMutation(encoded, ord, mutation)
     })
     const values = batchValues({
-      program, event, buckets, groups, isIncomplete: rows.some(({ mutation }) => mutation.missing !== null),
+      program,
+      event,
+      buckets,
+      groups,
+      isIncomplete: rows.some(({ mutation }) => mutation.missing !== null),
       origins: originsOf(rows.map(({ mutation }) => mutation)),
-      batchId, acknowledged, backend: session.backend,
+      batchId,
+      acknowledged,
+      backend: session.backend,
     })
     session.takeUnreplicated()
     try {
@@ -272,7 +287,10 @@ export class GroupCommit {
     } catch (unknown) {
       return this.#fail(pending, unknown)
     }
-    this.#options.logger.error({ err: error, bucketId: pending.mutation.bucketId }, 'a mutation was refused by the database')
+    this.#options.logger.error(
+      { err: error, bucketId: pending.mutation.bucketId },
+      'a mutation was refused by the database',
+    )
     this.#fail(pending, new AnvilError('Internal', 'the metadata database refused the row', { cause: error }))
   }
 
@@ -343,7 +361,12 @@ function takeBatch(kind: Pending[]): Pending[] {
   return kind.splice(0, count)
 }
 
-const numbers = (text: string | null | undefined): number[] => (text === null || text === undefined ? [] : text.slice(1, -1).split(',').map(Number))
+const numbers = (text: string | null | undefined): number[] =>
+  text === null || text === undefined ? [] : text.slice(1, -1).split(',').map(Number)
 
-const outcomeOf = ([modifiedMs, ords, codes, values]: (string | null)[]): BatchOutcome =>
-  ({ modifiedMs: Number(modifiedMs), ords: numbers(ords), codes: numbers(codes), values: numbers(values) })
+const outcomeOf = ([modifiedMs, ords, codes, values]: (string | null)[]): BatchOutcome => ({
+  modifiedMs: Number(modifiedMs),
+  ords: numbers(ords),
+  codes: numbers(codes),
+  values: numbers(values),
+})

@@ -1,6 +1,6 @@
 /**
- * Which database this is (rule `lesser-database`). Data is removed only if the database is the same as when the work began, takes
- * writes, and has standbys that know everything that the removal is based on.
+ * Which database this is (rule `lesser-database`). Data is removed only if the database is the same as when the work
+ * began, takes writes, and has standbys that know everything that the removal is based on.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AnvilError } from '../../shared/errors.ts'
@@ -11,8 +11,9 @@ import { unavailable, type Pool } from './pool.ts'
 import type { Session } from './session.ts'
 
 /**
- * The timeline in generations: that of the server, plus a base that an import raises above all earlier servers. A primary is asked
- * for the name of its WAL file, because its control file shows a promotion only after the next checkpoint.
+ * The timeline in generations: that of the server, plus a base that an import raises above all earlier servers. A
+ * primary is asked for the name of its WAL file, because its control file shows a promotion only after the next
+ * checkpoint.
  */
 export const TIMELINE = `(CASE WHEN pg_is_in_recovery() THEN (SELECT timeline_id FROM pg_control_checkpoint())
   ELSE ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int4 END + (SELECT timeline_base FROM regional_marker))`
@@ -20,7 +21,11 @@ const IDENTITY = `SELECT (SELECT system_identifier::text FROM pg_control_system(
   NOT pg_is_in_recovery() AND current_setting('transaction_read_only') = 'off'`
 
 type IdentityRow = [systemId: string, timeline: number, readWrite: boolean]
-const identityOf = ([systemId, timeline, readWrite]: IdentityRow): DatabaseIdentity => ({ systemId, timeline, readWrite })
+const identityOf = ([systemId, timeline, readWrite]: IdentityRow): DatabaseIdentity => ({
+  systemId,
+  timeline,
+  readWrite,
+})
 
 const STANDBY_POLL_MS = 50
 
@@ -36,14 +41,24 @@ export class Identity implements DatabaseGuard {
   }
 
   async claim(deploymentId: DeploymentId, region: string, number = 0): Promise<void> {
-    await this.#pool.query('UPDATE regional_marker SET deployment_id = $1, region = $2 WHERE deployment_id IS NULL', [deploymentId, region])
-    const [row] = await this.#pool.query<[string, string, number]>('SELECT deployment_id, region, (SELECT last_value FROM placement_group_id) FROM regional_marker')
+    await this.#pool.query('UPDATE regional_marker SET deployment_id = $1, region = $2 WHERE deployment_id IS NULL', [
+      deploymentId,
+      region,
+    ])
+    const [row] = await this.#pool.query<[string, string, number]>(
+      'SELECT deployment_id, region, (SELECT last_value FROM placement_group_id) FROM regional_marker',
+    )
     if (row?.[0] !== deploymentId || row[1] !== region || databaseOf(row[2]) !== number) {
       const name = number === 0 ? 'REGIONAL_DATABASE_URL' : `database ${number}`
-      throw new AnvilError('InvalidRequest', `${name}: this database belongs to deployment ${row?.[0]}, region ${row?.[1]}, as its database ${databaseOf(row?.[2] ?? 0)}`)
+      throw new AnvilError(
+        'InvalidRequest',
+        `${name}: this database belongs to deployment ${row?.[0]}, region ${row?.[1]}, as its database ${databaseOf(row?.[2] ?? 0)}`,
+      )
     }
     // pg_upgrade begins at timeline 1 again. Drives refuse generations that are lower than before.
-    await this.#pool.query(`UPDATE regional_marker SET timeline_base = timeline_base + timeline - ${TIMELINE} WHERE timeline > ${TIMELINE}`)
+    await this.#pool.query(
+      `UPDATE regional_marker SET timeline_base = timeline_base + timeline - ${TIMELINE} WHERE timeline > ${TIMELINE}`,
+    )
   }
 
   async bytes(): Promise<number> {
@@ -56,10 +71,18 @@ export class Identity implements DatabaseGuard {
     return identityOf(row!)
   }
 
-  /** Whether the database is still that one and takes writes, and its standbys have everything committed before the call. */
+  /**
+   * Whether the database is still that one and takes writes, and its standbys have everything committed before the
+   * call.
+   */
   async mayRemove(under: DatabaseIdentity): Promise<boolean> {
     const now = await this.identity()
-    return now.readWrite && now.systemId === under.systemId && now.timeline === under.timeline && (await this.flushedOnStandbys())
+    return (
+      now.readWrite &&
+      now.systemId === under.systemId &&
+      now.timeline === under.timeline &&
+      (await this.flushedOnStandbys())
+    )
   }
 
   /**
@@ -89,7 +112,10 @@ export class Identity implements DatabaseGuard {
   }
 }
 
-/** @throws AnvilError MetadataUnavailable when the session's database is not the one that work began under, or takes no writes */
+/**
+ * @throws AnvilError MetadataUnavailable when the session's database is not the one that work began under, or takes no
+ *   writes
+ */
 export async function requireIdentity(session: Session, under: DatabaseIdentity | undefined): Promise<void> {
   const [row] = await session.query<IdentityRow>(IDENTITY, [], 'identity')
   const { systemId, timeline, readWrite } = identityOf(row!)

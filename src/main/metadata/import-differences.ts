@@ -1,4 +1,6 @@
-/** The names of what an import could not bring over. People switch the old store off on this list, so it has no limit. */
+/**
+ * The names of what an import could not bring over. People switch the old store off on this list, so it has no limit.
+ */
 import type { BucketId } from '../../shared/ids.ts'
 import type { ImportDifference } from './contract.ts'
 import type { Pool } from './pool.ts'
@@ -10,12 +12,21 @@ const FAILED = 'FROM import_keys WHERE bucket_id = $1 AND failure IS NOT NULL AN
 /** Postgres cannot hold NUL or half a surrogate pair. */
 const storable = (text: string): string => text.toWellFormed().replaceAll('\0', '\ufffd')
 
-export async function noteDifferences(pool: Pool, bucketId: BucketId, differences: readonly ImportDifference[]): Promise<void> {
+export async function noteDifferences(
+  pool: Pool,
+  bucketId: BucketId,
+  differences: readonly ImportDifference[],
+): Promise<void> {
   if (differences.length === 0) return
   await pool.query(
     `INSERT INTO import_differences SELECT DISTINCT ON (md5(key)::uuid) $1::int8, md5(key)::uuid, key, kind, reason
      FROM unnest($2::text[], $3::text[], $4::text[]) AS d (key, kind, reason) ORDER BY md5(key)::uuid ${UPSERT}`,
-    [bucketId, differences.map(({ key }) => storable(key)), differences.map(({ kind }) => kind), differences.map(({ reason }) => storable(reason))],
+    [
+      bucketId,
+      differences.map(({ key }) => storable(key)),
+      differences.map(({ kind }) => kind),
+      differences.map(({ reason }) => storable(reason)),
+    ],
   )
 }
 
@@ -24,7 +35,10 @@ export async function forgetCompared(pool: Pool, bucketId: BucketId): Promise<vo
 }
 
 export async function keepFailures(pool: Pool, bucketId: BucketId): Promise<void> {
-  await pool.query(`INSERT INTO import_differences SELECT bucket_id, md5(key)::uuid, key, 'refused', failure ${FAILED} ${UPSERT}`, [bucketId])
+  await pool.query(
+    `INSERT INTO import_differences SELECT bucket_id, md5(key)::uuid, key, 'refused', failure ${FAILED} ${UPSERT}`,
+    [bucketId],
+  )
 }
 
 export async function* differences(pool: Pool, bucketId: BucketId): AsyncGenerator<ImportDifference[]> {
@@ -35,7 +49,10 @@ export async function* differences(pool: Pool, bucketId: BucketId): AsyncGenerat
   ]
   for (const query of queries) {
     for (let after: string | null = null; ;) {
-      const rows: [string, string, ImportDifference['kind'], string][] = await pool.query(`${query} LIMIT ${PAGE_ROWS}`, [bucketId, after])
+      const rows: [string, string, ImportDifference['kind'], string][] = await pool.query(
+        `${query} LIMIT ${PAGE_ROWS}`,
+        [bucketId, after],
+      )
       if (rows.length === 0) break
       yield rows.map(([, key, kind, reason]) => ({ key, kind, reason }))
       after = rows.at(-1)![0]

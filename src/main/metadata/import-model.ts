@@ -16,7 +16,10 @@ export interface ImportReport {
   compared?: ImportComparison
   /** Objects of the old store whose keys are not possible in Anvil. */
   refused?: { objects: number; examples: string[] }
-  /** Changes that a write-back could not send to the old store, because only clients have the encryption keys of the objects. */
+  /**
+   * Changes that a write-back could not send to the old store, because only clients have the encryption keys of the
+   * objects.
+   */
   unsent?: UnsentChanges
 }
 
@@ -108,22 +111,38 @@ export interface ImportTable {
   note(bucketId: BucketId, importId: string, progress: ImportProgress): Promise<void>
   /**
    * Adds a page of the old store's list. Keys that are known stay as they are.
-   * @param isRead these objects are about to be copied, so they replace what the list has said of pending keys. @default false
+   * @param isRead these objects are about to be copied, so they replace what the list has said of pending keys.
+   *   @default false
    */
   add(bucketId: BucketId, keys: readonly ImportedKey[], isRead?: boolean): Promise<void>
-  /** Whether a key is still to be copied. `absent`: the old store does not have it. `unlisted`: the list has not been read to its end, so ask the old store. */
+  /**
+   * Whether a key is still to be copied. `absent`: the old store does not have it. `unlisted`: the list has not been
+   * read to its end, so ask the old store.
+   */
   look(bucketId: BucketId, key: string): Promise<'pending' | 'settled' | 'absent' | 'unlisted'>
   /** Settles keys: from then on, nothing is copied to them. Waits for copies that are being committed. */
   settle(bucketId: BucketId, keys: readonly string[]): Promise<void>
   /** Settles a pending key whose object the old store says it does not have. The comparison looks at it again. */
   giveUp(bucketId: BucketId, key: string, reason: string): Promise<void>
-  /** Makes a key that was given up pending again, unless a client has deleted it since. @returns whether it is pending */
+  /**
+   * Makes a key that was given up pending again, unless a client has deleted it since.
+   * @returns whether it is pending
+   */
   reopen(bucketId: BucketId, key: string): Promise<boolean>
-  /** Settles keys that a client deletes. If changes are written back to the old store, this also sends deletions of keys that were never copied. */
+  /**
+   * Settles keys that a client deletes. If changes are written back to the old store, this also sends deletions of keys
+   * that were never copied.
+   */
   settleDeleted(bucketId: BucketId, keys: readonly string[]): Promise<void>
-  /** Returns the keys that are settled or have versions here. For these keys, listings must not show the objects of the old store. */
+  /**
+   * Returns the keys that are settled or have versions here. For these keys, listings must not show the objects of the
+   * old store.
+   */
   known(bucketId: BucketId, keys: readonly string[]): Promise<Set<string>>
-  /** Lists the objects that are still to be copied, like a bucket. `complete` is false until the list of the old store has been read to its end. */
+  /**
+   * Lists the objects that are still to be copied, like a bucket. `complete` is false until the list of the old store
+   * has been read to its end.
+   */
   list(request: ListRequest): Promise<ListPage & { complete: boolean }>
   pending(bucketId: BucketId, after: string, limit: number): Promise<PendingKey[]>
   left(bucketId: BucketId): Promise<{ objects: number; bytes: number }>
@@ -141,7 +160,8 @@ export interface ImportTable {
   /** How many keys could not be copied, and why the first of them could not. */
   failures(bucketId: BucketId): Promise<{ objects: number; first: { key: string; failure: string } | null }>
   /**
-   * Writes a copied object, or a delete marker (`record` null). In buckets with versions, it becomes the oldest version of its key.
+   * Writes a copied object, or a delete marker (`record` null). In buckets with versions, it becomes the oldest version
+   * of its key.
    * @returns false if the key is settled, or a client has written it
    */
   adopt(name: AdoptedName, record: ObjectRecord | null, missing: MissingShard[]): Promise<boolean>

@@ -10,12 +10,15 @@ import { noteUsage } from './usage.ts'
 export const IMPORT_PHASES: readonly ImportPhase[] = ['listing', 'copying', 'comparing', 'ended']
 export const RUNNING = `phase < ${IMPORT_PHASES.indexOf('ended')}`
 
-/** Like STAGED, but the object keeps the time at which it was written to the other store. This time is in `condition`. */
+/**
+ * Like STAGED, but the object keeps the time at which it was written to the other store. This time is in `condition`.
+ */
 export const ADOPTED = stagedWith({}, 'condition::int8')
 
 /**
- * Settles the keys (rule `newer-wins`). Keys that were settled before are removed from the batch. A request that deletes a key settles it first, and
- * so waits for the row that is locked here. So either the copy is refused, or the request finds the copy and deletes it.
+ * Settles the keys (rule `newer-wins`). Keys that were settled before are removed from the batch. A request that
+ * deletes a key settles it first, and so waits for the row that is locked here. So either the copy is refused, or the
+ * request finds the copy and deletes it.
  */
 export const CLAIM_KEYS = `
   WITH claimed AS (
@@ -31,10 +34,15 @@ export const CLAIM_KEYS = `
 
 /** Expressions for columns that are null in a staged delete marker, but cannot be null in the table. */
 export const OF_MARKER: Readonly<Record<string, string>> = {
-  size: 'coalesce(size, 0)', body: `coalesce(body, ${BODY_INLINE})`, encrypted: 'coalesce(encrypted, false)', etag: `coalesce(etag, '')`, modified_ms: 'condition::int8',
+  size: 'coalesce(size, 0)',
+  body: `coalesce(body, ${BODY_INLINE})`,
+  encrypted: 'coalesce(encrypted, false)',
+  etag: `coalesce(etag, '')`,
+  modified_ms: 'condition::int8',
 }
 
-export const SAME_VERSION = 'v.bucket_id = s.bucket_id AND v.key = s.key AND v.version_id IS NOT DISTINCT FROM s.version_id'
+export const SAME_VERSION =
+  'v.bucket_id = s.bucket_id AND v.key = s.key AND v.version_id IS NOT DISTINCT FROM s.version_id'
 
 /**
  * Adds each staged row as the oldest version of its key. The key is settled later, when all its versions are copied. An

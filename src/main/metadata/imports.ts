@@ -3,7 +3,20 @@ import { AnvilError } from '../../shared/errors.ts'
 import type { BucketId } from '../../shared/ids.ts'
 import { writeBackListener } from '../../shared/replication.ts'
 import { lockBucket } from './buckets.ts'
-import type { AdoptedName, ComparedKey, ImportDifference, ImportedKey, ImportProgress, ImportReport, ImportTable, ListPage, ListRequest, MissingShard, ObjectRecord, PendingKey } from './contract.ts'
+import type {
+  AdoptedName,
+  ComparedKey,
+  ImportDifference,
+  ImportedKey,
+  ImportProgress,
+  ImportReport,
+  ImportTable,
+  ListPage,
+  ListRequest,
+  MissingShard,
+  ObjectRecord,
+  PendingKey,
+} from './contract.ts'
 import { appendEvents, eventKind } from './events.ts'
 import { differences, forgetCompared, keepFailures, noteDifferences } from './import-differences.ts'
 import { IMPORT_PHASES, RUNNING } from './import-programs.ts'
@@ -16,14 +29,20 @@ import { CLOCK_MS, NOW_MS } from './references.ts'
 import type { Session } from './session.ts'
 import type { Lane } from './transaction.ts'
 
-/** The keys of an import are deleted this long after its end. Commits that began before the end are finished by then. */
+/**
+ * The keys of an import are deleted this long after its end. Commits that began before the end are finished by then.
+ */
 const FORGET_AFTER_MS = 60_000
 const FORGOTTEN_AT_ONCE = 10_000
 /** The most keys that a report names. */
 const UNSENT_EXAMPLES = 20
 
 type ProgressRow = [phase: number, place: string, report: string]
-const progressOf = ([phase, place, report]: ProgressRow): ImportProgress => ({ phase: IMPORT_PHASES[phase]!, place, report: JSON.parse(report) as ImportReport })
+const progressOf = ([phase, place, report]: ProgressRow): ImportProgress => ({
+  phase: IMPORT_PHASES[phase]!,
+  place,
+  report: JSON.parse(report) as ImportReport,
+})
 
 export class Imports implements ImportTable {
   readonly #pool: Pool
@@ -46,14 +65,20 @@ export class Imports implements ImportTable {
          ON CONFLICT (bucket_id) DO UPDATE SET import_id = excluded.import_id, phase = 0, place = '', ended_ms = NULL, state = '{}' WHERE b.import_id <> excluded.import_id RETURNING 1`,
         [bucketId, importId],
       )
-      for (const table of begun === undefined ? [] : ['import_keys', 'import_differences']) await session.query(`DELETE FROM ${table} WHERE bucket_id = $1`, [bucketId])
-      const [row] = await session.query<ProgressRow>('SELECT phase, place, state FROM bucket_imports WHERE bucket_id = $1', [bucketId])
+      for (const table of begun === undefined ? [] : ['import_keys', 'import_differences'])
+        await session.query(`DELETE FROM ${table} WHERE bucket_id = $1`, [bucketId])
+      const [row] = await session.query<ProgressRow>(
+        'SELECT phase, place, state FROM bucket_imports WHERE bucket_id = $1',
+        [bucketId],
+      )
       return progressOf(row!)
     })
   }
 
   async progress(): Promise<Map<BucketId, ImportProgress>> {
-    const rows = await this.#background.pool.query<[BucketId, ...ProgressRow]>('SELECT bucket_id, phase, place, state FROM bucket_imports')
+    const rows = await this.#background.pool.query<[BucketId, ...ProgressRow]>(
+      'SELECT bucket_id, phase, place, state FROM bucket_imports',
+    )
     return new Map(rows.map(([bucketId, ...row]) => [bucketId, progressOf(row)]))
   }
 
@@ -67,16 +92,23 @@ export class Imports implements ImportTable {
   }
 
   async add(bucketId: BucketId, keys: readonly ImportedKey[], isRead = false): Promise<void> {
-    // A key without a current object gets the time 0. So it differs from a key that only a client has settled, which has no time.
-    const replaces = isRead ? 'NOT import_keys.settled' : 'import_keys.modified_ms IS NULL OR (import_keys.etag IS NULL AND NOT import_keys.settled)'
+    // A key without a current object gets the time 0. So it differs from a key that only a client has settled, which
+    // has no time.
+    const replaces = isRead
+      ? 'NOT import_keys.settled'
+      : 'import_keys.modified_ms IS NULL OR (import_keys.etag IS NULL AND NOT import_keys.settled)'
     await this.#background.pool.query(
       `INSERT INTO import_keys (bucket_id, key, settled, size, etag, modified_ms, storage_class)
        SELECT DISTINCT ON (e.key COLLATE "C") $1::int8, e.key, false, e.size, e.etag, e.modified_ms, e.storage_class
        FROM unnest($2::text[], $3::int8[], $4::text[], $5::int8[], $6::text[]) AS e (key, size, etag, modified_ms, storage_class) ORDER BY e.key COLLATE "C"
        ON CONFLICT (bucket_id, key) DO UPDATE SET size = excluded.size, etag = excluded.etag, modified_ms = excluded.modified_ms WHERE ${replaces}`,
       [
-        bucketId, keys.map(({ key }) => key), keys.map(({ current }) => current?.size ?? null), keys.map(({ current }) => current?.etag ?? null),
-        keys.map(({ current }) => current?.modifiedMs ?? 0), keys.map(({ current }) => (current === null ? null : storageClassColumn(current.storageClass))),
+        bucketId,
+        keys.map(({ key }) => key),
+        keys.map(({ current }) => current?.size ?? null),
+        keys.map(({ current }) => current?.etag ?? null),
+        keys.map(({ current }) => current?.modifiedMs ?? 0),
+        keys.map(({ current }) => (current === null ? null : storageClassColumn(current.storageClass))),
       ],
     )
   }
@@ -84,7 +116,9 @@ export class Imports implements ImportTable {
   async look(bucketId: BucketId, key: string): Promise<'pending' | 'settled' | 'absent' | 'unlisted'> {
     if (!isStorable(key)) return 'absent'
     const [row] = await this.#pool.query<[boolean | null, boolean]>(
-      `SELECT (SELECT settled FROM import_keys WHERE bucket_id = $1 AND key = $2), ${IS_LISTED}`, [bucketId, key], 'look-import',
+      `SELECT (SELECT settled FROM import_keys WHERE bucket_id = $1 AND key = $2), ${IS_LISTED}`,
+      [bucketId, key],
+      'look-import',
     )
     const [settled, isListed] = row!
     return settled === null ? (isListed ? 'absent' : 'unlisted') : settled ? 'settled' : 'pending'
@@ -95,11 +129,17 @@ export class Imports implements ImportTable {
   }
 
   async giveUp(bucketId: BucketId, key: string, reason: string): Promise<void> {
-    await this.#pool.query('UPDATE import_keys SET settled = true, failure = $3 WHERE bucket_id = $1 AND key = $2 AND NOT settled', [bucketId, key, reason.replaceAll('\0', '')])
+    await this.#pool.query(
+      'UPDATE import_keys SET settled = true, failure = $3 WHERE bucket_id = $1 AND key = $2 AND NOT settled',
+      [bucketId, key, reason.replaceAll('\0', '')],
+    )
   }
 
   async reopen(bucketId: BucketId, key: string): Promise<boolean> {
-    const rows = await this.#pool.query('UPDATE import_keys SET settled = false WHERE bucket_id = $1 AND key = $2 AND failure IS NOT NULL RETURNING 1', [bucketId, key])
+    const rows = await this.#pool.query(
+      'UPDATE import_keys SET settled = false WHERE bucket_id = $1 AND key = $2 AND failure IS NOT NULL RETURNING 1',
+      [bucketId, key],
+    )
     return rows.length > 0
   }
 
@@ -110,7 +150,8 @@ export class Imports implements ImportTable {
   async known(bucketId: BucketId, keys: readonly string[]): Promise<Set<string>> {
     const rows = await this.#pool.query<[string]>(
       `SELECT key FROM import_keys WHERE bucket_id = $1 AND key = ANY ($2::text[]) AND settled
-       UNION SELECT key FROM object_versions WHERE bucket_id = $1 AND key = ANY ($2::text[])`, [bucketId, keys.filter(isStorable)],
+       UNION SELECT key FROM object_versions WHERE bucket_id = $1 AND key = ANY ($2::text[])`,
+      [bucketId, keys.filter(isStorable)],
     )
     return new Set(rows.map(([key]) => key))
   }
@@ -123,30 +164,45 @@ export class Imports implements ImportTable {
   async pending(bucketId: BucketId, after: string, limit: number): Promise<PendingKey[]> {
     const rows = await this.#background.pool.query<[string, string | null, number, boolean, boolean]>(
       `SELECT key, etag, coalesce(size, 0), failure IS NOT NULL, EXISTS (SELECT FROM objects AS o WHERE o.bucket_id = i.bucket_id AND o.key = i.key) FROM import_keys AS i
-       WHERE bucket_id = $1 AND key > $2 AND NOT settled ORDER BY key LIMIT $3`, [bucketId, after, limit], 'pending-imports',
+       WHERE bucket_id = $1 AND key > $2 AND NOT settled ORDER BY key LIMIT $3`,
+      [bucketId, after, limit],
+      'pending-imports',
     )
     return rows.map(([key, etag, size, hasFailed, isHere]) => ({ key, etag, size, isHere, hasFailed }))
   }
 
   async left(bucketId: BucketId): Promise<{ objects: number; bytes: number }> {
     const [row] = await this.#background.pool.query<[number, number]>(
-      'SELECT count(*), coalesce(sum(size), 0)::int8 FROM import_keys WHERE bucket_id = $1 AND NOT settled', [bucketId], 'left-of-import',
+      'SELECT count(*), coalesce(sum(size), 0)::int8 FROM import_keys WHERE bucket_id = $1 AND NOT settled',
+      [bucketId],
+      'left-of-import',
     )
     return { objects: row![0], bytes: row![1] }
   }
 
   async noteFailure(bucketId: BucketId, key: string, failure: string): Promise<void> {
-    await this.#background.pool.query('UPDATE import_keys SET failure = $3 WHERE bucket_id = $1 AND key = $2 AND NOT settled', [bucketId, key, failure.replaceAll('\0', '')])
+    await this.#background.pool.query(
+      'UPDATE import_keys SET failure = $3 WHERE bucket_id = $1 AND key = $2 AND NOT settled',
+      [bucketId, key, failure.replaceAll('\0', '')],
+    )
   }
 
   noteUnsent(bucketId: BucketId, keys: readonly string[]): Promise<void> {
     return this.#background.transactions.run(async (session) => {
-      const [row] = await session.query<[string]>('SELECT state FROM bucket_imports WHERE bucket_id = $1 FOR UPDATE', [bucketId])
+      const [row] = await session.query<[string]>('SELECT state FROM bucket_imports WHERE bucket_id = $1 FOR UPDATE', [
+        bucketId,
+      ])
       if (row === undefined) return
       const report = JSON.parse(row[0]) as ImportReport
       const { changes, examples } = report.unsent ?? { changes: 0, examples: [] }
-      const unsent = { changes: changes + keys.length, examples: [...new Set([...examples, ...keys])].slice(0, UNSENT_EXAMPLES) }
-      await session.query('UPDATE bucket_imports SET state = $2 WHERE bucket_id = $1', [bucketId, JSON.stringify({ ...report, unsent })])
+      const unsent = {
+        changes: changes + keys.length,
+        examples: [...new Set([...examples, ...keys])].slice(0, UNSENT_EXAMPLES),
+      }
+      await session.query('UPDATE bucket_imports SET state = $2 WHERE bucket_id = $1', [
+        bucketId,
+        JSON.stringify({ ...report, unsent }),
+      ])
     })
   }
 
@@ -168,9 +224,12 @@ export class Imports implements ImportTable {
 
   async failures(bucketId: BucketId): Promise<{ objects: number; first: { key: string; failure: string } | null }> {
     const [row] = await this.#background.pool.query<[number, string, string]>(
-      'SELECT count(*) OVER (), key, failure FROM import_keys WHERE bucket_id = $1 AND failure IS NOT NULL AND NOT settled ORDER BY key LIMIT 1', [bucketId],
+      'SELECT count(*) OVER (), key, failure FROM import_keys WHERE bucket_id = $1 AND failure IS NOT NULL AND NOT settled ORDER BY key LIMIT 1',
+      [bucketId],
     )
-    return row === undefined ? { objects: 0, first: null } : { objects: row[0], first: { key: row[1], failure: row[2] } }
+    return row === undefined
+      ? { objects: 0, first: null }
+      : { objects: row[0], first: { key: row[1], failure: row[2] } }
   }
 
   adopt(name: AdoptedName, record: ObjectRecord | null, missing: MissingShard[]): Promise<boolean> {
@@ -178,15 +237,28 @@ export class Imports implements ImportTable {
   }
 
   async compare(bucketId: BucketId, keys: readonly string[]): Promise<Map<string, ComparedKey>> {
-    // A copy has the ETag and the time of the old object. Compare whole seconds: lists have milliseconds, but headers do not.
-    const rows = await this.#background.pool.query<[string, string | null, boolean | null, string | null, string | null, number | null, number, boolean | null]>(
+    // A copy has the ETag and the time of the old object. Compare whole seconds: lists have milliseconds, but headers
+    // do not.
+    const rows = await this.#background.pool.query<
+      [string, string | null, boolean | null, string | null, string | null, number | null, number, boolean | null]
+    >(
       `SELECT k, i.etag, i.settled, i.failure, o.etag, o.size, coalesce(o.modified_ms, 0), o.etag = i.etag AND o.modified_ms / 1000 = i.modified_ms / 1000 FROM unnest($2::text[]) AS k
-       LEFT JOIN import_keys AS i ON i.bucket_id = $1 AND i.key = k LEFT JOIN objects AS o ON o.bucket_id = $1 AND o.key = k`, [bucketId, keys], 'compare-import',
+       LEFT JOIN import_keys AS i ON i.bucket_id = $1 AND i.key = k LEFT JOIN objects AS o ON o.bucket_id = $1 AND o.key = k`,
+      [bucketId, keys],
+      'compare-import',
     )
-    return new Map(rows.map(([key, listed, settled, failure, etag, size, modifiedMs, isCopy]): [string, ComparedKey] => [key, {
-      listed, here: etag === null || size === null ? null : { etag, size, modifiedMs }, isCopy: isCopy === true,
-      state: settled === null ? 'unknown' : settled ? 'settled' : 'pending', givenUp: settled === true ? failure : null,
-    }]))
+    return new Map(
+      rows.map(([key, listed, settled, failure, etag, size, modifiedMs, isCopy]): [string, ComparedKey] => [
+        key,
+        {
+          listed,
+          here: etag === null || size === null ? null : { etag, size, modifiedMs },
+          isCopy: isCopy === true,
+          state: settled === null ? 'unknown' : settled ? 'settled' : 'pending',
+          givenUp: settled === true ? failure : null,
+        },
+      ]),
+    )
   }
 
   /** Deletes some keys of imports that have ended, and what is left of deleted buckets. */
@@ -213,9 +285,13 @@ const SETTLE = `
 /** $3 kind of the events. They are needed because the delete itself adds no event if the object was never copied. */
 const SETTLE_DELETED = `
   WITH changed AS (${SETTLE} RETURNING new.bucket_id, new.key, old.settled IS TRUE AND old.failure IS NULL AS was_settled)
-  ${appendEvents(`(
+  ${appendEvents(
+    `(
     SELECT bucket_id, key, ${NOW_MS} AS modified_ms, NULL::int8 AS size, NULL::text AS etag, NULL::uuid AS version_id FROM changed WHERE NOT was_settled
-  )`, '= $1', '$3')} WHERE l.listener LIKE '${writeBackListener('%')}'`
+  )`,
+    '= $1',
+    '$3',
+  )} WHERE l.listener LIKE '${writeBackListener('%')}'`
 
 const IS_LISTED = 'coalesce((SELECT phase > 0 FROM bucket_imports WHERE bucket_id = $1), false)'
 

@@ -1,37 +1,43 @@
 /**
- * The regional metadata: what Postgres knows of the objects of one region, and of the shards that hold them. It owns the regional
- * database. It knows nothing of HTTP and never touches the bytes on the drives.
+ * The regional metadata: what Postgres knows of the objects of one region, and of the shards that hold them. It owns
+ * the regional database. It knows nothing of HTTP and never touches the bytes on the drives.
  *
  * Data model (migrations/regional):
- * - `objects` has the live object of each key. Up to 4 KiB, the bytes are in the row. Otherwise the row names a blob, or the upload
- *   whose `parts` it is made of. `object_versions` has the older versions and the delete markers.
- * - `blobs` has a row for everything that lies on drives, with its placement group and the number of its references. Without any, the
- *   blob is in `gc_queue`. `manifests` counts the references to the parts of an upload in the same way.
- * - `placement_groups` says which drives hold which shards. `placement_group_sizes`, `deleted_groups` and `share_reports` belong to it.
- * - `bucket_state` is the row that every commit locks. `bucket_usage` and `usage_changes` count what a bucket holds, `events` has what
- *   happened to its objects.
- * - `uploads`, `completed_uploads`, `renames`; `nodes`, `drives`, `data_moves`, `leases`, `journal`; `repair_queue`, `condemned`, `checks`; `commit_batches`, the outcomes of commits.
+ * - `objects` has the live object of each key. Up to 4 KiB, the bytes are in the row. Otherwise the row names a blob,
+ *   or the upload whose `parts` it is made of. `object_versions` has the older versions and the delete markers.
+ * - `blobs` has a row for everything that lies on drives, with its placement group and the number of its references.
+ *   Without any, the blob is in `gc_queue`. `manifests` counts the references to the parts of an upload in the same
+ *   way.
+ * - `placement_groups` says which drives hold which shards. `placement_group_sizes`, `deleted_groups` and
+ *   `share_reports` belong to it.
+ * - `bucket_state` is the row that every commit locks. `bucket_usage` and `usage_changes` count what a bucket holds,
+ *   `events` has what happened to its objects.
+ * - `uploads`, `completed_uploads`, `renames`; `nodes`, `drives`, `data_moves`, `leases`, `journal`; `repair_queue`,
+ *   `condemned`, `checks`; `commit_batches`, the outcomes of commits.
  *
- * Operations: contract.ts, an interface for each family of tables. Puts and deletes of single objects are committed in batches
- * (group-commit.ts; programs.ts has the SQL). Everything that decides between two statements is a transaction (transaction.ts). Reads
- * of single objects share queries (reader.ts).
+ * Operations: contract.ts, an interface for each family of tables. Puts and deletes of single objects are committed in
+ * batches (group-commit.ts; programs.ts has the SQL). Everything that decides between two statements is a transaction
+ * (transaction.ts). Reads of single objects share queries (reader.ts).
  *
  * Rules, besides those of docs/design/durability.md, which names their tests:
  * - A write is answered when its outcome is known, also if the connection was lost (faults.test.ts).
  * - Of conditional writes of one key, those win whose condition holds when the row is locked (objects.test.ts).
  * - A blob has as many references as its row says, or it is garbage (counting.test.ts).
  * - A bucket holds as many objects and bytes as `usage` says (counting.test.ts).
- * - Every commit in a bucket that somebody listens to has its event. For one key, events come in the order of the commits
- *   (events.test.ts).
+ * - Every commit in a bucket that somebody listens to has its event. For one key, events come in the order of the
+ *   commits (events.test.ts).
  * - A listing is in the order of the keys' UTF-8 bytes, however it is cut into pages (listing.test.ts).
  * - A row that Postgres refuses, or whose key is locked, fails or waits alone (objects.test.ts, many-parts.test.ts).
  * - An export has every table, or the table is left out on purpose (transfer.test.ts).
  *
  * Mind:
- * - Locks are taken in one order, or writers wait for each other: upload, bucket, placement groups, keys, blobs; within each by id.
- * - A statement sees only what was committed before it began. What a lock protects is read in a statement after the one that locked.
+ * - Locks are taken in one order, or writers wait for each other: upload, bucket, placement groups, keys, blobs; within
+ *   each by id.
+ * - A statement sees only what was committed before it began. What a lock protects is read in a statement after the one
+ *   that locked.
  * - A column of the object row is defined in object-row.ts, a new table needs a line in transfer/tables.ts.
- * - All statements run with plans for index lookups (session.ts). One that must read a whole table belongs to the background.
+ * - All statements run with plans for index lookups (session.ts). One that must read a whole table belongs to the
+ *   background.
  */
 import { randomUUID } from 'node:crypto'
 import type { ClientConfig } from 'pg'
@@ -142,14 +148,23 @@ export async function openObjectMetadata(options: MetadataOptions): Promise<Obje
 
 /** Connects when something is asked. */
 export function objectMetadata(options: MetadataOptions): ObjectMetadata & { connect(): Promise<void> } {
-  const { logger, waitMs = METADATA_WAIT_MS, answerTimeoutMs = 5000, tidyEveryMs = 10_000, requestsOnly = false } = options
+  const {
+    logger,
+    waitMs = METADATA_WAIT_MS,
+    answerTimeoutMs = 5000,
+    tidyEveryMs = 10_000,
+    requestsOnly = false,
+  } = options
   const sizes = divideConnections(options.connections ?? Infinity, requestsOnly)
   const writers = options.writers ?? sizes.write
   const config = typeof options.connection === 'string' ? { connectionString: options.connection } : options.connection
   const health = new Health(logger)
   const moved = new Map<BucketId, symbol>()
   const common: PoolOptions = {
-    config, logger, waitMs, answerTimeoutMs,
+    config,
+    logger,
+    waitMs,
+    answerTimeoutMs,
     statementTimeoutMs: Math.round(answerTimeoutMs * 0.9),
     lockTimeoutMs: Math.round(answerTimeoutMs * 0.6),
     connectTimeoutMs: answerTimeoutMs,
@@ -164,19 +179,31 @@ export function objectMetadata(options: MetadataOptions): ObjectMetadata & { con
   const pool = new Pool(common)
   const readPool = new Pool({ ...common, size: sizes.read, setup: readerSetup([HEADS, BODIES]) })
   const writePool = new Pool({ ...common, size: writers, setup: WRITER_SETUP })
-  const uploadPool = new Pool({ ...common, size: sizes.uploads, answerTimeoutMs: LONG_TIMEOUT_MS, statementTimeoutMs: LONG_TIMEOUT_MS * 0.9 })
-  const background = requestsOnly ? pool : new Pool({
+  const uploadPool = new Pool({
     ...common,
-    size: sizes.background,
-    patienceMs: BACKGROUND_PATIENCE_MS,
-    answerTimeoutMs: BACKGROUND_TIMEOUT_MS,
-    statementTimeoutMs: BACKGROUND_TIMEOUT_MS * 0.9,
+    size: sizes.uploads,
+    answerTimeoutMs: LONG_TIMEOUT_MS,
+    statementTimeoutMs: LONG_TIMEOUT_MS * 0.9,
   })
+  const background = requestsOnly
+    ? pool
+    : new Pool({
+        ...common,
+        size: sizes.background,
+        patienceMs: BACKGROUND_PATIENCE_MS,
+        answerTimeoutMs: BACKGROUND_TIMEOUT_MS,
+        statementTimeoutMs: BACKGROUND_TIMEOUT_MS * 0.9,
+      })
   /** For checks. Its connection is open only while it is used. */
-  const wholeTables = requestsOnly ? pool : new Pool({
-    ...common, size: 1, answerTimeoutMs: WHOLE_TABLE_TIMEOUT_MS, statementTimeoutMs: WHOLE_TABLE_TIMEOUT_MS * 0.9,
-    setup: 'SET enable_seqscan = on; SET enable_hashjoin = on; SET enable_mergejoin = on',
-  })
+  const wholeTables = requestsOnly
+    ? pool
+    : new Pool({
+        ...common,
+        size: 1,
+        answerTimeoutMs: WHOLE_TABLE_TIMEOUT_MS,
+        statementTimeoutMs: WHOLE_TABLE_TIMEOUT_MS * 0.9,
+        setup: 'SET enable_seqscan = on; SET enable_hashjoin = on; SET enable_mergejoin = on',
+      })
   const leasePool = requestsOnly ? pool : new Pool({ ...common, size: sizes.lease })
   const pools = new Set([pool, readPool, writePool, uploadPool, background, wholeTables, leasePool])
 
@@ -191,13 +218,18 @@ export function objectMetadata(options: MetadataOptions): ObjectMetadata & { con
   const groups = new PlacementGroups(forRequests, forBackground, logger)
   const deletedGroups = new DeletedGroups(background, backgroundTransactions)
   const commits = new GroupCommit({
-    pool: writePool, ledger, logger, waitMs,
+    pool: writePool,
+    ledger,
+    logger,
+    waitMs,
     lanes: writers,
     onBatch: options.onBatch ?? (() => {}),
     onCommitted: (pgId, bytes) => groups.addBytes(pgId, bytes),
     holds: async ({ bucketId, key, record }) => {
-      if (record?.body.kind !== 'blob' || !(await versions.hasContent(bucketId, key, record.body.blob.blobId))) return false
-      // The commit that wrote it may not have reached the standby: one that comes after it tells (rule `unknown-outcome`).
+      if (record?.body.kind !== 'blob' || !(await versions.hasContent(bucketId, key, record.body.blob.blobId)))
+        return false
+      // The commit that wrote it may not have reached the standby: one that comes after it tells (rule
+      // `unknown-outcome`).
       await transactions.run(async () => {})
       return true
     },
@@ -223,7 +255,8 @@ export function objectMetadata(options: MetadataOptions): ObjectMetadata & { con
   const imports = new Imports(pool, forBackground, objects)
   const journal = new Journals(background)
   const garbage = new GarbageQueue(background, backgroundTransactions, identity, {
-    deadNodeGraceMs: options.deadNodeGraceMs ?? 3_600_000, onForgotten: (pgId, bytes) => groups.addBytes(pgId, -bytes),
+    deadNodeGraceMs: options.deadNodeGraceMs ?? 3_600_000,
+    onForgotten: (pgId, bytes) => groups.addBytes(pgId, -bytes),
   })
   const manifests = new Manifests(background, backgroundTransactions, garbage)
   const repairs = new Repairs(background, backgroundTransactions)
@@ -258,14 +291,20 @@ export function objectMetadata(options: MetadataOptions): ObjectMetadata & { con
     await tidyOwn()
     if (requestsOnly || performance.now() < othersTidyUntilMs) return
     if (await leases.take('tidying', holder, TIDY_LEASE_MS)) await tidyForAll()
-    else othersTidyUntilMs = performance.now() + randomPauseMs({ nodes: options.nodes?.() ?? 1, perSecond: TIDY_ASKS_PER_SECOND, leastMs: TIDY_LEASE_MS })
+    else
+      othersTidyUntilMs =
+        performance.now() +
+        randomPauseMs({ nodes: options.nodes?.() ?? 1, perSecond: TIDY_ASKS_PER_SECOND, leastMs: TIDY_LEASE_MS })
   }
   let tidying: Promise<void> | null = null
-  const timer = tidyEveryMs === 0 ? null : setInterval(() => {
-    tidying ??= tidyInTurn()
-      .catch((error: unknown) => logger.warn({ err: error }, 'tidying the metadata failed, it runs again later'))
-      .finally(() => (tidying = null))
-  }, tidyEveryMs)
+  const timer =
+    tidyEveryMs === 0
+      ? null
+      : setInterval(() => {
+          tidying ??= tidyInTurn()
+            .catch((error: unknown) => logger.warn({ err: error }, 'tidying the metadata failed, it runs again later'))
+            .finally(() => (tidying = null))
+        }, tidyEveryMs)
   timer?.unref()
 
   return {
@@ -285,7 +324,30 @@ export function objectMetadata(options: MetadataOptions): ObjectMetadata & { con
       expire: (bucketId, row) => objects.expire(bucketId, row),
       list: (request) => listing.list(request),
     },
-    versions, uploads, parts, buckets, events, blobs, groups, deletedGroups, nodes, drives, dataMoves, leases, lifecycle, inventories, imports, journal, manifests, garbage, repairs, condemned, checks, workState, shareReports, bucketMoves,
+    versions,
+    uploads,
+    parts,
+    buckets,
+    events,
+    blobs,
+    groups,
+    deletedGroups,
+    nodes,
+    drives,
+    dataMoves,
+    leases,
+    lifecycle,
+    inventories,
+    imports,
+    journal,
+    manifests,
+    garbage,
+    repairs,
+    condemned,
+    checks,
+    workState,
+    shareReports,
+    bucketMoves,
     moved,
     database: identity,
 

@@ -15,7 +15,10 @@ const SEQUENCE_BYTES = 12
 
 const ROW = {
   columns: `sequence, ${HEAD.columns}`,
-  read: ({ bytes, start }: DataRow) => ({ sequence: Number(bytes.readBigInt64BE(start + 4)), ...HEAD.read({ bytes, start: start + SEQUENCE_BYTES } as DataRow) }),
+  read: ({ bytes, start }: DataRow) => ({
+    sequence: Number(bytes.readBigInt64BE(start + 4)),
+    ...HEAD.read({ bytes, start: start + SEQUENCE_BYTES } as DataRow),
+  }),
 }
 
 export class Inventories implements InventoryTable {
@@ -25,11 +28,17 @@ export class Inventories implements InventoryTable {
     this.#pool = pool
   }
 
-  async written(bucketIds: readonly BucketId[]): Promise<{ nowMs: number; written: { bucketId: BucketId; id: string; name: string }[] }> {
+  async written(
+    bucketIds: readonly BucketId[],
+  ): Promise<{ nowMs: number; written: { bucketId: BucketId; id: string; name: string }[] }> {
     const rows = await this.#pool.query<[number, BucketId | null, string, string]>(
-      `SELECT ${CLOCK_MS}, i.bucket_id, i.id, i.name FROM (SELECT) AS clock LEFT JOIN inventories AS i ON i.bucket_id = ANY($1::int8[])`, [bucketIds],
+      `SELECT ${CLOCK_MS}, i.bucket_id, i.id, i.name FROM (SELECT) AS clock LEFT JOIN inventories AS i ON i.bucket_id = ANY($1::int8[])`,
+      [bucketIds],
     )
-    return { nowMs: rows[0]![0], written: rows.flatMap(([, bucketId, id, name]) => (bucketId === null ? [] : [{ bucketId, id, name }])) }
+    return {
+      nowMs: rows[0]![0],
+      written: rows.flatMap(([, bucketId, id, name]) => (bucketId === null ? [] : [{ bucketId, id, name }])),
+    }
   }
 
   async noteWritten(bucketId: BucketId, id: string, name: string, present: readonly string[]): Promise<void> {
@@ -40,7 +49,12 @@ export class Inventories implements InventoryTable {
     )
   }
 
-  async page(bucketId: BucketId, { prefix, versions }: { prefix: string; versions: boolean }, from: InventoryPlace | null, limit: number): Promise<{ rows: InventoryRow[]; next: InventoryPlace | null }> {
+  async page(
+    bucketId: BucketId,
+    { prefix, versions }: { prefix: string; versions: boolean },
+    from: InventoryPlace | null,
+    limit: number,
+  ): Promise<{ rows: InventoryRow[]; next: InventoryPlace | null }> {
     const { key, sequence } = from ?? { key: prefix, sequence: CURRENT }
     const upper = prefix === '' ? null : successor(prefix)
     const within = upper === null ? '' : 'AND key < $5'
@@ -48,7 +62,9 @@ export class Inventories implements InventoryTable {
       WHERE bucket_id = $1 AND key >= $2 AND (key > $2 OR $3::int8 <= ${CURRENT}) ${within} ORDER BY key LIMIT $4)`
     const others = `(SELECT ${ROW.columns} FROM object_versions WHERE bucket_id = $1 AND (key, sequence) >= ($2, $3::int8) ${within} ORDER BY key, sequence LIMIT $4)`
     const found = await this.#pool.objects(
-      ROW, versions ? `${current} UNION ALL ${others} ORDER BY key, sequence LIMIT $4` : current, [bucketId, key, sequence, limit, ...(upper === null ? [] : [upper])],
+      ROW,
+      versions ? `${current} UNION ALL ${others} ORDER BY key, sequence LIMIT $4` : current,
+      [bucketId, key, sequence, limit, ...(upper === null ? [] : [upper])],
       `inventory${versions ? '-versions' : ''}${upper === null ? '' : '-within'}`,
     )
     let before = sequence === CURRENT ? null : key
@@ -60,6 +76,9 @@ export class Inventories implements InventoryTable {
       return { ...headOf(bucketId, row), isLatest, isDeleteMarker, isMultipart: row.body === BODY_PARTS }
     })
     const last = found.at(-1)
-    return { rows, next: last === undefined || found.length < limit ? null : { key: last.key, sequence: last.sequence + 1 } }
+    return {
+      rows,
+      next: last === undefined || found.length < limit ? null : { key: last.key, sequence: last.sequence + 1 },
+    }
   }
 }

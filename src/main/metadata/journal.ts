@@ -1,4 +1,7 @@
-/** What happened in the region. Whoever adds entries removes the oldest ones, so the table costs nothing while nothing happens. */
+/**
+ * What happened in the region. Whoever adds entries removes the oldest ones, so the table costs nothing while nothing
+ * happens.
+ */
 import type { NodeId } from '../../shared/ids.ts'
 import type { JournalEntry, JournalTable, NewJournalEntry } from './contract.ts'
 import type { Pool } from './pool.ts'
@@ -28,14 +31,22 @@ export class Journals implements JournalTable {
        FROM unnest($2::int8[], $3::text[], $4::text[], $5::text[], $6::text[]) WITH ORDINALITY AS new (age, key, kind, text, details, n) ORDER BY n
        ON CONFLICT (entry_key) DO NOTHING`,
       [
-        nodeId, entries.map(({ ageMs }) => Math.round(ageMs)), entries.map(({ key }) => key), entries.map(({ kind }) => kind), entries.map(({ text }) => text),
+        nodeId,
+        entries.map(({ ageMs }) => Math.round(ageMs)),
+        entries.map(({ key }) => key),
+        entries.map(({ kind }) => kind),
+        entries.map(({ text }) => text),
         entries.map(({ details }) => (details === undefined ? '' : JSON.stringify(details))),
       ],
     )
   }
 
   list(youngerMs: number, after: number, limit: number): Promise<JournalEntry[]> {
-    return this.#select(`entry_id > $1 AND time_ms >= ${CLOCK_MS} - $2 ORDER BY entry_id LIMIT $3`, [after, Math.min(youngerMs, KEPT_MS), limit])
+    return this.#select(`entry_id > $1 AND time_ms >= ${CLOCK_MS} - $2 ORDER BY entry_id LIMIT $3`, [
+      after,
+      Math.min(youngerMs, KEPT_MS),
+      limit,
+    ])
   }
 
   async last(before: number, limit: number): Promise<JournalEntry[]> {
@@ -43,7 +54,17 @@ export class Journals implements JournalTable {
   }
 
   async #select(which: string, values: unknown[]): Promise<JournalEntry[]> {
-    const rows = await this.#pool.query<[number, number, NodeId | '', string, string, string]>(`SELECT entry_id, time_ms, node_id, kind, text, details FROM journal WHERE ${which}`, values)
-    return rows.map(([entryId, timeMs, nodeId, kind, text, details]) => ({ entryId, timeMs, nodeId, kind, text, details }))
+    const rows = await this.#pool.query<[number, number, NodeId | '', string, string, string]>(
+      `SELECT entry_id, time_ms, node_id, kind, text, details FROM journal WHERE ${which}`,
+      values,
+    )
+    return rows.map(([entryId, timeMs, nodeId, kind, text, details]) => ({
+      entryId,
+      timeMs,
+      nodeId,
+      kind,
+      text,
+      details,
+    }))
   }
 }

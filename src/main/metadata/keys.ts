@@ -15,13 +15,16 @@ export const isStorable = (text: string): boolean => text.isWellFormed() && !tex
 /** @throws AnvilError InvalidArgument for a key that no object can have */
 export function checkKey(key: string): void {
   if (key === '' || !isStorable(key) || Buffer.byteLength(key) > MAX_KEY_BYTES) {
-    throw new AnvilError('InvalidArgument', 'a key is 1 to 1024 bytes of UTF-8 without NUL', { details: { argument: 'key' } })
+    throw new AnvilError('InvalidArgument', 'a key is 1 to 1024 bytes of UTF-8 without NUL', {
+      details: { argument: 'key' },
+    })
   }
 }
 
 /** @throws AnvilError InvalidArgument */
 export function checkText(name: string, text: string): void {
-  if (!isStorable(text)) throw new AnvilError('InvalidArgument', `${name} holds NUL or invalid Unicode`, { details: { argument: name } })
+  if (!isStorable(text))
+    throw new AnvilError('InvalidArgument', `${name} holds NUL or invalid Unicode`, { details: { argument: name } })
 }
 
 /** The least text that is greater than every text with this prefix; null when there is none. */

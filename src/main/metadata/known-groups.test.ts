@@ -8,7 +8,10 @@ import { KnownGroups } from './known-groups.ts'
 const STATES: PgState[] = ['open', 'sealed', 'closed']
 const SHARE = { from: 0, to: 65_536 }
 
-/** A table of groups that notes which rows are read. Each change is a transaction. `between` happens after the table was read. */
+/**
+ * A table of groups that notes which rows are read. Each change is a transaction. `between` happens after the table was
+ * read.
+ */
 function table() {
   const rows = new Map<PgId, PlacementGroup>()
   const changed = new Map<PgId, number>()
@@ -24,11 +27,22 @@ function table() {
   const groups = new KnownGroups({
     changes: (_share, since) => {
       const ids = since === null ? [] : [...changed].filter(([, by]) => by >= Number(since)).map(([id]) => id)
-      const answer = { deleted: ids.filter((id) => !rows.has(id)), until: `${transaction + 1}`, timeline: seen.timeline, nowMs: seen.nowMs }
+      const answer = {
+        deleted: ids.filter((id) => !rows.has(id)),
+        until: `${transaction + 1}`,
+        timeline: seen.timeline,
+        nowMs: seen.nowMs,
+      }
       return Promise.resolve({ ...answer, rows: since === null ? [] : read(ids) })
     },
     page: (_share, after, limit) => Promise.resolve(read([...rows.keys()].filter((id) => id > after).slice(0, limit))),
-    sizes: (_share, after, limit) => Promise.resolve([...rows.values()].filter(({ id }) => id > after).slice(0, limit).map(({ id, bytes }) => [id, bytes])),
+    sizes: (_share, after, limit) =>
+      Promise.resolve(
+        [...rows.values()]
+          .filter(({ id }) => id > after)
+          .slice(0, limit)
+          .map(({ id, bytes }) => [id, bytes]),
+      ),
   })
   const change = (id: PgId, what: Partial<PlacementGroup>): void => {
     rows.set(id, { ...rows.get(id)!, ...what })
@@ -36,7 +50,16 @@ function table() {
   }
   const open = (): PgId => {
     const id = ++last as PgId
-    change(id, { id, k: 1, m: 0, members: [`d${id}` as DriveId], state: 'open', generation: 0, openedMs: id, incoming: null })
+    change(id, {
+      id,
+      k: 1,
+      m: 0,
+      members: [`d${id}` as DriveId],
+      state: 'open',
+      generation: 0,
+      openedMs: id,
+      incoming: null,
+    })
     rows.get(id)!.bytes = 0
     return id
   }
@@ -65,7 +88,10 @@ test('a look reads the rows of those groups that have changed since the one befo
   assert.deepEqual(await groups.look(SHARE, STATES, true), [...rows.values()])
   assert.deepEqual(seen.read, [b, c, d])
   remove(b)
-  assert.deepEqual((await groups.look(SHARE, ['open'], true)).map(({ id }) => id), [a, c, d])
+  assert.deepEqual(
+    (await groups.look(SHARE, ['open'], true)).map(({ id }) => id),
+    [a, c, d],
+  )
   assert.deepEqual(await groups.look(SHARE, ['sealed', 'closed'], true), [])
 })
 
@@ -117,35 +143,47 @@ test('many groups are read page by page, and their sizes in turns', async () => 
   assert.deepEqual(await groups.look(SHARE, STATES, false), [...rows.values()])
   assert.equal(most, 1000)
   for (const id of ids) change(id, { bytes: 2 + id })
-  const isKnown = async (): Promise<number> => (await groups.look(SHARE, STATES, true)).filter(({ id, bytes }) => bytes === 2 + id).length
+  const isKnown = async (): Promise<number> =>
+    (await groups.look(SHARE, STATES, true)).filter(({ id, bytes }) => bytes === 2 + id).length
   assert.deepEqual([await isKnown(), await isKnown(), await isKnown()], [5000, 10_000, 12_000])
   change(ids[0]!, { bytes: 7 })
   assert.equal((await groups.look(SHARE, STATES, true))[0]!.bytes, 7)
 })
 
 test('whatever happens between two looks, and in the middle of one, the next one has it', async () => {
-  const step = fc.record({ what: fc.constantFrom('open', 'seal', 'move', 'bytes', 'delete'), at: fc.nat(9), middle: fc.boolean(), look: fc.boolean() })
-  await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
-    const { rows, seen, groups, open, change, remove } = table()
-    for (const { what, at, middle, look } of steps) {
-      const id = [...rows.keys()][at]
-      const act = (): void => {
-        seen.between = () => {}
-        if (what === 'open') open()
-        else if (id === undefined) return
-        else if (what === 'delete') remove(id)
-        else if (what === 'seal') change(id, { state: 'sealed' })
-        else if (what === 'bytes') change(id, { bytes: rows.get(id)!.bytes + 2 })
-        else change(id, { generation: rows.get(id)!.generation + 1, members: [`d${rows.get(id)!.generation}` as DriveId] })
+  const step = fc.record({
+    what: fc.constantFrom('open', 'seal', 'move', 'bytes', 'delete'),
+    at: fc.nat(9),
+    middle: fc.boolean(),
+    look: fc.boolean(),
+  })
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+      const { rows, seen, groups, open, change, remove } = table()
+      for (const { what, at, middle, look } of steps) {
+        const id = [...rows.keys()][at]
+        const act = (): void => {
+          seen.between = () => {}
+          if (what === 'open') open()
+          else if (id === undefined) return
+          else if (what === 'delete') remove(id)
+          else if (what === 'seal') change(id, { state: 'sealed' })
+          else if (what === 'bytes') change(id, { bytes: rows.get(id)!.bytes + 2 })
+          else
+            change(id, {
+              generation: rows.get(id)!.generation + 1,
+              members: [`d${rows.get(id)!.generation}` as DriveId],
+            })
+        }
+        if (middle) {
+          seen.between = act
+          await groups.look(SHARE, STATES, true)
+        } else act()
+        if (look) assert.deepEqual(await groups.look(SHARE, STATES, true), [...rows.values()])
       }
-      if (middle) {
-        seen.between = act
-        await groups.look(SHARE, STATES, true)
-      } else act()
-      if (look) assert.deepEqual(await groups.look(SHARE, STATES, true), [...rows.values()])
-    }
-    assert.deepEqual(await groups.look(SHARE, STATES, true), [...rows.values()])
-  }))
+      assert.deepEqual(await groups.look(SHARE, STATES, true), [...rows.values()])
+    }),
+  )
 })
 
 test('a look that fails hinders no other', async () => {

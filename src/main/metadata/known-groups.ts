@@ -1,7 +1,7 @@
 /**
- * This node's share of the placement groups, kept in memory. The first look reads the share page by page. Each later one reads the groups that
- * were changed or deleted since the look before, so it costs the database nothing when nothing has changed. When nodes come or go, the share
- * changes, and is read again.
+ * This node's share of the placement groups, kept in memory. The first look reads the share page by page. Each later
+ * one reads the groups that were changed or deleted since the look before, so it costs the database nothing when
+ * nothing has changed. When nodes come or go, the share changes, and is read again.
  */
 import type { PgId } from '../../shared/ids.ts'
 import type { GroupShare, PgState, PlacementGroup } from './contract.ts'
@@ -54,8 +54,8 @@ export class KnownGroups {
 
   /**
    * As of the call, in the order of their ids.
-   * @param sizes false: `bytes` may be as old as the last change of the group. true: each call reads the sizes of the next 5000 groups, so in
-   * a larger share some are still older.
+   * @param sizes false: `bytes` may be as old as the last change of the group. true: each call reads the sizes of the
+   *   next 5000 groups, so in a larger share some are still older.
    */
   look(share: GroupShare, states: readonly PgState[], sizes: boolean): Promise<readonly PlacementGroup[]> {
     const mine = this.#turn.then(async () => {

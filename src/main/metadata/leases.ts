@@ -29,7 +29,11 @@ export class Leases implements LeaseTable {
   /** @param pauseMs nobody can take it for this time */
   async end(name: string, holder: string, pauseMs = 0): Promise<void> {
     if (pauseMs === 0) await this.#pool.query('DELETE FROM leases WHERE name = $1 AND holder = $2', [name, holder])
-    else await this.#pool.query(`UPDATE leases SET holder = '', until_ms = ${CLOCK_MS} + $3 WHERE name = $1 AND holder = $2`, [name, holder, pauseMs])
+    else
+      await this.#pool.query(
+        `UPDATE leases SET holder = '', until_ms = ${CLOCK_MS} + $3 WHERE name = $1 AND holder = $2`,
+        [name, holder, pauseMs],
+      )
   }
 
   /** Leases that ended long ago, such as those of groups whose move is done. */

@@ -1,7 +1,7 @@
 /**
- * Which transactions were committed (rule `unknown-outcome`). Every transaction that writes inserts its id into `commit_batches`. When
- * the connection is lost before the answer, the id is inserted as aborted: a conflict means that the transaction has
- * committed, success means that it never will.
+ * Which transactions were committed (rule `unknown-outcome`). Every transaction that writes inserts its id into
+ * `commit_batches`. When the connection is lost before the answer, the id is inserted as aborted: a conflict means that
+ * the transaction has committed, success means that it never will.
  */
 import { randomUUID } from 'node:crypto'
 import type { Pool } from './pool.ts'
@@ -17,7 +17,13 @@ export interface BatchOutcome {
 
 export type Settlement = { committed: false } | { committed: true; outcome: BatchOutcome }
 
-type LedgerRow = [committed: boolean, modifiedMs: number | null, ords: number[] | null, codes: number[] | null, values: number[] | null]
+type LedgerRow = [
+  committed: boolean,
+  modifiedMs: number | null,
+  ords: number[] | null,
+  codes: number[] | null,
+  values: number[] | null,
+]
 
 export class Ledger {
   readonly #pool: Pool
@@ -38,7 +44,8 @@ export class Ledger {
 
   /**
    * Ids whose rows the next transaction may delete; `acknowledge` them again if it fails.
-   * @param least takes none while there are fewer: deleting a single one would cost a small transaction a tenth of its time
+   * @param least takes none while there are fewer: deleting a single one would cost a small transaction a tenth of its
+   *   time
    */
   takeAcknowledged(least = 1): string[] {
     return this.#acknowledged.length < least ? [] : this.#acknowledged.splice(0, 1000)
@@ -56,13 +63,20 @@ export class Ledger {
     if (row === null) return { committed: false }
     const [committed, modifiedMs, ords, codes, values] = row
     if (!committed) return { committed: false }
-    // The commit may not have reached its synchronous standby. A later commit that has reached it proves that this one has, too.
+    // The commit may not have reached its synchronous standby. A later commit that has reached it proves that this one
+    // has, too.
     await this.#pool.query('UPDATE commit_batches SET created_ms = created_ms WHERE batch_id = $1', [id])
     this.acknowledge([id])
-    return { committed: true, outcome: { modifiedMs: modifiedMs ?? 0, ords: ords ?? [], codes: codes ?? [], values: values ?? [] } }
+    return {
+      committed: true,
+      outcome: { modifiedMs: modifiedMs ?? 0, ords: ords ?? [], codes: codes ?? [], values: values ?? [] },
+    }
   }
 
-  /** The row of a transaction that has ended; null: it was aborted just now. That row stays until `tidy`, of any node, finds the server process gone. */
+  /**
+   * The row of a transaction that has ended; null: it was aborted just now. That row stays until `tidy`, of any node,
+   * finds the server process gone.
+   */
   async #outcome(id: string, backend: Backend): Promise<LedgerRow | null> {
     for (;;) {
       // Waits for a transaction that has inserted the same id and not yet ended.
@@ -72,8 +86,12 @@ export class Ledger {
         [id, backend.pid, backend.startUs],
       )
       if (inserted.length > 0) return null
-      const [row] = await this.#pool.query<LedgerRow>('SELECT committed, modified_ms, ords, codes, vals FROM commit_batches WHERE batch_id = $1', [id])
-      // No row: an earlier insert of ours, whose answer was lost, had marked it as aborted, and the row was tidied since.
+      const [row] = await this.#pool.query<LedgerRow>(
+        'SELECT committed, modified_ms, ords, codes, vals FROM commit_batches WHERE batch_id = $1',
+        [id],
+      )
+      // No row: an earlier insert of ours, whose answer was lost, had marked it as aborted, and the row was tidied
+      // since.
       if (row !== undefined) return row
     }
   }

@@ -1,9 +1,18 @@
 /**
- * What lifecycle rules read. A pass goes through the rows of a bucket in the order of their primary key, a page at a time, and only where
- * keys have a prefix that some rule names. The database filters the rows, so most of them never leave it.
+ * What lifecycle rules read. A pass goes through the rows of a bucket in the order of their primary key, a page at a
+ * time, and only where keys have a prefix that some rule names. The database filters the rows, so most of them never
+ * leave it.
  */
 import type { BucketId, UploadId, VersionId } from '../../shared/ids.ts'
-import type { ExpiringObject, ExpiringVersion, LifecyclePass, LifecyclePlace, LifecycleTable, OldRows, Page } from './contract.ts'
+import type {
+  ExpiringObject,
+  ExpiringVersion,
+  LifecyclePass,
+  LifecyclePlace,
+  LifecycleTable,
+  OldRows,
+  Page,
+} from './contract.ts'
 import { after, compareKeys, successor } from './keys.ts'
 import type { Pool } from './pool.ts'
 import { tagsOf } from './records.ts'
@@ -21,10 +30,14 @@ export class Lifecycle implements LifecycleTable {
 
   async passes(bucketIds: readonly BucketId[]): Promise<{ nowMs: number; passes: Map<BucketId, LifecyclePass> }> {
     const rows = await this.#pool.query<[number, BucketId | null, string, string | null]>(
-      `SELECT ${CLOCK_MS}, p.bucket_id, p.name, p.place FROM (SELECT) AS clock LEFT JOIN lifecycle_passes AS p ON p.bucket_id = ANY($1::int8[])`, [bucketIds],
+      `SELECT ${CLOCK_MS}, p.bucket_id, p.name, p.place FROM (SELECT) AS clock LEFT JOIN lifecycle_passes AS p ON p.bucket_id = ANY($1::int8[])`,
+      [bucketIds],
     )
     const passes = rows.flatMap(([, bucketId, name, place]): [BucketId, LifecyclePass][] =>
-      bucketId === null ? [] : [[bucketId, { name, place: place === null ? null : JSON.parse(place) as LifecyclePlace }]])
+      bucketId === null
+        ? []
+        : [[bucketId, { name, place: place === null ? null : (JSON.parse(place) as LifecyclePlace) }]],
+    )
     return { nowMs: rows[0]![0], passes: new Map(passes) }
   }
 
@@ -35,7 +48,12 @@ export class Lifecycle implements LifecycleTable {
     )
   }
 
-  async objects(bucketId: BucketId, wanted: readonly OldRows[], from: string, limit: number): Promise<Page<ExpiringObject>> {
+  async objects(
+    bucketId: BucketId,
+    wanted: readonly OldRows[],
+    from: string,
+    limit: number,
+  ): Promise<Page<ExpiringObject>> {
     const range = rangeFrom(wanted, from)
     if (range === null) return { rows: [], next: null }
     const sql = new Conditions([bucketId, range.from, rowsFor(range, limit)])
@@ -44,7 +62,8 @@ export class Lifecycle implements LifecycleTable {
       `SELECT key, revision::text, n = $3, ${old} FROM (
          SELECT key, size, modified_ms, tags, xmin AS revision, row_number() OVER (ORDER BY key) AS n
          FROM objects WHERE bucket_id = $1 AND key >= $2 ${sql.below(range.upper)} ORDER BY key LIMIT $3
-       ) AS page WHERE n = $3 OR ${old}`, sql.values,
+       ) AS page WHERE n = $3 OR ${old}`,
+      sql.values,
     )
     const last = rows.at(-1)
     return {
@@ -53,15 +72,44 @@ export class Lifecycle implements LifecycleTable {
     }
   }
 
-  async versions(bucketId: BucketId, wanted: readonly OldRows[], from: { key: string; sequence?: number }, limit: number): Promise<Page<ExpiringVersion>> {
+  async versions(
+    bucketId: BucketId,
+    wanted: readonly OldRows[],
+    from: { key: string; sequence?: number },
+    limit: number,
+  ): Promise<Page<ExpiringVersion>> {
     const range = rangeFrom(wanted, from.key)
     if (range === null) return { rows: [], next: null }
-    const sql = new Conditions([bucketId, range.from, rowsFor(range, limit), range.from === from.key ? (from.sequence ?? Number.MIN_SAFE_INTEGER) : Number.MIN_SAFE_INTEGER])
+    const sql = new Conditions([
+      bucketId,
+      range.from,
+      rowsFor(range, limit),
+      range.from === from.key ? (from.sequence ?? Number.MIN_SAFE_INTEGER) : Number.MIN_SAFE_INTEGER,
+    ])
     const old = sql.anyOf(range)
-    const newestMs = sql.value(Math.max(0, ...range.wanted.flatMap(({ beforeMs, deleteMarkers }) => (deleteMarkers === true ? [] : [beforeMs]))))
-    const others = (table: string, condition = ''): string => `FROM ${table} AS o WHERE o.bucket_id = $1 AND o.key = page.key ${condition}`
-    // Each step looks up more, for fewer rows. OFFSET 0 keeps the planner from joining them. The row before a version is the next newer one of its key.
-    const rows = await this.#pool.query<[string, number, boolean, boolean, string, VersionId | null, number, string | null, number, number | null, number, boolean]>(
+    const newestMs = sql.value(
+      Math.max(0, ...range.wanted.flatMap(({ beforeMs, deleteMarkers }) => (deleteMarkers === true ? [] : [beforeMs]))),
+    )
+    const others = (table: string, condition = ''): string =>
+      `FROM ${table} AS o WHERE o.bucket_id = $1 AND o.key = page.key ${condition}`
+    // Each step looks up more, for fewer rows. OFFSET 0 keeps the planner from joining them. The row before a version
+    // is the next newer one of its key.
+    const rows = await this.#pool.query<
+      [
+        string,
+        number,
+        boolean,
+        boolean,
+        string,
+        VersionId | null,
+        number,
+        string | null,
+        number,
+        number | null,
+        number,
+        boolean,
+      ]
+    >(
       `SELECT key, sequence, n = $3, old AND (since_ms IS NULL OR since_ms <= ${newestMs}), revision::text, version_id, size, tags, modified_ms, since_ms,
          (SELECT count(*)::int4 FROM (SELECT ${others('object_versions', 'AND o.sequence < page.sequence')} LIMIT ${NEWER_COUNTED}) AS newer)
            - (NOT EXISTS (SELECT ${others('objects')}))::int4,
@@ -78,21 +126,54 @@ export class Lifecycle implements LifecycleTable {
              FROM object_versions WHERE bucket_id = $1 AND (key, sequence) >= ($2, $4) ${sql.below(range.upper)} WINDOW w AS (ORDER BY key, sequence) ORDER BY key, sequence LIMIT $3
            ) AS page OFFSET 0
          ) AS page WHERE n = $3 OR old OFFSET 0
-       ) AS page WHERE n = $3 OR since_ms IS NULL OR since_ms <= ${newestMs}`, sql.values,
+       ) AS page WHERE n = $3 OR since_ms IS NULL OR since_ms <= ${newestMs}`,
+      sql.values,
     )
     const last = rows.at(-1)
     return {
-      rows: rows.filter(([, , , isOld]) => isOld).map(([key, , , , revision, versionId, size, tags, modifiedMs, noncurrentSinceMs, newerNoncurrent, isOnlyVersion]) => ({
-        key, revision, versionId, size, tags: tagsOf(tags), modifiedMs, noncurrentSinceMs, newerNoncurrent, isOnlyVersion,
-      })),
+      rows: rows
+        .filter(([, , , isOld]) => isOld)
+        .map(
+          ([
+            key,
+            ,
+            ,
+            ,
+            revision,
+            versionId,
+            size,
+            tags,
+            modifiedMs,
+            noncurrentSinceMs,
+            newerNoncurrent,
+            isOnlyVersion,
+          ]) => ({
+            key,
+            revision,
+            versionId,
+            size,
+            tags: tagsOf(tags),
+            modifiedMs,
+            noncurrentSinceMs,
+            newerNoncurrent,
+            isOnlyVersion,
+          }),
+        ),
       next: last?.[2] === true ? { key: last[0], sequence: last[1] + 1 } : placeAt(range.upper),
     }
   }
 
-  async uploads(bucketId: BucketId, wanted: readonly OldRows[], limit: number): Promise<{ key: string; uploadId: UploadId }[]> {
+  async uploads(
+    bucketId: BucketId,
+    wanted: readonly OldRows[],
+    limit: number,
+  ): Promise<{ key: string; uploadId: UploadId }[]> {
     const sql = new Conditions([bucketId, limit])
     const old = sql.anyOf({ from: '', upper: null, wanted, prefix: '' }, 'started_ms')
-    const rows = await this.#pool.query<[string, UploadId]>(`SELECT key, upload_id FROM uploads WHERE bucket_id = $1 AND ${old} ORDER BY key, upload_id LIMIT $2`, sql.values)
+    const rows = await this.#pool.query<[string, UploadId]>(
+      `SELECT key, upload_id FROM uploads WHERE bucket_id = $1 AND ${old} ORDER BY key, upload_id LIMIT $2`,
+      sql.values,
+    )
     return rows.map(([key, uploadId]) => ({ key, uploadId }))
   }
 }
@@ -119,7 +200,12 @@ function rangeFrom(wanted: readonly OldRows[], from: string): Range | null {
     prefix = next
     const upper = prefix === '' ? null : successor(prefix)
     if (upper !== null && compareKeys(from, upper) >= 0) continue
-    return { prefix, from: compareKeys(from, prefix) > 0 ? from : prefix, upper, wanted: wanted.filter(({ filter }) => (filter.prefix ?? '').startsWith(next)) }
+    return {
+      prefix,
+      from: compareKeys(from, prefix) > 0 ? from : prefix,
+      upper,
+      wanted: wanted.filter(({ filter }) => (filter.prefix ?? '').startsWith(next)),
+    }
   }
   return null
 }
@@ -153,14 +239,18 @@ class Conditions {
 
   /** Rows that one of the filters wants, and that are old enough for it. */
   anyOf({ prefix: common, wanted }: Range, time = 'modified_ms'): string {
-    return `(${wanted.map(({ filter: { prefix = '', tags, sizeAbove, sizeBelow }, beforeMs, deleteMarkers }) => [
-      `${time} <= ${this.value(beforeMs)}`,
-      ...(deleteMarkers === true ? ['delete_marker'] : []),
-      ...(prefix === common ? [] : [`starts_with(key, ${this.value(prefix)})`]),
-      ...(sizeAbove === undefined ? [] : [`size > ${this.value(sizeAbove)}`]),
-      ...(sizeBelow === undefined ? [] : [`size < ${this.value(sizeBelow)}`]),
-      ...(tags === undefined ? [] : [`tags::jsonb @> ${this.value(JSON.stringify(tags))}::jsonb`]),
-    ].join(' AND ')).join(' OR ')})`
+    return `(${wanted
+      .map(({ filter: { prefix = '', tags, sizeAbove, sizeBelow }, beforeMs, deleteMarkers }) =>
+        [
+          `${time} <= ${this.value(beforeMs)}`,
+          ...(deleteMarkers === true ? ['delete_marker'] : []),
+          ...(prefix === common ? [] : [`starts_with(key, ${this.value(prefix)})`]),
+          ...(sizeAbove === undefined ? [] : [`size > ${this.value(sizeAbove)}`]),
+          ...(sizeBelow === undefined ? [] : [`size < ${this.value(sizeBelow)}`]),
+          ...(tags === undefined ? [] : [`tags::jsonb @> ${this.value(JSON.stringify(tags))}::jsonb`]),
+        ].join(' AND '),
+      )
+      .join(' OR ')})`
   }
 
   value(value: unknown): string {

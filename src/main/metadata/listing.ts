@@ -2,8 +2,8 @@
  * Listing of live keys. A page begins as a range scan, and this code folds the keys into common prefixes. If most keys
  * fold, it goes on with a skip scan: the database jumps past each prefix.
  *
- * An entry is a key, or a common prefix (the key up to and with the first delimiter after the prefix asked for). Entries
- * come in the order of `COLLATE "C"`, and only those greater than `after`.
+ * An entry is a key, or a common prefix (the key up to and with the first delimiter after the prefix asked for).
+ * Entries come in the order of `COLLATE "C"`, and only those greater than `after`.
  */
 import { AnvilError } from '../../shared/errors.ts'
 import { MAX_SEARCHED_KEYS } from '../../shared/limits.ts'
@@ -67,9 +67,26 @@ export class Listing {
     return { entries: truncated ? entries.slice(0, limit) : entries, truncated }
   }
 
-  async #tagged(bucketId: number, from: string, upper: string | null, limit: number, tags: Record<string, string>): Promise<ListPage> {
+  async #tagged(
+    bucketId: number,
+    from: string,
+    upper: string | null,
+    limit: number,
+    tags: Record<string, string>,
+  ): Promise<ListPage> {
     // The last row always comes with the others, because it says how far the search has come.
-    const rows = await this.#pool.query<[key: string, size: number, etag: string, modifiedMs: number, storageClass: string | null, checksum: string | null, n: number, found: boolean]>(
+    const rows = await this.#pool.query<
+      [
+        key: string,
+        size: number,
+        etag: string,
+        modifiedMs: number,
+        storageClass: string | null,
+        checksum: string | null,
+        n: number,
+        found: boolean,
+      ]
+    >(
       `WITH page AS MATERIALIZED (
          SELECT ${LISTED.columns}, coalesce(tags::jsonb @> $3::jsonb, false) AS found, row_number() OVER (ORDER BY key) AS n
          FROM objects WHERE bucket_id = $1 AND key >= $2 ${upper === null ? '' : 'AND key < $4'} ORDER BY key LIMIT ${MAX_SEARCHED_KEYS}
@@ -81,8 +98,15 @@ export class Listing {
     const last = found.length > limit ? found[limit - 1] : rows.at(-1)
     if (last === undefined) return { entries: [], truncated: false }
     return {
-      entries: found.slice(0, limit).map(([key, size, etag, modifiedMs, storageClass, checksum]) => (
-        { kind: 'object', key, size, etag, modifiedMs, storageClass: storageClassOf(storageClass), checksum: checksumOf(checksum) })),
+      entries: found.slice(0, limit).map(([key, size, etag, modifiedMs, storageClass, checksum]) => ({
+        kind: 'object',
+        key,
+        size,
+        etag,
+        modifiedMs,
+        storageClass: storageClassOf(storageClass),
+        checksum: checksumOf(checksum),
+      })),
       truncated: found.length > limit || last[6] === MAX_SEARCHED_KEYS,
       searched: { keys: last[6], last: last[0] },
     }
@@ -90,7 +114,11 @@ export class Listing {
 
   #range(bucketId: number, from: string, upper: string | null, rows: number): Promise<Row[]> {
     return upper === null
-      ? this.#rows(`SELECT ${LISTED.columns} FROM ${this.#table} WHERE bucket_id = $1 AND key >= $2 ORDER BY key LIMIT $3`, [bucketId, from, rows], 'list')
+      ? this.#rows(
+          `SELECT ${LISTED.columns} FROM ${this.#table} WHERE bucket_id = $1 AND key >= $2 ORDER BY key LIMIT $3`,
+          [bucketId, from, rows],
+          'list',
+        )
       : this.#rows(
           `SELECT ${LISTED.columns} FROM ${this.#table} WHERE bucket_id = $1 AND key >= $2 AND key < $3 ORDER BY key LIMIT $4`,
           [bucketId, from, upper, rows],
@@ -99,7 +127,15 @@ export class Listing {
   }
 
   /** The first key of each entry. */
-  #skip(bucketId: number, from: string, upper: string | null, prefix: string, delimiter: string, skipTo: string, entries: number): Promise<Row[]> {
+  #skip(
+    bucketId: number,
+    from: string,
+    upper: string | null,
+    prefix: string,
+    delimiter: string,
+    skipTo: string,
+    entries: number,
+  ): Promise<Row[]> {
     const within = upper === null ? '' : 'AND o.key < $7'
     const at = 'strpos(substr(o.key, $3), $4) AS at'
     const values: unknown[] = [bucketId, from, Array.from(prefix).length + 1, delimiter, skipTo, entries]
@@ -127,10 +163,18 @@ export class Listing {
   }
 }
 
-const columnsOf = (table: string): string => LISTED.columns.split(', ').map((column) => `${table}.${column}`).join(', ')
+const columnsOf = (table: string): string =>
+  LISTED.columns
+    .split(', ')
+    .map((column) => `${table}.${column}`)
+    .join(', ')
 
 /** Where a page starts (inclusive) and ends (exclusive; null: with the bucket). null: it is empty. */
-export function listBounds(prefix: string, delimiter: string, after: string): { from: string; upper: string | null; delimiter: string } | null {
+export function listBounds(
+  prefix: string,
+  delimiter: string,
+  after: string,
+): { from: string; upper: string | null; delimiter: string } | null {
   for (const text of [prefix, delimiter, after]) {
     if (!text.isWellFormed()) throw new AnvilError('InvalidArgument', 'prefix, delimiter and marker must be Unicode')
   }
@@ -165,7 +209,15 @@ function fold(rows: Row[], delimiter: string, prefix: string, entries: ListEntry
       next = successor(covered)
     } else {
       covered = null
-      entries.push({ kind: 'object', key, size, etag, modifiedMs, storageClass: storageClassOf(storageClass), checksum: checksumOf(checksum) })
+      entries.push({
+        kind: 'object',
+        key,
+        size,
+        etag,
+        modifiedMs,
+        storageClass: storageClassOf(storageClass),
+        checksum: checksumOf(checksum),
+      })
       next = following(key)
     }
   }

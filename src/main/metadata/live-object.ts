@@ -24,21 +24,32 @@ export interface Written {
 }
 
 /**
- * Writes the row if the condition holds for the locked live row. The caller drops the reference of what it replaced, in a
- * later statement.
+ * Writes the row if the condition holds for the locked live row. The caller drops the reference of what it replaced, in
+ * a later statement.
  * @param event the kind of the event for listeners; null if they get no event
  * @param hasVersions of the locked bucket
  * @throws AnvilError PreconditionFailed, NoSuchKey
  */
 export async function writeLiveObject(
-  session: Session, record: ObjectRecord, condition: WriteCondition, event: 'copy' | 'complete' | null, hasVersions: boolean,
+  session: Session,
+  record: ObjectRecord,
+  condition: WriteCondition,
+  event: 'copy' | 'complete' | null,
+  hasVersions: boolean,
 ): Promise<Written> {
   const { bucketId, key } = record
   if (hasVersions) await session.query(LOCK_KEY, [bucketId, key], 'lock-versions')
   if (condition.ifMatch !== undefined || (hasVersions && condition.ifNoneMatch !== undefined)) {
-    const [live] = await session.query<[string]>('SELECT etag FROM objects WHERE bucket_id = $1 AND key = $2 FOR UPDATE', [bucketId, key], 'lock-object')
+    const [live] = await session.query<[string]>(
+      'SELECT etag FROM objects WHERE bucket_id = $1 AND key = $2 FOR UPDATE',
+      [bucketId, key],
+      'lock-object',
+    )
     if (live === undefined && condition.ifMatch !== undefined) throw refusal(OUTCOME.ABSENT, condition)
-    const holds = condition.ifMatch === undefined ? live === undefined : condition.ifMatch === '*' || condition.ifMatch === live?.[0]
+    const holds =
+      condition.ifMatch === undefined
+        ? live === undefined
+        : condition.ifMatch === '*' || condition.ifMatch === live?.[0]
     if (!holds) throw refusal(OUTCOME.PRECONDITION_FAILED, condition)
   }
   return hasVersions ? writeVersion(session, record, event) : overwrite(session, record, condition, event)
@@ -47,7 +58,11 @@ export async function writeLiveObject(
 /** Listeners are told by the same statement. */
 const event = `${appendEvents('written', '= $1', `$${STAGE_FIELDS + 1}`)} WHERE $${STAGE_FIELDS + 1} IS NOT NULL`
 
-async function writeVersion(session: Session, record: ObjectRecord, kind: ObjectEvent['kind'] | null): Promise<Written> {
+async function writeVersion(
+  session: Session,
+  record: ObjectRecord,
+  kind: ObjectEvent['kind'] | null,
+): Promise<Written> {
   const [row] = await session.query<[number, VersionId | null, string | null, number | null]>(
     `WITH input AS (SELECT ${INSERTED_ROW}), ${writeVersions('input')}, event AS (${event})
      SELECT w.modified_ms, w.version_id, d.content_id, d.body FROM written AS w LEFT JOIN dropped_content AS d ON true`,
@@ -58,7 +73,12 @@ async function writeVersion(session: Session, record: ObjectRecord, kind: Object
   return { modifiedMs, versionId, replaced: contentId === null || body === null ? null : { contentId, body } }
 }
 
-async function overwrite(session: Session, record: ObjectRecord, condition: WriteCondition, kind: ObjectEvent['kind'] | null): Promise<Written> {
+async function overwrite(
+  session: Session,
+  record: ObjectRecord,
+  condition: WriteCondition,
+  kind: ObjectEvent['kind'] | null,
+): Promise<Written> {
   const onConflict = condition.ifNoneMatch === undefined ? `UPDATE SET ${overwrittenBy('excluded')}` : 'NOTHING'
   const [row] = await session.query<[number, string | null, number | null]>(
     `WITH written AS (
@@ -72,7 +92,7 @@ async function overwrite(session: Session, record: ObjectRecord, condition: Writ
   )
   if (row === undefined) throw refusal(OUTCOME.PRECONDITION_FAILED, condition)
   const [modifiedMs, contentId, oldBody] = row
-  const replaced = contentId === null || oldBody === null || oldBody === BODY_INLINE ? null : { contentId, body: oldBody }
+  const replaced =
+    contentId === null || oldBody === null || oldBody === BODY_INLINE ? null : { contentId, body: oldBody }
   return { modifiedMs, versionId: null, replaced }
 }
-

@@ -1,6 +1,6 @@
 /**
- * Deletes the parts of deleted multipart objects, in the background because there may be ten thousand. A manifest is the list of
- * an object's parts.
+ * Deletes the parts of deleted multipart objects, in the background because there may be ten thousand. A manifest is
+ * the list of an object's parts.
  *
  * 1. Deleting the last object that uses a manifest only sets its `dropped_ms`.
  * 2. `releaseParts` drops the references to the blobs of the parts, which makes them garbage, and sets `dropped_by`.
@@ -18,7 +18,8 @@ import type { Transactions } from './transaction.ts'
 /** Parts of one transaction. It may have more, because a manifest is never split. */
 const PARTS_AT_ONCE = MAX_PARTS
 
-const RELEASED = 'SELECT p.bucket_id, p.blob_id AS content_id, p.body FROM unnest($1::int8[], $2::uuid[]) AS m (bucket_id, upload_id) JOIN parts AS p USING (bucket_id, upload_id)'
+const RELEASED =
+  'SELECT p.bucket_id, p.blob_id AS content_id, p.body FROM unnest($1::int8[], $2::uuid[]) AS m (bucket_id, upload_id) JOIN parts AS p USING (bucket_id, upload_id)'
 
 export class Manifests implements ManifestTable {
   readonly #pool: Pool
@@ -76,4 +77,7 @@ export class Manifests implements ManifestTable {
   }
 }
 
-const columns = (rows: [BucketId, UploadId][]): [BucketId[], UploadId[]] => [rows.map(([bucketId]) => bucketId), rows.map(([, uploadId]) => uploadId)]
+const columns = (rows: [BucketId, UploadId][]): [BucketId[], UploadId[]] => [
+  rows.map(([bucketId]) => bucketId),
+  rows.map(([, uploadId]) => uploadId),
+]

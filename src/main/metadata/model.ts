@@ -1,6 +1,6 @@
 /**
- * What the regional metadata knows of objects, uploads, placement groups and pending work, in Anvil's terms. Types only; other rooms
- * import them from contract.ts.
+ * What the regional metadata knows of objects, uploads, placement groups and pending work, in Anvil's terms. Types
+ * only; other rooms import them from contract.ts.
  */
 import type { BlobId, BucketId, DriveId, NodeId, PgId, UploadId, VersionId } from '../../shared/ids.ts'
 import type { ObjectAcl } from '../../shared/acl.ts'
@@ -11,7 +11,8 @@ import type { EventOrigin } from './event-model.ts'
 
 export type * from './upload-model.ts'
 
-// --------------------------------------------------------------------------------------------------------------- objects
+// ---------------------------------------------------------------------------------------------------------------
+// objects
 
 export interface Checksum {
   algorithm: ChecksumAlgorithm
@@ -26,8 +27,8 @@ export type Encryption =
   /** SSE-S3: the 32-byte data key, wrapped by the key of ANVIL_SECRET_ENCRYPTION_KEY with id `keyId`. base64. */
   | { kind: 's3'; keyId: string; wrappedKey: string }
   /**
-   * SSE-KMS: the data key, wrapped by the newest secret of the KMS key. `key` is its ARN, `keyId` the number of the secret. The key that every
-   * tenant has wraps with the deployment's keyring, as for SSE-S3.
+   * SSE-KMS: the data key, wrapped by the newest secret of the KMS key. `key` is its ARN, `keyId` the number of the
+   * secret. The key that every tenant has wraps with the deployment's keyring, as for SSE-S3.
    */
   | { kind: 'kms'; key: string; keyId: string; wrappedKey: string; context?: string; bucketKey?: boolean }
   /** SSE-C: the data key wrapped by the client's key; MD5 of the client's key (base64) to tell a wrong one. */
@@ -63,13 +64,19 @@ export interface StoredHeaders {
   'x-amz-website-redirect-location'?: string
 }
 
-/** Object Lock: until then nobody may delete or overwrite the version. GOVERNANCE can be lifted by those who are allowed to. */
+/**
+ * Object Lock: until then nobody may delete or overwrite the version. GOVERNANCE can be lifted by those who are allowed
+ * to.
+ */
 export interface Retention {
   mode: 'GOVERNANCE' | 'COMPLIANCE'
   untilMs: number
 }
 
-/** What is known about an object before its bytes arrive. A multipart upload stores these settings until it is completed. */
+/**
+ * What is known about an object before its bytes arrive. A multipart upload stores these settings until it is
+ * completed.
+ */
 export interface ObjectSettings {
   bucketId: BucketId
   key: string
@@ -86,13 +93,19 @@ export interface ObjectSettings {
 }
 
 export interface ObjectRecord extends ObjectSettings {
-  /** Null for the `null` version, which was written while versioning was not enabled. Also null before the commit, which chooses the id. */
+  /**
+   * Null for the `null` version, which was written while versioning was not enabled. Also null before the commit, which
+   * chooses the id.
+   */
   versionId: VersionId | null
   size: number
   /** Without quotes. */
   etag: string
   modifiedMs: number
-  /** `REPLICA` if replication has brought the object here. Otherwise the outcome of its own replication to each destination. Absent: no outcome yet. */
+  /**
+   * `REPLICA` if replication has brought the object here. Otherwise the outcome of its own replication to each
+   * destination. Absent: no outcome yet.
+   */
   replication?: 'REPLICA' | ReplicationOutcomes
   checksum: Checksum | null
   body: Body
@@ -114,11 +127,17 @@ export interface SelfCopyRequest {
   key: string
   condition: WriteCondition
   origin?: EventOrigin
-  /** The new record, with the body of the old one. null: the bytes must be copied. It may be called several times, and may throw an AnvilError. */
+  /**
+   * The new record, with the body of the old one. null: the bytes must be copied. It may be called several times, and
+   * may throw an AnvilError.
+   */
   copyOf(source: ObjectRecord): ObjectRecord | null
 }
 
-/** A shard that its member did not make durable (rule `write-quorum`): goes to the repair queue in the object's transaction. */
+/**
+ * A shard that its member did not make durable (rule `write-quorum`): goes to the repair queue in the object's
+ * transaction.
+ */
 export interface MissingShard {
   blobId: BlobId
   pgId: PgId
@@ -209,7 +228,17 @@ export interface VersionListRequest {
 }
 
 export type VersionEntry =
-  | { kind: 'version'; key: string; versionId: VersionId | null; isLatest: boolean; size: number; etag: string; modifiedMs: number; storageClass: string; checksum: Checksum | null }
+  | {
+      kind: 'version'
+      key: string
+      versionId: VersionId | null
+      isLatest: boolean
+      size: number
+      etag: string
+      modifiedMs: number
+      storageClass: string
+      checksum: Checksum | null
+    }
   | { kind: 'marker'; key: string; versionId: VersionId | null; isLatest: boolean; modifiedMs: number }
   | { kind: 'prefix'; prefix: string }
 
@@ -223,15 +252,29 @@ export interface ListRequest {
   prefix: string
   /** '' for none; any string otherwise. */
   delimiter: string
-  /** Exclusive: keys (and common prefixes) after this. '' from the start. A common prefix as marker skips all that it covers. */
+  /**
+   * Exclusive: keys (and common prefixes) after this. '' from the start. A common prefix as marker skips all that it
+   * covers.
+   */
   after: string
   limit: number
-  /** Only objects with all of these tags. The page then looks through a limited number of keys. So it may be empty although more follow. */
+  /**
+   * Only objects with all of these tags. The page then looks through a limited number of keys. So it may be empty
+   * although more follow.
+   */
   tags?: Record<string, string>
 }
 
 export type ListEntry =
-  | { kind: 'object'; key: string; size: number; etag: string; modifiedMs: number; storageClass: string; checksum: Checksum | null }
+  | {
+      kind: 'object'
+      key: string
+      size: number
+      etag: string
+      modifiedMs: number
+      storageClass: string
+      checksum: Checksum | null
+    }
   | { kind: 'prefix'; prefix: string }
 
 export interface ListPage {
@@ -311,7 +354,8 @@ export interface BucketUsage {
   bytes: number
 }
 
-// ---------------------------------------------------------------------------------------------- placement groups, drives
+// ---------------------------------------------------------------------------------------------- placement groups,
+// drives
 
 export type PgState = 'open' | 'sealed' | 'closed'
 
@@ -346,7 +390,9 @@ export interface DriveRecord {
   fileSystem: string
 }
 
-export type DriveRegistration = Pick<DriveRecord, 'driveId' | 'nodeId' | 'path' | 'totalBytes'> & { fileSystem?: string }
+export type DriveRegistration = Pick<DriveRecord, 'driveId' | 'nodeId' | 'path' | 'totalBytes'> & {
+  fileSystem?: string
+}
 
 /** An operator takes the drive out of use: it gets no new shards, and its shards move to others. */
 export interface DriveDrain {
@@ -390,7 +436,8 @@ export interface NodeReport {
   wanted: readonly number[] | null
 }
 
-// ------------------------------------------------------------------------------------------------------- background work
+// ------------------------------------------------------------------------------------------------------- background
+// work
 
 export interface BlobRow {
   bucketId: BucketId
@@ -423,9 +470,9 @@ export interface RepairEntry {
 }
 
 /**
- * What a removal rests on: which database, which timeline (rule `lesser-database`). Background work notes it when it begins and gives
- * it to the calls that end it (`under`): they throw MetadataUnavailable when the database is another one by then, or takes
- * no writes.
+ * What a removal rests on: which database, which timeline (rule `lesser-database`). Background work notes it when it
+ * begins and gives it to the calls that end it (`under`): they throw MetadataUnavailable when the database is another
+ * one by then, or takes no writes.
  */
 export interface DatabaseIdentity {
   systemId: string

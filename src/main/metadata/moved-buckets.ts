@@ -1,9 +1,11 @@
 /**
- * Sends requests to the database that has the bucket (rule `one-home`, docs/design/bucket-moves.md). While a bucket moves and no database takes
- * its writes, requests wait. The cache of a node may name the old database of a bucket. This does no harm:
+ * Sends requests to the database that has the bucket (rule `one-home`, docs/design/bucket-moves.md). While a bucket
+ * moves and no database takes its writes, requests wait. The cache of a node may name the old database of a bucket.
+ * This does no harm:
  * - The old database refuses writes.
- * - The old database may still answer reads from rows that the move has left there. But each connection begins with a list of the moved buckets. So
- *   after each answer, we check whether the bucket is on the list. If it is, we ask the other database.
+ * - The old database may still answer reads from rows that the move has left there. But each connection begins with a
+ *   list of the moved buckets. So after each answer, we check whether the bucket is on the list. If it is, we ask the
+ *   other database.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AnvilError } from '../../shared/errors.ts'
@@ -15,7 +17,8 @@ import { bucketMoved } from './session.ts'
 
 /** Requests about a single bucket. The first parameter is the id of the bucket, or an object with a `bucketId`. */
 const REQUESTS = {
-  // A write that succeeds needs no check of the list: it has held the lock of the bucket, so the database had the bucket.
+  // A write that succeeds needs no check of the list: it has held the lock of the bucket, so the database had the
+  // bucket.
   writes: {
     objects: ['put', 'replicate', 'putReference', 'copyOntoItself', 'delete', 'rename', 'append'],
     versions: ['setTags', 'setAcl', 'setReplication', 'setRetention', 'setLegalHold'],
@@ -32,7 +35,10 @@ const REQUESTS = {
     events: ['listen', 'ignore', 'listeners', 'test'],
     blobs: ['get'],
   },
-} as const satisfies Record<'writes' | 'others', { [Family in keyof ObjectMetadata]?: readonly (keyof ObjectMetadata[Family])[] }>
+} as const satisfies Record<
+  'writes' | 'others',
+  { [Family in keyof ObjectMetadata]?: readonly (keyof ObjectMetadata[Family])[] }
+>
 
 const PAUSE_MS = 50
 
@@ -46,7 +52,10 @@ export interface OtherDatabases {
 }
 
 /** The same metadata, but requests for moved buckets go to the database that has the bucket. */
-export function followingMoves(metadata: ObjectMetadata, { number, metadataIn, waitMs = METADATA_WAIT_MS }: OtherDatabases): ObjectMetadata {
+export function followingMoves(
+  metadata: ObjectMetadata,
+  { number, metadataIn, waitMs = METADATA_WAIT_MS }: OtherDatabases,
+): ObjectMetadata {
   /** @throws AnvilError MetadataUnavailable if no database has the bucket in time */
   const whereIs = async (bucketId: BucketId, deadlineMs: number): Promise<{ at: ObjectMetadata; database: number }> => {
     let [at, database] = [metadata, number]
@@ -66,7 +75,11 @@ export function followingMoves(metadata: ObjectMetadata, { number, metadataIn, w
     }
   }
 
-  const ask = async <Answer>(bucketId: BucketId, isWrite: boolean, request: (at: ObjectMetadata) => Promise<Answer>): Promise<Answer> => {
+  const ask = async <Answer>(
+    bucketId: BucketId,
+    isWrite: boolean,
+    request: (at: ObjectMetadata) => Promise<Answer>,
+  ): Promise<Answer> => {
     const deadlineMs = Date.now() + waitMs
     let { at, database } = { at: metadata, database: number }
     for (;;) {
@@ -76,8 +89,12 @@ export function followingMoves(metadata: ObjectMetadata, { number, metadataIn, w
         if (isWrite || !at.moved.has(bucketId)) return answer
       } catch (error) {
         if (isMoved(error)) at.moved.set(bucketId, Symbol())
-        // A body must be written into a group of the database that has the bucket. `database` tells commit-sealed.ts which database that is.
-        else if (AnvilError.is(error, 'MetadataUnavailable')) throw at === metadata ? error : new AnvilError(error.kind, error.message, { cause: error, details: { ...error.details, database } })
+        // A body must be written into a group of the database that has the bucket. `database` tells commit-sealed.ts
+        // which database that is.
+        else if (AnvilError.is(error, 'MetadataUnavailable'))
+          throw at === metadata
+            ? error
+            : new AnvilError(error.kind, error.message, { cause: error, details: { ...error.details, database } })
         else if (!at.moved.has(bucketId)) throw error
       }
       if (Date.now() >= deadlineMs) throw bucketMoved()
@@ -95,7 +112,8 @@ export function followingMoves(metadata: ObjectMetadata, { number, metadataIn, w
         methods[method] = (...parameters) => {
           const first = parameters[0] as BucketId | { bucketId: BucketId }
           const bucketId = typeof first === 'object' ? first.bucketId : first
-          const followed = (): Promise<unknown> => ask(bucketId, isWrite, (at) => (at[name] as unknown as Methods)[method]!(...parameters))
+          const followed = (): Promise<unknown> =>
+            ask(bucketId, isWrite, (at) => (at[name] as unknown as Methods)[method]!(...parameters))
           if (metadata.moved.has(bucketId)) return followed()
           // Nearly all requests take this path. `ask` would cost each request three more promises.
           return here(...parameters).then(
@@ -116,17 +134,28 @@ export function followingMoves(metadata: ObjectMetadata, { number, metadataIn, w
     /** Each key has its own outcome. Only keys that this database has refused are deleted in the other database. */
     async deleteMany(bucketId, keys, origin) {
       const outcomes = await metadata.objects.deleteMany(bucketId, keys, origin)
-      return Promise.all(outcomes.map(async (outcome, i) => {
-        const isElsewhere = 'error' in outcome && (isMoved(outcome.error) || (metadata.moved.has(bucketId) && !AnvilError.is(outcome.error, 'MetadataUnavailable')))
-        if (!isElsewhere) return outcome
-        const { key, version, ...condition } = keys[i]!
-        return objects.delete(bucketId, key, condition, version, origin).catch((error: unknown) => ({ error }))
-      }))
+      return Promise.all(
+        outcomes.map(async (outcome, i) => {
+          const isElsewhere =
+            'error' in outcome &&
+            (isMoved(outcome.error) ||
+              (metadata.moved.has(bucketId) && !AnvilError.is(outcome.error, 'MetadataUnavailable')))
+          if (!isElsewhere) return outcome
+          const { key, version, ...condition } = keys[i]!
+          return objects.delete(bucketId, key, condition, version, origin).catch((error: unknown) => ({ error }))
+        }),
+      )
     },
   })
   return {
     ...metadata,
-    objects, versions: family('versions'), uploads: family('uploads'), parts: family('parts'), buckets: family('buckets'), events: family('events'), blobs: family('blobs'),
+    objects,
+    versions: family('versions'),
+    uploads: family('uploads'),
+    parts: family('parts'),
+    buckets: family('buckets'),
+    events: family('events'),
+    blobs: family('blobs'),
     groups: withMethods(metadata.groups, {
       // An object in another database has its bytes in a group of that database.
       get: async (id) => (databaseOf(id) === number ? metadata : await metadataIn(databaseOf(id))).groups.get(id),
@@ -134,4 +163,5 @@ export function followingMoves(metadata: ObjectMetadata, { number, metadataIn, w
   }
 }
 
-const isMoved = (error: unknown): boolean => AnvilError.is(error, 'MetadataUnavailable') && error.details['reason'] === 'bucket-moved'
+const isMoved = (error: unknown): boolean =>
+  AnvilError.is(error, 'MetadataUnavailable') && error.details['reason'] === 'bucket-moved'

@@ -33,15 +33,24 @@ export interface Mutation {
 export const mutationBytes = ({ key, record }: Mutation): number =>
   300 + key.length + (record === null ? 0 : 400 + (record.body.kind === 'inline' ? record.body.data.length : 0))
 
-/** Mutations with the same chain are committed one after the other: a batch writes a key only once. Removals name different versions. */
+/**
+ * Mutations with the same chain are committed one after the other: a batch writes a key only once. Removals name
+ * different versions.
+ */
 export const chainOf = ({ program, bucketId, key, versionId }: Mutation): string =>
   removesVersions(program) ? `${bucketId}/${key}\0${versionId}` : `${bucketId}/${key}`
 
 /** Whose requests they are, if somebody listens. */
 export const originsOf = (mutations: readonly Mutation[]): Origins =>
-  mutations.flatMap(({ program, bucketId, key, versionId, origin }) => (origin === undefined ? [] : [[bucketId, removesVersions(program) ? (versionId ?? 'null') : '', key, origin]]))
+  mutations.flatMap(({ program, bucketId, key, versionId, origin }) =>
+    origin === undefined ? [] : [[bucketId, removesVersions(program) ? (versionId ?? 'null') : '', key, origin]],
+  )
 
-export function encodeMutation(rows: RowArray, ord: number, { bucketId, key, record, versionId, condition, missing }: Mutation): void {
+export function encodeMutation(
+  rows: RowArray,
+  ord: number,
+  { bucketId, key, record, versionId, condition, missing }: Mutation,
+): void {
   rows.row(STAGE_FIELDS + 3)
   rows.int4(ord)
   rows.int8(missing)

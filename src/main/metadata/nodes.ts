@@ -30,7 +30,11 @@ export class Nodes implements NodeTable {
 
   /** @param oldestReadMs when the oldest running read looked its object up, by this host's clock; null without one */
   async renewLease(
-    nodeId: NodeId, processId: string, leaseMs: number, oldestReadMs: number | null, { askedMs, inUse, wanted }: NodeReport = NO_REPORT,
+    nodeId: NodeId,
+    processId: string,
+    leaseMs: number,
+    oldestReadMs: number | null,
+    { askedMs, inUse, wanted }: NodeReport = NO_REPORT,
   ): Promise<boolean> {
     const nowMs = performance.now()
     const reportMs = askedMs === null ? nowMs : Math.min(nowMs, nowMs - (Date.now() - askedMs))
@@ -56,23 +60,44 @@ export class Nodes implements NodeTable {
   }
 
   async takeOverLease(nodeId: NodeId, deadProcessIds: string[], processId: string): Promise<void> {
-    await this.#pool.query('UPDATE nodes SET process_id = $3 WHERE node_id = $1 AND process_id = ANY ($2::text[])', [nodeId, deadProcessIds, processId])
+    await this.#pool.query('UPDATE nodes SET process_id = $3 WHERE node_id = $1 AND process_id = ANY ($2::text[])', [
+      nodeId,
+      deadProcessIds,
+      processId,
+    ])
   }
 
   async releaseLease(nodeId: NodeId, processId: string): Promise<void> {
-    await this.#pool.query(`UPDATE nodes SET process_id = NULL, lease_until_ms = ${CLOCK_MS} WHERE node_id = $1 AND process_id = $2`, [nodeId, processId])
+    await this.#pool.query(
+      `UPDATE nodes SET process_id = NULL, lease_until_ms = ${CLOCK_MS} WHERE node_id = $1 AND process_id = $2`,
+      [nodeId, processId],
+    )
   }
 
   async list(): Promise<NodeRecord[]> {
-    const rows = await this.#pool.query<[NodeId, string[], string, string, string, number, number, NodeRecord['lease']]>(
+    const rows = await this.#pool.query<
+      [NodeId, string[], string, string, string, number, number, NodeRecord['lease']]
+    >(
       `SELECT node_id, addrs, grpc_addr, zone, version, lease_until_ms, greatest(0, ${CLOCK_MS} - lease_until_ms),
          CASE WHEN process_id IS NULL THEN 'released' WHEN lease_until_ms < ${CLOCK_MS} THEN 'expired' ELSE 'held' END
        FROM nodes WHERE removed_ms IS NULL ORDER BY node_id`,
     )
-    return rows.map(([nodeId, addrs, grpcAddr, zone, version, leaseUntilMs, awayMs, lease]) => ({ nodeId, addrs, grpcAddr, zone, version, leaseUntilMs, awayMs, lease }))
+    return rows.map(([nodeId, addrs, grpcAddr, zone, version, leaseUntilMs, awayMs, lease]) => ({
+      nodeId,
+      addrs,
+      grpcAddr,
+      zone,
+      version,
+      leaseUntilMs,
+      awayMs,
+      lease,
+    }))
   }
 
-  async registrations(nodeIds: readonly NodeId[], removedWithinMs: number): Promise<{ registered: NodeId[]; removed: NodeId[] }> {
+  async registrations(
+    nodeIds: readonly NodeId[],
+    removedWithinMs: number,
+  ): Promise<{ registered: NodeId[]; removed: NodeId[] }> {
     const rows = await this.#pool.query<[NodeId, removed: boolean]>(
       `SELECT node_id, removed_ms IS NOT NULL FROM nodes WHERE node_id = ANY ($1::text[]) OR removed_ms >= ${CLOCK_MS} - $2`,
       [nodeIds, removedWithinMs],
@@ -100,7 +125,8 @@ export class Nodes implements NodeTable {
       [nodeId, evenRunning],
     )
     const [found, removed] = row!
-    if (found && !removed) throw new AnvilError('InvalidRequest', `node ${nodeId} runs: stop it first, or use --force if you cannot`)
+    if (found && !removed)
+      throw new AnvilError('InvalidRequest', `node ${nodeId} runs: stop it first, or use --force if you cannot`)
     return removed
   }
 
@@ -117,8 +143,8 @@ export class Nodes implements NodeTable {
   }
 
   /**
-   * The database's clock at a moment of this process. It may be a little behind and is never ahead, so a running read never seems
-   * younger than it is.
+   * The database's clock at a moment of this process. It may be a little behind and is never ahead, so a running read
+   * never seems younger than it is.
    */
   async #databaseMs(momentMs: number): Promise<number> {
     if (this.#clock === null) {

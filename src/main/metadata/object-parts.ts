@@ -26,7 +26,11 @@ export class ObjectParts implements PartTable {
   }
 
   async get(bucketId: BucketId, uploadId: UploadId, partNumber: number): Promise<ObjectPart | null> {
-    const [row] = await this.#pool.query<PartRow>(`SELECT ${PART_COLUMNS} FROM parts WHERE ${OF_OBJECT} AND part_number = $3`, [bucketId, uploadId, partNumber], 'object-part')
+    const [row] = await this.#pool.query<PartRow>(
+      `SELECT ${PART_COLUMNS} FROM parts WHERE ${OF_OBJECT} AND part_number = $3`,
+      [bucketId, uploadId, partNumber],
+      'object-part',
+    )
     return row === undefined ? null : objectPartOf(row)
   }
 

@@ -1,16 +1,31 @@
 /**
- * The row of an object, defined once. The encoder of rows, the statements that write `objects`, the SELECT lists and the records
- * all come from here.
+ * The row of an object, defined once. The encoder of rows, the statements that write `objects`, the SELECT lists and
+ * the records all come from here.
  *
- * A new column needs a migration, a field of ObjectRecord, and two lines here: one in CONTENT, which writes it, and one in
- * `headOf`, which reads it.
+ * A new column needs a migration, a field of ObjectRecord, and two lines here: one in CONTENT, which writes it, and one
+ * in `headOf`, which reads it.
  */
 import type { BucketId, VersionId } from '../../shared/ids.ts'
 import { DECODE, type DataRow } from './binary-rows.ts'
 import type { ObjectHead, ObjectRecord, Retention } from './contract.ts'
 import {
-  attributesColumn, attributesOf, bodyNumber, bodyOf, checksumColumn, checksumOf, contentId, groupHint, inlineData, NOT_ENCRYPTED, partCount, storageClassColumn,
-  storageClassOf, stripeBytes, tagsColumn, tagsOf, withData,
+  attributesColumn,
+  attributesOf,
+  bodyNumber,
+  bodyOf,
+  checksumColumn,
+  checksumOf,
+  contentId,
+  groupHint,
+  inlineData,
+  NOT_ENCRYPTED,
+  partCount,
+  storageClassColumn,
+  storageClassOf,
+  stripeBytes,
+  tagsColumn,
+  tagsOf,
+  withData,
 } from './records.ts'
 import { NOW_MS } from './references.ts'
 import type { RowArray } from './row-array.ts'
@@ -20,7 +35,8 @@ type Encode = (rows: RowArray, record: ObjectRecord) => void
 type ColumnType = keyof typeof DECODE
 type Value<Type extends ColumnType> = Parameters<RowArray[Type]>[0]
 
-// One closure for each type and not one for all: V8 then knows which method it calls. This runs for every field of every PUT.
+// One closure for each type and not one for all: V8 then knows which method it calls. This runs for every field of
+// every PUT.
 const ENCODE: { [Type in ColumnType]: (of: (record: ObjectRecord) => Value<Type>) => Encode } = {
   bool: (of) => (rows, record) => rows.bool(of(record)),
   int2: (of) => (rows, record) => rows.int2(of(record)),
@@ -31,8 +47,10 @@ const ENCODE: { [Type in ColumnType]: (of: (record: ObjectRecord) => Value<Type>
   bytea: (of) => (rows, record) => rows.bytea(of(record)),
 }
 
-const column = <Type extends ColumnType, Of extends (record: ObjectRecord) => Value<Type>>(type: Type, of: Of): { type: Type; of: Of; encode: Encode } =>
-  ({ type, of, encode: ENCODE[type](of) })
+const column = <Type extends ColumnType, Of extends (record: ObjectRecord) => Value<Type>>(
+  type: Type,
+  of: Of,
+): { type: Type; of: Of; encode: Encode } => ({ type, of, encode: ENCODE[type](of) })
 
 /** By their numbers in the database. */
 export const RETENTION_MODES: readonly Retention['mode'][] = ['GOVERNANCE', 'COMPLIANCE']
@@ -52,7 +70,9 @@ const CONTENT = {
   attributes: column('text', (record) => attributesColumn(record)),
   version_id: column('uuid', ({ versionId }) => versionId),
   tags: column('text', ({ tags }) => tagsColumn(tags)),
-  retention_mode: column('int2', ({ retention }) => (retention === null ? null : RETENTION_MODES.indexOf(retention.mode))),
+  retention_mode: column('int2', ({ retention }) =>
+    retention === null ? null : RETENTION_MODES.indexOf(retention.mode),
+  ),
   retain_until_ms: column('int8', ({ retention }) => retention?.untilMs ?? null),
   legal_hold: column('bool', ({ legalHold }) => legalHold || null),
   data: column('bytea', ({ body }) => inlineData(body)),
@@ -82,7 +102,11 @@ export const overwrittenBy = (from: string, modifiedMs = `greatest(o.modified_ms
   [...NAMES.map((name) => `${name} = ${from}.${name}`), `modified_ms = ${modifiedMs}`].join(', ')
 
 /** Columns of rows on their way to `objects`. */
-export const STAGE_COLUMNS = ['bucket_id int8', 'key text COLLATE "C"', ...NAMES.map((name) => `${name} ${CONTENT[name].type}`)].join(', ')
+export const STAGE_COLUMNS = [
+  'bucket_id int8',
+  'key text COLLATE "C"',
+  ...NAMES.map((name) => `${name} ${CONTENT[name].type}`),
+].join(', ')
 export const STAGE_FIELDS = 2 + NAMES.length
 
 /** The fields of STAGE_COLUMNS. */
@@ -104,12 +128,21 @@ export function encodeName(rows: RowArray, bucketId: BucketId, key: string, vers
 
 /** `VALUES (INSERTED_VALUES)` with the parameters of `insertedValues`. */
 export const INSERTED_VALUES = [...Array.from({ length: STAGE_FIELDS }, (_, i) => `$${i + 1}`), NOW_MS].join(', ')
-export const insertedValues = (record: ObjectRecord): unknown[] => [record.bucketId, record.key, ...COLUMNS.map(({ of }) => of(record))]
+export const insertedValues = (record: ObjectRecord): unknown[] => [
+  record.bucketId,
+  record.key,
+  ...COLUMNS.map(({ of }) => of(record)),
+]
 
 /** The same parameters as a row with the columns of INSERTED, but for `modified_ms`. */
-export const INSERTED_ROW = ['$1::int8 AS bucket_id', '$2::text AS key', ...NAMES.map((name, i) => `$${i + 3}::${CONTENT[name].type} AS ${name}`)].join(', ')
+export const INSERTED_ROW = [
+  '$1::int8 AS bucket_id',
+  '$2::text AS key',
+  ...NAMES.map((name, i) => `$${i + 3}::${CONTENT[name].type} AS ${name}`),
+].join(', ')
 
-const typeOf = (name: ObjectColumn): ColumnType => (name === 'key' ? 'text' : name === 'modified_ms' ? 'int8' : CONTENT[name].type)
+const typeOf = (name: ObjectColumn): ColumnType =>
+  name === 'key' ? 'text' : name === 'modified_ms' ? 'int8' : CONTENT[name].type
 
 /** Some columns, for a SELECT. */
 export interface Selection<Name extends ObjectColumn> {
@@ -152,7 +185,10 @@ export function headOf(bucketId: BucketId, row: Pick<ObjectRow, HeadColumn>): Ob
     headers: h ?? {},
     userMetadata: u ?? {},
     tags: tagsOf(row.tags),
-    retention: row.retention_mode === null ? null : { mode: RETENTION_MODES[row.retention_mode]!, untilMs: row.retain_until_ms ?? 0 },
+    retention:
+      row.retention_mode === null
+        ? null
+        : { mode: RETENTION_MODES[row.retention_mode]!, untilMs: row.retain_until_ms ?? 0 },
     legalHold: row.legal_hold ?? false,
     ...(a === undefined ? {} : { acl: a }),
     ...(p === undefined ? {} : { replication: p }),

@@ -1,4 +1,7 @@
-/** Which objects need certain blobs. Rows lead from an object to its blobs only, so this reads all of them: for after a restore. */
+/**
+ * Which objects need certain blobs. Rows lead from an object to its blobs only, so this reads all of them: for after a
+ * restore.
+ */
 import type pg from 'pg'
 import type { BucketId } from '../../shared/ids.ts'
 import type { BlobRow } from './contract.ts'
@@ -16,11 +19,17 @@ const PAGE = 1000
  * In the order of bucket and key, some at a time. The server keeps the blobs, in a temporary table.
  * @param client has no transaction open
  */
-export async function* objectsOfBlobs(client: pg.Client, blobs: AsyncIterable<BlobRow[]>): AsyncGenerator<ObjectName[], void> {
+export async function* objectsOfBlobs(
+  client: pg.Client,
+  blobs: AsyncIterable<BlobRow[]>,
+): AsyncGenerator<ObjectName[], void> {
   await client.query('BEGIN')
   await client.query('CREATE TEMP TABLE wanted (bucket_id int8, content_id uuid) ON COMMIT DROP')
   for await (const page of blobs) {
-    await client.query('INSERT INTO wanted SELECT * FROM unnest($1::int8[], $2::uuid[])', [page.map(({ bucketId }) => bucketId), page.map(({ blobId }) => blobId)])
+    await client.query('INSERT INTO wanted SELECT * FROM unnest($1::int8[], $2::uuid[])', [
+      page.map(({ bucketId }) => bucketId),
+      page.map(({ blobId }) => blobId),
+    ])
   }
   await client.query('ANALYZE wanted')
   await client.query(

@@ -1,7 +1,19 @@
 /** Writes and deletes of live objects: what the group commit takes, and copies by reference. */
 import { AnvilError, assert } from '../../shared/errors.ts'
 import { newVersionId, type BucketId, type VersionId } from '../../shared/ids.ts'
-import type { AdoptedName, DeleteCondition, DeleteOutcome, DeleteRequest, EventOrigin, ExpiringObject, MissingShard, ObjectRecord, PutOutcome, VersionToRemove, WriteCondition } from './contract.ts'
+import type {
+  AdoptedName,
+  DeleteCondition,
+  DeleteOutcome,
+  DeleteRequest,
+  EventOrigin,
+  ExpiringObject,
+  MissingShard,
+  ObjectRecord,
+  PutOutcome,
+  VersionToRemove,
+  WriteCondition,
+} from './contract.ts'
 import type { GroupCommit } from './group-commit.ts'
 import { checkKey, checkText, isStorable } from './keys.ts'
 import type { Mutation, MutationResult } from './mutation.ts'
@@ -15,7 +27,10 @@ import { MUST_BE_ABSENT } from './version-programs.ts'
 export class Objects {
   readonly #commits: GroupCommit
   readonly #pool: Pool
-  /** Buckets that have versions, as far as this process knows. The commit judges, and a bucket that has had versions always has them. */
+  /**
+   * Buckets that have versions, as far as this process knows. The commit judges, and a bucket that has had versions
+   * always has them.
+   */
   readonly #versioned = new Set<BucketId>()
 
   constructor(commits: GroupCommit, pool: Pool) {
@@ -23,7 +38,13 @@ export class Objects {
     this.#pool = pool
   }
 
-  async put(record: ObjectRecord, condition: WriteCondition, missing: MissingShard[], event: 'put' | 'post' | 'copy' = 'put', origin?: EventOrigin): Promise<PutOutcome> {
+  async put(
+    record: ObjectRecord,
+    condition: WriteCondition,
+    missing: MissingShard[],
+    event: 'put' | 'post' | 'copy' = 'put',
+    origin?: EventOrigin,
+  ): Promise<PutOutcome> {
     assert(record.body.kind !== 'parts', 'a body of parts comes from completeUpload or putReference')
     checkRecord(record)
     const versionId = newVersionId()
@@ -42,78 +63,151 @@ export class Objects {
   }
 
   /**
-   * Writes the object or delete marker of an import, unless its key was settled. In buckets with versions, it becomes the oldest version.
+   * Writes the object or delete marker of an import, unless its key was settled. In buckets with versions, it becomes
+   * the oldest version.
    * @returns false if the key was settled before, or a client has written it meanwhile
    */
-  async adopt({ bucketId, key, modifiedMs, versionId }: AdoptedName, record: ObjectRecord | null, missing: MissingShard[]): Promise<boolean> {
+  async adopt(
+    { bucketId, key, modifiedMs, versionId }: AdoptedName,
+    record: ObjectRecord | null,
+    missing: MissingShard[],
+  ): Promise<boolean> {
     checkKey(key)
     if (record !== null) checkRecord(record)
     const { code } = await this.#submit(bucketId, (hasVersions) => ({
-      program: hasVersions ? 'adoptVersion' : 'adopt', condition: String(modifiedMs), event: 'put', bucketId, key, record, versionId, missing: missingMask(missing),
+      program: hasVersions ? 'adoptVersion' : 'adopt',
+      condition: String(modifiedMs),
+      event: 'put',
+      bucketId,
+      key,
+      record,
+      versionId,
+      missing: missingMask(missing),
     }))
     if (code === OUTCOME.PRECONDITION_FAILED) return false
     if (isRefused(code)) throw refusal(code, {})
     return true
   }
 
-  async replicate({ bucketId, key, modifiedMs, versionId }: AdoptedName, record: ObjectRecord | null, missing: MissingShard[], origin?: EventOrigin): Promise<void> {
+  async replicate(
+    { bucketId, key, modifiedMs, versionId }: AdoptedName,
+    record: ObjectRecord | null,
+    missing: MissingShard[],
+    origin?: EventOrigin,
+  ): Promise<void> {
     checkKey(key)
     if (record !== null) checkRecord(record)
-    const { code } = await this.#submit(bucketId, (hasVersions) => (!hasVersions ? null : {
-      program: 'replicate', condition: String(modifiedMs), event: record === null ? 'deleteMarker' : 'put', origin, bucketId, key, record, versionId, missing: missingMask(missing),
-    }), true)
+    const { code } = await this.#submit(
+      bucketId,
+      (hasVersions) =>
+        !hasVersions
+          ? null
+          : {
+              program: 'replicate',
+              condition: String(modifiedMs),
+              event: record === null ? 'deleteMarker' : 'put',
+              origin,
+              bucketId,
+              key,
+              record,
+              versionId,
+              missing: missingMask(missing),
+            },
+      true,
+    )
     // The version is here already.
     if (code === OUTCOME.PRECONDITION_FAILED) return
     if (isRefused(code)) throw refusal(code, {})
   }
 
-  async delete(bucketId: BucketId, key: string, condition: DeleteCondition, version?: VersionToRemove, origin?: EventOrigin): Promise<DeleteOutcome> {
+  async delete(
+    bucketId: BucketId,
+    key: string,
+    condition: DeleteCondition,
+    version?: VersionToRemove,
+    origin?: EventOrigin,
+  ): Promise<DeleteOutcome> {
     // Such a key has no object.
     if (!isStorable(key)) return { existed: false }
-    if (condition.ifNoneMatch !== undefined) throw new AnvilError('NotImplemented', 'If-None-Match on a delete', { details: { feature: 'If-None-Match' } })
-    if (condition.ifSize !== undefined || condition.ifModifiedMs !== undefined) return this.#deleteJudged(bucketId, key, condition, version, origin)
+    if (condition.ifNoneMatch !== undefined)
+      throw new AnvilError('NotImplemented', 'If-None-Match on a delete', { details: { feature: 'If-None-Match' } })
+    if (condition.ifSize !== undefined || condition.ifModifiedMs !== undefined)
+      return this.#deleteJudged(bucketId, key, condition, version, origin)
     const markerId = newVersionId()
     // In a bucket without versions, there is no version but `null`.
     const namesVersion = version !== undefined && version.id !== null
-    const { code, hasVersions } = await this.#submit(bucketId, (hasVersions) => (namesVersion && !hasVersions ? null : {
-      ...(!hasVersions ? { program: 'delete', condition: condition.ifMatch ?? null }
-        : version === undefined ? versionProgramOf(condition, 'markDeleted')
-        : { program: version.bypassGovernance ? 'removeGovernedVersion' : 'removeVersion', condition: condition.ifMatch ?? null }),
-      event: hasVersions && version === undefined ? 'deleteMarker' : 'delete',
-      origin,
+    const { code, hasVersions } = await this.#submit(
       bucketId,
-      key,
-      record: null,
-      versionId: version === undefined ? markerId : version.id,
-      missing: null,
-    }), namesVersion)
+      (hasVersions) =>
+        namesVersion && !hasVersions
+          ? null
+          : {
+              ...(!hasVersions
+                ? { program: 'delete', condition: condition.ifMatch ?? null }
+                : version === undefined
+                  ? versionProgramOf(condition, 'markDeleted')
+                  : {
+                      program: version.bypassGovernance ? 'removeGovernedVersion' : 'removeVersion',
+                      condition: condition.ifMatch ?? null,
+                    }),
+              event: hasVersions && version === undefined ? 'deleteMarker' : 'delete',
+              origin,
+              bucketId,
+              key,
+              record: null,
+              versionId: version === undefined ? markerId : version.id,
+              missing: null,
+            },
+      namesVersion,
+    )
     if (code === OUTCOME.ABSENT && (condition.ifMatch === undefined || version !== undefined)) {
-      return hasVersions && version !== undefined ? { existed: false, version: { id: version.id, isDeleteMarker: false } } : { existed: false }
+      return hasVersions && version !== undefined
+        ? { existed: false, version: { id: version.id, isDeleteMarker: false } }
+        : { existed: false }
     }
     if (isRefused(code)) throw refusal(code, condition)
-    if (hasVersions && version !== undefined) return { existed: true, version: { id: version.id, isDeleteMarker: code === OUTCOME.REMOVED_MARKER } }
+    if (hasVersions && version !== undefined)
+      return { existed: true, version: { id: version.id, isDeleteMarker: code === OUTCOME.REMOVED_MARKER } }
     return deleted(hasVersions, code, markerId)
   }
 
   /** Looks at the object, and deletes exactly the row that it has seen. */
   async #deleteJudged(
-    bucketId: BucketId, key: string, { ifMatch, ifSize, ifModifiedMs }: DeleteCondition, version?: VersionToRemove, origin?: EventOrigin,
+    bucketId: BucketId,
+    key: string,
+    { ifMatch, ifSize, ifModifiedMs }: DeleteCondition,
+    version?: VersionToRemove,
+    origin?: EventOrigin,
   ): Promise<DeleteOutcome> {
     for (let attempt = 0; attempt < MAX_LOOKS; attempt++) {
       const [row] = await this.#pool.query<[string, string, number, number]>(
-        'SELECT xmin::text, etag, size, modified_ms FROM objects WHERE bucket_id = $1 AND key = $2', [bucketId, key], 'judged',
+        'SELECT xmin::text, etag, size, modified_ms FROM objects WHERE bucket_id = $1 AND key = $2',
+        [bucketId, key],
+        'judged',
       )
       if (row === undefined && ifMatch !== undefined) throw refusal(OUTCOME.ABSENT, {})
       if (row === undefined) return { existed: false }
       const [revision, etag, size, modifiedMs] = row
-      const failed = ifMatch !== undefined && ifMatch !== '*' && ifMatch !== etag ? 'If-Match'
-        : ifSize !== undefined && ifSize !== size ? 'x-amz-if-match-size'
-        : ifModifiedMs !== undefined && Math.floor(ifModifiedMs / 1000) !== Math.floor(modifiedMs / 1000) ? 'x-amz-if-match-last-modified-time' : null
-      if (failed !== null) throw new AnvilError('PreconditionFailed', 'a condition of the request does not hold', { details: { condition: failed } })
+      const failed =
+        ifMatch !== undefined && ifMatch !== '*' && ifMatch !== etag
+          ? 'If-Match'
+          : ifSize !== undefined && ifSize !== size
+            ? 'x-amz-if-match-size'
+            : ifModifiedMs !== undefined && Math.floor(ifModifiedMs / 1000) !== Math.floor(modifiedMs / 1000)
+              ? 'x-amz-if-match-last-modified-time'
+              : null
+      if (failed !== null)
+        throw new AnvilError('PreconditionFailed', 'a condition of the request does not hold', {
+          details: { condition: failed },
+        })
       const markerId = newVersionId()
       const { code, hasVersions } = await this.#submit(bucketId, (hasVersions) => {
-        if (hasVersions && version !== undefined) throw new AnvilError('NotImplemented', 'conditions on the size or time of a version')
-        return { ...judged(hasVersions, { key, revision }, hasVersions ? 'deleteMarker' : 'delete', bucketId, markerId), origin }
+        if (hasVersions && version !== undefined)
+          throw new AnvilError('NotImplemented', 'conditions on the size or time of a version')
+        return {
+          ...judged(hasVersions, { key, revision }, hasVersions ? 'deleteMarker' : 'delete', bucketId, markerId),
+          origin,
+        }
       })
       if (!isRefused(code)) return deleted(hasVersions, code, markerId)
       if (code !== OUTCOME.PRECONDITION_FAILED && code !== OUTCOME.ABSENT) throw refusal(code, {})
@@ -125,16 +219,25 @@ export class Objects {
     const markerId = newVersionId()
     const isCurrent = row.versionId === undefined
     const { code } = await this.#submit(bucketId, (hasVersions) =>
-      (isCurrent || hasVersions ? judged(hasVersions, row, hasVersions && isCurrent ? 'expireMarker' : 'expire', bucketId, markerId) : null))
+      isCurrent || hasVersions
+        ? judged(hasVersions, row, hasVersions && isCurrent ? 'expireMarker' : 'expire', bucketId, markerId)
+        : null,
+    )
     if (code === OUTCOME.LOCKED) return 'locked'
     return isRefused(code) ? 'changed' : 'expired'
   }
 
   /** Each key on its own: one that fails does not stop the others. */
-  deleteMany(bucketId: BucketId, keys: DeleteRequest[], origin?: EventOrigin): Promise<(DeleteOutcome | { error: unknown })[]> {
+  deleteMany(
+    bucketId: BucketId,
+    keys: DeleteRequest[],
+    origin?: EventOrigin,
+  ): Promise<(DeleteOutcome | { error: unknown })[]> {
     return Promise.all(
       keys.map(({ key, version, ifMatch, ifSize, ifModifiedMs }) =>
-        this.delete(bucketId, key, { ifMatch, ifSize, ifModifiedMs }, version, origin).catch((error: unknown) => ({ error })),
+        this.delete(bucketId, key, { ifMatch, ifSize, ifModifiedMs }, version, origin).catch((error: unknown) => ({
+          error,
+        })),
       ),
     )
   }
@@ -143,7 +246,11 @@ export class Objects {
    * Submits the mutation for a bucket with or without versions, whichever it is.
    * @param mutation null: nothing to do in such a bucket
    */
-  async #submit(bucketId: BucketId, mutation: (hasVersions: boolean) => Mutation | null, mustHaveVersions = false): Promise<MutationResult & { hasVersions: boolean }> {
+  async #submit(
+    bucketId: BucketId,
+    mutation: (hasVersions: boolean) => Mutation | null,
+    mustHaveVersions = false,
+  ): Promise<MutationResult & { hasVersions: boolean }> {
     let hasVersions = mustHaveVersions || this.#versioned.has(bucketId)
     for (;;) {
       const wanted = mutation(hasVersions)
@@ -162,13 +269,30 @@ export class Objects {
 const MAX_LOOKS = 10
 
 /** The deletion of a row, if it is still as somebody has judged it. */
-function judged(hasVersions: boolean, { key, revision, versionId }: ExpiringObject, event: Mutation['event'], bucketId: BucketId, markerId: VersionId): Mutation {
+function judged(
+  hasVersions: boolean,
+  { key, revision, versionId }: ExpiringObject,
+  event: Mutation['event'],
+  bucketId: BucketId,
+  markerId: VersionId,
+): Mutation {
   const program = !hasVersions ? 'expire' : versionId === undefined ? 'markExpired' : 'removeExpired'
-  return { program, condition: revision, event, bucketId, key, record: null, versionId: versionId === undefined ? markerId : versionId, missing: null }
+  return {
+    program,
+    condition: revision,
+    event,
+    bucketId,
+    key,
+    record: null,
+    versionId: versionId === undefined ? markerId : versionId,
+    missing: null,
+  }
 }
 
 const deleted = (hasVersions: boolean, code: number, markerId: VersionId): DeleteOutcome =>
-  (hasVersions ? { existed: true, version: { id: code === OUTCOME.NULL_VERSION ? null : markerId, isDeleteMarker: true } } : { existed: true })
+  hasVersions
+    ? { existed: true, version: { id: code === OUTCOME.NULL_VERSION ? null : markerId, isDeleteMarker: true } }
+    : { existed: true }
 
 /** @throws AnvilError InvalidArgument for text that Postgres cannot hold */
 export function checkRecord(record: ObjectRecord): void {
@@ -188,7 +312,7 @@ function programOf({ ifNoneMatch, ifMatch }: WriteCondition): Program {
 
 function versionProgramOf({ ifNoneMatch, ifMatch }: WriteCondition, program: 'putVersion' | 'markDeleted'): Program {
   const condition = ifNoneMatch === undefined ? (ifMatch ?? null) : MUST_BE_ABSENT
-  return { program: condition === null ? program : `${program}If` satisfies ProgramName, condition }
+  return { program: condition === null ? program : (`${program}If` satisfies ProgramName), condition }
 }
 
 /** The error of a row that its batch left out. */
@@ -197,9 +321,13 @@ export function refusal(code: number, condition: WriteCondition): AnvilError {
     case OUTCOME.NO_SUCH_BUCKET:
       return new AnvilError('NoSuchBucket', 'the bucket does not exist or is being deleted')
     case OUTCOME.GROUP_CLOSED:
-      return new AnvilError('MetadataUnavailable', 'the placement group was closed during the upload', { details: { reason: 'placement-group-closed' } })
+      return new AnvilError('MetadataUnavailable', 'the placement group was closed during the upload', {
+        details: { reason: 'placement-group-closed' },
+      })
     case OUTCOME.CONDEMNED:
-      return new AnvilError('MetadataUnavailable', 'the upload took so long that its shards were given up', { details: { reason: 'condemned' } })
+      return new AnvilError('MetadataUnavailable', 'the upload took so long that its shards were given up', {
+        details: { reason: 'condemned' },
+      })
     case OUTCOME.PRECONDITION_FAILED:
       return new AnvilError('PreconditionFailed', 'a condition of the request does not hold', {
         details: { condition: condition.ifNoneMatch === undefined ? 'If-Match' : 'If-None-Match' },

@@ -1,7 +1,18 @@
-/** Placement groups: open, sealed, closed; and the compare-and-sets that move their members (rules `group-lock`, `generations` and `moves`). */
+/**
+ * Placement groups: open, sealed, closed; and the compare-and-sets that move their members (rules `group-lock`,
+ * `generations` and `moves`).
+ */
 import { AnvilError } from '../../shared/errors.ts'
 import type { BlobId, BucketId, DriveId, PgId } from '../../shared/ids.ts'
-import type { DatabaseIdentity, GroupShare, GroupTable, LossCost, PgState, PlacementGroup, WeakGroups } from './contract.ts'
+import type {
+  DatabaseIdentity,
+  GroupShare,
+  GroupTable,
+  LossCost,
+  PgState,
+  PlacementGroup,
+  WeakGroups,
+} from './contract.ts'
 import { EMPTY } from './drives.ts'
 import { requireIdentity, TIMELINE } from './identity.ts'
 import { DELETED_KEPT_MS, KnownGroups, PAGE } from './known-groups.ts'
@@ -13,14 +24,20 @@ import { belowFull, withoutDrives } from './weak-groups.ts'
 
 const STATES: PgState[] = ['open', 'sealed', 'closed']
 const CLOSED = 2
-/** Nodes and drives see timeline * GENERATION_SPAN + generation. So the generations of a promoted standby are all higher. */
+/**
+ * Nodes and drives see timeline * GENERATION_SPAN + generation. So the generations of a promoted standby are all
+ * higher.
+ */
 export const GENERATION_SPAN = 2 ** 32
 /** Ids that an old primary may have given and a promoted standby does not know of. */
 const FAILOVER_ID_GAP = 1_000_000
 
 /** The number of a group, as in maintenance/shares.ts. There are indexes on it. */
 export const numberOf = (pgId: string): string => `((${pgId} & 65535) * 40503 & 65535)`
-/** At most $4 groups of the share from $1 to $2, after the group $3. A separate `>= $1` would make Postgres scan from the start of the share for each page. */
+/**
+ * At most $4 groups of the share from $1 to $2, after the group $3. A separate `>= $1` would make Postgres scan from
+ * the start of the share for each page.
+ */
 const PAGE_OF_SHARE = `FROM placement_groups WHERE (${numberOf('id')}, id) > (greatest($1::int8, ${numberOf('$3::int8')}), $3::int8) AND ${numberOf('id')} < $2
   ORDER BY ${numberOf('id')}, id LIMIT $4`
 
@@ -33,8 +50,16 @@ const COLUMNS = `id, k, m, members, state, ${GENERATION}, ${BYTES}, opened_ms, i
 /** For lists, where an empty group has no bytes. */
 const LISTED = COLUMNS.replace(BYTES, HELD_BYTES)
 type Row = [
-  id: PgId, k: number, m: number, members: DriveId[], state: number, generation: number, bytes: number, openedMs: number,
-  incomingIndex: number | null, incomingDrive: DriveId | null,
+  id: PgId,
+  k: number,
+  m: number,
+  members: DriveId[],
+  state: number,
+  generation: number,
+  bytes: number,
+  openedMs: number,
+  incomingIndex: number | null,
+  incomingDrive: DriveId | null,
 ]
 
 function groupOf([id, k, m, members, state, generation, bytes, openedMs, index, drive]: Row): PlacementGroup {
@@ -59,7 +84,9 @@ export class PlacementGroups implements GroupTable {
       changes: async ({ from, to }, since) => {
         // Transactions below `until` have ended, so all that they changed is in this answer or in an earlier one.
         // With `+ 0`, Postgres finds the rows by their changes, and does not read the whole share.
-        const rows = await background.pool.query<[until: string, timeline: number, nowMs: number, deleted: PgId[], ...Row]>(
+        const rows = await background.pool.query<
+          [until: string, timeline: number, nowMs: number, deleted: PgId[], ...Row]
+        >(
           `SELECT pg_snapshot_xmin(pg_current_snapshot())::text, ${TIMELINE}, ${NOW_MS}, ARRAY(SELECT id FROM missing_groups WHERE changed_by >= $1::xid8), g.*
            FROM (VALUES (1)) AS one LEFT JOIN (
              SELECT ${LISTED} FROM placement_groups WHERE changed_by >= $1::xid8 AND ${numberOf('id')} + 0 >= $2 AND ${numberOf('id')} + 0 < $3
@@ -67,10 +94,17 @@ export class PlacementGroups implements GroupTable {
           [since, from, to],
         )
         const [until, timeline, nowMs, deleted] = rows[0]!
-        return { until, timeline, nowMs, deleted, rows: rows.flatMap(([, , , , ...row]) => ((row[0] as PgId | null) === null ? [] : groupOf(row))) }
+        return {
+          until,
+          timeline,
+          nowMs,
+          deleted,
+          rows: rows.flatMap(([, , , , ...row]) => ((row[0] as PgId | null) === null ? [] : groupOf(row))),
+        }
       },
       page: ({ from, to }, after, limit) => this.#select(PAGE_OF_SHARE, [from, to, after, limit]),
-      sizes: ({ from, to }, after, limit) => background.pool.query<[PgId, number]>(`SELECT id, ${HELD_BYTES} ${PAGE_OF_SHARE}`, [from, to, after, limit]),
+      sizes: ({ from, to }, after, limit) =>
+        background.pool.query<[PgId, number]>(`SELECT id, ${HELD_BYTES} ${PAGE_OF_SHARE}`, [from, to, after, limit]),
     })
   }
 
@@ -80,26 +114,39 @@ export class PlacementGroups implements GroupTable {
   }
 
   async getMany(ids: readonly PgId[]): Promise<Map<PgId, PlacementGroup>> {
-    const groups = ids.length === 0 ? [] : await this.#select('FROM placement_groups WHERE id = ANY($1::int8[])', [[...new Set(ids)]])
+    const groups =
+      ids.length === 0
+        ? []
+        : await this.#select('FROM placement_groups WHERE id = ANY($1::int8[])', [[...new Set(ids)]])
     return new Map(groups.map((group) => [group.id, group]))
   }
 
   async list({ states = STATES }: { states?: PgState[] } = {}): Promise<PlacementGroup[]> {
     const all: PlacementGroup[] = []
     for (;;) {
-      const page = await this.#select('FROM placement_groups WHERE state = ANY($1::int2[]) AND id > $2 ORDER BY id LIMIT $3', [states.map((state) => STATES.indexOf(state)), all.at(-1)?.id ?? 0, PAGE])
+      const page = await this.#select(
+        'FROM placement_groups WHERE state = ANY($1::int2[]) AND id > $2 ORDER BY id LIMIT $3',
+        [states.map((state) => STATES.indexOf(state)), all.at(-1)?.id ?? 0, PAGE],
+      )
       all.push(...page)
       if (page.length < PAGE) return all
     }
   }
 
-  ofShare(share: GroupShare, { states = STATES, sizes }: { states?: PgState[]; sizes?: true } = {}): Promise<readonly PlacementGroup[]> {
+  ofShare(
+    share: GroupShare,
+    { states = STATES, sizes }: { states?: PgState[]; sizes?: true } = {},
+  ): Promise<readonly PlacementGroup[]> {
     return this.#known.look(share, states, sizes ?? false)
   }
 
   onDrives(driveIds: readonly DriveId[], page?: { after: PgId | 0; limit: number }): Promise<PlacementGroup[]> {
     // With `+ 0`, Postgres finds the rows by their drives, and does not go through all ids.
-    return this.#select('FROM placement_groups WHERE members && $1::uuid[] AND id + 0 > $2 ORDER BY id + 0 LIMIT $3', [driveIds, page?.after ?? 0, page?.limit ?? null])
+    return this.#select('FROM placement_groups WHERE members && $1::uuid[] AND id + 0 > $2 ORDER BY id + 0 LIMIT $3', [
+      driveIds,
+      page?.after ?? 0,
+      page?.limit ?? null,
+    ])
   }
 
   moving(): Promise<PlacementGroup[]> {
@@ -107,12 +154,14 @@ export class PlacementGroups implements GroupTable {
   }
 
   async bytesOnDrives(): Promise<Map<DriveId, number>> {
-    return new Map(await this.#background.pool.query<[DriveId, number]>(
-      `WITH sized AS MATERIALIZED (
+    return new Map(
+      await this.#background.pool.query<[DriveId, number]>(
+        `WITH sized AS MATERIALIZED (
          SELECT CASE WHEN incoming_drive IS NULL THEN members ELSE array_replace(members, members[incoming_index + 1], incoming_drive) END AS members, ${HELD_BYTES}::float8 / k AS bytes
          FROM placement_groups
        ) SELECT drive_id, sum(bytes) FROM (SELECT unnest(members) AS drive_id, bytes FROM sized) AS shards GROUP BY drive_id`,
-    ))
+      ),
+    )
   }
 
   belowFull(code: { k: number; m: number } | null, absent: readonly DriveId[]): Promise<WeakGroups> {
@@ -135,17 +184,24 @@ export class PlacementGroups implements GroupTable {
     if (open !== null) return open
     return this.#requests.transactions.run(async (session) => {
       await this.#skipIdsAfterFailover(session)
-      // One at a time. Otherwise those that lose the race would use up ids, and leave holes in the ranges of deleted ids.
-      await session.query('SELECT pg_advisory_xact_lock(hashtextextended($1, 0))', [`placement group ${k}+${m} ${members.join()}`])
+      // One at a time. Otherwise those that lose the race would use up ids, and leave holes in the ranges of deleted
+      // ids.
+      await session.query('SELECT pg_advisory_xact_lock(hashtextextended($1, 0))', [
+        `placement group ${k}+${m} ${members.join()}`,
+      ])
       const other = await find(session)
       if (other !== null) return other
-      // A node that is removed while it runs sees only its own drives until it ends. Data that it wrote there would be lost.
+      // A node that is removed while it runs sees only its own drives until it ends. Data that it wrote there would be
+      // lost.
       const drives = await session.query<[state: number, drain: number]>(
-        'SELECT state, drain FROM drives WHERE drive_id = ANY($1::uuid[]) ORDER BY drive_id FOR SHARE', [members],
+        'SELECT state, drain FROM drives WHERE drive_id = ANY($1::uuid[]) ORDER BY drive_id FOR SHARE',
+        [members],
       )
-      if (drives.filter(([state]) => state === 1).length > m) throw new AnvilError('InsufficientRedundancy', 'these drives were declared lost')
+      if (drives.filter(([state]) => state === 1).length > m)
+        throw new AnvilError('InsufficientRedundancy', 'these drives were declared lost')
       // Somebody was told that it may be removed.
-      if (drives.some(([, drain]) => drain === EMPTY)) throw new AnvilError('InsufficientRedundancy', 'one of these drives was drained and is out of use')
+      if (drives.some(([, drain]) => drain === EMPTY))
+        throw new AnvilError('InsufficientRedundancy', 'one of these drives was drained and is out of use')
       for (;;) {
         // A node of an earlier version takes no such lock: a conflict with its row waits for it; then it is found.
         await session.query(
@@ -162,7 +218,10 @@ export class PlacementGroups implements GroupTable {
   }
 
   async seal(id: PgId): Promise<void> {
-    await this.#requests.pool.query(`UPDATE placement_groups SET state = 1, sealed_ms = ${CLOCK_MS} WHERE id = $1 AND state = 0`, [id])
+    await this.#requests.pool.query(
+      `UPDATE placement_groups SET state = 1, sealed_ms = ${CLOCK_MS} WHERE id = $1 AND state = 0`,
+      [id],
+    )
   }
 
   /** Waits for the commits that hold the shared lock. */
@@ -172,13 +231,16 @@ export class PlacementGroups implements GroupTable {
 
   async closed(after: PgId | null, limit: number): Promise<{ id: PgId; bytes: number }[]> {
     const rows = await this.#background.pool.query<[PgId, number]>(
-      `SELECT id, ${BYTES} FROM placement_groups WHERE state = ${CLOSED} AND id > $1 ORDER BY id LIMIT $2`, [after ?? 0, limit],
+      `SELECT id, ${BYTES} FROM placement_groups WHERE state = ${CLOSED} AND id > $1 ORDER BY id LIMIT $2`,
+      [after ?? 0, limit],
     )
     return rows.map(([id, bytes]) => ({ id, bytes }))
   }
 
   async sealed(): Promise<{ ids: PgId[]; turns: number }> {
-    const [row] = await this.#background.pool.query<[PgId[], number]>('SELECT ARRAY(SELECT id FROM placement_groups WHERE state = 1 ORDER BY id), placement_turns FROM regional_marker')
+    const [row] = await this.#background.pool.query<[PgId[], number]>(
+      'SELECT ARRAY(SELECT id FROM placement_groups WHERE state = 1 ORDER BY id), placement_turns FROM regional_marker',
+    )
     const [ids, turns] = row!
     return { ids, turns }
   }
@@ -203,7 +265,10 @@ export class PlacementGroups implements GroupTable {
 
   beginMove(id: PgId, index: number, to: DriveId, generation: number): Promise<PlacementGroup | null> {
     return this.#background.transactions.run(async (session) => {
-      const [drive] = await session.query<[state: number, drain: number]>('SELECT state, drain FROM drives WHERE drive_id = $1 FOR SHARE', [to])
+      const [drive] = await session.query<[state: number, drain: number]>(
+        'SELECT state, drain FROM drives WHERE drive_id = $1 FOR SHARE',
+        [to],
+      )
       if (drive !== undefined && drive.some((mark) => mark > 0)) return null
       const [row] = await session.query<Row>(
         `UPDATE placement_groups SET incoming_index = $2::int2, incoming_drive = $3::uuid, generation = generation + 1
@@ -224,7 +289,14 @@ export class PlacementGroups implements GroupTable {
     return rows.length === 1
   }
 
-  replaceMember(id: PgId, index: number, from: DriveId, to: DriveId, generation: number, under?: DatabaseIdentity): Promise<boolean> {
+  replaceMember(
+    id: PgId,
+    index: number,
+    from: DriveId,
+    to: DriveId,
+    generation: number,
+    under?: DatabaseIdentity,
+  ): Promise<boolean> {
     return this.#background.transactions.run(async (session) => {
       await requireIdentity(session, under)
       const rows = await session.query(
@@ -238,7 +310,9 @@ export class PlacementGroups implements GroupTable {
     })
   }
 
-  /** Notes committed bytes, or removed ones as a negative number; they reach the database with the next `flushBytes`. */
+  /**
+   * Notes committed bytes, or removed ones as a negative number; they reach the database with the next `flushBytes`.
+   */
   addBytes(pgId: number, bytes: number): void {
     const noted = this.#bytes.get(pgId) ?? { added: 0, removed: 0 }
     noted[bytes < 0 ? 'removed' : 'added'] += Math.abs(bytes)
@@ -253,7 +327,8 @@ export class PlacementGroups implements GroupTable {
     const ids = [...bytes.keys()].sort((a, b) => a - b)
     try {
       await this.#requests.pool.query(
-        // An update only: a group that was deleted meanwhile leaves nothing behind. Only groups that never held anything have 0.
+        // An update only: a group that was deleted meanwhile leaves nothing behind. Only groups that never held
+        // anything have 0.
         `UPDATE placement_group_sizes AS s SET bytes = greatest(least(s.bytes + n.added, 1), s.bytes + n.added - n.removed)
          FROM (SELECT * FROM unnest($1::int8[], $2::int8[], $3::int8[]) AS new (id, added, removed) ORDER BY id) AS n WHERE s.pg_id = n.id`,
         [ids, ids.map((id) => bytes.get(id)!.added), ids.map((id) => bytes.get(id)!.removed)],
@@ -273,7 +348,9 @@ export class PlacementGroups implements GroupTable {
 
   /** Ids that the old primary gave and lost in a failover must not come again. */
   async #skipIdsAfterFailover(session: Session): Promise<void> {
-    const [marker] = await session.query<[known: number, now: number]>(`SELECT timeline, ${TIMELINE} FROM regional_marker`)
+    const [marker] = await session.query<[known: number, now: number]>(
+      `SELECT timeline, ${TIMELINE} FROM regional_marker`,
+    )
     if (marker === undefined || marker[0] === marker[1]) return
     const [locked] = await session.query<[known: number]>('SELECT timeline FROM regional_marker FOR UPDATE')
     if (locked![0] === marker[1]) return
@@ -291,20 +368,30 @@ const sameGeneration = (parameter: string): string =>
   `generation = ${parameter}::int8 % ${GENERATION_SPAN} AND ${TIMELINE} = ${parameter}::int8 / ${GENERATION_SPAN}`
 
 /**
- * What every commit that names a group does: takes the shared lock and judges the locked row (rule `group-lock`), refuses condemned
- * pairs (rule `orphans`). The transaction has its id already. @throws AnvilError MetadataUnavailable
+ * What every commit that names a group does: takes the shared lock and judges the locked row (rule `group-lock`),
+ * refuses condemned pairs (rule `orphans`). The transaction has its id already. @throws AnvilError MetadataUnavailable
  */
 export async function lockGroupFor(session: Session, bucketId: BucketId, blobId: BlobId, pgId: PgId): Promise<void> {
-  const [group] = await session.query<[number]>('SELECT state FROM placement_groups WHERE id = $1 FOR SHARE', [pgId], 'lock-pg')
+  const [group] = await session.query<[number]>(
+    'SELECT state FROM placement_groups WHERE id = $1 FOR SHARE',
+    [pgId],
+    'lock-pg',
+  )
   if (group === undefined || group[0] === CLOSED) {
-    throw new AnvilError('MetadataUnavailable', 'the placement group is closed', { details: { reason: 'placement-group-closed' } })
+    throw new AnvilError('MetadataUnavailable', 'the placement group is closed', {
+      details: { reason: 'placement-group-closed' },
+    })
   }
   await refuseCondemned(session, bucketId, blobId, pgId)
 }
 
 /** @throws AnvilError MetadataUnavailable */
 export async function refuseCondemned(session: Session, bucketId: BucketId, blobId: BlobId, pgId: PgId): Promise<void> {
-  const [condemned] = await session.query('SELECT 1 FROM condemned WHERE bucket_id = $1 AND blob_id = $2 AND pg_id = $3', [bucketId, blobId, pgId], 'condemned')
+  const [condemned] = await session.query(
+    'SELECT 1 FROM condemned WHERE bucket_id = $1 AND blob_id = $2 AND pg_id = $3',
+    [bucketId, blobId, pgId],
+    'condemned',
+  )
   if (condemned !== undefined) {
     throw new AnvilError('MetadataUnavailable', 'the shards were given up', { details: { reason: 'condemned' } })
   }

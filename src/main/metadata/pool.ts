@@ -1,5 +1,6 @@
 /**
- * Connections to the primary for one purpose. Lost ones are replaced, with growing pauses. Callers wait for a bounded time (rule `postgres-away`).
+ * Connections to the primary for one purpose. Lost ones are replaced, with growing pauses. Callers wait for a bounded
+ * time (rule `postgres-away`).
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AnvilError } from '../../shared/errors.ts'
@@ -52,7 +53,10 @@ export class Pool {
     return this.#options.waitMs
   }
 
-  /** A connection for this caller alone; give it back with `release`. @throws AnvilError MetadataUnavailable, ShuttingDown */
+  /**
+   * A connection for this caller alone; give it back with `release`.
+   * @throws AnvilError MetadataUnavailable, ShuttingDown
+   */
   async acquire(deadlineMs = Date.now() + this.#options.waitMs): Promise<Session> {
     try {
       return await this.#acquire(deadlineMs)
@@ -72,7 +76,10 @@ export class Pool {
     this.#waiters.shift()?.wake()
   }
 
-  /** One statement on any connection. It is sent again if the connection is lost, so it must be a read or a write that may happen twice. */
+  /**
+   * One statement on any connection. It is sent again if the connection is lost, so it must be a read or a write that
+   * may happen twice.
+   */
   query<Row extends unknown[]>(text: string, values: unknown[] = [], name?: string): Promise<Row[]> {
     return this.#run((session) => session.query<Row>(text, values, name))
   }
@@ -83,11 +90,20 @@ export class Pool {
   }
 
   /** The same for a statement that `setup` has prepared. */
-  call<Row>(statement: string, values: readonly string[], last: Buffer, results: Results<Row>, deadlineMs: number): Promise<Row[]> {
+  call<Row>(
+    statement: string,
+    values: readonly string[],
+    last: Buffer,
+    results: Results<Row>,
+    deadlineMs: number,
+  ): Promise<Row[]> {
     return this.#run((session) => session.call(statement, values, last, results), deadlineMs)
   }
 
-  async #run<Row>(statement: (session: Session) => Promise<Row[]>, deadlineMs = Date.now() + this.#options.waitMs): Promise<Row[]> {
+  async #run<Row>(
+    statement: (session: Session) => Promise<Row[]>,
+    deadlineMs = Date.now() + this.#options.waitMs,
+  ): Promise<Row[]> {
     for (;;) {
       const session = await this.acquire(deadlineMs)
       try {
@@ -110,13 +126,14 @@ export class Pool {
     this.#closed = true
     clearInterval(this.#shrinking)
     for (const waiter of this.#waiters.splice(0)) waiter.wake()
-    await Promise.all(this.#idle.splice(0).map(({ session }) => session.end().catch(() => undefined))) // Gone already, then.
+    // Gone already, then.
+    await Promise.all(this.#idle.splice(0).map(({ session }) => session.end().catch(() => undefined)))
   }
 
   async #acquire(deadlineMs: number): Promise<Session> {
     let backoffMs = FIRST_BACKOFF_MS
     let patienceMs = this.#options.patienceMs ?? 0
-    for (let failure: unknown = null; ; ) {
+    for (let failure: unknown = null; ;) {
       if (this.#closed) throw new AnvilError('ShuttingDown', 'the metadata is closed')
       const idle = this.#idle.pop()
       if (idle !== undefined) {
@@ -160,7 +177,10 @@ export class Pool {
     const beforeMs = performance.now() - this.#options.idleMs
     while (this.#idle.length > 0 && this.#idle[0]!.sinceMs < beforeMs) {
       this.#open--
-      void this.#idle.shift()!.session.end().catch(() => undefined) // Gone already, then.
+      void this.#idle
+        .shift()!
+        .session.end()
+        .catch(() => undefined) // Gone already, then.
     }
   }
 
@@ -173,10 +193,13 @@ export class Pool {
           resolve(true)
         },
       }
-      const timer = setTimeout(() => {
-        this.#waiters.splice(this.#waiters.indexOf(waiter), 1)
-        resolve(false)
-      }, Math.max(0, deadlineMs - Date.now()))
+      const timer = setTimeout(
+        () => {
+          this.#waiters.splice(this.#waiters.indexOf(waiter), 1)
+          resolve(false)
+        },
+        Math.max(0, deadlineMs - Date.now()),
+      )
       this.#waiters.push(waiter)
     })
   }

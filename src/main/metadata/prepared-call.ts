@@ -1,6 +1,7 @@
 /**
- * Runs a prepared statement whose last parameter is binary. pg copies a large value several times, and
- * has much overhead for a small one. This class writes the protocol's messages itself (Bind, Execute, Sync), all at once. To run it: `client.query(call)`.
+ * Runs a prepared statement whose last parameter is binary. pg copies a large value several times, and has much
+ * overhead for a small one. This class writes the protocol's messages itself (Bind, Execute, Sync), all at once. To run
+ * it: `client.query(call)`.
  * https://www.postgresql.org/docs/18/protocol-message-formats.html
  */
 import type { Connection } from 'pg'
@@ -58,7 +59,10 @@ export class PreparedCall<Row> {
 
 function messagesOf(statement: string, values: readonly string[], last: Buffer, resultFormat: number): Buffer {
   const params = values.length + 1
-  const bindBytes = values.reduce((sum, value) => sum + 4 + value.length, 1 + 4 + 1 + statement.length + 1 + 2 + 2 * params + 2 + 4 + last.length + 4)
+  const bindBytes = values.reduce(
+    (sum, value) => sum + 4 + value.length,
+    1 + 4 + 1 + statement.length + 1 + 2 + 2 * params + 2 + 4 + last.length + 4,
+  )
   const bytes = Buffer.allocUnsafe(bindBytes + END.length)
   bytes[0] = 0x42
   bytes.writeInt32BE(bindBytes - 1, 1)

@@ -1,7 +1,7 @@
 /**
- * The group commit: one call of one PL/pgSQL function, so one transaction and one round trip, for a batch of any size. Each connection
- * has the function in `pg_temp` and keeps the plans of its statements. Steps that a batch does not need are left out: starting a
- * statement that finds nothing to do costs as much as writing a row.
+ * The group commit: one call of one PL/pgSQL function, so one transaction and one round trip, for a batch of any size.
+ * Each connection has the function in `pg_temp` and keeps the plans of its statements. Steps that a batch does not need
+ * are left out: starting a statement that finds nothing to do costs as much as writing a row.
  *
  * The function is volatile, so each statement sees what was committed before it began. Several of them need that:
  *
@@ -21,7 +21,14 @@ import { ADD_REPLICAS, RAISE_IMPORTED, TELL_OF_REPLICAS } from './replica-progra
 import { lostContent, outcome, refuse, REFUSED } from './steps.ts'
 import { noteUsage } from './usage.ts'
 import {
-  addIdentifiedVersions, CHECK_CONDITIONS, LOCK_VERSIONS, MARK_DELETED, PROMOTE_VERSIONS, REMOVE_VERSIONS, VERSIONING, writeVersions,
+  addIdentifiedVersions,
+  CHECK_CONDITIONS,
+  LOCK_VERSIONS,
+  MARK_DELETED,
+  PROMOTE_VERSIONS,
+  REMOVE_VERSIONS,
+  VERSIONING,
+  writeVersions,
 } from './version-programs.ts'
 
 const ADMIT = `
@@ -115,10 +122,14 @@ const keepUnchanged = (revision: string): string => `
   FOR i IN 1 .. cardinality(stage) LOOP
     stage[i].condition := NULL;
   END LOOP;`
-const KEEP_UNCHANGED = keepUnchanged('(SELECT o.xmin::text FROM objects AS o WHERE o.bucket_id = s.bucket_id AND o.key = s.key)')
+const KEEP_UNCHANGED = keepUnchanged(
+  '(SELECT o.xmin::text FROM objects AS o WHERE o.bucket_id = s.bucket_id AND o.key = s.key)',
+)
 const noncurrentRevision = (version: string): string =>
   `(SELECT v.xmin::text FROM object_versions AS v WHERE v.bucket_id = s.bucket_id AND v.version_id ${version} AND v.key = s.key)`
-const KEEP_UNCHANGED_VERSIONS = keepUnchanged(`CASE WHEN s.version_id IS NULL THEN ${noncurrentRevision('IS NULL')} ELSE ${noncurrentRevision('= s.version_id')} END`)
+const KEEP_UNCHANGED_VERSIONS = keepUnchanged(
+  `CASE WHEN s.version_id IS NULL THEN ${noncurrentRevision('IS NULL')} ELSE ${noncurrentRevision('= s.version_id')} END`,
+)
 
 const PUT_VERSIONS = `
   IF is_suspended THEN
@@ -145,13 +156,18 @@ const STORED = `
 /** What follows a write, for the rows that are left: their blobs, and what listeners are told. */
 const WRITTEN = `${STORED}
   IF has_listeners THEN
-    ${appendEvents(`(
+    ${appendEvents(
+      `(
       SELECT o.bucket_id, o.key, o.modified_ms, o.size, o.etag, o.version_id FROM unnest(stage) AS s JOIN objects AS o USING (bucket_id, key)
-    )`, '= ANY (buckets)', 'event')};
+    )`,
+      '= ANY (buckets)',
+      'event',
+    )};
   END IF;`
 
 /** @param versionId of what was removed */
-const deleted = (versionId: string): string => tellOfDeleted(`SELECT bucket_id, key, ${versionId} AS version_id, ${NOW_MS} AS modified_ms FROM unnest(stage)`)
+const deleted = (versionId: string): string =>
+  tellOfDeleted(`SELECT bucket_id, key, ${versionId} AS version_id, ${NOW_MS} AS modified_ms FROM unnest(stage)`)
 
 /** @param source a query for the columns bucket_id, key, version_id and modified_ms */
 const tellOfDeleted = (source: string): string => `
@@ -210,8 +226,9 @@ export const removesVersions = (program: ProgramName): boolean => program.starts
 export const COMMIT_BATCH = 'commit-batch'
 
 /**
- * For a new connection of the writer. `stage` has the rows that are still in the batch; those that a step refuses leave it. `lost` has
- * the contents that lose a reference. A step writes what the answer must say of single rows into `told`, and `odd` collects all of it.
+ * For a new connection of the writer. `stage` has the rows that are still in the batch; those that a step refuses leave
+ * it. `lost` has the contents that lose a reference. A step writes what the answer must say of single rows into `told`,
+ * and `odd` collects all of it.
  */
 export const WRITER_SETUP = `
   SELECT FROM bucket_state LIMIT 0; -- fails now, and not at the first batch, if the database has not been migrated
@@ -239,7 +256,9 @@ export const WRITER_SETUP = `
       PERFORM set_config('${ORIGINS}', origins, true);
     END IF;
     CASE program
-      ${Object.entries(PROGRAMS).map(([name, steps]) => `WHEN '${name}' THEN ${steps.join('\n')}`).join('\n')}
+      ${Object.entries(PROGRAMS)
+        .map(([name, steps]) => `WHEN '${name}' THEN ${steps.join('\n')}`)
+        .join('\n')}
     END CASE;
     ${FINISH}
   END $function$;
@@ -261,6 +280,27 @@ export interface BatchCall {
 const list = (values: Iterable<number | string>): string => `{${[...values].join()}}`
 
 /** The parameters of COMMIT_BATCH, but for the last: a RowArray of the mutations. */
-export const batchValues = ({ program, event, buckets, groups, isIncomplete, origins, batchId, acknowledged, backend }: BatchCall): string[] => [
-  program, eventKind(event), list(buckets), list(groups), hasVersions(program), isIncomplete, batchId, list(acknowledged), backend.pid, backend.startUs, originsText(origins),
-].map(String)
+export const batchValues = ({
+  program,
+  event,
+  buckets,
+  groups,
+  isIncomplete,
+  origins,
+  batchId,
+  acknowledged,
+  backend,
+}: BatchCall): string[] =>
+  [
+    program,
+    eventKind(event),
+    list(buckets),
+    list(groups),
+    hasVersions(program),
+    isIncomplete,
+    batchId,
+    list(acknowledged),
+    backend.pid,
+    backend.startUs,
+    originsText(origins),
+  ].map(String)

@@ -1,6 +1,6 @@
 /**
- * Reads of live objects. Reads of one bucket that wait at the same time share a query. None joins a query that was sent already: it
- * could return an object that was replaced since.
+ * Reads of live objects. Reads of one bucket that wait at the same time share a query. None joins a query that was sent
+ * already: it could return an object that was replaced since.
  */
 import type { BucketId } from '../../shared/ids.ts'
 import type { DataRow } from './binary-rows.ts'
@@ -51,7 +51,8 @@ export class Reader<Row extends { key: string }, Found> {
     if (!isStorable(key)) return Promise.resolve(null)
     return new Promise((resolve, reject) => {
       let batch = this.#next.get(bucketId)
-      if (batch === undefined) this.#next.set(bucketId, (batch = { keys: new Map(), deadlineMs: Date.now() + this.#pool.waitMs }))
+      if (batch === undefined)
+        this.#next.set(bucketId, (batch = { keys: new Map(), deadlineMs: Date.now() + this.#pool.waitMs }))
       const waiting = batch.keys.get(key)
       if (waiting === undefined) batch.keys.set(key, [{ resolve, reject }])
       else waiting.push({ resolve, reject })
@@ -91,7 +92,13 @@ export class Reader<Row extends { key: string }, Found> {
   async #read(bucketId: BucketId, { keys: batch, deadlineMs }: Batch<Found>): Promise<void> {
     const { name, of } = this.#wanted
     try {
-      const rows = await this.#pool.call(name, [String(bucketId)], textArray([...batch.keys()]), this.#results, deadlineMs)
+      const rows = await this.#pool.call(
+        name,
+        [String(bucketId)],
+        textArray([...batch.keys()]),
+        this.#results,
+        deadlineMs,
+      )
       for (const row of rows) {
         const waiting = batch.get(row.key)
         if (waiting === undefined) continue
@@ -110,11 +117,19 @@ export class Reader<Row extends { key: string }, Found> {
 
 /** For connections that readers use. */
 export const readerSetup = (wanted: readonly Pick<Wanted<unknown, unknown>, 'name' | 'selection'>[]): string =>
-  wanted.map(({ name, selection }) => `PREPARE "${name}" (int8, text[]) AS SELECT ${selection.columns} FROM objects WHERE bucket_id = $1 AND key = ANY($2)`).join('; ')
+  wanted
+    .map(
+      ({ name, selection }) =>
+        `PREPARE "${name}" (int8, text[]) AS SELECT ${selection.columns} FROM objects WHERE bucket_id = $1 AND key = ANY($2)`,
+    )
+    .join('; ')
 
 const TEXT = 25
 
-/** array_recv in Postgres' source: count of dimensions, whether any text is null, type, length, lower bound; then each text with its length. */
+/**
+ * array_recv in Postgres' source: count of dimensions, whether any text is null, type, length, lower bound; then each
+ * text with its length.
+ */
 function textArray(texts: readonly string[]): Buffer {
   const bytes = Buffer.allocUnsafe(texts.reduce((sum, text) => sum + 4 + text.length * 3, 20))
   let at = 0

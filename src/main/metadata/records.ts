@@ -2,7 +2,17 @@
 import type { BlobId, BucketId, PgId, UploadId } from '../../shared/ids.ts'
 import type { ObjectAcl } from '../../shared/acl.ts'
 import type { ChecksumAlgorithm, ChecksumType } from '../../shared/checksums.ts'
-import type { Body, BodyHead, Checksum, Encryption, ObjectRecord, PartRecord, Retention, StoredHeaders, UploadRecord } from './contract.ts'
+import type {
+  Body,
+  BodyHead,
+  Checksum,
+  Encryption,
+  ObjectRecord,
+  PartRecord,
+  Retention,
+  StoredHeaders,
+  UploadRecord,
+} from './contract.ts'
 
 export const BODY_INLINE = 0
 export const BODY_BLOB = 1
@@ -11,7 +21,8 @@ export const BODY_PARTS = 2
 const STANDARD = 'STANDARD'
 export const NOT_ENCRYPTED: Encryption = { kind: 'none' }
 
-export const storageClassColumn = (storageClass: string): string | null => (storageClass === STANDARD ? null : storageClass)
+export const storageClassColumn = (storageClass: string): string | null =>
+  storageClass === STANDARD ? null : storageClass
 export const storageClassOf = (column: string | null): string => column ?? STANDARD
 
 /** `algorithm:F|C:value` */
@@ -63,32 +74,56 @@ function attributes({ headers, userMetadata, encryption, acl, replication }: Wit
 const jsonColumn = (value: object): string | null => (isEmpty(value) ? null : JSON.stringify(value))
 export const attributesColumn = (record: WithAttributes): string | null => jsonColumn(attributes(record))
 export const tagsColumn = (tags: Record<string, string>): string | null => jsonColumn(tags)
-export const tagsOf = (column: string | null): Record<string, string> => (column === null ? {} : (JSON.parse(column) as Record<string, string>))
+export const tagsOf = (column: string | null): Record<string, string> =>
+  column === null ? {} : (JSON.parse(column) as Record<string, string>)
 
-export const attributesOf = (column: string | null): Attributes => (column === null ? {} : (JSON.parse(column) as Attributes))
+export const attributesOf = (column: string | null): Attributes =>
+  column === null ? {} : (JSON.parse(column) as Attributes)
 
 // Columns of a body, in `objects` and `parts`.
 const BODY_NUMBERS = { inline: BODY_INLINE, blob: BODY_BLOB, parts: BODY_PARTS }
 export const bodyNumber = (body: BodyHead): number => BODY_NUMBERS[body.kind]
-export const contentId = (body: BodyHead): string => (body.kind === 'inline' ? body.blobId : body.kind === 'blob' ? body.blob.blobId : body.uploadId)
+export const contentId = (body: BodyHead): string =>
+  body.kind === 'inline' ? body.blobId : body.kind === 'blob' ? body.blob.blobId : body.uploadId
 export const groupHint = (body: BodyHead): number | null => (body.kind === 'blob' ? body.blob.pgId : null)
 export const stripeBytes = (body: BodyHead): number | null => (body.kind === 'blob' ? body.blob.stripeBytes : null)
 export const partCount = (body: BodyHead): number | null => (body.kind === 'parts' ? body.partCount : null)
 export const inlineData = (body: Body): Buffer | null => (body.kind === 'inline' ? body.data : null)
 
 /** A body from its columns, but for the bytes of an inline one. */
-export function bodyOf(body: number, content: string, size: number, pgId: number | null, stripe: number | null, parts: number | null): BodyHead {
+export function bodyOf(
+  body: number,
+  content: string,
+  size: number,
+  pgId: number | null,
+  stripe: number | null,
+  parts: number | null,
+): BodyHead {
   if (body === BODY_INLINE) return { kind: 'inline', blobId: content as BlobId }
   if (body === BODY_PARTS) return { kind: 'parts', uploadId: content as UploadId, partCount: parts ?? 0 }
-  return { kind: 'blob', blob: { blobId: content as BlobId, pgId: (pgId ?? 0) as PgId, size, stripeBytes: stripe ?? 0 } }
+  return {
+    kind: 'blob',
+    blob: { blobId: content as BlobId, pgId: (pgId ?? 0) as PgId, size, stripeBytes: stripe ?? 0 },
+  }
 }
 
-export const withData = (body: BodyHead, data: Buffer | null): Body => (body.kind === 'inline' ? { ...body, data: data ?? Buffer.alloc(0) } : body)
+export const withData = (body: BodyHead, data: Buffer | null): Body =>
+  body.kind === 'inline' ? { ...body, data: data ?? Buffer.alloc(0) } : body
 
-export const PART_COLUMNS = 'part_number, size, etag, checksum, modified_ms, body, blob_id, pg_id, stripe_bytes, data, start'
+export const PART_COLUMNS =
+  'part_number, size, etag, checksum, modified_ms, body, blob_id, pg_id, stripe_bytes, data, start'
 export type PartRow = [
-  partNumber: number, size: number, etag: string, checksum: string | null, modifiedMs: number, body: number, blobId: string,
-  pgId: number | null, stripeBytes: number | null, data: Buffer | null, start: number | null,
+  partNumber: number,
+  size: number,
+  etag: string,
+  checksum: string | null,
+  modifiedMs: number,
+  body: number,
+  blobId: string,
+  pgId: number | null,
+  stripeBytes: number | null,
+  data: Buffer | null,
+  start: number | null,
 ]
 
 /** `algorithm:value` */
@@ -109,7 +144,14 @@ export function partOf(row: PartRow): PartRecord {
 }
 
 export const UPLOAD_COLUMNS = 'upload_id, key, initiator, started_ms, storage_class, attributes'
-export type UploadRow = [uploadId: string, key: string, initiator: string, startedMs: number, storageClass: string | null, attributes: string | null]
+export type UploadRow = [
+  uploadId: string,
+  key: string,
+  initiator: string,
+  startedMs: number,
+  storageClass: string | null,
+  attributes: string | null,
+]
 
 export function uploadAttributesColumn(upload: UploadRecord): string | null {
   const all = attributes(upload)

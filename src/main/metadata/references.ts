@@ -1,9 +1,10 @@
 /**
- * References of blobs and manifests (rule `live-references`). The row of an object holds one reference, to its blob or to its manifest;
- * each part of a manifest holds one to its blob.
+ * References of blobs and manifests (rule `live-references`). The row of an object holds one reference, to its blob or
+ * to its manifest; each part of a manifest holds one to its blob.
  *
- * A transaction that replaces or deletes an object also drops its reference, in a statement after the one that locked the object. An
- * earlier statement might not see the row of the blob, which another writer may have committed a moment ago.
+ * A transaction that replaces or deletes an object also drops its reference, in a statement after the one that locked
+ * the object. An earlier statement might not see the row of the blob, which another writer may have committed a moment
+ * ago.
  */
 import { BODY_BLOB, BODY_PARTS } from './records.ts'
 

@@ -1,6 +1,6 @@
 /**
- * Renames an object: its row gets another key, and its blob keeps its reference. Only what had the new key before loses one. Listeners
- * are told of a copy and a delete, since that is how clients rename without this operation.
+ * Renames an object: its row gets another key, and its blob keeps its reference. Only what had the new key before loses
+ * one. Listeners are told of a copy and a delete, since that is how clients rename without this operation.
  */
 import { AnvilError } from '../../shared/errors.ts'
 import type { BucketId } from '../../shared/ids.ts'
@@ -33,7 +33,8 @@ export class Renames {
   async rename(request: RenameRequest): Promise<void> {
     checkKey(request.to)
     if (!isStorable(request.from)) throw refusal(OUTCOME.ABSENT, {})
-    // Somebody may create the new key after it was found absent. Then begin again, so that the conditions are checked with that object.
+    // Somebody may create the new key after it was found absent. Then begin again, so that the conditions are checked
+    // with that object.
     while (!(await this.#transactions.run((session) => attempt(session, request))));
   }
 
@@ -43,12 +44,19 @@ export class Renames {
 }
 
 /** False: the new key was created meanwhile. */
-async function attempt(session: Session, { bucketId, from, to, check, token, parameters, origin }: RenameRequest): Promise<boolean> {
+async function attempt(
+  session: Session,
+  { bucketId, from, to, check, token, parameters, origin }: RenameRequest,
+): Promise<boolean> {
   const { hasVersions } = await lockBucket(session, bucketId)
-  if (hasVersions) throw new AnvilError('InvalidBucketState', 'Objects cannot be renamed in a bucket that has, or had, versioning.')
+  if (hasVersions)
+    throw new AnvilError('InvalidBucketState', 'Objects cannot be renamed in a bucket that has, or had, versioning.')
   if (token !== undefined && (await wasDone(session, bucketId, token, parameters))) return true
   const found = await session.rows(
-    `SELECT ${HEAD.columns} FROM objects WHERE bucket_id = $1 AND key = ANY($2::text[]) ORDER BY key FOR UPDATE`, [bucketId, [from, to]], 'lock-names', HEAD.read,
+    `SELECT ${HEAD.columns} FROM objects WHERE bucket_id = $1 AND key = ANY($2::text[]) ORDER BY key FOR UPDATE`,
+    [bucketId, [from, to]],
+    'lock-names',
+    HEAD.read,
   )
   const [source, destination] = [from, to].map((name) => found.find(({ key }) => key === name))
   if (source === undefined) throw refusal(OUTCOME.ABSENT, {})
@@ -56,25 +64,41 @@ async function attempt(session: Session, { bucketId, from, to, check, token, par
   if (from === to) return true
   await noteOrigin(session, bucketId, [from, to], origin)
   const values = [bucketId, from, to, eventKind('copy'), eventKind('delete')]
-  const [row] = destination === undefined
-    ? await session.query<Replaced>(renamed('NOTHING'), values, 'rename')
-    : await session.query<Replaced>(renamed(`UPDATE SET ${MOVED_COLUMNS.map((name) => `${name} = excluded.${name}`).join()}`), values, 'rename-over')
+  const [row] =
+    destination === undefined
+      ? await session.query<Replaced>(renamed('NOTHING'), values, 'rename')
+      : await session.query<Replaced>(
+          renamed(`UPDATE SET ${MOVED_COLUMNS.map((name) => `${name} = excluded.${name}`).join()}`),
+          values,
+          'rename-over',
+        )
   if (row === undefined) throw new RolledBack(false)
   const [contentId, body] = row
-  if (contentId !== null && body !== BODY_INLINE) await session.query(DROP_LISTED_REFERENCES, [[bucketId], [contentId], [body]], 'drop-references')
+  if (contentId !== null && body !== BODY_INLINE)
+    await session.query(DROP_LISTED_REFERENCES, [[bucketId], [contentId], [body]], 'drop-references')
   return true
 }
 
 type Replaced = [contentId: string | null, body: number | null]
 
-/** Notes the token. Whoever has the same one waits here until the first is done. @throws AnvilError IdempotencyParameterMismatch */
+/**
+ * Notes the token. Whoever has the same one waits here until the first is done.
+ * @throws AnvilError IdempotencyParameterMismatch
+ */
 async function wasDone(session: Session, bucketId: BucketId, token: string, parameters: string): Promise<boolean> {
   const noted = await session.query(
-    `INSERT INTO renames (bucket_id, renamed_ms, token, parameters) VALUES ($1, ${NOW_MS}, $2, $3) ON CONFLICT DO NOTHING RETURNING 1`, [bucketId, token, parameters], 'note-rename',
+    `INSERT INTO renames (bucket_id, renamed_ms, token, parameters) VALUES ($1, ${NOW_MS}, $2, $3) ON CONFLICT DO NOTHING RETURNING 1`,
+    [bucketId, token, parameters],
+    'note-rename',
   )
   if (noted.length > 0) return false
-  const [done] = await session.query<[string]>('SELECT parameters FROM renames WHERE bucket_id = $1 AND token = $2', [bucketId, token], 'noted-rename')
-  if (done?.[0] !== parameters) throw new AnvilError('IdempotencyParameterMismatch', 'The client token was used for another rename.')
+  const [done] = await session.query<[string]>(
+    'SELECT parameters FROM renames WHERE bucket_id = $1 AND token = $2',
+    [bucketId, token],
+    'noted-rename',
+  )
+  if (done?.[0] !== parameters)
+    throw new AnvilError('IdempotencyParameterMismatch', 'The client token was used for another rename.')
   return true
 }
 

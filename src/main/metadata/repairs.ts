@@ -1,4 +1,7 @@
-/** The repair queue (rule `repair-ids`): each report of a shard's damage gives its entry a new id, removal names that id. */
+/**
+ * The repair queue (rule `repair-ids`): each report of a shard's damage gives its entry a new id, removal names that
+ * id.
+ */
 import type { BlobId, BucketId, PgId } from '../../shared/ids.ts'
 import type { DatabaseIdentity, GroupShare, RepairEntry, RepairTable } from './contract.ts'
 import { requireIdentity } from './identity.ts'
@@ -11,8 +14,8 @@ import type { Transactions } from './transaction.ts'
 const REASONS: RepairEntry['reason'][] = ['left-out', 'crc', 'missing', 'io', 'drive-lost']
 
 /**
- * A later report never makes damage look harmless. If a shard was reported with bad bytes and then as missing, a repair would find it
- * there and take it for good.
+ * A later report never makes damage look harmless. If a shard was reported with bad bytes and then as missing, a repair
+ * would find it there and take it for good.
  */
 const WORSE_REASON = `CASE WHEN repair_queue.reason IN (${['crc', 'io'].map((reason) => REASONS.indexOf(reason as RepairEntry['reason'])).join()}) THEN repair_queue.reason ELSE excluded.reason END`
 
@@ -27,7 +30,11 @@ export class Repairs implements RepairTable {
     this.#transactions = transactions
   }
 
-  async list(limit: number, after: Pick<RepairEntry, 'pgId' | 'entryId'> | null, { from, to }: GroupShare = ALL_GROUPS): Promise<RepairEntry[]> {
+  async list(
+    limit: number,
+    after: Pick<RepairEntry, 'pgId' | 'entryId'> | null,
+    { from, to }: GroupShare = ALL_GROUPS,
+  ): Promise<RepairEntry[]> {
     const number = numberOf('pg_id')
     // With a second lower bound, Postgres would read the index from the lower one of the two.
     const rows = await this.#pool.query<[number, BucketId, BlobId, PgId, number, number, number]>(
@@ -36,7 +43,13 @@ export class Repairs implements RepairTable {
       [limit, from, to, after?.pgId ?? 0, after?.entryId ?? 0],
     )
     return rows.map(([entryId, bucketId, blobId, pgId, index, reason, reportedMs]) => ({
-      entryId, bucketId, blobId, pgId, index, reason: REASONS[reason]!, reportedMs,
+      entryId,
+      bucketId,
+      blobId,
+      pgId,
+      index,
+      reason: REASONS[reason]!,
+      reportedMs,
     }))
   }
 

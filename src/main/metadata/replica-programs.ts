@@ -1,7 +1,7 @@
 /**
- * The statements with which the group commit takes replicas that another Anvil sends (docs/design/replication.md). A replica keeps its version id
- * and its time. If the key has a newer version here, the replica goes below it. So two buckets that replicate to each other end with the same
- * current version (rule `newest-replica`).
+ * The statements with which the group commit takes replicas that another Anvil sends (docs/design/replication.md). A
+ * replica keeps its version id and its time. If the key has a newer version here, the replica goes below it. So two
+ * buckets that replicate to each other end with the same current version (rule `newest-replica`).
  */
 import { replicationListener } from '../../shared/replication.ts'
 import { appendEvents } from './events.ts'
@@ -45,8 +45,9 @@ export const RAISE_IMPORTED = `
   END IF;`
 
 /**
- * Replicas that are here already leave the batch, because they may be sent twice. `top` is the sequence of the newest version in
- * `object_versions`. If there is no current object, this version is a delete marker, or the key has no version at all.
+ * Replicas that are here already leave the batch, because they may be sent twice. `top` is the sequence of the newest
+ * version in `object_versions`. If there is no current object, this version is a delete marker, or the key has no
+ * version at all.
  */
 export const ADD_REPLICAS = `
   ${refuse(`

@@ -1,12 +1,14 @@
 /**
- * Encodes rows as the binary form of an array of a composite type: array_recv and record_recv in Postgres' source. The array: count of
- * dimensions, whether any row is null, type, length, lower bound. Each row: its length, and a count of fields, each with its type, its length
- * and its bytes in the type's send format.
+ * Encodes rows as the binary form of an array of a composite type: array_recv and record_recv in Postgres' source. The
+ * array: count of dimensions, whether any row is null, type, length, lower bound. Each row: its length, and a count of
+ * fields, each with its type, its length and its bytes in the type's send format.
  */
 const HEADER_BYTES = 20
 /** The statement tells Postgres the composite type. So this may be any number that no built-in type has. */
 const COMPOSITE = 0
-/** Of built-in types, by name. https://github.com/postgres/postgres/blob/REL_18_STABLE/src/include/catalog/pg_type.dat */
+/**
+ * Of built-in types, by name. https://github.com/postgres/postgres/blob/REL_18_STABLE/src/include/catalog/pg_type.dat
+ */
 const TYPES = { bool: 16, bytea: 17, int8: 20, int2: 21, int4: 23, text: 25, uuid: 2950 } as const
 
 export class RowArray {

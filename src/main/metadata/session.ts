@@ -75,7 +75,10 @@ export class Session {
       destroy(client)
       if (error instanceof AnvilError) throw error
       const never = error instanceof pg.DatabaseError ? neverOf(error) : null
-      if (never !== null) throw new AnvilError('Internal', `REGIONAL_DATABASE_URL: ${never}: ${(error as Error).message}`, { cause: error })
+      if (never !== null)
+        throw new AnvilError('Internal', `REGIONAL_DATABASE_URL: ${never}: ${(error as Error).message}`, {
+          cause: error,
+        })
       throw new ConnectionLost(`cannot connect to Postgres: ${(error as Error).message}`, { cause: error })
     } finally {
       clearTimeout(timer)
@@ -87,7 +90,10 @@ export class Session {
    * @throws pg.DatabaseError when the server refuses it, ConnectionLost
    */
   async query<Row extends unknown[]>(text: string, values: unknown[] = [], name?: string): Promise<Row[]> {
-    const config = name === undefined ? { text, values, rowMode: 'array' as const } : { name, text, values, rowMode: 'array' as const }
+    const config =
+      name === undefined
+        ? { text, values, rowMode: 'array' as const }
+        : { name, text, values, rowMode: 'array' as const }
     const result = await this.#answer(this.#client.query<Row>(config))
     // A simple query of several statements answers with one result for each.
     const last = Array.isArray(result) ? (result.at(-1) as pg.QueryArrayResult<Row>) : result
@@ -151,12 +157,15 @@ const MOVED = 'AN001'
 
 /** The bucket is in another database, or is moving there. The request has changed nothing in this database. */
 export const bucketMoved = (cause?: unknown): AnvilError =>
-  new AnvilError('MetadataUnavailable', 'the bucket is moving to another database', { cause, details: { reason: 'bucket-moved' } })
+  new AnvilError('MetadataUnavailable', 'the bucket is moving to another database', {
+    cause,
+    details: { reason: 'bucket-moved' },
+  })
 
 /**
  * Whether the server ends the connection with this error. By its code, since `severity` comes in the server's language
- * (lc_messages): shutdown, timeouts of idle sessions and of transactions, protocol errors. An end that is not told so is
- * noticed when the connection closes.
+ * (lc_messages): shutdown, timeouts of idle sessions and of transactions, protocol errors. An end that is not told so
+ * is noticed when the connection closes.
  */
 const endsConnection = ({ severity, code }: pg.DatabaseError): boolean =>
   severity === 'FATAL' || severity === 'PANIC' || /^57P0[1-5]$|^08|^25P0[34]$/.test(code ?? '')
@@ -164,18 +173,22 @@ const endsConnection = ({ severity, code }: pg.DatabaseError): boolean =>
 /** Errors after which the same statement may succeed. The transaction has been rolled back. */
 export function isTransient(error: unknown): error is pg.DatabaseError {
   if (!(error instanceof pg.DatabaseError)) return false
-  // Serialization, deadlock, lock not available, statement or transaction timeout, out of memory or disk or connections.
+  // Serialization, deadlock, lock not available, statement or transaction timeout, out of memory or disk or
+  // connections.
   return /^40001$|^40P01$|^55P03$|^57014$|^25P0[34]$|^53/.test(error.code ?? '')
 }
 
 /** Whether connecting failed because the server has no connection left for this user. */
-export const isFull = (error: Error | null): boolean => error?.cause instanceof pg.DatabaseError && error.cause.code === '53300'
+export const isFull = (error: Error | null): boolean =>
+  error?.cause instanceof pg.DatabaseError && error.cause.code === '53300'
 
 /** The server is not, or no longer, a primary that takes writes. */
 export const isReadOnly = (error: unknown): boolean => error instanceof pg.DatabaseError && error.code === '25006'
 
 export const isUniqueViolation = (error: unknown, constraint?: string): error is pg.DatabaseError =>
-  error instanceof pg.DatabaseError && error.code === '23505' && (constraint === undefined || error.constraint === constraint)
+  error instanceof pg.DatabaseError &&
+  error.code === '23505' &&
+  (constraint === undefined || error.constraint === constraint)
 
 function destroy(client: pg.Client): void {
   ;(client as unknown as { connection: { stream: { destroy(): void } } }).connection.stream.destroy()
@@ -198,13 +211,25 @@ async function prepare(client: pg.Client, options: SessionOptions): Promise<Back
              pg_is_in_recovery() OR current_setting('transaction_read_only') = 'on', pg_backend_pid(),
              (SELECT (extract(epoch FROM backend_start) * 1000000)::int8 FROM pg_stat_activity WHERE pid = pg_backend_pid())`,
   })
-  const [version, versionText, encoding, readOnly, pid, startUs] = result.rows[0] as [number, string, string, boolean, number, number]
+  const [version, versionText, encoding, readOnly, pid, startUs] = result.rows[0] as [
+    number,
+    string,
+    string,
+    boolean,
+    number,
+    number,
+  ]
   if (version < MIN_SERVER_VERSION) {
-    throw new AnvilError('Internal', `REGIONAL_DATABASE_URL: Postgres ${versionText} is too old, it must be 18 or newer`)
+    throw new AnvilError(
+      'Internal',
+      `REGIONAL_DATABASE_URL: Postgres ${versionText} is too old, it must be 18 or newer`,
+    )
   }
-  if (encoding !== 'UTF8') throw new AnvilError('Internal', `REGIONAL_DATABASE_URL: the database's encoding is ${encoding}, it must be UTF8`)
+  if (encoding !== 'UTF8')
+    throw new AnvilError('Internal', `REGIONAL_DATABASE_URL: the database's encoding is ${encoding}, it must be UTF8`)
   if (readOnly) throw new Error('the server is a standby or read-only')
-  // A plan is kept while tables grow, and the planner may have seen them empty. Index lookups are right for all statements here.
+  // A plan is kept while tables grow, and the planner may have seen them empty. Index lookups are right for all
+  // statements here.
   await client.query(`
     SET client_min_messages = warning; SET jit = off;
     SET enable_seqscan = off; SET enable_hashjoin = off; SET enable_mergejoin = off;
@@ -212,7 +237,10 @@ async function prepare(client: pg.Client, options: SessionOptions): Promise<Back
     SET idle_in_transaction_session_timeout = ${options.answerTimeoutMs * 2}`)
   if (options.setup !== '') await client.query(options.setup)
   // Read the list of moved buckets before the connection answers its first request (rule `one-home`).
-  const moved = await client.query<[BucketId]>({ rowMode: 'array', text: 'SELECT bucket_id FROM bucket_state WHERE moved_to IS NOT NULL' })
+  const moved = await client.query<[BucketId]>({
+    rowMode: 'array',
+    text: 'SELECT bucket_id FROM bucket_state WHERE moved_to IS NOT NULL',
+  })
   options.onMoved?.(moved.rows.map(([bucketId]) => bucketId))
   return { pid, startUs }
 }
@@ -222,7 +250,10 @@ const UUID = 2950
 const INT8_ARRAY = 1016
 const UUID_ARRAY = 2951
 const noDashes = (text: string): string => fromUuid(text)
-const listOf = <T>(one: (text: string) => T) => (text: string): T[] => (text === '{}' ? [] : text.slice(1, -1).split(',').map(one))
+const listOf =
+  <T>(one: (text: string) => T) =>
+  (text: string): T[] =>
+    text === '{}' ? [] : text.slice(1, -1).split(',').map(one)
 const int8List = listOf(Number)
 const uuidList = listOf(noDashes)
 

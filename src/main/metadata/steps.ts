@@ -1,10 +1,12 @@
 /** What the steps of the group commit have in common; programs.ts has the function that they are part of. */
 
 /** What becomes of a row: a code of OUTCOME, and a value that belongs to it. */
-export const outcome = (ord: string, code: number | string, value = 'NULL'): string => `ROW(${ord}, ${code}, ${value})::pg_temp.outcome`
+export const outcome = (ord: string, code: number | string, value = 'NULL'): string =>
+  `ROW(${ord}, ${code}, ${value})::pg_temp.outcome`
 
 /** A content that loses a reference. */
-export const lostContent = (bucketId: string, contentId: string, body: string): string => `ROW(${bucketId}, ${contentId}, ${body})::pg_temp.lost`
+export const lostContent = (bucketId: string, contentId: string, body: string): string =>
+  `ROW(${bucketId}, ${contentId}, ${body})::pg_temp.lost`
 
 /** Rows in `refused` leave the batch. */
 export const REFUSED = `

@@ -1,7 +1,7 @@
 /**
- * Transactions that decide something between their statements: copies by reference, uploads, moves. Each inserts a row into
- * `commit_batches` first. So it has its id before its later statements begin (rule `orphans`), and a lost answer to COMMIT can be
- * settled (rule `unknown-outcome`).
+ * Transactions that decide something between their statements: copies by reference, uploads, moves. Each inserts a row
+ * into `commit_batches` first. So it has its id before its later statements begin (rule `orphans`), and a lost answer
+ * to COMMIT can be settled (rule `unknown-outcome`).
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AnvilError } from '../../shared/errors.ts'
@@ -50,7 +50,10 @@ export class Transactions {
     }
   }
 
-  async #attempt<T>(work: (session: Session) => Promise<T>, deadlineMs: number): Promise<{ result: T } | { failure: unknown }> {
+  async #attempt<T>(
+    work: (session: Session) => Promise<T>,
+    deadlineMs: number,
+  ): Promise<{ result: T } | { failure: unknown }> {
     const session = await this.#pool.acquire(deadlineMs)
     const id = this.#ledger.newId()
     let committing = false

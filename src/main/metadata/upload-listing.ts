@@ -19,7 +19,10 @@ export interface ListUploadsRequest {
 }
 
 /** `limit` counts uploads and prefixes together, as S3 does. */
-export async function listUploads(pool: Pool, { bucketId, prefix, delimiter, keyAfter, uploadIdAfter, limit }: ListUploadsRequest): Promise<{ uploads: UploadRecord[]; prefixes: string[]; truncated: boolean }> {
+export async function listUploads(
+  pool: Pool,
+  { bucketId, prefix, delimiter, keyAfter, uploadIdAfter, limit }: ListUploadsRequest,
+): Promise<{ uploads: UploadRecord[]; prefixes: string[]; truncated: boolean }> {
   const page = { uploads: [] as UploadRecord[], prefixes: [] as string[], truncated: false }
   const bounds = listBounds(prefix, delimiter, keyAfter)
   if (bounds === null || limit <= 0) return page
@@ -35,7 +38,9 @@ export async function listUploads(pool: Pool, { bucketId, prefix, delimiter, key
     const rows: UploadRow[] = await pool.query<UploadRow>(
       `SELECT ${UPLOAD_COLUMNS} FROM uploads WHERE bucket_id = $1 AND (key, upload_id) > ($2, $3::uuid) ${bounds.upper === null ? '' : 'AND key < $5'}
        ORDER BY key, upload_id LIMIT $4`,
-      bounds.upper === null ? [bucketId, from, idAfter, CHUNK_ROWS] : [bucketId, from, idAfter, CHUNK_ROWS, bounds.upper],
+      bounds.upper === null
+        ? [bucketId, from, idAfter, CHUNK_ROWS]
+        : [bucketId, from, idAfter, CHUNK_ROWS, bounds.upper],
     )
     let covered: string | null = null
     for (const row of rows) {

@@ -38,7 +38,10 @@ export interface CompleteRequest {
   /** As the client listed them, ascending. Checked against what is stored, in the transaction. */
   parts: { partNumber: number; etag: string; checksum?: string }[]
   condition: WriteCondition
-  /** Only for imports: when the object was written to the old store. This request settles the key, and fails if the key was settled before. */
+  /**
+   * Only for imports: when the object was written to the old store. This request settles the key, and fails if the key
+   * was settled before.
+   */
   adoptedMs?: number
   origin?: EventOrigin
   /**
@@ -72,8 +75,13 @@ export interface AppendRequest {
   part: Omit<PartRecord, 'partNumber' | 'modifiedMs'>
   missing: MissingShard[]
   origin?: EventOrigin
-  /** Makes the new ETag and checksum of the object. Called inside the transaction. `partCount` includes the new part. */
-  join(object: { etag: string; checksum: Checksum | null; partCount: number }): { etag: string; checksum: Checksum | null }
+  /**
+   * Makes the new ETag and checksum of the object. Called inside the transaction. `partCount` includes the new part.
+   */
+  join(object: { etag: string; checksum: Checksum | null; partCount: number }): {
+    etag: string
+    checksum: Checksum | null
+  }
 }
 
 export interface AppendOutcome {

@@ -5,7 +5,14 @@
 import { AnvilError } from '../../shared/errors.ts'
 import type { BlobId, BucketId, UploadId, VersionId } from '../../shared/ids.ts'
 import { lockBucket, lockPresentBucket, MOVED_BUCKETS } from './buckets.ts'
-import type { CompleteOutcome, CompleteRequest, MissingShard, PartRecord, UploadRecord, UploadTable } from './contract.ts'
+import type {
+  CompleteOutcome,
+  CompleteRequest,
+  MissingShard,
+  PartRecord,
+  UploadRecord,
+  UploadTable,
+} from './contract.ts'
 import { noteOrigin } from './events.ts'
 import { claimKey } from './imports.ts'
 import { checkKey, checkText } from './keys.ts'
@@ -13,8 +20,18 @@ import { writeLiveObject } from './live-object.ts'
 import { lockGroupFor, type PlacementGroups } from './placement-groups.ts'
 import type { Pool } from './pool.ts'
 import {
-  checksumColumn, checksumOf, encryptionColumn, encryptionOf, partOf, PART_COLUMNS, storageClassColumn, UPLOAD_COLUMNS, uploadAttributesColumn, uploadOf,
-  type PartRow, type UploadRow,
+  checksumColumn,
+  checksumOf,
+  encryptionColumn,
+  encryptionOf,
+  partOf,
+  PART_COLUMNS,
+  storageClassColumn,
+  UPLOAD_COLUMNS,
+  uploadAttributesColumn,
+  uploadOf,
+  type PartRow,
+  type UploadRow,
 } from './records.ts'
 import { CLOCK_MS, DROP_LISTED_REFERENCES, NOW_MS } from './references.ts'
 import type { Session } from './session.ts'
@@ -50,7 +67,11 @@ export class Uploads implements UploadTable {
       await session.query(
         `INSERT INTO uploads (bucket_id, upload_id, started_ms, key, initiator, storage_class, attributes) VALUES ($1, $2, ${NOW_MS}, $3, $4, $5, $6)`,
         [
-          upload.bucketId, upload.uploadId, upload.key, upload.initiator, storageClassColumn(upload.storageClass),
+          upload.bucketId,
+          upload.uploadId,
+          upload.key,
+          upload.initiator,
+          storageClassColumn(upload.storageClass),
           uploadAttributesColumn(upload),
         ],
       )
@@ -58,7 +79,11 @@ export class Uploads implements UploadTable {
   }
 
   async get(bucketId: BucketId, key: string, uploadId: UploadId): Promise<UploadRecord> {
-    const [row] = await this.#pool.query<UploadRow>(`SELECT ${UPLOAD_COLUMNS} FROM uploads WHERE bucket_id = $1 AND upload_id = $2`, [bucketId, uploadId], 'upload')
+    const [row] = await this.#pool.query<UploadRow>(
+      `SELECT ${UPLOAD_COLUMNS} FROM uploads WHERE bucket_id = $1 AND upload_id = $2`,
+      [bucketId, uploadId],
+      'upload',
+    )
     if (row === undefined || row[1] !== key) throw noSuchUpload()
     return uploadOf(bucketId, row)
   }
@@ -81,7 +106,12 @@ export class Uploads implements UploadTable {
     if (part.body.kind === 'blob') this.#groups.addBytes(part.body.blob.pgId, part.size)
   }
 
-  async listParts(bucketId: BucketId, uploadId: UploadId, after: number, limit: number): Promise<{ parts: PartRecord[]; truncated: boolean }> {
+  async listParts(
+    bucketId: BucketId,
+    uploadId: UploadId,
+    after: number,
+    limit: number,
+  ): Promise<{ parts: PartRecord[]; truncated: boolean }> {
     const rows = await this.#pool.query<PartRow>(
       `SELECT ${PART_COLUMNS} FROM parts WHERE bucket_id = $1 AND upload_id = $2 AND part_number > $3 ORDER BY part_number LIMIT $4`,
       [bucketId, uploadId, after, limit + 1],
@@ -97,8 +127,13 @@ export class Uploads implements UploadTable {
   async complete(request: CompleteRequest): Promise<CompleteOutcome> {
     const { bucketId, uploadId, key, condition } = request
     return this.#longTransactions.run(async (session) => {
-      const [row] = await session.query<UploadRow>(`SELECT ${UPLOAD_COLUMNS} FROM uploads WHERE bucket_id = $1 AND upload_id = $2 FOR UPDATE`, [bucketId, uploadId], 'lock-upload')
-      // This transaction commits although it wrote nothing. So it waits for the standby, which must have the first Complete as well.
+      const [row] = await session.query<UploadRow>(
+        `SELECT ${UPLOAD_COLUMNS} FROM uploads WHERE bucket_id = $1 AND upload_id = $2 FOR UPDATE`,
+        [bucketId, uploadId],
+        'lock-upload',
+      )
+      // This transaction commits although it wrote nothing. So it waits for the standby, which must have the first
+      // Complete as well.
       if (row === undefined || row[1] !== key) {
         await lockPresentBucket(session, bucketId)
         return keptAnswer(session, request)
@@ -118,12 +153,19 @@ export class Uploads implements UploadTable {
         'UPDATE parts SET start = ($3::int8[])[part_number] WHERE bucket_id = $1 AND upload_id = $2 AND ($3::int8[])[part_number] >= 0',
         [bucketId, uploadId, startsOf(listed)],
       )
-      await session.query('INSERT INTO manifests (bucket_id, upload_id, size, part_count, refs) VALUES ($1, $2, $3, $4, 1)', [bucketId, uploadId, size, listed.length])
+      await session.query(
+        'INSERT INTO manifests (bucket_id, upload_id, size, part_count, refs) VALUES ($1, $2, $3, $4, 1)',
+        [bucketId, uploadId, size, listed.length],
+      )
       await noteOrigin(session, bucketId, [key], request.origin)
       const { versionId, replaced } = await writeLiveObject(
         session,
         {
-          bucketId, key, size, etag, checksum,
+          bucketId,
+          key,
+          size,
+          etag,
+          checksum,
           versionId: null,
           modifiedMs: 0,
           storageClass: upload.storageClass,
@@ -141,7 +183,12 @@ export class Uploads implements UploadTable {
         request.adoptedMs === undefined ? 'complete' : null,
         hasVersions,
       )
-      if (request.adoptedMs !== undefined) await session.query('UPDATE objects SET modified_ms = $3 WHERE bucket_id = $1 AND key = $2', [bucketId, key, request.adoptedMs])
+      if (request.adoptedMs !== undefined)
+        await session.query('UPDATE objects SET modified_ms = $3 WHERE bucket_id = $1 AND key = $2', [
+          bucketId,
+          key,
+          request.adoptedMs,
+        ])
       const unlisted = await removeUnplacedParts(session, bucketId, uploadId)
       await drop(session, bucketId, [...unlisted, ...(replaced === null ? [] : [replaced])])
       await session.query('DELETE FROM uploads WHERE bucket_id = $1 AND upload_id = $2', [bucketId, uploadId])
@@ -156,7 +203,10 @@ export class Uploads implements UploadTable {
 
   async abort(bucketId: BucketId, key: string, uploadId: UploadId): Promise<void> {
     await this.#longTransactions.run(async (session) => {
-      const [row] = await session.query<[string]>('SELECT key FROM uploads WHERE bucket_id = $1 AND upload_id = $2 FOR UPDATE', [bucketId, uploadId])
+      const [row] = await session.query<[string]>(
+        'SELECT key FROM uploads WHERE bucket_id = $1 AND upload_id = $2 FOR UPDATE',
+        [bucketId, uploadId],
+      )
       await lockPresentBucket(session, bucketId)
       if (row === undefined || row[0] !== key) throw noSuchUpload()
       await removeUpload(session, bucketId, uploadId)
@@ -165,14 +215,21 @@ export class Uploads implements UploadTable {
 
   async expire(idleMs: number, limit: number): Promise<number> {
     const idle = await this.#background.pool.query<[BucketId, UploadId]>(
-      `SELECT bucket_id, upload_id FROM uploads AS u WHERE ${idleFor('$1')} AND bucket_id <> ALL (${MOVED_BUCKETS}) ORDER BY started_ms LIMIT $2`, [idleMs, limit],
+      `SELECT bucket_id, upload_id FROM uploads AS u WHERE ${idleFor('$1')} AND bucket_id <> ALL (${MOVED_BUCKETS}) ORDER BY started_ms LIMIT $2`,
+      [idleMs, limit],
     )
     let expired = 0
     for (const [bucketId, uploadId] of idle) {
       const removed = await this.#background.transactions.run(async (session) => {
-        await session.query('SELECT 1 FROM uploads WHERE bucket_id = $1 AND upload_id = $2 FOR UPDATE', [bucketId, uploadId])
+        await session.query('SELECT 1 FROM uploads WHERE bucket_id = $1 AND upload_id = $2 FOR UPDATE', [
+          bucketId,
+          uploadId,
+        ])
         // Look again under the lock: the client may have gone on with the upload.
-        const still = await session.query(`SELECT 1 FROM uploads AS u WHERE bucket_id = $1 AND upload_id = $2 AND ${idleFor('$3')}`, [bucketId, uploadId, idleMs])
+        const still = await session.query(
+          `SELECT 1 FROM uploads AS u WHERE bucket_id = $1 AND upload_id = $2 AND ${idleFor('$3')}`,
+          [bucketId, uploadId, idleMs],
+        )
         if (still.length === 0) return false
         await removeUpload(session, bucketId, uploadId)
         return true
@@ -184,11 +241,14 @@ export class Uploads implements UploadTable {
 
   /** Deletes answers that have been kept long enough. */
   async tidyAnswers(): Promise<void> {
-    await this.#background.pool.query(`DELETE FROM completed_uploads WHERE completed_ms < ${CLOCK_MS} - $1`, [ANSWER_KEPT_MS])
+    await this.#background.pool.query(`DELETE FROM completed_uploads WHERE completed_ms < ${CLOCK_MS} - $1`, [
+      ANSWER_KEPT_MS,
+    ])
   }
 }
 
-const noSuchUpload = (): AnvilError => new AnvilError('NoSuchUpload', 'the upload does not exist; it may have been completed or aborted')
+const noSuchUpload = (): AnvilError =>
+  new AnvilError('NoSuchUpload', 'the upload does not exist; it may have been completed or aborted')
 
 /** Whether nothing of an upload `u` has come for so long, by the database's clock. */
 const idleFor = (idleMs: string): string => `u.started_ms < ${CLOCK_MS} - ${idleMs}::int8
@@ -208,7 +268,15 @@ async function keptAnswer(session: Session, { bucketId, uploadId, key }: Complet
   )
   if (row === undefined || row[0] !== key) throw noSuchUpload()
   const [, etag, checksum, size, encryption, versionId] = row
-  return { etag, checksum: checksumOf(checksum), size, versionId, encryption: encryptionOf(encryption), tags: null, repeated: true }
+  return {
+    etag,
+    checksum: checksumOf(checksum),
+    size,
+    versionId,
+    encryption: encryptionOf(encryption),
+    tags: null,
+    repeated: true,
+  }
 }
 
 /** @throws AnvilError InvalidPartOrder, InvalidPart, InvalidRequest */
@@ -222,7 +290,9 @@ function chooseParts({ parts }: CompleteRequest, stored: PartRow[]): PartRecord[
     const row = byNumber.get(partNumber)
     const part = row === undefined ? null : partOf(row)
     if (part === null || part.etag !== etag || (checksum !== undefined && checksum !== part.checksum?.value)) {
-      throw new AnvilError('InvalidPart', 'a listed part does not exist or is another one', { details: { partNumber, etag } })
+      throw new AnvilError('InvalidPart', 'a listed part does not exist or is another one', {
+        details: { partNumber, etag },
+      })
     }
     return part
   })
@@ -240,7 +310,11 @@ function startsOf(listed: PartRecord[]): number[] {
 }
 
 /** Deletes the parts that have no place in an object; their blobs still hold their reference. */
-async function removeUnplacedParts(session: Session, bucketId: BucketId, uploadId: UploadId): Promise<{ contentId: string; body: number }[]> {
+async function removeUnplacedParts(
+  session: Session,
+  bucketId: BucketId,
+  uploadId: UploadId,
+): Promise<{ contentId: string; body: number }[]> {
   const rows = await session.query<[BlobId, number]>(
     'DELETE FROM parts WHERE bucket_id = $1 AND upload_id = $2 AND start IS NULL RETURNING blob_id, body',
     [bucketId, uploadId],
@@ -248,7 +322,11 @@ async function removeUnplacedParts(session: Session, bucketId: BucketId, uploadI
   return rows.map(([contentId, body]) => ({ contentId, body }))
 }
 
-async function drop(session: Session, bucketId: BucketId, contents: { contentId: string; body: number }[]): Promise<void> {
+async function drop(
+  session: Session,
+  bucketId: BucketId,
+  contents: { contentId: string; body: number }[],
+): Promise<void> {
   if (contents.length === 0) return
   await session.query(
     DROP_LISTED_REFERENCES,

@@ -1,12 +1,14 @@
 /**
- * How many objects and bytes each bucket holds. The transaction that changes objects also inserts what it changed, one row for each
- * bucket: no writer waits for another, as they would for a counter.
+ * How many objects and bytes each bucket holds. The transaction that changes objects also inserts what it changed, one
+ * row for each bucket: no writer waits for another, as they would for a counter.
  */
 import type { BucketId } from '../../shared/ids.ts'
 import type { BucketUsage } from './contract.ts'
 import type { Pool } from './pool.ts'
 
-/** @param source rows of a bucket_id and two sizes: `size` (null: deleted) and `old_size` (null: there was no object) */
+/**
+ * @param source rows of a bucket_id and two sizes: `size` (null: deleted) and `old_size` (null: there was no object)
+ */
 export const noteUsage = (source: string): string => `
   INSERT INTO usage_changes (bucket_id, objects, bytes)
   SELECT bucket_id, count(size) - count(old_size), coalesce(sum(size), 0) - coalesce(sum(old_size), 0) FROM ${source} GROUP BY bucket_id`
@@ -32,7 +34,10 @@ export async function stored(pool: Pool, buckets: readonly BucketId[]): Promise<
   return new Map(rows.map(([bucketId, objects, bytes]) => [bucketId, { objects, bytes }]))
 }
 
-/** Adds the changes to the counters, whose rows are made and deleted with their buckets. Several nodes may do this at once. */
+/**
+ * Adds the changes to the counters, whose rows are made and deleted with their buckets. Several nodes may do this at
+ * once.
+ */
 export async function foldUsage(pool: Pool): Promise<void> {
   await pool.query(
     `WITH changes AS (DELETE FROM usage_changes RETURNING *)

@@ -1,6 +1,7 @@
 /**
- * Listing of versions and delete markers: by key, the newest first. It merges both tables, which have their rows in this order. As in
- * listing.ts, a page begins as a range scan, and where keys fold into common prefixes, a skip scan jumps past them in the database.
+ * Listing of versions and delete markers: by key, the newest first. It merges both tables, which have their rows in
+ * this order. As in listing.ts, a page begins as a range scan, and where keys fold into common prefixes, a skip scan
+ * jumps past them in the database.
  */
 import type { VersionId } from '../../shared/ids.ts'
 import type { VersionEntry, VersionListRequest, VersionPage } from './contract.ts'
@@ -19,7 +20,15 @@ const SKIP_BELOW = 0.25
 const CURRENT = -(2 ** 53)
 
 type Row = [
-  key: string, sequence: number, versionId: VersionId | null, isMarker: boolean, size: number, etag: string, modifiedMs: number, storageClass: string | null, checksum: string | null,
+  key: string,
+  sequence: number,
+  versionId: VersionId | null,
+  isMarker: boolean,
+  size: number,
+  etag: string,
+  modifiedMs: number,
+  storageClass: string | null,
+  checksum: string | null,
 ]
 
 /** A row, or the first that can follow. */
@@ -57,7 +66,12 @@ export async function listVersions(pool: Pool, request: VersionListRequest): Pro
       from = covered === null ? { key, sequence: sequence + 1 } : placeOf(successor(covered))
     }
     if (rows.length < chunkRows) break
-    if (skipTo !== null && covered !== null && entries.length < wanted && entries.length - before < rows.length * SKIP_BELOW) {
+    if (
+      skipTo !== null &&
+      covered !== null &&
+      entries.length < wanted &&
+      entries.length - before < rows.length * SKIP_BELOW
+    ) {
       if (from !== null) from = await skip(pool, request, { from: from.key, upper, delimiter, skipTo }, entries, wanted)
       chunkRows = FIRST_CHUNK_ROWS
     } else chunkRows = Math.min(chunkRows * 4, MAX_CHUNK_ROWS)
@@ -69,10 +83,13 @@ export async function listVersions(pool: Pool, request: VersionListRequest): Pro
 const placeOf = (key: string | null): Place | null => (key === null ? null : { key, sequence: CURRENT })
 
 /**
- * Where the page begins if the marker names a version. If that version is gone, the page begins with the newest one of its key: clients
- * delete what a page has before they ask for the next one.
+ * Where the page begins if the marker names a version. If that version is gone, the page begins with the newest one of
+ * its key: clients delete what a page has before they ask for the next one.
  */
-async function placeAfter(pool: Pool, { bucketId, prefix, delimiter, keyAfter, versionAfter }: VersionListRequest): Promise<Place | null> {
+async function placeAfter(
+  pool: Pool,
+  { bucketId, prefix, delimiter, keyAfter, versionAfter }: VersionListRequest,
+): Promise<Place | null> {
   if (versionAfter === undefined || !isStorable(keyAfter) || !keyAfter.startsWith(prefix)) return null
   // The marker is within a common prefix, which was listed.
   if (delimiter !== '' && keyAfter.includes(delimiter, prefix.length)) return null
@@ -84,7 +101,13 @@ async function placeAfter(pool: Pool, { bucketId, prefix, delimiter, keyAfter, v
   return { key: keyAfter, sequence: row === undefined ? CURRENT : row[0] + 1 }
 }
 
-function range(pool: Pool, bucketId: number, { key, sequence }: Place, upper: string | null, rows: number): Promise<Row[]> {
+function range(
+  pool: Pool,
+  bucketId: number,
+  { key, sequence }: Place,
+  upper: string | null,
+  rows: number,
+): Promise<Row[]> {
   const within = upper === null ? '' : 'AND key < $5'
   const columns = 'size, etag, modified_ms, storage_class, checksum'
   return pool.query<Row>(
@@ -99,9 +122,16 @@ function range(pool: Pool, bucketId: number, { key, sequence }: Place, upper: st
   )
 }
 
-/** Adds the common prefixes from `from` on, up to the first key that is not in one. Returns that key; null when nothing follows. */
+/**
+ * Adds the common prefixes from `from` on, up to the first key that is not in one. Returns that key; null when nothing
+ * follows.
+ */
 async function skip(
-  pool: Pool, { bucketId, prefix }: VersionListRequest, { from, upper, delimiter, skipTo }: { from: string; upper: string | null; delimiter: string; skipTo: string }, entries: VersionEntry[], wanted: number,
+  pool: Pool,
+  { bucketId, prefix }: VersionListRequest,
+  { from, upper, delimiter, skipTo }: { from: string; upper: string | null; delimiter: string; skipTo: string },
+  entries: VersionEntry[],
+  wanted: number,
 ): Promise<Place | null> {
   const least = (start: string): string => {
     const first = (table: string): string =>
@@ -131,7 +161,19 @@ async function skip(
   return placeOf(last?.kind === 'prefix' ? successor(last.prefix) : from)
 }
 
-function entryOf([key, , versionId, isMarker, size, etag, modifiedMs, storageClass, checksum]: Row, isLatest: boolean): VersionEntry {
+function entryOf(
+  [key, , versionId, isMarker, size, etag, modifiedMs, storageClass, checksum]: Row,
+  isLatest: boolean,
+): VersionEntry {
   const shared = { key, versionId, isLatest, modifiedMs }
-  return isMarker ? { kind: 'marker', ...shared } : { kind: 'version', ...shared, size, etag, storageClass: storageClassOf(storageClass), checksum: checksumOf(checksum) }
+  return isMarker
+    ? { kind: 'marker', ...shared }
+    : {
+        kind: 'version',
+        ...shared,
+        size,
+        etag,
+        storageClass: storageClassOf(storageClass),
+        checksum: checksumOf(checksum),
+      }
 }

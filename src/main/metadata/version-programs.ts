@@ -1,12 +1,13 @@
 /**
- * The statements of the group commit for buckets that have versions, or had them before versioning was suspended. test/model/src/versions.rs
- * shows what each rule is needed for.
+ * The statements of the group commit for buckets that have versions, or had them before versioning was suspended.
+ * test/model/src/versions.rs shows what each rule is needed for.
  *
- * `LOCK_VERSIONS` makes the writers of a key take turns (rule `version-order`), since a key without a current row has nothing else to
- * lock. Each later statement has a newer snapshot, so it sees all versions of its keys, and nobody changes them meanwhile.
+ * `LOCK_VERSIONS` makes the writers of a key take turns (rule `version-order`), since a key without a current row has
+ * nothing else to lock. Each later statement has a newer snapshot, so it sees all versions of its keys, and nobody
+ * changes them meanwhile.
  *
- * Rows are looked up in LATERAL or scalar subqueries and changed by their ctid: so the planner cannot turn the lookups round and
- * read whole tables.
+ * Rows are looked up in LATERAL or scalar subqueries and changed by their ctid: so the planner cannot turn the lookups
+ * round and read whole tables.
  */
 import { INSERTED, MOVED_COLUMNS, overwrittenBy, stagedWith } from './object-row.ts'
 import { OUTCOME } from './outcome.ts'
@@ -21,7 +22,8 @@ export const VERSIONING = { NEVER: 0, ENABLED: 1, SUSPENDED: 2 } as const
 /** The lock of one key. Writers of several take them in this order. */
 const KEY_LOCK = 'bucket_id::int4 AS bucket, hashtext(key) AS hash'
 export const LOCK_KEY = 'SELECT pg_advisory_xact_lock($1::int4, hashtext($2))'
-export const LOCK_KEYS = 'SELECT pg_advisory_xact_lock($1::int4, hash) FROM (SELECT hashtext(key) AS hash FROM unnest($2::text[]) AS key ORDER BY hash) AS sorted'
+export const LOCK_KEYS =
+  'SELECT pg_advisory_xact_lock($1::int4, hash) FROM (SELECT hashtext(key) AS hash FROM unnest($2::text[]) AS key ORDER BY hash) AS sorted'
 export const LOCK_VERSIONS = `
   PERFORM pg_advisory_xact_lock(bucket, hash) FROM (SELECT ${KEY_LOCK} FROM unnest(stage) ORDER BY bucket, hash) AS sorted;`
 
@@ -39,8 +41,9 @@ const olderThan = (row: string): string =>
   `coalesce((SELECT min(v.sequence) FROM object_versions AS v WHERE v.bucket_id = ${row}.bucket_id AND v.key = ${row}.key), 0)`
 
 /**
- * The time of a new version of the key of `s`. Clocks differ, and a transaction may begin before another one and write after it. If somebody
- * listens to the bucket, a new version gets a later time than the one before it, because replicas are ordered by time (rule `newest-replica`).
+ * The time of a new version of the key of `s`. Clocks differ, and a transaction may begin before another one and write
+ * after it. If somebody listens to the bucket, a new version gets a later time than the one before it, because replicas
+ * are ordered by time (rule `newest-replica`).
  */
 const WRITTEN_MS = `CASE WHEN listeners IS NULL THEN ${NOW_MS} ELSE greatest(${NOW_MS}, 1 + (
   SELECT max(modified_ms) FROM (
@@ -50,7 +53,10 @@ const WRITTEN_MS = `CASE WHEN listeners IS NULL THEN ${NOW_MS} ELSE greatest(${N
   ) AS present
 )) END`
 
-/** Moves rows of `source`, whose columns have the prefix `old_`, to `object_versions`. Their references move with them (rule `version-references`). */
+/**
+ * Moves rows of `source`, whose columns have the prefix `old_`, to `object_versions`. Their references move with them
+ * (rule `version-references`).
+ */
 export const moved = (source: string, condition: string): string => `
   INSERT INTO object_versions (bucket_id, key, sequence, ${MOVED_COLUMNS.join(', ')})
   SELECT r.bucket_id, r.key, ${olderThan('r')} - 1, ${MOVED_COLUMNS.map((name) => `r.old_${name}`).join(', ')} FROM ${source} AS r WHERE ${condition}`
@@ -65,8 +71,8 @@ const RETENTION_MS = 'coalesce(default_retention_days, default_retention_years *
 export const OLD_COLUMNS = MOVED_COLUMNS.map((name) => `old.${name} AS old_${name}`).join(', ')
 
 /**
- * Writes a new version of each key in `input`, as a list of CTEs. `written` has what was written; `dropped_content` has the
- * contents whose references must be dropped by a later statement.
+ * Writes a new version of each key in `input`, as a list of CTEs. `written` has what was written; `dropped_content` has
+ * the contents whose references must be dropped by a later statement.
  */
 export const writeVersions = (input: string): string => `
   ${addVersions(input)},
@@ -85,11 +91,14 @@ export const addIdentifiedVersions = (input: string): string => `
 const addVersions = (input: string): string => `
   written AS (
     INSERT INTO objects AS o (${INSERTED})
-    SELECT ${stagedWith({
-      version_id: `CASE WHEN versioning = ${VERSIONING.ENABLED} THEN version_id END`,
-      retention_mode: 'coalesce(retention_mode, default_retention_mode)',
-      retain_until_ms: `CASE WHEN retention_mode IS NULL THEN ${NOW_MS} + ${RETENTION_MS} ELSE retain_until_ms END`,
-    }, WRITTEN_MS)} FROM ${input} AS s JOIN bucket_state USING (bucket_id) ORDER BY bucket_id, key
+    SELECT ${stagedWith(
+      {
+        version_id: `CASE WHEN versioning = ${VERSIONING.ENABLED} THEN version_id END`,
+        retention_mode: 'coalesce(retention_mode, default_retention_mode)',
+        retain_until_ms: `CASE WHEN retention_mode IS NULL THEN ${NOW_MS} + ${RETENTION_MS} ELSE retain_until_ms END`,
+      },
+      WRITTEN_MS,
+    )} FROM ${input} AS s JOIN bucket_state USING (bucket_id) ORDER BY bucket_id, key
     ON CONFLICT (bucket_id, key) DO UPDATE SET ${overwrittenBy('excluded', 'greatest(o.modified_ms, excluded.modified_ms)')}
     RETURNING new.bucket_id, new.key, new.size, new.modified_ms, new.etag, new.version_id, ${OLD_COLUMNS}
   ),

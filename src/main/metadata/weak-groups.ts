@@ -14,7 +14,9 @@ const COUNTED_BLOBS = 10_000
 const blobsOf = (group: string, limit: number): string =>
   `SELECT size FROM blobs WHERE pg_id = ${group}.id AND refs > 0 ORDER BY bucket_id, blob_id LIMIT ${limit}`
 
-/** Groups with data that fulfil the condition. `spare`: how many more members each can lose, without the drives in $1. */
+/**
+ * Groups with data that fulfil the condition. `spare`: how many more members each can lose, without the drives in $1.
+ */
 const groupsWithData = (condition: string): string => `
   SELECT * FROM (
     SELECT id, m, members, coalesce((SELECT bytes FROM placement_group_sizes WHERE pg_id = id), 0) AS bytes,
@@ -41,15 +43,27 @@ const BELOW_FULL = `
   FROM weak`
 
 type Row = [
-  groups: number, bytes: number, incomplete: number, withoutSpare: number, unreadable: number, leastSpare: number | null,
-  lostDrives: DriveId[], counted: [blobs: number, bytes: number], queued: number,
+  groups: number,
+  bytes: number,
+  incomplete: number,
+  withoutSpare: number,
+  unreadable: number,
+  leastSpare: number | null,
+  lostDrives: DriveId[],
+  counted: [blobs: number, bytes: number],
+  queued: number,
 ]
 
-export async function belowFull(pool: Pool, code: { k: number; m: number } | null, absent: readonly DriveId[]): Promise<WeakGroups> {
+export async function belowFull(
+  pool: Pool,
+  code: { k: number; m: number } | null,
+  absent: readonly DriveId[],
+): Promise<WeakGroups> {
   const [row] = await pool.query<Row>(BELOW_FULL, [absent, code?.m ?? 0, code?.k ?? 0])
-  const [groups, bytes, incomplete, withoutSpare, unreadable, leastSpare, lostDrives, [counted, countedBytes], queued] = row!
+  const [groups, bytes, incomplete, withoutSpare, unreadable, leastSpare, lostDrives, [counted, countedBytes], queued] =
+    row!
   const isExact = groups <= COUNTED_GROUPS && counted < COUNTED_BLOBS
-  const blobs = isExact ? counted : Math.max(counted, groups, Math.round(counted * bytes / Math.max(1, countedBytes)))
+  const blobs = isExact ? counted : Math.max(counted, groups, Math.round((counted * bytes) / Math.max(1, countedBytes)))
   return { groups, bytes, blobs: blobs + queued, incomplete, withoutSpare, unreadable, leastSpare, lostDrives }
 }
 
@@ -64,7 +78,11 @@ const WITHOUT_DRIVES = `
   )
   SELECT count(*), coalesce(sum(bytes), 0)::int8, least(min(spare), (SELECT min(spare) FROM damaged)) FROM hit`
 
-export async function withoutDrives(pool: Pool, driveIds: readonly DriveId[], absent: readonly DriveId[]): Promise<LossCost> {
+export async function withoutDrives(
+  pool: Pool,
+  driveIds: readonly DriveId[],
+  absent: readonly DriveId[],
+): Promise<LossCost> {
   const [row] = await pool.query<[number, number, number | null]>(WITHOUT_DRIVES, [[...driveIds, ...absent], driveIds])
   const [groups, bytes, leastSpare] = row!
   return { groups, bytes, leastSpare }

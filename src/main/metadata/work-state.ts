@@ -1,4 +1,7 @@
-/** One cheap query that tells whether the region has work for its nodes, and whether something has changed that may bring work. */
+/**
+ * One cheap query that tells whether the region has work for its nodes, and whether something has changed that may
+ * bring work.
+ */
 import type { RegionState, WorkStateTable } from './contract.ts'
 import type { Pool } from './pool.ts'
 

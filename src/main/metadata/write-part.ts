@@ -14,7 +14,12 @@ export interface PartPlace {
 }
 
 /** If there is a part with this number, it is replaced. The caller has locked the placement group. */
-export async function writePart(session: Session, { bucketId, uploadId, encrypted, start }: PartPlace, part: PartRecord, missing: MissingShard[]): Promise<void> {
+export async function writePart(
+  session: Session,
+  { bucketId, uploadId, encrypted, start }: PartPlace,
+  part: PartRecord,
+  missing: MissingShard[],
+): Promise<void> {
   const [content, pgId] = [contentId(part.body), groupHint(part.body)]
   const [row] = await session.query<[string | null, number | null]>(
     `INSERT INTO parts (bucket_id, upload_id, part_number, size, modified_ms, body, blob_id, pg_id, stripe_bytes, encrypted, etag, checksum, data, start)
@@ -24,8 +29,19 @@ export async function writePart(session: Session, { bucketId, uploadId, encrypte
        encrypted = excluded.encrypted, etag = excluded.etag, checksum = excluded.checksum, data = excluded.data
      RETURNING old.blob_id, old.body`,
     [
-      bucketId, uploadId, part.partNumber, part.size, bodyNumber(part.body), content, pgId, stripeBytes(part.body), encrypted, part.etag,
-      partChecksumColumn(part.checksum), inlineData(part.body), start,
+      bucketId,
+      uploadId,
+      part.partNumber,
+      part.size,
+      bodyNumber(part.body),
+      content,
+      pgId,
+      stripeBytes(part.body),
+      encrypted,
+      part.etag,
+      partChecksumColumn(part.checksum),
+      inlineData(part.body),
+      start,
     ],
     'put-part',
   )
@@ -39,10 +55,12 @@ export async function writePart(session: Session, { bucketId, uploadId, encrypte
       'new-blob',
     )
     if (missing.length > 0) {
-      await session.query(reportMissing('SELECT $1::int8 AS bucket_id, $2::uuid AS content_id, $3::int8 AS pg_id, $4::int8 AS missing'), [
-        bucketId, content, pgId, missingMask(missing),
-      ])
+      await session.query(
+        reportMissing('SELECT $1::int8 AS bucket_id, $2::uuid AS content_id, $3::int8 AS pg_id, $4::int8 AS missing'),
+        [bucketId, content, pgId, missingMask(missing)],
+      )
     }
   }
-  if (oldBlob !== null && oldBody === BODY_BLOB) await session.query(DROP_LISTED_REFERENCES, [[bucketId], [oldBlob as BlobId], [BODY_BLOB]], 'drop-references')
+  if (oldBlob !== null && oldBody === BODY_BLOB)
+    await session.query(DROP_LISTED_REFERENCES, [[bucketId], [oldBlob as BlobId], [BODY_BLOB]], 'drop-references')
 }

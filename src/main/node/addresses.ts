@@ -8,30 +8,56 @@ import { startGrpcServer, type GrpcServer } from '../grpc/server.ts'
 import { startMetricsServer, type MetricsServer } from '../observability/metrics-server.ts'
 import { StartError } from './start-error.ts'
 
-/** uWebSockets.js shares ports silently: two nodes on the same port would each get some of the requests. @throws StartError */
+/**
+ * uWebSockets.js shares ports silently: two nodes on the same port would each get some of the requests.
+ * @throws StartError
+ */
 export async function requireFreePort(variable: string, address: Config['http']): Promise<void> {
   try {
     await assertPortFree(address)
   } catch (error) {
-    throw new StartError([`${variable} is ${address.host}:${address.port}, must be an address that this node can listen on alone: ${(error as Error).message}`])
+    throw new StartError([
+      `${variable} is ${address.host}:${address.port}, must be an address that this node can listen on alone: ${(error as Error).message}`,
+    ])
   }
 }
 
 /** @throws StartError when its address is taken */
-export async function openGrpc(config: Config, storage: StorageRuntime, status: StatusSource, logger: Logger): Promise<GrpcServer> {
+export async function openGrpc(
+  config: Config,
+  storage: StorageRuntime,
+  status: StatusSource,
+  logger: Logger,
+): Promise<GrpcServer> {
   const { grpc: listen, tls, jwtSecret } = config
   try {
-    return await startGrpcServer({ listen, tls, jwtSecret, directory: storage.directory, metadata: storage.metadata, status, logger })
+    return await startGrpcServer({
+      listen,
+      tls,
+      jwtSecret,
+      directory: storage.directory,
+      metadata: storage.metadata,
+      status,
+      logger,
+    })
   } catch (error) {
-    throw new StartError([`GRPC_BIND_ADDR is ${listen.host}:${listen.port}, must be an address that this node can listen on alone: ${(error as Error).message}`])
+    throw new StartError([
+      `GRPC_BIND_ADDR is ${listen.host}:${listen.port}, must be an address that this node can listen on alone: ${(error as Error).message}`,
+    ])
   }
 }
 
 /** @throws StartError when its address is taken */
-export async function openMetrics({ metrics: listen }: Config, text: () => Promise<string>, logger: Logger): Promise<MetricsServer> {
+export async function openMetrics(
+  { metrics: listen }: Config,
+  text: () => Promise<string>,
+  logger: Logger,
+): Promise<MetricsServer> {
   try {
     return await startMetricsServer(listen, text, logger)
   } catch (error) {
-    throw new StartError([`ANVIL_METRICS_BIND_ADDR is ${listen.host}:${listen.port}, must be an address that this node can listen on: ${(error as Error).message}`])
+    throw new StartError([
+      `ANVIL_METRICS_BIND_ADDR is ${listen.host}:${listen.port}, must be an address that this node can listen on: ${(error as Error).message}`,
+    ])
   }
 }

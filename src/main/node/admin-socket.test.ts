@@ -13,8 +13,13 @@ test('a path that is no URL is answered with 404, and the node goes on', async (
   const silent = { debug() {}, info() {}, warn() {}, error() {} }
   const socket = await openAdminSocket(stateDir, { 'GET /here': () => ({}) }, silent)
   try {
-    for (const [path, status] of [['//', 404], ['/here', 200]] as const) {
-      const [answer] = (await once(request({ socketPath: adminSocketPath(stateDir), path }).end(), 'response')) as [IncomingMessage]
+    for (const [path, status] of [
+      ['//', 404],
+      ['/here', 200],
+    ] as const) {
+      const [answer] = (await once(request({ socketPath: adminSocketPath(stateDir), path }).end(), 'response')) as [
+        IncomingMessage,
+      ]
       answer.resume()
       assert.equal(answer.statusCode, status)
     }

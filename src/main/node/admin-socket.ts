@@ -16,10 +16,17 @@ export type AdminRoutes = Record<string, AdminHandler>
 /** Linux: sun_path holds 108 bytes with its NUL. */
 const MAX_SOCKET_PATH_BYTES = 107
 
-export async function openAdminSocket(stateDir: string, routes: AdminRoutes, logger: Logger): Promise<{ close(): Promise<void> }> {
+export async function openAdminSocket(
+  stateDir: string,
+  routes: AdminRoutes,
+  logger: Logger,
+): Promise<{ close(): Promise<void> }> {
   const path = adminSocketPath(stateDir)
   if (Buffer.byteLength(path) > MAX_SOCKET_PATH_BYTES) {
-    logger.warn({ path }, 'the path of the state folder is too long for an admin socket: `anvil admin background` will not find this node')
+    logger.warn(
+      { path },
+      'the path of the state folder is too long for an admin socket: `anvil admin background` will not find this node',
+    )
     return { close: () => Promise.resolve() }
   }
   if (existsSync(path) && !(await answers(path))) rmSync(path)
@@ -31,19 +38,23 @@ export async function openAdminSocket(stateDir: string, routes: AdminRoutes, log
       response.end(`${JSON.stringify(body)}\n`)
     }
     if (url === null || handler === undefined) return send(404, { error: `no ${request.method} ${request.url}` })
-    Promise.resolve().then(() => handler(url.searchParams)).then((body) => send(200, body ?? {})).catch((error: unknown) => {
-      logger.error({ err: error, request: request.url }, 'admin request failed')
-      if (response.headersSent) response.destroy()
-      else send(500, { error: error instanceof Error ? error.message : String(error) })
-    })
+    Promise.resolve()
+      .then(() => handler(url.searchParams))
+      .then((body) => send(200, body ?? {}))
+      .catch((error: unknown) => {
+        logger.error({ err: error, request: request.url }, 'admin request failed')
+        if (response.headersSent) response.destroy()
+        else send(500, { error: error instanceof Error ? error.message : String(error) })
+      })
   })
   await listen(server, path)
   chmodSync(path, 0o600)
   return {
-    close: () => new Promise((resolve) => {
-      server.close(() => resolve())
-      server.closeAllConnections()
-    }),
+    close: () =>
+      new Promise((resolve) => {
+        server.close(() => resolve())
+        server.closeAllConnections()
+      }),
   }
 }
 

@@ -4,7 +4,14 @@ import type { DriveId, NodeId } from '../../shared/ids.ts'
 import { windowName, type RateWindow } from '../../shared/rate-window.ts'
 import { repairWaitsFor, type RegionRedundancy } from '../cluster/redundancy-figure.ts'
 import type { Member } from '../cluster/membership/contract.ts'
-import type { DriveRecord, NodeRecord, MetadataPart, ObjectMetadata, Rebalancing, RepairProgress } from '../metadata/contract.ts'
+import type {
+  DriveRecord,
+  NodeRecord,
+  MetadataPart,
+  ObjectMetadata,
+  Rebalancing,
+  RepairProgress,
+} from '../metadata/contract.ts'
 import type { PlacementDrive, PlacementPlan } from '../placement/erasure-code.ts'
 import type { ClusterStatus } from '../grpc/generated/anvil/v1/ClusterStatus.ts'
 import type { Drive } from '../grpc/generated/anvil/v1/Drive.ts'
@@ -17,7 +24,13 @@ export interface ClusterStatusInput {
   nodeId: NodeId
   /** Whether the databases are run by this node's own supervisor. */
   embedded: boolean
-  metadata: MetadataPart<{ nodes: 'list'; drives: 'list'; dataMoves: 'rate' | 'rates' | 'rebalancing' | 'repair'; repairs: 'backlog' }> & Pick<ObjectMetadata, 'health'>
+  metadata: MetadataPart<{
+    nodes: 'list'
+    drives: 'list'
+    dataMoves: 'rate' | 'rates' | 'rebalancing' | 'repair'
+    repairs: 'backlog'
+  }> &
+    Pick<ObjectMetadata, 'health'>
   globalHealth(): { state: 'ok' | 'away'; reason: string }
   members(): readonly Member[]
   problems(): readonly PeerProblem[]
@@ -32,7 +45,9 @@ export interface ClusterStatusInput {
 
 type Registered = NodeRecord[]
 
-/** The database is asked again after this time, or when drives have come or gone. Gossip's part is always up to date. */
+/**
+ * The database is asked again after this time, or when drives have come or gone. Gossip's part is always up to date.
+ */
 const DATABASE_FRESH_MS = 2000
 const NAMED_FILE_SYSTEMS = 10
 
@@ -49,14 +64,27 @@ interface DatabasePart {
 /** While the database is away, the answer combines gossip with the database's last answer. */
 export function clusterStatusSource(input: ClusterStatusInput): () => Promise<ClusterStatus> {
   const { metadata } = input
-  let known: DatabasePart = { nodes: [], drives: [], backlog: { shards: 0 }, rebalancing: null, repair: null, moveRate: null, windows: [] }
+  let known: DatabasePart = {
+    nodes: [],
+    drives: [],
+    backlog: { shards: 0 },
+    rebalancing: null,
+    repair: null,
+    moveRate: null,
+    windows: [],
+  }
   let askedMs = -Infinity
   let askedWith = ''
   let asking: Promise<void> | null = null
   const ask = async (there: ReadonlySet<DriveId>, code: PlacementPlan | null): Promise<void> => {
     const [nodes, drives, backlog, rebalancing, repair, moveRate, { windows }] = await Promise.all([
-      metadata.nodes.list(), metadata.drives.list(), metadata.repairs.backlog(), metadata.dataMoves.rebalancing(),
-      metadata.dataMoves.repair(), metadata.dataMoves.rate(), metadata.dataMoves.rates(),
+      metadata.nodes.list(),
+      metadata.drives.list(),
+      metadata.repairs.backlog(),
+      metadata.dataMoves.rebalancing(),
+      metadata.dataMoves.repair(),
+      metadata.dataMoves.rate(),
+      metadata.dataMoves.rates(),
     ])
     await input.redundancy.refresh()
     known = { nodes, drives, backlog, rebalancing, repair, moveRate, windows }
@@ -65,7 +93,10 @@ export function clusterStatusSource(input: ClusterStatusInput): () => Promise<Cl
   }
   return async () => {
     const [there, code] = [drivesThere(input), input.code()]
-    if (metadata.health().state === 'ok' && (performance.now() - askedMs > DATABASE_FRESH_MS || viewOf(there, code) !== askedWith)) {
+    if (
+      metadata.health().state === 'ok' &&
+      (performance.now() - askedMs > DATABASE_FRESH_MS || viewOf(there, code) !== askedWith)
+    ) {
       asking ??= ask(there, code).finally(() => {
         asking = null
       })
@@ -80,11 +111,23 @@ export function clusterStatusSource(input: ClusterStatusInput): () => Promise<Cl
 
 /** Drives that take new shards, and those that a running node announces in another state. */
 const drivesThere = (input: ClusterStatusInput): Set<DriveId> =>
-  new Set([...input.placeable(), ...input.members().filter(isThere).flatMap((member) => member.drives.filter(({ state }) => state !== 'online'))].map(({ driveId }) => driveId as DriveId))
+  new Set(
+    [
+      ...input.placeable(),
+      ...input
+        .members()
+        .filter(isThere)
+        .flatMap((member) => member.drives.filter(({ state }) => state !== 'online')),
+    ].map(({ driveId }) => driveId as DriveId),
+  )
 
-const viewOf = (there: ReadonlySet<DriveId>, code: PlacementPlan | null): string => `${code?.k}+${code?.m} ${[...there].join()}`
+const viewOf = (there: ReadonlySet<DriveId>, code: PlacementPlan | null): string =>
+  `${code?.k}+${code?.m} ${[...there].join()}`
 
-function assemble(input: ClusterStatusInput, { nodes, drives, backlog, rebalancing, repair, moveRate, windows }: DatabasePart): ClusterStatus {
+function assemble(
+  input: ClusterStatusInput,
+  { nodes, drives, backlog, rebalancing, repair, moveRate, windows }: DatabasePart,
+): ClusterStatus {
   const { metadata } = input
   const members = input.members()
   const placeable = input.placeable()
@@ -97,7 +140,9 @@ function assemble(input: ClusterStatusInput, { nodes, drives, backlog, rebalanci
   const shownDrives = drives.filter(({ driveId, state }) => state !== 'lost' || needed.has(driveId))
   const shownNodes = new Set([...nodes, ...shownDrives].map(({ nodeId }) => nodeId))
   // Without any nodes, the database has not answered yet.
-  const shownMembers = members.filter((member) => member.self || isThere(member) || shownNodes.has(member.nodeId) || nodes.length === 0)
+  const shownMembers = members.filter(
+    (member) => member.self || isThere(member) || shownNodes.has(member.nodeId) || nodes.length === 0,
+  )
   return {
     deploymentId: input.deploymentId,
     region: input.region,
@@ -110,10 +155,17 @@ function assemble(input: ClusterStatusInput, { nodes, drives, backlog, rebalanci
       groupsBelowFull: weak.groups,
       bytesBelowFull: weak.bytes,
       groupsUnreadable: weak.unreadable,
-      repairWaitsFor: repairWaitsFor({ figure: weak, nodes, code, isRepairing: repair !== null, delayMs: input.repairDelayMs }) || (repair?.waitsFor ?? ''),
+      repairWaitsFor:
+        repairWaitsFor({ figure: weak, nodes, code, isRepairing: repair !== null, delayMs: input.repairDelayMs }) ||
+        (repair?.waitsFor ?? ''),
       singleDriveAtRisk: code === null || code.m === 0 || needsEachDrive,
       singleNodeAtRisk: code === null || code.keeps === 'drive' || needsSomeNode,
-      singleZoneAtRisk: code === null || code.keeps === 'drive' || (placeable.some(({ zone }) => zone !== '') && code.keeps !== 'zone') || needsSomeNode || Object.keys(risk.zones).length > 0,
+      singleZoneAtRisk:
+        code === null ||
+        code.keeps === 'drive' ||
+        (placeable.some(({ zone }) => zone !== '') && code.keeps !== 'zone') ||
+        needsSomeNode ||
+        Object.keys(risk.zones).length > 0,
     },
     metadata: {
       global: { ...input.globalHealth(), embedded: input.embedded },
@@ -121,13 +173,24 @@ function assemble(input: ClusterStatusInput, { nodes, drives, backlog, rebalanci
     },
     warnings: [...input.warnings(), ...sharedOnOtherHosts(drives, input.nodeId)],
     problems: input.problems().map(({ peer, kind, text, sinceMs }) => ({ peer, kind, text, sinceMs })),
-    rebalancing: rebalancing === null ? null : {
-      leastBytes: rebalancing.leastBytes, movedBytes: rebalancing.movedBytes, bytesPerSecond: perSecond(rebalancing.movedBytes, rebalancing.elapsedMs),
-      waitsFor: rebalancing.waitsFor,
-    },
-    repair: repair === null ? null : {
-      doneBytes: repair.doneBytes, leftBytes: repair.leftBytes, bytesPerSecond: perSecond(repair.doneBytes, repair.elapsedMs), waitsFor: repair.waitsFor,
-    },
+    rebalancing:
+      rebalancing === null
+        ? null
+        : {
+            leastBytes: rebalancing.leastBytes,
+            movedBytes: rebalancing.movedBytes,
+            bytesPerSecond: perSecond(rebalancing.movedBytes, rebalancing.elapsedMs),
+            waitsFor: rebalancing.waitsFor,
+          },
+    repair:
+      repair === null
+        ? null
+        : {
+            doneBytes: repair.doneBytes,
+            leftBytes: repair.leftBytes,
+            bytesPerSecond: perSecond(repair.doneBytes, repair.elapsedMs),
+            waitsFor: repair.waitsFor,
+          },
     moveRate: moveRate ?? 0,
     rateWindows: windows.map((window) => ({ hours: windowName(window), rate: window.rate ?? 0 })),
   }
@@ -135,28 +198,46 @@ function assemble(input: ClusterStatusInput, { nodes, drives, backlog, rebalanci
 
 /** The warnings of this node name its own drives. Of a large cluster, only the first hosts are named. */
 const sharedOnOtherHosts = (drives: readonly DriveRecord[], self: NodeId): string[] =>
-  [...Map.groupBy(drives.filter(({ nodeId, state, awayMs }) => nodeId !== self && state === 'active' && awayMs === null), ({ nodeId }) => nodeId)]
-    .flatMap(([nodeId, its]) => fileSystemWarnings(its, `node ${nodeId}`)).slice(0, NAMED_FILE_SYSTEMS)
+  [
+    ...Map.groupBy(
+      drives.filter(({ nodeId, state, awayMs }) => nodeId !== self && state === 'active' && awayMs === null),
+      ({ nodeId }) => nodeId,
+    ),
+  ]
+    .flatMap(([nodeId, its]) => fileSystemWarnings(its, `node ${nodeId}`))
+    .slice(0, NAMED_FILE_SYSTEMS)
 
-const perSecond = (bytes: number, elapsedMs: number): number => Math.round(bytes * 1000 / Math.max(elapsedMs, 1))
+const perSecond = (bytes: number, elapsedMs: number): number => Math.round((bytes * 1000) / Math.max(elapsedMs, 1))
 
 function nodesOf(
-  members: readonly Member[], registered: Registered, drives: readonly DriveRecord[], region: string, problems: readonly PeerProblem[],
+  members: readonly Member[],
+  registered: Registered,
+  drives: readonly DriveRecord[],
+  region: string,
+  problems: readonly PeerProblem[],
 ): Node[] {
   const records = new Map(registered.map((record) => [record.nodeId, record]))
   const heardOf = new Set<string>(members.map((member) => member.nodeId))
   const byNode = Map.groupBy(drives, ({ nodeId }) => nodeId)
   const others = [
-    ...members.filter(({ self }) => !self).map((member) => memberNode(member, records.get(member.nodeId), byNode, problems)),
-    ...registered.filter(({ nodeId }) => !heardOf.has(nodeId)).map((record) => registeredNode(record, byNode, region, problems)),
+    ...members
+      .filter(({ self }) => !self)
+      .map((member) => memberNode(member, records.get(member.nodeId), byNode, problems)),
+    ...registered
+      .filter(({ nodeId }) => !heardOf.has(nodeId))
+      .map((record) => registeredNode(record, byNode, region, problems)),
   ]
   const refusing = others.find(({ state }) => state === 'refused')
   // Two nodes refuse each other: the one that no third node accepts is outside the cluster.
   const isAlone = refusing !== undefined && members.every((member) => member.self || !isThere(member))
-  const own = members.filter(({ self }) => self).map((member) => {
-    const node = memberNode(member, records.get(member.nodeId), byNode, problems)
-    return isAlone ? { ...node, state: 'refused', problem: `is no member of the cluster: node ${refusing.id} ${refusing.problem}` } : node
-  })
+  const own = members
+    .filter(({ self }) => self)
+    .map((member) => {
+      const node = memberNode(member, records.get(member.nodeId), byNode, problems)
+      return isAlone
+        ? { ...node, state: 'refused', problem: `is no member of the cluster: node ${refusing.id} ${refusing.problem}` }
+        : node
+    })
   return [...own, ...others].sort((a, b) => (a.id! < b.id! ? -1 : 1))
 }
 
@@ -164,25 +245,56 @@ type DrivesByNode = ReadonlyMap<NodeId, readonly DriveRecord[]>
 
 const STATE_BY_LEASE = { held: 'suspect', expired: 'dead', released: 'left' } as const
 /** Two nodes with one of these problems do not belong to one cluster, even if they answer each other. */
-const REFUSALS = new Set<PeerProblem['kind']>(['wrong-secret', 'wrong-deployment', 'wrong-region', 'unregistered', 'removed', 'duplicate-node', 'protocol'])
+const REFUSALS = new Set<PeerProblem['kind']>([
+  'wrong-secret',
+  'wrong-deployment',
+  'wrong-region',
+  'unregistered',
+  'removed',
+  'duplicate-node',
+  'protocol',
+])
 
 function registeredNode(
-  { nodeId, zone, addrs, grpcAddr, version, lease }: NodeRecord, drives: DrivesByNode, region: string, problems: readonly PeerProblem[],
+  { nodeId, zone, addrs, grpcAddr, version, lease }: NodeRecord,
+  drives: DrivesByNode,
+  region: string,
+  problems: readonly PeerProblem[],
 ): Node {
   const problem = lease === 'held' ? problemWith(nodeId, addrs, problems) : undefined
   const state = problem !== undefined && REFUSALS.has(problem.kind) ? 'refused' : STATE_BY_LEASE[lease]
   return {
-    id: nodeId, region, zone, addrs, grpcAddr, version, state, changedMs: 0, drives: drivesOf(nodeId, drives, new Map()), problem: problem?.text ?? '',
+    id: nodeId,
+    region,
+    zone,
+    addrs,
+    grpcAddr,
+    version,
+    state,
+    changedMs: 0,
+    drives: drivesOf(nodeId, drives, new Map()),
+    problem: problem?.text ?? '',
   }
 }
 
-function memberNode(member: Member, record: NodeRecord | undefined, registered: DrivesByNode, problems: readonly PeerProblem[]): Node {
+function memberNode(
+  member: Member,
+  record: NodeRecord | undefined,
+  registered: DrivesByNode,
+  problems: readonly PeerProblem[],
+): Node {
   const { nodeId, region, zone, addrs, grpcAddr, version, state, changedMs, drives } = member
   const announced = new Map(drives.map((drive) => [drive.driveId, drive]))
   const problem = problemWith(nodeId, addrs, problems)
   const isRefused = problem !== undefined && REFUSALS.has(problem.kind)
   return {
-    id: nodeId, region, zone, addrs, grpcAddr, version, changedMs,
+    id: nodeId,
+    region,
+    zone,
+    addrs,
+    grpcAddr,
+    version,
+    changedMs,
     // The node runs, since it holds its lease.
     state: state === 'dead' && isRefused && record?.lease === 'held' ? 'refused' : state,
     drives: drivesOf(nodeId, registered, isThere(member) ? announced : new Map()),
@@ -194,31 +306,65 @@ function memberNode(member: Member, record: NodeRecord | undefined, registered: 
 const isThere = ({ state }: Member): boolean => state === 'alive' || state === 'suspect'
 
 /** The problem of a node, reported under its id or one of its addresses. A refusal comes before other problems. */
-function problemWith(nodeId: NodeId, addrs: readonly string[], problems: readonly PeerProblem[]): PeerProblem | undefined {
+function problemWith(
+  nodeId: NodeId,
+  addrs: readonly string[],
+  problems: readonly PeerProblem[],
+): PeerProblem | undefined {
   const forms = new Set<string>([nodeId, ...addrs, ...addrs.map((addr) => `${addr}/p2p/${nodeId}`)])
   const mine = problems.filter(({ peer }) => forms.has(peer))
   return mine.find(({ kind }) => REFUSALS.has(kind)) ?? mine[0]
 }
 
-function drivesOf(nodeId: NodeId, registered: DrivesByNode, announced: ReadonlyMap<DriveId, Member['drives'][number]>): Drive[] {
+function drivesOf(
+  nodeId: NodeId,
+  registered: DrivesByNode,
+  announced: ReadonlyMap<DriveId, Member['drives'][number]>,
+): Drive[] {
   const mine = registered.get(nodeId) ?? []
   const known = new Set(mine.map((drive) => drive.driveId))
   // The drive was announced a moment ago, after the last look into the database.
-  const fresh = [...announced.values()].filter((drive) => !known.has(drive.driveId))
-    .map(({ driveId, state, totalBytes, freeBytes }) => ({ id: driveId, state, path: '', fileSystem: '', totalBytes, freeBytes, drain: null }))
-  return mine.map((record): Drive => {
-    const { driveId, path, fileSystem, totalBytes, state } = record
-    const now = announced.get(driveId)
-    if (state === 'lost') return { id: driveId, state: 'lost', path, fileSystem, totalBytes, freeBytes: -1 }
-    const drain = drainOf(record)
-    if (now === undefined) return { id: driveId, state: 'offline', path, fileSystem, totalBytes, freeBytes: -1, drain }
-    return { id: driveId, state: now.state, path, fileSystem, totalBytes: now.totalBytes, freeBytes: now.freeBytes, drain }
-  }).concat(fresh)
+  const fresh = [...announced.values()]
+    .filter((drive) => !known.has(drive.driveId))
+    .map(({ driveId, state, totalBytes, freeBytes }) => ({
+      id: driveId,
+      state,
+      path: '',
+      fileSystem: '',
+      totalBytes,
+      freeBytes,
+      drain: null,
+    }))
+  return mine
+    .map((record): Drive => {
+      const { driveId, path, fileSystem, totalBytes, state } = record
+      const now = announced.get(driveId)
+      if (state === 'lost') return { id: driveId, state: 'lost', path, fileSystem, totalBytes, freeBytes: -1 }
+      const drain = drainOf(record)
+      if (now === undefined)
+        return { id: driveId, state: 'offline', path, fileSystem, totalBytes, freeBytes: -1, drain }
+      return {
+        id: driveId,
+        state: now.state,
+        path,
+        fileSystem,
+        totalBytes: now.totalBytes,
+        freeBytes: now.freeBytes,
+        drain,
+      }
+    })
+    .concat(fresh)
 }
 
 function drainOf({ drain }: DriveRecord): Drive['drain'] {
   if (drain === null) return null
   const { state, bytes, leftBytes, elapsedMs, waitsFor } = drain
   const isEmpty = state === 'empty'
-  return { empty: isEmpty, totalBytes: bytes, leftBytes, bytesPerSecond: isEmpty ? 0 : perSecond(bytes - leftBytes, elapsedMs), waitsFor }
+  return {
+    empty: isEmpty,
+    totalBytes: bytes,
+    leftBytes,
+    bytesPerSecond: isEmpty ? 0 : perSecond(bytes - leftBytes, elapsedMs),
+    waitsFor,
+  }
 }

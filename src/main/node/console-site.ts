@@ -5,7 +5,12 @@ import type { Config } from '../config/contract.ts'
 import type { ClusterSource } from '../console/api/index.ts'
 import { createConsole } from '../console/console.ts'
 import { assertPortFree, type Front } from '../gateway/index.ts'
-import { createGatewayRuntime, type GatewayHost, type GatewayRuntime, type StorageRuntime } from '../gateway/threads/runtime.ts'
+import {
+  createGatewayRuntime,
+  type GatewayHost,
+  type GatewayRuntime,
+  type StorageRuntime,
+} from '../gateway/threads/runtime.ts'
 import type { StatusSource } from '../grpc/cluster-service.ts'
 import { wholeRegion } from '../metadata/whole-region.ts'
 import type { OperatedRegion } from '../operators/region.ts'
@@ -33,9 +38,15 @@ export class ConsoleSite {
     this.#config = config
     this.#storage = storage
     this.#logger = host.logger
-    this.runtime = createGatewayRuntime({ ...config, http: address, s3Domain: null, websiteDomain: null }, storage, host, {
-      front: (request, context) => this.#front!(request, context), answers: 'S3, IAM and STS',
-    })
+    this.runtime = createGatewayRuntime(
+      { ...config, http: address, s3Domain: null, websiteDomain: null },
+      storage,
+      host,
+      {
+        front: (request, context) => this.#front!(request, context),
+        answers: 'S3, IAM and STS',
+      },
+    )
   }
 
   /** Resolves with the port, or with null if the address cannot be used. */
@@ -46,7 +57,10 @@ export class ConsoleSite {
       await assertPortFree(this.#address)
       return (await this.runtime.listen()).port
     } catch (error) {
-      this.#logger.warn({ err: error }, `there is no console on this node: ANVIL_CONSOLE_BIND_ADDR is ${host}:${port}, and this node cannot listen there alone. Choose another address, or \`none\``)
+      this.#logger.warn(
+        { err: error },
+        `there is no console on this node: ANVIL_CONSOLE_BIND_ADDR is ${host}:${port}, and this node cannot listen there alone. Choose another address, or \`none\``,
+      )
       return null
     }
   }
@@ -57,8 +71,18 @@ export class ConsoleSite {
     // The status has every field. Only the generated type says that some may be missing.
     const complete = status as ClusterSource['status'] & OperatedRegion['status']
     return createConsole({
-      directory, keyring: keys, logger: this.#logger, filesDir: FILES, oidcClients, s3Endpoint: () => `${tls === null ? 'http' : 'https'}://${new URL(publicGrpcAddr).hostname}:${s3Port()}`,
-      cluster: { ...figures, status: complete, journal: metadata.journal, region: { metadata: wholeRegion(databases), each: databases, erasureCode, status: complete } },
+      directory,
+      keyring: keys,
+      logger: this.#logger,
+      filesDir: FILES,
+      oidcClients,
+      s3Endpoint: () => `${tls === null ? 'http' : 'https'}://${new URL(publicGrpcAddr).hostname}:${s3Port()}`,
+      cluster: {
+        ...figures,
+        status: complete,
+        journal: metadata.journal,
+        region: { metadata: wholeRegion(databases), each: databases, erasureCode, status: complete },
+      },
     })
   }
 }

@@ -1,4 +1,7 @@
-/** Creates the buckets of ANVIL_BOOTSTRAP_BUCKETS that are missing. Any number of nodes may do this at once, and again at each start. */
+/**
+ * Creates the buckets of ANVIL_BOOTSTRAP_BUCKETS that are missing. Any number of nodes may do this at once, and again
+ * at each start.
+ */
 import { AnvilError } from '../../shared/errors.ts'
 import type { TenantId } from '../../shared/ids.ts'
 import type { Logger } from '../../shared/logger.ts'
@@ -11,7 +14,10 @@ import type { ObjectStore } from '../objects/contract.ts'
 
 /** A bucket that exists stays as it is. @throws AdminError if the operator has deleted the first tenant */
 export async function createFirstBuckets(
-  { bootstrapBuckets, region, defaultObjectOwnership }: Config, directory: CachedDirectory, store: Pick<ObjectStore, 'createBucket'>, logger: Logger,
+  { bootstrapBuckets, region, defaultObjectOwnership }: Config,
+  directory: CachedDirectory,
+  store: Pick<ObjectStore, 'createBucket'>,
+  logger: Logger,
 ): Promise<void> {
   if (bootstrapBuckets.length === 0) return
   const tenant = (await directory.inquire((client) => tenantId(client, FIRST_TENANT))) as TenantId
@@ -25,7 +31,11 @@ export async function createFirstBuckets(
       logger.info({ bucket: name }, `created bucket ${name} (ANVIL_BOOTSTRAP_BUCKETS)`)
     } catch (error) {
       // The node still starts, because clients need its other buckets.
-      if (AnvilError.is(error, 'BucketAlreadyExists')) logger.warn({ bucket: name }, `ANVIL_BOOTSTRAP_BUCKETS: another tenant has a bucket ${name}, so the first app cannot use it`)
+      if (AnvilError.is(error, 'BucketAlreadyExists'))
+        logger.warn(
+          { bucket: name },
+          `ANVIL_BOOTSTRAP_BUCKETS: another tenant has a bucket ${name}, so the first app cannot use it`,
+        )
       else if (!AnvilError.is(error, 'BucketAlreadyOwnedByYou')) throw error
     }
   }

@@ -1,6 +1,7 @@
 /**
- * A region may have more databases than REGIONAL_DATABASE_URL (docs/postgres.md). Each is complete by itself: this node has a lease, its drives
- * and background work in each. If one is away, only the work for it waits. The list is in the global database.
+ * A region may have more databases than REGIONAL_DATABASE_URL (docs/postgres.md). Each is complete by itself: this node
+ * has a lease, its drives and background work in each. If one is away, only the work for it waits. The list is in the
+ * global database.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { databaseOf, type DeploymentId, type DriveId, type NodeId } from '../../shared/ids.ts'
@@ -63,25 +64,38 @@ export class FurtherDatabases {
   async start(): Promise<void> {
     this.#started = true
     await this.look()
-    await Promise.race([Promise.all([...this.#parts.values()].map(({ begun }) => begun)), sleep(BEGIN_WITHIN_MS, undefined, { ref: false })])
+    await Promise.race([
+      Promise.all([...this.#parts.values()].map(({ begun }) => begun)),
+      sleep(BEGIN_WITHIN_MS, undefined, { ref: false }),
+    ])
   }
 
   /** Call it when there may be a new database. */
   look(): Promise<void> {
-    this.#looking = this.#looking.then(() => this.#look()).catch((error: unknown) => {
-      this.#options.logger.warn({ err: error }, 'the list of the databases of the region could not be read, trying again')
-      this.#again()
-    })
+    this.#looking = this.#looking
+      .then(() => this.#look())
+      .catch((error: unknown) => {
+        this.#options.logger.warn(
+          { err: error },
+          'the list of the databases of the region could not be read, trying again',
+        )
+        this.#again()
+      })
     return this.#looking
   }
 
   /** By the number of its database. */
   get maintenance(): ReadonlyMap<number, Maintenance> {
-    const others = [...this.#parts].flatMap(([number, { maintenance }]) => (maintenance === null ? [] : [[number, maintenance] as const]))
+    const others = [...this.#parts].flatMap(([number, { maintenance }]) =>
+      maintenance === null ? [] : [[number, maintenance] as const],
+    )
     return new Map([[0, this.#options.first], ...others])
   }
 
-  /** Passes damage on to the maintenance of its database. If that has not begun yet, the damage is dropped, and found again later. */
+  /**
+   * Passes damage on to the maintenance of its database. If that has not begun yet, the damage is dropped, and found
+   * again later.
+   */
   damaged(one: Damage): void {
     const database = databaseOf(one.pgId)
     ;(database === 0 ? this.#options.first : this.#parts.get(database)?.maintenance)?.damaged(one)
@@ -97,17 +111,22 @@ export class FurtherDatabases {
     this.#ending.abort()
     if (this.#timer !== null) clearTimeout(this.#timer)
     await this.#looking
-    await Promise.all([...this.#parts].map(async ([database, part]) => {
-      await part.begun
-      try {
-        await part.maintenance?.stop()
-        if (part.maintenance !== null && part.storage.metadata.health().state === 'ok') await part.lease.stop()
-      } catch (error) {
-        this.#options.logger.warn({ err: error, database }, 'a database was left without a goodbye: the lease of this node there ends by itself')
-      } finally {
-        part.lease.abandon()
-      }
-    }))
+    await Promise.all(
+      [...this.#parts].map(async ([database, part]) => {
+        await part.begun
+        try {
+          await part.maintenance?.stop()
+          if (part.maintenance !== null && part.storage.metadata.health().state === 'ok') await part.lease.stop()
+        } catch (error) {
+          this.#options.logger.warn(
+            { err: error, database },
+            'a database was left without a goodbye: the lease of this node there ends by itself',
+          )
+        } finally {
+          part.lease.abandon()
+        }
+      }),
+    )
   }
 
   #again(): void {
@@ -131,10 +150,15 @@ export class FurtherDatabases {
     const logger = loggerOf(options.logger, number)
     const storage = options.storage.of({ database: link })
     const registered = new Map<DriveId, string>()
-    const lease = options.lease(number, storage, async () => {
-      await this.#registerDrives(storage.metadata, registered)
-      return options.report()
-    }, logger)
+    const lease = options.lease(
+      number,
+      storage,
+      async () => {
+        await this.#registerDrives(storage.metadata, registered)
+        return options.report()
+      },
+      logger,
+    )
     const part: Part = { storage, begun: Promise.resolve(), lease, maintenance: null }
     this.#parts.set(number, part)
     const connection = connectionOf(options.storage.keys, options.region, link)
@@ -145,14 +169,17 @@ export class FurtherDatabases {
       await lease.start()
     }
     // Other buckets do not wait for this database, whatever is wrong with it.
-    part.begun = whileAway({ what: describe(connection), isAway: () => !signal.aborted, logger, signal }, begin).then(() => {
-      part.maintenance = options.maintenance(number, storage, lease, logger)
-      part.maintenance.start()
-      logger.info({}, 'this node uses it')
-      void this.look()
-    }, (error: unknown) => {
-      if (!signal.aborted) logger.error({ err: error }, 'this node cannot use it')
-    })
+    part.begun = whileAway({ what: describe(connection), isAway: () => !signal.aborted, logger, signal }, begin).then(
+      () => {
+        part.maintenance = options.maintenance(number, storage, lease, logger)
+        part.maintenance.start()
+        logger.info({}, 'this node uses it')
+        void this.look()
+      },
+      (error: unknown) => {
+        if (!signal.aborted) logger.error({ err: error }, 'this node cannot use it')
+      },
+    )
   }
 
   /** Runs before the node publishes its lease: a drive must be registered here before it gets data of this database. */
@@ -168,9 +195,19 @@ export class FurtherDatabases {
   async #measure({ number, bytes }: ListedDatabase): Promise<void> {
     const { storage, region, processId, logger } = this.#options
     const metadata = storage.databases.get(number)?.metadata
-    if (metadata === undefined || metadata.health().state === 'away' || (number > 0 && this.#parts.get(number)?.maintenance === null)) return
+    if (
+      metadata === undefined ||
+      metadata.health().state === 'away' ||
+      (number > 0 && this.#parts.get(number)?.maintenance === null)
+    )
+      return
     try {
-      if (bytes === null ? !(await isUsedByAll(storage.metadata, metadata)) : !(await metadata.leases.take('size of the database', processId, 2 * MEASURE_MS))) return
+      if (
+        bytes === null
+          ? !(await isUsedByAll(storage.metadata, metadata))
+          : !(await metadata.leases.take('size of the database', processId, 2 * MEASURE_MS))
+      )
+        return
       await storage.directory.noteDatabaseSize(region, number, await metadata.database.bytes())
     } catch (error) {
       logger.debug({ err: error, database: number }, 'the size of a database was not noted, trying again')
@@ -179,7 +216,11 @@ export class FurtherDatabases {
 }
 
 async function isUsedByAll(first: ObjectMetadata, other: ObjectMetadata): Promise<boolean> {
-  const [running, there] = await Promise.all([first, other].map(async ({ nodes }) => (await nodes.list()).filter(({ lease }) => lease === 'held').map(({ nodeId }) => nodeId)))
+  const [running, there] = await Promise.all(
+    [first, other].map(async ({ nodes }) =>
+      (await nodes.list()).filter(({ lease }) => lease === 'held').map(({ nodeId }) => nodeId),
+    ),
+  )
   return running!.every((nodeId) => there!.includes(nodeId))
 }
 
@@ -187,19 +228,34 @@ async function isUsedByAll(first: ObjectMetadata, other: ObjectMetadata): Promis
 export function statusOfAll(all: ReadonlyMap<number, Maintenance>): ReturnType<Maintenance['status']> {
   const each = [...all].map(([number, maintenance]) => ({ number, ...maintenance.status() }))
   const damage: Record<string, number> = {}
-  for (const one of each) for (const [reason, count] of Object.entries(one.damage)) damage[reason] = (damage[reason] ?? 0) + count
+  for (const one of each)
+    for (const [reason, count] of Object.entries(one.damage)) damage[reason] = (damage[reason] ?? 0) + count
   const moving = new Map<MovingData['work'], MovingData>()
   for (const one of each.flatMap((status) => status.moving)) {
     const other = moving.get(one.work)
-    moving.set(one.work, other === undefined ? one : {
-      work: one.work, doneBytes: one.doneBytes + other.doneBytes, leftBytes: one.leftBytes + other.leftBytes, elapsedMs: Math.max(one.elapsedMs, other.elapsedMs),
-      waitsFor: other.waitsFor || one.waitsFor,
-    })
+    moving.set(
+      one.work,
+      other === undefined
+        ? one
+        : {
+            work: one.work,
+            doneBytes: one.doneBytes + other.doneBytes,
+            leftBytes: one.leftBytes + other.leftBytes,
+            elapsedMs: Math.max(one.elapsedMs, other.elapsedMs),
+            waitsFor: other.waitsFor || one.waitsFor,
+          },
+    )
   }
   return {
-    tasks: each.flatMap(({ number, tasks }) => (number === 0 ? tasks : tasks.map((task) => ({ ...task, name: `${task.name} (database ${number})` })))),
+    tasks: each.flatMap(({ number, tasks }) =>
+      number === 0 ? tasks : tasks.map((task) => ({ ...task, name: `${task.name} (database ${number})` })),
+    ),
     damage,
-    removalPaused: each.flatMap(({ number, removalPaused }) => (removalPaused === '' ? [] : [number === 0 ? removalPaused : `database ${number}: ${removalPaused}`])).join('; '),
+    removalPaused: each
+      .flatMap(({ number, removalPaused }) =>
+        removalPaused === '' ? [] : [number === 0 ? removalPaused : `database ${number}: ${removalPaused}`],
+      )
+      .join('; '),
     moving: [...moving.values()],
     replicating: each.flatMap((one) => one.replicating),
   }

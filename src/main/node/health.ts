@@ -1,10 +1,16 @@
-/** The health of a node: all details for its operators, and a state with a short reason for everybody else (`/-/healthz` and `/-/readyz`). */
+/**
+ * The health of a node: all details for its operators, and a state with a short reason for everybody else (`/-/healthz`
+ * and `/-/readyz`).
+ */
 import type { Logger } from '../../shared/logger.ts'
 import type { RedundancyFigure } from '../cluster/redundancy-figure.ts'
 import type { LocalDrive } from '../cluster/drives/local-drives.ts'
 import type { ErasureCode } from '../placement/erasure-code.ts'
 
-/** For operators only, since it names paths, addresses and errors. It is on the admin socket; the log and `anvil cluster status` show its warnings. */
+/**
+ * For operators only, since it names paths, addresses and errors. It is on the admin socket; the log and
+ * `anvil cluster status` show its warnings.
+ */
 export interface HealthReport {
   status: 'ok' | 'degraded'
   warnings: string[]
@@ -40,7 +46,9 @@ export interface HealthInput {
 
 export function healthReport(input: HealthInput): HealthReport {
   const { version, metadata, databasesAway, code, drives, absentMembers, lossWarnings } = input
-  const troubled = drives.filter(({ state }) => state !== 'online').map(({ path, state, reason }) => `drive ${path} is ${state}: ${reason}`)
+  const troubled = drives
+    .filter(({ state }) => state !== 'online')
+    .map(({ path, state, reason }) => `drive ${path} is ${state}: ${reason}`)
   return {
     status: troubles(input).length === 0 ? 'ok' : 'degraded',
     warnings: [...databasesAway, ...troubled, ...absentMembers, ...lossWarnings],
@@ -60,7 +68,11 @@ export function liveness(input: HealthInput): ProbeAnswer {
 /** Readiness: the node can read and knows its metadata. Draining is not ready. */
 export function readiness(input: HealthInput): ProbeAnswer {
   if (!input.draining && input.metadata.state === 'ok' && input.readable) return liveness(input)
-  const reasons = [...(input.draining ? ['the node is stopping'] : []), ...troubles(input), ...(input.readable ? [] : ['no drive can be read'])]
+  const reasons = [
+    ...(input.draining ? ['the node is stopping'] : []),
+    ...troubles(input),
+    ...(input.readable ? [] : ['no drive can be read']),
+  ]
   return { ok: false, body: { status: 'unavailable', reason: reasons.join('; ') } }
 }
 
@@ -72,7 +84,9 @@ function troubles({ metadata, databasesAway, code, drives, absentMembers, redund
     ...(code === null ? ['no drive takes new data'] : []),
     ...(drives.every(({ state }) => state === 'online') ? [] : ['a drive is not online']),
     ...(absentMembers.length === 0 ? [] : ['a node is away']),
-    ...(redundancy.incomplete === 0 ? [] : [redundancy.unreadable === 0 ? 'objects lack shards' : 'objects cannot be read']),
+    ...(redundancy.incomplete === 0
+      ? []
+      : [redundancy.unreadable === 0 ? 'objects lack shards' : 'objects cannot be read']),
   ]
 }
 

@@ -23,14 +23,21 @@ export function openFilesLimit(limits = readFileSync('/proc/self/limits', 'utf8'
 export function checkHost(stateDir: string, openFiles = openFilesLimit()): HostFindings {
   const findings: HostFindings = { mistakes: [], warnings: [] }
   if (openFiles < LEAST_OPEN_FILES) {
-    findings.mistakes.push(`the limit of open files is ${openFiles}, Anvil needs at least ${LEAST_OPEN_FILES}: raise it (ulimit -n ${WANTED_OPEN_FILES})`)
+    findings.mistakes.push(
+      `the limit of open files is ${openFiles}, Anvil needs at least ${LEAST_OPEN_FILES}: raise it (ulimit -n ${WANTED_OPEN_FILES})`,
+    )
   } else if (openFiles < WANTED_OPEN_FILES) {
-    findings.warnings.push(`the limit of open files is ${openFiles}: each connection and each segment takes one, ${WANTED_OPEN_FILES} or more is advised (ulimit -n ${WANTED_OPEN_FILES})`)
+    findings.warnings.push(
+      `the limit of open files is ${openFiles}: each connection and each segment takes one, ${WANTED_OPEN_FILES} or more is advised (ulimit -n ${WANTED_OPEN_FILES})`,
+    )
   }
   const { bavail, bsize } = statfsSync(stateDir)
   const free = bavail * bsize
   const mib = Math.floor(free / MIB)
-  if (free < LEAST_STATE_BYTES) findings.mistakes.push(`${stateDir} has ${mib} MiB free, Anvil needs at least ${LEAST_STATE_BYTES / MIB} MiB for its state`)
+  if (free < LEAST_STATE_BYTES)
+    findings.mistakes.push(
+      `${stateDir} has ${mib} MiB free, Anvil needs at least ${LEAST_STATE_BYTES / MIB} MiB for its state`,
+    )
   else if (free < WANTED_STATE_BYTES) findings.warnings.push(`${stateDir} has only ${mib} MiB free`)
   return findings
 }

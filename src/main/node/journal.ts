@@ -1,6 +1,6 @@
 /**
- * Writes down what happens in the region, for `anvil cluster events`. Who calls `note` never waits. While the database is away, entries
- * wait in memory. They keep their time.
+ * Writes down what happens in the region, for `anvil cluster events`. Who calls `note` never waits. While the database
+ * is away, entries wait in memory. They keep their time.
  */
 import { randomUUID } from 'node:crypto'
 import type { NodeId } from '../../shared/ids.ts'
@@ -75,8 +75,12 @@ export class RegionJournal implements Journal {
     const entries = this.#waiting.splice(0)
     if (entries.length === 0) return
     try {
-      await metadata.journal.add(nodeId, entries.map(({ sinceMs, ...entry }) => ({ ...entry, ageMs: monotonicMs() - sinceMs })))
-      if (this.#dropped > 0) logger.warn({ events: this.#dropped }, 'events were lost while the database was away: too many waited')
+      await metadata.journal.add(
+        nodeId,
+        entries.map(({ sinceMs, ...entry }) => ({ ...entry, ageMs: monotonicMs() - sinceMs })),
+      )
+      if (this.#dropped > 0)
+        logger.warn({ events: this.#dropped }, 'events were lost while the database was away: too many waited')
       this.#dropped = 0
     } catch (error) {
       this.#waiting.unshift(...entries)

@@ -11,9 +11,15 @@ import { NodeLease } from './lease.ts'
 
 const THREADS_TAKE_MS = 60
 
-/** A lease with a simulated database. Each renewal calls `renewed` with the age of the oldest read and the length of the lease, in milliseconds. */
+/**
+ * A lease with a simulated database. Each renewal calls `renewed` with the age of the oldest read and the length of the
+ * lease, in milliseconds.
+ */
 async function withLease(
-  renewed: (oldestReadAgeMs: number, leaseMs: number) => void, oldestReadMs: () => Promise<number | null>, work: (lease: NodeLease) => Promise<void> = async () => {}, nodes = 1,
+  renewed: (oldestReadAgeMs: number, leaseMs: number) => void,
+  oldestReadMs: () => Promise<number | null>,
+  work: (lease: NodeLease) => Promise<void> = async () => {},
+  nodes = 1,
 ): Promise<void> {
   const stateDir = mkdtempSync(join(tmpdir(), 'anvil-lease-'))
   const lease = new NodeLease({
@@ -30,7 +36,10 @@ async function withLease(
         },
       },
     },
-    processId: 'this', stateDir, logger: pino({ level: 'silent' }), onLost: () => {},
+    processId: 'this',
+    stateDir,
+    logger: pino({ level: 'silent' }),
+    onLost: () => {},
     wanted: () => new Set(),
     nodes: () => nodes,
     report: async () => ({ oldestReadMs: await oldestReadMs(), inUse: new Set<PgId>() }),
@@ -72,28 +81,41 @@ test('a renewal that is asked for comes at once, and one at a time', async () =>
     running--
     return null
   }
-  await withLease(() => renewals++, slowly, async (lease) => {
-    assert.equal(renewals, 1)
-    for (let i = 0; i < 3; i++) lease.renewNow()
-    while (renewals < 2) await sleep(1)
-    await sleep(THREADS_TAKE_MS * 2)
-    assert.equal(renewals, 2)
-    lease.renewNow()
-  })
+  await withLease(
+    () => renewals++,
+    slowly,
+    async (lease) => {
+      assert.equal(renewals, 1)
+      for (let i = 0; i < 3; i++) lease.renewNow()
+      while (renewals < 2) await sleep(1)
+      await sleep(THREADS_TAKE_MS * 2)
+      assert.equal(renewals, 2)
+      lease.renewNow()
+    },
+  )
   assert.equal(renewals, 3, 'what is under way ends before the lease is given back')
 })
 
-for (const [nodes, everyMs] of [[3, 5000], [250, 5000], [1000, 20_000]] as const) {
+for (const [nodes, everyMs] of [
+  [3, 5000],
+  [250, 5000],
+  [1000, 20_000],
+] as const) {
   test(`the lease of one of ${nodes} nodes is renewed every ${everyMs / 1000} s, and lasts six times as long`, async (t) => {
     t.mock.timers.enable({ apis: ['setTimeout'] })
     const leases: number[] = []
-    await withLease((_age, leaseMs) => leases.push(leaseMs), () => Promise.resolve(null), async () => {
-      t.mock.timers.tick(everyMs - 1)
-      await new Promise(setImmediate)
-      assert.equal(leases.length, 1)
-      t.mock.timers.tick(1)
-      await new Promise(setImmediate)
-    }, nodes)
+    await withLease(
+      (_age, leaseMs) => leases.push(leaseMs),
+      () => Promise.resolve(null),
+      async () => {
+        t.mock.timers.tick(everyMs - 1)
+        await new Promise(setImmediate)
+        assert.equal(leases.length, 1)
+        t.mock.timers.tick(1)
+        await new Promise(setImmediate)
+      },
+      nodes,
+    )
     assert.deepEqual(leases, [6 * everyMs, 6 * everyMs])
   })
 }

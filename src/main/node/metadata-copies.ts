@@ -1,6 +1,7 @@
 /**
- * The embedded Postgres holds one copy of the metadata, on one disk. This file keeps further copies on the drives: base backups and
- * the WAL, which every commit waits for (rule `metadata-copies`). Together they bring back every acknowledged write (embedded-restore.ts).
+ * The embedded Postgres holds one copy of the metadata, on one disk. This file keeps further copies on the drives: base
+ * backups and the WAL, which every commit waits for (rule `metadata-copies`). Together they bring back every
+ * acknowledged write (embedded-restore.ts).
  */
 import { statSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -87,34 +88,54 @@ export function metadataCopies(options: MetadataCopiesOptions): MetadataCopies {
     return disks.get(path)!
   }
   const open = (): LocalDrive[] => options.drives().filter(({ state }) => state === 'online' || state === 'full')
-  const readable = (): DriveId[] => open().toSorted((a, b) => Number(isOnStateDisk(a)) - Number(isOnStateDisk(b))).map(({ driveId }) => driveId!)
+  const readable = (): DriveId[] =>
+    open()
+      .toSorted((a, b) => Number(isOnStateDisk(a)) - Number(isOnStateDisk(b)))
+      .map(({ driveId }) => driveId!)
   /** Drives for the WAL and the list of backups: the drained ones only while there is no other. */
   const lasting = (): DriveId[] => {
-    const drained = new Set(open().filter((drive) => drive.drained).map(({ driveId }) => driveId!))
+    const drained = new Set(
+      open()
+        .filter((drive) => drive.drained)
+        .map(({ driveId }) => driveId!),
+    )
     const all = readable()
     return drained.size === all.length ? all : all.filter((driveId) => !drained.has(driveId))
   }
   /** Before a drive is full, it refuses shards that are larger than what is left above its reserve. */
   const isSpaceShort = (): boolean =>
-    open().some(({ state, freeBytes, totalBytes }) => state === 'full' || freeBytes < 1.25 * reserveBytes(totalBytes) + LARGE_SHARD_BYTES)
+    open().some(
+      ({ state, freeBytes, totalBytes }) =>
+        state === 'full' || freeBytes < 1.25 * reserveBytes(totalBytes) + LARGE_SHARD_BYTES,
+    )
   const wanted = (): number => {
     if (options.copies !== null) return options.copies
     // a copy on the same disk as the database protects against nothing; full drives take the log, too
-    return options.drives().length < 2 && open().every(isOnStateDisk) ? 0 : (groups.codeOf(options.placeable())?.m ?? 0) + 1
+    return options.drives().length < 2 && open().every(isOnStateDisk)
+      ? 0
+      : (groups.codeOf(options.placeable())?.m ?? 0) + 1
   }
   let lastShortMs = 0
-  /** When space is short, everything that was deleted until then may be removed: free space is worth more than a way back. */
+  /**
+   * When space is short, everything that was deleted until then may be removed: free space is worth more than a way
+   * back.
+   */
   const restorableSinceMs = (): number => {
     if (isSpaceShort()) lastShortMs = Date.now()
     return wanted() === 0 ? Date.now() : Math.max(lastShortMs, Date.now() - options.undeleteMs)
   }
   const server = postgres.clientConfig('postgres')
   const backups = metadataBackups({
-    native, metadata, logger, copies: wanted, drives: lasting,
+    native,
+    metadata,
+    logger,
+    copies: wanted,
+    drives: lasting,
     restorableSinceMs,
     source: {
       withBackup: (work) => withBaseBackup(server, MAX_RATE_KBPS, work),
-      write: (bytes) => writeSystemBlobs({ native, groups, metadata, drives: options.placeable, maxBlobBytes: MAX_BLOB_BYTES }, bytes),
+      write: (bytes) =>
+        writeSystemBlobs({ native, groups, metadata, drives: options.placeable, maxBlobBytes: MAX_BLOB_BYTES }, bytes),
     },
   })
 
@@ -144,7 +165,10 @@ export function metadataCopies(options: MetadataCopiesOptions): MetadataCopies {
       kitsOn = drives
     }
   }
-  /** Commits wait for the drives only while the WAL reaches them. Before commits go on without, the drives are told that some will be missing. */
+  /**
+   * Commits wait for the drives only while the WAL reaches them. Before commits go on without, the drives are told that
+   * some will be missing.
+   */
   const tellPostgres = async (): Promise<void> => {
     const { error, copies } = native.walStatus()
     // While the server is down it answers no commit. When it is back, its commits wait as before.
@@ -153,26 +177,41 @@ export function metadataCopies(options: MetadataCopiesOptions): MetadataCopies {
     const should = goneSinceMs === null || (commitsWait === true && performance.now() - goneSinceMs < AWAY_MS)
     if (started && (!should || copies.length === 0)) await noteGap(native, readable())
     if (should === commitsWait) return
-    if (!should) logger.error({ error }, 'the log of the metadata does not reach the drives: there is only one copy of the metadata for now')
+    if (!should)
+      logger.error(
+        { error },
+        'the log of the metadata does not reach the drives: there is only one copy of the metadata for now',
+      )
     commitsWait = null
     await postgres.commitsWait(should)
     commitsWait = should
   }
-  const answers = (): Promise<boolean> => withClient(server, (client) => client.query('SELECT')).then(() => true, () => false)
+  const answers = (): Promise<boolean> =>
+    withClient(server, (client) => client.query('SELECT')).then(
+      () => true,
+      () => false,
+    )
   const watch = (): void => {
     timer = setTimeout(() => {
-      looking = look().catch((error: unknown) => logger.debug({ err: error }, 'the copies of the metadata could not be checked, trying again')).finally(() => {
-        if (timer !== null) watch()
-      })
+      looking = look()
+        .catch((error: unknown) =>
+          logger.debug({ err: error }, 'the copies of the metadata could not be checked, trying again'),
+        )
+        .finally(() => {
+          if (timer !== null) watch()
+        })
     }, LOOK_MS)
   }
   /** Waits until everything that was committed so far is on the drives. @throws Error */
   const caughtUp = async (): Promise<void> => {
-    const { rows } = await withClient(server, (client) => client.query<{ position: string }>(`SELECT pg_wal_lsn_diff(pg_current_wal_flush_lsn(), '0/0')::text AS position`))
-    for (const deadlineMs = performance.now() + START_MS; ; ) {
+    const { rows } = await withClient(server, (client) =>
+      client.query<{ position: string }>(`SELECT pg_wal_lsn_diff(pg_current_wal_flush_lsn(), '0/0')::text AS position`),
+    )
+    for (const deadlineMs = performance.now() + START_MS; ;) {
       const { error, position } = native.walStatus()
       if (error === '' && position >= Number(rows[0]!.position)) return
-      if (performance.now() > deadlineMs) throw new Error(`the log of the embedded Postgres does not reach the drives: ${error || 'it takes too long'}`)
+      if (performance.now() > deadlineMs)
+        throw new Error(`the log of the embedded Postgres does not reach the drives: ${error || 'it takes too long'}`)
       await sleep(5)
     }
   }
@@ -199,13 +238,21 @@ export function metadataCopies(options: MetadataCopiesOptions): MetadataCopies {
       if (isNew) newRecoveryKey = key
       try {
         await backups.look()
-        native.startWal({ socket: postgres.socket, user: DATABASE_USER, slot: STANDBY, backup: backups.stored[0]?.start })
+        native.startWal({
+          socket: postgres.socket,
+          user: DATABASE_USER,
+          slot: STANDBY,
+          backup: backups.stored[0]?.start,
+        })
         await caughtUp()
         await look()
         await backups.ensure()
       } catch (error) {
         // A node must start even if its drives are full. Otherwise nobody could delete anything.
-        logger.error({ err: error }, 'there is only one copy of the metadata for now: its log or a backup could not be written to the drives')
+        logger.error(
+          { err: error },
+          'there is only one copy of the metadata for now: its log or a backup could not be written to the drives',
+        )
         await noteGap(native, readable())
       }
       started = true
@@ -238,9 +285,14 @@ export function metadataCopies(options: MetadataCopiesOptions): MetadataCopies {
 
 /** For `anvil admin metadata store-export`. @param copies null if the Postgres is not the embedded one */
 export async function storeBackup(copies: MetadataCopies | null): Promise<{ exportedMs: number; bytes: number }> {
-  if (copies === null) throw new AdminError('this node uses a Postgres of your own: back that up with its own tools, or use `anvil admin metadata export`')
+  if (copies === null)
+    throw new AdminError(
+      'this node uses a Postgres of your own: back that up with its own tools, or use `anvil admin metadata export`',
+    )
   if (copies.status().wanted === 0) {
-    throw new AdminError('this node keeps no copies of its metadata on the drives: set ANVIL_METADATA_COPIES, or use `anvil admin metadata export`')
+    throw new AdminError(
+      'this node keeps no copies of its metadata on the drives: set ANVIL_METADATA_COPIES, or use `anvil admin metadata export`',
+    )
   }
   const { storedMs, bytes } = await copies.backups.store()
   return { exportedMs: storedMs, bytes }

@@ -24,7 +24,12 @@ export interface NodeMetricsSources {
   members(): readonly Member[]
   /** The control plane between nodes, and how far this node trusts its own judgement of others (Membership.health). */
   control(): { transport: TransportStats; health: number }
-  background(): { tasks: readonly TaskStatus[]; damage: Record<string, number>; moving: readonly MovingData[]; replicating: readonly ReplicationLag[] }
+  background(): {
+    tasks: readonly TaskStatus[]
+    damage: Record<string, number>
+    moving: readonly MovingData[]
+    replicating: readonly ReplicationLag[]
+  }
   /** Tasks that wait for a worker of the pool. */
   poolQueue(): number
   databases(): Record<string, boolean>
@@ -41,16 +46,34 @@ type Refresh = () => void
 /** Name, help text, and how to get the value. */
 type Field<T> = readonly [name: string, help: string, value: (figures: T) => number]
 
-/** prom-client would wake this thread a hundred times a second to measure what `anvil_event_loop_lag_seconds` tells of every thread. */
+/**
+ * prom-client would wake this thread a hundred times a second to measure what `anvil_event_loop_lag_seconds` tells of
+ * every thread.
+ */
 const MAX_TIMER_MS = 2 ** 31 - 1
-const PROM_CLIENT_LAG = ['min', 'max', 'mean', 'stddev', 'p50', 'p90', 'p99'].map((figure) => `nodejs_eventloop_lag_${figure}_seconds`)
+const PROM_CLIENT_LAG = ['min', 'max', 'mean', 'stddev', 'p50', 'p90', 'p99'].map(
+  (figure) => `nodejs_eventloop_lag_${figure}_seconds`,
+)
 
-/** Each call of the returned function makes the current text of `/metrics`. @param registry gets the metrics of the process as a whole */
+/**
+ * Each call of the returned function makes the current text of `/metrics`.
+ * @param registry gets the metrics of the process as a whole
+ */
 export function nodeMetrics(sources: NodeMetricsSources, registry = new Registry()): () => Promise<string> {
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: MAX_TIMER_MS })
   for (const name of PROM_CLIENT_LAG) registry.removeSingleMetric(name)
-  measured(registry, 'anvil_build_info', 'Always 1. The label is the version of this node', ['version'])([[{ version: sources.version }, 1]])
-  const refreshes = [threads(registry), engine(registry, sources), drives(registry, sources), peers(registry, sources), control(registry, sources), background(registry, sources), redundancy(registry, sources)]
+  measured(registry, 'anvil_build_info', 'Always 1. The label is the version of this node', ['version'])([
+    [{ version: sources.version }, 1],
+  ])
+  const refreshes = [
+    threads(registry),
+    engine(registry, sources),
+    drives(registry, sources),
+    peers(registry, sources),
+    control(registry, sources),
+    background(registry, sources),
+    redundancy(registry, sources),
+  ]
   return async () => {
     for (const refresh of refreshes) refresh()
     const all = [...(await sources.threads()), await registry.getMetricsAsJSON()]
@@ -77,7 +100,11 @@ function measured(registry: Registry, name: string, help: string, labelNames: st
 
 /** Metrics of one kind of thing, such as drives: one for each field, labelled with the name of the thing. */
 function table<T>(
-  registry: Registry, labelNames: string[], labels: (figures: T) => Labels, gauges: readonly Field<T>[], counters: readonly Field<T>[],
+  registry: Registry,
+  labelNames: string[],
+  labels: (figures: T) => Labels,
+  gauges: readonly Field<T>[],
+  counters: readonly Field<T>[],
 ): (all: readonly T[]) => void {
   const columns = [
     ...gauges.map(([name, help, value]) => ({ set: measured(registry, name, help, labelNames), value })),
@@ -89,30 +116,56 @@ function table<T>(
 }
 
 function threads(registry: Registry): Refresh {
-  const seconds = counted(registry, 'anvil_thread_cpu_seconds_total', 'CPU time of the threads with this name, user and system together', ['thread'])
+  const seconds = counted(
+    registry,
+    'anvil_thread_cpu_seconds_total',
+    'CPU time of the threads with this name, user and system together',
+    ['thread'],
+  )
   const read = threadCpuClock()
   return () => seconds([...read()].map(([thread, value]) => [{ thread }, value]))
 }
 
 const ENGINE_GAUGES: readonly Field<EngineStats>[] = [
   ['anvil_body_memory_bytes', 'Memory that running uploads and downloads use', (stats) => stats.memoryUsedBytes],
-  ['anvil_body_memory_limit_bytes', 'The most memory that uploads and downloads may use (ANVIL_MEMORY_LIMIT)', (stats) => stats.memoryLimitBytes],
+  [
+    'anvil_body_memory_limit_bytes',
+    'The most memory that uploads and downloads may use (ANVIL_MEMORY_LIMIT)',
+    (stats) => stats.memoryLimitBytes,
+  ],
   ['anvil_uploads', 'Uploads that run now', (stats) => stats.uploads],
   ['anvil_reads', 'Reads that run now', (stats) => stats.reads],
   ['anvil_jobs_queued', 'Pieces of uploads that wait to be hashed and encoded', (stats) => stats.jobsQueued],
-  ['anvil_hash_lanes', 'How many uploads are hashed side by side, on average since the start', (stats) => stats.hashLanes],
+  [
+    'anvil_hash_lanes',
+    'How many uploads are hashed side by side, on average since the start',
+    (stats) => stats.hashLanes,
+  ],
 ]
 const ENGINE_COUNTERS: readonly Field<EngineStats>[] = [
   ['anvil_jobs_total', 'Pieces of uploads that were hashed and encoded', (stats) => stats.jobsRun],
   ['anvil_hashed_bytes_total', 'Bytes hashed', (stats) => stats.hashedBytes],
-  ['anvil_moves_rested_seconds_total', 'How long repair, drains and rebalancing have rested because clients were active. Data that moves at the same time is added up', (stats) => stats.restedMs / 1000],
-  ['anvil_degraded_reads_total', 'Reads that needed parity, because a data shard was missing or slow', (stats) => stats.degradedReads],
+  [
+    'anvil_moves_rested_seconds_total',
+    'How long repair, drains and rebalancing have rested because clients were active. Data that moves at the same time is added up',
+    (stats) => stats.restedMs / 1000,
+  ],
+  [
+    'anvil_degraded_reads_total',
+    'Reads that needed parity, because a data shard was missing or slow',
+    (stats) => stats.degradedReads,
+  ],
 ]
 
 function engine(registry: Registry, { engine: stats, poolQueue, databases }: NodeMetricsSources): Refresh {
   const figures = table<EngineStats>(registry, [], () => ({}), ENGINE_GAUGES, ENGINE_COUNTERS)
   const queue = measured(registry, 'anvil_worker_tasks_queued', 'Tasks that wait for a worker thread')
-  const up = measured(registry, 'anvil_database_up', '1 if the database answers, 0 if not. `regional-1` is the first further database of the region', ['database'])
+  const up = measured(
+    registry,
+    'anvil_database_up',
+    '1 if the database answers, 0 if not. `regional-1` is the first further database of the region',
+    ['database'],
+  )
   return () => {
     figures([stats()])
     queue([[{}, poolQueue()]])
@@ -127,8 +180,16 @@ const DRIVE_GAUGES: readonly Field<DriveStats>[] = [
   ['anvil_drive_dead_bytes', 'Bytes of deleted shards, whose space compaction will free', (stats) => stats.deadBytes],
   ['anvil_drive_shards', 'Shards that are in use', (stats) => stats.shards],
   ['anvil_drive_queue_depth', 'Reads and writes that wait for the drive', (stats) => stats.queueDepth],
-  ['anvil_drive_fsync_p50_seconds', 'Time that half of the recent flushes (fdatasync) took at most', (stats) => stats.fsyncP50Ms / 1000],
-  ['anvil_drive_fsync_p99_seconds', 'Time that 99 % of the recent flushes (fdatasync) took at most', (stats) => stats.fsyncP99Ms / 1000],
+  [
+    'anvil_drive_fsync_p50_seconds',
+    'Time that half of the recent flushes (fdatasync) took at most',
+    (stats) => stats.fsyncP50Ms / 1000,
+  ],
+  [
+    'anvil_drive_fsync_p99_seconds',
+    'Time that 99 % of the recent flushes (fdatasync) took at most',
+    (stats) => stats.fsyncP99Ms / 1000,
+  ],
 ]
 const DRIVE_COUNTERS: readonly Field<DriveStats>[] = [
   ['anvil_drive_writes_total', 'Writes', (stats) => stats.writes],
@@ -141,31 +202,70 @@ const DRIVE_COUNTERS: readonly Field<DriveStats>[] = [
 ]
 
 function drives(registry: Registry, { drives: stats, paths }: NodeMetricsSources): Refresh {
-  const online = measured(registry, 'anvil_drive_online', '1 if the drive works, even if it is full. 0 if it is hung, failed or gone', ['drive', 'path'])
-  const figures = table<DriveStats>(registry, ['drive', 'path'], ({ driveId, path }) => ({ drive: driveId, path }), DRIVE_GAUGES, DRIVE_COUNTERS)
+  const online = measured(
+    registry,
+    'anvil_drive_online',
+    '1 if the drive works, even if it is full. 0 if it is hung, failed or gone',
+    ['drive', 'path'],
+  )
+  const figures = table<DriveStats>(
+    registry,
+    ['drive', 'path'],
+    ({ driveId, path }) => ({ drive: driveId, path }),
+    DRIVE_GAUGES,
+    DRIVE_COUNTERS,
+  )
   return () => {
     figures(stats())
-    online(paths().map(({ path, driveId, state }) => [{ drive: driveId ?? '', path }, Number(state === 'online' || state === 'full')]))
+    online(
+      paths().map(({ path, driveId, state }) => [
+        { drive: driveId ?? '', path },
+        Number(state === 'online' || state === 'full'),
+      ]),
+    )
   }
 }
 
 const PEER_GAUGES: readonly Field<PlanePeerStats>[] = [
-  ['anvil_peer_answering', '1 if the other node answers requests for shards, 0 if not', (stats) => Number(stats.answering)],
+  [
+    'anvil_peer_answering',
+    '1 if the other node answers requests for shards, 0 if not',
+    (stats) => Number(stats.answering),
+  ],
   ['anvil_peer_connections', 'Connections for shards to the other node', (stats) => stats.connections],
   ['anvil_peer_rtt_seconds', 'Round-trip time to the other node', (stats) => stats.rttMs / 1000],
   ['anvil_peer_mtu_bytes', 'Size of the largest packet that reaches the other node', (stats) => stats.mtu],
 ]
 const PEER_COUNTERS: readonly Field<PlanePeerStats>[] = [
-  ['anvil_peer_sent_bytes_total', 'Bytes sent to the other node with shards and requests for them', (stats) => stats.sentBytes],
-  ['anvil_peer_received_bytes_total', 'Bytes received from the other node with shards and requests for them', (stats) => stats.receivedBytes],
+  [
+    'anvil_peer_sent_bytes_total',
+    'Bytes sent to the other node with shards and requests for them',
+    (stats) => stats.sentBytes,
+  ],
+  [
+    'anvil_peer_received_bytes_total',
+    'Bytes received from the other node with shards and requests for them',
+    (stats) => stats.receivedBytes,
+  ],
   ['anvil_peer_requests_total', 'Requests for shards to the other node', (stats) => stats.requests],
   ['anvil_peer_failures_total', 'Requests for shards to the other node that failed', (stats) => stats.failures],
 ]
 const MEMBER_STATES = ['alive', 'suspect', 'dead', 'left'] as const
 
 function peers(registry: Registry, { peers: stats, members }: NodeMetricsSources): Refresh {
-  const figures = table<PlanePeerStats>(registry, ['peer'], ({ nodeId }) => ({ peer: nodeId }), PEER_GAUGES, PEER_COUNTERS)
-  const states = measured(registry, 'anvil_members', 'Nodes of the region by state, as this node sees them: alive, suspect, dead or left', ['state'])
+  const figures = table<PlanePeerStats>(
+    registry,
+    ['peer'],
+    ({ nodeId }) => ({ peer: nodeId }),
+    PEER_GAUGES,
+    PEER_COUNTERS,
+  )
+  const states = measured(
+    registry,
+    'anvil_members',
+    'Nodes of the region by state, as this node sees them: alive, suspect, dead or left',
+    ['state'],
+  )
   return () => {
     figures(stats())
     const all = members()
@@ -178,20 +278,40 @@ const CONTROL_GAUGES: readonly Field<TransportStats>[] = [
 ]
 const CONTROL_COUNTERS: readonly Field<TransportStats>[] = [
   ['anvil_gossip_sent_bytes_total', 'Bytes sent to other nodes, without shards', (stats) => stats.sentBytes],
-  ['anvil_gossip_received_bytes_total', 'Bytes received from other nodes, without shards', (stats) => stats.receivedBytes],
+  [
+    'anvil_gossip_received_bytes_total',
+    'Bytes received from other nodes, without shards',
+    (stats) => stats.receivedBytes,
+  ],
   ['anvil_gossip_sent_packets_total', 'Gossip packets sent', (stats) => stats.sentPackets],
   ['anvil_gossip_received_packets_total', 'Gossip packets received', (stats) => stats.receivedPackets],
-  ['anvil_gossip_dropped_packets_total', 'Gossip packets that a slow or absent node did not take in time', (stats) => stats.droppedPackets],
+  [
+    'anvil_gossip_dropped_packets_total',
+    'Gossip packets that a slow or absent node did not take in time',
+    (stats) => stats.droppedPackets,
+  ],
   ['anvil_gossip_requests_total', 'Requests to other nodes, without those for shards', (stats) => stats.requests],
-  ['anvil_gossip_failed_requests_total', 'Requests to other nodes that failed, without those for shards', (stats) => stats.failedRequests],
+  [
+    'anvil_gossip_failed_requests_total',
+    'Requests to other nodes that failed, without those for shards',
+    (stats) => stats.failedRequests,
+  ],
   ['anvil_gossip_dials_total', 'Attempts to connect to another node', (stats) => stats.dials],
   ['anvil_gossip_failed_dials_total', 'Attempts to connect to another node that failed', (stats) => stats.failedDials],
-  ['anvil_gossip_partings_total', 'Unused connections to other nodes that were closed because there were too many', (stats) => stats.partings],
+  [
+    'anvil_gossip_partings_total',
+    'Unused connections to other nodes that were closed because there were too many',
+    (stats) => stats.partings,
+  ],
 ]
 
 function control(registry: Registry, { control: read }: NodeMetricsSources): Refresh {
   const figures = table<TransportStats>(registry, [], () => ({}), CONTROL_GAUGES, CONTROL_COUNTERS)
-  const unwell = measured(registry, 'anvil_gossip_health', '0 if this node gets its answers in time. The higher, the longer it waits before it suspects others')
+  const unwell = measured(
+    registry,
+    'anvil_gossip_health',
+    '0 if this node gets its answers in time. The higher, the longer it waits before it suspects others',
+  )
   return () => {
     const { transport, health } = read()
     figures([transport])
@@ -200,42 +320,107 @@ function control(registry: Registry, { control: read }: NodeMetricsSources): Ref
 }
 
 const MOVING_GAUGES: readonly Field<MovingData>[] = [
-  ['anvil_moving_done_bytes', 'Bytes that this work (repair, drain or rebalancing) has written since it began', ({ doneBytes }) => doneBytes],
+  [
+    'anvil_moving_done_bytes',
+    'Bytes that this work (repair, drain or rebalancing) has written since it began',
+    ({ doneBytes }) => doneBytes,
+  ],
   ['anvil_moving_left_bytes', 'Bytes that this work has left, approximately', ({ leftBytes }) => leftBytes],
-  ['anvil_moving_bytes_per_second', 'Average speed of this work since it began', ({ doneBytes, elapsedMs }) => doneBytes * 1000 / Math.max(1, elapsedMs)],
-  ['anvil_moving_left_seconds', 'Time left at the average speed. +Inf if nothing was written yet', ({ doneBytes, leftBytes, elapsedMs }) => (leftBytes === 0 ? 0 : leftBytes * elapsedMs / 1000 / doneBytes)],
-  ['anvil_moving_waiting', '1 if this work waits for something. `anvil cluster status` says for what', ({ waitsFor }) => Number(waitsFor !== '')],
+  [
+    'anvil_moving_bytes_per_second',
+    'Average speed of this work since it began',
+    ({ doneBytes, elapsedMs }) => (doneBytes * 1000) / Math.max(1, elapsedMs),
+  ],
+  [
+    'anvil_moving_left_seconds',
+    'Time left at the average speed. +Inf if nothing was written yet',
+    ({ doneBytes, leftBytes, elapsedMs }) => (leftBytes === 0 ? 0 : (leftBytes * elapsedMs) / 1000 / doneBytes),
+  ],
+  [
+    'anvil_moving_waiting',
+    '1 if this work waits for something. `anvil cluster status` says for what',
+    ({ waitsFor }) => Number(waitsFor !== ''),
+  ],
 ]
 
 const REPLICATION_GAUGES: readonly Field<ReplicationLag>[] = [
-  ['anvil_replication_waiting', 'Changes that wait for the destination, counted up to 100,000', ({ waiting }) => waiting],
-  ['anvil_replication_lag_seconds', 'How long the oldest change has waited for the destination', ({ lagMs }) => lagMs / 1000],
+  [
+    'anvil_replication_waiting',
+    'Changes that wait for the destination, counted up to 100,000',
+    ({ waiting }) => waiting,
+  ],
+  [
+    'anvil_replication_lag_seconds',
+    'How long the oldest change has waited for the destination',
+    ({ lagMs }) => lagMs / 1000,
+  ],
 ]
 
 function background(registry: Registry, { background: work }: NodeMetricsSources): Refresh {
-  const done = counted(registry, 'anvil_background_total', 'What background work has done since the start, as in `anvil admin background`', ['task', 'what'])
-  const failures = counted(registry, 'anvil_background_failures_total', 'Rounds of background work that failed', ['task'])
+  const done = counted(
+    registry,
+    'anvil_background_total',
+    'What background work has done since the start, as in `anvil admin background`',
+    ['task', 'what'],
+  )
+  const failures = counted(registry, 'anvil_background_failures_total', 'Rounds of background work that failed', [
+    'task',
+  ])
   const moving = table<MovingData>(registry, ['work'], ({ work: name }) => ({ work: name }), MOVING_GAUGES, [])
-  const replicating = table<ReplicationLag>(registry, ['bucket', 'destination'], ({ bucket, destination }) => ({ bucket, destination }), REPLICATION_GAUGES, [])
-  const found = counted(registry, 'anvil_damaged_shards_total', 'Damaged shards that reads and scrubbing have found: with a wrong checksum (crc), missing, or unreadable (io)', ['reason'])
+  const replicating = table<ReplicationLag>(
+    registry,
+    ['bucket', 'destination'],
+    ({ bucket, destination }) => ({ bucket, destination }),
+    REPLICATION_GAUGES,
+    [],
+  )
+  const found = counted(
+    registry,
+    'anvil_damaged_shards_total',
+    'Damaged shards that reads and scrubbing have found: with a wrong checksum (crc), missing, or unreadable (io)',
+    ['reason'],
+  )
   return () => {
     const { tasks, damage, moving: figures, replicating: lags } = work()
     moving(figures)
     replicating(lags)
-    done(tasks.flatMap((task) => Object.entries(task.counters).map(([what, value]) => [{ task: task.name, what }, value] as const)))
+    done(
+      tasks.flatMap((task) =>
+        Object.entries(task.counters).map(([what, value]) => [{ task: task.name, what }, value] as const),
+      ),
+    )
     failures(tasks.map((task) => [{ task: task.name }, task.failures]))
     found(Object.entries(damage).map(([reason, value]) => [{ reason }, value]))
   }
 }
 
 function redundancy(registry: Registry, { risk, redundancy: figure }: NodeMetricsSources): Refresh {
-  const groups = measured(registry, 'anvil_groups_at_risk', 'Placement groups in danger. unreadable: their data cannot be read now. next-drive: they can spare no further drive. unprotected: they have no parity', ['risk'])
-  const incomplete = measured(registry, 'anvil_groups_incomplete', 'Placement groups with data that lack a member, because its drive is away', [])
-  const objects = measured(registry, 'anvil_objects_below_full', 'Objects and parts that are protected less than new ones. Above 10,000 it is an estimate', [])
+  const groups = measured(
+    registry,
+    'anvil_groups_at_risk',
+    'Placement groups in danger. unreadable: their data cannot be read now. next-drive: they can spare no further drive. unprotected: they have no parity',
+    ['risk'],
+  )
+  const incomplete = measured(
+    registry,
+    'anvil_groups_incomplete',
+    'Placement groups with data that lack a member, because its drive is away',
+    [],
+  )
+  const objects = measured(
+    registry,
+    'anvil_objects_below_full',
+    'Objects and parts that are protected less than new ones. Above 10,000 it is an estimate',
+    [],
+  )
   return () => {
     incomplete([[{}, figure().incomplete]])
     objects([[{}, figure().blobs]])
     const { unreadable, nextDrive, unprotected } = risk()
-    groups([[{ risk: 'unreadable' }, unreadable], [{ risk: 'next-drive' }, nextDrive], [{ risk: 'unprotected' }, unprotected]])
+    groups([
+      [{ risk: 'unreadable' }, unreadable],
+      [{ risk: 'next-drive' }, nextDrive],
+      [{ risk: 'unprotected' }, unprotected],
+    ])
   }
 }

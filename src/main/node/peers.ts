@@ -1,4 +1,7 @@
-/** Makes this node a member of its cluster: opens the UDP port for peers, and starts the transport, membership and the view of all drives. */
+/**
+ * Makes this node a member of its cluster: opens the UDP port for peers, and starts the transport, membership and the
+ * view of all drives.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { DeploymentId, NodeId } from '../../shared/ids.ts'
 import type { NativePlane } from '../../shared/native-plane.ts'
@@ -33,7 +36,10 @@ export interface PeerPort {
 export interface PeerPortOptions {
   config: Config
   identity: NodeIdentity
-  /** Random id of this process. It is in the lease, in the member record, and in connections to the shard planes of peers. */
+  /**
+   * Random id of this process. It is in the lease, in the member record, and in connections to the shard planes of
+   * peers.
+   */
   processId: string
   deploymentId: DeploymentId
   plane: NativePlane
@@ -47,10 +53,19 @@ export async function openPeerPort(options: PeerPortOptions): Promise<PeerPort> 
   let bound
   try {
     bound = await plane.startPlane({
-      host, port, identitySeed: identity.seed, nodeId: identity.nodeId, processId, deploymentId, region: config.region, clusterSecrets: config.clusterSecrets,
+      host,
+      port,
+      identitySeed: identity.seed,
+      nodeId: identity.nodeId,
+      processId,
+      deploymentId,
+      region: config.region,
+      clusterSecrets: config.clusterSecrets,
     })
   } catch (error) {
-    throw new StartError([`QUIC_BIND_ADDR is ${config.quicBindAddr}, must be an address that this node can listen on alone: ${(error as Error).message}`])
+    throw new StartError([
+      `QUIC_BIND_ADDR is ${config.quicBindAddr}, must be an address that this node can listen on alone: ${(error as Error).message}`,
+    ])
   }
   return { bound, publicAddrs: publicAddresses(config, bound.port), close: () => plane.stopPlane() }
 }
@@ -81,8 +96,16 @@ export async function joinPeers(options: PeersOptions): Promise<Peers> {
   const { region, zone, clusterSecrets, bootstrapAddrs } = config
   const registered = new RegisteredNodes({ metadata, news, logger })
   const transport = await startTransport({
-    identity, processId, deploymentId, region, clusterSecrets, refusal: (nodeId) => registered.refusal(nodeId), listen: { host: '127.0.0.1', port: 0 }, publicAddrs: port.publicAddrs,
-    mdns: config.mdns ? {} : null, logger,
+    identity,
+    processId,
+    deploymentId,
+    region,
+    clusterSecrets,
+    refusal: (nodeId) => registered.refusal(nodeId),
+    listen: { host: '127.0.0.1', port: 0 },
+    publicAddrs: port.publicAddrs,
+    mdns: config.mdns ? {} : null,
+    logger,
   })
   registered.on('change', (nodeId, isRegistered) => {
     plane.setAdmitted(nodeId, isRegistered)
@@ -95,9 +118,18 @@ export async function joinPeers(options: PeersOptions): Promise<Peers> {
   try {
     plane.setPlaneRelay(transport.listening.port, transport.listening.knownPort)
     membership = await createMembership({
-      identity, transport, bootstrapAddrs, logger,
+      identity,
+      transport,
+      bootstrapAddrs,
+      logger,
       record: {
-        processId, region, zone, addrs: port.publicAddrs, grpcAddr: config.publicGrpcAddr, version: VERSION, startedMs: Date.now(),
+        processId,
+        region,
+        zone,
+        addrs: port.publicAddrs,
+        grpcAddr: config.publicGrpcAddr,
+        version: VERSION,
+        startedMs: Date.now(),
         drives: announcementOf(local.all),
       },
       knownNodes: () => registered.nodes(),
@@ -109,14 +141,20 @@ export async function joinPeers(options: PeersOptions): Promise<Peers> {
   }
   const drives = new ClusterDrives({ nodeId: identity.nodeId, zone, local, membership, registered, plane, logger })
   return {
-    membership, drives, transport, isRegistered: (nodeId) => registered.has(nodeId),
+    membership,
+    drives,
+    transport,
+    isRegistered: (nodeId) => registered.has(nodeId),
     async waitForOthers() {
       const deadlineMs = performance.now() + FOUND_WITHIN_MS
       // A node that holds a lease may have died a moment ago.
-      const others = (await registered.nodes()).filter((node) => node.lease === 'held' && node.nodeId !== identity.nodeId)
+      const others = (await registered.nodes()).filter(
+        (node) => node.lease === 'held' && node.nodeId !== identity.nodeId,
+      )
       const missing = () => others.filter(({ nodeId }) => !drives.answers(nodeId))
       while (missing().length > 0 && performance.now() < deadlineMs) await sleep(LOOK_MS)
-      for (const { nodeId, addrs } of missing()) logger.warn({ node: nodeId, addrs }, `node ${nodeId} has a lease in the database and does not answer`)
+      for (const { nodeId, addrs } of missing())
+        logger.warn({ node: nodeId, addrs }, `node ${nodeId} has a lease in the database and does not answer`)
     },
     leave: () => membership.leave(),
     async close() {
@@ -136,7 +174,10 @@ function hostAndPort(bindAddr: string): [host: string, port: number] {
 }
 
 function publicAddresses({ publicAddrs, quicBindAddr }: Config, port: number): string[] {
-  const addrs = publicAddrs.length > 0 ? publicAddrs : publicAddrsOf(quicBindAddr.replace('/udp/0/', `/udp/${port}/`), platformFacts())
+  const addrs =
+    publicAddrs.length > 0
+      ? publicAddrs
+      : publicAddrsOf(quicBindAddr.replace('/udp/0/', `/udp/${port}/`), platformFacts())
   // The member record has the node's id already.
   return addrs.map((addr) => addr.replace(/\/p2p\/.*$/, ''))
 }

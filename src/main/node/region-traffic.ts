@@ -1,4 +1,7 @@
-/** Collects the traffic of the whole region. Each node remembers its own traffic, and other nodes ask for it when somebody wants to see it. */
+/**
+ * Collects the traffic of the whole region. Each node remembers its own traffic, and other nodes ask for it when
+ * somebody wants to see it.
+ */
 import type { NodeId } from '../../shared/ids.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Transport } from '../cluster/transport/contract.ts'
@@ -27,21 +30,32 @@ export class RegionTraffic {
   }
 
   async start(): Promise<void> {
-    await this.#options.transport.handle(PROTOCOL, (_from, body) => Buffer.from(JSON.stringify(this.#own.after(Number(Buffer.from(body).toString()) || 0))))
+    await this.#options.transport.handle(PROTOCOL, (_from, body) =>
+      Buffer.from(JSON.stringify(this.#own.after(Number(Buffer.from(body).toString()) || 0))),
+    )
     this.#wait()
   }
 
-  /** The steps that ended after this moment, and how many nodes they include. A node that does not answer in time is left out. */
+  /**
+   * The steps that ended after this moment, and how many nodes they include. A node that does not answer in time is
+   * left out.
+   */
   async after(ms: number): Promise<{ nodes: number; steps: TrafficStep[] }> {
     const { transport, others, logger } = this.#options
-    const answers = await Promise.all(others().map(async (nodeId): Promise<TrafficStep[] | null> => {
-      try {
-        return JSON.parse(Buffer.from(await transport.request(nodeId, PROTOCOL, Buffer.from(String(ms)), { timeoutMs: ANSWER_MS })).toString()) as TrafficStep[]
-      } catch (error) {
-        logger.debug({ err: error, nodeId }, 'a node did not tell its traffic')
-        return null
-      }
-    }))
+    const answers = await Promise.all(
+      others().map(async (nodeId): Promise<TrafficStep[] | null> => {
+        try {
+          return JSON.parse(
+            Buffer.from(
+              await transport.request(nodeId, PROTOCOL, Buffer.from(String(ms)), { timeoutMs: ANSWER_MS }),
+            ).toString(),
+          ) as TrafficStep[]
+        } catch (error) {
+          logger.debug({ err: error, nodeId }, 'a node did not tell its traffic')
+          return null
+        }
+      }),
+    )
     const answered = answers.filter((answer) => answer !== null)
     return { nodes: 1 + answered.length, steps: together([this.#own.after(ms), ...answered]) }
   }
@@ -56,9 +70,15 @@ export class RegionTraffic {
     if (this.#stopped) return
     const endMs = (Math.floor(Date.now() / STEP_MS) + 1) * STEP_MS
     this.#timer = setTimeout(() => {
-      this.#options.counts().then((counts) => this.#own.add(endMs, counts), (error: unknown) => {
-        this.#options.logger.debug({ err: error }, 'the traffic could not be counted')
-      }).finally(() => this.#wait())
+      this.#options
+        .counts()
+        .then(
+          (counts) => this.#own.add(endMs, counts),
+          (error: unknown) => {
+            this.#options.logger.debug({ err: error }, 'the traffic could not be counted')
+          },
+        )
+        .finally(() => this.#wait())
     }, endMs - Date.now())
   }
 }

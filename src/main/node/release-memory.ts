@@ -1,4 +1,7 @@
-/** Gives memory back when a node has become idle. V8 keeps garbage until its heap has grown further, which takes an idle node hours. */
+/**
+ * Gives memory back when a node has become idle. V8 keeps garbage until its heap has grown further, which takes an idle
+ * node hours.
+ */
 import { Session } from 'node:inspector/promises'
 import type { Logger } from '../../shared/logger.ts'
 

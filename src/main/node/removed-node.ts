@@ -5,10 +5,15 @@ import type { MetadataPart } from '../metadata/contract.ts'
 import { StartError } from './start-error.ts'
 
 /** @throws StartError when this node was removed */
-export async function requireNotRemoved(metadata: MetadataPart<{ nodes: 'registrations' }>, nodeId: NodeId, stateDir: string): Promise<void> {
+export async function requireNotRemoved(
+  metadata: MetadataPart<{ nodes: 'registrations' }>,
+  nodeId: NodeId,
+  stateDir: string,
+): Promise<void> {
   if ((await metadata.nodes.registrations([nodeId], 0)).removed.includes(nodeId)) throw removedNode(nodeId, stateDir)
 }
 
-export const removedNode = (nodeId: NodeId, stateDir: string): StartError => new StartError([
-  `node ${nodeId} was removed from the cluster. If that was a mistake, run "anvil admin node remove --undo ${nodeId}". To use this host as a new node, delete ${join(stateDir, 'node.key')} and ${join(stateDir, 'drives.json')} and empty its data folders, then start it`,
-])
+export const removedNode = (nodeId: NodeId, stateDir: string): StartError =>
+  new StartError([
+    `node ${nodeId} was removed from the cluster. If that was a mistake, run "anvil admin node remove --undo ${nodeId}". To use this host as a new node, delete ${join(stateDir, 'node.key')} and ${join(stateDir, 'drives.json')} and empty its data folders, then start it`,
+  ])

@@ -9,7 +9,11 @@ import type { Native } from '../../shared/native.ts'
 /** How long one task may keep its worker before the queue gets a turn. */
 const TASK_BUDGET_MS = 50
 
-export function startWorkerPool(native: Native, workers: number, logger: Logger): { pool: Piscina; close(): Promise<void> } {
+export function startWorkerPool(
+  native: Native,
+  workers: number,
+  logger: Logger,
+): { pool: Piscina; close(): Promise<void> } {
   const pool = new Piscina({
     filename: new URL('../../workers/main.ts', import.meta.url).href,
     minThreads: workers,

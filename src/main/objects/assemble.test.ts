@@ -1,4 +1,7 @@
-/** Against values that others made: zlib's CRC-32, the CRCs' check values of "123456789", S3's construction of ETags and composites. */
+/**
+ * Against values that others made: zlib's CRC-32, the CRCs' check values of "123456789", S3's construction of ETags and
+ * composites.
+ */
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'
@@ -18,22 +21,47 @@ const bodies = [Buffer.alloc(MIN_PART_BYTES, 'ab'), Buffer.alloc(MIN_PART_BYTES 
 
 function given(algorithm: ChecksumAlgorithm | null, checksumType: UploadRecord['checksumType'], data = bodies) {
   const parts = data.map((body, i): PartRecord => ({
-    partNumber: i + 1, size: body.length, etag: hash('md5', body).toString('hex'), modifiedMs: 0,
+    partNumber: i + 1,
+    size: body.length,
+    etag: hash('md5', body).toString('hex'),
+    modifiedMs: 0,
     checksum: algorithm === null ? null : { algorithm, value: native.digest(algorithm, body).toString('base64') },
     body: { kind: 'inline', blobId: newBlobId(), data: body },
   }))
   const upload: UploadRecord = {
-    bucketId: 1 as BucketId, uploadId: newUploadId(), key: 'k', initiator: '', startedMs: 0, storageClass: 'STANDARD', headers: {}, userMetadata: {},
-    tags: {}, retention: null, legalHold: false, checksumAlgorithm: algorithm, checksumType, encryption: { kind: 'none' },
+    bucketId: 1 as BucketId,
+    uploadId: newUploadId(),
+    key: 'k',
+    initiator: '',
+    startedMs: 0,
+    storageClass: 'STANDARD',
+    headers: {},
+    userMetadata: {},
+    tags: {},
+    retention: null,
+    legalHold: false,
+    checksumAlgorithm: algorithm,
+    checksumType,
+    encryption: { kind: 'none' },
   }
   const request: CompleteUploadRequest = {
-    bucket: {} as Bucket, key: 'k', uploadId: upload.uploadId, parts: parts.map(({ partNumber, etag }) => ({ partNumber, etag })),
-    checksum: null, objectSize: null, condition: {},
+    bucket: {} as Bucket,
+    key: 'k',
+    uploadId: upload.uploadId,
+    parts: parts.map(({ partNumber, etag }) => ({ partNumber, etag })),
+    checksum: null,
+    objectSize: null,
+    condition: {},
   }
   return { parts, upload, request }
 }
 
-const assembled = (algorithm: ChecksumAlgorithm | null, type: UploadRecord['checksumType'], more: Partial<CompleteUploadRequest> = {}, data = bodies) => {
+const assembled = (
+  algorithm: ChecksumAlgorithm | null,
+  type: UploadRecord['checksumType'],
+  more: Partial<CompleteUploadRequest> = {},
+  data = bodies,
+) => {
   const { parts, upload, request } = given(algorithm, type, data)
   return assembleParts(native, { ...request, ...more }, upload, parts)
 }
@@ -41,12 +69,16 @@ const assembled = (algorithm: ChecksumAlgorithm | null, type: UploadRecord['chec
 test('the ETag is the MD5 of the MD5s and the number of parts', () => {
   const { etag, size, checksum } = assembled(null, null)
   assert.equal(etag, `${hash('md5', Buffer.concat(bodies.map((body) => hash('md5', body)))).toString('hex')}-3`)
-  assert.equal(size, bodies.reduce((sum, body) => sum + body.length, 0))
+  assert.equal(
+    size,
+    bodies.reduce((sum, body) => sum + body.length, 0),
+  )
   assert.equal(checksum, null)
 })
 
 test('the addon computes every checksum of the table', () => {
-  for (const algorithm of CHECKSUM_ALGORITHMS) assert.equal(native.digest(algorithm, Buffer.from('x')).length, CHECKSUMS[algorithm].bytes, algorithm)
+  for (const algorithm of CHECKSUM_ALGORITHMS)
+    assert.equal(native.digest(algorithm, Buffer.from('x')).length, CHECKSUMS[algorithm].bytes, algorithm)
 })
 
 test('composite checksums are digests of digests', () => {
@@ -66,29 +98,51 @@ test('composite checksums are digests of digests', () => {
 
 test('the number of parts may be missing behind a composite checksum that the client gives', () => {
   const { value } = assembled('crc32c', 'COMPOSITE').checksum!
-  const complete = (text: string) => assembled('crc32c', 'COMPOSITE', { checksum: { algorithm: 'crc32c', value: text, type: 'COMPOSITE' } }).checksum!.value
+  const complete = (text: string) =>
+    assembled('crc32c', 'COMPOSITE', { checksum: { algorithm: 'crc32c', value: text, type: 'COMPOSITE' } }).checksum!
+      .value
   assert.equal(complete(value.replace('-3', '')), value)
   assert.throws(() => complete(value.replace('-3', '-2')), { kind: 'BadDigest' })
 })
 
 test('without an algorithm the object has the CRC that all of its parts have', () => {
   const { upload, parts, request } = given('crc64nvme', null)
-  const checksum = (own: PartRecord[]) => assembleParts(native, request, { ...upload, checksumAlgorithm: null }, own).checksum
-  assert.deepEqual(checksum(parts), { algorithm: 'crc64nvme', type: 'FULL_OBJECT', value: native.digest('crc64nvme', Buffer.concat(bodies)).toString('base64') })
-  assert.equal(checksum([...parts.slice(0, 2), { ...parts[2]!, checksum: { algorithm: 'crc32', value: 'AAAAAA==' } }]), null)
+  const checksum = (own: PartRecord[]) =>
+    assembleParts(native, request, { ...upload, checksumAlgorithm: null }, own).checksum
+  assert.deepEqual(checksum(parts), {
+    algorithm: 'crc64nvme',
+    type: 'FULL_OBJECT',
+    value: native.digest('crc64nvme', Buffer.concat(bodies)).toString('base64'),
+  })
+  assert.equal(
+    checksum([...parts.slice(0, 2), { ...parts[2]!, checksum: { algorithm: 'crc32', value: 'AAAAAA==' } }]),
+    null,
+  )
   assert.equal(checksum([...parts.slice(0, 2), { ...parts[2]!, checksum: null }]), null)
 })
 
 test('full-object checksums are those of the whole', () => {
   const crc = Buffer.alloc(4)
   crc.writeUInt32BE(crc32(Buffer.concat(bodies)))
-  assert.deepEqual(assembled('crc32', 'FULL_OBJECT').checksum, { algorithm: 'crc32', type: 'FULL_OBJECT', value: crc.toString('base64') })
+  assert.deepEqual(assembled('crc32', 'FULL_OBJECT').checksum, {
+    algorithm: 'crc32',
+    type: 'FULL_OBJECT',
+    value: crc.toString('base64'),
+  })
   // check values of the CRC catalogue (Cook): one part of "123456789"
   const nine = [Buffer.from('123456789')]
   const known = { crc32: 'cbf43926', crc32c: 'e3069283', crc64nvme: 'ae8b14860a799888' } as const
   for (const [algorithm, hex] of Object.entries(known) as [keyof typeof known, string][]) {
-    assert.equal(assembled(algorithm, 'FULL_OBJECT', {}, nine).checksum!.value, Buffer.from(hex, 'hex').toString('base64'), algorithm)
-    assert.equal(assembled(algorithm, 'FULL_OBJECT').checksum!.value, native.digest(algorithm, Buffer.concat(bodies)).toString('base64'), algorithm)
+    assert.equal(
+      assembled(algorithm, 'FULL_OBJECT', {}, nine).checksum!.value,
+      Buffer.from(hex, 'hex').toString('base64'),
+      algorithm,
+    )
+    assert.equal(
+      assembled(algorithm, 'FULL_OBJECT').checksum!.value,
+      native.digest(algorithm, Buffer.concat(bodies)).toString('base64'),
+      algorithm,
+    )
   }
 })
 
@@ -97,11 +151,24 @@ test('what S3 refuses', () => {
   assert.throws(() => assembled(null, null, {}, small), { kind: 'EntityTooSmall' })
   assert.throws(() => assembled(null, null, { objectSize: 1 }), { kind: 'InvalidRequest' })
   assert.throws(() => assembled('sha256', 'FULL_OBJECT'), { kind: 'InvalidRequest' })
-  assert.throws(() => assembled('crc32', null, { checksum: { algorithm: 'crc32', value: 'AAAAAA==-3', type: null } }), { kind: 'BadDigest' })
-  assert.throws(() => assembled(null, null, { checksum: { algorithm: 'xxhash3', value: 'AAAAAAAAAAA=', type: null } }), { kind: 'InvalidRequest' })
-  assert.equal(assembled(null, null, { checksum: { algorithm: 'sha1', value: 'not looked at', type: null } }).checksum, null)
-  assert.throws(() => assembled('crc32', null, { checksum: { algorithm: 'sha1', value: '', type: null } }), { kind: 'InvalidRequest' })
-  assert.throws(() => assembled('crc32', 'COMPOSITE', { checksum: { algorithm: 'crc32', value: '', type: 'FULL_OBJECT' } }), { kind: 'InvalidRequest' })
+  assert.throws(() => assembled('crc32', null, { checksum: { algorithm: 'crc32', value: 'AAAAAA==-3', type: null } }), {
+    kind: 'BadDigest',
+  })
+  assert.throws(
+    () => assembled(null, null, { checksum: { algorithm: 'xxhash3', value: 'AAAAAAAAAAA=', type: null } }),
+    { kind: 'InvalidRequest' },
+  )
+  assert.equal(
+    assembled(null, null, { checksum: { algorithm: 'sha1', value: 'not looked at', type: null } }).checksum,
+    null,
+  )
+  assert.throws(() => assembled('crc32', null, { checksum: { algorithm: 'sha1', value: '', type: null } }), {
+    kind: 'InvalidRequest',
+  })
+  assert.throws(
+    () => assembled('crc32', 'COMPOSITE', { checksum: { algorithm: 'crc32', value: '', type: 'FULL_OBJECT' } }),
+    { kind: 'InvalidRequest' },
+  )
   const { request } = given('crc32', null)
   const parts = request.parts.map((part) => ({ ...part, checksum: { algorithm: 'crc32' as const, value: 'AAAAAA==' } }))
   assert.throws(() => assembled('crc32', null, { parts }), { kind: 'InvalidPart' })

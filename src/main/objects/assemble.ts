@@ -13,7 +13,11 @@ export interface Assembled {
 }
 
 /** What S3 computes of a body that comes without a checksum. */
-export const DEFAULT_CHECKSUM: NonNullable<BodySpec['checksum']> = { algorithm: 'crc64nvme', expected: '', trailer: false }
+export const DEFAULT_CHECKSUM: NonNullable<BodySpec['checksum']> = {
+  algorithm: 'crc64nvme',
+  expected: '',
+  trailer: false,
+}
 
 export const isCrc = (algorithm: ChecksumAlgorithm): algorithm is CrcAlgorithm => algorithm.startsWith('crc')
 
@@ -21,7 +25,12 @@ export const isCrc = (algorithm: ChecksumAlgorithm): algorithm is CrcAlgorithm =
  * @param parts as stored, in the order of `request.parts`
  * @throws AnvilError EntityTooSmall, EntityTooLarge, InvalidPart, InvalidRequest, BadDigest
  */
-export function assembleParts(native: Native, request: CompleteUploadRequest, upload: UploadRecord, parts: PartRecord[]): Assembled {
+export function assembleParts(
+  native: Native,
+  request: CompleteUploadRequest,
+  upload: UploadRecord,
+  parts: PartRecord[],
+): Assembled {
   let size = 0
   parts.forEach((part, i) => {
     if (i < parts.length - 1 && part.size < MIN_PART_BYTES) {
@@ -33,10 +42,15 @@ export function assembleParts(native: Native, request: CompleteUploadRequest, up
     checkPartChecksum(request.parts[i]!, part)
   })
   if (size > MAX_OBJECT_BYTES) {
-    throw new AnvilError('EntityTooLarge', 'The parts together exceed the maximum object size', { details: { max: MAX_OBJECT_BYTES } })
+    throw new AnvilError('EntityTooLarge', 'The parts together exceed the maximum object size', {
+      details: { max: MAX_OBJECT_BYTES },
+    })
   }
   if (request.objectSize !== null && request.objectSize !== size) {
-    throw new AnvilError('InvalidRequest', `The provided x-amz-mp-object-size does not match the size of the parts: ${size}`)
+    throw new AnvilError(
+      'InvalidRequest',
+      `The provided x-amz-mp-object-size does not match the size of the parts: ${size}`,
+    )
   }
   return { size, etag: multipartEtag(native, parts), checksum: multipartChecksum(native, request, upload, parts) }
 }
@@ -44,9 +58,11 @@ export function assembleParts(native: Native, request: CompleteUploadRequest, up
 function checkPartChecksum(listed: CompleteUploadRequest['parts'][number], part: PartRecord): void {
   if (listed.checksum === undefined) return
   if (part.checksum?.algorithm !== listed.checksum.algorithm || part.checksum.value !== listed.checksum.value) {
-    throw new AnvilError('InvalidPart',
+    throw new AnvilError(
+      'InvalidPart',
       'One or more of the specified parts could not be found. The part may not have been uploaded, or the specified checksum may not match the part.',
-      { details: { partNumber: listed.partNumber, etag: listed.etag } })
+      { details: { partNumber: listed.partNumber, etag: listed.etag } },
+    )
   }
 }
 
@@ -57,18 +73,33 @@ export function multipartEtag(native: Native, parts: PartRecord[]): string {
   return `${native.digest('md5', digests).toString('hex')}-${parts.length}`
 }
 
-function multipartChecksum(native: Native, request: CompleteUploadRequest, upload: UploadRecord, parts: PartRecord[]): Checksum | null {
+function multipartChecksum(
+  native: Native,
+  request: CompleteUploadRequest,
+  upload: UploadRecord,
+  parts: PartRecord[],
+): Checksum | null {
   const { checksumAlgorithm: algorithm } = upload
   const given = request.checksum
   if (algorithm === null) return unaskedChecksum(native, request, parts)
   const type = upload.checksumType ?? CHECKSUMS[algorithm].multipart[0]
   if (given !== null && given.algorithm !== algorithm) {
-    throw new AnvilError('InvalidRequest', `The upload was created with ${algorithm}, the request gives ${given.algorithm}`)
+    throw new AnvilError(
+      'InvalidRequest',
+      `The upload was created with ${algorithm}, the request gives ${given.algorithm}`,
+    )
   }
   if (given?.type != null && given.type !== type) {
-    throw new AnvilError('InvalidRequest', `The upload was created with checksum type ${type}, the request gives ${given.type}`)
+    throw new AnvilError(
+      'InvalidRequest',
+      `The upload was created with checksum type ${type}, the request gives ${given.type}`,
+    )
   }
-  const checksum: Checksum = { algorithm, type, value: type === 'COMPOSITE' ? composite(native, algorithm, parts) : wholeChecksum(native, algorithm, parts) }
+  const checksum: Checksum = {
+    algorithm,
+    type,
+    value: type === 'COMPOSITE' ? composite(native, algorithm, parts) : wholeChecksum(native, algorithm, parts),
+  }
   // minio-go leaves out the number of parts behind a composite value, and S3 accepts that.
   if (given !== null && given.value !== checksum.value && given.value !== checksum.value.replace(/-\d+$/, '')) {
     throw new AnvilError('BadDigest', `The ${algorithm} you specified did not match what we received.`)
@@ -76,13 +107,23 @@ function multipartChecksum(native: Native, request: CompleteUploadRequest, uploa
   return checksum
 }
 
-/** Of an upload that was created without an algorithm. As on S3, a value of the older algorithms is then not looked at. */
-function unaskedChecksum(native: Native, { checksum: given }: CompleteUploadRequest, parts: PartRecord[]): Checksum | null {
+/**
+ * Of an upload that was created without an algorithm. As on S3, a value of the older algorithms is then not looked at.
+ */
+function unaskedChecksum(
+  native: Native,
+  { checksum: given }: CompleteUploadRequest,
+  parts: PartRecord[],
+): Checksum | null {
   if (given !== null && CHECKSUMS[given.algorithm].mustBeNamed) {
-    throw new AnvilError('InvalidRequest', `The upload was created without a checksum algorithm, the request gives ${given.algorithm}`)
+    throw new AnvilError(
+      'InvalidRequest',
+      `The upload was created without a checksum algorithm, the request gives ${given.algorithm}`,
+    )
   }
   const algorithm = parts[0]!.checksum?.algorithm
-  if (algorithm === undefined || !isCrc(algorithm) || parts.some((part) => part.checksum?.algorithm !== algorithm)) return null
+  if (algorithm === undefined || !isCrc(algorithm) || parts.some((part) => part.checksum?.algorithm !== algorithm))
+    return null
   return { algorithm, type: 'FULL_OBJECT', value: wholeChecksum(native, algorithm, parts) }
 }
 

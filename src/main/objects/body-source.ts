@@ -84,7 +84,10 @@ export class BlobRangeSource implements BodySource {
         }
         const waiting = await this.#reading.native.readReady(this.#handle)
         if (waiting === 0 && !this.#closed) {
-          throw new AnvilError('ShardsUnavailable', `blob ${this.#blob.blobId} ended ${this.#end - this.#offset} bytes early`)
+          throw new AnvilError(
+            'ShardsUnavailable',
+            `blob ${this.#blob.blobId} ended ${this.#end - this.#offset} bytes early`,
+          )
         }
         return waiting
       } catch (error) {
@@ -119,8 +122,9 @@ export class BlobRangeSource implements BodySource {
   }
 
   /**
-   * The addon's handle for the range, for a server-side copy. It belongs to the caller and cannot follow a blob that moves, so the rows of
-   * blob and group are read first. If the blob moves after that, the copy fails with ShardsUnavailable.
+   * The addon's handle for the range, for a server-side copy. It belongs to the caller and cannot follow a blob that
+   * moves, so the rows of blob and group are read first. If the blob moves after that, the copy fails with
+   * ShardsUnavailable.
    */
   async openToCopy(): Promise<ReadHandle> {
     const { metadata, groups } = this.#reading
@@ -134,19 +138,21 @@ export class BlobRangeSource implements BodySource {
     const { native, groups, requestId } = this.#reading
     await groups.ensure(this.#blob.pgId)
     try {
-      return await whenMemoryIsFree(() => native.openRead({
-        bucketId: this.#bucketId,
-        blobId: this.#blob.blobId,
-        pgId: this.#blob.pgId,
-        size: this.#blob.size,
-        stripeBytes: this.#blob.stripeBytes,
-        encrypted: this.#dataKey.length > 0,
-        dataKey: this.#dataKey,
-        offset: this.#offset,
-        length: this.#end - this.#offset,
-        requestId,
-        admitted,
-      }))
+      return await whenMemoryIsFree(() =>
+        native.openRead({
+          bucketId: this.#bucketId,
+          blobId: this.#blob.blobId,
+          pgId: this.#blob.pgId,
+          size: this.#blob.size,
+          stripeBytes: this.#blob.stripeBytes,
+          encrypted: this.#dataKey.length > 0,
+          dataKey: this.#dataKey,
+          offset: this.#offset,
+          length: this.#end - this.#offset,
+          requestId,
+          admitted,
+        }),
+      )
     } catch (error) {
       throw nativeError(error)
     }
@@ -173,7 +179,10 @@ export class BlobRangeSource implements BodySource {
   }
 }
 
-/** A range over several parts, one after the other. The rows of the parts are read page by page, because there may be ten thousand. */
+/**
+ * A range over several parts, one after the other. The rows of the parts are read page by page, because there may be
+ * ten thousand.
+ */
 export class PartsSource implements BodySource {
   #reading: BlobReading
   readonly #bucketId: BucketId
@@ -185,7 +194,14 @@ export class PartsSource implements BodySource {
   #current: BodySource | null = null
   #closed = false
 
-  constructor(reading: BlobReading, bucketId: BucketId, uploadId: UploadId, dataKey: Buffer, start: number, end: number) {
+  constructor(
+    reading: BlobReading,
+    bucketId: BucketId,
+    uploadId: UploadId,
+    dataKey: Buffer,
+    start: number,
+    end: number,
+  ) {
     this.#reading = reading
     this.#bucketId = bucketId
     this.#uploadId = uploadId
@@ -231,7 +247,9 @@ export class PartsSource implements BodySource {
     this.#current = null
   }
 
-  /** The source of the next part's share of the range, or null at the end. For server-side copies, which skip `copy`. */
+  /**
+   * The source of the next part's share of the range, or null at the end. For server-side copies, which skip `copy`.
+   */
   async nextRange(): Promise<BufferSource | BlobRangeSource | null> {
     if (this.#offset >= this.#end) return null
     if (this.#parts.length === 0) {
@@ -255,7 +273,12 @@ export class PartsSource implements BodySource {
 }
 
 function partSource(
-  reading: BlobReading, bucketId: BucketId, part: ObjectPart, dataKey: Buffer, start: number, end: number,
+  reading: BlobReading,
+  bucketId: BucketId,
+  part: ObjectPart,
+  dataKey: Buffer,
+  start: number,
+  end: number,
 ): BufferSource | BlobRangeSource {
   if (part.body.kind === 'blob') return new BlobRangeSource(reading, bucketId, part.body.blob, dataKey, start, end)
   return new BufferSource(openInline(reading.native, dataKey, part.body.blobId, part.body.data).subarray(start, end))

@@ -1,13 +1,18 @@
 /**
- * Takes one body through the addon: opens an upload in a placement group, feeds it, seals it, and gives the caller what the metadata
- * needs. PutObject, UploadPart and copies use it.
+ * Takes one body through the addon: opens an upload in a placement group, feeds it, seals it, and gives the caller what
+ * the metadata needs. PutObject, UploadPart and copies use it.
  */
 import type { ChecksumAlgorithm } from '../../shared/checksums.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import { newBlobId, type BlobId, type BucketId } from '../../shared/ids.ts'
 import { INLINE_BYTES, MAX_BLOB_BYTES } from '../../shared/limits.ts'
 import {
-  nativeError, UPLOAD_CONTINUE, type Native, type ReadHandle, type UploadHandle, type UploadResult,
+  nativeError,
+  UPLOAD_CONTINUE,
+  type Native,
+  type ReadHandle,
+  type UploadHandle,
+  type UploadResult,
 } from '../../shared/native.ts'
 import type { Body, Checksum, Encryption, MissingShard } from '../metadata/contract.ts'
 import type { GroupLease, PlacementGroups } from '../placement/groups.ts'
@@ -18,7 +23,10 @@ import { whenMemoryIsFree } from './memory-wait.ts'
 export interface BodyWriterOptions {
   native: Native
   groups: PlacementGroups
-  /** The placement groups of another database of the region, for buckets that have moved there. @default the region has one database */
+  /**
+   * The placement groups of another database of the region, for buckets that have moved there.
+   * @default the region has one database
+   */
   groupsIn?: (database: number) => PlacementGroups
   /** ANVIL_ETAG. */
   etag: 'md5' | 'fast'
@@ -59,7 +67,9 @@ export async function openBody(
   spec: BodySpec,
 ): Promise<BodyWriter> {
   if (spec.contentLength > MAX_BLOB_BYTES) {
-    throw new AnvilError('EntityTooLarge', 'Your proposed upload exceeds the maximum allowed size', { details: { max: MAX_BLOB_BYTES } })
+    throw new AnvilError('EntityTooLarge', 'Your proposed upload exceeds the maximum allowed size', {
+      details: { max: MAX_BLOB_BYTES },
+    })
   }
   const blobId = newBlobId()
   const inline = spec.contentLength >= 0 && spec.contentLength <= INLINE_BYTES
@@ -67,26 +77,28 @@ export async function openBody(
   // AWS promises an MD5 only for some objects. With SSE-C nobody may rely on it.
   const md5 = options.etag === 'md5' && target.encryption !== 'c'
   try {
-    const handle = await whenMemoryIsFree(() => options.native.openUpload({
-      bucketId: target.bucketId,
-      blobId,
-      pgId: lease?.group.id ?? 0,
-      contentLength: spec.contentLength,
-      maxBytes: MAX_BLOB_BYTES,
-      awsChunked: spec.awsChunked,
-      inlineBytes: INLINE_BYTES,
-      md5: md5 || spec.expectMd5 !== '',
-      fastDigest: !md5,
-      sha256: spec.expectSha256 !== '' || spec.checksum?.algorithm === 'sha256',
-      checksums: spec.checksum === null ? [] : [spec.checksum.algorithm],
-      expectMd5: spec.expectMd5,
-      expectSha256: spec.expectSha256,
-      expectChecksum: spec.checksum?.expected ?? '',
-      expectChecksumAlgorithm: spec.checksum === null || spec.checksum.expected === '' ? '' : spec.checksum.algorithm,
-      checksumTrailer: spec.checksum?.trailer === true ? `x-amz-checksum-${spec.checksum.algorithm}` : '',
-      dataKey: target.dataKey,
-      requestId: spec.requestId,
-    }))
+    const handle = await whenMemoryIsFree(() =>
+      options.native.openUpload({
+        bucketId: target.bucketId,
+        blobId,
+        pgId: lease?.group.id ?? 0,
+        contentLength: spec.contentLength,
+        maxBytes: MAX_BLOB_BYTES,
+        awsChunked: spec.awsChunked,
+        inlineBytes: INLINE_BYTES,
+        md5: md5 || spec.expectMd5 !== '',
+        fastDigest: !md5,
+        sha256: spec.expectSha256 !== '' || spec.checksum?.algorithm === 'sha256',
+        checksums: spec.checksum === null ? [] : [spec.checksum.algorithm],
+        expectMd5: spec.expectMd5,
+        expectSha256: spec.expectSha256,
+        expectChecksum: spec.checksum?.expected ?? '',
+        expectChecksumAlgorithm: spec.checksum === null || spec.checksum.expected === '' ? '' : spec.checksum.algorithm,
+        checksumTrailer: spec.checksum?.trailer === true ? `x-amz-checksum-${spec.checksum.algorithm}` : '',
+        dataKey: target.dataKey,
+        requestId: spec.requestId,
+      }),
+    )
     const place = { bucketId: target.bucketId, encrypted: target.dataKey.length > 0 }
     return new BodyWriter(options, place, handle, blobId, lease, spec.checksum?.algorithm ?? null, md5)
   } catch (error) {
@@ -106,8 +118,13 @@ export class BodyWriter {
   readonly #place: SealedPlace
 
   constructor(
-    options: BodyWriterOptions, place: SealedPlace, handle: UploadHandle, blobId: BlobId, lease: GroupLease | null,
-    algorithm: ChecksumAlgorithm | null, md5: boolean,
+    options: BodyWriterOptions,
+    place: SealedPlace,
+    handle: UploadHandle,
+    blobId: BlobId,
+    lease: GroupLease | null,
+    algorithm: ChecksumAlgorithm | null,
+    md5: boolean,
   ) {
     this.#options = options
     this.#native = options.native
@@ -146,8 +163,8 @@ export class BodyWriter {
   }
 
   /**
-   * Seals the body and commits it. `write` writes the row. If the group was closed meanwhile, it is called again, with the place that the
-   * bytes were moved to.
+   * Seals the body and commits it. `write` writes the row. If the group was closed meanwhile, it is called again, with
+   * the place that the bytes were moved to.
    */
   async commit<Result>(write: (written: WrittenBody) => Promise<Result>): Promise<Result> {
     const written = await this.#seal()
@@ -171,7 +188,12 @@ export class BodyWriter {
     const etag = this.#md5 ? result.md5 : `${result.fastDigest}-1`
     const shared = { size: result.size, etag, checksum }
     if (result.inline !== null) {
-      return { ...shared, body: { kind: 'inline', blobId: this.#blobId, data: result.inline }, missing: [], belowQuorum: false }
+      return {
+        ...shared,
+        body: { kind: 'inline', blobId: this.#blobId, data: result.inline },
+        missing: [],
+        belowQuorum: false,
+      }
     }
     const pgId = this.#lease!.group.id
     return {

@@ -1,9 +1,9 @@
 /**
- * Commits a body whose shards are durable. Sometimes they cannot be committed in their placement group. Then they are written into
- * another group and committed there, and the client need not send them again. There are three reasons:
+ * Commits a body whose shards are durable. Sometimes they cannot be committed in their placement group. Then they are
+ * written into another group and committed there, and the client need not send them again. There are three reasons:
  * - Fewer members than the quorum have their shard, but enough to read them (rule `write-quorum`).
- * - The group was closed meanwhile, or the orphan collector has condemned the shards because they had no row for too long (rules
- *   `orphans` and `group-lock`). After such a refusal it is certain that the first commit had no effect.
+ * - The group was closed meanwhile, or the orphan collector has condemned the shards because they had no row for too
+ *   long (rules `orphans` and `group-lock`). After such a refusal it is certain that the first commit had no effect.
  * - The bucket has moved to another database, which has groups of its own (docs/design/bucket-moves.md).
  *
  * The shards in the old group are collected as orphans. If they cannot be read any more, the request fails.
@@ -36,7 +36,10 @@ const LOOK_AGAIN_MS = 100
 
 /** @throws AnvilError what `write` throws, or what kept the bytes from being moved */
 export async function commitSealed<Result>(
-  storage: Storage, place: SealedPlace, written: WrittenBody, write: (written: WrittenBody) => Promise<Result>,
+  storage: Storage,
+  place: SealedPlace,
+  written: WrittenBody,
+  write: (written: WrittenBody) => Promise<Result>,
 ): Promise<Result> {
   const leases: GroupLease[] = []
   const moved = async (from: WrittenBody, database?: number): Promise<WrittenBody> => {
@@ -60,7 +63,12 @@ export async function commitSealed<Result>(
 }
 
 /** @param database the number of the database that the bucket has moved to; undefined if it has not moved */
-async function intoAnotherGroup({ native, groups, groupsIn }: Storage, { bucketId, encrypted }: SealedPlace, from: WrittenBody, database?: number) {
+async function intoAnotherGroup(
+  { native, groups, groupsIn }: Storage,
+  { bucketId, encrypted }: SealedPlace,
+  from: WrittenBody,
+  database?: number,
+) {
   if (from.body.kind !== 'blob') throw new Error('an inline body lies in no group')
   const { blob } = from.body
   const into = database === undefined ? groups : groupsIn!(database)
@@ -79,43 +87,70 @@ async function intoAnotherGroup({ native, groups, groupsIn }: Storage, { bucketI
     try {
       const left = await native.reencodeBlob({ ...blob, bucketId, encrypted, dataKey: NO_KEY }, pgId)
       const missing = left.map((index) => ({ blobId: blob.blobId, pgId, index }))
-      const body: WrittenBody = { ...from, body: { kind: 'blob', blob: { ...blob, pgId } }, missing, belowQuorum: false }
+      const body: WrittenBody = {
+        ...from,
+        body: { kind: 'blob', blob: { ...blob, pgId } },
+        missing,
+        belowQuorum: false,
+      }
       return { body, lease }
     } catch (cause) {
       lease.release()
       const error = nativeError(cause)
-      if (performance.now() > tryUntil || !(await mayPass(native, error, { ...blob, bucketId }, old.members.filter((drive) => !failed.has(drive)), old))) throw error
+      if (
+        performance.now() > tryUntil ||
+        !(await mayPass(
+          native,
+          error,
+          { ...blob, bucketId },
+          old.members.filter((drive) => !failed.has(drive)),
+          old,
+        ))
+      )
+        throw error
       await sleep(LOOK_AGAIN_MS)
-      // After a failover of Postgres, the old group has a higher generation. Drives that know it refuse reads under the old one.
+      // After a failover of Postgres, the old group has a higher generation. Drives that know it refuse reads under the
+      // old one.
       await groups.refresh(old.id)
     }
   }
 }
 
 /**
- * Whether it may succeed a moment later. Memory becomes free again, and a busy host answers again after a second. Shards that are gone
- * from their drives do not come back.
+ * Whether it may succeed a moment later. Memory becomes free again, and a busy host answers again after a second.
+ * Shards that are gone from their drives do not come back.
  */
 async function mayPass(
-  native: Storage['native'], error: AnvilError, blob: BlobLayout & { bucketId: BucketId }, holders: readonly DriveId[], { k, members }: PlacementGroup,
+  native: Storage['native'],
+  error: AnvilError,
+  blob: BlobLayout & { bucketId: BucketId },
+  holders: readonly DriveId[],
+  { k, members }: PlacementGroup,
 ): Promise<boolean> {
   if (AnvilError.is(error, 'SlowDown') || AnvilError.is(error, 'InsufficientRedundancy')) return true
   if (!AnvilError.is(error, 'ShardsUnavailable')) return false
-  const mayHave = await Promise.all(holders.map(async (driveId) => {
-    try {
-      return (await native.hasShards(driveId, [{ ...blob, index: members.indexOf(driveId) }]))[0]
-    } catch {
-      return true // it does not answer: nobody knows
-    }
-  }))
+  const mayHave = await Promise.all(
+    holders.map(async (driveId) => {
+      try {
+        return (await native.hasShards(driveId, [{ ...blob, index: members.indexOf(driveId) }]))[0]
+      } catch {
+        return true // it does not answer: nobody knows
+      }
+    }),
+  )
   return mayHave.filter(Boolean).length >= k
 }
 
 /**
- * Another group for the blob, without the drives that have just failed. It waits until placement avoids them, but not longer than
- * `deadline`.
+ * Another group for the blob, without the drives that have just failed. It waits until placement avoids them, but not
+ * longer than `deadline`.
  */
-async function livingGroup(groups: Storage['groups'], { blobId, pgId }: BlobLayout, failed: ReadonlySet<DriveId>, deadline: number): Promise<GroupLease> {
+async function livingGroup(
+  groups: Storage['groups'],
+  { blobId, pgId }: BlobLayout,
+  failed: ReadonlySet<DriveId>,
+  deadline: number,
+): Promise<GroupLease> {
   for (;;) {
     const lease = await groups.take(blobId)
     const late = performance.now() > deadline
@@ -129,4 +164,5 @@ async function livingGroup(groups: Storage['groups'], { blobId, pgId }: BlobLayo
   }
 }
 
-const isRefusal = (error: unknown): error is AnvilError => AnvilError.is(error, 'MetadataUnavailable') && REFUSALS.includes(error.details['reason'])
+const isRefusal = (error: unknown): error is AnvilError =>
+  AnvilError.is(error, 'MetadataUnavailable') && REFUSALS.includes(error.details['reason'])

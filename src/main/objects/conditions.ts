@@ -34,14 +34,19 @@ export function checkCopyConditions(conditions: ReadConditions, etag: string, mo
 }
 
 /** The same for the object that a rename replaces. Without one, only conditions that need an object fail. */
-export function checkDestination(conditions: ReadConditions, existing: { etag: string; modifiedMs: number } | null): void {
+export function checkDestination(
+  conditions: ReadConditions,
+  existing: { etag: string; modifiedMs: number } | null,
+): void {
   if (existing !== null) checkCopyConditions(conditions, existing.etag, existing.modifiedMs)
   else if (conditions.ifMatch !== undefined) throw preconditionFailed('If-Match')
   else if (conditions.ifModifiedSinceMs !== undefined) throw preconditionFailed('If-Modified-Since')
 }
 
 export const preconditionFailed = (condition: string): AnvilError =>
-  new AnvilError('PreconditionFailed', 'At least one of the pre-conditions you specified did not hold', { details: { condition } })
+  new AnvilError('PreconditionFailed', 'At least one of the pre-conditions you specified did not hold', {
+    details: { condition },
+  })
 
 const notModified = (etag: string, modifiedMs: number): AnvilError =>
   new AnvilError('NotModified', 'Not Modified', { details: { etag, modifiedMs } })

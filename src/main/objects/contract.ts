@@ -11,8 +11,25 @@ import type { ChecksumAlgorithm, ChecksumType } from '../../shared/checksums.ts'
 import type { AwsChunked } from '../../shared/native.ts'
 import type { Bucket, NewBucket } from '../directory/contract.ts'
 import type {
-  BucketVersions, Checksum, DefaultRetention, DeleteCondition, DeleteOutcome, DeleteRequest, Encryption, EventOrigin, ListPage, ListRequest, ObjectHead, PartRecord, Retention, StoredHeaders, UploadRecord,
-  VersionListRequest, VersionPage, VersionToRemove, WriteCondition,
+  BucketVersions,
+  Checksum,
+  DefaultRetention,
+  DeleteCondition,
+  DeleteOutcome,
+  DeleteRequest,
+  Encryption,
+  EventOrigin,
+  ListPage,
+  ListRequest,
+  ObjectHead,
+  PartRecord,
+  Retention,
+  StoredHeaders,
+  UploadRecord,
+  VersionListRequest,
+  VersionPage,
+  VersionToRemove,
+  WriteCondition,
 } from '../metadata/contract.ts'
 
 /** What the client asks of encryption. SSE-C keys are 32 bytes; `keyMd5` is base64. */
@@ -87,8 +104,8 @@ export interface PutObjectRequest extends ObjectAttributes, ChangeRequest {
   /** What notifications call it. @default put */
   event?: 'put' | 'post'
   /**
-   * Appends the body to the object, which must have this size. It keeps its headers, tags and ACL. If there is no object and this is 0, it is
-   * a new one.
+   * Appends the body to the object, which must have this size. It keeps its headers, tags and ACL. If there is no
+   * object and this is 0, it is a new one.
    */
   writeOffset?: number
   /** Called with the object that is appended to. It throws to refuse that. */
@@ -189,8 +206,8 @@ export interface BodySource {
   /** The whole body, if it is in memory already: then it can be sent without waiting. */
   readonly bytes?: Buffer
   /**
-   * Resolves with the number of bytes that wait; 0 at the end. Rejects when the rest cannot be read: the connection must
-   * then be cut, since the head has been sent.
+   * Resolves with the number of bytes that wait; 0 at the end. Rejects when the rest cannot be read: the connection
+   * must then be cut, since the head has been sent.
    */
   ready(): Promise<number>
   /** Copies waiting bytes into target, from the first one on, and returns how many. They stay until `consume`. */
@@ -203,7 +220,10 @@ export interface BodySource {
 }
 
 export interface GetResult extends HeadResult {
-  /** Its first bytes have been verified when this is handed out, so that a broken object is an error and not a cut connection. */
+  /**
+   * Its first bytes have been verified when this is handed out, so that a broken object is an error and not a cut
+   * connection.
+   */
   body: BodySource
 }
 
@@ -300,13 +320,16 @@ export interface PartsPage {
   truncated: boolean
 }
 
-/** A store is for the buckets of one database. Only `of`, `writeObject`, `createBucket` and the source of copies take any bucket. */
+/**
+ * A store is for the buckets of one database. Only `of`, `writeObject`, `createBucket` and the source of copies take
+ * any bucket.
+ */
 export interface ObjectStore {
   /** The store for the objects of this bucket. */
   of(bucket: Bucket): ObjectStore
   /**
-   * @throws SlowDown, InsufficientRedundancy, InsufficientStorage, EntityTooLarge. With `writeOffset`: InvalidWriteOffset, TooManyParts,
-   *   EncryptionTypeMismatch, InvalidRequest, InvalidBucketState
+   * @throws SlowDown, InsufficientRedundancy, InsufficientStorage, EntityTooLarge. With `writeOffset`:
+   *   InvalidWriteOffset, TooManyParts, EncryptionTypeMismatch, InvalidRequest, InvalidBucketState
    */
   putObject(request: PutObjectRequest): Promise<BodySink<PutObjectResult>>
   /** Writes an object of Anvil itself, such as a log. If `chunks` throws, nothing stays. */
@@ -318,19 +341,43 @@ export interface ObjectStore {
    */
   headObject(request: HeadRequest): Promise<HeadResult>
   getObject(request: HeadRequest): Promise<GetResult>
-  /** What is known of an object, without conditions and without the client's key. @throws NoSuchKey, NoSuchVersion, IsDeleteMarker */
+  /**
+   * What is known of an object, without conditions and without the client's key.
+   * @throws NoSuchKey, NoSuchVersion, IsDeleteMarker
+   */
   describeObject(name: ObjectName): Promise<ObjectHead>
   /** Parts of an object for GetObjectAttributes; null when it is not of several parts. */
-  objectParts(record: ObjectHead, after: number, limit: number): Promise<{ partNumber: number; size: number; checksum: { algorithm: ChecksumAlgorithm; value: string } | null }[] | null>
-  /** With `version`, removes that one for good. @throws ObjectLocked, PreconditionFailed, NoSuchKey, ConditionalRequestConflict */
-  deleteObject(bucketId: BucketId, key: string, condition: DeleteCondition, version?: VersionToRemove, origin?: EventOrigin): Promise<DeleteOutcome>
+  objectParts(
+    record: ObjectHead,
+    after: number,
+    limit: number,
+  ): Promise<
+    { partNumber: number; size: number; checksum: { algorithm: ChecksumAlgorithm; value: string } | null }[] | null
+  >
+  /**
+   * With `version`, removes that one for good.
+   * @throws ObjectLocked, PreconditionFailed, NoSuchKey, ConditionalRequestConflict
+   */
+  deleteObject(
+    bucketId: BucketId,
+    key: string,
+    condition: DeleteCondition,
+    version?: VersionToRemove,
+    origin?: EventOrigin,
+  ): Promise<DeleteOutcome>
   /** Adds a delete marker that replication has brought from another bucket. */
   replicateMarker(bucketId: BucketId, key: string, marker: ReplicaName, origin: EventOrigin): Promise<void>
   /** Results in the order of `keys`. */
-  deleteObjects(bucketId: BucketId, keys: DeleteRequest[], origin?: EventOrigin): Promise<(DeleteOutcome | { error: unknown })[]>
+  deleteObjects(
+    bucketId: BucketId,
+    keys: DeleteRequest[],
+    origin?: EventOrigin,
+  ): Promise<(DeleteOutcome | { error: unknown })[]>
   /** @throws NoSuchKey, NoSuchVersion, IsDeleteMarker */
   copyObject(request: CopyObjectRequest): Promise<CopyResult>
-  /** @throws NoSuchKey, PreconditionFailed, InvalidBucketState (the bucket has versions), IdempotencyParameterMismatch */
+  /**
+   * @throws NoSuchKey, PreconditionFailed, InvalidBucketState (the bucket has versions), IdempotencyParameterMismatch
+   */
   renameObject(request: RenameObjectRequest): Promise<void>
   /** Answers the version that was changed, as the next one. @throws NoSuchKey, NoSuchVersion, IsDeleteMarker */
   setObjectTags(name: ObjectName, tags: Tags): Promise<VersionId | null>
@@ -338,25 +385,40 @@ export interface ObjectStore {
   listObjects(request: ListRequest): Promise<ListPage>
   listVersions(request: VersionListRequest): Promise<VersionPage>
 
-  /** Object Lock of a version. Answers its id. @throws ObjectLocked, NoSuchKey, NoSuchVersion, IsDeleteMarker, InvalidRequest */
+  /**
+   * Object Lock of a version. Answers its id.
+   * @throws ObjectLocked, NoSuchKey, NoSuchVersion, IsDeleteMarker, InvalidRequest
+   */
   setRetention(name: ObjectName, retention: Retention | null, bypassGovernance: boolean): Promise<VersionId | null>
   setLegalHold(name: ObjectName, legalHold: boolean): Promise<VersionId | null>
 
   createUpload(request: CreateUploadRequest): Promise<UploadRecord>
   uploadPartCopy(request: UploadPartCopyRequest): Promise<UploadPartResult & { modifiedMs: number }>
-  /** @throws NoSuchUpload, InvalidPart, InvalidPartOrder, EntityTooSmall, BadDigest, InvalidRequest, PreconditionFailed */
+  /**
+   * @throws NoSuchUpload, InvalidPart, InvalidPartOrder, EntityTooSmall, BadDigest, InvalidRequest, PreconditionFailed
+   */
   completeUpload(request: CompleteUploadRequest): Promise<PutObjectResult>
   abortUpload(bucketId: BucketId, key: string, uploadId: UploadId): Promise<void>
   listParts(bucketId: BucketId, key: string, uploadId: UploadId, after: number, limit: number): Promise<PartsPage>
-  listUploads(request: { bucketId: BucketId; prefix: string; delimiter: string; keyAfter: string; uploadIdAfter: string; limit: number }):
-    Promise<{ uploads: UploadRecord[]; prefixes: string[]; truncated: boolean }>
+  listUploads(request: {
+    bucketId: BucketId
+    prefix: string
+    delimiter: string
+    keyAfter: string
+    uploadIdAfter: string
+    limit: number
+  }): Promise<{ uploads: UploadRecord[]; prefixes: string[]; truncated: boolean }>
 
   /**
    * From its end on, all changes that fit a rule are notified.
    * @param test sends a test event to each target, in the name of this request
    * @throws ConditionalRequestConflict (somebody else sets them)
    */
-  setNotifications(bucketId: BucketId, rules: NonNullable<Bucket['configuration']['notification']>, test?: EventOrigin): Promise<void>
+  setNotifications(
+    bucketId: BucketId,
+    rules: NonNullable<Bucket['configuration']['notification']>,
+    test?: EventOrigin,
+  ): Promise<void>
 
   /**
    * Sets the replication rules of a bucket. When this has returned, all further changes that fit a rule are replicated.

@@ -1,6 +1,6 @@
 /**
- * Server-side copies. Within a bucket, and with the same encryption, a copy adds a reference to the bytes of its source. Otherwise the
- * addon moves the bytes from a read into an upload, and none of them pass through JavaScript.
+ * Server-side copies. Within a bucket, and with the same encryption, a copy adds a reference to the bytes of its
+ * source. Otherwise the addon moves the bytes from a read into an upload, and none of them pass through JavaScript.
  */
 import { AnvilError } from '../../shared/errors.ts'
 import type { VersionId } from '../../shared/ids.ts'
@@ -11,7 +11,15 @@ import { BlobRangeSource, BufferSource, type PartsSource } from './body-source.t
 import { fullObject, openBody, unspecifiedBody, type BodyWriter, type BodyWriterOptions } from './body-writer.ts'
 import { checkCopyConditions, preconditionFailed } from './conditions.ts'
 import type {
-  CopyObjectRequest, CopyResult, CopySource, ObjectAttributes, ReadRange, RequestedEncryption, UploadPartCopyRequest, UploadPartResult, VersionLock,
+  CopyObjectRequest,
+  CopyResult,
+  CopySource,
+  ObjectAttributes,
+  ReadRange,
+  RequestedEncryption,
+  UploadPartCopyRequest,
+  UploadPartResult,
+  VersionLock,
 } from './contract.ts'
 import { newDataKey, openDataKey } from './encryption.ts'
 import { lockOf } from './object-lock.ts'
@@ -28,7 +36,9 @@ interface SourceStore {
 export interface CopierOptions extends BodyWriterOptions {
   metadata: ObjectMetadata
   keys: Keyring
-  /** For buckets that take over another store: if only the old store has the source, copies it into its bucket first. */
+  /**
+   * For buckets that take over another store: if only the old store has the source, copies it into its bucket first.
+   */
   bringSource?: (source: CopySource) => Promise<void>
   /** What knows the objects of a bucket, which may be in another database. */
   sourceOf(bucket: CopySource['bucket']): SourceStore
@@ -76,7 +86,8 @@ export class ObjectCopier {
         throw error
       })
       if (result !== null) return result
-      if (attempt === MAX_ATTEMPTS) throw new AnvilError('ConditionalRequestConflict', 'The source changed while it was copied')
+      if (attempt === MAX_ATTEMPTS)
+        throw new AnvilError('ConditionalRequestConflict', 'The source changed while it was copied')
     }
   }
 
@@ -86,7 +97,10 @@ export class ObjectCopier {
     if (bucket.configuration.import !== undefined) await this.#options.bringSource?.(source)
     let sourceVersionId: VersionId | null = null
     const outcome = await this.#options.metadata.objects.copyOntoItself({
-      bucketId: bucket.id, key, condition, origin,
+      bucketId: bucket.id,
+      key,
+      condition,
+      origin,
       copyOf: (record) => {
         this.#open(source, record)
         checkCopyable(request, record)
@@ -98,31 +112,51 @@ export class ObjectCopier {
   }
 
   /** null if the source has changed meanwhile, so that it must be read again. */
-  async #copyRecord(asked: CopyObjectRequest, record: ObjectRecord, dataKey: Buffer, running: RunningRead, lock: VersionLock): Promise<CopyResult | null> {
+  async #copyRecord(
+    asked: CopyObjectRequest,
+    record: ObjectRecord,
+    dataKey: Buffer,
+    running: RunningRead,
+    lock: VersionLock,
+  ): Promise<CopyResult | null> {
     if (!isOntoItself(asked)) return this.#writeCopy(asked, record, dataKey, running, lock)
     // The old bytes must not replace what somebody has written or appended while they were copied.
     const { ifMatch = '*', ifNoneMatch } = asked.condition
     if (ifNoneMatch !== undefined) throw preconditionFailed('If-None-Match')
     if (ifMatch !== '*' && ifMatch !== record.etag) throw preconditionFailed('If-Match')
-    return this.#writeCopy({ ...asked, condition: { ifMatch: record.etag } }, record, dataKey, running, lock).catch((error: unknown) => {
-      if (AnvilError.is(error, 'PreconditionFailed')) return null
-      throw error
-    })
+    return this.#writeCopy({ ...asked, condition: { ifMatch: record.etag } }, record, dataKey, running, lock).catch(
+      (error: unknown) => {
+        if (AnvilError.is(error, 'PreconditionFailed')) return null
+        throw error
+      },
+    )
   }
 
-  async #writeCopy(request: CopyObjectRequest, record: ObjectRecord, dataKey: Buffer, running: RunningRead, lock: VersionLock): Promise<CopyResult | null> {
+  async #writeCopy(
+    request: CopyObjectRequest,
+    record: ObjectRecord,
+    dataKey: Buffer,
+    running: RunningRead,
+    lock: VersionLock,
+  ): Promise<CopyResult | null> {
     if (!this.#canShare(request, record)) return this.#copyBytes(request, record, dataKey, running, lock)
     const copy = copiedRecord(request, record, lock)
     const outcome = await this.#options.metadata.objects.putReference(copy, request.condition, request.origin)
     return outcome === null ? null : resultOf(copy, outcome, record.versionId)
   }
 
-  async #uploadPartCopy(request: UploadPartCopyRequest, running: RunningRead): Promise<UploadPartResult & { modifiedMs: number }> {
+  async #uploadPartCopy(
+    request: UploadPartCopyRequest,
+    running: RunningRead,
+  ): Promise<UploadPartResult & { modifiedMs: number }> {
     const { multipart, sourceOf } = this.#options
     for (let attempt = 1; ; attempt++) {
       const { record, dataKey } = await this.#source(request.source)
       const { start, end } = await partRange(sourceOf(request.source.bucket).metadata, record, request.range)
-      const { upload, writer } = await multipart.openPart(request, unspecifiedBody(end - start, null, request.source.requestId))
+      const { upload, writer } = await multipart.openPart(
+        request,
+        unspecifiedBody(end - start, null, request.source.requestId),
+      )
       try {
         await this.#pump(request.source, record, dataKey, [start, end], writer, running)
       } catch (error) {
@@ -150,17 +184,32 @@ export class ObjectCopier {
   /** Whether the copy can refer to the source's own bytes. */
   #canShare(request: CopyObjectRequest, record: ObjectRecord): boolean {
     if (request.source.bucket.id !== request.bucket.id) return false
-    // The copy has one part again. As on S3, clients can append to it when the object itself has no room for more parts.
-    if (record.body.kind === 'parts' && record.body.partCount >= MAX_PARTS && record.size <= MAX_BLOB_BYTES) return false
+    // The copy has one part again. As on S3, clients can append to it when the object itself has no room for more
+    // parts.
+    if (record.body.kind === 'parts' && record.body.partCount >= MAX_PARTS && record.size <= MAX_BLOB_BYTES)
+      return false
     if (request.checksumAlgorithm !== null && record.checksum?.algorithm !== request.checksumAlgorithm) return false
-    return record.encryption.kind === wantedKind(request.encryption, request) && record.encryption.kind !== 'c' && record.encryption.kind !== 'kms'
+    return (
+      record.encryption.kind === wantedKind(request.encryption, request) &&
+      record.encryption.kind !== 'c' &&
+      record.encryption.kind !== 'kms'
+    )
   }
 
-  async #copyBytes(request: CopyObjectRequest, record: ObjectRecord, sourceKey: Buffer, running: RunningRead, lock: VersionLock): Promise<CopyResult> {
+  async #copyBytes(
+    request: CopyObjectRequest,
+    record: ObjectRecord,
+    sourceKey: Buffer,
+    running: RunningRead,
+    lock: VersionLock,
+  ): Promise<CopyResult> {
     const { dataKey, encryption } = newDataKey(request.encryption, request.bucket, this.#options.keys)
     const algorithm = request.checksumAlgorithm ?? record.checksum?.algorithm ?? DEFAULT_CHECKSUM.algorithm
-    const writer = await openBody(this.#options, { bucketId: request.bucket.id, dataKey, encryption: encryption.kind },
-      unspecifiedBody(record.size, algorithm, request.source.requestId))
+    const writer = await openBody(
+      this.#options,
+      { bucketId: request.bucket.id, dataKey, encryption: encryption.kind },
+      unspecifiedBody(record.size, algorithm, request.source.requestId),
+    )
     await this.#pump(request.source, record, sourceKey, [0, record.size], writer, running)
     return writer.commit(async (written) => {
       const copy: ObjectRecord = {
@@ -170,14 +219,25 @@ export class ObjectCopier {
         encryption,
         body: written.body,
       }
-      const outcome = await this.#options.metadata.objects.put(copy, request.condition, written.missing, 'copy', request.origin)
+      const outcome = await this.#options.metadata.objects.put(
+        copy,
+        request.condition,
+        written.missing,
+        'copy',
+        request.origin,
+      )
       return resultOf(copy, outcome, record.versionId)
     })
   }
 
   /** Moves [start, end) of an object into a body; aborts the body when that fails. */
   async #pump(
-    { bucket, requestId }: CopySource, record: ObjectRecord, dataKey: Buffer, [start, end]: [number, number], writer: BodyWriter, running: RunningRead,
+    { bucket, requestId }: CopySource,
+    record: ObjectRecord,
+    dataKey: Buffer,
+    [start, end]: [number, number],
+    writer: BodyWriter,
+    running: RunningRead,
   ): Promise<void> {
     const source = this.#options.sourceOf(bucket).reader.source(record, dataKey, start, end, requestId)
     running.close = () => source.close()
@@ -193,10 +253,17 @@ export class ObjectCopier {
   }
 }
 
-const resultOf = ({ etag, size, tags, checksum, encryption }: ObjectRecord, { modifiedMs, versionId }: PutOutcome, sourceVersionId: VersionId | null): CopyResult =>
-  ({ modifiedMs, versionId, sourceVersionId, etag, size, tags, checksum, encryption })
+const resultOf = (
+  { etag, size, tags, checksum, encryption }: ObjectRecord,
+  { modifiedMs, versionId }: PutOutcome,
+  sourceVersionId: VersionId | null,
+): CopyResult => ({ modifiedMs, versionId, sourceVersionId, etag, size, tags, checksum, encryption })
 
-async function partRange(metadata: ObjectMetadata, record: ObjectRecord, range: ReadRange): Promise<{ start: number; end: number }> {
+async function partRange(
+  metadata: ObjectMetadata,
+  record: ObjectRecord,
+  range: ReadRange,
+): Promise<{ start: number; end: number }> {
   // A read's range is cut at the end of the object, a copy's range is refused.
   if (range.kind === 'bytes' && range.last !== null && range.last >= record.size) {
     throw new AnvilError('InvalidArgument', `Range specified is not valid for source object of size: ${record.size}`, {
@@ -205,7 +272,9 @@ async function partRange(metadata: ObjectMetadata, record: ObjectRecord, range: 
   }
   const { start, end } = await resolveObjectRange(metadata, record, range)
   if (end - start > MAX_BLOB_BYTES) {
-    throw new AnvilError('EntityTooLarge', 'The copied range exceeds the maximum size of a part', { details: { max: MAX_BLOB_BYTES } })
+    throw new AnvilError('EntityTooLarge', 'The copied range exceeds the maximum size of a part', {
+      details: { max: MAX_BLOB_BYTES },
+    })
   }
   return { start, end }
 }
@@ -240,20 +309,32 @@ const isOntoItself = ({ source, bucket, key }: CopyObjectRequest): boolean =>
 /** S3 refuses a source that is too large, and a copy of an object to itself that changes nothing. */
 function checkCopyable(request: CopyObjectRequest, record: ObjectRecord): void {
   if (record.size > MAX_BLOB_BYTES) {
-    throw new AnvilError('InvalidRequest', `The specified copy source is larger than the maximum allowable size for a copy source: ${MAX_BLOB_BYTES}`)
+    throw new AnvilError(
+      'InvalidRequest',
+      `The specified copy source is larger than the maximum allowable size for a copy source: ${MAX_BLOB_BYTES}`,
+    )
   }
   if (!isOntoItself(request) || request.replace !== null) return
   if (request.storageClass !== null && request.storageClass !== record.storageClass) return
   if (request.redirectLocation !== undefined) return
   if (request.encryption.kind !== 'bucket-default') return
-  throw new AnvilError('InvalidRequest',
-    "This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.")
+  throw new AnvilError(
+    'InvalidRequest',
+    "This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.",
+  )
 }
 
-function copiedRecord(request: CopyObjectRequest, { acl: _acl, replication: _replication, ...record }: ObjectRecord, lock: VersionLock): ObjectRecord {
+function copiedRecord(
+  request: CopyObjectRequest,
+  { acl: _acl, replication: _replication, ...record }: ObjectRecord,
+  lock: VersionLock,
+): ObjectRecord {
   const { 'x-amz-website-redirect-location': _location, ...headers } = record.headers
   const kept: ObjectAttributes = request.replace ?? {
-    headers: request.redirectLocation === undefined ? headers : { ...headers, 'x-amz-website-redirect-location': request.redirectLocation },
+    headers:
+      request.redirectLocation === undefined
+        ? headers
+        : { ...headers, 'x-amz-website-redirect-location': request.redirectLocation },
     userMetadata: record.userMetadata,
     storageClass: request.storageClass ?? 'STANDARD',
   }

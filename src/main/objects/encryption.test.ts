@@ -8,7 +8,12 @@ import { createKeyring } from '../secrets/keyring.ts'
 import { newDataKey, openDataKey } from './encryption.ts'
 
 const keys = createKeyring([{ id: 'k1', key: randomBytes(32) }])
-const bucket = (id: number, defaultEncryption = false): Bucket => ({ id, name: 'b', configuration: defaultEncryption ? { encryption: { algorithm: 'AES256' } } : {} }) as unknown as Bucket
+const bucket = (id: number, defaultEncryption = false): Bucket =>
+  ({
+    id,
+    name: 'b',
+    configuration: defaultEncryption ? { encryption: { algorithm: 'AES256' } } : {},
+  }) as unknown as Bucket
 const clientKey = (): { key: Buffer; keyMd5: string } => {
   const key = randomBytes(32)
   return { key, keyMd5: createHash('md5').update(key).digest('base64') }
@@ -23,7 +28,10 @@ test('without encryption there is no key', () => {
 })
 
 test('SSE-S3, asked for or as the bucket has it, is bound to the bucket', () => {
-  for (const made of [newDataKey({ kind: 's3' }, bucket(1), keys), newDataKey({ kind: 'bucket-default' }, bucket(1, true), keys)]) {
+  for (const made of [
+    newDataKey({ kind: 's3' }, bucket(1), keys),
+    newDataKey({ kind: 'bucket-default' }, bucket(1, true), keys),
+  ]) {
     assert.equal(made.encryption.kind, 's3')
     assert.equal(made.dataKey.length, 32)
     assert.deepEqual(openDataKey(bucket(1), made.encryption, null, keys), made.dataKey)
@@ -43,17 +51,44 @@ test("SSE-C needs the client's very key", () => {
 
 test('SSE-KMS: a key can be rotated and disabled, and the context counts', () => {
   const secret = () => keys.wrap(randomBytes(32), 'kms-key/1/photos')
-  const managed: KmsKey = { name: 'aws/s3', arn: 'arn:aws:kms:r:1:key/aws/s3', disabled: false, secrets: null, purpose: '' }
-  const photos: KmsKey = { name: 'photos', arn: 'arn:aws:kms:r:1:key/photos', disabled: false, purpose: 'kms-key/1/photos', secrets: [secret()] }
+  const managed: KmsKey = {
+    name: 'aws/s3',
+    arn: 'arn:aws:kms:r:1:key/aws/s3',
+    disabled: false,
+    secrets: null,
+    purpose: '',
+  }
+  const photos: KmsKey = {
+    name: 'photos',
+    arn: 'arn:aws:kms:r:1:key/photos',
+    disabled: false,
+    purpose: 'kms-key/1/photos',
+    secrets: [secret()],
+  }
   const withKeys = (...kmsKeys: KmsKey[]): Bucket => ({ ...bucket(1), kmsKeys: [managed, ...kmsKeys] })
   const before = newDataKey({ kind: 'kms', key: 'photos', context: 'e30=' }, withKeys(photos), keys)
   const rotated = { ...photos, secrets: [...photos.secrets!, secret()] }
   const after = newDataKey({ kind: 'kms', key: 'arn:aws:kms:r:1:alias/photos' }, withKeys(rotated), keys)
-  for (const { dataKey, encryption } of [before, after]) assert.deepEqual(openDataKey(withKeys(rotated), encryption, null, keys), dataKey)
-  assert.throws(() => openDataKey(withKeys(photos), after.encryption, null, keys), kind('Internal'), 'it is of the new secret')
+  for (const { dataKey, encryption } of [before, after])
+    assert.deepEqual(openDataKey(withKeys(rotated), encryption, null, keys), dataKey)
+  assert.throws(
+    () => openDataKey(withKeys(photos), after.encryption, null, keys),
+    kind('Internal'),
+    'it is of the new secret',
+  )
   assert.ok(before.encryption.kind === 'kms')
-  assert.throws(() => openDataKey(withKeys(rotated), { ...before.encryption as Encryption & { kind: 'kms' }, context: undefined }, null, keys))
-  assert.throws(() => openDataKey(withKeys({ ...rotated, disabled: true }), before.encryption, null, keys), kind('KmsKeyDisabled'))
+  assert.throws(() =>
+    openDataKey(
+      withKeys(rotated),
+      { ...(before.encryption as Encryption & { kind: 'kms' }), context: undefined },
+      null,
+      keys,
+    ),
+  )
+  assert.throws(
+    () => openDataKey(withKeys({ ...rotated, disabled: true }), before.encryption, null, keys),
+    kind('KmsKeyDisabled'),
+  )
   assert.throws(() => openDataKey(withKeys(), before.encryption, null, keys), kind('KmsKeyNotFound'))
   assert.throws(() => newDataKey({ kind: 'kms', key: 'other' }, withKeys(rotated), keys), kind('KmsKeyNotFound'))
   const unnamed = newDataKey({ kind: 'kms' }, withKeys(), keys)

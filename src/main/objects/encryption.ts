@@ -1,6 +1,7 @@
 /**
- * Keys of object data. Each object (or multipart upload) has a random data key. It is stored encrypted, by the node's master key (SSE-S3),
- * by a key of the tenant (SSE-KMS), or by the client's key (SSE-C). The addon derives the key of each blob from the data key and the blob's id, so parts can share one.
+ * Keys of object data. Each object (or multipart upload) has a random data key. It is stored encrypted, by the node's
+ * master key (SSE-S3), by a key of the tenant (SSE-KMS), or by the client's key (SSE-C). The addon derives the key of
+ * each blob from the data key and the blob's id, so parts can share one.
  */
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto'
 import { AnvilError, unreachable } from '../../shared/errors.ts'
@@ -14,7 +15,8 @@ import type { ReadKey, RequestedEncryption } from './contract.ts'
 const NO_KEY = Buffer.alloc(0)
 
 /** What a wrapped data key is for. A copy within a bucket shares the key with its source; another bucket never does. */
-const purpose = (bucketId: BucketId, context?: string): string => `object-data-key/${bucketId}${context === undefined ? '' : `/${context}`}`
+const purpose = (bucketId: BucketId, context?: string): string =>
+  `object-data-key/${bucketId}${context === undefined ? '' : `/${context}`}`
 
 /** A data key with the form in which it is kept. `dataKey` is empty when there is no encryption. */
 export interface DataKey {
@@ -36,7 +38,11 @@ function unwrapForClient(wrapped: string, clientKey: Buffer): Buffer {
   try {
     return Buffer.concat([decipher.update(bytes.subarray(12, 44)), decipher.final()])
   } catch (cause) {
-    throw new AnvilError('WrongEncryptionKey', 'The provided encryption key is not the one that the object was stored with.', { cause })
+    throw new AnvilError(
+      'WrongEncryptionKey',
+      'The provided encryption key is not the one that the object was stored with.',
+      { cause },
+    )
   }
 }
 
@@ -51,7 +57,10 @@ export function newDataKey(requested: RequestedEncryption, bucket: Bucket, keys:
       return withKmsKey(requested, bucket, keys)
     case 'c': {
       if (bucket.configuration.encryption?.blocksCustomerKeys === true) {
-        throw new AnvilError('AccessDenied', 'This bucket has blocked uploads that are encrypted with a key of the client (SSE-C).')
+        throw new AnvilError(
+          'AccessDenied',
+          'This bucket has blocked uploads that are encrypted with a key of the client (SSE-C).',
+        )
       }
       const dataKey = randomBytes(32)
       return {
@@ -70,10 +79,17 @@ function byDefault(bucket: Bucket, keys: Keyring): DataKey {
   return encryption.algorithm === 'AES256' ? serverSide(bucket.id, keys) : withKmsKey(encryption, bucket, keys)
 }
 
-function withKmsKey({ key: name, context, bucketKey }: Omit<Extract<RequestedEncryption, { kind: 'kms' }>, 'kind'>, bucket: Bucket, keys: Keyring): DataKey {
+function withKmsKey(
+  { key: name, context, bucketKey }: Omit<Extract<RequestedEncryption, { kind: 'kms' }>, 'kind'>,
+  bucket: Bucket,
+  keys: Keyring,
+): DataKey {
   const key = kmsKey(bucket, name ?? MANAGED_KEY)
   const dataKey = randomBytes(32)
-  const { keyId, wrapped } = ringOf(key, keys, (key.secrets?.length ?? 0) - 1).wrap(dataKey, purpose(bucket.id, context))
+  const { keyId, wrapped } = ringOf(key, keys, (key.secrets?.length ?? 0) - 1).wrap(
+    dataKey,
+    purpose(bucket.id, context),
+  )
   return { dataKey, encryption: { kind: 'kms', key: key.arn, keyId, wrappedKey: wrapped, context, bucketKey } }
 }
 
@@ -103,7 +119,8 @@ function serverSide(bucketId: BucketId, keys: Keyring): DataKey {
 
 /**
  * The data key of something stored.
- * @throws AnvilError InvalidRequest (an SSE-C key is missing, or given where none is used), WrongEncryptionKey, KmsKeyNotFound, KmsKeyDisabled
+ * @throws AnvilError InvalidRequest (an SSE-C key is missing, or given where none is used), WrongEncryptionKey,
+ *   KmsKeyNotFound, KmsKeyDisabled
  */
 export function openDataKey(bucket: Bucket, encryption: Encryption, readKey: ReadKey, keys: Keyring): Buffer {
   if (encryption.kind !== 'c' && readKey !== null) {
@@ -120,8 +137,10 @@ export function openDataKey(bucket: Bucket, encryption: Encryption, readKey: Rea
     }
     case 'c':
       if (readKey === null) {
-        throw new AnvilError('InvalidRequest',
-          'The object was stored using a form of Server Side Encryption. The correct parameters must be provided to retrieve the object.')
+        throw new AnvilError(
+          'InvalidRequest',
+          'The object was stored using a form of Server Side Encryption. The correct parameters must be provided to retrieve the object.',
+        )
       }
       return unwrapForClient(encryption.wrappedKey, readKey.key)
     default:

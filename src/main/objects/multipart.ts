@@ -7,7 +7,14 @@ import type { ObjectMetadata, PartRecord, UploadRecord } from '../metadata/contr
 import { assembleParts, DEFAULT_CHECKSUM } from './assemble.ts'
 import { fullObject, openBody, type BodyWriter, type BodyWriterOptions, type WrittenBody } from './body-writer.ts'
 import type {
-  BodySink, BodySpec, CompleteUploadRequest, CreateUploadRequest, PutObjectResult, ReadKey, UploadPartRequest, UploadPartResult,
+  BodySink,
+  BodySpec,
+  CompleteUploadRequest,
+  CreateUploadRequest,
+  PutObjectResult,
+  ReadKey,
+  UploadPartRequest,
+  UploadPartResult,
 } from './contract.ts'
 import { newDataKey, openDataKey } from './encryption.ts'
 import { lockOf } from './object-lock.ts'
@@ -42,7 +49,8 @@ export class MultipartUploads {
       ...(acl === undefined ? {} : { acl }),
       ...lock,
       checksumAlgorithm,
-      checksumType: checksumAlgorithm === null ? null : (request.checksumType ?? CHECKSUMS[checksumAlgorithm].multipart[0]),
+      checksumType:
+        checksumAlgorithm === null ? null : (request.checksumType ?? CHECKSUMS[checksumAlgorithm].multipart[0]),
       encryption,
     }
     await this.#options.metadata.uploads.create(upload)
@@ -61,7 +69,12 @@ export class MultipartUploads {
 
   /** Opens the body of a part, encrypted as its upload is. */
   async openPart(
-    request: { bucket: UploadPartRequest['bucket']; key: string; uploadId: UploadPartRequest['uploadId']; readKey: ReadKey },
+    request: {
+      bucket: UploadPartRequest['bucket']
+      key: string
+      uploadId: UploadPartRequest['uploadId']
+      readKey: ReadKey
+    },
     spec: BodySpec,
   ): Promise<{ upload: UploadRecord; writer: BodyWriter }> {
     const upload = await this.#options.metadata.uploads.get(request.bucket.id, request.key, request.uploadId)
@@ -77,15 +90,26 @@ export class MultipartUploads {
       return openDataKey(bucket, upload.encryption, readKey, this.#options.keys)
     } catch (cause) {
       if (!AnvilError.is(cause, 'WrongEncryptionKey')) throw cause
-      throw new AnvilError('InvalidRequest', 'The provided encryption parameters did not match the ones used originally.', { cause })
+      throw new AnvilError(
+        'InvalidRequest',
+        'The provided encryption parameters did not match the ones used originally.',
+        { cause },
+      )
     }
   }
 
-  commitPart(upload: UploadRecord, partNumber: number, writer: BodyWriter): Promise<{ part: PartRecord; result: UploadPartResult }> {
+  commitPart(
+    upload: UploadRecord,
+    partNumber: number,
+    writer: BodyWriter,
+  ): Promise<{ part: PartRecord; result: UploadPartResult }> {
     return writer.commit(async (written) => {
       const part = partRecord(partNumber, written)
       await this.#options.metadata.uploads.putPart(upload.bucketId, upload.uploadId, part, written.missing)
-      return { part, result: { etag: written.etag, checksum: fullObject(written.checksum), encryption: upload.encryption } }
+      return {
+        part,
+        result: { etag: written.etag, checksum: fullObject(written.checksum), encryption: upload.encryption },
+      }
     })
   }
 
@@ -93,15 +117,21 @@ export class MultipartUploads {
     if (request.parts.length === 0) throw new AnvilError('InvalidRequest', 'You must specify at least one part')
     for (let i = 1; i < request.parts.length; i++) {
       if (request.parts[i]!.partNumber <= request.parts[i - 1]!.partNumber) {
-        throw new AnvilError('InvalidPartOrder',
-          'The list of parts was not in ascending order. The parts list must be specified in order by part number.')
+        throw new AnvilError(
+          'InvalidPartOrder',
+          'The list of parts was not in ascending order. The parts list must be specified in order by part number.',
+        )
       }
     }
     const outcome = await this.#options.metadata.uploads.complete({
       bucketId: request.bucket.id,
       uploadId: request.uploadId,
       key: request.key,
-      parts: request.parts.map(({ partNumber, etag, checksum }) => ({ partNumber, etag, ...(checksum && { checksum: checksum.value }) })),
+      parts: request.parts.map(({ partNumber, etag, checksum }) => ({
+        partNumber,
+        etag,
+        ...(checksum && { checksum: checksum.value }),
+      })),
       condition: request.condition,
       origin: request.origin,
       assemble: (upload, parts) => assembleParts(this.#options.native, request, upload, parts),
@@ -117,8 +147,10 @@ function withChecksumOf(upload: UploadRecord, spec: BodySpec): BodySpec {
   if (algorithm === null) return { ...spec, checksum: spec.checksum ?? DEFAULT_CHECKSUM }
   if (spec.checksum === null) return { ...spec, checksum: { algorithm, expected: '', trailer: false } }
   if (spec.checksum.algorithm !== algorithm) {
-    throw new AnvilError('InvalidRequest',
-      `Checksum Type mismatch occurred, expected checksum Type: ${algorithm}, actual checksum Type: ${spec.checksum.algorithm}`)
+    throw new AnvilError(
+      'InvalidRequest',
+      `Checksum Type mismatch occurred, expected checksum Type: ${algorithm}, actual checksum Type: ${spec.checksum.algorithm}`,
+    )
   }
   return spec
 }

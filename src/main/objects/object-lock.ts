@@ -4,8 +4,15 @@ import { DAY_MS } from '../../shared/lifecycle.ts'
 import type { MetadataPart } from '../metadata/contract.ts'
 import type { VersionLock } from './contract.ts'
 
-/** Replicas get the default retention of the bucket from here, because their commit does not apply it. The commits of other writes do. */
-export async function withDefaultRetention(metadata: MetadataPart<{ buckets: 'versions' }>, bucketId: BucketId, lock: VersionLock): Promise<VersionLock> {
+/**
+ * Replicas get the default retention of the bucket from here, because their commit does not apply it. The commits of
+ * other writes do.
+ */
+export async function withDefaultRetention(
+  metadata: MetadataPart<{ buckets: 'versions' }>,
+  bucketId: BucketId,
+  lock: VersionLock,
+): Promise<VersionLock> {
   if (lock.retention !== null) return lock
   const { defaultRetention } = await metadata.buckets.versions(bucketId)
   if (defaultRetention === null) return lock
@@ -16,10 +23,14 @@ export async function withDefaultRetention(metadata: MetadataPart<{ buckets: 've
 const UNLOCKED: VersionLock = { retention: null, legalHold: false }
 
 /**
- * The lock of a new version, once the bucket is known to take one. Object Lock is never turned off, so that holds until the version is
- * written. @throws AnvilError InvalidRequest
+ * The lock of a new version, once the bucket is known to take one. Object Lock is never turned off, so that holds until
+ * the version is written. @throws AnvilError InvalidRequest
  */
-export async function lockOf(metadata: MetadataPart<{ buckets: 'versions' }>, bucketId: BucketId, { lock = UNLOCKED }: { lock?: VersionLock }): Promise<VersionLock> {
+export async function lockOf(
+  metadata: MetadataPart<{ buckets: 'versions' }>,
+  bucketId: BucketId,
+  { lock = UNLOCKED }: { lock?: VersionLock },
+): Promise<VersionLock> {
   if (lock.retention === null && !lock.legalHold) return UNLOCKED
   const { objectLock } = await metadata.buckets.versions(bucketId)
   if (!objectLock) throw new AnvilError('InvalidRequest', 'Bucket is missing Object Lock Configuration')

@@ -66,7 +66,13 @@ export class ObjectReader {
   }
 
   /** The bytes [start, end) of an object whose row was looked up within a running read. The caller closes it. */
-  source(record: ObjectRecord, dataKey: Buffer, start: number, end: number, requestId?: string): BufferSource | BlobRangeSource | PartsSource {
+  source(
+    record: ObjectRecord,
+    dataKey: Buffer,
+    start: number,
+    end: number,
+    requestId?: string,
+  ): BufferSource | BlobRangeSource | PartsSource {
     const { body, bucketId } = record
     const reading = { ...this.#options, requestId }
     switch (body.kind) {
@@ -83,7 +89,10 @@ export class ObjectReader {
     const dataKey = openDataKey(request.bucket, record.encryption, request.readKey, this.#options.keys)
     checkReadConditions(request.conditions, record.etag, record.modifiedMs)
     const partCount = record.body.kind === 'parts' ? record.body.partCount : null
-    const range = request.range.kind === 'part' ? await resolveObjectRange(this.#options.metadata, record, request.range) : resolveRange(request.range, record.size)
+    const range =
+      request.range.kind === 'part'
+        ? await resolveObjectRange(this.#options.metadata, record, request.range)
+        : resolveRange(request.range, record.size)
     return { head: { record, ...range, partCount }, dataKey }
   }
 }
@@ -100,10 +109,19 @@ const endingWith = (source: BodySource, running: RunningRead): BodySource => ({
 })
 
 /** @throws AnvilError InvalidRange, InvalidPartNumber */
-export async function resolveObjectRange(metadata: ObjectMetadata, record: ObjectHead, range: ReadRange): Promise<ResolvedRange> {
+export async function resolveObjectRange(
+  metadata: ObjectMetadata,
+  record: ObjectHead,
+  range: ReadRange,
+): Promise<ResolvedRange> {
   if (range.kind !== 'part') return resolveRange(range, record.size)
   const { body, size } = record
-  const part = body.kind === 'parts' ? await metadata.parts.get(record.bucketId, body.uploadId, range.partNumber) : range.partNumber === 1 ? { offset: 0, size } : null
+  const part =
+    body.kind === 'parts'
+      ? await metadata.parts.get(record.bucketId, body.uploadId, range.partNumber)
+      : range.partNumber === 1
+        ? { offset: 0, size }
+        : null
   if (part === null) {
     const details = { partNumber: range.partNumber, partCount: body.kind === 'parts' ? body.partCount : 1 }
     throw new AnvilError('InvalidPartNumber', 'The requested partnumber is not satisfiable', { details })
@@ -115,23 +133,38 @@ export async function resolveObjectRange(metadata: ObjectMetadata, record: Objec
 /** @throws AnvilError NoSuchKey, NoSuchVersion, IsDeleteMarker */
 export async function readObject(metadata: ObjectMetadata, name: ObjectName): Promise<ObjectRecord> {
   const { bucket, key, versionId } = name
-  const found = await (versionId === undefined ? metadata.objects.get(bucket.id, key) : metadata.versions.get(bucket.id, key, versionId))
+  const found = await (versionId === undefined
+    ? metadata.objects.get(bucket.id, key)
+    : metadata.versions.get(bucket.id, key, versionId))
   return found !== null && !('deleteMarker' in found) ? found : missing(metadata, name, found)
 }
 
 /** The same without the bytes of an inline body. */
 export async function headObject(metadata: ObjectMetadata, name: ObjectName): Promise<ObjectHead> {
   const { bucket, key, versionId } = name
-  const found = await (versionId === undefined ? metadata.objects.head(bucket.id, key) : metadata.versions.head(bucket.id, key, versionId))
+  const found = await (versionId === undefined
+    ? metadata.objects.head(bucket.id, key)
+    : metadata.versions.head(bucket.id, key, versionId))
   return found !== null && !('deleteMarker' in found) ? found : missing(metadata, name, found)
 }
 
-/** Says why there is no object. A key that a delete marker hides is missing like any other, and the answer names the marker. */
-async function missing(metadata: ObjectMetadata, { bucket, key, versionId }: ObjectName, marker: DeleteMarker | null): Promise<never> {
+/**
+ * Says why there is no object. A key that a delete marker hides is missing like any other, and the answer names the
+ * marker.
+ */
+async function missing(
+  metadata: ObjectMetadata,
+  { bucket, key, versionId }: ObjectName,
+  marker: DeleteMarker | null,
+): Promise<never> {
   if (marker !== null) throw isDeleteMarker(marker.versionId, marker.modifiedMs)
   if (versionId !== undefined) throw noSuchVersion(key, versionId)
   const hiding = bucket.configuration.versioning === undefined ? null : await metadata.versions.marker(bucket.id, key)
-  throw new AnvilError('NoSuchKey', 'The specified key does not exist.', hiding === null ? {} : { details: { deleteMarker: hiding.versionId ?? 'null' } })
+  throw new AnvilError(
+    'NoSuchKey',
+    'The specified key does not exist.',
+    hiding === null ? {} : { details: { deleteMarker: hiding.versionId ?? 'null' } },
+  )
 }
 
 function bodyId(record: ObjectHead): string {

@@ -1,6 +1,7 @@
 /**
- * The reads that run now in this process. The node publishes with its lease when the oldest one began, and blobs that lost their last
- * reference since then are kept (rule `running-reads`). So a read is registered before it looks up its row.
+ * The reads that run now in this process. The node publishes with its lease when the oldest one began, and blobs that
+ * lost their last reference since then are kept (rule `running-reads`). So a read is registered before it looks up its
+ * row.
  */
 import { monotonicMs } from '../../shared/monotonic.ts'
 

@@ -1,9 +1,10 @@
 /**
- * The object store: what S3 means by objects, uploads and copies, without HTTP and without permissions. It joins three others:
- * `metadata` has the rows, `placement` chooses the drives, and the addon moves the bytes.
+ * The object store: what S3 means by objects, uploads and copies, without HTTP and without permissions. It joins three
+ * others: `metadata` has the rows, `placement` chooses the drives, and the addon moves the bytes.
  *
  * It keeps no data but the reads that run now (running-reads.ts). Its operations are in contract.ts:
- * - Writes: body-writer.ts takes a body through the addon, commit-sealed.ts commits it. PutObject, UploadPart and copies share both.
+ * - Writes: body-writer.ts takes a body through the addon, commit-sealed.ts commits it. PutObject, UploadPart and
+ *   copies share both.
  * - Reads: reader.ts finds the row and the range, body-source.ts gives the bytes.
  * - Uploads of several parts: multipart.ts; assemble.ts makes size, ETag and checksum of the whole.
  * - Copies: copier.ts. Within a bucket a copy refers to the same bytes if it can.
@@ -17,8 +18,8 @@
  * - Bytes are not removed while somebody reads them (running-reads.test.ts).
  * - A copy has the encryption that was asked for (store.test.ts).
  *
- * Mind: a read is registered before its row is looked up, and ends in every case. Whoever opens a body finishes or aborts it. Conditions
- * of writes are looked at early only to save the client the upload; the database decides.
+ * Mind: a read is registered before its row is looked up, and ends in every case. Whoever opens a body finishes or
+ * aborts it. Conditions of writes are looked at early only to save the client the upload; the database decides.
  */
 import { randomUUID } from 'node:crypto'
 import type { ObjectAcl } from '../../shared/acl.ts'
@@ -29,7 +30,19 @@ import { listenerOf } from '../../shared/notification-target.ts'
 import { LISTENERS_LEASE_MS, listenersLease, replicationListener } from '../../shared/replication.ts'
 import type { Bucket, Directory } from '../directory/contract.ts'
 import type {
-  BucketVersions, DefaultRetention, DeleteOutcome, EventOrigin, ListPage, ListRequest, ObjectHead, ObjectMetadata, ObjectRecord, Retention, UploadRecord, VersionListRequest, VersionPage,
+  BucketVersions,
+  DefaultRetention,
+  DeleteOutcome,
+  EventOrigin,
+  ListPage,
+  ListRequest,
+  ObjectHead,
+  ObjectMetadata,
+  ObjectRecord,
+  Retention,
+  UploadRecord,
+  VersionListRequest,
+  VersionPage,
 } from '../metadata/contract.ts'
 import { appendTo } from './append.ts'
 import { DEFAULT_CHECKSUM } from './assemble.ts'
@@ -38,8 +51,27 @@ import { checkCopyConditions, checkDestination } from './conditions.ts'
 import { checkWriteCondition } from './write-conditions.ts'
 import { ObjectCopier, type CopierOptions } from './copier.ts'
 import type {
-  BodySink, CompleteUploadRequest, CopyObjectRequest, CopyResult, CreateUploadRequest, GetResult, HeadRequest, HeadResult, ObjectName, ObjectStore, OwnObject,
-  PartsPage, PutObjectRequest, PutObjectResult, RenameObjectRequest, ReplicaName, Tags, UploadPartCopyRequest, UploadPartRequest, UploadPartResult, VersionLock,
+  BodySink,
+  CompleteUploadRequest,
+  CopyObjectRequest,
+  CopyResult,
+  CreateUploadRequest,
+  GetResult,
+  HeadRequest,
+  HeadResult,
+  ObjectName,
+  ObjectStore,
+  OwnObject,
+  PartsPage,
+  PutObjectRequest,
+  PutObjectResult,
+  RenameObjectRequest,
+  ReplicaName,
+  Tags,
+  UploadPartCopyRequest,
+  UploadPartRequest,
+  UploadPartResult,
+  VersionLock,
 } from './contract.ts'
 import { newDataKey } from './encryption.ts'
 import { checkNotFull } from './full-bucket.ts'
@@ -52,7 +84,10 @@ import type { RunningReads } from './running-reads.ts'
 export interface ObjectStoreOptions extends MultipartOptions {
   directory: Directory
   runningReads: RunningReads
-  /** The store of a bucket, in a region with several databases. It is always the same object for the same database. @default all buckets are in one */
+  /**
+   * The store of a bucket, in a region with several databases. It is always the same object for the same database.
+   * @default all buckets are in one
+   */
   storageOf?: (bucket: Pick<Bucket, 'database'>) => Pick<MultipartOptions, 'metadata' | 'groups'>
   /** Needed for copies from buckets that take over another store. @default there are no such buckets */
   bringSource?: CopierOptions['bringSource']
@@ -71,7 +106,8 @@ export class AnvilObjectStore implements ObjectStore {
     this.#reader = new ObjectReader(options)
     this.#multipart = new MultipartUploads(options)
     this.#copier = new ObjectCopier({
-      ...options, multipart: this.#multipart,
+      ...options,
+      multipart: this.#multipart,
       sourceOf: (bucket) => {
         const store = this.of(bucket)
         return { metadata: store.#options.metadata, reader: store.#reader }
@@ -98,7 +134,11 @@ export class AnvilObjectStore implements ObjectStore {
     const asked = await lockOf(metadata, bucket.id, request)
     const lock = request.replica?.versionId == null ? asked : await withDefaultRetention(metadata, bucket.id, asked)
     if (writeOffset === undefined) return this.#putObject(request, lock)
-    if (bucket.configuration.versioning !== undefined) throw new AnvilError('InvalidBucketState', 'Nothing can be appended to objects of a bucket that has, or had, versioning.')
+    if (bucket.configuration.versioning !== undefined)
+      throw new AnvilError(
+        'InvalidBucketState',
+        'Nothing can be appended to objects of a bucket that has, or had, versioning.',
+      )
     const object = await metadata.objects.head(bucket.id, key)
     if (object !== null) return appendTo(this.#options, object, request, writeOffset)
     // The object may have gone since the condition was checked.
@@ -107,12 +147,15 @@ export class AnvilObjectStore implements ObjectStore {
     const created = await this.#putObject({ ...request, condition: { ifNoneMatch: '*' } }, lock)
     return {
       ...created,
-      finish: () => created.finish().catch(async (error: unknown) => {
-        if (!AnvilError.is(error, 'PreconditionFailed') || condition.ifNoneMatch !== undefined) throw error
-        // The offset is still right if the object that somebody has created meanwhile is empty.
-        if (((await metadata.objects.head(bucket.id, key))?.size ?? 0) > 0) throw invalidWriteOffset(error)
-        throw new AnvilError('ConditionalRequestConflict', 'the object was created during the append', { cause: error })
-      }),
+      finish: () =>
+        created.finish().catch(async (error: unknown) => {
+          if (!AnvilError.is(error, 'PreconditionFailed') || condition.ifNoneMatch !== undefined) throw error
+          // The offset is still right if the object that somebody has created meanwhile is empty.
+          if (((await metadata.objects.head(bucket.id, key))?.size ?? 0) > 0) throw invalidWriteOffset(error)
+          throw new AnvilError('ConditionalRequestConflict', 'the object was created during the append', {
+            cause: error,
+          })
+        }),
     }
   }
 
@@ -126,41 +169,62 @@ export class AnvilObjectStore implements ObjectStore {
       write: (chunk) => writer.write(chunk),
       drained: () => writer.drained(),
       abort: () => writer.abort(),
-      finish: () => writer.commit(async (written) => {
-        const checksum = fullObject(written.checksum)
-        const record: ObjectRecord = {
-          bucketId: bucket.id,
-          key,
-          versionId: replica?.versionId ?? null,
-          size: written.size,
-          etag: replica?.etag || written.etag,
-          modifiedMs: Date.now(),
-          storageClass: request.storageClass,
-          headers: request.headers,
-          userMetadata: request.userMetadata,
-          tags: request.tags ?? {},
-          ...(request.acl === undefined ? {} : { acl: request.acl }),
-          ...lock,
-          ...(replica === undefined ? {} : { replication: 'REPLICA' }),
-          checksum,
-          encryption,
-          body: written.body,
-        }
-        const result = { etag: record.etag, size: record.size, tags: record.tags, checksum, encryption }
-        if (replica !== undefined && replica.versionId !== null) {
-          await metadata.objects.replicate(await placeOfReplica(metadata, bucket.id, key, replica), record, written.missing, request.origin)
-          return { versionId: replica.versionId, ...result }
-        }
-        const { versionId } = await metadata.objects.put(record, condition, written.missing, request.event, request.origin)
-        return { versionId, ...result }
-      }),
+      finish: () =>
+        writer.commit(async (written) => {
+          const checksum = fullObject(written.checksum)
+          const record: ObjectRecord = {
+            bucketId: bucket.id,
+            key,
+            versionId: replica?.versionId ?? null,
+            size: written.size,
+            etag: replica?.etag || written.etag,
+            modifiedMs: Date.now(),
+            storageClass: request.storageClass,
+            headers: request.headers,
+            userMetadata: request.userMetadata,
+            tags: request.tags ?? {},
+            ...(request.acl === undefined ? {} : { acl: request.acl }),
+            ...lock,
+            ...(replica === undefined ? {} : { replication: 'REPLICA' }),
+            checksum,
+            encryption,
+            body: written.body,
+          }
+          const result = { etag: record.etag, size: record.size, tags: record.tags, checksum, encryption }
+          if (replica !== undefined && replica.versionId !== null) {
+            await metadata.objects.replicate(
+              await placeOfReplica(metadata, bucket.id, key, replica),
+              record,
+              written.missing,
+              request.origin,
+            )
+            return { versionId: replica.versionId, ...result }
+          }
+          const { versionId } = await metadata.objects.put(
+            record,
+            condition,
+            written.missing,
+            request.event,
+            request.origin,
+          )
+          return { versionId, ...result }
+        }),
     }
   }
 
-  async writeObject({ bucket, key, contentType, encryption = { kind: 'bucket-default' } }: OwnObject, chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<PutObjectResult> {
+  async writeObject(
+    { bucket, key, contentType, encryption = { kind: 'bucket-default' } }: OwnObject,
+    chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  ): Promise<PutObjectResult> {
     await checkNotFull(this.#options.directory, bucket)
     const sink = await this.of(bucket).putObject({
-      bucket, key, headers: { 'content-type': contentType }, userMetadata: {}, storageClass: 'STANDARD', encryption, condition: {},
+      bucket,
+      key,
+      headers: { 'content-type': contentType },
+      userMetadata: {},
+      storageClass: 'STANDARD',
+      encryption,
+      condition: {},
       body: { contentLength: -1, awsChunked: null, expectSha256: '', expectMd5: '', checksum: null },
     })
     try {
@@ -213,7 +277,11 @@ export class AnvilObjectStore implements ObjectStore {
 
   renameObject({ bucket, from, to, conditions, admit, token, origin }: RenameObjectRequest): Promise<void> {
     return this.#options.metadata.objects.rename({
-      bucketId: bucket.id, from, to, token, origin,
+      bucketId: bucket.id,
+      from,
+      to,
+      token,
+      origin,
       parameters: JSON.stringify([from, to, conditions]),
       check: (source, destination) => {
         admit?.(source)
@@ -239,7 +307,11 @@ export class AnvilObjectStore implements ObjectStore {
     return this.#options.metadata.versions.list(request)
   }
 
-  setRetention({ bucket, key, versionId }: ObjectName, retention: Retention | null, bypassGovernance: boolean): Promise<VersionId | null> {
+  setRetention(
+    { bucket, key, versionId }: ObjectName,
+    retention: Retention | null,
+    bypassGovernance: boolean,
+  ): Promise<VersionId | null> {
     return this.#options.metadata.versions.setRetention(bucket.id, key, versionId, retention, bypassGovernance)
   }
 
@@ -263,7 +335,13 @@ export class AnvilObjectStore implements ObjectStore {
     return this.#options.metadata.uploads.abort(bucketId, key, uploadId)
   }
 
-  async listParts(bucketId: BucketId, key: string, uploadId: UploadId, after: number, limit: number): Promise<PartsPage> {
+  async listParts(
+    bucketId: BucketId,
+    key: string,
+    uploadId: UploadId,
+    after: number,
+    limit: number,
+  ): Promise<PartsPage> {
     const upload = await this.#options.metadata.uploads.get(bucketId, key, uploadId)
     const page = await this.#options.metadata.uploads.listParts(bucketId, uploadId, after, limit)
     return { upload, ...page }
@@ -273,28 +351,58 @@ export class AnvilObjectStore implements ObjectStore {
     return this.#options.metadata.uploads.list(request)
   }
 
-  setNotifications(bucketId: BucketId, rules: NonNullable<Bucket['configuration']['notification']>, test?: EventOrigin): Promise<void> {
-    return this.#setListeners(bucketId, 'notification', rules.length === 0 ? null : JSON.stringify(rules), { prefix: listenerOf(''), wanted: new Set(rules.map(({ target }) => listenerOf(target))) }, test)
+  setNotifications(
+    bucketId: BucketId,
+    rules: NonNullable<Bucket['configuration']['notification']>,
+    test?: EventOrigin,
+  ): Promise<void> {
+    return this.#setListeners(
+      bucketId,
+      'notification',
+      rules.length === 0 ? null : JSON.stringify(rules),
+      { prefix: listenerOf(''), wanted: new Set(rules.map(({ target }) => listenerOf(target))) },
+      test,
+    )
   }
 
-  setReplication({ id, configuration: { destinations = [] } }: Bucket, replication: NonNullable<Bucket['configuration']['replication']> | null): Promise<void> {
-    const wanted = destinations.filter(({ name }) => replication?.rules.some(({ destination }) => destination === name)).map((destination) => replicationListener(destination.id))
-    return this.#setListeners(id, 'replication', replication === null ? null : JSON.stringify(replication), { prefix: replicationListener(''), wanted: new Set(wanted) })
+  setReplication(
+    { id, configuration: { destinations = [] } }: Bucket,
+    replication: NonNullable<Bucket['configuration']['replication']> | null,
+  ): Promise<void> {
+    const wanted = destinations
+      .filter(({ name }) => replication?.rules.some(({ destination }) => destination === name))
+      .map((destination) => replicationListener(destination.id))
+    return this.#setListeners(id, 'replication', replication === null ? null : JSON.stringify(replication), {
+      prefix: replicationListener(''),
+      wanted: new Set(wanted),
+    })
   }
 
   /** Sets the notification or replication rules of a bucket, and the listeners that these rules need. */
   async #setListeners(
-    bucketId: BucketId, kind: 'notification' | 'replication', document: string | null, { prefix, wanted }: { prefix: string; wanted: ReadonlySet<string> }, test?: EventOrigin,
+    bucketId: BucketId,
+    kind: 'notification' | 'replication',
+    document: string | null,
+    { prefix, wanted }: { prefix: string; wanted: ReadonlySet<string> },
+    test?: EventOrigin,
   ): Promise<void> {
-    const { directory, metadata: { events, leases } } = this.#options
+    const {
+      directory,
+      metadata: { events, leases },
+    } = this.#options
     const holder = randomUUID()
     if (!(await leases.take(listenersLease(bucketId), holder, LISTENERS_LEASE_MS))) {
-      throw new AnvilError('ConditionalRequestConflict', 'Somebody else is changing the notifications or the replication of this bucket.')
+      throw new AnvilError(
+        'ConditionalRequestConflict',
+        'Somebody else is changing the notifications or the replication of this bucket.',
+      )
     }
     try {
       for (const listener of wanted) await events.listen(bucketId, listener)
       await directory.configureBucket(bucketId, kind, document)
-      const old = (await events.listeners(bucketId)).filter((listener) => listener.startsWith(prefix) && !wanted.has(listener))
+      const old = (await events.listeners(bucketId)).filter(
+        (listener) => listener.startsWith(prefix) && !wanted.has(listener),
+      )
       for (const listener of old) await events.ignore(bucketId, listener)
       if (test !== undefined) await events.test(bucketId, [...wanted], test)
     } finally {
@@ -304,7 +412,8 @@ export class AnvilObjectStore implements ObjectStore {
 
   async createBucket({ objectLock = false, ...input }: Parameters<ObjectStore['createBucket']>[0]): Promise<Bucket> {
     const { directory } = this.#options
-    const begin = (bucket: Bucket): Promise<void> => this.of(bucket).#options.metadata.buckets.create(bucket.id, { objectLock })
+    const begin = (bucket: Bucket): Promise<void> =>
+      this.of(bucket).#options.metadata.buckets.create(bucket.id, { objectLock })
     const configuration = { ...input.configuration, ...(objectLock ? { versioning: hasVersions(false) } : {}) }
     try {
       const bucket = await directory.createBucket({ ...input, configuration })
@@ -346,11 +455,21 @@ export class AnvilObjectStore implements ObjectStore {
     await metadata.buckets.finishDelete(bucket.id)
   }
 
-  /** As on S3, they do not keep a bucket. If this is cut short, the rest is aborted like all uploads that are idle for long. */
+  /**
+   * As on S3, they do not keep a bucket. If this is cut short, the rest is aborted like all uploads that are idle for
+   * long.
+   */
   async #abortUploads(bucketId: BucketId): Promise<void> {
     const { uploads } = this.#options.metadata
     for (let more = true; more;) {
-      const page = await uploads.list({ bucketId, prefix: '', delimiter: '', keyAfter: '', uploadIdAfter: '', limit: MAX_LIST_KEYS })
+      const page = await uploads.list({
+        bucketId,
+        prefix: '',
+        delimiter: '',
+        keyAfter: '',
+        uploadIdAfter: '',
+        limit: MAX_LIST_KEYS,
+      })
       for (const { key, uploadId } of page.uploads) {
         await uploads.abort(bucketId, key, uploadId).catch((error: unknown) => {
           // Another request has aborted it.

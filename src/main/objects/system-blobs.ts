@@ -10,7 +10,10 @@ export interface SystemBlobOptions {
   native: Native
   groups: PlacementGroups
   metadata: MetadataPart<{ blobs: 'keep' | 'drop' }>
-  /** Drives to write to. Full ones may be among them: half of their reserve is for such blobs. @default those that take new shards */
+  /**
+   * Drives to write to. Full ones may be among them: half of their reserve is for such blobs.
+   * @default those that take new shards
+   */
   drives?(): readonly PlacementDrive[]
   /** A stream that is longer becomes several blobs. */
   maxBlobBytes: number
@@ -22,12 +25,15 @@ const NONE = Buffer.alloc(0)
  * Writes a stream, durable and committed when it resolves; the blobs hold it in their order.
  * @throws what the stream throws, or AnvilError as a PUT does; nothing stays then
  */
-export async function writeSystemBlobs(options: SystemBlobOptions, bytes: AsyncIterable<Buffer>): Promise<BlobLayout[]> {
+export async function writeSystemBlobs(
+  options: SystemBlobOptions,
+  bytes: AsyncIterable<Buffer>,
+): Promise<BlobLayout[]> {
   const done: BlobLayout[] = []
   let current: SystemBlob | null = null
   try {
     for await (const chunk of bytes) {
-      for (let at = 0; at < chunk.length; ) {
+      for (let at = 0; at < chunk.length;) {
         current ??= await SystemBlob.open(options)
         const piece = chunk.subarray(at, at + options.maxBlobBytes - current.bytes)
         await current.write(piece)
@@ -53,14 +59,32 @@ class SystemBlob {
   readonly #handle: number
   bytes = 0
 
-  private constructor(options: SystemBlobOptions, blobId: BlobLayout['blobId'], lease: Awaited<ReturnType<PlacementGroups['take']>>) {
+  private constructor(
+    options: SystemBlobOptions,
+    blobId: BlobLayout['blobId'],
+    lease: Awaited<ReturnType<PlacementGroups['take']>>,
+  ) {
     this.#options = options
     this.#blobId = blobId
     this.#lease = lease
     this.#handle = options.native.openUpload({
-      bucketId: SYSTEM_BUCKET, blobId, pgId: lease.group.id, contentLength: -1, maxBytes: options.maxBlobBytes, awsChunked: null, inlineBytes: 0, md5: false,
-      fastDigest: false, sha256: false, checksums: [], expectMd5: '', expectSha256: '', expectChecksum: '', expectChecksumAlgorithm: '',
-      checksumTrailer: '', dataKey: NONE,
+      bucketId: SYSTEM_BUCKET,
+      blobId,
+      pgId: lease.group.id,
+      contentLength: -1,
+      maxBytes: options.maxBlobBytes,
+      awsChunked: null,
+      inlineBytes: 0,
+      md5: false,
+      fastDigest: false,
+      sha256: false,
+      checksums: [],
+      expectMd5: '',
+      expectSha256: '',
+      expectChecksum: '',
+      expectChecksumAlgorithm: '',
+      checksumTrailer: '',
+      dataKey: NONE,
     })
   }
 
@@ -77,7 +101,8 @@ class SystemBlob {
 
   async write(piece: Buffer): Promise<void> {
     this.bytes += piece.length
-    if (this.#options.native.uploadWrite(this.#handle, piece) !== UPLOAD_CONTINUE) await this.#options.native.uploadDrained(this.#handle)
+    if (this.#options.native.uploadWrite(this.#handle, piece) !== UPLOAD_CONTINUE)
+      await this.#options.native.uploadDrained(this.#handle)
   }
 
   async commit(): Promise<BlobLayout> {
@@ -87,7 +112,10 @@ class SystemBlob {
       const blobId = this.#blobId
       const pgId = this.#lease.group.id
       const written = {
-        size, etag: '', checksum: null, body: { kind: 'blob' as const, blob: { blobId, pgId, size, stripeBytes } },
+        size,
+        etag: '',
+        checksum: null,
+        body: { kind: 'blob' as const, blob: { blobId, pgId, size, stripeBytes } },
         missing: missing.map((index) => ({ blobId, pgId, index })),
         belowQuorum,
       }

@@ -6,7 +6,10 @@ import { preconditionFailed } from './conditions.ts'
 
 /** @throws AnvilError PreconditionFailed, NoSuchKey */
 export async function checkWriteCondition(
-  metadata: MetadataPart<{ objects: 'head' }>, bucketId: BucketId, key: string, condition: WriteCondition,
+  metadata: MetadataPart<{ objects: 'head' }>,
+  bucketId: BucketId,
+  key: string,
+  condition: WriteCondition,
 ): Promise<void> {
   if (condition.ifMatch === undefined && condition.ifNoneMatch === undefined) return
   const record = await metadata.objects.head(bucketId, key)

@@ -18,20 +18,37 @@ export function levelOf(filter: string): string {
 }
 
 /** Fields that could bring a secret into the log by mistake. */
-const REDACT = ['secret', 'secrets', 'password', 'authorization', 'connectionString', 'jwtSecret', 'encryptionKeys', '*.secret', '*.secrets', '*.password', '*.authorization', '*.connectionString']
+const REDACT = [
+  'secret',
+  'secrets',
+  'password',
+  'authorization',
+  'connectionString',
+  'jwtSecret',
+  'encryptionKeys',
+  '*.secret',
+  '*.secrets',
+  '*.password',
+  '*.authorization',
+  '*.connectionString',
+]
 
 /** pino's number for the level `warn`. */
 const WARN = 40
 const MAX_SENT_CHARS = 2048
 
 /** For fields that repeat what a client has sent. */
-const sent = (value: unknown): unknown => (typeof value === 'string' ? withoutUrlSecrets(value.slice(0, MAX_SENT_CHARS)) : value)
+const sent = (value: unknown): unknown =>
+  typeof value === 'string' ? withoutUrlSecrets(value.slice(0, MAX_SENT_CHARS)) : value
 
 /** @param destination @default standard output */
 export function createLogger(filter: string, destination?: DestinationStream): Logger {
   const limit = new LogLimit()
   const options: LoggerOptions = {
-    level: levelOf(filter), redact: { paths: REDACT, censor: '[secret]' }, base: null, timestamp: pino.stdTimeFunctions.isoTime,
+    level: levelOf(filter),
+    redact: { paths: REDACT, censor: '[secret]' },
+    base: null,
+    timestamp: pino.stdTimeFunctions.isoTime,
     serializers: { path: sent, resource: sent },
     hooks: {
       logMethod(args, write, level) {
@@ -39,7 +56,8 @@ export function createLogger(filter: string, destination?: DestinationStream): L
         if (typeof message !== 'string') return write.apply(this, args)
         const leftOut = level < WARN ? 0 : limit.admit(message, fields.tenantId, performance.now())
         // A terminal shows the message as it is. A name that a client has chosen must not begin another line there.
-        if (leftOut !== null) write.call(this, leftOut === 0 ? fields : { ...fields, leftOut }, message.replace(/\p{Cc}+/gu, ' '))
+        if (leftOut !== null)
+          write.call(this, leftOut === 0 ? fields : { ...fields, leftOut }, message.replace(/\p{Cc}+/gu, ' '))
       },
     },
   }
@@ -47,6 +65,9 @@ export function createLogger(filter: string, destination?: DestinationStream): L
   if (!isatty(1)) return pino(options, pino.destination({ fd: 1, sync: true }))
   return pino({
     ...options,
-    transport: { target: 'pino-pretty', options: { translateTime: 'SYS:HH:MM:ss.l', singleLine: true, ignore: 'pid,hostname' } },
+    transport: {
+      target: 'pino-pretty',
+      options: { translateTime: 'SYS:HH:MM:ss.l', singleLine: true, ignore: 'pid,hostname' },
+    },
   })
 }

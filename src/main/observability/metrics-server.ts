@@ -14,7 +14,9 @@ const REQUEST_MS = 10_000
 
 /** @throws Error when the address cannot be listened on */
 export async function startMetricsServer(
-  { host, port }: { host: string; port: number }, text: () => Promise<string>, logger: Logger,
+  { host, port }: { host: string; port: number },
+  text: () => Promise<string>,
+  logger: Logger,
 ): Promise<MetricsServer> {
   const server = createServer({ requestTimeout: REQUEST_MS, headersTimeout: REQUEST_MS }, (request, response) => {
     const send = (status: number, body: string): void => {
@@ -23,18 +25,21 @@ export async function startMetricsServer(
     }
     if (request.url?.split('?', 1)[0] !== '/metrics') return send(404, 'only /metrics is here\n')
     if (request.method !== 'GET' && request.method !== 'HEAD') return send(405, 'only GET\n')
-    text().then((body) => send(200, body)).catch((error: unknown) => {
-      logger.error({ err: error }, 'the metrics could not be collected')
-      send(500, 'the metrics could not be collected\n')
-    })
+    text()
+      .then((body) => send(200, body))
+      .catch((error: unknown) => {
+        logger.error({ err: error }, 'the metrics could not be collected')
+        send(500, 'the metrics could not be collected\n')
+      })
   })
   server.listen(port, host)
   await once(server, 'listening')
   return {
     port: (server.address() as AddressInfo).port,
-    close: () => new Promise((resolve) => {
-      server.close(() => resolve())
-      server.closeAllConnections()
-    }),
+    close: () =>
+      new Promise((resolve) => {
+        server.close(() => resolve())
+        server.closeAllConnections()
+      }),
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Sends finished spans to the OpenTelemetry collector, one batch after the other. Meanwhile new spans wait in the addon, which drops what does not
- * fit. Only this thread loads OpenTelemetry's packages. They read the OTEL_* variables that config/settings.ts does not know.
+ * Sends finished spans to the OpenTelemetry collector, one batch after the other. Meanwhile new spans wait in the
+ * addon, which drops what does not fit. Only this thread loads OpenTelemetry's packages. They read the OTEL_* variables
+ * that config/settings.ts does not know.
  */
 import { hostname } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -25,7 +26,10 @@ const native = loadNative()
 const logger = createLogger(logFilter)
 const exporter = new OTLPTraceExporter()
 const resource = resourceFromAttributes({
-  'service.name': 'anvil', 'service.version': version, 'service.instance.id': nodeId, 'host.name': hostname(),
+  'service.name': 'anvil',
+  'service.version': version,
+  'service.instance.id': nodeId,
+  'host.name': hostname(),
 }).merge(detectResources({ detectors: [envDetector] }))
 
 let stopping = false
@@ -43,7 +47,12 @@ for (;;) {
   lost += dropped + (error === null ? 0 : spans.length)
   failure = error ?? failure
   if (lost > 0 && performance.now() - loggedMs >= LOG_EVERY_MS) {
-    logger.warn({ spans: lost, err: failure }, failure === null ? 'some spans are lost, because there were more than could be sent' : 'spans are lost, because the collector (OTEL_EXPORTER_OTLP_ENDPOINT) does not take them')
+    logger.warn(
+      { spans: lost, err: failure },
+      failure === null
+        ? 'some spans are lost, because there were more than could be sent'
+        : 'spans are lost, because the collector (OTEL_EXPORTER_OTLP_ENDPOINT) does not take them',
+    )
     lost = 0
     failure = null
     loggedMs = performance.now()
@@ -62,16 +71,35 @@ function send(spans: readonly NativeSpan[]): Promise<Error | null> {
   })
 }
 
-function exported({ traceId, spanId, parentId, name, kind, startMs, tookMs, error, attributes }: NativeSpan): ExportedSpan {
+function exported({
+  traceId,
+  spanId,
+  parentId,
+  name,
+  kind,
+  startMs,
+  tookMs,
+  error,
+  attributes,
+}: NativeSpan): ExportedSpan {
   const contextOf = (id: string): SpanContext => ({ traceId, spanId: id, traceFlags: TraceFlags.SAMPLED })
   return {
-    name, kind, resource,
+    name,
+    kind,
+    resource,
     spanContext: () => contextOf(spanId),
     ...(parentId === '' ? {} : { parentSpanContext: contextOf(parentId) }),
-    startTime: timeOf(startMs), endTime: timeOf(startMs + tookMs), duration: timeOf(tookMs), ended: true,
+    startTime: timeOf(startMs),
+    endTime: timeOf(startMs + tookMs),
+    duration: timeOf(tookMs),
+    ended: true,
     status: error === '' ? { code: SpanStatusCode.UNSET } : { code: SpanStatusCode.ERROR, message: error },
     attributes: JSON.parse(attributes) as ExportedSpan['attributes'],
-    events: [], links: [], droppedAttributesCount: 0, droppedEventsCount: 0, droppedLinksCount: 0,
+    events: [],
+    links: [],
+    droppedAttributesCount: 0,
+    droppedEventsCount: 0,
+    droppedLinksCount: 0,
     instrumentationScope: { name: 'anvil', version },
   }
 }

@@ -19,7 +19,12 @@ const LAST_SPANS_MS = 1000
 
 export function startSpanExporter(data: SpanExporterData, logger: Logger): SpanExporter {
   const thread = new Worker(new URL('./span-exporter-thread.ts', import.meta.url), { workerData: data, name: 'spans' })
-  thread.on('error', (error) => logger.error({ err: error }, 'the thread that sends traces has failed: there are no more traces until the node starts again'))
+  thread.on('error', (error) =>
+    logger.error(
+      { err: error },
+      'the thread that sends traces has failed: there are no more traces until the node starts again',
+    ),
+  )
   const ended = new Promise((resolve) => thread.once('exit', resolve))
   return {
     async stop() {

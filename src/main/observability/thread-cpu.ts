@@ -6,8 +6,9 @@ const TICKS_PER_SECOND = 100
 const TASKS = '/proc/self/task'
 
 /**
- * The returned function gives the CPU seconds (user and system) of each thread name. Threads of a pool share a name, without their number.
- * The sums keep the time of threads that have ended. If a counter fell, Prometheus would think that the process had restarted.
+ * The returned function gives the CPU seconds (user and system) of each thread name. Threads of a pool share a name,
+ * without their number. The sums keep the time of threads that have ended. If a counter fell, Prometheus would think
+ * that the process had restarted.
  */
 export function threadCpuClock(): () => ReadonlyMap<string, number> {
   const seconds = new Map<string, number>()

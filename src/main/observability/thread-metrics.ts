@@ -46,27 +46,71 @@ export const isTraffic = (operation: string): boolean => !OWN.has(operation)
 /** @param thread name of the thread in labels: `main`, `gateway-1` … */
 export function createThreadMetrics(thread: string, registry = new Registry()): ThreadMetrics {
   const registers = [registry]
-  const requests = new Counter({ name: 'anvil_s3_requests_total', help: 'Answered S3 requests', labelNames: ['operation', 'status'], registers })
-  const aborted = new Counter({ name: 'anvil_s3_requests_aborted_total', help: 'S3 requests that ended early because the client went away', labelNames: ['operation'], registers })
-  const latency = new Histogram({
-    name: 'anvil_s3_request_duration_seconds', help: 'Time from the head of a request to the end of its answer', labelNames: ['operation'], buckets: SECONDS, registers,
+  const requests = new Counter({
+    name: 'anvil_s3_requests_total',
+    help: 'Answered S3 requests',
+    labelNames: ['operation', 'status'],
+    registers,
   })
-  const received = new Counter({ name: 'anvil_s3_received_bytes_total', help: 'Bytes received in the bodies of requests', registers })
-  const sent = new Counter({ name: 'anvil_s3_sent_bytes_total', help: 'Bytes sent in the bodies of answers', registers })
+  const aborted = new Counter({
+    name: 'anvil_s3_requests_aborted_total',
+    help: 'S3 requests that ended early because the client went away',
+    labelNames: ['operation'],
+    registers,
+  })
+  const latency = new Histogram({
+    name: 'anvil_s3_request_duration_seconds',
+    help: 'Time from the head of a request to the end of its answer',
+    labelNames: ['operation'],
+    buckets: SECONDS,
+    registers,
+  })
+  const received = new Counter({
+    name: 'anvil_s3_received_bytes_total',
+    help: 'Bytes received in the bodies of requests',
+    registers,
+  })
+  const sent = new Counter({
+    name: 'anvil_s3_sent_bytes_total',
+    help: 'Bytes sent in the bodies of answers',
+    registers,
+  })
   const connections = new Gauge({ name: 'anvil_s3_connections', help: 'Open connections of S3 clients', registers })
   const limited = new Counter({
-    name: 'anvil_s3_limited_total', help: 'How often each limit refused or cut off a client (docs/limits.md)', labelNames: ['limit'], registers,
+    name: 'anvil_s3_limited_total',
+    help: 'How often each limit refused or cut off a client (docs/limits.md)',
+    labelNames: ['limit'],
+    registers,
   })
-  const logLines = new Counter({ name: 'anvil_access_log_lines_total', help: 'Lines of access logs that were delivered or dropped', labelNames: ['outcome'], registers })
-  const batchRows = new Histogram({ name: 'anvil_metadata_batch_rows', help: 'Rows that one batch writes to the regional database', buckets: ROWS, registers })
-  const batchSeconds = new Histogram({ name: 'anvil_metadata_batch_duration_seconds', help: 'From sending a batch to its outcome', buckets: SECONDS, registers })
+  const logLines = new Counter({
+    name: 'anvil_access_log_lines_total',
+    help: 'Lines of access logs that were delivered or dropped',
+    labelNames: ['outcome'],
+    registers,
+  })
+  const batchRows = new Histogram({
+    name: 'anvil_metadata_batch_rows',
+    help: 'Rows that one batch writes to the regional database',
+    buckets: ROWS,
+    registers,
+  })
+  const batchSeconds = new Histogram({
+    name: 'anvil_metadata_batch_duration_seconds',
+    help: 'From sending a batch to its outcome',
+    buckets: SECONDS,
+    registers,
+  })
   const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS })
   delay.enable()
   void new Gauge({
-    name: 'anvil_event_loop_lag_seconds', help: 'How late the event loop of a thread was since the metrics were last read', labelNames: ['thread', 'quantile'], registers,
+    name: 'anvil_event_loop_lag_seconds',
+    help: 'How late the event loop of a thread was since the metrics were last read',
+    labelNames: ['thread', 'quantile'],
+    registers,
     collect() {
       // There is no value before the first measurement.
-      const seconds = (percentile: number): number => (delay.count === 0 ? 0 : Math.max(0, delay.percentile(percentile) / 1e9 - RESOLUTION_MS / 1000))
+      const seconds = (percentile: number): number =>
+        delay.count === 0 ? 0 : Math.max(0, delay.percentile(percentile) / 1e9 - RESOLUTION_MS / 1000)
       this.set({ thread, quantile: '0.5' }, seconds(50))
       this.set({ thread, quantile: '0.99' }, seconds(99))
       this.set({ thread, quantile: '1' }, seconds(100))

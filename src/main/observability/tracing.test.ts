@@ -9,7 +9,10 @@ const CLIENT_SPAN = 'b7ad6b7169203331'
 
 function tracerWith(sampling: Partial<Sampling> = {}): { tracer: Tracer; spans: EndedSpan[] } {
   const spans: EndedSpan[] = []
-  return { spans, tracer: new Tracer({ share: 1, followsClient: true, ...sampling }, { addSpan: (span) => void spans.push(span) }) }
+  return {
+    spans,
+    tracer: new Tracer({ share: 1, followsClient: true, ...sampling }, { addSpan: (span) => void spans.push(span) }),
+  }
 }
 
 test('a request continues the trace of its client', () => {
@@ -18,7 +21,14 @@ test('a request continues the trace of its client', () => {
   const { spanId, tookMs, ...span } = spans[0]!
   assert.match(spanId, /^[0-9a-f]{16}$/)
   assert.ok(tookMs >= 0)
-  assert.deepEqual(span, { traceId: TRACE, parentId: CLIENT_SPAN, name: 'GetObject', kind: 1, error: '', attributes: '{"http.response.status_code":200}' })
+  assert.deepEqual(span, {
+    traceId: TRACE,
+    parentId: CLIENT_SPAN,
+    name: 'GetObject',
+    kind: 1,
+    error: '',
+    attributes: '{"http.response.status_code":200}',
+  })
 })
 
 test('long texts are cut', () => {
@@ -30,19 +40,36 @@ test('long texts are cut', () => {
 test('without a valid traceparent, a new trace begins', () => {
   const { tracer, spans } = tracerWith()
   const malformed = [
-    undefined, '', 'x', `00-${TRACE}-${CLIENT_SPAN}`, `ff-${TRACE}-${CLIENT_SPAN}-01`, `00-${'0'.repeat(32)}-${CLIENT_SPAN}-01`, `00-${TRACE}-${'0'.repeat(16)}-01`,
-    `00-${TRACE.toUpperCase()}-${CLIENT_SPAN}-01`, `00-${TRACE}-${CLIENT_SPAN}-01, 00-${TRACE}-${CLIENT_SPAN}-01`,
+    undefined,
+    '',
+    'x',
+    `00-${TRACE}-${CLIENT_SPAN}`,
+    `ff-${TRACE}-${CLIENT_SPAN}-01`,
+    `00-${'0'.repeat(32)}-${CLIENT_SPAN}-01`,
+    `00-${TRACE}-${'0'.repeat(16)}-01`,
+    `00-${TRACE.toUpperCase()}-${CLIENT_SPAN}-01`,
+    `00-${TRACE}-${CLIENT_SPAN}-01, 00-${TRACE}-${CLIENT_SPAN}-01`,
   ]
   for (const traceparent of malformed) tracer.begin(traceparent)!.end('x', {})
-  assert.deepEqual(spans.filter(({ traceId, parentId }) => traceId === TRACE || parentId !== ''), [])
+  assert.deepEqual(
+    spans.filter(({ traceId, parentId }) => traceId === TRACE || parentId !== ''),
+    [],
+  )
   assert.equal(new Set(spans.map(({ traceId }) => traceId)).size, malformed.length)
 })
 
 test('the sampler decides, or the client', () => {
   const [sampled, unsampled] = [`00-${TRACE}-${CLIENT_SPAN}-01`, `00-${TRACE}-${CLIENT_SPAN}-00`]
-  const traces = (sampling: Partial<Sampling>, traceparent?: string): boolean => tracerWith(sampling).tracer.begin(traceparent) !== null
-  assert.deepEqual([traces({ share: 0 }), traces({ share: 0 }, sampled), traces({ share: 1 }, unsampled)], [false, true, false])
-  assert.deepEqual([traces({ share: 0, followsClient: false }, sampled), traces({ share: 1, followsClient: false }, unsampled)], [false, true])
+  const traces = (sampling: Partial<Sampling>, traceparent?: string): boolean =>
+    tracerWith(sampling).tracer.begin(traceparent) !== null
+  assert.deepEqual(
+    [traces({ share: 0 }), traces({ share: 0 }, sampled), traces({ share: 1 }, unsampled)],
+    [false, true, false],
+  )
+  assert.deepEqual(
+    [traces({ share: 0, followsClient: false }, sampled), traces({ share: 1, followsClient: false }, unsampled)],
+    [false, true],
+  )
   const { tracer } = tracerWith({ share: 0.25 })
   const taken = Array.from({ length: 4000 }, () => tracer.begin()).filter((span) => span !== null).length
   assert.ok(taken > 800 && taken < 1200, String(taken))
@@ -65,13 +92,19 @@ test('calls of a table are spans of the request that makes them', async () => {
   assert.equal(spans.length, 0)
 
   const requests = [tracer.begin()!, tracer.begin()!]
-  await Promise.all(requests.map((request, i) => tracer.run(request, async () => {
-    assert.equal(await cached.head(), 'cached')
-    if (i === 0) assert.equal(await traced.get('a'), 'a')
-    else await assert.rejects(traced.get('bad'), /the row is bad/)
-    assert.equal(tracer.idForAddon('ID'), `ID ${request.traceId}-${request.id}`)
-  })))
-  const found = requests.map(({ traceId, id }) => spans.filter((span) => span.traceId === traceId && span.parentId === id).map(({ name, error }) => [name, error]))
+  await Promise.all(
+    requests.map((request, i) =>
+      tracer.run(request, async () => {
+        assert.equal(await cached.head(), 'cached')
+        if (i === 0) assert.equal(await traced.get('a'), 'a')
+        else await assert.rejects(traced.get('bad'), /the row is bad/)
+        assert.equal(tracer.idForAddon('ID'), `ID ${request.traceId}-${request.id}`)
+      }),
+    ),
+  )
+  const found = requests.map(({ traceId, id }) =>
+    spans.filter((span) => span.traceId === traceId && span.parentId === id).map(({ name, error }) => [name, error]),
+  )
   assert.deepEqual(found, [[['objects.get', '']], [['objects.get', 'the row is bad']]])
   assert.equal(spans.length, 2)
 })

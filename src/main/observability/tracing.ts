@@ -1,8 +1,9 @@
 /**
- * Traces of requests for OpenTelemetry (docs/monitoring.md#traces). Without OTEL_EXPORTER_OTLP_ENDPOINT there is no tracer.
+ * Traces of requests for OpenTelemetry (docs/monitoring.md#traces). Without OTEL_EXPORTER_OTLP_ENDPOINT there is no
+ * tracer.
  *
- * A finished span goes into a buffer of the addon, which also gets the spans of shards. A thread of its own sends them to the collector
- * (span-exporter.ts). So no request waits for the collector.
+ * A finished span goes into a buffer of the addon, which also gets the spans of shards. A thread of its own sends them
+ * to the collector (span-exporter.ts). So no request waits for the collector.
  */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { randomBytes } from 'node:crypto'
@@ -19,7 +20,10 @@ export interface Sampling {
 
 export type Attributes = Readonly<Record<string, string | number>>
 
-/** Longer texts are cut. Otherwise clients could fill the memory with long paths and headers while the collector is away. */
+/**
+ * Longer texts are cut. Otherwise clients could fill the memory with long paths and headers while the collector is
+ * away.
+ */
 const MAX_TEXT = 1024
 
 /** Numbers of SpanKind in @opentelemetry/api, which only the exporter loads. */
@@ -31,7 +35,8 @@ const TRACEPARENT = /^(?!ff)[0-9a-f]{2}-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-
 
 type Call = (...parameters: unknown[]) => Promise<unknown>
 
-export const createTracer = (sampling: Sampling | null, native: Pick<Native, 'addSpan'>): Tracer | null => (sampling === null ? null : new Tracer(sampling, native))
+export const createTracer = (sampling: Sampling | null, native: Pick<Native, 'addSpan'>): Tracer | null =>
+  sampling === null ? null : new Tracer(sampling, native)
 
 export class Tracer {
   readonly #sampling: Sampling
@@ -44,11 +49,17 @@ export class Tracer {
     this.#native = native
   }
 
-  /** Begins the span of a request, whose header `traceparent` may name the client's span. null: the request is not traced. */
+  /**
+   * Begins the span of a request, whose header `traceparent` may name the client's span. null: the request is not
+   * traced.
+   */
   begin(traceparent = ''): Span | null {
     const { share, followsClient } = this.#sampling
     const [, traceId = randomBytes(16).toString('hex'), parentId = '', flags] = TRACEPARENT.exec(traceparent) ?? []
-    const isTraced = flags !== undefined && followsClient ? (Number.parseInt(flags, 16) & 1) === 1 : Number.parseInt(traceId.slice(-8), 16) < share * 2 ** 32
+    const isTraced =
+      flags !== undefined && followsClient
+        ? (Number.parseInt(flags, 16) & 1) === 1
+        : Number.parseInt(traceId.slice(-8), 16) < share * 2 ** 32
     return isTraced ? new Span(this.#native, traceId, parentId, SERVER) : null
   }
 
@@ -57,7 +68,9 @@ export class Tracer {
     return this.#running.run(span, work)
   }
 
-  /** The request id in the form that the addon expects. If the request is traced, the ids of its trace and span follow. */
+  /**
+   * The request id in the form that the addon expects. If the request is traced, the ids of its trace and span follow.
+   */
   idForAddon(requestId: string): string {
     const span = this.#running.getStore()
     return span === undefined ? requestId : `${requestId} ${span.traceId}-${span.id}`
@@ -68,7 +81,11 @@ export class Tracer {
    * @param options.methods all of them return promises. @default all methods
    * @param options.leastMs shorter calls are left out, because a cache has answered them. @default 0
    */
-  traced<Table extends object>(name: string, table: Table, { methods = Object.keys(table), leastMs = 0 }: { methods?: readonly string[]; leastMs?: number } = {}): Table {
+  traced<Table extends object>(
+    name: string,
+    table: Table,
+    { methods = Object.keys(table), leastMs = 0 }: { methods?: readonly string[]; leastMs?: number } = {},
+  ): Table {
     const traced: Record<string, Call> = {}
     for (const method of methods) {
       const call = (Reflect.get(table, method) as Call).bind(table)
@@ -113,8 +130,16 @@ export class Span {
   /** A span that is not ended is never sent. @param error '' if there was none */
   end(name: string, attributes: Attributes, error = ''): void {
     this.#native.addSpan({
-      traceId: this.traceId, spanId: this.id, parentId: this.#parentId, name, kind: this.#kind, tookMs: this.tookMs, error,
-      attributes: JSON.stringify(attributes, (_, value: unknown) => (typeof value === 'string' ? value.slice(0, MAX_TEXT) : value)),
+      traceId: this.traceId,
+      spanId: this.id,
+      parentId: this.#parentId,
+      name,
+      kind: this.#kind,
+      tookMs: this.tookMs,
+      error,
+      attributes: JSON.stringify(attributes, (_, value: unknown) =>
+        typeof value === 'string' ? value.slice(0, MAX_TEXT) : value,
+      ),
     })
   }
 }

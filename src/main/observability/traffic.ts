@@ -13,24 +13,46 @@ export interface TrafficCounts {
 
 /** The counts of one step. */
 export interface TrafficStep extends TrafficCounts {
-  /** The end of the step by the wall clock of the node. It is a multiple of STEP_MS, so that the steps of several nodes can be added up. */
+  /**
+   * The end of the step by the wall clock of the node. It is a multiple of STEP_MS, so that the steps of several nodes
+   * can be added up.
+   */
   endMs: number
 }
 
 export const STEP_MS = 10_000
 const STEPS = 360
 
-/** The upper limit of each bucket is a tenth above the limit of the bucket before. So percentiles are wrong by a tenth at most. */
+/**
+ * The upper limit of each bucket is a tenth above the limit of the bucket before. So percentiles are wrong by a tenth
+ * at most.
+ */
 const GROWTH = Math.log(1.1)
 /** The upper limit of the first bucket. */
 const FIRST_MS = 0.1
 const BUCKETS = 180
 
-const bucketOf = (durationMs: number): number => Math.min(BUCKETS - 1, Math.max(0, Math.ceil(Math.log(durationMs / FIRST_MS) / GROWTH)))
+const bucketOf = (durationMs: number): number =>
+  Math.min(BUCKETS - 1, Math.max(0, Math.ceil(Math.log(durationMs / FIRST_MS) / GROWTH)))
 
-export const noTraffic = (): TrafficCounts => ({ requests: 0, errors: 0, receivedBytes: 0, sentBytes: 0, durations: Array<number>(BUCKETS).fill(0) })
+export const noTraffic = (): TrafficCounts => ({
+  requests: 0,
+  errors: 0,
+  receivedBytes: 0,
+  sentBytes: 0,
+  durations: Array<number>(BUCKETS).fill(0),
+})
 
-export function countRequest(counts: TrafficCounts, { status, durationMs, receivedBytes, sentBytes, aborted }: { status: number; durationMs: number; receivedBytes: number; sentBytes: number; aborted: boolean }): void {
+export function countRequest(
+  counts: TrafficCounts,
+  {
+    status,
+    durationMs,
+    receivedBytes,
+    sentBytes,
+    aborted,
+  }: { status: number; durationMs: number; receivedBytes: number; sentBytes: number; aborted: boolean },
+): void {
   counts.receivedBytes += receivedBytes
   counts.sentBytes += sentBytes
   if (aborted) return
@@ -40,11 +62,17 @@ export function countRequest(counts: TrafficCounts, { status, durationMs, receiv
 }
 
 const combined = (a: TrafficCounts, b: TrafficCounts, sign: 1 | -1): TrafficCounts => ({
-  requests: a.requests + sign * b.requests, errors: a.errors + sign * b.errors, receivedBytes: a.receivedBytes + sign * b.receivedBytes, sentBytes: a.sentBytes + sign * b.sentBytes,
+  requests: a.requests + sign * b.requests,
+  errors: a.errors + sign * b.errors,
+  receivedBytes: a.receivedBytes + sign * b.receivedBytes,
+  sentBytes: a.sentBytes + sign * b.sentBytes,
   durations: a.durations.map((count, i) => count + sign * (b.durations[i] ?? 0)),
 })
 
-/** The duration that this share of the requests did not exceed, in milliseconds: 0.99 gives the 99th percentile. 0 without requests. */
+/**
+ * The duration that this share of the requests did not exceed, in milliseconds: 0.99 gives the 99th percentile. 0
+ * without requests.
+ */
 export function durationAt(durations: readonly number[], share: number): number {
   const wanted = durations.reduce((sum, count) => sum + count, 0) * share
   let sum = 0

@@ -4,6 +4,11 @@ import type { Happening } from '../../shared/journal.ts'
 import type { MetadataPart } from '../metadata/contract.ts'
 
 /** @param by the name of the operator */
-export async function noteOperator({ metadata, by }: { metadata: MetadataPart<{ journal: 'add' }>; by: string }, { text, details, ...happening }: Happening): Promise<void> {
-  await metadata.journal.add('', [{ ...happening, text: `${text} (by ${by})`, details: { ...details, by }, key: randomUUID(), ageMs: 0 }])
+export async function noteOperator(
+  { metadata, by }: { metadata: MetadataPart<{ journal: 'add' }>; by: string },
+  { text, details, ...happening }: Happening,
+): Promise<void> {
+  await metadata.journal.add('', [
+    { ...happening, text: `${text} (by ${by})`, details: { ...details, by }, key: randomUUID(), ageMs: 0 },
+  ])
 }

@@ -23,30 +23,48 @@ export interface GiveUp {
 export async function replaceDrive(region: Region, driveId: DriveId, { force, isThere }: GiveUp): Promise<string> {
   const drives = await drivesNow(region, isThere)
   const drive = drives.find((one) => one.driveId === driveId)
-  if (drive === undefined) throw new AdminError(`there is no drive ${driveId}: \`anvil admin drive list\` shows all of them`)
+  if (drive === undefined)
+    throw new AdminError(`there is no drive ${driveId}: \`anvil admin drive list\` shows all of them`)
   const { path } = drive
   const cost = await costOfLosing(region, [driveId], drives)
   if (!force && drive.state === 'active') {
     requireReadable(`drive ${path}`, cost)
     if (drive.isThere && drive.drain?.state !== 'empty') {
       const remedy = `Empty it first with \`anvil admin drain drive ${driveId}\`, or use --force`
-      throw new AdminError(`drive ${path} works and is not drained. If it is given up, ${costText(cost)}. ${remedy}`, 'NeedsForce')
+      throw new AdminError(
+        `drive ${path} works and is not drained. If it is given up, ${costText(cost)}. ${remedy}`,
+        'NeedsForce',
+      )
     }
   }
   await region.metadata.drives.setState(driveId, 'lost')
-  await noteOperator(region, { kind: 'drive-replaced', text: `drive ${driveId} (${path}) is given up: ${costText(cost)}`, details: { drive: driveId, path } })
+  await noteOperator(region, {
+    kind: 'drive-replaced',
+    text: `drive ${driveId} (${path}) is given up: ${costText(cost)}`,
+    details: { drive: driveId, path },
+  })
   return costText(cost)
 }
 
-/** Undoes `replaceDrive`. Shards that were not rebuilt elsewhere are used again. @throws AdminError if it was not given up by itself */
+/**
+ * Undoes `replaceDrive`. Shards that were not rebuilt elsewhere are used again.
+ * @throws AdminError if it was not given up by itself
+ */
 export async function takeDriveBack(region: Region, driveId: DriveId): Promise<void> {
   const drive = (await region.metadata.drives.list()).find((one) => one.driveId === driveId)
-  if (drive?.state !== 'lost') throw new AdminError(`no drive ${driveId} was given up: \`anvil admin drive list\` shows all of them`)
+  if (drive?.state !== 'lost')
+    throw new AdminError(`no drive ${driveId} was given up: \`anvil admin drive list\` shows all of them`)
   if (!(await region.metadata.nodes.list()).some(({ nodeId }) => nodeId === drive.nodeId)) {
-    throw new AdminError(`the node of drive ${driveId} was removed: run \`anvil admin node remove --undo ${drive.nodeId}\` first`)
+    throw new AdminError(
+      `the node of drive ${driveId} was removed: run \`anvil admin node remove --undo ${drive.nodeId}\` first`,
+    )
   }
   await region.metadata.drives.setState(driveId, 'active')
-  await noteOperator(region, { kind: 'drive-taken-back', text: `drive ${driveId} (${drive.path}) is used again`, details: { drive: driveId, path: drive.path } })
+  await noteOperator(region, {
+    kind: 'drive-taken-back',
+    text: `drive ${driveId} (${drive.path}) is used again`,
+    details: { drive: driveId, path: drive.path },
+  })
 }
 
 /**
@@ -56,7 +74,11 @@ export async function takeDriveBack(region: Region, driveId: DriveId): Promise<v
  */
 export async function removeNode(region: Region, nodeId: string, { force, isThere }: GiveUp): Promise<string> {
   const drives = await drivesNow(region, isThere)
-  const cost = await costOfLosing(region, drives.filter((drive) => drive.nodeId === nodeId && drive.state === 'active').map(({ driveId }) => driveId), drives)
+  const cost = await costOfLosing(
+    region,
+    drives.filter((drive) => drive.nodeId === nodeId && drive.state === 'active').map(({ driveId }) => driveId),
+    drives,
+  )
   if (!force) requireReadable(`node ${nodeId}`, cost)
   const isRemoved = await region.metadata.nodes.remove(nodeId as NodeId, force).catch((error: unknown) => {
     throw AnvilError.is(error, 'InvalidRequest') ? new AdminError(error.message, 'NeedsForce') : error
@@ -77,7 +99,11 @@ export async function repairNow(region: Region): Promise<{ nodes: NodeId[]; driv
   const nodes = await region.metadata.nodes.repairWithoutDelay()
   const drives = await region.metadata.drives.repairWithoutDelay()
   const gone = [...nodes, ...drives]
-  if (gone.length > 0) await noteOperator(region, { kind: 'repair-hurried', text: `what lies on ${gone.join(', ')} is rebuilt without waiting` })
+  if (gone.length > 0)
+    await noteOperator(region, {
+      kind: 'repair-hurried',
+      text: `what lies on ${gone.join(', ')} is rebuilt without waiting`,
+    })
   return { nodes, drives }
 }
 
@@ -85,14 +111,25 @@ type DriveNow = DriveRecord & { isThere: boolean }
 
 /** Needs no running node: each node notes in the database which of its drives it cannot use. */
 async function drivesNow({ metadata }: Region, known: GiveUp['isThere']): Promise<DriveNow[]> {
-  const running = new Set((await metadata.nodes.list()).filter(({ lease }) => lease === 'held').map(({ nodeId }) => nodeId))
+  const running = new Set(
+    (await metadata.nodes.list()).filter(({ lease }) => lease === 'held').map(({ nodeId }) => nodeId),
+  )
   return (await metadata.drives.list()).map((drive) => ({
-    ...drive, isThere: drive.state === 'active' && (known?.get(drive.driveId) ?? (running.has(drive.nodeId) && drive.awayMs === null)),
+    ...drive,
+    isThere:
+      drive.state === 'active' && (known?.get(drive.driveId) ?? (running.has(drive.nodeId) && drive.awayMs === null)),
   }))
 }
 
-const costOfLosing = ({ metadata }: Region, driveIds: readonly DriveId[], drives: readonly DriveNow[]): Promise<LossCost> =>
-  metadata.groups.withoutDrives(driveIds, drives.filter(({ isThere }) => !isThere).map(({ driveId }) => driveId))
+const costOfLosing = (
+  { metadata }: Region,
+  driveIds: readonly DriveId[],
+  drives: readonly DriveNow[],
+): Promise<LossCost> =>
+  metadata.groups.withoutDrives(
+    driveIds,
+    drives.filter(({ isThere }) => !isThere).map(({ driveId }) => driveId),
+  )
 
 function requireReadable(name: string, { leastSpare }: LossCost): void {
   if (leastSpare === null || leastSpare >= 0) return

@@ -21,7 +21,8 @@ export async function setRateWindow(region: Region, window: RateWindow): Promise
   const { dataMoves } = region.metadata
   const { windows } = await dataMoves.rates()
   const isNew = !windows.some((one) => windowName(one) === windowName(window))
-  if (isNew && windows.length >= MOST_WINDOWS) throw new AdminError(`there are ${MOST_WINDOWS} rates for hours of the day already`)
+  if (isNew && windows.length >= MOST_WINDOWS)
+    throw new AdminError(`there are ${MOST_WINDOWS} rates for hours of the day already`)
   await dataMoves.setWindow(window)
   await noteOperator(region, { kind: 'rate-changed', text: `from ${windowName(window)}, ${rateText(window.rate)}` })
 }
@@ -31,11 +32,16 @@ export async function removeRateWindow(region: Region, window: Omit<RateWindow, 
   checkWindow(window)
   const { dataMoves } = region.metadata
   if (!(await dataMoves.removeWindow(window))) throw new AdminError(`there is no rate from ${windowName(window)}`)
-  await noteOperator(region, { kind: 'rate-changed', text: `from ${windowName(window)}, ${rateText((await dataMoves.rates()).general)}` })
+  await noteOperator(region, {
+    kind: 'rate-changed',
+    text: `from ${windowName(window)}, ${rateText((await dataMoves.rates()).general)}`,
+  })
 }
 
 export const rateText = (rate: number | null): string =>
-  (rate === null ? 'data moves as fast as it can while clients are idle, and slowly while they are active' : `each node writes at most ${formatBytes(rate)}/s for repair, drains and rebalancing`)
+  rate === null
+    ? 'data moves as fast as it can while clients are idle, and slowly while they are active'
+    : `each node writes at most ${formatBytes(rate)}/s for repair, drains and rebalancing`
 
 function checkWindow({ from, to, timezone }: Omit<RateWindow, 'rate'>): void {
   if (from === to) throw new AdminError('the hours must begin and end at different times')

@@ -7,16 +7,25 @@ import { drivesOf, type OperatedRegion } from './region.ts'
 /** A whole plan would read most groups of a large cluster. */
 const MOST_MOVES = 1000
 
-export const planRebalancing = async (region: OperatedRegion): Promise<BalancePlan> => previewOf(region.metadata.groups, drivesOf(await region.status()))
+export const planRebalancing = async (region: OperatedRegion): Promise<BalancePlan> =>
+  previewOf(region.metadata.groups, drivesOf(await region.status()))
 
-/** If there are very many moves, this returns the goal of the rebalancing: about the least is moved, and the drives are even afterwards. */
+/**
+ * If there are very many moves, this returns the goal of the rebalancing: about the least is moved, and the drives are
+ * even afterwards.
+ */
 async function previewOf(groups: GroupSource, drives: ReturnType<typeof drivesOf>): Promise<BalancePlan> {
   const plan = await planOf(groups, drives, MOST_MOVES)
   return plan.moves.length < MOST_MOVES ? plan : { ...plan, movedBytes: plan.leastBytes, apartAfter: EVEN }
 }
 
 const planOf = (groups: GroupSource, drives: ReturnType<typeof drivesOf>, mostMoves: number): Promise<BalancePlan> =>
-  balancePlan(groups, drives.filter(({ takesShards }) => takesShards), new Map(drives.map((drive) => [drive.driveId, drive])), { mostMoves })
+  balancePlan(
+    groups,
+    drives.filter(({ takesShards }) => takesShards),
+    new Map(drives.map((drive) => [drive.driveId, drive])),
+    { mostMoves },
+  )
 
 /** Does nothing if no data has to move, or if the rebalancing is already running. Returns the plan. */
 export async function beginRebalancing(region: OperatedRegion): Promise<BalancePlan> {
@@ -30,7 +39,9 @@ export async function beginRebalancing(region: OperatedRegion): Promise<BalanceP
   }
   if (begun) {
     await noteOperator(region, {
-      kind: 'rebalancing-begun', text: `data moves until all drives are equally full: at least ${formatBytes(plan.leastBytes)}`, details: { leastBytes: Math.ceil(plan.leastBytes) },
+      kind: 'rebalancing-begun',
+      text: `data moves until all drives are equally full: at least ${formatBytes(plan.leastBytes)}`,
+      details: { leastBytes: Math.ceil(plan.leastBytes) },
     })
   }
   return plan

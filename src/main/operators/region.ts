@@ -1,6 +1,7 @@
 /**
- * Operators: what people change in a region. `anvil admin` and the console call the same functions. Each function first checks whether the
- * change is possible, and afterwards records the change in the events. The callers check who may make the change.
+ * Operators: what people change in a region. `anvil admin` and the console call the same functions. Each function first
+ * checks whether the change is possible, and afterwards records the change in the events. The callers check who may
+ * make the change.
  */
 import type { ClusterStatus__Output } from '../grpc/generated/anvil/v1/ClusterStatus.ts'
 import type { ObjectMetadata } from '../metadata/contract.ts'
@@ -21,7 +22,18 @@ export interface OperatedRegion {
 }
 
 /** All drives but lost ones, as placement sees them. */
-export const drivesOf = ({ nodes }: ClusterStatus__Output): (PlacementDrive & { freeBytes: number; takesShards: boolean })[] =>
-  nodes.flatMap((node) => node.drives.filter(({ state }) => state !== 'lost').map(({ id, state, totalBytes, freeBytes }) => ({
-    driveId: id, nodeId: node.id, zone: node.zone, totalBytes, freeBytes: Math.max(0, freeBytes), takesShards: node.state === 'alive' && state === 'online',
-  })))
+export const drivesOf = ({
+  nodes,
+}: ClusterStatus__Output): (PlacementDrive & { freeBytes: number; takesShards: boolean })[] =>
+  nodes.flatMap((node) =>
+    node.drives
+      .filter(({ state }) => state !== 'lost')
+      .map(({ id, state, totalBytes, freeBytes }) => ({
+        driveId: id,
+        nodeId: node.id,
+        zone: node.zone,
+        totalBytes,
+        freeBytes: Math.max(0, freeBytes),
+        takesShards: node.state === 'alive' && state === 'online',
+      })),
+  )

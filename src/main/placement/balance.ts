@@ -1,4 +1,7 @@
-/** Chooses the shards that move so that all drives are about equally full. It reads only the groups of the drives that give something away. */
+/**
+ * Chooses the shards that move so that all drives are about equally full. It reads only the groups of the drives that
+ * give something away.
+ */
 import { TimeSlices } from '../../shared/time-slices.ts'
 import type { DriveId } from '../../shared/ids.ts'
 import type { PlacementDrive } from './failure-domains.ts'
@@ -40,7 +43,10 @@ export interface BalancePlan {
   /** What must move at least for all drives to be equally full. */
   leastBytes: number
   movedBytes: number
-  /** The difference between the fullest and the emptiest drive before and after the moves, as a share of what a drive holds on average. */
+  /**
+   * The difference between the fullest and the emptiest drive before and after the moves, as a share of what a drive
+   * holds on average.
+   */
   apart: number
   apartAfter: number
   /** The same difference now, as a share of a drive's size. */
@@ -64,22 +70,32 @@ interface Load {
 }
 
 /**
- * Each move takes a shard from a drive that holds too much to one that holds too little. No drive ends on the other side of its share. So
- * no plan moves more than is needed to make all drives equally full (rule `least-moves`).
+ * Each move takes a shard from a drive that holds too much to one that holds too little. No drive ends on the other
+ * side of its share. So no plan moves more than is needed to make all drives equally full (rule `least-moves`).
  *
  * @param drives drives that take new shards, with a size
  * @param known all drives whose node is known
  */
 export async function balancePlan(
-  groups: GroupSource, drives: readonly PlacementDrive[], known: ReadonlyMap<string, PlacementDrive>, { tolerated = 0, mostMoves = Infinity }: BalanceLimits = {},
+  groups: GroupSource,
+  drives: readonly PlacementDrive[],
+  known: ReadonlyMap<string, PlacementDrive>,
+  { tolerated = 0, mostMoves = Infinity }: BalanceLimits = {},
 ): Promise<BalancePlan> {
   const held = await groups.bytesOnDrives()
   const all = drives.map((drive): Load => ({ drive, bytes: held.get(drive.driveId) ?? 0, aim: 0 }))
   const [total, size] = [sum(all, ({ bytes }) => bytes), sum(all, ({ drive }) => drive.totalBytes)]
-  for (const load of all) load.aim = total * load.drive.totalBytes / size
+  for (const load of all) load.aim = (total * load.drive.totalBytes) / size
   const order = new Order(all)
   const apart = order.apart
-  const plan: BalancePlan = { moves: [], movedBytes: 0, leastBytes: sum(all, ({ bytes, aim }) => Math.max(0, bytes - aim)), apart, apartAfter: apart, apartOfSize: apart * total / size }
+  const plan: BalancePlan = {
+    moves: [],
+    movedBytes: 0,
+    leastBytes: sum(all, ({ bytes, aim }) => Math.max(0, bytes - aim)),
+    apart,
+    apartAfter: apart,
+    apartOfSize: (apart * total) / size,
+  }
   if (apart <= EVEN || plan.apartOfSize <= tolerated) return plan
 
   /** Movable shards of each source drive, read when first needed. */
@@ -102,11 +118,20 @@ export async function balancePlan(
       continue
     }
     const { shard, to } = move
-    members.set(shard.group.id, (members.get(shard.group.id) ?? shard.group.members).with(shard.index, to.drive.driveId))
+    members.set(
+      shard.group.id,
+      (members.get(shard.group.id) ?? shard.group.members).with(shard.index, to.drive.driveId),
+    )
     order.change(from, -shard.bytes)
     order.change(to, shard.bytes)
     plan.movedBytes += shard.bytes
-    plan.moves.push({ pgId: shard.group.id, index: shard.index, from: from.drive.driveId, to: to.drive.driveId, bytes: shard.bytes })
+    plan.moves.push({
+      pgId: shard.group.id,
+      index: shard.index,
+      from: from.drive.driveId,
+      to: to.drive.driveId,
+      bytes: shard.bytes,
+    })
     left.splice(left.indexOf(shard), 1)
   }
   plan.apartAfter = order.apart
@@ -115,7 +140,8 @@ export async function balancePlan(
 
 /** The shards that could leave the drive. The largest come first, so that fewer groups move. */
 async function shardsOn(groups: GroupSource, driveId: DriveId): Promise<Shard[]> {
-  return (await groups.onDrives([driveId])).filter(({ bytes, incoming }) => bytes > 0 && incoming === null)
+  return (await groups.onDrives([driveId]))
+    .filter(({ bytes, incoming }) => bytes > 0 && incoming === null)
     .map((group) => ({ group, index: group.members.indexOf(driveId), bytes: group.bytes / group.k }))
     .sort((a, b) => b.bytes - a.bytes || a.group.id - b.group.id)
 }
@@ -130,8 +156,17 @@ interface MoveSearch {
   slices: TimeSlices
 }
 
-/** The largest shard that the fuller drive can give away and another one has room for. The emptiest drive comes first. */
-async function largestMove({ from, shards, order, members, known, slices }: MoveSearch): Promise<{ shard: Shard; to: Load } | null> {
+/**
+ * The largest shard that the fuller drive can give away and another one has room for. The emptiest drive comes first.
+ */
+async function largestMove({
+  from,
+  shards,
+  order,
+  members,
+  known,
+  slices,
+}: MoveSearch): Promise<{ shard: Shard; to: Load } | null> {
   const surplus = from.bytes - from.aim
   const smallest = shards.at(-1)?.bytes ?? Infinity
   if (smallest > surplus) return null
@@ -139,7 +174,10 @@ async function largestMove({ from, shards, order, members, known, slices }: Move
     await slices.pause()
     const room = Math.min(surplus, to.aim - to.bytes)
     if (room < smallest) continue
-    const shard = shards.find(({ group, index, bytes }) => bytes <= room && mayMove(group.k, members.get(group.id) ?? group.members, index, to.drive, known))
+    const shard = shards.find(
+      ({ group, index, bytes }) =>
+        bytes <= room && mayMove(group.k, members.get(group.id) ?? group.members, index, to.drive, known),
+    )
     if (shard !== undefined) return { shard, to }
   }
   return null
@@ -189,11 +227,30 @@ class Order {
 }
 
 /** Whether the group survives as many losses with the new member, in every domain. */
-function mayMove(k: number, members: readonly string[], index: number, to: PlacementDrive, known: ReadonlyMap<string, PlacementDrive>): boolean {
+function mayMove(
+  k: number,
+  members: readonly string[],
+  index: number,
+  to: PlacementDrive,
+  known: ReadonlyMap<string, PlacementDrive>,
+): boolean {
   if (members.includes(to.driveId)) return false
   const places = members.flatMap((driveId) => known.get(driveId) ?? [])
-  const [now, then] = [lossesSurvived(k, places), lossesSurvived(k, members.with(index, to.driveId).flatMap((driveId) => known.get(driveId) ?? []))]
-  return now !== null && then !== null && !survivesMore(now, then) && then.drives >= now.drives && then.nodes >= now.nodes && then.zones >= now.zones
+  const [now, then] = [
+    lossesSurvived(k, places),
+    lossesSurvived(
+      k,
+      members.with(index, to.driveId).flatMap((driveId) => known.get(driveId) ?? []),
+    ),
+  ]
+  return (
+    now !== null &&
+    then !== null &&
+    !survivesMore(now, then) &&
+    then.drives >= now.drives &&
+    then.nodes >= now.nodes &&
+    then.zones >= now.zones
+  )
 }
 
 const fullness = ({ bytes, aim }: Load): number => (aim === 0 ? 0 : bytes / aim)
@@ -201,4 +258,5 @@ const fullness = ({ bytes, aim }: Load): number => (aim === 0 ? 0 : bytes / aim)
 const compare = (a: string, b: string): number => (a < b ? -1 : a === b ? 0 : 1)
 const byFullness = (a: Load, b: Load): number => fullness(a) - fullness(b) || compare(a.drive.driveId, b.drive.driveId)
 
-const sum = <T>(values: readonly T[], of: (value: T) => number): number => values.reduce((total, value) => total + of(value), 0)
+const sum = <T>(values: readonly T[], of: (value: T) => number): number =>
+  values.reduce((total, value) => total + of(value), 0)

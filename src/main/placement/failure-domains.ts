@@ -1,6 +1,6 @@
 /**
- * Failure domains: a drive belongs to a node, and a node to a zone. Computes how many shards of a placement group each node
- * and zone may hold, and how much of the drives can be filled within these limits. Pure.
+ * Failure domains: a drive belongs to a node, and a node to a zone. Computes how many shards of a placement group each
+ * node and zone may hold, and how much of the drives can be filled within these limits. Pure.
  */
 export interface PlacementDrive {
   driveId: string
@@ -19,7 +19,8 @@ interface Code {
 }
 
 /** Names of zones and ids of nodes must not be confused. */
-export const zoneOf = (drive: Pick<PlacementDrive, 'nodeId' | 'zone'>): string => (drive.zone === '' ? `node ${drive.nodeId}` : `zone ${drive.zone}`)
+export const zoneOf = (drive: Pick<PlacementDrive, 'nodeId' | 'zone'>): string =>
+  drive.zone === '' ? `node ${drive.nodeId}` : `zone ${drive.zone}`
 
 /** An empty drive counts as one byte, so that nothing is divided by zero. */
 export const weightOf = (drive: PlacementDrive): number => Math.max(drive.totalBytes, 1)
@@ -59,16 +60,27 @@ const sum = (values: readonly number[]): number => values.reduce((total, value) 
 
 /**
  * The share of the drives' space that groups of this code can fill if each has at most m shards in one instance of
- * `domain` and of the domains below it. With n groups of one byte for each shard, a drive takes min(its size, n), and a node or a zone at most m·n
- * bytes. A binary search finds the largest n for which every group finds k + m places.
+ * `domain` and of the domains below it. With n groups of one byte for each shard, a drive takes min(its size, n), and a
+ * node or a zone at most m·n bytes. A binary search finds the largest n for which every group finds k + m places.
  */
 export function fillable(drives: readonly PlacementDrive[], { k, m }: Code, domain: FailureDomain): number {
   const zones = tree(drives)
   const total = sum(drives.map(weightOf))
   const nodeBound = domain === 'drive' ? Infinity : m
   const zoneBound = domain === 'zone' ? m : Infinity
-  const places = (groups: number): number => sum(zones.map((zone) => Math.min(zoneBound * groups, sum(zone.map((node) =>
-    Math.min(nodeBound * groups, sum(node.map((drive) => Math.min(weightOf(drive), groups)))))))))
+  const places = (groups: number): number =>
+    sum(
+      zones.map((zone) =>
+        Math.min(
+          zoneBound * groups,
+          sum(
+            zone.map((node) =>
+              Math.min(nodeBound * groups, sum(node.map((drive) => Math.min(weightOf(drive), groups)))),
+            ),
+          ),
+        ),
+      ),
+    )
   const fit = (groups: number): boolean => places(groups) >= (k + m) * groups * (1 - 1e-12)
   // The number of places is concave in the number of groups. If the first groups do not fit, none do.
   let low = 0
@@ -79,7 +91,7 @@ export function fillable(drives: readonly PlacementDrive[], { k, m }: Code, doma
     if (fit(middle)) low = middle
     else high = middle
   }
-  const filled = low * (k + m) / total
+  const filled = (low * (k + m)) / total
   return filled < 1e-9 ? 0 : filled
 }
 
@@ -90,13 +102,13 @@ export interface Bounds {
 }
 
 /**
- * m if the domain is kept. Otherwise, instances that are too large for m shards take their fair share, rounded up, and the
- * others still hold at most m.
+ * m if the domain is kept. Otherwise, instances that are too large for m shards take their fair share, rounded up, and
+ * the others still hold at most m.
  */
 export function boundsOf(drives: readonly PlacementDrive[], { k, m }: Code, keeps: FailureDomain): Bounds {
   const total = sum(drives.map(weightOf))
   const bound = (kept: boolean, members: readonly PlacementDrive[]): number =>
-    kept ? m : Math.max(m, Math.ceil((k + m) * sum(members.map(weightOf)) / total - 1e-9))
+    kept ? m : Math.max(m, Math.ceil(((k + m) * sum(members.map(weightOf))) / total - 1e-9))
   const zones = tree(drives)
   return {
     node: new Map(zones.flat().map((node) => [node[0]!.nodeId, bound(keeps !== 'drive', node)])),

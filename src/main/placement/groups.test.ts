@@ -6,14 +6,22 @@ import type { PlacementGroup } from '../metadata/contract.ts'
 import { groupDigest, PlacementGroups, type DriveView } from './groups.ts'
 
 /** A database of groups, and an addon that notes what it is told. */
-function rig(drives: number, options: { everTwoDrives?: boolean; allowUnprotectedWrites?: boolean; sealed?: (id: PgId) => void } = {}) {
+function rig(
+  drives: number,
+  options: { everTwoDrives?: boolean; allowUnprotectedWrites?: boolean; sealed?: (id: PgId) => void } = {},
+) {
   const rows = new Map<PgId, PlacementGroup>()
   const told: PgDefinition[] = []
   const forgotten: number[] = []
   const seen = { lookups: 0, away: false }
   const viewOf = (count: number, version: number): DriveView => ({
     version,
-    drives: Array.from({ length: count }, (_, i) => ({ driveId: `d${i}`, nodeId: 'n' as NodeId, zone: '', totalBytes: 1000 })),
+    drives: Array.from({ length: count }, (_, i) => ({
+      driveId: `d${i}`,
+      nodeId: 'n' as NodeId,
+      zone: '',
+      totalBytes: 1000,
+    })),
     everTwoDrives: options.everTwoDrives ?? count > 1,
   })
   let view = viewOf(drives, 1)
@@ -28,9 +36,21 @@ function rig(drives: number, options: { everTwoDrives?: boolean; allowUnprotecte
         open: (k, m, members) => {
           seen.lookups++
           if (seen.away) return Promise.reject(new Error('away'))
-          const found = [...rows.values()].find((row) => row.state === 'open' && groupDigest({ k, m, members }) === groupDigest(row))
+          const found = [...rows.values()].find(
+            (row) => row.state === 'open' && groupDigest({ k, m, members }) === groupDigest(row),
+          )
           if (found !== undefined) return Promise.resolve({ ...found })
-          const made: PlacementGroup = { id: (rows.size + 1) as PgId, k, m, members, state: 'open', generation: 0, bytes: 0, incoming: null, openedMs: 0 }
+          const made: PlacementGroup = {
+            id: (rows.size + 1) as PgId,
+            k,
+            m,
+            members,
+            state: 'open',
+            generation: 0,
+            bytes: 0,
+            incoming: null,
+            openedMs: 0,
+          }
           rows.set(made.id, made)
           return Promise.resolve({ ...made })
         },
@@ -140,11 +160,23 @@ test('what the slots want: as of the present view, or of any other drives', asyn
   const whole = groups.wanted()
   assert.equal(groups.wanted(), whole, 'the same while the view is the same')
   assert.ok(whole.has(groupDigest((await groups.take(newBlobId())).group)))
-  const drives = Array.from({ length: 6 }, (_, i) => ({ driveId: `d${5 - i}`, nodeId: 'n', zone: '', totalBytes: 1000 }))
+  const drives = Array.from({ length: 6 }, (_, i) => ({
+    driveId: `d${5 - i}`,
+    nodeId: 'n',
+    zone: '',
+    totalBytes: 1000,
+  }))
   const open = [...rows.values()]
-  assert.ok(open.length > 0 && open.every((group) => groups.slotsWith(drives)!.wants(group)), 'in whatever order they come')
+  assert.ok(
+    open.length > 0 && open.every((group) => groups.slotsWith(drives)!.wants(group)),
+    'in whatever order they come',
+  )
   look(5)
-  assert.deepEqual([...groups.wanted()].filter((digest) => whole.has(digest)), [], 'another code')
+  assert.deepEqual(
+    [...groups.wanted()].filter((digest) => whole.has(digest)),
+    [],
+    'another code',
+  )
   assert.ok(open.every((group) => groups.slotsWith(drives)!.wants(group) && !groups.slots!.wants(group)))
   look(0)
   assert.deepEqual([groups.wanted().size, groups.slots, groups.slotsWith([])], [0, null, null])

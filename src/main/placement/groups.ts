@@ -1,14 +1,15 @@
 /**
  * Placement: which drives take which shards. docs/design/placement.md explains it.
  *
- * Everything here but this file is pure: erasure-code.ts chooses the code, slots.ts the drives of each slot, replacement.ts and
- * remedy.ts what happens when drives are lost, loss-risk.ts what the next loss could cost.
+ * Everything here but this file is pure: erasure-code.ts chooses the code, slots.ts the drives of each slot,
+ * replacement.ts and remedy.ts what happens when drives are lost, loss-risk.ts what the next loss could cost.
  *
- * This file knows the placement groups of this process: which open one a new blob goes to, and what the addon must know of a group
- * before it reads or writes there. The regional database owns the groups.
+ * This file knows the placement groups of this process: which open one a new blob goes to, and what the addon must know
+ * of a group before it reads or writes there. The regional database owns the groups.
  *
  * Rules:
- * - No group has more than m shards on one drive, node or zone, as far as the plan says so (rule `kept-domains`, placement.test.ts).
+ * - No group has more than m shards on one drive, node or zone, as far as the plan says so (rule `kept-domains`,
+ *   placement.test.ts).
  * - A drive that joins or leaves changes at most one member of a slot (rule `small-changes`, placement.test.ts).
  * - What was re-encoded is not re-encoded back (rule `one-direction`, remedy.test.ts).
  *
@@ -45,7 +46,10 @@ export interface PlacementOptions {
   sealed?: (id: PgId) => void
 }
 
-/** A group that an upload uses. Call `release` when the row is committed or the upload has failed, so that the group can be closed. */
+/**
+ * A group that an upload uses. Call `release` when the row is committed or the upload has failed, so that the group can
+ * be closed.
+ */
 export interface GroupLease {
   group: PlacementGroup
   release(): void
@@ -116,7 +120,9 @@ export class PlacementGroups {
     this.#refreshView()
     const lane = Number.parseInt(blobId.slice(24, 28), 16) % PLACEMENT_SLOTS
     const plan = this.#allowed(drives === undefined ? this.#plan : this.codeOf(drives))
-    const group = await (drives === undefined ? this.#openOf(lane, plan) : this.#open(slotWinners(lane, drives, plan), plan))
+    const group = await (drives === undefined
+      ? this.#openOf(lane, plan)
+      : this.#open(slotWinners(lane, drives, plan), plan))
     this.#inUse.set(group.id, (this.#inUse.get(group.id) ?? 0) + 1)
     let released = false
     return {
@@ -131,7 +137,10 @@ export class PlacementGroups {
     }
   }
 
-  /** Tells the addon about a group that an object's row names. @throws AnvilError ShardsUnavailable if there is no such group */
+  /**
+   * Tells the addon about a group that an object's row names.
+   * @throws AnvilError ShardsUnavailable if there is no such group
+   */
   async ensure(id: PgId): Promise<PlacementGroup> {
     return this.#known.get(id) ?? this.reload(id)
   }
@@ -167,7 +176,9 @@ export class PlacementGroups {
   wanted(): WantedGroups {
     this.#refreshView()
     const plan = this.#plan
-    return (this.#wanted ??= new Set(plan === null ? [] : this.winners().map((members) => groupDigest({ k: plan.k, m: plan.m, members }))))
+    return (this.#wanted ??= new Set(
+      plan === null ? [] : this.winners().map((members) => groupDigest({ k: plan.k, m: plan.m, members })),
+    ))
   }
 
   /** The slots of all nodes in the present view. null: no drive takes shards. */
@@ -180,7 +191,8 @@ export class PlacementGroups {
   slotsWith(drives: readonly PlacementDrive[]): Slots | null {
     const { turns } = this.#options.view()
     const asked = JSON.stringify([turns, drives])
-    if (this.#slotsWith?.drives !== asked) this.#slotsWith = { drives: asked, slots: this.#slotsOf(drives, this.codeOf(drives)) }
+    if (this.#slotsWith?.drives !== asked)
+      this.#slotsWith = { drives: asked, slots: this.#slotsOf(drives, this.codeOf(drives)) }
     return this.#slotsWith.slots
   }
 
@@ -241,8 +253,10 @@ export class PlacementGroups {
   #allowed(plan: PlacementPlan | null): PlacementPlan {
     if (plan === null) throw new AnvilError('InsufficientRedundancy', 'no drive takes new shards')
     if (plan.m === 0 && this.#options.view().everTwoDrives && !this.#options.allowUnprotectedWrites) {
-      throw new AnvilError('InsufficientRedundancy',
-        'only one drive takes new shards, and this deployment has had more: nothing is written without redundancy')
+      throw new AnvilError(
+        'InsufficientRedundancy',
+        'only one drive takes new shards, and this deployment has had more: nothing is written without redundancy',
+      )
     }
     return plan
   }
@@ -255,10 +269,13 @@ export class PlacementGroups {
     if (known?.members === wanted) return known.group
     const open: Lane = { members: wanted, group: this.#open(members, plan), id: null }
     this.#lanes[lane] = open
-    open.group.then(({ id }) => (open.id = id), () => {
-      // The next upload of this lane tries again.
-      if (this.#lanes[lane] === open) this.#lanes[lane] = undefined
-    })
+    open.group.then(
+      ({ id }) => (open.id = id),
+      () => {
+        // The next upload of this lane tries again.
+        if (this.#lanes[lane] === open) this.#lanes[lane] = undefined
+      },
+    )
     return open.group
   }
 
@@ -275,6 +292,8 @@ export type WantedGroups = ReadonlySet<number>
  * of them would stay open for nothing.
  */
 export function groupDigest({ k, m, members }: { k: number; m: number; members: readonly string[] }): number {
-  const digest = createHash('sha256').update(`${k}+${m}:${members.join(',')}`).digest()
+  const digest = createHash('sha256')
+    .update(`${k}+${m}:${members.join(',')}`)
+    .digest()
   return digest.readUIntBE(0, 6) * 16 + (digest[6]! >> 4)
 }

@@ -1,4 +1,7 @@
-/** Random numbers that depend only on ids, in nanoseconds: SHA-256 of each id once, and then a few multiplications. Pure. */
+/**
+ * Random numbers that depend only on ids, in nanoseconds: SHA-256 of each id once, and then a few multiplications.
+ * Pure.
+ */
 import { createHash } from 'node:crypto'
 import { weightOf, type PlacementDrive } from './failure-domains.ts'
 
@@ -17,7 +20,14 @@ export function seedsOf(id: string): Seeds {
   if (seeds === undefined) {
     const digest = createHash('sha256').update(`anvil-id:${id}`).digest()
     if (known.size >= MAX_REMEMBERED_IDS) known.clear()
-    known.set(id, (seeds = { one: digest.readInt32LE(0), other: digest.readInt32LE(4), bytes: new Uint8Array(digest.subarray(8, 8 + SEED_BYTES)) }))
+    known.set(
+      id,
+      (seeds = {
+        one: digest.readInt32LE(0),
+        other: digest.readInt32LE(4),
+        bytes: new Uint8Array(digest.subarray(8, 8 + SEED_BYTES)),
+      }),
+    )
   }
   return seeds
 }
@@ -45,4 +55,5 @@ export function unitOf({ one, other }: Seeds, key: number): number {
 }
 
 /** The score of a drive in weighted rendezvous hashing (rendezvous.ts). */
-export const scoreOf = (drive: PlacementDrive, seeds: Seeds, key: number): number => -weightOf(drive) / Math.log(unitOf(seeds, key))
+export const scoreOf = (drive: PlacementDrive, seeds: Seeds, key: number): number =>
+  -weightOf(drive) / Math.log(unitOf(seeds, key))

@@ -5,11 +5,19 @@ import { TIB } from '../../shared/limits.ts'
 import { chooseErasureCode, type PlacementDrive } from './erasure-code.ts'
 import { lossWarnings, sumOfRisks, type GroupAtStake, type LossRisk } from './loss-risk.ts'
 
-const hosts = (...counts: number[]): PlacementDrive[] => counts.flatMap((n, host) =>
-  Array.from({ length: n }, (_, i) => ({ driveId: `n${host}d${i}`, nodeId: `n${host}`, zone: '', totalBytes: TIB })))
+const hosts = (...counts: number[]): PlacementDrive[] =>
+  counts.flatMap((n, host) =>
+    Array.from({ length: n }, (_, i) => ({ driveId: `n${host}d${i}`, nodeId: `n${host}`, zone: '', totalBytes: TIB })),
+  )
 const group = (k: number, m: number, members: string): GroupAtStake => ({ k, m, members: members.split(' ') })
 const warnings = (drives: PlacementDrive[], groups: GroupAtStake[] = [], refusesUnprotected = false) =>
-  lossWarnings({ plan: chooseErasureCode(drives, 'auto'), placeable: drives, risk: lossRisk(groups, drives), nameOf: (id) => `node ${id}`, refusesUnprotected })
+  lossWarnings({
+    plan: chooseErasureCode(drives, 'auto'),
+    placeable: drives,
+    risk: lossRisk(groups, drives),
+    nameOf: (id) => `node ${id}`,
+    refusesUnprotected,
+  })
 
 test('nothing to warn of while any one drive and any one node may go', () => {
   assert.deepEqual(warnings(hosts(1, 1, 1, 1, 1, 1), [group(4, 2, 'n0d0 n1d0 n2d0 n3d0 n4d0 n5d0')]), [])
@@ -29,8 +37,14 @@ test('what is kept once is said to be that, and not to wait for a repair', () =>
   assert.deepEqual(warnings(hosts(1), [once]), [
     'new objects are kept once, without redundancy: the loss of a drive loses data (give ANVIL_DATA_DIRS more drives, or join more nodes)',
   ])
-  assert.deepEqual(warnings(hosts(1, 1), [once]), ['the loss of a drive loses data: what lies in 1 placement group was written once, and is not re-encoded yet'])
-  assert.match(warnings(hosts(1), [group(1, 1, 'n0d0 gone')], true)[1]!, /can spare no shard until repaired$/, 'one of two drives is away')
+  assert.deepEqual(warnings(hosts(1, 1), [once]), [
+    'the loss of a drive loses data: what lies in 1 placement group was written once, and is not re-encoded yet',
+  ])
+  assert.match(
+    warnings(hosts(1), [group(1, 1, 'n0d0 gone')], true)[1]!,
+    /can spare no shard until repaired$/,
+    'one of two drives is away',
+  )
 })
 
 test('a host that outweighs the others is named', () => {
@@ -47,7 +61,13 @@ test('groups in danger: unreadable, without a spare shard, dependent on a node',
     group(2, 2, 'n0d0 gone gone2 gone3'),
     group(2, 2, 'n0d0 n1d0 n2d0 n3d0'),
   ]
-  assert.deepEqual(lossRisk(groups, drives), { unreadable: 1, nextDrive: 1, unprotected: 0, nodes: { n0: 1 }, zones: {} })
+  assert.deepEqual(lossRisk(groups, drives), {
+    unreadable: 1,
+    nextDrive: 1,
+    unprotected: 0,
+    nodes: { n0: 1 },
+    zones: {},
+  })
   assert.deepEqual(warnings(drives, groups), [
     'objects in 1 placement group cannot be read now: too many of their drives are away',
     'the loss of one more drive loses data: 1 placement group can spare no shard until repaired',
@@ -56,20 +76,39 @@ test('groups in danger: unreadable, without a spare shard, dependent on a node',
 })
 
 test('zones: one that holds too much of new objects, one without which groups could not be read, all in one', () => {
-  const zoned = (...zones: string[]): PlacementDrive[] => zones.map((zone, i) => ({ driveId: `n${i}d0`, nodeId: `n${i}`, zone, totalBytes: TIB }))
+  const zoned = (...zones: string[]): PlacementDrive[] =>
+    zones.map((zone, i) => ({ driveId: `n${i}d0`, nodeId: `n${i}`, zone, totalBytes: TIB }))
   const all = group(4, 2, 'n0d0 n1d0 n2d0 n3d0 n4d0 n5d0')
   assert.deepEqual(warnings(zoned('a', 'a', 'b', 'b', 'c', 'c'), [all]), [])
   // a node was given another zone; new groups keep zones all the same
   const relabelled = zoned('b', 'a', 'b', 'b', 'c', 'c', 'a', 'a')
   assert.deepEqual(lossRisk([all], relabelled).zones, { b: 1 })
-  assert.deepEqual(warnings(relabelled, [all]), ['the loss of zone b loses data: 1 placement group could not be read without it'])
-  assert.match(warnings(zoned('a', 'a', 'a', 'a', 'a', 'a', 'b')).join(), /^zone a is not yet expendable: it holds up to 6 of 4\+2/)
-  assert.deepEqual(warnings(zoned('a', 'a', 'a', 'a', 'a', 'a'), [all]), ['all drives are in zone a: the loss of the zone loses data'])
+  assert.deepEqual(warnings(relabelled, [all]), [
+    'the loss of zone b loses data: 1 placement group could not be read without it',
+  ])
+  assert.match(
+    warnings(zoned('a', 'a', 'a', 'a', 'a', 'a', 'b')).join(),
+    /^zone a is not yet expendable: it holds up to 6 of 4\+2/,
+  )
+  assert.deepEqual(warnings(zoned('a', 'a', 'a', 'a', 'a', 'a'), [all]), [
+    'all drives are in zone a: the loss of the zone loses data',
+  ])
   // a zone that is away leaves none to spare
-  assert.deepEqual(warnings(zoned('a', 'a', 'b', 'b'), [all]), ['the loss of one more drive loses data: 1 placement group can spare no shard until repaired'])
+  assert.deepEqual(warnings(zoned('a', 'a', 'b', 'b'), [all]), [
+    'the loss of one more drive loses data: 1 placement group can spare no shard until repaired',
+  ])
 })
 
 test('the risks of several shares add up, whatever the zones are called', () => {
-  const shares: Partial<LossRisk>[] = [{ nextDrive: 2, nodes: { a: 1 }, zones: { constructor: 1 } }, { nextDrive: 1, unreadable: 4, nodes: { a: 2, b: 1 }, zones: { constructor: 2 } }]
-  assert.deepEqual(sumOfRisks(shares), { unreadable: 4, unprotected: 0, nextDrive: 3, nodes: { a: 3, b: 1 }, zones: { constructor: 3 } })
+  const shares: Partial<LossRisk>[] = [
+    { nextDrive: 2, nodes: { a: 1 }, zones: { constructor: 1 } },
+    { nextDrive: 1, unreadable: 4, nodes: { a: 2, b: 1 }, zones: { constructor: 2 } },
+  ]
+  assert.deepEqual(sumOfRisks(shares), {
+    unreadable: 4,
+    unprotected: 0,
+    nextDrive: 3,
+    nodes: { a: 3, b: 1 },
+    zones: { constructor: 3 },
+  })
 })

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { leastSurvived, lossesSurvived, survivesMore } from './losses-survived.ts'
 
-const there = (...nodes: string[]) => nodes.map((node, i) => ({ driveId: `d${i}`, nodeId: node, zone: node.startsWith('a') ? 'a' : '', totalBytes: 1 }))
+const there = (...nodes: string[]) =>
+  nodes.map((node, i) => ({ driveId: `d${i}`, nodeId: node, zone: node.startsWith('a') ? 'a' : '', totalBytes: 1 }))
 
 test('the worst losses first: drives, nodes with most shards, zones with most shards', () => {
   assert.deepEqual(lossesSurvived(4, there('a', 'b', 'c', 'd', 'e', 'f')), { drives: 2, nodes: 2, zones: 2 })

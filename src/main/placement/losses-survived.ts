@@ -15,7 +15,10 @@ export interface LossesSurvived {
  */
 export function lossesSurvived(k: number, there: readonly PlacementDrive[]): LossesSurvived | null {
   if (there.length < k) return null
-  const nodes = survivableLosses(k, there.map(({ nodeId }) => nodeId))
+  const nodes = survivableLosses(
+    k,
+    there.map(({ nodeId }) => nodeId),
+  )
   // Without a name, the zone of a node is the node.
   const zones = there.every(({ zone }) => zone === '') ? nodes : survivableLosses(k, there.map(zoneOf))
   return { drives: there.length - k, nodes, zones }
@@ -42,12 +45,22 @@ export function leastSurvived(all: readonly (LossesSurvived | null)[]): LossesSu
   let least: LossesSurvived | null = null
   for (const one of all) {
     if (one === null) return null
-    least = least === null ? one : { drives: Math.min(least.drives, one.drives), nodes: Math.min(least.nodes, one.nodes), zones: Math.min(least.zones, one.zones) }
+    least =
+      least === null
+        ? one
+        : {
+            drives: Math.min(least.drives, one.drives),
+            nodes: Math.min(least.nodes, one.nodes),
+            zones: Math.min(least.zones, one.zones),
+          }
   }
   return least
 }
 
-/** Whether `one` survives more losses in some domain and fewer in none. So two results can never each be better than the other. */
+/**
+ * Whether `one` survives more losses in some domain and fewer in none. So two results can never each be better than the
+ * other.
+ */
 export function survivesMore(one: LossesSurvived, other: LossesSurvived): boolean {
   const atLeast = one.drives >= other.drives && one.nodes >= other.nodes && one.zones >= other.zones
   return atLeast && (one.drives > other.drives || one.nodes > other.nodes || one.zones > other.zones)

@@ -16,13 +16,17 @@ const code = (list: PlacementDrive[], wish: Parameters<typeof chooseErasureCode>
 }
 
 test('the automatic code of one host', () => {
-  assert.deepEqual([0, 1, 2, 3, 4, 5, 6, 7, 16].map((n) => code(drives(n))),
-    [null, '1+0 drive', '1+1 drive', '1+2 drive', '2+2 drive', '3+2 drive', '4+2 drive', '4+2 drive', '4+2 drive'])
+  assert.deepEqual(
+    [0, 1, 2, 3, 4, 5, 6, 7, 16].map((n) => code(drives(n))),
+    [null, '1+0 drive', '1+1 drive', '1+2 drive', '2+2 drive', '3+2 drive', '4+2 drive', '4+2 drive', '4+2 drive'],
+  )
 })
 
 test('hosts of one drive each are like drives of one host, and each of them may be lost', () => {
-  assert.deepEqual([2, 3, 4, 5, 6, 7, 30].map((n) => code(hosts(...Array<number>(n).fill(1)))),
-    ['1+1 node', '1+2 node', '2+2 node', '3+2 node', '4+2 node', '4+2 node', '4+2 node'])
+  assert.deepEqual(
+    [2, 3, 4, 5, 6, 7, 30].map((n) => code(hosts(...Array<number>(n).fill(1)))),
+    ['1+1 node', '1+2 node', '2+2 node', '3+2 node', '4+2 node', '4+2 node', '4+2 node'],
+  )
 })
 
 test('the automatic code of several hosts keeps at most m shards on one', () => {
@@ -47,12 +51,17 @@ test('a newcomer with one drive beside a host of six does not narrow the code, a
 })
 
 test('zones are kept where they can be', () => {
-  const racks = (...perRack: number[]) => perRack.flatMap((n, z) => Array.from({ length: n }, (_, i) => drives(1, `z${z}n${i}`, `rack${z}`)).flat())
+  const racks = (...perRack: number[]) =>
+    perRack.flatMap((n, z) => Array.from({ length: n }, (_, i) => drives(1, `z${z}n${i}`, `rack${z}`)).flat())
   assert.equal(code(racks(3, 3)), '3+3 zone')
   assert.equal(code(racks(2, 2, 2)), '4+2 zone')
   assert.equal(code(racks(6)), '4+2 node')
   assert.equal(code(racks(6, 1)), '4+2 node', 'the nodes are kept still')
-  assert.equal(code([...racks(2, 2), ...drives(1, 'x'), ...drives(1, 'y')]), '4+2 zone', 'a node without a zone is its own')
+  assert.equal(
+    code([...racks(2, 2), ...drives(1, 'x'), ...drives(1, 'y')]),
+    '4+2 zone',
+    'a node without a zone is its own',
+  )
 })
 
 test("an operator's code is kept while drives suffice, and narrows like auto below", () => {
@@ -98,12 +107,23 @@ test('a drive of twice the size wins about twice the slots', () => {
 })
 
 /** Any mix of zones, nodes and drives of different sizes. */
-const cluster = fc.array(fc.record({
-  zone: fc.constantFrom('', 'r1', 'r2', 'r3'),
-  sizes: fc.array(fc.constantFrom(TIB / 2, TIB, TIB, 2 * TIB, 8 * TIB), { minLength: 1, maxLength: 6 }),
-}), { minLength: 1, maxLength: 8 }).map((nodes) =>
-  nodes.flatMap(({ zone, sizes }, n) => sizes.map((totalBytes, d): PlacementDrive => ({ driveId: `n${n}d${d}`, nodeId: `n${n}`, zone, totalBytes }))))
-const wish = fc.oneof(fc.constant('auto' as const), fc.record({ k: fc.integer({ min: 1, max: 8 }), m: fc.integer({ min: 1, max: 4 }) }))
+const cluster = fc
+  .array(
+    fc.record({
+      zone: fc.constantFrom('', 'r1', 'r2', 'r3'),
+      sizes: fc.array(fc.constantFrom(TIB / 2, TIB, TIB, 2 * TIB, 8 * TIB), { minLength: 1, maxLength: 6 }),
+    }),
+    { minLength: 1, maxLength: 8 },
+  )
+  .map((nodes) =>
+    nodes.flatMap(({ zone, sizes }, n) =>
+      sizes.map((totalBytes, d): PlacementDrive => ({ driveId: `n${n}d${d}`, nodeId: `n${n}`, zone, totalBytes })),
+    ),
+  )
+const wish = fc.oneof(
+  fc.constant('auto' as const),
+  fc.record({ k: fc.integer({ min: 1, max: 8 }), m: fc.integer({ min: 1, max: 4 }) }),
+)
 
 const most = (ids: string[]): number => {
   const counts = new Map<string, number>()
@@ -112,37 +132,58 @@ const most = (ids: string[]): number => {
 }
 
 test('for any mix of drives, nodes and zones the winners keep what the plan says', () => {
-  fc.assert(fc.property(cluster, wish, fc.nat(255), (list, wished, slot) => {
-    const plan = chooseErasureCode(list, wished)!
-    const winners = slotWinners(slot, list, plan)
-    assert.equal(new Set(winners).size, plan.k + plan.m)
-    assert.ok(plan.m >= 1 || list.length === 1)
-    const won = winners.map((id) => list.find((drive) => drive.driveId === id)!)
-    if (plan.keeps !== 'drive') assert.ok(most(won.map((drive) => drive.nodeId)) <= plan.m, `${plan.k}+${plan.m} ${plan.keeps}: ${winners.join(' ')}`)
-    if (plan.keeps === 'zone') assert.ok(most(won.map(zoneOf)) <= plan.m, `${plan.k}+${plan.m}: ${winners.join(' ')}`)
-  }), { numRuns: 500 })
+  fc.assert(
+    fc.property(cluster, wish, fc.nat(255), (list, wished, slot) => {
+      const plan = chooseErasureCode(list, wished)!
+      const winners = slotWinners(slot, list, plan)
+      assert.equal(new Set(winners).size, plan.k + plan.m)
+      assert.ok(plan.m >= 1 || list.length === 1)
+      const won = winners.map((id) => list.find((drive) => drive.driveId === id)!)
+      if (plan.keeps !== 'drive')
+        assert.ok(
+          most(won.map((drive) => drive.nodeId)) <= plan.m,
+          `${plan.k}+${plan.m} ${plan.keeps}: ${winners.join(' ')}`,
+        )
+      if (plan.keeps === 'zone') assert.ok(most(won.map(zoneOf)) <= plan.m, `${plan.k}+${plan.m}: ${winners.join(' ')}`)
+    }),
+    { numRuns: 500 },
+  )
 })
 
 test('the order in which drives are named changes nothing', () => {
-  fc.assert(fc.property(cluster.chain((list) => fc.tuple(fc.constant(list), fc.shuffledSubarray(list, { minLength: list.length }))), fc.nat(255), ([list, shuffled], slot) => {
-    const plan = chooseErasureCode(list, 'auto')!
-    assert.deepEqual(chooseErasureCode(shuffled, 'auto'), plan)
-    assert.deepEqual(slotWinners(slot, shuffled, plan), slotWinners(slot, list, plan))
-  }), { numRuns: 200 })
+  fc.assert(
+    fc.property(
+      cluster.chain((list) => fc.tuple(fc.constant(list), fc.shuffledSubarray(list, { minLength: list.length }))),
+      fc.nat(255),
+      ([list, shuffled], slot) => {
+        const plan = chooseErasureCode(list, 'auto')!
+        assert.deepEqual(chooseErasureCode(shuffled, 'auto'), plan)
+        assert.deepEqual(slotWinners(slot, shuffled, plan), slotWinners(slot, list, plan))
+      },
+    ),
+    { numRuns: 200 },
+  )
 })
 
 test('under the same plan a drive that joins takes one place of a slot, or none', () => {
-  fc.assert(fc.property(cluster, fc.nat(255), fc.nat(9), (list, slot, node) => {
-    const plan = chooseErasureCode(list, 'auto')!
-    const before = slotWinners(slot, list, plan)
-    const host = list.find((drive) => drive.nodeId === `n${node}`)
-    const joining: PlacementDrive = { driveId: 'new', nodeId: `n${node}`, zone: host?.zone ?? '', totalBytes: TIB }
-    // where a domain is not kept, its bounds follow the drives' shares of the whole, which the newcomer changes
-    const [old, now] = [boundsOf(list, plan, plan.keeps), boundsOf([...list, joining], plan, plan.keeps)]
-    fc.pre(list.length > 1 && [...old.node].every(([id, most]) => now.node.get(id) === most) && [...old.zone].every(([id, most]) => now.zone.get(id) === most))
-    const after = slotWinners(slot, [...list, joining], plan)
-    const kept = after.filter((id) => before.includes(id))
-    if (after.includes('new')) assert.equal(kept.length, before.length - 1)
-    else assert.deepEqual(after, before)
-  }), { numRuns: 300 })
+  fc.assert(
+    fc.property(cluster, fc.nat(255), fc.nat(9), (list, slot, node) => {
+      const plan = chooseErasureCode(list, 'auto')!
+      const before = slotWinners(slot, list, plan)
+      const host = list.find((drive) => drive.nodeId === `n${node}`)
+      const joining: PlacementDrive = { driveId: 'new', nodeId: `n${node}`, zone: host?.zone ?? '', totalBytes: TIB }
+      // where a domain is not kept, its bounds follow the drives' shares of the whole, which the newcomer changes
+      const [old, now] = [boundsOf(list, plan, plan.keeps), boundsOf([...list, joining], plan, plan.keeps)]
+      fc.pre(
+        list.length > 1 &&
+          [...old.node].every(([id, most]) => now.node.get(id) === most) &&
+          [...old.zone].every(([id, most]) => now.zone.get(id) === most),
+      )
+      const after = slotWinners(slot, [...list, joining], plan)
+      const kept = after.filter((id) => before.includes(id))
+      if (after.includes('new')) assert.equal(kept.length, before.length - 1)
+      else assert.deepEqual(after, before)
+    }),
+    { numRuns: 300 },
+  )
 })

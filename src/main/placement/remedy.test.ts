@@ -8,8 +8,15 @@ import { Slots, slotWinners } from './slots.ts'
 import { remedyFor, type DriveSituation, type GroupInNeed } from './remedy.ts'
 
 /** `counts[i]` drives on node i; `zones[i]` is its zone. */
-const hosts = (counts: readonly number[], zones: readonly string[] = []): PlacementDrive[] => counts.flatMap((n, host) =>
-  Array.from({ length: n }, (_, i) => ({ driveId: `n${host}d${i}`, nodeId: `n${host}`, zone: zones[host] ?? '', totalBytes: TIB })))
+const hosts = (counts: readonly number[], zones: readonly string[] = []): PlacementDrive[] =>
+  counts.flatMap((n, host) =>
+    Array.from({ length: n }, (_, i) => ({
+      driveId: `n${host}d${i}`,
+      nodeId: `n${host}`,
+      zone: zones[host] ?? '',
+      totalBytes: TIB,
+    })),
+  )
 
 interface Fate {
   /** Nodes that are gone for good, and those that are away. */
@@ -21,16 +28,36 @@ interface Fate {
   weaker?: boolean
 }
 
-function situation(all: readonly PlacementDrive[], { gone = [], away = [], lost = [], drained = [], weaker = false }: Fate = {}): DriveSituation {
-  const settled = all.filter(({ driveId, nodeId }) => !gone.includes(nodeId) && !lost.includes(driveId) && !drained.includes(driveId))
+function situation(
+  all: readonly PlacementDrive[],
+  { gone = [], away = [], lost = [], drained = [], weaker = false }: Fate = {},
+): DriveSituation {
+  const settled = all.filter(
+    ({ driveId, nodeId }) => !gone.includes(nodeId) && !lost.includes(driveId) && !drained.includes(driveId),
+  )
   const placeable = settled.filter(({ nodeId }) => !away.includes(nodeId))
   const code = chooseErasureCode(placeable, 'auto')
   const places = new Map(all.map((drive) => [drive.driveId, drive]))
   return {
-    placeable, known: places, code, settledCode: chooseErasureCode(settled, 'auto'), whole: placeable.length === settled.length, lost: new Set(lost),
+    placeable,
+    known: places,
+    code,
+    settledCode: chooseErasureCode(settled, 'auto'),
+    whole: placeable.length === settled.length,
+    lost: new Set(lost),
     drained: new Map(drained.map((driveId) => [driveId, { weaker }])),
     gone: new Set(all.filter(({ nodeId }) => gone.includes(nodeId)).map(({ driveId }) => driveId)),
-    fresh: code === null ? null : leastSurvived(new Slots(placeable, code).sample().map((members) => lossesSurvived(code.k, members.map((id) => places.get(id)!)))),
+    fresh:
+      code === null
+        ? null
+        : leastSurvived(
+            new Slots(placeable, code).sample().map((members) =>
+              lossesSurvived(
+                code.k,
+                members.map((id) => places.get(id)!),
+              ),
+            ),
+          ),
   }
 }
 
@@ -39,7 +66,8 @@ function groupOf(all: readonly PlacementDrive[], slot = 0): GroupInNeed {
   const plan = chooseErasureCode(all, 'auto')!
   return { id: slot + 1, k: plan.k, m: plan.m, members: slotWinners(slot, all, plan) }
 }
-const kindOf = (all: readonly PlacementDrive[], fate: Fate, slot = 0) => remedyFor(groupOf(all, slot), situation(all, fate)).kind
+const kindOf = (all: readonly PlacementDrive[], fate: Fate, slot = 0) =>
+  remedyFor(groupOf(all, slot), situation(all, fate)).kind
 
 test('a member that is dead for good and no spare drive: re-encoded, where new groups outlive more', () => {
   const six = hosts([1, 1, 1, 1, 1, 1])
@@ -59,22 +87,41 @@ test('a drive that an operator declared lost is like one of a dead node', () => 
     const group = groupOf(all)
     const [member = ''] = group.members
     const { nodeId } = all.find(({ driveId }) => driveId === member)!
-    assert.deepEqual(remedyFor(group, situation(all, { lost: [member] })), remedyFor(group, situation(all, { gone: [nodeId] })), `${nodes} drives`)
+    assert.deepEqual(
+      remedyFor(group, situation(all, { lost: [member] })),
+      remedyFor(group, situation(all, { gone: [nodeId] })),
+      `${nodes} drives`,
+    )
   }
   assert.equal(kindOf(hosts([6]), { lost: ['n0d2'] }), 're-encode', 'there is no other drive for the shard')
   assert.equal(kindOf(hosts([7]), { lost: [groupOf(hosts([7])).members[0]!] }), 'move')
   const nine = hosts(Array<number>(9).fill(1))
   const held = groupOf(nine)
   const most = nine.filter(({ driveId }) => held.members.slice(0, held.m + 1).includes(driveId))
-  assert.equal(remedyFor(held, situation(nine, { lost: most.map(({ driveId }) => driveId) })).kind, 'none', 'nothing can be rebuilt any more')
-  assert.equal(remedyFor(held, situation(nine, { gone: most.map(({ nodeId }) => nodeId) })).kind, 'move', 'one of them may come back')
+  assert.equal(
+    remedyFor(held, situation(nine, { lost: most.map(({ driveId }) => driveId) })).kind,
+    'none',
+    'nothing can be rebuilt any more',
+  )
+  assert.equal(
+    remedyFor(held, situation(nine, { gone: most.map(({ nodeId }) => nodeId) })).kind,
+    'move',
+    'one of them may come back',
+  )
 })
 
 test('with a spare drive the shard moves; one that crowds a node or zone is no spare', () => {
   const seven = hosts([1, 1, 1, 1, 1, 1, 1])
   const group = groupOf(seven)
-  const remedy = remedyFor(group, situation(seven, { gone: [seven.find(({ driveId }) => driveId === group.members[2])!.nodeId] }))
-  assert.deepEqual(remedy, { kind: 'move', index: 2, to: seven.find(({ driveId }) => !group.members.includes(driveId))!.driveId })
+  const remedy = remedyFor(
+    group,
+    situation(seven, { gone: [seven.find(({ driveId }) => driveId === group.members[2])!.nodeId] }),
+  )
+  assert.deepEqual(remedy, {
+    kind: 'move',
+    index: 2,
+    to: seven.find(({ driveId }) => !group.members.includes(driveId))!.driveId,
+  })
   // three hosts of three: on the two that are left 4+2 would lie three and three
   const nine = hosts([3, 3, 3])
   assert.equal(kindOf(nine, { gone: ['n1'] }), 're-encode', 'into 3+3')
@@ -84,7 +131,11 @@ test('with a spare drive the shard moves; one that crowds a node or zone is no s
   const gone = situation(zoned, { gone: ['n4'] })
   assert.ok(survivesMore(gone.fresh!, { drives: 2, nodes: 2, zones: 0 }), JSON.stringify([gone.code, gone.fresh]))
   assert.equal(remedyFor(kept, gone).kind, 're-encode')
-  assert.deepEqual(remedyFor(kept, gone, true), { kind: 'move', index: 4, to: 'n6d0' }, 'where there is no room for more than a shard')
+  assert.deepEqual(
+    remedyFor(kept, gone, true),
+    { kind: 'move', index: 4, to: 'n6d0' },
+    'where there is no room for more than a shard',
+  )
 })
 
 test('what only lasts for a reboot is no reason', () => {
@@ -94,10 +145,17 @@ test('what only lasts for a reboot is no reason', () => {
   assert.equal(kindOf(hosts([1, 1, 1]), { gone: ['n0'], away: ['n1'] }), 'none', 'there is nothing to wait for')
   // 4+2 on three hosts of three; with one of them away new groups are 3+3
   const nine = hosts([3, 3, 3])
-  assert.deepEqual([situation(nine, { away: ['n0'] }).code, situation(nine).code].map((plan) => `${plan!.k}+${plan!.m}`), ['3+3', '4+2'])
+  assert.deepEqual(
+    [situation(nine, { away: ['n0'] }).code, situation(nine).code].map((plan) => `${plan!.k}+${plan!.m}`),
+    ['3+3', '4+2'],
+  )
   assert.equal(kindOf(nine, { away: ['n0'] }), 'none')
   const narrow: GroupInNeed = { id: 1, k: 1, m: 1, members: ['n0d0', 'n1d0'] }
-  assert.equal(remedyFor(narrow, situation(six, { away: ['n5'] })).kind, 're-encode', 'what is narrower than both is widened meanwhile')
+  assert.equal(
+    remedyFor(narrow, situation(six, { away: ['n5'] })).kind,
+    're-encode',
+    'what is narrower than both is widened meanwhile',
+  )
 })
 
 test('groups that came to lie on too few nodes or in too few zones are re-encoded, once nobody is away', () => {
@@ -109,8 +167,24 @@ test('groups that came to lie on too few nodes or in too few zones are re-encode
   const relabelled = hosts([1, 1, 1, 1, 1, 1, 1, 1], ['b', ...labels.slice(1), 'a', 'c'])
   assert.equal(remedyFor(group, situation(relabelled)).kind, 're-encode')
   assert.equal(remedyFor(group, situation(relabelled, { away: ['n7'] })).kind, 'none')
-  assert.equal(remedyFor(group, situation(hosts([1, 1, 1, 1, 1, 1], ['b', ...labels.slice(1)]))).kind, 're-encode', 'into 3+2, which keeps the zones')
-  assert.equal(remedyFor(group, situation(hosts([1, 1, 1, 1, 1, 1], labels.map(() => 'a')))).kind, 'none', 'there is no better place')
+  assert.equal(
+    remedyFor(group, situation(hosts([1, 1, 1, 1, 1, 1], ['b', ...labels.slice(1)]))).kind,
+    're-encode',
+    'into 3+2, which keeps the zones',
+  )
+  assert.equal(
+    remedyFor(
+      group,
+      situation(
+        hosts(
+          [1, 1, 1, 1, 1, 1],
+          labels.map(() => 'a'),
+        ),
+      ),
+    ).kind,
+    'none',
+    'there is no better place',
+  )
   // what was written on one host of six drives, when two more have joined
   const old: GroupInNeed = { id: 1, k: 4, m: 2, members: hosts([6]).map(({ driveId }) => driveId) }
   assert.equal(remedyFor(old, situation(hosts([6, 6, 6]))).kind, 're-encode')
@@ -121,16 +195,28 @@ test('a drained drive gives its shard to another one, if the group is protected 
   const seven = hosts([7])
   const group = groupOf(seven)
   const spare = seven.find(({ driveId }) => !group.members.includes(driveId))!.driveId
-  assert.deepEqual(remedyFor(group, situation(seven, { drained: [group.members[3]!] })), { kind: 'move', index: 3, to: spare })
+  assert.deepEqual(remedyFor(group, situation(seven, { drained: [group.members[3]!] })), {
+    kind: 'move',
+    index: 3,
+    to: spare,
+  })
   assert.equal(remedyFor(group, situation(seven, { drained: [spare] })).kind, 'none')
   assert.equal(kindOf(hosts([6]), { drained: ['n0d0'] }), 're-encode', 'into 3+2, which outlives as many')
-  assert.equal(remedyFor(groupOf(hosts([6])), situation(hosts([6]), { drained: ['n0d0'] }), true).kind, 'wait', 'there is no room for that')
+  assert.equal(
+    remedyFor(groupOf(hosts([6])), situation(hosts([6]), { drained: ['n0d0'] }), true).kind,
+    'wait',
+    'there is no room for that',
+  )
   assert.equal(kindOf(hosts([3]), { drained: ['n0d0'] }), 'wait', '1+1 outlives one loss less than 1+2')
   assert.equal(kindOf(hosts([3]), { drained: ['n0d0'], weaker: true }), 're-encode', 'an operator accepts that')
   assert.equal(kindOf(hosts([2]), { drained: ['n0d0'], weaker: true }), 'wait', 'nothing is kept without redundancy')
   const four = hosts([2, 2, 2, 2])
   assert.notEqual(kindOf(four, { drained: ['n1d0', 'n1d1'] }, 1), 'wait', 'a whole node')
-  assert.equal(kindOf(hosts([3, 3]), { drained: ['n1d0', 'n1d1', 'n1d2'] }), 'wait', 'on one node, the loss of the node loses data')
+  assert.equal(
+    kindOf(hosts([3, 3]), { drained: ['n1d0', 'n1d1', 'n1d2'] }),
+    'wait',
+    'on one node, the loss of the node loses data',
+  )
 })
 
 test('whatever dies: what was re-encoded stays, until drives come; and each remedy leads to more', () => {
@@ -143,29 +229,43 @@ test('whatever dies: what was re-encoded stays, until drives come; and each reme
     drained: fc.array(fc.nat(6), { maxLength: 2 }),
     slot: fc.nat(PLACEMENT_SLOTS - 1),
   })
-  fc.assert(fc.property(cluster, ({ counts, zones, relabelled, dead, away, drained, slot }) => {
-    const now = situation(hosts(counts, relabelled), { gone: dead.map((i) => `n${i}`), away: away.map((i) => `n${i}`), drained: drained.map((i) => `n${i}d0`) })
-    const places = (group: GroupInNeed): PlacementDrive[] => group.members.filter((id) => !now.gone.has(id)).map((id) => now.known.get(id)!)
-    let group = groupOf(hosts(counts, zones), slot)
-    const codes = [`${group.k}+${group.m}`]
-    for (let steps = 0; ; steps++) {
-      assert.ok(steps < 8, `no end: ${codes.join(' ')}`)
-      const remedy = remedyFor(group, now)
-      const before = lossesSurvived(group.k, places(group))
-      if (remedy.kind === 're-encode') {
-        group = { id: group.id, ...now.code!, members: slotWinners(slot, now.placeable, chooseErasureCode(now.placeable, 'auto')!) }
-        codes.push(`${group.k}+${group.m}`)
-        assert.ok(steps === 0 || codes.length === 2, `re-encoded again: ${codes.join(' ')}`)
-      } else if (remedy.kind === 'move') {
-        group = { ...group, members: group.members.map((id, i) => (i === remedy.index ? remedy.to : id)) }
-      } else {
-        const stays = group.members.some((id) => now.drained.has(id) && !now.gone.has(id)) && !group.members.some((id) => now.gone.has(id))
-        assert.equal(remedy.kind === 'wait' || !stays, true, 'a drained drive is emptied, or the drain waits')
-        return
+  fc.assert(
+    fc.property(cluster, ({ counts, zones, relabelled, dead, away, drained, slot }) => {
+      const now = situation(hosts(counts, relabelled), {
+        gone: dead.map((i) => `n${i}`),
+        away: away.map((i) => `n${i}`),
+        drained: drained.map((i) => `n${i}d0`),
+      })
+      const places = (group: GroupInNeed): PlacementDrive[] =>
+        group.members.filter((id) => !now.gone.has(id)).map((id) => now.known.get(id)!)
+      let group = groupOf(hosts(counts, zones), slot)
+      const codes = [`${group.k}+${group.m}`]
+      for (let steps = 0; ; steps++) {
+        assert.ok(steps < 8, `no end: ${codes.join(' ')}`)
+        const remedy = remedyFor(group, now)
+        const before = lossesSurvived(group.k, places(group))
+        if (remedy.kind === 're-encode') {
+          group = {
+            id: group.id,
+            ...now.code!,
+            members: slotWinners(slot, now.placeable, chooseErasureCode(now.placeable, 'auto')!),
+          }
+          codes.push(`${group.k}+${group.m}`)
+          assert.ok(steps === 0 || codes.length === 2, `re-encoded again: ${codes.join(' ')}`)
+        } else if (remedy.kind === 'move') {
+          group = { ...group, members: group.members.map((id, i) => (i === remedy.index ? remedy.to : id)) }
+        } else {
+          const stays =
+            group.members.some((id) => now.drained.has(id) && !now.gone.has(id)) &&
+            !group.members.some((id) => now.gone.has(id))
+          assert.equal(remedy.kind === 'wait' || !stays, true, 'a drained drive is emptied, or the drain waits')
+          return
+        }
+        const after = lossesSurvived(group.k, places(group))
+        assert.ok(before === null || after !== null, 'it could be read before')
+        if (before !== null) assert.ok(after!.drives >= before.drives, JSON.stringify({ before, after }))
       }
-      const after = lossesSurvived(group.k, places(group))
-      assert.ok(before === null || after !== null, 'it could be read before')
-      if (before !== null) assert.ok(after!.drives >= before.drives, JSON.stringify({ before, after }))
-    }
-  }), { numRuns: 2000 })
+    }),
+    { numRuns: 2000 },
+  )
 })

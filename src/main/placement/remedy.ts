@@ -1,11 +1,11 @@
 /**
- * Decides what to do with a placement group that protects less than it could: because the drives allow a wider code, because
- * members are gone for good, or because too many members are on one node or in one zone by now. The same for groups with a member on a
- * drive that is being drained. Pure.
+ * Decides what to do with a placement group that protects less than it could: because the drives allow a wider code,
+ * because members are gone for good, or because too many members are on one node or in one zone by now. The same for
+ * groups with a member on a drive that is being drained. Pure.
  *
- * Data is never rewritten back and forth (rule `one-direction`). A group is widened only if the present code protects more. Otherwise, it
- * is re-encoded only if new groups survive more losses in one domain and fewer in none. The new groups have no lost
- * member and the present code, so nothing is left to improve.
+ * Data is never rewritten back and forth (rule `one-direction`). A group is widened only if the present code protects
+ * more. Otherwise, it is re-encoded only if new groups survive more losses in one domain and fewer in none. The new
+ * groups have no lost member and the present code, so nothing is left to improve.
  */
 import { isNarrower, type ErasureCode } from './erasure-code.ts'
 import type { PlacementDrive } from './failure-domains.ts'
@@ -29,7 +29,10 @@ export interface DriveSituation {
   gone: ReadonlySet<string>
   /** Drives that an operator has declared lost. */
   lost: ReadonlySet<string>
-  /** Drives that are emptied. They can be read and take no new shards. `weaker`: an operator accepts that data is protected less. */
+  /**
+   * Drives that are emptied. They can be read and take no new shards. `weaker`: an operator accepts that data is
+   * protected less.
+   */
   drained: ReadonlyMap<string, { weaker: boolean }>
   /** The code of new groups. null: none can be opened. */
   code: ErasureCode | null
@@ -47,19 +50,25 @@ export type Remedy =
   | { kind: 're-encode' }
   /** Move shard `index` to another drive. */
   | { kind: 'move'; index: number; to: string }
-  /** Re-encoding would help, but absent drives may come back. Or a drained drive must keep its shard, because no other way protects as well. */
+  /**
+   * Re-encoding would help, but absent drives may come back. Or a drained drive must keep its shard, because no other
+   * way protects as well.
+   */
   | { kind: 'wait' }
 
 /** Whether the drive will not come back: it is gone for good, or an operator has declared it lost. */
-export const isDead = (driveId: string, { gone, lost }: Pick<DriveSituation, 'gone' | 'lost'>): boolean => gone.has(driveId) || lost.has(driveId)
+export const isDead = (driveId: string, { gone, lost }: Pick<DriveSituation, 'gone' | 'lost'>): boolean =>
+  gone.has(driveId) || lost.has(driveId)
 
 /** How many more members the group can lose. Groups that can lose the fewest come first. */
-export const membersToSpare = ({ m, members }: Pick<GroupInNeed, 'm' | 'members'>, situation: Pick<DriveSituation, 'gone' | 'lost'>): number =>
-  m - members.filter((driveId) => isDead(driveId, situation)).length
+export const membersToSpare = (
+  { m, members }: Pick<GroupInNeed, 'm' | 'members'>,
+  situation: Pick<DriveSituation, 'gone' | 'lost'>,
+): number => m - members.filter((driveId) => isDead(driveId, situation)).length
 
 /**
- * A move writes one shard, re-encoding writes all of them. So a move is preferred if it protects as well. If no drive is left for
- * the shard, or only one on a node or in a zone that has too many already, re-encoding protects better.
+ * A move writes one shard, re-encoding writes all of them. So a move is preferred if it protects as well. If no drive
+ * is left for the shard, or only one on a node or in a zone that has too many already, re-encoding protects better.
  *
  * @param noRoom re-encoding was tried and found no room. A move needs less.
  */
@@ -84,12 +93,16 @@ export function remedyFor(group: GroupInNeed, situation: DriveSituation, noRoom 
   return better && !lasting ? { kind: 'wait' } : { kind: 'none' }
 }
 
-/** Finds another place for shard `index`, whose drive is drained and can still be read. The shard stays if no place protects the group as well. */
+/**
+ * Finds another place for shard `index`, whose drive is drained and can still be read. The shard stays if no place
+ * protects the group as well.
+ */
 function withoutDrained(group: GroupInNeed, index: number, situation: DriveSituation, noRoom: boolean): Remedy {
   const { placeable, known, drained, fresh, whole } = situation
   const now = lossesSurvived(group.k, placesOf(group.members, situation))
   const { weaker } = drained.get(group.members[index]!)!
-  const suffices = (then: LossesSurvived | null): boolean => then !== null && now !== null && (protectsAsWell(then, now) || (weaker && then.drives > 0))
+  const suffices = (then: LossesSurvived | null): boolean =>
+    then !== null && now !== null && (protectsAsWell(then, now) || (weaker && then.drives > 0))
   const to = replacementFor(group, index, placeable, known)
   const moved = to === null ? null : lossesSurvived(group.k, placesOf(group.members.with(index, to), situation))
   const reencodes = whole && !noRoom && suffices(fresh)
@@ -109,7 +122,10 @@ function misplaced(group: GroupInNeed, situation: DriveSituation): boolean {
   return whole && fresh !== null && survived !== null && survivesMore(fresh, survived)
 }
 
-/** The drives of the shards that are not lost. A loop, because this runs for each group of a large cluster, and `flatMap` takes twice as long. */
+/**
+ * The drives of the shards that are not lost. A loop, because this runs for each group of a large cluster, and
+ * `flatMap` takes twice as long.
+ */
 function placesOf(members: readonly string[], situation: DriveSituation): PlacementDrive[] {
   const places: PlacementDrive[] = []
   for (const driveId of members) {
@@ -120,7 +136,10 @@ function placesOf(members: readonly string[], situation: DriveSituation): Placem
 }
 
 /** The first move for a group with lost members, and the losses that the group survives after all possible moves. */
-function afterMoves(group: GroupInNeed, situation: DriveSituation): { first: { index: number; to: string } | null; survived: LossesSurvived | null } {
+function afterMoves(
+  group: GroupInNeed,
+  situation: DriveSituation,
+): { first: { index: number; to: string } | null; survived: LossesSurvived | null } {
   const members = [...group.members]
   let first: { index: number; to: string } | null = null
   for (const [index, driveId] of group.members.entries()) {

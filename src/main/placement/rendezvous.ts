@@ -15,7 +15,10 @@ function unitHash(slot: number, driveId: string): number {
   return (bits + 0.5) / 2 ** 52
 }
 
-/** Cache: the logarithms of a drive's hashes by slot, NaN if not computed yet. For a thousand drives and 256 slots, they take half a second. */
+/**
+ * Cache: the logarithms of a drive's hashes by slot, NaN if not computed yet. For a thousand drives and 256 slots, they
+ * take half a second.
+ */
 const logarithms = new Map<string, Float64Array>()
 const MAX_REMEMBERED_DRIVES = 4096
 
@@ -33,9 +36,10 @@ function logHash(slot: number, driveId: string): number {
 const score = (slot: number, drive: PlacementDrive): number => -weightOf(drive) / logHash(slot, drive.driveId)
 
 /**
- * The first k + m of the ranked drives. No node and no zone holds more of them than the plan allows. Taking the best drive that still
- * fits, one after the other, is the greedy algorithm on a laminar matroid. So it finds k + m drives if that is possible at all, and one
- * more drive changes at most one winner. null: these drives cannot keep the plan's domain.
+ * The first k + m of the ranked drives. No node and no zone holds more of them than the plan allows. Taking the best
+ * drive that still fits, one after the other, is the greedy algorithm on a laminar matroid. So it finds k + m drives if
+ * that is possible at all, and one more drive changes at most one winner. null: these drives cannot keep the plan's
+ * domain.
  */
 export function withinBounds(drives: readonly PlacementDrive[], plan: PlacementPlan, bounds: Bounds): string[] | null {
   const width = plan.k + plan.m
@@ -55,7 +59,8 @@ export function withinBounds(drives: readonly PlacementDrive[], plan: PlacementP
     inZone.set(zoneOf(drive), zone + 1)
     winners.push(drive)
   }
-  // This happens only if the domain is not kept: a node with few large drives cannot take the share that its size suggests.
+  // This happens only if the domain is not kept: a node with few large drives cannot take the share that its size
+  // suggests.
   if (drives.length < width || (winners.length < width && plan.keeps !== 'drive')) return null
   return [...winners, ...passedOver.slice(0, width - winners.length)].map(({ driveId }) => driveId)
 }

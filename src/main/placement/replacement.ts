@@ -10,19 +10,24 @@ export interface ReplaceableGroup {
 }
 
 /**
- * The new drive for shard `index` of the group. It must hold no shard of the group. If possible, its node and its zone then have at
- * most m shards. Weighted rendezvous hashing chooses among the remaining drives, so that the groups of a lost drive
- * spread over all others.
+ * The new drive for shard `index` of the group. It must hold no shard of the group. If possible, its node and its zone
+ * then have at most m shards. Weighted rendezvous hashing chooses among the remaining drives, so that the groups of a
+ * lost drive spread over all others.
  *
  * @param drives drives that take new shards now
  * @param known all drives whose node is known, for the shards that stay
  * @returns null if every drive already holds a shard of the group
  */
-export function replacementFor(group: ReplaceableGroup, index: number, drives: readonly PlacementDrive[], known: ReadonlyMap<string, PlacementDrive>): string | null {
+export function replacementFor(
+  group: ReplaceableGroup,
+  index: number,
+  drives: readonly PlacementDrive[],
+  known: ReadonlyMap<string, PlacementDrive>,
+): string | null {
   const members = new Set(group.members)
   const onNode = new Map<string, number>()
   const inZone = new Map<string, number>()
-  for (const drive of group.members.flatMap((driveId, i) => (i === index ? [] : known.get(driveId) ?? []))) {
+  for (const drive of group.members.flatMap((driveId, i) => (i === index ? [] : (known.get(driveId) ?? [])))) {
     onNode.set(drive.nodeId, (onNode.get(drive.nodeId) ?? 0) + 1)
     inZone.set(zoneOf(drive), (inZone.get(zoneOf(drive)) ?? 0) + 1)
   }
@@ -34,7 +39,8 @@ export function replacementFor(group: ReplaceableGroup, index: number, drives: r
     const score = scoreOf(drive, seeds, group.id)
     if ((best?.crowding === 0 && score <= best.score) || members.has(drive.driveId)) continue
     const crowding = beyond(onNode.get(drive.nodeId)) * group.members.length + beyond(inZone.get(zoneOf(drive)))
-    if (best === null || crowding < best.crowding || (crowding === best.crowding && score > best.score)) best = { driveId: drive.driveId, crowding, score }
+    if (best === null || crowding < best.crowding || (crowding === best.crowding && score > best.score))
+      best = { driveId: drive.driveId, crowding, score }
   }
   return best?.driveId ?? null
 }

@@ -1,18 +1,18 @@
 /**
  * The slots of a cluster, and the drives that each of them wants. Pure.
  *
- * Up to 128 drives, there are 256 slots, and each slot chooses among all drives. Above that, there are two slots for each drive. So
- * every drive gets new data, and has about twelve open groups, however large the cluster is.
+ * Up to 128 drives, there are 256 slots, and each slot chooses among all drives. Above that, there are two slots for
+ * each drive. So every drive gets new data, and has about twelve open groups, however large the cluster is.
  *
- * Slots are added one by one, as in linear hashing (Litwin, 1980): slot 256 takes over half of the drives of slot 0, slot 257 half of
- * those of slot 1, and so on. All other slots stay as they are. A split slot chooses among its own drives only, about a hundred. So one
- * look at each drive is enough to find the drives of any slot.
+ * Slots are added one by one, as in linear hashing (Litwin, 1980): slot 256 takes over half of the drives of slot 0,
+ * slot 257 half of those of slot 1, and so on. All other slots stay as they are. A split slot chooses among its own
+ * drives only, about a hundred. So one look at each drive is enough to find the drives of any slot.
  *
- * A node does not write to all slots. It has one of each 256, its lanes. So the groups that a node opens and publishes do not grow with
- * the cluster.
+ * A node does not write to all slots. It has one of each 256, its lanes. So the groups that a node opens and publishes
+ * do not grow with the cluster.
  *
- * If a slot always had the same drives, some drives would always get twice as much as others. So the slots of a large cluster take
- * turns: whenever a group is full, some slots choose again (`turns`).
+ * If a slot always had the same drives, some drives would always get twice as much as others. So the slots of a large
+ * cluster take turns: whenever a group is full, some slots choose again (`turns`).
  */
 import { assert } from '../../shared/errors.ts'
 import { MAX_FULL_GROUPS, MAX_PLACEMENT_SLOTS, PG_SEAL_BYTES, PLACEMENT_SLOTS } from '../../shared/limits.ts'
@@ -22,11 +22,17 @@ import { mix, scoreOf, seedsOf, seedsOfDrives, type Seeds } from './id-hash.ts'
 import { ranked, withinBounds } from './rendezvous.ts'
 
 const SLOTS_PER_DRIVE = 2
-/** The drives are divided into cells in so many ways. A lane uses one of them. So a drive shares groups with a bounded number of others. */
+/**
+ * The drives are divided into cells in so many ways. A lane uses one of them. So a drive shares groups with a bounded
+ * number of others.
+ */
 const DIVISIONS = 16
 /** After so many turns, every slot has chosen again once. */
 const TURNS = 2 ** 16
-/** Nodes follow the turns in steps, so that they agree nearly all the time. A 64th of the slots chooses again with each step. */
+/**
+ * Nodes follow the turns in steps, so that they agree nearly all the time. A 64th of the slots chooses again with each
+ * step.
+ */
 const TURNS_PER_STEP = TURNS / 64
 
 export class Slots {
@@ -57,7 +63,9 @@ export class Slots {
     return winners
   }
 
-  /** By how much the turns go on when a group is full. So each slot chooses again about as often as its groups are full. */
+  /**
+   * By how much the turns go on when a group is full. So each slot chooses again about as often as its groups are full.
+   */
   get turnsPerFullGroup(): number {
     return this.count === PLACEMENT_SLOTS ? 0 : Math.ceil(TURNS / this.count)
   }
@@ -92,12 +100,18 @@ export class Slots {
   #choose(slot: number): readonly string[] {
     const lane = slot % PLACEMENT_SLOTS
     const turn = this.#turnOf(slot)
-    const within = (drives: readonly PlacementDrive[]): string[] | null => withinBounds(drives, this.#plan, this.#bounds)
+    const within = (drives: readonly PlacementDrive[]): string[] | null =>
+      withinBounds(drives, this.#plan, this.#bounds)
     const isSplit = lane + PLACEMENT_SLOTS < this.count
-    const winners = turn === 0 && !isSplit ? within(ranked(slot, this.#drives))
-      // The drives of a split slot may be on too few nodes or in too few zones.
-      : within(rankedFor(lane, turn, this.#cell(slot))) ?? within(rankedFor(lane, turn, this.#drives))
-    assert(winners !== null, `slot ${slot}: ${this.#drives.length} drives cannot keep each ${this.#plan.keeps} with ${this.#plan.k}+${this.#plan.m}`)
+    const winners =
+      turn === 0 && !isSplit
+        ? within(ranked(slot, this.#drives))
+        : // The drives of a split slot may be on too few nodes or in too few zones.
+          (within(rankedFor(lane, turn, this.#cell(slot))) ?? within(rankedFor(lane, turn, this.#drives)))
+    assert(
+      winners !== null,
+      `slot ${slot}: ${this.#drives.length} drives cannot keep each ${this.#plan.keeps} with ${this.#plan.k}+${this.#plan.m}`,
+    )
     return winners
   }
 
@@ -109,13 +123,15 @@ export class Slots {
     // It has half of its drives if the slot that is split from it exists, or if it was split from another one itself.
     const step = (slot >= half || slot + half < this.count ? this.#size : half) / PLACEMENT_SLOTS
     const cell: PlacementDrive[] = []
-    for (let branch = Math.floor(slot / PLACEMENT_SLOTS); branch < branches.length; branch += step) cell.push(...branches[branch]!)
+    for (let branch = Math.floor(slot / PLACEMENT_SLOTS); branch < branches.length; branch += step)
+      cell.push(...branches[branch]!)
     return cell
   }
 
   #divide(division: number): PlacementDrive[][] {
     const branches = Array.from({ length: MAX_PLACEMENT_SLOTS / PLACEMENT_SLOTS }, (): PlacementDrive[] => [])
-    for (const [i, { bytes }] of seedsOfDrives(this.#drives).entries()) branches[bytes[division]!]!.push(this.#drives[i]!)
+    for (const [i, { bytes }] of seedsOfDrives(this.#drives).entries())
+      branches[bytes[division]!]!.push(this.#drives[i]!)
     return branches
   }
 
@@ -131,19 +147,22 @@ export class Slots {
 
   /** How often the slot has chosen again. Neighbours in number are far apart in time. */
   #turnOf(slot: number): number {
-    return Math.floor((this.#turns + (slot * 40_503) % TURNS) / TURNS)
+    return Math.floor((this.#turns + ((slot * 40_503) % TURNS)) / TURNS)
   }
 }
 
 /** The winners of one slot. */
-export const slotWinners = (slot: number, drives: readonly PlacementDrive[], plan: PlacementPlan): readonly string[] => new Slots(drives, plan).winners(slot)
+export const slotWinners = (slot: number, drives: readonly PlacementDrive[], plan: PlacementPlan): readonly string[] =>
+  new Slots(drives, plan).winners(slot)
 
 /** How many slots so many drives have. */
-export const slotCount = (drives: number): number => Math.min(MAX_PLACEMENT_SLOTS, Math.max(PLACEMENT_SLOTS, drives * SLOTS_PER_DRIVE))
+export const slotCount = (drives: number): number =>
+  Math.min(MAX_PLACEMENT_SLOTS, Math.max(PLACEMENT_SLOTS, drives * SLOTS_PER_DRIVE))
 
 /**
- * A group with this much data is full, and gets no more. The size grows with the drives, if there are more than about 1,500 drives of 16 TiB.
- * So the number of groups has a bound. With 16,000 equal drives and 4 + 2, each shard of a full group takes 1 % of a drive.
+ * A group with this much data is full, and gets no more. The size grows with the drives, if there are more than about
+ * 1,500 drives of 16 TiB. So the number of groups has a bound. With 16,000 equal drives and 4 + 2, each shard of a full
+ * group takes 1 % of a drive.
  */
 export const fullGroupBytes = (drives: readonly PlacementDrive[]): number =>
   Math.max(PG_SEAL_BYTES, drives.reduce((sum, { totalBytes }) => sum + totalBytes, 0) / MAX_FULL_GROUPS)

@@ -1,4 +1,7 @@
-/** The account that the embedded Postgres runs under. Postgres refuses to run as root, so a root process gives it another one. */
+/**
+ * The account that the embedded Postgres runs under. Postgres refuses to run as root, so a root process gives it
+ * another one.
+ */
 import { spawnSync } from 'node:child_process'
 import { lchownSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { userInfo } from 'node:os'
@@ -21,16 +24,26 @@ export function postgresAccount(dataDir: string): Account {
   const owner = ownerOf(dataDir)
   if (own !== 0) {
     if (owner && owner.uid !== own) {
-      throw new Error(`${dataDir} belongs to user ${owner.uid}, and this process runs as user ${own}: run anvil as the user who created it`)
+      throw new Error(
+        `${dataDir} belongs to user ${owner.uid}, and this process runs as user ${own}: run anvil as the user who created it`,
+      )
     }
     return { uid: own, gid: process.getgid!(), name: ownName(), foreign: false }
   }
   const known = accounts()
   if (owner && owner.uid !== 0) {
-    return { uid: owner.uid, gid: owner.gid, name: known.find((one) => one.uid === owner.uid)?.name ?? String(owner.uid), foreign: true }
+    return {
+      uid: owner.uid,
+      gid: owner.gid,
+      name: known.find((one) => one.uid === owner.uid)?.name ?? String(owner.uid),
+      foreign: true,
+    }
   }
   const chosen = known.find((one) => one.name === 'postgres') ?? known.find((one) => one.name === 'nobody')
-  if (!chosen) throw new Error('the embedded Postgres does not run as root, and this system has neither a user postgres nor nobody: run anvil as an ordinary user')
+  if (!chosen)
+    throw new Error(
+      'the embedded Postgres does not run as root, and this system has neither a user postgres nor nobody: run anvil as an ordinary user',
+    )
   return { ...chosen, foreign: true }
 }
 
@@ -41,12 +54,19 @@ export const clientNames = (): string[] => [...new Set([ownName(), 'root'])]
 export function canReach(account: Account, path: string): boolean {
   if (!account.foreign) return true
   const probe = spawnSync('/bin/sh', ['-c', 'test -r "$1" && test -x "$1"', 'sh', path], {
-    uid: account.uid, gid: account.gid, cwd: '/', env: { PATH: '/usr/bin:/bin' }, stdio: 'ignore',
+    uid: account.uid,
+    gid: account.gid,
+    cwd: '/',
+    env: { PATH: '/usr/bin:/bin' },
+    stdio: 'ignore',
   })
   return probe.status === 0
 }
 
-/** Makes the account the owner of all in a folder. It follows no link. The folder is last, so its owner shows that all is done. */
+/**
+ * Makes the account the owner of all in a folder. It follows no link. The folder is last, so its owner shows that all
+ * is done.
+ */
 export function giveTo(account: Account, folder: string): void {
   if (!account.foreign) return
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
@@ -60,7 +80,10 @@ function ownName(): string {
   try {
     return userInfo().username
   } catch (cause) {
-    throw new Error(`user ${process.getuid!()} has no name on this system, and the embedded Postgres needs one: add it to /etc/passwd, or set GLOBAL_DATABASE_URL and REGIONAL_DATABASE_URL`, { cause })
+    throw new Error(
+      `user ${process.getuid!()} has no name on this system, and the embedded Postgres needs one: add it to /etc/passwd, or set GLOBAL_DATABASE_URL and REGIONAL_DATABASE_URL`,
+      { cause },
+    )
   }
 }
 

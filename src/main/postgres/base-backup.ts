@@ -1,6 +1,7 @@
 /**
- * A base backup of the embedded Postgres: all of its files as a tar stream, made while the server runs. Together with the WAL since
- * its start they give the database back. https://www.postgresql.org/docs/18/protocol-replication.html (BASE_BACKUP)
+ * A base backup of the embedded Postgres: all of its files as a tar stream, made while the server runs. Together with
+ * the WAL since its start they give the database back. https://www.postgresql.org/docs/18/protocol-replication.html
+ * (BASE_BACKUP)
  */
 import { Readable } from 'node:stream'
 import type { ClientConfig, Connection } from 'pg'
@@ -18,12 +19,23 @@ export interface BaseBackup {
 /** First byte of a message that carries a part of the tar file. */
 const TAR_DATA = 0x64
 
-/** @param maxRateKbps how fast the backup may read, to leave the disk to requests @throws what `work` throws, and errors of the server */
-export async function withBaseBackup<T>(config: ClientConfig, maxRateKbps: number, work: (backup: BaseBackup) => Promise<T>): Promise<T> {
+/**
+ * @param maxRateKbps how fast the backup may read, to leave the disk to requests
+ * @throws what `work` throws, and errors of the server
+ */
+export async function withBaseBackup<T>(
+  config: ClientConfig,
+  maxRateKbps: number,
+  work: (backup: BaseBackup) => Promise<T>,
+): Promise<T> {
   const client = new DatabaseClient({ ...config, replication: 'true' } as ClientConfig)
   await client.connect()
   try {
-    const query = client.query(new BaseBackupQuery(`BASE_BACKUP (LABEL 'anvil', CHECKPOINT 'fast', WAL false, MANIFEST 'no', MAX_RATE ${maxRateKbps})`))
+    const query = client.query(
+      new BaseBackupQuery(
+        `BASE_BACKUP (LABEL 'anvil', CHECKPOINT 'fast', WAL false, MANIFEST 'no', MAX_RATE ${maxRateKbps})`,
+      ),
+    )
     return await work({ start: await query.start, tar: query.tar, end: query.end })
   } finally {
     await client.end()

@@ -5,10 +5,10 @@
  *
  * **Several servers** in one URL: `connect` finds the primary.
  *
- * **`channel_binding=require`.** The client never sends the password. Client and server prove to each other
- * that they know it, and the proof is bound to this TLS connection (SCRAM-SHA-256-PLUS, RFC 5802 and 5929). So nobody in between
- * can pose as the server, and hosts need not know its certificate. pg itself uses channel binding if the server offers it, but also
- * accepts any other answer, even a request for the plain password.
+ * **`channel_binding=require`.** The client never sends the password. Client and server prove to each other that they
+ * know it, and the proof is bound to this TLS connection (SCRAM-SHA-256-PLUS, RFC 5802 and 5929). So nobody in between
+ * can pose as the server, and hosts need not know its certificate. pg itself uses channel binding if the server offers
+ * it, but also accepts any other answer, even a request for the plain password.
  */
 import type { Socket } from 'node:net'
 import { callbackify } from 'node:util'
@@ -23,13 +23,14 @@ interface SaslMessage {
 }
 
 /**
- * The kernel asks whether the server is still there when a connection has been quiet for this long, and ends the connection after ten
- * more seconds without an answer. By default it would begin after two hours.
+ * The kernel asks whether the server is still there when a connection has been quiet for this long, and ends the
+ * connection after ten more seconds without an answer. By default it would begin after two hours.
  */
 const KEEP_ALIVE_MS = 5000
 
-const NO_PROOF = 'the database server does not prove that it knows the password (channel_binding=require). '
-  + 'It must use TLS (sslmode=require) and scram-sha-256. If it does, somebody in between is answering in its place'
+const NO_PROOF =
+  'the database server does not prove that it knows the password (channel_binding=require). ' +
+  'It must use TLS (sslmode=require) and scram-sha-256. If it does, somebody in between is answering in its place'
 
 export class DatabaseClient extends pg.Client {
   readonly #config: pg.ClientConfig
@@ -67,7 +68,8 @@ export class DatabaseClient extends pg.Client {
   override connect(): Promise<pg.Client>
   override connect(callback: ((error: Error) => void) | ((error: null, client: pg.Client) => void)): void
   override connect(callback?: (error: never, client: pg.Client) => void): Promise<pg.Client> | void {
-    // If the connection is lost while it is opened, pg throws the error and also emits it. Without a listener, that would end the process.
+    // If the connection is lost while it is opened, pg throws the error and also emits it. Without a listener, that
+    // would end the process.
     this.on('error', () => {})
     const connected = this.#urls.length === 0 ? this.#open() : this.#connectToPrimary()
     if (callback === undefined) return connected
@@ -91,7 +93,8 @@ export class DatabaseClient extends pg.Client {
 
   async #connectToPrimary(): Promise<pg.Client> {
     const servers = this.#urls.map(serverOf)
-    const ask: Ask = ({ host, port }) => this.#ask(this.#urls[servers.findIndex((one) => one.host === host && one.port === port)]!)
+    const ask: Ask = ({ host, port }) =>
+      this.#ask(this.#urls[servers.findIndex((one) => one.host === host && one.port === port)]!)
     const finder = PrimaryFinder.of(servers)
     const server = await finder.find(ask)
     // Callers end a connection that takes too long by destroying its socket. Connecting would open that socket again.
@@ -116,7 +119,11 @@ export class DatabaseClient extends pg.Client {
   }
 
   async #ask(connectionString: string): Promise<number | null> {
-    const client = new DatabaseClient({ ...this.#config, connectionString, query_timeout: this.#config.connectionTimeoutMillis })
+    const client = new DatabaseClient({
+      ...this.#config,
+      connectionString,
+      query_timeout: this.#config.connectionTimeoutMillis,
+    })
     try {
       await client.connect()
       return await timelineOf(client)
@@ -128,7 +135,11 @@ export class DatabaseClient extends pg.Client {
 
 /** null for a standby. The names of WAL files begin with the timeline. */
 async function timelineOf(client: pg.Client): Promise<number | null> {
-  const { rows: [row] } = await client.query<{ file: string }>('SELECT pg_walfile_name(pg_current_wal_lsn()) AS file WHERE NOT pg_is_in_recovery()')
+  const {
+    rows: [row],
+  } = await client.query<{ file: string }>(
+    'SELECT pg_walfile_name(pg_current_wal_lsn()) AS file WHERE NOT pg_is_in_recovery()',
+  )
   return row === undefined ? null : Number.parseInt(row.file.slice(0, 8), 16)
 }
 

@@ -23,7 +23,10 @@ export function clientConfigOfUrl(url: string): ClientConfig {
 
 /** `host:port/database`, for messages: no user, no password. */
 export function describe(config: ClientConfig): string {
-  const { server, database } = parseDatabaseUrl(config.connectionString ?? '') ?? { server: config.host, database: config.database }
+  const { server, database } = parseDatabaseUrl(config.connectionString ?? '') ?? {
+    server: config.host,
+    database: config.database,
+  }
   return `${server}/${database}`
 }
 
@@ -58,21 +61,40 @@ export function sqlState(error: unknown): string | null {
 }
 
 /**
- * Whether an error says that the database is away for now (connection lost or refused, shutting down, recovering, out of
- * connections, a statement that took too long, a server that is read-only since it is no longer the primary). Any other error
- * would come again.
+ * Whether an error says that the database is away for now (connection lost or refused, shutting down, recovering, out
+ * of connections, a statement that took too long, a server that is read-only since it is no longer the primary). Any
+ * other error would come again.
  */
 export function isUnavailable(error: unknown): boolean {
   const state = sqlState(error)
   if (error instanceof NoPrimaryError) return true
   if (state === null) return error instanceof Error && (hasNetworkCode(error) || DRIVER_MESSAGES.test(error.message))
-  return state.startsWith('08') || state.startsWith('57P') || state.startsWith('53') || state === '57014' || state === '25006'
+  return (
+    state.startsWith('08') ||
+    state.startsWith('57P') ||
+    state.startsWith('53') ||
+    state === '57014' ||
+    state === '25006'
+  )
 }
 
 /** Messages of pg, without a code, for lost connections and missing answers. */
-const DRIVER_MESSAGES = /^(?:Connection terminated|Connection ended|timeout expired|timeout exceeded when trying to connect|Query read timeout|Client (?:has encountered a connection error|was closed) and is not queryable)/
+const DRIVER_MESSAGES =
+  /^(?:Connection terminated|Connection ended|timeout expired|timeout exceeded when trying to connect|Query read timeout|Client (?:has encountered a connection error|was closed) and is not queryable)/
 
-const NETWORK_CODES = new Set(['ECONNREFUSED', 'ECONNRESET', 'ECONNABORTED', 'EPIPE', 'ETIMEDOUT', 'EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN', 'ENOTFOUND', 'EAI_AGAIN', 'EADDRNOTAVAIL'])
+const NETWORK_CODES = new Set([
+  'ECONNREFUSED',
+  'ECONNRESET',
+  'ECONNABORTED',
+  'EPIPE',
+  'ETIMEDOUT',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
+  'EHOSTDOWN',
+  'ENOTFOUND',
+  'EAI_AGAIN',
+  'EADDRNOTAVAIL',
+])
 
 /** A missing Unix socket gives ENOENT, like a missing file. The failed system call shows which of them it was. */
 function hasNetworkCode(error: Error): boolean {

@@ -1,6 +1,21 @@
-/** Finds the binaries of the embedded Postgres, repairs their library links, and copies them if their account cannot reach them. */
+/**
+ * Finds the binaries of the embedded Postgres, repairs their library links, and copies them if their account cannot
+ * reach them.
+ */
 import { execFileSync } from 'node:child_process'
-import { chmodSync, cpSync, existsSync, lstatSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs'
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+} from 'node:fs'
 import { createRequire } from 'node:module'
 import { basename, dirname, join } from 'node:path'
 import { hasCode } from '../secrets/private-file.ts'
@@ -28,13 +43,22 @@ function locate(): { native: string; version: string } {
     const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string }
     return { native: join(root, 'native'), version }
   } catch (cause) {
-    throw new Error(`the embedded Postgres (${name}) is not installed: run npm ci, or set GLOBAL_DATABASE_URL and REGIONAL_DATABASE_URL`, { cause })
+    throw new Error(
+      `the embedded Postgres (${name}) is not installed: run npm ci, or set GLOBAL_DATABASE_URL and REGIONAL_DATABASE_URL`,
+      { cause },
+    )
   }
 }
 
-/** The package ships its libraries without the links of their sonames; its install script, which may not have run, makes them. */
+/**
+ * The package ships its libraries without the links of their sonames; its install script, which may not have run, makes
+ * them.
+ */
 function makeLibraryLinks(native: string): void {
-  const links = JSON.parse(readFileSync(join(native, 'pg-symlinks.json'), 'utf8')) as { source: string; target: string }[]
+  const links = JSON.parse(readFileSync(join(native, 'pg-symlinks.json'), 'utf8')) as {
+    source: string
+    target: string
+  }[]
   for (const { source, target } of links) {
     const link = join(native, '..', target)
     if (lstatSync(link, { throwIfNoEntry: false })) continue
@@ -54,7 +78,9 @@ function reachableCopy(native: string, version: string, account: Account): strin
     const { uid, mode } = statSync(copy)
     if (uid === 0 && (mode & 0o022) === 0 && canReach(account, join(copy, 'bin', 'postgres'))) return copy
   }
-  throw new Error(`user ${account.name}, who runs the embedded Postgres, cannot reach ${native}: put the checkout into a folder that every user may enter, or run anvil as an ordinary user`)
+  throw new Error(
+    `user ${account.name}, who runs the embedded Postgres, cannot reach ${native}: put the checkout into a folder that every user may enter, or run anvil as an ordinary user`,
+  )
 }
 
 function makeCopy(native: string, parent: string, copy: string): boolean {
@@ -67,7 +93,8 @@ function makeCopy(native: string, parent: string, copy: string): boolean {
     throw error
   }
   try {
-    for (const part of ['bin', 'lib', 'share']) cpSync(join(native, part), join(temporary, part), { recursive: true, verbatimSymlinks: true })
+    for (const part of ['bin', 'lib', 'share'])
+      cpSync(join(native, part), join(temporary, part), { recursive: true, verbatimSymlinks: true })
     // Readable for everybody, whatever umask the package was installed with. It is on the disk before it gets its name.
     execFileSync('chmod', ['-R', 'a+rX,go-w', temporary])
     execFileSync('sync', ['-f', temporary])

@@ -1,4 +1,6 @@
-/** The paths of the embedded Postgres. All are below ANVIL_STATE_DIR, except for a socket whose path would be too long. */
+/**
+ * The paths of the embedded Postgres. All are below ANVIL_STATE_DIR, except for a socket whose path would be too long.
+ */
 import { createHash } from 'node:crypto'
 import { lstatSync, mkdirSync, realpathSync, rmdirSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,10 +1,10 @@
 /**
- * Brings a database to the schema that this version of the code needs. A set of migrations is a folder of SQL files named
- * `0001_what.sql`, applied in order, each in a transaction of its own together with the row that records it. A session
- * advisory lock lets any number of processes do this at once.
+ * Brings a database to the schema that this version of the code needs. A set of migrations is a folder of SQL files
+ * named `0001_what.sql`, applied in order, each in a transaction of its own together with the row that records it. A
+ * session advisory lock lets any number of processes do this at once.
  *
- * Nodes of the version before go on with the new schema while a cluster is upgraded, so a migration only adds what they need not
- * know. If that is impossible, its first line is {@link BREAKING}. Then older versions refuse to start.
+ * Nodes of the version before go on with the new schema while a cluster is upgraded, so a migration only adds what they
+ * need not know. If that is impossible, its first line is {@link BREAKING}. Then older versions refuse to start.
  */
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -53,9 +53,15 @@ export const migrationNames = (folder: string): string[] => readMigrations(folde
 /**
  * Applies the missing migrations, and returns their names.
  * @param upTo apply only this many migrations of the set, to import what an earlier version exported
- * @throws SchemaError when the server is older than Postgres 18, is a standby, is ahead of the code, or was migrated by other files
+ * @throws SchemaError when the server is older than Postgres 18, is a standby, is ahead of the code, or was migrated by
+ *   other files
  */
-export async function migrate(config: ClientConfig, folder: string, logger?: Logger, upTo = Infinity): Promise<string[]> {
+export async function migrate(
+  config: ClientConfig,
+  folder: string,
+  logger?: Logger,
+  upTo = Infinity,
+): Promise<string[]> {
   const migrations = readMigrations(folder)
   const set = basename(folder)
   return withClient(config, async (client) => {
@@ -76,8 +82,11 @@ export async function schemaState(config: ClientConfig, folder: string): Promise
   const migrations = readMigrations(folder)
   return withClient(config, async (client) => {
     await checkServer(client, config)
-    const { rows } = await client.query<{ found: string | null }>(`SELECT to_regclass('anvil_migrations')::text AS found`)
-    const look = async (): Promise<Migration[]> => (rows[0]?.found ? pendingOf(client, basename(folder), migrations, config) : migrations)
+    const { rows } = await client.query<{ found: string | null }>(
+      `SELECT to_regclass('anvil_migrations')::text AS found`,
+    )
+    const look = async (): Promise<Migration[]> =>
+      rows[0]?.found ? pendingOf(client, basename(folder), migrations, config) : migrations
     let pending = await look()
     if (pending.length > 0 && pending.length < migrations.length) {
       // Another node may be migrating right now. Wait for it, and compare again.
@@ -92,9 +101,10 @@ async function apply(client: Client, set: string, migration: Migration, logger?:
   try {
     await inTransaction(client, async () => {
       await client.query(migration.sql)
-      await client.query('INSERT INTO anvil_migrations (set, version, name, checksum, breaking) VALUES ($1, $2, $3, $4, $5)', [
-        set, migration.version, migration.name, migration.checksum, migration.breaking,
-      ])
+      await client.query(
+        'INSERT INTO anvil_migrations (set, version, name, checksum, breaking) VALUES ($1, $2, $3, $4, $5)',
+        [set, migration.version, migration.name, migration.checksum, migration.breaking],
+      )
     })
   } catch (cause) {
     if (sqlState(cause) === null) throw cause
@@ -103,18 +113,32 @@ async function apply(client: Client, set: string, migration: Migration, logger?:
   logger?.info({ set, migration: migration.name }, 'migration applied')
 }
 
-/** The missing migrations. Checks first that the applied ones are these files, and that this version can live with further ones. */
-async function pendingOf(client: Client, set: string, migrations: Migration[], config: ClientConfig): Promise<Migration[]> {
+/**
+ * The missing migrations. Checks first that the applied ones are these files, and that this version can live with
+ * further ones.
+ */
+async function pendingOf(
+  client: Client,
+  set: string,
+  migrations: Migration[],
+  config: ClientConfig,
+): Promise<Migration[]> {
   // The column `breaking` may be missing: a look changes nothing.
   const { rows } = await client.query<{ version: number; name: string; checksum: string; breaking: string | null }>(
-    `SELECT version, name, checksum, to_jsonb(m) ->> 'breaking' AS breaking FROM anvil_migrations m WHERE set = $1 ORDER BY version`, [set],
+    `SELECT version, name, checksum, to_jsonb(m) ->> 'breaking' AS breaking FROM anvil_migrations m WHERE set = $1 ORDER BY version`,
+    [set],
   )
   for (const [i, row] of rows.entries()) {
     const migration = migrations[i]
     if (!migration && row.breaking !== 'true') continue
-    if (!migration) throw new SchemaError(`the ${set} database ${describe(config)} is ahead of this version of anvil (it has ${row.name}): start a version at least as new as the one that migrated it`)
+    if (!migration)
+      throw new SchemaError(
+        `the ${set} database ${describe(config)} is ahead of this version of anvil (it has ${row.name}): start a version at least as new as the one that migrated it`,
+      )
     if (migration.version !== row.version || migration.checksum !== row.checksum) {
-      throw new SchemaError(`the ${set} database ${describe(config)} was migrated with another ${row.name} than this version of anvil has: start the version that migrated it`)
+      throw new SchemaError(
+        `the ${set} database ${describe(config)} was migrated with another ${row.name} than this version of anvil has: start the version that migrated it`,
+      )
     }
   }
   return migrations.slice(rows.length)
@@ -126,23 +150,30 @@ async function checkServer(client: Client, config: ClientConfig): Promise<void> 
   )
   const server = rows[0]!
   if (Math.floor(Number(server.number) / 10_000) < MIN_SERVER_VERSION) {
-    throw new SchemaError(`${describe(config)} is Postgres ${server.version}; Anvil needs ${MIN_SERVER_VERSION} or newer`)
+    throw new SchemaError(
+      `${describe(config)} is Postgres ${server.version}; Anvil needs ${MIN_SERVER_VERSION} or newer`,
+    )
   }
   if (server.standby) throw new SchemaError(`${describe(config)} is a standby; Anvil needs the primary`)
   // A pooler tells its clients other process ids than the server.
-  if ((client as unknown as { processID: number }).processID !== server.pid) await refuseSharedConnections(client, config)
+  if ((client as unknown as { processID: number }).processID !== server.pid)
+    await refuseSharedConnections(client, config)
 }
 
 /**
- * Refuses a pooler that lets clients share a connection between their transactions. Settings, prepared statements and locks would then
- * reach the wrong client. And to settle a lost commit, Anvil ends the server process of its connection.
+ * Refuses a pooler that lets clients share a connection between their transactions. Settings, prepared statements and
+ * locks would then reach the wrong client. And to settle a lost commit, Anvil ends the server process of its
+ * connection.
  */
 async function refuseSharedConnections(client: Client, config: ClientConfig): Promise<void> {
-  const pidOf = async (one: Client): Promise<number> => (await one.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')).rows[0]!.pid
+  const pidOf = async (one: Client): Promise<number> =>
+    (await one.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')).rows[0]!.pid
   await withClient({ ...config, query_timeout: POOLER_TIMEOUT_MS }, async (other) => {
     for (let tries = 0; tries < POOLER_TRIES; tries++) {
       if ((await pidOf(client)) !== (await pidOf(other))) continue
-      throw new SchemaError(`${describe(config)} is a connection pooler that shares connections between transactions. Set pool_mode=session (PgBouncer), or name the Postgres server itself`)
+      throw new SchemaError(
+        `${describe(config)} is a connection pooler that shares connections between transactions. Set pool_mode=session (PgBouncer), or name the Postgres server itself`,
+      )
     }
   })
 }
@@ -158,11 +189,20 @@ async function lock(client: Client, logger?: Logger): Promise<void> {
 }
 
 function readMigrations(folder: string): Migration[] {
-  const names = readdirSync(folder).filter((name) => name.endsWith('.sql')).toSorted()
+  const names = readdirSync(folder)
+    .filter((name) => name.endsWith('.sql'))
+    .toSorted()
   return names.map((name, i) => {
     const version = Number(/^(\d{4})_[a-z0-9_]+\.sql$/.exec(name)?.[1])
-    if (version !== i + 1) throw new SchemaError(`${join(folder, name)} must be named ${String(i + 1).padStart(4, '0')}_what.sql`)
+    if (version !== i + 1)
+      throw new SchemaError(`${join(folder, name)} must be named ${String(i + 1).padStart(4, '0')}_what.sql`)
     const sql = readFileSync(join(folder, name), 'utf8')
-    return { version, name: name.slice(0, -4), sql, checksum: createHash('sha256').update(sql).digest('hex'), breaking: sql.startsWith(BREAKING) }
+    return {
+      version,
+      name: name.slice(0, -4),
+      sql,
+      checksum: createHash('sha256').update(sql).digest('hex'),
+      breaking: sql.startsWith(BREAKING),
+    }
   })
 }

@@ -36,7 +36,11 @@ export function findPostmaster(layout: Layout): Postmaster | null {
 export function startPostmaster(layout: Layout, account: Account, install: Installation): Postmaster {
   replaceStalePid(layout.data)
   rotateLog(layout.log)
-  const log = openSync(layout.log, constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NOFOLLOW, 0o600)
+  const log = openSync(
+    layout.log,
+    constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NOFOLLOW,
+    0o600,
+  )
   const home = homeForChild(layout, account)
   let child: ChildProcess
   try {
@@ -61,14 +65,18 @@ export function startPostmaster(layout: Layout, account: Account, install: Insta
 
 /** All processes that use these files: the postmaster, its children, and children that outlived it. */
 export function processesIn(data: string): number[] {
-  return readdirSync('/proc').filter((name) => /^\d+$/.test(name)).map(Number).filter((pid) => usesFiles(pid, data))
+  return readdirSync('/proc')
+    .filter((name) => /^\d+$/.test(name))
+    .map(Number)
+    .filter((pid) => usesFiles(pid, data))
 }
 
 /** Kills all of them, without a checkpoint. Resolves when they are gone. @throws Error if one does not end */
 export async function endProcessesIn(data: string): Promise<void> {
   const deadline = Date.now() + END_MS
   for (let left = processesIn(data); left.length > 0; left = processesIn(data)) {
-    if (Date.now() > deadline) throw new Error(`a server still works in ${data} and does not end (process ${left.join(', ')})`)
+    if (Date.now() > deadline)
+      throw new Error(`a server still works in ${data} and does not end (process ${left.join(', ')})`)
     for (const pid of left) kill(pid, 'SIGQUIT')
     await sleep(WATCH_EVERY_MS)
   }
@@ -110,9 +118,9 @@ function pidOfFile(data: string): number | null {
 }
 
 /**
- * After a crash of the host or a restart of its container, another process may have the pid in postmaster.pid, and Postgres
- * would refuse to start. Postgres ignores the pid of its own parent, so that is written there. The rest of the file stays:
- * with it, Postgres makes sure that no old process is left.
+ * After a crash of the host or a restart of its container, another process may have the pid in postmaster.pid, and
+ * Postgres would refuse to start. Postgres ignores the pid of its own parent, so that is written there. The rest of the
+ * file stays: with it, Postgres makes sure that no old process is left.
  */
 function replaceStalePid(data: string): void {
   const pid = pidOfFile(data)

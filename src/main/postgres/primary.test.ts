@@ -23,10 +23,16 @@ test('the primary is found among standbys and dead servers, once for all connect
 
 test('without a primary, the database is away for now; a wrong password is an error of its own', async () => {
   const finder = PrimaryFinder.of(servers('two'))
-  await assert.rejects(finder.find(async () => null), (error: Error) => isUnavailable(error) && /two-a:5432: is a standby; two-b/.test(error.message))
+  await assert.rejects(
+    finder.find(async () => null),
+    (error: Error) => isUnavailable(error) && /two-a:5432: is a standby; two-b/.test(error.message),
+  )
   const refusal = Object.assign(new pg.DatabaseError('no such user', 0, 'error'), { code: '28P01' })
-  await assert.rejects(finder.find(async ({ host }) => {
-    if (host === 'two-b') throw refusal
-    return null
-  }), refusal)
+  await assert.rejects(
+    finder.find(async ({ host }) => {
+      if (host === 'two-b') throw refusal
+      return null
+    }),
+    refusal,
+  )
 })

@@ -1,9 +1,10 @@
 /**
- * Finds the primary among the servers of one database URL (`postgres://user@a,b,c/anvil`). All are asked at once, and the answer is
- * kept until a connection is lost.
+ * Finds the primary among the servers of one database URL (`postgres://user@a,b,c/anvil`). All are asked at once, and
+ * the answer is kept until a connection is lost.
  *
- * A host that has lost its power is silent: it neither closes connections nor refuses new ones. So a search does not wait for it, and
- * when another server has become the primary, all connections to the old one are cut. Otherwise each would cost a request its timeout.
+ * A host that has lost its power is silent: it neither closes connections nor refuses new ones. So a search does not
+ * wait for it, and when another server has become the primary, all connections to the old one are cut. Otherwise each
+ * would cost a request its timeout.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
@@ -58,7 +59,9 @@ export class PrimaryFinder {
   async find(ask: Ask): Promise<Server> {
     const isWatched = this.#clients.size > 0 || performance.now() - this.#watchedMs < UNWATCHED_MS
     if (this.#last !== null && isWatched && !this.#isInDoubt) return this.#last.server
-    this.#search ??= search(this.#servers, this.#last?.timeline ?? 0, ask).then((found) => this.#adopt(found)).finally(() => (this.#search = null))
+    this.#search ??= search(this.#servers, this.#last?.timeline ?? 0, ask)
+      .then((found) => this.#adopt(found))
+      .finally(() => (this.#search = null))
     return this.#search
   }
 
@@ -71,19 +74,24 @@ export class PrimaryFinder {
     })
   }
 
-  /** The client's connection has failed. If other connections may be waiting for a silent server, the search begins at once. */
+  /**
+   * The client's connection has failed. If other connections may be waiting for a silent server, the search begins at
+   * once.
+   */
   lost(client: pg.Client, ask: Ask): void {
     // A connection to an earlier primary says nothing about this one.
     if (this.#last === null || nameOf(client) !== nameOf(this.#last.server)) return
     this.#isInDoubt = true
     this.#clients.delete(client)
-    if (this.#clients.size > 0) this.find(ask).catch(() => {}) // The next connection searches again, and gets the error.
+    // The next connection searches again, and gets the error.
+    if (this.#clients.size > 0) this.find(ask).catch(() => {})
   }
 
   #adopt(found: Found): Server {
     if (found.server !== this.#last?.server) {
       // Without a promotion, both names may lead to the same server.
-      if (found.timeline !== this.#last?.timeline) for (const client of this.#clients) client.connection.stream.destroy()
+      if (found.timeline !== this.#last?.timeline)
+        for (const client of this.#clients) client.connection.stream.destroy()
       this.#clients.clear()
     }
     this.#last = found
@@ -102,11 +110,15 @@ async function search(servers: readonly Server[], leastTimeline: number, ask: As
   const asPrimary = async (server: Server): Promise<Found> => {
     let timeline = await firstAnswers.get(server)!
     while (timeline === null) {
-      if ((await Promise.race([end.promise, sleep(ASK_AGAIN_MS, 'again', { ref: false })])) === 'end') throw new NoPrimaryError('is a standby')
+      if ((await Promise.race([end.promise, sleep(ASK_AGAIN_MS, 'again', { ref: false })])) === 'end')
+        throw new NoPrimaryError('is a standby')
       timeline = await ask(server)
     }
     // Each promotion raises the timeline. What is written to an old primary that has come back would be lost.
-    if (timeline < leastTimeline) throw new NoPrimaryError(`is an earlier primary, on timeline ${timeline} instead of ${leastTimeline}. If you have restored it on purpose, restart this node`)
+    if (timeline < leastTimeline)
+      throw new NoPrimaryError(
+        `is an earlier primary, on timeline ${timeline} instead of ${leastTimeline}. If you have restored it on purpose, restart this node`,
+      )
     return { server, timeline }
   }
 
@@ -116,7 +128,10 @@ async function search(servers: readonly Server[], leastTimeline: number, ask: As
     const reasons = (error as AggregateError).errors as Error[]
     const refusal = reasons.find((reason) => reason instanceof pg.DatabaseError && /^(28|3D)/.test(reason.code ?? ''))
     if (refusal !== undefined) throw refusal
-    throw new NoPrimaryError(`no server is a primary (${servers.map((server, i) => `${nameOf(server)}: ${reasons[i]!.message}`).join('; ')})`, { cause: error })
+    throw new NoPrimaryError(
+      `no server is a primary (${servers.map((server, i) => `${nameOf(server)}: ${reasons[i]!.message}`).join('; ')})`,
+      { cause: error },
+    )
   } finally {
     end.resolve('end')
   }

@@ -1,4 +1,7 @@
-/** Makes the files of the embedded Postgres from a base backup and the WAL after it. The next start recovers the database from them. */
+/**
+ * Makes the files of the embedded Postgres from a base backup and the WAL after it. The next start recovers the
+ * database from them.
+ */
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { chmodSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -33,7 +36,9 @@ export function hasDatabase(stateDir: string): boolean {
 
 export const finishRestore = (stateDir: string): void => rmSync(join(postgresLayout(stateDir).data, UNSETTLED))
 
-/** Removes a restored database that does not start, or whose restore was interrupted. Its server may still be running. */
+/**
+ * Removes a restored database that does not start, or whose restore was interrupted. Its server may still be running.
+ */
 export async function removeDatabase(stateDir: string): Promise<void> {
   const { data } = postgresLayout(stateDir)
   await endProcessesIn(data)
@@ -41,7 +46,10 @@ export async function removeDatabase(stateDir: string): Promise<void> {
 }
 
 /** The folder gets its name last, so that no start can use the remains of an interrupted restore. */
-export async function restoreFiles(stateDir: string, { tar, writeWal, until, usedTimelines }: RestoredFiles): Promise<void> {
+export async function restoreFiles(
+  stateDir: string,
+  { tar, writeWal, until, usedTimelines }: RestoredFiles,
+): Promise<void> {
   const layout = postgresLayout(stateDir)
   const account = postgresAccount(layout.data)
   makeFolders(layout, account)
@@ -53,7 +61,8 @@ export async function restoreFiles(stateDir: string, { tar, writeWal, until, use
     mkdirSync(wal, { recursive: true })
     await writeWal(wal)
     // Postgres uses the first timeline without a history file, so these files reserve the used ones.
-    for (const timeline of usedTimelines) writeFileSync(join(wal, `${timeline.toString(16).toUpperCase().padStart(8, '0')}.history`), '')
+    for (const timeline of usedTimelines)
+      writeFileSync(join(wal, `${timeline.toString(16).toUpperCase().padStart(8, '0')}.history`), '')
     writeRecoverySetting(folder, until, account)
     for (const name of ['recovery.signal', UNSETTLED]) writeFileSync(join(folder, name), '')
     giveTo(account, folder)
@@ -75,7 +84,10 @@ async function unpack(tar: AsyncIterable<Buffer>, folder: string): Promise<void>
   ended.catch(() => {}) // awaited below
   const fed = pipeline(tar, child.stdin)
   // An error of the source is the cause. EPIPE is not: it only means that tar has stopped, and tar says why.
-  const broken = await fed.then(() => null, (error: NodeJS.ErrnoException) => (error.code === 'EPIPE' ? null : error))
+  const broken = await fed.then(
+    () => null,
+    (error: NodeJS.ErrnoException) => (error.code === 'EPIPE' ? null : error),
+  )
   const code = await ended
   if (broken !== null) throw broken
   if (code !== 0) throw new Error(`tar could not unpack the backup: ${said.trim()}`)

@@ -1,6 +1,6 @@
 /**
- * What every connection sets, whatever the server, the database or the role have. These are statements, because PgBouncer refuses
- * unknown parameters at the start of a connection.
+ * What every connection sets, whatever the server, the database or the role have. These are statements, because
+ * PgBouncer refuses unknown parameters at the start of a connection.
  */
 import type pg from 'pg'
 
@@ -22,7 +22,8 @@ const SETTINGS: Record<string, string> = {
 const TIMEOUTS = ['statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout']
 
 /** Every other value waits for the local disk, and the operator's choice about standbys stays. */
-const DURABLE = "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'"
+const DURABLE =
+  "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'"
 
 /** null for a replication connection, which takes no SQL. */
 export function sessionSettings(client: pg.Client): string | null {

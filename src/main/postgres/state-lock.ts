@@ -1,9 +1,10 @@
 /**
- * One process at a time uses a state folder: a node, or an `anvil admin` command that runs the embedded Postgres for a moment.
+ * One process at a time uses a state folder: a node, or an `anvil admin` command that runs the embedded Postgres for a
+ * moment.
  *
- * Node has no flock(2), but its SQLite takes POSIX record locks. They are just what is needed: the kernel releases them when the
- * process ends, however it ends, and they work between containers that share the folder. Nothing is ever written into
- * the file. A second file says who holds the lock, only for the message.
+ * Node has no flock(2), but its SQLite takes POSIX record locks. They are just what is needed: the kernel releases them
+ * when the process ends, however it ends, and they work between containers that share the folder. Nothing is ever
+ * written into the file. A second file says who holds the lock, only for the message.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -37,7 +38,11 @@ export class StateInUseError extends Error {
  * Takes the lock. Waits if an admin command holds it, since that ends soon, but not if a node does.
  * @throws StateInUseError
  */
-export async function lockState(stateDir: string, role: LockRole, { waitMs = 30_000, signal }: { waitMs?: number; signal?: AbortSignal } = {}): Promise<StateLock> {
+export async function lockState(
+  stateDir: string,
+  role: LockRole,
+  { waitMs = 30_000, signal }: { waitMs?: number; signal?: AbortSignal } = {},
+): Promise<StateLock> {
   mkdirSync(stateDir, { recursive: true, mode: 0o700 })
   const deadline = Date.now() + waitMs
   // The holder writes its name just after it has taken the lock, so a reader may see the name before.
@@ -82,7 +87,8 @@ function readHolder(stateDir: string): LockHolder | null {
 }
 
 const SQLITE_BUSY = 5
-const isBusy = (error: unknown): boolean => error instanceof Error && 'errcode' in error && error.errcode === SQLITE_BUSY
+const isBusy = (error: unknown): boolean =>
+  error instanceof Error && 'errcode' in error && error.errcode === SQLITE_BUSY
 
 function isAlive(pid: number): boolean {
   try {

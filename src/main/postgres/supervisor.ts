@@ -1,19 +1,20 @@
 /**
  * Postgres: what Anvil needs of it, whatever is stored there.
  *
- * - The embedded server: its binaries and account (installation.ts, account.ts), its files (cluster-files.ts, settings.ts, layout.ts),
- *   and this supervisor, which starts, watches and stops it.
- * - Connections to the embedded server and to the operator's own (connection.ts, client.ts), and waiting for one that is away
- *   (while-away.ts).
+ * - The embedded server: its binaries and account (installation.ts, account.ts), its files (cluster-files.ts,
+ *   settings.ts, layout.ts), and this supervisor, which starts, watches and stops it.
+ * - Connections to the embedded server and to the operator's own (connection.ts, client.ts), and waiting for one that
+ *   is away (while-away.ts).
  * - Migrations (migrate.ts), which bring a database to the schema of this version.
  * - Base backups and files made from them (base-backup.ts, restored-files.ts).
  *
  * Rules, tested in test/integration/postgres:
  * - What was committed is there after a crash of the server, the node or the host (supervisor.test.ts).
- * - One process at a time uses a state folder (state-lock.ts, supervisor.test.ts). So there is one supervisor, although the postmaster
- *   may be one that an earlier process left running.
+ * - One process at a time uses a state folder (state-lock.ts, supervisor.test.ts). So there is one supervisor, although
+ *   the postmaster may be one that an earlier process left running.
  * - With `channel_binding=require`, a false server gets neither the password nor a query (channel-binding.test.ts).
- * - A migration that was released is never changed; a change of the schema is a new file in migrations/ (migrate.test.ts).
+ * - A migration that was released is never changed; a change of the schema is a new file in migrations/
+ *   (migrate.test.ts).
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client, type ClientConfig } from 'pg'
@@ -56,7 +57,9 @@ const POLL_MOST_MS = 250
 const FIRST_START_MS = 30_000
 const BACK_OFF_FIRST_MS = 100
 const BACK_OFF_MOST_MS = 5000
-/** A fast shutdown writes a checkpoint. If it takes longer than this, the server is killed, and the next start recovers. */
+/**
+ * A fast shutdown writes a checkpoint. If it takes longer than this, the server is killed, and the next start recovers.
+ */
 const STOP_MS = 60_000
 
 /**
@@ -64,7 +67,12 @@ const STOP_MS = 60_000
  * when it accepts connections and has its databases. From then on it is started again whenever it ends.
  * @throws Error with the last lines of its log when it cannot be started
  */
-export async function startEmbeddedPostgres({ stateDir, logger, connections = 100, signal }: SupervisorOptions): Promise<EmbeddedPostgres> {
+export async function startEmbeddedPostgres({
+  stateDir,
+  logger,
+  connections = 100,
+  signal,
+}: SupervisorOptions): Promise<EmbeddedPostgres> {
   const layout = postgresLayout(stateDir)
   const account = postgresAccount(layout.data)
   const install = installation(account)
@@ -97,7 +105,13 @@ export async function startEmbeddedPostgres({ stateDir, logger, connections = 10
 
 /** How to reach a database of the embedded Postgres of a state folder, whoever supervises it. */
 export function embeddedClientConfig(stateDir: string, database: string): ClientConfig {
-  return { host: postgresLayout(stateDir).socketDir, port: SOCKET_PORT, user: DATABASE_USER, database, application_name: 'anvil' }
+  return {
+    host: postgresLayout(stateDir).socketDir,
+    port: SOCKET_PORT,
+    user: DATABASE_USER,
+    database,
+    application_name: 'anvil',
+  }
 }
 
 class Supervisor {
@@ -158,7 +172,10 @@ class Supervisor {
         const end = await Promise.race([this.#postmaster.gone, stop])
         if (end === null) return
         this.#postmaster = null
-        this.#logger.error({ end, log: this.#layout.log }, 'the embedded Postgres ended unexpectedly, starting it again')
+        this.#logger.error(
+          { end, log: this.#layout.log },
+          'the embedded Postgres ended unexpectedly, starting it again',
+        )
       }
       try {
         await this.#bringUp(stopping, Infinity)
@@ -181,11 +198,17 @@ class Supervisor {
       this.#postmaster = postmaster
       const failure = await this.#untilReady(postmaster, signal)
       if (failure === null) {
-        this.#logger.debug({ pid: postmaster.pid, attached: postmaster.attached, ms: Date.now() - began }, 'the embedded Postgres accepts connections')
+        this.#logger.debug(
+          { pid: postmaster.pid, attached: postmaster.attached, ms: Date.now() - began },
+          'the embedded Postgres accepts connections',
+        )
         return
       }
       this.#postmaster = null
-      if (Date.now() - began > forMs) throw new Error(`the embedded Postgres does not start: ${failure}\n${logTail(this.#layout.log)}\n(log: ${this.#layout.log})`)
+      if (Date.now() - began > forMs)
+        throw new Error(
+          `the embedded Postgres does not start: ${failure}\n${logTail(this.#layout.log)}\n(log: ${this.#layout.log})`,
+        )
       this.#logger.warn({ failure, retryMs: backOffMs, log: this.#layout.log }, 'the embedded Postgres did not start')
       await sleep(backOffMs, undefined, { signal })
       backOffMs = Math.min(backOffMs * 2, BACK_OFF_MOST_MS)
@@ -200,7 +223,9 @@ class Supervisor {
     return startPostmaster(this.#layout, this.#account, this.#install)
   }
 
-  /** Waits until the server accepts connections, also during a long recovery. Returns null, or why the server has ended. */
+  /**
+   * Waits until the server accepts connections, also during a long recovery. Returns null, or why the server has ended.
+   */
   async #untilReady(postmaster: Postmaster, signal: AbortSignal): Promise<string | null> {
     let end: string | null = null
     void postmaster.gone.then((how) => (end = how))
@@ -213,14 +238,20 @@ class Supervisor {
       if (end !== null) return end
       if (Date.now() - saidMs > 5000) {
         saidMs = Date.now()
-        this.#logger.info({ pid: postmaster.pid, log: this.#layout.log }, 'waiting for the embedded Postgres, which recovers from a crash or shuts down')
+        this.#logger.info(
+          { pid: postmaster.pid, log: this.#layout.log },
+          'waiting for the embedded Postgres, which recovers from a crash or shuts down',
+        )
       }
       await sleep(pollMs, undefined, { signal })
       pollMs = Math.min(pollMs * 1.2, POLL_MOST_MS) // each refused connection is a line in Postgres' log
     }
   }
 
-  /** Ends children of a killed postmaster. They would end by themselves at some time, but no new server can start before. */
+  /**
+   * Ends children of a killed postmaster. They would end by themselves at some time, but no new server can start
+   * before.
+   */
   #killLeftovers(): void {
     for (const pid of processesIn(this.#layout.data)) {
       this.#logger.debug({ pid }, 'ending a process that a killed postmaster left behind')

@@ -7,7 +7,10 @@ export class DatabaseTlsError extends Error {
   override readonly name = 'DatabaseTlsError'
 }
 
-/** A database URL in the form in which pg understands it as libpq would. By itself, pg verifies the certificate in every mode. */
+/**
+ * A database URL in the form in which pg understands it as libpq would. By itself, pg verifies the certificate in every
+ * mode.
+ */
 export function withLibpqTls(url: string): string {
   const [base = '', query = ''] = url.split(/\?(.*)/s)
   const options = new URLSearchParams(query)
@@ -19,7 +22,8 @@ export function withLibpqTls(url: string): string {
   const mode = options.get('sslmode')
   if (mode === null) return url
   // Without a certificate of its own, verify-ca also checks the name: anybody can get a certificate from a public CA.
-  if (mode === 'prefer' || mode === 'require' || (mode === 'verify-ca' && options.has('sslrootcert'))) options.set('uselibpqcompat', 'true')
+  if (mode === 'prefer' || mode === 'require' || (mode === 'verify-ca' && options.has('sslrootcert')))
+    options.set('uselibpqcompat', 'true')
   else if (mode === 'verify-ca') options.set('sslmode', 'verify-full')
   return `${base}?${options.toString()}`
 }
@@ -43,11 +47,17 @@ export function explainTlsFailure(error: unknown, { connection, host, port }: pg
   if (!(error instanceof Error)) return error
   const server = `the database server ${host}:${port}`
   if (error.message === 'The server does not support SSL connections') {
-    return new DatabaseTlsError(`${server} has no TLS: turn on ssl there, or take sslmode out of the URL`, { cause: error })
+    return new DatabaseTlsError(`${server} has no TLS: turn on ssl there, or take sslmode out of the URL`, {
+      cause: error,
+    })
   }
   // A socket that does not verify has this field, too.
   const { authorizationError } = connection.stream as TLSSocket
   if (!authorizationError || String(authorizationError) !== (error as NodeJS.ErrnoException).code) return error
-  const remedy = 'Add sslrootcert=FILE with the certificate of its CA to the URL, or use sslmode=require&channel_binding=require'
-  return new DatabaseTlsError(`the certificate of ${server} is not trusted (${error.message.split(';')[0]}). ${remedy}`, { cause: error })
+  const remedy =
+    'Add sslrootcert=FILE with the certificate of its CA to the URL, or use sslmode=require&channel_binding=require'
+  return new DatabaseTlsError(
+    `the certificate of ${server} is not trusted (${error.message.split(';')[0]}). ${remedy}`,
+    { cause: error },
+  )
 }

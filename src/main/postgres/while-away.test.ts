@@ -13,20 +13,26 @@ function rig(signal?: AbortSignal): { options: WhileAwayOptions; said: object[] 
 test('what is away is waited for and said once, with its cause', async () => {
   const { options, said } = rig()
   let tries = 0
-  assert.equal(await whileAway(options, async () => {
-    if (++tries < 5) throw away
-    return 'there'
-  }), 'there')
+  assert.equal(
+    await whileAway(options, async () => {
+      if (++tries < 5) throw away
+      return 'there'
+    }),
+    'there',
+  )
   assert.deepEqual([tries, said], [5, [{ reason: 'connection refused' }]])
 })
 
 test('any other error ends the waiting at once', async () => {
   const { options } = rig()
   let tries = 0
-  await assert.rejects(whileAway(options, async () => {
-    if (++tries < 2) throw away
-    throw new Error('wrong password')
-  }), /wrong password/)
+  await assert.rejects(
+    whileAway(options, async () => {
+      if (++tries < 2) throw away
+      throw new Error('wrong password')
+    }),
+    /wrong password/,
+  )
   assert.equal(tries, 2)
 })
 
@@ -38,5 +44,8 @@ test('a stop ends the waiting', async () => {
     throw away
   })
   await assert.rejects(waiting, { name: 'AbortError' })
-  await assert.rejects(whileAway(options, async () => 'never asked'), { name: 'AbortError' })
+  await assert.rejects(
+    whileAway(options, async () => 'never asked'),
+    { name: 'AbortError' },
+  )
 })

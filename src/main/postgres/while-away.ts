@@ -18,8 +18,11 @@ const RETRY_MS = 1000
 const SAY_EVERY_MS = 30_000
 
 /** Repeats `work` while the database is away. Any other error is thrown. */
-export async function whileAway<T>({ what, isAway, logger, signal, retryMs = RETRY_MS }: WhileAwayOptions, work: () => Promise<T>): Promise<T> {
-  for (let saidMs = -Infinity; ; ) {
+export async function whileAway<T>(
+  { what, isAway, logger, signal, retryMs = RETRY_MS }: WhileAwayOptions,
+  work: () => Promise<T>,
+): Promise<T> {
+  for (let saidMs = -Infinity; ;) {
     signal?.throwIfAborted()
     try {
       return await work()

@@ -29,10 +29,16 @@ export interface SentBody {
 }
 
 /** @param request without a body @returns null if the answer does not show that the store knows this form */
-export async function sendWithTrailer(client: S3Client, request: S3Request, { size, read }: Body): Promise<SentBody | null> {
+export async function sendWithTrailer(
+  client: S3Client,
+  request: S3Request,
+  { size, read }: Body,
+): Promise<SentBody | null> {
   const body = new CheckedBody(size, read)
   const { headers } = await client.text(body.in(request))
-  return headers[TRAILER] === body.checksum ? { etag: headers.etag ?? '', checksum: body.checksum, isConfirmed: true } : null
+  return headers[TRAILER] === body.checksum
+    ? { etag: headers.etag ?? '', checksum: body.checksum, isConfirmed: true }
+    : null
 }
 
 /**
@@ -40,20 +46,33 @@ export async function sendWithTrailer(client: S3Client, request: S3Request, { si
  * @param ownEtag the ETag that the object has here. Another Anvil answers with it.
  * @throws WrongAnswer
  */
-export async function sendPlain(client: S3Client, request: S3Request, { size, read }: Body, ownEtag: string): Promise<SentBody> {
+export async function sendPlain(
+  client: S3Client,
+  request: S3Request,
+  { size, read }: Body,
+  ownEtag: string,
+): Promise<SentBody> {
   const sum = createHash('md5')
   let only: Uint8Array | undefined
   for await (const chunk of read()) sum.update((only = chunk))
   const md5 = sum.digest()
   const body = size <= REPLICA_CHUNK_BYTES ? { body: only ?? '' } : { stream: { bytes: size, chunks: read } }
-  const { headers } = await client.text({ ...request, ...body, headers: { ...request.headers, 'content-md5': md5.toString('base64') } })
-  if (headers.etag === undefined) throw new WrongAnswer(`does not say that it has stored ${request.key}: its answer has no ETag`)
+  const { headers } = await client.text({
+    ...request,
+    ...body,
+    headers: { ...request.headers, 'content-md5': md5.toString('base64') },
+  })
+  if (headers.etag === undefined)
+    throw new WrongAnswer(`does not say that it has stored ${request.key}: its answer has no ETag`)
   const isConfirmed = md5Of(headers) === md5.toString('hex') || headers.etag === `"${ownEtag}"`
-  if (!isConfirmed && md5Of(headers) !== null) throw new WrongAnswer(`has stored other bytes of ${request.key} than it was sent`)
+  if (!isConfirmed && md5Of(headers) !== null)
+    throw new WrongAnswer(`has stored other bytes of ${request.key} than it was sent`)
   return { etag: headers.etag, checksum: null, isConfirmed }
 }
 
-/** The store has answered with success, but has not done what it was asked. The message goes on after the store's name. */
+/**
+ * The store has answered with success, but has not done what it was asked. The message goes on after the store's name.
+ */
 export class WrongAnswer extends Error {}
 
 /** A body in the form `aws-chunked`, with its checksum at the end. */
@@ -76,7 +95,8 @@ class CheckedBody {
       headers: {
         ...request.headers,
         'content-encoding': encoding === undefined ? 'aws-chunked' : `aws-chunked,${encoding}`,
-        'x-amz-decoded-content-length': String(this.#size), 'x-amz-trailer': TRAILER,
+        'x-amz-decoded-content-length': String(this.#size),
+        'x-amz-trailer': TRAILER,
       },
       stream: { bytes: this.#sentBytes(), chunks: () => this.#chunks() },
     }
@@ -84,7 +104,11 @@ class CheckedBody {
 
   #sentBytes(): number {
     const withFrame = (bytes: number): number => (bytes === 0 ? 0 : bytes.toString(16).length + 4 + bytes)
-    return Math.floor(this.#size / REPLICA_CHUNK_BYTES) * withFrame(REPLICA_CHUNK_BYTES) + withFrame(this.#size % REPLICA_CHUNK_BYTES) + `0\r\n${TRAILER}:AAAAAA==\r\n\r\n`.length
+    return (
+      Math.floor(this.#size / REPLICA_CHUNK_BYTES) * withFrame(REPLICA_CHUNK_BYTES) +
+      withFrame(this.#size % REPLICA_CHUNK_BYTES) +
+      `0\r\n${TRAILER}:AAAAAA==\r\n\r\n`.length
+    )
   }
 
   async *#chunks(): AsyncGenerator<Uint8Array> {

@@ -7,7 +7,11 @@ import { S3Client } from './s3-client.ts'
 async function exactStore(t: TestContext): Promise<{ store: OddStore; keeps: (key: string) => Promise<boolean> }> {
   const store = await OddStore.started()
   store.foldsPaths = false
-  const client = new S3Client({ endpoint: store.endpoint, region: 'us-east-1', accessKey: 'any', secretKey: 'any' }, undefined, { attempts: 1, silentMs: 60_000 })
+  const client = new S3Client(
+    { endpoint: store.endpoint, region: 'us-east-1', accessKey: 'any', secretKey: 'any' },
+    undefined,
+    { attempts: 1, silentMs: 60_000 },
+  )
   t.after(() => {
     client.close()
     store.stop()

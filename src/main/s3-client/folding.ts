@@ -63,21 +63,32 @@ async function probe(client: S3Client, bucket: string, fold: Fold): Promise<bool
   const plain = `${folder}/a`
   /** @returns a function that removes the object for good, where the access key and the bucket's locks allow it */
   const write = async (key: string, body: string): Promise<() => Promise<unknown>> => {
-    const { headers } = await client.text({ method: 'PUT', bucket, key, body, headers: { 'content-md5': hash('md5', body, 'base64') } })
+    const { headers } = await client.text({
+      method: 'PUT',
+      bucket,
+      key,
+      body,
+      headers: { 'content-md5': hash('md5', body, 'base64') },
+    })
     const versionId = headers['x-amz-version-id']
     const query: Record<string, string> = typeof versionId === 'string' ? { versionId } : {}
     return () => client.text({ method: 'DELETE', bucket, key, query }).catch(nullIf(isRefusal))
   }
   const isUntouched = async (): Promise<boolean> => {
-    const answer = await client.text({ method: 'HEAD', bucket, key: plain }).catch(nullIf(({ status }) => status === 404))
+    const answer = await client
+      .text({ method: 'HEAD', bucket, key: plain })
+      .catch(nullIf(({ status }) => status === 404))
     return answer?.headers['content-length'] === '1'
   }
-  // This throws if the access key may not read. Otherwise each attempt would leave objects that it may not delete either.
+  // This throws if the access key may not read. Otherwise each attempt would leave objects that it may not delete
+  // either.
   await isUntouched()
   const removePlain = await write(plain, '1')
   try {
     // A store that refuses the key does not keep it. But 403 says nothing about the key.
-    const removeExample = await write(fold.example(folder), '22').catch(nullIf((error) => isRefusal(error) && error.status !== 403))
+    const removeExample = await write(fold.example(folder), '22').catch(
+      nullIf((error) => isRefusal(error) && error.status !== 403),
+    )
     if (removeExample === null) return false
     try {
       if (!(await isUntouched())) return false
@@ -92,7 +103,9 @@ async function probe(client: S3Client, bucket: string, fold: Fold): Promise<bool
 
 const isRefusal = (error: S3Failure): boolean => !mayPass(error)
 
-const nullIf = (isExpected: (error: S3Failure) => boolean) => (error: unknown): null => {
-  if (error instanceof S3Failure && isExpected(error)) return null
-  throw error
-}
+const nullIf =
+  (isExpected: (error: S3Failure) => boolean) =>
+  (error: unknown): null => {
+    if (error instanceof S3Failure && isExpected(error)) return null
+    throw error
+  }

@@ -11,11 +11,20 @@ import type { SourceObject } from '../objects/imports/contract.ts'
 import { hidesMd5, md5Of } from './s3-client.ts'
 
 export const unquoted = (etag = ''): string => etag.replace(/^W\//, '').replaceAll('"', '')
-/** An archived object can be copied only after it was restored. Its copy is not archived, so it gets the class STANDARD. */
-export const readableClass = (name = 'STANDARD'): string => (name === '' || name === 'GLACIER' || name === 'DEEP_ARCHIVE' ? 'STANDARD' : name)
+/**
+ * An archived object can be copied only after it was restored. Its copy is not archived, so it gets the class STANDARD.
+ */
+export const readableClass = (name = 'STANDARD'): string =>
+  name === '' || name === 'GLACIER' || name === 'DEEP_ARCHIVE' ? 'STANDARD' : name
 
 const STORED: readonly (keyof StoredHeaders)[] = [
-  'content-type', 'cache-control', 'content-disposition', 'content-encoding', 'content-language', 'expires', 'x-amz-website-redirect-location',
+  'content-type',
+  'cache-control',
+  'content-disposition',
+  'content-encoding',
+  'content-language',
+  'expires',
+  'x-amz-website-redirect-location',
 ]
 const META = 'x-amz-meta-'
 
@@ -26,10 +35,13 @@ function textOf(header: string | string[] | undefined): string | undefined {
   return isUtf8(bytes) ? bytes.toString() : String(header)
 }
 
-/** Version ids of MinIO and Anvil stay as they are. Ids of other products have another form, and are hashed, so that a repeated copy gives the same ids. */
+/**
+ * Version ids of MinIO and Anvil stay as they are. Ids of other products have another form, and are hashed, so that a
+ * repeated copy gives the same ids.
+ */
 export function versionIdOf(name: string): VersionId | null {
   const plain = name.replaceAll('-', '').toLowerCase()
-  return name === 'null' || name === '' ? null : (isId128(plain) ? plain : hash('md5', name)) as VersionId
+  return name === 'null' || name === '' ? null : ((isId128(plain) ? plain : hash('md5', name)) as VersionId)
 }
 
 /** `size` and `modifiedMs` are NaN if the answer does not have them. */
@@ -42,8 +54,14 @@ export function objectOf(headers: IncomingHttpHeaders): SourceObject {
     versionId: versionIdOf(String(headers['x-amz-version-id'] ?? '')),
     modifiedMs: parseHttpDate(headers['last-modified'] ?? '') ?? Number.NaN,
     storageClass: readableClass(textOf(headers['x-amz-storage-class'])),
-    headers: Object.fromEntries(STORED.flatMap((name) => (headers[name] === undefined ? [] : [[name, textOf(headers[name])]]))),
-    userMetadata: Object.fromEntries(Object.entries(headers).flatMap(([name, value]) => (name.startsWith(META) ? [[name.slice(META.length), textOf(value) ?? '']] : []))),
+    headers: Object.fromEntries(
+      STORED.flatMap((name) => (headers[name] === undefined ? [] : [[name, textOf(headers[name])]])),
+    ),
+    userMetadata: Object.fromEntries(
+      Object.entries(headers).flatMap(([name, value]) =>
+        name.startsWith(META) ? [[name.slice(META.length), textOf(value) ?? '']] : [],
+      ),
+    ),
     isTagged: Number(headers['x-amz-tagging-count'] ?? 0) > 0,
     retention: retentionOf(headers),
     legalHold: headers['x-amz-object-lock-legal-hold'] === 'ON',
@@ -56,7 +74,11 @@ function retentionOf(headers: IncomingHttpHeaders): Retention | null {
   if (mode !== 'GOVERNANCE' && mode !== 'COMPLIANCE') return null
   const until = String(headers['x-amz-object-lock-retain-until-date'])
   const untilMs = parseIsoDate(until) ?? parseHttpDate(until)
-  if (untilMs === null) throw new AnvilError('SourceUnavailable', `the other store gives ${until} as the end of a retention, which is no date`)
+  if (untilMs === null)
+    throw new AnvilError(
+      'SourceUnavailable',
+      `the other store gives ${until} as the end of a retention, which is no date`,
+    )
   return { mode, untilMs }
 }
 
@@ -67,7 +89,8 @@ function checksumOf(headers: IncomingHttpHeaders): Checksum | null {
     const type = headers['x-amz-checksum-type']
     if (type === 'COMPOSITE' || value.includes('-')) return { algorithm, value, type: 'COMPOSITE' }
     // Garage sends neither the type nor the number of parts. A checksum that may be of either type cannot be compared.
-    const isUnclear = type === undefined && /-\d+$/.test(unquoted(headers.etag)) && CHECKSUMS[algorithm].multipart.includes('COMPOSITE')
+    const isUnclear =
+      type === undefined && /-\d+$/.test(unquoted(headers.etag)) && CHECKSUMS[algorithm].multipart.includes('COMPOSITE')
     return isUnclear ? null : { algorithm, value, type: 'FULL_OBJECT' }
   }
   return null

@@ -22,13 +22,32 @@ import { elementText, mayPass, S3Client, S3Failure, type Connection, type S3Requ
 /** Two attempts are enough, because the queue sends a failed change again later. */
 const PATIENCE = { attempts: 2, silentMs: 30_000 }
 
-/** Errors that come again for the same object. Other errors may go away, such as those for a wrong access key, a missing bucket or a full store. */
+/**
+ * Errors that come again for the same object. Other errors may go away, such as those for a wrong access key, a missing
+ * bucket or a full store.
+ */
 const FINAL = new Set([
-  'EntityTooLarge', 'InvalidArgument', 'InvalidHeaderValue', 'InvalidStorageClass', 'InvalidTag', 'InvalidURI', 'KeyTooLongError', 'MetadataTooLarge', 'NotImplemented', 'XMinioInvalidObjectName',
+  'EntityTooLarge',
+  'InvalidArgument',
+  'InvalidHeaderValue',
+  'InvalidStorageClass',
+  'InvalidTag',
+  'InvalidURI',
+  'KeyTooLongError',
+  'MetadataTooLarge',
+  'NotImplemented',
+  'XMinioInvalidObjectName',
 ])
 
 /** Errors for an unknown version id: the replica was deleted in the other store, or that store makes its own ids. */
-const UNKNOWN_VERSION = new Set(['InvalidArgument', 'InvalidVersionId', 'MethodNotAllowed', 'NoSuchKey', 'NoSuchVersion', 'NotImplemented'])
+const UNKNOWN_VERSION = new Set([
+  'InvalidArgument',
+  'InvalidVersionId',
+  'MethodNotAllowed',
+  'NoSuchKey',
+  'NoSuchVersion',
+  'NotImplemented',
+])
 
 /** Errors of stores that do not know bodies with a checksum at their end. */
 const UNKNOWN_TRAILER = new Set(['NotImplemented', 'XAmzContentSHA256Mismatch'])
@@ -60,7 +79,8 @@ export interface TargetOptions {
   partBytes?: number
 }
 
-export const replicaTarget = (connection: Connection, bucket: string, options: TargetOptions = {}): ReplicaTarget => new S3Target(connection, bucket, options)
+export const replicaTarget = (connection: Connection, bucket: string, options: TargetOptions = {}): ReplicaTarget =>
+  new S3Target(connection, bucket, options)
 
 class S3Target implements ReplicaTarget {
   readonly #client: S3Client
@@ -78,23 +98,43 @@ class S3Target implements ReplicaTarget {
   }
 
   async put(replica: OutgoingReplica): Promise<string | null> {
-    const { object: { key, size, etag }, read } = replica
-    if (!(await this.#canHave(key))) return `${this.#client.connection.endpoint} refuses keys like ${JSON.stringify(key)}, or takes them for other keys`
+    const {
+      object: { key, size, etag },
+      read,
+    } = replica
+    if (!(await this.#canHave(key)))
+      return `${this.#client.connection.endpoint} refuses keys like ${JSON.stringify(key)}, or takes them for other keys`
     return this.#changing(async () => {
       if (size > this.#options.largestPut) return this.#putParts(replica)
       const headers = { ...headersOf(replica), ...this.#named(replica.object) }
-      const { isConfirmed } = await this.#send({ method: 'PUT', key, headers }, { size, read: () => read(0, size) }, etag)
+      const { isConfirmed } = await this.#send(
+        { method: 'PUT', key, headers },
+        { size, read: () => read(0, size) },
+        etag,
+      )
       if (!isConfirmed) await this.#checkSize(replica.object)
     })
   }
 
   async setTags({ key, versionId, tags }: ObjectHead): Promise<string | null> {
     if (!(await this.#canHave(key))) return null
-    const body = parent('Tagging', parent('TagSet', Object.entries(tags).map(([name, value]) => parent('Tag', element('Key', name) + element('Value', value))).join('')))
+    const body = parent(
+      'Tagging',
+      parent(
+        'TagSet',
+        Object.entries(tags)
+          .map(([name, value]) => parent('Tag', element('Key', name) + element('Value', value)))
+          .join(''),
+      ),
+    )
     const query = { tagging: '', ...(versionId === null ? {} : { versionId }) }
-    return this.#changing(() => this.#ask({ method: 'PUT', key, query, headers: { 'content-md5': hash('md5', body, 'base64') }, body }).catch((error: unknown) => {
-      if (!(error instanceof S3Failure) || !UNKNOWN_VERSION.has(error.code)) throw error
-    }))
+    return this.#changing(() =>
+      this.#ask({ method: 'PUT', key, query, headers: { 'content-md5': hash('md5', body, 'base64') }, body }).catch(
+        (error: unknown) => {
+          if (!(error instanceof S3Failure) || !UNKNOWN_VERSION.has(error.code)) throw error
+        },
+      ),
+    )
   }
 
   async has({ key, etag, headers, userMetadata }: ObjectHead): Promise<boolean> {
@@ -103,12 +143,17 @@ class S3Target implements ReplicaTarget {
     const there = objectOf(answer)
     // Stores give an object without a type a type of their own.
     const typed = { 'content-type': there.headers['content-type'] }
-    return there.etag === etag && isDeepStrictEqual({ ...typed, ...there.headers }, { ...typed, ...headers })
-      && isDeepStrictEqual(new Map(userMetadataHeaders(there.userMetadata)), new Map(userMetadataHeaders(userMetadata)))
+    return (
+      there.etag === etag &&
+      isDeepStrictEqual({ ...typed, ...there.headers }, { ...typed, ...headers }) &&
+      isDeepStrictEqual(new Map(userMetadataHeaders(there.userMetadata)), new Map(userMetadataHeaders(userMetadata)))
+    )
   }
 
   async markDeleted(key: string, marker: Pick<ObjectHead, 'versionId' | 'modifiedMs'>): Promise<string | null> {
-    return (await this.#canHave(key)) ? this.#changing(() => this.#ask({ method: 'DELETE', key, headers: this.#named(marker) })) : null
+    return (await this.#canHave(key))
+      ? this.#changing(() => this.#ask({ method: 'DELETE', key, headers: this.#named(marker) }))
+      : null
   }
 
   owner(): Promise<string> {
@@ -116,7 +161,10 @@ class S3Target implements ReplicaTarget {
   }
 
   answers(): Promise<boolean> {
-    return this.#headBucket().then(() => true, () => false)
+    return this.#headBucket().then(
+      () => true,
+      () => false,
+    )
   }
 
   #ask(request: S3Request): ReturnType<S3Client['text']> {
@@ -134,10 +182,13 @@ class S3Target implements ReplicaTarget {
 
   /** null: there is no such object. */
   #head(key: string): Promise<IncomingHttpHeaders | null> {
-    return this.#ask({ method: 'HEAD', key }).then(({ headers }) => headers, (error: unknown) => {
-      if (error instanceof S3Failure && error.status === 404) return null
-      throw error
-    })
+    return this.#ask({ method: 'HEAD', key }).then(
+      ({ headers }) => headers,
+      (error: unknown) => {
+        if (error instanceof S3Failure && error.status === 404) return null
+        throw error
+      },
+    )
   }
 
   async #isExactStore(): Promise<boolean> {
@@ -146,7 +197,13 @@ class S3Target implements ReplicaTarget {
 
   /** Whether an object there can have exactly this key. */
   async #canHave(key: string): Promise<boolean> {
-    return !mayFold(key) || this.#asking(async () => (await this.#isExactStore()) || this.#keeps(key), `, when Anvil tries whether it keeps keys like ${JSON.stringify(key)},`)
+    return (
+      !mayFold(key) ||
+      this.#asking(
+        async () => (await this.#isExactStore()) || this.#keeps(key),
+        `, when Anvil tries whether it keeps keys like ${JSON.stringify(key)},`,
+      )
+    )
   }
 
   async #send(request: S3Request, body: Body, ownEtag = ''): Promise<SentBody> {
@@ -169,13 +226,23 @@ class S3Target implements ReplicaTarget {
       if (error instanceof S3Failure && error.status === 403) return undefined
       throw error
     })
-    if (there !== undefined && Number(there?.['content-length']) !== size) throw new WrongAnswer(`does not have the ${size} bytes of ${key} that it was sent`)
+    if (there !== undefined && Number(there?.['content-length']) !== size)
+      throw new WrongAnswer(`does not have the ${size} bytes of ${key} that it was sent`)
   }
 
   async #putParts(replica: OutgoingReplica): Promise<void> {
-    const { object: { key, size }, read } = replica
-    const headers = { ...headersOf(replica), ...((await this.#isExactStore()) ? { 'x-amz-checksum-algorithm': 'CRC32' } : {}) }
-    const uploadId = elementText((await this.#ask({ method: 'POST', key, query: { uploads: '' }, headers })).text, 'UploadId')
+    const {
+      object: { key, size },
+      read,
+    } = replica
+    const headers = {
+      ...headersOf(replica),
+      ...((await this.#isExactStore()) ? { 'x-amz-checksum-algorithm': 'CRC32' } : {}),
+    }
+    const uploadId = elementText(
+      (await this.#ask({ method: 'POST', key, query: { uploads: '' }, headers })).text,
+      'UploadId',
+    )
     if (uploadId === undefined) throw new WrongAnswer(`has not begun an upload of ${key}`)
     const bytes = Math.max(this.#options.partBytes, Math.ceil(size / MAX_PARTS))
     const parts: string[] = []
@@ -183,21 +250,49 @@ class S3Target implements ReplicaTarget {
       for (let first = 0; first < size; first += bytes) {
         const end = Math.min(size, first + bytes)
         const partNumber = String(parts.length + 1)
-        const { etag, checksum } = await this.#send({ method: 'PUT', key, query: { partNumber, uploadId } }, { size: end - first, read: () => read(first, end) })
-        parts.push(parent('Part', element('PartNumber', partNumber) + element('ETag', etag) + (checksum === null ? '' : element('ChecksumCRC32', checksum))))
+        const { etag, checksum } = await this.#send(
+          { method: 'PUT', key, query: { partNumber, uploadId } },
+          { size: end - first, read: () => read(first, end) },
+        )
+        parts.push(
+          parent(
+            'Part',
+            element('PartNumber', partNumber) +
+              element('ETag', etag) +
+              (checksum === null ? '' : element('ChecksumCRC32', checksum)),
+          ),
+        )
       }
-      await this.#ask({ method: 'POST', key, query: { uploadId }, headers: this.#named(replica.object), body: parent('CompleteMultipartUpload', parts.join('')) })
+      await this.#ask({
+        method: 'POST',
+        key,
+        query: { uploadId },
+        headers: this.#named(replica.object),
+        body: parent('CompleteMultipartUpload', parts.join('')),
+      })
     } catch (error) {
-      await this.#ask({ method: 'DELETE', key, query: { uploadId } }).catch(() => null) // If this fails, the store keeps the parts until it gives up the upload.
+      // If this fails, the store keeps the parts until it gives up the upload.
+      await this.#ask({ method: 'DELETE', key, query: { uploadId } }).catch(() => null)
       throw error
     }
     await this.#checkSize(replica.object)
   }
 
   /** Only Anvil reads this header. */
-  #named({ versionId, modifiedMs, etag = '' }: Pick<ObjectHead, 'versionId' | 'modifiedMs'> & { etag?: string }): Record<string, string> {
+  #named({
+    versionId,
+    modifiedMs,
+    etag = '',
+  }: Pick<ObjectHead, 'versionId' | 'modifiedMs'> & { etag?: string }): Record<string, string> {
     const current: Record<string, string> = this.#options.becomesCurrent ? { current: 'true' } : {}
-    return { [REPLICA_HEADER]: new URLSearchParams({ version: versionId ?? 'null', modified: String(modifiedMs), etag, ...current }).toString() }
+    return {
+      [REPLICA_HEADER]: new URLSearchParams({
+        version: versionId ?? 'null',
+        modified: String(modifiedMs),
+        etag,
+        ...current,
+      }).toString(),
+    }
   }
 
   /** @param when is added to the store's name in messages */
@@ -208,7 +303,9 @@ class S3Target implements ReplicaTarget {
       if (AnvilError.is(error)) throw error
       if (error instanceof WrongAnswer) throw new Error(`${store} ${error.message}`, { cause: error })
       const text = `${store} answers ${error instanceof S3Failure ? `${error.code}: ` : ''}${error instanceof Error ? error.message : String(error)}`
-      throw error instanceof S3Failure && !mayPass(error) ? new Error(text, { cause: error }) : new AnvilError('SourceUnavailable', text, { cause: error })
+      throw error instanceof S3Failure && !mayPass(error)
+        ? new Error(text, { cause: error })
+        : new AnvilError('SourceUnavailable', text, { cause: error })
     })
   }
 
@@ -226,7 +323,8 @@ class S3Target implements ReplicaTarget {
 }
 
 /**
- * Finds out whether an access key may write to a bucket of another store. It begins an upload of several parts and gives it up, which changes nothing there.
+ * Finds out whether an access key may write to a bucket of another store. It begins an upload of several parts and
+ * gives it up, which changes nothing there.
  * @throws AnvilError SourceUnavailable if the key may not
  */
 export async function checkWriteAccess(connection: Connection, bucket: string): Promise<void> {
@@ -236,21 +334,38 @@ export async function checkWriteAccess(connection: Connection, bucket: string): 
     const begun = await client.text({ method: 'POST', bucket, key, query: { uploads: '' } })
     await client.text({ method: 'DELETE', bucket, key, query: { uploadId: elementText(begun.text, 'UploadId') ?? '' } })
   } catch (error) {
-    throw new AnvilError('SourceUnavailable', `${connection.endpoint} does not let this access key write to the bucket ${bucket}: ${error instanceof Error ? error.message : String(error)}`, { cause: error })
+    throw new AnvilError(
+      'SourceUnavailable',
+      `${connection.endpoint} does not let this access key write to the bucket ${bucket}: ${error instanceof Error ? error.message : String(error)}`,
+      { cause: error },
+    )
   } finally {
     client.close()
   }
 }
 
-function headersOf({ object: { headers, userMetadata, tags, retention, legalHold }, rule: { storageClass, kmsKey } }: OutgoingReplica): Record<string, string> {
-  const tagging = Object.entries(tags).map((pair) => pair.map(encodeURIComponent).join('=')).join('&')
+function headersOf({
+  object: { headers, userMetadata, tags, retention, legalHold },
+  rule: { storageClass, kmsKey },
+}: OutgoingReplica): Record<string, string> {
+  const tagging = Object.entries(tags)
+    .map((pair) => pair.map(encodeURIComponent).join('='))
+    .join('&')
   return {
-    ...headers, ...Object.fromEntries(userMetadataHeaders(userMetadata)),
+    ...headers,
+    ...Object.fromEntries(userMetadataHeaders(userMetadata)),
     // S3 refuses a retention that is over.
-    ...Object.fromEntries(lockHeaders({ retention: retention !== null && retention.untilMs > Date.now() + RETENTION_LEFT_MS ? retention : null, legalHold })),
+    ...Object.fromEntries(
+      lockHeaders({
+        retention: retention !== null && retention.untilMs > Date.now() + RETENTION_LEFT_MS ? retention : null,
+        legalHold,
+      }),
+    ),
     ...(tagging === '' ? {} : { 'x-amz-tagging': tagging }),
     ...(storageClass === undefined ? {} : { 'x-amz-storage-class': storageClass }),
-    ...(kmsKey === undefined ? {} : { 'x-amz-server-side-encryption': 'aws:kms', 'x-amz-server-side-encryption-aws-kms-key-id': kmsKey }),
+    ...(kmsKey === undefined
+      ? {}
+      : { 'x-amz-server-side-encryption': 'aws:kms', 'x-amz-server-side-encryption-aws-kms-key-id': kmsKey }),
   }
 }
 

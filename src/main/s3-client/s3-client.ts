@@ -1,6 +1,6 @@
 /**
- * A small S3 client, for the commands and for imports: Node's http, and signatures of version 4. The AWS SDK takes 0.1 s of CPU to load, and
- * only the tests depend on it.
+ * A small S3 client, for the commands and for imports: Node's http, and signatures of version 4. The AWS SDK takes 0.1
+ * s of CPU to load, and only the tests depend on it.
  */
 import { createHmac, hash } from 'node:crypto'
 import type { Agent, IncomingHttpHeaders, IncomingMessage } from 'node:http'
@@ -35,7 +35,10 @@ export interface S3Request {
   /** The values are sent as UTF-8. */
   headers?: Record<string, string>
   body?: Uint8Array | string
-  /** A body that is sent as it comes. `chunks` is called for each attempt. The header `x-amz-trailer` says that it has the form `aws-chunked`. */
+  /**
+   * A body that is sent as it comes. `chunks` is called for each attempt. The header `x-amz-trailer` says that it has
+   * the form `aws-chunked`.
+   */
   stream?: { bytes: number; chunks(): AsyncIterable<Uint8Array> }
 }
 
@@ -123,28 +126,42 @@ export class S3Client {
     const path = this.#pathOf(request)
     const query = canonicalQuery(request.query ?? {})
     // Node changes the bytes of Content-Disposition if it knows the body's length by then. It writes a list at once.
-    const headers = Object.entries(this.#signed(request, path, query)).flatMap(([name, value]) => [name, asBytes(value)])
+    const headers = Object.entries(this.#signed(request, path, query)).flatMap(([name, value]) => [
+      name,
+      asBytes(value),
+    ])
     // Names below `localhost` are the loopback address (RFC 6761), but not every resolver knows that.
     const host = this.#subdomainOf(request) + this.address.host
     const address = { ...this.address, host: host.endsWith('.localhost') ? 'localhost' : host }
     return new Promise((resolve, reject) => {
-      const call = (this.isEncrypted ? https : http).request({
-        agent: this.#agent, ...address, method: request.method, path: query === '' ? path : `${path}?${query}`, headers,
-      }, (body) => {
-        const status = body.statusCode ?? 0
-        if (status < 300) return resolve({ status, headers: body.headers, body })
-        textOf(body).then((text) => reject(failureOf(status, text, body.headers)), reject)
-      })
+      const call = (this.isEncrypted ? https : http).request(
+        {
+          agent: this.#agent,
+          ...address,
+          method: request.method,
+          path: query === '' ? path : `${path}?${query}`,
+          headers,
+        },
+        (body) => {
+          const status = body.statusCode ?? 0
+          if (status < 300) return resolve({ status, headers: body.headers, body })
+          textOf(body).then((text) => reject(failureOf(status, text, body.headers)), reject)
+        },
+      )
       const { silentMs } = this.#patience
       call.setTimeout(silentMs, () => call.destroy(new Error(`no answer for ${silentMs / 1000} s`)))
       call.on('error', reject)
-      if (request.stream === undefined) call.end(typeof request.body === 'string' ? Buffer.from(request.body) : request.body)
+      if (request.stream === undefined)
+        call.end(typeof request.body === 'string' ? Buffer.from(request.body) : request.body)
       else pipeline(request.stream.chunks(), call).catch(reject)
     })
   }
 
   get address(): { host: string; port: number } {
-    return { host: this.#url.hostname.replace(/^\[|\]$/g, ''), port: Number(this.#url.port || (this.isEncrypted ? 443 : 80)) }
+    return {
+      host: this.#url.hostname.replace(/^\[|\]$/g, ''),
+      port: Number(this.#url.port || (this.isEncrypted ? 443 : 80)),
+    }
   }
 
   get isEncrypted(): boolean {
@@ -165,22 +182,34 @@ export class S3Client {
     return presignedUrl(this.connection, { method, bucket, key, seconds }, this.#keys)
   }
 
-  /** https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html. The body has a checksum of its own. */
+  /**
+   * https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html. The body has a checksum of its own.
+   */
   #signed(request: S3Request, path: string, query: string): Record<string, string> {
     const { method, headers = {}, body, stream } = request
     const { accessKey, sessionToken } = this.connection
     const { amzDate, scope } = this.#scope()
     const payload = headers['x-amz-trailer'] === undefined ? UNSIGNED : UNSIGNED_STREAM
-    const all: Record<string, string> = { ...this.connection.headers, ...headers, host: this.#subdomainOf(request) + this.#url.host, 'x-amz-content-sha256': payload, 'x-amz-date': amzDate }
+    const all: Record<string, string> = {
+      ...this.connection.headers,
+      ...headers,
+      host: this.#subdomainOf(request) + this.#url.host,
+      'x-amz-content-sha256': payload,
+      'x-amz-date': amzDate,
+    }
     if (sessionToken !== undefined) all['x-amz-security-token'] = sessionToken
     // Stores differ in how they sign bytes that are not ASCII. Only the headers of S3 itself must be signed.
-    const names = Object.keys(all).filter((name) => name.startsWith('x-') || isAscii(all[name]!)).toSorted()
+    const names = Object.keys(all)
+      .filter((name) => name.startsWith('x-') || isAscii(all[name]!))
+      .toSorted()
     const signed = names.join(';')
     const lines = names.map((name) => `${name}:${all[name]!.replace(/[ \t]+/g, ' ').replace(/^ | $/g, '')}\n`).join('')
     const signature = this.#signature(`${method}\n${path}\n${query}\n${lines}\n${signed}\n${payload}`, amzDate, scope)
-    all['authorization'] = `AWS4-HMAC-SHA256 Credential=${accessKey}/${scope}, SignedHeaders=${signed}, Signature=${signature}`
+    all['authorization'] =
+      `AWS4-HMAC-SHA256 Credential=${accessKey}/${scope}, SignedHeaders=${signed}, Signature=${signature}`
     if (stream !== undefined) all['content-length'] = String(stream.bytes)
-    else if (body !== undefined || method === 'PUT' || method === 'POST') all['content-length'] = String(body === undefined ? 0 : Buffer.byteLength(body))
+    else if (body !== undefined || method === 'PUT' || method === 'POST')
+      all['content-length'] = String(body === undefined ? 0 : Buffer.byteLength(body))
     return all
   }
 
@@ -244,7 +273,13 @@ export function readBody(body: IncomingMessage, take: (chunk: Buffer) => void): 
 }
 
 /** The error codes for answers to HEAD, which have no document. */
-const CODES: Record<number, string> = { 301: 'PermanentRedirect', 400: 'BadRequest', 403: 'AccessDenied', 404: 'NotFound', 412: 'PreconditionFailed' }
+const CODES: Record<number, string> = {
+  301: 'PermanentRedirect',
+  400: 'BadRequest',
+  403: 'AccessDenied',
+  404: 'NotFound',
+  412: 'PreconditionFailed',
+}
 
 function failureOf(status: number, text: string, headers: IncomingHttpHeaders): S3Failure {
   const code = elementText(text, 'Code') ?? CODES[status] ?? `status ${status}`
@@ -253,20 +288,34 @@ function failureOf(status: number, text: string, headers: IncomingHttpHeaders): 
 
 /** The MD5 of an object in hexadecimal, from the headers of an answer. null: its ETag is something else */
 export function md5Of(headers: IncomingHttpHeaders): string | null {
-  return hidesMd5(headers) ? null : /^(?:W\/)?"?([0-9a-f]{32})"?$/i.exec(headers.etag ?? '')?.[1]!.toLowerCase() ?? null
+  return hidesMd5(headers)
+    ? null
+    : (/^(?:W\/)?"?([0-9a-f]{32})"?$/i.exec(headers.etag ?? '')?.[1]!.toLowerCase() ?? null)
 }
 
 /** With SSE-KMS and SSE-C, ETags are not made of MD5s, whatever they look like. */
 export const hidesMd5 = (headers: IncomingHttpHeaders): boolean =>
-  /kms/.test(String(headers['x-amz-server-side-encryption'])) || headers['x-amz-server-side-encryption-customer-algorithm'] !== undefined
+  /kms/.test(String(headers['x-amz-server-side-encryption'])) ||
+  headers['x-amz-server-side-encryption-customer-algorithm'] !== undefined
 
-const PASSING = new Set(['ECONNRESET', 'ECONNREFUSED', 'EPIPE', 'ETIMEDOUT', 'EAI_AGAIN', 'EHOSTUNREACH', 'ENETUNREACH'])
+const PASSING = new Set([
+  'ECONNRESET',
+  'ECONNREFUSED',
+  'EPIPE',
+  'ETIMEDOUT',
+  'EAI_AGAIN',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
+])
 
 /** Whether the same request may succeed later. */
 export function mayPass(error: unknown): boolean {
-  if (error instanceof S3Failure) return error.status >= 500 && error.status !== 501 || error.status === 429 || error.code === 'RequestTimeout'
+  if (error instanceof S3Failure)
+    return (error.status >= 500 && error.status !== 501) || error.status === 429 || error.code === 'RequestTimeout'
   if (!(error instanceof Error)) return false
-  return ('code' in error && PASSING.has(String(error.code))) || /socket hang up|no answer for|aborted/.test(error.message)
+  return (
+    ('code' in error && PASSING.has(String(error.code))) || /socket hang up|no answer for|aborted/.test(error.message)
+  )
 }
 
 /** The text of the first element of this name. S3's answers have no attributes and no CDATA where the commands look. */
@@ -277,11 +326,19 @@ export function elementText(xml: string, name: string): string | undefined {
 }
 
 /** What lies inside each element of this name. */
-export const elements = (xml: string, name: string): string[] => xml.split(`<${name}>`).slice(1).map((part) => part.slice(0, part.indexOf(`</${name}>`)))
+export const elements = (xml: string, name: string): string[] =>
+  xml
+    .split(`<${name}>`)
+    .slice(1)
+    .map((part) => part.slice(0, part.indexOf(`</${name}>`)))
 
-const ENTITIES: Record<string, string> = { lt: '<', gt: '>', amp: '&', quot: '"', apos: '\'' }
+const ENTITIES: Record<string, string> = { lt: '<', gt: '>', amp: '&', quot: '"', apos: "'" }
 
-const unescapeText = (text: string): string => (text.includes('&')
-  ? text.replace(/&(?:#x([0-9a-f]+)|#(\d+)|(\w+));/gi, (whole, hex?: string, decimal?: string, name?: string) =>
-    (name === undefined ? String.fromCodePoint(hex === undefined ? Number(decimal) : Number.parseInt(hex, 16)) : ENTITIES[name] ?? whole))
-  : text)
+const unescapeText = (text: string): string =>
+  text.includes('&')
+    ? text.replace(/&(?:#x([0-9a-f]+)|#(\d+)|(\w+));/gi, (whole, hex?: string, decimal?: string, name?: string) =>
+        name === undefined
+          ? String.fromCodePoint(hex === undefined ? Number(decimal) : Number.parseInt(hex, 16))
+          : (ENTITIES[name] ?? whole),
+      )
+    : text

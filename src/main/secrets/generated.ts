@@ -17,13 +17,19 @@ export function generateSecrets(): GeneratedSecrets {
   return { jwtSecret: secret(), encryptionKey: secret(), clusterSecret: secret() }
 }
 
-/** The kept secrets, or null if there are none yet. @throws Error if the file is damaged, because a new key could not read old data */
+/**
+ * The kept secrets, or null if there are none yet.
+ * @throws Error if the file is damaged, because a new key could not read old data
+ */
 export function readSecrets(stateDir: string): GeneratedSecrets | null {
   const file = secretsFile(stateDir)
   const text = readPrivateFile(file)
   if (text === null) return null
   const damaged = (cause?: unknown) =>
-    new Error(`${file} is damaged: restore it from a backup, because encrypted data cannot be read without the key in it`, { cause })
+    new Error(
+      `${file} is damaged: restore it from a backup, because encrypted data cannot be read without the key in it`,
+      { cause },
+    )
   let kept: unknown
   try {
     kept = JSON.parse(text)
@@ -46,8 +52,11 @@ function isSecrets(value: unknown): value is GeneratedSecrets {
   if (typeof value !== 'object' || value === null) return false
   const { jwtSecret, encryptionKey, clusterSecret } = value as Record<string, unknown>
   return (
-    typeof jwtSecret === 'string' && jwtSecret.length >= 32 &&
-    typeof encryptionKey === 'string' && /^[0-9a-f]{64}$/.test(encryptionKey) &&
-    typeof clusterSecret === 'string' && clusterSecret.length >= 32
+    typeof jwtSecret === 'string' &&
+    jwtSecret.length >= 32 &&
+    typeof encryptionKey === 'string' &&
+    /^[0-9a-f]{64}$/.test(encryptionKey) &&
+    typeof clusterSecret === 'string' &&
+    clusterSecret.length >= 32
   )
 }

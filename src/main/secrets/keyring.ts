@@ -1,17 +1,19 @@
 /**
- * Secrets: keys, and the small files that hold them. keyring.ts encrypts ("wraps") the secrets that are stored in databases;
- * generated.ts has the secrets that a node on the embedded Postgres makes for itself; recovery-kit.ts keeps a copy on the drives;
- * private-file.ts writes files that only their owner can read.
+ * Secrets: keys, and the small files that hold them. keyring.ts encrypts ("wraps") the secrets that are stored in
+ * databases; generated.ts has the secrets that a node on the embedded Postgres makes for itself; recovery-kit.ts keeps
+ * a copy on the drives; private-file.ts writes files that only their owner can read.
  *
  * Rules:
  * - What was wrapped for one purpose does not unwrap for another: an app's secret is no data key (keyring.test.ts).
  * - While keys rotate, the first key wraps and all of them unwrap (rule `encryption-keys`, keyring.test.ts).
- * - A damaged file of secrets is an error and never replaced by new secrets, which could not read the old data (generated.test.ts).
+ * - A damaged file of secrets is an error and never replaced by new secrets, which could not read the old data
+ *   (generated.test.ts).
  * - No error message contains a secret.
  *
- * A wrapped secret, version 1: `01 | 24 random bytes | ciphertext | 16-byte tag`, with AES-256-GCM. As in XAES-256-GCM, the first 12
- * random bytes derive a key for this one message (HMAC-SHA256), and the last 12 are the nonce. A random nonce of 96 bits alone would
- * limit how many secrets one key may wrap. The form is stored: a change needs a new version byte.
+ * A wrapped secret, version 1: `01 | 24 random bytes | ciphertext | 16-byte tag`, with AES-256-GCM. As in XAES-256-GCM,
+ * the first 12 random bytes derive a key for this one message (HMAC-SHA256), and the last 12 are the nonce. A random
+ * nonce of 96 bits alone would limit how many secrets one key may wrap. The form is stored: a change needs a new
+ * version byte.
  */
 import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 
@@ -31,7 +33,10 @@ export interface Wrapped {
 export interface Keyring {
   /** Id of the key that new secrets are wrapped with. */
   readonly currentKeyId: string
-  /** `purpose` says what the secret is for, and whose it is if secrets could be confused. The same purpose is needed to unwrap it. */
+  /**
+   * `purpose` says what the secret is for, and whose it is if secrets could be confused. The same purpose is needed to
+   * unwrap it.
+   */
   wrap(secret: Buffer, purpose: string): Wrapped
   /** @throws KeyringError if the key is not in the ring, or if the text was not wrapped with it for this purpose */
   unwrap(keyId: string, wrapped: string, purpose: string): Buffer
@@ -61,19 +66,28 @@ export function createKeyring(keys: readonly EncryptionKey[]): Keyring {
       const cipher = createCipheriv('aes-256-gcm', messageKey(currentKey, random), random.subarray(12))
       cipher.setAAD(associatedData(current.id, purpose))
       const sealed = Buffer.concat([cipher.update(secret), cipher.final()])
-      return { keyId: current.id, wrapped: Buffer.concat([Buffer.of(VERSION), random, sealed, cipher.getAuthTag()]).toString('base64') }
+      return {
+        keyId: current.id,
+        wrapped: Buffer.concat([Buffer.of(VERSION), random, sealed, cipher.getAuthTag()]).toString('base64'),
+      }
     },
     unwrap(id, wrapped, purpose) {
       const key = wrappingKeys.get(id)
       if (!key) throw new KeyringError(`wrapped with key ${id}, which ANVIL_SECRET_ENCRYPTION_KEY does not list`)
       const bytes = Buffer.from(wrapped, 'base64')
-      if (bytes.length < OVERHEAD_BYTES || bytes[0] !== VERSION) throw new KeyringError('not a wrapped secret of a known version')
+      if (bytes.length < OVERHEAD_BYTES || bytes[0] !== VERSION)
+        throw new KeyringError('not a wrapped secret of a known version')
       const random = bytes.subarray(1, 1 + RANDOM_BYTES)
-      const decipher = createDecipheriv('aes-256-gcm', messageKey(key, random), random.subarray(12), { authTagLength: TAG_BYTES })
+      const decipher = createDecipheriv('aes-256-gcm', messageKey(key, random), random.subarray(12), {
+        authTagLength: TAG_BYTES,
+      })
       decipher.setAAD(associatedData(id, purpose))
       decipher.setAuthTag(bytes.subarray(bytes.length - TAG_BYTES))
       try {
-        return Buffer.concat([decipher.update(bytes.subarray(1 + RANDOM_BYTES, bytes.length - TAG_BYTES)), decipher.final()])
+        return Buffer.concat([
+          decipher.update(bytes.subarray(1 + RANDOM_BYTES, bytes.length - TAG_BYTES)),
+          decipher.final(),
+        ])
       } catch (cause) {
         throw new KeyringError(`a wrapped secret is damaged, or is not for ${purpose}`, { cause })
       }
@@ -85,8 +99,12 @@ export function createKeyring(keys: readonly EncryptionKey[]): Keyring {
 export const keyId = (key: Buffer): string =>
   createHash('sha256').update(hmac(key, 'anvil/key-id/v1')).digest('hex').slice(0, 8)
 
-/** The verifier of a key in the global database (rule `encryption-keys`). It only shows whether a node has the key, for one deployment. */
-export const keyVerifier = (key: Buffer, deploymentId: string): Buffer => hmac(key, `anvil/key-verifier/v1/${deploymentId}`)
+/**
+ * The verifier of a key in the global database (rule `encryption-keys`). It only shows whether a node has the key, for
+ * one deployment.
+ */
+export const keyVerifier = (key: Buffer, deploymentId: string): Buffer =>
+  hmac(key, `anvil/key-verifier/v1/${deploymentId}`)
 
 export const verifierMatches = (key: Buffer, deploymentId: string, verifier: Buffer): boolean =>
   verifier.length === 32 && timingSafeEqual(keyVerifier(key, deploymentId), verifier)

@@ -2,7 +2,10 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 
 const STEP_SECONDS = 30
-/** How many steps a code may be early or late. The clock of a phone may be wrong, and a person needs time to type the code. */
+/**
+ * How many steps a code may be early or late. The clock of a phone may be wrong, and a person needs time to type the
+ * code.
+ */
 const STEPS_OFF = 1
 const DIGITS = 6
 
@@ -16,8 +19,15 @@ export function codeOf(secret: Buffer, step: number): string {
   return String((hash.readUInt32BE(offset) & 0x7fff_ffff) % 10 ** DIGITS).padStart(DIGITS, '0')
 }
 
-/** Returns the time step of a code, or null if the code is not valid now. Steps up to `used` are refused, so each code works only once. */
-export function stepOfCode(secret: Buffer, code: string, { nowMs, used }: { nowMs: number; used: number }): number | null {
+/**
+ * Returns the time step of a code, or null if the code is not valid now. Steps up to `used` are refused, so each code
+ * works only once.
+ */
+export function stepOfCode(
+  secret: Buffer,
+  code: string,
+  { nowMs, used }: { nowMs: number; used: number },
+): number | null {
   if (!/^\d{6}$/.test(code)) return null
   const now = stepAt(nowMs)
   for (let step = now - STEPS_OFF; step <= now + STEPS_OFF; step++) {

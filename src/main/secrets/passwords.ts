@@ -6,7 +6,10 @@ import { AnvilError } from '../../shared/errors.ts'
 const COST = { memory: 19 * 1024, passes: 2, parallelism: 1 }
 const HASH_BYTES = 32
 const SALT_BYTES = 16
-/** How many passwords are hashed at the same time. Each hash takes 19 MiB and about 20 ms of one core, and strangers can cause any number of them. */
+/**
+ * How many passwords are hashed at the same time. Each hash takes 19 MiB and about 20 ms of one core, and strangers can
+ * cause any number of them.
+ */
 const AT_ONCE = 2
 /** If more attempts are waiting, further ones are refused. */
 const MOST_WAITING = 50
@@ -36,13 +39,23 @@ export async function hashPassword(password: string): Promise<string> {
   return `$argon2id$v=19$m=${COST.memory},t=${COST.passes},p=${COST.parallelism}$${base64(nonce)}$${base64(hash)}`
 }
 
-/** @param kept the stored text, or null if there is no such user. The check takes equally long in both cases. @throws AnvilError SlowDown */
+/**
+ * @param kept the stored text, or null if there is no such user. The check takes equally long in both cases.
+ * @throws AnvilError SlowDown
+ */
 export async function isPassword(password: string, kept: string | null): Promise<boolean> {
-  const [, memory, passes, parallelism, salt, hash] = /^\$argon2id\$v=19\$m=(\d+),t=(\d+),p=(\d+)\$([^$]+)\$([^$]+)$/.exec(kept ?? NOBODY) ?? []
-  if (hash === undefined || salt === undefined) throw new Error('a stored password has a format that this version does not know')
+  const [, memory, passes, parallelism, salt, hash] =
+    /^\$argon2id\$v=19\$m=(\d+),t=(\d+),p=(\d+)\$([^$]+)\$([^$]+)$/.exec(kept ?? NOBODY) ?? []
+  if (hash === undefined || salt === undefined)
+    throw new Error('a stored password has a format that this version does not know')
   const wanted = Buffer.from(hash, 'base64')
   const found = await hashOf({
-    message: password.normalize('NFKC'), nonce: Buffer.from(salt, 'base64'), tagLength: wanted.length, memory: Number(memory), passes: Number(passes), parallelism: Number(parallelism),
+    message: password.normalize('NFKC'),
+    nonce: Buffer.from(salt, 'base64'),
+    tagLength: wanted.length,
+    memory: Number(memory),
+    passes: Number(passes),
+    parallelism: Number(parallelism),
   })
   return timingSafeEqual(found, wanted) && kept !== null
 }

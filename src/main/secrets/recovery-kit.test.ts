@@ -7,7 +7,10 @@ import type { DriveId } from '../../shared/ids.ts'
 import { recoveryKey, restoreRecoveryKit, storeRecoveryKit } from './recovery-kit.ts'
 
 test('the recovery key brings the files back from any drive, also when the copy on another one is damaged', async (t) => {
-  const [old, fresh] = ['old', 'fresh'].map((name) => mkdtempSync(join(tmpdir(), `anvil-kit-${name}-`))) as [string, string]
+  const [old, fresh] = ['old', 'fresh'].map((name) => mkdtempSync(join(tmpdir(), `anvil-kit-${name}-`))) as [
+    string,
+    string,
+  ]
   t.after(() => [old, fresh].forEach((folder) => rmSync(folder, { recursive: true })))
   const marks = new Map<string, string>()
   const native = {

@@ -1,6 +1,6 @@
 /**
- * A copy of the state folder's small files on every drive: the generated secrets, the node's identity and its known drives. It is
- * encrypted with the recovery key. That key is not on the drives: the operator keeps it elsewhere.
+ * A copy of the state folder's small files on every drive: the generated secrets, the node's identity and its known
+ * drives. It is encrypted with the recovery key. That key is not on the drives: the operator keeps it elsewhere.
  */
 import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:crypto'
 import { join } from 'node:path'
@@ -23,13 +23,19 @@ const KEY_LETTERS = 32
 /** The recovery key, as eight groups of four characters. If there is none yet, it is generated, and `isNew` is true. */
 export function recoveryKey(stateDir: string): { key: string; isNew: boolean } {
   const file = join(stateDir, KEY_FILE)
-  const fresh = Array.from(randomBytes(KEY_LETTERS), (byte) => ALPHABET[byte % ALPHABET.length]).join('').replace(/....(?=.)/g, '$&-')
+  const fresh = Array.from(randomBytes(KEY_LETTERS), (byte) => ALPHABET[byte % ALPHABET.length])
+    .join('')
+    .replace(/....(?=.)/g, '$&-')
   const isNew = createPrivateFile(file, `${fresh}\n`)
   return { key: readPrivateFile(file)!.trim(), isNew }
 }
 
 /** Updates the copies on the drives. */
-export async function storeRecoveryKit(native: Pick<Native, 'driveMark' | 'setDriveMark'>, stateDir: string, drives: readonly DriveId[]): Promise<void> {
+export async function storeRecoveryKit(
+  native: Pick<Native, 'driveMark' | 'setDriveMark'>,
+  stateDir: string,
+  drives: readonly DriveId[],
+): Promise<void> {
   const { key } = recoveryKey(stateDir)
   const kit = JSON.stringify(Object.fromEntries(FILES.map((name) => [name, readPrivateFile(join(stateDir, name))])))
   for (const driveId of drives) {
@@ -39,7 +45,12 @@ export async function storeRecoveryKit(native: Pick<Native, 'driveMark' | 'setDr
 }
 
 /** Restores the missing files of the state folder. false: the key opens no copy on these drives. */
-export function restoreRecoveryKit(native: Pick<Native, 'driveMark'>, stateDir: string, drives: readonly DriveId[], key: string): boolean {
+export function restoreRecoveryKit(
+  native: Pick<Native, 'driveMark'>,
+  stateDir: string,
+  drives: readonly DriveId[],
+  key: string,
+): boolean {
   const marks = drives.map((driveId) => native.driveMark(driveId, MARK)).filter((mark) => mark !== null)
   const kit = marks.map((mark) => open(mark, key)).find((text) => text !== null)
   if (kit === undefined) return false
@@ -51,7 +62,10 @@ export function restoreRecoveryKit(native: Pick<Native, 'driveMark'>, stateDir: 
 }
 
 /** Letter case, spaces and dashes of the typed key do not matter. */
-const cipherKey = (key: string): Buffer => createHash('sha256').update(`anvil recovery kit\n${key.toUpperCase().replace(/[^A-Z0-9]/g, '')}`).digest()
+const cipherKey = (key: string): Buffer =>
+  createHash('sha256')
+    .update(`anvil recovery kit\n${key.toUpperCase().replace(/[^A-Z0-9]/g, '')}`)
+    .digest()
 
 function seal(text: string, key: string): string {
   const nonce = randomBytes(NONCE_BYTES)
@@ -64,7 +78,9 @@ function seal(text: string, key: string): string {
 function open(mark: string, key: string): string | null {
   const bytes = Buffer.from(mark, 'base64')
   try {
-    const decipher = createDecipheriv(CIPHER, cipherKey(key), bytes.subarray(0, NONCE_BYTES), { authTagLength: TAG_BYTES })
+    const decipher = createDecipheriv(CIPHER, cipherKey(key), bytes.subarray(0, NONCE_BYTES), {
+      authTagLength: TAG_BYTES,
+    })
     decipher.setAuthTag(bytes.subarray(NONCE_BYTES, NONCE_BYTES + TAG_BYTES))
     return Buffer.concat([decipher.update(bytes.subarray(NONCE_BYTES + TAG_BYTES)), decipher.final()]).toString()
   } catch {

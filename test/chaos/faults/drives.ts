@@ -1,4 +1,7 @@
-/** Drives that rot, vanish and fill. What they destroy is one loss, so they come alone, and the next when all is made good. */
+/**
+ * Drives that rot, vanish and fill. What they destroy is one loss, so they come alone, and the next when all is made
+ * good.
+ */
 import { mkdirSync, readdirSync, realpathSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { status } from '../../e2e/status.ts'
@@ -14,14 +17,18 @@ const PATIENCE_MS = 240_000
 const LEFT_BYTES = [64 * 1024, 1024 * 1024, 8 * 1024 * 1024]
 
 const emptied: Fault = {
-  name: 'drive lost', weight: 2, alone: true,
+  name: 'drive lost',
+  weight: 2,
+  alone: true,
   draw(stage, random) {
     const nodes = freeNodes(stage, random, 1)
     const ms = random.between(0, 4000)
     if (nodes === null) return null
     const [i] = nodes as [number]
     return {
-      text: `the drive of node ${i} is emptied, and replaced`, nodes, survivable: true,
+      text: `the drive of node ${i} is emptied, and replaced`,
+      nodes,
+      survivable: true,
       async play() {
         const node = stage.node(i)
         const drive = node.drives[0]!
@@ -32,7 +39,9 @@ const emptied: Fault = {
         if (empty?.state !== 'offline') stage.findings.add('an empty folder taken for a drive', JSON.stringify(empty))
         await stage.sleep(ms)
         await node.admin('drive', 'replace', drive)
-        await until('the new drive is online', async () => (await status(node)).drives[0]?.state === 'online', { timeoutMs: PATIENCE_MS })
+        await until('the new drive is online', async () => (await status(node)).drives[0]?.state === 'online', {
+          timeoutMs: PATIENCE_MS,
+        })
         await stage.untilWhole(PATIENCE_MS)
       },
     }
@@ -40,14 +49,18 @@ const emptied: Fault = {
 }
 
 const died: Fault = {
-  name: 'drive died', weight: 2, alone: true,
+  name: 'drive died',
+  weight: 2,
+  alone: true,
   draw(stage, random) {
     const nodes = freeNodes(stage, random, 1)
     const ms = random.between(0, 8000)
     if (nodes === null) return null
     const [i] = nodes as [number]
     return {
-      text: `the drive of node ${i} dies while it runs, and is replaced after ${ms} ms`, nodes, survivable: true,
+      text: `the drive of node ${i} dies while it runs, and is replaced after ${ms} ms`,
+      nodes,
+      survivable: true,
       async play() {
         await swapDisk(stage, i, ms)
         await stage.untilWhole(PATIENCE_MS)
@@ -68,16 +81,22 @@ export async function swapDisk(stage: Stage, i: number, emptyMs = 0): Promise<vo
   await stage.sleep(emptyMs)
   mkdirSync(disk)
   await node.admin('drive', 'replace', path)
-  await until('the new drive is online', async () => {
-    const [drive] = (await status(node)).drives
-    return drive?.state === 'online' && drive.driveId !== driveId
-  }, { timeoutMs: PATIENCE_MS })
+  await until(
+    'the new drive is online',
+    async () => {
+      const [drive] = (await status(node)).drives
+      return drive?.state === 'online' && drive.driveId !== driveId
+    },
+    { timeoutMs: PATIENCE_MS },
+  )
   rmSync(`${disk}.out`, { recursive: true })
 }
 
 /** The last node's drive is a small file system of its own where we may mount one. */
 const full: Fault = {
-  name: 'disk full', weight: 2, always: true,
+  name: 'disk full',
+  weight: 2,
+  always: true,
   possible: (stage) => stage.smallDrive !== null,
   draw(stage, random) {
     const i = stage.smallDrive!
@@ -86,7 +105,9 @@ const full: Fault = {
     const killed = random.chance(0.4)
     if (stage.taken.has(i)) return null
     return {
-      text: `the drive of node ${i} is full but for ${left / 1024} KiB for ${ms} ms${killed ? ', kill -9 and start meanwhile' : ''}`, nodes: [i], survivable: true,
+      text: `the drive of node ${i} is full but for ${left / 1024} KiB for ${ms} ms${killed ? ', kill -9 and start meanwhile' : ''}`,
+      nodes: [i],
+      survivable: true,
       async play() {
         const node = stage.node(i)
         const ballast = join(node.dir, 'small', 'ballast')
@@ -101,7 +122,9 @@ const full: Fault = {
         }
         const { state } = (await status(node)).drives[0]!
         rmSync(ballast, { force: true })
-        await until('the drive takes shards again', async () => (await status(node)).drives[0]?.state === 'online', { timeoutMs: PATIENCE_MS })
+        await until('the drive takes shards again', async () => (await status(node)).drives[0]?.state === 'online', {
+          timeoutMs: PATIENCE_MS,
+        })
         return `${Math.round(bytes / 1e6)} MB were free; it was ${state}`
       },
     }

@@ -32,4 +32,5 @@ export function freeNodes(stage: Stage, random: Random, count: number): number[]
   return nodes.length < count ? null : nodes
 }
 
-export const named = (nodes: readonly number[]): string => `${nodes.length === 1 ? 'node' : 'nodes'} ${nodes.join(', ')}`
+export const named = (nodes: readonly number[]): string =>
+  `${nodes.length === 1 ? 'node' : 'nodes'} ${nodes.join(', ')}`

@@ -1,4 +1,7 @@
-/** What operators do while clients write: they drain, even out, replace and move hosts. Each fault checks what Anvil promised. */
+/**
+ * What operators do while clients write: they drain, even out, replace and move hosts. Each fault checks what Anvil
+ * promised.
+ */
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ClusterStatus__Output } from '../../../src/main/grpc/generated/anvil/v1/ClusterStatus.ts'
@@ -22,7 +25,8 @@ const MOST_MOVED = 1.1
 const BEGUN_BYTES = 16 * 1024 * 1024
 
 const drain: Fault = {
-  name: 'drain', weight: 4,
+  name: 'drain',
+  weight: 4,
   draw(stage, random) {
     const nodes = random.some(freeNodes(stage, random, 2) ?? [], 2)
     const kind = random.pick(['drive', 'node'] as const)
@@ -32,7 +36,8 @@ const drain: Fault = {
     if (i === undefined || other === undefined || stage.taken.has(REGIONAL)) return null
     return {
       text: `${kind === 'drive' ? `the drive of node ${i}` : `node ${i}`} is drained${cancelMs === null ? ' and replaced' : `, which is cancelled after ${cancelMs} ms`}${disturbanceText(disturbance, other)}`,
-      nodes: [i, other, REGIONAL], survivable: true,
+      nodes: [i, other, REGIONAL],
+      survivable: true,
       async play() {
         const node = stage.node(i)
         const { driveId, nodeId } = await identityOf(stage, i)
@@ -41,7 +46,10 @@ const drain: Fault = {
         if (code !== 0 && stderr.includes('cannot be drained')) return stderr.trim()
         if (code !== 0) throw new Error(stderr)
         if (cancelMs !== null) {
-          await all(disturb(stage, i, other, disturbance), stage.sleep(cancelMs).then(() => node.admin('drain', ...target, '--cancel')))
+          await all(
+            disturb(stage, i, other, disturbance),
+            stage.sleep(cancelMs).then(() => node.admin('drain', ...target, '--cancel')),
+          )
           return void (await untilUsed(stage, i))
         }
         const beganMs = performance.now()
@@ -66,7 +74,8 @@ const drain: Fault = {
 }
 
 const rebalancing: Fault = {
-  name: 'rebalancing', weight: 2,
+  name: 'rebalancing',
+  weight: 2,
   draw(stage, random) {
     const nodes = random.some(freeNodes(stage, random, 2) ?? [], 2)
     const drainedMs = random.between(3000, 20_000)
@@ -76,7 +85,8 @@ const rebalancing: Fault = {
     if (i === undefined || other === undefined || stage.taken.has(REGIONAL)) return null
     return {
       text: `drives are evened out after node ${i} was drained for ${drainedMs} ms${cancelMs === null ? '' : `, which is cancelled after ${cancelMs} ms`}${disturbanceText(disturbance, other)}`,
-      nodes: [i, other, REGIONAL], survivable: true,
+      nodes: [i, other, REGIONAL],
+      survivable: true,
       async play() {
         const node = stage.node(i)
         const { driveId } = await identityOf(stage, i)
@@ -87,16 +97,33 @@ const rebalancing: Fault = {
         await untilUsed(stage, i)
         const said = await node.admin('rebalance', '--no-wait')
         if (cancelMs !== null) {
-          await all(disturb(stage, i, other, disturbance), stage.sleep(cancelMs).then(() => node.admin('rebalance', '--cancel')))
+          await all(
+            disturb(stage, i, other, disturbance),
+            stage.sleep(cancelMs).then(() => node.admin('rebalance', '--cancel')),
+          )
           return said.trim()
         }
-        await all(disturb(stage, i, other, disturbance), until('the drives are evened out', async () => {
-          await stage.hurry()
-          return (await stage.count('data_moves WHERE rebalances')) === 0
-        }, { timeoutMs: PATIENCE_MS, everyMs: 1000, detail: async () => JSON.stringify(await stage.sql('SELECT * FROM data_moves')) }))
-        const [moves] = await stage.sql<{ least: number; moved: number }>('SELECT least_bytes::float8 AS least, moved_bytes::float8 AS moved FROM data_moves')
+        await all(
+          disturb(stage, i, other, disturbance),
+          until(
+            'the drives are evened out',
+            async () => {
+              await stage.hurry()
+              return (await stage.count('data_moves WHERE rebalances')) === 0
+            },
+            {
+              timeoutMs: PATIENCE_MS,
+              everyMs: 1000,
+              detail: async () => JSON.stringify(await stage.sql('SELECT * FROM data_moves')),
+            },
+          ),
+        )
+        const [moves] = await stage.sql<{ least: number; moved: number }>(
+          'SELECT least_bytes::float8 AS least, moved_bytes::float8 AS moved FROM data_moves',
+        )
         const { least, moved } = moves ?? { least: 0, moved: 0 }
-        if (moved > least * MOST_MOVED + BEGUN_BYTES * stage.all.length) stage.findings.add('rebalancing moved too much', `${moved} bytes, and ${least} would have been enough`)
+        if (moved > least * MOST_MOVED + BEGUN_BYTES * stage.all.length)
+          stage.findings.add('rebalancing moved too much', `${moved} bytes, and ${least} would have been enough`)
         return `${said.trim()}; ${Math.round(moved / 1e6)} MB moved`
       },
     }
@@ -105,7 +132,9 @@ const rebalancing: Fault = {
 
 /** State, keys and drive are gone. The new host has the address of the old one, and another identity. */
 const hostLost: Fault = {
-  name: 'host lost', weight: 2, alone: true,
+  name: 'host lost',
+  weight: 2,
+  alone: true,
   draw(stage, random) {
     const nodes = random.some(freeNodes(stage, random, 2) ?? [], 2)
     const ms = random.between(0, 10_000)
@@ -113,7 +142,9 @@ const hostLost: Fault = {
     const [i, other] = nodes
     if (i === undefined || other === undefined) return null
     return {
-      text: `host ${i} is lost for good, and removed ${removedFirst ? 'before' : 'after'} a new one takes its place after ${ms} ms`, nodes: [i], survivable: true,
+      text: `host ${i} is lost for good, and removed ${removedFirst ? 'before' : 'after'} a new one takes its place after ${ms} ms`,
+      nodes: [i],
+      survivable: true,
       async play() {
         const { nodeId } = await identityOf(stage, i)
         await stage.kill(i)
@@ -130,7 +161,9 @@ const hostLost: Fault = {
 }
 
 const zone: Fault = {
-  name: 'zone', weight: 2, alone: true,
+  name: 'zone',
+  weight: 2,
+  alone: true,
   draw(stage, random) {
     const nodes = freeNodes(stage, random, 1)
     if (nodes === null) return null
@@ -138,7 +171,9 @@ const zone: Fault = {
     const { env } = stage.node(i)
     const to = random.pick(ZONES.filter((name) => name !== (env['ANVIL_ZONE'] ?? '')))
     return {
-      text: `node ${i} is restarted ${to === '' ? 'without a zone' : `in zone ${to}`}`, nodes, survivable: true,
+      text: `node ${i} is restarted ${to === '' ? 'without a zone' : `in zone ${to}`}`,
+      nodes,
+      survivable: true,
       async play() {
         await stage.stop(i)
         env['ANVIL_ZONE'] = to
@@ -159,7 +194,9 @@ interface Disturbance {
 
 /** In the middle of the work another node is killed, or the rate of moves changes, or both, or nothing. */
 const drawDisturbance = (random: Random): Disturbance => ({
-  rates: random.chance(0.5) ? Array.from({ length: random.between(1, 3) }, () => ({ rate: random.pick(RATES), ms: random.between(500, 6000) })) : [],
+  rates: random.chance(0.5)
+    ? Array.from({ length: random.between(1, 3) }, () => ({ rate: random.pick(RATES), ms: random.between(500, 6000) }))
+    : [],
   killed: random.chance(0.4) ? { afterMs: random.between(0, 5000), awayMs: random.between(500, 15_000) } : null,
 })
 
@@ -197,23 +234,53 @@ async function identityOf(stage: Stage, i: number): Promise<{ driveId: string; n
   return { driveId: driveId!, nodeId: row!.node_id }
 }
 
-const untilEmpty = (stage: Stage, driveId: string): Promise<unknown> => until('the drained drive is empty', async () => {
-  await stage.hurry()
-  return (await stage.count('drives WHERE drive_id = $1 AND drain = 3', [driveId])) === 1
-}, { timeoutMs: PATIENCE_MS, everyMs: 1000, detail: async () => JSON.stringify(await stage.sql('SELECT drain_left, drain_waits FROM drives WHERE drive_id = $1', [driveId])) })
+const untilEmpty = (stage: Stage, driveId: string): Promise<unknown> =>
+  until(
+    'the drained drive is empty',
+    async () => {
+      await stage.hurry()
+      return (await stage.count('drives WHERE drive_id = $1 AND drain = 3', [driveId])) === 1
+    },
+    {
+      timeoutMs: PATIENCE_MS,
+      everyMs: 1000,
+      detail: async () =>
+        JSON.stringify(await stage.sql('SELECT drain_left, drain_waits FROM drives WHERE drive_id = $1', [driveId])),
+    },
+  )
 
 /** Its drive takes new shards, as far as it knows itself. */
-const untilUsed = (stage: Stage, i: number): Promise<unknown> => until(`the drive of node ${i} is used`, async () => {
-  const { drives: [drive] } = await status(stage.node(i))
-  return drive?.state === 'online' && (await stage.count('drives WHERE drive_id = $1 AND state = 0 AND drain = 0', [drive.driveId])) === 1
-}, { timeoutMs: PATIENCE_MS })
+const untilUsed = (stage: Stage, i: number): Promise<unknown> =>
+  until(
+    `the drive of node ${i} is used`,
+    async () => {
+      const {
+        drives: [drive],
+      } = await status(stage.node(i))
+      return (
+        drive?.state === 'online' &&
+        (await stage.count('drives WHERE drive_id = $1 AND state = 0 AND drain = 0', [drive.driveId])) === 1
+      )
+    },
+    { timeoutMs: PATIENCE_MS },
+  )
 
-/** No row may need a drive that "may be removed": no group that can still get data, no move, and no blob that something refers to. */
+/**
+ * No row may need a drive that "may be removed": no group that can still get data, no move, and no blob that something
+ * refers to.
+ */
 async function assertUnneeded(stage: Stage, driveId: string): Promise<void> {
-  const groups = await stage.sql(`
+  const groups = await stage.sql(
+    `
     SELECT g.id, g.state, g.incoming_drive FROM placement_groups g
-    WHERE g.incoming_drive = $1 OR ($1 = ANY (g.members) AND (g.state < 2 OR EXISTS (SELECT FROM blobs b WHERE b.pg_id = g.id AND b.refs > 0)))`, [driveId])
-  if (groups.length > 0) stage.findings.add('a drive that may be removed is needed', `drive ${driveId}: ${JSON.stringify(groups).slice(0, 1000)}`)
+    WHERE g.incoming_drive = $1 OR ($1 = ANY (g.members) AND (g.state < 2 OR EXISTS (SELECT FROM blobs b WHERE b.pg_id = g.id AND b.refs > 0)))`,
+    [driveId],
+  )
+  if (groups.length > 0)
+    stage.findings.add(
+      'a drive that may be removed is needed',
+      `drive ${driveId}: ${JSON.stringify(groups).slice(0, 1000)}`,
+    )
 }
 
 /** Nothing of the old host is left but its address. */
@@ -229,12 +296,19 @@ async function startNewHost(stage: Stage, i: number, other: number): Promise<voi
 async function untilSpread(stage: Stage, i: number): Promise<string> {
   let last: ClusterStatus__Output['redundancy'] = null
   let keeps = ''
-  await until('all data is spread over nodes and zones like new objects', async () => {
-    await stage.hurry()
-    const now = JSON.parse((await stage.node(i).anvil('cluster', 'status', '--json')).stdout) as ClusterStatus__Output
-    last = now.redundancy
-    keeps = chooseErasureCode(drivesOf(now).filter(({ takesShards }) => takesShards), 'auto')!.keeps
-    return (keeps === 'drive' || !last!.singleNodeAtRisk) && (keeps !== 'zone' || !last!.singleZoneAtRisk)
-  }, { timeoutMs: PATIENCE_MS, everyMs: 2000, detail: () => `${keeps}: ${JSON.stringify(last)}` })
+  await until(
+    'all data is spread over nodes and zones like new objects',
+    async () => {
+      await stage.hurry()
+      const now = JSON.parse((await stage.node(i).anvil('cluster', 'status', '--json')).stdout) as ClusterStatus__Output
+      last = now.redundancy
+      keeps = chooseErasureCode(
+        drivesOf(now).filter(({ takesShards }) => takesShards),
+        'auto',
+      )!.keeps
+      return (keeps === 'drive' || !last!.singleNodeAtRisk) && (keeps !== 'zone' || !last!.singleZoneAtRisk)
+    },
+    { timeoutMs: PATIENCE_MS, everyMs: 2000, detail: () => `${keeps}: ${JSON.stringify(last)}` },
+  )
   return `new objects: ${last!.code}, any one ${keeps} may be lost`
 }

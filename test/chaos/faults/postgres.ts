@@ -9,7 +9,8 @@ import type { Stage } from '../stage.ts'
 import type { Fault, Planned } from './fault.ts'
 
 const killed: Fault = {
-  name: 'Postgres killed', weight: 2,
+  name: 'Postgres killed',
+  weight: 2,
   draw(stage, random) {
     const ms = random.between(0, 8000)
     return planned(stage, `kill -9 Postgres, back after ${ms} ms`, async () => {
@@ -24,25 +25,39 @@ const PROCESSES = ['client backend', 'client backend', 'walwriter', 'checkpointe
 
 /** The server then ends all sessions, some in the middle of a commit, and recovers. */
 const processKilled: Fault = {
-  name: 'Postgres process killed', weight: 2, always: true,
+  name: 'Postgres process killed',
+  weight: 2,
+  always: true,
   draw(stage, random) {
-    const kills = Array.from({ length: random.between(1, 3) }, () => ({ type: random.pick(PROCESSES), which: random.between(0, 3), ms: random.between(200, 6000) }))
-    return planned(stage, `kill -9 one process of Postgres: ${kills.map(({ type }) => type).join(', then ')}`, async () => {
-      for (const { type, which, ms } of kills) {
-        const pids = await stage.sql<{ pid: number }>(`
+    const kills = Array.from({ length: random.between(1, 3) }, () => ({
+      type: random.pick(PROCESSES),
+      which: random.between(0, 3),
+      ms: random.between(200, 6000),
+    }))
+    return planned(
+      stage,
+      `kill -9 one process of Postgres: ${kills.map(({ type }) => type).join(', then ')}`,
+      async () => {
+        for (const { type, which, ms } of kills) {
+          const pids = await stage.sql<{ pid: number }>(
+            `
           SELECT pid FROM pg_stat_activity WHERE backend_type = $1 AND pid <> pg_backend_pid() AND coalesce(datname, 'anvil_regional') = 'anvil_regional'
-          ORDER BY state = 'active' DESC NULLS LAST, pid`, [type])
-        if (pids.length > 0) signal([pids[Math.min(which, pids.length - 1)]!.pid], 'SIGKILL')
-        await stage.sleep(ms)
-        await untilAnswering(stage)
-      }
-    })
+          ORDER BY state = 'active' DESC NULLS LAST, pid`,
+            [type],
+          )
+          if (pids.length > 0) signal([pids[Math.min(which, pids.length - 1)]!.pid], 'SIGKILL')
+          await stage.sleep(ms)
+          await untilAnswering(stage)
+        }
+      },
+    )
   },
 }
 
 /** Its sessions outlive it for a moment, and may commit in it. */
 const postmasterKilled: Fault = {
-  name: 'Postgres orphaned', weight: 1,
+  name: 'Postgres orphaned',
+  weight: 1,
   draw(stage, random) {
     const ms = random.between(0, 5000)
     return planned(stage, `kill -9 the postmaster alone, back after ${ms} ms`, async () => {
@@ -54,13 +69,15 @@ const postmasterKilled: Fault = {
 }
 
 const restarted: Fault = {
-  name: 'Postgres restarted', weight: 1,
+  name: 'Postgres restarted',
+  weight: 1,
   draw: (stage) => planned(stage, 'Postgres stopped and started', () => stage.cluster.postgres.restart()),
 }
 
 /** Its connections stay, and nothing answers on them. */
 const paused: Fault = {
-  name: 'Postgres paused', weight: 2,
+  name: 'Postgres paused',
+  weight: 2,
   draw(stage, random) {
     const ms = random.between(500, 16_000)
     return planned(stage, `SIGSTOP Postgres for ${ms} ms`, () => pause(stage.cluster.postgres, ms))
@@ -69,12 +86,16 @@ const paused: Fault = {
 
 /** All sessions are ended by the server, some in the middle of a commit. */
 const sessionsEnded: Fault = {
-  name: 'Postgres sessions ended', weight: 2,
+  name: 'Postgres sessions ended',
+  weight: 2,
   draw(stage, random) {
     const times = random.between(1, 8)
     return planned(stage, `all sessions of Postgres ended, ${times} times`, async () => {
       for (let i = 0; i < times; i++) {
-        await stage.sql('SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = $1 AND pid <> pg_backend_pid()', ['client backend'])
+        await stage.sql(
+          'SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = $1 AND pid <> pg_backend_pid()',
+          ['client backend'],
+        )
         await stage.sleep(300)
       }
     })
@@ -83,7 +104,9 @@ const sessionsEnded: Fault = {
 
 /** A new timeline, as after a failover: nothing is removed until somebody says that it may. */
 const promoted: Fault = {
-  name: 'Postgres promoted', weight: 1, alone: true,
+  name: 'Postgres promoted',
+  weight: 1,
+  alone: true,
   draw(stage) {
     return planned(stage, 'Postgres on a new timeline, confirmed for removal', async () => {
       await stage.cluster.postgres.promote()
@@ -94,28 +117,37 @@ const promoted: Fault = {
 
 /** What was acknowledged must be on the standby. The old primary never comes back. */
 const failover: Fault = {
-  name: 'Postgres failover', weight: 2, alone: true,
+  name: 'Postgres failover',
+  weight: 2,
+  alone: true,
   draw(stage, random) {
     const ms = random.between(1000, 10_000)
-    return planned(stage, `kill -9 the primary ${ms} ms after it got a synchronous standby, which is promoted and confirmed for removal`, async () => {
-      const standby = await stage.cluster.startStandby()
-      await stage.sleep(ms)
-      await stage.cluster.failOver(standby)
-      await confirmRemoval(stage)
-      return stage.readBack(random)
-    })
+    return planned(
+      stage,
+      `kill -9 the primary ${ms} ms after it got a synchronous standby, which is promoted and confirmed for removal`,
+      async () => {
+        const standby = await stage.cluster.startStandby()
+        await stage.sleep(ms)
+        await stage.cluster.failOver(standby)
+        await confirmRemoval(stage)
+        return stage.readBack(random)
+      },
+    )
   },
 }
 
 /** What nodes know of buckets and apps serves on. */
 const globalAway: Fault = {
-  name: 'global database away', weight: 2,
+  name: 'global database away',
+  weight: 2,
   draw(stage, random) {
     const ms = random.between(1000, 20_000)
     const hangs = random.chance(0.5)
     if (stage.taken.has(GLOBAL)) return null
     return {
-      text: `${hangs ? 'SIGSTOP' : 'kill -9'} the global database for ${ms} ms`, nodes: [GLOBAL], survivable: true,
+      text: `${hangs ? 'SIGSTOP' : 'kill -9'} the global database for ${ms} ms`,
+      nodes: [GLOBAL],
+      survivable: true,
       async play() {
         if (hangs) return pause(stage.globalDatabase, ms)
         await stage.globalDatabase.kill9()
@@ -126,7 +158,17 @@ const globalAway: Fault = {
   },
 }
 
-export const postgresFaults: readonly Fault[] = [killed, processKilled, postmasterKilled, restarted, paused, sessionsEnded, promoted, failover, globalAway]
+export const postgresFaults: readonly Fault[] = [
+  killed,
+  processKilled,
+  postmasterKilled,
+  restarted,
+  paused,
+  sessionsEnded,
+  promoted,
+  failover,
+  globalAway,
+]
 
 /** They stand among the nodes: one fault of each server at a time. */
 export const REGIONAL = -1
@@ -139,10 +181,17 @@ function planned(stage: Stage, text: string, play: Planned['play']): Planned | n
 
 /** As an operator does on each host, who has seen that the database is the right one. */
 async function confirmRemoval(stage: Stage): Promise<void> {
-  const untilPaused = (what: string, isPaused: boolean): Promise<unknown> => until(what, async () => {
-    await stage.hurry()
-    return (await Promise.all(stage.cluster.nodes.map(status))).every(({ background }) => (background.removalPaused !== '') === isPaused)
-  }, { timeoutMs: RECOVERY_MS })
+  const untilPaused = (what: string, isPaused: boolean): Promise<unknown> =>
+    until(
+      what,
+      async () => {
+        await stage.hurry()
+        return (await Promise.all(stage.cluster.nodes.map(status))).every(
+          ({ background }) => (background.removalPaused !== '') === isPaused,
+        )
+      },
+      { timeoutMs: RECOVERY_MS },
+    )
   await untilPaused('removal is paused on all nodes', true)
   for (const node of stage.cluster.nodes) await node.adminSocket('POST', '/removal/confirm')
   await untilPaused('removal goes on', false)
@@ -166,11 +215,15 @@ async function untilAnswering(stage: Stage): Promise<void> {
   }
 }
 
-const postmasterPid = ({ config }: TestPostgres): number => Number(readFileSync(join(config.host, 'data', 'postmaster.pid'), 'utf8').split('\n', 1)[0])
+const postmasterPid = ({ config }: TestPostgres): number =>
+  Number(readFileSync(join(config.host, 'data', 'postmaster.pid'), 'utf8').split('\n', 1)[0])
 
 function serverPids(postgres: TestPostgres): number[] {
   const postmaster = postmasterPid(postgres)
-  const children = readFileSync(`/proc/${postmaster}/task/${postmaster}/children`, 'utf8').split(' ').filter((pid) => pid.trim() !== '').map(Number)
+  const children = readFileSync(`/proc/${postmaster}/task/${postmaster}/children`, 'utf8')
+    .split(' ')
+    .filter((pid) => pid.trim() !== '')
+    .map(Number)
   return [postmaster, ...children]
 }
 

@@ -9,48 +9,58 @@ import { type Fault, freeNodes, named, type Planned } from './fault.ts'
 const LOSSES = 2
 
 const kill: Fault = {
-  name: 'kill', weight: 6,
+  name: 'kill',
+  weight: 6,
   draw: (stage, random) => away(stage, random, random.between(1, LOSSES), random.between(500, 15_000), 'kill -9'),
 }
 
 /** Beyond what the code tolerates: nothing is promised but that nothing is lost. */
 const killMany: Fault = {
-  name: 'kill many', weight: 2,
-  draw: (stage, random) => away(stage, random, random.between(LOSSES + 1, stage.all.length), random.between(0, 4000), 'kill -9'),
+  name: 'kill many',
+  weight: 2,
+  draw: (stage, random) =>
+    away(stage, random, random.between(LOSSES + 1, stage.all.length), random.between(0, 4000), 'kill -9'),
 }
 
 /** Longer than a lease in the database and the repair delay: what it held is given to others where there are some. */
 const outage: Fault = {
-  name: 'outage', weight: 2,
+  name: 'outage',
+  weight: 2,
   draw: (stage, random) => away(stage, random, random.between(1, LOSSES), random.between(33_000, 50_000), 'kill -9'),
 }
 
 const restart: Fault = {
-  name: 'restart', weight: 3,
+  name: 'restart',
+  weight: 3,
   draw: (stage, random) => away(stage, random, random.between(1, LOSSES), random.between(0, 5000), 'SIGTERM'),
 }
 
 const pause: Fault = {
-  name: 'pause', weight: 5,
+  name: 'pause',
+  weight: 5,
   draw: (stage, random) => hang(stage, random, random.pick([1, 1, 2, 3]), random.between(1000, 30_000)),
 }
 
 /** Wakes up after its lease has ended, with uploads in groups that were closed meanwhile. */
 const longPause: Fault = {
-  name: 'long pause', weight: 3,
+  name: 'long pause',
+  weight: 3,
   draw: (stage, random) => hang(stage, random, random.between(1, LOSSES), random.between(31_000, 50_000)),
 }
 
 /** Dies in the middle of coming up, again and again. */
 const flap: Fault = {
-  name: 'flap', weight: 2,
+  name: 'flap',
+  weight: 2,
   draw(stage, random) {
     const nodes = freeNodes(stage, random, 1)
     const times = Array.from({ length: random.between(2, 4) }, () => random.between(100, 4000))
     if (nodes === null) return null
     const [i] = nodes as [number]
     return {
-      text: `kill -9 node ${i}, ${times.length} times while it starts`, nodes, survivable: true,
+      text: `kill -9 node ${i}, ${times.length} times while it starts`,
+      nodes,
+      survivable: true,
       async play() {
         await stage.kill(i)
         for (const ms of times) {
@@ -66,13 +76,16 @@ const flap: Fault = {
 
 /** The index of a drive is a cache of what its segments say. */
 const indexLost: Fault = {
-  name: 'index lost', weight: 1,
+  name: 'index lost',
+  weight: 1,
   draw(stage, random) {
     const nodes = freeNodes(stage, random, 1)
     if (nodes === null) return null
     const [i] = nodes as [number]
     return {
-      text: `kill -9 node ${i}, and its drive's index removed`, nodes, survivable: true,
+      text: `kill -9 node ${i}, and its drive's index removed`,
+      nodes,
+      survivable: true,
       async play() {
         await stage.kill(i)
         rmSync(join(stage.node(i).drives[0]!, 'index.redb'), { force: true })
@@ -88,7 +101,9 @@ function away(stage: Stage, random: Random, count: number, ms: number, how: 'kil
   const nodes = freeNodes(stage, random, count)
   if (nodes === null) return null
   return {
-    text: `${how} ${named(nodes)}, back after ${ms} ms`, nodes, survivable: count <= LOSSES,
+    text: `${how} ${named(nodes)}, back after ${ms} ms`,
+    nodes,
+    survivable: count <= LOSSES,
     async play() {
       await Promise.all(nodes.map((i) => (how === 'SIGTERM' ? stage.stop(i) : stage.kill(i))))
       await stage.sleep(ms)
@@ -101,7 +116,9 @@ function hang(stage: Stage, random: Random, count: number, ms: number): Planned 
   const nodes = freeNodes(stage, random, count)
   if (nodes === null) return null
   return {
-    text: `SIGSTOP ${named(nodes)} for ${ms} ms`, nodes, survivable: count <= LOSSES,
+    text: `SIGSTOP ${named(nodes)} for ${ms} ms`,
+    nodes,
+    survivable: count <= LOSSES,
     async play() {
       nodes.forEach((i) => stage.pause(i))
       await stage.sleep(ms)

@@ -4,4 +4,7 @@ import type { ErrorCase } from './error-case.ts'
 import { objectErrors } from './object-errors.ts'
 
 /** Of all operations. */
-export const errorTable = Object.entries({ ...bucketErrors, ...objectErrors }) as [S3OperationName, readonly ErrorCase[]][]
+export const errorTable = Object.entries({ ...bucketErrors, ...objectErrors }) as [
+  S3OperationName,
+  readonly ErrorCase[],
+][]

@@ -1,8 +1,18 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import {
-  CreateBucketCommand, CreateMultipartUploadCommand, DeleteBucketCommand, DeleteObjectCommand, GetBucketLocationCommand, HeadBucketCommand, HeadObjectCommand, ListBucketsCommand, ListMultipartUploadsCommand,
-  ListObjectsV2Command, PutObjectCommand, UploadPartCommand,
+  CreateBucketCommand,
+  CreateMultipartUploadCommand,
+  DeleteBucketCommand,
+  DeleteObjectCommand,
+  GetBucketLocationCommand,
+  HeadBucketCommand,
+  HeadObjectCommand,
+  ListBucketsCommand,
+  ListMultipartUploadsCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  UploadPartCommand,
 } from '@aws-sdk/client-s3'
 import { signedRequest } from '../../support/raw-http.ts'
 import { fails, newBucket, type Context } from './context.ts'
@@ -59,7 +69,10 @@ export function bucketTests(context: Context): void {
 
   it('refuses names that S3 refuses', async () => {
     for (const name of ['ab', 'Upper', '-start', 'end-', 'a..b', '192.168.5.4', 'x'.repeat(64)]) {
-      const answer = await signedRequest(context.node.port, context.node.credentials, { method: 'PUT', path: `/${name}` })
+      const answer = await signedRequest(context.node.port, context.node.credentials, {
+        method: 'PUT',
+        path: `/${name}`,
+      })
       assert.equal(answer.status, 400, name)
       assert.equal(answer.code, 'InvalidBucketName', name)
     }
@@ -71,7 +84,9 @@ export function bucketTests(context: Context): void {
     const seen: string[] = []
     let token: string | undefined
     do {
-      const page = await s3.send(new ListBucketsCommand({ MaxBuckets: 2, ...(token === undefined ? {} : { ContinuationToken: token }) }))
+      const page = await s3.send(
+        new ListBucketsCommand({ MaxBuckets: 2, ...(token === undefined ? {} : { ContinuationToken: token }) }),
+      )
       assert.ok((page.Buckets?.length ?? 0) <= 2)
       seen.push(...(page.Buckets ?? []).map((bucket) => bucket.Name!))
       token = page.ContinuationToken
@@ -80,7 +95,11 @@ export function bucketTests(context: Context): void {
   })
 
   it('answers with a request id and S3 errors as XML', async () => {
-    const answer = await signedRequest(context.node.port, context.node.credentials, { method: 'GET', path: '/no-such-bucket-here', query: { 'list-type': '2' } })
+    const answer = await signedRequest(context.node.port, context.node.credentials, {
+      method: 'GET',
+      path: '/no-such-bucket-here',
+      query: { 'list-type': '2' },
+    })
     assert.equal(answer.status, 404)
     assert.equal(answer.code, 'NoSuchBucket')
     assert.match(String(answer.headers['content-type']), /^application\/xml/)

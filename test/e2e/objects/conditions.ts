@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import {
-  CopyObjectCommand, DeleteObjectCommand, DeleteObjectsCommand, GetObjectCommand, HeadObjectCommand, PutBucketVersioningCommand, PutObjectCommand,
+  CopyObjectCommand,
+  DeleteObjectCommand,
+  DeleteObjectsCommand,
+  GetObjectCommand,
+  HeadObjectCommand,
+  PutBucketVersioningCommand,
+  PutObjectCommand,
 } from '@aws-sdk/client-s3'
 import { bytes } from '../../support/bytes.ts'
 import { signedRequest, type RawAnswer } from '../../support/raw-http.ts'
@@ -14,7 +20,8 @@ export function conditionTests(context: Context): void {
   it('If-None-Match: * and If-Match decide on PUT', async () => {
     const { s3 } = context
     const Bucket = await newBucket(context)
-    const put = (Body: string, conditions: object) => s3.send(new PutObjectCommand({ Bucket, Key: 'k', Body, ...conditions }))
+    const put = (Body: string, conditions: object) =>
+      s3.send(new PutObjectCommand({ Bucket, Key: 'k', Body, ...conditions }))
     await fails(put('0', { IfMatch: '"any"' }), 'NoSuchKey', 404)
     const first = await put('1', { IfNoneMatch: '*' })
     await fails(put('2', { IfNoneMatch: '*' }), 'PreconditionFailed', 412)
@@ -45,7 +52,11 @@ export function conditionTests(context: Context): void {
     }
     const remove = (conditions: object, Key = 'k') => s3.send(new DeleteObjectCommand({ Bucket, Key, ...conditions }))
     const right = await present()
-    const wrong = { IfMatch: '"other"', IfMatchSize: 4, IfMatchLastModifiedTime: new Date(right.IfMatchLastModifiedTime.getTime() + 1000) }
+    const wrong = {
+      IfMatch: '"other"',
+      IfMatchSize: 4,
+      IfMatchLastModifiedTime: new Date(right.IfMatchLastModifiedTime.getTime() + 1000),
+    }
     for (const name of ['IfMatch', 'IfMatchSize', 'IfMatchLastModifiedTime'] as const) {
       await fails(remove({ [name]: wrong[name] }), 'PreconditionFailed', 412)
       await fails(remove({ ...right, [name]: wrong[name] }), 'PreconditionFailed', 412)
@@ -56,18 +67,30 @@ export function conditionTests(context: Context): void {
     await fails(remove(right), 'NoSuchKey', 404)
     await remove(await present())
 
-    const raw = (headers: Record<string, string>) => signedRequest(node.port, node.credentials, { method: 'DELETE', path: s3Path(Bucket, 'k'), headers })
+    const raw = (headers: Record<string, string>) =>
+      signedRequest(node.port, node.credentials, { method: 'DELETE', path: s3Path(Bucket, 'k'), headers })
     await present()
-    for (const [name, value] of [['x-amz-if-match-size', '-1'], ['x-amz-if-match-last-modified-time', 'yesterday']] as const) assert.equal((await raw({ [name]: value })).code, 'InvalidArgument')
+    for (const [name, value] of [
+      ['x-amz-if-match-size', '-1'],
+      ['x-amz-if-match-last-modified-time', 'yesterday'],
+    ] as const)
+      assert.equal((await raw({ [name]: value })).code, 'InvalidArgument')
     await s3.send(new HeadObjectCommand({ Bucket, Key: 'k' }))
 
     // The same in a list, and in a bucket with versions.
     const { IfMatchLastModifiedTime: LastModifiedTime } = await present()
-    const Objects = [{ Key: 'k', Size: 4 }, { Key: 'none', Size: 1 }, { Key: 'l', ETag: right.IfMatch, LastModifiedTime, Size: 3 }]
+    const Objects = [
+      { Key: 'k', Size: 4 },
+      { Key: 'none', Size: 1 },
+      { Key: 'l', ETag: right.IfMatch, LastModifiedTime, Size: 3 },
+    ]
     await s3.send(new CopyObjectCommand({ Bucket, Key: 'l', CopySource: `${Bucket}/k` }))
     Objects[2]!.LastModifiedTime = (await s3.send(new HeadObjectCommand({ Bucket, Key: 'l' }))).LastModified!
     const { Deleted, Errors } = await s3.send(new DeleteObjectsCommand({ Bucket, Delete: { Objects } }))
-    assert.deepEqual([Deleted?.map(({ Key }) => Key), Errors?.map(({ Key, Code }) => [Key, Code])], [['none', 'l'], [['k', 'PreconditionFailed']]])
+    assert.deepEqual(
+      [Deleted?.map(({ Key }) => Key), Errors?.map(({ Key, Code }) => [Key, Code])],
+      [['none', 'l'], [['k', 'PreconditionFailed']]],
+    )
     await s3.send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration: { Status: 'Enabled' } }))
     await fails(remove({ IfMatchSize: 4 }), 'PreconditionFailed', 412)
     await fails(remove({ IfMatchSize: 3, VersionId: 'null' }), 'NotImplemented', 501)
@@ -80,7 +103,12 @@ export function conditionTests(context: Context): void {
     const put = (Body: string) => s3.send(new PutObjectCommand({ Bucket, Key: 'k', Body }))
     for (let round = 0; round < 20; round++) {
       await put('old')
-      await Promise.all([put('newer'), s3.send(new DeleteObjectCommand({ Bucket, Key: 'k', IfMatchSize: 3 })).catch((error: Error) => assert.equal(error.name, 'PreconditionFailed'))])
+      await Promise.all([
+        put('newer'),
+        s3
+          .send(new DeleteObjectCommand({ Bucket, Key: 'k', IfMatchSize: 3 }))
+          .catch((error: Error) => assert.equal(error.name, 'PreconditionFailed')),
+      ])
       assert.equal((await s3.send(new HeadObjectCommand({ Bucket, Key: 'k' }))).ContentLength, 5)
     }
   })
@@ -89,7 +117,8 @@ export function conditionTests(context: Context): void {
     const { s3 } = context
     const Bucket = await newBucket(context)
     await s3.send(new PutObjectCommand({ Bucket, Key: 'a', Body: 'x' }))
-    const copy = (condition: object) => s3.send(new CopyObjectCommand({ Bucket, Key: 'b', CopySource: `${Bucket}/a`, ...condition }))
+    const copy = (condition: object) =>
+      s3.send(new CopyObjectCommand({ Bucket, Key: 'b', CopySource: `${Bucket}/a`, ...condition }))
     await fails(copy({ IfMatch: '"any"' }), 'NoSuchKey', 404)
     const first = await copy({ IfNoneMatch: '*' })
     await fails(copy({ IfNoneMatch: '*' }), 'PreconditionFailed', 412)
@@ -103,9 +132,14 @@ export function conditionTests(context: Context): void {
       const Bucket = await newBucket(context)
       for (let round = 0; round < 5; round++) {
         const Key = `k${round}`
-        const answers = await race(RACERS, (i) => signedRequest(node.port, node.credentials, {
-          method: 'PUT', path: s3Path(Bucket, Key), headers: { 'if-none-match': '*' }, body: bytes(size, i),
-        }))
+        const answers = await race(RACERS, (i) =>
+          signedRequest(node.port, node.credentials, {
+            method: 'PUT',
+            path: s3Path(Bucket, Key),
+            headers: { 'if-none-match': '*' },
+            body: bytes(size, i),
+          }),
+        )
         const winner = onlyWinner(answers)
         sameBytes(await read(await s3.send(new GetObjectCommand({ Bucket, Key }))), bytes(size, winner))
       }
@@ -118,9 +152,14 @@ export function conditionTests(context: Context): void {
     let { ETag } = await s3.send(new PutObjectCommand({ Bucket, Key: 'k', Body: 'first' }))
     for (let round = 0; round < 5; round++) {
       const body = (i: number): Buffer => Buffer.from(`round ${round}, writer ${i}`)
-      const answers = await race(RACERS, (i) => signedRequest(node.port, node.credentials, {
-        method: 'PUT', path: s3Path(Bucket, 'k'), headers: { 'if-match': ETag! }, body: body(i),
-      }))
+      const answers = await race(RACERS, (i) =>
+        signedRequest(node.port, node.credentials, {
+          method: 'PUT',
+          path: s3Path(Bucket, 'k'),
+          headers: { 'if-match': ETag! },
+          body: body(i),
+        }),
+      )
       const winner = onlyWinner(answers)
       const got = await s3.send(new GetObjectCommand({ Bucket, Key: 'k' }))
       sameBytes(await read(got), body(winner))
@@ -132,18 +171,32 @@ export function conditionTests(context: Context): void {
     const { node, s3 } = context
     const Bucket = await newBucket(context)
     const { ETag } = await s3.send(new PutObjectCommand({ Bucket, Key: 'k', Body: 'x' }))
-    const answers = await race(RACERS, () => signedRequest(node.port, node.credentials, { method: 'DELETE', path: s3Path(Bucket, 'k'), headers: { 'if-match': ETag! } }))
-    assert.equal(answers.filter((answer) => answer.status === 204).length, 1, answers.map((answer) => answer.status).join(' '))
+    const answers = await race(RACERS, () =>
+      signedRequest(node.port, node.credentials, {
+        method: 'DELETE',
+        path: s3Path(Bucket, 'k'),
+        headers: { 'if-match': ETag! },
+      }),
+    )
+    assert.equal(
+      answers.filter((answer) => answer.status === 204).length,
+      1,
+      answers.map((answer) => answer.status).join(' '),
+    )
   })
 }
 
-const race = (count: number, one: (i: number) => Promise<RawAnswer>): Promise<RawAnswer[]> => Promise.all(Array.from({ length: count }, (_, i) => one(i)))
+const race = (count: number, one: (i: number) => Promise<RawAnswer>): Promise<RawAnswer[]> =>
+  Promise.all(Array.from({ length: count }, (_, i) => one(i)))
 
 /** The index of the one answer with 200; all others must be 412 or 409. */
 function onlyWinner(answers: RawAnswer[]): number {
   const winners = answers.flatMap((answer, i) => (answer.status === 200 ? [i] : []))
   const statuses = answers.map((answer) => answer.status).join(' ')
   assert.equal(winners.length, 1, statuses)
-  assert.ok(answers.every(({ status }) => status === 200 || status === 412 || status === 409), statuses)
+  assert.ok(
+    answers.every(({ status }) => status === 200 || status === 412 || status === 409),
+    statuses,
+  )
   return winners[0]!
 }

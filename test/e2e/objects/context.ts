@@ -32,13 +32,22 @@ export async function fails(call: Promise<unknown>, code: string | null, status:
 }
 
 /**
- * The versions and then the delete markers of a bucket, a text for each. Two buckets with the same content give the same texts, also if one of them is
- * in MinIO, which writes version ids with dashes and times with milliseconds.
+ * The versions and then the delete markers of a bucket, a text for each. Two buckets with the same content give the
+ * same texts, also if one of them is in MinIO, which writes version ids with dashes and times with milliseconds.
  */
-export async function versions(client: S3Client, Bucket: string, idOf = (id: string): string => id.replaceAll('-', '')): Promise<string[]> {
+export async function versions(
+  client: S3Client,
+  Bucket: string,
+  idOf = (id: string): string => id.replaceAll('-', ''),
+): Promise<string[]> {
   const { Versions = [], DeleteMarkers = [] } = await client.send(new ListObjectVersionsCommand({ Bucket }))
-  return [...Versions.map((one) => ({ ...one, what: one.ETag })), ...DeleteMarkers.map((one) => ({ ...one, what: 'deleted' }))]
-    .map(({ Key, VersionId, IsLatest, LastModified, what }) => `${Key} ${idOf(VersionId!)} ${IsLatest} ${LastModified?.toISOString().slice(0, 19)} ${what}`)
+  return [
+    ...Versions.map((one) => ({ ...one, what: one.ETag })),
+    ...DeleteMarkers.map((one) => ({ ...one, what: 'deleted' })),
+  ].map(
+    ({ Key, VersionId, IsLatest, LastModified, what }) =>
+      `${Key} ${idOf(VersionId!)} ${IsLatest} ${LastModified?.toISOString().slice(0, 19)} ${what}`,
+  )
 }
 
 /** Bytes of a GET's answer. */

@@ -4,7 +4,12 @@ import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import {
-  CopyObjectCommand, DeleteBucketEncryptionCommand, GetBucketEncryptionCommand, GetObjectCommand, HeadObjectCommand, PutBucketEncryptionCommand,
+  CopyObjectCommand,
+  DeleteBucketEncryptionCommand,
+  GetBucketEncryptionCommand,
+  GetObjectCommand,
+  HeadObjectCommand,
+  PutBucketEncryptionCommand,
   PutObjectCommand,
 } from '@aws-sdk/client-s3'
 import { bytes, md5 } from '../../support/bytes.ts'
@@ -14,7 +19,11 @@ const MIB = 1024 * 1024
 
 const customerKey = (seed: number) => {
   const key = bytes(32, seed)
-  return { SSECustomerAlgorithm: 'AES256', SSECustomerKey: key.toString('base64'), SSECustomerKeyMD5: createHash('md5').update(key).digest('base64') }
+  return {
+    SSECustomerAlgorithm: 'AES256',
+    SSECustomerKey: key.toString('base64'),
+    SSECustomerKeyMD5: createHash('md5').update(key).digest('base64'),
+  }
 }
 
 export function encryptionTests(context: Context): void {
@@ -58,16 +67,27 @@ export function encryptionTests(context: Context): void {
     const Bucket = await newBucket(context)
     const put = async (Key: string) => s3.send(new PutObjectCommand({ Bucket, Key, Body: 'x'.repeat(100) }))
     assert.equal((await put('before')).ServerSideEncryption, undefined)
-    await s3.send(new PutBucketEncryptionCommand({
-      Bucket, ServerSideEncryptionConfiguration: { Rules: [{ ApplyServerSideEncryptionByDefault: { SSEAlgorithm: 'AES256' } }] },
-    }))
+    await s3.send(
+      new PutBucketEncryptionCommand({
+        Bucket,
+        ServerSideEncryptionConfiguration: {
+          Rules: [{ ApplyServerSideEncryptionByDefault: { SSEAlgorithm: 'AES256' } }],
+        },
+      }),
+    )
     const { ServerSideEncryptionConfiguration } = await s3.send(new GetBucketEncryptionCommand({ Bucket }))
-    assert.equal(ServerSideEncryptionConfiguration?.Rules?.[0]?.ApplyServerSideEncryptionByDefault?.SSEAlgorithm, 'AES256')
+    assert.equal(
+      ServerSideEncryptionConfiguration?.Rules?.[0]?.ApplyServerSideEncryptionByDefault?.SSEAlgorithm,
+      'AES256',
+    )
     assert.equal((await put('after')).ServerSideEncryption, 'AES256')
     assert.equal((await s3.send(new HeadObjectCommand({ Bucket, Key: 'before' }))).ServerSideEncryption, undefined)
     await s3.send(new DeleteBucketEncryptionCommand({ Bucket }))
     assert.equal((await put('later')).ServerSideEncryption, undefined)
-    assert.equal((await read(await s3.send(new GetObjectCommand({ Bucket, Key: 'after' })))).toString(), 'x'.repeat(100))
+    assert.equal(
+      (await read(await s3.send(new GetObjectCommand({ Bucket, Key: 'after' })))).toString(),
+      'x'.repeat(100),
+    )
   })
 
   it('copies between kinds of encryption', async () => {
@@ -79,14 +99,18 @@ export function encryptionTests(context: Context): void {
       const body = bytes(size)
       await s3.send(new PutObjectCommand({ Bucket, Key: 'c', Body: body, ...source }))
       const fromC = {
-        CopySourceSSECustomerAlgorithm: 'AES256', CopySourceSSECustomerKey: source.SSECustomerKey, CopySourceSSECustomerKeyMD5: source.SSECustomerKeyMD5,
+        CopySourceSSECustomerAlgorithm: 'AES256',
+        CopySourceSSECustomerKey: source.SSECustomerKey,
+        CopySourceSSECustomerKeyMD5: source.SSECustomerKeyMD5,
       }
       await fails(s3.send(new CopyObjectCommand({ Bucket, Key: 'no', CopySource: `${Bucket}/c` })), null, 400)
       await s3.send(new CopyObjectCommand({ Bucket, Key: 'plain', CopySource: `${Bucket}/c`, ...fromC }))
       sameBytes(await read(await s3.send(new GetObjectCommand({ Bucket, Key: 'plain' }))), body)
       await s3.send(new CopyObjectCommand({ Bucket, Key: 'c2', CopySource: `${Bucket}/c`, ...fromC, ...target }))
       sameBytes(await read(await s3.send(new GetObjectCommand({ Bucket, Key: 'c2', ...target }))), body)
-      await s3.send(new CopyObjectCommand({ Bucket, Key: 's3', CopySource: `${Bucket}/plain`, ServerSideEncryption: 'AES256' }))
+      await s3.send(
+        new CopyObjectCommand({ Bucket, Key: 's3', CopySource: `${Bucket}/plain`, ServerSideEncryption: 'AES256' }),
+      )
       const got = await s3.send(new GetObjectCommand({ Bucket, Key: 's3' }))
       assert.equal(got.ServerSideEncryption, 'AES256')
       sameBytes(await read(got), body)
@@ -102,11 +126,14 @@ export function encryptionTests(context: Context): void {
     await s3.send(new PutObjectCommand({ Bucket, Key: 's3', Body: fill(mark), ServerSideEncryption: 'AES256' }))
     await s3.send(new PutObjectCommand({ Bucket, Key: 'c', Body: fill(mark), ...customerKey(1) }))
     await s3.send(new PutObjectCommand({ Bucket, Key: 'open', Body: fill(open) }))
-    const holds = (text: string): boolean => node.drives.some((drive) => filesIn(drive).some((file) => readFileSync(file).includes(text)))
+    const holds = (text: string): boolean =>
+      node.drives.some((drive) => filesIn(drive).some((file) => readFileSync(file).includes(text)))
     assert.ok(holds(open), 'the search must find what is not encrypted')
     assert.ok(!holds(mark))
   })
 }
 
 const filesIn = (dir: string): string[] =>
-  readdirSync(dir, { recursive: true }).map((name) => join(dir, String(name))).filter((path) => statSync(path).isFile())
+  readdirSync(dir, { recursive: true })
+    .map((name) => join(dir, String(name)))
+    .filter((path) => statSync(path).isFile())

@@ -11,7 +11,14 @@ export function signingTests(context: Context): void {
   it('takes signed chunks of any size, and refuses one forged byte, length or signature', async () => {
     const Bucket = await newBucket(context)
     const { s3 } = context
-    for (const [size, chunk] of [[0, 8192], [1, 8192], [8192, 8192], [100_000, 8192], [300_000, 65_536], [5_000_000, 1_000_000]] as const) {
+    for (const [size, chunk] of [
+      [0, 8192],
+      [1, 8192],
+      [8192, 8192],
+      [100_000, 8192],
+      [300_000, 65_536],
+      [5_000_000, 1_000_000],
+    ] as const) {
       const body = bytes(size, size)
       const answer = await putChunked(context, Bucket, 'k', body, chunk)
       assert.equal(answer.status, 200, `${size}: ${answer.text}`)
@@ -32,7 +39,15 @@ export function signingTests(context: Context): void {
     assert.equal(forged.status, 403)
     const short = await putChunked(context, Bucket, 'forged', body, 8192, undefined, body.length + 1)
     assert.ok(short.status === 400 || short.status === 403, `${short.status}`)
-    assert.equal((await signedRequest(context.node.port, context.node.credentials, { method: 'HEAD', path: s3Path(Bucket, 'forged') })).status, 404)
+    assert.equal(
+      (
+        await signedRequest(context.node.port, context.node.credentials, {
+          method: 'HEAD',
+          path: s3Path(Bucket, 'forged'),
+        })
+      ).status,
+      404,
+    )
   })
 
   it('keeps a Content-Encoding that stood beside aws-chunked', async () => {
@@ -47,13 +62,21 @@ export function signingTests(context: Context): void {
     const { node } = context
     const Bucket = await newBucket(context)
     const put = (payloadHash: string, size: number) =>
-      signedRequest(node.port, node.credentials, { method: 'PUT', path: s3Path(Bucket, 'k'), payloadHash, body: bytes(size) })
+      signedRequest(node.port, node.credentials, {
+        method: 'PUT',
+        path: s3Path(Bucket, 'k'),
+        payloadHash,
+        body: bytes(size),
+      })
     for (const size of [10, 100_000, 3_000_000]) {
       const answer = await put(sha256Hex('other'), size)
       assert.equal(answer.status, 400)
       assert.equal(answer.code, 'XAmzContentSHA256Mismatch')
     }
-    assert.equal((await signedRequest(node.port, node.credentials, { method: 'HEAD', path: s3Path(Bucket, 'k') })).status, 404)
+    assert.equal(
+      (await signedRequest(node.port, node.credentials, { method: 'HEAD', path: s3Path(Bucket, 'k') })).status,
+      404,
+    )
     assert.equal((await put(UNSIGNED, 100)).status, 200)
     assert.equal((await put('nonsense', 100)).status, 400)
   })
@@ -64,7 +87,11 @@ export function signingTests(context: Context): void {
     const body = bytes(50_000)
     const putUrl = await getSignedUrl(s3, new PutObjectCommand({ Bucket, Key: 'a b/ü' }), { expiresIn: 60 })
     assert.equal((await fetch(putUrl, { method: 'PUT', body: new Uint8Array(body) })).status, 200)
-    const getUrl = await getSignedUrl(s3, new GetObjectCommand({ Bucket, Key: 'a b/ü', ResponseContentType: 'text/x-test' }), { expiresIn: 60 })
+    const getUrl = await getSignedUrl(
+      s3,
+      new GetObjectCommand({ Bucket, Key: 'a b/ü', ResponseContentType: 'text/x-test' }),
+      { expiresIn: 60 },
+    )
     const got = await fetch(getUrl)
     assert.equal(got.status, 200)
     assert.equal(got.headers.get('content-type'), 'text/x-test')
@@ -72,7 +99,16 @@ export function signingTests(context: Context): void {
     assert.equal((await fetch(getUrl.replace('text%2Fx-test', 'text%2Fhtml'))).status, 403)
     assert.equal((await fetch(getUrl, { method: 'DELETE' })).status, 403)
     const mine = (at: Date, expires: number) =>
-      presign({ method: 'GET', path: s3Path(Bucket, 'a b/ü'), headers: { host: `127.0.0.1:${node.port}` }, credentials: node.credentials, at }, expires)
+      presign(
+        {
+          method: 'GET',
+          path: s3Path(Bucket, 'a b/ü'),
+          headers: { host: `127.0.0.1:${node.port}` },
+          credentials: node.credentials,
+          at,
+        },
+        expires,
+      )
     const status = async (path: string): Promise<[number, string]> => {
       const answer = await rawRequest(node.port, { method: 'GET', path })
       return [answer.status, answer.code]
@@ -85,13 +121,26 @@ export function signingTests(context: Context): void {
 }
 
 async function putChunked(
-  { node }: Context, bucket: string, key: string, body: Buffer, chunkBytes: number,
-  tamper: (framed: Buffer) => void = () => {}, decodedLength = body.length, encoding = 'aws-chunked',
+  { node }: Context,
+  bucket: string,
+  key: string,
+  body: Buffer,
+  chunkBytes: number,
+  tamper: (framed: Buffer) => void = () => {},
+  decodedLength = body.length,
+  encoding = 'aws-chunked',
 ): Promise<RawAnswer> {
   const path = s3Path(bucket, key)
   const signed = sign({
-    method: 'PUT', path, credentials: node.credentials, payloadHash: STREAMING,
-    headers: { host: `127.0.0.1:${node.port}`, 'content-encoding': encoding, 'x-amz-decoded-content-length': String(decodedLength) },
+    method: 'PUT',
+    path,
+    credentials: node.credentials,
+    payloadHash: STREAMING,
+    headers: {
+      host: `127.0.0.1:${node.port}`,
+      'content-encoding': encoding,
+      'x-amz-decoded-content-length': String(decodedLength),
+    },
   })
   const framed = awsChunked(body, chunkBytes, signed)
   tamper(framed)

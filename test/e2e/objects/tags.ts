@@ -2,7 +2,13 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
-  CopyObjectCommand, CreateBucketCommand, DeleteObjectTaggingCommand, GetBucketTaggingCommand, GetObjectCommand, GetObjectTaggingCommand, PutObjectCommand,
+  CopyObjectCommand,
+  CreateBucketCommand,
+  DeleteObjectTaggingCommand,
+  GetBucketTaggingCommand,
+  GetObjectCommand,
+  GetObjectTaggingCommand,
+  PutObjectCommand,
   PutObjectTaggingCommand,
 } from '@aws-sdk/client-s3'
 import { bytes } from '../../support/bytes.ts'
@@ -21,7 +27,10 @@ export function tagTests(context: Context): void {
       assert.equal(before.TagCount, 1)
       // HTTP's dates have whole seconds.
       await sleep(1100)
-      const TagSet = [{ Key: 'team', Value: 'rot ü' }, { Key: 'b', Value: '' }]
+      const TagSet = [
+        { Key: 'team', Value: 'rot ü' },
+        { Key: 'b', Value: '' },
+      ]
       await s3.send(new PutObjectTaggingCommand({ ...object, Tagging: { TagSet } }))
       assert.deepEqual((await s3.send(new GetObjectTaggingCommand(object))).TagSet, TagSet)
       const after = await s3.send(new GetObjectCommand(object))
@@ -37,7 +46,9 @@ export function tagTests(context: Context): void {
   it('creates a bucket with tags', async () => {
     const { s3 } = context
     const Bucket = `tagged-${process.pid}`
-    await s3.send(new CreateBucketCommand({ Bucket, CreateBucketConfiguration: { Tags: [{ Key: 'team', Value: 'blue' }] } }))
+    await s3.send(
+      new CreateBucketCommand({ Bucket, CreateBucketConfiguration: { Tags: [{ Key: 'team', Value: 'blue' }] } }),
+    )
     assert.deepEqual((await s3.send(new GetBucketTaggingCommand({ Bucket }))).TagSet, [{ Key: 'team', Value: 'blue' }])
   })
 }

@@ -6,23 +6,41 @@
 /** Of operations whose action has another name than they have. */
 const NAMED: Readonly<Record<string, string>> = {
   ListBuckets: 'ListAllMyBuckets',
-  HeadBucket: 'ListBucket', ListObjects: 'ListBucket', ListObjectsV2: 'ListBucket',
+  HeadBucket: 'ListBucket',
+  ListObjects: 'ListBucket',
+  ListObjectsV2: 'ListBucket',
   ListObjectVersions: 'ListBucketVersions',
   ListMultipartUploads: 'ListBucketMultipartUploads',
   ListParts: 'ListMultipartUploadParts',
-  HeadObject: 'GetObject', GetObjectAttributes: 'GetObject', GetObjectTorrent: 'GetObject', SelectObjectContent: 'GetObject',
-  PostObject: 'PutObject', CopyObject: 'PutObject', RenameObject: 'PutObject',
-  CreateMultipartUpload: 'PutObject', UploadPart: 'PutObject', UploadPartCopy: 'PutObject', CompleteMultipartUpload: 'PutObject',
+  HeadObject: 'GetObject',
+  GetObjectAttributes: 'GetObject',
+  GetObjectTorrent: 'GetObject',
+  SelectObjectContent: 'GetObject',
+  PostObject: 'PutObject',
+  CopyObject: 'PutObject',
+  RenameObject: 'PutObject',
+  CreateMultipartUpload: 'PutObject',
+  UploadPart: 'PutObject',
+  UploadPartCopy: 'PutObject',
+  CompleteMultipartUpload: 'PutObject',
   DeleteObjects: 'DeleteObject',
   DeleteBucketTagging: 'PutBucketTagging',
 }
 
 /** Of the configurations of a bucket. Deleting one needs the action that puts it. */
 const CONFIGURATIONS: readonly [operation: RegExp, action: string][] = [
-  [/Cors$/, 'BucketCORS'], [/BucketEncryption$/, 'EncryptionConfiguration'], [/Lifecycle/, 'LifecycleConfiguration'],
-  [/Replication$/, 'ReplicationConfiguration'], [/Notification/, 'BucketNotification'], [/OwnershipControls$/, 'BucketOwnershipControls'],
-  [/ObjectLockConfiguration$/, 'BucketObjectLockConfiguration'], [/PublicAccessBlock$/, 'BucketPublicAccessBlock'],
-  ...['Accelerate', 'Analytics', 'IntelligentTiering', 'Inventory', 'Metrics'].map((kind): [RegExp, string] => [new RegExp(`Bucket${kind}Conf`), `${kind}Configuration`]),
+  [/Cors$/, 'BucketCORS'],
+  [/BucketEncryption$/, 'EncryptionConfiguration'],
+  [/Lifecycle/, 'LifecycleConfiguration'],
+  [/Replication$/, 'ReplicationConfiguration'],
+  [/Notification/, 'BucketNotification'],
+  [/OwnershipControls$/, 'BucketOwnershipControls'],
+  [/ObjectLockConfiguration$/, 'BucketObjectLockConfiguration'],
+  [/PublicAccessBlock$/, 'BucketPublicAccessBlock'],
+  ...['Accelerate', 'Analytics', 'IntelligentTiering', 'Inventory', 'Metrics'].map((kind): [RegExp, string] => [
+    new RegExp(`Bucket${kind}Conf`),
+    `${kind}Configuration`,
+  ]),
 ]
 
 /** An action, and what it is needed on: what the request addresses, the source of a copy, or all keys of the bucket. */

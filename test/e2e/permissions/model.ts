@@ -24,7 +24,8 @@ const [LIST, STRUCTURE, UNION] = [1, 3, 4]
 /** Simple schemas are numbers. A list of them has one more bit. */
 const [BOOLEAN, SIMPLE_LIST] = [2, 64]
 
-const resolved = (schema: unknown): unknown => (typeof schema === 'function' ? resolved((schema as () => unknown)()) : schema)
+const resolved = (schema: unknown): unknown =>
+  typeof schema === 'function' ? resolved((schema as () => unknown)()) : schema
 
 /** A member is its schema, or a pair of its schema and its traits. */
 function memberOf(member: unknown): [schema: unknown, traits: Traits] {
@@ -43,12 +44,14 @@ function membersOf(schema: unknown): [name: string, schema: unknown, traits: Tra
 function shapeOf(schema: unknown): Shape {
   if (!isStructure(schema)) return schema === BOOLEAN ? 'boolean' : 'text'
   const elements = membersOf(schema).filter(([, , traits]) => traits.xmlAttribute === undefined)
-  return Object.fromEntries(elements.map(([name, member, { xmlName = name, xmlFlattened }]) => {
-    const listed = Array.isArray(member) && member[0] === LIST ? member[4] : undefined
-    if (listed === undefined && member !== SIMPLE_LIST) return [xmlName, shapeOf(member)]
-    const [item, { xmlName: itemName = 'member' }] = memberOf(listed)
-    return [xmlName, xmlFlattened === undefined ? { [itemName]: [shapeOf(item)] } : [shapeOf(item)]]
-  }))
+  return Object.fromEntries(
+    elements.map(([name, member, { xmlName = name, xmlFlattened }]) => {
+      const listed = Array.isArray(member) && member[0] === LIST ? member[4] : undefined
+      if (listed === undefined && member !== SIMPLE_LIST) return [xmlName, shapeOf(member)]
+      const [item, { xmlName: itemName = 'member' }] = memberOf(listed)
+      return [xmlName, xmlFlattened === undefined ? { [itemName]: [shapeOf(item)] } : [shapeOf(item)]]
+    }),
+  )
 }
 
 function pathsOf(child: Children[string]): string[] {
@@ -66,15 +69,20 @@ function requestOf(operation: string): ReturnType<typeof membersOf> {
 }
 
 /** The shape of the request's XML document, by the name of its root. Empty if the request has none. */
-export const documentOf = (operation: string): Children => Object.fromEntries(requestOf(operation)
-  .filter(([, schema, { httpPayload }]) => httpPayload !== undefined && isStructure(schema))
-  .map(([name, schema, { xmlName = name }]) => [xmlName, shapeOf(schema)]))
+export const documentOf = (operation: string): Children =>
+  Object.fromEntries(
+    requestOf(operation)
+      .filter(([, schema, { httpPayload }]) => httpPayload !== undefined && isStructure(schema))
+      .map(([name, schema, { xmlName = name }]) => [xmlName, shapeOf(schema)]),
+  )
 
 export function inputsOf(operation: string): Inputs {
   const members = requestOf(operation)
   return {
-    headers: members.flatMap(([, , { httpHeader, httpPrefixHeaders }]) =>
-      httpHeader?.toLowerCase() ?? (httpPrefixHeaders === undefined ? [] : `${httpPrefixHeaders}name`)),
+    headers: members.flatMap(
+      ([, , { httpHeader, httpPrefixHeaders }]) =>
+        httpHeader?.toLowerCase() ?? (httpPrefixHeaders === undefined ? [] : `${httpPrefixHeaders}name`),
+    ),
     parameters: members.flatMap(([, , { httpQuery }]) => httpQuery ?? []),
     elements: Object.values(documentOf(operation)).flatMap(pathsOf),
   }

@@ -17,7 +17,9 @@ const KEY = Buffer.alloc(32, 7)
 const SSE = 'x-amz-server-side-encryption'
 
 const customerKey = (prefix: string): Record<string, string> => ({
-  [`${prefix}algorithm`]: 'AES256', [`${prefix}key`]: KEY.toString('base64'), [`${prefix}key-md5`]: createHash('md5').update(KEY).digest('base64'),
+  [`${prefix}algorithm`]: 'AES256',
+  [`${prefix}key`]: KEY.toString('base64'),
+  [`${prefix}key-md5`]: createHash('md5').update(KEY).digest('base64'),
 })
 
 /** Headers that come only together. */
@@ -55,7 +57,8 @@ const VALUES: readonly [name: RegExp, value: string][] = [
 ]
 
 export function sampleOf(operation: S3OperationName, name: string, { request }: Scene): Sample {
-  const beside: Record<string, string> = operation === 'CopyObject' && !name.endsWith('directive') ? { 'x-amz-metadata-directive': 'REPLACE' } : {}
+  const beside: Record<string, string> =
+    operation === 'CopyObject' && !name.endsWith('directive') ? { 'x-amz-metadata-directive': 'REPLACE' } : {}
   const { [name]: ofGroup, ...others } = GROUPS.find((group) => name in group) ?? {}
   // An answer to HEAD has no text that would tell one refusal from another.
   if (operation !== 'HeadObject') Object.assign(beside, others)

@@ -106,16 +106,30 @@ export class Stage {
     return rawRequest(this.node.port, { ...request, path: query === '' ? request.path : `${request.path}?${query}` })
   }
 
-  async #post(credentials: Credentials | null, bucket: string, { key = 'key', headers, body = '' }: Sent): Promise<RawAnswer> {
+  async #post(
+    credentials: Credentials | null,
+    bucket: string,
+    { key = 'key', headers, body = '' }: Sent,
+  ): Promise<RawAnswer> {
     const fields = { key, 'content-md5': md5(body), ...headers }
-    const form = new Response(formOf(credentials === null ? fields : signedFields(fields, { credentials, bucket }), body))
+    const form = new Response(
+      formOf(credentials === null ? fields : signedFields(fields, { credentials, bucket }), body),
+    )
     return rawRequest(this.node.port, {
-      method: 'POST', path: `/${bucket}`, headers: { 'content-type': form.headers.get('content-type')! }, body: await form.bytes(),
+      method: 'POST',
+      path: `/${bucket}`,
+      headers: { 'content-type': form.headers.get('content-type')! },
+      body: await form.bytes(),
     })
   }
 }
 
-async function granted(node: NodeProcess, tenant: string, name: string, grants: readonly [string, string][]): Promise<Credentials> {
+async function granted(
+  node: NodeProcess,
+  tenant: string,
+  name: string,
+  grants: readonly [string, string][],
+): Promise<Credentials> {
   const made = await node.admin('app', 'create', '--tenant', tenant, '--name', name, '--json')
   for (const [action, resource] of grants) {
     await node.admin('policy', 'grant', '--tenant', tenant, '--app', name, '--action', action, '--resource', resource)

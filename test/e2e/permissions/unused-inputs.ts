@@ -17,14 +17,26 @@ export const REFUSED: readonly RegExp[] = [
 
 /** Anvil accepts them, and they change nothing. */
 export const HARMLESS: readonly [input: RegExp, reason: string][] = [
-  [/^(?!PutObject |UploadPart |PutBucketInventory)\w+ x-amz-sdk-checksum-algorithm/, 'the checksum of a document is checked by the name of its own header'],
-  [/x-amz-confirm-remove-self-bucket-access/, 'a policy may always lock its author out, because an operator can remove it'],
+  [
+    /^(?!PutObject |UploadPart |PutBucketInventory)\w+ x-amz-sdk-checksum-algorithm/,
+    'the checksum of a document is checked by the name of its own header',
+  ],
+  [
+    /x-amz-confirm-remove-self-bucket-access/,
+    'a policy may always lock its author out, because an operator can remove it',
+  ],
   [/x-amz-mfa/, 'MFA delete cannot be turned on, so no request needs a code'],
   [/x-amz-bucket-object-lock-token/, 'it only unlocks on AWS what Anvil always allows'],
-  [/Bucket(Analytics|IntelligentTiering|Metrics)Configurations? (id|continuation-token)/, 'no bucket has such a configuration'],
+  [
+    /Bucket(Analytics|IntelligentTiering|Metrics)Configurations? (id|continuation-token)/,
+    'no bucket has such a configuration',
+  ],
   [/x-amz-optional-object-attributes/, 'it asks for the state of a restore, and no object is archived'],
   [/x-amz-object-annotation-directive/, 'objects have no annotations'],
-  [/^(ListParts|CompleteMultipartUpload) .*-customer-/, 'each part was checked against the key, and these read no bytes'],
+  [
+    /^(ListParts|CompleteMultipartUpload) .*-customer-/,
+    'each part was checked against the key, and these read no bytes',
+  ],
   [/Acl .*DisplayName/, 'the id decides'],
   [/Acl .*EmailAddress/, 'beside an id, the id decides; alone it is refused'],
 ]

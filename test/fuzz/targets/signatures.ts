@@ -16,7 +16,13 @@ const credentials = { accessKeyId: 'AKID', secretAccessKey: 'secret' }
 const at = new Date('2026-01-01T00:00:00Z')
 const directory = new MemoryDirectory()
 directory.addApp(credentials.accessKeyId, [credentials.secretAccessKey])
-const context = { directory, keys: new SigningKeys(), region: 'us-east-1', nowMs: at.getTime(), bucketRegion: async () => null }
+const context = {
+  directory,
+  keys: new SigningKeys(),
+  region: 'us-east-1',
+  nowMs: at.getTime(),
+  bucketRegion: async () => null,
+}
 /** An error document may have this many bytes of its own, and repeat the request this many times. */
 const DOCUMENT_BYTES = 2_000
 const REPEATED = 16
@@ -25,7 +31,9 @@ function headOf(text: string): { method: string; rawPath: string; rawQuery: stri
   const [line = '', ...fields] = text.split('\n')
   const [method = '', target = ''] = line.split(' ')
   const [rawPath = '', ...query] = target.split('?')
-  const headers = fields.map((field) => [field.slice(0, field.indexOf(':')), field.slice(field.indexOf(':') + 1).trim()] as const).filter(([name]) => isHeaderName(name))
+  const headers = fields
+    .map((field) => [field.slice(0, field.indexOf(':')), field.slice(field.indexOf(':') + 1).trim()] as const)
+    .filter(([name]) => isHeaderName(name))
   return { method, rawPath, rawQuery: query.join('?'), headers: RequestHeaders.of(headers) }
 }
 
@@ -33,18 +41,34 @@ function headOf(text: string): { method: string; rawPath: string; rawQuery: stri
 function meaningOf(text: string): string {
   const { method, rawPath, rawQuery, headers } = headOf(text)
   if (new Query(rawQuery).has('AWSAccessKeyId')) return meaningOfV2(headOf(text))
-  const query = new Query(rawQuery).entries.filter(([name]) => name !== 'X-Amz-Signature').map((entry) => JSON.stringify(entry)).sort()
+  const query = new Query(rawQuery).entries
+    .filter(([name]) => name !== 'X-Amz-Signature')
+    .map((entry) => JSON.stringify(entry))
+    .sort()
   // With a presigned URL the header with the body's hash need not be signed. It is ignored then.
   const isIgnored = (name: string): boolean => name === 'x-amz-content-sha256' && rawQuery.includes('X-Amz-Signature')
-  const signed = [...headers.names()].filter((name) => name === 'host' || (name.startsWith('x-amz-') && !isIgnored(name))).sort()
-  return JSON.stringify([method, decodePath(rawPath), query, signed.map((name) => [name, headers.all(name).map((value) => value.replace(/\s+/g, ' '))].join(':'))])
+  const signed = [...headers.names()]
+    .filter((name) => name === 'host' || (name.startsWith('x-amz-') && !isIgnored(name)))
+    .sort()
+  return JSON.stringify([
+    method,
+    decodePath(rawPath),
+    query,
+    signed.map((name) => [name, headers.all(name).map((value) => value.replace(/\s+/g, ' '))].join(':')),
+  ])
 }
 
 /** x-amz-* is a header, wherever it is. The host is not signed. */
 function meaningOfV2({ method, rawPath, rawQuery, headers }: ReturnType<typeof headOf>): string {
-  const inUrl = new Query(rawQuery).entries.filter(([name]) => !['Signature', 'content-type', 'content-md5'].includes(name))
-  const sent = [...headers.names()].filter((name) => name.startsWith('x-amz-') || name.startsWith('content-')).map((name) => [name, headers.get(name)!] as const)
-  const signed = [...inUrl, ...sent].map(([name, value]) => `${/^x-amz-/i.test(name) ? name.toLowerCase() : name}=${value.trim()}`)
+  const inUrl = new Query(rawQuery).entries.filter(
+    ([name]) => !['Signature', 'content-type', 'content-md5'].includes(name),
+  )
+  const sent = [...headers.names()]
+    .filter((name) => name.startsWith('x-amz-') || name.startsWith('content-'))
+    .map((name) => [name, headers.get(name)!] as const)
+  const signed = [...inUrl, ...sent].map(
+    ([name, value]) => `${/^x-amz-/i.test(name) ? name.toLowerCase() : name}=${value.trim()}`,
+  )
   return JSON.stringify([method, rawPath, signed.sort()])
 }
 
@@ -54,20 +78,48 @@ function presignV2(expires: number): string {
   return `/bucket/key?AWSAccessKeyId=${credentials.accessKeyId}&x-amz-meta-a=1&versionId=null&response-content-type=a/b&Expires=${expires}&Signature=${encodeURIComponent(signature)}`
 }
 
-const lines = (first: string, headers: Record<string, string>): string => [first, ...Object.entries(headers).map(([name, value]) => `${name}:${value}`)].join('\n')
+const lines = (first: string, headers: Record<string, string>): string =>
+  [first, ...Object.entries(headers).map(([name, value]) => `${name}:${value}`)].join('\n')
 const query = { prefix: 'a b/ü', 'max-keys': '5' }
 const given = { host: 'h', 'x-amz-meta-a': 'one two' }
 const seeds = [
-  lines('PUT /bucket/a%20b//c HTTP/1.1', sign({ method: 'PUT', path: '/bucket/a%20b//c', headers: given, payloadHash: UNSIGNED, credentials, at }).headers),
-  lines('GET /bucket?max-keys=5&prefix=a%20b%2F%C3%BC HTTP/1.1', sign({ method: 'GET', path: '/bucket', query, headers: { host: 'h' }, payloadHash: UNSIGNED, credentials, at }).headers),
-  lines(`GET ${presign({ method: 'GET', path: '/bucket/key', query, headers: { host: 'h' }, credentials, at }, 100)} HTTP/1.1`, { host: 'h' }),
+  lines(
+    'PUT /bucket/a%20b//c HTTP/1.1',
+    sign({ method: 'PUT', path: '/bucket/a%20b//c', headers: given, payloadHash: UNSIGNED, credentials, at }).headers,
+  ),
+  lines(
+    'GET /bucket?max-keys=5&prefix=a%20b%2F%C3%BC HTTP/1.1',
+    sign({ method: 'GET', path: '/bucket', query, headers: { host: 'h' }, payloadHash: UNSIGNED, credentials, at })
+      .headers,
+  ),
+  lines(
+    `GET ${presign({ method: 'GET', path: '/bucket/key', query, headers: { host: 'h' }, credentials, at }, 100)} HTTP/1.1`,
+    { host: 'h' },
+  ),
   lines(`GET ${presignV2(at.getTime() / 1000 + 100)} HTTP/1.1`, { host: 'h' }),
 ]
 const meanings = new Set(seeds.map(meaningOf))
 
 export default {
   seeds,
-  tokens: ['\nx-amz-meta-a:', ';x-amz-meta-a', ';host', 'SignedHeaders=', 'Signature=', 'Credential=', ', ', 'AWS4-HMAC-SHA256 ', '&X-Amz-SignedHeaders=', '%3B', '&prefix=', '\nhost:', '%2F', '%20', '+', '  '],
+  tokens: [
+    '\nx-amz-meta-a:',
+    ';x-amz-meta-a',
+    ';host',
+    'SignedHeaders=',
+    'Signature=',
+    'Credential=',
+    ', ',
+    'AWS4-HMAC-SHA256 ',
+    '&X-Amz-SignedHeaders=',
+    '%3B',
+    '&prefix=',
+    '\nhost:',
+    '%2F',
+    '%20',
+    '+',
+    '  ',
+  ],
   async check(input) {
     const text = input.toString('utf8')
     const { method, rawPath, rawQuery, headers } = headOf(text)
@@ -77,7 +129,10 @@ export default {
     } catch (error) {
       if (!(error instanceof S3Error)) throw error
       const { body } = errorAnswer(error, { resource: rawPath, requestId: '', hostId: '' })
-      assert.ok(body.kind === 'text' && body.text.length < DOCUMENT_BYTES + REPEATED * text.length, 'the answer is far larger than the request')
+      assert.ok(
+        body.kind === 'text' && body.text.length < DOCUMENT_BYTES + REPEATED * text.length,
+        'the answer is far larger than the request',
+      )
     }
   },
 } satisfies FuzzTarget

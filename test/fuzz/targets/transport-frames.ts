@@ -19,9 +19,13 @@ function decoded(input: Buffer, pieceBytes: number): unknown {
 }
 
 export default {
-  seeds: [frame(Buffer.from('one'), Buffer.from('two')), Buffer.concat([frame(), frame(Buffer.alloc(999)), frame(Buffer.alloc(3))])],
+  seeds: [
+    frame(Buffer.from('one'), Buffer.from('two')),
+    Buffer.concat([frame(), frame(Buffer.alloc(999)), frame(Buffer.alloc(3))]),
+  ],
   check(input) {
     const whole = decoded(input, Math.max(input.length, 1))
-    for (const pieceBytes of [1, 7].filter((bytes) => input.length / bytes < 4000)) assert.deepEqual(decoded(input, pieceBytes), whole)
+    for (const pieceBytes of [1, 7].filter((bytes) => input.length / bytes < 4000))
+      assert.deepEqual(decoded(input, pieceBytes), whole)
   },
 } satisfies FuzzTarget

@@ -1,4 +1,7 @@
-/** docker/docker-compose.ha.yml as it is, on three hosts: the primary database is killed, another one is promoted, and no object is lost. */
+/**
+ * docker/docker-compose.ha.yml as it is, on three hosts: the primary database is killed, another one is promoted, and
+ * no object is lost.
+ */
 import assert from 'node:assert/strict'
 import { until } from '../../support/until.ts'
 import { anvil, type AnvilNode, untilReady } from '../anvil-node.ts'
@@ -48,19 +51,33 @@ export const composeHa: Scenario = {
     })
     const old = await untilPrimary(url, servers)
     const killed = hosts.findIndex(({ address }) => address === old)
-    await step('the container of the primary is killed, another server is promoted, and objects are written again', async () => {
-      const began = performance.now()
-      await servers[killed]!.kill()
-      await until('an object is written', () => objects.offer(second, 'after', 200_000), { timeoutMs: PATIENCE_MS, detail: () => second.log() })
-      note(`${((performance.now() - began) / 1000).toFixed(1)} s later, an object is written; the primary is ${await untilPrimary(url, servers)}`)
-      assert.notEqual(await untilPrimary(url, servers), old)
-      for (const node of nodes) await objects.check(node)
-      await anvil(first, 'admin', 'removal', 'confirm')
-    })
+    await step(
+      'the container of the primary is killed, another server is promoted, and objects are written again',
+      async () => {
+        const began = performance.now()
+        await servers[killed]!.kill()
+        await until('an object is written', () => objects.offer(second, 'after', 200_000), {
+          timeoutMs: PATIENCE_MS,
+          detail: () => second.log(),
+        })
+        note(
+          `${((performance.now() - began) / 1000).toFixed(1)} s later, an object is written; the primary is ${await untilPrimary(url, servers)}`,
+        )
+        assert.notEqual(await untilPrimary(url, servers), old)
+        for (const node of nodes) await objects.check(node)
+        await anvil(first, 'admin', 'removal', 'confirm')
+      },
+    )
     await step('started again, the old primary is a standby', async () => {
       await compose(killed, 'up', '--detach', '--no-build')
-      const list = async (): Promise<string> => (await servers[killed]!.exec('patronictl', '-c', '/anvil/patroni.yml', 'list')).stdout
-      await until('all three servers run', async () => ((await list()).match(/ Leader +\| running | (?:Sync Standby|Replica) +\| streaming /g) ?? []).length === 3, { timeoutMs: PATIENCE_MS, detail: list })
+      const list = async (): Promise<string> =>
+        (await servers[killed]!.exec('patronictl', '-c', '/anvil/patroni.yml', 'list')).stdout
+      await until(
+        'all three servers run',
+        async () =>
+          ((await list()).match(/ Leader +\| running | (?:Sync Standby|Replica) +\| streaming /g) ?? []).length === 3,
+        { timeoutMs: PATIENCE_MS, detail: list },
+      )
       note(await list())
     })
   },

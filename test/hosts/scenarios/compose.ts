@@ -1,4 +1,7 @@
-/** The compose files, with the commands of docs/cluster-tutorial.md: `docker compose` speaks to Podman, which serves Docker's API on each host. */
+/**
+ * The compose files, with the commands of docs/cluster-tutorial.md: `docker compose` speaks to Podman, which serves
+ * Docker's API on each host.
+ */
 import assert from 'node:assert/strict'
 import { AnvilContainer } from '../anvil-container.ts'
 import { untilReady } from '../anvil-node.ts'
@@ -20,10 +23,13 @@ export const compose: Scenario = {
     const { step, after, owner } = stage
     const a = hostA(owner)
     const first = await DockerEngine.start(stage, a)
-    const up = (): Promise<string> => first.play(blockWith('docs/cluster-tutorial.md', 'docker-compose.yml up'), { ...variables, HOST_A })
+    const up = (): Promise<string> =>
+      first.play(blockWith('docs/cluster-tutorial.md', 'docker-compose.yml up'), { ...variables, HOST_A })
     after(() => first.compose('docker-compose.yml', { ...variables, HOST_A }, 'down', '--volumes'))
     await step('on host A, `docker compose up` starts both databases, and then anvil1', up)
-    await step('the databases accept only the role of Anvil, which is no superuser, and only with TLS', () => acceptOnlyAnvil(a))
+    await step('the databases accept only the role of Anvil, which is no superuser, and only with TLS', () =>
+      acceptOnlyAnvil(a),
+    )
     const anvil1 = composed(stage, a, 'anvil1')
     await step('anvil1 is ready', () => untilReady(anvil1))
     const objects = new StoredObjects('composed')
@@ -39,7 +45,8 @@ export const compose: Scenario = {
 
     const b = await joinHost(owner, 2)
     after(() => b.namespace.remove())
-    const status = (): Promise<string> => first.play(blockWith('docs/cluster-tutorial.md', 'anvil cluster status'), { ...variables, HOST_A })
+    const status = (): Promise<string> =>
+      first.play(blockWith('docs/cluster-tutorial.md', 'anvil cluster status'), { ...variables, HOST_A })
     const second = await DockerEngine.start(stage, b)
     const settings = { ...variables, HOST_A, HOST_B: b.address }
     after(() => second.compose('docker-compose.node.yml', settings, 'down', '--volumes'))
@@ -47,7 +54,9 @@ export const compose: Scenario = {
       await second.play(blockWith('docs/cluster-tutorial.md', 'docker-compose.node.yml up'), settings)
       const anvil2 = composed(stage, b, 'anvil2')
       await untilReady(anvil2)
-      await until('both are members', async () => ((await status()).match(/ alive /g) ?? []).length === 2, { timeoutMs: JOIN_MS })
+      await until('both are members', async () => ((await status()).match(/ alive /g) ?? []).length === 2, {
+        timeoutMs: JOIN_MS,
+      })
       await objects.put(anvil2, 'second')
       await objects.check(anvil1)
       await objects.check(anvil2)
@@ -64,4 +73,7 @@ export const compose: Scenario = {
 
 /** A container that `docker compose` has made. */
 export const composed = ({ owner }: Stage, host: Host, service: string): AnvilContainer =>
-  new AnvilContainer({ name: `${host.label}-${service}-1`, host, namespace: host.namespace, args: [], env: { REGION: 'europe-west-1' } }, owner)
+  new AnvilContainer(
+    { name: `${host.label}-${service}-1`, host, namespace: host.namespace, args: [], env: { REGION: 'europe-west-1' } },
+    owner,
+  )

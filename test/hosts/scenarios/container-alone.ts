@@ -12,8 +12,15 @@ export const containerAlone: Scenario = {
   async play({ owner, step, note, after }) {
     const host = hostA(owner)
     const settings: NodeSettings = {
-      name: 'alone', host, namespace: host.namespace, args: ['--init-cluster'], volumes: ['/data', '/state'],
-      env: { ANVIL_BOOTSTRAP_ACCESS_KEY: CREDENTIALS.accessKeyId, ANVIL_BOOTSTRAP_SECRET_KEY: CREDENTIALS.secretAccessKey },
+      name: 'alone',
+      host,
+      namespace: host.namespace,
+      args: ['--init-cluster'],
+      volumes: ['/data', '/state'],
+      env: {
+        ANVIL_BOOTSTRAP_ACCESS_KEY: CREDENTIALS.accessKeyId,
+        ANVIL_BOOTSTRAP_SECRET_KEY: CREDENTIALS.secretAccessKey,
+      },
     }
     const node = new AnvilContainer(settings, owner)
     after(() => node.dispose())
@@ -55,7 +62,16 @@ export const containerAlone: Scenario = {
     })
     await node.dispose()
     await step('any user may run it: as 12345, it starts and makes the first buckets', async () => {
-      const anybody = new AnvilContainer({ ...settings, name: 'anybody', args: [], user: 12345, env: { ...settings.env, ANVIL_BOOTSTRAP_BUCKETS: 'photos,logs' } }, owner)
+      const anybody = new AnvilContainer(
+        {
+          ...settings,
+          name: 'anybody',
+          args: [],
+          user: 12345,
+          env: { ...settings.env, ANVIL_BOOTSTRAP_BUCKETS: 'photos,logs' },
+        },
+        owner,
+      )
       after(() => anybody.dispose())
       await startNode(anybody)
       assert.equal((await anybody.exec('id', '-u')).stdout.trim(), '12345')
@@ -67,8 +83,21 @@ export const containerAlone: Scenario = {
       await anybody.dispose()
     })
     await step('it takes the variables and the command of MinIO, whose data it does not touch', async () => {
-      const env = { MINIO_ROOT_USER: CREDENTIALS.accessKeyId, MINIO_ROOT_PASSWORD: CREDENTIALS.secretAccessKey, MINIO_DEFAULT_BUCKETS: 'photos' }
-      const instead = new AnvilContainer({ ...settings, name: 'instead', args: ['server', '/data', '--console-address', ':9001'], volumes: ['/data'], env }, owner)
+      const env = {
+        MINIO_ROOT_USER: CREDENTIALS.accessKeyId,
+        MINIO_ROOT_PASSWORD: CREDENTIALS.secretAccessKey,
+        MINIO_DEFAULT_BUCKETS: 'photos',
+      }
+      const instead = new AnvilContainer(
+        {
+          ...settings,
+          name: 'instead',
+          args: ['server', '/data', '--console-address', ':9001'],
+          volumes: ['/data'],
+          env,
+        },
+        owner,
+      )
       after(() => instead.dispose())
       await startNode(instead)
       assert.equal((await fetch(`http://${host.address}:9001/`)).status, 200, 'the console')
@@ -83,12 +112,27 @@ export const containerAlone: Scenario = {
       assert.match(await instead.log(), /holds data of MinIO/)
     })
     await step('with half of its settings it ends with a line for each that is missing', async () => {
-      const half = new AnvilContainer({ ...settings, name: 'half', args: [], volumes: [], env: { GLOBAL_DATABASE_URL: 'postgres://anvil@203.0.113.1:5433/anvil_global' } }, owner)
+      const half = new AnvilContainer(
+        {
+          ...settings,
+          name: 'half',
+          args: [],
+          volumes: [],
+          env: { GLOBAL_DATABASE_URL: 'postgres://anvil@203.0.113.1:5433/anvil_global' },
+        },
+        owner,
+      )
       await half.launch()
       try {
         await until('it has ended', async () => !(await half.running()))
         const log = await half.log()
-        for (const variable of ['REGIONAL_DATABASE_URL', 'REGION', 'JWT_SECRET', 'ANVIL_SECRET_ENCRYPTION_KEY', 'ANVIL_CLUSTER_SECRET']) {
+        for (const variable of [
+          'REGIONAL_DATABASE_URL',
+          'REGION',
+          'JWT_SECRET',
+          'ANVIL_SECRET_ENCRYPTION_KEY',
+          'ANVIL_CLUSTER_SECRET',
+        ]) {
           assert.match(log, new RegExp(`^anvil: ${variable}: was not set, must be `, 'm'), log)
         }
       } finally {

@@ -17,6 +17,26 @@ import { upgrade } from './upgrade.ts'
 export type Kind = 'hosts' | 'container'
 
 export const scenarios: Record<Kind, Scenario[]> = {
-  hosts: [oneHost(asProcesses), publishedAlone(asProcesses), tutorial(asProcesses), publishedPorts(asProcesses), ipv6(asProcesses), partition(asProcesses), operatorsDay(asProcesses), upgrade(asProcesses), packages('x64'), packages('arm64')],
-  container: [containerAlone, dockerRun, compose, composeHa, recipes, testcontainersRecipe, tutorial(inContainers), kubernetes],
+  hosts: [
+    oneHost(asProcesses),
+    publishedAlone(asProcesses),
+    tutorial(asProcesses),
+    publishedPorts(asProcesses),
+    ipv6(asProcesses),
+    partition(asProcesses),
+    operatorsDay(asProcesses),
+    upgrade(asProcesses),
+    packages('x64'),
+    packages('arm64'),
+  ],
+  container: [
+    containerAlone,
+    dockerRun,
+    compose,
+    composeHa,
+    recipes,
+    testcontainersRecipe,
+    tutorial(inContainers),
+    kubernetes,
+  ],
 }

@@ -1,7 +1,7 @@
 /**
- * IPv6 between nodes: two hosts that have no IPv4 at all, then one that has both and takes peers of either kind at its one
- * port, then one that has IPv4 alone. Each node must reach every other, so the hosts without IPv4 leave before the last
- * one comes.
+ * IPv6 between nodes: two hosts that have no IPv4 at all, then one that has both and takes peers of either kind at its
+ * one port, then one that has IPv4 alone. Each node must reach every other, so the hosts without IPv4 leave before the
+ * last one comes.
  */
 import assert from 'node:assert/strict'
 import { type AnvilNode, anvil, logTail, startNode } from '../anvil-node.ts'
@@ -15,7 +15,11 @@ import { joined } from './tutorial.ts'
 
 const PATIENCE_MS = 60_000
 /** Of every node of this scenario that has IPv6: all addresses of the host, of both kinds. */
-const LISTEN_ON_ALL = { HTTP_BIND_ADDR: '[::]:9000', GRPC_BIND_ADDR: '[::]:50051', QUIC_BIND_ADDR: '/ip6/::/udp/7443/quic-v1' }
+const LISTEN_ON_ALL = {
+  HTTP_BIND_ADDR: '[::]:9000',
+  GRPC_BIND_ADDR: '[::]:50051',
+  QUIC_BIND_ADDR: '/ip6/::/udp/7443/quic-v1',
+}
 
 export const ipv6 = (runtime: Runtime): Scenario => ({
   title: `IPv6: two hosts without IPv4, one with both, one with IPv4 alone (${runtime.name})`,
@@ -43,15 +47,19 @@ export const ipv6 = (runtime: Runtime): Scenario => ({
       const { env, ...more } = furtherNode(on, number - 1, hostA(owner))
       return runtime.node(stage, { ...more, env: { ...overIpv6(env, number), BOOTSTRAP_ADDRS: bootstrap } })
     }
-    const join = (node: AnvilNode, seen: Host[]): Promise<ClusterWatch> => joined(stage, { databases, objects, first, seen, node, by: anvil1 })
+    const join = (node: AnvilNode, seen: Host[]): Promise<ClusterWatch> =>
+      joined(stage, { databases, objects, first, seen, node, by: anvil1 })
 
     const anvil2 = further(c, 3, `/ip6/${address6(2)}/udp/7443/quic-v1`)
-    const second = await step('anvil2 joins by an IPv6 address: new shards lie on it, and each serves the objects of the other', async () => {
-      const joining = await join(anvil2, [b])
-      await objects.put(anvil2, 'through-anvil2')
-      for (const node of [anvil1, anvil2]) await objects.check(node)
-      return joining
-    })
+    const second = await step(
+      'anvil2 joins by an IPv6 address: new shards lie on it, and each serves the objects of the other',
+      async () => {
+        const joining = await join(anvil2, [b])
+        await objects.put(anvil2, 'through-anvil2')
+        for (const node of [anvil1, anvil2]) await objects.check(node)
+        return joining
+      },
+    )
     note(await anvil(anvil2, 'cluster', 'status'))
 
     const d = await host(4, 'ip4', 'ip6')
@@ -65,23 +73,35 @@ export const ipv6 = (runtime: Runtime): Scenario => ({
       assert.deepEqual(nodeOn(state, d.address)?.addrs, both)
     })
     const ofAll = new StoredObjects('all-three')
-    await step('both without IPv4 leave: what was written while there were three is served by anvil3 alone', async () => {
-      const third = watch(stage, anvil3)
-      await ofAll.makeBucket(anvil2)
-      await ofAll.put(anvil2, 'copies')
-      for (const node of [anvil1, anvil2]) assert.equal(await node.stop(), 0, await logTail(node))
-      for (const one of [b, c]) await third.until('they have left', (state) => nodeOn(state, one.address)?.state === 'left', PATIENCE_MS)
-      await ofAll.check(anvil3)
-      third.stop()
-    })
+    await step(
+      'both without IPv4 leave: what was written while there were three is served by anvil3 alone',
+      async () => {
+        const third = watch(stage, anvil3)
+        await ofAll.makeBucket(anvil2)
+        await ofAll.put(anvil2, 'copies')
+        for (const node of [anvil1, anvil2]) assert.equal(await node.stop(), 0, await logTail(node))
+        for (const one of [b, c])
+          await third.until('they have left', (state) => nodeOn(state, one.address)?.state === 'left', PATIENCE_MS)
+        await ofAll.check(anvil3)
+        third.stop()
+      },
+    )
 
     const e = await host(5, 'ip4')
     const anvil4 = runtime.node(stage, furtherNode(e, 4, d))
     await step('anvil4 has IPv4 alone and joins by it: the two serve each other’s objects', async () => {
       await startNode(anvil4)
       const [third, fourth] = [watch(stage, anvil3), watch(stage, anvil4)]
-      await third.until('anvil4 is there', (state) => isAlive(state, e.address) && state.redundancy.code === '1+1', PATIENCE_MS)
-      await fourth.until('anvil3 is there', (state) => isAlive(state, d.address) && state.redundancy.code === '1+1', PATIENCE_MS)
+      await third.until(
+        'anvil4 is there',
+        (state) => isAlive(state, e.address) && state.redundancy.code === '1+1',
+        PATIENCE_MS,
+      )
+      await fourth.until(
+        'anvil3 is there',
+        (state) => isAlive(state, d.address) && state.redundancy.code === '1+1',
+        PATIENCE_MS,
+      )
       await ofAll.put(anvil4, 'over-ipv4')
       for (const node of [anvil3, anvil4]) await ofAll.check(node)
     })
@@ -91,10 +111,16 @@ export const ipv6 = (runtime: Runtime): Scenario => ({
 
 /** The settings of the compose files with IPv6 addresses wherever they have others. */
 function overIpv6(env: Record<string, string>, number: number): Record<string, string> {
-  const urls = ['GLOBAL_DATABASE_URL', 'REGIONAL_DATABASE_URL'].map((name) => [name, env[name]!.replace(`@${HOST_A}:`, `@[${address6(1)}]:`)])
+  const urls = ['GLOBAL_DATABASE_URL', 'REGIONAL_DATABASE_URL'].map((name) => [
+    name,
+    env[name]!.replace(`@${HOST_A}:`, `@[${address6(1)}]:`),
+  ])
   return {
-    ...env, ...Object.fromEntries(urls) as Record<string, string>, ...LISTEN_ON_ALL,
-    PUBLIC_ADDRS: `/ip6/${address6(number)}/udp/7443/quic-v1`, PUBLIC_GRPC_ADDR: `http://[${address6(number)}]:50051`,
+    ...env,
+    ...(Object.fromEntries(urls) as Record<string, string>),
+    ...LISTEN_ON_ALL,
+    PUBLIC_ADDRS: `/ip6/${address6(number)}/udp/7443/quic-v1`,
+    PUBLIC_GRPC_ADDR: `http://[${address6(number)}]:50051`,
   }
 }
 

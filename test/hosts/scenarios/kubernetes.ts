@@ -22,19 +22,30 @@ export const kubernetes: Scenario = {
     const load = new ClientLoad('pods', 500)
     const kubectl = (...args: string[]): Promise<string> => cluster.kubectl('-n', 'anvil', ...args)
     const anvil = (...args: string[]): Promise<string> => kubectl('exec', 'anvil-0', '--', 'anvil', ...args)
-    const follow = ({ text }: Block, version = NEXT): Promise<string> => cluster.shell(text.replaceAll('oci://ghcr.io/worka-ai/charts/anvil', `anvil-${version}.tgz`))
+    const follow = ({ text }: Block, version = NEXT): Promise<string> =>
+      cluster.shell(text.replaceAll('oci://ghcr.io/worka-ai/charts/anvil', `anvil-${version}.tgz`))
     /** Waits until so many nodes are alive with their drives, each in the zone of another host. */
-    const untilMembers = (count: number): Promise<unknown> => cluster.until(`${count} nodes are alive`, async () =>
-      new Set([...(await anvil('cluster', 'status')).matchAll(/ alive .* (zone-\w) .* 1\/1 /g)].map(([, zone]) => zone)).size === count)
+    const untilMembers = (count: number): Promise<unknown> =>
+      cluster.until(
+        `${count} nodes are alive`,
+        async () =>
+          new Set(
+            [...(await anvil('cluster', 'status')).matchAll(/ alive .* (zone-\w) .* 1\/1 /g)].map(([, zone]) => zone),
+          ).size === count,
+      )
     const goesOn = async (members: number): Promise<void> => {
       await untilMembers(members)
       const before = load.acknowledged
-      await cluster.until(`${SOME} more objects are written`, () => load.acknowledged > before + SOME || load.failures.length > 0)
+      await cluster.until(
+        `${SOME} more objects are written`,
+        () => load.acknowledged > before + SOME || load.failures.length > 0,
+      )
       assert.deepEqual(load.failures, [])
     }
 
     await step('five hosts form a Kubernetes', async () => {
-      for (const version of [FIRST, NEXT]) await cluster.shell(`helm package '${chart}' --version ${version} --app-version ${version}`)
+      for (const version of [FIRST, NEXT])
+        await cluster.shell(`helm package '${chart}' --version ${version} --app-version ${version}`)
       await cluster.start(HOSTS, [FIRST, NEXT])
     })
     await step('the operator of CloudNativePG runs', () => cluster.installCloudNativePg())
@@ -44,17 +55,30 @@ export const kubernetes: Scenario = {
     })
     await step('the console answers, and the first key works at the service', async () => {
       const { text } = blockWith('docs/kubernetes.md', 'port-forward')
-      const said = await cluster.shell(`${text.trimEnd()} >&2 &\ntrap "kill $!" EXIT\necho\ncurl --fail --retry 20 --retry-connrefused --retry-delay 1 http://localhost:9001`)
+      const said = await cluster.shell(
+        `${text.trimEnd()} >&2 &\ntrap "kill $!" EXIT\necho\ncurl --fail --retry 20 --retry-connrefused --retry-delay 1 http://localhost:9001`,
+      )
       assert.match(said, /<html/)
       const endpoint = `http://${await kubectl('get', 'service/anvil', '--output=jsonpath={.spec.clusterIP}')}:9000`
       // With the SDK's usual retries: a service cannot move open connections away from a pod that stops.
-      load.useClient('the service', new S3Client({ endpoint, region: 'us-east-1', credentials: { accessKeyId: 'admin', secretAccessKey: said.split('\n')[0]! } }))
+      load.useClient(
+        'the service',
+        new S3Client({
+          endpoint,
+          region: 'us-east-1',
+          credentials: { accessKeyId: 'admin', secretAccessKey: said.split('\n')[0]! },
+        }),
+      )
       await load.start()
       await goesOn(4)
     })
     await step('upgrade', async () => {
       await follow(blockWith('docs/kubernetes.md', '--reset-then-reuse-values --version 0.2.0'))
-      assert.equal((await kubectl('get', 'pods', '--output=jsonpath={..spec.containers[*].image}')).split(`anvil:${NEXT}`).length - 1, 4)
+      assert.equal(
+        (await kubectl('get', 'pods', '--output=jsonpath={..spec.containers[*].image}')).split(`anvil:${NEXT}`).length -
+          1,
+        4,
+      )
       await goesOn(4)
     })
     await step('add a node', async () => {
@@ -62,7 +86,12 @@ export const kubernetes: Scenario = {
       await goesOn(5)
     })
     await step('a sixth pod waits for a host of its own', async () => {
-      const state = (): Promise<string> => kubectl('get', 'pod/anvil-5', '--output=jsonpath={.status.conditions[?(@.type=="PodScheduled")].message}{.spec.nodeName}')
+      const state = (): Promise<string> =>
+        kubectl(
+          'get',
+          'pod/anvil-5',
+          '--output=jsonpath={.status.conditions[?(@.type=="PodScheduled")].message}{.spec.nodeName}',
+        )
       const block = blockWith('docs/kubernetes.md', 'replicas=5')
       await follow({ ...block, text: block.text.replace('replicas=5', 'replicas=6') })
       assert.match(await cluster.until('the scheduler has decided', state), /anti-affinity/)
@@ -79,8 +108,17 @@ export const kubernetes: Scenario = {
       await goesOn(4)
     })
     await step('while one host is drained, the pod of another one may not be evicted', async () => {
-      const [one, other] = (await kubectl('get', 'pod/anvil-1', 'pod/anvil-3', '--output=jsonpath={..spec.nodeName}')).split(' ') as [string, string]
-      const drain = (host: string, timeout: string): Promise<string> => kubectl('drain', host, '--pod-selector=app.kubernetes.io/name=anvil', '--delete-emptydir-data', `--timeout=${timeout}`)
+      const [one, other] = (
+        await kubectl('get', 'pod/anvil-1', 'pod/anvil-3', '--output=jsonpath={..spec.nodeName}')
+      ).split(' ') as [string, string]
+      const drain = (host: string, timeout: string): Promise<string> =>
+        kubectl(
+          'drain',
+          host,
+          '--pod-selector=app.kubernetes.io/name=anvil',
+          '--delete-emptydir-data',
+          `--timeout=${timeout}`,
+        )
       await drain(one, '100s')
       await assert.rejects(drain(other, '8s'), /disruption budget/)
       await goesOn(3)
@@ -88,7 +126,8 @@ export const kubernetes: Scenario = {
       await goesOn(4)
     })
     await step('the pod of the primary database is killed, and another one is promoted', async () => {
-      const primary = (): Promise<string> => kubectl('get', 'cluster/anvil-postgres', '--output=jsonpath={.status.currentPrimary}')
+      const primary = (): Promise<string> =>
+        kubectl('get', 'cluster/anvil-postgres', '--output=jsonpath={.status.currentPrimary}')
       const old = await primary()
       await kubectl('delete', 'pod', old, '--grace-period=1')
       await cluster.until('another pod is the primary', async () => (await primary()) !== old)
@@ -96,7 +135,9 @@ export const kubernetes: Scenario = {
     })
     await step('everything that was acknowledged is there', async () => {
       await load.stopAndCheck()
-      note(`${load.acknowledged} objects. The slowest request took ${(load.slowestMs / 1000).toFixed(1)} s, and ${load.refused} were still refused after the retries of the SDK`)
+      note(
+        `${load.acknowledged} objects. The slowest request took ${(load.slowestMs / 1000).toFixed(1)} s, and ${load.refused} were still refused after the retries of the SDK`,
+      )
     })
     await step('remove everything', async () => {
       await follow(blockWith('docs/kubernetes.md', 'uninstall'))

@@ -12,9 +12,14 @@ export const oneHost = (runtime: Runtime): Scenario => ({
   title: `Host A: two Postgres servers and anvil1 (${runtime.name})`,
   async play(stage) {
     const { step, note, after } = stage
-    const databases = await step('two Postgres servers listen on 203.0.113.1, with a password that URLs must encode', startDatabases)
+    const databases = await step(
+      'two Postgres servers listen on 203.0.113.1, with a password that URLs must encode',
+      startDatabases,
+    )
     after(() => databases.stop())
-    await step('they accept only the role of Anvil, which is no superuser, and only with TLS', () => acceptOnlyAnvil(hostA(stage.owner)))
+    await step('they accept only the role of Anvil, which is no superuser, and only with TLS', () =>
+      acceptOnlyAnvil(hostA(stage.owner)),
+    )
     const anvil1 = runtime.node(stage, firstNode(hostA(stage.owner)))
     const readyMs = await step('anvil1 starts with the settings of docker-compose.yml', () => startNode(anvil1))
     note(`ready ${(readyMs / 1000).toFixed(1)} s after its start`)
@@ -45,9 +50,17 @@ export const oneHost = (runtime: Runtime): Scenario => ({
 export async function acceptOnlyAnvil(host: Host): Promise<void> {
   const { GLOBAL_DATABASE_URL = '', REGIONAL_DATABASE_URL = '' } = firstNode(host).env
   for (const url of [GLOBAL_DATABASE_URL, REGIONAL_DATABASE_URL]) {
-    const { rows } = await withClient(clientConfigOfUrl(url), (client) => client.query('SELECT rolsuper FROM pg_roles WHERE rolname = current_user'))
+    const { rows } = await withClient(clientConfigOfUrl(url), (client) =>
+      client.query('SELECT rolsuper FROM pg_roles WHERE rolname = current_user'),
+    )
     assert.deepEqual(rows, [{ rolsuper: false }])
-    await assert.rejects(withClient(clientConfigOfUrl(url.replace(/\?.*/, '')), async () => {}), /no encryption/)
-    await assert.rejects(withClient(clientConfigOfUrl(url.replace('//anvil:', '//postgres:')), async () => {}), /no pg_hba.conf entry/)
+    await assert.rejects(
+      withClient(clientConfigOfUrl(url.replace(/\?.*/, '')), async () => {}),
+      /no encryption/,
+    )
+    await assert.rejects(
+      withClient(clientConfigOfUrl(url.replace('//anvil:', '//postgres:')), async () => {}),
+      /no pg_hba.conf entry/,
+    )
   }
 }

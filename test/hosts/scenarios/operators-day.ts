@@ -1,7 +1,8 @@
 /**
- * An operator's day, under load: docker/docker-compose.ha.yml on three hosts and its node on three more, a seventh host joins, one is
- * drained and removed, and a drive dies and is replaced. Then the primary database crashes, and in the end a whole host dies, with the
- * primary on it. Only then do nodes ask clients to try again. No request fails but those that the dead host was working on.
+ * An operator's day, under load: docker/docker-compose.ha.yml on three hosts and its node on three more, a seventh host
+ * joins, one is drained and removed, and a drive dies and is replaced. Then the primary database crashes, and in the
+ * end a whole host dies, with the primary on it. Only then do nodes ask clients to try again. No request fails but
+ * those that the dead host was working on.
  */
 import assert from 'node:assert/strict'
 import fs from 'node:fs'
@@ -23,7 +24,10 @@ const SOME = 100
 
 export const operatorsDay = (runtime: Runtime): Scenario => ({
   title: `An operator's day: six hosts with three Postgres servers, under load (${runtime.name})`,
-  lacks: () => (patroniIsInstalled() ? null : 'Patroni, etcd and Postgres 18: docs/development.md has the command that installs them'),
+  lacks: () =>
+    patroniIsInstalled()
+      ? null
+      : 'Patroni, etcd and Postgres 18: docs/development.md has the command that installs them',
   async play(stage) {
     const { step, note, after, folder } = stage
     const hosts: Host[] = []
@@ -48,18 +52,30 @@ export const operatorsDay = (runtime: Runtime): Scenario => ({
     const first = watch(stage, nodes[0]!)
     const load = new ClientLoad('day')
     for (const node of nodes.slice(0, 6)) load.use(node)
-    await first.until('all six are alive', (state) => hosts.slice(0, 6).every(({ address }) => isAlive(state, address)), PATIENCE_MS)
+    await first.until(
+      'all six are alive',
+      (state) => hosts.slice(0, 6).every(({ address }) => isAlive(state, address)),
+      PATIENCE_MS,
+    )
     await load.start()
     const goesOn = async (): Promise<void> => {
       const before = load.acknowledged
-      await until(`${SOME} more objects are written`, () => load.acknowledged > before + SOME, { timeoutMs: PATIENCE_MS, detail: () => JSON.stringify(load.failures) })
+      await until(`${SOME} more objects are written`, () => load.acknowledged > before + SOME, {
+        timeoutMs: PATIENCE_MS,
+        detail: () => JSON.stringify(load.failures),
+      })
       assert.deepEqual([load.failures, load.refused], [[], 0])
     }
     /** Resolves when clients can write again after a failover. */
     const untilWritten = async (began: number): Promise<void> => {
       const before = load.acknowledged
-      await until('objects are written again', () => load.acknowledged > before + SOME, { timeoutMs: PATIENCE_MS, detail: () => JSON.stringify(load.failures) })
-      note(`${SOME} objects were written ${seconds(performance.now() - began)} later. Until then, clients were asked ${load.refused} times to try again. The slowest answer took ${seconds(load.slowestMs)}`)
+      await until('objects are written again', () => load.acknowledged > before + SOME, {
+        timeoutMs: PATIENCE_MS,
+        detail: () => JSON.stringify(load.failures),
+      })
+      note(
+        `${SOME} objects were written ${seconds(performance.now() - began)} later. Until then, clients were asked ${load.refused} times to try again. The slowest answer took ${seconds(load.slowestMs)}`,
+      )
       load.refused = 0
       assert.deepEqual(load.failures, [])
     }
@@ -86,19 +102,37 @@ export const operatorsDay = (runtime: Runtime): Scenario => ({
       fs.mkdirSync(dead, { mode: 0o755 })
       await anvil(nodes[5]!, 'admin', 'drive', 'replace', dead)
       await goesOn()
-      await first.until('the new drive is online', (state) => nodeOn(state, hosts[5]!.address)?.drives.some(({ path: at, state: now }) => at === dead && now === 'online') === true, PATIENCE_MS)
+      await first.until(
+        'the new drive is online',
+        (state) =>
+          nodeOn(state, hosts[5]!.address)?.drives.some(
+            ({ path: at, state: now }) => at === dead && now === 'online',
+          ) === true,
+        PATIENCE_MS,
+      )
     })
     await step('the primary database crashes, and another one is promoted', async () => {
       const old = await untilPrimary(url, servers)
       const began = performance.now()
       servers.find(({ host }) => host.address === old)!.crashPostgres()
-      await until('another server is the primary', async () => (await untilPrimary(url, servers)) !== old, { timeoutMs: PATIENCE_MS })
+      await until('another server is the primary', async () => (await untilPrimary(url, servers)) !== old, {
+        timeoutMs: PATIENCE_MS,
+      })
       await untilWritten(began)
     })
     await step('removal goes on when the operator confirms', () => anvil(nodes[0]!, 'admin', 'removal', 'confirm'))
     await step('the server that crashed is a standby again', async () => {
-      const standbys = (): Promise<number> => withClient(clientConfigOfUrl(url), async (client) => (await client.query(`SELECT FROM pg_stat_replication WHERE state = 'streaming'`)).rowCount ?? 0)
-      await until('two standbys follow the primary', async () => (await standbys()) === 2, { timeoutMs: PATIENCE_MS, everyMs: 500, detail: () => servers.map((server) => server.log()).join('\n') })
+      const standbys = (): Promise<number> =>
+        withClient(
+          clientConfigOfUrl(url),
+          async (client) =>
+            (await client.query(`SELECT FROM pg_stat_replication WHERE state = 'streaming'`)).rowCount ?? 0,
+        )
+      await until('two standbys follow the primary', async () => (await standbys()) === 2, {
+        timeoutMs: PATIENCE_MS,
+        everyMs: 500,
+        detail: () => servers.map((server) => server.log()).join('\n'),
+      })
     })
 
     await step('the host of the primary dies', async () => {
@@ -107,7 +141,15 @@ export const operatorsDay = (runtime: Runtime): Scenario => ({
       load.killed(nodes[index]!)
       await servers[index]!.kill()
       const began = performance.now()
-      await untilPrimary(url.replace(/@[^/]+/, `@${Object.values(addresses).filter((other) => other !== address).join()}`), servers)
+      await untilPrimary(
+        url.replace(
+          /@[^/]+/,
+          `@${Object.values(addresses)
+            .filter((other) => other !== address)
+            .join()}`,
+        ),
+        servers,
+      )
       note(`another server took writes ${seconds(performance.now() - began)} later`)
       note(`then a write through each node took ${(await load.writeThroughEach()).map(seconds).join(', ')}`)
       await untilWritten(began)

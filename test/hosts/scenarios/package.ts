@@ -1,4 +1,7 @@
-/** Installs and runs the packages of `npm run package` on a minimal Debian. QEMU runs those for another kind of processor. */
+/**
+ * Installs and runs the packages of `npm run package` on a minimal Debian. QEMU runs those for another kind of
+ * processor.
+ */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -24,7 +27,10 @@ head -c 3000000 /dev/urandom > data
 anvil mb anvil://photos && anvil cp data anvil://photos/data && anvil cat anvil://photos/data | cmp - data && anvil --version
 bash -c 'exec 3<>/dev/tcp/127.0.0.1/9001 && printf "GET / HTTP/1.1\\r\\nHost: 127.0.0.1:9001\\r\\nConnection: close\\r\\n\\r\\n" >&3 && grep -q "<script" <&3'`
 
-/** Gives commands the address and the keys. With QEMU, they cannot find the node by themselves, because QEMU reports wrong start times of processes. */
+/**
+ * Gives commands the address and the keys. With QEMU, they cannot find the node by themselves, because QEMU reports
+ * wrong start times of processes.
+ */
 const connect = (stateDir: string): string => `
 until [ -s ${stateDir}/first-app.json ]; do sleep 1; done
 field() { sed -n "s/.*\\"$1\\": \\"\\(.*\\)\\".*/\\1/p" ${stateDir}/first-app.json; }
@@ -41,10 +47,27 @@ export const packages = (arch: Arch): Scenario => ({
     const out = path.join(checkout, 'out')
     const { version } = JSON.parse(fs.readFileSync(path.join(checkout, 'package.json'), 'utf8')) as { version: string }
     /** Runs a script in the new Debian, in a process namespace of its own. So no process outlives the script. */
-    const inside = (user: string, script: string): Promise<string> => run('env', [
-      '-i', 'PATH=/usr/sbin:/usr/bin:/sbin:/bin', 'unshare', '--mount', '--pid', '--fork', '--kill-child', `--mount-proc=${root}/proc`,
-      'sh', '-c', 'mount -t tmpfs -o mode=1777 shm "$0/dev/shm" && exec chroot "$0" su --login --shell /bin/sh "$1" --command "$2"', root, user, `set -eu\n${script}`,
-    ], { timeoutMs: STEP_MS })
+    const inside = (user: string, script: string): Promise<string> =>
+      run(
+        'env',
+        [
+          '-i',
+          'PATH=/usr/sbin:/usr/bin:/sbin:/bin',
+          'unshare',
+          '--mount',
+          '--pid',
+          '--fork',
+          '--kill-child',
+          `--mount-proc=${root}/proc`,
+          'sh',
+          '-c',
+          'mount -t tmpfs -o mode=1777 shm "$0/dev/shm" && exec chroot "$0" su --login --shell /bin/sh "$1" --command "$2"',
+          root,
+          user,
+          `set -eu\n${script}`,
+        ],
+        { timeoutMs: STEP_MS },
+      )
 
     const make = async (): Promise<string> => {
       await run('npm', ['run', 'package', '--', '--arch', arch], { timeoutMs: STEP_MS })
@@ -56,18 +79,39 @@ export const packages = (arch: Arch): Scenario => ({
     await step('the bill of materials names the npm packages and the crates', async () => {
       const [file] = fs.globSync(path.join(out, `*${arch}*.json`))
       const { components } = JSON.parse(await fs.promises.readFile(file!, 'utf8')) as { components: { purl: string }[] }
-      for (const name of ['pkg:npm/piscina@', 'pkg:cargo/quinn@']) assert.ok(components.some(({ purl }) => purl.startsWith(name)), name)
+      for (const name of ['pkg:npm/piscina@', 'pkg:cargo/quinn@'])
+        assert.ok(
+          components.some(({ purl }) => purl.startsWith(name)),
+          name,
+        )
     })
     await step(`debootstrap makes a Debian (${RELEASE})`, async () => {
       // debootstrap uses the network of the machine, because the test's own network has no internet.
-      await run('nsenter', ['--net', '--target', String(owner), 'debootstrap', `--arch=${debian}`, '--variant=minbase', '--include=sudo,systemd', RELEASE, root], { timeoutMs: STEP_MS })
+      await run(
+        'nsenter',
+        [
+          '--net',
+          '--target',
+          String(owner),
+          'debootstrap',
+          `--arch=${debian}`,
+          '--variant=minbase',
+          '--include=sudo,systemd',
+          RELEASE,
+          root,
+        ],
+        { timeoutMs: STEP_MS },
+      )
       fs.writeFileSync(path.join(root, 'etc', 'hosts'), '127.0.0.1 localhost\n')
     })
     await step('the archive runs for an ordinary user, and SIGTERM ends it', async () => {
       const name = `anvil-${version}-linux-${arch}`
       await run('tar', ['--extract', '--file', path.join(out, `${name}.tar.gz`), '--directory', path.join(root, 'opt')])
       await inside('root', 'useradd --create-home maria')
-      const said = await inside('maria', `PATH=$PATH:/opt/${name}\nanvil > log 2>&1 &\nnode=$!${emulated ? connect('anvil-data') : ''}${ROUND_TRIP}\nkill -TERM $node\nwait $node`)
+      const said = await inside(
+        'maria',
+        `PATH=$PATH:/opt/${name}\nanvil > log 2>&1 &\nnode=$!${emulated ? connect('anvil-data') : ''}${ROUND_TRIP}\nkill -TERM $node\nwait $node`,
+      )
       assert.ok(said.includes(version), said)
     })
     const file = `anvil_${version}_${debian}.deb`
@@ -77,23 +121,36 @@ export const packages = (arch: Arch): Scenario => ({
         await inside('root', `dpkg --install ${file}`)
         const unit = fs.readFileSync(path.join(root, 'usr/lib/systemd/system/anvil.service'), 'utf8')
         const node = `set -a\n. /etc/anvil/anvil.env\ncd /var/lib/anvil\nexec ${/^ExecStart=(.*)$/m.exec(unit)![1]!}`
-        const said = await inside('root', `su --shell /bin/sh anvil --command '${node}' > log 2>&1 &${connect('/var/lib/anvil/state')}${ROUND_TRIP}`)
+        const said = await inside(
+          'root',
+          `su --shell /bin/sh anvil --command '${node}' > log 2>&1 &${connect('/var/lib/anvil/state')}${ROUND_TRIP}`,
+        )
         assert.ok(said.includes(version), said)
       })
     }
     const booted = await step('the Debian boots, with systemd', () => boot(root, owner, after))
-    const mainPid = async (): Promise<string> => (await booted('systemctl show --property MainPID --value anvil')).trim()
-    const isReadAgain = (): Promise<string> => booted('for try in $(seq 120); do anvil ls >/dev/null 2>&1 && break; sleep 0.5; done\nanvil cat anvil://photos/data | cmp - data')
+    const mainPid = async (): Promise<string> =>
+      (await booted('systemctl show --property MainPID --value anvil')).trim()
+    const isReadAgain = (): Promise<string> =>
+      booted(
+        'for try in $(seq 120); do anvil ls >/dev/null 2>&1 && break; sleep 0.5; done\nanvil cat anvil://photos/data | cmp - data',
+      )
     await step('the commands of docs/packages.md install and start the Debian package', async () => {
       // A person changes nothing in the editor, and reads the log when the node has started.
-      const typed = blockWith('docs/packages.md', 'systemctl enable').text.replace(/anvil_\S+\.deb/, file).replace('sudo editor', 'sudo test -f').replace('sudo journalctl', `${ROUND_TRIP}\nsudo journalctl`)
+      const typed = blockWith('docs/packages.md', 'systemctl enable')
+        .text.replace(/anvil_\S+\.deb/, file)
+        .replace('sudo editor', 'sudo test -f')
+        .replace('sudo journalctl', `${ROUND_TRIP}\nsudo journalctl`)
       assert.match(await booted(typed), /secret key/i)
     })
     await step('systemd starts the node again after a crash, and after an upgrade', async () => {
       for (const cause of ['systemctl kill --signal KILL anvil', `dpkg --install ${file}`]) {
         const before = await mainPid()
         await booted(cause)
-        await until('it runs again', async () => !['0', before].includes(await mainPid()), { timeoutMs: 60_000, everyMs: 500 })
+        await until('it runs again', async () => !['0', before].includes(await mainPid()), {
+          timeoutMs: 60_000,
+          everyMs: 500,
+        })
         await isReadAgain()
       }
     })
@@ -108,26 +165,68 @@ export const packages = (arch: Arch): Scenario => ({
 /** Boots the Debian in a container without a network. Returns a function that runs a script there as root. */
 async function boot(root: string, owner: number, after: Stage['after']): Promise<(script: string) => Promise<string>> {
   // The mounts of the test's own host lack the control groups that systemd needs.
-  const container = spawn('nsenter', [
-    '--mount', '--net', '--target', String(owner), 'systemd-nspawn', '--quiet', '--register=no', '--keep-unit', '--private-network', '--console=pipe', '--boot', '--directory', root,
-  ], { stdio: 'ignore' })
+  const container = spawn(
+    'nsenter',
+    [
+      '--mount',
+      '--net',
+      '--target',
+      String(owner),
+      'systemd-nspawn',
+      '--quiet',
+      '--register=no',
+      '--keep-unit',
+      '--private-network',
+      '--console=pipe',
+      '--boot',
+      '--directory',
+      root,
+    ],
+    { stdio: 'ignore' },
+  )
   const ended = once(container, 'exit')
   after(() => (container.kill('SIGTERM'), ended))
   const booted = (script: string): Promise<string> => {
     const init = fs.readFileSync(`/proc/${container.pid}/task/${container.pid}/children`, 'utf8').trim()
-    return run('env', ['-i', 'PATH=/usr/sbin:/usr/bin:/sbin:/bin', 'nsenter', '--all', '--target', init, 'su', '--login', '--command', `set -eu\n${script}`], { timeoutMs: 300_000 })
+    return run(
+      'env',
+      [
+        '-i',
+        'PATH=/usr/sbin:/usr/bin:/sbin:/bin',
+        'nsenter',
+        '--all',
+        '--target',
+        init,
+        'su',
+        '--login',
+        '--command',
+        `set -eu\n${script}`,
+      ],
+      { timeoutMs: 300_000 },
+    )
   }
   let failure: unknown = null
-  await until('systemd runs', () => booted('systemctl is-active multi-user.target').then(() => true, (error: unknown) => !(failure = error)), { timeoutMs: 60_000, everyMs: 500, detail: () => String(failure) })
+  await until(
+    'systemd runs',
+    () =>
+      booted('systemctl is-active multi-user.target').then(
+        () => true,
+        (error: unknown) => !(failure = error),
+      ),
+    { timeoutMs: 60_000, everyMs: 500, detail: () => String(failure) },
+  )
   return booted
 }
 
 function lacks(arch: Arch): string | null {
   if (!['debootstrap', 'unshare', 'git'].every(isInstalled)) return 'debootstrap, util-linux or git'
-  if (arch === process.arch) return isInstalled('systemd-nspawn') ? null : 'systemd-nspawn: apt-get install -y systemd-container'
+  if (arch === process.arch)
+    return isInstalled('systemd-nspawn') ? null : 'systemd-nspawn: apt-get install -y systemd-container'
   const [missing] = missingCrossCompilers(arch)
   if (missing !== undefined) return missing
   const emulator = `qemu-${processors[arch].rust.split('-')[0]}`
   // The kernel starts programs of other processors with what is registered here.
-  return fs.existsSync(`/proc/sys/fs/binfmt_misc/${emulator}`) ? null : `${emulator}: apt-get install -y qemu-user-static binfmt-support`
+  return fs.existsSync(`/proc/sys/fs/binfmt_misc/${emulator}`)
+    ? null
+    : `${emulator}: apt-get install -y qemu-user-static binfmt-support`
 }

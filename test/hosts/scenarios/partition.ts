@@ -1,8 +1,8 @@
 /**
- * The fence of a partition (rules `generations` and `moves`): six nodes fall into three and three, and both halves still reach
- * Postgres. Each half says that the other is dead, and nothing moves, since the database sees every lease held; nor do they
- * seal each other's groups. Then two nodes die for good, and what they held moves as soon as there are drives for it: each
- * member once.
+ * The fence of a partition (rules `generations` and `moves`): six nodes fall into three and three, and both halves
+ * still reach Postgres. Each half says that the other is dead, and nothing moves, since the database sees every lease
+ * held; nor do they seal each other's groups. Then two nodes die for good, and what they held moves as soon as there
+ * are drives for it: each member once.
  */
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -45,64 +45,120 @@ export const partition = (runtime: Runtime): Scenario => ({
     const eachSees = (what: string, here: readonly ClusterWatch[], condition: (state: ClusterState) => boolean) =>
       Promise.all(here.map((one) => one.until(what, condition, PATIENCE_MS)))
     await step('each of them sees all six and the code 4+2', () =>
-      eachSees('all six take shards', watches, (state) => areAlive(state, hosts) && state.redundancy.code.startsWith('4+2')))
+      eachSees(
+        'all six take shards',
+        watches,
+        (state) => areAlive(state, hosts) && state.redundancy.code.startsWith('4+2'),
+      ),
+    )
     const objects = new StoredObjects('partition')
     await objects.makeBucket(nodes[0]!)
     for (const one of nodes) await objects.put(one, `before-${one.name}`)
     const journal = await GroupJournal.open(databases)
     after(() => journal.close())
-    const originals = (await journal.rows<{ id: number }>('SELECT id::int FROM placement_groups WHERE state = 0')).map(({ id }) => id)
+    const originals = (await journal.rows<{ id: number }>('SELECT id::int FROM placement_groups WHERE state = 0')).map(
+      ({ id }) => id,
+    )
     assert.ok(originals.length > 0)
     /** Nothing is opened that was open a moment ago, and what will be wanted when all are back stays. */
     const assertCalm = (steps: readonly GroupStep[]): void => {
       assert.deepEqual(openedTwice(steps), [])
-      assert.deepEqual(steps.filter(({ group, kind }) => kind !== 'opened' && originals.includes(group)), [], 'groups of the whole cluster stay open')
+      assert.deepEqual(
+        steps.filter(({ group, kind }) => kind !== 'opened' && originals.includes(group)),
+        [],
+        'groups of the whole cluster stay open',
+      )
     }
 
     const writers = nodes.map((one) => new Writer(objects, one))
     after(() => Promise.all(writers.map((writer) => writer.stop())))
     await step('the network between the two sides is cut, and each says that the other is dead', async () => {
       await cut(sides)
-      await Promise.all([0, 1].map((side) =>
-        eachSees('the other side is dead', watches.slice(side * 3, side * 3 + 3), (state) => areDead(state, sides[1 - side]!))))
+      await Promise.all(
+        [0, 1].map((side) =>
+          eachSees('the other side is dead', watches.slice(side * 3, side * 3 + 3), (state) =>
+            areDead(state, sides[1 - side]!),
+          ),
+        ),
+      )
     })
     await step('both sides take new objects, with the code of three nodes', async () => {
       await eachSees('the code is 1+2', watches, (state) => state.redundancy.code.startsWith('1+2'))
       const before = writers.map(({ taken }) => taken)
       await until('each node takes objects', () => writers.every(({ taken }, i) => taken > before[i]! + 2), {
-        timeoutMs: PATIENCE_MS, detail: () => JSON.stringify(writers.map(({ taken, refused }) => ({ taken, refused }))),
+        timeoutMs: PATIENCE_MS,
+        detail: () => JSON.stringify(writers.map(({ taken, refused }) => ({ taken, refused }))),
       })
     })
-    await step(`for ${HELD_MS / 1000} s both go on, and no group gets a member, an intent or a generation`, async () => {
-      const before = writers.map(({ taken }) => taken)
-      await sleep(HELD_MS)
-      sides.forEach((_, side) => {
-        for (const one of watches.slice(side * 3, side * 3 + 3)) assert.ok(one.last !== null && areDead(one.last, sides[1 - side]!), 'the other side is still dead to it')
-      })
-      assert.ok(writers.every(({ taken }, i) => taken > before[i]!), 'each node took objects all the time')
-      assert.deepEqual(await journal.changes(), [])
-      const steps = await journal.steps()
-      assertCalm(steps)
-      assert.deepEqual(steps.filter(({ kind, k, m }) => kind === 'sealed' && k === 1 && m === 2), [], 'no half seals what the other writes into')
-      note(`since the cut ${counted(steps, 'opened')} groups were opened and ${counted(steps, 'sealed')} sealed, of views that lasted for a moment`)
-    })
-    await step('the network heals: all see each other alive, and every acknowledged object is right through every node', async () => {
-      await heal(sides)
-      await eachSees('all six are alive', watches, (state) => areAlive(state, hosts) && state.redundancy.code.startsWith('4+2'))
-      await Promise.all(writers.map((writer) => writer.stop()))
-      await until('no shard waits for its repair', async () => (await count(journal, 'SELECT count(*)::int AS n FROM repair_queue')) === 0, {
-        timeoutMs: PATIENCE_MS, everyMs: 500, detail: () => logTail(nodes[0]!),
-      })
-      for (const one of nodes) await objects.check(one)
-      assert.deepEqual(await journal.changes(), [])
-      await until('the groups of the halves are sealed', async () =>
-        (await count(journal, 'SELECT count(*)::int AS n FROM placement_groups WHERE state = 0 AND k = 1')) === 0, { timeoutMs: PATIENCE_MS, everyMs: 500 })
-      for (const one of nodes) await objects.put(one, `healed-${one.name}`)
-      assertCalm(await journal.steps())
-    })
-    note(`${objects.count} objects; ${sum(writers.map(({ taken }) => taken))} were offered and taken from the cut on, ${sum(writers.map(({ refused }) => refused))} refused with 503`)
+    await step(
+      `for ${HELD_MS / 1000} s both go on, and no group gets a member, an intent or a generation`,
+      async () => {
+        const before = writers.map(({ taken }) => taken)
+        await sleep(HELD_MS)
+        sides.forEach((_, side) => {
+          for (const one of watches.slice(side * 3, side * 3 + 3))
+            assert.ok(one.last !== null && areDead(one.last, sides[1 - side]!), 'the other side is still dead to it')
+        })
+        assert.ok(
+          writers.every(({ taken }, i) => taken > before[i]!),
+          'each node took objects all the time',
+        )
+        assert.deepEqual(await journal.changes(), [])
+        const steps = await journal.steps()
+        assertCalm(steps)
+        assert.deepEqual(
+          steps.filter(({ kind, k, m }) => kind === 'sealed' && k === 1 && m === 2),
+          [],
+          'no half seals what the other writes into',
+        )
+        note(
+          `since the cut ${counted(steps, 'opened')} groups were opened and ${counted(steps, 'sealed')} sealed, of views that lasted for a moment`,
+        )
+      },
+    )
+    await step(
+      'the network heals: all see each other alive, and every acknowledged object is right through every node',
+      async () => {
+        await heal(sides)
+        await eachSees(
+          'all six are alive',
+          watches,
+          (state) => areAlive(state, hosts) && state.redundancy.code.startsWith('4+2'),
+        )
+        await Promise.all(writers.map((writer) => writer.stop()))
+        await until(
+          'no shard waits for its repair',
+          async () => (await count(journal, 'SELECT count(*)::int AS n FROM repair_queue')) === 0,
+          {
+            timeoutMs: PATIENCE_MS,
+            everyMs: 500,
+            detail: () => logTail(nodes[0]!),
+          },
+        )
+        for (const one of nodes) await objects.check(one)
+        assert.deepEqual(await journal.changes(), [])
+        await until(
+          'the groups of the halves are sealed',
+          async () =>
+            (await count(journal, 'SELECT count(*)::int AS n FROM placement_groups WHERE state = 0 AND k = 1')) === 0,
+          { timeoutMs: PATIENCE_MS, everyMs: 500 },
+        )
+        for (const one of nodes) await objects.put(one, `healed-${one.name}`)
+        assertCalm(await journal.steps())
+      },
+    )
+    note(
+      `${objects.count} objects; ${sum(writers.map(({ taken }) => taken))} were offered and taken from the cut on, ${sum(writers.map(({ refused }) => refused))} refused with 503`,
+    )
 
-    const dead = await Promise.all([hosts[2]!, hosts[5]!].map(async ({ address }) => nodeOn(await watches[0]!.until('it knows all', (state) => nodeOn(state, address) !== undefined, PATIENCE_MS), address)!))
+    const dead = await Promise.all(
+      [hosts[2]!, hosts[5]!].map(async ({ address }) =>
+        nodeOn(
+          await watches[0]!.until('it knows all', (state) => nodeOn(state, address) !== undefined, PATIENCE_MS),
+          address,
+        )!,
+      ),
+    )
     const deadDrives = dead.flatMap(({ drives }) => drives.map(({ id }) => id))
     const alive = nodes.filter((_, i) => i !== 2 && i !== 5)
     await step('one node of each side dies for good, and two new hosts join', async () => {
@@ -115,21 +171,33 @@ export const partition = (runtime: Runtime): Scenario => ({
     })
     await step('what the dead held moves to other drives, each member of each group once', async () => {
       const held = `SELECT count(*)::int AS n FROM placement_groups g WHERE g.members && $1::uuid[] AND EXISTS (SELECT FROM blobs b WHERE b.pg_id = g.id)`
-      await until('no group with objects has a member on their drives', async () => (await count(journal, held, [deadDrives])) === 0, {
-        timeoutMs: PATIENCE_MS, everyMs: 500,
-        detail: async () => `${JSON.stringify(await journal.rows('SELECT id, k, m, state, members, incoming_index, incoming_drive FROM placement_groups WHERE members && $1::uuid[]', [deadDrives]))}\n${await logTail(nodes[0]!)}`,
-      })
+      await until(
+        'no group with objects has a member on their drives',
+        async () => (await count(journal, held, [deadDrives])) === 0,
+        {
+          timeoutMs: PATIENCE_MS,
+          everyMs: 500,
+          detail: async () =>
+            `${JSON.stringify(await journal.rows('SELECT id, k, m, state, members, incoming_index, incoming_drive FROM placement_groups WHERE members && $1::uuid[]', [deadDrives]))}\n${await logTail(nodes[0]!)}`,
+        },
+      )
       const changes = await journal.changes()
       const replaced = changes.filter(({ kind }) => kind === 'replaced')
       assert.ok(replaced.length > 0, 'something moved')
       assert.deepEqual(twice(replaced), [], 'no member was replaced twice')
       assert.ok(replaced.every(({ drive }) => !deadDrives.includes(drive)))
       const intents = changes.filter(({ kind }) => kind === 'intent')
-      note(`${replaced.length} members of ${new Set(replaced.map(({ group }) => group)).size} groups were replaced, after ${intents.length} intents`)
+      note(
+        `${replaced.length} members of ${new Set(replaced.map(({ group }) => group)).size} groups were replaced, after ${intents.length} intents`,
+      )
     })
     await step('every object is right through every node, also after two more have died', async () => {
       for (const one of alive) await objects.check(one)
-      await until('no shard waits for its repair', async () => (await count(journal, 'SELECT count(*)::int AS n FROM repair_queue')) === 0, { timeoutMs: PATIENCE_MS, everyMs: 500 })
+      await until(
+        'no shard waits for its repair',
+        async () => (await count(journal, 'SELECT count(*)::int AS n FROM repair_queue')) === 0,
+        { timeoutMs: PATIENCE_MS, everyMs: 500 },
+      )
       await Promise.all([nodes[1]!.kill(), nodes[4]!.kill()])
       for (const one of alive) if (await one.running()) await objects.check(one)
     })
@@ -172,7 +240,10 @@ async function host({ owner, after }: Stage, number: number): Promise<Host> {
 function node(stage: Stage, runtime: Runtime, at: Host, number: number, bootstrap: Host): AnvilNode {
   const settings = number === 1 ? firstNode(at) : furtherNode(at, number, bootstrap)
   const env = {
-    ...settings.env, ANVIL_REPAIR_DELAY_SECS: String(REPAIR_DELAY_SECS), ANVIL_WORKERS: '1', ANVIL_GATEWAY_THREADS: '0',
+    ...settings.env,
+    ANVIL_REPAIR_DELAY_SECS: String(REPAIR_DELAY_SECS),
+    ANVIL_WORKERS: '1',
+    ANVIL_GATEWAY_THREADS: '0',
   }
   return runtime.node(stage, { ...settings, env })
 }
@@ -183,8 +254,10 @@ function watch({ after }: Stage, one: AnvilNode): ClusterWatch {
   return started
 }
 
-const areAlive = (state: ClusterState, hosts: readonly Host[]): boolean => hosts.every(({ address }) => nodeOn(state, address)?.state === 'alive')
-const areDead = (state: ClusterState, hosts: readonly Host[]): boolean => hosts.every(({ address }) => nodeOn(state, address)?.state === 'dead')
+const areAlive = (state: ClusterState, hosts: readonly Host[]): boolean =>
+  hosts.every(({ address }) => nodeOn(state, address)?.state === 'alive')
+const areDead = (state: ClusterState, hosts: readonly Host[]): boolean =>
+  hosts.every(({ address }) => nodeOn(state, address)?.state === 'dead')
 
 /** Members that were replaced more than once, as `group/index`. */
 function twice(changes: readonly GroupChange[]): string[] {
@@ -194,11 +267,15 @@ function twice(changes: readonly GroupChange[]): string[] {
 
 /** Groups that were opened more than once. */
 function openedTwice(steps: readonly GroupStep[]): string[] {
-  const times = Map.groupBy(steps.filter(({ kind }) => kind === 'opened'), ({ k, m, members }) => `${k}+${m} ${members.join()}`)
+  const times = Map.groupBy(
+    steps.filter(({ kind }) => kind === 'opened'),
+    ({ k, m, members }) => `${k}+${m} ${members.join()}`,
+  )
   return [...times].filter(([, each]) => each.length > 1).map(([group]) => group)
 }
 
-const counted = (steps: readonly GroupStep[], kind: GroupStep['kind']): number => steps.filter((step) => step.kind === kind).length
+const counted = (steps: readonly GroupStep[], kind: GroupStep['kind']): number =>
+  steps.filter((step) => step.kind === kind).length
 
 async function count(journal: GroupJournal, query: string, values: unknown[] = []): Promise<number> {
   const [row] = await journal.rows<{ n: number }>(query, values)

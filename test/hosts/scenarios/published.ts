@@ -1,4 +1,7 @@
-/** Host B with a container network: what runs there has an address that nobody else reaches, and its ports are published. */
+/**
+ * Host B with a container network: what runs there has an address that nobody else reaches, and its ports are
+ * published.
+ */
 import { startNode } from '../anvil-node.ts'
 import { ClusterWatch, isAlive } from '../cluster-watch.ts'
 import { firstNode, furtherNode, startDatabases } from '../deployment.ts'
@@ -19,7 +22,9 @@ export const publishedAlone = (runtime: Runtime): Scenario => ({
     after(() => databases.stop())
     const { host, inside } = await publishingHost(stage)
     const node = runtime.node(stage, firstNode(host, inside.namespace))
-    await step('a node starts in it, reaches the databases on host A and is reached at 203.0.113.2', () => startNode(node))
+    await step('a node starts in it, reaches the databases on host A and is reached at 203.0.113.2', () =>
+      startNode(node),
+    )
     const objects = new StoredObjects('published-alone')
     await step('objects of every size class are put and read back', async () => {
       await objects.makeBucket(node)
@@ -51,13 +56,15 @@ export const publishedPorts = (runtime: Runtime): Scenario => ({
     const { host, inside } = await publishingHost(stage)
     const anvil2 = runtime.node(stage, furtherNode(host, 2, a, inside.namespace))
     await step(`anvil2 starts in it: within ${JOIN_MS / 1000} s both sides have it and new shards lie on it`, () =>
-      joined(stage, { databases, objects, first, seen: [a], node: anvil2, by: anvil1 }))
+      joined(stage, { databases, objects, first, seen: [a], node: anvil2, by: anvil1 }),
+    )
     // anvil2 has never sent anything there, so no translation is open: its ports alone let anvil3 in.
     const c = await joinHost(owner, 3)
     after(() => c.namespace.remove())
     const anvil3 = runtime.node(stage, furtherNode(c, 3, host))
     await step('anvil3 on a third host joins through the published port of anvil2', () =>
-      joined(stage, { databases, objects, first, seen: [a, host], node: anvil3, by: anvil1 }))
+      joined(stage, { databases, objects, first, seen: [a, host], node: anvil3, by: anvil1 }),
+    )
     await step('every node serves the objects of the others', async () => {
       await objects.put(anvil2, 'through-anvil2')
       for (const node of [anvil1, anvil2, anvil3]) await objects.check(node)
@@ -70,7 +77,9 @@ async function publishingHost({ step, after, owner }: Stage): Promise<{ host: Ho
   after(() => host.namespace.remove())
   const inside = await containerNetwork(owner, host)
   after(() => inside.namespace.remove())
-  const stopForwarder = await step('host B publishes 9000/tcp, 50051/tcp and 7443/udp of its container network', () => publishPorts(host, inside))
+  const stopForwarder = await step('host B publishes 9000/tcp, 50051/tcp and 7443/udp of its container network', () =>
+    publishPorts(host, inside),
+  )
   after(async () => stopForwarder())
   return { host, inside }
 }

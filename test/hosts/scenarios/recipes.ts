@@ -30,10 +30,18 @@ export const dockerRun: Scenario = {
     const name = engine.project
     await stage.step('the log has the keys, and S3 and the console answer', async () => {
       // The name tells which containers and volumes are those of the test.
-      const commands = blockWith('docs/container.md', 'docker run').text.replaceAll(/(--name |-v |logs )anvil/g, `$1${name}`)
+      const commands = blockWith('docs/container.md', 'docker run').text.replaceAll(
+        /(--name |-v |logs )anvil/g,
+        `$1${name}`,
+      )
       await run('sh', ['-euc', commands], { env: engine.environment, timeoutMs: START_MS })
-      await until('the log has the keys', async () => /access key .*\n.*secret key /.test(await run('sh', ['-c', `docker logs ${name} 2>&1`], { env: engine.environment })))
-      for (const url of [`${ENDPOINT}/-/readyz`, 'http://127.0.0.1:9001/']) await until(`${url} answers`, async () => (await fetch(url)).status === 200)
+      await until('the log has the keys', async () =>
+        /access key .*\n.*secret key /.test(
+          await run('sh', ['-c', `docker logs ${name} 2>&1`], { env: engine.environment }),
+        ),
+      )
+      for (const url of [`${ENDPOINT}/-/readyz`, 'http://127.0.0.1:9001/'])
+        await until(`${url} answers`, async () => (await fetch(url)).status === 200)
       await run('docker', ['rm', '--force', '--volumes', name], { env: engine.environment })
     })
   },
@@ -45,10 +53,17 @@ export const recipes: Scenario = {
   async play(stage) {
     const engine = await DockerEngine.start(stage, hostA(stage.owner))
     const [composeFile, workflow] = blocks('yaml')
-    const { jobs: { test: job } } = parse(workflow!) as { jobs: { test: { services: Record<string, { env: Record<string, string> }> } } }
+    const {
+      jobs: { test: job },
+    } = parse(workflow!) as { jobs: { test: { services: Record<string, { env: Record<string, string> }> } } }
     // GitHub's runner makes a container of each service, with these fields.
-    const services = Object.fromEntries(Object.entries(job.services).map(([name, { env, ...rest }]) => [name, { ...rest, environment: env }]))
-    for (const [name, text, buckets] of [['Docker Compose', composeFile!, []], ['GitHub Actions', stringify({ services }), ['photos']]] as const) {
+    const services = Object.fromEntries(
+      Object.entries(job.services).map(([name, { env, ...rest }]) => [name, { ...rest, environment: env }]),
+    )
+    for (const [name, text, buckets] of [
+      ['Docker Compose', composeFile!, []],
+      ['GitHub Actions', stringify({ services }), ['photos']],
+    ] as const) {
       await stage.step(`${name}: it starts, its health check says that it is well, and its keys work`, async () => {
         const file = path.join(stage.folder, `${name}.yml`)
         fs.writeFileSync(file, text)
@@ -63,7 +78,8 @@ export const recipes: Scenario = {
 
 export const testcontainersRecipe: Scenario = {
   title: 'Recipes instead of MinIO: Testcontainers',
-  lacks: () => (fs.existsSync(path.join(testcontainers, 'node_modules')) ? null : 'Testcontainers (docs/development.md)'),
+  lacks: () =>
+    fs.existsSync(path.join(testcontainers, 'node_modules')) ? null : 'Testcontainers (docs/development.md)',
   async play(stage) {
     const engine = await DockerEngine.start(stage, hostA(stage.owner))
     stage.after(async () => {
@@ -73,7 +89,8 @@ export const testcontainersRecipe: Scenario = {
     await stage.step('its module for MinIO and a container without one start, and their keys work', async () => {
       const program = path.join(testcontainers, 'recipe.mjs')
       fs.writeFileSync(program, `${blocks('js')[0]}\nprocess.exit()\n`)
-      // Testcontainers usually removes its containers with a helper (Ryuk), whose image the test does not have. `stage.after` removes them instead.
+      // Testcontainers usually removes its containers with a helper (Ryuk), whose image the test does not have.
+      // `stage.after` removes them instead.
       const env = { ...engine.environment, TESTCONTAINERS_RYUK_DISABLED: 'true' }
       const said = await run(process.execPath, [program], { env, timeoutMs: START_MS })
       const [module = '', alone = ''] = said.trim().split('\n')
@@ -85,10 +102,23 @@ export const testcontainersRecipe: Scenario = {
 }
 
 const blocks = (language: string): string[] =>
-  [...fs.readFileSync(path.join(checkout, 'docs', 'container.md'), 'utf8').matchAll(new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms'))].map(([, text]) => text!)
+  [
+    ...fs
+      .readFileSync(path.join(checkout, 'docs', 'container.md'), 'utf8')
+      .matchAll(new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms')),
+  ].map(([, text]) => text!)
 
-async function bucketsOf(endpoint: string, accessKeyId: string, secretAccessKey: string): Promise<(string | undefined)[]> {
-  const client = new S3Client({ endpoint, region: 'us-east-1', forcePathStyle: true, credentials: { accessKeyId, secretAccessKey } })
+async function bucketsOf(
+  endpoint: string,
+  accessKeyId: string,
+  secretAccessKey: string,
+): Promise<(string | undefined)[]> {
+  const client = new S3Client({
+    endpoint,
+    region: 'us-east-1',
+    forcePathStyle: true,
+    credentials: { accessKeyId, secretAccessKey },
+  })
   try {
     return (await client.send(new ListBucketsCommand({}))).Buckets?.map(({ Name }) => Name) ?? []
   } finally {

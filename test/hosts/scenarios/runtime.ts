@@ -11,9 +11,15 @@ export interface Runtime {
   node(stage: Stage, settings: NodeSettings): AnvilNode
 }
 
-export const asProcesses: Runtime = { name: 'processes', node: (stage, settings) => ended(stage, new AnvilProcess(settings, stage.folder)) }
+export const asProcesses: Runtime = {
+  name: 'processes',
+  node: (stage, settings) => ended(stage, new AnvilProcess(settings, stage.folder)),
+}
 
-export const inContainers: Runtime = { name: 'containers', node: (stage, settings) => ended(stage, new AnvilContainer(settings, stage.owner)) }
+export const inContainers: Runtime = {
+  name: 'containers',
+  node: (stage, settings) => ended(stage, new AnvilContainer(settings, stage.owner)),
+}
 
 function ended(stage: Stage, node: AnvilNode): AnvilNode {
   stage.after(() => node.dispose())

@@ -39,8 +39,10 @@ export const tutorial = (runtime: Runtime): Scenario => ({
     const b = await joinHost(owner, 2)
     after(() => b.namespace.remove())
     const anvil2 = runtime.node(stage, furtherNode(b, 2, a))
-    const second = await step(`anvil2 starts with the settings of docker-compose.node.yml: within ${JOIN_MS / 1000} s both sides have it and new shards lie on it`, () =>
-      joined(stage, { databases, objects, first, seen: [a], node: anvil2, by: anvil1 }))
+    const second = await step(
+      `anvil2 starts with the settings of docker-compose.node.yml: within ${JOIN_MS / 1000} s both sides have it and new shards lie on it`,
+      () => joined(stage, { databases, objects, first, seen: [a], node: anvil2, by: anvil1 }),
+    )
     await step('each node serves the objects of the other', async () => {
       await objects.put(anvil2, 'through-anvil2')
       await objects.check(anvil1)
@@ -53,7 +55,8 @@ export const tutorial = (runtime: Runtime): Scenario => ({
       after(() => host.namespace.remove())
       const node = runtime.node(stage, furtherNode(host, number, b))
       await step(`anvil${number}, which knows anvil2 alone, is in the same way`, () =>
-        joined(stage, { databases, objects, first, seen: nodes.map((one) => one.host), node, by: anvil1 }))
+        joined(stage, { databases, objects, first, seen: nodes.map((one) => one.host), node, by: anvil1 }),
+      )
       nodes.push(node)
     }
     note(await anvil(anvil1, 'cluster', 'status'))
@@ -65,11 +68,23 @@ export const tutorial = (runtime: Runtime): Scenario => ({
     after(() => stranger.namespace.remove())
     await step('a node with another ANVIL_CLUSTER_SECRET is not let in, and says why', async () => {
       const settings = furtherNode(stranger, 5, b)
-      const node = runtime.node(stage, { ...settings, env: { ...settings.env, ANVIL_CLUSTER_SECRET: 'not the secret of this cluster' } })
+      const node = runtime.node(stage, {
+        ...settings,
+        env: { ...settings.env, ANVIL_CLUSTER_SECRET: 'not the secret of this cluster' },
+      })
       await node.launch()
-      await until('it names the secret in its log', async () => /wrong-secret/.test(await node.log()), { timeoutMs: PATIENCE_MS, detail: () => logTail(node) })
+      await until('it names the secret in its log', async () => /wrong-secret/.test(await node.log()), {
+        timeoutMs: PATIENCE_MS,
+        detail: () => logTail(node),
+      })
       assert.ok(first.last !== null && !isAlive(first.last, stranger.address), 'anvil1 does not have it as a member')
-      note((await node.log()).split('\n').filter((line) => /wrong-secret/.test(line)).slice(0, 2).join('\n'))
+      note(
+        (await node.log())
+          .split('\n')
+          .filter((line) => /wrong-secret/.test(line))
+          .slice(0, 2)
+          .join('\n'),
+      )
       await node.dispose()
     })
 
@@ -86,8 +101,16 @@ export const tutorial = (runtime: Runtime): Scenario => ({
       assert.equal(anvil1.settings.env['BOOTSTRAP_ADDRS'], undefined)
       await startNode(anvil1)
       await second.until('anvil1 is back', (state) => isAlive(state, a.address), PATIENCE_MS)
-      await first.until('all four are alive', (state) => nodes.every((node) => isAlive(state, node.host.address)), PATIENCE_MS)
-      assert.equal(second.last === null ? null : nodeOn(second.last, a.address)?.id, firstId, 'it is the member that it was')
+      await first.until(
+        'all four are alive',
+        (state) => nodes.every((node) => isAlive(state, node.host.address)),
+        PATIENCE_MS,
+      )
+      assert.equal(
+        second.last === null ? null : nodeOn(second.last, a.address)?.id,
+        firstId,
+        'it is the member that it was',
+      )
       await objects.check(anvil1)
     })
   },
@@ -106,10 +129,13 @@ export interface Joining {
 }
 
 /**
- * Starts the node and waits until it is in, within JOIN_MS from its start. A machine that others keep busy is not held to
- * that: the start of a process alone may take longer there.
+ * Starts the node and waits until it is in, within JOIN_MS from its start. A machine that others keep busy is not held
+ * to that: the start of a process alone may take longer there.
  */
-export async function joined(stage: Stage, { databases, objects, first, seen, node, by }: Joining): Promise<ClusterWatch> {
+export async function joined(
+  stage: Stage,
+  { databases, objects, first, seen, node, by }: Joining,
+): Promise<ClusterWatch> {
   const began = performance.now()
   const took = (): number => performance.now() - began
   await node.launch()
@@ -119,15 +145,23 @@ export async function joined(stage: Stage, { databases, objects, first, seen, no
   const { address } = node.host
   const here = await first.until(`${node.name} is a member`, (state) => isAlive(state, address), PATIENCE_MS)
   const there = took()
-  await itself.until('the others are members', (state) => seen.every((host) => isAlive(state, host.address)), PATIENCE_MS)
+  await itself.until(
+    'the others are members',
+    (state) => seen.every((host) => isAlive(state, host.address)),
+    PATIENCE_MS,
+  )
   const both = took()
   const id = nodeOn(here, address)?.id ?? ''
   let round = 0
-  await until(`new shards are placed on ${node.name}`, async () => {
-    const prefix = `${node.name}-joins-${round++}`
-    await objects.put(by, prefix)
-    return (await nodesHolding(databases, shardedKey(prefix))).includes(id)
-  }, { timeoutMs: PATIENCE_MS, detail: () => logTail(node) })
+  await until(
+    `new shards are placed on ${node.name}`,
+    async () => {
+      const prefix = `${node.name}-joins-${round++}`
+      await objects.put(by, prefix)
+      return (await nodesHolding(databases, shardedKey(prefix))).includes(id)
+    },
+    { timeoutMs: PATIENCE_MS, detail: () => logTail(node) },
+  )
   const placed = took()
   const ready = await answering
   const busy = (os.loadavg()[0] ?? 0) > os.availableParallelism()

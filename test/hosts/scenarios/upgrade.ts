@@ -1,6 +1,6 @@
 /**
- * A cluster under load is upgraded, node by node, from the checkout that ANVIL_UPGRADE_FROM names. Old and new nodes serve each other's
- * objects meanwhile, and an old one can still be started again. No request fails.
+ * A cluster under load is upgraded, node by node, from the checkout that ANVIL_UPGRADE_FROM names. Old and new nodes
+ * serve each other's objects meanwhile, and an old one can still be started again. No request fails.
  */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -17,11 +17,15 @@ import type { Runtime } from './runtime.ts'
 const PATIENCE_MS = 120_000
 const SOME = 100
 
-const versionOf = (checkout: string): string => (JSON.parse(readFileSync(path.join(checkout, 'package.json'), 'utf8')) as { version: string }).version
+const versionOf = (checkout: string): string =>
+  (JSON.parse(readFileSync(path.join(checkout, 'package.json'), 'utf8')) as { version: string }).version
 
 export const upgrade = (runtime: Runtime): Scenario => ({
   title: `An upgrade: four nodes under load, one after the other (${runtime.name})`,
-  lacks: () => (process.env['ANVIL_UPGRADE_FROM'] === undefined ? 'an earlier version: ANVIL_UPGRADE_FROM names the folder of its checkout' : null),
+  lacks: () =>
+    process.env['ANVIL_UPGRADE_FROM'] === undefined
+      ? 'an earlier version: ANVIL_UPGRADE_FROM names the folder of its checkout'
+      : null,
   async play(stage) {
     const { step, note, after, owner } = stage
     const checkout = process.env['ANVIL_UPGRADE_FROM']
@@ -42,8 +46,12 @@ export const upgrade = (runtime: Runtime): Scenario => ({
     await load.start()
     const goesOn = async (): Promise<void> => {
       const before = load.acknowledged
-      await until(`${SOME} more objects are written`, () => load.acknowledged > before + SOME, { timeoutMs: PATIENCE_MS, detail: () => JSON.stringify(load.failures) })
-      if (load.failures.length > 0) throw new Error(`${JSON.stringify(load.failures)}\n${(await Promise.all(nodes.map(logTail))).join('\n')}`)
+      await until(`${SOME} more objects are written`, () => load.acknowledged > before + SOME, {
+        timeoutMs: PATIENCE_MS,
+        detail: () => JSON.stringify(load.failures),
+      })
+      if (load.failures.length > 0)
+        throw new Error(`${JSON.stringify(load.failures)}\n${(await Promise.all(nodes.map(logTail))).join('\n')}`)
     }
     const restart = async (node: AnvilNode): Promise<void> => {
       await load.release(node)
@@ -61,10 +69,14 @@ export const upgrade = (runtime: Runtime): Scenario => ({
       })
       if (i === 0 && versionOf(checkout!) !== VERSION) {
         await step('the status names the nodes that are behind', async () => {
-          assert.match(await anvil(node, 'cluster', 'status'), new RegExp(`^3 of 4 nodes run an older version than ${VERSION}:`, 'm'))
+          assert.match(
+            await anvil(node, 'cluster', 'status'),
+            new RegExp(`^3 of 4 nodes run an older version than ${VERSION}:`, 'm'),
+          )
         })
       }
-      if (i === 0) await step('a node of the earlier version starts again with the new schema', () => restart(nodes[1]!))
+      if (i === 0)
+        await step('a node of the earlier version starts again with the new schema', () => restart(nodes[1]!))
     }
     note(await anvil(nodes[0]!, 'cluster', 'status'))
     await step('everything that was acknowledged is there', () => load.stopAndCheck())

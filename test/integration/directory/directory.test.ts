@@ -30,8 +30,17 @@ describe('the directory', () => {
     const directory = await rig.open()
     const first = await directory.app('FIRST')
     assert.deepEqual(first, {
-      clientId: 'FIRST', tenantId: rig.tenant, tenant: 'default', name: 'first', secrets: ['first-secret'], grants: [{ action: '*', resource: '*' }], disabled: false,
-      userId: first?.userId, path: '/', root: true, policies: [],
+      clientId: 'FIRST',
+      tenantId: rig.tenant,
+      tenant: 'default',
+      name: 'first',
+      secrets: ['first-secret'],
+      grants: [{ action: '*', resource: '*' }],
+      disabled: false,
+      userId: first?.userId,
+      path: '/',
+      root: true,
+      policies: [],
     })
     const later = await rig.newApp('later')
     assert.deepEqual((await directory.app(later.accessKey))?.grants, [])
@@ -48,15 +57,23 @@ describe('the directory', () => {
     const directory = await rig.open({ database: proxy.config })
     for (let round = 0; round < 3; round++) {
       await Promise.all([
-        directory.refresh(), directory.configuredBuckets('local', 'import'), directory.configuredBuckets('local', 'destinations'), directory.limitedBuckets('local'),
-        directory.databases('local'), directory.bucketMoves('local'), directory.bucketWithId(1 as BucketId),
+        directory.refresh(),
+        directory.configuredBuckets('local', 'import'),
+        directory.configuredBuckets('local', 'destinations'),
+        directory.limitedBuckets('local'),
+        directory.databases('local'),
+        directory.bucketMoves('local'),
+        directory.bucketWithId(1 as BucketId),
       ])
     }
     assert.equal(used.size, 1)
   })
 
   test('secrets at rest are wrapped, and useless to another key', async () => {
-    const [row] = await rig.state.query<{ row: string }>(`SELECT a::text AS row FROM apps a WHERE client_id = 'FIRST'`, 'anvil_global')
+    const [row] = await rig.state.query<{ row: string }>(
+      `SELECT a::text AS row FROM apps a WHERE client_id = 'FIRST'`,
+      'anvil_global',
+    )
     assert.ok(!row!.row.includes('first-secret'))
     const key = Buffer.alloc(32, 8)
     const directory = await rig.open({ keyring: createKeyring([{ id: keyId(key), key }]) })
@@ -74,8 +91,14 @@ describe('the directory', () => {
     await rig.admin((client) => revoke(client, app.accessKey, parseGrant('object:read', 'photos/*')))
     await see('no grant', (found) => found?.grants.length === 0)
     const rotated = await rig.admin((client) => rotateSecret(client, keyring, app.accessKey))
-    await see('two secrets, newest first', (found) => found?.secrets.join() === [rotated.secretKey, app.secretKey].join())
-    await assert.rejects(rig.admin((client) => rotateSecret(client, keyring, app.accessKey)), /two live secrets already/)
+    await see(
+      'two secrets, newest first',
+      (found) => found?.secrets.join() === [rotated.secretKey, app.secretKey].join(),
+    )
+    await assert.rejects(
+      rig.admin((client) => rotateSecret(client, keyring, app.accessKey)),
+      /two live secrets already/,
+    )
     await rig.admin((client) => dropOldSecret(client, app.accessKey))
     await see('one secret', (found) => found?.secrets.join() === rotated.secretKey)
     await rig.admin((client) => setAppDisabled(client, app.accessKey, true))
@@ -92,11 +115,18 @@ describe('the directory', () => {
       await client.query('UPDATE change_head SET number = number + 20000')
       await client.query('DELETE FROM changes')
       await client.query('ALTER TABLE bucket_configurations DISABLE TRIGGER ALL')
-      await client.query(`INSERT INTO bucket_configurations (bucket_id, kind, document) VALUES ($1, 'encryption', '{"algorithm":"AES256"}')`, [bucket.id])
+      await client.query(
+        `INSERT INTO bucket_configurations (bucket_id, kind, document) VALUES ($1, 'encryption', '{"algorithm":"AES256"}')`,
+        [bucket.id],
+      )
       await client.query('ALTER TABLE bucket_configurations ENABLE TRIGGER ALL')
       await client.query('UPDATE change_head SET number = number + 20000')
     })
-    await until('the change', async () => (await directory.bucket('far-behind'))?.configuration.encryption !== undefined, 2000)
+    await until(
+      'the change',
+      async () => (await directory.bucket('far-behind'))?.configuration.encryption !== undefined,
+      2000,
+    )
   })
 
   test('of many creators of a name at once, one wins and the others hear who has it', async () => {
@@ -105,7 +135,9 @@ describe('the directory', () => {
     for (let round = 0; round < 5; round++) {
       const name = `race-${round}`
       const results = await Promise.allSettled(
-        Array.from({ length: 12 }, (_, i) => (i % 2 ? one : two).createBucket({ name, tenantId: i % 3 ? rig.tenant : other, region: 'local' })),
+        Array.from({ length: 12 }, (_, i) =>
+          (i % 2 ? one : two).createBucket({ name, tenantId: i % 3 ? rig.tenant : other, region: 'local' }),
+        ),
       )
       const won = results.filter((result) => result.status === 'fulfilled')
       assert.equal(won.length, 1)
@@ -142,16 +174,32 @@ describe('the directory', () => {
     const encryption = { algorithm: 'AES256' } as const
     await directory.configureBucket(bucket.id, 'encryption', JSON.stringify(encryption))
     assert.deepEqual((await directory.bucket('soon'))?.configuration, { encryption })
-    const publicAccessBlock = { blockPublicAcls: true, ignorePublicAcls: true, blockPublicPolicy: true, restrictPublicBuckets: false }
+    const publicAccessBlock = {
+      blockPublicAcls: true,
+      ignorePublicAcls: true,
+      blockPublicPolicy: true,
+      restrictPublicBuckets: false,
+    }
     await directory.configureBucket(bucket.id, 'publicAccessBlock', JSON.stringify(publicAccessBlock))
     const configured = (await directory.bucket('soon'))!
     const { changedMs, documentBytes } = configured
     assert.deepEqual(Object.keys(changedMs!), ['encryption', 'publicAccessBlock'])
     assert.equal(documentBytes, JSON.stringify(encryption).length + JSON.stringify(publicAccessBlock).length)
-    assert.deepEqual(configured, { ...bucket, changedMs, documentBytes, configuration: { encryption, publicAccessBlock } })
-    assert.deepEqual(told, Array.from({ length: 3 }, () => ({ kind: 'bucket', key: 'soon' })))
+    assert.deepEqual(configured, {
+      ...bucket,
+      changedMs,
+      documentBytes,
+      configuration: { encryption, publicAccessBlock },
+    })
+    assert.deepEqual(
+      told,
+      Array.from({ length: 3 }, () => ({ kind: 'bucket', key: 'soon' })),
+    )
     await assert.rejects(directory.configureBucket(999_999 as BucketId, 'encryption', null), kind('NoSuchBucket'))
-    await assert.rejects(directory.createBucket({ name: 'x', tenantId: rig.tenant, region: 'mars' }), kind('InvalidArgument'))
+    await assert.rejects(
+      directory.createBucket({ name: 'x', tenantId: rig.tenant, region: 'mars' }),
+      kind('InvalidArgument'),
+    )
   })
 
   test('the node that finds a change tells the others, unless they know it', async () => {
@@ -174,8 +222,10 @@ describe('the directory', () => {
 
   test('buckets are listed by name, in pages, from a prefix', async () => {
     const directory = await rig.open()
-    for (const name of ['list-b', 'list-a', 'list-c', 'lisa']) await directory.createBucket({ name, tenantId: rig.tenant, region: 'local' })
-    const names = async (options: Parameters<typeof directory.listBuckets>[1]) => (await directory.listBuckets(rig.tenant, options)).map((bucket) => bucket.name)
+    for (const name of ['list-b', 'list-a', 'list-c', 'lisa'])
+      await directory.createBucket({ name, tenantId: rig.tenant, region: 'local' })
+    const names = async (options: Parameters<typeof directory.listBuckets>[1]) =>
+      (await directory.listBuckets(rig.tenant, options)).map((bucket) => bucket.name)
     assert.deepEqual(await names({ prefix: 'list-' }), ['list-a', 'list-b', 'list-c'])
     assert.deepEqual(await names({ prefix: 'list-', limit: 2 }), ['list-a', 'list-b'])
     assert.deepEqual(await names({ prefix: 'list-', after: 'list-b' }), ['list-c'])
@@ -188,7 +238,8 @@ describe('the directory', () => {
       const directory = await rig.open({ database: proxy.config, cacheTtlMs: 50, waitMs: 1000 })
       const cached = `cached-${failure}`
       await directory.createBucket({ name: cached, tenantId: rig.tenant, region: 'local' })
-      await directory.refresh() // otherwise the change feed would report the new bucket later and drop it from the cache
+      // otherwise the change feed would report the new bucket later and drop it from the cache
+      await directory.refresh()
       await directory.bucket(cached)
       await directory.app('FIRST')
       proxy[failure]()
@@ -198,12 +249,19 @@ describe('the directory', () => {
       assert.equal((await directory.bucket(cached))?.name, cached)
       assert.ok(performance.now() - began < 2500, 'an old value waits a second at most')
       await assert.rejects(directory.bucket('unknown'), kind('MetadataUnavailable'))
-      await assert.rejects(directory.createBucket({ name: `made-${failure}`, tenantId: rig.tenant, region: 'local' }), kind('MetadataUnavailable'))
+      await assert.rejects(
+        directory.createBucket({ name: `made-${failure}`, tenantId: rig.tenant, region: 'local' }),
+        kind('MetadataUnavailable'),
+      )
       assert.ok(performance.now() - began < 7000)
       assert.equal(directory.health().state, 'away')
       proxy.away()
       proxy.back()
-      const look = () => directory.bucket(`made-${failure}`).then((bucket) => bucket === null, (error: unknown) => !AnvilError.is(error))
+      const look = () =>
+        directory.bucket(`made-${failure}`).then(
+          (bucket) => bucket === null,
+          (error: unknown) => !AnvilError.is(error),
+        )
       await until('it is back', look, 5000)
       assert.equal(directory.health().state, 'ok')
     })

@@ -1,4 +1,7 @@
-/** Requests with invented access keys and bucket names must not delay other lookups or a revocation (rule `unknown-names`). */
+/**
+ * Requests with invented access keys and bucket names must not delay other lookups or a revocation (rule
+ * `unknown-names`).
+ */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { setAppDisabled } from '../../../src/main/directory/admin-apps.ts'
@@ -39,18 +42,30 @@ test('while invented names are looked up, known ones are answered and revocation
   const known = await rig.newApp('known')
   const directory = await rig.open({ database: proxy.config, cacheTtlMs: 0, waitMs: 5000 })
   assert.equal((await directory.app(known.accessKey))?.disabled, false)
-  proxy.fault = ({ direction, chunk }) => (direction === 'to-server' && (chunk.includes('INVENTED') || chunk.includes('invented')) ? 'hold' : 'pass')
-  const answers = Promise.allSettled(Array.from({ length: INVENTED }, (_, i) => (i % 2 ? directory.app(`INVENTED${i}`) : directory.bucket(`invented-${i}`))))
+  proxy.fault = ({ direction, chunk }) =>
+    direction === 'to-server' && (chunk.includes('INVENTED') || chunk.includes('invented')) ? 'hold' : 'pass'
+  const answers = Promise.allSettled(
+    Array.from({ length: INVENTED }, (_, i) =>
+      i % 2 ? directory.app(`INVENTED${i}`) : directory.bucket(`invented-${i}`),
+    ),
+  )
   assert.equal((await directory.app(known.accessKey))?.disabled, false)
   await rig.admin((client) => setAppDisabled(client, known.accessKey, true))
-  await until('the change is read', async () => (await directory.refresh()).some(({ key }) => key === known.accessKey), 2000)
+  await until(
+    'the change is read',
+    async () => (await directory.refresh()).some(({ key }) => key === known.accessKey),
+    2000,
+  )
   assert.equal((await directory.app(known.accessKey))?.disabled, true)
 
   proxy.fault = null
   proxy.release()
   const settled = await answers
   const refused = settled.filter((answer) => answer.status === 'rejected')
-  assert.ok(refused.length > 0 && refused.every(({ reason }) => AnvilError.is(reason, 'SlowDown')), 'no more of them wait than there is room for')
+  assert.ok(
+    refused.length > 0 && refused.every(({ reason }) => AnvilError.is(reason, 'SlowDown')),
+    'no more of them wait than there is room for',
+  )
   assert.ok(settled.every((answer) => answer.status === 'rejected' || answer.value === null))
   assert.equal(await directory.app('INVENTED-later'), null)
 })

@@ -32,7 +32,10 @@ test('large configurations are loaded after small ones, and only once while they
   assert.match((await reader.bucketWithId(id))!.configuration.lifecycle![0]!.filter.prefix!, /^b+$/)
   await directory.configureBucket(id, 'requestPayment', null)
   assert.equal((await reader.bucketWithId(id))!.configuration.requestPayment, undefined)
-  assert.deepEqual((await reader.configuredBuckets('local', 'lifecycle')).map(({ name }) => name), names)
+  assert.deepEqual(
+    (await reader.configuredBuckets('local', 'lifecycle')).map(({ name }) => name),
+    names,
+  )
 })
 
 test('where there is only one tenant, it may use the notification targets, whatever its name is', async (t) => {

@@ -30,11 +30,16 @@ test('new buckets go to the smallest database that every node uses and that answ
   await directory.noteDatabaseSize('local', 0, 500)
   assert.equal(await numberOfNew('back'), 0)
   await directory.noteDatabaseSize('local', 0, 5000)
-  await rig.admin((client) => client.query(`UPDATE regional_databases SET measured_at = now() - interval '1 hour' WHERE number = 1`))
+  await rig.admin((client) =>
+    client.query(`UPDATE regional_databases SET measured_at = now() - interval '1 hour' WHERE number = 1`),
+  )
   assert.equal(await numberOfNew('one-is-away'), 0)
 
   const [first, second] = await directory.databases('local')
   assert.deepEqual([first!.link, first!.buckets, second!.buckets], [null, 5, 1])
-  assert.equal(connectionOf(keyring, 'local', second!.link!).connectionString, 'postgres://user:secret@host:5433/second')
+  assert.equal(
+    connectionOf(keyring, 'local', second!.link!).connectionString,
+    'postgres://user:secret@host:5433/second',
+  )
   assert.throws(() => connectionOf(keyring, 'elsewhere', second!.link!), KeyringError)
 })

@@ -7,7 +7,11 @@ import { tmpdir } from 'node:os'
 import type { Client, ClientConfig } from 'pg'
 import type { TenantId } from '../../../src/shared/ids.ts'
 import { createApp } from '../../../src/main/directory/admin-apps.ts'
-import { openDirectory, type CachedDirectory, type DirectoryOptions } from '../../../src/main/directory/cached-directory.ts'
+import {
+  openDirectory,
+  type CachedDirectory,
+  type DirectoryOptions,
+} from '../../../src/main/directory/cached-directory.ts'
 import type { Credentials } from '../../../src/main/directory/credentials.ts'
 import { ensureDeployment } from '../../../src/main/directory/deployment.ts'
 import { withClient } from '../../../src/main/postgres/connection.ts'
@@ -35,14 +39,32 @@ export async function directoryRig(t: Cleanup): Promise<DirectoryRig> {
   const database = (await state.start()).clientConfig('anvil_global')
   await migrate(database, MIGRATIONS.global)
   const first = { accessKey: 'FIRST', secretKey: 'first-secret' }
-  await withClient(database, (client) => ensureDeployment(client, { region: 'local', stateDir: state.path, encryptionKeys: keys, credentials: first }, quiet))
+  await withClient(database, (client) =>
+    ensureDeployment(
+      client,
+      { region: 'local', stateDir: state.path, encryptionKeys: keys, credentials: first },
+      quiet,
+    ),
+  )
   const admin = <T>(work: (client: Client) => Promise<T>) => withClient(database, work)
   const [row] = await state.query<{ id: number }>('SELECT id FROM tenants', 'anvil_global')
   const tenant = row!.id as TenantId
   return {
-    state, database, tenant, first, admin,
+    state,
+    database,
+    tenant,
+    first,
+    admin,
     async open(options = {}) {
-      const directory = await openDirectory({ database, keyring, cacheTtlMs: 300_000, logger: quiet, waitMs: 1500, pollPauseMs: () => 50, ...options })
+      const directory = await openDirectory({
+        database,
+        keyring,
+        cacheTtlMs: 300_000,
+        logger: quiet,
+        waitMs: 1500,
+        pollPauseMs: () => 50,
+        ...options,
+      })
       atEnd(t, () => directory.close())
       return directory
     },
@@ -67,7 +89,10 @@ export async function proxyTo(t: Cleanup, database: ClientConfig): Promise<Proxy
   const server: Server = createServer((client) => {
     if (mode === 'away') return void client.destroy()
     const upstream = connect(socketPath(database.host!))
-    for (const [from, to] of [[client, upstream], [upstream, client]] as const) {
+    for (const [from, to] of [
+      [client, upstream],
+      [upstream, client],
+    ] as const) {
       sockets.add(from)
       from.on('data', (bytes) => void (mode === 'pass' && to.write(bytes)))
       from.on('error', () => to.destroy())

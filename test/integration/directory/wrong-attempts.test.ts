@@ -14,7 +14,10 @@ test('several nodes together allow no more wrong attempts than one', async (t) =
     return attemptsInDatabase(pool)
   })
   const allowance = { free: 10, everyMs: 600_000 }
-  const takeAll = async (name: string): Promise<number[]> => (await Promise.all(Array.from({ length: 60 }, (_, i) => nodes[i % 3]!.take(name, allowance)))).filter((waitMs) => waitMs > 0)
+  const takeAll = async (name: string): Promise<number[]> =>
+    (await Promise.all(Array.from({ length: 60 }, (_, i) => nodes[i % 3]!.take(name, allowance)))).filter(
+      (waitMs) => waitMs > 0,
+    )
   const waits = await takeAll('ann')
   assert.equal(waits.length, 50)
   assert.ok(waits.every((waitMs) => waitMs <= 600_000))
@@ -27,5 +30,8 @@ test('several nodes together allow no more wrong attempts than one', async (t) =
   assert.deepEqual([await nodes[2]!.take('ann', allowance), (await nodes[0]!.take('ann', allowance)) > 0], [0, true])
   // Invented names cannot fill the table, and it has none of the passwords that people type into the wrong field.
   const { rows } = await admin((client) => client.query<{ slot: number }>('SELECT * FROM wrong_attempts'))
-  assert.deepEqual([rows.length, rows.every(({ slot }) => slot < 65_536), Object.keys(rows[0]!)], [2, true, ['slot', 'ends_at']])
+  assert.deepEqual(
+    [rows.length, rows.every(({ slot }) => slot < 65_536), Object.keys(rows[0]!)],
+    [2, true, ['slot', 'ends_at']],
+  )
 })

@@ -1,4 +1,7 @@
-/** The drives of a host with real folders: what keeps one from coming online must not keep it away for ever, nor end the node. */
+/**
+ * The drives of a host with real folders: what keeps one from coming online must not keep it away for ever, nor end the
+ * node.
+ */
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -28,7 +31,11 @@ beforeEach(() => {
   away = false
   drained = []
   options = {
-    native, stateDir: folder, paths: [join(folder, 'd1'), join(folder, 'd2')], deploymentId: randomId<DeploymentId>(), nodeId: 'node' as NodeId,
+    native,
+    stateDir: folder,
+    paths: [join(folder, 'd1'), join(folder, 'd2')],
+    deploymentId: randomId<DeploymentId>(),
+    nodeId: 'node' as NodeId,
     logger: pino({ level: 'silent' }),
     metadata: {
       drives: {
@@ -38,7 +45,11 @@ beforeEach(() => {
           return Promise.resolve()
         },
         list: () => Promise.resolve([...registered.values()]),
-        outOfUse: () => Promise.resolve({ drained: [...drained], lost: [...registered.values()].filter(({ state }) => state === 'lost').map(({ driveId }) => driveId) }),
+        outOfUse: () =>
+          Promise.resolve({
+            drained: [...drained],
+            lost: [...registered.values()].filter(({ state }) => state === 'lost').map(({ driveId }) => driveId),
+          }),
       },
     },
   }
@@ -121,7 +132,11 @@ test('a drive that was left out of ANVIL_DATA_DIRS is a warning', async () => {
   await drives.start()
   await drives.stop()
   const lines: string[] = []
-  drives = new LocalDrives({ ...options, paths: [join(folder, 'd1')], logger: pino({ level: 'warn' }, { write: (line) => void lines.push(line) }) })
+  drives = new LocalDrives({
+    ...options,
+    paths: [join(folder, 'd1')],
+    logger: pino({ level: 'warn' }, { write: (line) => void lines.push(line) }),
+  })
   await drives.start()
   assert.equal(lines.length, 1)
   assert.match(lines[0]!, /the drive at \S+d2 is not in ANVIL_DATA_DIRS/)

@@ -2,7 +2,11 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import {
-  CreateBucketCommand, DeleteBucketPolicyCommand, PutBucketLoggingCommand, PutBucketPolicyCommand, type S3Client,
+  CreateBucketCommand,
+  DeleteBucketPolicyCommand,
+  PutBucketLoggingCommand,
+  PutBucketPolicyCommand,
+  type S3Client,
 } from '@aws-sdk/client-s3'
 import { AnvilError } from '../../../src/shared/errors.ts'
 import { RawSocket } from '../../support/raw-socket.ts'
@@ -15,7 +19,8 @@ const NEVER_MS = 3_600_000
 async function twoTenants(t: TestContext, intervalMs: number) {
   const lines = { delivered: 0, dropped: 0 }
   const harness = await startHarness({
-    accessLog: { intervalMs, maxBytes: 100_000 }, onLogLines: (outcome, count) => void (lines[outcome] += count),
+    accessLog: { intervalMs, maxBytes: 100_000 },
+    onLogLines: (outcome, count) => void (lines[outcome] += count),
   })
   t.after(() => harness.stop())
   const clientOf = (accessKeyId: string): S3Client =>
@@ -132,8 +137,12 @@ test('a log that only the policy of its target allowed ends with that policy', a
 test('no line has a secret of a signed URL', async (t) => {
   const { written, visit } = await twoTenants(t, 20)
   const queries = [
-    'x-amz-server-side-encryption-customer-key=SECRET', 'x-amz-copy-source-server-side-encryption-customer-key=SECRET',
-    'X-Amz-%53ignature=SECRET', 'X%2dAmz%2dSecurity%2DToken=SECRET', 'Signature=SECRET', 'a=b&amp;Signature=SECRET',
+    'x-amz-server-side-encryption-customer-key=SECRET',
+    'x-amz-copy-source-server-side-encryption-customer-key=SECRET',
+    'X-Amz-%53ignature=SECRET',
+    'X%2dAmz%2dSecurity%2DToken=SECRET',
+    'Signature=SECRET',
+    'a=b&amp;Signature=SECRET',
     `next=${encodeURIComponent('http://h/b/k?X-Amz-Signature=SECRET')}`,
   ]
   for (const query of queries) {
@@ -143,7 +152,10 @@ test('no line has a secret of a signed URL', async (t) => {
   }
   await visit('/one/last')
   await until('all lines are there', () => written.some((line) => line.includes('/one/last')))
-  assert.deepEqual(written.filter((line) => line.includes('SECRET')), [])
+  assert.deepEqual(
+    written.filter((line) => line.includes('SECRET')),
+    [],
+  )
   assert.ok(written.some((line) => line.includes('-customer-key=REDACTED&kept=1 HTTP/1.1"')))
 })
 
@@ -159,5 +171,8 @@ test('no text of a client adds a field or a line', async (t) => {
   await until('all lines are there', () => written.some((line) => line.includes('/one/last')))
   const LINE = /^\S+ \S+ \[[^\]]+\]( [^\s"[\]\\]+){5} "[^"\\]+"( [^\s"[\]\\]+){6}( "[^"\\]+"){2}( [^\s"[\]\\]+){10}$/
   assert.ok(written.length > texts.length)
-  assert.deepEqual(written.filter((line) => !LINE.test(line) || /[^ -~]/.test(line)), [])
+  assert.deepEqual(
+    written.filter((line) => !LINE.test(line) || /[^ -~]/.test(line)),
+    [],
+  )
 })

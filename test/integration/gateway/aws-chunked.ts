@@ -23,7 +23,14 @@ export function decodeAwsChunked(raw: Buffer, spec: AwsChunked): { body: Buffer;
     const data = raw.subarray(at, at + length)
     if (data.length < length) throw new AnvilError('IncompleteBody', 'a chunk is cut')
     if (spec.signed) {
-      const text = ['AWS4-HMAC-SHA256-PAYLOAD', spec.amzDate, spec.scope, previous, EMPTY_SHA256, createHash('sha256').update(data).digest('hex')].join('\n')
+      const text = [
+        'AWS4-HMAC-SHA256-PAYLOAD',
+        spec.amzDate,
+        spec.scope,
+        previous,
+        EMPTY_SHA256,
+        createHash('sha256').update(data).digest('hex'),
+      ].join('\n')
       previous = createHmac('sha256', spec.signingKey).update(text).digest('hex')
       if (previous !== signature) throw new AnvilError('SignatureDoesNotMatch', 'a chunk signature is wrong')
     }
@@ -40,8 +47,15 @@ export function decodeAwsChunked(raw: Buffer, spec: AwsChunked): { body: Buffer;
     const name = text.slice(0, colon).toLowerCase()
     const value = text.slice(colon + 1).trim()
     if (name === 'x-amz-trailer-signature') {
-      const toSign = ['AWS4-HMAC-SHA256-TRAILER', spec.amzDate, spec.scope, previous, createHash('sha256').update(signed).digest('hex')].join('\n')
-      if (createHmac('sha256', spec.signingKey).update(toSign).digest('hex') !== value) throw new AnvilError('SignatureDoesNotMatch', 'the trailer signature is wrong')
+      const toSign = [
+        'AWS4-HMAC-SHA256-TRAILER',
+        spec.amzDate,
+        spec.scope,
+        previous,
+        createHash('sha256').update(signed).digest('hex'),
+      ].join('\n')
+      if (createHmac('sha256', spec.signingKey).update(toSign).digest('hex') !== value)
+        throw new AnvilError('SignatureDoesNotMatch', 'the trailer signature is wrong')
     } else {
       signed += `${name}:${value}\n`
       trailers.set(name, value)

@@ -41,14 +41,33 @@ export async function startHarness(options: Partial<GatewayOptions> = {}): Promi
   directory.addApp(ACCESS_KEY, ['a newer secret', SECRET_KEY])
   const store = new MemoryStore(directory)
   const lines: Harness['lines'] = []
-  const log = (level: string) => (fields: object, message: string): void => {
-    lines.push({ level, fields, message })
-  }
+  const log =
+    (level: string) =>
+    (fields: object, message: string): void => {
+      lines.push({ level, fields, message })
+    }
   let keptBytes = 0
-  const intake = { pressure: () => 0, take: (bytes: number) => (keptBytes += bytes) > 0, free: (bytes: number) => void (keptBytes -= bytes) }
-  const counters = { connections: 0, receivedBytes: 0, sentBytes: 0, aborted: 0, requests: {} as Counters['requests'], limited: {} as Counters['limited'] }
+  const intake = {
+    pressure: () => 0,
+    take: (bytes: number) => (keptBytes += bytes) > 0,
+    free: (bytes: number) => void (keptBytes -= bytes),
+  }
+  const counters = {
+    connections: 0,
+    receivedBytes: 0,
+    sentBytes: 0,
+    aborted: 0,
+    requests: {} as Counters['requests'],
+    limited: {} as Counters['limited'],
+  }
   const gateway = createGateway({
-    store, directory, region: 'local', listen: { host: '127.0.0.1', port: 0 }, tls: null, s3Domain: 's3.test', intake,
+    store,
+    directory,
+    region: 'local',
+    listen: { host: '127.0.0.1', port: 0 },
+    tls: null,
+    s3Domain: 's3.test',
+    intake,
     logger: { debug: log('debug'), info: log('info'), warn: log('warn'), error: log('error') },
     onConnection: (change) => void (counters.connections += change),
     onLimited: (limit) => void (counters.limited[limit] = (counters.limited[limit] ?? 0) + 1),
@@ -64,11 +83,25 @@ export async function startHarness(options: Partial<GatewayOptions> = {}): Promi
   const endpoint = `${options.tls == null ? 'http' : 'https'}://127.0.0.1:${port}`
   const clients: S3Client[] = []
   return {
-    gateway, directory, store, port, endpoint, lines,
-    counters: () => ({ ...structuredClone(counters), active: gateway.active, cut: lines.filter(({ message }) => message.startsWith('an answer was cut')).length }),
+    gateway,
+    directory,
+    store,
+    port,
+    endpoint,
+    lines,
+    counters: () => ({
+      ...structuredClone(counters),
+      active: gateway.active,
+      cut: lines.filter(({ message }) => message.startsWith('an answer was cut')).length,
+    }),
     client(config = {}) {
       const client = new S3Client({
-        endpoint, region: 'us-east-1', forcePathStyle: true, maxAttempts: 1, credentials: { accessKeyId: ACCESS_KEY, secretAccessKey: SECRET_KEY }, ...config,
+        endpoint,
+        region: 'us-east-1',
+        forcePathStyle: true,
+        maxAttempts: 1,
+        credentials: { accessKeyId: ACCESS_KEY, secretAccessKey: SECRET_KEY },
+        ...config,
       })
       clients.push(client)
       return client
@@ -80,7 +113,9 @@ export async function startHarness(options: Partial<GatewayOptions> = {}): Promi
       assert.equal(store.openSources, 0, 'a source was not closed')
       assert.equal(gateway.active, 0, 'a request was left over')
       assert.equal(keptBytes, 0, 'the memory of a body was not freed')
-      const text = JSON.stringify(lines, (_key, value: unknown) => (value instanceof Error ? `${value.message} ${value.stack ?? ''}` : value))
+      const text = JSON.stringify(lines, (_key, value: unknown) =>
+        value instanceof Error ? `${value.message} ${value.stack ?? ''}` : value,
+      )
       assert.ok(!text.includes(SECRET_KEY), 'a secret was logged')
     },
   }

@@ -39,7 +39,9 @@ describe('the connection is closed', { concurrency: true }, () => {
     it(`after ${JSON.stringify({ ...request, rest })}`, async (t) => {
       const raw = await RawSocket.open(harness.port)
       t.after(() => raw.close())
-      const answer = await raw.send(signed(request as Parameters<typeof signed>[0]).head).answer({ head: request.method === 'HEAD' })
+      const answer = await raw
+        .send(signed(request as Parameters<typeof signed>[0]).head)
+        .answer({ head: request.method === 'HEAD' })
       assert.equal(answer.status, status)
       assert.ok(answer.headers['date'])
       raw.send(rest)

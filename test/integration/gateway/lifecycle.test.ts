@@ -66,7 +66,9 @@ test('gateways in threads share a port, and end without taking the process along
   setUwsLimits()
   const main = await startHarness()
   await assert.rejects(assertPortFree({ host: '127.0.0.1', port: main.port }), { code: 'EADDRINUSE' })
-  const threads = [1, 2].map(() => new Worker(new URL('gateway-thread.ts', import.meta.url), { workerData: { port: main.port } }))
+  const threads = [1, 2].map(
+    () => new Worker(new URL('gateway-thread.ts', import.meta.url), { workerData: { port: main.port } }),
+  )
   // All at once: a message that nobody listens for is lost.
   assert.deepEqual(await Promise.all(threads.map((thread) => once(thread, 'message'))), [[main.port], [main.port]])
   const hosts = new Set<string>()
@@ -89,13 +91,14 @@ async function hostOf(port: number): Promise<string> {
   return answer.headers['x-amz-id-2'] ?? ''
 }
 
-const commonName = (port: number): Promise<string> => new Promise((resolve, reject) => {
-  const socket = tls.connect({ port, host: '127.0.0.1', rejectUnauthorized: false }, () => {
-    resolve(String(socket.getPeerCertificate().subject.CN))
-    socket.destroy()
+const commonName = (port: number): Promise<string> =>
+  new Promise((resolve, reject) => {
+    const socket = tls.connect({ port, host: '127.0.0.1', rejectUnauthorized: false }, () => {
+      resolve(String(socket.getPeerCertificate().subject.CN))
+      socket.destroy()
+    })
+    socket.on('error', reject)
   })
-  socket.on('error', reject)
-})
 
 test('TLS, and a certificate that is replaced while it serves', async () => {
   const dir = mkdtempSync(path.join(tmpdir(), 'anvil-tls-'))
@@ -113,10 +116,17 @@ test('TLS, and a certificate that is replaced while it serves', async () => {
   await eventually('the half change is reported', () => harness.lines.some(({ level }) => level === 'error'))
   assert.equal(await commonName(harness.port), 'old')
   renameSync(fresh.keyFile, keyFile)
-  await eventually('the change is taken', () => harness.lines.some(({ message }) => message.includes('certificate is in use')))
+  await eventually('the change is taken', () =>
+    harness.lines.some(({ message }) => message.includes('certificate is in use')),
+  )
   for (let i = 0; i < 5; i++) assert.equal(await commonName(harness.port), 'new')
   // Over the connection of before, and over a new one.
-  for (const client of [s3, harness.client({ requestHandler: new NodeHttpHandler({ httpsAgent: new https.Agent({ rejectUnauthorized: false }) }) })]) {
+  for (const client of [
+    s3,
+    harness.client({
+      requestHandler: new NodeHttpHandler({ httpsAgent: new https.Agent({ rejectUnauthorized: false }) }),
+    }),
+  ]) {
     const got = await client.send(new GetObjectCommand({ Bucket: 'secure', Key: 'k' }))
     assert.ok(Body.equals(await got.Body!.transformToByteArray()))
   }

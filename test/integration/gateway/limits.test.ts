@@ -23,7 +23,9 @@ const sockets: RawSocket[] = []
 
 before(async () => {
   harness = await startHarness({
-    clock: () => Date.now() + skewMs, tickMs: 20, memoryWaitMs: 100,
+    clock: () => Date.now() + skewMs,
+    tickMs: 20,
+    memoryWaitMs: 100,
     intake: { pressure: () => pressure, take: () => true, free: () => {} },
     limits: { connections: PLACES, minBodyBytesPerSec: 512, trustedProxies: [PROXY] },
     waiting: () => waiting,
@@ -37,7 +39,10 @@ before(async () => {
 beforeEach(async () => {
   for (const socket of sockets.splice(0)) socket.close()
   pressure = waiting = 0
-  await eventually('no connection is left', () => harness.counters().active === 0 && harness.counters().connections === 0)
+  await eventually(
+    'no connection is left',
+    () => harness.counters().active === 0 && harness.counters().connections === 0,
+  )
 })
 after(async () => {
   for (const socket of sockets) socket.close()
@@ -50,9 +55,14 @@ async function open(address?: string): Promise<RawSocket> {
   return socket
 }
 
-const codeOf = ({ status, headers, body }: RawAnswer): [number, string | undefined, string | undefined] => [status, /<Code>(\w+)/.exec(body)?.[1], headers['retry-after']]
+const codeOf = ({ status, headers, body }: RawAnswer): [number, string | undefined, string | undefined] => [
+  status,
+  /<Code>(\w+)/.exec(body)?.[1],
+  headers['retry-after'],
+]
 const SLOW_DOWN = [503, 'SlowDown', '1']
-const put = (accessKey: string, length: number): string => signed({ method: 'PUT', target: '/limits/key', accessKey, headers: { 'content-length': String(length) } }).head
+const put = (accessKey: string, length: number): string =>
+  signed({ method: 'PUT', target: '/limits/key', accessKey, headers: { 'content-length': String(length) } }).head
 const LIST = 'GET /limits?list-type=2 HTTP/1.1\r\nHost: h\r\n\r\n'
 
 /** Begins uploads that never end. */
@@ -78,7 +88,8 @@ test('when memory is short, the access key with the most requests under way is r
 test('when the database is busy, the access key with the most running requests is refused first', async () => {
   await begin('GREEDY', 30)
   waiting = MANY_REQUESTS_WAITING + 50
-  const list = async (accessKey: string): Promise<RawAnswer> => (await open()).send(signed({ method: 'GET', target: '/limits?list-type=2', accessKey }).head).answer()
+  const list = async (accessKey: string): Promise<RawAnswer> =>
+    (await open()).send(signed({ method: 'GET', target: '/limits?list-type=2', accessKey }).head).answer()
   assert.deepEqual(codeOf(await list('GREEDY')), SLOW_DOWN)
   assert.equal((await list('MODEST')).status, 200)
   waiting = MANY_REQUESTS_WAITING
@@ -87,11 +98,18 @@ test('when the database is busy, the access key with the most running requests i
 
 test('an access key cannot fill the memory with documents that it sends slowly', async () => {
   const send = async (accessKey: string, announced: number, document: string | Buffer): Promise<RawSocket> => {
-    const headers = { 'content-length': String(announced), 'content-md5': createHash('md5').update(document).digest('base64') }
+    const headers = {
+      'content-length': String(announced),
+      'content-md5': createHash('md5').update(document).digest('base64'),
+    }
     return (await open()).send(signed({ method: 'POST', target: '/limits?delete=', accessKey, headers }).head, document)
   }
   const unfinished = Buffer.alloc(MAX_XML_BODY_BYTES - 1, 'x')
-  const greedy = await Promise.all(Array.from({ length: MAX_DOCUMENT_BYTES_PER_KEY / MAX_XML_BODY_BYTES + 1 }, () => send('GREEDY', MAX_XML_BODY_BYTES, unfinished)))
+  const greedy = await Promise.all(
+    Array.from({ length: MAX_DOCUMENT_BYTES_PER_KEY / MAX_XML_BODY_BYTES + 1 }, () =>
+      send('GREEDY', MAX_XML_BODY_BYTES, unfinished),
+    ),
+  )
   await eventually('one is refused', () => greedy.some(({ received }) => received.length > 0))
   assert.deepEqual(codeOf(await greedy.find(({ received }) => received.length > 0)!.answer()), SLOW_DOWN)
   const document = '<Delete><Object><Key>none</Key></Object></Delete>'
@@ -111,7 +129,8 @@ test('a request counts until its work has ended, and no longer', async () => {
 test('anonymous requests count by address, and behind a trusted proxy by the forwarded address', async () => {
   assert.equal((await (await open()).send(put('MODEST', 5), 'hello').answer()).status, 200)
   harness.store.readDelayMs = 1_000
-  const ask = async (address: string, headers = ''): Promise<RawSocket> => (await open(address)).send(`GET /limits/key HTTP/1.1\r\nHost: h\r\n${headers}\r\n`)
+  const ask = async (address: string, headers = ''): Promise<RawSocket> =>
+    (await open(address)).send(`GET /limits/key HTTP/1.1\r\nHost: h\r\n${headers}\r\n`)
   for (let i = 0; i < 10; i++) await ask('127.0.0.2')
   for (let i = 0; i < 10; i++) await ask(PROXY, 'X-Forwarded-For: 10.0.0.1, 203.0.113.1\r\n')
   await eventually('all are under way', () => harness.counters().active === 20)

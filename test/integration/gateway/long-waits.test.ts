@@ -1,6 +1,6 @@
 /**
- * uWebSockets.js closes a connection on which nothing has happened for half a minute. That must not hit a request that waits for the
- * node. The time cannot be set, so these tests wait for it together.
+ * uWebSockets.js closes a connection on which nothing has happened for half a minute. That must not hit a request that
+ * waits for the node. The time cannot be set, so these tests wait for it together.
  */
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
@@ -12,9 +12,13 @@ import { signed } from './sign.ts'
 /** uWebSockets.js looks at its timeouts every four seconds. */
 const LONG_MS = 37_000
 const Bucket = 'patient'
-const putHead = (length: number, headers = {}): string => signed({ method: 'PUT', target: `/${Bucket}/k`, headers: { 'content-length': String(length), ...headers } }).head
+const putHead = (length: number, headers = {}): string =>
+  signed({ method: 'PUT', target: `/${Bucket}/k`, headers: { 'content-length': String(length), ...headers } }).head
 
-async function connected(t: TestContext, options?: Parameters<typeof startHarness>[0]): Promise<Harness & { raw: RawSocket }> {
+async function connected(
+  t: TestContext,
+  options?: Parameters<typeof startHarness>[0],
+): Promise<Harness & { raw: RawSocket }> {
   const harness = await startHarness(options)
   t.after(() => harness.stop())
   await harness.client().send(new CreateBucketCommand({ Bucket }))
@@ -61,7 +65,10 @@ describe('a request that waits long for the node gets its answer', { concurrency
     const sentMs = performance.now()
     const { headers } = await raw.send(putHead(0)).answer()
     await raw.ended()
-    assert.ok(performance.now() - sentMs > 1000 * Number(/^timeout=(\d+)$/.exec(headers['keep-alive'] ?? '')?.[1]), `Keep-Alive: ${headers['keep-alive']}`)
+    assert.ok(
+      performance.now() - sentMs > 1000 * Number(/^timeout=(\d+)$/.exec(headers['keep-alive'] ?? '')?.[1]),
+      `Keep-Alive: ${headers['keep-alive']}`,
+    )
   })
 })
 

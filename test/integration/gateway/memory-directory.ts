@@ -1,6 +1,10 @@
 /** A Directory in memory, for tests of the gateway alone. */
 import { canonicalIdOf, principalOf, withPublicAccess, type Grant } from '../../../src/main/access/index.ts'
-import { compileConfiguration, configurationKind, type ConfigurationName } from '../../../src/main/directory/bucket-configuration/index.ts'
+import {
+  compileConfiguration,
+  configurationKind,
+  type ConfigurationName,
+} from '../../../src/main/directory/bucket-configuration/index.ts'
 import type { App, Bucket, ConfiguredBucket, Directory, NewBucket } from '../../../src/main/directory/contract.ts'
 import { kmsKeysOf } from '../../../src/main/directory/kms-keys.ts'
 import { AnvilError } from '../../../src/shared/errors.ts'
@@ -41,14 +45,19 @@ export class MemoryDirectory implements Directory {
     return [...this.buckets.values()].find((bucket) => bucket.id === id) ?? null
   }
 
-  async listBuckets(tenantId: TenantId, { prefix = '', after = '', limit = Number.POSITIVE_INFINITY } = {}): Promise<Bucket[]> {
+  async listBuckets(
+    tenantId: TenantId,
+    { prefix = '', after = '', limit = Number.POSITIVE_INFINITY } = {},
+  ): Promise<Bucket[]> {
     return [...this.buckets.values()]
       .filter((bucket) => bucket.tenantId === tenantId && bucket.name.startsWith(prefix) && bucket.name > after)
-      .sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, limit)
+      .sort((a, b) => (a.name < b.name ? -1 : 1))
+      .slice(0, limit)
   }
 
   async configuredBuckets(region: string, kind: ConfigurationName): Promise<ConfiguredBucket[]> {
-    return [...this.buckets.values()].filter((bucket) => bucket.region === region && bucket.configuration[kind] !== undefined)
+    return [...this.buckets.values()]
+      .filter((bucket) => bucket.region === region && bucket.configuration[kind] !== undefined)
       .map(({ id, name, tenantId }) => ({ id, name, tenantId, databaseNumber: 0, changedMs: 0 }))
   }
 
@@ -64,9 +73,19 @@ export class MemoryDirectory implements Directory {
 
   async createBucket({ name, tenantId, region, configuration = {} }: NewBucket): Promise<Bucket> {
     const taken = this.buckets.get(name)
-    if (taken !== undefined) throw new AnvilError(taken.tenantId === tenantId ? 'BucketAlreadyOwnedByYou' : 'BucketAlreadyExists', 'taken')
-    const bucket: Bucket = { id: ++this.#lastId as BucketId, name, tenantId, region, regionEndpoint: region === 'mars' ? 'http://mars.test:9000' : '', createdMs: Date.now(), kmsKeys: kmsKeysOf(tenantId, region, null), configuration: compileConfiguration(name, configuration),
-      tenant: { name: tenantId === 1 ? 'default' : `tenant${tenantId}`, isOnly: false } }
+    if (taken !== undefined)
+      throw new AnvilError(taken.tenantId === tenantId ? 'BucketAlreadyOwnedByYou' : 'BucketAlreadyExists', 'taken')
+    const bucket: Bucket = {
+      id: ++this.#lastId as BucketId,
+      name,
+      tenantId,
+      region,
+      regionEndpoint: region === 'mars' ? 'http://mars.test:9000' : '',
+      createdMs: Date.now(),
+      kmsKeys: kmsKeysOf(tenantId, region, null),
+      configuration: compileConfiguration(name, configuration),
+      tenant: { name: tenantId === 1 ? 'default' : `tenant${tenantId}`, isOnly: false },
+    }
     this.buckets.set(name, bucket)
     return bucket
   }
@@ -75,15 +94,26 @@ export class MemoryDirectory implements Directory {
     for (const [name, bucket] of this.buckets) if (bucket.id === id) this.buckets.delete(name)
   }
 
-  async configureBucket(id: BucketId, kind: ConfigurationName, change: string | null | ((present: Bucket) => string | null)): Promise<void> {
+  async configureBucket(
+    id: BucketId,
+    kind: ConfigurationName,
+    change: string | null | ((present: Bucket) => string | null),
+  ): Promise<void> {
     const bucket = [...this.buckets.values()].find((one) => one.id === id)
     if (bucket === undefined) throw new AnvilError('NoSuchBucket', 'gone')
     const document = typeof change === 'function' ? change(bucket) : change
     const { [kind]: _before, ...others } = bucket.configuration
     const { parse, checkWrite } = configurationKind(kind)
     const compiled = document === null ? undefined : parse(document, bucket.name)
-    if (compiled !== undefined) await checkWrite?.(compiled, { present: bucket.configuration, unknownPrincipal: async (principals) => principals.find((name) => !this.#exists(name)) ?? null })
-    this.buckets.set(bucket.name, { ...bucket, configuration: compiled === undefined ? others : { ...others, [kind]: compiled } })
+    if (compiled !== undefined)
+      await checkWrite?.(compiled, {
+        present: bucket.configuration,
+        unknownPrincipal: async (principals) => principals.find((name) => !this.#exists(name)) ?? null,
+      })
+    this.buckets.set(bucket.name, {
+      ...bucket,
+      configuration: compiled === undefined ? others : { ...others, [kind]: compiled },
+    })
   }
 
   /** As `anvil admin bucket set-public-access` does it. */
@@ -92,6 +122,10 @@ export class MemoryDirectory implements Directory {
   }
 
   #exists(principal: string): boolean {
-    return [...this.apps.values()].map(principalOf).some(({ account, arn }) => [account, canonicalIdOf(Number(account)), `arn:aws:iam::${account}:root`, arn].includes(principal))
+    return [...this.apps.values()]
+      .map(principalOf)
+      .some(({ account, arn }) =>
+        [account, canonicalIdOf(Number(account)), `arn:aws:iam::${account}:root`, arn].includes(principal),
+      )
   }
 }

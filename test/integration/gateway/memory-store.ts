@@ -1,17 +1,51 @@
 /**
- * An ObjectStore in memory with the semantics of its contract, for tests of the gateway alone. Its buckets cannot have versions. It counts sinks and
- * sources, so that a test can tell that each was finished or aborted, and closed.
+ * An ObjectStore in memory with the semantics of its contract, for tests of the gateway alone. Its buckets cannot have
+ * versions. It counts sinks and sources, so that a test can tell that each was finished or aborted, and closed.
  */
 import { createHash } from 'node:crypto'
 import { digestBase64 } from '../../../src/main/gateway/request/checksum.ts'
 import type { Bucket, NewBucket } from '../../../src/main/directory/contract.ts'
 import type {
-  BucketVersions, Checksum, DeleteCondition, Encryption, ListEntry, ListPage, ListRequest, ObjectHead, ObjectRecord, PartRecord, UploadRecord, VersionListRequest, VersionPage, WriteCondition,
+  BucketVersions,
+  Checksum,
+  DeleteCondition,
+  Encryption,
+  ListEntry,
+  ListPage,
+  ListRequest,
+  ObjectHead,
+  ObjectRecord,
+  PartRecord,
+  UploadRecord,
+  VersionListRequest,
+  VersionPage,
+  WriteCondition,
 } from '../../../src/main/metadata/contract.ts'
 import { checkCopyConditions, checkReadConditions } from '../../../src/main/objects/conditions.ts'
 import type {
-  BodySink, BodySource, BodySpec, CompleteUploadRequest, CopyObjectRequest, CopyResult, CopySource, CreateUploadRequest, GetResult, HeadRequest, HeadResult,
-  ObjectName, ObjectStore, OwnObject, PartsPage, PutObjectRequest, PutObjectResult, ReadKey, RequestedEncryption, Tags, UploadPartCopyRequest, UploadPartRequest, UploadPartResult,
+  BodySink,
+  BodySource,
+  BodySpec,
+  CompleteUploadRequest,
+  CopyObjectRequest,
+  CopyResult,
+  CopySource,
+  CreateUploadRequest,
+  GetResult,
+  HeadRequest,
+  HeadResult,
+  ObjectName,
+  ObjectStore,
+  OwnObject,
+  PartsPage,
+  PutObjectRequest,
+  PutObjectResult,
+  ReadKey,
+  RequestedEncryption,
+  Tags,
+  UploadPartCopyRequest,
+  UploadPartRequest,
+  UploadPartResult,
 } from '../../../src/main/objects/contract.ts'
 import { resolveRange } from '../../../src/main/objects/range.ts'
 import type { ObjectAcl } from '../../../src/shared/acl.ts'
@@ -73,17 +107,38 @@ export class MemoryStore implements ObjectStore {
     return this.#sink(request.body, (data, checksum) => {
       this.#checkWrite(bucket.id, key, condition)
       const record: ObjectRecord = {
-        bucketId: bucket.id, key, size: data.length, etag: md5(data), modifiedMs: Date.now(), storageClass: request.storageClass,
-        headers: request.headers, userMetadata: request.userMetadata, tags: request.tags ?? {}, acl: request.acl, ...unlocked, checksum, encryption, body: { kind: 'inline', blobId: '' as never, data: Buffer.alloc(0) },
+        bucketId: bucket.id,
+        key,
+        size: data.length,
+        etag: md5(data),
+        modifiedMs: Date.now(),
+        storageClass: request.storageClass,
+        headers: request.headers,
+        userMetadata: request.userMetadata,
+        tags: request.tags ?? {},
+        acl: request.acl,
+        ...unlocked,
+        checksum,
+        encryption,
+        body: { kind: 'inline', blobId: '' as never, data: Buffer.alloc(0) },
       }
       this.#of(bucket.id).set(key, { record, data, parts: null })
       return { versionId: null, etag: record.etag, size: data.length, tags: record.tags, checksum, encryption }
     })
   }
 
-  async writeObject({ bucket, key, contentType, encryption = { kind: 'bucket-default' } }: OwnObject, chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<PutObjectResult> {
+  async writeObject(
+    { bucket, key, contentType, encryption = { kind: 'bucket-default' } }: OwnObject,
+    chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  ): Promise<PutObjectResult> {
     const sink = await this.putObject({
-      bucket, key, headers: { 'content-type': contentType }, userMetadata: {}, storageClass: 'STANDARD', encryption, condition: {},
+      bucket,
+      key,
+      headers: { 'content-type': contentType },
+      userMetadata: {},
+      storageClass: 'STANDARD',
+      encryption,
+      condition: {},
       body: { contentLength: -1, awsChunked: null, expectSha256: '', expectMd5: '', checksum: null },
     })
     for await (const chunk of chunks) sink.write(chunk)
@@ -103,7 +158,8 @@ export class MemoryStore implements ObjectStore {
     checkKey(record.encryption, readKey)
     if (range.kind !== 'part') return { record, ...resolveRange(range, record.size), partCount: parts?.length ?? null }
     const sizes = parts?.map((part) => part.size) ?? [record.size]
-    if (range.partNumber > sizes.length) throw new AnvilError('InvalidRange', 'no such part', { details: { size: record.size } })
+    if (range.partNumber > sizes.length)
+      throw new AnvilError('InvalidRange', 'no such part', { details: { size: record.size } })
     const start = sizes.slice(0, range.partNumber - 1).reduce((sum, size) => sum + size, 0)
     return { record, start, end: start + sizes[range.partNumber - 1]!, partial: true, partCount: parts?.length ?? null }
   }
@@ -119,17 +175,29 @@ export class MemoryStore implements ObjectStore {
   }
 
   async objectParts(record: ObjectRecord, after: number, limit: number): ReturnType<ObjectStore['objectParts']> {
-    return this.#stored(record.bucketId, record.key).parts?.filter((part) => part.partNumber > after).slice(0, limit) ?? null
+    return (
+      this.#stored(record.bucketId, record.key)
+        .parts?.filter((part) => part.partNumber > after)
+        .slice(0, limit) ?? null
+    )
   }
 
   async deleteObject(bucketId: BucketId, key: string, condition: DeleteCondition): Promise<{ existed: boolean }> {
-    if (condition.ifSize !== undefined || condition.ifModifiedMs !== undefined) throw new AnvilError('NotImplemented', 'conditions on size and time in memory')
+    if (condition.ifSize !== undefined || condition.ifModifiedMs !== undefined)
+      throw new AnvilError('NotImplemented', 'conditions on size and time in memory')
     if (condition.ifMatch !== undefined) this.#checkWrite(bucketId, key, condition)
     return { existed: this.#of(bucketId).delete(key) }
   }
 
-  deleteObjects(bucketId: BucketId, keys: { key: string; ifMatch?: string }[]): ReturnType<ObjectStore['deleteObjects']> {
-    return Promise.all(keys.map(({ key, ...condition }) => this.deleteObject(bucketId, key, condition).catch((error: unknown) => ({ error }))))
+  deleteObjects(
+    bucketId: BucketId,
+    keys: { key: string; ifMatch?: string }[],
+  ): ReturnType<ObjectStore['deleteObjects']> {
+    return Promise.all(
+      keys.map(({ key, ...condition }) =>
+        this.deleteObject(bucketId, key, condition).catch((error: unknown) => ({ error })),
+      ),
+    )
   }
 
   async copyObject(request: CopyObjectRequest): Promise<CopyResult> {
@@ -139,18 +207,40 @@ export class MemoryStore implements ObjectStore {
     const { bucket, key, replace } = request
     request.source.admit?.(record)
     this.#checkWrite(bucket.id, key, request.condition)
-    const checksum = request.checksumAlgorithm === null
-      ? record.checksum
-      : { algorithm: request.checksumAlgorithm, type: 'FULL_OBJECT' as const, value: digestBase64(request.checksumAlgorithm, data) }
+    const checksum =
+      request.checksumAlgorithm === null
+        ? record.checksum
+        : {
+            algorithm: request.checksumAlgorithm,
+            type: 'FULL_OBJECT' as const,
+            value: digestBase64(request.checksumAlgorithm, data),
+          }
     const copy: ObjectRecord = {
-      ...record, bucketId: bucket.id, key, modifiedMs: Date.now(), etag: md5(data), checksum,
-      ...(replace === null ? { headers: { ...record.headers, 'x-amz-website-redirect-location': request.redirectLocation } } : { headers: replace.headers, userMetadata: replace.userMetadata }),
-      tags: request.tags ?? record.tags, acl: request.acl,
+      ...record,
+      bucketId: bucket.id,
+      key,
+      modifiedMs: Date.now(),
+      etag: md5(data),
+      checksum,
+      ...(replace === null
+        ? { headers: { ...record.headers, 'x-amz-website-redirect-location': request.redirectLocation } }
+        : { headers: replace.headers, userMetadata: replace.userMetadata }),
+      tags: request.tags ?? record.tags,
+      acl: request.acl,
       storageClass: request.storageClass ?? replace?.storageClass ?? 'STANDARD',
       encryption: encryptionOf(bucket, request.encryption),
     }
     this.#of(bucket.id).set(key, { record: copy, data, parts: null })
-    return { versionId: null, sourceVersionId: null, etag: copy.etag, size: copy.size, tags: copy.tags, modifiedMs: copy.modifiedMs, checksum, encryption: copy.encryption }
+    return {
+      versionId: null,
+      sourceVersionId: null,
+      etag: copy.etag,
+      size: copy.size,
+      tags: copy.tags,
+      modifiedMs: copy.modifiedMs,
+      checksum,
+      encryption: copy.encryption,
+    }
   }
 
   renameObject(): Promise<never> {
@@ -176,7 +266,12 @@ export class MemoryStore implements ObjectStore {
       if (!key.startsWith(prefix)) continue
       const cut = delimiter === '' ? -1 : key.indexOf(delimiter, prefix.length)
       const folded = cut === -1 ? null : key.slice(0, cut + delimiter.length)
-      if (folded === null ? order(key, after) <= 0 : seen.has(folded) || order(folded, after) <= 0 || after.startsWith(folded)) continue
+      if (
+        folded === null
+          ? order(key, after) <= 0
+          : seen.has(folded) || order(folded, after) <= 0 || after.startsWith(folded)
+      )
+        continue
       if (entries.length === limit) return { entries, truncated: true }
       if (folded === null) {
         const { size, etag, modifiedMs, storageClass, checksum } = this.#stored(bucketId, key).record
@@ -191,7 +286,12 @@ export class MemoryStore implements ObjectStore {
 
   async listVersions({ keyAfter, ...request }: VersionListRequest): Promise<VersionPage> {
     const { entries, truncated } = await this.listObjects({ ...request, after: keyAfter })
-    return { truncated, entries: entries.map((entry) => (entry.kind === 'prefix' ? entry : { ...entry, kind: 'version', versionId: null, isLatest: true })) }
+    return {
+      truncated,
+      entries: entries.map((entry) =>
+        entry.kind === 'prefix' ? entry : { ...entry, kind: 'version', versionId: null, isLatest: true },
+      ),
+    }
   }
 
   async bucketVersions(): Promise<BucketVersions> {
@@ -204,10 +304,34 @@ export class MemoryStore implements ObjectStore {
   setLegalHold = withoutVersions
 
   async createUpload(request: CreateUploadRequest): Promise<UploadRecord> {
-    const { bucket, key, initiator, checksumAlgorithm, checksumType, storageClass, headers, userMetadata, tags = {}, acl } = request
+    const {
+      bucket,
+      key,
+      initiator,
+      checksumAlgorithm,
+      checksumType,
+      storageClass,
+      headers,
+      userMetadata,
+      tags = {},
+      acl,
+    } = request
     const record: UploadRecord = {
-      bucketId: bucket.id, uploadId: newUploadId(), key, initiator, startedMs: Date.now(), storageClass, headers, userMetadata, checksumAlgorithm, checksumType,
-      tags, acl, retention: null, legalHold: false, encryption: encryptionOf(bucket, request.encryption),
+      bucketId: bucket.id,
+      uploadId: newUploadId(),
+      key,
+      initiator,
+      startedMs: Date.now(),
+      storageClass,
+      headers,
+      userMetadata,
+      checksumAlgorithm,
+      checksumType,
+      tags,
+      acl,
+      retention: null,
+      legalHold: false,
+      encryption: encryptionOf(bucket, request.encryption),
     }
     this.uploads.set(record.uploadId, { record, parts: new Map() })
     return record
@@ -226,33 +350,69 @@ export class MemoryStore implements ObjectStore {
     const upload = this.#upload(uploadId, key)
     if (this.copyDelayMs > 0) await new Promise((done) => setTimeout(done, this.copyDelayMs))
     const listed = request.parts.map(({ partNumber, etag }, index) => {
-      if (index > 0 && partNumber <= request.parts[index - 1]!.partNumber) throw new AnvilError('InvalidPartOrder', 'order')
+      if (index > 0 && partNumber <= request.parts[index - 1]!.partNumber)
+        throw new AnvilError('InvalidPartOrder', 'order')
       const part = upload.parts.get(partNumber)
-      if (part === undefined || part.record.etag !== etag) throw new AnvilError('InvalidPart', 'part', { details: { partNumber, etag } })
+      if (part === undefined || part.record.etag !== etag)
+        throw new AnvilError('InvalidPart', 'part', { details: { partNumber, etag } })
       return part
     })
     const small = listed.slice(0, -1).find((part) => part.data.length < MIN_PART_BYTES)
     if (small !== undefined) {
-      throw new AnvilError('EntityTooSmall', 'small', { details: { partNumber: small.record.partNumber, etag: small.record.etag, minimum: MIN_PART_BYTES, proposed: small.data.length } })
+      throw new AnvilError('EntityTooSmall', 'small', {
+        details: {
+          partNumber: small.record.partNumber,
+          etag: small.record.etag,
+          minimum: MIN_PART_BYTES,
+          proposed: small.data.length,
+        },
+      })
     }
     const data = Buffer.concat(listed.map((part) => part.data))
-    if (request.objectSize !== null && request.objectSize !== data.length) throw new AnvilError('InvalidRequest', 'size')
+    if (request.objectSize !== null && request.objectSize !== data.length)
+      throw new AnvilError('InvalidRequest', 'size')
     this.#checkWrite(bucket.id, key, request.condition)
     const etag = `${md5(Buffer.concat(listed.map((part) => Buffer.from(part.record.etag, 'hex'))))}-${listed.length}`
     const { checksumAlgorithm: algorithm, checksumType: type } = upload.record
-    const checksum: Checksum | null = algorithm === null || type === null ? null : {
-      algorithm, type,
-      value: type === 'FULL_OBJECT'
-        ? digestBase64(algorithm, data)
-        : `${digestBase64(algorithm, Buffer.concat(listed.map((part) => Buffer.from(part.record.checksum!.value, 'base64'))))}-${listed.length}`,
-    }
-    if (request.checksum !== null && request.checksum.value.split('-')[0] !== checksum?.value.split('-')[0]) throw new AnvilError('BadDigest', 'checksum')
+    const checksum: Checksum | null =
+      algorithm === null || type === null
+        ? null
+        : {
+            algorithm,
+            type,
+            value:
+              type === 'FULL_OBJECT'
+                ? digestBase64(algorithm, data)
+                : `${digestBase64(algorithm, Buffer.concat(listed.map((part) => Buffer.from(part.record.checksum!.value, 'base64'))))}-${listed.length}`,
+          }
+    if (request.checksum !== null && request.checksum.value.split('-')[0] !== checksum?.value.split('-')[0])
+      throw new AnvilError('BadDigest', 'checksum')
     const { storageClass, headers, userMetadata, tags, acl, encryption } = upload.record
     const record: ObjectRecord = {
-      bucketId: bucket.id, key, size: data.length, etag, modifiedMs: Date.now(), storageClass, headers, userMetadata, tags, acl, ...unlocked, checksum, encryption,
+      bucketId: bucket.id,
+      key,
+      size: data.length,
+      etag,
+      modifiedMs: Date.now(),
+      storageClass,
+      headers,
+      userMetadata,
+      tags,
+      acl,
+      ...unlocked,
+      checksum,
+      encryption,
       body: { kind: 'parts', uploadId, partCount: listed.length },
     }
-    this.#of(bucket.id).set(key, { record, data, parts: listed.map((part) => ({ partNumber: part.record.partNumber, size: part.data.length, checksum: part.record.checksum })) })
+    this.#of(bucket.id).set(key, {
+      record,
+      data,
+      parts: listed.map((part) => ({
+        partNumber: part.record.partNumber,
+        size: part.data.length,
+        checksum: part.record.checksum,
+      })),
+    })
     this.uploads.delete(uploadId)
     return { versionId: null, etag, size: data.length, tags, checksum, encryption }
   }
@@ -262,16 +422,36 @@ export class MemoryStore implements ObjectStore {
     this.uploads.delete(uploadId)
   }
 
-  async listParts(_bucketId: BucketId, key: string, uploadId: UploadId, after: number, limit: number): Promise<PartsPage> {
+  async listParts(
+    _bucketId: BucketId,
+    key: string,
+    uploadId: UploadId,
+    after: number,
+    limit: number,
+  ): Promise<PartsPage> {
     const upload = this.#upload(uploadId, key)
-    const parts = [...upload.parts.values()].map((part) => part.record).filter((part) => part.partNumber > after).sort((a, b) => a.partNumber - b.partNumber)
+    const parts = [...upload.parts.values()]
+      .map((part) => part.record)
+      .filter((part) => part.partNumber > after)
+      .sort((a, b) => a.partNumber - b.partNumber)
     return { upload: upload.record, parts: parts.slice(0, limit), truncated: parts.length > limit }
   }
 
-  async listUploads({ bucketId, prefix, delimiter, keyAfter, uploadIdAfter, limit }: Parameters<ObjectStore['listUploads']>[0]): ReturnType<ObjectStore['listUploads']> {
-    const found = [...this.uploads.values()].map((upload) => upload.record)
+  async listUploads({
+    bucketId,
+    prefix,
+    delimiter,
+    keyAfter,
+    uploadIdAfter,
+    limit,
+  }: Parameters<ObjectStore['listUploads']>[0]): ReturnType<ObjectStore['listUploads']> {
+    const found = [...this.uploads.values()]
+      .map((upload) => upload.record)
       .filter((upload) => upload.bucketId === bucketId && upload.key.startsWith(prefix))
-      .filter((upload) => upload.key > keyAfter || (upload.key === keyAfter && uploadIdAfter !== '' && upload.uploadId > uploadIdAfter))
+      .filter(
+        (upload) =>
+          upload.key > keyAfter || (upload.key === keyAfter && uploadIdAfter !== '' && upload.uploadId > uploadIdAfter),
+      )
       .sort((a, b) => (a.key === b.key ? (a.uploadId < b.uploadId ? -1 : 1) : a.key < b.key ? -1 : 1))
     const prefixes = new Set<string>()
     const uploads: UploadRecord[] = []
@@ -322,7 +502,8 @@ export class MemoryStore implements ObjectStore {
 
   #upload(uploadId: UploadId, key: string): Upload {
     const upload = this.uploads.get(uploadId)
-    if (upload === undefined || upload.record.key !== key) throw new AnvilError('NoSuchUpload', 'no such upload', { details: { uploadId } })
+    if (upload === undefined || upload.record.key !== key)
+      throw new AnvilError('NoSuchUpload', 'no such upload', { details: { uploadId } })
     return upload
   }
 
@@ -335,16 +516,27 @@ export class MemoryStore implements ObjectStore {
 
   #checkWrite(bucketId: BucketId, key: string, { ifMatch, ifNoneMatch }: WriteCondition): void {
     const live = this.#of(bucketId).get(key)
-    if (ifNoneMatch !== undefined && live !== undefined) throw new AnvilError('PreconditionFailed', 'exists', { details: { condition: 'If-None-Match' } })
+    if (ifNoneMatch !== undefined && live !== undefined)
+      throw new AnvilError('PreconditionFailed', 'exists', { details: { condition: 'If-None-Match' } })
     if (ifMatch === undefined) return
     if (live === undefined) throw new AnvilError('NoSuchKey', 'no such key')
-    if (ifMatch !== '*' && ifMatch !== live.record.etag) throw new AnvilError('PreconditionFailed', 'other', { details: { condition: 'If-Match' } })
+    if (ifMatch !== '*' && ifMatch !== live.record.etag)
+      throw new AnvilError('PreconditionFailed', 'other', { details: { condition: 'If-Match' } })
   }
 
   #putPart(upload: Upload, partNumber: number, data: Buffer, given: Checksum | null): UploadPartResult {
     const algorithm = upload.record.checksumAlgorithm
-    const checksum = given ?? (algorithm === null ? null : { algorithm, type: 'FULL_OBJECT' as const, value: digestBase64(algorithm, data) })
-    const record: PartRecord = { partNumber, size: data.length, etag: md5(data), checksum, modifiedMs: Date.now(), body: { kind: 'inline', blobId: '' as never, data: Buffer.alloc(0) } }
+    const checksum =
+      given ??
+      (algorithm === null ? null : { algorithm, type: 'FULL_OBJECT' as const, value: digestBase64(algorithm, data) })
+    const record: PartRecord = {
+      partNumber,
+      size: data.length,
+      etag: md5(data),
+      checksum,
+      modifiedMs: Date.now(),
+      body: { kind: 'inline', blobId: '' as never, data: Buffer.alloc(0) },
+    }
     upload.parts.set(partNumber, { record, data })
     return { etag: record.etag, checksum, encryption: upload.record.encryption }
   }
@@ -376,7 +568,10 @@ export class MemoryStore implements ObjectStore {
     }
   }
 
-  async #sink<Result>(body: BodySpec, commit: (data: Buffer, checksum: Checksum | null) => Result): Promise<BodySink<Result>> {
+  async #sink<Result>(
+    body: BodySpec,
+    commit: (data: Buffer, checksum: Checksum | null) => Result,
+  ): Promise<BodySink<Result>> {
     // As the real one, which asks the database and the drives before it takes a byte.
     await new Promise((done) => setTimeout(done, this.openDelayMs))
     if (this.openError !== null) throw this.openError
@@ -401,7 +596,9 @@ export class MemoryStore implements ObjectStore {
       },
       finish: async () => {
         try {
-          return await Promise.resolve(finishBody(Buffer.concat(chunks), body)).then(({ data, checksum }) => commit(data, checksum))
+          return await Promise.resolve(finishBody(Buffer.concat(chunks), body)).then(({ data, checksum }) =>
+            commit(data, checksum),
+          )
         } finally {
           end()
         }
@@ -415,29 +612,46 @@ export class MemoryStore implements ObjectStore {
 }
 
 function finishBody(raw: Buffer, body: BodySpec): { data: Buffer; checksum: Checksum | null } {
-  const decoded = body.awsChunked === null ? { body: raw, trailers: new Map<string, string>() } : decodeAwsChunked(raw, body.awsChunked)
+  const decoded =
+    body.awsChunked === null
+      ? { body: raw, trailers: new Map<string, string>() }
+      : decodeAwsChunked(raw, body.awsChunked)
   const data = decoded.body
   if (body.contentLength !== -1 && data.length !== body.contentLength) throw new AnvilError('IncompleteBody', 'length')
-  if (body.expectSha256 !== '' && createHash('sha256').update(data).digest('hex') !== body.expectSha256) throw new AnvilError('ContentSha256Mismatch', 'sha256')
-  if (body.expectMd5 !== '' && md5(data) !== body.expectMd5) throw new AnvilError('BadDigest', 'The Content-MD5 you specified did not match what we received.')
+  if (body.expectSha256 !== '' && createHash('sha256').update(data).digest('hex') !== body.expectSha256)
+    throw new AnvilError('ContentSha256Mismatch', 'sha256')
+  if (body.expectMd5 !== '' && md5(data) !== body.expectMd5)
+    throw new AnvilError('BadDigest', 'The Content-MD5 you specified did not match what we received.')
   if (body.checksum === null) return { data, checksum: null }
   const { algorithm, trailer } = body.checksum
   const value = digestBase64(algorithm, data)
   const expected = trailer ? (decoded.trailers.get(`x-amz-checksum-${algorithm}`) ?? 'none') : body.checksum.expected
-  if (expected !== '' && expected !== value) throw new AnvilError('BadDigest', `The ${algorithm.toUpperCase()} you specified did not match the calculated checksum.`)
+  if (expected !== '' && expected !== value)
+    throw new AnvilError(
+      'BadDigest',
+      `The ${algorithm.toUpperCase()} you specified did not match the calculated checksum.`,
+    )
   return { data, checksum: { algorithm, type: 'FULL_OBJECT', value } }
 }
 
 function encryptionOf(bucket: Bucket, asked: RequestedEncryption): Encryption {
   if (asked.kind === 'c') return { kind: 'c', keyMd5: asked.keyMd5, wrappedKey: '' }
-  if (asked.kind === 'kms') return { kind: 'kms', key: asked.key ?? 'aws/s3', keyId: '0', wrappedKey: '', bucketKey: asked.bucketKey }
-  return asked.kind === 's3' || bucket.configuration.encryption !== undefined ? { kind: 's3', keyId: 'k', wrappedKey: '' } : { kind: 'none' }
+  if (asked.kind === 'kms')
+    return { kind: 'kms', key: asked.key ?? 'aws/s3', keyId: '0', wrappedKey: '', bucketKey: asked.bucketKey }
+  return asked.kind === 's3' || bucket.configuration.encryption !== undefined
+    ? { kind: 's3', keyId: 'k', wrappedKey: '' }
+    : { kind: 'none' }
 }
 
 function checkKey(encryption: Encryption, readKey: ReadKey): void {
   if (encryption.kind === 'c' && readKey === null) {
-    throw new AnvilError('InvalidRequest', 'The object was stored using a form of Server Side Encryption. The correct parameters must be provided to retrieve the object.')
+    throw new AnvilError(
+      'InvalidRequest',
+      'The object was stored using a form of Server Side Encryption. The correct parameters must be provided to retrieve the object.',
+    )
   }
-  if (encryption.kind !== 'c' && readKey !== null) throw new AnvilError('InvalidRequest', 'The encryption parameters are not applicable to this object.')
-  if (encryption.kind === 'c' && readKey?.keyMd5 !== encryption.keyMd5) throw new AnvilError('WrongEncryptionKey', 'wrong key')
+  if (encryption.kind !== 'c' && readKey !== null)
+    throw new AnvilError('InvalidRequest', 'The encryption parameters are not applicable to this object.')
+  if (encryption.kind === 'c' && readKey?.keyMd5 !== encryption.keyMd5)
+    throw new AnvilError('WrongEncryptionKey', 'wrong key')
 }

@@ -40,13 +40,17 @@ async function once(...parts: string[]): Promise<RawAnswer> {
   return answer
 }
 
-const put = (target: string, headers: Record<string, string>, more: object = {}): string => signed({ method: 'PUT', target, headers, ...more }).head
+const put = (target: string, headers: Record<string, string>, more: object = {}): string =>
+  signed({ method: 'PUT', target, headers, ...more }).head
 const get = (target: string): string => signed({ method: 'GET', target }).head
 
 test('one connection serves one request after the other', async () => {
   const raw = await open()
   for (const body of ['one', 'two', 'three']) {
-    assert.equal((await raw.send(put('/raw/keep', { 'content-length': String(body.length) }), body).answer()).status, 200)
+    assert.equal(
+      (await raw.send(put('/raw/keep', { 'content-length': String(body.length) }), body).answer()).status,
+      200,
+    )
     assert.equal((await raw.send(get('/raw/keep')).answer()).body, body)
     const head = await raw.send(signed({ method: 'HEAD', target: '/raw/keep' }).head).answer({ head: true })
     assert.deepEqual([head.status, head.headers['content-length']], [200, String(body.length)])
@@ -54,9 +58,23 @@ test('one connection serves one request after the other', async () => {
     assert.equal(missing.status, 404)
     assert.equal((await raw.send(get('/raw/none')).answer()).status, 404)
     const deleted = await raw.send(signed({ method: 'DELETE', target: '/raw/none' }).head).answer()
-    assert.deepEqual([deleted.status, deleted.headers['content-length'], deleted.headers['transfer-encoding']], [204, undefined, undefined])
-    const unmodified = await raw.send(signed({ method: 'GET', target: '/raw/keep', headers: { 'if-none-match': `"${createHash('md5').update(body).digest('hex')}"` } }).head).answer()
-    assert.deepEqual([unmodified.status, unmodified.body, unmodified.headers['etag']], [304, '', `"${createHash('md5').update(body).digest('hex')}"`])
+    assert.deepEqual(
+      [deleted.status, deleted.headers['content-length'], deleted.headers['transfer-encoding']],
+      [204, undefined, undefined],
+    )
+    const unmodified = await raw
+      .send(
+        signed({
+          method: 'GET',
+          target: '/raw/keep',
+          headers: { 'if-none-match': `"${createHash('md5').update(body).digest('hex')}"` },
+        }).head,
+      )
+      .answer()
+    assert.deepEqual(
+      [unmodified.status, unmodified.body, unmodified.headers['etag']],
+      [304, '', `"${createHash('md5').update(body).digest('hex')}"`],
+    )
   }
   raw.close()
 })
@@ -67,8 +85,17 @@ test('every answer names its request; errors are XML with what was asked for', a
   assert.ok(answer.headers['x-amz-id-2'] !== undefined && answer.headers['date'] !== undefined)
   assert.equal(answer.headers['server'], 'Anvil')
   assert.equal(answer.headers['content-type'], 'application/xml')
-  assert.match(answer.body, new RegExp(`^<\\?xml version="1.0" encoding="UTF-8"\\?>\\n<Error><Code>NoSuchKey</Code><Message>[^<]+</Message><Resource>/raw/no such</Resource><RequestId>${answer.headers['x-amz-request-id']}</RequestId>`))
-  assert.ok(harness.lines.some(({ fields }) => (fields as { requestId?: string }).requestId === answer.headers['x-amz-request-id']))
+  assert.match(
+    answer.body,
+    new RegExp(
+      `^<\\?xml version="1.0" encoding="UTF-8"\\?>\\n<Error><Code>NoSuchKey</Code><Message>[^<]+</Message><Resource>/raw/no such</Resource><RequestId>${answer.headers['x-amz-request-id']}</RequestId>`,
+    ),
+  )
+  assert.ok(
+    harness.lines.some(
+      ({ fields }) => (fields as { requestId?: string }).requestId === answer.headers['x-amz-request-id'],
+    ),
+  )
 })
 
 test('a body in many small pieces, the head in pieces too', async () => {
@@ -87,7 +114,8 @@ test('a client that asked to close gets its refusal, and may send its whole body
   const raw = await open()
   const body = Buffer.alloc(MIB, 'x')
   raw.send(put('/no-such-bucket/key', { 'content-length': String(4 * MIB), connection: 'close' }), body)
-  // If the connection were closed now, the rest of the body would cause a reset, and a client that reads late would lose the answer.
+  // If the connection were closed now, the rest of the body would cause a reset, and a client that reads late would
+  // lose the answer.
   await eventually('the refusal is there', () => raw.received.length > 0)
   await pause(300)
   assert.equal(raw.closed, false)
@@ -159,7 +187,9 @@ test('a stranger who never sends the body of a call to IAM is answered and let g
     skewMs = 0
   })
   const raw = await open()
-  raw.send('POST / HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 10\r\n\r\n')
+  raw.send(
+    'POST / HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 10\r\n\r\n',
+  )
   await eventually('the connection is closed', () => raw.closed)
   assert.match((await raw.answer()).body, /<ErrorResponse/)
 })
@@ -206,8 +236,14 @@ test('refused before its body: the answer comes, and the connection ends after a
   assert.equal(codeOf(await once(put('/raw/k', { 'content-length': String(6 * 1024 * MIB) }))), 'EntityTooLarge')
   assert.equal(codeOf(await once(put('/raw/k', {}))), 'MissingContentLength')
   assert.equal((await once(put('/raw/k', {}))).status, 411)
-  assert.equal(codeOf(await once(put('/raw/k', { 'content-length': '5', 'x-amz-meta-a': 'x'.repeat(3000) }), 'hello')), 'MetadataTooLarge')
-  assert.equal((await once(put('/raw/chunked', { 'transfer-encoding': 'chunked' }), '5\r\nhello\r\n0\r\n\r\n')).status, 200)
+  assert.equal(
+    codeOf(await once(put('/raw/k', { 'content-length': '5', 'x-amz-meta-a': 'x'.repeat(3000) }), 'hello')),
+    'MetadataTooLarge',
+  )
+  assert.equal(
+    (await once(put('/raw/chunked', { 'transfer-encoding': 'chunked' }), '5\r\nhello\r\n0\r\n\r\n')).status,
+    200,
+  )
   assert.equal((await once(get('/raw/chunked'))).body, 'hello')
 })
 
@@ -231,7 +267,12 @@ test('the store refuses: its error comes, whether the body has been sent or not'
   const internal = await once(put('/raw/k', { 'content-length': '5000000' }), 'hello')
   assert.deepEqual([internal.status, codeOf(internal)], [500, 'InternalError'])
   assert.ok(!internal.body.includes('details'))
-  assert.ok(harness.lines.some(({ level, fields }) => level === 'error' && String((fields as { err?: Error }).err?.message) === 'the details of a failure'))
+  assert.ok(
+    harness.lines.some(
+      ({ level, fields }) =>
+        level === 'error' && String((fields as { err?: Error }).err?.message) === 'the details of a failure',
+    ),
+  )
   harness.store.openError = null
 })
 
@@ -253,25 +294,66 @@ test('signed payloads and chunks: right ones are stored, wrong ones leave nothin
   const mismatch = await once(put('/raw/wrong', length, { payloadHash: sha256('other') }), body)
   assert.deepEqual([mismatch.status, codeOf(mismatch)], [400, 'XAmzContentSHA256Mismatch'])
   assert.equal(codeOf(await once(put('/raw/wrong', length, { payloadHash: 'nonsense' }), body)), 'InvalidArgument')
-  assert.equal(codeOf(await once(put('/raw/wrong', length, { secret: `${SECRET_KEY}x` }), body)), 'SignatureDoesNotMatch')
-  assert.equal(codeOf(await once(put('/raw/wrong', length, { nowMs: Date.now() - 16 * 60_000 }), body)), 'RequestTimeTooSkewed')
-  assert.equal(codeOf(await once(put('/raw/wrong', length, { region: 'eu-west-1' }), body)), 'AuthorizationHeaderMalformed')
+  assert.equal(
+    codeOf(await once(put('/raw/wrong', length, { secret: `${SECRET_KEY}x` }), body)),
+    'SignatureDoesNotMatch',
+  )
+  assert.equal(
+    codeOf(await once(put('/raw/wrong', length, { nowMs: Date.now() - 16 * 60_000 }), body)),
+    'RequestTimeTooSkewed',
+  )
+  assert.equal(
+    codeOf(await once(put('/raw/wrong', length, { region: 'eu-west-1' }), body)),
+    'AuthorizationHeaderMalformed',
+  )
 
   const chunks = ['a'.repeat(70_000), 'b'.repeat(65_536), 'c']
   const decoded = String(chunks.join('').length)
-  const streamed = (target: string, mode: string, headers: Record<string, string>, trailer?: [string, string]): string[] => {
+  const streamed = (
+    target: string,
+    mode: string,
+    headers: Record<string, string>,
+    trailer?: [string, string],
+  ): string[] => {
     const frame = (seed: ReturnType<typeof signed>): string => signedChunks(chunks, seed, trailer)
     const sized = frame(signed({ method: 'PUT', target })).length
-    const seed = signed({ method: 'PUT', target, payloadHash: mode, headers: { 'content-length': String(sized), 'x-amz-decoded-content-length': decoded, 'content-encoding': 'aws-chunked', ...headers } })
+    const seed = signed({
+      method: 'PUT',
+      target,
+      payloadHash: mode,
+      headers: {
+        'content-length': String(sized),
+        'x-amz-decoded-content-length': decoded,
+        'content-encoding': 'aws-chunked',
+        ...headers,
+      },
+    })
     return [seed.head, frame(seed)]
   }
   assert.equal((await once(...streamed('/raw/chunks', 'STREAMING-AWS4-HMAC-SHA256-PAYLOAD', {}))).status, 200)
   assert.equal((await once(get('/raw/chunks'))).body, chunks.join(''))
   const trailer: [string, string] = ['x-amz-checksum-crc32c', digestBase64('crc32c', Buffer.from(chunks.join('')))]
-  assert.equal((await once(...streamed('/raw/trailer', 'STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER', { 'x-amz-trailer': trailer[0] }, trailer))).headers[trailer[0]], trailer[1])
+  assert.equal(
+    (
+      await once(
+        ...streamed(
+          '/raw/trailer',
+          'STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER',
+          { 'x-amz-trailer': trailer[0] },
+          trailer,
+        ),
+      )
+    ).headers[trailer[0]],
+    trailer[1],
+  )
   const [head = '', frames = ''] = streamed('/raw/wrong', 'STREAMING-AWS4-HMAC-SHA256-PAYLOAD', {})
   assert.equal(codeOf(await once(head, frames.replace('bbb', 'bxb'))), 'SignatureDoesNotMatch')
-  const missing = signed({ method: 'PUT', target: '/raw/wrong', payloadHash: 'STREAMING-AWS4-HMAC-SHA256-PAYLOAD', headers: { 'content-length': '5' } }).head
+  const missing = signed({
+    method: 'PUT',
+    target: '/raw/wrong',
+    payloadHash: 'STREAMING-AWS4-HMAC-SHA256-PAYLOAD',
+    headers: { 'content-length': '5' },
+  }).head
   assert.equal(codeOf(await once(missing, 'hello')), 'MissingContentLength')
   assert.equal((await once(get('/raw/wrong'))).status, 404)
 })
@@ -290,11 +372,18 @@ test('heads that are not requests', async () => {
   assert.equal(await status('GET / HTTP/1.1\r\n\r\n'), 400)
   assert.equal(await status('PUT /raw/k HTTP/1.1\r\nHost: h\r\nContent-Length: -1\r\n\r\n'), 400)
   assert.equal(await status('PUT /raw/k HTTP/1.1\r\nHost: h\r\nContent-Length: 99999999999999999999\r\n\r\n'), 400)
-  assert.equal(await status('PUT /raw/k HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n'), 400)
+  assert.equal(
+    await status('PUT /raw/k HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n'),
+    400,
+  )
   assert.equal(await status(`GET / HTTP/1.1\r\nHost: h\r\nX-A: ${'a'.repeat(40_000)}\r\n\r\n`), 431)
-  assert.equal(codeOf(await once('PUT /raw/k HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\nContent-Length: 6\r\n\r\n')), 'InvalidRequest')
+  assert.equal(
+    codeOf(await once('PUT /raw/k HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\nContent-Length: 6\r\n\r\n')),
+    'InvalidRequest',
+  )
   assert.equal(await status('GET / HTTP/1.1\r\nHost: h\r\nHost: i\r\n\r\n'), 400)
-  for (const path of ['/raw/%zz', '/raw/%00', '/raw/%ff', '/raw/k?a=%']) assert.equal(codeOf(await once(`GET ${path} HTTP/1.1\r\nHost: h\r\n\r\n`)), 'InvalidURI', path)
+  for (const path of ['/raw/%zz', '/raw/%00', '/raw/%ff', '/raw/k?a=%'])
+    assert.equal(codeOf(await once(`GET ${path} HTTP/1.1\r\nHost: h\r\n\r\n`)), 'InvalidURI', path)
   assert.equal(codeOf(await once('PATCH /raw/k HTTP/1.1\r\nHost: h\r\n\r\n')), 'MethodNotAllowed')
   // uWebSockets.js takes no further request before it has answered one: it ends such a connection, and nothing else.
   harness.store.readDelayMs = 5
@@ -307,12 +396,23 @@ test('heads that are not requests', async () => {
 
 test('documents: too large, malformed, unsigned, not the one that was announced', async () => {
   const post = (document: string, headers: Record<string, string> = {}, payloadHash = sha256(document)): string[] => [
-    signed({ method: 'POST', target: '/raw?delete', payloadHash, headers: { 'content-length': String(document.length), ...headers } }).head, document,
+    signed({
+      method: 'POST',
+      target: '/raw?delete',
+      payloadHash,
+      headers: { 'content-length': String(document.length), ...headers },
+    }).head,
+    document,
   ]
   const good = '<Delete><Object><Key>gone</Key></Object></Delete>'
-  const md5 = (text: string): Record<string, string> => ({ 'content-md5': createHash('md5').update(text).digest('base64') })
+  const md5 = (text: string): Record<string, string> => ({
+    'content-md5': createHash('md5').update(text).digest('base64'),
+  })
   assert.equal((await once(...post(good, md5(good)))).status, 200)
-  assert.equal((await once(...post(good, { 'x-amz-checksum-crc32c': digestBase64('crc32c', Buffer.from(good)) }))).status, 200)
+  assert.equal(
+    (await once(...post(good, { 'x-amz-checksum-crc32c': digestBase64('crc32c', Buffer.from(good)) }))).status,
+    200,
+  )
   assert.equal(codeOf(await once(...post(good))), 'InvalidRequest')
   assert.equal(codeOf(await once(...post(good, md5('other')))), 'BadDigest')
   assert.equal(codeOf(await once(...post(good, md5(good), sha256('other')))), 'XAmzContentSHA256Mismatch')
@@ -328,13 +428,17 @@ test('whatever is sent, the gateway goes on', async () => {
   const random = randomFrom(seed)
   const logged = harness.lines.length
   const requests = [
-    put('/raw/fuzz', { 'content-length': '5', 'x-amz-meta-a': 'b' }) + 'hello', get('/raw/keep'), get('/raw?list-type=2&prefix=a'),
-    signed({ method: 'POST', target: '/raw?delete', headers: { 'content-length': '20', 'content-md5': 'x' } }).head + '<Delete><Object>aaaaa',
+    put('/raw/fuzz', { 'content-length': '5', 'x-amz-meta-a': 'b' }) + 'hello',
+    get('/raw/keep'),
+    get('/raw?list-type=2&prefix=a'),
+    signed({ method: 'POST', target: '/raw?delete', headers: { 'content-length': '20', 'content-md5': 'x' } }).head +
+      '<Delete><Object>aaaaa',
     'GET /raw/k?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=a%2Fb%2Fc%2Fd%2Fe&X-Amz-Date=20260101T000000Z&X-Amz-Expires=1&X-Amz-SignedHeaders=host&X-Amz-Signature=0 HTTP/1.1\r\nHost: b.s3.test\r\n\r\n',
   ].map((text) => Buffer.from(text))
   for (let round = 0; round < 300; round++) {
     const bytes = Buffer.from(requests[random(requests.length)]!)
-    for (let change = random(4); change >= 0; change--) bytes[random(bytes.length)] = random(3) === 0 ? '%/?&=: \r\n,;'.charCodeAt(random(11)) : random(256)
+    for (let change = random(4); change >= 0; change--)
+      bytes[random(bytes.length)] = random(3) === 0 ? '%/?&=: \r\n,;'.charCodeAt(random(11)) : random(256)
     const raw = await open()
     raw.send(bytes)
     await pause(random(3))
@@ -343,20 +447,30 @@ test('whatever is sent, the gateway goes on', async () => {
   assert.equal((await once(get('/raw/keep'))).status, 200, `seed ${seed}`)
   await eventually(`nothing runs any more (seed ${seed})`, () => harness.counters().active === 0)
   assert.equal(harness.store.openSinks, 0, `seed ${seed}`)
-  assert.deepEqual(harness.lines.slice(logged).filter(({ level }) => level === 'error'), [], `seed ${seed}`)
+  assert.deepEqual(
+    harness.lines.slice(logged).filter(({ level }) => level === 'error'),
+    [],
+    `seed ${seed}`,
+  )
 })
 
 test('probes, preflights, form uploads', async () => {
   const health = await once('GET /-/healthz HTTP/1.1\r\nHost: h\r\n\r\n')
   assert.deepEqual([health.status, JSON.parse(health.body)], [200, { status: 'ok' }])
   assert.equal((await once('GET /-/readyz HTTP/1.1\r\nHost: h\r\n\r\n')).status, 200)
-  for (const name of ['live', 'ready', 'cluster']) assert.equal((await once(`GET /minio/health/${name} HTTP/1.1\r\nHost: h\r\n\r\n`)).status, 200)
+  for (const name of ['live', 'ready', 'cluster'])
+    assert.equal((await once(`GET /minio/health/${name} HTTP/1.1\r\nHost: h\r\n\r\n`)).status, 200)
   assert.equal(codeOf(await once(get('/minio/health/live'))), 'NoSuchBucket')
   assert.equal((await once('GET /-/other HTTP/1.1\r\nHost: h\r\n\r\n')).status, 404)
-  const preflight = await once('OPTIONS /raw/k HTTP/1.1\r\nHost: h\r\nOrigin: http://a\r\nAccess-Control-Request-Method: PUT\r\n\r\n')
+  const preflight = await once(
+    'OPTIONS /raw/k HTTP/1.1\r\nHost: h\r\nOrigin: http://a\r\nAccess-Control-Request-Method: PUT\r\n\r\n',
+  )
   assert.deepEqual([preflight.status, codeOf(preflight)], [403, 'AccessForbidden'])
   assert.equal((await once('OPTIONS /raw/k HTTP/1.1\r\nHost: h\r\n\r\n')).status, 400)
-  assert.equal(codeOf(await once(signed({ method: 'POST', target: '/raw', headers: { 'content-length': '0' } }).head)), 'PreconditionFailed')
+  assert.equal(
+    codeOf(await once(signed({ method: 'POST', target: '/raw', headers: { 'content-length': '0' } }).head)),
+    'PreconditionFailed',
+  )
 })
 
 test('what was counted', () => {

@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
-  CopyObjectCommand, CreateBucketCommand, GetBucketRequestPaymentCommand, GetObjectCommand, ListBucketMetricsConfigurationsCommand, PutBucketPolicyCommand,
-  PutBucketRequestPaymentCommand, PutObjectCommand,
+  CopyObjectCommand,
+  CreateBucketCommand,
+  GetBucketRequestPaymentCommand,
+  GetObjectCommand,
+  ListBucketMetricsConfigurationsCommand,
+  PutBucketPolicyCommand,
+  PutBucketRequestPaymentCommand,
+  PutObjectCommand,
 } from '@aws-sdk/client-s3'
 import { startHarness } from './harness.ts'
 
@@ -15,10 +21,19 @@ test('where the requester pays, other tenants must agree to it, and strangers ca
   await s3.send(new CreateBucketCommand({ Bucket }))
   await partner.send(new CreateBucketCommand({ Bucket: 'partners' }))
   await s3.send(new PutObjectCommand({ Bucket, Key: 'a', Body: 'a' }))
-  await s3.send(new PutBucketPolicyCommand({ Bucket, Policy: JSON.stringify({ Statement: [{ Effect: 'Allow', Principal: '*', Action: 's3:GetObject', Resource: `arn:aws:s3:::${Bucket}/*` }] }) }))
+  await s3.send(
+    new PutBucketPolicyCommand({
+      Bucket,
+      Policy: JSON.stringify({
+        Statement: [{ Effect: 'Allow', Principal: '*', Action: 's3:GetObject', Resource: `arn:aws:s3:::${Bucket}/*` }],
+      }),
+    }),
+  )
   const payer = async () => (await s3.send(new GetBucketRequestPaymentCommand({ Bucket }))).Payer
-  const set = (Payer: 'Requester' | 'BucketOwner') => s3.send(new PutBucketRequestPaymentCommand({ Bucket, RequestPaymentConfiguration: { Payer } }))
-  const stranger = async (): Promise<number> => (await fetch(`${harness.endpoint}/${Bucket}/a`, { headers: { 'x-amz-request-payer': 'requester' } })).status
+  const set = (Payer: 'Requester' | 'BucketOwner') =>
+    s3.send(new PutBucketRequestPaymentCommand({ Bucket, RequestPaymentConfiguration: { Payer } }))
+  const stranger = async (): Promise<number> =>
+    (await fetch(`${harness.endpoint}/${Bucket}/a`, { headers: { 'x-amz-request-payer': 'requester' } })).status
   assert.deepEqual([await payer(), await stranger()], ['BucketOwner', 200])
   await set('Requester')
   assert.deepEqual([await payer(), await stranger()], ['Requester', 403])

@@ -27,20 +27,55 @@ const sha256 = (text: string): string => createHash('sha256').update(text).diges
 const hmac = (key: string | Buffer, text: string): Buffer => createHmac('sha256', key).update(text).digest()
 
 /** The target must be in canonical form already: encoded as SigV4 wants it and with a sorted query. */
-export function signed({ method, target, headers = {}, payloadHash = 'UNSIGNED-PAYLOAD', accessKey = ACCESS_KEY, secret = SECRET_KEY, nowMs = Date.now(), region = 'us-east-1' }: RawRequest): Signed {
+export function signed({
+  method,
+  target,
+  headers = {},
+  payloadHash = 'UNSIGNED-PAYLOAD',
+  accessKey = ACCESS_KEY,
+  secret = SECRET_KEY,
+  nowMs = Date.now(),
+  region = 'us-east-1',
+}: RawRequest): Signed {
   const amzDate = new Date(nowMs).toISOString().replace(/[-:]|\.\d{3}/g, '')
   const scope = `${amzDate.slice(0, 8)}/${region}/s3/aws4_request`
-  const all: Record<string, string> = { host: 'localhost', 'x-amz-content-sha256': payloadHash, 'x-amz-date': amzDate, ...headers }
-  const names = Object.keys(all).filter((name) => name === 'host' || name.startsWith('x-amz-') || name === 'content-md5').sort()
+  const all: Record<string, string> = {
+    host: 'localhost',
+    'x-amz-content-sha256': payloadHash,
+    'x-amz-date': amzDate,
+    ...headers,
+  }
+  const names = Object.keys(all)
+    .filter((name) => name === 'host' || name.startsWith('x-amz-') || name === 'content-md5')
+    .sort()
   const [path, query = ''] = target.split('?')
-  const canonicalQuery = query === '' ? '' : query.split('&').map((part) => (part.includes('=') ? part : `${part}=`)).join('&')
-  const canonical = [method, path, canonicalQuery, ...names.map((name) => `${name}:${all[name]}`), '', names.join(';'), payloadHash].join('\n')
+  const canonicalQuery =
+    query === ''
+      ? ''
+      : query
+          .split('&')
+          .map((part) => (part.includes('=') ? part : `${part}=`))
+          .join('&')
+  const canonical = [
+    method,
+    path,
+    canonicalQuery,
+    ...names.map((name) => `${name}:${all[name]}`),
+    '',
+    names.join(';'),
+    payloadHash,
+  ].join('\n')
   const signingKey = hmac(hmac(hmac(hmac(`AWS4${secret}`, amzDate.slice(0, 8)), region), 's3'), 'aws4_request')
   const signature = hmac(signingKey, ['AWS4-HMAC-SHA256', amzDate, scope, sha256(canonical)].join('\n')).toString('hex')
-  const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`).join('')
+  const lines = Object.entries(all)
+    .map(([name, value]) => `${name}: ${value}\r\n`)
+    .join('')
   return {
     head: `${method} ${target} HTTP/1.1\r\n${lines}authorization: AWS4-HMAC-SHA256 Credential=${accessKey}/${scope}, SignedHeaders=${names.join(';')}, Signature=${signature}\r\n\r\n`,
-    signature, signingKey, amzDate, scope,
+    signature,
+    signingKey,
+    amzDate,
+    scope,
   }
 }
 

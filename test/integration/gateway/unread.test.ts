@@ -24,9 +24,12 @@ for (const secure of [false, true]) {
     let harness: Harness
     before(async () => {
       harness = await startHarness({ tls: secure ? makeCertificate(dir, 'unread') : null })
-      const s3 = harness.client({ requestHandler: new NodeHttpHandler({ httpsAgent: new Agent({ rejectUnauthorized: false }) }) })
+      const s3 = harness.client({
+        requestHandler: new NodeHttpHandler({ httpsAgent: new Agent({ rejectUnauthorized: false }) }),
+      })
       await s3.send(new CreateBucketCommand({ Bucket: 'unread' }))
-      for (let i = 0; i < 200; i++) await s3.send(new PutObjectCommand({ Bucket: 'unread', Key: `${i}`.padEnd(1000, 'k'), Body: 'x' }))
+      for (let i = 0; i < 200; i++)
+        await s3.send(new PutObjectCommand({ Bucket: 'unread', Key: `${i}`.padEnd(1000, 'k'), Body: 'x' }))
       await s3.send(new PutObjectCommand({ Bucket: 'unread', Key: 'big', Body: bytes(BIG) }))
     })
     after(async () => {
@@ -37,7 +40,9 @@ for (const secure of [false, true]) {
     const open = (): Promise<RawSocket> => (secure ? RawSocket.openTls(harness.port) : RawSocket.open(harness.port))
     const listed = (): number => harness.counters().requests['ListObjectsV2']?.[200] ?? 0
 
-    /** Sends requests and reads nothing, until an answer does not go out any more. Returns how many went out before it. */
+    /**
+     * Sends requests and reads nothing, until an answer does not go out any more. Returns how many went out before it.
+     */
     async function askUntilStuck(client: RawSocket): Promise<number> {
       client.socket.pause()
       const before = listed()

@@ -36,7 +36,11 @@ function leavesOf(given: Schema, at: ModelParameter): ModelParameter[] {
   if (schema[0] !== STRUCTURE && !Array.isArray(schema[4])) return [at]
   const [names, schemas, required = 0] = schema.slice(4) as [string[], Schema[], number?]
   const join = (front: string, name: string): string => (front === '' ? name : `${front}.${name}`)
-  return names.flatMap((name, i) => leavesOf(schemas[i]!, {
-    name: join(at.name, name), sentAs: join(at.sentAs, name), isRequired: at.isRequired && i < required,
-  }))
+  return names.flatMap((name, i) =>
+    leavesOf(schemas[i]!, {
+      name: join(at.name, name),
+      sentAs: join(at.sentAs, name),
+      isRequired: at.isRequired && i < required,
+    }),
+  )
 }

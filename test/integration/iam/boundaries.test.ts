@@ -20,11 +20,15 @@ const assume = async (role: string, by = root): Promise<IamCredentials> =>
 
 async function setBucketPolicy(...statements: object[]): Promise<void> {
   const all = statements.map((one) => ({
-    Effect: 'Allow', Action: 's3:ListBucket', Resource: `arn:aws:s3:::${BUCKET}`,
+    Effect: 'Allow',
+    Action: 's3:ListBucket',
+    Resource: `arn:aws:s3:::${BUCKET}`,
     ...one,
   }))
   await iam.directory.configureBucket(
-    (await iam.directory.bucket(BUCKET))!.id, 'policy', all.length === 0 ? null : policyOf(...all),
+    (await iam.directory.bucket(BUCKET))!.id,
+    'policy',
+    all.length === 0 ? null : policyOf(...all),
   )
 }
 
@@ -34,7 +38,8 @@ test('a user may do what both its policies and its boundary allow, and changes c
   const PermissionsBoundary = await managed('listing', allow('s3:ListBucket'))
   const UserName = 'bounded'
   assert.equal(
-    (await root('CreateUser', { UserName, PermissionsBoundary })).text('PermissionsBoundaryArn'), PermissionsBoundary,
+    (await root('CreateUser', { UserName, PermissionsBoundary })).text('PermissionsBoundaryArn'),
+    PermissionsBoundary,
   )
   const key = credentialsOf(await root('CreateAccessKey', { UserName }))
   const session = credentialsOf(await iam.as(key)('GetSessionToken'))
@@ -44,12 +49,15 @@ test('a user may do what both its policies and its boundary allow, and changes c
   assert.deepEqual(await statuses(), [200, 200])
   await assert.rejects(iam.as(key)('DeleteUserPermissionsBoundary', { UserName }), DENIED)
   await root('CreatePolicyVersion', {
-    PolicyArn: PermissionsBoundary, PolicyDocument: allow('iam:ListUsers'), SetAsDefault: 'true',
+    PolicyArn: PermissionsBoundary,
+    PolicyDocument: allow('iam:ListUsers'),
+    SetAsDefault: 'true',
   })
   assert.deepEqual(await statuses(), [403, 403])
   await iam.as(key)('ListUsers')
   await root('PutUserPermissionsBoundary', {
-    UserName, PermissionsBoundary: 'arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess',
+    UserName,
+    PermissionsBoundary: 'arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess',
   })
   assert.deepEqual(await statuses(), [200, 200])
   await assert.rejects(iam.as(key)('ListUsers'), DENIED)
@@ -78,7 +86,10 @@ test('answers show boundaries and their uses, and a boundary in use cannot be de
   const PolicyArn = await managed('counted', allow('s3:*'))
   await root('CreateUser', { UserName: 'shown', Path: '/shown/', PermissionsBoundary: PolicyArn })
   await root('CreateRole', {
-    RoleName: 'shown', Path: '/shown/', AssumeRolePolicyDocument: trusting('*'), PermissionsBoundary: PolicyArn,
+    RoleName: 'shown',
+    Path: '/shown/',
+    AssumeRolePolicyDocument: trusting('*'),
+    PermissionsBoundary: PolicyArn,
   })
   for (const action of ['GetUser', 'GetRole', 'ListUsers', 'ListRoles']) {
     const answer = await root(action, { UserName: 'shown', RoleName: 'shown', PathPrefix: '/shown/' })
@@ -86,7 +97,10 @@ test('answers show boundaries and their uses, and a boundary in use cannot be de
   }
   const policy = await root('GetPolicy', { PolicyArn })
   assert.deepEqual([policy.text('PermissionsBoundaryUsageCount'), policy.text('AttachmentCount')], ['2', '0'])
-  for (const [PolicyUsageFilter, isListed] of [['PermissionsBoundary', true], ['PermissionsPolicy', false]] as const) {
+  for (const [PolicyUsageFilter, isListed] of [
+    ['PermissionsBoundary', true],
+    ['PermissionsPolicy', false],
+  ] as const) {
     assert.equal((await root('ListPolicies', { PolicyUsageFilter })).all('Arn').includes(PolicyArn), isListed)
     const holders = await root('ListEntitiesForPolicy', { PolicyArn, PolicyUsageFilter })
     assert.deepEqual([...holders.all('UserName'), ...holders.all('RoleName')], isListed ? ['shown', 'shown'] : [])
@@ -102,7 +116,10 @@ test('a bucket policy reaches beyond a boundary for a user or a session, but not
   const key = await iam.user('named')
   await root('PutUserPermissionsBoundary', { UserName: 'named', PermissionsBoundary: ELSEWHERE })
   await root('CreateRole', {
-    RoleName: 'named', Path: '/p/', AssumeRolePolicyDocument: trusting('*'), PermissionsBoundary: ELSEWHERE,
+    RoleName: 'named',
+    Path: '/p/',
+    AssumeRolePolicyDocument: trusting('*'),
+    PermissionsBoundary: ELSEWHERE,
   })
   const session = await assume('p/named')
   const statuses = async (...statements: object[]): Promise<unknown[]> => {
@@ -131,7 +148,8 @@ test('towards another account and for taking on a role, the boundary must allow 
   assert.equal(await statusOf(iam.s3(guest)), 200)
   await assume('for-guests', iam.as(guest))
   await partner('PutUserPermissionsBoundary', {
-    UserName: 'guest', PermissionsBoundary: 'arn:aws:iam::aws:policy/IAMFullAccess',
+    UserName: 'guest',
+    PermissionsBoundary: 'arn:aws:iam::aws:policy/IAMFullAccess',
   })
   assert.equal(await statusOf(iam.s3(guest)), 403)
   await assert.rejects(assume('for-guests', iam.as(guest)), DENIED)
@@ -149,7 +167,9 @@ test('somebody who manages users within a boundary cannot get out of it', async 
   const deputy = iam.as(await iam.user('deputy'))
   const within = { StringEquals: { 'iam:PermissionsBoundary': PermissionsBoundary } }
   await root('PutUserPolicy', {
-    UserName: 'deputy', PolicyName: 'own', PolicyDocument: policyOf(
+    UserName: 'deputy',
+    PolicyName: 'own',
+    PolicyDocument: policyOf(
       { Effect: 'Allow', Action: 'iam:*', Resource: '*', Condition: within },
       { Effect: 'Deny', Action: 'iam:Attach*', Resource: '*', Condition: { ArnEquals: { 'iam:PolicyARN': ADMIN } } },
     ),
@@ -176,22 +196,27 @@ test('a simulation has the boundary of its user, or another one, and the policy 
   await root('PutUserPermissionsBoundary', { UserName: 'simulated', PermissionsBoundary: ELSEWHERE })
   const simulate = async (more: Record<string, string> = {}): Promise<string[]> => {
     const answer = await root('SimulatePrincipalPolicy', {
-      PolicySourceArn: arn('user/simulated'), 'ActionNames.member.1': 's3:PutObject',
-      'ResourceArns.member.1': 'arn:aws:s3:::b/k', ...more,
+      PolicySourceArn: arn('user/simulated'),
+      'ActionNames.member.1': 's3:PutObject',
+      'ResourceArns.member.1': 'arn:aws:s3:::b/k',
+      ...more,
     })
     return [answer.text('EvalDecision'), answer.text('AllowedByPermissionsBoundary')]
   }
   assert.deepEqual(await simulate(), ['implicitDeny', 'false'])
   assert.deepEqual(await simulate({ 'PermissionsBoundaryPolicyInputList.member.1': allow('s3:Put*') }), [
-    'allowed', 'true',
+    'allowed',
+    'true',
   ])
   const ResourcePolicy = allow('s3:PutObject', 'arn:aws:s3:::b/*', { Principal: { AWS: arn('user/simulated') } })
   assert.deepEqual(await simulate({ ResourcePolicy }), ['allowed', 'false'])
   assert.deepEqual(await simulate({ ResourcePolicy: ResourcePolicy.replace('Allow', 'Deny') }), [
-    'explicitDeny', 'false',
+    'explicitDeny',
+    'false',
   ])
   assert.deepEqual(await simulate({ ResourcePolicy, CallerArn: arn('user/another') }), ['implicitDeny', 'false'])
   assert.deepEqual(await simulate({ ResourcePolicy, ResourceOwner: 'arn:aws:iam::000000000009:root' }), [
-    'implicitDeny', 'false',
+    'implicitDeny',
+    'false',
   ])
 })

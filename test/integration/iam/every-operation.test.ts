@@ -44,32 +44,45 @@ function actionsOf(operation: string, { parameters }: Sample): string[] {
   ]
 }
 
-const givePolicy = (...Statement: object[]): Promise<unknown> => iam.root('PutUserPolicy', {
-  UserName: 'caller', PolicyName: 'own', PolicyDocument: JSON.stringify({ Version: '2012-10-17', Statement }),
-})
+const givePolicy = (...Statement: object[]): Promise<unknown> =>
+  iam.root('PutUserPolicy', {
+    UserName: 'caller',
+    PolicyName: 'own',
+    PolicyDocument: JSON.stringify({ Version: '2012-10-17', Statement }),
+  })
 
 /** Everything that the first account has in IAM. */
-const stateOfAccount = (): Promise<unknown> => iam.rig.admin(async (client) => {
-  const of = (column: string, table: string): string => `${column} IN (SELECT id FROM ${table} WHERE tenant_id = 1)`
-  const tables = {
-    identities: 'tenant_id = 1', apps: 'tenant_id = 1', managed_policies: 'tenant_id = 1',
-    oidc_providers: 'tenant_id = 1',
-    mfa_devices: 'tenant_id = 1', group_members: of('group_id', 'identities'),
-    login_profiles: of('user_id', 'identities'),
-    inline_policies: of('identity_id', 'identities'), attached_policies: of('identity_id', 'identities'),
-    managed_policy_versions: of('policy_id', 'managed_policies'),
-  }
-  const sums = Object.entries(tables).map(([table, where]) =>
-    `(SELECT md5(string_agg(t::text, '' ORDER BY t::text)) FROM ${table} t WHERE ${where}) AS ${table}`)
-  return (await client.query<object>(`SELECT ${sums.join(', ')}`)).rows
-})
+const stateOfAccount = (): Promise<unknown> =>
+  iam.rig.admin(async (client) => {
+    const of = (column: string, table: string): string => `${column} IN (SELECT id FROM ${table} WHERE tenant_id = 1)`
+    const tables = {
+      identities: 'tenant_id = 1',
+      apps: 'tenant_id = 1',
+      managed_policies: 'tenant_id = 1',
+      oidc_providers: 'tenant_id = 1',
+      mfa_devices: 'tenant_id = 1',
+      group_members: of('group_id', 'identities'),
+      login_profiles: of('user_id', 'identities'),
+      inline_policies: of('identity_id', 'identities'),
+      attached_policies: of('identity_id', 'identities'),
+      managed_policy_versions: of('policy_id', 'managed_policies'),
+    }
+    const sums = Object.entries(tables).map(
+      ([table, where]) =>
+        `(SELECT md5(string_agg(t::text, '' ORDER BY t::text)) FROM ${table} t WHERE ${where}) AS ${table}`,
+    )
+    return (await client.query<object>(`SELECT ${sums.join(', ')}`)).rows
+  })
 
 /** The answer, or null if the call is refused for a reason that lies with the client. */
 const answerOf = (client: IamClient, operation: string, parameters: Record<string, string>): Promise<string | null> =>
-  client(operation, parameters).then(({ xml }) => xml, (error: unknown) => {
-    if (error instanceof IamFailure && error.status < 500) return null
-    throw error
-  })
+  client(operation, parameters).then(
+    ({ xml }) => xml,
+    (error: unknown) => {
+      if (error instanceof IamFailure && error.status < 500) return null
+      throw error
+    },
+  )
 
 async function checkOtherAccount(operation: string, { parameters }: Sample): Promise<void> {
   // The token says who sends this call, not the key.
@@ -79,16 +92,19 @@ async function checkOtherAccount(operation: string, { parameters }: Sample): Pro
   // What it creates is in its own account.
   assert.doesNotMatch(answer ?? '', operation.startsWith('Create') ? /:000000000001:/ : /:000000000001:|own\d/)
   assert.deepEqual(await stateOfAccount(), before)
-  await iam.rig.admin((client) => client.query(`
+  await iam.rig.admin((client) =>
+    client.query(`
     DELETE FROM identities WHERE tenant_id <> 1 AND NOT root; DELETE FROM managed_policies WHERE tenant_id <> 1;
-    DELETE FROM mfa_devices WHERE tenant_id <> 1; DELETE FROM oidc_providers WHERE tenant_id <> 1`))
+    DELETE FROM mfa_devices WHERE tenant_id <> 1; DELETE FROM oidc_providers WHERE tenant_id <> 1`),
+  )
 }
 
 async function checkRefusals(operation: string, sample: Sample): Promise<void> {
   const { parameters, resource } = sample
   for (const action of WITHOUT_POLICY.has(operation) ? [] : actionsOf(operation, sample)) {
     await givePolicy(
-      { Effect: 'Allow', Action: '*', Resource: '*' }, { Effect: 'Deny', Action: action, Resource: resource },
+      { Effect: 'Allow', Action: '*', Resource: '*' },
+      { Effect: 'Deny', Action: action, Resource: resource },
     )
     const before = await stateOfAccount()
     await assert.rejects(caller(operation, parameters), { name: 'AccessDenied' }, `with a Deny of ${action}`)
@@ -120,7 +136,10 @@ function checkModel(operation: string): void {
     assert.equal(ways.filter(Boolean).length, 1, `${name} must be used, refused or harmless, and is ${ways.join(', ')}`)
   }
   for (const listed of Object.keys({ ...REFUSED[operation], ...HARMLESS[operation] })) {
-    assert.ok(names.some((name) => isIn({ [listed]: '' }, name)), `AWS has no parameter ${listed}`)
+    assert.ok(
+      names.some((name) => isIn({ [listed]: '' }, name)),
+      `AWS has no parameter ${listed}`,
+    )
   }
 }
 
@@ -138,6 +157,9 @@ for (const operation of operations.keys()) {
 }
 
 test('the tables of parameters name only operations that exist', () => {
-  assert.deepEqual(Object.keys({ ...REFUSED, ...HARMLESS }).filter((name) => !operations.has(name)), [])
+  assert.deepEqual(
+    Object.keys({ ...REFUSED, ...HARMLESS }).filter((name) => !operations.has(name)),
+    [],
+  )
   assert.deepEqual(parametersOf('GetCallerIdentity'), [])
 })

@@ -11,9 +11,18 @@ const iam = await iamRig()
 after(() => iam.stop())
 const { root } = iam
 
-const outcomes = async (count: number, call: () => Promise<unknown>): Promise<string[]> =>
-  [...new Set(await Promise.all(Array.from({ length: count }, () =>
-    call().then(() => 'done', ({ name }: Error) => name))))]
+const outcomes = async (count: number, call: () => Promise<unknown>): Promise<string[]> => [
+  ...new Set(
+    await Promise.all(
+      Array.from({ length: count }, () =>
+        call().then(
+          () => 'done',
+          ({ name }: Error) => name,
+        ),
+      ),
+    ),
+  ),
+]
 
 test('calls of IAM and STS count for the rate limit of their key', async () => {
   const key = await iam.user('hasty', 'iam:*')
@@ -27,7 +36,11 @@ test('no password is hashed, and no policy compiled, for a caller without permis
   const stranger = iam.as(await iam.user('stranger'))
   // Each of these values would be refused if it were looked at.
   const parameters = {
-    UserName: 'stranger', Password: 'short', RoleName: 'r', AssumeRolePolicyDocument: '{', PolicyDocument: '{',
+    UserName: 'stranger',
+    Password: 'short',
+    RoleName: 'r',
+    AssumeRolePolicyDocument: '{',
+    PolicyDocument: '{',
   }
   for (const action of ['CreateLoginProfile', 'UpdateLoginProfile', 'CreateRole', 'UpdateAssumeRolePolicy']) {
     await assert.rejects(stranger(action, parameters), { name: 'AccessDenied' }, action)
@@ -41,7 +54,7 @@ test('changes of one account that have to wait take only one connection', async 
     const waiting = outcomes(5, () => root('TagUser', { UserName: 'first' }))
     const blocked = async (): Promise<number> =>
       (await client.query('SELECT FROM pg_locks WHERE NOT granted')).rowCount!
-    await until('the changes wait', async () => iam.harness.gateway.active === 5 && await blocked() > 0)
+    await until('the changes wait', async () => iam.harness.gateway.active === 5 && (await blocked()) > 0)
     await other('CreateUser', { UserName: 'unhindered' })
     assert.equal(await blocked(), 1)
     await client.query('COMMIT')
@@ -69,10 +82,12 @@ test('the inputs of a simulation have limits', async () => {
     Object.fromEntries(Array.from({ length: count }, (_, i) => [name(i + 1), 'x']))
   const key = { 'ContextEntries.member.1.ContextKeyName': 'aws:UserAgent' }
   for (const more of [
-    { 'ActionNames.member.1': 'a'.repeat(129) }, { 'ResourceArns.member.1': 'a'.repeat(2049) },
+    { 'ActionNames.member.1': 'a'.repeat(129) },
+    { 'ResourceArns.member.1': 'a'.repeat(2049) },
     { ...key, 'ContextEntries.member.1.ContextKeyValues.member.1': 'a'.repeat(2049) },
     { ...key, ...many(51, (i) => `ContextEntries.member.1.ContextKeyValues.member.${i}`) },
-    many(101, (i) => `ContextEntries.member.${i}.ContextKeyName`), many(MAX_IAM_PARAMETERS, String),
+    many(101, (i) => `ContextEntries.member.${i}.ContextKeyName`),
+    many(MAX_IAM_PARAMETERS, String),
   ]) {
     await assert.rejects(root('SimulateCustomPolicy', { 'ActionNames.member.1': 's3:GetObject', ...more }), {
       name: 'ValidationError',

@@ -21,7 +21,8 @@ async function createRole(RoleName: string, more: object = {}): Promise<{ RoleAr
     Statement: { Effect: 'Allow', Action: 'sts:AssumeRole', Principal: '*', ...more },
   })
   return {
-    RoleArn: (await root('CreateRole', { RoleName, AssumeRolePolicyDocument })).text('Arn'), RoleSessionName: 'work',
+    RoleArn: (await root('CreateRole', { RoleName, AssumeRolePolicyDocument })).text('Arn'),
+    RoleSessionName: 'work',
   }
 }
 
@@ -57,10 +58,16 @@ test('a role can ask for a code, and nobody can guess codes without end', async 
 test('a session policy that is not sent as a proper list is refused, not left out', async () => {
   const role = await createRole('limited')
   for (const name of [
-    'PolicyArns', 'PolicyArns.member.2.arn', 'PolicyArns.member.0.arn', 'PolicyArns.member.1.Arn', 'PolicyArns.1',
+    'PolicyArns',
+    'PolicyArns.member.2.arn',
+    'PolicyArns.member.0.arn',
+    'PolicyArns.member.1.Arn',
+    'PolicyArns.1',
   ]) {
     await assert.rejects(
-      root('AssumeRole', { ...role, [name]: 'arn:aws:iam::aws:policy/IAMReadOnlyAccess' }), INVALID, name,
+      root('AssumeRole', { ...role, [name]: 'arn:aws:iam::aws:policy/IAMReadOnlyAccess' }),
+      INVALID,
+      name,
     )
   }
   await root('AssumeRole', { ...role, PolicyArns: '', ProvidedContexts: '' })
@@ -71,9 +78,17 @@ test('every list has pages, and its filters count', async () => {
   const PolicyArn = (await root('CreatePolicy', { PolicyName: 'paged', Path: '/paged/', PolicyDocument })).text('Arn')
   await root('CreatePolicyVersion', { PolicyArn, PolicyDocument })
   await root('TagPolicy', {
-    PolicyArn, 'Tags.member.1.Key': 'b', 'Tags.member.1.Value': '', 'Tags.member.2.Key': 'a', 'Tags.member.2.Value': '',
+    PolicyArn,
+    'Tags.member.1.Key': 'b',
+    'Tags.member.1.Value': '',
+    'Tags.member.2.Key': 'a',
+    'Tags.member.2.Value': '',
   })
-  for (const [kind, name, Path] of [['User', 'p1', '/paged/'], ['User', 'p2', '/'], ['Group', 'p1', '/']] as const) {
+  for (const [kind, name, Path] of [
+    ['User', 'p1', '/paged/'],
+    ['User', 'p2', '/'],
+    ['Group', 'p1', '/'],
+  ] as const) {
     await root(`Create${kind}`, { [`${kind}Name`]: name, Path })
     await root(`Attach${kind}Policy`, { [`${kind}Name`]: name, PolicyArn })
   }
@@ -96,19 +111,25 @@ test('every list has pages, and its filters count', async () => {
   assert.deepEqual(await pages('ListAttachedUserPolicies', 'PolicyName', { UserName: 'p1', PathPrefix: '/other/' }), [
     '',
   ])
-  assert.deepEqual(await pages('SimulateCustomPolicy', 'EvalDecision', {
-    'PolicyInputList.member.1': PolicyDocument, 'ActionNames.member.1': 's3:GetObject',
-    'ActionNames.member.2': 's3:PutObject',
-  }), ['allowed', 'implicitDeny'])
+  assert.deepEqual(
+    await pages('SimulateCustomPolicy', 'EvalDecision', {
+      'PolicyInputList.member.1': PolicyDocument,
+      'ActionNames.member.1': 's3:GetObject',
+      'ActionNames.member.2': 's3:PutObject',
+    }),
+    ['allowed', 'implicitDeny'],
+  )
 })
 
 test('without permission, nobody learns whether a policy or a device exists', async () => {
   const stranger = iam.as(await iam.user('curious'))
   await assert.rejects(
-    stranger('ListEntitiesForPolicy', { PolicyArn: 'arn:aws:iam::000000000001:policy/missing' }), DENIED,
+    stranger('ListEntitiesForPolicy', { PolicyArn: 'arn:aws:iam::000000000001:policy/missing' }),
+    DENIED,
   )
   await assert.rejects(
-    stranger('DeleteVirtualMFADevice', { SerialNumber: 'arn:aws:iam::000000000001:mfa/missing' }), DENIED,
+    stranger('DeleteVirtualMFADevice', { SerialNumber: 'arn:aws:iam::000000000001:mfa/missing' }),
+    DENIED,
   )
 })
 
@@ -132,7 +153,9 @@ test('a bucket policy can name one session of a role that exists', async () => {
   const { id } = (await iam.directory.bucket(BUCKET))!
   const naming = (AWS: string): Promise<void> =>
     iam.directory.configureBucket(
-      id, 'policy', allow('s3:ListBucket', `arn:aws:s3:::${BUCKET}`, { Principal: { AWS } }),
+      id,
+      'policy',
+      allow('s3:ListBucket', `arn:aws:s3:::${BUCKET}`, { Principal: { AWS } }),
     )
   for (const wrong of ['assumed-role/missing/work', 'assumed-role/sessions']) {
     await assert.rejects(naming(`arn:aws:sts::000000000001:${wrong}`), /Invalid principal/)
@@ -148,7 +171,9 @@ test('aws:ResourceAccount is the own account for a call that names nothing', asy
   const user = iam.as(await iam.user('at-home'))
   const Condition = { StringEquals: { 'aws:ResourceAccount': '000000000001' } }
   await root('PutUserPolicy', {
-    UserName: 'at-home', PolicyName: 'own', PolicyDocument: allow('iam:*', '*', { Condition }),
+    UserName: 'at-home',
+    PolicyName: 'own',
+    PolicyDocument: allow('iam:*', '*', { Condition }),
   })
   await user('SimulateCustomPolicy', { 'ActionNames.member.1': 's3:GetObject' })
 })

@@ -17,26 +17,38 @@ before(async () => {
 })
 after(() => rig.stop())
 
-const signIn = async (userName: string, more: Partial<PasswordSignIn> = {}): Promise<string> => (await rig.directory.signIn({ account: '000000000001', userName, password: PASSWORD, ...more }, () => Promise.resolve())).kind
+const signIn = async (userName: string, more: Partial<PasswordSignIn> = {}): Promise<string> =>
+  (
+    await rig.directory.signIn({ account: '000000000001', userName, password: PASSWORD, ...more }, () =>
+      Promise.resolve(),
+    )
+  ).kind
 
 test('a user gets a password, changes it, and loses it', async () => {
   const ann = rig.as(await rig.user('ann'))
   await assert.rejects(root('GetLoginProfile', { UserName: 'ann' }), { name: 'NoSuchEntity' })
   assert.equal(await signIn('ann'), 'wrong')
-  await assert.rejects(root('CreateLoginProfile', { UserName: 'ann', Password: 'short' }), { name: 'PasswordPolicyViolation' })
+  await assert.rejects(root('CreateLoginProfile', { UserName: 'ann', Password: 'short' }), {
+    name: 'PasswordPolicyViolation',
+  })
   const made = await root('CreateLoginProfile', { UserName: 'ann', Password: PASSWORD })
   assert.deepEqual([made.text('UserName'), made.text('PasswordResetRequired')], ['ann', 'false'])
-  await assert.rejects(root('CreateLoginProfile', { UserName: 'ann', Password: PASSWORD }), { name: 'EntityAlreadyExists' })
+  await assert.rejects(root('CreateLoginProfile', { UserName: 'ann', Password: PASSWORD }), {
+    name: 'EntityAlreadyExists',
+  })
   assert.equal(await signIn('ann'), 'signed in')
   assert.equal(await signIn('ann', { account: 'default' }), 'signed in')
   assert.equal(await signIn('ann', { account: '000000000002' }), 'wrong')
   assert.equal(await signIn('ann', { password: `${PASSWORD}.` }), 'wrong')
 
   // A user may change her own password without a policy.
-  await assert.rejects(ann('ChangePassword', { OldPassword: 'wrong', NewPassword: 'another good one' }), { name: 'AccessDenied' })
+  await assert.rejects(ann('ChangePassword', { OldPassword: 'wrong', NewPassword: 'another good one' }), {
+    name: 'AccessDenied',
+  })
   await ann('ChangePassword', { OldPassword: PASSWORD, NewPassword: 'another good one' })
   assert.deepEqual([await signIn('ann'), await signIn('ann', { password: 'another good one' })], ['wrong', 'signed in'])
-  for (const action of ['UpdateLoginProfile', 'DeleteLoginProfile', 'GetLoginProfile']) await assert.rejects(ann(action, { UserName: 'ann', Password: PASSWORD }), { name: 'AccessDenied' }, action)
+  for (const action of ['UpdateLoginProfile', 'DeleteLoginProfile', 'GetLoginProfile'])
+    await assert.rejects(ann(action, { UserName: 'ann', Password: PASSWORD }), { name: 'AccessDenied' }, action)
 
   await assert.rejects(root('DeleteUser', { UserName: 'ann' }), { name: 'DeleteConflict' })
   await root('DeleteLoginProfile', { UserName: 'ann' })
@@ -65,7 +77,13 @@ test('with a second factor, a password alone is not enough, and a code is good o
   assert.equal(Buffer.from(made.text('QRCodePNG'), 'base64').subarray(1, 4).toString(), 'PNG')
   const secret = fromBase32(Buffer.from(made.text('Base32StringSeed'), 'base64').toString())
   const code = (steps: number): string => codeOf(secret, stepAt(Date.now()) + steps)
-  const enable = (first: string, second: string): Promise<unknown> => root('EnableMFADevice', { UserName: 'careful', SerialNumber: serial, AuthenticationCode1: first, AuthenticationCode2: second })
+  const enable = (first: string, second: string): Promise<unknown> =>
+    root('EnableMFADevice', {
+      UserName: 'careful',
+      SerialNumber: serial,
+      AuthenticationCode1: first,
+      AuthenticationCode2: second,
+    })
   await assert.rejects(enable(code(0), code(0)), { name: 'InvalidAuthenticationCode' })
   await assert.rejects(enable(code(0), '000000'), { name: 'InvalidAuthenticationCode' })
   assert.equal(await signIn('careful'), 'signed in')
@@ -98,7 +116,14 @@ test('nobody touches the second factors of another account', async () => {
 test('somebody who stole an access key cannot guess the password without end', async () => {
   const thief = rig.as(await rig.user('robbed'))
   await root('CreateLoginProfile', { UserName: 'robbed', Password: PASSWORD })
-  const answers = await Promise.all(Array.from({ length: 30 }, (_, i) => thief('ChangePassword', { OldPassword: `guess ${i}`, NewPassword: PASSWORD }).then(() => 'changed', ({ name }: Error) => name)))
+  const answers = await Promise.all(
+    Array.from({ length: 30 }, (_, i) =>
+      thief('ChangePassword', { OldPassword: `guess ${i}`, NewPassword: PASSWORD }).then(
+        () => 'changed',
+        ({ name }: Error) => name,
+      ),
+    ),
+  )
   assert.deepEqual([...new Set(answers)].sort(), ['AccessDenied', 'TooManyAttempts'])
   assert.ok(answers.filter((answer) => answer === 'AccessDenied').length <= 20)
 })

@@ -27,7 +27,10 @@ export interface IamRig {
 export const allow = (Action: string | string[], Resource: string | string[] = '*', more: object = {}): string =>
   JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action, Resource, ...more }] })
 
-export async function iamRig({ oidcIssuers = [], ...options }: Parameters<typeof startHarness>[0] & { oidcIssuers?: string[] } = {}): Promise<IamRig> {
+export async function iamRig({
+  oidcIssuers = [],
+  ...options
+}: Parameters<typeof startHarness>[0] & { oidcIssuers?: string[] } = {}): Promise<IamRig> {
   const cleanup: (() => unknown)[] = []
   const rig = await directoryRig({ after: (work) => cleanup.push(work) })
   const directory = await rig.open({ usesEveryMs: 50, oidcIssuers })
@@ -36,16 +39,23 @@ export async function iamRig({ oidcIssuers = [], ...options }: Parameters<typeof
   const as = (credentials: IamCredentials | null): IamClient => iamClient(harness.endpoint, credentials)
   const root = as({ accessKeyId: rig.first.accessKey, secretAccessKey: rig.first.secretKey })
   return {
-    rig, harness, directory, root, as,
+    rig,
+    harness,
+    directory,
+    root,
+    as,
     s3: (credentials) => harness.client({ credentials }),
     async user(name, ...actions) {
       await root('CreateUser', { UserName: name })
-      if (actions.length > 0) await root('PutUserPolicy', { UserName: name, PolicyName: 'own', PolicyDocument: allow(actions) })
+      if (actions.length > 0)
+        await root('PutUserPolicy', { UserName: name, PolicyName: 'own', PolicyDocument: allow(actions) })
       const made = await root('CreateAccessKey', { UserName: name })
       return { accessKeyId: made.text('AccessKeyId'), secretAccessKey: made.text('SecretAccessKey') }
     },
     async otherAccount(name) {
-      const { accessKey, secretKey } = await rig.admin(async (client) => createApp(client, keyring, { tenantId: (await createTenant(client, name)).id, name: 'owner', root: true }))
+      const { accessKey, secretKey } = await rig.admin(async (client) =>
+        createApp(client, keyring, { tenantId: (await createTenant(client, name)).id, name: 'owner', root: true }),
+      )
       return { accessKeyId: accessKey, secretAccessKey: secretKey }
     },
     async stop() {
@@ -57,4 +67,7 @@ export async function iamRig({ oidcIssuers = [], ...options }: Parameters<typeof
 
 /** 200: they may s3:ListBucket. 403: they may not, or S3 does not know them. */
 export const statusOf = (s3: S3Client): Promise<number | undefined> =>
-  s3.send(new HeadBucketCommand({ Bucket: BUCKET })).then(({ $metadata }) => $metadata.httpStatusCode, (error: S3ServiceException) => error.$metadata.httpStatusCode)
+  s3.send(new HeadBucketCommand({ Bucket: BUCKET })).then(
+    ({ $metadata }) => $metadata.httpStatusCode,
+    (error: S3ServiceException) => error.$metadata.httpStatusCode,
+  )

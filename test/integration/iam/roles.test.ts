@@ -16,14 +16,21 @@ after(() => iam?.stop())
 
 const refused = (code: string) => ({ name: code })
 const trusting = (AWS: string, more: object = {}): string =>
-  JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Allow', Principal: { AWS }, Action: 'sts:AssumeRole', ...more }] })
+  JSON.stringify({
+    Version: '2012-10-17',
+    Statement: [{ Effect: 'Allow', Principal: { AWS }, Action: 'sts:AssumeRole', ...more }],
+  })
 const arnOf = (role: string): string => `arn:aws:iam::000000000001:role/${role}`
-const credentialsOf = (answer: Answered): Required<IamCredentials> =>
-  ({ accessKeyId: answer.text('AccessKeyId'), secretAccessKey: answer.text('SecretAccessKey'), sessionToken: answer.text('SessionToken') })
+const credentialsOf = (answer: Answered): Required<IamCredentials> => ({
+  accessKeyId: answer.text('AccessKeyId'),
+  secretAccessKey: answer.text('SecretAccessKey'),
+  sessionToken: answer.text('SessionToken'),
+})
 
 async function createRole(name: string, trust: string, ...actions: string[]): Promise<void> {
   await iam.root('CreateRole', { RoleName: name, AssumeRolePolicyDocument: trust })
-  if (actions.length > 0) await iam.root('PutRolePolicy', { RoleName: name, PolicyName: 'own', PolicyDocument: allow(actions) })
+  if (actions.length > 0)
+    await iam.root('PutRolePolicy', { RoleName: name, PolicyName: 'own', PolicyDocument: allow(actions) })
 }
 const assume = async (client: IamClient, role: string, more: Record<string, string> = {}) =>
   credentialsOf(await client('AssumeRole', { RoleArn: arnOf(role), RoleSessionName: 'work', ...more }))
@@ -32,7 +39,10 @@ test('a session has the rights of the role, not those of its user, and ends with
   const key = await iam.user('worker')
   await createRole('lister', trusting('arn:aws:iam::000000000001:user/worker'), 's3:ListBucket')
   const session = await assume(iam.as(key), 'lister')
-  assert.equal((await iam.as(session)('GetCallerIdentity')).text('Arn'), 'arn:aws:sts::000000000001:assumed-role/lister/work')
+  assert.equal(
+    (await iam.as(session)('GetCallerIdentity')).text('Arn'),
+    'arn:aws:sts::000000000001:assumed-role/lister/work',
+  )
   assert.equal(await statusOf(iam.s3(key)), 403)
   assert.equal(await statusOf(iam.s3(session)), 200)
   const url = await getSignedUrl(iam.s3(session), new HeadBucketCommand({ Bucket: BUCKET }))
@@ -61,7 +71,8 @@ test('only whom the trust policy allows gets a role; naming the account leaves i
   await createRole('others', trusting('arn:aws:iam::000000000001:user/first'))
   await assume(trusted, 'shared')
   await assert.rejects(assume(stranger, 'shared'), refused('AccessDenied'))
-  for (const client of [stranger, trusted]) for (const role of ['others', 'missing']) await assert.rejects(assume(client, role), refused('AccessDenied'))
+  for (const client of [stranger, trusted])
+    for (const role of ['others', 'missing']) await assert.rejects(assume(client, role), refused('AccessDenied'))
   await createRole('guarded', trusting('000000000001', { Condition: { StringEquals: { 'sts:ExternalId': 'agreed' } } }))
   await assert.rejects(assume(trusted, 'guarded'), refused('AccessDenied'))
   await assert.rejects(assume(trusted, 'guarded', { ExternalId: 'guessed' }), refused('AccessDenied'))
@@ -80,8 +91,15 @@ test('another account needs both: the trust of the role, and a policy of its own
   await iam.as(owner)('CreateUser', { UserName: 'plain' })
   const made = await iam.as(owner)('CreateAccessKey', { UserName: 'plain' })
   await createRole('for-plain', trusting(`arn:aws:iam::${account}:user/plain`))
-  await assert.rejects(assume(iam.as(credentialsOf(made)), 'for-plain'), refused('InvalidClientTokenId')) // an empty token is no token
-  await assert.rejects(assume(iam.as({ accessKeyId: made.text('AccessKeyId'), secretAccessKey: made.text('SecretAccessKey') }), 'for-plain'), refused('AccessDenied'))
+  // an empty token is no token
+  await assert.rejects(assume(iam.as(credentialsOf(made)), 'for-plain'), refused('InvalidClientTokenId'))
+  await assert.rejects(
+    assume(
+      iam.as({ accessKeyId: made.text('AccessKeyId'), secretAccessKey: made.text('SecretAccessKey') }),
+      'for-plain',
+    ),
+    refused('AccessDenied'),
+  )
 })
 
 test('session policies only take away', async () => {
@@ -107,7 +125,8 @@ test('a token is good for its own key only, for its time only, and cannot be cha
   const { sessionToken } = one
   const middle = sessionToken.length >> 1
   const changed = `${sessionToken.slice(0, middle)}${sessionToken[middle] === 'A' ? 'B' : 'A'}${sessionToken.slice(middle + 1)}`
-  for (const wrong of [two.sessionToken, changed, 'x', '.', 'A'.repeat(9000)]) assert.equal(await statusOf(iam.s3({ ...one, sessionToken: wrong })), 400, wrong.slice(0, 20))
+  for (const wrong of [two.sessionToken, changed, 'x', '.', 'A'.repeat(9000)])
+    assert.equal(await statusOf(iam.s3({ ...one, sessionToken: wrong })), 400, wrong.slice(0, 20))
   assert.equal(await statusOf(iam.s3({ accessKeyId: one.accessKeyId, secretAccessKey: one.secretAccessKey })), 403)
   assert.equal(await statusOf(iam.s3({ ...one, secretAccessKey: two.secretAccessKey })), 403)
   assert.equal(await statusOf(iam.s3(one)), 200)
@@ -115,11 +134,15 @@ test('a token is good for its own key only, for its time only, and cannot be cha
   const late = iam.harness.client({ credentials: one, systemClockOffset: 901_000 })
   await assert.rejects(late.send(new ListObjectsV2Command({ Bucket: BUCKET })), refused('ExpiredToken'))
   nowMs = null
-  for (const DurationSeconds of ['899', '3601', '99999']) await assert.rejects(assume(iam.root, 'timed', { DurationSeconds }), refused('ValidationError'))
+  for (const DurationSeconds of ['899', '3601', '99999'])
+    await assert.rejects(assume(iam.root, 'timed', { DurationSeconds }), refused('ValidationError'))
 })
 
 test('the id of a role is no access key', async () => {
   await createRole('keyless', trusting('000000000001'), 's3:ListBucket')
   const accessKeyId = (await iam.root('GetRole', { RoleName: 'keyless' })).text('RoleId')
-  await assert.rejects(iam.as({ accessKeyId, secretAccessKey: '' })('GetCallerIdentity'), refused('InvalidClientTokenId'))
+  await assert.rejects(
+    iam.as({ accessKeyId, secretAccessKey: '' })('GetCallerIdentity'),
+    refused('InvalidClientTokenId'),
+  )
 })

@@ -21,7 +21,10 @@ let made = 0
  * @param caller the user who will send the call
  */
 export async function sampleOf(
-  iam: IamRig, provider: IdentityProvider, operation: string, caller: string,
+  iam: IamRig,
+  provider: IdentityProvider,
+  operation: string,
+  caller: string,
 ): Promise<Sample> {
   const model = parametersOf(operation)
   const has = (name: string): boolean => model.some((parameter) => parameter.name === name)
@@ -32,20 +35,42 @@ export async function sampleOf(
   })
   /** By the names in the model. A parameter that is not here is not sent. */
   const values: Record<string, string> = {
-    UserName: name, GroupName: name, RoleName: name, PolicyName: name, VirtualMFADeviceName: name,
-    PolicyArn: arn(`policy/${name}`), PermissionsBoundary: arn(`policy/${name}`),
+    UserName: name,
+    GroupName: name,
+    RoleName: name,
+    PolicyName: name,
+    VirtualMFADeviceName: name,
+    PolicyArn: arn(`policy/${name}`),
+    PermissionsBoundary: arn(`policy/${name}`),
     'PolicyArns.arn': arn(`policy/${name}`),
-    RoleArn: arn(`role/${name}`), PolicySourceArn: arn(`user/${name}`), OpenIDConnectProviderArn: providerArn,
+    RoleArn: arn(`role/${name}`),
+    PolicySourceArn: arn(`user/${name}`),
+    OpenIDConnectProviderArn: providerArn,
     PolicyDocument: operation === 'UpdateAssumeRolePolicy' ? trust : allow('s3:GetObject'),
     AssumeRolePolicyDocument: trust,
-    PolicyInputList: allow('s3:*'), ActionNames: 's3:GetObject', 'ContextEntries.ContextKeyName': 'aws:SourceIp',
-    'ContextEntries.ContextKeyValues': '192.0.2.1', 'Tags.Key': 'team', 'Tags.Value': name, TagKeys: 'team',
-    Url: provider.issuer, ClientID: 'second', ThumbprintList: 'a'.repeat(40), Description: name, Status: 'Inactive',
-    VersionId: 'v2', RoleSessionName: 'work', Password: PASSWORD, OldPassword: PASSWORD, NewPassword: `${PASSWORD}!`,
+    PolicyInputList: allow('s3:*'),
+    ActionNames: 's3:GetObject',
+    'ContextEntries.ContextKeyName': 'aws:SourceIp',
+    'ContextEntries.ContextKeyValues': '192.0.2.1',
+    'Tags.Key': 'team',
+    'Tags.Value': name,
+    TagKeys: 'team',
+    Url: provider.issuer,
+    ClientID: 'second',
+    ThumbprintList: 'a'.repeat(40),
+    Description: name,
+    Status: 'Inactive',
+    VersionId: 'v2',
+    RoleSessionName: 'work',
+    Password: PASSWORD,
+    OldPassword: PASSWORD,
+    NewPassword: `${PASSWORD}!`,
     WebIdentityToken: await provider.token({ sub: 'ann', aud: 'anvil' }),
   }
-  const sent = (action: string): Record<string, string> => Object.fromEntries(parametersOf(action)
-    .flatMap((one) => (values[one.name] === undefined ? [] : [[one.sentAs, values[one.name]!]])))
+  const sent = (action: string): Record<string, string> =>
+    Object.fromEntries(
+      parametersOf(action).flatMap((one) => (values[one.name] === undefined ? [] : [[one.sentAs, values[one.name]!]])),
+    )
   /** Calls an operation for the sake of the sample, unless it is the operation of the sample. */
   const prepare = async (action: string, more: Record<string, string> = {}): Promise<void> => {
     if (action !== operation) await iam.root(action, { ...sent(action), ...more })
@@ -77,11 +102,18 @@ export async function sampleOf(
   if (lacking.length > 0) throw new Error(`add a value for ${lacking.map((one) => one.name).join(', ')} to samples.ts`)
   /** The first of these parameters that the operation has says what it is done to. */
   const resources: Record<string, string | undefined> = {
-    GroupName: arn(`group/${name}`), RoleName: values['RoleArn'], RoleArn: values['RoleArn'],
+    GroupName: arn(`group/${name}`),
+    RoleName: values['RoleArn'],
+    RoleArn: values['RoleArn'],
     UserName: arn(`user/${name}`),
-    AccessKeyId: arn(`user/${name}`), PolicySourceArn: arn(`user/${name}`), PolicyArn: values['PolicyArn'],
-    PolicyName: values['PolicyArn'], OpenIDConnectProviderArn: providerArn, Url: providerArn,
-    VirtualMFADeviceName: arn(`mfa/${name}`), SerialNumber: values['SerialNumber'],
+    AccessKeyId: arn(`user/${name}`),
+    PolicySourceArn: arn(`user/${name}`),
+    PolicyArn: values['PolicyArn'],
+    PolicyName: values['PolicyArn'],
+    OpenIDConnectProviderArn: providerArn,
+    Url: providerArn,
+    VirtualMFADeviceName: arn(`mfa/${name}`),
+    SerialNumber: values['SerialNumber'],
   }
   return { parameters: sent(operation), resource: Object.entries(resources).find(([key]) => has(key))?.[1] ?? '*' }
 }

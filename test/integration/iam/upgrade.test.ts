@@ -23,7 +23,10 @@ const query = (text: string): Promise<unknown> => withClient(database, (client) 
 await migrate(database, MIGRATIONS.global, undefined, 12)
 await query(`INSERT INTO tenants (name) VALUES ('default');
   INSERT INTO encryption_keys (key_id, verifier) VALUES ('${keyring.currentKeyId}', 'x')`)
-for (const [key, disabled] of [['ACTIVE', false], ['INACTIVE', true]] as const) {
+for (const [key, disabled] of [
+  ['ACTIVE', false],
+  ['INACTIVE', true],
+] as const) {
   const { keyId, wrapped } = wrapAppSecret(keyring, key, 'secret')
   await query(`INSERT INTO apps (client_id, tenant_id, name, secret_key_id, secret, disabled)
     VALUES ('${key}', 1, '${key}', '${keyId}', '${wrapped}', ${disabled})`)

@@ -28,12 +28,21 @@ test('a policy decides at once what its user may do on S3, and a deny wins', asy
   assert.equal(await statusOf(s3), 403)
   await iam.root('PutUserPolicy', { UserName: 'reader', PolicyName: 'a', PolicyDocument: allow('s3:ListBucket') })
   assert.equal(await statusOf(s3), 200)
-  await iam.root('PutUserPolicy', { UserName: 'reader', PolicyName: 'b', PolicyDocument: allow('s3:*').replace('Allow', 'Deny') })
+  await iam.root('PutUserPolicy', {
+    UserName: 'reader',
+    PolicyName: 'b',
+    PolicyDocument: allow('s3:*').replace('Allow', 'Deny'),
+  })
   assert.equal(await statusOf(s3), 403)
   assert.deepEqual((await iam.root('ListUserPolicies', { UserName: 'reader' })).all('member'), ['a', 'b'])
   await iam.root('DeleteUserPolicy', { UserName: 'reader', PolicyName: 'b' })
   assert.equal(await statusOf(s3), 200)
-  assert.equal(decodeURIComponent((await iam.root('GetUserPolicy', { UserName: 'reader', PolicyName: 'a' })).text('PolicyDocument')), allow('s3:ListBucket'))
+  assert.equal(
+    decodeURIComponent(
+      (await iam.root('GetUserPolicy', { UserName: 'reader', PolicyName: 'a' })).text('PolicyDocument'),
+    ),
+    allow('s3:ListBucket'),
+  )
 })
 
 test('a user has two keys with the same rights; one that is inactive or deleted is refused at once', async () => {
@@ -44,16 +53,24 @@ test('a user has two keys with the same rights; one that is inactive or deleted 
   for (const key of [first, second]) assert.equal(await statusOf(iam.s3(key)), 200)
   await iam.root('UpdateAccessKey', { UserName: 'rotating', AccessKeyId: first.accessKeyId, Status: 'Inactive' })
   assert.equal(await statusOf(iam.s3(first)), 403)
-  assert.deepEqual((await iam.root('ListAccessKeys', { UserName: 'rotating' })).all('Status').sort(), ['Active', 'Inactive'])
+  assert.deepEqual((await iam.root('ListAccessKeys', { UserName: 'rotating' })).all('Status').sort(), [
+    'Active',
+    'Inactive',
+  ])
   await iam.root('DeleteAccessKey', { UserName: 'rotating', AccessKeyId: first.accessKeyId })
-  await assert.rejects(iam.root('DeleteAccessKey', { UserName: 'rotating', AccessKeyId: first.accessKeyId }), refused('NoSuchEntity'))
+  await assert.rejects(
+    iam.root('DeleteAccessKey', { UserName: 'rotating', AccessKeyId: first.accessKeyId }),
+    refused('NoSuchEntity'),
+  )
   assert.equal(await statusOf(iam.s3(second)), 200)
   await assert.rejects(iam.root('DeleteUser', { UserName: 'rotating' }), refused('DeleteConflict'))
 })
 
 test('of many keys made at once, two are left', async () => {
   await iam.root('CreateUser', { UserName: 'crowd' })
-  const results = await Promise.allSettled(Array.from({ length: 6 }, () => iam.root('CreateAccessKey', { UserName: 'crowd' })))
+  const results = await Promise.allSettled(
+    Array.from({ length: 6 }, () => iam.root('CreateAccessKey', { UserName: 'crowd' })),
+  )
   assert.equal(results.filter(({ status }) => status === 'fulfilled').length, 2)
 })
 
@@ -68,10 +85,20 @@ test('the last use of a key is known soon after', async () => {
 
 test('who has no permission learns nothing, and a policy can allow one path only', async () => {
   const user = iam.as(await iam.user('nobody'))
-  for (const [action, parameters] of [['ListUsers', {}], ['GetUser', { UserName: 'first' }], ['GetUser', { UserName: 'missing' }], ['CreateUser', { UserName: 'x' }], ['CreateAccessKey', {}]] as const) {
+  for (const [action, parameters] of [
+    ['ListUsers', {}],
+    ['GetUser', { UserName: 'first' }],
+    ['GetUser', { UserName: 'missing' }],
+    ['CreateUser', { UserName: 'x' }],
+    ['CreateAccessKey', {}],
+  ] as const) {
     await assert.rejects(user(action, parameters), refused('AccessDenied'))
   }
-  await iam.root('PutUserPolicy', { UserName: 'nobody', PolicyName: 'team', PolicyDocument: allow('iam:*', 'arn:aws:iam::000000000001:user/team/*') })
+  await iam.root('PutUserPolicy', {
+    UserName: 'nobody',
+    PolicyName: 'team',
+    PolicyDocument: allow('iam:*', 'arn:aws:iam::000000000001:user/team/*'),
+  })
   await user('CreateUser', { UserName: 'member', Path: '/team/' })
   await assert.rejects(user('CreateUser', { UserName: 'stranger' }), refused('AccessDenied'))
   await assert.rejects(user('UpdateUser', { UserName: 'member', NewPath: '/' }), refused('AccessDenied'))
@@ -81,9 +108,14 @@ test('who has no permission learns nothing, and a policy can allow one path only
 test('nobody else gets a key of the root or changes it', async () => {
   const admin = iam.as(await iam.user('admin', 'iam:*'))
   for (const [action, parameters] of [
-    ['CreateAccessKey', {}], ['DeleteUser', {}], ['UpdateUser', { NewUserName: 'last' }], ['DeleteAccessKey', { AccessKeyId: 'FIRST' }], ['UpdateAccessKey', { AccessKeyId: 'FIRST', Status: 'Inactive' }],
+    ['CreateAccessKey', {}],
+    ['DeleteUser', {}],
+    ['UpdateUser', { NewUserName: 'last' }],
+    ['DeleteAccessKey', { AccessKeyId: 'FIRST' }],
+    ['UpdateAccessKey', { AccessKeyId: 'FIRST', Status: 'Inactive' }],
     ['PutUserPolicy', { PolicyName: 'x', PolicyDocument: allow('s3:*') }],
-  ] as const) await assert.rejects(admin(action, { UserName: 'first', ...parameters }), refused('AccessDenied'), action)
+  ] as const)
+    await assert.rejects(admin(action, { UserName: 'first', ...parameters }), refused('AccessDenied'), action)
   await admin('GetUser', { UserName: 'first' })
 })
 
@@ -118,8 +150,18 @@ test('a request that is not signed, wrong, or too large is refused with the code
   await assert.rejects(iam.root('CreateUser', { UserName: 'a/b' }), refused('ValidationError'))
   await assert.rejects(iam.root('CreateUser', { UserName: 'wrong' }), refused('EntityAlreadyExists'))
   await assert.rejects(iam.root('ListUsers', { MaxItems: '0' }), refused('ValidationError'))
-  await assert.rejects(iam.root('PutUserPolicy', { UserName: 'wrong', PolicyName: 'x', PolicyDocument: '{' }), refused('MalformedPolicyDocument'))
-  await assert.rejects(iam.root('PutUserPolicy', { UserName: 'wrong', PolicyName: 'x', PolicyDocument: allow('s3:*', `arn:aws:s3:::${'x'.repeat(3000)}`) }), refused('MalformedPolicyDocument'))
+  await assert.rejects(
+    iam.root('PutUserPolicy', { UserName: 'wrong', PolicyName: 'x', PolicyDocument: '{' }),
+    refused('MalformedPolicyDocument'),
+  )
+  await assert.rejects(
+    iam.root('PutUserPolicy', {
+      UserName: 'wrong',
+      PolicyName: 'x',
+      PolicyDocument: allow('s3:*', `arn:aws:s3:::${'x'.repeat(3000)}`),
+    }),
+    refused('MalformedPolicyDocument'),
+  )
   await assert.rejects(iam.root('CreateUser', { UserName: 'x'.repeat(200_000) }), refused('EntityTooLarge'))
 })
 
@@ -128,6 +170,9 @@ test('every change is in the audit log with the one who made it, and what was re
   await iam.as(user)('CreateUser', { UserName: 'made-by-auditor' })
   await assert.rejects(iam.as(user)('DeleteUser', { UserName: 'made-by-auditor' }), refused('AccessDenied'))
   const [last, before] = await iam.rig.admin((client) => selectAudit(client))
-  assert.deepEqual([last!.action, last!.actor, last!.details], ['CreateUser', 'arn:aws:iam::000000000001:user/auditor', { UserName: 'made-by-auditor' }])
+  assert.deepEqual(
+    [last!.action, last!.actor, last!.details],
+    ['CreateUser', 'arn:aws:iam::000000000001:user/auditor', { UserName: 'made-by-auditor' }],
+  )
   assert.equal(before!.action, 'CreateAccessKey')
 })

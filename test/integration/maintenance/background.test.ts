@@ -1,4 +1,7 @@
-/** Garbage collection, orphan collection, repair, re-encoding and the closing of groups over real drives and a real Postgres. */
+/**
+ * Garbage collection, orphan collection, repair, re-encoding and the closing of groups over real drives and a real
+ * Postgres.
+ */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -30,8 +33,8 @@ let second: DriveId
 
 before(async () => {
   rig = await startStorage(2)
-  bucket = await rig.bucket();
-  [first, second] = rig.online() as [DriveId, DriveId]
+  bucket = await rig.bucket()
+  ;[first, second] = rig.online() as [DriveId, DriveId]
 })
 after(() => rig.stop())
 
@@ -42,27 +45,56 @@ class PausedGuard extends RemovalGuard {
 }
 
 const cluster = (): ClusterView => ({
-  processId: 'this process', self: HERE, local: rig.online, reachable: rig.online, nodes: () => [HERE], isGone: () => false, freeBytes: () => GIB,
+  processId: 'this process',
+  self: HERE,
+  local: rig.online,
+  reachable: rig.online,
+  nodes: () => [HERE],
+  isGone: () => false,
+  freeBytes: () => GIB,
   placeable: () => rig.online().map((driveId) => ({ driveId, nodeId: HERE, zone: '', totalBytes: GIB })),
 })
 const common = () => {
   const { native, metadata, groups } = rig
   const drives = () => rig.online()
   return {
-    native, metadata, groups, logger, drives, reachable: drives, processId: 'this process', guard: new RemovalGuard({ native, metadata, drives }),
+    native,
+    metadata,
+    groups,
+    logger,
+    drives,
+    reachable: drives,
+    processId: 'this process',
+    guard: new RemovalGuard({ native, metadata, drives }),
   }
 }
-const collectGarbage = (batch?: number) => run(garbageCollection({ ...common(), ...(batch !== undefined && { batch }) }))
+const collectGarbage = (batch?: number) =>
+  run(garbageCollection({ ...common(), ...(batch !== undefined && { batch }) }))
 const collectOrphans = () => run(orphanCollection({ ...common(), minAgeMs: -1000 }))
 const repair = () => run(shardRepair(common()))
-const reencode = (batch?: number) => run(reencoding({ ...common(), cluster: cluster(), delayMs: 0, ...(batch !== undefined && { batch }) }))
-const upkept = () => ({ cluster: cluster(), delayMs: 0, emptyForMs: 3_600_000, database: () => common().guard.database() })
+const reencode = (batch?: number) =>
+  run(reencoding({ ...common(), cluster: cluster(), delayMs: 0, ...(batch !== undefined && { batch }) }))
+const upkept = () => ({
+  cluster: cluster(),
+  delayMs: 0,
+  emptyForMs: 3_600_000,
+  database: () => common().guard.database(),
+})
 const upkeep = async () => {
   await rig.metadata.tidy() // bytes are noted: what has held something stays for a while
-  return run(groupUpkeep({ ...common(), ...upkept(), inUse: () => Promise.resolve(new Set(rig.groups.inUse)), groupsSealed: () => {}, changed: () => {} }))
+  return run(
+    groupUpkeep({
+      ...common(),
+      ...upkept(),
+      inUse: () => Promise.resolve(new Set(rig.groups.inUse)),
+      groupsSealed: () => {},
+      changed: () => {},
+    }),
+  )
 }
 
-const shardsOn = async (driveId: DriveId) => (await rig.native.listShards(driveId, null, 10_000, Date.now() + 1000)).shards
+const shardsOn = async (driveId: DriveId) =>
+  (await rig.native.listShards(driveId, null, 10_000, Date.now() + 1000)).shards
 const shardCount = async () => (await Promise.all(rig.online().map(shardsOn))).flat().length
 
 async function pgOf(key: string): Promise<{ blobId: BlobId; pgId: PgId }> {
@@ -78,7 +110,12 @@ test('what is overwritten or deleted leaves the drives; an aborted upload leaves
   await rig.put(bucket, 'key', bytes(20_000, 2))
   await rig.put(bucket, 'big', bytes(3 * MIB, 3))
   assert.equal(await shardCount(), 6)
-  await run(garbageCollection({ ...common(), guard: new PausedGuard({ native: rig.native, metadata: rig.metadata, drives: () => rig.online() }) }))
+  await run(
+    garbageCollection({
+      ...common(),
+      guard: new PausedGuard({ native: rig.native, metadata: rig.metadata, drives: () => rig.online() }),
+    }),
+  )
   assert.equal(await shardCount(), 6, 'removal is paused')
   await collectGarbage()
   assert.equal(await shardCount(), 4)
@@ -87,8 +124,14 @@ test('what is overwritten or deleted leaves the drives; an aborted upload leaves
   assert.equal(await shardCount(), 2)
 
   const sink = await rig.store.putObject({
-    bucket, key: 'gone', headers: {}, userMetadata: {}, storageClass: 'STANDARD', body: unspecifiedBody(3 * MIB, null),
-    encryption: { kind: 's3' }, condition: {},
+    bucket,
+    key: 'gone',
+    headers: {},
+    userMetadata: {},
+    storageClass: 'STANDARD',
+    body: unspecifiedBody(3 * MIB, null),
+    encryption: { kind: 's3' },
+    condition: {},
   })
   sink.write(bytes(2 * MIB))
   sink.abort()
@@ -102,13 +145,23 @@ test('what is overwritten or deleted leaves the drives; an aborted upload leaves
 test('an upload that takes longer than the age of orphans keeps its shards', async () => {
   const data = bytes(12 * MIB, 3)
   const sink = await rig.store.putObject({
-    bucket, key: 'slow', headers: {}, userMetadata: {}, storageClass: 'STANDARD', body: unspecifiedBody(data.length, null), encryption: { kind: 'bucket-default' }, condition: {},
+    bucket,
+    key: 'slow',
+    headers: {},
+    userMetadata: {},
+    storageClass: 'STANDARD',
+    body: unspecifiedBody(data.length, null),
+    encryption: { kind: 'bucket-default' },
+    condition: {},
   })
   for (let at = 0; at < 10 * MIB; at += MIB) if (!sink.write(data.subarray(at, at + MIB))) await sink.drained()
-  await until('some of it lies on the drives', async () => (await shardsOn(first)).some(({ sealed, bytes: written }) => !sealed && written > 0))
+  await until('some of it lies on the drives', async () =>
+    (await shardsOn(first)).some(({ sealed, bytes: written }) => !sealed && written > 0),
+  )
   await collectOrphans()
   assert.deepEqual(await rig.metadata.condemned.list(10), [])
-  for (let at = 10 * MIB; at < data.length; at += MIB) if (!sink.write(data.subarray(at, at + MIB))) await sink.drained()
+  for (let at = 10 * MIB; at < data.length; at += MIB)
+    if (!sink.write(data.subarray(at, at + MIB))) await sink.drained()
   await sink.finish()
   assert.deepEqual(await rig.get(bucket, 'slow'), data)
   await rig.store.deleteObject(bucket.id, 'slow', {})
@@ -119,8 +172,22 @@ test('shards of a write whose row never came are condemned and removed; the rows
   const blobId = newBlobId()
   const { group, release } = await rig.groups.take(blobId)
   const handle = rig.native.openUpload({
-    bucketId: bucket.id, blobId, pgId: group.id, contentLength: -1, maxBytes: MIB, awsChunked: null, inlineBytes: 0, md5: false, fastDigest: true,
-    sha256: false, checksums: [], expectMd5: '', expectSha256: '', expectChecksum: '', expectChecksumAlgorithm: '', checksumTrailer: '',
+    bucketId: bucket.id,
+    blobId,
+    pgId: group.id,
+    contentLength: -1,
+    maxBytes: MIB,
+    awsChunked: null,
+    inlineBytes: 0,
+    md5: false,
+    fastDigest: true,
+    sha256: false,
+    checksums: [],
+    expectMd5: '',
+    expectSha256: '',
+    expectChecksum: '',
+    expectChecksumAlgorithm: '',
+    checksumTrailer: '',
     dataKey: Buffer.alloc(0),
   })
   rig.native.uploadWrite(handle, bytes(30_000))
@@ -136,7 +203,16 @@ test('shards of a write whose row never came are condemned and removed; the rows
   assert.equal((await rig.metadata.groups.get(group.id))?.state, 'sealed')
   release()
   const elsewhere = metadataWith(rig.metadata, { groups: { closable: () => Promise.resolve([]) } })
-  await run(groupUpkeep({ ...common(), ...upkept(), metadata: elsewhere, inUse: () => Promise.resolve(new Set<PgId>()), groupsSealed: () => {}, changed: () => {} }))
+  await run(
+    groupUpkeep({
+      ...common(),
+      ...upkept(),
+      metadata: elsewhere,
+      inUse: () => Promise.resolve(new Set<PgId>()),
+      groupsSealed: () => {},
+      changed: () => {},
+    }),
+  )
   assert.equal((await rig.metadata.groups.get(group.id))?.state, 'sealed', 'another node has an upload in it')
   await upkeep()
   assert.equal((await rig.metadata.groups.get(group.id))?.state, 'closed')
@@ -190,8 +266,14 @@ test('a shard that is left out waits in the repair queue for its drive', async (
   const third = await rig.addDrive() // 1+2: one may be away
   const data = bytes(5 * MIB, 10)
   const sink = await rig.store.putObject({
-    bucket, key: 'left out', headers: {}, userMetadata: {}, storageClass: 'STANDARD', body: unspecifiedBody(data.length, null),
-    encryption: { kind: 'bucket-default' }, condition: {},
+    bucket,
+    key: 'left out',
+    headers: {},
+    userMetadata: {},
+    storageClass: 'STANDARD',
+    body: unspecifiedBody(data.length, null),
+    encryption: { kind: 'bucket-default' },
+    condition: {},
   })
   if (!sink.write(data.subarray(0, 2 * MIB))) await sink.drained()
   await rig.native.closeDrive(third) // while it is written to
@@ -211,7 +293,9 @@ test('re-encoding goes past what it cannot move, and finds another group where a
   // three drives since the last test: what lies in 1+1 is to be widened
   for (let i = 0; i < 6; i++) await rig.put(bucket, `wide${i}`, bytes(20_000 + i, i))
   await rig.closeDrive(rig.online()[2]!)
-  const away = (await rig.metadata.drives.list()).map((drive) => drive.driveId).find((driveId) => !rig.online().includes(driveId))!
+  const away = (await rig.metadata.drives.list())
+    .map((drive) => drive.driveId)
+    .find((driveId) => !rig.online().includes(driveId))!
   for (let i = 0; i < 6; i++) await rig.put(bucket, `narrow${i}`, bytes(30_000 + i, i))
   // dead, but its row waits for the collector: the first of its group
   const dead = await pgOf('narrow0')
@@ -236,7 +320,9 @@ test('re-encoding goes past what it cannot move, and finds another group where a
   await collectGarbage()
   await collectOrphans()
   for (let i = 1; i < 6; i++) assert.deepEqual(await rig.get(bucket, `narrow${i}`), bytes(30_000 + i, i))
-  const rows = await rig.database.sql<[string]>('SELECT sum(k + m)::int8 FROM blobs JOIN placement_groups ON pg_id = id')
+  const rows = await rig.database.sql<[string]>(
+    'SELECT sum(k + m)::int8 FROM blobs JOIN placement_groups ON pg_id = id',
+  )
   assert.equal(await shardCount(), Number(rows[0]![0]), 'every shard has a row, and every row its shards')
 })
 
@@ -281,12 +367,13 @@ test('what lost its last reference is not repaired: its shards may be gone alrea
   await rig.put(bucket, 'short-lived', bytes(20_000, 2))
   await rig.metadata.repairs.report([{ bucketId: bucket.id, blobId, pgId, index: 0, reason: 'left-out' }])
   const { members, generation } = (await rig.metadata.groups.get(pgId))!
-  for (const [index, driveId] of members.entries()) await rig.native.deleteShards(driveId, [{ bucketId: bucket.id, blobId, pgId, index }], [generation])
+  for (const [index, driveId] of members.entries())
+    await rig.native.deleteShards(driveId, [{ bucketId: bucket.id, blobId, pgId, index }], [generation])
   assert.deepEqual(await repair(), {})
   assert.equal((await rig.metadata.repairs.backlog()).shards, 0)
 })
 
-test('a shard whose drive is away does not stand before others, and what is another node\'s share is left to it', async () => {
+test("a shard whose drive is away does not stand before others, and what is another node's share is left to it", async () => {
   await rig.put(bucket, 'first', bytes(20_000, 5))
   await rig.put(bucket, 'second', bytes(20_000, 6))
   const [one, two] = [await pgOf('first'), await pgOf('second')]
@@ -308,7 +395,9 @@ test('a shard whose drive is away does not stand before others, and what is anot
 test('what is reported of a group that the blob has left is forgotten, and nothing is written there', async () => {
   await rig.put(bucket, 'elsewhere', bytes(20_000, 4))
   const { blobId, pgId } = await pgOf('elsewhere')
-  const other = (await rig.metadata.groups.list()).find(({ id, members }) => id !== pgId && members.every((driveId) => rig.online().includes(driveId)))!
+  const other = (await rig.metadata.groups.list()).find(
+    ({ id, members }) => id !== pgId && members.every((driveId) => rig.online().includes(driveId)),
+  )!
   const before = await shardCount()
   await rig.metadata.repairs.report([{ bucketId: bucket.id, blobId, pgId: other.id, index: 0, reason: 'crc' }])
   assert.deepEqual(await repair(), {})
@@ -322,10 +411,18 @@ test('a shard that is missing where its blob was before is no damage; one that i
   const damage = new DamageReports(rig.metadata, logger)
   const missing = { bucketId: bucket.id, blobId, index: 1, driveId: first, reason: 'missing' } as const
   const unknown = newBlobId()
-  for (const one of [{ ...missing, pgId: pgId + 1_000_000 }, { ...missing, pgId, blobId: unknown }, { ...missing, pgId }]) damage.add(one)
+  for (const one of [
+    { ...missing, pgId: pgId + 1_000_000 },
+    { ...missing, pgId, blobId: unknown },
+    { ...missing, pgId },
+  ])
+    damage.add(one)
   await damage.flush()
   assert.deepEqual(damage.counters, { crc: 0, missing: 1, io: 0 })
-  assert.deepEqual((await rig.metadata.repairs.list(10, null)).map((entry) => [entry.blobId, entry.pgId, entry.index]), [[blobId, pgId, 1]])
+  assert.deepEqual(
+    (await rig.metadata.repairs.list(10, null)).map((entry) => [entry.blobId, entry.pgId, entry.index]),
+    [[blobId, pgId, 1]],
+  )
   await repair()
 })
 
@@ -343,14 +440,18 @@ test('a drive on which work fails keeps no other one from it, and one that went 
   assert.ok(progress.counters['shards']! >= 2, 'the drives behind it were read')
   await assert.rejects(compaction({ native, drives }).round(progress, new AbortController().signal), new RegExp(absent))
   assert.equal(progress.counters['bytes moved'], 0, 'the drives behind it were looked at')
-  await assert.rejects(orphanCollection({ ...common(), drives, minAgeMs: -1000 }).round(progress, new AbortController().signal), new RegExp(absent))
+  await assert.rejects(
+    orphanCollection({ ...common(), drives, minAgeMs: -1000 }).round(progress, new AbortController().signal),
+    new RegExp(absent),
+  )
   assert.ok(progress.counters['records looked at']! >= 2)
 
   let there = drives
   const hurried = scrubbing({ native, drives: () => there(), periodMs: 3_600_000 })
   hurried.hurry()
   there = rig.online
-  for (let rounds = 0; await hurried.round(progress, new AbortController().signal); rounds++) assert.ok(rounds < 100, 'it waits for a drive that is not there')
+  for (let rounds = 0; await hurried.round(progress, new AbortController().signal); rounds++)
+    assert.ok(rounds < 100, 'it waits for a drive that is not there')
 })
 
 test('garbage in a group that is not known stays, and does not stand before the rest', async () => {
@@ -363,7 +464,9 @@ test('garbage in a group that is not known stays, and does not stand before the 
   const [mine, unknown] = [await placed('mine'), await placed('unknown')]
   const held = async ({ blobId, pgId }: typeof mine): Promise<'all' | 'none' | 'some'> => {
     const { members } = (await rig.metadata.groups.get(pgId))!
-    const all = await Promise.all(members.map((driveId, index) => rig.native.hasShards(driveId, [{ bucketId: bucket.id, blobId, pgId, index }])))
+    const all = await Promise.all(
+      members.map((driveId, index) => rig.native.hasShards(driveId, [{ bucketId: bucket.id, blobId, pgId, index }])),
+    )
     return all.flat().every(Boolean) ? 'all' : all.flat().some(Boolean) ? 'some' : 'none'
   }
   for (const key of ['mine', 'unknown']) await rig.store.deleteObject(bucket.id, key, {})

@@ -1,4 +1,6 @@
-/** The background work of an import. Meanwhile, the old store refuses some objects, changes others, and gets new ones. */
+/**
+ * The background work of an import. Meanwhile, the old store refuses some objects, changes others, and gets new ones.
+ */
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, test } from 'node:test'
@@ -18,27 +20,61 @@ after(() => t.stop())
 
 test('refused objects do not stop an import, and it ends when both stores were compared', async () => {
   /** ETags by key. */
-  const old = new Map([['a', '1'], ['b', '1'], ['c', '1'], ['d', '1'], ['k'.repeat(1025), '1']])
-  /** So many refusals that the import believes the old store to be unreachable. It must still copy the other objects. */
+  const old = new Map([
+    ['a', '1'],
+    ['b', '1'],
+    ['c', '1'],
+    ['d', '1'],
+    ['k'.repeat(1025), '1'],
+  ])
+  /**
+   * So many refusals that the import believes the old store to be unreachable. It must still copy the other objects.
+   */
   const archived = Array.from({ length: 100 }, (_, i) => `archived ${i}`)
   for (const key of archived) old.set(key, '1')
   const refused = new Set(['b', ...archived])
   const bucketId = await t.bucket()
-  const from = { id: randomUUID(), endpoint: '', region: '', bucket: '', accessKey: '', secretKey: { keyId: '', wrapped: '' }, versions: false, rate: null }
+  const from = {
+    id: randomUUID(),
+    endpoint: '',
+    region: '',
+    bucket: '',
+    accessKey: '',
+    secretKey: { keyId: '', wrapped: '' },
+    versions: false,
+    rate: null,
+  }
   let configured = [{ id: bucketId, name: 'new', configuration: { import: from } } as unknown as Bucket]
   const happened: Happening[] = []
-  const keys: ImportSource['keys'] = () => Promise.resolve({ keys: [...old].map(([key, etag]) => ({ key, current: { size: 1, etag, modifiedMs: 0, storageClass: 'STANDARD' } })), next: null })
+  const keys: ImportSource['keys'] = () =>
+    Promise.resolve({
+      keys: [...old].map(([key, etag]) => ({
+        key,
+        current: { size: 1, etag, modifiedMs: 0, storageClass: 'STANDARD' },
+      })),
+      next: null,
+    })
   const task = bucketImports({
-    metadata: t.metadata, region: '', logger: silent, cluster: { self: 'node' as NodeId, nodes: () => ['node' as NodeId], processId: randomUUID() },
+    metadata: t.metadata,
+    region: '',
+    logger: silent,
+    cluster: { self: 'node' as NodeId, nodes: () => ['node' as NodeId], processId: randomUUID() },
     journal: { note: (happening) => void happened.push(happening) },
     directory: { ...directoryOf(() => configured), configureBucket: () => Promise.resolve(void (configured = [])) },
     importer: {
-      sourceOf: () => ({ keys, list: () => Promise.resolve({ entries: [], truncated: false }) }) as unknown as ImportSource,
+      sourceOf: () =>
+        ({ keys, list: () => Promise.resolve({ entries: [], truncated: false }) }) as unknown as ImportSource,
       isThere: () => Promise.resolve(true),
       settle: () => Promise.resolve(),
       async bring(_, key) {
         if (refused.has(key)) throw new AnvilError('SourceUnavailable', 'AccessDenied')
-        return (await t.metadata.imports.adopt({ bucketId, key, modifiedMs: 0, versionId: null }, inlineRecord(bucketId, key, 'x', { etag: old.get(key)! }), [])) ? 1 : null
+        return (await t.metadata.imports.adopt(
+          { bucketId, key, modifiedMs: 0, versionId: null },
+          inlineRecord(bucketId, key, 'x', { etag: old.get(key)! }),
+          [],
+        ))
+          ? 1
+          : null
       },
     },
   })
@@ -50,7 +86,10 @@ test('refused objects do not stop an import, and it ends when both stores were c
   const waiting = await until('only refused objects are left', async () => {
     await rounds()
     const now = await state()
-    return now.report.left?.objects === refused.size && /101 could not be copied yet, the first is "archived 0": AccessDenied/.test(now.report.now!) ? now : null
+    return now.report.left?.objects === refused.size &&
+      /101 could not be copied yet, the first is "archived 0": AccessDenied/.test(now.report.now!)
+      ? now
+      : null
   })
   assert.equal(waiting.phase, 'copying')
   assert.deepEqual(waiting.report.refused, { objects: 1, examples: ['k'.repeat(1025)] })
@@ -62,10 +101,24 @@ test('refused objects do not stop an import, and it ends when both stores were c
   await rounds()
   const { phase, report } = await state()
   assert.equal(phase, 'ended')
-  assert.deepEqual(report.compared, { equal: 3 + archived.length, changedHere: 1, changedThere: 1, examples: ['d'], missing: 1 })
-  assert.deepEqual(await Promise.all(['a', 'b', 'c', 'd', 'e'].map(async (key) => (await t.metadata.objects.head(bucketId, key))?.etag)), ['1', '1', 'new', '1', '1'])
+  assert.deepEqual(report.compared, {
+    equal: 3 + archived.length,
+    changedHere: 1,
+    changedThere: 1,
+    examples: ['d'],
+    missing: 1,
+  })
+  assert.deepEqual(
+    await Promise.all(
+      ['a', 'b', 'c', 'd', 'e'].map(async (key) => (await t.metadata.objects.head(bucketId, key))?.etag),
+    ),
+    ['1', '1', 'new', '1', '1'],
+  )
   assert.deepEqual(configured, [])
-  assert.deepEqual(happened.map(({ kind }) => kind), ['import-ended'])
+  assert.deepEqual(
+    happened.map(({ kind }) => kind),
+    ['import-ended'],
+  )
 })
 
 test('objects that fail slowly again and again do not keep another one from its second attempt', async ({ mock }) => {
@@ -74,13 +127,23 @@ test('objects that fail slowly again and again do not keep another one from its 
   mock.method(process.hrtime, 'bigint', () => realNs() + aheadNs)
   const hanging = Array.from({ length: 16 }, (_, i) => `hangs ${i}`)
   const bucketId = await t.bucket()
-  const configured = [{ id: bucketId, name: 'new', configuration: { import: { id: randomUUID(), versions: false, rate: null } } } as unknown as Bucket]
+  const configured = [
+    {
+      id: bucketId,
+      name: 'new',
+      configuration: { import: { id: randomUUID(), versions: false, rate: null } },
+    } as unknown as Bucket,
+  ]
   const current = { size: 1, etag: '1', modifiedMs: 0, storageClass: 'STANDARD' }
-  const keys: ImportSource['keys'] = () => Promise.resolve({ keys: [...hanging, 'last'].map((key) => ({ key, current })), next: null })
+  const keys: ImportSource['keys'] = () =>
+    Promise.resolve({ keys: [...hanging, 'last'].map((key) => ({ key, current })), next: null })
   const stopping = new AbortController()
   const attempts = { hanging: 0, last: 0 }
   const task = bucketImports({
-    metadata: t.metadata, region: '', logger: silent, cluster: { self: 'node' as NodeId, nodes: () => ['node' as NodeId], processId: randomUUID() },
+    metadata: t.metadata,
+    region: '',
+    logger: silent,
+    cluster: { self: 'node' as NodeId, nodes: () => ['node' as NodeId], processId: randomUUID() },
     journal: { note() {} },
     directory: { ...directoryOf(() => configured), configureBucket: () => Promise.resolve() },
     importer: {

@@ -1,4 +1,7 @@
-/** Buckets move between two databases of a region, over the same drives, while clients use them (docs/design/bucket-moves.md). */
+/**
+ * Buckets move between two databases of a region, over the same drives, while clients use them
+ * (docs/design/bucket-moves.md).
+ */
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, test } from 'node:test'
@@ -40,15 +43,28 @@ const directory: BucketMoveOptions['directory'] = {
     homes.set(bucketId, number)
     if (wanted.get(bucketId) === number) wanted.delete(bucketId)
   },
-  bucketWithId: async (bucketId) => (homes.has(bucketId) ? ({ id: bucketId, ...(homes.get(bucketId) === 1 ? { database: OTHER } : {}) } as Bucket) : null),
+  bucketWithId: async (bucketId) =>
+    homes.has(bucketId)
+      ? ({ id: bucketId, ...(homes.get(bucketId) === 1 ? { database: OTHER } : {}) } as Bucket)
+      : null,
 }
 
 /** A gateway thread with connections of its own, which always asks the database that it knows from the beginning. */
 async function thread(): Promise<{ first: AnvilObjectStore; close(): Promise<void> }> {
-  const own = [await rig.database.another(), await openObjectMetadata({ connection: secondConfig, logger: silent, tidyEveryMs: 0 })] as const
-  const following = own.map((metadata, number) => followingMoves(metadata, { number, metadataIn: async (other) => own[other]! }))
+  const own = [
+    await rig.database.another(),
+    await openObjectMetadata({ connection: secondConfig, logger: silent, tidyEveryMs: 0 }),
+  ] as const
+  const following = own.map((metadata, number) =>
+    followingMoves(metadata, { number, metadataIn: async (other) => own[other]! }),
+  )
   const storages = following.map((metadata) => ({ metadata, groups: rig.thread(metadata).groups }))
-  const store = rig.thread(following[0], rig.native, ({ database }) => storages[database?.number ?? 0]!, (database) => storages[database]!.groups).store
+  const store = rig.thread(
+    following[0],
+    rig.native,
+    ({ database }) => storages[database?.number ?? 0]!,
+    (database) => storages[database]!.groups,
+  ).store
   return { first: store, close: async () => own[1].close() }
 }
 
@@ -64,10 +80,12 @@ before(async () => {
   await Promise.all([first.end(), client.end()])
   second = await openObjectMetadata({ connection: secondConfig, logger: silent, tidyEveryMs: 0 })
   const all = [rig.metadata, second]
-  places = new Map(all.map((metadata, number) => {
-    const following = followingMoves(metadata, { number, metadataIn: async (other) => all[other]! })
-    return [number, { metadata: following, groups: rig.thread(following).groups }]
-  }))
+  places = new Map(
+    all.map((metadata, number) => {
+      const following = followingMoves(metadata, { number, metadataIn: async (other) => all[other]! })
+      return [number, { metadata: following, groups: rig.thread(following).groups }]
+    }),
+  )
 })
 after(async () => {
   await second?.close()
@@ -75,7 +93,15 @@ after(async () => {
 })
 
 const mover = (databases: ReadonlyMap<number, MovePlace> = places, orders = directory) =>
-  bucketMoves({ native: rig.native, directory: orders, region: 'local', databases, pace: { take: () => Promise.resolve(true) }, logger, journal: { note() {} } })
+  bucketMoves({
+    native: rig.native,
+    directory: orders,
+    region: 'local',
+    databases,
+    pace: { take: () => Promise.resolve(true) },
+    logger,
+    journal: { note() {} },
+  })
 
 async function move(bucket: Bucket, to: number): Promise<void> {
   wanted.set(bucket.id, to)
@@ -94,7 +120,19 @@ async function newBucket(): Promise<Bucket> {
 
 async function put(store: AnvilObjectStore, bucket: Bucket, key: string, data: Buffer): Promise<void> {
   const body = unspecifiedBody(data.length, null)
-  await feed(await store.putObject({ bucket, key, headers: {}, userMetadata: {}, storageClass: 'STANDARD', body, encryption: { kind: 's3' }, condition: {} }), data)
+  await feed(
+    await store.putObject({
+      bucket,
+      key,
+      headers: {},
+      userMetadata: {},
+      storageClass: 'STANDARD',
+      body,
+      encryption: { kind: 's3' },
+      condition: {},
+    }),
+    data,
+  )
 }
 const get = async (store: AnvilObjectStore, bucket: Bucket, key: string): Promise<Buffer> =>
   collect(await store.getObject({ bucket, key, conditions: {}, range: { kind: 'whole' }, readKey: null }))
@@ -105,7 +143,15 @@ async function collectGarbage(minAgeMs = -1000): Promise<void> {
     const guard = new RemovalGuard({ native: rig.native, database: number, metadata, drives: rig.online })
     const common = { native: rig.native, metadata, groups, guard, reachable: rig.online }
     await run(garbageCollection({ ...common, logger, drives: rig.online }))
-    await run(orphanCollection({ ...common, drives: rig.online, isOwn: ({ pgId }) => databaseOf(pgId) === number, minAgeMs, processId: 'collector' }))
+    await run(
+      orphanCollection({
+        ...common,
+        drives: rig.online,
+        isOwn: ({ pgId }) => databaseOf(pgId) === number,
+        minAgeMs,
+        processId: 'collector',
+      }),
+    )
   }
 }
 
@@ -113,10 +159,22 @@ const rowsOf = async (config: pg.ClientConfig, bucketId: BucketId): Promise<numb
   const client = new pg.Client(config)
   await client.connect()
   try {
-    const tables = ['objects', 'object_versions', 'parts', 'manifests', 'uploads', 'events', 'bucket_usage', 'bucket_changes', 'bucket_imports', 'import_keys']
+    const tables = [
+      'objects',
+      'object_versions',
+      'parts',
+      'manifests',
+      'uploads',
+      'events',
+      'bucket_usage',
+      'bucket_changes',
+      'bucket_imports',
+      'import_keys',
+    ]
     const { rows } = await client.query<{ count: number }>(
       `SELECT (${tables.map((table) => `(SELECT count(*) FROM ${table} WHERE bucket_id = $1)`).join(' + ')} + (SELECT count(*) FROM blobs WHERE bucket_id = $1 AND refs > 0)
-        + (SELECT count(*) FROM pg_trigger WHERE tgname LIKE 'bucket_' || $1 || '_%'))::int4 AS count`, [bucketId],
+        + (SELECT count(*) FROM pg_trigger WHERE tgname LIKE 'bucket_' || $1 || '_%'))::int4 AS count`,
+      [bucketId],
     )
     return rows[0]!.count
   } finally {
@@ -138,7 +196,11 @@ test('the ids of events rise from move to move, also if no event waits', async (
     await events.done(batch)
   }
   await close()
-  assert.deepEqual(ids.map((id, at) => id > (ids[at - 1] ?? 0)), [true, true, true, true], ids.join())
+  assert.deepEqual(
+    ids.map((id, at) => id > (ids[at - 1] ?? 0)),
+    [true, true, true, true],
+    ids.join(),
+  )
 })
 
 test('everything in a bucket moves, there and back, and nothing stays', async () => {
@@ -146,15 +208,55 @@ test('everything in a bucket moves, there and back, and nothing stays', async ()
   const { first: store, close } = await thread()
   const data = { inline: bytes(100, 1), blob: bytes(100_000, 2), large: bytes(5_000_000, 3) }
   for (const [key, body] of Object.entries(data)) await put(store, bucket, key, body)
-  await store.copyObject({ source: { bucket, key: 'blob', conditions: {}, readKey: null }, bucket, key: 'copy', replace: null, storageClass: null, checksumAlgorithm: null, encryption: { kind: 'bucket-default' }, condition: {} })
+  await store.copyObject({
+    source: { bucket, key: 'blob', conditions: {}, readKey: null },
+    bucket,
+    key: 'copy',
+    replace: null,
+    storageClass: null,
+    checksumAlgorithm: null,
+    encryption: { kind: 'bucket-default' },
+    condition: {},
+  })
   await rig.metadata.events.listen(bucket.id, 'somebody')
   await put(store, bucket, 'told', data.inline)
   const upload = async (key: string) => {
-    const { uploadId } = await store.createUpload({ bucket, key, initiator: '', headers: {}, userMetadata: {}, storageClass: 'STANDARD', checksumAlgorithm: null, checksumType: null, encryption: { kind: 's3' } })
-    const { etag } = await feed(await store.uploadPart({ bucket, key, uploadId, partNumber: 1, body: unspecifiedBody(data.blob.length, null), readKey: null }), data.blob)
-    return () => store.completeUpload({ bucket, key, uploadId, parts: [{ partNumber: 1, etag }], checksum: null, objectSize: null, condition: {} })
+    const { uploadId } = await store.createUpload({
+      bucket,
+      key,
+      initiator: '',
+      headers: {},
+      userMetadata: {},
+      storageClass: 'STANDARD',
+      checksumAlgorithm: null,
+      checksumType: null,
+      encryption: { kind: 's3' },
+    })
+    const { etag } = await feed(
+      await store.uploadPart({
+        bucket,
+        key,
+        uploadId,
+        partNumber: 1,
+        body: unspecifiedBody(data.blob.length, null),
+        readKey: null,
+      }),
+      data.blob,
+    )
+    return () =>
+      store.completeUpload({
+        bucket,
+        key,
+        uploadId,
+        parts: [{ partNumber: 1, etag }],
+        checksum: null,
+        objectSize: null,
+        condition: {},
+      })
   }
-  await (await upload('parts'))()
+  await (
+    await upload('parts')
+  )()
   const complete = await upload('in progress')
   await rig.metadata.buckets.setVersioning(bucket.id, 'Enabled')
   await put(store, bucket, 'blob', data.large)
@@ -167,20 +269,39 @@ test('everything in a bucket moves, there and back, and nothing stays', async ()
   await rig.metadata.imports.note(bucket.id, importId, { phase: 'ended', place: '', report: {} })
 
   const usage = (await rig.metadata.buckets.usage()).get(bucket.id)
-  const versions = await rig.metadata.versions.list({ bucketId: bucket.id, prefix: '', delimiter: '', keyAfter: '', limit: 100 })
+  const versions = await rig.metadata.versions.list({
+    bucketId: bucket.id,
+    prefix: '',
+    delimiter: '',
+    keyAfter: '',
+    limit: 100,
+  })
   for (const to of [1, 0]) {
     await move(bucket, to)
     assert.equal(homes.get(bucket.id), to)
     await collectGarbage()
-    assert.equal(await rowsOf([secondConfig, rig.database.postgres.config][to]!, bucket.id), 0, 'nothing stays in the old database')
+    assert.equal(
+      await rowsOf([secondConfig, rig.database.postgres.config][to]!, bucket.id),
+      0,
+      'nothing stays in the old database',
+    )
     const { metadata } = places.get(to)!
     assert.deepEqual((await metadata.buckets.usage()).get(bucket.id), usage)
-    assert.deepEqual((await metadata.versions.list({ bucketId: bucket.id, prefix: '', delimiter: '', keyAfter: '', limit: 100 })), versions)
+    assert.deepEqual(
+      await metadata.versions.list({ bucketId: bucket.id, prefix: '', delimiter: '', keyAfter: '', limit: 100 }),
+      versions,
+    )
     assert.deepEqual((await metadata.checks.accounts(bucket.id, false)).findings, [])
     assert.equal((await metadata.lifecycle.passes([bucket.id])).passes.get(bucket.id)?.name, 'pass')
     assert.equal((await metadata.inventories.written([bucket.id])).written.length, 1)
     assert.equal((await metadata.imports.progress()).get(bucket.id)?.phase, 'ended')
-    for (const [key, body] of Object.entries({ ...data, blob: data.large, copy: data.blob, parts: data.blob, told: data.inline })) {
+    for (const [key, body] of Object.entries({
+      ...data,
+      blob: data.large,
+      copy: data.blob,
+      parts: data.blob,
+      told: data.inline,
+    })) {
       assert.deepEqual(await get(store, bucket, key), body, `${key} in database ${to}`)
     }
   }
@@ -188,7 +309,10 @@ test('everything in a bucket moves, there and back, and nothing stays', async ()
   await complete()
   assert.deepEqual(await get(store, bucket, 'in progress'), data.blob)
   const told = await second.events.take('somebody', 'holder', 10, 1000)
-  assert.deepEqual(told?.events.map(({ key }) => key), ['told', 'parts', 'blob', 'in progress'])
+  assert.deepEqual(
+    told?.events.map(({ key }) => key),
+    ['told', 'parts', 'blob', 'in progress'],
+  )
   await close()
 })
 
@@ -254,9 +378,19 @@ test('clients write and read meanwhile: no write fails or is lost, and nobody re
   await clients
   t.diagnostic(`${writes} writes; the slowest three took ${Math.round(longestMs)} ms`)
   const { first: store } = threads[0]
-  for (const [key, version] of acknowledged.entries()) assert.deepEqual(await get(store, bucket, `key${key}`), bodyOf(key, version))
-  const { entries } = await store.listObjects({ bucketId: bucket.id, prefix: '', delimiter: '', after: '', limit: 1000 })
-  assert.deepEqual(entries.map((entry) => entry.kind === 'object' && entry.key), acknowledged.map((_, key) => `key${key}`))
+  for (const [key, version] of acknowledged.entries())
+    assert.deepEqual(await get(store, bucket, `key${key}`), bodyOf(key, version))
+  const { entries } = await store.listObjects({
+    bucketId: bucket.id,
+    prefix: '',
+    delimiter: '',
+    after: '',
+    limit: 1000,
+  })
+  assert.deepEqual(
+    entries.map((entry) => entry.kind === 'object' && entry.key),
+    acknowledged.map((_, key) => `key${key}`),
+  )
   assert.deepEqual((await second.checks.accounts(bucket.id, false)).findings, [])
   for (const { close } of threads) await close()
 })
@@ -267,13 +401,22 @@ test('a connection that does not end delays the move, and writers go on', async 
   const client = new pg.Client(rig.database.postgres.config)
   client.on('error', () => {}) // the move ends this connection
   await client.connect()
-  const { rows: [hung] } = await client.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')
+  const {
+    rows: [hung],
+  } = await client.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')
   process.kill(hung!.pid, 'SIGSTOP')
   const said: string[] = []
   wanted.set(bucket.id, 1)
-  const moving = run(mover(places, { ...directory, noteBucketMove: (id, state) => (said.push(state), directory.noteBucketMove(id, state)) }))
+  const moving = run(
+    mover(places, {
+      ...directory,
+      noteBucketMove: (id, state) => (said.push(state), directory.noteBucketMove(id, state)),
+    }),
+  )
   try {
-    await until('the move has let the writers go on', () => said.some((state) => state.startsWith('writes could not be stopped')))
+    await until('the move has let the writers go on', () =>
+      said.some((state) => state.startsWith('writes could not be stopped')),
+    )
     await put(store, bucket, 'key', bytes(100, 1))
     assert.equal(homes.get(bucket.id), 0)
   } finally {
@@ -288,16 +431,34 @@ test('a connection that does not end delays the move, and writers go on', async 
 
 /** The steps of a move that change something. */
 const STEPS: readonly (keyof BucketMoveTable)[] = [
-  'expect', 'takeOver', 'track', 'clear', 'receive', 'receiveBlobs', 'forgetChanges', 'stop', 'disconnectAll', 'open', 'untrack', 'finish',
+  'expect',
+  'takeOver',
+  'track',
+  'clear',
+  'receive',
+  'receiveBlobs',
+  'forgetChanges',
+  'stop',
+  'disconnectAll',
+  'open',
+  'untrack',
+  'finish',
 ]
 
 /** The same table, but `act` decides when each call runs. */
-const around = <Table extends object>(table: Table, act: (name: PropertyKey, call: () => Promise<unknown>) => Promise<unknown>): Table => new Proxy(table, {
-  get(_, name) {
-    const value: unknown = Reflect.get(table, name)
-    return typeof value === 'function' ? (...parameters: unknown[]) => act(name, async () => (value as (...all: unknown[]) => unknown).apply(table, parameters)) : value
-  },
-})
+const around = <Table extends object>(
+  table: Table,
+  act: (name: PropertyKey, call: () => Promise<unknown>) => Promise<unknown>,
+): Table =>
+  new Proxy(table, {
+    get(_, name) {
+      const value: unknown = Reflect.get(table, name)
+      return typeof value === 'function'
+        ? (...parameters: unknown[]) =>
+            act(name, async () => (value as (...all: unknown[]) => unknown).apply(table, parameters))
+        : value
+    },
+  })
 
 test('a mover may die at any step: the next one ends its work, and writers go on', async () => {
   const bucket = await newBucket()
@@ -308,26 +469,45 @@ test('a mover may die at any step: the next one ends its work, and writers go on
   for (const step of STEPS) {
     to = 1 - to
     let isDead = false
-    const dying = <Table extends object>(table: Table): Table => around(table, async (name, call) => {
-      const answer = isDead ? null : await call()
-      isDead ||= name === step
-      if (isDead) throw new Error('killed')
-      return answer
-    })
-    const databases = new Map([...places].map(([number, { metadata, groups }]) =>
-      [number, { groups, metadata: { ...metadata, bucketMoves: dying(metadata.bucketMoves), buckets: dying(metadata.buckets) } }]))
+    const dying = <Table extends object>(table: Table): Table =>
+      around(table, async (name, call) => {
+        const answer = isDead ? null : await call()
+        isDead ||= name === step
+        if (isDead) throw new Error('killed')
+        return answer
+      })
+    const databases = new Map(
+      [...places].map(([number, { metadata, groups }]) => [
+        number,
+        {
+          groups,
+          metadata: { ...metadata, bucketMoves: dying(metadata.bucketMoves), buckets: dying(metadata.buckets) },
+        },
+      ]),
+    )
     wanted.set(bucket.id, to)
     // Something changes during the copy, so there is something to catch up with.
     let late: Promise<void> | null = null
     const pace = { take: () => (late ??= put(store, bucket, 'late', data)).then(() => true) }
     const task = bucketMoves({
-      native: rig.native, directory: dying(directory), region: 'local', databases, pace, logger, journal: { note() {} },
+      native: rig.native,
+      directory: dying(directory),
+      region: 'local',
+      databases,
+      pace,
+      logger,
+      journal: { note() {} },
     })
     await assert.rejects(run(task), /killed/, `${step} is not reached`)
     await move(bucket, to)
     await put(store, bucket, `after ${step}`, data)
-    for (const key of ['key', 'late', `after ${step}`]) assert.deepEqual(await get(store, bucket, key), data, `${key}, killed after ${step}`)
-    assert.deepEqual((await places.get(to)!.metadata.checks.accounts(bucket.id, false)).findings, [], `killed after ${step}`)
+    for (const key of ['key', 'late', `after ${step}`])
+      assert.deepEqual(await get(store, bucket, key), data, `${key}, killed after ${step}`)
+    assert.deepEqual(
+      (await places.get(to)!.metadata.checks.accounts(bucket.id, false)).findings,
+      [],
+      `killed after ${step}`,
+    )
   }
   await close()
 })
@@ -340,13 +520,15 @@ test('a mover that was paused and wakes up after the next one changes nothing', 
   for (const step of ['clear', 'receive', 'setReferences', 'stop', 'open'] as const) {
     to = 1 - to
     const gate = new Gate()
-    const databases = new Map([...places].map(([number, { metadata, groups }]) => {
-      const paused = around(metadata.bucketMoves, async (name, call) => {
-        if (name === step) await gate.pass()
-        return call()
-      })
-      return [number, { groups, metadata: { ...metadata, bucketMoves: paused } }]
-    }))
+    const databases = new Map(
+      [...places].map(([number, { metadata, groups }]) => {
+        const paused = around(metadata.bucketMoves, async (name, call) => {
+          if (name === step) await gate.pass()
+          return call()
+        })
+        return [number, { groups, metadata: { ...metadata, bucketMoves: paused } }]
+      }),
+    )
     wanted.set(bucket.id, to)
     const late = run(mover(databases))
     await gate.reachedBy(late)
@@ -357,7 +539,11 @@ test('a mover that was paused and wakes up after the next one changes nothing', 
     await late
     assert.equal(homes.get(bucket.id), to)
     assert.deepEqual(await get(store, bucket, 'key'), data, `paused before ${step}`)
-    assert.deepEqual((await places.get(to)!.metadata.checks.accounts(bucket.id, false)).findings, [], `paused before ${step}`)
+    assert.deepEqual(
+      (await places.get(to)!.metadata.checks.accounts(bucket.id, false)).findings,
+      [],
+      `paused before ${step}`,
+    )
   }
   await close()
 })

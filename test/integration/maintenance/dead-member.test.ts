@@ -1,6 +1,6 @@
 /**
- * Six drives, 4+2, and one of them dies for good with no seventh there: over real drives and a real Postgres, what lies in
- * its groups is re-encoded into the widest code of the five, and back when it returns.
+ * Six drives, 4+2, and one of them dies for good with no seventh there: over real drives and a real Postgres, what lies
+ * in its groups is re-encoded into the widest code of the five, and back when it returns.
  */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
@@ -36,7 +36,12 @@ before(async () => {
 after(() => rig.stop())
 
 const cluster: ClusterView = {
-  processId: 'this process', self: HERE, local: () => rig.online(), reachable: () => rig.online(), nodes: () => [HERE], isGone: (nodeId) => gone.includes(nodeId),
+  processId: 'this process',
+  self: HERE,
+  local: () => rig.online(),
+  reachable: () => rig.online(),
+  nodes: () => [HERE],
+  isGone: (nodeId) => gone.includes(nodeId),
   placeable: () => rig.online().map((driveId) => ({ driveId, nodeId: HERE, zone: '', totalBytes: GIB })),
   freeBytes: () => freeBytes,
 }
@@ -48,17 +53,32 @@ const reencode = (more?: Partial<ReencodingOptions>) => run(reencoding(options(m
 const moves = () => run(shardMoves({ ...options(), native: rig.native, metadata: rig.metadata, moved: () => {} }))
 async function upkeep(): Promise<void> {
   const { metadata, groups } = rig
-  await run(groupUpkeep({ metadata, groups, cluster, delayMs: 0, emptyForMs: 0, database: () => Promise.resolve(null), inUse: () => Promise.resolve(new Set(groups.inUse)), groupsSealed: () => {}, changed: () => {} }))
+  await run(
+    groupUpkeep({
+      metadata,
+      groups,
+      cluster,
+      delayMs: 0,
+      emptyForMs: 0,
+      database: () => Promise.resolve(null),
+      inUse: () => Promise.resolve(new Set(groups.inUse)),
+      groupsSealed: () => {},
+      changed: () => {},
+    }),
+  )
 }
 
 /** Live blobs by the code of their group. */
 async function codes(): Promise<Record<string, number>> {
-  const rows = await rig.database.sql<[string, number]>(`SELECT k || '+' || m, count(*)::int4 FROM blobs JOIN placement_groups ON pg_id = id WHERE refs > 0 GROUP BY 1`)
+  const rows = await rig.database.sql<[string, number]>(
+    `SELECT k || '+' || m, count(*)::int4 FROM blobs JOIN placement_groups ON pg_id = id WHERE refs > 0 GROUP BY 1`,
+  )
   return Object.fromEntries(rows)
 }
 
 async function readAll(): Promise<void> {
-  for (let i = 0; i < OBJECTS; i++) assert.deepEqual(await rig.get(bucket, `object${i}`), bytes(100_000 + i, i), `object${i}`)
+  for (let i = 0; i < OBJECTS; i++)
+    assert.deepEqual(await rig.get(bucket, `object${i}`), bytes(100_000 + i, i), `object${i}`)
 }
 
 test('not while the drive may come back', async () => {
@@ -137,11 +157,25 @@ test('the drive is back: all is 4+2 again and stays so, and what it held before 
   const { native, metadata, groups } = rig
   const drives = rig.online
   const orphans = orphanCollection({
-    native, metadata, groups, drives, reachable: drives, processId: 'this process', minAgeMs: -1000, guard: new RemovalGuard({ native, metadata, drives }),
+    native,
+    metadata,
+    groups,
+    drives,
+    reachable: drives,
+    processId: 'this process',
+    minAgeMs: -1000,
+    guard: new RemovalGuard({ native, metadata, drives }),
   })
   await run(orphans)
   await run(orphans)
-  const shards = await Promise.all(rig.online().map(async (driveId) => (await native.listShards(driveId, null, 10_000, Date.now() + 1000)).shards.length))
-  assert.deepEqual(shards, Array.from({ length: 6 }, () => OBJECTS))
+  const shards = await Promise.all(
+    rig
+      .online()
+      .map(async (driveId) => (await native.listShards(driveId, null, 10_000, Date.now() + 1000)).shards.length),
+  )
+  assert.deepEqual(
+    shards,
+    Array.from({ length: 6 }, () => OBJECTS),
+  )
   await readAll()
 })

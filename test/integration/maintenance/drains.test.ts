@@ -30,7 +30,14 @@ const cluster = (): ClusterView => {
   const view = stage.cluster('this process', [])
   return { ...view, placeable: () => view.placeable().filter(({ driveId }) => driveId !== leaving) }
 }
-const options = () => ({ native: rig.native, metadata: rig.metadata, groups: rig.groups, logger, cluster: cluster(), delayMs: 0 })
+const options = () => ({
+  native: rig.native,
+  metadata: rig.metadata,
+  groups: rig.groups,
+  logger,
+  cluster: cluster(),
+  delayMs: 0,
+})
 const moves = (native = rig.native) => shardMoves({ ...options(), native, moved: () => {} })
 const follow = async (more: Partial<DrainOptions> = {}): Promise<DriveDrain | null> => {
   await run(drains({ ...options(), noRoom: new Map(), metadataIsCopied: () => true, ...more }))
@@ -52,7 +59,10 @@ test('its shards go to another drive, and then it may be removed for good', asyn
   assert.equal((await run(moves()))['shards'], OBJECTS)
   assert.ok(!(await members()).includes(leaving) && (await members()).includes(newcomer))
   assert.equal((await stage.shardsOn(newcomer)).length, OBJECTS)
-  assert.deepEqual({ ...(await follow())!, elapsedMs: 0 }, { state: 'empty', weaker: false, elapsedMs: 0, bytes: waiting!.bytes, leftBytes: 0, waitsFor: '' })
+  assert.deepEqual(
+    { ...(await follow())!, elapsedMs: 0 },
+    { state: 'empty', weaker: false, elapsedMs: 0, bytes: waiting!.bytes, leftBytes: 0, waitsFor: '' },
+  )
   await rig.closeDrive(leaving)
   await stage.readAll()
 
@@ -75,17 +85,25 @@ test('a drain that is cancelled in the middle of a move leaves the drive a membe
   await rig.metadata.drives.drain(leaving, false)
   const gate = new Gate()
   const { native } = rig
-  const moving = run(moves({ ...native, rebuildShardOn: async (...given) => {
-    await gate.pass()
-    throw new Error(`the mover ends before ${given[1]}`)
-  } }))
+  const moving = run(
+    moves({
+      ...native,
+      rebuildShardOn: async (...given) => {
+        await gate.pass()
+        throw new Error(`the mover ends before ${given[1]}`)
+      },
+    }),
+  )
   await gate.reachedBy(moving)
   assert.equal((await stage.now()).incoming?.index, 1)
   await rig.metadata.drives.cancelDrain(leaving)
   gate.open()
   await moving
   assert.ok((await run(moves()))['moves given up']! >= 1)
-  assert.deepEqual((await rig.metadata.groups.list()).map(({ incoming, members: now }) => [incoming, now]), stage.groups.map((group) => [null, group.members]))
+  assert.deepEqual(
+    (await rig.metadata.groups.list()).map(({ incoming, members: now }) => [incoming, now]),
+    stage.groups.map((group) => [null, group.members]),
+  )
   assert.equal(await follow(), null)
   await stage.readAll()
 })
@@ -94,7 +112,11 @@ test('a drive whose shard can neither be copied nor rebuilt keeps it', async () 
   await rig.addDrive()
   const { native, metadata } = rig
   await metadata.drives.drain(leaving, false)
-  const broken = { ...native, rebuildShardOn: () => Promise.reject(Object.assign(new Error('[ShardsUnavailable] too few'), { code: 'ShardsUnavailable' })) }
+  const broken = {
+    ...native,
+    rebuildShardOn: () =>
+      Promise.reject(Object.assign(new Error('[ShardsUnavailable] too few'), { code: 'ShardsUnavailable' })),
+  }
   const counters = await run(moves(broken))
   assert.ok(counters['failures']! > 0 && counters['members replaced'] === undefined, JSON.stringify(counters))
   assert.ok((await members()).includes(leaving))
@@ -122,27 +144,39 @@ test('the move of a drained member stops when a drive is lost', { timeout: 120_0
   await metadata.drives.drain(leaving, false)
   const seen = Promise.withResolvers<void>()
   const moved: (DriveId | undefined)[] = []
-  await run(shardMoves({
-    ...options(), moved: () => {}, planGoodMs: 1,
-    // With pages of one blob, no group is done before the mover looks whether it must stop.
-    batch: 1,
-    native: { ...native, rebuildShardOn: async (...given) => {
-      const [{ pgId }, index] = given
-      moved.push(stage.groups.find(({ id }) => id === pgId)?.members[index])
-      if (moved.length === 1) {
-        await rig.closeDrive(lost)
-        await metadata.drives.setState(lost, 'lost')
-        await seen.promise
-      }
-      return native.rebuildShardOn(...given)
-    } },
-    metadata: { ...metadata, drives: { list: async () => {
-      const drives = await metadata.drives.list()
-      // The mover goes on with this answer first.
-      if (drives.some(({ state }) => state === 'lost')) setImmediate(seen.resolve)
-      return drives
-    } } },
-  }))
+  await run(
+    shardMoves({
+      ...options(),
+      moved: () => {},
+      planGoodMs: 1,
+      // With pages of one blob, no group is done before the mover looks whether it must stop.
+      batch: 1,
+      native: {
+        ...native,
+        rebuildShardOn: async (...given) => {
+          const [{ pgId }, index] = given
+          moved.push(stage.groups.find(({ id }) => id === pgId)?.members[index])
+          if (moved.length === 1) {
+            await rig.closeDrive(lost)
+            await metadata.drives.setState(lost, 'lost')
+            await seen.promise
+          }
+          return native.rebuildShardOn(...given)
+        },
+      },
+      metadata: {
+        ...metadata,
+        drives: {
+          list: async () => {
+            const drives = await metadata.drives.list()
+            // The mover goes on with this answer first.
+            if (drives.some(({ state }) => state === 'lost')) setImmediate(seen.resolve)
+            return drives
+          },
+        },
+      },
+    }),
+  )
   assert.deepEqual(moved, [leaving, ...Array.from({ length: OBJECTS }, () => lost)])
   assert.deepEqual((await stage.now()).members, stage.group.members.with(2, newcomer))
 })
@@ -159,9 +193,18 @@ test('without a spare drive and with --force, its blobs are re-encoded for the d
 
 test('a group that is opened at the same moment keeps the drive', async () => {
   const { metadata } = rig
-  for (const { id } of stage.groups) for (const row of await metadata.blobs.ofGroup(id, null, 100)) await rig.database.sql(`UPDATE blobs SET refs = 0 WHERE blob_id = '${row.blobId}'`)
+  for (const { id } of stage.groups)
+    for (const row of await metadata.blobs.ofGroup(id, null, 100))
+      await rig.database.sql(`UPDATE blobs SET refs = 0 WHERE blob_id = '${row.blobId}'`)
   await metadata.drives.drain(leaving, false)
   assert.deepEqual(await metadata.drives.groupsOn(leaving), [], 'what is left is garbage')
-  const [opened, finished] = await Promise.allSettled([metadata.groups.open(1, 1, [leaving, stage.group.members[0]!]), metadata.drives.finishDrain(leaving)])
-  assert.equal(opened.status === 'fulfilled', finished.status === 'fulfilled' && !finished.value, JSON.stringify([opened, finished]))
+  const [opened, finished] = await Promise.allSettled([
+    metadata.groups.open(1, 1, [leaving, stage.group.members[0]!]),
+    metadata.drives.finishDrain(leaving),
+  ])
+  assert.equal(
+    opened.status === 'fulfilled',
+    finished.status === 'fulfilled' && !finished.value,
+    JSON.stringify([opened, finished]),
+  )
 })

@@ -1,4 +1,7 @@
-/** Closed groups that hold nothing, over real drives: what still names them, or still lies on a drive, when they are deleted. */
+/**
+ * Closed groups that hold nothing, over real drives: what still names them, or still lies on a drive, when they are
+ * deleted.
+ */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import type { Bucket } from '../../../src/main/directory/contract.ts'
@@ -22,10 +25,21 @@ before(async () => {
 after(() => rig.stop())
 
 const guard = () => new RemovalGuard({ native: rig.native, metadata: rig.metadata, drives: rig.online })
-const collect = () => run(orphanCollection({
-  native: rig.native, metadata: rig.metadata, groups: rig.groups, guard: guard(), drives: rig.online, reachable: rig.online, processId: 'collector', minAgeMs: -1000,
-}))
-const shardsOn = async (driveId: DriveId) => (await rig.native.listShards(driveId, null, 10_000, Date.now() + 1000)).shards
+const collect = () =>
+  run(
+    orphanCollection({
+      native: rig.native,
+      metadata: rig.metadata,
+      groups: rig.groups,
+      guard: guard(),
+      drives: rig.online,
+      reachable: rig.online,
+      processId: 'collector',
+      minAgeMs: -1000,
+    }),
+  )
+const shardsOn = async (driveId: DriveId) =>
+  (await rig.native.listShards(driveId, null, 10_000, Date.now() + 1000)).shards
 const shardsOf = async (pgId: PgId): Promise<number> =>
   (await Promise.all(rig.online().map(shardsOn))).flat().filter((shard) => shard.pgId === pgId).length
 
@@ -33,7 +47,10 @@ const shardsOf = async (pgId: PgId): Promise<number> =>
 async function deleteEmpty(more: Partial<EmptyGroupOptions> = {}): Promise<PgId[]> {
   const gone: PgId[] = []
   const task = new EmptyGroups({
-    metadata: rig.metadata, database: () => guard().database(), emptyForMs: 0, ...more,
+    metadata: rig.metadata,
+    database: () => guard().database(),
+    emptyForMs: 0,
+    ...more,
     changed(id) {
       gone.push(id)
       void rig.groups.changed(id)
@@ -54,8 +71,22 @@ async function abandonedUpload(): Promise<PlacementGroup> {
   const blobId = newBlobId()
   const { group, release } = await rig.groups.take(blobId)
   const handle = rig.native.openUpload({
-    bucketId: bucket.id, blobId, pgId: group.id, contentLength: -1, maxBytes: MIB, awsChunked: null, inlineBytes: 0, md5: false, fastDigest: true,
-    sha256: false, checksums: [], expectMd5: '', expectSha256: '', expectChecksum: '', expectChecksumAlgorithm: '', checksumTrailer: '',
+    bucketId: bucket.id,
+    blobId,
+    pgId: group.id,
+    contentLength: -1,
+    maxBytes: MIB,
+    awsChunked: null,
+    inlineBytes: 0,
+    md5: false,
+    fastDigest: true,
+    sha256: false,
+    checksums: [],
+    expectMd5: '',
+    expectSha256: '',
+    expectChecksum: '',
+    expectChecksumAlgorithm: '',
+    checksumTrailer: '',
     dataKey: Buffer.alloc(0),
   })
   rig.native.uploadWrite(handle, bytes(30_000))
@@ -64,7 +95,7 @@ async function abandonedUpload(): Promise<PlacementGroup> {
   return group
 }
 
-test('what a drive still holds of a deleted group is nobody\'s and goes, also from a drive that was away; of an unknown group it stays', async () => {
+test("what a drive still holds of a deleted group is nobody's and goes, also from a drive that was away; of an unknown group it stays", async () => {
   const [away] = rig.online() as [DriveId]
   const group = await abandonedUpload()
   await close(group)
@@ -94,13 +125,18 @@ test('a mover that wakes up late removes and writes nothing in a deleted group',
   await collect()
   const [driveId] = rig.online() as [DriveId]
   const name = { bucketId: bucket.id, blobId: newBlobId(), pgId: group.id, index: 0 }
-  await assert.rejects(rig.native.deleteShards(driveId, [name], [group.generation + 100]), 'the drive was told a higher generation')
+  await assert.rejects(
+    rig.native.deleteShards(driveId, [name], [group.generation + 100]),
+    'the drive was told a higher generation',
+  )
 })
 
 test('while removal is paused nothing is deleted, nor is a group whose condemned shards wait', async () => {
   const group = await abandonedUpload()
   const [shard] = (await Promise.all(rig.online().map(shardsOn))).flat().filter(({ pgId }) => pgId === group.id)
-  await rig.metadata.condemned.add([{ bucketId: bucket.id, blobId: shard!.blobId as ReturnType<typeof newBlobId>, pgId: group.id }])
+  await rig.metadata.condemned.add([
+    { bucketId: bucket.id, blobId: shard!.blobId as ReturnType<typeof newBlobId>, pgId: group.id },
+  ])
   await close(group)
   assert.deepEqual(await deleteEmpty({ database: () => Promise.resolve(null) }), [])
   assert.deepEqual(await deleteEmpty(), [])
@@ -112,7 +148,7 @@ test('while removal is paused nothing is deleted, nor is a group whose condemned
 test('an object whose row names a deleted group is read, in parts too, and copied', async () => {
   const data = bytes(300_000, 1)
   await rig.put(bucket, 'moved', data)
-  const { pgId, blobId } = (await rig.metadata.blobs.ofGroup((await hint('moved')), null, 100)).at(-1)!
+  const { pgId, blobId } = (await rig.metadata.blobs.ofGroup(await hint('moved'), null, 100)).at(-1)!
   const old = (await rig.metadata.groups.get(pgId))!
   await close(old)
   const other = rig.thread()
@@ -122,11 +158,20 @@ test('an object whose row names a deleted group is read, in parts too, and copie
   assert.ok(await rig.metadata.blobs.move(bucket.id, blobId, pgId, group.id, []))
   release()
   await rig.metadata.tidy() // bytes are noted
-  assert.deepEqual(await deleteEmpty({ emptyForMs: 3_600_000 }), [], 'it has held something: its shards may still be found by its row')
+  assert.deepEqual(
+    await deleteEmpty({ emptyForMs: 3_600_000 }),
+    [],
+    'it has held something: its shards may still be found by its row',
+  )
   assert.deepEqual(await deleteEmpty(), [pgId])
   assert.equal(await hint('moved'), pgId)
   assert.deepEqual(await rig.get(bucket, 'moved'), data)
-  assert.ok(await rig.metadata.objects.putReference({ ...(await rig.metadata.objects.get(bucket.id, 'moved'))!, key: 'copy' }, {}))
+  assert.ok(
+    await rig.metadata.objects.putReference(
+      { ...(await rig.metadata.objects.get(bucket.id, 'moved'))!, key: 'copy' },
+      {},
+    ),
+  )
   assert.deepEqual(await rig.get(bucket, 'copy'), data)
   assert.equal(await shardsOf(pgId), 2)
   assert.equal((await collect())['shards removed'], 2)

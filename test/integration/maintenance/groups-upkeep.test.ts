@@ -13,13 +13,17 @@ let t: TestMetadata
 let bucketId: BucketId
 before(async () => (t = await startMetadata()))
 beforeEach(async () => {
-  for (const table of ['objects', 'blobs', 'placement_groups', 'deleted_groups', 'drives', 'nodes', 'leases']) await t.sql(`DELETE FROM ${table}`)
+  for (const table of ['objects', 'blobs', 'placement_groups', 'deleted_groups', 'drives', 'nodes', 'leases'])
+    await t.sql(`DELETE FROM ${table}`)
   bucketId = await t.bucket()
 })
 after(() => t.stop())
 
 async function cluster(count: number, more: Partial<PlacingOptions> = {}): Promise<PlacingNode[]> {
-  const nodes = Array.from({ length: count }, (_, i) => new PlacingNode({ t, bucketId, delayMs: DELAY_MS, ...more }, `node${i}`, 2))
+  const nodes = Array.from(
+    { length: count },
+    (_, i) => new PlacingNode({ t, bucketId, delayMs: DELAY_MS, ...more }, `node${i}`, 2),
+  )
   for (const node of nodes) {
     node.sees(nodes)
     await node.join()
@@ -29,10 +33,14 @@ async function cluster(count: number, more: Partial<PlacingOptions> = {}): Promi
 const inState = async (...states: PgState[]): Promise<PgId[]> => idsOf(await t.metadata.groups.list({ states }))
 /** The clock in reports is cut to the earlier side: until what is expected has come about. */
 const untilOpen = (nodes: readonly PlacingNode[], expected: readonly PgId[]): Promise<boolean> =>
-  until('those groups are open, and no other', async () => {
-    await upkeepOf(nodes)
-    return JSON.stringify(await inState('open')) === JSON.stringify(expected)
-  }, { timeoutMs: 20_000, detail: async () => `${(await inState('open')).join()}, expected ${expected.join()}` })
+  until(
+    'those groups are open, and no other',
+    async () => {
+      await upkeepOf(nodes)
+      return JSON.stringify(await inState('open')) === JSON.stringify(expected)
+    },
+    { timeoutMs: 20_000, detail: async () => `${(await inState('open')).join()}, expected ${expected.join()}` },
+  )
 
 test('a member that is away for a while: its groups stay open, and are used again when it is back', async () => {
   const nodes = await cluster(3)
@@ -45,7 +53,11 @@ test('a member that is away for a while: its groups stay open, and are used agai
     if (times > 0) await t.metadata.nodes.releaseLease(c.nodeId, c.process)
     degraded = await a.write()
     assert.deepEqual(await b.write(), degraded, 'nodes with the same view write into the same groups')
-    assert.deepEqual(degraded.filter((id) => whole.includes(id)), [], 'nothing is written to a member that is away')
+    assert.deepEqual(
+      degraded.filter((id) => whole.includes(id)),
+      [],
+      'nothing is written to a member that is away',
+    )
     for (let rounds = 0; rounds < 2; rounds++) await upkeepOf([a, b])
     assert.deepEqual(await inState('open'), [...whole, ...degraded])
 
@@ -104,7 +116,7 @@ test('the halves of a partition that both reach the database leave each other al
       await upkeepOf(nodes)
     }
   }
-  const [{ 0: rows }] = await t.sql<[number]>('SELECT count(*)::int FROM placement_groups') as [[number]]
+  const [{ 0: rows }] = (await t.sql<[number]>('SELECT count(*)::int FROM placement_groups')) as [[number]]
   assert.equal(rows, whole.length + of[0]!.length + of[1]!.length, 'each half has opened its groups once')
   assert.equal((await inState('open')).length, rows)
 
@@ -129,8 +141,12 @@ test('a group that somebody has opened since the last report is left to the next
 })
 
 test('a drive that is offline on a living node: its groups wait for it, as long as the delay', async () => {
-  for (const [delayMs, stays] of [[DELAY_MS, true], [0, false]] as const) {
-    for (const table of ['placement_groups', 'drives', 'nodes', 'leases', 'blobs', 'objects']) await t.sql(`DELETE FROM ${table}`)
+  for (const [delayMs, stays] of [
+    [DELAY_MS, true],
+    [0, false],
+  ] as const) {
+    for (const table of ['placement_groups', 'drives', 'nodes', 'leases', 'blobs', 'objects'])
+      await t.sql(`DELETE FROM ${table}`)
     const nodes = await cluster(2, { delayMs })
     const [a] = nodes as [PlacingNode]
     await a.write()
@@ -138,14 +154,18 @@ test('a drive that is offline on a living node: its groups wait for it, as long 
     const named = idsOf((await t.metadata.groups.list()).filter(({ members }) => members.includes(drive as DriveId)))
     assert.ok(named.length > 0)
     for (const node of nodes) node.sees(nodes, [drive])
-    if (!stays) await until('they are sealed', async () => {
-      await upkeepOf(nodes)
-      return (await inState('open')).every((id) => !named.includes(id))
-    })
+    if (!stays)
+      await until('they are sealed', async () => {
+        await upkeepOf(nodes)
+        return (await inState('open')).every((id) => !named.includes(id))
+      })
     else {
       for (let rounds = 0; rounds < 2; rounds++) await upkeepOf(nodes)
       const open = await inState('open')
-      assert.deepEqual(named.filter((id) => !open.includes(id)), [])
+      assert.deepEqual(
+        named.filter((id) => !open.includes(id)),
+        [],
+      )
     }
   }
 })
@@ -165,26 +185,37 @@ test('however often the view flaps: what stays are the groups of the slots, and 
     if (flap % 3 === 0) await upkeepOf(nodes)
   }
   // a slot that nobody has written to may want one of the others as well
-  const unwanted = async () => (await t.metadata.groups.list({ states: ['open'] })).filter((group) => !nodes[0]!.groups.wanted().has(groupDigest(group)))
-  const emptyClosed = () => t.sql("SELECT id FROM placement_groups AS g WHERE state = 2 AND NOT EXISTS (SELECT FROM blobs WHERE pg_id = g.id)")
+  const unwanted = async () =>
+    (await t.metadata.groups.list({ states: ['open'] })).filter(
+      (group) => !nodes[0]!.groups.wanted().has(groupDigest(group)),
+    )
+  const emptyClosed = () =>
+    t.sql('SELECT id FROM placement_groups AS g WHERE state = 2 AND NOT EXISTS (SELECT FROM blobs WHERE pg_id = g.id)')
   const settled = async () => {
     await upkeepOf(nodes)
     return (await unwanted()).length + (await inState('sealed')).length + (await emptyClosed()).length === 0
   }
   await until('the open groups are what the slots want, and every closed one holds something', settled)
   const open = await inState('open')
-  assert.deepEqual(whole.filter((id) => !open.includes(id)), [], 'those of the whole view have never been sealed')
+  assert.deepEqual(
+    whole.filter((id) => !open.includes(id)),
+    [],
+    'those of the whole view have never been sealed',
+  )
   const closed = await inState('closed')
   assert.ok(closed.length > 0 && closed.length <= written, `${closed.length} of ${written}`)
 
   // re-encoding brings all of it into the groups of the whole view again
   for (const id of closed) {
-    for (const { bucketId: of, blobId, pgId } of await t.metadata.blobs.ofGroup(id, null, 1000)) assert.ok(await t.metadata.blobs.move(of, blobId, pgId, whole[0]!, []))
+    for (const { bucketId: of, blobId, pgId } of await t.metadata.blobs.ofGroup(id, null, 1000))
+      assert.ok(await t.metadata.blobs.move(of, blobId, pgId, whole[0]!, []))
   }
   await until('they are deleted', settled)
   const rows = await t.sql<[number]>('SELECT count(*)::int FROM placement_groups')
   assert.deepEqual(rows, [[open.length]])
-  const [[ids, ranges]] = await t.sql<[number, number]>('SELECT sum(last_id - first_id + 1)::int, count(*)::int FROM deleted_groups') as [[number, number]]
+  const [[ids, ranges]] = (await t.sql<[number, number]>(
+    'SELECT sum(last_id - first_id + 1)::int, count(*)::int FROM deleted_groups',
+  )) as [[number, number]]
   assert.ok(ids >= closed.length && ranges <= open.length + 1, `${ids} ids in ${ranges} ranges`)
 })
 
@@ -199,5 +230,7 @@ test('a full group is sealed, and one of a drive that was declared lost, whoever
   await t.metadata.drives.setState(lost as DriveId, 'lost')
   a.sees(nodes, [lost]) // the other node sees it still
   await upkeepOf(nodes)
-  assert.ok((await t.metadata.groups.list({ states: ['open'] })).every(({ members }) => !members.includes(lost as DriveId)))
+  assert.ok(
+    (await t.metadata.groups.list({ states: ['open'] })).every(({ members }) => !members.includes(lost as DriveId)),
+  )
 })

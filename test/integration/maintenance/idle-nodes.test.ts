@@ -22,16 +22,34 @@ test('nodes of a quiet region do not read the repair queue, and all do once it h
   for (const self of NODES) {
     const metadata = metadataWith(rig.metadata, {
       workState: { look: () => (looks.work++, rig.metadata.workState.look()) },
-      repairs: { list: (...page) => (looks.queue.set(self, looks.queue.get(self)! + 1), rig.metadata.repairs.list(...page)) },
+      repairs: {
+        list: (...page) => (looks.queue.set(self, looks.queue.get(self)! + 1), rig.metadata.repairs.list(...page)),
+      },
     })
     const watch = new RegionWatch({
-      self, nodes: () => NODES, databases: () => [metadata], drives: () => 0, logger: silent, everyMs: 20, settledMs: 100,
+      self,
+      nodes: () => NODES,
+      databases: () => [metadata],
+      drives: () => 0,
+      logger: silent,
+      everyMs: 20,
+      settledMs: 100,
       tell: (state) => watches.forEach((other, node) => node !== self && other.hear(state)),
     })
     watches.set(self, watch)
     const work = new BackgroundWork(silent, () => NODES.length, watch)
     // No node repairs the entry, so the test needs neither the addon nor the groups.
-    work.start({ ...shardRepair({ native: {} as Native, groups: {} as PlacementGroups, metadata, logger: silent, drives: () => [], share: () => ({ from: 0, to: 0 }) }), idleMs: 50 })
+    work.start({
+      ...shardRepair({
+        native: {} as Native,
+        groups: {} as PlacementGroups,
+        metadata,
+        logger: silent,
+        drives: () => [],
+        share: () => ({ from: 0, to: 0 }),
+      }),
+      idleMs: 50,
+    })
     t.after(async () => {
       watch.stop()
       await work.stop()
@@ -47,6 +65,8 @@ test('nodes of a quiet region do not read the repair queue, and all do once it h
     return rests
   })
   const rested = new Map(looks.queue)
-  await rig.metadata.repairs.report([{ bucketId: await rig.bucket(), blobId: newBlobId(), pgId, index: 0, reason: 'crc' }])
+  await rig.metadata.repairs.report([
+    { bucketId: await rig.bucket(), blobId: newBlobId(), pgId, index: 0, reason: 'crc' },
+  ])
   await until('every node has read the queue', () => NODES.every((node) => looks.queue.get(node)! > rested.get(node)!))
 })

@@ -17,10 +17,24 @@ before(async () => (t = await startMetadata()))
 after(() => t.stop())
 
 const CSV: InventoryConfiguration = {
-  id: 'all', enabled: true, target: { bucket: 'lists' }, format: 'CSV', frequency: 'Daily', versions: 'All', fields: ['Size'],
+  id: 'all',
+  enabled: true,
+  target: { bucket: 'lists' },
+  format: 'CSV',
+  frequency: 'Daily',
+  versions: 'All',
+  fields: ['Size'],
 }
-const bucketOf = (id: BucketId, name: string, inventory: InventoryConfiguration[] = []): Bucket =>
-  ({ id, name, tenantId: 1 as TenantId, region: 'local', regionEndpoint: '', createdMs: 0, kmsKeys: [], configuration: { inventory } })
+const bucketOf = (id: BucketId, name: string, inventory: InventoryConfiguration[] = []): Bucket => ({
+  id,
+  name,
+  tenantId: 1 as TenantId,
+  region: 'local',
+  regionEndpoint: '',
+  createdMs: 0,
+  kmsKeys: [],
+  configuration: { inventory },
+})
 
 /** What the task writes. `onWrite` is called before each object. */
 class Written {
@@ -44,16 +58,27 @@ class Written {
     const manifests = [...this.objects].filter(([key]) => key.endsWith('/manifest.json'))
     assert.equal(manifests.length, 1)
     const { files } = JSON.parse(Buffer.from(manifests[0]![1]).toString()) as { files: { key: string }[] }
-    assert.deepEqual(files.map(({ key }) => key).sort(), [...this.objects.keys()].filter((key) => key.includes('/data/')).sort())
+    assert.deepEqual(
+      files.map(({ key }) => key).sort(),
+      [...this.objects.keys()].filter((key) => key.includes('/data/')).sort(),
+    )
     return files.map(({ key }) => this.objects.get(key)!)
   }
 }
 
-const taskFor = (source: Bucket, { store, warnings }: Written): BackgroundTask => inventories({
-  metadata: t.metadata, directory: directoryOf(() => [source, bucketOf(99 as BucketId, 'lists')]), logger: { warn: (_, message) => warnings.push(message) },
-  store, region: 'local', dayMs: DAY_MS, pageRows: 7, fileRows: 20,
-})
-const round = (task: BackgroundTask, signal = new AbortController().signal): Promise<boolean> => task.round({ now: '', counters: {} } satisfies Progress, signal)
+const taskFor = (source: Bucket, { store, warnings }: Written): BackgroundTask =>
+  inventories({
+    metadata: t.metadata,
+    directory: directoryOf(() => [source, bucketOf(99 as BucketId, 'lists')]),
+    logger: { warn: (_, message) => warnings.push(message) },
+    store,
+    region: 'local',
+    dayMs: DAY_MS,
+    pageRows: 7,
+    fileRows: 20,
+  })
+const round = (task: BackgroundTask, signal = new AbortController().signal): Promise<boolean> =>
+  task.round({ now: '', counters: {} } satisfies Progress, signal)
 
 /** 40 keys with two versions each, and a delete marker on every fourth. */
 async function versions(bucketId: BucketId): Promise<string[]> {
@@ -73,19 +98,40 @@ test('lists every version once, whatever pages and files they fall into', async 
   assert.equal(await round(task), false, 'once a day')
   const files = written.files()
   assert.ok(files.length > 3)
-  const rows = files.flatMap((file) => gunzipSync(file).toString().trimEnd().split('\n').map((line) => line.slice(1, -1).split('","')))
-  assert.deepEqual(rows.map(([, key, , isLatest, isMarker]) => [key, isLatest, isMarker]), keys.flatMap((key, n) => [
-    ...(n % 4 === 0 ? [[key, 'true', 'true']] : []), [key, String(n % 4 !== 0), 'false'], [key, 'false', 'false'],
-  ]))
+  const rows = files.flatMap((file) =>
+    gunzipSync(file)
+      .toString()
+      .trimEnd()
+      .split('\n')
+      .map((line) => line.slice(1, -1).split('","')),
+  )
+  assert.deepEqual(
+    rows.map(([, key, , isLatest, isMarker]) => [key, isLatest, isMarker]),
+    keys.flatMap((key, n) => [
+      ...(n % 4 === 0 ? [[key, 'true', 'true']] : []),
+      [key, String(n % 4 !== 0), 'false'],
+      [key, 'false', 'false'],
+    ]),
+  )
   assert.equal(new Set(rows.map(([, key, versionId]) => `${key} ${versionId}`)).size, rows.length)
 })
 
 test('lists current objects under a prefix as Parquet', async () => {
   const keys = await versions(502 as BucketId)
   const written = new Written()
-  await round(taskFor(bucketOf(502 as BucketId, 'source', [{ ...CSV, format: 'Parquet', versions: 'Current', prefix: 'b/' }]), written))
-  const rows = (await Promise.all(written.files().map((file) => parquetReadObjects({ file: new Uint8Array(file).buffer })))).flat()
-  assert.deepEqual(rows.map((row) => row['key']), keys.filter((key, n) => key.startsWith('b/') && n % 4 !== 0))
+  await round(
+    taskFor(
+      bucketOf(502 as BucketId, 'source', [{ ...CSV, format: 'Parquet', versions: 'Current', prefix: 'b/' }]),
+      written,
+    ),
+  )
+  const rows = (
+    await Promise.all(written.files().map((file) => parquetReadObjects({ file: new Uint8Array(file).buffer })))
+  ).flat()
+  assert.deepEqual(
+    rows.map((row) => row['key']),
+    keys.filter((key, n) => key.startsWith('b/') && n % 4 !== 0),
+  )
 })
 
 test('leaves nothing of an inventory that is cut off, and begins again', async () => {
@@ -103,7 +149,10 @@ test('leaves nothing of an inventory that is cut off, and begins again', async (
   }
   await round(taskFor(source, written))
   assert.match(written.warnings.join(), /no room/)
-  assert.deepEqual([...written.objects.keys()].filter((key) => !key.includes('/hive/')), [])
+  assert.deepEqual(
+    [...written.objects.keys()].filter((key) => !key.includes('/hive/')),
+    [],
+  )
   written.onWrite = () => {}
   await round(taskFor(source, written))
   assert.equal(written.files().length > 3, true)
@@ -116,6 +165,12 @@ test('an object that expires beyond the calendar does not stop the inventory', a
   const written = new Written()
   await round(taskFor({ ...source, configuration: { ...source.configuration, lifecycle } }, written))
   assert.deepEqual(written.warnings, [])
-  const text = written.files().map((file) => gunzipSync(file).toString()).join('')
-  assert.deepEqual(keys.filter((key) => !text.includes(key)), [])
+  const text = written
+    .files()
+    .map((file) => gunzipSync(file).toString())
+    .join('')
+  assert.deepEqual(
+    keys.filter((key) => !text.includes(key)),
+    [],
+  )
 })

@@ -22,16 +22,29 @@ before(async () => {
 after(() => rig.stop())
 
 const compare = (report: (missing: Damage) => void, drives: readonly DriveId[] = rig.online()) => {
-  const task = inventory({ native: rig.native, metadata: rig.metadata, drives: () => [...drives], periodMs: 1, report, batch: 2 })
+  const task = inventory({
+    native: rig.native,
+    metadata: rig.metadata,
+    drives: () => [...drives],
+    periodMs: 1,
+    report,
+    batch: 2,
+  })
   task.hurry()
   return run(task)
 }
-const repair = () => run(shardRepair({ native: rig.native, metadata: rig.metadata, groups: rig.groups, logger: silent, drives: rig.online }))
-const blobs = async (): Promise<BlobRow[]> => (await Promise.all(stage.groups.map(({ id }) => rig.metadata.blobs.ofGroup(id, null, 100)))).flat()
+const repair = () =>
+  run(
+    shardRepair({ native: rig.native, metadata: rig.metadata, groups: rig.groups, logger: silent, drives: rig.online }),
+  )
+const blobs = async (): Promise<BlobRow[]> =>
+  (await Promise.all(stage.groups.map(({ id }) => rig.metadata.blobs.ofGroup(id, null, 100)))).flat()
 
 /** One bit of the header of each record of these shards. */
 function hurtHeaders(driveId: DriveId, wanted: readonly BlobRow[]): number {
-  const records = segmentRecords(rig.folderOf(driveId)).filter(({ blobId, pgId, kind }) => kind !== 'block' && wanted.some((row) => row.blobId === blobId && row.pgId === pgId))
+  const records = segmentRecords(rig.folderOf(driveId)).filter(
+    ({ blobId, pgId, kind }) => kind !== 'block' && wanted.some((row) => row.blobId === blobId && row.pgId === pgId),
+  )
   for (const { file, offset } of records) {
     const fd = openSync(file, 'r+')
     const byte = Buffer.alloc(1)
@@ -49,11 +62,16 @@ test('where every shard is, nothing is reported', async () => {
 })
 
 test('a damaged header hides a parity shard when the log is read anew: no read misses it, it is found and rebuilt', async () => {
-  const [hidden, deleted] = await blobs() as [BlobRow, BlobRow]
+  const [hidden, deleted] = (await blobs()) as [BlobRow, BlobRow]
   const group = stage.groups.find(({ id }) => id === hidden.pgId)!
   const parity = group.members.at(-1)!
   await rig.closeDrive(parity)
-  assert.ok(hurtHeaders(parity, [hidden, deleted].filter(({ pgId }) => pgId === group.id)) > 0)
+  assert.ok(
+    hurtHeaders(
+      parity,
+      [hidden, deleted].filter(({ pgId }) => pgId === group.id),
+    ) > 0,
+  )
   rmSync(join(rig.folderOf(parity), 'index.redb'))
   await rig.openDrive(parity)
   const before = (await stage.shardsOn(parity)).length
@@ -80,14 +98,26 @@ test('a damaged header hides a parity shard when the log is read anew: no read m
 })
 
 test('what is deleted meanwhile, or lies on another member since, is not missing', async () => {
-  const [row] = await blobs() as [BlobRow]
+  const [row] = (await blobs()) as [BlobRow]
   const group = (await rig.metadata.groups.get(row.pgId))!
   const [driveId] = group.members as [DriveId]
   await rig.native.deleteShards(driveId, [{ ...row, index: 0 }], [group.generation])
   const other = await rig.addDrive()
   const { groups } = rig.metadata
-  const moved = { ...rig.metadata, groups: { onDrives: () => groups.onDrives([driveId]), get: async () => ({ ...group, members: [other, ...group.members.slice(1)] }) } }
-  const task = inventory({ native: rig.native, metadata: moved, drives: () => [driveId], periodMs: 1, report: () => assert.fail('it is no member any more') })
+  const moved = {
+    ...rig.metadata,
+    groups: {
+      onDrives: () => groups.onDrives([driveId]),
+      get: async () => ({ ...group, members: [other, ...group.members.slice(1)] }),
+    },
+  }
+  const task = inventory({
+    native: rig.native,
+    metadata: moved,
+    drives: () => [driveId],
+    periodMs: 1,
+    report: () => assert.fail('it is no member any more'),
+  })
   task.hurry()
   await run(task)
 

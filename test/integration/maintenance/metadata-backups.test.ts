@@ -4,7 +4,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { metadataBackups, type BackupSource, type MetadataBackupOptions, type MetadataBackups } from '../../../src/main/maintenance/backups/metadata-backups.ts'
+import {
+  metadataBackups,
+  type BackupSource,
+  type MetadataBackupOptions,
+  type MetadataBackups,
+} from '../../../src/main/maintenance/backups/metadata-backups.ts'
 import type { StoredBackup } from '../../../src/main/maintenance/backups/stored-backups.ts'
 import { writeSystemBlobs } from '../../../src/main/objects/system-blobs.ts'
 import { withBaseBackup } from '../../../src/main/postgres/base-backup.ts'
@@ -30,10 +35,18 @@ after(async () => {
 type Backup = Parameters<Parameters<BackupSource['withBackup']>[0]>[0]
 
 /** @param change what becomes of a backup on its way */
-function backups(change: (backup: Backup) => Backup = (backup) => backup, more: Partial<MetadataBackupOptions> = {}): MetadataBackups {
+function backups(
+  change: (backup: Backup) => Backup = (backup) => backup,
+  more: Partial<MetadataBackupOptions> = {},
+): MetadataBackups {
   const { native, metadata, groups, database } = rig
   return metadataBackups({
-    native, metadata, logger: silent, drives: rig.online, copies: () => 1, restorableSinceMs: Date.now,
+    native,
+    metadata,
+    logger: silent,
+    drives: rig.online,
+    copies: () => 1,
+    restorableSinceMs: Date.now,
     source: {
       withBackup: (work) => withBaseBackup(database.postgres.config, 1_000_000, (backup) => work(change(backup))),
       write: (bytes) => writeSystemBlobs({ native, groups, metadata, maxBlobBytes: MIB }, bytes),
@@ -46,7 +59,10 @@ function backups(change: (backup: Backup) => Backup = (backup) => backup, more: 
 async function logMoves(): Promise<void> {
   const { native } = rig
   const [from] = native.walStatus().copies
-  native.setWalDrives(rig.online().filter((driveId) => driveId !== from?.driveId), 1)
+  native.setWalDrives(
+    rig.online().filter((driveId) => driveId !== from?.driveId),
+    1,
+  )
   await until('the log is on another drive', async () => {
     await rig.database.sql('SELECT pg_logical_emit_message(false, $1, $1)', ['test'])
     const [to] = native.walStatus().copies
@@ -54,14 +70,23 @@ async function logMoves(): Promise<void> {
   })
 }
 
-const blobsOf = (stored: readonly StoredBackup[]): string[] => stored.flatMap(({ blobs }) => blobs.map(({ blobId }) => blobId)).toSorted()
-const keptBlobs = async (): Promise<string[]> => (await rig.metadata.blobs.kept(SYSTEM_BUCKET)).map(({ blobId }) => blobId).toSorted()
+const blobsOf = (stored: readonly StoredBackup[]): string[] =>
+  stored.flatMap(({ blobs }) => blobs.map(({ blobId }) => blobId)).toSorted()
+const keptBlobs = async (): Promise<string[]> =>
+  (await rig.metadata.blobs.kept(SYSTEM_BUCKET)).map(({ blobId }) => blobId).toSorted()
 const segmentOf = ({ start }: StoredBackup): number => start.position - (start.position % SEGMENT_BYTES)
 
 /** Where the first part of the log lies that a drive holds. */
 async function logBegins(): Promise<number> {
-  const pages = await Promise.all(rig.online().map((driveId) => rig.native.listShards(driveId, null, 1000, Number.MAX_SAFE_INTEGER)))
-  return Math.min(...pages.flatMap(({ shards }) => shards).filter(({ pgId }) => pgId === METADATA_GROUP).map(({ blobId }) => Number(`0x${blobId.slice(16)}`)))
+  const pages = await Promise.all(
+    rig.online().map((driveId) => rig.native.listShards(driveId, null, 1000, Number.MAX_SAFE_INTEGER)),
+  )
+  return Math.min(
+    ...pages
+      .flatMap(({ shards }) => shards)
+      .filter(({ pgId }) => pgId === METADATA_GROUP)
+      .map(({ blobId }) => Number(`0x${blobId.slice(16)}`)),
+  )
 }
 
 test('a backup that fails half way leaves nothing behind, and the one before it stays', async () => {
@@ -92,7 +117,9 @@ async function* firstOf(tar: AsyncIterable<Buffer>, bytes: number): AsyncGenerat
 test('one that no drive could note does not count, and goes with the next', async () => {
   const { native } = rig
   await logMoves()
-  const unnoted = backups(undefined, { native: { ...native, setDriveMark: () => Promise.reject(new Error('the drive is full')) } })
+  const unnoted = backups(undefined, {
+    native: { ...native, setDriveMark: () => Promise.reject(new Error('the drive is full')) },
+  })
   await assert.rejects(unnoted.ensure(), /the drive is full/)
   const next = backups()
   await next.look()
@@ -106,13 +133,16 @@ test('one that no drive could note does not count, and goes with the next', asyn
 test('an old backup and its log go when a new one is complete, and not before that', async () => {
   let sinceMs = 0
   const seen: { blobs: string[]; logBegins: number }[] = []
-  const watched = backups((backup) => ({
-    ...backup,
-    end: backup.end.then(async (end) => {
-      seen.push({ blobs: await keptBlobs(), logBegins: await logBegins() })
-      return end
+  const watched = backups(
+    (backup) => ({
+      ...backup,
+      end: backup.end.then(async (end) => {
+        seen.push({ blobs: await keptBlobs(), logBegins: await logBegins() })
+        return end
+      }),
     }),
-  }), { restorableSinceMs: () => sinceMs })
+    { restorableSinceMs: () => sinceMs },
+  )
   await logMoves()
   await watched.ensure()
   const [, old] = watched.stored as [StoredBackup, StoredBackup]
@@ -122,7 +152,10 @@ test('an old backup and its log go when a new one is complete, and not before th
   await logMoves()
   await watched.ensure()
   const { blobs, logBegins: began } = seen.at(-1)!
-  assert.ok(blobsOf([old]).every((blobId) => blobs.includes(blobId)), 'it is there until the new one is')
+  assert.ok(
+    blobsOf([old]).every((blobId) => blobs.includes(blobId)),
+    'it is there until the new one is',
+  )
   assert.ok(began <= segmentOf(old))
 
   assert.equal(watched.stored.length, 2)
@@ -130,7 +163,9 @@ test('an old backup and its log go when a new one is complete, and not before th
   const [newest, second] = watched.stored as [StoredBackup, StoredBackup]
   assert.ok((await logBegins()) > segmentOf(old))
   // Postgres sends the end of the log a moment after the backup. Until then, a restore takes the backup before.
-  await until('the log has come to the end of the newest backup', () => Promise.resolve(rig.native.walStatus().position >= newest.end.position))
+  await until('the log has come to the end of the newest backup', () =>
+    Promise.resolve(rig.native.walStatus().position >= newest.end.position),
+  )
   const folder = mkdtempSync(join(tmpdir(), 'anvil-wal-'))
   try {
     const { end } = await rig.native.writeWalSegments(folder, second.start.timeline, second.start.position)

@@ -20,7 +20,10 @@ let bucket: Bucket
 let lost: DriveId
 let newcomer: DriveId
 let pgId: PgId
-const objects = new Map([['small', bytes(100_000, 1)], ['large', bytes(5_000_000, 2)]])
+const objects = new Map([
+  ['small', bytes(100_000, 1)],
+  ['large', bytes(5_000_000, 2)],
+])
 
 before(async () => {
   rig = await startStorage(3)
@@ -37,7 +40,12 @@ before(async () => {
 after(() => rig.stop())
 
 const cluster = (gone: readonly NodeId[]): ClusterView => ({
-  processId: 'this process', self: HERE, local: rig.online, reachable: rig.online, nodes: () => [HERE], isGone: (nodeId) => gone.includes(nodeId),
+  processId: 'this process',
+  self: HERE,
+  local: rig.online,
+  reachable: rig.online,
+  nodes: () => [HERE],
+  isGone: (nodeId) => gone.includes(nodeId),
   placeable: () => rig.online().map((driveId) => ({ driveId, nodeId: HERE, zone: '', totalBytes: GIB })),
   freeBytes: () => GIB,
 })
@@ -46,7 +54,8 @@ const moves = (gone: readonly NodeId[], delayMs = 0) => {
   return shardMoves({ native, metadata, groups, logger, cluster: cluster(gone), delayMs, moved: () => {} })
 }
 const members = async (): Promise<DriveId[]> => (await rig.metadata.groups.get(pgId))!.members
-const shardsOn = async (driveId: DriveId) => (await rig.native.listShards(driveId, null, 10_000, Date.now() + 1000)).shards
+const shardsOn = async (driveId: DriveId) =>
+  (await rig.native.listShards(driveId, null, 10_000, Date.now() + 1000)).shards
 
 async function readAll(): Promise<void> {
   for (const [key, data] of objects) assert.deepEqual(await rig.get(bucket, key), data)
@@ -55,7 +64,19 @@ async function readAll(): Promise<void> {
 test('only closed groups move, of nodes that gossip and the database have given up, after the delay', async () => {
   assert.deepEqual(await run(moves([AWAY])), {}, 'the groups are open')
   const { metadata, groups } = rig
-  await run(groupUpkeep({ metadata, groups, cluster: cluster([AWAY]), delayMs: 0, emptyForMs: 0, database: () => Promise.resolve(null), inUse: () => Promise.resolve(new Set(groups.inUse)), groupsSealed: () => {}, changed: () => {} }))
+  await run(
+    groupUpkeep({
+      metadata,
+      groups,
+      cluster: cluster([AWAY]),
+      delayMs: 0,
+      emptyForMs: 0,
+      database: () => Promise.resolve(null),
+      inUse: () => Promise.resolve(new Set(groups.inUse)),
+      groupsSealed: () => {},
+      changed: () => {},
+    }),
+  )
   assert.equal((await metadata.groups.get(pgId))!.state, 'closed')
   assert.deepEqual(await run(moves([])), {}, 'gossip still hears of it')
   assert.deepEqual(await run(moves([AWAY], 3_600_000)), {}, 'it may only be a reboot')
@@ -78,7 +99,13 @@ test('an operator need not wait for the delay', async () => {
 const orphans = (Guard = RemovalGuard) => {
   const { native, metadata, groups } = rig
   return orphanCollection({
-    native, metadata, groups, drives: rig.online, reachable: rig.online, processId: 'this process', minAgeMs: -1000,
+    native,
+    metadata,
+    groups,
+    drives: rig.online,
+    reachable: rig.online,
+    processId: 'this process',
+    minAgeMs: -1000,
     guard: new Guard({ native, metadata, drives: rig.online }),
   })
 }
@@ -91,7 +118,10 @@ test('what a move that goes on has brought so far stays', async () => {
   const [row] = await metadata.blobs.ofGroup(pgId, null, 1)
   await native.rebuildShardOn(storedBytes(row!), 1, newcomer)
   const counters = await run(orphans())
-  assert.deepEqual(Object.keys(counters).filter((name) => name.includes('former members')), [])
+  assert.deepEqual(
+    Object.keys(counters).filter((name) => name.includes('former members')),
+    [],
+  )
   assert.equal((await shardsOn(newcomer)).length, 1)
 })
 
@@ -116,7 +146,14 @@ test('a group that holds nothing is not moved, and an intent that a mover has le
   await metadata.groups.close(empty.id)
   assert.equal((await run(moves([AWAY])))['members replaced'] ?? 0, 0)
   assert.deepEqual((await metadata.groups.get(empty.id))!.members, empty.members)
-  assert.ok(await metadata.groups.beginMove(empty.id, 0, rig.online().find((driveId) => driveId !== one && driveId !== two)!, empty.generation))
+  assert.ok(
+    await metadata.groups.beginMove(
+      empty.id,
+      0,
+      rig.online().find((driveId) => driveId !== one && driveId !== two)!,
+      empty.generation,
+    ),
+  )
   assert.equal((await run(moves([AWAY])))['moves given up'], 1)
   assert.deepEqual(await metadata.deletedGroups.deleteEmpty([empty.id], await metadata.database.identity()), [empty.id])
 })
@@ -141,7 +178,7 @@ test('what comes back is no member any more: its shards go, those of members sta
 })
 
 test('only the shards of a drive that was declared lost are rebuilt', async () => {
-  const [dead] = await members() as [DriveId]
+  const [dead] = (await members()) as [DriveId]
   await rig.closeDrive(dead)
   await rig.metadata.drives.setState(dead, 'lost')
   const counters = await run(moves([]))

@@ -1,6 +1,7 @@
 /**
- * Nodes that place blobs in groups, on one real database: each has a view of the drives of its own, writes rows as a gateway
- * does, says what its slots want with its lease, and does its part of the upkeep. No byte is written: the rows are the matter.
+ * Nodes that place blobs in groups, on one real database: each has a view of the drives of its own, writes rows as a
+ * gateway does, says what its slots want with its lease, and does its part of the upkeep. No byte is written: the rows
+ * are the matter.
  */
 import assert from 'node:assert/strict'
 import type { BackgroundTask } from '../../../src/main/maintenance/background.ts'
@@ -8,7 +9,15 @@ import { groupUpkeep } from '../../../src/main/maintenance/collection/groups-upk
 import type { PlacementGroup } from '../../../src/main/metadata/contract.ts'
 import type { PlacementDrive } from '../../../src/main/placement/erasure-code.ts'
 import { PlacementGroups, type DriveView } from '../../../src/main/placement/groups.ts'
-import { newBlobId, randomId, type BlobId, type BucketId, type DriveId, type NodeId, type PgId } from '../../../src/shared/ids.ts'
+import {
+  newBlobId,
+  randomId,
+  type BlobId,
+  type BucketId,
+  type DriveId,
+  type NodeId,
+  type PgId,
+} from '../../../src/shared/ids.ts'
 import { GIB } from '../../../src/shared/limits.ts'
 import { blobRecord, type TestMetadata } from '../../support/metadata.ts'
 
@@ -46,16 +55,37 @@ export class PlacingNode {
     const { t } = options
     this.#options = options
     this.nodeId = name as NodeId
-    this.drives = Array.from({ length: driveCount }, () => ({ driveId: randomId<DriveId>(), nodeId: name, zone: '', totalBytes: GIB }))
+    this.drives = Array.from({ length: driveCount }, () => ({
+      driveId: randomId<DriveId>(),
+      nodeId: name,
+      zone: '',
+      totalBytes: GIB,
+    }))
     this.groups = new PlacementGroups({
-      metadata: t.metadata, native: { setPg() {}, forgetPg() {} }, view: () => this.#view, erasureCode: 'auto', allowUnprotectedWrites: false,
+      metadata: t.metadata,
+      native: { setPg() {}, forgetPg() {} },
+      view: () => this.#view,
+      erasureCode: 'auto',
+      allowUnprotectedWrites: false,
     })
     this.upkeep = groupUpkeep({
-      metadata: t.metadata, groups: this.groups, delayMs: options.delayMs, groupsSealed() {}, changed() {}, emptyForMs: options.emptyForMs ?? 0, database: () => t.metadata.database.identity(),
+      metadata: t.metadata,
+      groups: this.groups,
+      delayMs: options.delayMs,
+      groupsSealed() {},
+      changed() {},
+      emptyForMs: options.emptyForMs ?? 0,
+      database: () => t.metadata.database.identity(),
       inUse: () => Promise.resolve(new Set(this.groups.inUse)),
       cluster: {
-        processId: this.process, self: this.nodeId, freeBytes: () => 0, local: () => this.drives.map(({ driveId }) => driveId as DriveId), reachable: () => [], placeable: () => this.#view.drives,
-        nodes: () => this.#sees.map(({ nodeId }) => nodeId), isGone: (nodeId) => !this.#sees.some((node) => node.nodeId === nodeId),
+        processId: this.process,
+        self: this.nodeId,
+        freeBytes: () => 0,
+        local: () => this.drives.map(({ driveId }) => driveId as DriveId),
+        reachable: () => [],
+        placeable: () => this.#view.drives,
+        nodes: () => this.#sees.map(({ nodeId }) => nodeId),
+        isGone: (nodeId) => !this.#sees.some((node) => node.nodeId === nodeId),
       },
     })
   }
@@ -68,7 +98,12 @@ export class PlacingNode {
     const { metadata } = this.#options.t
     await metadata.nodes.register({ nodeId: this.nodeId, addrs: [], grpcAddr: '', zone: '', version: '' }, LEASE_MS)
     for (const { driveId, totalBytes } of this.drives) {
-      await metadata.drives.register({ driveId: driveId as DriveId, nodeId: this.nodeId, path: `/${driveId}`, totalBytes })
+      await metadata.drives.register({
+        driveId: driveId as DriveId,
+        nodeId: this.nodeId,
+        path: `/${driveId}`,
+        totalBytes,
+      })
     }
     await this.renew()
   }
@@ -89,18 +124,27 @@ export class PlacingNode {
   async write(slots = SLOTS): Promise<PgId[]> {
     const { t, bucketId } = this.#options
     const used = new Set<PgId>()
-    await Promise.all(Array.from({ length: slots }, async (_, slot) => {
-      const blobId = blobOfSlot(slot)
-      const { group, release } = await this.groups.take(blobId)
-      await t.metadata.objects.put(blobRecord(bucketId, `${this.nodeId}/${this.#keys++}`, group.id, { blobId }), {}, [])
-      release()
-      used.add(group.id)
-    }))
+    await Promise.all(
+      Array.from({ length: slots }, async (_, slot) => {
+        const blobId = blobOfSlot(slot)
+        const { group, release } = await this.groups.take(blobId)
+        await t.metadata.objects.put(
+          blobRecord(bucketId, `${this.nodeId}/${this.#keys++}`, group.id, { blobId }),
+          {},
+          [],
+        )
+        release()
+        used.add(group.id)
+      }),
+    )
     return [...used].toSorted((a, b) => a - b)
   }
 }
 
-/** What all of these do within five seconds: leases are renewed, then groups are looked after. Twice, as a close follows a report. */
+/**
+ * What all of these do within five seconds: leases are renewed, then groups are looked after. Twice, as a close follows
+ * a report.
+ */
 export async function upkeepOf(nodes: readonly PlacingNode[]): Promise<void> {
   const progress = { now: '', counters: {} }
   for (let times = 0; times < 2; times++) {

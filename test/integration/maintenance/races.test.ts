@@ -1,6 +1,6 @@
 /**
- * The traces of test/model that movers, collectors and repair could run into, played over real drives and a real Postgres:
- * two movers, one that wakes late, a collector with an old view, a member that comes back in the middle.
+ * The traces of test/model that movers, collectors and repair could run into, played over real drives and a real
+ * Postgres: two movers, one that wakes late, a collector with an old view, a member that comes back in the middle.
  */
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, test } from 'node:test'
@@ -40,7 +40,8 @@ async function loseMember(objects: number): Promise<void> {
 
 /** The same with other methods. */
 const altered = <T extends object>(base: T, methods: Partial<T>): T => Object.assign(Object.create(base) as T, methods)
-const shardsOfGroup = async (driveId: DriveId) => (await stage.shardsOn(driveId)).filter(({ pgId }) => pgId === stage.group.id)
+const shardsOfGroup = async (driveId: DriveId) =>
+  (await stage.shardsOn(driveId)).filter(({ pgId }) => pgId === stage.group.id)
 
 /** The member is replaced by the newcomer, and the drive is back. */
 async function replaceLost(): Promise<void> {
@@ -57,7 +58,11 @@ test('f8: the intent is there before the first byte, and the newcomer refuses wh
       const now = await stage.now(blob.pgId as typeof group.id)
       if (blob.pgId === group.id) {
         seen.push([now.incoming, now.generation - group.generation])
-        const old = rig.native.deleteShards(newcomer, [{ bucketId: blob.bucketId, blobId: blob.blobId, pgId: group.id, index }], [group.generation])
+        const old = rig.native.deleteShards(
+          newcomer,
+          [{ bucketId: blob.bucketId, blobId: blob.blobId, pgId: group.id, index }],
+          [group.generation],
+        )
         await assert.rejects(old, (error) => nativeErrorKind(error) === 'StaleGeneration')
       }
       return rig.native.rebuildShardOn(blob, index, driveId)
@@ -82,11 +87,19 @@ test('what has lost its last reference is not brought to the newcomer', async ()
   const { group } = stage
   const { metadata } = rig
   const rows = await metadata.blobs.ofGroup(group.id, null, 100)
-  const entries = await Promise.all(Array.from({ length: 8 }, (_, i) => metadata.objects.get(stage.bucket.id, `object${i}`)))
+  const entries = await Promise.all(
+    Array.from({ length: 8 }, (_, i) => metadata.objects.get(stage.bucket.id, `object${i}`)),
+  )
   const dropped = entries.find((record) => record?.body.kind === 'blob' && record.body.blob.blobId === rows[0]!.blobId)!
   await metadata.objects.delete(stage.bucket.id, dropped.key, {})
   await run(stage.moves('mover', [AWAY]))
-  assert.deepEqual((await shardsOfGroup(newcomer)).map(({ blobId }) => blobId).toSorted(), rows.slice(1).map(({ blobId }) => blobId).toSorted())
+  assert.deepEqual(
+    (await shardsOfGroup(newcomer)).map(({ blobId }) => blobId).toSorted(),
+    rows
+      .slice(1)
+      .map(({ blobId }) => blobId)
+      .toSorted(),
+  )
 })
 
 test('a move that was begun under one database replaces no member under another', async () => {
@@ -94,8 +107,14 @@ test('a move that was begun under one database replaces no member under another'
     const now = await rig.metadata.database.identity()
     return { ...now, timeline: now.timeline - 1 }
   }
-  const counters = await run(stage.moves('mover', [AWAY], { metadata: metadataWith(rig.metadata, { database: { identity } }) }))
-  assert.deepEqual([counters['failures'], counters['members replaced']], [stage.groups.length, undefined], 'as before a failover')
+  const counters = await run(
+    stage.moves('mover', [AWAY], { metadata: metadataWith(rig.metadata, { database: { identity } }) }),
+  )
+  assert.deepEqual(
+    [counters['failures'], counters['members replaced']],
+    [stage.groups.length, undefined],
+    'as before a failover',
+  )
   assert.deepEqual((await stage.now()).members, stage.group.members)
 })
 
@@ -142,8 +161,15 @@ test('the fence: halves that both reach the database move nothing while leases a
   // one node is dead indeed: both halves set about it, and neither does what the other one has done
   await stage.ofNode(lost, AWAY, 'ended')
   const moved = await Promise.all(halves.map(run))
-  assert.equal(moved.reduce((sum, counters) => sum + (counters['members replaced'] ?? 0), 0), stage.groups.length)
-  const expected = stage.groups.map((one) => ({ ...one, generation: one.generation + 2, members: one.members.map((driveId) => (driveId === lost ? newcomer : driveId)) }))
+  assert.equal(
+    moved.reduce((sum, counters) => sum + (counters['members replaced'] ?? 0), 0),
+    stage.groups.length,
+  )
+  const expected = stage.groups.map((one) => ({
+    ...one,
+    generation: one.generation + 2,
+    members: one.members.map((driveId) => (driveId === lost ? newcomer : driveId)),
+  }))
   assert.deepEqual(await now(), expected)
   await stage.readAll()
 })
@@ -186,19 +212,35 @@ test('i6: a former member keeps what the new one could not be given', async () =
   await rig.native.deleteShards(left, [{ ...only!, index: 0 }], [group.generation])
   await rig.native.deleteShards(right, [{ ...only!, index: 2 }], [group.generation])
   await replaceLost()
-  assert.ok((await rig.metadata.repairs.list(10, null)).some(({ blobId, index, reason }) => blobId === only!.blobId && index === INDEX && reason === 'drive-lost'))
+  assert.ok(
+    (await rig.metadata.repairs.list(10, null)).some(
+      ({ blobId, index, reason }) => blobId === only!.blobId && index === INDEX && reason === 'drive-lost',
+    ),
+  )
   const counters = await run(stage.orphans({ drives: () => [lost] }))
   assert.equal(counters['shards of former members kept, which the member lacks'], 1)
-  assert.deepEqual((await stage.shardsOn(lost)).map(({ blobId }) => blobId), [only!.blobId])
+  assert.deepEqual(
+    (await stage.shardsOn(lost)).map(({ blobId }) => blobId),
+    [only!.blobId],
+  )
   await assert.rejects(stage.readAll())
   // and becomes the member again: then it is read, and the others get theirs
   const { native, metadata, groups } = rig
   const moving = stage.moveOptions('mover', [])
-  const takeBack: OrphanOptions['takeBack'] = async (move, progress, signal) => moveShards(moving, move, await metadata.database.identity(), progress, signal)
+  const takeBack: OrphanOptions['takeBack'] = async (move, progress, signal) =>
+    moveShards(moving, move, await metadata.database.identity(), progress, signal)
   assert.equal((await run(stage.orphans({ drives: () => [lost], takeBack })))['members taken back'], 1)
   assert.equal((await stage.now()).members[INDEX], lost)
   await stage.readAll()
-  await metadata.repairs.report([0, 2].map((index) => ({ bucketId: only!.bucketId as BucketId, blobId: only!.blobId as BlobId, pgId: group.id, index, reason: 'missing' })))
+  await metadata.repairs.report(
+    [0, 2].map((index) => ({
+      bucketId: only!.bucketId as BucketId,
+      blobId: only!.blobId as BlobId,
+      pgId: group.id,
+      index,
+      reason: 'missing',
+    })),
+  )
   await run(shardRepair({ native, metadata, groups, logger: silent, drives: rig.online }))
   assert.equal((await metadata.repairs.backlog()).shards, 0)
   await rig.closeDrive(lost)
@@ -239,17 +281,26 @@ test('an intent that a dead mover left is taken up, or given up when the member 
   const { metadata, native, groups } = rig
   const begun = (await metadata.groups.beginMove(group.id, INDEX, newcomer, group.generation))!
   await groups.reload(group.id)
-  for (const row of await metadata.blobs.ofGroup(group.id, null, 100)) await native.rebuildShardOn({ ...row, dataKey: Buffer.alloc(0) }, INDEX, newcomer)
+  for (const row of await metadata.blobs.ofGroup(group.id, null, 100))
+    await native.rebuildShardOn({ ...row, dataKey: Buffer.alloc(0) }, INDEX, newcomer)
   assert.ok((await shardsOfGroup(newcomer)).length > 0)
   assert.equal(await metadata.groups.giveUpMove(group.id, group.generation), false, 'an old view')
   // the member's node says that it lives, and so does gossip
   await stage.ofNode(lost, AWAY, 'held')
   await run(stage.moves('mover', [AWAY]))
-  assert.deepEqual((await stage.now()).incoming, begun.incoming, 'gossip has given it up: whose word counts is not known')
+  assert.deepEqual(
+    (await stage.now()).incoming,
+    begun.incoming,
+    'gossip has given it up: whose word counts is not known',
+  )
   await rig.openDrive(lost)
   assert.equal((await run(stage.moves('mover', [])))['moves given up'], 1)
   assert.deepEqual(await stage.now(), { ...group, generation: begun.generation + 1 })
-  assert.equal(await metadata.groups.replaceMember(group.id, INDEX, lost, newcomer, begun.generation), false, 'its mover wakes late')
+  assert.equal(
+    await metadata.groups.replaceMember(group.id, INDEX, lost, newcomer, begun.generation),
+    false,
+    'its mover wakes late',
+  )
   await run(stage.orphans())
   assert.deepEqual(await shardsOfGroup(newcomer), [])
   assert.ok((await shardsOfGroup(lost)).length > 0)
@@ -285,7 +336,15 @@ test('groups that can lose the fewest further members come first', async () => {
   assert.ok(groups.length > 4)
   const progress = { now: '', counters: {} }
   const move = { group, index: INDEX, from: lost, to: newcomer }
-  assert.ok(await moveShards(stage.moveOptions('mover', [AWAY]), move, await rig.metadata.database.identity(), progress, new AbortController().signal))
+  assert.ok(
+    await moveShards(
+      stage.moveOptions('mover', [AWAY]),
+      move,
+      await rig.metadata.database.identity(),
+      progress,
+      new AbortController().signal,
+    ),
+  )
   const [dead, dying] = ['dead' as NodeId, group.members[2]!]
   await stage.ofNode(dying, dead, 'ended')
   await rig.closeDrive(dying)
@@ -301,7 +360,8 @@ test('groups that can lose the fewest further members come first', async () => {
     },
   })
   await run(stage.moves('mover', [AWAY, dead], { metadata, moved: () => ended++ }))
-  // Each of the others lacks two members. Four groups move at a time, so the last one begins while up to three are under way.
+  // Each of the others lacks two members. Four groups move at a time, so the last one begins while up to three are
+  // under way.
   assert.ok(endedBefore >= groups.length - 4, `it began after ${endedBefore} of ${groups.length} groups`)
 })
 
@@ -316,7 +376,7 @@ test('a mover whose blobs take longer than its lease goes on having it', async (
   } satisfies Partial<Native>)
   const moving = run(stage.moves('slow', [AWAY], { native, leaseMs: 1500 }))
   await gate.reachedBy(moving)
-  const [under] = (await rig.metadata.groups.moving())
+  const [under] = await rig.metadata.groups.moving()
   await sleep(2000)
   assert.equal(await rig.metadata.leases.take(moveLease(under!.id), 'other', 1000), false)
   gate.open()
@@ -333,7 +393,13 @@ test('repair with an old view: an entry is for the member that is, and waits whi
   assert.ok(await metadata.leases.take(moveLease(group.id), 'mover', 600_000))
   const begun = (await metadata.groups.beginMove(group.id, INDEX, newcomer, group.generation))!
   const [row] = await metadata.blobs.ofGroup(group.id, null, 1)
-  const entry = { bucketId: row!.bucketId, blobId: row!.blobId, pgId: group.id, index: INDEX, reason: 'left-out' as const }
+  const entry = {
+    bucketId: row!.bucketId,
+    blobId: row!.blobId,
+    pgId: group.id,
+    index: INDEX,
+    reason: 'left-out' as const,
+  }
   await metadata.repairs.report([entry])
   await rig.openDrive(lost)
   await repair()
@@ -378,7 +444,10 @@ test('a drive that takes no shards still counts where its node has too many alre
   await stage.ofNode(elsewhere, 'other' as NodeId, 'held')
   // two of three shards are on this node: a third one would be lost with them
   const place = (driveId: DriveId, nodeId: NodeId) => ({ driveId, nodeId, zone: '', totalBytes: GIB })
-  const cluster = { ...stage.cluster('mover', [AWAY]), placeable: () => [place(newcomer, HERE), place(elsewhere, 'other' as NodeId)] }
+  const cluster = {
+    ...stage.cluster('mover', [AWAY]),
+    placeable: () => [place(newcomer, HERE), place(elsewhere, 'other' as NodeId)],
+  }
   await run(stage.moves('mover', [AWAY], { cluster }))
   for (const { id } of stage.groups) assert.ok((await stage.now(id)).members.includes(elsewhere))
 })

@@ -26,17 +26,20 @@ beforeEach(async () => {
 /** The state of the rebalancing after the node that controls it has checked it once. */
 async function look(beginAt = 0.2, gone: readonly NodeId[] = []): Promise<Rebalancing | null> {
   const { metadata, groups } = rig
-  await run(rebalancing({ metadata, groups, logger, cluster: stage.cluster('this process', gone), delayMs: 0, beginAt }))
+  await run(
+    rebalancing({ metadata, groups, logger, cluster: stage.cluster('this process', gone), delayMs: 0, beginAt }),
+  )
   return metadata.dataMoves.rebalancing()
 }
 
 /** Changes the counts in the database, so that each of the first three drives seems to hold this share of its size. */
 async function fill(share: number): Promise<void> {
   await rig.metadata.tidy()
-  await rig.database.sql(`UPDATE placement_group_sizes SET bytes = ${Math.floor(share * GIB / stage.groups.length)}`)
+  await rig.database.sql(`UPDATE placement_group_sizes SET bytes = ${Math.floor((share * GIB) / stage.groups.length)}`)
 }
 
-const movedMembers = async (gone: readonly NodeId[] = []): Promise<number> => (await run(stage.moves('this process', gone)))['members replaced'] ?? 0
+const movedMembers = async (gone: readonly NodeId[] = []): Promise<number> =>
+  (await run(stage.moves('this process', gone)))['members replaced'] ?? 0
 
 test('a rebalancing begins when a new drive is emptier than the others by more than the setting, and ends when all are even', async () => {
   await fill(0.19)

@@ -24,8 +24,15 @@ before(async () => {
 after(() => rig.stop())
 
 const cluster = (more: Partial<ClusterView> = {}): ClusterView => ({
-  processId: 'this process', self: HERE, local: rig.online, reachable: rig.online, nodes: () => [HERE], isGone: () => false, freeBytes: () => GIB,
-  placeable: () => rig.online().map((driveId) => ({ driveId, nodeId: HERE, zone: '', totalBytes: GIB })), ...more,
+  processId: 'this process',
+  self: HERE,
+  local: rig.online,
+  reachable: rig.online,
+  nodes: () => [HERE],
+  isGone: () => false,
+  freeBytes: () => GIB,
+  placeable: () => rig.online().map((driveId) => ({ driveId, nodeId: HERE, zone: '', totalBytes: GIB })),
+  ...more,
 })
 const reencode = (more: Partial<ReencodingOptions> = {}) => {
   const { native, metadata, groups } = rig
@@ -39,7 +46,10 @@ interface Written {
   pgId: PgId
 }
 
-/** Writes an object with just these drives there; all of one slot, and so of one group as long as the drives are the same. */
+/**
+ * Writes an object with just these drives there; all of one slot, and so of one group as long as the drives are the
+ * same.
+ */
 async function write(...drives: DriveId[]): Promise<Written> {
   const { native, metadata, groups } = rig
   const others = rig.online().filter((driveId) => !drives.includes(driveId))
@@ -47,20 +57,43 @@ async function write(...drives: DriveId[]): Promise<Written> {
   const [key, data, blobId] = [`object${objects}`, bytes(60_000 + objects, objects++), blobOfSlot(0)]
   const { group, release } = await groups.take(blobId)
   const handle = native.openUpload({
-    bucketId: bucket.id, blobId, pgId: group.id, contentLength: data.length, maxBytes: MIB, awsChunked: null, inlineBytes: 0, md5: false, fastDigest: true,
-    sha256: false, checksums: [], expectMd5: '', expectSha256: '', expectChecksum: '', expectChecksumAlgorithm: '', checksumTrailer: '', dataKey: Buffer.alloc(0),
+    bucketId: bucket.id,
+    blobId,
+    pgId: group.id,
+    contentLength: data.length,
+    maxBytes: MIB,
+    awsChunked: null,
+    inlineBytes: 0,
+    md5: false,
+    fastDigest: true,
+    sha256: false,
+    checksums: [],
+    expectMd5: '',
+    expectSha256: '',
+    expectChecksum: '',
+    expectChecksumAlgorithm: '',
+    checksumTrailer: '',
+    dataKey: Buffer.alloc(0),
   })
   native.uploadWrite(handle, data)
   const { size, stripeBytes, missing } = await native.uploadFinish(handle)
   assert.deepEqual(missing, [])
-  await metadata.objects.put(blobRecord(bucket.id, key, group.id, { size, body: { kind: 'blob', blob: { blobId, pgId: group.id, size, stripeBytes } } }), {}, [])
+  await metadata.objects.put(
+    blobRecord(bucket.id, key, group.id, {
+      size,
+      body: { kind: 'blob', blob: { blobId, pgId: group.id, size, stripeBytes } },
+    }),
+    {},
+    [],
+  )
   release()
   for (const driveId of others) await rig.openDrive(driveId)
   return { key, data, blobId, pgId: group.id }
 }
 
 async function closeGroups(): Promise<void> {
-  for (const { id } of await rig.metadata.groups.list({ states: ['open', 'sealed'] })) await rig.metadata.groups.close(id)
+  for (const { id } of await rig.metadata.groups.list({ states: ['open', 'sealed'] }))
+    await rig.metadata.groups.close(id)
   rig.groups.leave()
 }
 
@@ -75,13 +108,14 @@ const groupOf = async (blobId: BlobId): Promise<PgId> => (await rig.metadata.blo
 /** Drives that hold nothing yet; nothing else is there. */
 async function freshDrives(count: number): Promise<DriveId[]> {
   for (const driveId of rig.online()) await rig.closeDrive(driveId)
-  for (const table of ['objects', 'blobs', 'placement_groups', 'drives', 'nodes']) await rig.database.sql(`DELETE FROM ${table}`)
+  for (const table of ['objects', 'blobs', 'placement_groups', 'drives', 'nodes'])
+    await rig.database.sql(`DELETE FROM ${table}`)
   rig.groups.leave()
   return Promise.all(Array.from({ length: count }, () => rig.addDrive()))
 }
 
 test('what could stand the least loss comes first', async () => {
-  const [a, b, c] = await freshDrives(3) as [DriveId, DriveId, DriveId]
+  const [a, b, c] = (await freshDrives(3)) as [DriveId, DriveId, DriveId]
   const whole = await writtenOn(a, b)
   const halved = await writtenOn(b, c)
   assert.ok(whole.pgId < halved.pgId)
@@ -100,7 +134,7 @@ test('what could stand the least loss comes first', async () => {
 })
 
 test('what cannot be read now is left alone until it can', async () => {
-  const [a, b] = await freshDrives(5) as [DriveId, DriveId]
+  const [a, b] = (await freshDrives(5)) as [DriveId, DriveId]
   const { blobId, pgId, key, data } = await writtenOn(a, b)
   for (const driveId of [a, b]) await rig.closeDrive(driveId)
   assert.deepEqual(await run(reencode()), {})
@@ -111,7 +145,7 @@ test('what cannot be read now is left alone until it can', async () => {
 })
 
 test('a group that holds nothing is asked about once, and one of another node is left to it', async () => {
-  const [a, b] = await freshDrives(3) as [DriveId, DriveId, DriveId]
+  const [a, b] = (await freshDrives(3)) as [DriveId, DriveId, DriveId]
   const empty = await rig.metadata.groups.open(1, 1, [a, b])
   await rig.metadata.groups.close(empty.id)
   let asked = 0
@@ -140,20 +174,24 @@ test('a group that holds nothing is asked about once, and one of another node is
 const codeOf = async (id: PgId): Promise<string> => (({ k, m }) => `${k}+${m}`)((await rig.metadata.groups.get(id))!)
 
 test('what was begun under one database is not moved under another', async () => {
-  const [a, b] = await freshDrives(3) as [DriveId, DriveId, DriveId]
+  const [a, b] = (await freshDrives(3)) as [DriveId, DriveId, DriveId]
   const { blobId, pgId, key, data } = await writtenOn(a, b)
   const identity = async () => {
     const now = await rig.metadata.database.identity()
     return { ...now, timeline: now.timeline - 1 }
   }
-  assert.deepEqual(await run(reencode({ metadata: metadataWith(rig.metadata, { database: { identity } }) })), { failures: 1 }, 'as before a failover')
+  assert.deepEqual(
+    await run(reencode({ metadata: metadataWith(rig.metadata, { database: { identity } }) })),
+    { failures: 1 },
+    'as before a failover',
+  )
   assert.equal(await groupOf(blobId), pgId)
   assert.equal((await run(reencode()))['blobs'], 1)
   assert.deepEqual(await rig.get(bucket, key), data)
 })
 
 test('what is deleted meanwhile stays deleted, and costs no group', async () => {
-  const [a, b] = await freshDrives(3) as [DriveId, DriveId, DriveId]
+  const [a, b] = (await freshDrives(3)) as [DriveId, DriveId, DriveId]
   const { blobId, pgId, key } = await writtenOn(a, b)
   let into: PgId | undefined
   const native: ReencodingOptions['native'] = {
@@ -169,7 +207,7 @@ test('what is deleted meanwhile stays deleted, and costs no group', async () => 
 })
 
 test('a batch ends when the code changes under it: the rest goes into the better one', async () => {
-  const [a, b] = await freshDrives(3) as [DriveId, DriveId, DriveId]
+  const [a, b] = (await freshDrives(3)) as [DriveId, DriveId, DriveId]
   const all = []
   for (let i = 0; i < 8; i++) all.push(await write(a, b))
   await closeGroups()
@@ -187,12 +225,15 @@ test('a batch ends when the code changes under it: the rest goes into the better
   const narrow = into.length
   assert.ok(narrow <= 4, into.join(' '))
   await run(task)
-  assert.deepEqual(into, Array.from({ length: 8 }, (_, i) => (i < narrow ? '1+2' : '2+2')))
+  assert.deepEqual(
+    into,
+    Array.from({ length: 8 }, (_, i) => (i < narrow ? '1+2' : '2+2')),
+  )
   for (const { key, data } of all) assert.deepEqual(await rig.get(bucket, key), data)
 })
 
 test('a node that is back in the middle of a batch keeps what it has', async () => {
-  const [a, b, c, d] = await freshDrives(4) as [DriveId, DriveId, DriveId, DriveId]
+  const [a, b, c, d] = (await freshDrives(4)) as [DriveId, DriveId, DriveId, DriveId]
   for (let i = 0; i < 8; i++) await write(a, b, c, d)
   await closeGroups()
   const [{ pgId }] = [await rig.metadata.blobs.get(bucket.id, (await blobIds())[0]!)] as [{ pgId: PgId }]
@@ -213,7 +254,7 @@ test('a node that is back in the middle of a batch keeps what it has', async () 
 })
 
 test('where a drive has no room for a batch nothing more of it is tried', async () => {
-  const [a, b] = await freshDrives(3) as [DriveId, DriveId, DriveId]
+  const [a, b] = (await freshDrives(3)) as [DriveId, DriveId, DriveId]
   for (let i = 0; i < 8; i++) await write(a, b)
   await closeGroups()
   // of 1 GiB a tenth is the reserve and a fiftieth is kept: room for two shards of 60,000 bytes

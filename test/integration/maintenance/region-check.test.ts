@@ -1,4 +1,7 @@
-/** The check of a region over real drives and a real Postgres: it finds each kind of fault that is made by hand, and nothing else. */
+/**
+ * The check of a region over real drives and a real Postgres: it finds each kind of fault that is made by hand, and
+ * nothing else.
+ */
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, test } from 'node:test'
 import { regionCheck, type RegionCheckOptions } from '../../../src/main/maintenance/check/region-check.ts'
@@ -22,9 +25,20 @@ beforeEach(async () => {
 })
 
 const task = (more: Partial<RegionCheckOptions> = {}) =>
-  regionCheck({ native: rig.native, metadata: rig.metadata, cluster: { local: rig.online, reachable: rig.online }, scrub: () => {}, uncommittedMs: -1000, absentMs: -1, ...more })
+  regionCheck({
+    native: rig.native,
+    metadata: rig.metadata,
+    cluster: { local: rig.online, reachable: rig.online },
+    scrub: () => {},
+    uncommittedMs: -1000,
+    absentMs: -1,
+    ...more,
+  })
 
-async function check(options: Partial<CheckOptions> = {}, more: Partial<RegionCheckOptions> = {}): Promise<NamedFinding[]> {
+async function check(
+  options: Partial<CheckOptions> = {},
+  more: Partial<RegionCheckOptions> = {},
+): Promise<NamedFinding[]> {
   assert.ok(await rig.metadata.checks.begin({ repairs: false, deep: false, bucketId: null, ...options }))
   for (let rounds = 0; !(await rig.metadata.checks.current())!.ended; rounds++) {
     assert.ok(rounds < 50, 'it finds no end')
@@ -34,10 +48,15 @@ async function check(options: Partial<CheckOptions> = {}, more: Partial<RegionCh
   return rig.metadata.checks.findings(100)
 }
 
-const blobs = async (): Promise<BlobRow[]> => (await Promise.all(stage.groups.map(({ id }) => rig.metadata.blobs.ofGroup(id, null, 100)))).flat()
-/** The test must count the shards: on a busy machine, a write may be repeated in another group and leave shards in the first group. */
+const blobs = async (): Promise<BlobRow[]> =>
+  (await Promise.all(stage.groups.map(({ id }) => rig.metadata.blobs.ofGroup(id, null, 100)))).flat()
+/**
+ * The test must count the shards: on a busy machine, a write may be repeated in another group and leave shards in the
+ * first group.
+ */
 const shardsOnDrives = async (): Promise<number> => (await Promise.all(rig.online().map(stage.shardsOn))).flat().length
-const short = (findings: readonly NamedFinding[]): [string, string | null][] => findings.map(({ kind, key }) => [kind, key])
+const short = (findings: readonly NamedFinding[]): [string, string | null][] =>
+  findings.map(({ kind, key }) => [kind, key])
 
 test('where everything is right, nothing is found, whatever the size of objects', async () => {
   for (const [i, size] of [4097, 65_536, 1_000_001, 5_000_000].entries()) {
@@ -54,27 +73,43 @@ test('where everything is right, nothing is found, whatever the size of objects'
 test('each fault is found, and what can be mended is mended', async () => {
   const { metadata, native, database } = rig
   await metadata.tidy()
-  const [lacking, orphan, counted, without] = await blobs() as [BlobRow, BlobRow, BlobRow, BlobRow]
+  const [lacking, orphan, counted, without] = (await blobs()) as [BlobRow, BlobRow, BlobRow, BlobRow]
   const remove = async (row: BlobRow, index: number): Promise<void> => {
     const group = await stage.now(row.pgId)
     await native.deleteShards(group.members[index]!, [{ ...row, index }], [group.generation])
   }
-  const keyOf = async ({ blobId }: BlobRow): Promise<string> => (await database.sql<[string]>(`SELECT key FROM objects WHERE content_id = '${blobId}'`))[0]![0]
+  const keyOf = async ({ blobId }: BlobRow): Promise<string> =>
+    (await database.sql<[string]>(`SELECT key FROM objects WHERE content_id = '${blobId}'`))[0]![0]
   const keys = { lacking: await keyOf(lacking), counted: await keyOf(counted), without: await keyOf(without) }
   await remove(lacking, 2)
   for (const index of [0, 1, 2]) await remove(without, index)
   // its bucket is said to hold it still
-  for (const [table, column] of [['objects', 'content_id'], ['blobs', 'blob_id']]) await database.sql(`DELETE FROM ${table} WHERE ${column} = '${orphan.blobId}'`)
+  for (const [table, column] of [
+    ['objects', 'content_id'],
+    ['blobs', 'blob_id'],
+  ])
+    await database.sql(`DELETE FROM ${table} WHERE ${column} = '${orphan.blobId}'`)
   await database.sql(`UPDATE blobs SET refs = 2 WHERE blob_id = '${counted.blobId}'`)
 
   const wanted = [
-    ['missing-shard', keys.lacking], ...Array.from({ length: 3 }, () => ['missing-shard', keys.without]), ['wrong-references', keys.counted],
-    ...Array.from({ length: 3 }, () => ['orphan', null]), ['wrong-usage', null],
+    ['missing-shard', keys.lacking],
+    ...Array.from({ length: 3 }, () => ['missing-shard', keys.without]),
+    ['wrong-references', keys.counted],
+    ...Array.from({ length: 3 }, () => ['orphan', null]),
+    ['wrong-usage', null],
   ]
   const sorted = (list: readonly unknown[]): string[] => list.map((one) => JSON.stringify(one)).toSorted()
-  const before = await database.sql('SELECT (SELECT count(*)::int4 FROM repair_queue), (SELECT count(*)::int4 FROM condemned), (SELECT count(*)::int4 FROM usage_changes)')
+  const before = await database.sql(
+    'SELECT (SELECT count(*)::int4 FROM repair_queue), (SELECT count(*)::int4 FROM condemned), (SELECT count(*)::int4 FROM usage_changes)',
+  )
   assert.deepEqual(sorted(short(await check())), sorted(wanted))
-  assert.deepEqual(await database.sql('SELECT (SELECT count(*)::int4 FROM repair_queue), (SELECT count(*)::int4 FROM condemned), (SELECT count(*)::int4 FROM usage_changes)'), before, 'it only looks')
+  assert.deepEqual(
+    await database.sql(
+      'SELECT (SELECT count(*)::int4 FROM repair_queue), (SELECT count(*)::int4 FROM condemned), (SELECT count(*)::int4 FROM usage_changes)',
+    ),
+    before,
+    'it only looks',
+  )
 
   // Once the first drive has condemned the orphan, the others know it.
   const mended = sorted(short(await check({ repairs: true })))
@@ -82,7 +117,11 @@ test('each fault is found, and what can be mended is mended', async () => {
   assert.equal((await metadata.repairs.backlog()).shards, 4)
   assert.equal((await metadata.buckets.usage()).get(stage.bucket.id)!.objects, OBJECTS - 1)
   const left = short(await check())
-  assert.deepEqual(sorted(left), sorted(wanted.filter(([kind]) => kind === 'missing-shard' || kind === 'wrong-references')), 'orphans are condemned, and counters are right')
+  assert.deepEqual(
+    sorted(left),
+    sorted(wanted.filter(([kind]) => kind === 'missing-shard' || kind === 'wrong-references')),
+    'orphans are condemned, and counters are right',
+  )
   assert.ok((await run(stage.orphans()))['shards removed']! >= 3)
 })
 
@@ -90,7 +129,10 @@ test('of one bucket, only its faults are found', async () => {
   const other = await rig.bucket()
   await rig.put(other, 'there', bytes(100_000, 9))
   await rig.database.sql('UPDATE bucket_usage SET objects = objects + 1')
-  assert.deepEqual((await check({ bucketId: other.id })).map(({ kind, bucketId }) => [kind, bucketId]), [['wrong-usage', other.id]])
+  assert.deepEqual(
+    (await check({ bucketId: other.id })).map(({ kind, bucketId }) => [kind, bucketId]),
+    [['wrong-usage', other.id]],
+  )
   assert.equal((await rig.metadata.checks.progress())!.done, 7)
 })
 
@@ -110,14 +152,20 @@ test('another process goes on where one has stopped, and a drive that is away is
     await rig.database.sql('UPDATE check_pieces SET taken_until_ms = 0')
   }
   const findings = await rig.metadata.checks.findings(10)
-  assert.deepEqual(findings.map(({ kind, name }) => [kind, name]), [['absent-drive', away]])
+  assert.deepEqual(
+    findings.map(({ kind, name }) => [kind, name]),
+    [['absent-drive', away]],
+  )
   assert.equal((await rig.metadata.checks.progress())!.done, shards + 3 * OBJECTS, 'nothing was looked at twice')
 })
 
 test('a drive that is lost is named as long as groups need it', async () => {
   const lost = rig.online()[0]!
   await rig.metadata.drives.setState(lost, 'lost')
-  assert.deepEqual((await check()).map(({ kind, name }) => [kind, name]), [['lost-drive', lost]])
+  assert.deepEqual(
+    (await check()).map(({ kind, name }) => [kind, name]),
+    [['lost-drive', lost]],
+  )
   await rig.database.sql('UPDATE blobs SET refs = 0')
   await rig.database.sql('DELETE FROM objects')
   await rig.database.sql('UPDATE bucket_usage SET objects = 0, bytes = 0')

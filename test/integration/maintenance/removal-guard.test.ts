@@ -1,4 +1,7 @@
-/** Rule `lesser-database`, with a real drive and real databases: drives remember the database, removal stops at another one. */
+/**
+ * Rule `lesser-database`, with a real drive and real databases: drives remember the database, removal stops at another
+ * one.
+ */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -46,7 +49,9 @@ test('a new drive takes the database as it is; a promoted one stops removal unti
   assert.ok(first !== null, guard.reason)
   assert.equal(guard.reason, '')
 
-  const metadata = { database: { identity: async () => ({ ...(await database.metadata.database.identity()), readWrite: false }) } }
+  const metadata = {
+    database: { identity: async () => ({ ...(await database.metadata.database.identity()), readWrite: false }) },
+  }
   const readOnly = new RemovalGuard({ native, metadata, drives: () => drives })
   assert.equal(await readOnly.database(), null)
   assert.match(readOnly.reason, /read-only/)

@@ -14,14 +14,18 @@ const PAGE = 200
 let rig: TestMetadata
 before(async () => {
   rig = await startMetadata()
-  await rig.sql(`INSERT INTO repair_queue (bucket_id, pg_id, reported_ms, blob_id, shard_index, reason) SELECT 1, 1 + i % ${GROUPS}, 0, gen_random_uuid(), 0, 0 FROM generate_series(1, ${ENTRIES}) AS i`)
+  await rig.sql(
+    `INSERT INTO repair_queue (bucket_id, pg_id, reported_ms, blob_id, shard_index, reason) SELECT 1, 1 + i % ${GROUPS}, 0, gen_random_uuid(), 0, 0 FROM generate_series(1, ${ENTRIES}) AS i`,
+  )
   await rig.sql('ANALYZE repair_queue')
 })
 after(() => rig.stop())
 
 /** Rows of the queue that Postgres has read since its start. A connection reports them when it ends. */
 async function rowsRead(): Promise<number> {
-  const [row] = await rig.sql<[string]>(`SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables WHERE relname = 'repair_queue'`)
+  const [row] = await rig.sql<[string]>(
+    `SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables WHERE relname = 'repair_queue'`,
+  )
   return Number(row![0])
 }
 

@@ -7,11 +7,32 @@ import type { BucketId } from '../../../src/shared/ids.ts'
 import type { ReplicationRule } from '../../../src/shared/replication.ts'
 
 const bucketId = 1 as BucketId
-const everything: ReplicationRule = { id: 'a', enabled: true, priority: 1, filter: {}, destination: 'there', deleteMarkers: true, sinceMs: 0 }
+const everything: ReplicationRule = {
+  id: 'a',
+  enabled: true,
+  priority: 1,
+  filter: {},
+  destination: 'there',
+  deleteMarkers: true,
+  sinceMs: 0,
+}
 
 /** A queue of delete markers. */
-function queueOf(keys: string[], markDeleted: (key: string) => Promise<string | null>, more: { isAway?: boolean; isLeased?(): boolean; onTake?(): void; rules?(): ReplicationRule[] } = {}) {
-  let waiting = keys.map((key, eventId): ObjectEvent => ({ eventId, key, kind: 'deleteMarker', timeMs: 1, size: null, etag: null, versionId: null, origin: null }))
+function queueOf(
+  keys: string[],
+  markDeleted: (key: string) => Promise<string | null>,
+  more: { isAway?: boolean; isLeased?(): boolean; onTake?(): void; rules?(): ReplicationRule[] } = {},
+) {
+  let waiting = keys.map((key, eventId): ObjectEvent => ({
+    eventId,
+    key,
+    kind: 'deleteMarker',
+    timeMs: 1,
+    size: null,
+    etag: null,
+    versionId: null,
+    origin: null,
+  }))
   const drop = (events: ObjectEvent[]): Promise<void> => {
     waiting = waiting.filter((one) => !events.includes(one))
     return Promise.resolve()
@@ -24,18 +45,37 @@ function queueOf(keys: string[], markDeleted: (key: string) => Promise<string | 
         take(listener: string, holder: string, limit: number, _leaseMs: number, without: string[]) {
           more.onTake?.()
           const events = waiting.filter(({ key }) => !without.includes(key)).slice(0, limit)
-          return Promise.resolve(events.length === 0 || more.isLeased?.() === false ? null : { listener, holder, bucketId, events })
+          return Promise.resolve(
+            events.length === 0 || more.isLeased?.() === false ? null : { listener, holder, bucketId, events },
+          )
         },
         delivered: ({ events }: { events: ObjectEvent[] }) => drop(events),
         done: ({ events }: { events: ObjectEvent[] }, pauseMs: number) => (clock.pausesMs.push(pauseMs), drop(events)),
       },
     },
-    directory: { bucketWithId: () => Promise.resolve({ configuration: { destinations: [{ id: 'd', name: 'there' }], replication: { rules: more.rules?.() ?? [everything] } } }) },
+    directory: {
+      bucketWithId: () =>
+        Promise.resolve({
+          configuration: {
+            destinations: [{ id: 'd', name: 'there' }],
+            replication: { rules: more.rules?.() ?? [everything] },
+          },
+        }),
+    },
     replicaTargets: () => ({ markDeleted, answers: () => Promise.resolve(more.isAway !== true) }),
-    holder: 'a node', logger: { warn() {} },
+    holder: 'a node',
+    logger: { warn() {} },
   }
-  const queue = new ReplicationQueue(options as unknown as QueueOptions, bucketId, { id: 'd', name: 'there', listener: 'replicate/d' })
-  return { clock, run: () => queue.run({ now: '', counters: {} }, new AbortController().signal), left: () => waiting.length }
+  const queue = new ReplicationQueue(options as unknown as QueueOptions, bucketId, {
+    id: 'd',
+    name: 'there',
+    listener: 'replicate/d',
+  })
+  return {
+    clock,
+    run: () => queue.run({ now: '', counters: {} }, new AbortController().signal),
+    left: () => waiting.length,
+  }
 }
 
 test('thousands of refused objects do not delay the objects behind them in the queue', async () => {
@@ -73,7 +113,11 @@ test('the whole queue pauses only if the destination is away', async () => {
   for (const isAway of [true, false]) {
     let attempts = 0
     const keys = Array.from({ length: 200 }, (_, i) => String(i))
-    const { run, clock } = queueOf(keys, () => (attempts++, Promise.reject(new AnvilError('SourceUnavailable', 'InternalError'))), { isAway })
+    const { run, clock } = queueOf(
+      keys,
+      () => (attempts++, Promise.reject(new AnvilError('SourceUnavailable', 'InternalError'))),
+      { isAway },
+    )
     for (let rounds = 0; rounds < 2; rounds++) await run()
     assert.deepEqual([clock.pausesMs, attempts === keys.length], isAway ? [[2000, 4000], false] : [[0], true])
   }
@@ -81,11 +125,15 @@ test('the whole queue pauses only if the destination is away', async () => {
 
 test('after a stall, the other changes of a key are sent only if the lease is still there', async () => {
   let sent = 0
-  const { run, left, clock } = queueOf(['a', 'a', 'a'], () => {
-    clock.nowMs += 60_000
-    sent++
-    return Promise.resolve(null)
-  }, { isLeased: () => sent < 2 })
+  const { run, left, clock } = queueOf(
+    ['a', 'a', 'a'],
+    () => {
+      clock.nowMs += 60_000
+      sent++
+      return Promise.resolve(null)
+    },
+    { isLeased: () => sent < 2 },
+  )
   await run()
   assert.deepEqual([sent, left()], [2, 1])
 })

@@ -1,6 +1,6 @@
 /**
- * A group whose member dies and comes back, over real drives and a real Postgres, with background work of several nodes on
- * it: each node has a view of the cluster and a connection of its own, and stops where a test wants it to.
+ * A group whose member dies and comes back, over real drives and a real Postgres, with background work of several nodes
+ * on it: each node has a view of the cluster and a connection of its own, and stops where a test wants it to.
  */
 import assert from 'node:assert/strict'
 import pino from 'pino'
@@ -38,11 +38,24 @@ export interface MaintenanceStage {
   readAll(): Promise<void>
 }
 
-/** @param rig whose drives and rows of earlier stages go: the addon, and with it what it knows of groups, is one of the process */
+/**
+ * @param rig whose drives and rows of earlier stages go: the addon, and with it what it knows of groups, is one of the
+ *   process
+ */
 export async function setStage(rig: StorageRig, objectCount: number): Promise<MaintenanceStage> {
   const { native, metadata, groups } = rig
   for (const driveId of rig.online()) await rig.closeDrive(driveId)
-  for (const table of ['objects', 'blobs', 'placement_groups', 'drives', 'nodes', 'repair_queue', 'condemned', 'leases']) await rig.database.sql(`DELETE FROM ${table}`)
+  for (const table of [
+    'objects',
+    'blobs',
+    'placement_groups',
+    'drives',
+    'nodes',
+    'repair_queue',
+    'condemned',
+    'leases',
+  ])
+    await rig.database.sql(`DELETE FROM ${table}`)
   for (let i = 0; i < 3; i++) await rig.addDrive()
   const bucket = await rig.bucket()
   const objects = new Map(Array.from({ length: objectCount }, (_, i) => [`object${i}`, bytes(100_000 + i, i + 1)]))
@@ -54,14 +67,32 @@ export async function setStage(rig: StorageRig, objectCount: number): Promise<Ma
   }
   const now = async (id = made[0]!.id): Promise<PlacementGroup> => (await metadata.groups.get(id))!
   const cluster = (processId: string, gone: readonly NodeId[]): ClusterView => ({
-    processId, self: HERE, local: rig.online, reachable: rig.online, nodes: () => [HERE], isGone: (nodeId) => gone.includes(nodeId),
+    processId,
+    self: HERE,
+    local: rig.online,
+    reachable: rig.online,
+    nodes: () => [HERE],
+    isGone: (nodeId) => gone.includes(nodeId),
     placeable: () => rig.online().map((driveId) => ({ driveId, nodeId: HERE, zone: '', totalBytes: GIB })),
     freeBytes: () => GIB,
   })
-  const moveOptions = (processId: string, gone: readonly NodeId[]): MoveOptions =>
-    ({ native, metadata, groups, logger: silent, cluster: cluster(processId, gone), delayMs: 0, moved: () => {} })
+  const moveOptions = (processId: string, gone: readonly NodeId[]): MoveOptions => ({
+    native,
+    metadata,
+    groups,
+    logger: silent,
+    cluster: cluster(processId, gone),
+    delayMs: 0,
+    moved: () => {},
+  })
   return {
-    rig, bucket, moveOptions, group: await now(), groups: await metadata.groups.list({ states: ['closed'] }), now, cluster,
+    rig,
+    bucket,
+    moveOptions,
+    group: await now(),
+    groups: await metadata.groups.list({ states: ['closed'] }),
+    now,
+    cluster,
     async ofNode(driveId, nodeId, lease) {
       await metadata.nodes.register({ nodeId, addrs: [], grpcAddr: '', zone: '', version: '' }, 0)
       await metadata.drives.register({ driveId, nodeId, path: `/${nodeId}`, totalBytes: GIB })
@@ -69,10 +100,18 @@ export async function setStage(rig: StorageRig, objectCount: number): Promise<Ma
       else await metadata.nodes.releaseLease(nodeId, 'the other process')
     },
     moves: (processId, gone, more = {}) => shardMoves({ ...moveOptions(processId, gone), ...more }),
-    orphans: (more = {}) => orphanCollection({
-      native, metadata, groups, drives: rig.online, reachable: rig.online, processId: 'collector', minAgeMs: -1000,
-      guard: new RemovalGuard({ native, metadata, drives: rig.online }), ...more,
-    }),
+    orphans: (more = {}) =>
+      orphanCollection({
+        native,
+        metadata,
+        groups,
+        drives: rig.online,
+        reachable: rig.online,
+        processId: 'collector',
+        minAgeMs: -1000,
+        guard: new RemovalGuard({ native, metadata, drives: rig.online }),
+        ...more,
+      }),
     shardsOn: async (driveId) => (await native.listShards(driveId, null, 10_000, Date.now() + 1000)).shards,
     async readAll() {
       for (const [key, data] of objects) assert.deepEqual(await rig.get(bucket, key), data, key)
@@ -83,7 +122,8 @@ export async function setStage(rig: StorageRig, objectCount: number): Promise<Ma
 /** Rounds until there is nothing more to do. */
 export async function run(task: BackgroundTask): Promise<Record<string, number>> {
   const progress: Progress = { now: '', counters: {} }
-  for (let rounds = 0; await task.round(progress, new AbortController().signal); rounds++) assert.ok(rounds < 100, `${task.name} finds no end`)
+  for (let rounds = 0; await task.round(progress, new AbortController().signal); rounds++)
+    assert.ok(rounds < 100, `${task.name} finds no end`)
   return progress.counters
 }
 

@@ -10,7 +10,11 @@ let t: TestMetadata
 before(async () => (t = await startMetadata()))
 after(() => t.stop())
 
-const DESTINATIONS = [{ id: 'old', name: 'old', writeBack: true }, { id: 'ruled', name: 'there' }, { id: 'unruled', name: 'elsewhere' }]
+const DESTINATIONS = [
+  { id: 'old', name: 'old', writeBack: true },
+  { id: 'ruled', name: 'there' },
+  { id: 'unruled', name: 'elsewhere' },
+]
 const KEPT = ['notify/a', 'replicate/ruled', 'write-back/old']
 const STRAY = ['replicate/gone', 'replicate/unruled', 'write-back/gone']
 
@@ -20,8 +24,11 @@ test('a queue ends if no rule needs it, unless somebody is changing the rules', 
   for (const listener of [...KEPT, ...STRAY]) for (const id of [bucket, deleted]) await events.listen(id, listener)
   await objects.put(inlineRecord(bucket, 'k'), {}, [])
   const configuration = { destinations: DESTINATIONS, replication: { rules: [{ destination: 'there' }] } }
-  const directory = { bucketWithId: (id: BucketId) => Promise.resolve(id === bucket ? { configuration } : null) } as unknown as StrayQueueOptions['directory']
-  const round = () => strayQueues({ metadata: t.metadata, directory }).round({ now: '', counters: {} }, new AbortController().signal)
+  const directory = {
+    bucketWithId: (id: BucketId) => Promise.resolve(id === bucket ? { configuration } : null),
+  } as unknown as StrayQueueOptions['directory']
+  const round = () =>
+    strayQueues({ metadata: t.metadata, directory }).round({ now: '', counters: {} }, new AbortController().signal)
   const listeners = async (id: BucketId): Promise<string[]> => (await events.listeners(id)).toSorted()
 
   await leases.take(listenersLease(bucket), 'an operator', 60_000)

@@ -24,7 +24,10 @@ const [GREEDY, MODEST] = [1, 2]
 const common = { region: 'local', dayMs: DAY_MS, logger: silent }
 
 async function bucketOf(
-  tenant: number, configuration: Bucket['configuration'], objects = 0, listener?: string,
+  tenant: number,
+  configuration: Bucket['configuration'],
+  objects = 0,
+  listener?: string,
 ): Promise<Bucket> {
   const id = await t.bucket()
   if (listener !== undefined) await t.metadata.events.listen(id, listener)
@@ -32,8 +35,15 @@ async function bucketOf(
     Array.from({ length: objects }, (_, i) => t.metadata.objects.put(inlineRecord(id, `key${i}`), {}, [])),
   )
   return {
-    id, name: `bucket${id}`, tenantId: tenant as TenantId, tenant: { name: `tenant${tenant}`, isOnly: false },
-    region: 'local', regionEndpoint: '', createdMs: 0, kmsKeys: [], configuration,
+    id,
+    name: `bucket${id}`,
+    tenantId: tenant as TenantId,
+    tenant: { name: `tenant${tenant}`, isOnly: false },
+    region: 'local',
+    regionEndpoint: '',
+    createdMs: 0,
+    kmsKeys: [],
+    configuration,
   }
 }
 
@@ -52,14 +62,16 @@ test('lifecycle rules: many buckets give a tenant no more turns, and rules that 
   const broken = await bucketOf(3, { lifecycle: EXPIRE }, 1)
   const modest = await bucketOf(MODEST, { lifecycle: EXPIRE }, 1)
   const order: number[] = []
-  const metadata = metadataWith(t.metadata, { lifecycle: {
-    objects(id, ...rest) {
-      order.push(id)
-      return id === broken.id
-        ? Promise.reject(new Error('statement timeout'))
-        : t.metadata.lifecycle.objects(id, ...rest)
+  const metadata = metadataWith(t.metadata, {
+    lifecycle: {
+      objects(id, ...rest) {
+        order.push(id)
+        return id === broken.id
+          ? Promise.reject(new Error('statement timeout'))
+          : t.metadata.lifecycle.objects(id, ...rest)
+      },
     },
-  } })
+  })
   const counters = await untilIdle(
     lifecycle({ ...common, metadata, directory: directoryOf(() => [...many, broken, modest]) }),
   )
@@ -74,25 +86,38 @@ test('lifecycle rules: with a thousand filters for tags, a page has few rows', a
   assert.equal((await t.metadata.lifecycle.objects(id, wanted.slice(0, 1), '', 10_000)).next, null)
 })
 
-const inventoryInto = (target: InventoryConfiguration['target'], id = 'all'): InventoryConfiguration =>
-  ({ id, enabled: true, target, format: 'CSV', frequency: 'Daily', versions: 'Current', fields: [] })
+const inventoryInto = (target: InventoryConfiguration['target'], id = 'all'): InventoryConfiguration => ({
+  id,
+  enabled: true,
+  target,
+  format: 'CSV',
+  frequency: 'Daily',
+  versions: 'Current',
+  fields: [],
+})
 
 /** Runs the task until it is idle. @returns the keys that it has written, with their buckets */
 async function inventoriesOf(
   buckets: readonly Bucket[],
 ): Promise<{ written: string[]; counters: Progress['counters'] }> {
   const written: string[] = []
-  const counters = await untilIdle(inventories({
-    ...common, metadata: t.metadata, directory: directoryOf(() => buckets), pageRows: 2, fileRows: 2,
-    store: {
-      async writeObject({ bucket, key, encryption }) {
-        if (encryption !== undefined) throw new Error('no such key')
-        written.push(`${bucket.name}/${key}`)
-        return { versionId: null, etag: '', size: 0, tags: {}, checksum: null, encryption: { kind: 'none' } }
+  const counters = await untilIdle(
+    inventories({
+      ...common,
+      metadata: t.metadata,
+      directory: directoryOf(() => buckets),
+      pageRows: 2,
+      fileRows: 2,
+      store: {
+        async writeObject({ bucket, key, encryption }) {
+          if (encryption !== undefined) throw new Error('no such key')
+          written.push(`${bucket.name}/${key}`)
+          return { versionId: null, etag: '', size: 0, tags: {}, checksum: null, encryption: { kind: 'none' } }
+        },
+        of: () => ({ deleteObject: async () => ({ existed: true }) }),
       },
-      of: () => ({ deleteObject: async () => ({ existed: true }) }),
-    },
-  }))
+    }),
+  )
   return { written, counters }
 }
 
@@ -153,10 +178,19 @@ test('notifications: beyond the limit, only the tenant with more than its share 
 })
 
 test('imports: an old store that hangs delays no other import', async () => {
-  const importing = (tenant: number): Promise<Bucket> => bucketOf(tenant, { import: {
-    id: randomUUID(), endpoint: '', region: '', bucket: '', accessKey: '', secretKey: { keyId: '', wrapped: '' },
-    versions: false, rate: null,
-  } })
+  const importing = (tenant: number): Promise<Bucket> =>
+    bucketOf(tenant, {
+      import: {
+        id: randomUUID(),
+        endpoint: '',
+        region: '',
+        bucket: '',
+        accessKey: '',
+        secretKey: { keyId: '', wrapped: '' },
+        versions: false,
+        rate: null,
+      },
+    })
   const [hanging, modest] = [await importing(GREEDY), await importing(MODEST)]
   let buckets = [hanging, modest]
   const modestEnded = Promise.withResolvers<void>()
@@ -166,18 +200,26 @@ test('imports: an old store that hangs delays no other import', async () => {
       return { keys: [], next: null }
     },
   })
-  await untilIdle(bucketImports({
-    ...common, metadata: t.metadata, journal: { note() {} },
-    cluster: { self: 'node' as NodeId, nodes: () => ['node' as NodeId], processId: randomUUID() },
-    importer: { sourceOf: (bucket) => sourceOf(bucket) as ImportSource,
-      isThere: unexpected, settle: unexpected, bring: unexpected },
-    directory: {
-      ...directoryOf(() => buckets),
-      async configureBucket(id) {
-        buckets = buckets.filter((bucket) => bucket.id !== id)
-        if (id === modest.id) modestEnded.resolve()
+  await untilIdle(
+    bucketImports({
+      ...common,
+      metadata: t.metadata,
+      journal: { note() {} },
+      cluster: { self: 'node' as NodeId, nodes: () => ['node' as NodeId], processId: randomUUID() },
+      importer: {
+        sourceOf: (bucket) => sourceOf(bucket) as ImportSource,
+        isThere: unexpected,
+        settle: unexpected,
+        bring: unexpected,
       },
-    },
-  }))
+      directory: {
+        ...directoryOf(() => buckets),
+        async configureBucket(id) {
+          buckets = buckets.filter((bucket) => bucket.id !== id)
+          if (id === modest.id) modestEnded.resolve()
+        },
+      },
+    }),
+  )
   assert.deepEqual(buckets, [])
 })

@@ -17,14 +17,28 @@ test('beyond the limit the oldest notifications of a target are given up, and it
   await events.ignore(buckets[0], 'notify/other')
   const logged: string[] = []
   const progress = { now: '', counters: {} }
-  const round = (limit: number) => waitingNotifications({ metadata: t.metadata, directory: directoryOf(() => []), region: '', targets: [], limit, logger: { warn: (_: object, text: string) => logged.push(text) } })
-    .round(progress, new AbortController().signal)
+  const round = (limit: number) =>
+    waitingNotifications({
+      metadata: t.metadata,
+      directory: directoryOf(() => []),
+      region: '',
+      targets: [],
+      limit,
+      logger: { warn: (_: object, text: string) => logged.push(text) },
+    }).round(progress, new AbortController().signal)
   await round(6)
   assert.deepEqual([logged, progress.counters], [[], {}])
   await round(3)
   assert.match(logged.join('\n'), /^more than 3 notifications wait for the target dead: the 3 oldest were given up$/)
   assert.deepEqual(progress.counters, { 'given up for dead': 3 })
-  assert.deepEqual(await events.waiting(100), new Map([['notify/dead', 3], ['notify/other', 3], ['replication', 3]]))
+  assert.deepEqual(
+    await events.waiting(100),
+    new Map([
+      ['notify/dead', 3],
+      ['notify/other', 3],
+      ['replication', 3],
+    ]),
+  )
   const left = await Promise.all(['a', 'b'].map((holder) => events.take('notify/dead', holder, 10, 60_000)))
   assert.deepEqual(left.flatMap((batch) => batch!.events.map(({ key }) => key)).sort(), ['2', '3', '3'])
 })

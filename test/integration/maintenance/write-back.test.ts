@@ -22,7 +22,10 @@ interface Situation {
 }
 
 /** Returns the changes that are sent to the old store, and 'UNSENT' if that is the outcome. */
-async function sent({ hasVersions = false, objects = [], there, refusal = '', isGone = false }: Situation, event: Partial<ObjectEvent>): Promise<string[]> {
+async function sent(
+  { hasVersions = false, objects = [], there, refusal = '', isGone = false }: Situation,
+  event: Partial<ObjectEvent>,
+): Promise<string[]> {
   const changes: string[] = []
   const change = (what: string): Promise<string | null> => {
     if (isGone) return Promise.reject(new AnvilError('NoSuchKey', 'gone'))
@@ -35,23 +38,39 @@ async function sent({ hasVersions = false, objects = [], there, refusal = '', is
     store: {
       describeObject({ versionId }: { versionId?: VersionId | null }) {
         const found = objects.find((one) => versionId === undefined || one.versionId === versionId)
-        return found === undefined ? Promise.reject(new AnvilError('NoSuchKey', 'gone')) : Promise.resolve({ encryption: { kind: 'none' }, ...found } as unknown as ObjectHead)
+        return found === undefined
+          ? Promise.reject(new AnvilError('NoSuchKey', 'gone'))
+          : Promise.resolve({ encryption: { kind: 'none' }, ...found } as unknown as ObjectHead)
       },
     },
     target: {
-      put: ({ object }: { object: ObjectHead }) => change(`put ${object.etag} ${object.modifiedMs}`), markDeleted: () => change('delete'), setTags: () => change('tags'),
+      put: ({ object }: { object: ObjectHead }) => change(`put ${object.etag} ${object.modifiedMs}`),
+      markDeleted: () => change('delete'),
+      setTags: () => change('tags'),
       has: ({ etag }: ObjectHead) => Promise.resolve(etag === there),
     },
   } as unknown as WriteBackOptions
   const progress: Progress = { now: '', counters: {} }
-  const outcome = await writeBack(options, { key: 'a', versionId: null, timeMs: 10, ...event } as ObjectEvent, progress, new AbortController().signal)
+  const outcome = await writeBack(
+    options,
+    { key: 'a', versionId: null, timeMs: 10, ...event } as ObjectEvent,
+    progress,
+    new AbortController().signal,
+  )
   assert.equal(changes.shift(), 'settled', 'the import must not copy what was sent')
-  assert.equal(Object.values(progress.counters).reduce((sum, count) => sum + count, 0), changes.length, 'operators see how much was sent')
+  assert.equal(
+    Object.values(progress.counters).reduce((sum, count) => sum + count, 0),
+    changes.length,
+    'operators see how much was sent',
+  )
   return outcome === null ? changes : [...changes, outcome]
 }
 
 test('without versions, the old store gets the newest object once', async () => {
-  assert.deepEqual(await sent({ objects: [{ versionId: null, modifiedMs: 10, etag: 'a' }] }, { kind: 'put', etag: 'a', timeMs: 1 }), ['put a 10'])
+  assert.deepEqual(
+    await sent({ objects: [{ versionId: null, modifiedMs: 10, etag: 'a' }] }, { kind: 'put', etag: 'a', timeMs: 1 }),
+    ['put a 10'],
+  )
   assert.deepEqual(await sent({ objects: [{ versionId: null, etag: 'b' }] }, { kind: 'put', etag: 'a' }), [])
   assert.deepEqual(await sent({}, { kind: 'put' }), [])
   assert.deepEqual(await sent({ objects: [{ versionId: null, modifiedMs: 10 }], isGone: true }, { kind: 'put' }), [])
@@ -61,7 +80,10 @@ test('without versions, the old store gets the newest object once', async () => 
 })
 
 test('with versions, the old store gets each version, and the one that is current after a deletion', async () => {
-  const objects = [{ versionId: second, modifiedMs: 20, etag: 'b' }, { versionId: first, modifiedMs: 10, etag: 'a' }]
+  const objects = [
+    { versionId: second, modifiedMs: 20, etag: 'b' },
+    { versionId: first, modifiedMs: 10, etag: 'a' },
+  ]
   assert.deepEqual(await sent({ hasVersions: true, objects }, { kind: 'complete', versionId: first }), ['put a 10'])
   assert.deepEqual(await sent({ hasVersions: true }, { kind: 'deleteMarker', versionId: second }), ['delete'])
   const deleted = { kind: 'delete', versionId: 'a delete marker' as VersionId, timeMs: 30 } as const
@@ -73,11 +95,15 @@ test('with versions, the old store gets each version, and the one that is curren
 })
 
 test('a change that the old store never accepts stays in the queue, where operators see it', async () => {
-  await assert.rejects(sent({ objects: [{ versionId: null, modifiedMs: 1 }], refusal: 'KeyTooLongError' }, { kind: 'put' }), /KeyTooLongError/)
+  await assert.rejects(
+    sent({ objects: [{ versionId: null, modifiedMs: 1 }], refusal: 'KeyTooLongError' }, { kind: 'put' }),
+    /KeyTooLongError/,
+  )
 })
 
 test('what only clients can decrypt is reported, and does not wait', async () => {
   const objects = [{ versionId: null, modifiedMs: 1, etag: 'a', encryption: { kind: 'c' as const } }]
-  for (const kind of ['put', 'tags'] as const) assert.deepEqual(await sent({ objects }, { kind, etag: 'a' }), ['UNSENT'])
+  for (const kind of ['put', 'tags'] as const)
+    assert.deepEqual(await sent({ objects }, { kind, etag: 'a' }), ['UNSENT'])
   assert.deepEqual(await sent({ hasVersions: true, objects }, { kind: 'delete', versionId: first }), ['UNSENT'])
 })

@@ -1,4 +1,7 @@
-/** What the cluster's state says of a node that reaches the database and is no member: over real transports and a real Postgres. */
+/**
+ * What the cluster's state says of a node that reaches the database and is no member: over real transports and a real
+ * Postgres.
+ */
 import assert from 'node:assert/strict'
 import { randomBytes, randomUUID } from 'node:crypto'
 import { after, before, test, type TestContext } from 'node:test'
@@ -30,7 +33,11 @@ interface StatusNode {
 }
 
 /** A node that is registered with a lease, finds others through the database, and answers with the cluster's state. */
-async function node(t: TestContext, options: TestTransportOptions = {}, drives: Member['drives'] = []): Promise<StatusNode> {
+async function node(
+  t: TestContext,
+  options: TestTransportOptions = {},
+  drives: Member['drives'] = [],
+): Promise<StatusNode> {
   const { metadata } = database
   const seed = options.seed ?? randomBytes(32)
   const processId = randomUUID()
@@ -40,18 +47,33 @@ async function node(t: TestContext, options: TestTransportOptions = {}, drives: 
   await metadata.nodes.register({ nodeId, ...record }, 0)
   await metadata.nodes.renewLease(nodeId, processId, 600_000, null)
   const membership = await createMembership({
-    identity: await identityFromSeed(seed), transport, bootstrapAddrs: [], logger: pino({ level: 'silent' }), knownNodes: () => metadata.nodes.list(),
+    identity: await identityFromSeed(seed),
+    transport,
+    bootstrapAddrs: [],
+    logger: pino({ level: 'silent' }),
+    knownNodes: () => metadata.nodes.list(),
     record: { processId, region: 'test', startedMs: Date.now(), drives, ...record },
   })
   t.after(() => membership.leave())
   const status = clusterStatusSource({
-    deploymentId: DEPLOYMENT, region: 'test', nodeId, embedded: false, metadata, globalHealth: () => ({ state: 'ok', reason: '' }),
-    members: () => membership.members, problems: () => membership.problems, placeable: () => [], code: () => null,
-    redundancy: new RegionRedundancy({ metadata, readable: () => [], code: () => null, risk: () => sumOfRisks([]) }), repairDelayMs: 0, warnings: () => [],
+    deploymentId: DEPLOYMENT,
+    region: 'test',
+    nodeId,
+    embedded: false,
+    metadata,
+    globalHealth: () => ({ state: 'ok', reason: '' }),
+    members: () => membership.members,
+    problems: () => membership.problems,
+    placeable: () => [],
+    code: () => null,
+    redundancy: new RegionRedundancy({ metadata, readable: () => [], code: () => null, risk: () => sumOfRisks([]) }),
+    repairDelayMs: 0,
+    warnings: () => [],
   })
   return {
     nodeId,
-    seen: async () => new Map((await status()).nodes!.map(({ id, state, problem }) => [id!, { state: state!, problem: problem! }])),
+    seen: async () =>
+      new Map((await status()).nodes!.map(({ id, state, problem }) => [id!, { state: state!, problem: problem! }])),
     table: async () => clusterTable((await status()) as ClusterStatus__Output, Date.now()).join('\n'),
   }
 }
@@ -59,48 +81,75 @@ async function node(t: TestContext, options: TestTransportOptions = {}, drives: 
 test('a node with another secret is refused, not alive, as the others see it and as it sees itself; with the right one it is a member', async (t) => {
   await database.sql('DELETE FROM nodes')
   const [a, b] = [await node(t), await node(t)]
-  const both = async (one: StatusNode): Promise<boolean> => [a, b].every(({ nodeId }) => seen.get(one)?.get(nodeId)?.state === 'alive')
+  const both = async (one: StatusNode): Promise<boolean> =>
+    [a, b].every(({ nodeId }) => seen.get(one)?.get(nodeId)?.state === 'alive')
   const seen = new Map<StatusNode, Awaited<ReturnType<StatusNode['seen']>>>()
   const look = async (one: StatusNode): Promise<void> => void seen.set(one, await one.seen())
   const detail = (): string => JSON.stringify([...seen.values()].map((each) => [...each]))
   for (const one of [a, b]) {
-    await until('the two are members', async () => {
-      await look(one)
-      return both(one)
-    }, { detail })
+    await until(
+      'the two are members',
+      async () => {
+        await look(one)
+        return both(one)
+      },
+      { detail },
+    )
   }
 
   const seed = randomBytes(32)
   await t.test('while the secret is wrong', async (wrong) => {
     const stranger = await node(wrong, { seed, clusterSecrets: ['another secret than theirs'] })
     for (const one of [a, b]) {
-      await until('it is refused', async () => {
-        await look(one)
-        return seen.get(one)!.get(stranger.nodeId)?.state === 'refused'
-      }, { detail })
+      await until(
+        'it is refused',
+        async () => {
+          await look(one)
+          return seen.get(one)!.get(stranger.nodeId)?.state === 'refused'
+        },
+        { detail },
+      )
       assert.match(seen.get(one)!.get(stranger.nodeId)!.problem, /ANVIL_CLUSTER_SECRET differs/)
       assert.ok(await both(one), detail())
-      assert.match(await one.table(), new RegExp(`${stranger.nodeId} +refused[^]*node ${stranger.nodeId} .*ANVIL_CLUSTER_SECRET differs`))
+      assert.match(
+        await one.table(),
+        new RegExp(`${stranger.nodeId} +refused[^]*node ${stranger.nodeId} .*ANVIL_CLUSTER_SECRET differs`),
+      )
     }
-    await until('it knows of itself', async () => {
-      await look(stranger)
-      return [a, b, stranger].every(({ nodeId }) => seen.get(stranger)!.get(nodeId)?.state === 'refused')
-    }, { detail })
-    assert.match(seen.get(stranger)!.get(stranger.nodeId)!.problem, /is no member of the cluster: node \w+ .*ANVIL_CLUSTER_SECRET differs/)
+    await until(
+      'it knows of itself',
+      async () => {
+        await look(stranger)
+        return [a, b, stranger].every(({ nodeId }) => seen.get(stranger)!.get(nodeId)?.state === 'refused')
+      },
+      { detail },
+    )
+    assert.match(
+      seen.get(stranger)!.get(stranger.nodeId)!.problem,
+      /is no member of the cluster: node \w+ .*ANVIL_CLUSTER_SECRET differs/,
+    )
   })
 
   const again = await node(t, { seed })
-  await until('it is a member, and nothing is said of it any more', async () => {
-    await Promise.all([a, b, again].map(look))
-    return [a, b, again].every((one) => [a, b, again].every(({ nodeId }) => {
-      const { state, problem } = seen.get(one)!.get(nodeId)!
-      return state === 'alive' && problem === ''
-    }))
-  }, { detail, timeoutMs: 60_000 })
+  await until(
+    'it is a member, and nothing is said of it any more',
+    async () => {
+      await Promise.all([a, b, again].map(look))
+      return [a, b, again].every((one) =>
+        [a, b, again].every(({ nodeId }) => {
+          const { state, problem } = seen.get(one)!.get(nodeId)!
+          return state === 'alive' && problem === ''
+        }),
+      )
+    },
+    { detail, timeoutMs: 60_000 },
+  )
 })
 
 test('a drive that is not in the database yet is in the table', async (t) => {
-  const { table } = await node(t, {}, [{ driveId: randomId<DriveId>(), state: 'online', totalBytes: 2 ** 40, freeBytes: 2 ** 39 }])
+  const { table } = await node(t, {}, [
+    { driveId: randomId<DriveId>(), state: 'online', totalBytes: 2 ** 40, freeBytes: 2 ** 39 },
+  ])
   assert.match(await table(), / alive .* 1\/1 /)
 })
 
@@ -111,7 +160,8 @@ test('a node id in two live processes is told at the node', async (t) => {
   await node(t, { seed: Buffer.alloc(32, 7), host: '127.0.0.2' })
   for (const one of [a, b]) {
     await until('it is told', async () => /twice|same node id/.test((await one.seen()).get(b.nodeId)?.problem ?? ''), {
-      timeoutMs: 60_000, detail: async () => JSON.stringify([...(await one.seen())]),
+      timeoutMs: 60_000,
+      detail: async () => JSON.stringify([...(await one.seen())]),
     })
   }
 })
@@ -122,11 +172,31 @@ test('a repair that stands still does not hide for which drive it waits, and for
   await metadata.drives.register(drive)
   await metadata.dataMoves.noteRepair(1000, 'drives that are away')
   const absent = (await metadata.drives.list()).filter(({ driveId }) => driveId === drive.driveId)
-  const last = { groups: 1, bytes: 1, blobs: 1, incomplete: 1, withoutSpare: 0, unreadable: 0, leastSpare: 1, lostDrives: [], absent }
+  const last = {
+    groups: 1,
+    bytes: 1,
+    blobs: 1,
+    incomplete: 1,
+    withoutSpare: 0,
+    unreadable: 0,
+    leastSpare: 1,
+    lostDrives: [],
+    absent,
+  }
   const status = clusterStatusSource({
-    deploymentId: DEPLOYMENT, region: 'test', nodeId: drive.nodeId, embedded: false, metadata, globalHealth: () => ({ state: 'ok', reason: '' }),
-    members: () => [], problems: () => [], placeable: () => [], code: () => null,
-    redundancy: { refresh: () => Promise.resolve(last), last, risk: sumOfRisks([]) }, repairDelayMs: 900_000, warnings: () => [],
+    deploymentId: DEPLOYMENT,
+    region: 'test',
+    nodeId: drive.nodeId,
+    embedded: false,
+    metadata,
+    globalHealth: () => ({ state: 'ok', reason: '' }),
+    members: () => [],
+    problems: () => [],
+    placeable: () => [],
+    code: () => null,
+    redundancy: { refresh: () => Promise.resolve(last), last, risk: sumOfRisks([]) },
+    repairDelayMs: 900_000,
+    warnings: () => [],
   })
   const table = clusterTable((await status()) as ClusterStatus__Output, Date.now()).join('\n')
   assert.match(table, /the repair waits for drive \/mnt\/c to come back, for 15 ?m/)

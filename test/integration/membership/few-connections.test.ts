@@ -16,9 +16,13 @@ const SWIM = { probeTimeoutMs: 2000, probeEndMs: 6000 }
 test('nodes part with peers that they have not spoken with, and nobody is missed', async (t) => {
   const first = await member(t, { transport: { bounds: BOUNDS }, membership: { swim: SWIM } })
   const nodes = [first]
-  while (nodes.length < NODES) nodes.push(await member(t, { transport: { bounds: BOUNDS }, membership: { swim: SWIM, bootstrapAddrs: [first.addr] } }))
+  while (nodes.length < NODES)
+    nodes.push(
+      await member(t, { transport: { bounds: BOUNDS }, membership: { swim: SWIM, bootstrapAddrs: [first.addr] } }),
+    )
   const seen = new Set<string>()
-  for (const { membership } of nodes) membership.on('change', () => membership.members.forEach(({ state }) => seen.add(state)))
+  for (const { membership } of nodes)
+    membership.on('change', () => membership.members.forEach(({ state }) => seen.add(state)))
   await knowEachOther(nodes)
 
   // a request that takes long keeps its connection
@@ -29,12 +33,20 @@ test('nodes part with peers that they have not spoken with, and nobody is missed
   })
   const answer = first.transport.request(slow.transport.nodeId, 'slow', Buffer.from('patience'), { timeoutMs: 60_000 })
 
-  const total = (figure: keyof TransportStats): number => nodes.reduce((sum, { transport }) => sum + transport.stats()[figure], 0)
+  const total = (figure: keyof TransportStats): number =>
+    nodes.reduce((sum, { transport }) => sum + transport.stats()[figure], 0)
   const dialsBefore = total('dials')
-  await until('some have parted and dialled again', () => total('partings') > 4 * NODES && total('dials') > dialsBefore + 3 * NODES, {
-    timeoutMs: 60_000, detail: () => JSON.stringify(nodes.map(({ transport }) => transport.stats())),
-  })
-  await until('no more are connected than are kept', () => nodes.some(({ transport }) => transport.stats().peers <= BOUNDS.kept))
+  await until(
+    'some have parted and dialled again',
+    () => total('partings') > 4 * NODES && total('dials') > dialsBefore + 3 * NODES,
+    {
+      timeoutMs: 60_000,
+      detail: () => JSON.stringify(nodes.map(({ transport }) => transport.stats())),
+    },
+  )
+  await until('no more are connected than are kept', () =>
+    nodes.some(({ transport }) => transport.stats().peers <= BOUNDS.kept),
+  )
   assert.equal(Buffer.from(await answer).toString(), 'patience')
 
   const heard = nodes.slice(1).map(({ membership }) => {
@@ -46,5 +58,8 @@ test('nodes part with peers that they have not spoken with, and nobody is missed
   await until('all have heard', () => heard.every((times) => times() === 1))
 
   assert.deepEqual([...seen], ['alive'])
-  assert.deepEqual(nodes.flatMap(({ membership }) => membership.problems), [])
+  assert.deepEqual(
+    nodes.flatMap(({ membership }) => membership.problems),
+    [],
+  )
 })

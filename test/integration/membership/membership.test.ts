@@ -57,7 +57,9 @@ describe('membership', { concurrency: true }, () => {
     const b = await member(t, { membership: { bootstrapAddrs: [a.addr] } })
     await knowEachOther([a, b])
     const before = seenBy(a, b)!.incarnation
-    const drives: MemberDrive[] = [{ driveId: 'a1'.repeat(16) as DriveId, state: 'online', totalBytes: 1e12, freeBytes: 5e11 }]
+    const drives: MemberDrive[] = [
+      { driveId: 'a1'.repeat(16) as DriveId, state: 'online', totalBytes: 1e12, freeBytes: 5e11 },
+    ]
     let changes = 0
     a.membership.on('change', () => changes++)
     b.membership.announceDrives(drives)
@@ -74,8 +76,13 @@ describe('membership', { concurrency: true }, () => {
     const wallMs = (): number => Date.now() - 3_600_000
     const b = await member(t, { transport: { nowMs: wallMs }, membership: { bootstrapAddrs: [a.addr], wallMs } })
     await knowEachOther([a, b])
-    for (const [one, other, way] of [[a, b, 'behind'], [b, a, 'ahead of']] as const) {
-      const problem = await until('the clock is told', () => one.membership.problems.find(({ kind }) => kind === 'clock'))
+    for (const [one, other, way] of [
+      [a, b, 'behind'],
+      [b, a, 'ahead of'],
+    ] as const) {
+      const problem = await until('the clock is told', () =>
+        one.membership.problems.find(({ kind }) => kind === 'clock'),
+      )
       assert.equal(problem.peer, other.transport.nodeId)
       assert.match(problem.text, new RegExp(`clock that is 3[56]\\d\\d\\.\\d s ${way} the one of this node`))
     }
@@ -89,7 +96,9 @@ describe('membership', { concurrency: true }, () => {
     const second = await member(t, { seed, transport: { host: '127.0.0.3' }, membership: { bootstrapAddrs: [a.addr] } })
     for (const one of [a, first, second]) {
       await until('the double is told', () => one.membership.problems.some(({ kind }) => kind === 'duplicate-node'), {
-        timeoutMs: 60_000, detail: () => JSON.stringify([a, first, second].map(({ membership: { problems, members } }) => ({ problems, members }))),
+        timeoutMs: 60_000,
+        detail: () =>
+          JSON.stringify([a, first, second].map(({ membership: { problems, members } }) => ({ problems, members }))),
       })
     }
   })
@@ -105,12 +114,19 @@ describe('membership', { concurrency: true }, () => {
     for (const secrets of [[old, fresh], [fresh, old], [fresh]]) {
       for (const i of [0, 1]) {
         await nodes[i]!.end()
-        nodes[i] = await open(i, secrets, nodes.filter((_, j) => j !== i).map(({ addr }) => addr))
+        nodes[i] = await open(
+          i,
+          secrets,
+          nodes.filter((_, j) => j !== i).map(({ addr }) => addr),
+        )
         await knowEachOther(nodes)
       }
     }
     // the addresses of processes that have ended answer no more
-    assert.deepEqual(nodes.flatMap(({ membership }) => membership.problems).filter(({ kind }) => kind !== 'unreachable'), [])
+    assert.deepEqual(
+      nodes.flatMap(({ membership }) => membership.problems).filter(({ kind }) => kind !== 'unreachable'),
+      [],
+    )
   })
 
   test('a newcomer gets the whole of a table that takes more messages than a peer answers at once', async (t) => {
@@ -119,12 +135,18 @@ describe('membership', { concurrency: true }, () => {
     const teller = await openTransport(t)
     await teller.transport.connect(a.addr)
     const chunks = Math.ceil(1.5 * MAX_REQUESTS_PER_PEER)
-    for (let i = 0; i < chunks; i++) await teller.transport.request(a.transport.nodeId, 'gossip', await tableOfDead(MEMBERS_IN_CHUNK))
+    for (let i = 0; i < chunks; i++)
+      await teller.transport.request(a.transport.nodeId, 'gossip', await tableOfDead(MEMBERS_IN_CHUNK))
     await until('all are known to the first', () => a.membership.members.length === 1 + chunks * MEMBERS_IN_CHUNK)
     const newcomer = await member(t, { membership: { swim, bootstrapAddrs: [a.addr] } })
-    await until('all are known to the newcomer', () => newcomer.membership.members.length === 2 + chunks * MEMBERS_IN_CHUNK, {
-      timeoutMs: 60_000, detail: () => `${newcomer.membership.members.length} of ${2 + chunks * MEMBERS_IN_CHUNK}`,
-    })
+    await until(
+      'all are known to the newcomer',
+      () => newcomer.membership.members.length === 2 + chunks * MEMBERS_IN_CHUNK,
+      {
+        timeoutMs: 60_000,
+        detail: () => `${newcomer.membership.members.length} of ${2 + chunks * MEMBERS_IN_CHUNK}`,
+      },
+    )
   })
 })
 
@@ -137,7 +159,18 @@ async function tableOfDead(count: number): Promise<Uint8Array> {
   const identities = await Promise.all(Array.from({ length: count }, () => identityFromSeed(randomBytes(32))))
   const entries = identities.map(({ nodeId, sign }) => {
     const addrs = Array.from({ length: 7 }, (_, i) => `/dns/${'x'.repeat(480)}${i}/udp/7443/quic-v1`)
-    const record = { nodeId, processId: randomUUID(), incarnation: Date.now(), region: 'test', zone: '', addrs, grpcAddr: '', version: '0.0.0', startedMs: Date.now(), drives: [] }
+    const record = {
+      nodeId,
+      processId: randomUUID(),
+      incarnation: Date.now(),
+      region: 'test',
+      zone: '',
+      addrs,
+      grpcAddr: '',
+      version: '0.0.0',
+      startedMs: Date.now(),
+      drives: [],
+    }
     return { signed: signRecord(record, false, sign), state: 'dead' as const, goneMs: 1000 }
   })
   return encodeMessage({ kind: 'entries', entries, wanted: [] })

@@ -9,7 +9,10 @@ const ALL_VERSIONS = `(
 
 /** The counters are right while changes wait to be folded, and afterwards. */
 export async function checkUsage(t: TestMetadata, bucket: BucketId): Promise<void> {
-  const [held] = await t.sql<[number, number]>(`SELECT count(*)::float8, coalesce(sum(size), 0)::float8 FROM ${ALL_VERSIONS} AS v WHERE bucket_id = $1`, [bucket])
+  const [held] = await t.sql<[number, number]>(
+    `SELECT count(*)::float8, coalesce(sum(size), 0)::float8 FROM ${ALL_VERSIONS} AS v WHERE bucket_id = $1`,
+    [bucket],
+  )
   const [objects, bytes] = held!
   assert.deepEqual((await t.metadata.buckets.usage()).get(bucket), { objects, bytes })
   await t.metadata.tidy()

@@ -1,4 +1,7 @@
-/** The limits for connections to the regional database, their purposes, and a server that accepts no more (rule `separate-connections`). */
+/**
+ * The limits for connections to the regional database, their purposes, and a server that accepts no more (rule
+ * `separate-connections`).
+ */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
 import type { ObjectMetadata } from '../../../src/main/metadata/contract.ts'
@@ -25,7 +28,8 @@ afterEach(() => {
 })
 
 const node = 'node' as NodeId
-const register = (metadata: ObjectMetadata) => metadata.nodes.register({ nodeId: node, addrs: [], grpcAddr: '', zone: '', version: '' }, 60_000)
+const register = (metadata: ObjectMetadata) =>
+  metadata.nodes.register({ nodeId: node, addrs: [], grpcAddr: '', zone: '', version: '' }, 60_000)
 const renew = (metadata: ObjectMetadata) => metadata.nodes.renewLease(node, 'process', 60_000, null)
 
 /** Work for every purpose. */
@@ -34,7 +38,9 @@ function everything(metadata: ObjectMetadata, bucketId: BucketId, pgId: PgId, ti
     metadata.objects.put(blobRecord(bucketId, `k${i}`, pgId), {}, []),
     metadata.objects.get(bucketId, `k${i}`),
     metadata.objects.list({ bucketId, prefix: '', delimiter: '', after: '', limit: 10 }),
-    metadata.uploads.abort(bucketId, 'k', newUploadId()).catch((error: { kind: string }) => assert.equal(error.kind, 'NoSuchUpload')),
+    metadata.uploads
+      .abort(bucketId, 'k', newUploadId())
+      .catch((error: { kind: string }) => assert.equal(error.kind, 'NoSuchUpload')),
     metadata.blobs.getMany(bucketId, [newBlobId()]),
     renew(metadata),
   ]).flat()
@@ -90,7 +96,11 @@ test('requests do not wait for background work, nor the lease for either', async
   await metadata.groups.open(1, 0, [newBlobId() as never])
   await metadata.objects.put(blobRecord(bucket, 'new', pgId), {}, [])
   held('FROM objects')
-  const listing = Promise.all(Array.from({ length: 20 }, () => metadata.objects.list({ bucketId: bucket, prefix: '', delimiter: '', after: '', limit: 1 })))
+  const listing = Promise.all(
+    Array.from({ length: 20 }, () =>
+      metadata.objects.list({ bucketId: bucket, prefix: '', delimiter: '', after: '', limit: 1 }),
+    ),
+  )
   await until('the others wait for their turn', () => metadata.waiting() === 20 - DATABASE_CONNECTIONS.requests)
   assert.ok(await renew(metadata))
   proxy.fault = null
@@ -102,7 +112,8 @@ test('requests do not wait for background work, nor the lease for either', async
 test('a server that accepts no more connections: requests share the open ones or get 503 in time, and the node keeps its lease', async () => {
   const bucket = await t.bucket()
   const pgId = (await t.group()).id
-  // Limits a role of its own. The free slots of the whole server depend on when it ends the connections of earlier tests.
+  // Limits a role of its own. The free slots of the whole server depend on when it ends the connections of earlier
+  // tests.
   const { user, password } = t.postgres.config
   await t.sql(`CREATE ROLE few LOGIN PASSWORD '${password ?? ''}'`)
   await t.sql(`GRANT "${user}" TO few`)
@@ -113,12 +124,19 @@ test('a server that accepts no more connections: requests share the open ones or
   const [open] = await t.sql<[string]>("SELECT count(*) FROM pg_stat_activity WHERE usename = 'few'")
   await t.sql(`ALTER ROLE few CONNECTION LIMIT ${open![0]}`)
   // writes have one open connection, and get no more
-  await Promise.all(Array.from({ length: 50 }, (_, i) => metadata.objects.put(blobRecord(bucket, `k${i}`, pgId), {}, [])))
+  await Promise.all(
+    Array.from({ length: 50 }, (_, i) => metadata.objects.put(blobRecord(bucket, `k${i}`, pgId), {}, [])),
+  )
   // reads have none
   await assert.rejects(metadata.objects.get(bucket, 'k'), { kind: 'MetadataUnavailable' })
   assert.ok(await renew(metadata))
   assert.deepEqual(metadata.health(), { state: 'ok', reason: '' })
   await t.sql('ALTER ROLE few CONNECTION LIMIT -1')
-  await until('it reads again', () => metadata.objects.get(bucket, 'k').then(() => true, () => false))
+  await until('it reads again', () =>
+    metadata.objects.get(bucket, 'k').then(
+      () => true,
+      () => false,
+    ),
+  )
   await metadata.close()
 })

@@ -1,7 +1,7 @@
 /**
- * Garbage is exact: after many concurrent overwrites, deletes, conditional writes, copies, renames and appends of the same keys through two
- * nodes, every blob that was ever committed is referenced as often as its row says, or it waits in the queue; never both,
- * never neither. What the bucket is said to hold is what it holds.
+ * Garbage is exact: after many concurrent overwrites, deletes, conditional writes, copies, renames and appends of the
+ * same keys through two nodes, every blob that was ever committed is referenced as often as its row says, or it waits
+ * in the queue; never both, never neither. What the bucket is said to hold is what it holds.
  */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
@@ -38,20 +38,34 @@ test('every blob is referenced or garbage, and every object is counted', async (
         else if (kind === 6) await metadata.objects.delete(bucket, key, {})
         else if (kind === 7) await multipart(metadata, bucket, key, pg.id, 1 + random(3))
         else if (kind >= 12) await append(metadata, bucket, key, pg.id)
-        else if (kind >= 10) await metadata.objects.rename({ bucketId: bucket, from: `k${random(KEYS)}`, to: key, parameters: '', check() {} })
+        else if (kind >= 10)
+          await metadata.objects.rename({
+            bucketId: bucket,
+            from: `k${random(KEYS)}`,
+            to: key,
+            parameters: '',
+            check() {},
+          })
         else {
           const source = await metadata.objects.get(bucket, `k${random(KEYS)}`)
-          if (source !== null) await metadata.objects.putReference({ ...source, key }, kind === 8 ? {} : { ifNoneMatch: '*' })
+          if (source !== null)
+            await metadata.objects.putReference({ ...source, key }, kind === 8 ? {} : { ifNoneMatch: '*' })
         }
       } catch (error) {
-        if (!['PreconditionFailed', 'NoSuchKey', 'InvalidWriteOffset', 'ConditionalRequestConflict'].includes((error as { kind: string }).kind)) throw error
+        if (
+          !['PreconditionFailed', 'NoSuchKey', 'InvalidWriteOffset', 'ConditionalRequestConflict'].includes(
+            (error as { kind: string }).kind,
+          )
+        )
+          throw error
         refused++
       }
     }
   }
   let working = true
   const releasing = [t.metadata, other].map(async (metadata) => {
-    while (working || (await metadata.manifests.releaseParts())) await Promise.all([metadata.manifests.releaseParts(), metadata.tidy()])
+    while (working || (await metadata.manifests.releaseParts()))
+      await Promise.all([metadata.manifests.releaseParts(), metadata.tidy()])
   })
   await Promise.all(Array.from({ length: WORKERS }, (_, i) => worker(i % 2 ? t.metadata : other, i + 1)))
   working = false
@@ -61,7 +75,10 @@ test('every blob is referenced or garbage, and every object is counted', async (
   await checkUsage(t, bucket)
 
   // Nothing left: everything is garbage.
-  await t.metadata.objects.deleteMany(bucket, Array.from({ length: KEYS }, (_, i) => ({ key: `k${i}` })))
+  await t.metadata.objects.deleteMany(
+    bucket,
+    Array.from({ length: KEYS }, (_, i) => ({ key: `k${i}` })),
+  )
   await checkReferences(t, bucket)
   await checkUsage(t, bucket)
   await t.metadata.buckets.beginDelete(bucket)
@@ -78,21 +95,40 @@ test('every blob is referenced or garbage, and every object is counted', async (
   await t.metadata.tidy()
   const empty = await t.metadata.counts()
   assert.deepEqual([empty.blobs, empty.garbage, empty.objects], [0, 0, 0])
-  assert.deepEqual(await t.sql('SELECT 1 FROM parts UNION ALL SELECT 1 FROM manifests UNION ALL SELECT 1 FROM bucket_usage UNION ALL SELECT 1 FROM usage_changes'), [])
+  assert.deepEqual(
+    await t.sql(
+      'SELECT 1 FROM parts UNION ALL SELECT 1 FROM manifests UNION ALL SELECT 1 FROM bucket_usage UNION ALL SELECT 1 FROM usage_changes',
+    ),
+    [],
+  )
 })
 
-async function multipart(metadata: ObjectMetadata, bucketId: BucketId, key: string, pgId: PgId, count: number): Promise<void> {
+async function multipart(
+  metadata: ObjectMetadata,
+  bucketId: BucketId,
+  key: string,
+  pgId: PgId,
+  count: number,
+): Promise<void> {
   const uploadId = newUploadId()
   await metadata.uploads.create(uploadRecord(bucketId, key, { uploadId }))
   const part = (partNumber: number): PartRecord => ({
-    partNumber, size: 1000, etag: 'e', checksum: null, modifiedMs: 0,
+    partNumber,
+    size: 1000,
+    etag: 'e',
+    checksum: null,
+    modifiedMs: 0,
     body: { kind: 'blob', blob: { blobId: newBlobId(), pgId, size: 1000, stripeBytes: 65536 } },
   })
   const numbers = Array.from({ length: count }, (_, i) => i + 1)
   await Promise.all([...numbers, 1].map((number) => metadata.uploads.putPart(bucketId, uploadId, part(number), [])))
   if (count === 3) return metadata.uploads.abort(bucketId, key, uploadId)
   await metadata.uploads.complete({
-    bucketId, uploadId, key, condition: {}, parts: [{ partNumber: 1, etag: 'e' }],
+    bucketId,
+    uploadId,
+    key,
+    condition: {},
+    parts: [{ partNumber: 1, etag: 'e' }],
     assemble: (_, parts) => ({ size: parts.length * 1000, etag: 'm', checksum: null }),
   })
 }
@@ -100,12 +136,23 @@ async function multipart(metadata: ObjectMetadata, bucketId: BucketId, key: stri
 async function append(metadata: ObjectMetadata, bucketId: BucketId, key: string, pgId: PgId): Promise<void> {
   const { size, encryption } = (await metadata.objects.head(bucketId, key)) ?? { size: 0, encryption: { kind: 'none' } }
   await metadata.objects.append({
-    bucketId, key, encryption, offset: size, missing: [],
-    part: { size: 1000, etag: 'e', checksum: null, body: { kind: 'blob', blob: { blobId: newBlobId(), pgId, size: 1000, stripeBytes: 65536 } } },
+    bucketId,
+    key,
+    encryption,
+    offset: size,
+    missing: [],
+    part: {
+      size: 1000,
+      etag: 'e',
+      checksum: null,
+      body: { kind: 'blob', blob: { blobId: newBlobId(), pgId, size: 1000, stripeBytes: 65536 } },
+    },
     join: () => ({ etag: 'a', checksum: null }),
   })
 }
 
 test('an append at offset 0 may be repeated if its empty object was deleted meanwhile', async () => {
-  await assert.rejects(append(t.metadata, await t.bucket(), 'deleted', (await t.group()).id), { kind: 'ConditionalRequestConflict' })
+  await assert.rejects(append(t.metadata, await t.bucket(), 'deleted', (await t.group()).id), {
+    kind: 'ConditionalRequestConflict',
+  })
 })

@@ -1,4 +1,7 @@
-/** Events of buckets that somebody listens to: every commit has its event, and no listener sees those of a key out of order. */
+/**
+ * Events of buckets that somebody listens to: every commit has its event, and no listener sees those of a key out of
+ * order.
+ */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import type { EventBatch, ObjectEvent, ObjectMetadata } from '../../../src/main/metadata/contract.ts'
@@ -32,9 +35,25 @@ test('each way to change an object leaves its event, for those who listen', asyn
   await objects.putReference(inlineRecord(bucket, 'inline copy'), {})
   const upload = uploadRecord(bucket, 'parts')
   await uploads.create(upload)
-  await uploads.putPart(bucket, upload.uploadId, { partNumber: 1, size: 1, etag: 'e', checksum: null, modifiedMs: 0, body: inlineRecord(bucket, 'part').body as never }, [])
+  await uploads.putPart(
+    bucket,
+    upload.uploadId,
+    {
+      partNumber: 1,
+      size: 1,
+      etag: 'e',
+      checksum: null,
+      modifiedMs: 0,
+      body: inlineRecord(bucket, 'part').body as never,
+    },
+    [],
+  )
   await uploads.complete({
-    bucketId: bucket, uploadId: upload.uploadId, key: 'parts', parts: [{ partNumber: 1, etag: 'e' }], condition: {},
+    bucketId: bucket,
+    uploadId: upload.uploadId,
+    key: 'parts',
+    parts: [{ partNumber: 1, etag: 'e' }],
+    condition: {},
     assemble: () => ({ size: 1, etag: 'e-1', checksum: null }),
   })
   await objects.delete(bucket, 'new', {})
@@ -43,11 +62,29 @@ test('each way to change an object leaves its event, for those who listen', asyn
   const taken = (await events.take('a', 'worker', 100, LEASE_MS))!
   assert.deepEqual([taken.bucketId, taken.listener], [bucket, 'a'])
   const [first] = taken.events
-  assert.deepEqual(first, { eventId: first!.eventId, kind: 'put', key: 'new', timeMs: modifiedMs, size: 3, etag: 'e1', versionId, origin: null })
-  assert.deepEqual(taken.events.map(({ kind, key, size }) => [kind, key, size]), [
-    ['put', 'new', 3], ['put', 'absent', 1], ['put', 'new', 2], ['put', 'blob', 1234], ['copy', 'reference', 1234], ['copy', 'inline copy', 1],
-    ['complete', 'parts', 1], ['delete', 'new', null],
-  ])
+  assert.deepEqual(first, {
+    eventId: first!.eventId,
+    kind: 'put',
+    key: 'new',
+    timeMs: modifiedMs,
+    size: 3,
+    etag: 'e1',
+    versionId,
+    origin: null,
+  })
+  assert.deepEqual(
+    taken.events.map(({ kind, key, size }) => [kind, key, size]),
+    [
+      ['put', 'new', 3],
+      ['put', 'absent', 1],
+      ['put', 'new', 2],
+      ['put', 'blob', 1234],
+      ['copy', 'reference', 1234],
+      ['copy', 'inline copy', 1],
+      ['complete', 'parts', 1],
+      ['delete', 'new', null],
+    ],
+  )
   // The other listener has its own, also after the first one has ended.
   await events.done({ ...taken, events: taken.events.slice(0, 2) })
   assert.deepEqual((await events.take('a', 'worker', 100, LEASE_MS))!.events, taken.events.slice(2))
@@ -73,31 +110,78 @@ test('events say whose request it was, also when requests share a batch', async 
   await objects.putReference({ ...blob, key: 'copy' }, {}, by('copy'))
   const upload = uploadRecord(bucket, 'parts')
   await uploads.create(upload)
-  const part = { partNumber: 1, size: 1, etag: 'e', checksum: null, modifiedMs: 0, body: inlineRecord(bucket, 'part').body as never }
+  const part = {
+    partNumber: 1,
+    size: 1,
+    etag: 'e',
+    checksum: null,
+    modifiedMs: 0,
+    body: inlineRecord(bucket, 'part').body as never,
+  }
   await uploads.putPart(bucket, upload.uploadId, part, [])
   await uploads.complete({
-    bucketId: bucket, uploadId: upload.uploadId, key: 'parts', parts: [{ partNumber: 1, etag: 'e' }], condition: {}, origin: by('parts'), assemble: () => ({ size: 1, etag: 'e', checksum: null }),
+    bucketId: bucket,
+    uploadId: upload.uploadId,
+    key: 'parts',
+    parts: [{ partNumber: 1, etag: 'e' }],
+    condition: {},
+    origin: by('parts'),
+    assemble: () => ({ size: 1, etag: 'e', checksum: null }),
   })
   await objects.append({
-    bucketId: bucket, key: 'parts', offset: 1, encryption: { kind: 'none' }, part: { ...part, body: inlineRecord(bucket, 'more').body as never }, missing: [], origin: by('parts'),
+    bucketId: bucket,
+    key: 'parts',
+    offset: 1,
+    encryption: { kind: 'none' },
+    part: { ...part, body: inlineRecord(bucket, 'more').body as never },
+    missing: [],
+    origin: by('parts'),
     join: () => ({ etag: 'f', checksum: null }),
   })
-  await objects.rename({ bucketId: bucket, from: 'parts', to: 'renamed', parameters: '', check() {}, origin: by('renamed') })
+  await objects.rename({
+    bucketId: bucket,
+    from: 'parts',
+    to: 'renamed',
+    parameters: '',
+    check() {},
+    origin: by('renamed'),
+  })
   await objects.delete(bucket, 'copy', {}, undefined, by('copy'))
   const found = (await events.take('a', 'worker', 100, LEASE_MS))!
   assert.deepEqual(found.events.find(({ key }) => key === keys[0])!.origin, by(keys[0]!))
-  assert.deepEqual(found.events.map(({ key, origin }) => [key, origin?.requestId]).sort(), [
-    ...keys.map((key) => [key, key]), ['nobody', undefined], ['blob', 'blob'], ['copy', 'copy'], ['copy', 'copy'], ['parts', 'parts'], ['parts', 'parts'], ['parts', 'renamed'], ['renamed', 'renamed'],
-  ].sort())
+  assert.deepEqual(
+    found.events.map(({ key, origin }) => [key, origin?.requestId]).sort(),
+    [
+      ...keys.map((key) => [key, key]),
+      ['nobody', undefined],
+      ['blob', 'blob'],
+      ['copy', 'copy'],
+      ['copy', 'copy'],
+      ['parts', 'parts'],
+      ['parts', 'parts'],
+      ['parts', 'renamed'],
+      ['renamed', 'renamed'],
+    ].sort(),
+  )
   await events.done(found)
 
   // Versions of one key, removed by two requests in one batch.
   await buckets.setVersioning(bucket, 'Enabled')
-  const ids = [await objects.put(inlineRecord(bucket, 'v'), {}, []), await objects.put(inlineRecord(bucket, 'v'), {}, [])].map(({ versionId }) => versionId!)
+  const ids = [
+    await objects.put(inlineRecord(bucket, 'v'), {}, []),
+    await objects.put(inlineRecord(bucket, 'v'), {}, []),
+  ].map(({ versionId }) => versionId!)
   await Promise.all(ids.map((id) => objects.delete(bucket, 'v', {}, { id, bypassGovernance: false }, by(id))))
   await objects.delete(bucket, 'v', {}, undefined, by('marker'))
   const removed = (await events.take('a', 'worker', 100, LEASE_MS))!.events.slice(2)
-  assert.deepEqual(new Set(removed.map(({ kind, versionId, origin }) => (kind === 'delete' ? origin?.requestId === versionId : origin?.requestId))), new Set([true, 'marker']))
+  assert.deepEqual(
+    new Set(
+      removed.map(({ kind, versionId, origin }) =>
+        kind === 'delete' ? origin?.requestId === versionId : origin?.requestId,
+      ),
+    ),
+    new Set([true, 'marker']),
+  )
   await events.ignore(bucket, 'a')
 })
 
@@ -110,8 +194,14 @@ test('what could not be delivered waits, and nobody gets it before the pause is 
   const batch = (await t.metadata.events.take('slow', 'one', 100, LEASE_MS))!
   await t.metadata.events.done({ ...batch, events: batch.events.slice(0, 1) }, 1500)
   const beganMs = performance.now()
-  assert.deepEqual([await t.metadata.events.take('slow', 'one', 100, LEASE_MS), await other.events.take('slow', 'two', 100, LEASE_MS)], [null, null])
-  assert.deepEqual([await other.events.waiting(100), await other.events.waiting(1)], [new Map([['slow', 2]]), new Map([['slow', 1]])])
+  assert.deepEqual(
+    [await t.metadata.events.take('slow', 'one', 100, LEASE_MS), await other.events.take('slow', 'two', 100, LEASE_MS)],
+    [null, null],
+  )
+  assert.deepEqual(
+    [await other.events.waiting(100), await other.events.waiting(1)],
+    [new Map([['slow', 2]]), new Map([['slow', 1]])],
+  )
   const again = await until('the pause is over', () => other.events.take('slow', 'two', 100, LEASE_MS))
   assert.ok(performance.now() - beganMs > 1000)
   assert.deepEqual(again.events, batch.events.slice(1))
@@ -128,9 +218,15 @@ test('in buckets with versions, listeners hear of versions and delete markers', 
   const marker = await objects.delete(bucket, 'k', {})
   await objects.delete(bucket, 'k', {}, { id: first.versionId, bypassGovernance: false })
   const taken = (await events.take('a', 'worker', 100, LEASE_MS))!
-  assert.deepEqual(taken.events.map(({ kind, size, versionId }) => [kind, size, versionId]), [
-    ['put', 1, first.versionId], ['copy', 2, second!.versionId], ['deleteMarker', null, marker.version!.id], ['delete', null, first.versionId],
-  ])
+  assert.deepEqual(
+    taken.events.map(({ kind, size, versionId }) => [kind, size, versionId]),
+    [
+      ['put', 1, first.versionId],
+      ['copy', 2, second!.versionId],
+      ['deleteMarker', null, marker.version!.id],
+      ['delete', null, first.versionId],
+    ],
+  )
   await events.ignore(bucket, 'a')
 })
 
@@ -163,7 +259,12 @@ test('with many writers and consumers that crash nothing is lost, and no key goe
     for (let round = 0, life = 0; ; round++) {
       // A worker that crashes comes back as another one, and its lease ends by itself.
       const crashes = round % 4 === 3
-      const batch: EventBatch | null = await metadata.events.take('queue', `${name}-${life}`, 7, crashes ? 20 : LEASE_MS)
+      const batch: EventBatch | null = await metadata.events.take(
+        'queue',
+        `${name}-${life}`,
+        7,
+        crashes ? 20 : LEASE_MS,
+      )
       if (batch === null) {
         if (!writing && (await t.sql('SELECT 1 FROM events LIMIT 1')).length === 0) return
         continue
@@ -179,18 +280,25 @@ test('with many writers and consumers that crash nothing is lost, and no key goe
   }
 
   const consumers = [consume(t.metadata, 'one'), consume(other, 'two')]
-  const writers = buckets.flatMap((bucket) => Array.from({ length: KEYS }, (_, k) => [write(t.metadata, bucket, `k${k}`, 'a'), write(other, bucket, `k${k}`, 'b')]).flat())
+  const writers = buckets.flatMap((bucket) =>
+    Array.from({ length: KEYS }, (_, k) => [
+      write(t.metadata, bucket, `k${k}`, 'a'),
+      write(other, bucket, `k${k}`, 'b'),
+    ]).flat(),
+  )
   // Listening begins while the buckets are written to.
   for (const bucket of buckets) await t.metadata.events.listen(bucket, 'queue')
   const last = buckets.flatMap((bucket) => Array.from({ length: KEYS }, (_, k) => ({ bucket, key: `k${k}` })))
   await Promise.all(writers)
-  for (const { bucket, key } of last) await t.metadata.objects.put(inlineRecord(bucket, key, 'x', { etag: 'last' }), {}, [])
+  for (const { bucket, key } of last)
+    await t.metadata.objects.put(inlineRecord(bucket, key, 'x', { etag: 'last' }), {}, [])
   writing = false
   await Promise.all(consumers)
 
   for (const { bucket, key } of last) {
     const events = delivered.get(`${bucket}/${key}`)!
-    // A crash repeats what was delivered and not done: it goes back to the oldest of these, never over one that was not delivered.
+    // A crash repeats what was delivered and not done: it goes back to the oldest of these, never over one that was not
+    // delivered.
     const order: string[] = []
     const known = new Set<number>()
     for (const { eventId, etag } of events) {
@@ -201,7 +309,8 @@ test('with many writers and consumers that crash nothing is lost, and no key goe
     }
     assert.equal(order.at(-1), 'last')
     for (const name of ['a', 'b']) {
-      // Each writer waits for its commit, so its own are in order and without a gap from the first one on that was listened to.
+      // Each writer waits for its commit, so its own are in order and without a gap from the first one on that was
+      // listened to.
       const own = order.filter((etag) => etag.startsWith(`${name}-`)).map((etag) => Number(etag.slice(2)))
       const expected = Array.from({ length: 40 }, (_, i) => i).filter((i) => i % 7 !== 6 && i >= (own[0] ?? 40))
       assert.deepEqual(own, expected)

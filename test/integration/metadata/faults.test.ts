@@ -1,6 +1,6 @@
 /**
- * Rule `unknown-outcome`: whatever happens between a node and Postgres, a put that was answered is there, and a put that
- * was refused is not.
+ * Rule `unknown-outcome`: whatever happens between a node and Postgres, a put that was answered is there, and a put
+ * that was refused is not.
  */
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
@@ -17,7 +17,15 @@ import { Session } from '../../../src/main/metadata/session.ts'
 import { AnvilError } from '../../../src/shared/errors.ts'
 import { newUploadId, type BucketId, type UploadId } from '../../../src/shared/ids.ts'
 import { BATCH_MARK, startFaultProxy, type FaultProxy, type Passing, type Verdict } from '../../support/fault-proxy.ts'
-import { blobRecord, contentOf, inlineRecord, silent, startMetadata, uploadRecord, type TestMetadata } from '../../support/metadata.ts'
+import {
+  blobRecord,
+  contentOf,
+  inlineRecord,
+  silent,
+  startMetadata,
+  uploadRecord,
+  type TestMetadata,
+} from '../../support/metadata.ts'
 
 let t: TestMetadata
 let proxy: FaultProxy
@@ -57,7 +65,10 @@ const isBatchAnswer = ({ direction, connection, chunk }: Passing): boolean =>
   direction === 'to-client' && connection.sent.lastIndexOf(BATCH_MARK) >= 0 && chunk.includes('SELECT 1')
 
 /** Puts many objects at once while something happens; then compares what was answered with what is there. */
-async function putUnder(fault: () => void | Promise<void>, options: { keys?: number; bucket?: BucketId } = {}): Promise<{ acknowledged: number; refused: number }> {
+async function putUnder(
+  fault: () => void | Promise<void>,
+  options: { keys?: number; bucket?: BucketId } = {},
+): Promise<{ acknowledged: number; refused: number }> {
   const bucket = options.bucket ?? (await t.bucket())
   const pg = await t.group()
   await faulty.objects.put(blobRecord(bucket, 'warm', pg.id), {}, [])
@@ -70,8 +81,15 @@ async function putUnder(fault: () => void | Promise<void>, options: { keys?: num
   return { acknowledged, refused: records.length - acknowledged }
 }
 
-async function checkAnswers(bucket: BucketId, records: ObjectRecord[], answers: PromiseSettledResult<unknown>[]): Promise<number> {
-  const found = await t.metadata.objects.getMany(bucket, records.map(({ key }) => key))
+async function checkAnswers(
+  bucket: BucketId,
+  records: ObjectRecord[],
+  answers: PromiseSettledResult<unknown>[],
+): Promise<number> {
+  const found = await t.metadata.objects.getMany(
+    bucket,
+    records.map(({ key }) => key),
+  )
   records.forEach((record, i) => {
     const answer = answers[i]!
     if (answer.status === 'fulfilled') {
@@ -103,7 +121,10 @@ test('the answer to a commit is lost with its connection: it is settled as commi
 })
 
 test('the answer is swallowed and the connection stalls', async () => {
-  assert.deepEqual(await putUnder(() => void (proxy.fault = once(isBatchAnswer, 'swallow'))), { acknowledged: 50, refused: 0 })
+  assert.deepEqual(await putUnder(() => void (proxy.fault = once(isBatchAnswer, 'swallow'))), {
+    acknowledged: 50,
+    refused: 0,
+  })
 })
 
 test('outcomes of single rows survive a lost answer', async () => {
@@ -118,13 +139,25 @@ test('outcomes of single rows survive a lost answer', async () => {
     faulty.objects.put(blobRecord(bucket, 'closed', closed.id), {}, []),
     faulty.objects.put(blobRecord(99_999 as BucketId, 'nowhere', pg.id), {}, []),
   ])
-  assert.deepEqual(answers.map((answer) => (answer.status === 'fulfilled' ? 'ok' : (answer.reason as AnvilError).kind)), ['ok', 'MetadataUnavailable', 'NoSuchBucket'])
+  assert.deepEqual(
+    answers.map((answer) => (answer.status === 'fulfilled' ? 'ok' : (answer.reason as AnvilError).kind)),
+    ['ok', 'MetadataUnavailable', 'NoSuchBucket'],
+  )
   proxy.fault = once(isBatchAnswer, { cutAfter: 0 })
-  const conditional = await Promise.allSettled(['taken', 'fresh'].map((key) => faulty.objects.put(blobRecord(bucket, key, pg.id), { ifNoneMatch: '*' }, [])))
-  assert.deepEqual(conditional.map(({ status }) => status), ['rejected', 'fulfilled'])
+  const conditional = await Promise.allSettled(
+    ['taken', 'fresh'].map((key) => faulty.objects.put(blobRecord(bucket, key, pg.id), { ifNoneMatch: '*' }, [])),
+  )
+  assert.deepEqual(
+    conditional.map(({ status }) => status),
+    ['rejected', 'fulfilled'],
+  )
   assert.equal(fired, 2)
   proxy.fault = once(isBatchAnswer, { cutAfter: 0 })
-  assert.deepEqual(await Promise.all(['taken', 'none', 'fresh'].map((key) => faulty.objects.delete(bucket, key, {}))), [{ existed: true }, { existed: false }, { existed: true }])
+  assert.deepEqual(await Promise.all(['taken', 'none', 'fresh'].map((key) => faulty.objects.delete(bucket, key, {}))), [
+    { existed: true },
+    { existed: false },
+    { existed: true },
+  ])
 })
 
 test('a version whose commit was in doubt is there once', async () => {
@@ -133,42 +166,88 @@ test('a version whose commit was in doubt is there once', async () => {
   await t.metadata.buckets.setVersioning(bucket, 'Enabled')
   // Learns that the bucket has versions.
   await faulty.objects.put(blobRecord(bucket, 'k', pg.id), {}, [])
-  for (const lost of [(): Promise<unknown> => faulty.objects.put(blobRecord(bucket, 'k', pg.id), {}, []), () => faulty.objects.delete(bucket, 'k', {})]) {
+  for (const lost of [
+    (): Promise<unknown> => faulty.objects.put(blobRecord(bucket, 'k', pg.id), {}, []),
+    () => faulty.objects.delete(bucket, 'k', {}),
+  ]) {
     proxy.fault = once(isBatchAnswer, { cutAfter: 0 })
     await lost()
   }
-  const { entries } = await t.metadata.versions.list({ bucketId: bucket, prefix: '', delimiter: '', keyAfter: '', limit: 10 })
-  assert.deepEqual(entries.map(({ kind }) => kind), ['marker', 'version', 'version'])
+  const { entries } = await t.metadata.versions.list({
+    bucketId: bucket,
+    prefix: '',
+    delimiter: '',
+    keyAfter: '',
+    limit: 10,
+  })
+  assert.deepEqual(
+    entries.map(({ kind }) => kind),
+    ['marker', 'version', 'version'],
+  )
   const [newest, before] = entries
   assert.ok(newest?.kind === 'marker' && before?.kind === 'version')
   proxy.fault = once(isBatchAnswer, { cutAfter: 0 })
   assert.deepEqual(await faulty.objects.delete(bucket, 'k', {}, { id: newest.versionId, bypassGovernance: false }), {
-    existed: true, version: { id: newest.versionId, isDeleteMarker: true },
+    existed: true,
+    version: { id: newest.versionId, isDeleteMarker: true },
   })
   assert.equal((await t.metadata.objects.head(bucket, 'k'))!.versionId, before.versionId)
 })
 
 /** One batch of one put, by hand. */
-async function writerSession(): Promise<{ session: Session; send(batchId: string, record: ObjectRecord): Promise<unknown> }> {
+async function writerSession(): Promise<{
+  session: Session
+  send(batchId: string, record: ObjectRecord): Promise<unknown>
+}> {
   const session = await Session.open({
-    config: t.postgres.config, logger: silent, statementTimeoutMs: 5000, lockTimeoutMs: 5000, answerTimeoutMs: 5000, connectTimeoutMs: 5000,
-    pipeline: false, setup: WRITER_SETUP,
+    config: t.postgres.config,
+    logger: silent,
+    statementTimeoutMs: 5000,
+    lockTimeoutMs: 5000,
+    answerTimeoutMs: 5000,
+    connectTimeoutMs: 5000,
+    pipeline: false,
+    setup: WRITER_SETUP,
   })
   return {
     session,
     send(batchId, record) {
       const rows = new RowArray()
-      encodeMutation(rows, 0, { program: 'put', event: 'put', bucketId: record.bucketId, key: record.key, record, versionId: null, condition: null, missing: null })
+      encodeMutation(rows, 0, {
+        program: 'put',
+        event: 'put',
+        bucketId: record.bucketId,
+        key: record.key,
+        record,
+        versionId: null,
+        condition: null,
+        missing: null,
+      })
       const groups = record.body.kind === 'blob' ? [record.body.blob.pgId] : []
-      return session.call(COMMIT_BATCH, batchValues({
-        program: 'put', event: 'put', buckets: [record.bucketId], groups, isIncomplete: false, origins: [], batchId, acknowledged: [], backend: session.backend,
-      }), rows.end(), asText)
+      return session.call(
+        COMMIT_BATCH,
+        batchValues({
+          program: 'put',
+          event: 'put',
+          buckets: [record.bucketId],
+          groups,
+          isIncomplete: false,
+          origins: [],
+          batchId,
+          acknowledged: [],
+          backend: session.backend,
+        }),
+        rows.end(),
+        asText,
+      )
     },
   }
 }
 
 /** @param afterInsert done whenever the ledger has inserted an aborted row */
-async function ledger(afterInsert?: () => Promise<void>): Promise<{ settle: Ledger['settle']; tidy: (keepMs: number) => Promise<void>; close(): Promise<void> }> {
+async function ledger(
+  afterInsert?: () => Promise<void>,
+): Promise<{ settle: Ledger['settle']; tidy: (keepMs: number) => Promise<void>; close(): Promise<void> }> {
   class Interrupted extends Pool {
     override async query<Row extends unknown[]>(text: string, ...rest: unknown[]): Promise<Row[]> {
       const rows = await super.query<Row>(text, ...(rest as [unknown[]]))
@@ -177,11 +256,25 @@ async function ledger(afterInsert?: () => Promise<void>): Promise<{ settle: Ledg
     }
   }
   const pool = new Interrupted({
-    config: t.postgres.config, logger: silent, statementTimeoutMs: 5000, lockTimeoutMs: 5000, answerTimeoutMs: 5000, connectTimeoutMs: 5000,
-    pipeline: false, setup: '', size: 2, waitMs: 5000, idleMs: 30_000, onConnect() {},
+    config: t.postgres.config,
+    logger: silent,
+    statementTimeoutMs: 5000,
+    lockTimeoutMs: 5000,
+    answerTimeoutMs: 5000,
+    connectTimeoutMs: 5000,
+    pipeline: false,
+    setup: '',
+    size: 2,
+    waitMs: 5000,
+    idleMs: 30_000,
+    onConnect() {},
   })
   const made = new Ledger(pool)
-  return { settle: (id, backend) => made.settle(id, backend), tidy: (ms) => made.tidyForAll(pool, ms), close: () => pool.close() }
+  return {
+    settle: (id, backend) => made.settle(id, backend),
+    tidy: (ms) => made.tidyForAll(pool, ms),
+    close: () => pool.close(),
+  }
 }
 
 test('a batch that arrives after it was settled as aborted has no effect; its row stays as long as it could arrive', async () => {
@@ -191,7 +284,9 @@ test('a batch that arrives after it was settled as aborted has no effect; its ro
   const { settle, tidy, close } = await ledger()
   const id = randomUUID()
   // A server process that the settlement cannot end: another one is named to it.
-  assert.deepEqual(await settle(id, { pid: session.backend.pid, startUs: session.backend.startUs + 1 }), { committed: false })
+  assert.deepEqual(await settle(id, { pid: session.backend.pid, startUs: session.backend.startUs + 1 }), {
+    committed: false,
+  })
   await assert.rejects(send(id, blobRecord(bucket, 'late', pg.id)), { code: '23505' })
   assert.equal(await t.metadata.objects.get(bucket, 'late'), null)
   assert.deepEqual(await t.sql('SELECT 1 FROM blobs WHERE bucket_id = $1', [bucket]), [])
@@ -214,7 +309,12 @@ test('another node tidies the row of a batch just when it is settled as aborted:
   const { session } = await writerSession()
   const { backend } = session
   await session.end()
-  for (let i = 0; i < 100 && (await t.sql('SELECT 1 FROM pg_stat_activity WHERE pid = $1', [backend.pid])).length > 0; i++) await sleep(10)
+  for (
+    let i = 0;
+    i < 100 && (await t.sql('SELECT 1 FROM pg_stat_activity WHERE pid = $1', [backend.pid])).length > 0;
+    i++
+  )
+    await sleep(10)
   assert.deepEqual(await settle(randomUUID(), backend), { committed: false })
   await close()
   await tidier.close()
@@ -250,10 +350,21 @@ test('a commit that did not reach its synchronous standby is not acknowledged', 
   await impatient.objects.put(blobRecord(bucket, 'before', pg.id), {}, [])
   const uploadId = newUploadId()
   await t.metadata.uploads.create(uploadOf(bucket, uploadId))
-  await t.metadata.uploads.putPart(bucket, uploadId, { partNumber: 1, size: 1, etag: 'e', checksum: null, modifiedMs: 0, body: inlineRecord(bucket, 'k').body as never }, [])
-  const complete = () => t.metadata.uploads.complete({
-    bucketId: bucket, key: 'k', uploadId, parts: [{ partNumber: 1, etag: 'e' }], condition: {}, assemble: () => ({ size: 1, etag: 'e-1', checksum: null }),
-  })
+  await t.metadata.uploads.putPart(
+    bucket,
+    uploadId,
+    { partNumber: 1, size: 1, etag: 'e', checksum: null, modifiedMs: 0, body: inlineRecord(bucket, 'k').body as never },
+    [],
+  )
+  const complete = () =>
+    t.metadata.uploads.complete({
+      bucketId: bucket,
+      key: 'k',
+      uploadId,
+      parts: [{ partNumber: 1, etag: 'e' }],
+      condition: {},
+      assemble: () => ({ size: 1, etag: 'e-1', checksum: null }),
+    })
   const twice = blobRecord(bucket, 'twice', pg.id)
   await reload('ghost')
   const errors: unknown[] = []
@@ -265,11 +376,18 @@ test('a commit that did not reach its synchronous standby is not acknowledged', 
     () => t.metadata.objects.putReference(inlineRecord(bucket, 'cancelled too'), {}),
     () => t.metadata.buckets.create(12_345 as BucketId),
     // and who asks again is not told what only this server knows
-    complete, complete,
-    () => t.metadata.objects.put(twice, {}, []), () => t.metadata.objects.put(twice, {}, []),
+    complete,
+    complete,
+    () => t.metadata.objects.put(twice, {}, []),
+    () => t.metadata.objects.put(twice, {}, []),
   ]) {
     let answered = false
-    const outcome = write().then(() => 'acknowledged', (error: unknown) => error).finally(() => (answered = true))
+    const outcome = write()
+      .then(
+        () => 'acknowledged',
+        (error: unknown) => error,
+      )
+      .finally(() => (answered = true))
     while (!answered) {
       await t.sql(`SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'`)
       await sleep(20)
@@ -277,7 +395,8 @@ test('a commit that did not reach its synchronous standby is not acknowledged', 
     errors.push(await outcome)
   }
   await reload('')
-  for (const error of errors) assert.ok(AnvilError.is(error, 'MetadataUnavailable') && error.message.includes('standby'), String(error))
+  for (const error of errors)
+    assert.ok(AnvilError.is(error, 'MetadataUnavailable') && error.message.includes('standby'), String(error))
   assert.equal((await complete()).repeated, true)
   await t.metadata.objects.put(twice, {}, [])
   await impatient.objects.put(blobRecord(bucket, 'after', pg.id), {}, [])
@@ -306,7 +425,11 @@ test('a transaction whose COMMIT is answered by silence', async () => {
   const source = blobRecord(bucket, 'source', pg.id)
   await faulty.objects.put(source, {}, [])
   for (const verdict of ['swallow', { cutAfter: 0 }] as Verdict[]) {
-    proxy.fault = once(({ direction, connection, chunk }) => direction === 'to-client' && connection.sent.includes('COMMIT') && chunk.includes('COMMIT'), verdict)
+    proxy.fault = once(
+      ({ direction, connection, chunk }) =>
+        direction === 'to-client' && connection.sent.includes('COMMIT') && chunk.includes('COMMIT'),
+      verdict,
+    )
     assert.ok(await faulty.objects.putReference({ ...source, key: `copy ${JSON.stringify(verdict)}` }, {}))
   }
   for (const before of ['COMMIT', 'BEGIN']) {
@@ -326,10 +449,13 @@ test('Postgres is killed under load, again and again', async () => {
   const writer = async (id: number): Promise<void> => {
     for (let i = 0; going; i++) {
       const record = blobRecord(bucket, `w${id}/${i}`, pg.id)
-      await faulty.objects.put(record, {}, []).then(() => acknowledged.set(record.key, record), (error: unknown) => {
-        assert.ok(AnvilError.is(error, 'MetadataUnavailable'))
-        unknown.push(record)
-      })
+      await faulty.objects.put(record, {}, []).then(
+        () => acknowledged.set(record.key, record),
+        (error: unknown) => {
+          assert.ok(AnvilError.is(error, 'MetadataUnavailable'))
+          unknown.push(record)
+        },
+      )
     }
   }
   const writers = Array.from({ length: 16 }, (_, id) => writer(id))
@@ -345,9 +471,17 @@ test('Postgres is killed under load, again and again', async () => {
   assert.ok(acknowledged.size > 50, `${acknowledged.size} acknowledged`)
   const keys = [...acknowledged.keys()]
   const found = await t.metadata.objects.getMany(bucket, keys)
-  keys.forEach((key, i) => assert.equal(found[i] === null ? null : contentOf(found[i]!), contentOf(acknowledged.get(key)!), key))
-  const absent = await t.metadata.objects.getMany(bucket, unknown.map(({ key }) => key))
-  assert.deepEqual(absent.filter((each) => each !== null), [])
+  keys.forEach((key, i) =>
+    assert.equal(found[i] === null ? null : contentOf(found[i]!), contentOf(acknowledged.get(key)!), key),
+  )
+  const absent = await t.metadata.objects.getMany(
+    bucket,
+    unknown.map(({ key }) => key),
+  )
+  assert.deepEqual(
+    absent.filter((each) => each !== null),
+    [],
+  )
   assert.deepEqual(faulty.health(), { state: 'ok', reason: '' })
 })
 
@@ -365,7 +499,10 @@ test('postgres-away: a bounded wait, then 503, and nothing happens', async () =>
     assert.rejects(impatient.objects.put(record, {}, []), unavailable),
     assert.rejects(impatient.objects.get(bucket, 'warm'), unavailable),
     assert.rejects(impatient.objects.delete(bucket, 'warm', {}), unavailable),
-    assert.rejects(impatient.objects.list({ bucketId: bucket, prefix: '', delimiter: '', after: '', limit: 1 }), unavailable),
+    assert.rejects(
+      impatient.objects.list({ bucketId: bucket, prefix: '', delimiter: '', after: '', limit: 1 }),
+      unavailable,
+    ),
     assert.rejects(impatient.objects.putReference(record, {}), unavailable),
     assert.rejects(impatient.garbage.list(1), unavailable),
   ])

@@ -11,7 +11,8 @@ let t: TestMetadata
 before(async () => (t = await startMetadata()))
 after(() => t.stop())
 
-const seen = async (): Promise<Record<string, string>> => Object.fromEntries((await t.metadata.groups.ofShare(ALL)).map(({ id, state }) => [id, state]))
+const seen = async (): Promise<Record<string, string>> =>
+  Object.fromEntries((await t.metadata.groups.ofShare(ALL)).map(({ id, state }) => [id, state]))
 
 test('a change that is committed after a later one is seen; so is a group that was deleted', async () => {
   const [slow, quick, gone] = [(await t.group()).id, (await t.group()).id, (await t.group()).id]
@@ -34,7 +35,9 @@ test('a look after which nothing has changed reads no row', async () => {
   await t.metadata.groups.ofShare(ALL)
   const read = async (): Promise<number> => {
     await t.sql('SELECT pg_stat_force_next_flush()')
-    const [[rows]] = await t.sql<[number]>("SELECT (seq_tup_read + idx_tup_fetch)::int FROM pg_stat_user_tables WHERE relname = 'placement_groups'") as [[number]]
+    const [[rows]] = (await t.sql<[number]>(
+      "SELECT (seq_tup_read + idx_tup_fetch)::int FROM pg_stat_user_tables WHERE relname = 'placement_groups'",
+    )) as [[number]]
     return rows
   }
   const before = await read()
@@ -45,7 +48,8 @@ test('a look after which nothing has changed reads no row', async () => {
 test('a group whose data has all gone has no bytes, so nobody is told that it protects them too little', async () => {
   const bucketId = await t.bucket()
   const { id } = await t.group()
-  const bytes = async (): Promise<number | undefined> => (await t.metadata.groups.ofShare(ALL, { sizes: true })).find((group) => group.id === id)?.bytes
+  const bytes = async (): Promise<number | undefined> =>
+    (await t.metadata.groups.ofShare(ALL, { sizes: true })).find((group) => group.id === id)?.bytes
   const record = blobRecord(bucketId, 'k', id, { size: 12_345 })
   await t.metadata.objects.put(record, {}, [])
   await t.metadata.tidy()

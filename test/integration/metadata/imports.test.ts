@@ -14,7 +14,10 @@ let t: TestMetadata
 before(async () => (t = await startMetadata()))
 after(() => t.stop())
 
-const listed = (key: string): ImportedKey => ({ key, current: { size: 3, etag: 'old', modifiedMs: WRITTEN_MS, storageClass: 'STANDARD' } })
+const listed = (key: string): ImportedKey => ({
+  key,
+  current: { size: 3, etag: 'old', modifiedMs: WRITTEN_MS, storageClass: 'STANDARD' },
+})
 
 async function importing(): Promise<BucketId> {
   const bucket = await t.bucket()
@@ -22,9 +25,16 @@ async function importing(): Promise<BucketId> {
   return bucket
 }
 
-/** What a client may do to a key, and the ETag of the object afterwards. null: there is no object. undefined: the client has changed nothing. */
-const CLIENTS: { result: string | null | undefined; act(metadata: ObjectMetadata, bucket: BucketId, key: string): Promise<void> }[] = (() => {
-  const put = async (metadata: ObjectMetadata, bucket: BucketId, key: string): Promise<void> => void (await metadata.objects.put(inlineRecord(bucket, key, 'new', { etag: 'new' }), {}, []))
+/**
+ * What a client may do to a key, and the ETag of the object afterwards. null: there is no object. undefined: the client
+ * has changed nothing.
+ */
+const CLIENTS: {
+  result: string | null | undefined
+  act(metadata: ObjectMetadata, bucket: BucketId, key: string): Promise<void>
+}[] = (() => {
+  const put = async (metadata: ObjectMetadata, bucket: BucketId, key: string): Promise<void> =>
+    void (await metadata.objects.put(inlineRecord(bucket, key, 'new', { etag: 'new' }), {}, []))
   const remove = async (metadata: ObjectMetadata, bucket: BucketId, key: string): Promise<void> => {
     await metadata.imports.settle(bucket, [key])
     await metadata.objects.delete(bucket, key, {})
@@ -45,19 +55,25 @@ test('a copy never replaces an object that a client has written, and never bring
   const keys = Array.from({ length: 250 }, (_, i) => `key ${i}`)
   // Half of the keys are in the list already. The others are copied before the list has reached them.
   await t.metadata.imports.add(bucket, keys.filter((_, i) => i % 2 === 0).map(listed))
-  const copy = (metadata: ObjectMetadata, key: string, i: number): Promise<boolean> => metadata.imports.adopt(
-    { bucketId: bucket, key, modifiedMs: WRITTEN_MS, versionId: null }, i % 3 === 0 ? blobRecord(bucket, key, pg.id, { etag: 'old' }) : inlineRecord(bucket, key, 'old', { etag: 'old' }), [])
-  await Promise.all(keys.map(async (key, i) => {
-    const { act, result } = CLIENTS[i % CLIENTS.length]!
-    const copies = nodes.map((node) => copy(node, key, i))
-    await act(nodes[i % 2]!, bucket, key)
-    const now = async (): Promise<string | null> => (await t.metadata.objects.head(bucket, key))?.etag ?? null
-    if (result !== undefined) assert.equal(await now(), result, `${key} after the client`)
-    const copied = await Promise.all(copies)
-    assert.ok(copied.filter(Boolean).length <= 1, `${key} was copied twice`)
-    assert.equal(await copy(nodes[1]!, key, i), false)
-    assert.equal(await now(), result === undefined ? 'old' : result, `${key} at the end`)
-  }))
+  const copy = (metadata: ObjectMetadata, key: string, i: number): Promise<boolean> =>
+    metadata.imports.adopt(
+      { bucketId: bucket, key, modifiedMs: WRITTEN_MS, versionId: null },
+      i % 3 === 0 ? blobRecord(bucket, key, pg.id, { etag: 'old' }) : inlineRecord(bucket, key, 'old', { etag: 'old' }),
+      [],
+    )
+  await Promise.all(
+    keys.map(async (key, i) => {
+      const { act, result } = CLIENTS[i % CLIENTS.length]!
+      const copies = nodes.map((node) => copy(node, key, i))
+      await act(nodes[i % 2]!, bucket, key)
+      const now = async (): Promise<string | null> => (await t.metadata.objects.head(bucket, key))?.etag ?? null
+      if (result !== undefined) assert.equal(await now(), result, `${key} after the client`)
+      const copied = await Promise.all(copies)
+      assert.ok(copied.filter(Boolean).length <= 1, `${key} was copied twice`)
+      assert.equal(await copy(nodes[1]!, key, i), false)
+      assert.equal(await now(), result === undefined ? 'old' : result, `${key} at the end`)
+    }),
+  )
   assert.equal((await t.metadata.objects.head(bucket, 'key 0'))!.modifiedMs, WRITTEN_MS)
   await checkReferences(t, bucket)
   await checkUsage(t, bucket)
@@ -69,23 +85,53 @@ test('copied versions are older than those of clients, in their order, and each 
   await t.metadata.objects.put(inlineRecord(bucket, 'written', 'new', { etag: 'new' }), {}, [])
   await t.metadata.objects.delete(bucket, 'deleted', {})
   const [third, second] = [newVersionId(), newVersionId()]
-  const history: [string | null, VersionId | null][] = [['third', third], [null, second], ['first', null]]
-  const wanted: Record<string, (string | null)[]> = { written: ['new', 'third', null, 'first'], deleted: [null, 'third', null, 'first'], untouched: ['third', null, 'first'] }
+  const history: [string | null, VersionId | null][] = [
+    ['third', third],
+    [null, second],
+    ['first', null],
+  ]
+  const wanted: Record<string, (string | null)[]> = {
+    written: ['new', 'third', null, 'first'],
+    deleted: [null, 'third', null, 'first'],
+    untouched: ['third', null, 'first'],
+  }
   for (const key of Object.keys(wanted)) {
     // The second pass repeats the copy, as after an interruption.
     for (const isNew of [true, false]) {
       for (const [etag, versionId] of history) {
         const record = etag === null ? null : inlineRecord(bucket, key, etag, { etag, versionId })
-        assert.equal(await t.metadata.imports.adopt({ bucketId: bucket, key, modifiedMs: WRITTEN_MS, versionId }, record, []), isNew)
+        assert.equal(
+          await t.metadata.imports.adopt({ bucketId: bucket, key, modifiedMs: WRITTEN_MS, versionId }, record, []),
+          isNew,
+        )
       }
     }
-    const { entries } = await t.metadata.versions.list({ bucketId: bucket, prefix: key, delimiter: '', keyAfter: '', limit: 10 })
-    assert.deepEqual(entries.map((entry) => (entry.kind === 'version' ? entry.etag : null)), wanted[key])
-    assert.deepEqual(entries.slice(-3).map((entry) => (entry.kind === 'prefix' ? '' : entry.versionId)), [third, second, null])
+    const { entries } = await t.metadata.versions.list({
+      bucketId: bucket,
+      prefix: key,
+      delimiter: '',
+      keyAfter: '',
+      limit: 10,
+    })
+    assert.deepEqual(
+      entries.map((entry) => (entry.kind === 'version' ? entry.etag : null)),
+      wanted[key],
+    )
+    assert.deepEqual(
+      entries.slice(-3).map((entry) => (entry.kind === 'prefix' ? '' : entry.versionId)),
+      [third, second, null],
+    )
   }
   assert.equal((await t.metadata.objects.head(bucket, 'untouched'))?.etag, 'third')
   await t.metadata.imports.settle(bucket, ['untouched'])
-  assert.equal(await t.metadata.imports.adopt({ bucketId: bucket, key: 'untouched', modifiedMs: 0, versionId: newVersionId() }, null, []), false)
+  assert.equal(
+    await t.metadata.imports.adopt(
+      { bucketId: bucket, key: 'untouched', modifiedMs: 0, versionId: newVersionId() },
+      null,
+      [],
+    ),
+    false,
+  )
   await checkUsage(t, bucket)
 })
 
@@ -96,9 +142,27 @@ test('a copy in several parts settles its key in the same way, and tells listene
     const upload = uploadRecord(bucket, key)
     await t.metadata.uploads.create(upload)
     const { body } = inlineRecord(bucket, key)
-    await t.metadata.uploads.putPart(bucket, upload.uploadId, { partNumber: 1, size: 1, etag: 'part', checksum: null, modifiedMs: 0, body: body as Extract<typeof body, { kind: 'inline' }> }, [])
+    await t.metadata.uploads.putPart(
+      bucket,
+      upload.uploadId,
+      {
+        partNumber: 1,
+        size: 1,
+        etag: 'part',
+        checksum: null,
+        modifiedMs: 0,
+        body: body as Extract<typeof body, { kind: 'inline' }>,
+      },
+      [],
+    )
     return t.metadata.uploads.complete({
-      bucketId: bucket, uploadId: upload.uploadId, key, parts: [{ partNumber: 1, etag: 'part' }], condition: { ifNoneMatch: '*' }, adoptedMs: WRITTEN_MS, assemble: () => ({ size: 1, etag: 'old-1', checksum: null }),
+      bucketId: bucket,
+      uploadId: upload.uploadId,
+      key,
+      parts: [{ partNumber: 1, etag: 'part' }],
+      condition: { ifNoneMatch: '*' },
+      adoptedMs: WRITTEN_MS,
+      assemble: () => ({ size: 1, etag: 'old-1', checksum: null }),
     })
   }
   await complete('copied')
@@ -121,7 +185,13 @@ test('the old store hears that a client has deleted an object that was never cop
   await imports.settleDeleted(bucket, ['a', 'b', 'b', 'unlisted'])
   await imports.settleDeleted(bucket, ['b'])
   const told = await events.take('write-back/old', 'somebody', 10, 1000)
-  assert.deepEqual(told?.events.map(({ kind, key }) => [kind, key]), [['delete', 'b'], ['delete', 'unlisted']])
+  assert.deepEqual(
+    told?.events.map(({ kind, key }) => [kind, key]),
+    [
+      ['delete', 'b'],
+      ['delete', 'unlisted'],
+    ],
+  )
   assert.equal(await events.take('replicate/there', 'somebody', 10, 1000), null)
 })
 
@@ -130,7 +200,13 @@ test('pending keys are listed, counted and forgotten', async () => {
   const { imports } = t.metadata
   await imports.add(bucket, [...['a/1', 'a/2', 'b', 'c/1'].map(listed), { key: 'only older', current: null }])
   const list = async (after: string): Promise<unknown[]> => {
-    const { entries, truncated, complete } = await imports.list({ bucketId: bucket, prefix: '', delimiter: '/', after, limit: 2 })
+    const { entries, truncated, complete } = await imports.list({
+      bucketId: bucket,
+      prefix: '',
+      delimiter: '/',
+      after,
+      limit: 2,
+    })
     return [entries.map((entry) => (entry.kind === 'prefix' ? entry.prefix : entry.key)), truncated, complete]
   }
   assert.deepEqual(await list(''), [['a/', 'b'], true, false])
@@ -138,15 +214,29 @@ test('pending keys are listed, counted and forgotten', async () => {
   await imports.note(bucket, importId, { phase: 'copying', place: '', report: {} })
   assert.deepEqual(await list('b'), [['c/'], false, true])
   await t.metadata.objects.put(inlineRecord(bucket, 'b'), {}, [])
-  assert.deepEqual(await imports.pending(bucket, 'a/1', 3), ['a/2', 'b', 'c/1'].map((key) => ({ key, etag: 'old', size: 3, isHere: key === 'b', hasFailed: false })))
+  assert.deepEqual(
+    await imports.pending(bucket, 'a/1', 3),
+    ['a/2', 'b', 'c/1'].map((key) => ({ key, etag: 'old', size: 3, isHere: key === 'b', hasFailed: false })),
+  )
   await imports.settle(bucket, ['b', 'a/1'])
   await imports.noteFailure(bucket, 'a/2', 'denied')
   assert.deepEqual(await imports.left(bucket), { objects: 3, bytes: 6 })
   assert.deepEqual(await imports.failures(bucket), { objects: 1, first: { key: 'a/2', failure: 'denied' } })
-  assert.deepEqual(await Promise.all(['a/1', 'a/2', 'unknown'].map((key) => imports.look(bucket, key))), ['settled', 'pending', 'absent'])
+  assert.deepEqual(await Promise.all(['a/1', 'a/2', 'unknown'].map((key) => imports.look(bucket, key))), [
+    'settled',
+    'pending',
+    'absent',
+  ])
   await assert.rejects(t.metadata.buckets.beginDelete(bucket), { kind: 'BucketNotEmpty' })
   await imports.note(bucket, importId, { phase: 'ended', place: '', report: {} })
-  assert.equal(await imports.adopt({ bucketId: bucket, key: 'a/2', modifiedMs: 0, versionId: null }, inlineRecord(bucket, 'a/2'), []), false)
+  assert.equal(
+    await imports.adopt(
+      { bucketId: bucket, key: 'a/2', modifiedMs: 0, versionId: null },
+      inlineRecord(bucket, 'a/2'),
+      [],
+    ),
+    false,
+  )
   await t.sql('UPDATE bucket_imports SET ended_ms = ended_ms - 3600000 WHERE bucket_id = $1', [bucket])
   await t.metadata.tidy()
   assert.deepEqual(await t.sql('SELECT key FROM import_keys WHERE bucket_id = $1', [bucket]), [])
@@ -159,7 +249,10 @@ test('in a bucket with versions, a deleted object is not listed, even if its old
   await imports.add(bucket, ['deleted', 'there'].map(listed))
   await t.metadata.objects.delete(bucket, 'deleted', {})
   const { entries } = await imports.list({ bucketId: bucket, prefix: '', delimiter: '', after: '', limit: 10 })
-  assert.deepEqual(entries.map((entry) => (entry.kind === 'object' ? entry.key : null)), ['there'])
+  assert.deepEqual(
+    entries.map((entry) => (entry.kind === 'object' ? entry.key : null)),
+    ['there'],
+  )
   assert.deepEqual(await imports.known(bucket, ['deleted', 'there']), new Set(['deleted']))
   assert.equal(await imports.look(bucket, 'deleted'), 'pending')
 })
@@ -172,7 +265,13 @@ test('the keys of an import are deleted even if its bucket is deleted right afte
   await t.metadata.buckets.finishDelete(bucket)
   await t.sql('UPDATE bucket_imports SET ended_ms = ended_ms - 3600000 WHERE bucket_id = $1', [bucket])
   await t.metadata.tidy()
-  assert.deepEqual(await t.sql('SELECT bucket_id FROM import_keys WHERE bucket_id = $1 UNION ALL SELECT bucket_id FROM bucket_imports WHERE bucket_id = $1', [bucket]), [])
+  assert.deepEqual(
+    await t.sql(
+      'SELECT bucket_id FROM import_keys WHERE bucket_id = $1 UNION ALL SELECT bucket_id FROM bucket_imports WHERE bucket_id = $1',
+      [bucket],
+    ),
+    [],
+  )
 })
 
 test('changes that cannot be sent back are counted, also during and after the import', async () => {
@@ -183,8 +282,15 @@ test('changes that cannot be sent back are counted, also during and after the im
   await imports.note(bucket, importId, { phase: 'copying', place: '', report: { now: 'copies' } })
   await imports.noteUnsent(bucket, ['a'])
   assert.deepEqual(await unsent(), { changes: 3, examples: ['a', 'b'] })
-  await imports.note(bucket, importId, { phase: 'ended', place: '', report: { now: 'has ended', unsent: { changes: 2, examples: ['a', 'b'] } } })
-  await imports.noteUnsent(bucket, Array.from({ length: 100 }, (_, i) => `key ${i}`))
+  await imports.note(bucket, importId, {
+    phase: 'ended',
+    place: '',
+    report: { now: 'has ended', unsent: { changes: 2, examples: ['a', 'b'] } },
+  })
+  await imports.noteUnsent(
+    bucket,
+    Array.from({ length: 100 }, (_, i) => `key ${i}`),
+  )
   const { changes, examples } = (await unsent()) as { changes: number; examples: string[] }
   assert.deepEqual([changes, examples.length], [103, 20])
 })

@@ -18,13 +18,25 @@ async function multipartObjects(bucket: BucketId, pgId: PgId): Promise<void> {
   const uploadOf = `('01900000-0000-7000-8000-' || lpad(to_hex(o), 12, '0'))::uuid`
   const objects = `generate_series(0, ${OBJECTS - 1}) AS o`
   const parts = `${objects}, generate_series(1, ${PARTS}) AS p`
-  await t.sql(`INSERT INTO objects (bucket_id, size, modified_ms, content_id, part_count, body, encrypted, key, etag)
-    SELECT $1, 1, 0, ${uploadOf}, ${PARTS}, 2, false, o, 'e' FROM ${objects}`, [bucket])
-  await t.sql(`INSERT INTO manifests (bucket_id, upload_id, size, part_count, refs) SELECT $1, ${uploadOf}, 1, ${PARTS}, 1 FROM ${objects}`, [bucket])
-  await t.sql(`INSERT INTO parts (bucket_id, upload_id, part_number, size, modified_ms, start, body, blob_id, pg_id, stripe_bytes, encrypted, etag)
-    SELECT $1, ${uploadOf}, p, 1, 0, p, 1, ${blobOf}, $2, 65536, false, 'e' FROM ${parts}`, [bucket, pgId])
-  await t.sql(`INSERT INTO blobs (bucket_id, blob_id, pg_id, size, stripe_bytes, encrypted, refs)
-    SELECT $1, ${blobOf}, $2, 1, 65536, false, 1 FROM ${parts}`, [bucket, pgId])
+  await t.sql(
+    `INSERT INTO objects (bucket_id, size, modified_ms, content_id, part_count, body, encrypted, key, etag)
+    SELECT $1, 1, 0, ${uploadOf}, ${PARTS}, 2, false, o, 'e' FROM ${objects}`,
+    [bucket],
+  )
+  await t.sql(
+    `INSERT INTO manifests (bucket_id, upload_id, size, part_count, refs) SELECT $1, ${uploadOf}, 1, ${PARTS}, 1 FROM ${objects}`,
+    [bucket],
+  )
+  await t.sql(
+    `INSERT INTO parts (bucket_id, upload_id, part_number, size, modified_ms, start, body, blob_id, pg_id, stripe_bytes, encrypted, etag)
+    SELECT $1, ${uploadOf}, p, 1, 0, p, 1, ${blobOf}, $2, 65536, false, 'e' FROM ${parts}`,
+    [bucket, pgId],
+  )
+  await t.sql(
+    `INSERT INTO blobs (bucket_id, blob_id, pg_id, size, stripe_bytes, encrypted, refs)
+    SELECT $1, ${blobOf}, $2, 1, 65536, false, 1 FROM ${parts}`,
+    [bucket, pgId],
+  )
 }
 
 test('a thousand objects of many parts are deleted as fast as others, and no other tenant waits for them', async () => {
@@ -35,9 +47,15 @@ test('a thousand objects of many parts are deleted as fast as others, and no oth
   // a statement may take 450 ms
   const node = await t.another({ answerTimeoutMs: 500, waitMs: 3000 })
   const keys = Array.from({ length: OBJECTS }, (_, i) => ({ key: String(i) }))
-  const [deleted, theirs] = await Promise.all([node.objects.deleteMany(bucket, keys), node.objects.delete(others, 'k', {})])
+  const [deleted, theirs] = await Promise.all([
+    node.objects.deleteMany(bucket, keys),
+    node.objects.delete(others, 'k', {}),
+  ])
   assert.deepEqual(theirs, { existed: true })
-  assert.deepEqual(deleted, keys.map(() => ({ existed: true })))
+  assert.deepEqual(
+    deleted,
+    keys.map(() => ({ existed: true })),
+  )
 
   assert.equal((await node.counts()).garbage, OBJECTS * PARTS + 1)
   while (await t.metadata.manifests.releaseParts());

@@ -2,7 +2,14 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import type { CompleteRequest, PartRecord, UploadRecord } from '../../../src/main/metadata/contract.ts'
 import { AnvilError } from '../../../src/shared/errors.ts'
-import { newBlobId, newUploadId, type BlobId, type BucketId, type PgId, type UploadId } from '../../../src/shared/ids.ts'
+import {
+  newBlobId,
+  newUploadId,
+  type BlobId,
+  type BucketId,
+  type PgId,
+  type UploadId,
+} from '../../../src/shared/ids.ts'
 import { blobRecord, openTransaction, startMetadata, type TestMetadata } from '../../support/metadata.ts'
 import { until } from '../../support/until.ts'
 
@@ -13,24 +20,56 @@ after(() => t.stop())
 const kind = (expected: string) => (error: unknown) => AnvilError.is(error) && error.kind === expected
 
 const uploadRecord = (bucketId: BucketId, key: string, more: Partial<UploadRecord> = {}): UploadRecord => ({
-  bucketId, uploadId: newUploadId(), key, initiator: 'app', startedMs: Date.now(), storageClass: 'STANDARD',
-  headers: { 'content-type': 'video/mp4' }, userMetadata: { a: 'b' }, tags: {}, retention: null, legalHold: false,
-  checksumAlgorithm: 'crc32c', checksumType: 'COMPOSITE', encryption: { kind: 'none' }, ...more,
+  bucketId,
+  uploadId: newUploadId(),
+  key,
+  initiator: 'app',
+  startedMs: Date.now(),
+  storageClass: 'STANDARD',
+  headers: { 'content-type': 'video/mp4' },
+  userMetadata: { a: 'b' },
+  tags: {},
+  retention: null,
+  legalHold: false,
+  checksumAlgorithm: 'crc32c',
+  checksumType: 'COMPOSITE',
+  encryption: { kind: 'none' },
+  ...more,
 })
 const partRecord = (partNumber: number, pgId: PgId, size = 5 * 2 ** 20, blobId: BlobId = newBlobId()): PartRecord => ({
-  partNumber, size, etag: blobId, checksum: { algorithm: 'crc32c', value: 'AAAAAA==' }, modifiedMs: 0,
+  partNumber,
+  size,
+  etag: blobId,
+  checksum: { algorithm: 'crc32c', value: 'AAAAAA==' },
+  modifiedMs: 0,
   body: { kind: 'blob', blob: { blobId, pgId, size, stripeBytes: 65536 } },
 })
 const blobOf = (part: PartRecord): BlobId => (part.body.kind === 'blob' ? part.body.blob.blobId : part.body.blobId)
-const completion = (upload: UploadRecord, parts: PartRecord[], more: Partial<CompleteRequest> = {}): CompleteRequest => ({
-  bucketId: upload.bucketId, uploadId: upload.uploadId, key: upload.key, condition: {},
+const completion = (
+  upload: UploadRecord,
+  parts: PartRecord[],
+  more: Partial<CompleteRequest> = {},
+): CompleteRequest => ({
+  bucketId: upload.bucketId,
+  uploadId: upload.uploadId,
+  key: upload.key,
+  condition: {},
   parts: parts.map(({ partNumber, etag }) => ({ partNumber, etag })),
-  assemble: (_, stored) => ({ size: stored.reduce((sum, { size }) => sum + size, 0), etag: `sum-${stored.length}`, checksum: null }),
+  assemble: (_, stored) => ({
+    size: stored.reduce((sum, { size }) => sum + size, 0),
+    etag: `sum-${stored.length}`,
+    checksum: null,
+  }),
   ...more,
 })
 const references = async (bucket: BucketId): Promise<Record<string, number>> =>
-  Object.fromEntries(await t.sql<[string, number]>(`SELECT replace(blob_id::text, '-', ''), refs FROM blobs WHERE bucket_id = $1`, [bucket]))
-const queued = async (bucket: BucketId) => (await t.sql(`SELECT replace(blob_id::text, '-', '') FROM gc_queue WHERE bucket_id = $1`, [bucket])).flat()
+  Object.fromEntries(
+    await t.sql<[string, number]>(`SELECT replace(blob_id::text, '-', ''), refs FROM blobs WHERE bucket_id = $1`, [
+      bucket,
+    ]),
+  )
+const queued = async (bucket: BucketId) =>
+  (await t.sql(`SELECT replace(blob_id::text, '-', '') FROM gc_queue WHERE bucket_id = $1`, [bucket])).flat()
 
 test('an upload from its start to its object, to its end', async () => {
   const bucket = await t.bucket()
@@ -45,7 +84,9 @@ test('an upload from its start to its object, to its end', async () => {
   const parts = [3, 1, 2, 7].map((number) => partRecord(number, pg.id, 5 * 2 ** 20 + number))
   await Promise.all(parts.map((part) => t.metadata.uploads.putPart(bucket, upload.uploadId, part, [])))
   const replacement = partRecord(2, pg.id, 7)
-  await t.metadata.uploads.putPart(bucket, upload.uploadId, replacement, [{ blobId: blobOf(replacement), pgId: pg.id, index: 4 }])
+  await t.metadata.uploads.putPart(bucket, upload.uploadId, replacement, [
+    { blobId: blobOf(replacement), pgId: pg.id, index: 4 },
+  ])
   await t.metadata.uploads.putPart(bucket, upload.uploadId, replacement, [])
   assert.deepEqual(await queued(bucket), [blobOf(parts[2]!)])
   const page = await t.metadata.uploads.listParts(bucket, upload.uploadId, 1, 2)
@@ -59,9 +100,17 @@ test('an upload from its start to its object, to its end', async () => {
     [{ parts: [parts[0]!, parts[1]!].map(({ partNumber, etag }) => ({ partNumber, etag })) }, 'InvalidPartOrder'],
     [{ parts: [] }, 'InvalidRequest'],
     [{ condition: { ifMatch: '*' } }, 'NoSuchKey'],
-    [{ assemble: () => { throw new AnvilError('EntityTooSmall', 'small') } }, 'EntityTooSmall'],
+    [
+      {
+        assemble: () => {
+          throw new AnvilError('EntityTooSmall', 'small')
+        },
+      },
+      'EntityTooSmall',
+    ],
   ]
-  for (const [more, expected] of bad) await assert.rejects(t.metadata.uploads.complete(completion(upload, [parts[1]!], more)), kind(expected), expected)
+  for (const [more, expected] of bad)
+    await assert.rejects(t.metadata.uploads.complete(completion(upload, [parts[1]!], more)), kind(expected), expected)
 
   const old = blobRecord(bucket, 'film', pg.id)
   await t.metadata.objects.put(old, {}, [])
@@ -69,28 +118,66 @@ test('an upload from its start to its object, to its end', async () => {
   const listed = [parts[1]!, replacement, parts[0]!]
   const outcome = await t.metadata.uploads.complete(completion(upload, listed))
   const size = listed.reduce((sum, part) => sum + part.size, 0)
-  assert.deepEqual(outcome, { etag: 'sum-3', checksum: null, size, versionId: null, encryption: { kind: 'none' }, tags: {}, repeated: false })
-  assert.deepEqual(await t.metadata.uploads.complete(completion(upload, listed)), { ...outcome, tags: null, repeated: true })
-  await assert.rejects(t.metadata.uploads.complete(completion({ ...upload, key: 'other' }, listed)), kind('NoSuchUpload'))
-  await assert.rejects(t.metadata.uploads.putPart(bucket, upload.uploadId, partRecord(9, pg.id), []), kind('NoSuchUpload'))
+  assert.deepEqual(outcome, {
+    etag: 'sum-3',
+    checksum: null,
+    size,
+    versionId: null,
+    encryption: { kind: 'none' },
+    tags: {},
+    repeated: false,
+  })
+  assert.deepEqual(await t.metadata.uploads.complete(completion(upload, listed)), {
+    ...outcome,
+    tags: null,
+    repeated: true,
+  })
+  await assert.rejects(
+    t.metadata.uploads.complete(completion({ ...upload, key: 'other' }, listed)),
+    kind('NoSuchUpload'),
+  )
+  await assert.rejects(
+    t.metadata.uploads.putPart(bucket, upload.uploadId, partRecord(9, pg.id), []),
+    kind('NoSuchUpload'),
+  )
   await assert.rejects(t.metadata.uploads.abort(bucket, 'film', upload.uploadId), kind('NoSuchUpload'))
   const object = await t.metadata.objects.get(bucket, 'film')
-  assert.deepEqual([object?.body, object?.size, object?.headers, object?.userMetadata], [{ kind: 'parts', uploadId: upload.uploadId, partCount: 3 }, size, upload.headers, upload.userMetadata])
+  assert.deepEqual(
+    [object?.body, object?.size, object?.headers, object?.userMetadata],
+    [{ kind: 'parts', uploadId: upload.uploadId, partCount: 3 }, size, upload.headers, upload.userMetadata],
+  )
   const live = await references(bucket)
-  assert.deepEqual(listed.map((part) => live[blobOf(part)]), [1, 1, 1])
+  assert.deepEqual(
+    listed.map((part) => live[blobOf(part)]),
+    [1, 1, 1],
+  )
   assert.equal(live[blobOf(parts[3]!)], 0)
 
   // Ranges.
   const first = parts[1]!.size
-  const numbers = async (from: number, to: number) => (await t.metadata.parts.inRange(bucket, upload.uploadId, from, to)).map(({ partNumber, offset }) => [partNumber, offset])
-  assert.deepEqual(await numbers(0, size), [[1, 0], [2, first], [3, first + 7]])
+  const numbers = async (from: number, to: number) =>
+    (await t.metadata.parts.inRange(bucket, upload.uploadId, from, to)).map(({ partNumber, offset }) => [
+      partNumber,
+      offset,
+    ])
+  assert.deepEqual(await numbers(0, size), [
+    [1, 0],
+    [2, first],
+    [3, first + 7],
+  ])
   assert.deepEqual(await numbers(0, 1), [[1, 0]])
-  assert.deepEqual(await numbers(first - 1, first + 1), [[1, 0], [2, first]])
+  assert.deepEqual(await numbers(first - 1, first + 1), [
+    [1, 0],
+    [2, first],
+  ])
   assert.deepEqual(await numbers(first + 7, first + 8), [[3, first + 7]])
   assert.deepEqual(await numbers(size - 1, size), [[3, first + 7]])
   assert.equal((await t.metadata.parts.get(bucket, upload.uploadId, 2))?.offset, first)
   assert.equal(await t.metadata.parts.get(bucket, upload.uploadId, 7), null)
-  assert.deepEqual((await t.metadata.parts.list(bucket, upload.uploadId, 1, 1)).map(({ partNumber }) => partNumber), [2])
+  assert.deepEqual(
+    (await t.metadata.parts.list(bucket, upload.uploadId, 1, 1)).map(({ partNumber }) => partNumber),
+    [2],
+  )
 
   // A source that was read before an append is not written over the key that has the longer list of parts.
   assert.equal(await t.metadata.objects.putReference({ ...object!, size: first + 7 }, {}), null)
@@ -104,8 +191,17 @@ test('an upload from its start to its object, to its end', async () => {
   assert.equal(await t.metadata.manifests.releaseParts(), true)
   assert.equal(await t.metadata.manifests.releaseParts(), false)
   const gone = await references(bucket)
-  assert.deepEqual(listed.map((part) => gone[blobOf(part)]), [0, 0, 0])
-  assert.deepEqual((await queued(bucket)).toSorted(), [...parts, replacement].map(blobOf).concat(old.body.kind === 'blob' ? old.body.blob.blobId : []).toSorted())
+  assert.deepEqual(
+    listed.map((part) => gone[blobOf(part)]),
+    [0, 0, 0],
+  )
+  assert.deepEqual(
+    (await queued(bucket)).toSorted(),
+    [...parts, replacement]
+      .map(blobOf)
+      .concat(old.body.kind === 'blob' ? old.body.blob.blobId : [])
+      .toSorted(),
+  )
   // Running reads still find the parts, until they are done.
   assert.equal((await t.metadata.parts.inRange(bucket, upload.uploadId, 0, size)).length, 3)
   await t.metadata.tidy()
@@ -117,7 +213,10 @@ test('an upload does not keep its bucket, and can only be aborted then', async (
   const upload = uploadRecord(bucket, 'k')
   await t.metadata.uploads.create(upload)
   await t.metadata.buckets.beginDelete(bucket)
-  await assert.rejects(t.metadata.uploads.putPart(bucket, upload.uploadId, partRecord(1, (await t.group()).id), []), kind('NoSuchBucket'))
+  await assert.rejects(
+    t.metadata.uploads.putPart(bucket, upload.uploadId, partRecord(1, (await t.group()).id), []),
+    kind('NoSuchBucket'),
+  )
   await assert.rejects(t.metadata.uploads.create(uploadRecord(bucket, 'k')), kind('NoSuchBucket'))
   await t.metadata.uploads.abort(bucket, 'k', upload.uploadId)
 })
@@ -129,10 +228,18 @@ test('abort drops all parts', async () => {
   await t.metadata.uploads.create(upload)
   const parts = [1, 2].map((number) => partRecord(number, pg.id))
   for (const part of parts) await t.metadata.uploads.putPart(bucket, upload.uploadId, part, [])
-  await t.metadata.uploads.putPart(bucket, upload.uploadId, { ...partRecord(3, pg.id), body: { kind: 'inline', blobId: newBlobId(), data: Buffer.from('tiny') } }, [])
+  await t.metadata.uploads.putPart(
+    bucket,
+    upload.uploadId,
+    { ...partRecord(3, pg.id), body: { kind: 'inline', blobId: newBlobId(), data: Buffer.from('tiny') } },
+    [],
+  )
   await t.metadata.uploads.abort(bucket, 'k', upload.uploadId)
   await assert.rejects(t.metadata.uploads.abort(bucket, 'k', upload.uploadId), kind('NoSuchUpload'))
-  await assert.rejects(t.metadata.uploads.putPart(bucket, upload.uploadId, partRecord(3, pg.id), []), kind('NoSuchUpload'))
+  await assert.rejects(
+    t.metadata.uploads.putPart(bucket, upload.uploadId, partRecord(3, pg.id), []),
+    kind('NoSuchUpload'),
+  )
   assert.deepEqual((await queued(bucket)).toSorted(), parts.map(blobOf).toSorted())
 })
 
@@ -141,25 +248,49 @@ test('an upload expires once nothing of it has come for so long, however long ag
   const pg = await t.group()
   const DAY_MS = 24 * 3_600_000
   const WEEK_MS = 7 * DAY_MS
-  const [fresh, slow, idle, empty] = ['fresh', 'slow', 'idle', 'empty'].map((key) => ({ ...uploadRecord(bucket, key), startedMs: 0 }))
+  const [fresh, slow, idle, empty] = ['fresh', 'slow', 'idle', 'empty'].map((key) => ({
+    ...uploadRecord(bucket, key),
+    startedMs: 0,
+  }))
   for (const upload of [fresh!, slow!, idle!, empty!]) await t.metadata.uploads.create(upload)
   const part = partRecord(1, pg.id)
-  for (const upload of [slow!, idle!]) await t.metadata.uploads.putPart(bucket, upload.uploadId, upload === idle ? part : partRecord(1, pg.id), [])
-  const left = async () => (await t.metadata.uploads.list({ bucketId: bucket, prefix: '', delimiter: '', keyAfter: '', uploadIdAfter: '', limit: 10 })).uploads.map(({ key }) => key)
+  for (const upload of [slow!, idle!])
+    await t.metadata.uploads.putPart(bucket, upload.uploadId, upload === idle ? part : partRecord(1, pg.id), [])
+  const left = async () =>
+    (
+      await t.metadata.uploads.list({
+        bucketId: bucket,
+        prefix: '',
+        delimiter: '',
+        keyAfter: '',
+        uploadIdAfter: '',
+        limit: 10,
+      })
+    ).uploads.map(({ key }) => key)
   await t.metadata.uploads.expire(WEEK_MS, 100)
   assert.equal((await left()).length, 4, 'a host whose clock is wrong has begun them just now all the same')
-  for (const { uploadId } of [slow!, idle!, empty!]) await t.sql(`UPDATE uploads SET started_ms = started_ms - $2 WHERE upload_id = $1`, [uploadId, WEEK_MS + DAY_MS])
+  for (const { uploadId } of [slow!, idle!, empty!])
+    await t.sql(`UPDATE uploads SET started_ms = started_ms - $2 WHERE upload_id = $1`, [uploadId, WEEK_MS + DAY_MS])
   await t.sql('UPDATE parts SET modified_ms = modified_ms - $2 WHERE upload_id = $1', [idle!.uploadId, WEEK_MS + 1])
-  await t.sql('UPDATE parts SET modified_ms = modified_ms - $2 WHERE upload_id = $1', [slow!.uploadId, WEEK_MS - DAY_MS])
+  await t.sql('UPDATE parts SET modified_ms = modified_ms - $2 WHERE upload_id = $1', [
+    slow!.uploadId,
+    WEEK_MS - DAY_MS,
+  ])
   assert.equal(await t.metadata.uploads.expire(WEEK_MS, 100), 2)
   assert.deepEqual(await left(), ['fresh', 'slow'])
   assert.deepEqual(await queued(bucket), [blobOf(part)])
 
   // a part that is on its way when its upload is found idle
-  await t.sql(`UPDATE uploads SET started_ms = started_ms - $2 WHERE upload_id = $1`, [fresh!.uploadId, WEEK_MS + DAY_MS])
-  const late = await openTransaction(t, `SELECT 1 FROM uploads WHERE upload_id = '${fresh!.uploadId}' FOR KEY SHARE`,
+  await t.sql(`UPDATE uploads SET started_ms = started_ms - $2 WHERE upload_id = $1`, [
+    fresh!.uploadId,
+    WEEK_MS + DAY_MS,
+  ])
+  const late = await openTransaction(
+    t,
+    `SELECT 1 FROM uploads WHERE upload_id = '${fresh!.uploadId}' FOR KEY SHARE`,
     `INSERT INTO parts (bucket_id, upload_id, part_number, size, modified_ms, body, blob_id, encrypted, etag)
-     VALUES (${bucket}, '${fresh!.uploadId}', 1, 0, extract(epoch FROM now()) * 1000, 0, '${newBlobId()}', false, '')`)
+     VALUES (${bucket}, '${fresh!.uploadId}', 1, 0, extract(epoch FROM now()) * 1000, 0, '${newBlobId()}', false, '')`,
+  )
   const expiring = t.metadata.uploads.expire(WEEK_MS, 100)
   await until('it waits for the part', async () => (await t.sql('SELECT 1 FROM pg_locks WHERE NOT granted')).length > 0)
   await late.end('COMMIT')
@@ -211,7 +342,10 @@ test('multipart: the locks of the upload row', async () => {
   await client.connect()
   const waits = async (work: Promise<unknown>): Promise<boolean> => {
     let done = false
-    void work.then(() => (done = true), () => (done = true))
+    void work.then(
+      () => (done = true),
+      () => (done = true),
+    )
     await new Promise((resolve) => setTimeout(resolve, 150))
     return !done
   }

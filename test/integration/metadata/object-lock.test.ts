@@ -16,8 +16,10 @@ async function lockedBucket(retention: DefaultRetention | null = null): Promise<
   await t.metadata.buckets.setObjectLock(bucket, retention)
   return bucket
 }
-const put = async (bucket: BucketId, more: Partial<ObjectRecord> = {}): Promise<VersionId> => (await t.metadata.objects.put(inlineRecord(bucket, 'k', 'x', more), {}, [])).versionId!
-const remove = (bucket: BucketId, id: VersionId, bypassGovernance = false) => t.metadata.objects.delete(bucket, 'k', {}, { id, bypassGovernance })
+const put = async (bucket: BucketId, more: Partial<ObjectRecord> = {}): Promise<VersionId> =>
+  (await t.metadata.objects.put(inlineRecord(bucket, 'k', 'x', more), {}, [])).versionId!
+const remove = (bucket: BucketId, id: VersionId, bypassGovernance = false) =>
+  t.metadata.objects.delete(bucket, 'k', {}, { id, bypassGovernance })
 const LOCKED = { kind: 'ObjectLocked' }
 
 test('a lock that arrives during a delete keeps the version', async () => {
@@ -28,8 +30,14 @@ test('a lock that arrives during a delete keeps the version', async () => {
     // The delete waits for the key, while the lock is set by somebody who has it.
     const holder = await openTransaction(t, `SELECT pg_advisory_xact_lock(${bucket}, hashtext('k'))`)
     const removal = assert.rejects(remove(bucket, id, true), LOCKED)
-    await until('the delete waits', async () => (await t.sql(`SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND NOT granted`)).length > 0)
-    await t.sql(`UPDATE ${isCurrent ? 'objects' : 'object_versions'} SET legal_hold = true WHERE bucket_id = $1 AND version_id = $2`, [bucket, id])
+    await until(
+      'the delete waits',
+      async () => (await t.sql(`SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND NOT granted`)).length > 0,
+    )
+    await t.sql(
+      `UPDATE ${isCurrent ? 'objects' : 'object_versions'} SET legal_hold = true WHERE bucket_id = $1 AND version_id = $2`,
+      [bucket, id],
+    )
     await holder.end('COMMIT')
     await removal
   }
@@ -40,7 +48,12 @@ test('retention ends by the clock of the database', async () => {
   const [now] = await t.sql<[number]>('SELECT (extract(epoch FROM now()) * 1000)::float8')
   const id = await put(bucket, { retention: { mode: 'COMPLIANCE', untilMs: Math.floor(now![0]) + 1500 } })
   await assert.rejects(remove(bucket, id, true), LOCKED)
-  await until('the retention ends', () => remove(bucket, id).then(({ existed }) => existed, () => false))
+  await until('the retention ends', () =>
+    remove(bucket, id).then(
+      ({ existed }) => existed,
+      () => false,
+    ),
+  )
 })
 
 test('the bucket locks versions that bring no retention', async () => {
@@ -59,6 +72,10 @@ test('the bucket locks versions that bring no retention', async () => {
 test('versioning of a locked bucket is never suspended', async () => {
   const bucket = await lockedBucket()
   await assert.rejects(t.metadata.buckets.setVersioning(bucket, 'Suspended'), { kind: 'InvalidBucketState' })
-  assert.deepEqual(await t.metadata.buckets.versions(bucket), { versioning: 'Enabled', objectLock: true, defaultRetention: null })
+  assert.deepEqual(await t.metadata.buckets.versions(bucket), {
+    versioning: 'Enabled',
+    objectLock: true,
+    defaultRetention: null,
+  })
   await assert.rejects(t.metadata.buckets.setObjectLock(await t.bucket(), null), { kind: 'InvalidBucketState' })
 })

@@ -3,7 +3,14 @@ import { after, before, test } from 'node:test'
 import { AnvilError } from '../../../src/shared/errors.ts'
 import type { ObjectRecord } from '../../../src/main/metadata/contract.ts'
 import { type BucketId } from '../../../src/shared/ids.ts'
-import { blobRecord, contentOf, inlineRecord, startMetadata, uploadRecord, type TestMetadata } from '../../support/metadata.ts'
+import {
+  blobRecord,
+  contentOf,
+  inlineRecord,
+  startMetadata,
+  uploadRecord,
+  type TestMetadata,
+} from '../../support/metadata.ts'
 
 let t: TestMetadata
 before(async () => (t = await startMetadata()))
@@ -27,14 +34,27 @@ test('an object comes back as it was put', async () => {
   assert.deepEqual(await t.metadata.objects.get(bucket, inline.key), { ...inline, modifiedMs: put[0].modifiedMs })
   assert.deepEqual(await t.metadata.objects.get(bucket, 'blob'), { ...blob, modifiedMs: put[1].modifiedMs })
   const { data: _, ...withoutBytes } = inline.body as Extract<ObjectRecord['body'], { kind: 'inline' }>
-  assert.deepEqual(await t.metadata.objects.head(bucket, inline.key), { ...inline, modifiedMs: put[0].modifiedMs, body: withoutBytes })
+  assert.deepEqual(await t.metadata.objects.head(bucket, inline.key), {
+    ...inline,
+    modifiedMs: put[0].modifiedMs,
+    body: withoutBytes,
+  })
   assert.deepEqual(await t.metadata.objects.head(bucket, 'blob'), { ...blob, modifiedMs: put[1].modifiedMs })
   assert.equal(await t.metadata.objects.head(bucket, 'none'), null)
   assert.equal(await t.metadata.objects.get(bucket, 'none'), null)
   assert.equal(await t.metadata.objects.get(bucket, 'a\0b'), null)
-  assert.deepEqual((await t.metadata.objects.getMany(bucket, ['none', 'blob', 'blob', inline.key])).map((found) => found?.key), [undefined, 'blob', 'blob', inline.key])
+  assert.deepEqual(
+    (await t.metadata.objects.getMany(bucket, ['none', 'blob', 'blob', inline.key])).map((found) => found?.key),
+    [undefined, 'blob', 'blob', inline.key],
+  )
   assert.deepEqual(await t.metadata.blobs.get(bucket, contentOf(blob) as never), {
-    bucketId: bucket, blobId: contentOf(blob), pgId: pg.id, size: 5 * 2 ** 30, stripeBytes: 65536, encrypted: false, references: 1,
+    bucketId: bucket,
+    blobId: contentOf(blob),
+    pgId: pg.id,
+    size: 5 * 2 ** 30,
+    stripeBytes: 65536,
+    encrypted: false,
+    references: 1,
   })
 })
 
@@ -42,8 +62,14 @@ test('many bodies at once: an answer that arrives in pieces', async () => {
   const bucket = await t.bucket()
   const records = Array.from({ length: 300 }, (_, i) => inlineRecord(bucket, `key ${i}`, String(i).repeat(1000 + i)))
   await Promise.all(records.map((record) => t.metadata.objects.put(record, {}, [])))
-  const found = await t.metadata.objects.getMany(bucket, records.map(({ key }) => key))
-  assert.deepEqual(found.map((record) => record?.body), records.map(({ body }) => body))
+  const found = await t.metadata.objects.getMany(
+    bucket,
+    records.map(({ key }) => key),
+  )
+  assert.deepEqual(
+    found.map((record) => record?.body),
+    records.map(({ body }) => body),
+  )
 })
 
 test('version, tags and locks come back from a put, a copy by reference and a completed upload', async () => {
@@ -51,7 +77,9 @@ test('version, tags and locks come back from a put, a copy by reference and a co
   await t.metadata.buckets.setVersioning(bucket, 'Enabled')
   const pg = await t.group()
   const locked: Pick<ObjectRecord, 'tags' | 'retention' | 'legalHold'> = {
-    tags: { project: 'ü', 'a b': '' }, retention: { mode: 'COMPLIANCE', untilMs: 4_000_000_000_123 }, legalHold: true,
+    tags: { project: 'ü', 'a b': '' },
+    retention: { mode: 'COMPLIANCE', untilMs: 4_000_000_000_123 },
+    legalHold: true,
   }
   const found = async (key: string) => {
     const { versionId, tags, retention, legalHold } = (await t.metadata.objects.get(bucket, key))!
@@ -65,9 +93,25 @@ test('version, tags and locks come back from a put, a copy by reference and a co
   }
   const upload = uploadRecord(bucket, 'upload', locked)
   await t.metadata.uploads.create(upload)
-  await t.metadata.uploads.putPart(bucket, upload.uploadId, { partNumber: 1, size: 1, etag: 'e', checksum: null, modifiedMs: 0, body: inlineRecord(bucket, 'part').body as never }, [])
+  await t.metadata.uploads.putPart(
+    bucket,
+    upload.uploadId,
+    {
+      partNumber: 1,
+      size: 1,
+      etag: 'e',
+      checksum: null,
+      modifiedMs: 0,
+      body: inlineRecord(bucket, 'part').body as never,
+    },
+    [],
+  )
   const completed = await t.metadata.uploads.complete({
-    bucketId: bucket, uploadId: upload.uploadId, key: 'upload', parts: [{ partNumber: 1, etag: 'e' }], condition: {},
+    bucketId: bucket,
+    uploadId: upload.uploadId,
+    key: 'upload',
+    parts: [{ partNumber: 1, etag: 'e' }],
+    condition: {},
     assemble: () => ({ size: 1, etag: 'e-1', checksum: null }),
   })
   const ids = Object.entries({ ...written, upload: completed }).map(([key, { versionId }]) => [key, versionId] as const)
@@ -105,7 +149,10 @@ test('an overwrite moves the replaced blob to the garbage queue, a delete the la
   const a = await t.metadata.objects.put(first, {}, [])
   const b = await t.metadata.objects.put(second, {}, [])
   assert.ok(b.modifiedMs >= a.modifiedMs)
-  const queued = async () => (await t.sql('SELECT replace(blob_id::text, \'-\', \'\') FROM gc_queue WHERE bucket_id = $1 ORDER BY 1', [bucket])).flat()
+  const queued = async () =>
+    (
+      await t.sql("SELECT replace(blob_id::text, '-', '') FROM gc_queue WHERE bucket_id = $1 ORDER BY 1", [bucket])
+    ).flat()
   assert.deepEqual(await queued(), [contentOf(first)])
   assert.deepEqual(await t.metadata.objects.delete(bucket, 'k', {}), { existed: true })
   assert.deepEqual(await t.metadata.objects.delete(bucket, 'k', {}), { existed: false })
@@ -118,20 +165,39 @@ test('If-None-Match and If-Match are decided in the database', async () => {
   const pg = await t.group()
   const other = await t.another()
   const attempts = await Promise.allSettled(
-    Array.from({ length: 20 }, (_, i) => (i % 2 ? t.metadata : other).objects.put(blobRecord(bucket, 'one', pg.id, { etag: `e${i}` }), { ifNoneMatch: '*' }, [])),
+    Array.from({ length: 20 }, (_, i) =>
+      (i % 2 ? t.metadata : other).objects.put(
+        blobRecord(bucket, 'one', pg.id, { etag: `e${i}` }),
+        { ifNoneMatch: '*' },
+        [],
+      ),
+    ),
   )
   assert.equal(attempts.filter(({ status }) => status === 'fulfilled').length, 1)
-  for (const attempt of attempts) if (attempt.status === 'rejected') assert.ok(kind('PreconditionFailed')(attempt.reason))
+  for (const attempt of attempts)
+    if (attempt.status === 'rejected') assert.ok(kind('PreconditionFailed')(attempt.reason))
   const live = await t.metadata.objects.get(bucket, 'one')
   const winner = attempts.findIndex(({ status }) => status === 'fulfilled')
   assert.equal(live?.etag, `e${winner}`)
   // Compare-and-set: each of twenty readers of the same ETag wants to be next.
   const next = await Promise.allSettled(
-    Array.from({ length: 20 }, (_, i) => (i % 2 ? t.metadata : other).objects.put(blobRecord(bucket, 'one', pg.id, { etag: `f${i}` }), { ifMatch: live.etag }, [])),
+    Array.from({ length: 20 }, (_, i) =>
+      (i % 2 ? t.metadata : other).objects.put(
+        blobRecord(bucket, 'one', pg.id, { etag: `f${i}` }),
+        { ifMatch: live.etag },
+        [],
+      ),
+    ),
   )
   assert.equal(next.filter(({ status }) => status === 'fulfilled').length, 1)
-  await assert.rejects(t.metadata.objects.put(blobRecord(bucket, 'absent', pg.id), { ifMatch: 'x' }, []), kind('NoSuchKey'))
-  await assert.rejects(t.metadata.objects.put(blobRecord(bucket, 'one', pg.id), { ifMatch: 'x' }, []), kind('PreconditionFailed'))
+  await assert.rejects(
+    t.metadata.objects.put(blobRecord(bucket, 'absent', pg.id), { ifMatch: 'x' }, []),
+    kind('NoSuchKey'),
+  )
+  await assert.rejects(
+    t.metadata.objects.put(blobRecord(bucket, 'one', pg.id), { ifMatch: 'x' }, []),
+    kind('PreconditionFailed'),
+  )
   await t.metadata.objects.put(blobRecord(bucket, 'one', pg.id, { etag: 'last' }), { ifMatch: '*' }, [])
   await assert.rejects(t.metadata.objects.delete(bucket, 'one', { ifMatch: 'x' }), kind('PreconditionFailed'))
   await assert.rejects(t.metadata.objects.delete(bucket, 'absent', { ifMatch: 'x' }), kind('NoSuchKey'))
@@ -146,7 +212,12 @@ test('If-None-Match and If-Match are decided in the database', async () => {
 test('deleteMany answers for each key', async () => {
   const bucket = await t.bucket()
   for (const key of ['a', 'b', 'c']) await t.metadata.objects.put(inlineRecord(bucket, key, 'x', { etag: key }), {}, [])
-  const answers = await t.metadata.objects.deleteMany(bucket, [{ key: 'a' }, { key: 'none' }, { key: 'b', ifMatch: 'x' }, { key: 'c', ifMatch: 'c' }])
+  const answers = await t.metadata.objects.deleteMany(bucket, [
+    { key: 'a' },
+    { key: 'none' },
+    { key: 'b', ifMatch: 'x' },
+    { key: 'c', ifMatch: 'c' },
+  ])
   assert.deepEqual(answers[0], { existed: true })
   assert.deepEqual(answers[1], { existed: false })
   assert.ok('error' in answers[2]! && kind('PreconditionFailed')(answers[2].error))
@@ -180,8 +251,13 @@ test('a row that Postgres refuses fails alone', async () => {
   // The blob of another key: its primary key is taken.
   const bad = blobRecord(bucket, 'bad', pg.id, { blobId: contentOf(taken) as never })
   const good = Array.from({ length: 30 }, (_, i) => blobRecord(bucket, `good${i}`, pg.id))
-  const answers = await Promise.allSettled([...good.slice(0, 15), bad, ...good.slice(15)].map((record) => t.metadata.objects.put(record, {}, [])))
-  assert.deepEqual(answers.map(({ status }) => status === 'rejected'), [...good.slice(0, 15).map(() => false), true, ...good.slice(15).map(() => false)])
+  const answers = await Promise.allSettled(
+    [...good.slice(0, 15), bad, ...good.slice(15)].map((record) => t.metadata.objects.put(record, {}, [])),
+  )
+  assert.deepEqual(
+    answers.map(({ status }) => status === 'rejected'),
+    [...good.slice(0, 15).map(() => false), true, ...good.slice(15).map(() => false)],
+  )
   // The same commit asked for twice is the same object.
   await t.metadata.objects.put(taken, {}, [])
   assert.equal((await t.metadata.blobs.get(bucket, contentOf(taken) as never))?.references, 1)

@@ -1,4 +1,7 @@
-/** Two buckets that replicate to each other end with the same versions, whatever the order and however often replicas arrive (rule `newest-replica`). */
+/**
+ * Two buckets that replicate to each other end with the same versions, whatever the order and however often replicas
+ * arrive (rule `newest-replica`).
+ */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import type { ObjectMetadata } from '../../../src/main/metadata/contract.ts'
@@ -21,7 +24,12 @@ async function versioned(): Promise<BucketId> {
 }
 
 /** Sends the changes of a bucket to the other one, each of them twice. @returns how many were sent */
-async function exchange(metadata: ObjectMetadata, from: BucketId, to: BucketId, pgId: Parameters<typeof blobRecord>[2]): Promise<number> {
+async function exchange(
+  metadata: ObjectMetadata,
+  from: BucketId,
+  to: BucketId,
+  pgId: Parameters<typeof blobRecord>[2],
+): Promise<number> {
   const batch = await metadata.events.take(`replicate/${from}`, 'worker', 1000, LEASE_MS)
   if (batch === null) return 0
   const own = batch.events.filter(({ origin }) => origin?.isReplica !== true)
@@ -34,7 +42,16 @@ async function exchange(metadata: ObjectMetadata, from: BucketId, to: BucketId, 
       assert.equal(isMarker, kind === 'deleteMarker')
       assert.equal(timeMs, version.modifiedMs)
       const more = isMarker ? {} : { etag: version.etag, versionId, replication: 'REPLICA' as const }
-      await metadata.objects.replicate(name, isMarker ? null : version.size < 100 ? inlineRecord(to, key, 'x'.repeat(version.size), more) : blobRecord(to, key, pgId, { size: version.size, ...more }), [], origin)
+      await metadata.objects.replicate(
+        name,
+        isMarker
+          ? null
+          : version.size < 100
+            ? inlineRecord(to, key, 'x'.repeat(version.size), more)
+            : blobRecord(to, key, pgId, { size: version.size, ...more }),
+        [],
+        origin,
+      )
     }
   }
   await metadata.events.done(batch)
@@ -43,7 +60,11 @@ async function exchange(metadata: ObjectMetadata, from: BucketId, to: BucketId, 
 
 const versionsOf = async (bucketId: BucketId): Promise<string[]> => {
   const { entries } = await t.metadata.versions.list({ bucketId, prefix: '', delimiter: '', keyAfter: '', limit: 1000 })
-  return entries.map((one) => (one.kind === 'prefix' ? '' : `${one.key} ${one.versionId} ${one.kind} ${one.isLatest} ${one.modifiedMs}`)).sort()
+  return entries
+    .map((one) =>
+      one.kind === 'prefix' ? '' : `${one.key} ${one.versionId} ${one.kind} ${one.isLatest} ${one.modifiedMs}`,
+    )
+    .sort()
 }
 
 test('both buckets have the same versions, and the same current version', async () => {
@@ -53,13 +74,19 @@ test('both buckets have the same versions, and the same current version', async 
   for (const bucket of [a, b]) await t.metadata.events.listen(bucket, `replicate/${bucket}`)
   await t.metadata.events.listen(b, 'notify/all')
   for (let round = 0; round < ROUNDS; round++) {
-    await Promise.all(KEYS.flatMap((key, i) => [a, b].map(async (bucket, side) => {
-      const { objects } = nodes[(i + side) % 2]!
-      const choice = (round * 7 + i * 3 + side * 5) % 6
-      if (choice === 0) await objects.delete(bucket, key, {})
-      else if (choice === 1) await objects.put(blobRecord(bucket, key, pg.id, { size: 1000 + round, etag: `b${round}` }), {}, [])
-      else if (choice < 4) await objects.put(inlineRecord(bucket, key, 'x'.repeat(round), { etag: `i${round}${side}` }), {}, [])
-    })))
+    await Promise.all(
+      KEYS.flatMap((key, i) =>
+        [a, b].map(async (bucket, side) => {
+          const { objects } = nodes[(i + side) % 2]!
+          const choice = (round * 7 + i * 3 + side * 5) % 6
+          if (choice === 0) await objects.delete(bucket, key, {})
+          else if (choice === 1)
+            await objects.put(blobRecord(bucket, key, pg.id, { size: 1000 + round, etag: `b${round}` }), {}, [])
+          else if (choice < 4)
+            await objects.put(inlineRecord(bucket, key, 'x'.repeat(round), { etag: `i${round}${side}` }), {}, [])
+        }),
+      ),
+    )
     // Sometimes one direction is behind.
     if (round % 3 !== 0) await exchange(nodes[0]!, a, b, pg.id)
     if (round % 4 === 0) await exchange(nodes[1]!, b, a, pg.id)
@@ -86,7 +113,10 @@ test('the last change of a key is the newest one on both sides, even if the cloc
   for (const key of ['put again', 'deleted', 'deleted there']) {
     const versionId = newVersionId(modifiedMs)
     for (const bucketId of [a, b]) {
-      const record = key === 'deleted there' ? null : inlineRecord(bucketId, key, 'from there', { versionId, replication: 'REPLICA' })
+      const record =
+        key === 'deleted there'
+          ? null
+          : inlineRecord(bucketId, key, 'from there', { versionId, replication: 'REPLICA' })
       await objects.replicate({ bucketId, key, versionId, modifiedMs }, record, [], origin)
     }
   }
@@ -105,9 +135,21 @@ test('the outcome of a replication is saved for each destination, and the other 
   await objects.put(inlineRecord(bucket, 'a', 'y'), {}, [])
   const { versionId: other } = await objects.put(inlineRecord(bucket, 'b', 'x'), {}, [])
   // The last one does not exist.
-  await versions.setReplication(bucket, [{ key: 'a', versionId }, { key: 'b', versionId: other }, { key: 'b', versionId: newVersionId() }], 'one', 'COMPLETED')
+  await versions.setReplication(
+    bucket,
+    [
+      { key: 'a', versionId },
+      { key: 'b', versionId: other },
+      { key: 'b', versionId: newVersionId() },
+    ],
+    'one',
+    'COMPLETED',
+  )
   await versions.setReplication(bucket, [{ key: 'a', versionId }], 'two', 'FAILED')
-  assert.partialDeepStrictEqual(await versions.head(bucket, 'a', versionId), { userMetadata: { purpose: 'b' }, replication: { one: 'COMPLETED', two: 'FAILED' } })
+  assert.partialDeepStrictEqual(await versions.head(bucket, 'a', versionId), {
+    userMetadata: { purpose: 'b' },
+    replication: { one: 'COMPLETED', two: 'FAILED' },
+  })
   assert.equal((await objects.head(bucket, 'a'))?.replication, undefined)
   assert.deepEqual((await objects.head(bucket, 'b'))?.replication, { one: 'COMPLETED' })
 })

@@ -1,19 +1,41 @@
-/** The rules of docs/design/durability.md, as far as the metadata holds them. `unknown-outcome`, `multipart` and `postgres-away` have files of their own. */
+/**
+ * The rules of docs/design/durability.md, as far as the metadata holds them. `unknown-outcome`, `multipart` and
+ * `postgres-away` have files of their own.
+ */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { openObjectMetadata } from '../../../src/main/metadata/index.ts'
 import { AnvilError } from '../../../src/shared/errors.ts'
-import { newBlobId, newUploadId, randomId, type BlobId, type DeploymentId, type DriveId, type NodeId } from '../../../src/shared/ids.ts'
+import {
+  newBlobId,
+  newUploadId,
+  randomId,
+  type BlobId,
+  type DeploymentId,
+  type DriveId,
+  type NodeId,
+} from '../../../src/shared/ids.ts'
 import { startFaultProxy } from '../../support/fault-proxy.ts'
-import { blobRecord, contentOf, drives, inlineRecord, openTransaction, silent, startMetadata, uploadRecord, type TestMetadata } from '../../support/metadata.ts'
+import {
+  blobRecord,
+  contentOf,
+  drives,
+  inlineRecord,
+  openTransaction,
+  silent,
+  startMetadata,
+  uploadRecord,
+  type TestMetadata,
+} from '../../support/metadata.ts'
 
 let t: TestMetadata
 before(async () => (t = await startMetadata()))
 after(() => t.stop())
 
 const kind = (expected: string) => (error: unknown) => AnvilError.is(error) && error.kind === expected
-const refusedFor = (reason: string) => (error: unknown) => AnvilError.is(error, 'MetadataUnavailable') && error.details['reason'] === reason
+const refusedFor = (reason: string) => (error: unknown) =>
+  AnvilError.is(error, 'MetadataUnavailable') && error.details['reason'] === reason
 const blobId = (record: Parameters<typeof contentOf>[0]): BlobId => contentOf(record) as BlobId
 
 test('orphans: no commit may name a condemned pair', async () => {
@@ -22,7 +44,10 @@ test('orphans: no commit may name a condemned pair', async () => {
   const orphan = blobRecord(bucket, 'k', pg.id)
   const live = blobRecord(bucket, 'live', pg.id)
   await t.metadata.objects.put(live, {}, [])
-  await t.metadata.condemned.add([{ bucketId: bucket, blobId: blobId(orphan), pgId: pg.id }, { bucketId: bucket, blobId: blobId(live), pgId: other.id }])
+  await t.metadata.condemned.add([
+    { bucketId: bucket, blobId: blobId(orphan), pgId: pg.id },
+    { bucketId: bucket, blobId: blobId(live), pgId: other.id },
+  ])
   await assert.rejects(t.metadata.objects.put(orphan, {}, []), refusedFor('condemned'))
   await assert.rejects(t.metadata.objects.put(orphan, { ifNoneMatch: '*' }, []), refusedFor('condemned'))
   const uploadId = newUploadId()
@@ -34,8 +59,11 @@ test('orphans: no commit may name a condemned pair', async () => {
   const third = await t.group()
   assert.equal(await t.metadata.blobs.move(bucket, blobId(live), pg.id, third.id, []), true)
   await t.metadata.uploads.abort(bucket, 'k', uploadId)
-  // As when a commit came through before it could see the condemnation: not judged yet, and nothing more is to rest on it.
-  await t.sql(`INSERT INTO condemned (bucket_id, blob_id, pg_id, condemned_ms) VALUES (${bucket}, '${blobId(live)}', ${third.id}, 0)`)
+  // As when a commit came through before it could see the condemnation: not judged yet, and nothing more is to rest on
+  // it.
+  await t.sql(
+    `INSERT INTO condemned (bucket_id, blob_id, pg_id, condemned_ms) VALUES (${bucket}, '${blobId(live)}', ${third.id}, 0)`,
+  )
   await assert.rejects(t.metadata.objects.putReference({ ...live, key: 'copy' }, {}), refusedFor('condemned'))
 })
 
@@ -44,7 +72,8 @@ test('orphans: judging waits for every transaction that may not have seen the co
   const pg = await t.group()
   const [orphan, committed] = [newBlobId(), newBlobId()]
   // A commit under way: it has its id, and looked before the pair was condemned.
-  const commit = await openTransaction(t, 
+  const commit = await openTransaction(
+    t,
     `INSERT INTO blobs (bucket_id, blob_id, pg_id, size, stripe_bytes, encrypted, refs) VALUES (${bucket}, '${committed}', ${pg.id}, 1, 1, false, 1)`,
   )
   const suspects = [orphan, committed].map((id) => ({ bucketId: bucket, blobId: id, pgId: pg.id }))
@@ -76,7 +105,10 @@ test('orphans: the batch has its transaction id before its snapshots', async () 
   const record = blobRecord(bucket, 'k', pg.id)
   // The batch stops at the bucket's row, its COPY done: then the pair is condemned and judged.
   const block = await openTransaction(t, `SELECT 1 FROM bucket_state WHERE bucket_id = ${bucket} FOR UPDATE`)
-  const put = t.metadata.objects.put(record, {}, []).then(() => 'committed', (error: unknown) => error)
+  const put = t.metadata.objects.put(record, {}, []).then(
+    () => 'committed',
+    (error: unknown) => error,
+  )
   await sleep(100)
   const suspect = { bucketId: bucket, blobId: blobId(record), pgId: pg.id }
   await t.metadata.condemned.add([suspect])
@@ -110,12 +142,21 @@ test('group-lock: commits name open or sealed groups; closing waits for those un
   // A batch that waits for a close under way judges the row as it is then, not as its snapshot has it.
   const third = await t.group()
   const close = await openTransaction(t, `UPDATE placement_groups SET state = 2 WHERE id = ${third.id}`)
-  const late = t.metadata.objects.put(blobRecord(bucket, 'late', third.id), {}, []).then(() => null, (error: unknown) => error)
+  const late = t.metadata.objects.put(blobRecord(bucket, 'late', third.id), {}, []).then(
+    () => null,
+    (error: unknown) => error,
+  )
   await sleep(100)
   await close.end('COMMIT')
   assert.ok(refusedFor('placement-group-closed')(await late))
-  await assert.rejects(t.metadata.objects.put(blobRecord(bucket, 'later', pg.id), {}, []), refusedFor('placement-group-closed'))
-  await assert.rejects(t.metadata.objects.put(blobRecord(bucket, 'later', 987_654 as never), {}, []), refusedFor('placement-group-closed'))
+  await assert.rejects(
+    t.metadata.objects.put(blobRecord(bucket, 'later', pg.id), {}, []),
+    refusedFor('placement-group-closed'),
+  )
+  await assert.rejects(
+    t.metadata.objects.put(blobRecord(bucket, 'later', 987_654 as never), {}, []),
+    refusedFor('placement-group-closed'),
+  )
   assert.equal(await t.metadata.blobs.move(bucket, blobId(sealed), pg.id, pg.id, []), false)
   // Reads, copies and deletes of what lies in a closed group go on; only new bytes do not.
   assert.ok(await t.metadata.objects.putReference({ ...sealed, key: 'copy' }, {}))
@@ -133,10 +174,24 @@ test('generations and moves: members of closed groups move by compare-and-set, a
   assert.deepEqual(intent, { ...pg, state: 'closed', generation: pg.generation + 1, incoming: { index: 1, drive: to } })
   assert.equal(await t.metadata.groups.beginMove(pg.id, 1, other, pg.generation), null, 'an old view')
   assert.equal(await t.metadata.groups.beginMove(pg.id, 1, pg.members[0]!, intent.generation), null, 'a member already')
-  assert.equal(await t.metadata.groups.replaceMember(pg.id, 1, pg.members[1]!, to, pg.generation), false, 'an old generation')
-  assert.equal(await t.metadata.groups.replaceMember(pg.id, 1, pg.members[1]!, other, intent.generation), false, 'not the intent')
-  assert.equal(await t.metadata.groups.replaceMember(pg.id, 1, pg.members[0]!, to, intent.generation), false, 'not the member')
-  const raced = await Promise.all(Array.from({ length: 4 }, () => t.metadata.groups.replaceMember(pg.id, 1, pg.members[1]!, to, intent.generation)))
+  assert.equal(
+    await t.metadata.groups.replaceMember(pg.id, 1, pg.members[1]!, to, pg.generation),
+    false,
+    'an old generation',
+  )
+  assert.equal(
+    await t.metadata.groups.replaceMember(pg.id, 1, pg.members[1]!, other, intent.generation),
+    false,
+    'not the intent',
+  )
+  assert.equal(
+    await t.metadata.groups.replaceMember(pg.id, 1, pg.members[0]!, to, intent.generation),
+    false,
+    'not the member',
+  )
+  const raced = await Promise.all(
+    Array.from({ length: 4 }, () => t.metadata.groups.replaceMember(pg.id, 1, pg.members[1]!, to, intent.generation)),
+  )
   assert.equal(raced.filter(Boolean).length, 1)
   const moved = await t.metadata.groups.get(pg.id)
   assert.deepEqual(moved, { ...pg, state: 'closed', generation: pg.generation + 2, members: pg.members.with(1, to) })
@@ -145,7 +200,9 @@ test('generations and moves: members of closed groups move by compare-and-set, a
 test('groups: one open row for a code and its members, ids never again', async () => {
   const members = drives(6)
   const other = await t.another()
-  const made = await Promise.all(Array.from({ length: 10 }, (_, i) => (i % 2 ? t.metadata : other).groups.open(4, 2, members)))
+  const made = await Promise.all(
+    Array.from({ length: 10 }, (_, i) => (i % 2 ? t.metadata : other).groups.open(4, 2, members)),
+  )
   assert.equal(new Set(made.map(({ id }) => id)).size, 1)
   await t.metadata.groups.seal(made[0]!.id)
   const next = await t.metadata.groups.open(4, 2, members)
@@ -164,15 +221,21 @@ test('blobs of a group come in order, page by page', async () => {
   const records = buckets.flatMap((bucket) => Array.from({ length: 7 }, (_, i) => blobRecord(bucket, `k${i}`, pg.id)))
   await Promise.all(records.map((record) => t.metadata.objects.put(record, {}, [])))
   const found: string[] = []
-  for (let after = null as { bucketId: (typeof buckets)[0]; blobId: BlobId } | null; ; ) {
+  for (let after = null as { bucketId: (typeof buckets)[0]; blobId: BlobId } | null; ;) {
     const page = await t.metadata.blobs.ofGroup(pg.id, after, 4)
     found.push(...page.map((each) => `${each.bucketId} ${each.blobId}`))
     if (page.length < 4) break
     after = page.at(-1)!
   }
   const ordered = records.toSorted((a, b) => a.bucketId - b.bucketId || (blobId(a) < blobId(b) ? -1 : 1))
-  assert.deepEqual(found, ordered.map((record) => `${record.bucketId} ${blobId(record)}`))
-  assert.deepEqual((await t.metadata.blobs.getMany(buckets[0]!, [newBlobId(), blobId(records[3]!)])).map((row) => row?.blobId), [undefined, blobId(records[3]!)])
+  assert.deepEqual(
+    found,
+    ordered.map((record) => `${record.bucketId} ${blobId(record)}`),
+  )
+  assert.deepEqual(
+    (await t.metadata.blobs.getMany(buckets[0]!, [newBlobId(), blobId(records[3]!)])).map((row) => row?.blobId),
+    [undefined, blobId(records[3]!)],
+  )
 })
 
 test('repair-ids: a shard that rots again during its repair is not forgotten', async () => {
@@ -180,12 +243,18 @@ test('repair-ids: a shard that rots again during its repair is not forgotten', a
   const pg = await t.group()
   const record = blobRecord(bucket, 'k', pg.id)
   const shard = { bucketId: bucket, blobId: blobId(record), pgId: pg.id, index: 3 }
-  await t.metadata.objects.put(record, {}, [{ blobId: blobId(record), pgId: pg.id, index: 3 }, { blobId: blobId(record), pgId: pg.id, index: 5 }])
+  await t.metadata.objects.put(record, {}, [
+    { blobId: blobId(record), pgId: pg.id, index: 3 },
+    { blobId: blobId(record), pgId: pg.id, index: 5 },
+  ])
   const mine = async () => (await t.metadata.repairs.list(1000, null)).filter(({ bucketId }) => bucketId === bucket)
   const [first, second] = await mine()
   assert.deepEqual([first?.index, second?.index, first?.reason], [3, 5, 'left-out'])
   // Under repair; found damaged again; then the repair of the first report ends.
-  await t.metadata.repairs.report([{ ...shard, reason: 'crc' }, { ...shard, reason: 'left-out' }])
+  await t.metadata.repairs.report([
+    { ...shard, reason: 'crc' },
+    { ...shard, reason: 'left-out' },
+  ])
   await t.metadata.repairs.forget([first!.entryId])
   const [kept, again] = await mine()
   assert.deepEqual([kept?.index, again?.index, again?.reason], [5, 3, 'crc'])
@@ -195,7 +264,10 @@ test('repair-ids: a shard that rots again during its repair is not forgotten', a
   const [, late] = await mine()
   assert.deepEqual([late?.index, late?.reason], [3, 'crc'])
   assert.ok(late!.entryId > again!.entryId)
-  assert.deepEqual((await t.metadata.repairs.list(1000, late!)).filter(({ bucketId }) => bucketId === bucket), [])
+  assert.deepEqual(
+    (await t.metadata.repairs.list(1000, late!)).filter(({ bucketId }) => bucketId === bucket),
+    [],
+  )
   const count = (await t.metadata.repairs.backlog()).shards
   await t.metadata.repairs.forget([kept!.entryId, late!.entryId])
   assert.equal((await t.metadata.repairs.backlog()).shards, count - 2)
@@ -204,8 +276,14 @@ test('repair-ids: a shard that rots again during its repair is not forgotten', a
 test('missing shards are queued in the transaction of every kind of write', async () => {
   const bucket = await t.bucket()
   const [pg, target] = [await t.group(), await t.group()]
-  const queued = async () => (await t.metadata.repairs.list(1000, null)).filter(({ bucketId }) => bucketId === bucket).toSorted((a, b) => a.entryId - b.entryId).map(({ index, pgId }) => [pgId, index])
-  const missing = (record: ReturnType<typeof blobRecord>, index: number) => [{ blobId: blobId(record), pgId: pg.id, index }]
+  const queued = async () =>
+    (await t.metadata.repairs.list(1000, null))
+      .filter(({ bucketId }) => bucketId === bucket)
+      .toSorted((a, b) => a.entryId - b.entryId)
+      .map(({ index, pgId }) => [pgId, index])
+  const missing = (record: ReturnType<typeof blobRecord>, index: number) => [
+    { blobId: blobId(record), pgId: pg.id, index },
+  ]
   const created = blobRecord(bucket, 'a', pg.id)
   await t.metadata.objects.put(created, { ifNoneMatch: '*' }, missing(created, 0))
   const lost = blobRecord(bucket, 'a', pg.id)
@@ -213,13 +291,31 @@ test('missing shards are queued in the transaction of every kind of write', asyn
   await assert.rejects(t.metadata.objects.put(lost, { ifMatch: 'no' }, missing(lost, 1)), kind('PreconditionFailed'))
   const replacing = blobRecord(bucket, 'a', pg.id)
   await t.metadata.objects.put(replacing, { ifMatch: '*' }, missing(replacing, 2))
-  assert.deepEqual(await queued(), [[pg.id, 0], [pg.id, 2]])
-  // A re-encoding starts afresh in its new group; what was known of its shards there, from an earlier try, is a new report.
-  await t.metadata.repairs.report([{ bucketId: bucket, blobId: blobId(replacing), pgId: target.id, index: 4, reason: 'crc' }])
-  const [earlier] = (await t.metadata.repairs.list(1000, null)).filter(({ bucketId, pgId }) => bucketId === bucket && pgId === target.id)
-  assert.ok(await t.metadata.blobs.move(bucket, blobId(replacing), pg.id, target.id, [{ blobId: blobId(replacing), pgId: target.id, index: 4 }]))
-  assert.deepEqual(await queued(), [[pg.id, 0], [target.id, 4]])
-  assert.ok((await t.metadata.repairs.list(1000, earlier!)).some(({ bucketId, index }) => bucketId === bucket && index === 4), 'with an id of its own')
+  assert.deepEqual(await queued(), [
+    [pg.id, 0],
+    [pg.id, 2],
+  ])
+  // A re-encoding starts afresh in its new group; what was known of its shards there, from an earlier try, is a new
+  // report.
+  await t.metadata.repairs.report([
+    { bucketId: bucket, blobId: blobId(replacing), pgId: target.id, index: 4, reason: 'crc' },
+  ])
+  const [earlier] = (await t.metadata.repairs.list(1000, null)).filter(
+    ({ bucketId, pgId }) => bucketId === bucket && pgId === target.id,
+  )
+  assert.ok(
+    await t.metadata.blobs.move(bucket, blobId(replacing), pg.id, target.id, [
+      { blobId: blobId(replacing), pgId: target.id, index: 4 },
+    ]),
+  )
+  assert.deepEqual(await queued(), [
+    [pg.id, 0],
+    [target.id, 4],
+  ])
+  assert.ok(
+    (await t.metadata.repairs.list(1000, earlier!)).some(({ bucketId, index }) => bucketId === bucket && index === 4),
+    'with an id of its own',
+  )
 })
 
 test('live-references: references are added only to a blob that has one', async () => {
@@ -245,15 +341,27 @@ test('live-references: references are added only to a blob that has one', async 
   await t.metadata.objects.putReference({ ...moved, key: 'copy' }, { ifNoneMatch: '*' })
   const copy = await t.metadata.objects.get(bucket, 'copy')
   assert.equal(copy?.body.kind === 'blob' && copy.body.blob.pgId, target.id)
-  await assert.rejects(t.metadata.objects.putReference({ ...moved, key: 'copy' }, { ifNoneMatch: '*' }), kind('PreconditionFailed'))
-  await assert.rejects(t.metadata.objects.putReference({ ...moved, key: 'nothing' }, { ifMatch: 'x' }), kind('NoSuchKey'))
+  await assert.rejects(
+    t.metadata.objects.putReference({ ...moved, key: 'copy' }, { ifNoneMatch: '*' }),
+    kind('PreconditionFailed'),
+  )
+  await assert.rejects(
+    t.metadata.objects.putReference({ ...moved, key: 'nothing' }, { ifMatch: 'x' }),
+    kind('NoSuchKey'),
+  )
   assert.ok(await t.metadata.objects.putReference(inlineRecord(bucket, 'inline copy'), {}))
 })
 
 test('garbage waits for the oldest running read of every node', async () => {
   const bucket = await t.bucket()
   const pg = await t.group()
-  const node = (name: string) => ({ nodeId: name as NodeId, addrs: ['/ip4/1.2.3.4'], grpcAddr: 'g', zone: '', version: '1' })
+  const node = (name: string) => ({
+    nodeId: name as NodeId,
+    addrs: ['/ip4/1.2.3.4'],
+    grpcAddr: 'g',
+    zone: '',
+    version: '1',
+  })
   await t.metadata.garbage.list(1000)
   const mine = async () => (await t.metadata.garbage.list(1000)).filter(({ bucketId }) => bucketId === bucket)
   await t.metadata.nodes.register(node('reading'), 10_000)
@@ -312,7 +420,13 @@ test('garbage does not wait for a node that has stopped or was removed', async (
 })
 
 test('nodes and their leases, drives, named leases, the deployment', async () => {
-  const node = { nodeId: 'n1' as NodeId, addrs: ['/ip4/1.2.3.4/udp/7443/quic-v1'], grpcAddr: 'http://x', zone: 'z', version: '1' }
+  const node = {
+    nodeId: 'n1' as NodeId,
+    addrs: ['/ip4/1.2.3.4/udp/7443/quic-v1'],
+    grpcAddr: 'http://x',
+    zone: 'z',
+    version: '1',
+  }
   await t.metadata.nodes.register(node, 5000)
   assert.equal(await t.metadata.nodes.renewLease(node.nodeId, 'first', 5000, null), true)
   await t.metadata.nodes.register({ ...node, version: '2' }, 5000)
@@ -330,7 +444,18 @@ test('nodes and their leases, drives, named leases, the deployment', async () =>
   await t.metadata.drives.register({ driveId, nodeId: node.nodeId, path: '/data/1', totalBytes: 8e12 })
   await t.metadata.drives.setState(driveId, 'lost')
   await t.metadata.drives.register({ driveId, nodeId: node.nodeId, path: '/data/2', totalBytes: 9e12 })
-  assert.deepEqual(await t.metadata.drives.list(), [{ driveId, nodeId: node.nodeId, path: '/data/2', totalBytes: 9e12, state: 'lost', drain: null, awayMs: null, fileSystem: '' }])
+  assert.deepEqual(await t.metadata.drives.list(), [
+    {
+      driveId,
+      nodeId: node.nodeId,
+      path: '/data/2',
+      totalBytes: 9e12,
+      state: 'lost',
+      drain: null,
+      awayMs: null,
+      fileSystem: '',
+    },
+  ])
 
   assert.equal(await t.metadata.leases.take('sealer', 'a', 5000), true)
   assert.equal(await t.metadata.leases.take('sealer', 'b', 5000), false)
@@ -378,7 +503,8 @@ test('an older server, a standby, a database that is not there or not migrated a
     replace.write('170004', at)
     return { replace }
   }
-  const open = (connection: object, waitMs = 1000) => openObjectMetadata({ connection, logger: silent, waitMs, answerTimeoutMs: 1000 })
+  const open = (connection: object, waitMs = 1000) =>
+    openObjectMetadata({ connection, logger: silent, waitMs, answerTimeoutMs: 1000 })
   await assert.rejects(open(proxy.config), /must be 18 or newer/)
   await proxy.close()
   await assert.rejects(open({ ...t.postgres.config, database: 'none' }), /no such database/)

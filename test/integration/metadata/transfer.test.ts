@@ -1,4 +1,7 @@
-/** An export moves the metadata to other servers: all of it or nothing, and no id is ever given twice (rule `ids-never-again`). */
+/**
+ * An export moves the metadata to other servers: all of it or nothing, and no id is ever given twice (rule
+ * `ids-never-again`).
+ */
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import pg from 'pg'
@@ -30,12 +33,19 @@ let count = 0
 /** Two databases; empty, or migrated. */
 async function target(migrated: boolean): Promise<Databases> {
   count++
-  const made = { regional: await postgres.database(`regional${count}`), global: await postgres.database(`global${count}`) }
+  const made = {
+    regional: await postgres.database(`regional${count}`),
+    global: await postgres.database(`global${count}`),
+  }
   if (migrated) for (const side of SIDES) await migrate(made[side], MIGRATIONS[side])
   return made
 }
 
-async function sql<Row extends pg.QueryResultRow>(config: pg.ClientConfig, text: string, values: unknown[] = []): Promise<Row[]> {
+async function sql<Row extends pg.QueryResultRow>(
+  config: pg.ClientConfig,
+  text: string,
+  values: unknown[] = [],
+): Promise<Row[]> {
   const client = new pg.Client(config)
   await client.connect()
   try {
@@ -51,11 +61,12 @@ async function open(databases: Databases): Promise<ObjectMetadata> {
   return made
 }
 
-const exported = (databases: Databases): Promise<Buffer> => withExport(databases, '1.2.3', async (_, stream) => {
-  const chunks: Buffer[] = []
-  for await (const chunk of stream) chunks.push(chunk)
-  return Buffer.concat(chunks)
-})
+const exported = (databases: Databases): Promise<Buffer> =>
+  withExport(databases, '1.2.3', async (_, stream) => {
+    const chunks: Buffer[] = []
+    for await (const chunk of stream) chunks.push(chunk)
+    return Buffer.concat(chunks)
+  })
 
 /** Cut anywhere. */
 async function* pieces(of: Buffer, length = of.length): AsyncGenerator<Buffer, void> {
@@ -63,9 +74,13 @@ async function* pieces(of: Buffer, length = of.length): AsyncGenerator<Buffer, v
 }
 
 const fine = { check: () => Promise.resolve() }
-const tenants = (databases: Databases) => sql<{ id: number; name: string }>(databases.global, 'SELECT id, name FROM tenants ORDER BY id')
+const tenants = (databases: Databases) =>
+  sql<{ id: number; name: string }>(databases.global, 'SELECT id, name FROM tenants ORDER BY id')
 const refuses = (databases: Databases, from: Buffer, message: RegExp, length = from.length): Promise<void> =>
-  assert.rejects(importMetadata(databases, pieces(from, length), fine), (error: unknown) => error instanceof TransferError && message.test(error.message))
+  assert.rejects(
+    importMetadata(databases, pieces(from, length), fine),
+    (error: unknown) => error instanceof TransferError && message.test(error.message),
+  )
 
 before(async () => {
   postgres = await startPostgres()
@@ -76,9 +91,14 @@ before(async () => {
   group = await metadata.groups.open(4, 2, drives(6))
   written.push(
     ...records.map((key) => blobRecord(BUCKET, key, group.id)),
-    inlineRecord(BUCKET, 'tab\tand \\ and \u{1F600}', Buffer.from([0, 255, 10, 9]).toString('latin1'), { userMetadata: { a: 'b\\n' } }),
+    inlineRecord(BUCKET, 'tab\tand \\ and \u{1F600}', Buffer.from([0, 255, 10, 9]).toString('latin1'), {
+      userMetadata: { a: 'b\\n' },
+    }),
     inlineRecord(BUCKET, 'locked', 'x', {
-      versionId: newVersionId(), tags: { a: 'b' }, retention: { mode: 'COMPLIANCE', untilMs: 4_000_000_000_000 }, legalHold: true,
+      versionId: newVersionId(),
+      tags: { a: 'b' },
+      retention: { mode: 'COMPLIANCE', untilMs: 4_000_000_000_000 },
+      legalHold: true,
     }),
   )
   await Promise.all(written.map((record) => metadata.objects.put(record, {}, [])))
@@ -87,12 +107,15 @@ before(async () => {
   await metadata.buckets.setVersioning(VERSIONED, 'Enabled')
   for (const data of ['old', 'new']) await metadata.objects.put(inlineRecord(VERSIONED, 'k', data), {}, [])
   await metadata.objects.delete(VERSIONED, 'k', {})
-  await sql(source.global, `
+  await sql(
+    source.global,
+    `
     INSERT INTO deployment (id) VALUES ('${deploymentId}'); INSERT INTO regions (name) VALUES ('local');
     INSERT INTO encryption_keys (key_id, verifier) VALUES ('key', 'x'); INSERT INTO tenants (name) VALUES ('one'), ('two'); DELETE FROM tenants WHERE name = 'two';
     INSERT INTO apps (client_id, tenant_id, name, secret_key_id, secret) VALUES ('app', 1, 'app', 'key', 'wrapped');
     INSERT INTO grants (client_id, action, resource) VALUES ('app', '*', '*');
-    INSERT INTO buckets (name, tenant_id, region) VALUES ('photos', 1, 'local')`)
+    INSERT INTO buckets (name, tenant_id, region) VALUES ('photos', 1, 'local')`,
+  )
   bytes = await exported(source)
 })
 after(async () => {
@@ -102,8 +125,14 @@ after(async () => {
 
 test('every table of both schemas is either exported or left out on purpose', async () => {
   for (const side of SIDES) {
-    const rows = await sql<{ name: string }>(source[side], `SELECT table_name::text AS name FROM information_schema.tables WHERE table_schema = current_schema() ORDER BY 1`)
-    assert.deepEqual(rows.map(({ name }) => name), [...TABLES[side], ...LEFT_OUT[side]].toSorted())
+    const rows = await sql<{ name: string }>(
+      source[side],
+      `SELECT table_name::text AS name FROM information_schema.tables WHERE table_schema = current_schema() ORDER BY 1`,
+    )
+    assert.deepEqual(
+      rows.map(({ name }) => name),
+      [...TABLES[side], ...LEFT_OUT[side]].toSorted(),
+    )
   }
 })
 
@@ -116,17 +145,24 @@ for (const migrated of [false, true]) {
     await refuses(databases, bytes, /global database .* is not empty \(deployment\)/)
 
     const moved = await open(databases)
-    for (const record of written.slice(1)) assert.deepEqual(await moved.objects.get(BUCKET, record.key), await metadata.objects.get(BUCKET, record.key))
+    for (const record of written.slice(1))
+      assert.deepEqual(await moved.objects.get(BUCKET, record.key), await metadata.objects.get(BUCKET, record.key))
     assert.equal(await moved.objects.get(BUCKET, 'k0'), null)
     const all = { bucketId: VERSIONED, prefix: '', delimiter: '', keyAfter: '', limit: 10 }
     const { entries } = await moved.versions.list(all)
     assert.equal(entries.length, 3)
     assert.deepEqual(entries, (await metadata.versions.list(all)).entries)
-    assert.deepEqual((await moved.garbage.list(10)).map(({ blobId }) => blobId), [contentOf(written[0]!)])
+    assert.deepEqual(
+      (await moved.garbage.list(10)).map(({ blobId }) => blobId),
+      [contentOf(written[0]!)],
+    )
     assert.deepEqual(await moved.counts(), await metadata.counts())
     assert.equal((await moved.objects.put(inlineRecord(VERSIONED, 'k'), {}, [])).versionId?.length, 32)
     await moved.database.claim(deploymentId, 'local')
-    const [app] = await sql<{ secret: string }>(databases.global, 'SELECT a.secret FROM apps a JOIN grants USING (client_id) JOIN tenants t ON t.id = a.tenant_id')
+    const [app] = await sql<{ secret: string }>(
+      databases.global,
+      'SELECT a.secret FROM apps a JOIN grants USING (client_id) JOIN tenants t ON t.id = a.tenant_id',
+    )
     assert.equal(app?.secret, 'wrapped')
   })
 }
@@ -144,12 +180,22 @@ test('ids that were given once never come again, and generations rise, also over
     const fresh = await moved.groups.open(4, 2, drives(6))
     assert.ok(fresh.id > group.id + 1_000_000)
     const closed = await moved.groups.close(fresh.id).then(() => moved.groups.get(fresh.id))
-    assert.ok(await moved.groups.beginMove(fresh.id, 0, drives(1)[0]!, closed!.generation), 'a compare-and-set knows the generation again')
-    await sql(databases.global, `INSERT INTO tenants (name) VALUES ('new${move}'); INSERT INTO buckets (name, tenant_id, region) VALUES ('new${move}', 1, 'local')`)
+    assert.ok(
+      await moved.groups.beginMove(fresh.id, 0, drives(1)[0]!, closed!.generation),
+      'a compare-and-set knows the generation again',
+    )
+    await sql(
+      databases.global,
+      `INSERT INTO tenants (name) VALUES ('new${move}'); INSERT INTO buckets (name, tenant_id, region) VALUES ('new${move}', 1, 'local')`,
+    )
     assert.ok((await tenants(databases)).at(-1)!.id > 1000, 'also not that of a tenant that is gone')
     const changes = await sql<{ n: string }>(databases.global, 'SELECT number::text AS n FROM change_head')
     assert.ok(Number(changes[0]!.n) > 1_000_000)
-    assert.deepEqual((await sql<{ kind: string }>(databases.global, 'SELECT kind FROM changes')).length, 1, 'triggers work again')
+    assert.deepEqual(
+      (await sql<{ kind: string }>(databases.global, 'SELECT kind FROM changes')).length,
+      1,
+      'triggers work again',
+    )
     from = databases
   }
 })
@@ -161,7 +207,10 @@ test('ids of groups that were deleted are remembered over a move', async () => {
   const databases = await target(true)
   await importMetadata(databases, pieces(await exported(source)), fine)
   const moved = await open(databases)
-  const [before, after] = [await metadata.deletedGroups.generation(gone.id), await moved.deletedGroups.generation(gone.id)]
+  const [before, after] = [
+    await metadata.deletedGroups.generation(gone.id),
+    await moved.deletedGroups.generation(gone.id),
+  ]
   assert.ok(before !== null && after !== null && after > before, 'drives were told that generation')
   // an export of before knows the group itself, one of a long time before nothing of it
   assert.equal(await moved.deletedGroups.generation((gone.id + 1) as typeof gone.id), null)
@@ -169,19 +218,34 @@ test('ids of groups that were deleted are remembered over a move', async () => {
 
 test('an export of an earlier schema is imported as it is, and migrated then', async () => {
   count++
-  const older = { regional: await postgres.database(`regional${count}`), global: await postgres.database(`global${count}`) }
+  const older = {
+    regional: await postgres.database(`regional${count}`),
+    global: await postgres.database(`global${count}`),
+  }
   await migrate(older.regional, MIGRATIONS.regional, undefined, 3)
   await migrate(older.global, MIGRATIONS.global, undefined, 2)
-  await sql(older.regional, `UPDATE regional_marker SET deployment_id = '${deploymentId}', region = 'local';
-    INSERT INTO placement_groups (k, m, opened_ms, members, state) SELECT 1, 0, 0, ARRAY[gen_random_uuid()], 2`)
-  await sql(older.global, `INSERT INTO deployment (id) VALUES ('${deploymentId}'); INSERT INTO regions (name) VALUES ('local'); INSERT INTO tenants (name) VALUES ('t');
-    INSERT INTO buckets (name, tenant_id, region, default_encryption) VALUES ('secret', 1, 'local', true)`)
+  await sql(
+    older.regional,
+    `UPDATE regional_marker SET deployment_id = '${deploymentId}', region = 'local';
+    INSERT INTO placement_groups (k, m, opened_ms, members, state) SELECT 1, 0, 0, ARRAY[gen_random_uuid()], 2`,
+  )
+  await sql(
+    older.global,
+    `INSERT INTO deployment (id) VALUES ('${deploymentId}'); INSERT INTO regions (name) VALUES ('local'); INSERT INTO tenants (name) VALUES ('t');
+    INSERT INTO buckets (name, tenant_id, region, default_encryption) VALUES ('secret', 1, 'local', true)`,
+  )
   const databases = await target(false)
   await importMetadata(databases, pieces(await exported(older)), fine)
   const moved = await open(databases)
   const [closed] = await moved.groups.list()
   assert.deepEqual(await moved.deletedGroups.deleteEmpty([closed!.id], await moved.database.identity()), [closed!.id])
-  assert.deepEqual(await sql(databases.global, 'SELECT b.name, c.kind FROM bucket_configurations c JOIN buckets b ON b.id = c.bucket_id'), [{ name: 'secret', kind: 'encryption' }])
+  assert.deepEqual(
+    await sql(
+      databases.global,
+      'SELECT b.name, c.kind FROM bucket_configurations c JOIN buckets b ON b.id = c.bucket_id',
+    ),
+    [{ name: 'secret', kind: 'encryption' }],
+  )
 })
 
 describe('nothing of an import stays when', () => {
@@ -194,10 +258,26 @@ describe('nothing of an import stays when', () => {
     ['its end is missing', () => bytes.subarray(0, bytes.lastIndexOf('{"end"')), /cut off/],
     ['its last byte is missing', () => bytes.subarray(0, -1), /cut off/],
     ['something follows it', () => Buffer.concat([bytes, Buffer.from('\n')]), /follows its end/],
-    ['a value was changed', () => Buffer.from(bytes.toString('latin1').replace('wrapped', 'wrepped'), 'latin1'), /checksum/],
-    ['a number became text', () => Buffer.from(bytes.toString('latin1').replace(/\t100000\t/, '\t1x0000\t'), 'latin1'), /damaged/],
-    ['it is of another format version', () => Buffer.from(bytes.toString('latin1').replace('"version":1', '"version":2'), 'latin1'), /format version 2, .* reads 1/],
-    ['it is of a newer schema', () => Buffer.from(bytes.toString('latin1').replace('"0001_metadata"', '"0001_metadatb"'), 'latin1'), /newer version of anvil \(1\.2\.3\)/],
+    [
+      'a value was changed',
+      () => Buffer.from(bytes.toString('latin1').replace('wrapped', 'wrepped'), 'latin1'),
+      /checksum/,
+    ],
+    [
+      'a number became text',
+      () => Buffer.from(bytes.toString('latin1').replace(/\t100000\t/, '\t1x0000\t'), 'latin1'),
+      /damaged/,
+    ],
+    [
+      'it is of another format version',
+      () => Buffer.from(bytes.toString('latin1').replace('"version":1', '"version":2'), 'latin1'),
+      /format version 2, .* reads 1/,
+    ],
+    [
+      'it is of a newer schema',
+      () => Buffer.from(bytes.toString('latin1').replace('"0001_metadata"', '"0001_metadatb"'), 'latin1'),
+      /newer version of anvil \(1\.2\.3\)/,
+    ],
   ]
   let databases: Databases
   before(async () => (databases = await target(true)))
@@ -209,7 +289,10 @@ describe('nothing of an import stays when', () => {
     })
   }
   test('the check of the caller refuses it', async () => {
-    await assert.rejects(importMetadata(databases, pieces(bytes), { check: () => Promise.reject(new Error('another key')) }), /another key/)
+    await assert.rejects(
+      importMetadata(databases, pieces(bytes), { check: () => Promise.reject(new Error('another key')) }),
+      /another key/,
+    )
     assert.deepEqual(await tenants(databases), [])
   })
   test('and it can be imported then', async () => {

@@ -33,8 +33,11 @@ test('a blob that waits for the repair of a shard counts once, and can spare one
 
 test('very many blobs are estimated from their bytes', async () => {
   const many = 30_000
-  await rig.database.sql(`INSERT INTO blobs SELECT (jsonb_populate_record(b::blobs, jsonb_build_object('blob_id', gen_random_uuid()))).*
+  await rig.database
+    .sql(`INSERT INTO blobs SELECT (jsonb_populate_record(b::blobs, jsonb_build_object('blob_id', gen_random_uuid()))).*
     FROM (SELECT * FROM blobs LIMIT 1) AS b, generate_series(1, ${many - OBJECTS})`)
-  await rig.database.sql('UPDATE placement_group_sizes AS s SET bytes = (SELECT coalesce(sum(size), 0) FROM blobs WHERE pg_id = s.pg_id)')
+  await rig.database.sql(
+    'UPDATE placement_group_sizes AS s SET bytes = (SELECT coalesce(sum(size), 0) FROM blobs WHERE pg_id = s.pg_id)',
+  )
   assert.equal((await rig.metadata.groups.belowFull(CODE, [rig.online()[0]!])).blobs, many)
 })

@@ -1,4 +1,7 @@
-/** Drives that go away in the middle of a PUT (rules `write-quorum` and `sealed-bodies`): as long as the body can be read, it is written into another group. */
+/**
+ * Drives that go away in the middle of a PUT (rules `write-quorum` and `sealed-bodies`): as long as the body can be
+ * read, it is written into another group.
+ */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
 import type { Bucket } from '../../../src/main/directory/contract.ts'
@@ -22,8 +25,14 @@ afterEach(async () => {
 after(() => rig.stop())
 
 const putting = (bucket: Bucket, size: number): PutObjectRequest => ({
-  bucket, key: 'key', headers: {}, userMetadata: {}, storageClass: 'STANDARD', body: unspecifiedBody(size, null),
-  encryption: { kind: 's3' }, condition: {},
+  bucket,
+  key: 'key',
+  headers: {},
+  userMetadata: {},
+  storageClass: 'STANDARD',
+  body: unspecifiedBody(size, null),
+  encryption: { kind: 's3' },
+  condition: {},
 })
 
 /** Feeds a body whose second half comes when `gone` drives are away. */
@@ -31,7 +40,8 @@ async function put(bucket: Bucket, data: Buffer, gone: number, store = rig.store
   const sink = await store.putObject(putting(bucket, data.length))
   const half = data.length / 2
   try {
-    for (let at = 0; at < half; at += 64 * 1024) if (!sink.write(data.subarray(at, Math.min(half, at + 64 * 1024)))) await sink.drained()
+    for (let at = 0; at < half; at += 64 * 1024)
+      if (!sink.write(data.subarray(at, Math.min(half, at + 64 * 1024)))) await sink.drained()
     for (const drive of drives.slice(0, gone)) await rig.closeDrive(drive)
     return await feed(sink, data.subarray(half))
   } catch (error) {
@@ -40,7 +50,10 @@ async function put(bucket: Bucket, data: Buffer, gone: number, store = rig.store
   }
 }
 
-for (const [what, size] of [['of many stripes', 16 * MIB], ['of one stripe', 100_000]] as const) {
+for (const [what, size] of [
+  ['of many stripes', 16 * MIB],
+  ['of one stripe', 100_000],
+] as const) {
   test(`a body ${what} outlives two of six drives that go in its middle`, async () => {
     const bucket = await rig.bucket()
     const data = bytes(size, size)

@@ -1,4 +1,7 @@
-/** An upload whose group is closed, or whose shards are condemned, before its row is written (rules `orphans` and `group-lock`). */
+/**
+ * An upload whose group is closed, or whose shards are condemned, before its row is written (rules `orphans` and
+ * `group-lock`).
+ */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { unspecifiedBody } from '../../../src/main/objects/body-writer.ts'
@@ -19,8 +22,14 @@ before(async () => {
 after(() => rig.stop())
 
 const putting = (bucket: Bucket, size: number): PutObjectRequest => ({
-  bucket, key: 'key', headers: {}, userMetadata: {}, storageClass: 'STANDARD', body: unspecifiedBody(size, null),
-  encryption: { kind: 's3' }, condition: {},
+  bucket,
+  key: 'key',
+  headers: {},
+  userMetadata: {},
+  storageClass: 'STANDARD',
+  body: unspecifiedBody(size, null),
+  encryption: { kind: 's3' },
+  condition: {},
 })
 
 interface Blob {
@@ -32,7 +41,10 @@ interface Blob {
 /** Metadata that does something to the first blob that it is given, before it writes the row. */
 const meddling = (meddle: (blob: Blob) => Promise<unknown>): ObjectMetadata => {
   let done = false
-  const once = async (bucketId: BucketId, body: Parameters<ObjectMetadata['uploads']['putPart']>[2]['body'] | { kind: 'parts' }): Promise<void> => {
+  const once = async (
+    bucketId: BucketId,
+    body: Parameters<ObjectMetadata['uploads']['putPart']>[2]['body'] | { kind: 'parts' },
+  ): Promise<void> => {
     if (done || body.kind !== 'blob') return
     done = true
     await meddle({ bucketId, blobId: body.blob.blobId, pgId: body.blob.pgId })
@@ -63,7 +75,9 @@ const remove = async (blob: Blob): Promise<void> => {
   const other = rig.thread().groups
   await other.ensure(blob.pgId)
   await close(blob)
-  assert.deepEqual(await rig.metadata.deletedGroups.deleteEmpty([blob.pgId], await rig.metadata.database.identity()), [blob.pgId])
+  assert.deepEqual(await rig.metadata.deletedGroups.deleteEmpty([blob.pgId], await rig.metadata.database.identity()), [
+    blob.pgId,
+  ])
   await other.changed(blob.pgId)
 }
 
@@ -75,14 +89,21 @@ const failOver = async (blob: Blob): Promise<void> => {
   for (const driveId of group.members) await tellGeneration(rig.native, driveId, group)
 }
 
-for (const [reason, meddle] of Object.entries({ deleted: remove, closed: close, 'closed after a failover of Postgres': failOver, condemned: (blob: Blob) => rig.metadata.condemned.add([blob]) })) {
+for (const [reason, meddle] of Object.entries({
+  deleted: remove,
+  closed: close,
+  'closed after a failover of Postgres': failOver,
+  condemned: (blob: Blob) => rig.metadata.condemned.add([blob]),
+})) {
   test(`${reason}: the sealed body is written into another group and committed there`, async () => {
     const bucket = await rig.bucket()
     let first: Blob | undefined
-    const { store, groups } = rig.thread(meddling(async (blob) => {
-      first = blob
-      await meddle(blob)
-    }))
+    const { store, groups } = rig.thread(
+      meddling(async (blob) => {
+        first = blob
+        await meddle(blob)
+      }),
+    )
     const data = bytes(MIB + 1, 1)
     await feed(await store.putObject(putting(bucket, data.length)), data)
     assert.deepEqual(await rig.get(bucket, 'key'), data)
@@ -103,26 +124,49 @@ test('a part is committed in another group as well', async () => {
   const bucket = await rig.bucket()
   const { store } = rig.thread(meddling(close))
   const { uploadId } = await store.createUpload({
-    bucket, key: 'parts', initiator: '', headers: {}, userMetadata: {}, storageClass: 'STANDARD', checksumAlgorithm: null, checksumType: null,
+    bucket,
+    key: 'parts',
+    initiator: '',
+    headers: {},
+    userMetadata: {},
+    storageClass: 'STANDARD',
+    checksumAlgorithm: null,
+    checksumType: null,
     encryption: { kind: 's3' },
   })
   const data = bytes(100_000, 2)
-  const sink = await store.uploadPart({ bucket, key: 'parts', uploadId, partNumber: 1, body: unspecifiedBody(data.length, null), readKey: null })
+  const sink = await store.uploadPart({
+    bucket,
+    key: 'parts',
+    uploadId,
+    partNumber: 1,
+    body: unspecifiedBody(data.length, null),
+    readKey: null,
+  })
   const { etag } = await feed(sink, data)
   await store.completeUpload({
-    bucket, key: 'parts', uploadId, parts: [{ partNumber: 1, etag }], checksum: null, objectSize: null, condition: {},
+    bucket,
+    key: 'parts',
+    uploadId,
+    parts: [{ partNumber: 1, etag }],
+    checksum: null,
+    objectSize: null,
+    condition: {},
   })
   assert.deepEqual(await rig.get(bucket, 'parts'), data)
 })
 
 test('shards that the collector has removed already fail the upload, and nothing is committed', async () => {
   const bucket = await rig.bucket()
-  const { store, groups } = rig.thread(meddling(async (blob) => {
-    await rig.metadata.condemned.add([blob])
-    const group = await rig.metadata.groups.get(blob.pgId)
-    assert.ok(group !== null)
-    for (const [index, driveId] of group.members.entries()) await rig.native.deleteShards(driveId, [{ ...blob, index }], [group.generation])
-  }))
+  const { store, groups } = rig.thread(
+    meddling(async (blob) => {
+      await rig.metadata.condemned.add([blob])
+      const group = await rig.metadata.groups.get(blob.pgId)
+      assert.ok(group !== null)
+      for (const [index, driveId] of group.members.entries())
+        await rig.native.deleteShards(driveId, [{ ...blob, index }], [group.generation])
+    }),
+  )
   const data = bytes(100_000, 3)
   await assert.rejects(feed(await store.putObject(putting(bucket, data.length)), data), { kind: 'ShardsUnavailable' })
   await assert.rejects(rig.get(bucket, 'key'), { kind: 'NoSuchKey' })

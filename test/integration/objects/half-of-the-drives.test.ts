@@ -1,4 +1,7 @@
-/** A node that reaches the database but only half of the drives must not answer with an older version of an object (rule `verified-bytes`). */
+/**
+ * A node that reaches the database but only half of the drives must not answer with an older version of an object (rule
+ * `verified-bytes`).
+ */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { MIB } from '../../../src/shared/limits.ts'

@@ -43,8 +43,14 @@ test('reads and copies are running when they look their rows up, and no longer t
 
   running = []
   await store.copyObject({
-    source: { bucket, key: 'key', conditions: {}, readKey: null }, bucket: other, key: 'copy', replace: null, storageClass: null,
-    checksumAlgorithm: null, encryption: { kind: 'bucket-default' }, condition: {},
+    source: { bucket, key: 'key', conditions: {}, readKey: null },
+    bucket: other,
+    key: 'copy',
+    replace: null,
+    storageClass: null,
+    checksumAlgorithm: null,
+    encryption: { kind: 'bucket-default' },
+    condition: {},
   })
   assert.deepEqual(running, [1])
   assert.equal(rig.runningReads.count, 0)

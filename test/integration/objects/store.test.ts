@@ -19,7 +19,13 @@ after(() => rig.stop())
 
 const copying = (from: Bucket, to: Bucket, more: Partial<CopyObjectRequest> = {}): CopyObjectRequest => ({
   source: { bucket: from, key: 'source', conditions: {}, readKey: null },
-  bucket: to, key: 'copy', replace: null, storageClass: null, checksumAlgorithm: null, encryption: { kind: 'bucket-default' }, condition: {},
+  bucket: to,
+  key: 'copy',
+  replace: null,
+  storageClass: null,
+  checksumAlgorithm: null,
+  encryption: { kind: 'bucket-default' },
+  condition: {},
   ...more,
 })
 
@@ -49,30 +55,58 @@ test('copies within and between buckets, and from one encryption to another', as
 
 const parts = async (bucket: Bucket, key: string, bodies: Buffer[]): Promise<void> => {
   const { uploadId } = await rig.store.createUpload({
-    bucket, key, initiator: '', headers: {}, userMetadata: {}, storageClass: 'STANDARD', checksumAlgorithm: null, checksumType: null,
+    bucket,
+    key,
+    initiator: '',
+    headers: {},
+    userMetadata: {},
+    storageClass: 'STANDARD',
+    checksumAlgorithm: null,
+    checksumType: null,
     encryption: { kind: 'bucket-default' },
   })
   const done: { partNumber: number; etag: string }[] = []
   for (const [i, data] of bodies.entries()) {
-    const sink = await rig.store.uploadPart({ bucket, key, uploadId, partNumber: i + 1, body: unspecifiedBody(data.length, null), readKey: null })
+    const sink = await rig.store.uploadPart({
+      bucket,
+      key,
+      uploadId,
+      partNumber: i + 1,
+      body: unspecifiedBody(data.length, null),
+      readKey: null,
+    })
     done.push({ partNumber: i + 1, etag: (await feed(sink, data)).etag })
   }
-  await rig.store.completeUpload({ bucket, key, uploadId, parts: done, checksum: null, objectSize: null, condition: {} })
+  await rig.store.completeUpload({
+    bucket,
+    key,
+    uploadId,
+    parts: done,
+    checksum: null,
+    objectSize: null,
+    condition: {},
+  })
 }
 
-/** Moves every blob of a bucket into other groups and removes the shards that it leaves, as re-encoding and the orphan collector do. */
+/**
+ * Moves every blob of a bucket into other groups and removes the shards that it leaves, as re-encoding and the orphan
+ * collector do.
+ */
 async function moveAway(bucket: Bucket): Promise<void> {
   const { native, metadata, groups, database } = rig
   const before = await metadata.groups.list()
   for (const { id } of before) await metadata.groups.seal(id)
   groups.leave()
   for (const group of before) {
-    for (const row of (await metadata.blobs.ofGroup(group.id, null, 1000)).filter(({ bucketId }) => bucketId === bucket.id)) {
+    for (const row of (await metadata.blobs.ofGroup(group.id, null, 1000)).filter(
+      ({ bucketId }) => bucketId === bucket.id,
+    )) {
       const { group: to, release } = await groups.take(row.blobId)
       await native.reencodeBlob({ ...row, dataKey: Buffer.alloc(0) }, to.id)
       assert.ok(await metadata.blobs.move(row.bucketId, row.blobId, row.pgId, to.id, []))
       release()
-      for (const [index, driveId] of group.members.entries()) await native.deleteShards(driveId, [{ ...row, index }], [group.generation])
+      for (const [index, driveId] of group.members.entries())
+        await native.deleteShards(driveId, [{ ...row, index }], [group.generation])
     }
   }
   assert.notDeepEqual(await database.sql('SELECT pg_id FROM objects WHERE bucket_id = $1', [bucket.id]), [])
@@ -90,16 +124,30 @@ test('what was re-encoded is read and copied although its row names the group th
   assert.equal(md5(await rig.get(from, 'parts')), md5(Buffer.concat(bodies)))
   await rig.store.copyObject(copying(from, to))
   assert.deepEqual(await rig.get(to, 'copy'), data)
-  await rig.store.copyObject(copying(from, to, { source: { bucket: from, key: 'parts', conditions: {}, readKey: null } }))
+  await rig.store.copyObject(
+    copying(from, to, { source: { bucket: from, key: 'parts', conditions: {}, readKey: null } }),
+  )
   assert.equal(md5(await rig.get(to, 'copy')), md5(Buffer.concat(bodies)))
 
   const { uploadId } = await rig.store.createUpload({
-    bucket: to, key: 'part', initiator: '', headers: {}, userMetadata: {}, storageClass: 'STANDARD', checksumAlgorithm: null, checksumType: null,
+    bucket: to,
+    key: 'part',
+    initiator: '',
+    headers: {},
+    userMetadata: {},
+    storageClass: 'STANDARD',
+    checksumAlgorithm: null,
+    checksumType: null,
     encryption: { kind: 'bucket-default' },
   })
   const { etag } = await rig.store.uploadPartCopy({
-    source: { bucket: from, key: 'source', conditions: {}, readKey: null }, range: { kind: 'bytes', first: 3, last: 99_999 },
-    bucket: to, key: 'part', uploadId, partNumber: 1, readKey: null,
+    source: { bucket: from, key: 'source', conditions: {}, readKey: null },
+    range: { kind: 'bytes', first: 3, last: 99_999 },
+    bucket: to,
+    key: 'part',
+    uploadId,
+    partNumber: 1,
+    readKey: null,
   })
   assert.equal(etag, md5(data.subarray(3, 100_000)))
 })
@@ -110,17 +158,19 @@ test('a reader that goes away while a part is looked up leaves nothing open', as
   const { promise: asked, resolve: ask } = Promise.withResolvers<void>()
   const { promise: allowed, resolve: allow } = Promise.withResolvers<void>()
   let looks = 0
-  const { store } = rig.thread(metadataWith(rig.metadata, {
-    parts: {
-      async inRange(...request) {
-        const found = await rig.metadata.parts.inRange(...request)
-        if (++looks > 1) return found
-        ask()
-        await allowed
-        return found
+  const { store } = rig.thread(
+    metadataWith(rig.metadata, {
+      parts: {
+        async inRange(...request) {
+          const found = await rig.metadata.parts.inRange(...request)
+          if (++looks > 1) return found
+          ask()
+          await allowed
+          return found
+        },
       },
-    },
-  }))
+    }),
+  )
   const reading = store.getObject({ bucket, key: 'key', conditions: {}, range: { kind: 'whole' }, readKey: null })
   await asked
   rig.runningReads.oldestMs(monotonicMs() + 25 * 3600_000) // ends what runs for longer than a day

@@ -48,7 +48,9 @@ before(async () => {
   second = await openObjectMetadata({ connection: config, logger: silent, tidyEveryMs: 0 })
   await second.database.claim(deploymentId, 'local', NUMBER)
   const there = rig.thread(second)
-  store = rig.thread(rig.metadata, rig.native, ({ database }) => (database === undefined ? rig : { metadata: second, groups: there.groups })).store
+  store = rig.thread(rig.metadata, rig.native, ({ database }) =>
+    database === undefined ? rig : { metadata: second, groups: there.groups },
+  ).store
 })
 after(async () => {
   await second?.close()
@@ -62,16 +64,35 @@ const inSecond = async (): Promise<Bucket> => {
 }
 
 const get = async (bucket: Bucket, key: string): Promise<string> =>
-  md5(await collect(await store.of(bucket).getObject({ bucket, key, conditions: {}, range: { kind: 'whole' }, readKey: null })))
+  md5(
+    await collect(
+      await store.of(bucket).getObject({ bucket, key, conditions: {}, range: { kind: 'whole' }, readKey: null }),
+    ),
+  )
 
 const put = async (bucket: Bucket, key: string, data: Buffer): Promise<void> => {
   const body = unspecifiedBody(data.length, null)
-  await feed(await store.of(bucket).putObject({ bucket, key, headers: {}, userMetadata: {}, storageClass: 'STANDARD', body, encryption: { kind: 'bucket-default' }, condition: {} }), data)
+  await feed(
+    await store.of(bucket).putObject({
+      bucket,
+      key,
+      headers: {},
+      userMetadata: {},
+      storageClass: 'STANDARD',
+      body,
+      encryption: { kind: 'bucket-default' },
+      condition: {},
+    }),
+    data,
+  )
 }
 
 test('it begins with what the first one knows of nodes, drives and rates', async () => {
   const [drives, known] = [await second.drives.list(), await rig.metadata.drives.list()]
-  assert.deepEqual(drives.map(({ driveId, drain }) => [driveId, drain?.state]), known.map(({ driveId, drain }) => [driveId, drain?.state]))
+  assert.deepEqual(
+    drives.map(({ driveId, drain }) => [driveId, drain?.state]),
+    known.map(({ driveId, drain }) => [driveId, drain?.state]),
+  )
   assert.equal(await second.dataMoves.rate(), 1000)
   assert.deepEqual((await second.nodes.registrations(['gone' as NodeId], 0)).removed, ['gone'])
 })
@@ -97,13 +118,23 @@ test('each bucket is in its own database, and ids of placement groups never meet
 
 test('copies from one database to the other, both ways', async () => {
   const [first, other] = [await rig.bucket(), await inSecond()]
-  for (const [from, to] of [[first, other], [other, first]] as const) {
+  for (const [from, to] of [
+    [first, other],
+    [other, first],
+  ] as const) {
     const data = bytes(MIB + 1, from.id)
     await put(from, 'source', data)
     await put(from, 'small', data.subarray(0, 100))
     const source = { bucket: from, key: 'source', conditions: {}, readKey: null }
     const request: CopyObjectRequest = {
-      source, bucket: to, key: 'copy', replace: null, storageClass: null, checksumAlgorithm: null, encryption: { kind: 'bucket-default' }, condition: {},
+      source,
+      bucket: to,
+      key: 'copy',
+      replace: null,
+      storageClass: null,
+      checksumAlgorithm: null,
+      encryption: { kind: 'bucket-default' },
+      condition: {},
     }
     await store.of(to).copyObject(request)
     await store.of(to).copyObject({ ...request, source: { ...source, key: 'small' }, key: 'small copy' })
@@ -111,10 +142,34 @@ test('copies from one database to the other, both ways', async () => {
     assert.equal(await get(to, 'small copy'), md5(data.subarray(0, 100)))
 
     const { uploadId } = await store.of(to).createUpload({
-      bucket: to, key: 'parts', initiator: '', headers: {}, userMetadata: {}, storageClass: 'STANDARD', checksumAlgorithm: null, checksumType: null, encryption: { kind: 'bucket-default' },
+      bucket: to,
+      key: 'parts',
+      initiator: '',
+      headers: {},
+      userMetadata: {},
+      storageClass: 'STANDARD',
+      checksumAlgorithm: null,
+      checksumType: null,
+      encryption: { kind: 'bucket-default' },
     })
-    const { etag } = await store.of(to).uploadPartCopy({ source, range: { kind: 'bytes', first: 3, last: MIB }, bucket: to, key: 'parts', uploadId, partNumber: 1, readKey: null })
-    await store.of(to).completeUpload({ bucket: to, key: 'parts', uploadId, parts: [{ partNumber: 1, etag }], checksum: null, objectSize: null, condition: {} })
+    const { etag } = await store.of(to).uploadPartCopy({
+      source,
+      range: { kind: 'bytes', first: 3, last: MIB },
+      bucket: to,
+      key: 'parts',
+      uploadId,
+      partNumber: 1,
+      readKey: null,
+    })
+    await store.of(to).completeUpload({
+      bucket: to,
+      key: 'parts',
+      uploadId,
+      parts: [{ partNumber: 1, etag }],
+      checksum: null,
+      objectSize: null,
+      condition: {},
+    })
     assert.equal(await get(to, 'parts'), md5(data.subarray(3)))
   }
 })

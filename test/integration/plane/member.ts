@@ -1,6 +1,6 @@
 /**
- * One node of the shard plane in a process of its own: an addon with drives, a plane, and a libp2p listener behind its relay.
- * It is told what to do over the channel of `fork` and answers each message with one.
+ * One node of the shard plane in a process of its own: an addon with drives, a plane, and a libp2p listener behind its
+ * relay. It is told what to do over the channel of `fork` and answers each message with one.
  */
 import { quic } from '@chainsafe/libp2p-quic'
 import { createLibp2p } from 'libp2p'
@@ -48,7 +48,12 @@ await libp2p.handle('/echo/1', async (stream) => {
   for await (const chunk of stream) stream.send(chunk)
   await stream.close()
 })
-const listening = Number(libp2p.getMultiaddrs()[0]!.getComponents().find((part) => part.name === 'udp')?.value)
+const listening = Number(
+  libp2p
+    .getMultiaddrs()[0]!
+    .getComponents()
+    .find((part) => part.name === 'udp')?.value,
+)
 native.setPlaneRelay(listening, listening)
 
 async function obey(order: Order): Promise<unknown> {

@@ -1,4 +1,7 @@
-/** The shard plane between two processes: blobs over the drives of both, a kill, a return; and libp2p through the same UDP port. */
+/**
+ * The shard plane between two processes: blobs over the drives of both, a kill, a return; and libp2p through the same
+ * UDP port.
+ */
 import { quic } from '@chainsafe/libp2p-quic'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
@@ -19,7 +22,10 @@ import { identity, type MemberSetup, readBlob } from './setup.ts'
 
 const deploymentId = 'd'.repeat(32)
 const secret = 'what the members of this test know'
-const [here, there] = [['1', '2'], ['3', '4']].map((digits) => digits.map((digit) => digit.repeat(32))) as [string[], string[]]
+const [here, there] = [
+  ['1', '2'],
+  ['3', '4'],
+].map((digits) => digits.map((digit) => digit.repeat(32))) as [string[], string[]]
 const native = loadNative()
 const folder = mkdtempSync(join(tmpdir(), 'anvil-plane-'))
 const states: PlanePeerState[] = []
@@ -52,7 +58,9 @@ class Member {
     const ended = once(this.child, 'exit', { signal: gone.signal }).then(([code]) => {
       throw new Error(`the other process ended with ${String(code)}`)
     })
-    const [message] = (await Promise.race([once(this.child, 'message', { signal: gone.signal }), ended])) as [{ answer?: unknown; error?: string }]
+    const [message] = (await Promise.race([once(this.child, 'message', { signal: gone.signal }), ended])) as [
+      { answer?: unknown; error?: string },
+    ]
     ended.catch(() => {}) // the message won the race; what is given up below is nobody's error
     gone.abort()
     if (message.error !== undefined) throw new Error(message.error)
@@ -70,8 +78,18 @@ before(async () => {
   }
   const { seed, nodeId } = await identity(1)
   native.setPeerListener((state) => states.push(state))
-  const common = { host: '127.0.0.1', port: 0, processId: 'only', deploymentId, region: 'here', clusterSecrets: [secret] }
-  await assert.rejects(native.startPlane({ ...common, identitySeed: seed, nodeId: (await identity(2)).nodeId }), /nodeId/)
+  const common = {
+    host: '127.0.0.1',
+    port: 0,
+    processId: 'only',
+    deploymentId,
+    region: 'here',
+    clusterSecrets: [secret],
+  }
+  await assert.rejects(
+    native.startPlane({ ...common, identitySeed: seed, nodeId: (await identity(2)).nodeId }),
+    /nodeId/,
+  )
   port = (await native.startPlane({ ...common, identitySeed: seed, nodeId })).port
   member = await new Member(other).started()
   await meet()
@@ -89,7 +107,11 @@ async function meet(): Promise<void> {
   const group = { pgId: 1, generation: 5, k: 2, m: 2, members: [here[0]!, there[0]!, here[1]!, there[1]!] }
   native.setPg(group)
   native.setAdmitted(member.nodeId, true)
-  native.setPeer({ nodeId: member.nodeId, processId: other.processId, addrs: [{ host: '127.0.0.1', port: member.port }] })
+  native.setPeer({
+    nodeId: member.nodeId,
+    processId: other.processId,
+    addrs: [{ host: '127.0.0.1', port: member.port }],
+  })
   for (const driveId of there) native.setRemoteDrive(driveId, member.nodeId)
   const peer = { nodeId: (await identity(1)).nodeId, processId: 'only', addrs: [{ host: '127.0.0.1', port }] }
   await member.ask({ do: 'know', peer, driveIds: here })
@@ -101,20 +123,39 @@ const answering = () => states.findLast((state) => state.nodeId === member.nodeI
 async function write(body: Buffer): Promise<{ blob: BlobSource; missing: number[]; belowQuorum: boolean }> {
   const blobId = randomBytes(16).toString('hex')
   const handle = native.openUpload({
-    bucketId: 1, blobId, pgId: 1, contentLength: body.length, maxBytes: 1 << 30, awsChunked: null, inlineBytes: 0, md5: false,
-    fastDigest: false, sha256: false, checksums: [], expectMd5: '', expectSha256: '', expectChecksum: '',
-    expectChecksumAlgorithm: '', checksumTrailer: '', dataKey: new Uint8Array(),
+    bucketId: 1,
+    blobId,
+    pgId: 1,
+    contentLength: body.length,
+    maxBytes: 1 << 30,
+    awsChunked: null,
+    inlineBytes: 0,
+    md5: false,
+    fastDigest: false,
+    sha256: false,
+    checksums: [],
+    expectMd5: '',
+    expectSha256: '',
+    expectChecksum: '',
+    expectChecksumAlgorithm: '',
+    checksumTrailer: '',
+    dataKey: new Uint8Array(),
   })
   try {
     for (let at = 0; at < body.length; at += 1 << 18) {
-      if (native.uploadWrite(handle, body.subarray(at, at + (1 << 18))) === UPLOAD_PAUSE) await native.uploadDrained(handle)
+      if (native.uploadWrite(handle, body.subarray(at, at + (1 << 18))) === UPLOAD_PAUSE)
+        await native.uploadDrained(handle)
     }
   } catch (error) {
     native.uploadAbort(handle)
     throw error
   }
   const { size, stripeBytes, missing, belowQuorum } = await native.uploadFinish(handle)
-  return { blob: { bucketId: 1, blobId, pgId: 1, size, stripeBytes, encrypted: false, dataKey: new Uint8Array() }, missing, belowQuorum }
+  return {
+    blob: { bucketId: 1, blobId, pgId: 1, size, stripeBytes, encrypted: false, dataKey: new Uint8Array() },
+    missing,
+    belowQuorum,
+  }
 }
 
 const read = (blob: BlobSource) => readBlob(native, blob)
@@ -129,14 +170,19 @@ test('what one process writes lies on the drives of both, and both read it', asy
     const shard = { bucketId: 1, blobId: blob.blobId, pgId: 1, index: 1 }
     assert.deepEqual(await native.hasShards(there[0]!, [shard]), [true])
     assert.deepEqual(await native.hasShards(there[1]!, [shard]), [false])
-    await assert.rejects(native.deleteShards(there[0]!, [shard], [4]), (error) => nativeErrorKind(error) === 'StaleGeneration')
+    await assert.rejects(
+      native.deleteShards(there[0]!, [shard], [4]),
+      (error) => nativeErrorKind(error) === 'StaleGeneration',
+    )
     await native.deleteShards(there[0]!, [shard], [5])
     assert.deepEqual(await native.hasShards(there[0]!, [shard]), [false])
     assert.ok(body.equals(await read(blob)), 'rebuilt')
   }
   const [stats] = native.planeStats()
   assert.equal(stats?.nodeId, member.nodeId)
-  assert.ok(stats.answering && stats.connections === 2 && stats.mtu >= 1200 && stats.sentBytes > 9 << 20 && stats.requests > 0)
+  assert.ok(
+    stats.answering && stats.connections === 2 && stats.mtu >= 1200 && stats.sentBytes > 9 << 20 && stats.requests > 0,
+  )
 })
 
 test('libp2p goes through the same UDP port', async () => {
@@ -170,7 +216,10 @@ test('a process that is killed is missed within seconds, and found again when it
   assert.ok(body.equals(await read(blob)))
   const weak = await write(body)
   assert.deepEqual([weak.missing, weak.belowQuorum], [[1, 3], true], 'half of the members is too little to acknowledge')
-  await assert.rejects(native.hasShards(there[0]!, [{ bucketId: 1, blobId: blob.blobId, pgId: 1, index: 1 }]), (error) => nativeErrorKind(error) === 'ShardsUnavailable')
+  await assert.rejects(
+    native.hasShards(there[0]!, [{ bucketId: 1, blobId: blob.blobId, pgId: 1, index: 1 }]),
+    (error) => nativeErrorKind(error) === 'ShardsUnavailable',
+  )
 
   Object.assign(other, { processId: 'second', port: member.port })
   member = await new Member(other).started()

@@ -26,12 +26,33 @@ const urlOf = (at: number, options = 'sslmode=require&channel_binding=require'):
 
 before(async () => {
   for (const name of ['server', 'stranger']) {
-    execFileSync('openssl', ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-days', '2', '-subj', `/CN=${name}`, '-keyout', file(name, 'key'), '-out', file(name, 'crt')], { stdio: 'ignore' })
+    execFileSync(
+      'openssl',
+      [
+        'req',
+        '-x509',
+        '-newkey',
+        'ec',
+        '-pkeyopt',
+        'ec_paramgen_curve:P-256',
+        '-nodes',
+        '-days',
+        '2',
+        '-subj',
+        `/CN=${name}`,
+        '-keyout',
+        file(name, 'key'),
+        '-out',
+        file(name, 'crt'),
+      ],
+      { stdio: 'ignore' },
+    )
   }
   if (process.getuid?.() === 0) for (const path of [folder, file('server', 'key')]) chownSync(path, NOBODY, NOBODY)
   port = await freePort()
   postgres = await startPostgres({
-    tcp: { port, user: 'anvil', password: PASSWORD }, settings: { ssl: 'on', ssl_cert_file: `'${file('server', 'crt')}'`, ssl_key_file: `'${file('server', 'key')}'` },
+    tcp: { port, user: 'anvil', password: PASSWORD },
+    settings: { ssl: 'on', ssl_cert_file: `'${file('server', 'crt')}'`, ssl_key_file: `'${file('server', 'key')}'` },
   })
 })
 after(async () => {
@@ -61,20 +82,50 @@ test('sslmode means what it means to libpq', async (t) => {
     assert.equal(await isEncrypted(urlOf(port, `sslmode=${options}`)), true, options)
   }
   assert.equal(await isEncrypted(urlOf(port, 'sslmode=disable')), false)
-  for (const mode of ['allow', 'prefer']) assert.equal(await isEncrypted(urlOf(plainPort, `sslmode=${mode}`)), false, mode)
+  for (const mode of ['allow', 'prefer'])
+    assert.equal(await isEncrypted(urlOf(plainPort, `sslmode=${mode}`)), false, mode)
   // The certificate does not name 127.0.0.1.
-  for (const options of [`require&${unknown}`, `verify-ca&${unknown}`, 'verify-ca', 'verify-full', `verify-full&${known}`]) {
-    await assert.rejects(isEncrypted(urlOf(port, `sslmode=${options}`)), { name: 'DatabaseTlsError', message: /sslrootcert=/ }, options)
+  for (const options of [
+    `require&${unknown}`,
+    `verify-ca&${unknown}`,
+    'verify-ca',
+    'verify-full',
+    `verify-full&${known}`,
+  ]) {
+    await assert.rejects(
+      isEncrypted(urlOf(port, `sslmode=${options}`)),
+      { name: 'DatabaseTlsError', message: /sslrootcert=/ },
+      options,
+    )
   }
-  await assert.rejects(isEncrypted(urlOf(port, 'sslrootcert=system')), { name: 'DatabaseTlsError', message: /self-signed/ })
-  await assert.rejects(isEncrypted(urlOf(plainPort, 'sslmode=require')), { name: 'DatabaseTlsError', message: /has no TLS/ })
-  await assert.rejects(isEncrypted(urlOf(plainPort, 'sslmode=prefer&channel_binding=require')), { name: 'DatabaseTlsError' })
+  await assert.rejects(isEncrypted(urlOf(port, 'sslrootcert=system')), {
+    name: 'DatabaseTlsError',
+    message: /self-signed/,
+  })
+  await assert.rejects(isEncrypted(urlOf(plainPort, 'sslmode=require')), {
+    name: 'DatabaseTlsError',
+    message: /has no TLS/,
+  })
+  await assert.rejects(isEncrypted(urlOf(plainPort, 'sslmode=prefer&channel_binding=require')), {
+    name: 'DatabaseTlsError',
+  })
 })
 
 test('a command that cannot trust the certificate says so in one line', async (t) => {
   const url = urlOf(port, 'sslmode=verify-full')
-  const secrets = { JWT_SECRET: 'j'.repeat(32), ANVIL_CLUSTER_SECRET: 'c'.repeat(32), ANVIL_SECRET_ENCRYPTION_KEY: 'ab'.repeat(32) }
-  const node = await NodeProcess.create({ env: { ...secrets, REGION: 'eu', GLOBAL_DATABASE_URL: url, REGIONAL_DATABASE_URL: url.replace('/postgres?', '/other?') } })
+  const secrets = {
+    JWT_SECRET: 'j'.repeat(32),
+    ANVIL_CLUSTER_SECRET: 'c'.repeat(32),
+    ANVIL_SECRET_ENCRYPTION_KEY: 'ab'.repeat(32),
+  }
+  const node = await NodeProcess.create({
+    env: {
+      ...secrets,
+      REGION: 'eu',
+      GLOBAL_DATABASE_URL: url,
+      REGIONAL_DATABASE_URL: url.replace('/postgres?', '/other?'),
+    },
+  })
   t.after(() => node.dispose())
   for (const words of [['admin', 'migrate'], ['--init-cluster']]) {
     const { code, stderr } = await node.anvil(...words)
@@ -131,7 +182,11 @@ async function inBetween(serve: (client: TLSSocket) => void): Promise<{ port: nu
     socket.on('error', () => socket.destroy())
     socket.once('data', () => {
       socket.write('S')
-      const client = new TLSSocket(socket, { isServer: true, key: readFileSync(file('stranger', 'key')), cert: readFileSync(file('stranger', 'crt')) })
+      const client = new TLSSocket(socket, {
+        isServer: true,
+        key: readFileSync(file('stranger', 'key')),
+        cert: readFileSync(file('stranger', 'crt')),
+      })
       client.on('error', () => client.destroy())
       client.on('data', (chunk: Buffer) => heard.push(chunk))
       serve(client)

@@ -36,7 +36,8 @@ describe('migrations', () => {
     for (const [name, sql] of Object.entries(files)) writeFileSync(join(path, name), sql)
     return path
   }
-  const rows = (config: ClientConfig, sql: string) => withClient(config, async (client) => (await client.query(sql)).rows)
+  const rows = (config: ClientConfig, sql: string) =>
+    withClient(config, async (client) => (await client.query(sql)).rows)
 
   test('both sets apply, together in one database too, and a second time do nothing', async () => {
     const config = await database()
@@ -47,7 +48,9 @@ describe('migrations', () => {
   })
 
   test('four at once apply each migration once', async (t) => {
-    const files = Object.fromEntries(Array.from({ length: 5 }, (_, i) => [`000${i + 1}_step.sql`, `SELECT pg_sleep(0.02); CREATE TABLE t${i + 1} ()`]))
+    const files = Object.fromEntries(
+      Array.from({ length: 5 }, (_, i) => [`000${i + 1}_step.sql`, `SELECT pg_sleep(0.02); CREATE TABLE t${i + 1} ()`]),
+    )
     const path = folder(t, files)
     const config = await database()
     const applied = await Promise.all(Array.from({ length: 4 }, () => migrate(config, path)))
@@ -58,17 +61,28 @@ describe('migrations', () => {
     const path = folder(t, { '0001_a.sql': 'SELECT 1', '0002_b.sql': 'SELECT pg_sleep(0.5)' })
     const config = await database()
     const migrating = migrate(config, path)
-    const first = async () => (await rows(config, `SELECT FROM pg_class WHERE relname = 'anvil_migrations'`)).length > 0 && (await rows(config, 'SELECT FROM anvil_migrations')).length > 0
+    const first = async () =>
+      (await rows(config, `SELECT FROM pg_class WHERE relname = 'anvil_migrations'`)).length > 0 &&
+      (await rows(config, 'SELECT FROM anvil_migrations')).length > 0
     await until('the first is applied', first)
     assert.deepEqual(await schemaState(config, path), { empty: false, pending: [] })
     await migrating
   })
 
   test('a migration that fails leaves nothing of itself, and what came before stays', async (t) => {
-    const path = folder(t, { '0001_good.sql': 'CREATE TABLE good ()', '0002_bad.sql': 'CREATE TABLE bad (); SELECT 1 / 0' })
+    const path = folder(t, {
+      '0001_good.sql': 'CREATE TABLE good ()',
+      '0002_bad.sql': 'CREATE TABLE bad (); SELECT 1 / 0',
+    })
     const config = await database()
-    await assert.rejects(migrate(config, path), (error) => error instanceof SchemaError && /0002_bad failed: division by zero/.test(error.message))
-    assert.deepEqual(await rows(config, `SELECT to_regclass('good') IS NOT NULL AS good, to_regclass('bad') IS NOT NULL AS bad`), [{ good: true, bad: false }])
+    await assert.rejects(
+      migrate(config, path),
+      (error) => error instanceof SchemaError && /0002_bad failed: division by zero/.test(error.message),
+    )
+    assert.deepEqual(
+      await rows(config, `SELECT to_regclass('good') IS NOT NULL AS good, to_regclass('bad') IS NOT NULL AS bad`),
+      [{ good: true, bad: false }],
+    )
     assert.deepEqual(await schemaState(config, path), { empty: false, pending: ['0002_bad'] })
     writeFileSync(join(path, '0002_bad.sql'), 'CREATE TABLE bad ()')
     assert.deepEqual(await migrate(config, path), ['0002_bad'])
@@ -93,7 +107,10 @@ describe('migrations', () => {
   })
 
   test('names must count up', async (t) => {
-    await assert.rejects(migrate(await database(), folder(t, { '0002_a.sql': 'SELECT 1' })), /must be named 0001_what.sql/)
+    await assert.rejects(
+      migrate(await database(), folder(t, { '0002_a.sql': 'SELECT 1' })),
+      /must be named 0001_what.sql/,
+    )
   })
 
   test('an empty database is not touched by a look at it', async () => {

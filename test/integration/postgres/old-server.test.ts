@@ -25,14 +25,24 @@ function installed(): string {
   const native = path.join(cache, 'node_modules', PACKAGE, 'native')
   if (existsSync(native)) return native
   mkdirSync(cache, { recursive: true })
-  execFileSync('npm', ['install', '--prefix', cache, '--no-save', '--no-audit', '--no-fund', '--ignore-scripts', `${PACKAGE}@${VERSION}`], { stdio: 'pipe' })
+  execFileSync(
+    'npm',
+    ['install', '--prefix', cache, '--no-save', '--no-audit', '--no-fund', '--ignore-scripts', `${PACKAGE}@${VERSION}`],
+    { stdio: 'pipe' },
+  )
   return native
 }
 
 test('Postgres 17 is refused with a line that says what is needed, and nothing is made in it', async () => {
   for (const folder of [MIGRATIONS.global, MIGRATIONS.regional]) {
-    await assert.rejects(migrate(old.config, folder), { name: 'SchemaError', message: /is Postgres 17\.\d+.*; Anvil needs 18 or newer/ })
+    await assert.rejects(migrate(old.config, folder), {
+      name: 'SchemaError',
+      message: /is Postgres 17\.\d+.*; Anvil needs 18 or newer/,
+    })
     await assert.rejects(schemaState(old.config, folder), { name: 'SchemaError', message: /Anvil needs 18 or newer/ })
   }
-  await assert.rejects(openObjectMetadata({ connection: old.config, logger: quiet, waitMs: 2000 }), /REGIONAL_DATABASE_URL: Postgres 17\.\d+.* is too old, it must be 18 or newer/)
+  await assert.rejects(
+    openObjectMetadata({ connection: old.config, logger: quiet, waitMs: 2000 }),
+    /REGIONAL_DATABASE_URL: Postgres 17\.\d+.* is too old, it must be 18 or newer/,
+  )
 })

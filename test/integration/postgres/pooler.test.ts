@@ -1,4 +1,7 @@
-/** PgBouncer in front of the databases: it may not share connections. Runs if `pgbouncer` is installed (Debian: apt-get install pgbouncer). */
+/**
+ * PgBouncer in front of the databases: it may not share connections. Runs if `pgbouncer` is installed (Debian: apt-get
+ * install pgbouncer).
+ */
 import assert from 'node:assert/strict'
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -39,7 +42,9 @@ after(async () => {
 async function withPooler(mode: string, use: (config: ClientConfig) => Promise<void>): Promise<void> {
   const port = await freePort()
   const file = path.join(folder, `${mode}.ini`)
-  await writeFile(file, `[databases]
+  await writeFile(
+    file,
+    `[databases]
 * = host=127.0.0.1 port=${server}
 [pgbouncer]
 listen_addr = 127.0.0.1
@@ -49,15 +54,27 @@ auth_type = scram-sha-256
 auth_file = ${path.join(folder, 'users')}
 pool_mode = ${mode}
 ignore_startup_parameters = statement_timeout
-`)
-  const pooler: ChildProcess = spawn('pgbouncer', [file], { stdio: 'ignore', ...(process.getuid?.() === 0 ? { uid: 65534, gid: 65534 } : {}) })
+`,
+  )
+  const pooler: ChildProcess = spawn('pgbouncer', [file], {
+    stdio: 'ignore',
+    ...(process.getuid?.() === 0 ? { uid: 65534, gid: 65534 } : {}),
+  })
   const config = { host: '127.0.0.1', port, ...USER, database: 'postgres' }
   try {
     let refusal: Error | null = null
-    await until('the pooler answers', () => schemaState(config, MIGRATIONS.regional).then(() => true, (error: Error) => {
-      refusal = error
-      return error.name === 'SchemaError'
-    }), { detail: () => String(refusal) })
+    await until(
+      'the pooler answers',
+      () =>
+        schemaState(config, MIGRATIONS.regional).then(
+          () => true,
+          (error: Error) => {
+            refusal = error
+            return error.name === 'SchemaError'
+          },
+        ),
+      { detail: () => String(refusal) },
+    )
     await use(config)
   } finally {
     pooler.kill()
@@ -65,21 +82,28 @@ ignore_startup_parameters = statement_timeout
   }
 }
 
-test('a pooler that shares connections between transactions is refused, with what to do', { skip }, () => withPooler('transaction', async (config) => {
-  await assert.rejects(migrate(config, MIGRATIONS.regional), /shares connections between transactions. Set pool_mode=session/)
-}))
+test('a pooler that shares connections between transactions is refused, with what to do', { skip }, () =>
+  withPooler('transaction', async (config) => {
+    await assert.rejects(
+      migrate(config, MIGRATIONS.regional),
+      /shares connections between transactions. Set pool_mode=session/,
+    )
+  }),
+)
 
-test('one that gives each client a connection of its own works', { skip }, () => withPooler('session', async (config) => {
-  await migrate(config, MIGRATIONS.regional)
-  assert.deepEqual(await schemaState(config, MIGRATIONS.regional), { empty: false, pending: [] })
-  const metadata = await openObjectMetadata({ connection: config, logger: silent, tidyEveryMs: 0 })
-  try {
-    const bucketId = 1 as BucketId
-    await metadata.buckets.create(bucketId)
-    const record = blobRecord(bucketId, 'key', (await metadata.groups.open(4, 2, drives(6))).id)
-    await metadata.objects.put(record, {}, [])
-    assert.equal((await metadata.objects.get(bucketId, 'key'))?.etag, record.etag)
-  } finally {
-    await metadata.close()
-  }
-}))
+test('one that gives each client a connection of its own works', { skip }, () =>
+  withPooler('session', async (config) => {
+    await migrate(config, MIGRATIONS.regional)
+    assert.deepEqual(await schemaState(config, MIGRATIONS.regional), { empty: false, pending: [] })
+    const metadata = await openObjectMetadata({ connection: config, logger: silent, tidyEveryMs: 0 })
+    try {
+      const bucketId = 1 as BucketId
+      await metadata.buckets.create(bucketId)
+      const record = blobRecord(bucketId, 'key', (await metadata.groups.open(4, 2, drives(6))).id)
+      await metadata.objects.put(record, {}, [])
+      assert.equal((await metadata.objects.get(bucketId, 'key'))?.etag, record.etag)
+    } finally {
+      await metadata.close()
+    }
+  }),
+)

@@ -10,7 +10,11 @@ import { withClient } from '../../../src/main/postgres/connection.ts'
 import { postgresLayout } from '../../../src/main/postgres/layout.ts'
 import type { Logger } from '../../../src/shared/logger.ts'
 import { processesIn } from '../../../src/main/postgres/postmaster.ts'
-import { embeddedClientConfig, startEmbeddedPostgres, type EmbeddedPostgres } from '../../../src/main/postgres/supervisor.ts'
+import {
+  embeddedClientConfig,
+  startEmbeddedPostgres,
+  type EmbeddedPostgres,
+} from '../../../src/main/postgres/supervisor.ts'
 
 /** Whatever is given to `after` runs at the end, also where the test fails. */
 export interface Cleanup {
@@ -39,8 +43,14 @@ export interface StateFolder {
   data(): string
 }
 
-/** A folder that only its owner may enter (`mode` 0700), below the system's temporary folder. Nothing of it is left running. */
-export function stateFolder(t: Cleanup, { mode = 0o700, long = '' }: { mode?: number; long?: string } = {}): StateFolder {
+/**
+ * A folder that only its owner may enter (`mode` 0700), below the system's temporary folder. Nothing of it is left
+ * running.
+ */
+export function stateFolder(
+  t: Cleanup,
+  { mode = 0o700, long = '' }: { mode?: number; long?: string } = {},
+): StateFolder {
   const path = mkdtempSync(join(tmpdir(), `anvil-state-${long}`))
   chmodSync(path, mode)
   const data = (): string => postgresLayout(path).data
@@ -60,7 +70,11 @@ export function stateFolder(t: Cleanup, { mode = 0o700, long = '' }: { mode?: nu
       return postgres
     },
     async startElsewhere(options = {}) {
-      const child = spawn(process.execPath, [join(import.meta.dirname, 'supervise.ts'), path], { stdio: ['ignore', 'pipe', 'pipe'], cwd: '/', ...options })
+      const child = spawn(process.execPath, [join(import.meta.dirname, 'supervise.ts'), path], {
+        stdio: ['ignore', 'pipe', 'pipe'],
+        cwd: '/',
+        ...options,
+      })
       atEnd(t, () => child.kill('SIGKILL'))
       const errors = text(child.stderr)
       const line = await Promise.race([once(child.stdout, 'data'), once(child, 'exit')])
@@ -109,8 +123,12 @@ export function kill(pid: number, signal: NodeJS.Signals): void {
 }
 
 /** Resolves once `condition` holds. @throws Error when it does not within `withinMs` */
-export async function until(what: string, condition: () => boolean | Promise<boolean>, withinMs = 10_000): Promise<void> {
-  for (const deadline = Date.now() + withinMs; !(await condition()); ) {
+export async function until(
+  what: string,
+  condition: () => boolean | Promise<boolean>,
+  withinMs = 10_000,
+): Promise<void> {
+  for (const deadline = Date.now() + withinMs; !(await condition());) {
     if (Date.now() > deadline) throw new Error(`not within ${withinMs} ms: ${what}`)
     await sleep(10)
   }

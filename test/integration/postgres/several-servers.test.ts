@@ -27,12 +27,17 @@ test('a connection that stops answering right after its login fails, and the pro
       if (!chunk.includes('pg_is_in_recovery') || ++looks !== 2) server.write(chunk)
     })
     server.pipe(client)
-    for (const socket of [client, server]) socket.on('error', () => {}).on('close', () => (client.destroy(), server.destroy()))
+    for (const socket of [client, server])
+      socket.on('error', () => {}).on('close', () => (client.destroy(), server.destroy()))
   })
   await new Promise<void>((resolve) => slow.listen(0, '127.0.0.1', resolve))
   t.after(() => slow.close())
   const pool = new pg.Pool({
-    ...clientConfigOfUrl(`postgres://anvil:${PASSWORD}@127.0.0.1:${(slow.address() as AddressInfo).port},127.0.0.1:1/postgres`), Client: DatabaseClient, connectionTimeoutMillis: 1000,
+    ...clientConfigOfUrl(
+      `postgres://anvil:${PASSWORD}@127.0.0.1:${(slow.address() as AddressInfo).port},127.0.0.1:1/postgres`,
+    ),
+    Client: DatabaseClient,
+    connectionTimeoutMillis: 1000,
   })
   pool.on('error', () => {}) // of idle connections, when the server stops
   t.after(() => pool.end())

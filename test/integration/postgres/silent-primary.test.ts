@@ -14,16 +14,25 @@ const LIMIT = { timeout: 60_000 }
 
 /** A real server behind a relay that can hold back all bytes. */
 async function startHost(t: TestContext, standbyOf?: TestPostgres) {
-  const postgres = await startPostgres({ tcp: { port: await freePort(), user: 'anvil', password: 'secret' }, standbyOf })
+  const postgres = await startPostgres({
+    tcp: { port: await freePort(), user: 'anvil', password: 'secret' },
+    standbyOf,
+  })
   const sockets = new Set<Socket>()
   let isSilent = false
   let ended = 0
   const relay = createServer((client) => {
     const server = connect(postgres.config.port, '127.0.0.1')
     client.on('close', () => ended++)
-    for (const [from, to] of [[client, server], [server, client]] as const) {
+    for (const [from, to] of [
+      [client, server],
+      [server, client],
+    ] as const) {
       sockets.add(from)
-      from.on('data', (chunk) => to.write(chunk)).on('error', () => to.destroy()).on('close', () => to.destroy())
+      from
+        .on('data', (chunk) => to.write(chunk))
+        .on('error', () => to.destroy())
+        .on('close', () => to.destroy())
       if (isSilent) from.pause()
     }
   }).listen(0, '127.0.0.1')
@@ -50,7 +59,10 @@ async function startHosts(t: TestContext) {
   const first = await startHost(t)
   const second = await startHost(t, first.postgres)
   const open = async (): Promise<DatabaseClient> => {
-    const client = new DatabaseClient({ ...clientConfigOfUrl(`postgres://anvil:secret@127.0.0.1:${first.port},127.0.0.1:${second.port}/postgres`), connectionTimeoutMillis: 0 })
+    const client = new DatabaseClient({
+      ...clientConfigOfUrl(`postgres://anvil:secret@127.0.0.1:${first.port},127.0.0.1:${second.port}/postgres`),
+      connectionTimeoutMillis: 0,
+    })
     await client.connect()
     return client
   }
@@ -72,16 +84,24 @@ test('a standby that is promoted during a search is found, while another server 
   assert.equal((await opened).port, second.port)
 })
 
-test('one lost connection is enough to find the new primary, and to end all connections to the old one', LIMIT, async (t) => {
-  const { first, second, open } = await startHosts(t)
-  const [late, waiting, idle] = [await open(), await open(), await open()]
-  first.silent(true)
-  const ended = Promise.all([assert.rejects(waiting.query('SELECT'), isUnavailable), assert.rejects(open(), isUnavailable), once(idle, 'error')])
-  await second.promote()
-  await giveUp(late)
-  await ended
-  assert.equal((await open()).port, second.port)
-})
+test(
+  'one lost connection is enough to find the new primary, and to end all connections to the old one',
+  LIMIT,
+  async (t) => {
+    const { first, second, open } = await startHosts(t)
+    const [late, waiting, idle] = [await open(), await open(), await open()]
+    first.silent(true)
+    const ended = Promise.all([
+      assert.rejects(waiting.query('SELECT'), isUnavailable),
+      assert.rejects(open(), isUnavailable),
+      once(idle, 'error'),
+    ])
+    await second.promote()
+    await giveUp(late)
+    await ended
+    assert.equal((await open()).port, second.port)
+  },
+)
 
 test('a pool that ends a connection in the middle of a query begins the search, too', LIMIT, async (t) => {
   const { first, second, open } = await startHosts(t)

@@ -21,12 +21,16 @@ describe('the embedded Postgres', { concurrency: 3 }, () => {
     const rows = await state.query<{ name: string; setting: string }>('SELECT name, setting FROM pg_settings')
     const setting = Object.fromEntries(rows.map((row) => [row.name, row.setting]))
     assert.equal(setting.listen_addresses, '')
-    for (const name of ['fsync', 'synchronous_commit', 'full_page_writes', 'data_checksums']) assert.equal(setting[name], 'on', name)
+    for (const name of ['fsync', 'synchronous_commit', 'full_page_writes', 'data_checksums'])
+      assert.equal(setting[name], 'on', name)
     assert.equal(setting.wal_compression, 'off')
     assert.equal(setting.checkpoint_timeout, '900')
     assert.ok(Number(setting.server_version_num) >= 180_000)
-    const databases = await state.query<{ datname: string; locale: string }>('SELECT datname, datlocprovider::text || datlocale AS locale FROM pg_database')
-    for (const name of ['anvil_global', 'anvil_regional']) assert.equal(databases.find((row) => row.datname === name)?.locale, 'bC.UTF-8')
+    const databases = await state.query<{ datname: string; locale: string }>(
+      'SELECT datname, datlocprovider::text || datlocale AS locale FROM pg_database',
+    )
+    for (const name of ['anvil_global', 'anvil_regional'])
+      assert.equal(databases.find((row) => row.datname === name)?.locale, 'bC.UTF-8')
     assert.equal(statSync(state.data()).mode & 0o777, 0o700)
     assert.equal(statSync(join(state.path, 'postgres')).mode & 0o777, 0o700)
 
@@ -46,7 +50,12 @@ describe('the embedded Postgres', { concurrency: 3 }, () => {
       const pid = postgres.pid()!
       kill(pid, 'SIGKILL')
       await until('another postmaster', () => postgres.pid() !== null && postgres.pid() !== pid)
-      await until('it answers', () => state.query('SELECT').then(() => true, () => false))
+      await until('it answers', () =>
+        state.query('SELECT').then(
+          () => true,
+          () => false,
+        ),
+      )
       assert.equal((await state.query('SELECT FROM kept')).length, round)
     }
   })
@@ -61,7 +70,12 @@ describe('the embedded Postgres', { concurrency: 3 }, () => {
 
     kill(earlier.pid, 'SIGKILL')
     await until('another postmaster', () => attached.pid() !== null && attached.pid() !== earlier.pid)
-    await until('it answers', () => state.query('SELECT').then(() => true, () => false))
+    await until('it answers', () =>
+      state.query('SELECT').then(
+        () => true,
+        () => false,
+      ),
+    )
     await attached.stop()
 
     const later = await state.startElsewhere()
@@ -103,14 +117,22 @@ describe('the embedded Postgres', { concurrency: 3 }, () => {
     const state = stateFolder(t)
     for (const afterMs of [150, 350]) {
       const starting = state.startElsewhere().catch(() => null) // it is killed
-      await until('initdb has begun', () => existsSync(join(state.path, 'postgres')) && readdirSync(join(state.path, 'postgres')).some((name) => name.startsWith('data.new-')))
+      await until(
+        'initdb has begun',
+        () =>
+          existsSync(join(state.path, 'postgres')) &&
+          readdirSync(join(state.path, 'postgres')).some((name) => name.startsWith('data.new-')),
+      )
       await sleep(afterMs)
       const holder = JSON.parse(readFileSync(join(state.path, 'lock.holder'), 'utf8')) as { pid: number }
       kill(holder.pid, 'SIGKILL')
       await starting
     }
     await state.start()
-    assert.deepEqual(readdirSync(join(state.path, 'postgres')).filter((name) => name.startsWith('data')), ['data'])
+    assert.deepEqual(
+      readdirSync(join(state.path, 'postgres')).filter((name) => name.startsWith('data')),
+      ['data'],
+    )
     assert.equal((await state.query('SELECT', 'anvil_regional')).length, 1)
   })
 
@@ -126,7 +148,9 @@ describe('the embedded Postgres', { concurrency: 3 }, () => {
 
   test('without root it runs as whoever runs the node', { skip: !root }, async (t) => {
     const account = { uid: 65534, gid: 65534 }
-    const reachable = spawnSync('/usr/bin/test', ['-x', process.execPath, '-a', '-r', import.meta.filename], { ...account })
+    const reachable = spawnSync('/usr/bin/test', ['-x', process.execPath, '-a', '-r', import.meta.filename], {
+      ...account,
+    })
     if (reachable.status !== 0) return t.skip('the checkout cannot be reached by another account')
     const state = stateFolder(t)
     chownSync(state.path, account.uid, account.gid)
@@ -142,7 +166,13 @@ describe('the embedded Postgres', { concurrency: 3 }, () => {
     const state = await initializedFolder(t)
     const node = await state.startElsewhere()
     const began = Date.now()
-    await assert.rejects(lockState(state.path, 'node'), (error) => error instanceof StateInUseError && error.holder?.pid === node.process.pid && /in use by another anvil process \(node/.test(error.message))
+    await assert.rejects(
+      lockState(state.path, 'node'),
+      (error) =>
+        error instanceof StateInUseError &&
+        error.holder?.pid === node.process.pid &&
+        /in use by another anvil process \(node/.test(error.message),
+    )
     assert.ok(Date.now() - began < 15_000, 'a node that runs is not waited for')
     kill(node.process.pid!, 'SIGKILL')
     await once(node.process, 'exit')
@@ -162,7 +192,11 @@ describe('the embedded Postgres', { concurrency: 3 }, () => {
     const giveUp = new AbortController()
     t.after(() => giveUp.abort())
     const messages: string[] = []
-    const starting = startEmbeddedPostgres({ stateDir: state.path, logger: { ...quiet, warn: (fields, message) => void messages.push(message + JSON.stringify(fields)) }, signal: giveUp.signal })
+    const starting = startEmbeddedPostgres({
+      stateDir: state.path,
+      logger: { ...quiet, warn: (fields, message) => void messages.push(message + JSON.stringify(fields)) },
+      signal: giveUp.signal,
+    })
     await until('it is told', () => messages.length > 1)
     assert.match(messages[0]!, /did not start.*ended with code 1/)
     giveUp.abort(new Error('given up'))

@@ -37,7 +37,10 @@ describe('transport', { concurrency: true }, () => {
     for (const bytes of [0, 1, 5000, 3_000_000]) {
       const body = randomBytes(bytes)
       const answer = await a.transport.request(b.transport.nodeId, 'echo', body, { timeoutMs: 30_000 })
-      assert.ok(Buffer.from(answer).equals(Buffer.concat([Buffer.from(a.transport.nodeId.slice(-4)), body])), `${bytes} bytes`)
+      assert.ok(
+        Buffer.from(answer).equals(Buffer.concat([Buffer.from(a.transport.nodeId.slice(-4)), body])),
+        `${bytes} bytes`,
+      )
     }
     assert.equal(a.transport.stats().dials, 1)
     assert.ok(a.transport.stats().sentBytes > 3_000_000)
@@ -59,11 +62,20 @@ describe('transport', { concurrency: true }, () => {
     await b.transport.handle('hangs', () => new Promise(() => {}))
     await a.transport.connect(b.addr)
     const { nodeId } = b.transport
-    await assert.rejects(a.transport.request(nodeId, 'fails', Buffer.alloc(1)), /the peer failed: the handler\?has failed/)
+    await assert.rejects(
+      a.transport.request(nodeId, 'fails', Buffer.alloc(1)),
+      /the peer failed: the handler\?has failed/,
+    )
     await assert.rejects(a.transport.request(nodeId, 'unknown', Buffer.alloc(1)))
-    await assert.rejects(a.transport.request(nodeId, 'hangs', Buffer.alloc(1), { timeoutMs: 100 }), /did not answer within 100 ms/)
+    await assert.rejects(
+      a.transport.request(nodeId, 'hangs', Buffer.alloc(1), { timeoutMs: 100 }),
+      /did not answer within 100 ms/,
+    )
     await assert.rejects(a.transport.request(nodeId, 'hangs', Buffer.alloc(5_000_000)), RangeError)
-    await assert.rejects(a.transport.request('12D3KooWGzxzKZYveHXtpG6AsrUJBcWxHBFS2HsEoGTxrMLvKXtf' as NodeId, 'echo', Buffer.alloc(1)), hasKind('unreachable'))
+    await assert.rejects(
+      a.transport.request('12D3KooWGzxzKZYveHXtpG6AsrUJBcWxHBFS2HsEoGTxrMLvKXtf' as NodeId, 'echo', Buffer.alloc(1)),
+      hasKind('unreachable'),
+    )
   })
 
   test('wrong secret, deployment, region: both sides say so', async (t) => {
@@ -76,7 +88,10 @@ describe('transport', { concurrency: true }, () => {
     for (const [kind, stranger] of strangers) {
       await assert.rejects(a.transport.connect(stranger.addr), hasKind(kind))
       await until(`the other side says ${kind}`, () => stranger.problems.length > 0)
-      assert.deepEqual(stranger.problems.map(({ peer, refusal }) => [peer, refusal.kind]), [[a.transport.nodeId, kind]])
+      assert.deepEqual(
+        stranger.problems.map(({ peer, refusal }) => [peer, refusal.kind]),
+        [[a.transport.nodeId, kind]],
+      )
       // and the other way round
       await assert.rejects(stranger.transport.connect(a.addr), hasKind(kind))
       assert.equal(stranger.transport.peers.size, 0)
@@ -94,14 +109,22 @@ describe('transport', { concurrency: true }, () => {
     await assert.rejects(a.transport.connect(`/ip4/127.0.0.1/udp/${await freePort()}/quic-v1`), hasKind('unreachable'))
     await assert.rejects(a.transport.connect('/ip4/127.0.0.1/tcp/1'), hasKind('protocol'))
     const expected = (await identityFromSeed(randomBytes(32))).nodeId
-    await assert.rejects(a.transport.connect(`${other.addr}/p2p/${expected}`), (error: Error) => error.message.includes(`another node answers there: ${other.transport.nodeId}`))
-    assert.deepEqual(a.problems.map(({ refusal }) => refusal.kind), ['own-address', 'own-address', 'unreachable', 'protocol', 'unreachable'])
+    await assert.rejects(a.transport.connect(`${other.addr}/p2p/${expected}`), (error: Error) =>
+      error.message.includes(`another node answers there: ${other.transport.nodeId}`),
+    )
+    assert.deepEqual(
+      a.problems.map(({ refusal }) => refusal.kind),
+      ['own-address', 'own-address', 'unreachable', 'protocol', 'unreachable'],
+    )
   })
 
   test('nothing is accepted of a connection that has not proven the secret', async (t) => {
     const a = await openTransport(t)
     await a.transport.handle('echo', (_, body) => body)
-    const stranger = await startLibp2p({ identity: await identityFromSeed(randomBytes(32)), listen: { host: '127.0.0.1', port: 0 } })
+    const stranger = await startLibp2p({
+      identity: await identityFromSeed(randomBytes(32)),
+      listen: { host: '127.0.0.1', port: 0 },
+    })
     t.after(() => stranger.stop())
     const connection = await stranger.dial(multiaddr(a.addr))
     for (const protocol of [PACKET_PROTOCOL, requestProtocol('echo')]) {
@@ -126,23 +149,37 @@ describe('transport', { concurrency: true }, () => {
     const a = await openTransport(t)
     const addrs = []
     for (const handles of [false, true]) {
-      const stranger = await startLibp2p({ identity: await identityFromSeed(randomBytes(32)), listen: { host: '127.0.0.1', port: 0 } })
+      const stranger = await startLibp2p({
+        identity: await identityFromSeed(randomBytes(32)),
+        listen: { host: '127.0.0.1', port: 0 },
+      })
       t.after(() => stranger.stop())
       if (handles) await stranger.handle(HANDSHAKE_PROTOCOL, () => {})
       addrs.push(stranger.getMultiaddrs()[0]!.decapsulate('/p2p').toString())
     }
     await Promise.all([
-      assert.rejects(a.transport.connect(addrs[0]!), (error: Error) => hasKind('protocol')(error) && error.message.includes('no node of Anvil')),
-      assert.rejects(a.transport.connect(addrs[1]!), (error: Error) => hasKind('unreachable')(error) && error.message.includes('answers too late')),
+      assert.rejects(
+        a.transport.connect(addrs[0]!),
+        (error: Error) => hasKind('protocol')(error) && error.message.includes('no node of Anvil'),
+      ),
+      assert.rejects(
+        a.transport.connect(addrs[1]!),
+        (error: Error) => hasKind('unreachable')(error) && error.message.includes('answers too late'),
+      ),
     ])
   })
 
   test('connections that never prove themselves neither stay nor keep others out', async (t) => {
     const a = await openTransport(t)
-    const stranger = await startLibp2p({ identity: await identityFromSeed(randomBytes(32)), listen: { host: '127.0.0.1', port: 0 } })
+    const stranger = await startLibp2p({
+      identity: await identityFromSeed(randomBytes(32)),
+      listen: { host: '127.0.0.1', port: 0 },
+    })
     t.after(() => stranger.stop())
     // more than are waited for at once
-    const idle = await Promise.all(Array.from({ length: MAX_UNPROVEN_CONNECTIONS + 10 }, () => stranger.dial(multiaddr(a.addr), { force: true })))
+    const idle = await Promise.all(
+      Array.from({ length: MAX_UNPROVEN_CONNECTIONS + 10 }, () => stranger.dial(multiaddr(a.addr), { force: true })),
+    )
     await until('the oldest are cut', () => idle.filter(({ status }) => status !== 'open').length >= 10)
     const b = await openTransport(t)
     await b.transport.connect(a.addr)
@@ -161,12 +198,17 @@ describe('transport', { concurrency: true }, () => {
       oneWay.send(datagram, port, '127.0.0.1')
     })
     await new Promise<void>((resolve) => oneWay.bind(0, '127.0.0.1', resolve))
-    const stranger = await startLibp2p({ identity: await identityFromSeed(randomBytes(32)), listen: { host: '127.0.0.1', port: 0 } })
+    const stranger = await startLibp2p({
+      identity: await identityFromSeed(randomBytes(32)),
+      listen: { host: '127.0.0.1', port: 0 },
+    })
     t.after(async () => {
       await stranger.stop()
       oneWay.close()
     })
-    for (let i = 0; i < 50; i++) stranger.dial(multiaddr(formatAddress('127.0.0.1', oneWay.address().port)), { force: true }).catch(() => {}) // it is never answered
+    // it is never answered
+    for (let i = 0; i < 50; i++)
+      stranger.dial(multiaddr(formatAddress('127.0.0.1', oneWay.address().port)), { force: true }).catch(() => {})
     await until('all have begun', () => carried.size === 50)
     const b = await openTransport(t)
     await b.transport.connect(a.addr)
@@ -175,7 +217,9 @@ describe('transport', { concurrency: true }, () => {
   test('a node that knows the secret but may not be a peer is refused, whichever side dials', async (t) => {
     for (const kind of ['unregistered', 'removed'] as const) {
       const b = await openTransport(t)
-      const a = await openTransport(t, { refusal: (nodeId) => Promise.resolve(nodeId === b.transport.nodeId ? new PeerRefusal(kind, 'is none') : null) })
+      const a = await openTransport(t, {
+        refusal: (nodeId) => Promise.resolve(nodeId === b.transport.nodeId ? new PeerRefusal(kind, 'is none') : null),
+      })
       await assert.rejects(b.transport.connect(a.addr), hasKind(kind))
       await assert.rejects(a.transport.connect(b.addr), hasKind(kind))
       assert.deepEqual([a.transport.peers.size, b.transport.peers.size], [0, 0])
@@ -204,14 +248,19 @@ describe('transport', { concurrency: true }, () => {
     await until('the old one is cut off', () => first.transport.peers.size === 0)
 
     await assert.rejects(first.transport.connect(a.addr), hasKind('duplicate-node'))
-    await until('a says so', () => a.problems.some(({ peer, refusal }) => peer === nodeId && refusal.kind === 'duplicate-node'))
+    await until('a says so', () =>
+      a.problems.some(({ peer, refusal }) => peer === nodeId && refusal.kind === 'duplicate-node'),
+    )
     assert.equal(a.transport.peers.get(nodeId)?.processId, 'second')
   })
 
   test('two that dial each other at the same time are peers', async (t) => {
     const [a, b] = [await openTransport(t), await openTransport(t)]
     await Promise.all([a.transport.connect(b.addr), b.transport.connect(a.addr)])
-    for (const [from, to] of [[a, b], [b, a]] as const) {
+    for (const [from, to] of [
+      [a, b],
+      [b, a],
+    ] as const) {
       from.transport.send(to.transport.nodeId, Buffer.from('hello'))
       await until('it arrives', () => to.packets.length === 1)
     }
@@ -228,8 +277,10 @@ describe('transport', { concurrency: true }, () => {
   })
 })
 
-const hasKind = (kind: RefusalKind) => (error: unknown): boolean => {
-  assert.ok(error instanceof PeerRefusal, String(error))
-  assert.equal(error.kind, kind, error.message)
-  return true
-}
+const hasKind =
+  (kind: RefusalKind) =>
+  (error: unknown): boolean => {
+    assert.ok(error instanceof PeerRefusal, String(error))
+    assert.equal(error.kind, kind, error.message)
+    return true
+  }

@@ -48,5 +48,5 @@ export function lossProbability(groups: readonly Pick<PlacementGroup, 'members' 
       }
     }
   }
-  return sets.size / (lost === 2 ? drives * (drives - 1) / 2 : drives * (drives - 1) * (drives - 2) / 6)
+  return sets.size / (lost === 2 ? (drives * (drives - 1)) / 2 : (drives * (drives - 1) * (drives - 2)) / 6)
 }

@@ -1,5 +1,6 @@
 /**
- * `npm run sim:placement`: the real code of src/main/placement over simulated drives, from a seed. docs/design/placement.md has the figures.
+ * `npm run sim:placement`: the real code of src/main/placement over simulated drives, from a seed.
+ * docs/design/placement.md has the figures.
  *
  *   npm run sim:placement                                   6, 60, 1,000 and 16,000 drives
  *   npm run sim:placement -- --hosts 1000 --drives 16       one cluster
@@ -14,7 +15,10 @@ const { values } = parseArgs({
     drives: { type: 'string', default: '16' },
     /** TiB on the average drive, with parity. Drives have 16 TiB. */
     written: { type: 'string', default: '4' },
-    /** Nodes that write, each to its own slots. More nodes take more time. In a cluster of more than 5,000 drives, all nodes write. */
+    /**
+     * Nodes that write, each to its own slots. More nodes take more time. In a cluster of more than 5,000 drives, all
+     * nodes write.
+     */
     writers: { type: 'string', default: '20' },
     seed: { type: 'string', default: '1' },
   },
@@ -26,9 +30,17 @@ function positive(name: 'hosts' | 'drives' | 'written' | 'writers' | 'seed'): nu
 }
 
 const clusters: [hosts: number, drivesPerHost: number][] =
-  values.hosts === undefined ? [[6, 1], [6, 10], [100, 10], [1000, 16]] : [[positive('hosts'), positive('drives')]]
+  values.hosts === undefined
+    ? [
+        [6, 1],
+        [6, 10],
+        [100, 10],
+        [1000, 16],
+      ]
+    : [[positive('hosts'), positive('drives')]]
 const percent = (share: number): string => `${Math.round(share * 100)} %`
-const spread = ({ spread: { least, median, most } }: Pick<Outcome['written'], 'spread'>): string => [least, median, most].map(percent).join(' / ')
+const spread = ({ spread: { least, median, most } }: Pick<Outcome['written'], 'spread'>): string =>
+  [least, median, most].map(percent).join(' / ')
 const ms = (value: number): string => `${value < 10 ? value.toFixed(1) : Math.round(value)} ms`
 
 const columns: [string, (outcome: Outcome) => string][] = [
@@ -56,9 +68,16 @@ const columns: [string, (outcome: Outcome) => string][] = [
 
 const outcomes: [string, Outcome][] = []
 for (const [hosts, drivesPerHost] of clusters) {
-  const outcome = await play({ hosts, drivesPerHost, writtenTib: positive('written'), writers: positive('writers'), seed: positive('seed') })
+  const outcome = await play({
+    hosts,
+    drivesPerHost,
+    writtenTib: positive('written'),
+    writers: positive('writers'),
+    seed: positive('seed'),
+  })
   outcomes.push([`${(hosts * drivesPerHost).toLocaleString('en')} drives`, outcome])
 }
 console.log(`| | ${outcomes.map(([name]) => name).join(' | ')} |`)
 console.log(`|---|${'---|'.repeat(outcomes.length)}`)
-for (const [name, show] of columns) console.log(`| ${name} | ${outcomes.map(([, outcome]) => show(outcome)).join(' | ')} |`)
+for (const [name, show] of columns)
+  console.log(`| ${name} | ${outcomes.map(([, outcome]) => show(outcome)).join(' | ')} |`)

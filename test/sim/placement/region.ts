@@ -1,4 +1,7 @@
-/** A region in memory: hosts with drives, writers that place blobs by the real code, and the placement groups that come of it. */
+/**
+ * A region in memory: hosts with drives, writers that place blobs by the real code, and the placement groups that come
+ * of it.
+ */
 import type { PgId, BlobId, DriveId } from '../../../src/shared/ids.ts'
 import { TIB } from '../../../src/shared/limits.ts'
 import type { PlacementGroup } from '../../../src/main/metadata/contract.ts'
@@ -18,7 +21,8 @@ export interface RegionOptions {
   random: () => number
 }
 
-const hex = (random: () => number, digits: number): string => Array.from({ length: digits }, () => Math.floor(random() * 16).toString(16)).join('')
+const hex = (random: () => number, digits: number): string =>
+  Array.from({ length: digits }, () => Math.floor(random() * 16).toString(16)).join('')
 
 export class Region {
   readonly #options: RegionOptions
@@ -41,9 +45,15 @@ export class Region {
       seal: (id: PgId) => Promise.resolve(this.seal(id)),
     }
     for (let i = 0; i < options.writers; i++) {
-      this.writers.push(new PlacementGroups({
-        metadata: { groups: table }, native: { setPg() {}, forgetPg() {} }, view: () => ({ ...this.#view, nodeId: `node${i}` }), erasureCode: 'auto', allowUnprotectedWrites: false,
-      }))
+      this.writers.push(
+        new PlacementGroups({
+          metadata: { groups: table },
+          native: { setPg() {}, forgetPg() {} },
+          view: () => ({ ...this.#view, nodeId: `node${i}` }),
+          erasureCode: 'auto',
+          allowUnprotectedWrites: false,
+        }),
+      )
     }
   }
 
@@ -59,7 +69,12 @@ export class Region {
     const { drivesPerHost, driveTib, random } = this.#options
     const joined = Array.from({ length: hosts }, () => {
       const nodeId = `node${this.#hosts++}`
-      return Array.from({ length: drivesPerHost }, (): PlacementDrive => ({ driveId: hex(random, 32), nodeId, zone: '', totalBytes: driveTib * TIB }))
+      return Array.from({ length: drivesPerHost }, (): PlacementDrive => ({
+        driveId: hex(random, 32),
+        nodeId,
+        zone: '',
+        totalBytes: driveTib * TIB,
+      }))
     }).flat()
     this.see([...this.drives, ...joined])
     return joined
@@ -67,7 +82,12 @@ export class Region {
 
   /** From now on, these drives take new shards. */
   see(drives: readonly PlacementDrive[]): void {
-    this.#view = { version: this.#view.version + 1, drives: drives.toSorted((a, b) => (a.driveId < b.driveId ? -1 : 1)), everTwoDrives: true, turns: wholeSteps(this.#turns) }
+    this.#view = {
+      version: this.#view.version + 1,
+      drives: drives.toSorted((a, b) => (a.driveId < b.driveId ? -1 : 1)),
+      everTwoDrives: true,
+      turns: wholeSteps(this.#turns),
+    }
   }
 
   /** Writes so many bytes, without parity, from all writers in turn. */
@@ -91,7 +111,10 @@ export class Region {
     }
   }
 
-  /** Writes as if all nodes wrote as much: each slot fills a group, and then chooses again. With many drives, this is much faster than `write`. */
+  /**
+   * Writes as if all nodes wrote as much: each slot fills a group, and then chooses again. With many drives, this is
+   * much faster than `write`.
+   */
   fill(bytes: number): void {
     const plan = this.writers[0]!.code!
     const fullBytes = fullGroupBytes(this.drives)
@@ -118,7 +141,8 @@ export class Region {
   /** Bytes of shards on each drive. */
   bytesOn(): Map<string, number> {
     const held = new Map<string, number>(this.drives.map(({ driveId }) => [driveId, 0]))
-    for (const { members, bytes, k } of this.groups.values()) for (const id of members) held.set(id, (held.get(id) ?? 0) + bytes / k)
+    for (const { members, bytes, k } of this.groups.values())
+      for (const id of members) held.set(id, (held.get(id) ?? 0) + bytes / k)
     return held
   }
 
@@ -131,7 +155,17 @@ export class Region {
     this.asked++
     const open = this.#open.get(keyOf({ k, m, members }))
     if (open !== undefined) return open
-    const group: PlacementGroup = { id: ++this.#lastId as PgId, k, m, members, state: 'open', generation: 1, bytes: 0, openedMs: 0, incoming: null }
+    const group: PlacementGroup = {
+      id: ++this.#lastId as PgId,
+      k,
+      m,
+      members,
+      state: 'open',
+      generation: 1,
+      bytes: 0,
+      openedMs: 0,
+      incoming: null,
+    }
     this.groups.set(group.id, group)
     this.#open.set(keyOf(group), group)
     return group

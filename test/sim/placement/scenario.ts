@@ -29,7 +29,14 @@ interface Change {
 }
 
 export interface Outcome {
-  written: { spread: Spread; groups: number; open: number; openNeighbours: number; neighbours: number; lossProbability: number }
+  written: {
+    spread: Spread
+    groups: number
+    open: number
+    openNeighbours: number
+    neighbours: number
+    lossProbability: number
+  }
   joined: Change & { kept: number }
   died: Change
   drained: Change
@@ -41,15 +48,25 @@ const DRIVE_TIB = 16
 const MANY_DRIVES = 5000
 
 export async function play({ hosts, drivesPerHost, writtenTib, writers, seed }: Scenario): Promise<Outcome> {
-  const region = new Region({ hosts, drivesPerHost, driveTib: DRIVE_TIB, writers: Math.min(hosts, writers), random: mulberry32(seed) })
+  const region = new Region({
+    hosts,
+    drivesPerHost,
+    driveTib: DRIVE_TIB,
+    writers: Math.min(hosts, writers),
+    random: mulberry32(seed),
+  })
   const { k, m } = region.writers[0]!.code!
-  const bytes = hosts * drivesPerHost * writtenTib * TIB * k / (k + m)
+  const bytes = (hosts * drivesPerHost * writtenTib * TIB * k) / (k + m)
   if (region.drives.length > MANY_DRIVES) region.fill(bytes)
   else await region.write(bytes)
   const groups = [...region.groups.values()]
   const written = {
-    spread: spreadOf(region.bytesOn().values()), groups: groups.length, open: region.openGroups.length, openNeighbours: neighbours(region.openGroups),
-    neighbours: neighbours(groups), lossProbability: lossProbability(groups, region.drives.length),
+    spread: spreadOf(region.bytesOn().values()),
+    groups: groups.length,
+    open: region.openGroups.length,
+    openNeighbours: neighbours(region.openGroups),
+    neighbours: neighbours(groups),
+    lossProbability: lossProbability(groups, region.drives.length),
   }
 
   const before = region.openGroups
@@ -60,11 +77,20 @@ export async function play({ hosts, drivesPerHost, writtenTib, writers, seed }: 
   const source = sourceOf(groups)
   const beganCpu = process.threadCpuUsage()
   const blocked = longestTurn()
-  const { moves, movedBytes, leastBytes } = await balancePlan(source, region.drives, new Map(region.drives.map((drive) => [drive.driveId, drive])))
+  const { moves, movedBytes, leastBytes } = await balancePlan(
+    source,
+    region.drives,
+    new Map(region.drives.map((drive) => [drive.driveId, drive])),
+  )
   const balanceBlocksMs = blocked()
   const balanceMs = cpuMsSince(beganCpu)
   for (const { pgId, index, to } of moves) replace(region.groups.get(pgId as PlacementGroup['id'])!, index, to)
-  const joined = { kept, movedOfLeast: movedBytes / leastBytes, spread: spreadOf(region.bytesOn().values()), neighbours: neighbours(groups) }
+  const joined = {
+    kept,
+    movedOfLeast: movedBytes / leastBytes,
+    spread: spreadOf(region.bytesOn().values()),
+    neighbours: neighbours(groups),
+  }
 
   const died = empty(region, 'node0', 'gone')
   const drained = empty(region, 'node1', 'drained')
@@ -80,19 +106,32 @@ function empty(region: Region, nodeId: string, why: 'gone' | 'drained'): Change 
   const [writer] = region.writers as [Region['writers'][0]]
   const code = writer.code!
   const situation: DriveSituation = {
-    placeable: region.drives, known, code, settledCode: code, whole: true, lost: new Set(),
-    gone: why === 'gone' ? leaving : new Set(), drained: new Map(why === 'drained' ? [...leaving].map((id) => [id, { weaker: false }]) : []),
-    fresh: leastSurvived(writer.winners().map((members) => lossesSurvived(code.k, members.map((id) => known.get(id)!)))),
+    placeable: region.drives,
+    known,
+    code,
+    settledCode: code,
+    whole: true,
+    lost: new Set(),
+    gone: why === 'gone' ? leaving : new Set(),
+    drained: new Map(why === 'drained' ? [...leaving].map((id) => [id, { weaker: false }]) : []),
+    fresh: leastSurvived(
+      writer.winners().map((members) =>
+        lossesSurvived(
+          code.k,
+          members.map((id) => known.get(id)!),
+        ),
+      ),
+    ),
   }
   let [least, moved, moves] = [0, 0, 0]
   const needy = [...region.groups.values()].filter(({ members }) => members.some((id) => leaving.has(id)))
   const membersBefore = needy.map(({ members }) => members)
   const tookMs = time(() => {
     for (const group of needy) {
-      least += group.members.filter((id) => leaving.has(id)).length * group.bytes / group.k
+      least += (group.members.filter((id) => leaving.has(id)).length * group.bytes) / group.k
       for (;;) {
         const remedy = remedyFor(group, situation)
-        if (remedy.kind === 're-encode') moved += group.bytes * (code.k + code.m) / code.k
+        if (remedy.kind === 're-encode') moved += (group.bytes * (code.k + code.m)) / code.k
         if (remedy.kind !== 'move') break
         replace(group, remedy.index, remedy.to)
         moved += group.bytes / group.k
@@ -105,7 +144,12 @@ function empty(region: Region, nodeId: string, why: 'gone' | 'drained'): Change 
   const sharing = neighbours(region.groups.values())
   for (const [i, group] of needy.entries()) group.members = membersBefore[i]!
   region.see(before)
-  return { movedOfLeast: moved / least, spread: spreadOf(held.values()), neighbours: sharing, moveMs: tookMs / Math.max(1, moves) }
+  return {
+    movedOfLeast: moved / least,
+    spread: spreadOf(held.values()),
+    neighbours: sharing,
+    moveMs: tookMs / Math.max(1, moves),
+  }
 }
 
 function replace(group: PlacementGroup, index: number, to: string): void {
@@ -118,7 +162,10 @@ function time(work: () => void): number {
   return cpuMsSince(before)
 }
 
-/** The longest turn of the event loop from now until the answer is called, in CPU time, because other processes may disturb. */
+/**
+ * The longest turn of the event loop from now until the answer is called, in CPU time, because other processes may
+ * disturb.
+ */
 function longestTurn(): () => number {
   let [longest, began, ended] = [0, process.threadCpuUsage(), false]
   const look = (): void => {

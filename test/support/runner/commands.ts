@@ -15,7 +15,12 @@ export function installed(name: string): string {
   return path.join(root, 'node_modules', '.bin', name)
 }
 
-const cargoWorkspace = ['--manifest-path', path.join(root, 'native', 'Cargo.toml'), '--workspace', ...(process.env['CI'] === 'true' ? ['--locked'] : [])]
+const cargoWorkspace = [
+  '--manifest-path',
+  path.join(root, 'native', 'Cargo.toml'),
+  '--workspace',
+  ...(process.env['CI'] === 'true' ? ['--locked'] : []),
+]
 
 /**
  * In the test profile: assertions and overflow checks are on, and linking is quick. The addon's release profile would
@@ -36,7 +41,17 @@ export async function runRust(): Promise<Counts> {
 export async function runModel(): Promise<Counts> {
   const manifest = path.join(root, 'test', 'model', 'Cargo.toml')
   const targetDir = process.env['CARGO_TARGET_DIR'] ?? path.join(root, 'native', 'target')
-  const { output } = await run('cargo', ['run', '--release', '--quiet', '--manifest-path', manifest, '--target-dir', targetDir, '--', '--quick'])
+  const { output } = await run('cargo', [
+    'run',
+    '--release',
+    '--quiet',
+    '--manifest-path',
+    manifest,
+    '--target-dir',
+    targetDir,
+    '--',
+    '--quick',
+  ])
   const said = /^(\d+) as expected, (\d+) not as expected, (\d+) undecided$/m.exec(output)
   if (said === null || said[2] !== '0') console.log(output.trimEnd())
   if (said === null) return { ...noCounts, failed: 1 }
@@ -45,14 +60,26 @@ export async function runModel(): Promise<Counts> {
 
 async function runClippy(): Promise<Counts> {
   const { code } = await run('cargo', ['clippy', '--version'])
-  if (code === 0) return runTool('clippy', 'cargo', ['clippy', '--profile', 'test', '--all-targets', ...cargoWorkspace, '--', '-D', 'warnings'])
+  if (code === 0)
+    return runTool('clippy', 'cargo', [
+      'clippy',
+      '--profile',
+      'test',
+      '--all-targets',
+      ...cargoWorkspace,
+      '--',
+      '-D',
+      'warnings',
+    ])
   console.log('- clippy is not installed (rustup component add clippy)')
   return { ...noCounts, skipped: 1 }
 }
 
 function countCargo(output: string): Counts {
   let counts: Counts = { ...noCounts }
-  for (const [, passed, failed, skipped] of output.matchAll(/^test result: \w+\. (\d+) passed; (\d+) failed; (\d+) ignored;/gm)) {
+  for (const [, passed, failed, skipped] of output.matchAll(
+    /^test result: \w+\. (\d+) passed; (\d+) failed; (\d+) ignored;/gm,
+  )) {
     counts = plus(counts, { passed: Number(passed), failed: Number(failed), skipped: Number(skipped) })
   }
   return counts

@@ -12,7 +12,9 @@ export interface NodeTestOptions {
   concurrency: number
   /** Per test; a test can set a longer one for itself. */
   timeoutMs: number
-  /** A file in which no test ends for so long is stopped: some test hangs beyond its timeout, or a handle was left open. */
+  /**
+   * A file in which no test ends for so long is stopped: some test hangs beyond its timeout, or a handle was left open.
+   */
   idleMs: number
   /** Files that measure time: they run first, with nothing beside them. */
   alone?: string[]
@@ -24,13 +26,18 @@ const SHOWN_OUTPUT_CHARS = 20_000
 const SLOW_SECONDS = 20
 const SHOWN_SLOW = 12
 
-export async function runNodeTests({ patterns, concurrency, timeoutMs, idleMs, alone = [], longest = [] }: NodeTestOptions, fileParts: string[]): Promise<Counts> {
+export async function runNodeTests(
+  { patterns, concurrency, timeoutMs, idleMs, alone = [], longest = [] }: NodeTestOptions,
+  fileParts: string[],
+): Promise<Counts> {
   const files = fs
     .globSync(patterns, { cwd: root })
     .filter((file) => fileParts.length === 0 || fileParts.some((part) => file.includes(part)))
     .sort()
   const first = files.filter((file) => alone.includes(file))
-  const others = files.filter((file) => !alone.includes(file)).sort((a, b) => Number(longest.includes(b)) - Number(longest.includes(a)))
+  const others = files
+    .filter((file) => !alone.includes(file))
+    .sort((a, b) => Number(longest.includes(b)) - Number(longest.includes(a)))
   let total: Counts = { ...noCounts }
   const took: { file: string; seconds: number }[] = []
   const take = async (waiting: string[]): Promise<void> => {
@@ -42,8 +49,14 @@ export async function runNodeTests({ patterns, concurrency, timeoutMs, idleMs, a
   }
   await take(first)
   await Promise.all(Array.from({ length: concurrency }, () => take(others)))
-  const slow = took.filter(({ seconds }) => seconds >= SLOW_SECONDS).sort((a, b) => b.seconds - a.seconds).slice(0, SHOWN_SLOW)
-  if (fileParts.length === 0 && slow.length > 0) console.log(`  longest: ${slow.map(({ file, seconds }) => `${path.basename(file, '.test.ts')} ${seconds} s`).join(', ')}`)
+  const slow = took
+    .filter(({ seconds }) => seconds >= SLOW_SECONDS)
+    .sort((a, b) => b.seconds - a.seconds)
+    .slice(0, SHOWN_SLOW)
+  if (fileParts.length === 0 && slow.length > 0)
+    console.log(
+      `  longest: ${slow.map(({ file, seconds }) => `${path.basename(file, '.test.ts')} ${seconds} s`).join(', ')}`,
+    )
   return total
 }
 
@@ -67,20 +80,28 @@ async function runFile(file: string, timeoutMs: number, idleMs: number): Promise
 
   const counts = countLeaves(outcomes)
   const failures = outcomes.filter((test) => test.outcome === 'failed' && !test.onlyByChild)
-  for (const test of failures) console.log(`✖ ${file}: ${pathOf(test, outcomes)} (${Math.round(test.durationMs)} ms)\n${indent(test.error)}`)
-  for (const reason of new Set(outcomes.map((test) => test.reason).filter((reason) => reason !== ''))) console.log(`- ${file}: skipped, ${reason}`)
+  for (const test of failures)
+    console.log(`✖ ${file}: ${pathOf(test, outcomes)} (${Math.round(test.durationMs)} ms)\n${indent(test.error)}`)
+  for (const reason of new Set(outcomes.map((test) => test.reason).filter((reason) => reason !== '')))
+    console.log(`- ${file}: skipped, ${reason}`)
   const ownFault = faultOfFile(outcomes, failures.length, stalled ? idleMs : 0, finished)
   if (ownFault !== '') {
     console.log(`✖ ${file}: ${ownFault}`)
     counts.failed++
   }
-  if (counts.failed > 0 && finished.output.trim() !== '') console.log(`  output of ${file}:\n${indent(finished.output.slice(-SHOWN_OUTPUT_CHARS).trimEnd())}`)
+  if (counts.failed > 0 && finished.output.trim() !== '')
+    console.log(`  output of ${file}:\n${indent(finished.output.slice(-SHOWN_OUTPUT_CHARS).trimEnd())}`)
   if (finished.leftOver) console.log(`! ${file}: left processes running; they were stopped`)
   return counts
 }
 
 /** What is wrong with the file as a whole, beyond its failed tests. */
-function faultOfFile(outcomes: TestOutcome[], failures: number, stalledMs: number, { code, signal }: { code: number | null; signal: string | null }): string {
+function faultOfFile(
+  outcomes: TestOutcome[],
+  failures: number,
+  stalledMs: number,
+  { code, signal }: { code: number | null; signal: string | null },
+): string {
   if (stalledMs > 0) return `nothing happened for ${stalledMs / 1000} s: a test hangs or a handle was left open`
   if (code !== 0 && failures === 0) return `ended with ${signal ?? `exit code ${code}`} although no test failed`
   return outcomes.length === 0 ? 'holds no test' : ''

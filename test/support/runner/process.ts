@@ -23,8 +23,17 @@ interface Options {
 
 const leaders = new Set<number>()
 
-export async function run(command: string, args: string[], { env = environment(), onEvent, onStart }: Options = {}): Promise<Finished> {
-  const child = spawn(command, args, { cwd: root, env, detached: true, stdio: ['ignore', 'pipe', 'pipe', onEvent ? 'pipe' : 'ignore'] })
+export async function run(
+  command: string,
+  args: string[],
+  { env = environment(), onEvent, onStart }: Options = {},
+): Promise<Finished> {
+  const child = spawn(command, args, {
+    cwd: root,
+    env,
+    detached: true,
+    stdio: ['ignore', 'pipe', 'pipe', onEvent ? 'pipe' : 'ignore'],
+  })
   const chunks: Buffer[] = []
   child.stdout?.on('data', (chunk: Buffer) => chunks.push(chunk))
   child.stderr?.on('data', (chunk: Buffer) => chunks.push(chunk))

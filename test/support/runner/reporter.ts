@@ -33,7 +33,10 @@ interface FinishedTest {
 export default async function* reporter(source: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   for await (const event of source) {
     if (event.type !== 'test:pass' && event.type !== 'test:fail') continue
-    writeSync(EVENTS_FD, `${JSON.stringify(outcome(event.data as unknown as FinishedTest, event.type === 'test:pass'))}\n`)
+    writeSync(
+      EVENTS_FD,
+      `${JSON.stringify(outcome(event.data as unknown as FinishedTest, event.type === 'test:pass'))}\n`,
+    )
   }
 }
 

@@ -12,12 +12,34 @@ export interface Stage {
 
 const nodeStages: Record<'tidy' | 'unit' | 'integration' | 'hostile' | 'e2e', NodeTestOptions> = {
   tidy: { patterns: ['test/tidy/**/*.test.ts'], concurrency: 2, timeoutMs: 60_000, idleMs: 90_000 },
-  unit: { patterns: ['src/**/*.test.ts', 'scripts/**/*.test.ts', 'bench/**/*.test.ts', 'test/sim/**/*.test.ts', 'test/chaos/**/*.test.ts', 'test/histories/**/*.test.ts', 'test/fuzz/**/*.test.ts'], concurrency: 2, timeoutMs: 30_000, idleMs: 120_000 },
+  unit: {
+    patterns: [
+      'src/**/*.test.ts',
+      'scripts/**/*.test.ts',
+      'bench/**/*.test.ts',
+      'test/sim/**/*.test.ts',
+      'test/chaos/**/*.test.ts',
+      'test/histories/**/*.test.ts',
+      'test/fuzz/**/*.test.ts',
+    ],
+    concurrency: 2,
+    timeoutMs: 30_000,
+    idleMs: 120_000,
+  },
   integration: { patterns: ['test/integration/**/*.test.ts'], concurrency: 2, timeoutMs: 120_000, idleMs: 300_000 },
   hostile: { patterns: ['test/hostile/**/*.test.ts'], concurrency: 2, timeoutMs: 120_000, idleMs: 300_000 },
   e2e: {
-    patterns: ['test/e2e/**/*.test.ts'], concurrency: 2, timeoutMs: 300_000, idleMs: 600_000,
-    alone: ['test/e2e/sigterm.test.ts'], longest: ['test/e2e/pages.test.ts', 'test/e2e/drives.test.ts', 'test/e2e/restart.test.ts', 'test/e2e/cluster.test.ts'],
+    patterns: ['test/e2e/**/*.test.ts'],
+    concurrency: 2,
+    timeoutMs: 300_000,
+    idleMs: 600_000,
+    alone: ['test/e2e/sigterm.test.ts'],
+    longest: [
+      'test/e2e/pages.test.ts',
+      'test/e2e/drives.test.ts',
+      'test/e2e/restart.test.ts',
+      'test/e2e/cluster.test.ts',
+    ],
   },
 }
 
@@ -26,10 +48,19 @@ export const testPatterns = Object.values(nodeStages).flatMap(({ patterns }) => 
 
 export const stages: Stage[] = [
   {
-    name: 'types', takesFiles: false,
-    run: async () => plus(await runTool('tsc --noEmit', installed('tsc'), ['--noEmit']), await runTool('tsc of the browser app', installed('tsc'), ['--noEmit', '--project', 'src/console'])),
+    name: 'types',
+    takesFiles: false,
+    run: async () =>
+      plus(
+        await runTool('tsc --noEmit', installed('tsc'), ['--noEmit']),
+        await runTool('tsc of the browser app', installed('tsc'), ['--noEmit', '--project', 'src/console']),
+      ),
   },
-  { name: 'lint', takesFiles: false, run: () => runTool('oxlint', installed('oxlint'), ['--type-aware', '--deny-warnings']) },
+  {
+    name: 'lint',
+    takesFiles: false,
+    run: () => runTool('oxlint', installed('oxlint'), ['--type-aware', '--deny-warnings']),
+  },
   { name: 'format', takesFiles: false, run: () => runTool('oxfmt (npm run format)', installed('oxfmt'), ['--check']) },
   nodeStage('tidy'),
   nodeStage('unit'),

@@ -19,7 +19,9 @@ const PAGES: Readonly<Record<string, { all: () => VNode; one?: (props: { name: s
 }
 
 export function AccessPage(): VNode | null {
-  const { path: [, room = '', name] } = route.value
+  const {
+    path: [, room = '', name],
+  } = route.value
   const page = PAGES[room]
   useEffect(() => {
     if (page === undefined) go('/access/users', { replace: true })

@@ -10,11 +10,19 @@ import { TABS } from './tabs.ts'
 
 const PAGE = 100
 
-const entries = (before?: number, signal?: AbortSignal): Promise<AuditEntry[]> => api('GET', `/audit?limit=${PAGE}${before === undefined ? '' : `&before=${before}`}`, { signal })
+const entries = (before?: number, signal?: AbortSignal): Promise<AuditEntry[]> =>
+  api('GET', `/audit?limit=${PAGE}${before === undefined ? '' : `&before=${before}`}`, { signal })
 
 /** Names what was changed. The tooltip of the row shows all details. */
 const subjectOf = (resource: string, details: Readonly<Record<string, string>>): string =>
-  (resource === '' ? Object.values(details).filter((value) => value !== '…').join(', ') : resource).replaceAll(/arn:aws:(?:iam|s3):[^:]*:[^:]*:/g, '').slice(0, 120)
+  (resource === ''
+    ? Object.values(details)
+        .filter((value) => value !== '…')
+        .join(', ')
+    : resource
+  )
+    .replaceAll(/arn:aws:(?:iam|s3):[^:]*:[^:]*:/g, '')
+    .slice(0, 120)
 
 export function ChangesPage(): VNode {
   const newest = useLoad('changes', (signal) => entries(undefined, signal))
@@ -34,11 +42,29 @@ export function ChangesPage(): VNode {
           return (
             <>
               <table class="table">
-                <thead><tr><th scope="col">Change</th><th scope="col">By</th><th scope="col" class="wide-only">From</th><th scope="col" class="wide-only">Time</th></tr></thead>
+                <thead>
+                  <tr>
+                    <th scope="col">Change</th>
+                    <th scope="col">By</th>
+                    <th scope="col" class="wide-only">
+                      From
+                    </th>
+                    <th scope="col" class="wide-only">
+                      Time
+                    </th>
+                  </tr>
+                </thead>
                 <tbody>
                   {all.map(({ id, timeMs, actor, address, action, resource, details }) => (
-                    <tr key={id} title={Object.entries(details).map(([name, value]) => `${name}: ${value}`).join('\n')}>
-                      <td class="change"><b>{action}</b> <span class="muted">{subjectOf(resource, details)}</span></td>
+                    <tr
+                      key={id}
+                      title={Object.entries(details)
+                        .map(([name, value]) => `${name}: ${value}`)
+                        .join('\n')}
+                    >
+                      <td class="change">
+                        <b>{action}</b> <span class="muted">{subjectOf(resource, details)}</span>
+                      </td>
                       <td class="muted change">{actor.replace(/^arn:aws:(?:iam|sts)::\d+:[\w-]+\//, '')}</td>
                       <td class="muted wide-only">{address}</td>
                       <td class="muted wide-only">{exactly(timeMs)}</td>
@@ -46,7 +72,11 @@ export function ChangesPage(): VNode {
                   ))}
                 </tbody>
               </table>
-              {!isAll && all.length >= PAGE && <div class="toolbar"><Button onClick={more}>Older changes</Button></div>}
+              {!isAll && all.length >= PAGE && (
+                <div class="toolbar">
+                  <Button onClick={more}>Older changes</Button>
+                </div>
+              )}
             </>
           )
         }}

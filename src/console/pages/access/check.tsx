@@ -37,13 +37,45 @@ export function CheckPage(): VNode {
     <Page title={['Access']} tabs={TABS}>
       <form class="stack narrow" onSubmit={(event) => void submit(event)}>
         <div class="inputs">
-          <SelectField label="User" value={fields.user} onChange={set('user')} options={[['', 'Choose a user …'], ...(users.value ?? []).map(({ name, arn }) => [arn, name] as const)]} />
+          <SelectField
+            label="User"
+            value={fields.user}
+            onChange={set('user')}
+            options={[['', 'Choose a user …'], ...(users.value ?? []).map(({ name, arn }) => [arn, name] as const)]}
+          />
           <Field label="Action">
-            {(names) => <><input class="input" {...names} required list="actions" value={fields.action} spellcheck={false} onInput={(event) => set('action')(event.currentTarget.value)} /><datalist id="actions">{Object.keys(S3_ACTIONS).map((action) => <option key={action} value={action} />)}</datalist></>}
+            {(names) => (
+              <>
+                <input
+                  class="input"
+                  {...names}
+                  required
+                  list="actions"
+                  value={fields.action}
+                  spellcheck={false}
+                  onInput={(event) => set('action')(event.currentTarget.value)}
+                />
+                <datalist id="actions">
+                  {Object.keys(S3_ACTIONS).map((action) => (
+                    <option key={action} value={action} />
+                  ))}
+                </datalist>
+              </>
+            )}
           </Field>
-          <TextField label="Bucket or object" required value={fields.place} onInput={set('place')} placeholder="photos/2024/beach.jpg" />
+          <TextField
+            label="Bucket or object"
+            required
+            value={fields.place}
+            onInput={set('place')}
+            placeholder="photos/2024/beach.jpg"
+          />
         </div>
-        <div><Button type="submit" kind="primary" busy={busy} disabled={fields.user === ''}>Check</Button></div>
+        <div>
+          <Button type="submit" kind="primary" busy={busy} disabled={fields.user === ''}>
+            Check
+          </Button>
+        </div>
         {error !== '' && <Note kind="bad">{error}</Note>}
         {decision !== null && <Answer decision={decision} />}
       </form>
@@ -54,9 +86,27 @@ export function CheckPage(): VNode {
 function Answer({ decision: { allowed, reasons, summary } }: { decision: Decision }): VNode {
   return (
     <section class="card" aria-label="Answer" role="status">
-      <div class="setting"><span class={`dot small-dot ${allowed ? 'good' : 'bad'}`}><Icon name={allowed ? 'check' : 'close'} /></span><div class="about"><h2>{allowed ? 'Yes' : 'No'}</h2><p>{summary}</p></div></div>
+      <div class="setting">
+        <span class={`dot small-dot ${allowed ? 'good' : 'bad'}`}>
+          <Icon name={allowed ? 'check' : 'close'} />
+        </span>
+        <div class="about">
+          <h2>{allowed ? 'Yes' : 'No'}</h2>
+          <p>{summary}</p>
+        </div>
+      </div>
       {reasons.map(({ source, denies, statement }, i) => (
-        <div key={i} class="setting reason"><div class="about"><div class="row"><b>{source}</b><span class={`badge ${denies ? 'bad' : 'good'}`}>{denies ? 'denies' : 'allows'}</span></div><pre class="code" tabIndex={0}>{JSON.stringify(statement, null, 2)}</pre></div></div>
+        <div key={i} class="setting reason">
+          <div class="about">
+            <div class="row">
+              <b>{source}</b>
+              <span class={`badge ${denies ? 'bad' : 'good'}`}>{denies ? 'denies' : 'allows'}</span>
+            </div>
+            <pre class="code" tabIndex={0}>
+              {JSON.stringify(statement, null, 2)}
+            </pre>
+          </div>
+        </div>
       ))}
     </section>
   )

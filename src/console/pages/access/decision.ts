@@ -1,4 +1,7 @@
-/** Decides whether a user may do something, and finds the policy statements that decide it. The node's own code evaluates the policies. */
+/**
+ * Decides whether a user may do something, and finds the policy statements that decide it. The node's own code
+ * evaluates the policies.
+ */
 import { parseBucketPolicy } from '../../../main/access/bucket-policy.ts'
 import { type AccessRequest, compilePolicy, type PolicyKind } from '../../../main/access/policy.ts'
 import { bucketPolicy } from '../../api/buckets.ts'
@@ -27,7 +30,10 @@ interface Question {
   place: string
 }
 
-/** The statements that allow or deny this request. Values that only a real request has, such as an IP address, are missing here. */
+/**
+ * The statements that allow or deny this request. Values that only a real request has, such as an IP address, are
+ * missing here.
+ */
 export function reasonsOf(source: string, document: string, kind: PolicyKind, request: AccessRequest): Reason[] {
   return parsed(document).Statement.flatMap((statement) => {
     const verdict = compilePolicy({ Version: '2012-10-17', Statement: [statement] }, kind).evaluate(request)
@@ -38,13 +44,28 @@ export function reasonsOf(source: string, document: string, kind: PolicyKind, re
 export async function decide({ userName, arn, action, place }: Question): Promise<Decision> {
   const resource = place.startsWith('arn:') ? place : `arn:aws:s3:::${place}`
   const bucket = /^arn:aws:s3:::([^/]+)/.exec(resource)?.[1] ?? ''
-  const request: AccessRequest = { principal: { account: arn.split(':')[4]!, arn }, action, resource, values: () => undefined }
+  const request: AccessRequest = {
+    principal: { account: arn.split(':')[4]!, arn },
+    action,
+    resource,
+    values: () => undefined,
+  }
   const [simulation, groups, ofBucket] = await Promise.all([
-    iam('SimulatePrincipalPolicy', { PolicySourceArn: arn, ActionNames: [action], ResourceArns: [resource] }), groupsOf(userName), bucket === '' ? '' : bucketPolicy(bucket),
+    iam('SimulatePrincipalPolicy', { PolicySourceArn: arn, ActionNames: [action], ResourceArns: [resource] }),
+    groupsOf(userName),
+    bucket === '' ? '' : bucketPolicy(bucket),
   ])
   const holders: [Holder, string][] = [['User', userName], ...groups.map((group): [Holder, string] => ['Group', group])]
-  const documents = await Promise.all(holders.map(async ([holder, name]) =>
-    Promise.all((await policiesOf(holder, name)).map(async (policy) => ({ source: `${policy.name} of ${holder === 'User' ? name : `the group ${name}`}`, document: await policyDocument(holder, name, policy) })))))
+  const documents = await Promise.all(
+    holders.map(async ([holder, name]) =>
+      Promise.all(
+        (await policiesOf(holder, name)).map(async (policy) => ({
+          source: `${policy.name} of ${holder === 'User' ? name : `the group ${name}`}`,
+          document: await policyDocument(holder, name, policy),
+        })),
+      ),
+    ),
+  )
   const reasons = [
     ...documents.flat().flatMap(({ source, document }) => reasonsOf(source, document, 'identity', request)),
     ...(ofBucket === '' ? [] : reasonsOf(`The policy of the bucket ${bucket}`, ofBucket, 'bucket', request)),
@@ -55,14 +76,23 @@ export async function decide({ userName, arn, action, place }: Question): Promis
   const beyondBoundary = result!.querySelector('AllowedByPermissionsBoundary')?.textContent === 'false'
   const denied = own === 'explicitDeny' || byBucket === 'deny'
   const allowed = !denied && (own === 'allowed' || byBucket === 'allow')
-  return { allowed, reasons: reasons.sort((a, b) => Number(b.denies) - Number(a.denies)), summary: summaryOf({ allowed, denied, known: reasons.length > 0, beyondBoundary }) }
+  return {
+    allowed,
+    reasons: reasons.sort((a, b) => Number(b.denies) - Number(a.denies)),
+    summary: summaryOf({ allowed, denied, known: reasons.length > 0, beyondBoundary }),
+  }
 }
 
 function summaryOf({
-  allowed, denied, known, beyondBoundary,
+  allowed,
+  denied,
+  known,
+  beyondBoundary,
 }: Record<'allowed' | 'denied' | 'known' | 'beyondBoundary', boolean>): string {
   if (!allowed && beyondBoundary) return 'The permissions boundary of this user does not allow this.'
   if (denied) return 'A policy denies this. A denial always wins over a permission.'
   if (!allowed) return 'No policy allows this, so it is denied.'
-  return known ? 'These statements allow it:' : 'This user is the root user of the tenant, or got this permission with `anvil admin policy`.'
+  return known
+    ? 'These statements allow it:'
+    : 'This user is the root user of the tenant, or got this permission with `anvil admin policy`.'
 }

@@ -19,19 +19,43 @@ export function PoliciesPage(): VNode {
   const policies = useLoad('policies', listPolicies)
   const [creating, setCreating] = useState(false)
   return (
-    <Page title={['Access']} tabs={TABS} flush actions={<Button kind="primary" icon="plus" onClick={() => setCreating(true)}>New policy</Button>}>
+    <Page
+      title={['Access']}
+      tabs={TABS}
+      flush
+      actions={
+        <Button kind="primary" icon="plus" onClick={() => setCreating(true)}>
+          New policy
+        </Button>
+      }
+    >
       <Shown of={policies}>
         {(all) => (
           <table class="table">
-            <thead><tr><th scope="col">Name</th><th scope="col">Used by</th><th scope="col" class="wide-only">Kind</th></tr></thead>
+            <thead>
+              <tr>
+                <th scope="col">Name</th>
+                <th scope="col">Used by</th>
+                <th scope="col" class="wide-only">
+                  Kind
+                </th>
+              </tr>
+            </thead>
             <tbody>
-              {[...all].sort((a, b) => Number(isBuiltIn(a.arn)) - Number(isBuiltIn(b.arn))).map(({ name, arn, attachments }) => (
-                <tr key={arn}>
-                  <td><a class="name" href={href('/access/policies', arn)}><Icon name="lock" />{name}</a></td>
-                  <td class="muted">{attachments === 0 ? 'nobody' : attachments}</td>
-                  <td class="muted wide-only">{isBuiltIn(arn) ? 'built in' : 'managed'}</td>
-                </tr>
-              ))}
+              {[...all]
+                .sort((a, b) => Number(isBuiltIn(a.arn)) - Number(isBuiltIn(b.arn)))
+                .map(({ name, arn, attachments }) => (
+                  <tr key={arn}>
+                    <td>
+                      <a class="name" href={href('/access/policies', arn)}>
+                        <Icon name="lock" />
+                        {name}
+                      </a>
+                    </td>
+                    <td class="muted">{attachments === 0 ? 'nobody' : attachments}</td>
+                    <td class="muted wide-only">{isBuiltIn(arn) ? 'built in' : 'managed'}</td>
+                  </tr>
+                ))}
             </tbody>
           </table>
         )}
@@ -41,19 +65,31 @@ export function PoliciesPage(): VNode {
   )
 }
 
-const EMPTY = pretty(JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action: 's3:GetObject', Resource: 'arn:aws:s3:::photos/*' }] }))
+const EMPTY = pretty(
+  JSON.stringify({
+    Version: '2012-10-17',
+    Statement: [{ Effect: 'Allow', Action: 's3:GetObject', Resource: 'arn:aws:s3:::photos/*' }],
+  }),
+)
 
 function NewPolicy({ onClose }: { onClose: () => void }): VNode {
   const [name, setName] = useState('')
   const [document, setDocument] = useState(EMPTY)
   return (
-    <Dialog wide title="New policy" onClose={onClose} submit={{
-      text: 'Create', disabled: fault(document, 'identity') !== '', run: async () => {
-        await iam('CreatePolicy', { PolicyName: name, PolicyDocument: document })
-        const made = (await listPolicies()).find((policy) => policy.name === name)!
-        go(href('/access/policies', made.arn))
-      },
-    }}>
+    <Dialog
+      wide
+      title="New policy"
+      onClose={onClose}
+      submit={{
+        text: 'Create',
+        disabled: fault(document, 'identity') !== '',
+        run: async () => {
+          await iam('CreatePolicy', { PolicyName: name, PolicyDocument: document })
+          const made = (await listPolicies()).find((policy) => policy.name === name)!
+          go(href('/access/policies', made.arn))
+        },
+      }}
+    >
       <TextField label="Name" required value={name} onInput={setName} pattern="[\w+=,.@\-]{1,128}" />
       <PolicyEditor value={document} onInput={setDocument} of="identity" />
     </Dialog>
@@ -68,26 +104,69 @@ export function PolicyPage({ name: arn }: { name: string }): VNode {
   const name = arn.split('/').at(-1)!
   const value = edited ?? document.value ?? ''
   const save = async (): Promise<void> => {
-    const versions = (await iamList('ListPolicyVersions', 'Versions', { PolicyArn: arn })).filter((version) => text(version, 'IsDefaultVersion') !== 'true')
+    const versions = (await iamList('ListPolicyVersions', 'Versions', { PolicyArn: arn })).filter(
+      (version) => text(version, 'IsDefaultVersion') !== 'true',
+    )
     // IAM keeps at most MAX_VERSIONS versions, so delete the oldest one.
-    if (versions.length >= MAX_VERSIONS - 1) await iam('DeletePolicyVersion', { PolicyArn: arn, VersionId: text(versions.sort((a, b) => text(a, 'CreateDate').localeCompare(text(b, 'CreateDate')))[0]!, 'VersionId') })
+    if (versions.length >= MAX_VERSIONS - 1)
+      await iam('DeletePolicyVersion', {
+        PolicyArn: arn,
+        VersionId: text(
+          versions.sort((a, b) => text(a, 'CreateDate').localeCompare(text(b, 'CreateDate')))[0]!,
+          'VersionId',
+        ),
+      })
     await iam('CreatePolicyVersion', { PolicyArn: arn, PolicyDocument: value, SetAsDefault: 'true' })
     document.put(value)
     setEdited(null)
     toast('The policy is saved.')
   }
-  const remove = (): void => confirm({
-    title: `Delete ${name}?`, text: 'This works only if no user, group or role has this policy.', action: 'Delete policy', run: async () => {
-      for (const version of await iamList('ListPolicyVersions', 'Versions', { PolicyArn: arn })) {
-        if (text(version, 'IsDefaultVersion') !== 'true') await iam('DeletePolicyVersion', { PolicyArn: arn, VersionId: text(version, 'VersionId') })
-      }
-      await iam('DeletePolicy', { PolicyArn: arn })
-      go('/access/policies')
-    },
-  })
+  const remove = (): void =>
+    confirm({
+      title: `Delete ${name}?`,
+      text: 'This works only if no user, group or role has this policy.',
+      action: 'Delete policy',
+      run: async () => {
+        for (const version of await iamList('ListPolicyVersions', 'Versions', { PolicyArn: arn })) {
+          if (text(version, 'IsDefaultVersion') !== 'true')
+            await iam('DeletePolicyVersion', { PolicyArn: arn, VersionId: text(version, 'VersionId') })
+        }
+        await iam('DeletePolicy', { PolicyArn: arn })
+        go('/access/policies')
+      },
+    })
   return (
-    <Page title={[['Policies', '/access/policies'], name]} actions={!isBuiltIn(arn) && <><Button kind="danger" icon="trash" onClick={remove}>Delete</Button><Button kind="primary" disabled={edited === null || fault(value, 'identity') !== ''} onClick={save}>Save</Button></>}>
-      <Shown of={document}>{() => <div class="stack narrow">{isBuiltIn(arn) ? <pre class="code" tabIndex={0} aria-label="Policy">{value}</pre> : <PolicyEditor value={value} onInput={setEdited} of="identity" rows={24} />}<p class="muted small">{count(value.length, 'character')}, {arn}</p></div>}</Shown>
+    <Page
+      title={[['Policies', '/access/policies'], name]}
+      actions={
+        !isBuiltIn(arn) && (
+          <>
+            <Button kind="danger" icon="trash" onClick={remove}>
+              Delete
+            </Button>
+            <Button kind="primary" disabled={edited === null || fault(value, 'identity') !== ''} onClick={save}>
+              Save
+            </Button>
+          </>
+        )
+      }
+    >
+      <Shown of={document}>
+        {() => (
+          <div class="stack narrow">
+            {isBuiltIn(arn) ? (
+              <pre class="code" tabIndex={0} aria-label="Policy">
+                {value}
+              </pre>
+            ) : (
+              <PolicyEditor value={value} onInput={setEdited} of="identity" rows={24} />
+            )}
+            <p class="muted small">
+              {count(value.length, 'character')}, {arn}
+            </p>
+          </div>
+        )}
+      </Shown>
     </Page>
   )
 }

@@ -19,41 +19,73 @@ export function SignInCard({ userName }: { userName: string }): VNode {
     setOpen(null)
     await ways.reload()
   }
-  const removePassword = (): void => confirm({
-    title: 'Remove the password?', text: `${userName} can then sign in with an access key only.`, action: 'Remove', run: async () => {
-      await iam('DeleteLoginProfile', { UserName: userName })
-      await ways.reload()
-    },
-  })
-  const drop = (serial: string): void => confirm({
-    title: 'Remove this app?', text: 'The sign-in no longer asks for the codes of this app.', action: 'Remove', run: async () => {
-      await removeDevice(userName, serial)
-      await ways.reload()
-    },
-  })
+  const removePassword = (): void =>
+    confirm({
+      title: 'Remove the password?',
+      text: `${userName} can then sign in with an access key only.`,
+      action: 'Remove',
+      run: async () => {
+        await iam('DeleteLoginProfile', { UserName: userName })
+        await ways.reload()
+      },
+    })
+  const drop = (serial: string): void =>
+    confirm({
+      title: 'Remove this app?',
+      text: 'The sign-in no longer asks for the codes of this app.',
+      action: 'Remove',
+      run: async () => {
+        await removeDevice(userName, serial)
+        await ways.reload()
+      },
+    })
   return (
     <Card title="Sign-in" of={ways} about="This user can sign in to the console without an access key.">
       {({ hasPassword, devices }) => (
         <>
           <div class="setting">
-            <div class="about"><b>Password</b><p>{hasPassword ? 'Set' : 'Not set'}</p></div>
-            {hasPassword && <Button kind="plain" onClick={removePassword}>Remove</Button>}
+            <div class="about">
+              <b>Password</b>
+              <p>{hasPassword ? 'Set' : 'Not set'}</p>
+            </div>
+            {hasPassword && (
+              <Button kind="plain" onClick={removePassword}>
+                Remove
+              </Button>
+            )}
             <Button onClick={() => setOpen('password')}>{hasPassword ? 'Change' : 'Set a password'}</Button>
           </div>
           {hasPassword && (
             <div class="setting">
-              <div class="about"><b>Second factor</b><p>{devices.length === 0 ? 'With an authenticator app, a stolen password is not enough to sign in.' : 'The sign-in asks for a code after the password.'}</p></div>
-              <Button icon="plus" onClick={() => setOpen('device')}>Add an app</Button>
+              <div class="about">
+                <b>Second factor</b>
+                <p>
+                  {devices.length === 0
+                    ? 'With an authenticator app, a stolen password is not enough to sign in.'
+                    : 'The sign-in asks for a code after the password.'}
+                </p>
+              </div>
+              <Button icon="plus" onClick={() => setOpen('device')}>
+                Add an app
+              </Button>
             </div>
           )}
           {devices.map(({ serial, enabled }) => (
             <div key={serial} class="setting">
               <Icon name="lock" />
-              <div class="about"><b>{serial.split('/').at(-1)}</b><p>since {when(enabled)}</p></div>
-              <Menu label={`Actions for ${serial.split('/').at(-1)!}`} items={[{ text: 'Remove', icon: 'trash', danger: true, run: () => drop(serial) }]} />
+              <div class="about">
+                <b>{serial.split('/').at(-1)}</b>
+                <p>since {when(enabled)}</p>
+              </div>
+              <Menu
+                label={`Actions for ${serial.split('/').at(-1)!}`}
+                items={[{ text: 'Remove', icon: 'trash', danger: true, run: () => drop(serial) }]}
+              />
             </div>
           ))}
-          {open === 'password' && <NewPassword userName={userName} isFirst={!hasPassword} onClose={() => setOpen(null)} onDone={done} />}
+          {open === 'password' && (
+            <NewPassword userName={userName} isFirst={!hasPassword} onClose={() => setOpen(null)} onDone={done} />
+          )}
           {open === 'device' && <NewDevice userName={userName} onClose={() => setOpen(null)} onDone={done} />}
         </>
       )}
@@ -71,14 +103,35 @@ function NewPassword({ userName, isFirst, onClose, onDone }: DialogProps & { isF
   const [password, setPassword] = useState('')
   const [mustChange, setMustChange] = useState(true)
   return (
-    <Dialog title={`Password of ${userName}`} onClose={onClose} submit={{
-      text: 'Save', run: async () => {
-        await iam(isFirst ? 'CreateLoginProfile' : 'UpdateLoginProfile', { UserName: userName, Password: password, PasswordResetRequired: String(mustChange) })
-        await onDone()
-      },
-    }}>
-      <TextField label="Password" type="password" required autocomplete="new-password" value={password} onInput={setPassword} hint="10 characters or more." />
-      <Check label="The user must choose a new password at the next sign-in" checked={mustChange} onChange={setMustChange} />
+    <Dialog
+      title={`Password of ${userName}`}
+      onClose={onClose}
+      submit={{
+        text: 'Save',
+        run: async () => {
+          await iam(isFirst ? 'CreateLoginProfile' : 'UpdateLoginProfile', {
+            UserName: userName,
+            Password: password,
+            PasswordResetRequired: String(mustChange),
+          })
+          await onDone()
+        },
+      }}
+    >
+      <TextField
+        label="Password"
+        type="password"
+        required
+        autocomplete="new-password"
+        value={password}
+        onInput={setPassword}
+        hint="10 characters or more."
+      />
+      <Check
+        label="The user must choose a new password at the next sign-in"
+        checked={mustChange}
+        onChange={setMustChange}
+      />
     </Dialog>
   )
 }
@@ -95,23 +148,42 @@ function NewDevice({ userName, onClose, onDone }: DialogProps): VNode {
   const [codes, setCodes] = useState(['', ''])
   const [error, setError] = useState('')
   useEffect(() => {
-    iam('CreateVirtualMFADevice', { VirtualMFADeviceName: `${userName}-${Date.now().toString(36)}` }).then((answer) => {
-      const made = child(answer, 'VirtualMFADevice')!
-      setDevice({ serial: text(made, 'SerialNumber'), seed: atob(text(made, 'Base32StringSeed')), picture: text(made, 'QRCodePNG') })
-    }, (problem: unknown) => setError(messageOf(problem)))
+    iam('CreateVirtualMFADevice', { VirtualMFADeviceName: `${userName}-${Date.now().toString(36)}` }).then(
+      (answer) => {
+        const made = child(answer, 'VirtualMFADevice')!
+        setDevice({
+          serial: text(made, 'SerialNumber'),
+          seed: atob(text(made, 'Base32StringSeed')),
+          picture: text(made, 'QRCodePNG'),
+        })
+      },
+      (problem: unknown) => setError(messageOf(problem)),
+    )
   }, [])
   const cancel = (): void => {
     onClose()
     // The user has not enabled this device. If it cannot be deleted, it does no harm.
-    if (device !== null) iam('DeleteVirtualMFADevice', { SerialNumber: device.serial }).catch((problem: unknown) => console.warn(problem))
+    if (device !== null)
+      iam('DeleteVirtualMFADevice', { SerialNumber: device.serial }).catch((problem: unknown) => console.warn(problem))
   }
   return (
-    <Dialog title="Add an authenticator app" onClose={cancel} submit={{
-      text: 'Add', disabled: device === null, run: async () => {
-        await iam('EnableMFADevice', { UserName: userName, SerialNumber: device!.serial, AuthenticationCode1: codes[0]!, AuthenticationCode2: codes[1]! })
-        await onDone()
-      },
-    }}>
+    <Dialog
+      title="Add an authenticator app"
+      onClose={cancel}
+      submit={{
+        text: 'Add',
+        disabled: device === null,
+        run: async () => {
+          await iam('EnableMFADevice', {
+            UserName: userName,
+            SerialNumber: device!.serial,
+            AuthenticationCode1: codes[0]!,
+            AuthenticationCode2: codes[1]!,
+          })
+          await onDone()
+        },
+      }}
+    >
       {error !== '' && <Note kind="bad">{error}</Note>}
       {device !== null && (
         <>
@@ -119,8 +191,23 @@ function NewDevice({ userName, onClose, onDone }: DialogProps): VNode {
           <img class="qr-code" src={`data:image/png;base64,${device.picture}`} alt="QR code for the app" />
           <Copyable text={device.seed} label="Secret of the app" />
           <div class="inputs">
-            <TextField label="Code" required pattern="\d{6}" autocomplete="one-time-code" value={codes[0]!} onInput={(code) => setCodes([code, codes[1]!])} />
-            <TextField label="The next code" required pattern="\d{6}" autocomplete="off" value={codes[1]!} onInput={(code) => setCodes([codes[0]!, code])} hint="The app shows a new code every 30 seconds." />
+            <TextField
+              label="Code"
+              required
+              pattern="\d{6}"
+              autocomplete="one-time-code"
+              value={codes[0]!}
+              onInput={(code) => setCodes([code, codes[1]!])}
+            />
+            <TextField
+              label="The next code"
+              required
+              pattern="\d{6}"
+              autocomplete="off"
+              value={codes[1]!}
+              onInput={(code) => setCodes([codes[0]!, code])}
+              hint="The app shows a new code every 30 seconds."
+            />
           </div>
         </>
       )}

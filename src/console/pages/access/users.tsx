@@ -1,6 +1,17 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { type AccessKey, createKey, deleteUser, groupsOf, iam, keyLastUsed, listGroups, listKeys, listUsers, type NewKey } from '../../api/iam.ts'
+import {
+  type AccessKey,
+  createKey,
+  deleteUser,
+  groupsOf,
+  iam,
+  keyLastUsed,
+  listGroups,
+  listKeys,
+  listUsers,
+  type NewKey,
+} from '../../api/iam.ts'
 import { session } from '../../api/session.ts'
 import { go, href } from '../../router.ts'
 import { Button, Copyable, Note, SelectField, TextField } from '../../ui/controls.tsx'
@@ -18,12 +29,24 @@ import { PoliciesCard } from './policies-card.tsx'
 
 export function UsersPage(): VNode {
   return (
-    <NamedList of={useLoad('users', listUsers)} path="/access/users" icon="people" create="New user" empty="Give each person and each program a user of its own." dialog={(close) => <NewUser onClose={close} />}
-      more={({ name }) => name === session.value?.userName && <span class="badge you">you</span>} />
+    <NamedList
+      of={useLoad('users', listUsers)}
+      path="/access/users"
+      icon="people"
+      create="New user"
+      empty="Give each person and each program a user of its own."
+      dialog={(close) => <NewUser onClose={close} />}
+      more={({ name }) => name === session.value?.userName && <span class="badge you">you</span>}
+    />
   )
 }
 
-const STARTS = [['', 'None yet'], ['AmazonS3ReadOnlyAccess', 'Read all buckets'], ['AmazonS3FullAccess', 'Use all buckets'], ['AdministratorAccess', 'Everything, including access management']] as const
+const STARTS = [
+  ['', 'None yet'],
+  ['AmazonS3ReadOnlyAccess', 'Read all buckets'],
+  ['AmazonS3FullAccess', 'Use all buckets'],
+  ['AdministratorAccess', 'Everything, including access management'],
+] as const
 
 function NewUser({ onClose }: { onClose: () => void }): VNode {
   const [name, setName] = useState('')
@@ -35,40 +58,81 @@ function NewUser({ onClose }: { onClose: () => void }): VNode {
   }
   if (key !== null) return <SecretDialog userName={name} shown={key} onClose={finish} />
   return (
-    <Dialog title="New user" onClose={onClose} submit={{
-      text: 'Create', run: async () => {
-        await iam('CreateUser', { UserName: name })
-        if (may !== '') await iam('AttachUserPolicy', { UserName: name, PolicyArn: `arn:aws:iam::aws:policy/${may}` })
-        setKey(await createKey(name))
-      },
-    }}>
+    <Dialog
+      title="New user"
+      onClose={onClose}
+      submit={{
+        text: 'Create',
+        run: async () => {
+          await iam('CreateUser', { UserName: name })
+          if (may !== '') await iam('AttachUserPolicy', { UserName: name, PolicyArn: `arn:aws:iam::aws:policy/${may}` })
+          setKey(await createKey(name))
+        },
+      }}
+    >
       <TextField label="Name" required value={name} onInput={setName} pattern="[\w+=,.@\-]{1,64}" />
-      <SelectField label="Permissions" value={may} onChange={setMay} options={STARTS} hint="The settings of a bucket can give more permissions." />
+      <SelectField
+        label="Permissions"
+        value={may}
+        onChange={setMay}
+        options={STARTS}
+        hint="The settings of a bucket can give more permissions."
+      />
     </Dialog>
   )
 }
 
-function SecretDialog({ userName, shown: { id, secret }, onClose }: { userName: string; shown: NewKey; onClose: () => void }): VNode {
+function SecretDialog({
+  userName,
+  shown: { id, secret },
+  onClose,
+}: {
+  userName: string
+  shown: NewKey
+  onClose: () => void
+}): VNode {
   return (
     <Dialog title={`Key of ${userName}`} onClose={onClose}>
       <Note kind="warn">The secret key is shown only now. Copy it to where it will be used.</Note>
-      <div class="field"><span class="label">Access key</span><Copyable text={id} label="Access key" /></div>
-      <div class="field"><span class="label">Secret key</span><Copyable text={secret} label="Secret key" /></div>
-      <div class="row"><span class="grow" /><Button kind="primary" onClick={onClose}>Done</Button></div>
+      <div class="field">
+        <span class="label">Access key</span>
+        <Copyable text={id} label="Access key" />
+      </div>
+      <div class="field">
+        <span class="label">Secret key</span>
+        <Copyable text={secret} label="Secret key" />
+      </div>
+      <div class="row">
+        <span class="grow" />
+        <Button kind="primary" onClick={onClose}>
+          Done
+        </Button>
+      </div>
     </Dialog>
   )
 }
 
 export function UserPage({ name }: { name: string }): VNode {
-  const remove = (): void => confirm({
-    title: `Delete ${name}?`, text: 'The keys stop working at once. Buckets and objects stay.', action: 'Delete user', run: async () => {
-      await deleteUser(name)
-      toast(`${name} is deleted.`)
-      go('/access/users')
-    },
-  })
+  const remove = (): void =>
+    confirm({
+      title: `Delete ${name}?`,
+      text: 'The keys stop working at once. Buckets and objects stay.',
+      action: 'Delete user',
+      run: async () => {
+        await deleteUser(name)
+        toast(`${name} is deleted.`)
+        go('/access/users')
+      },
+    })
   return (
-    <Page title={[['Users', '/access/users'], name]} actions={<Button kind="danger" icon="trash" onClick={remove}>Delete</Button>}>
+    <Page
+      title={[['Users', '/access/users'], name]}
+      actions={
+        <Button kind="danger" icon="trash" onClick={remove}>
+          Delete
+        </Button>
+      }
+    >
       <div class="stack narrow cards">
         <Keys userName={name} />
         <SignInCard userName={name} />
@@ -89,26 +153,54 @@ function Keys({ userName }: { userName: string }): VNode {
     await iam('UpdateAccessKey', { UserName: userName, AccessKeyId: id, Status: active ? 'Inactive' : 'Active' })
     await keys.reload()
   }
-  const remove = ({ id }: AccessKey): void => confirm({
-    title: 'Delete this key?', text: `Programs that use ${id} stop working.`, action: 'Delete key', run: async () => {
-      await iam('DeleteAccessKey', { UserName: userName, AccessKeyId: id })
-      await keys.reload()
-    },
-  })
+  const remove = ({ id }: AccessKey): void =>
+    confirm({
+      title: 'Delete this key?',
+      text: `Programs that use ${id} stop working.`,
+      action: 'Delete key',
+      run: async () => {
+        await iam('DeleteAccessKey', { UserName: userName, AccessKeyId: id })
+        await keys.reload()
+      },
+    })
   const add = async (): Promise<void> => {
     setCreated(await createKey(userName))
     await keys.reload()
   }
   return (
-    <Card title="Access keys" of={keys} about="For programs, the command line and this console. A user can have two keys, so that a new key can replace the old one." actions={<Button icon="plus" onClick={add}>New key</Button>}>
+    <Card
+      title="Access keys"
+      of={keys}
+      about="For programs, the command line and this console. A user can have two keys, so that a new key can replace the old one."
+      actions={
+        <Button icon="plus" onClick={add}>
+          New key
+        </Button>
+      }
+    >
       {(all) => (
         <>
           {all.map((key) => (
             <div key={key.id} class="setting">
               <Icon name="key" />
-              <div class="about"><code>{key.id}</code><p>{key.used === null ? 'never used' : `used ${ago(key.used)}`}, created {when(key.created)}</p></div>
+              <div class="about">
+                <code>{key.id}</code>
+                <p>
+                  {key.used === null ? 'never used' : `used ${ago(key.used)}`}, created {when(key.created)}
+                </p>
+              </div>
               {!key.active && <span class="badge">off</span>}
-              <Menu label={`Actions for ${key.id}`} items={[{ text: key.active ? 'Turn off' : 'Turn on', icon: key.active ? 'pause' : 'check', run: () => change(key) }, { text: 'Delete', icon: 'trash', danger: true, run: () => remove(key) }]} />
+              <Menu
+                label={`Actions for ${key.id}`}
+                items={[
+                  {
+                    text: key.active ? 'Turn off' : 'Turn on',
+                    icon: key.active ? 'pause' : 'check',
+                    run: () => change(key),
+                  },
+                  { text: 'Delete', icon: 'trash', danger: true, run: () => remove(key) },
+                ]}
+              />
             </div>
           ))}
           {created !== null && <SecretDialog userName={userName} shown={created} onClose={() => setCreated(null)} />}
@@ -127,16 +219,39 @@ function Groups({ userName }: { userName: string }): VNode {
   }
   const free = (all.value ?? []).filter(({ name }) => groups.value?.includes(name) !== true)
   return (
-    <Card title="Groups" of={groups} about="A user may do what its groups may do." actions={free.length > 0 &&
-      <Menu label="Add to a group" class="button" items={free.map(({ name }) => ({ text: name, icon: 'people', run: () => change('AddUserToGroup', name) }))}><Icon name="plus" />Add to a group</Menu>
-    }>
-      {(mine) => mine.map((group) => (
-        <div key={group} class="setting">
-          <Icon name="people" />
-          <a class="about" href={href('/access/groups', group)}><b>{group}</b></a>
-          <Button kind="plain" icon="close" aria-label={`Remove from ${group}`} onClick={() => change('RemoveUserFromGroup', group)} />
-        </div>
-      ))}
+    <Card
+      title="Groups"
+      of={groups}
+      about="A user may do what its groups may do."
+      actions={
+        free.length > 0 && (
+          <Menu
+            label="Add to a group"
+            class="button"
+            items={free.map(({ name }) => ({ text: name, icon: 'people', run: () => change('AddUserToGroup', name) }))}
+          >
+            <Icon name="plus" />
+            Add to a group
+          </Menu>
+        )
+      }
+    >
+      {(mine) =>
+        mine.map((group) => (
+          <div key={group} class="setting">
+            <Icon name="people" />
+            <a class="about" href={href('/access/groups', group)}>
+              <b>{group}</b>
+            </a>
+            <Button
+              kind="plain"
+              icon="close"
+              aria-label={`Remove from ${group}`}
+              onClick={() => change('RemoveUserFromGroup', group)}
+            />
+          </div>
+        ))
+      }
     </Card>
   )
 }

@@ -2,7 +2,17 @@
 import type { VNode } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { isRefused, messageOf } from '../../api/http.ts'
-import { copyObject, deleteObjects, headObject, listVersions, objectTags, sendDocument, taggingXml, type Version, type VersionPage } from '../../api/s3.ts'
+import {
+  copyObject,
+  deleteObjects,
+  headObject,
+  listVersions,
+  objectTags,
+  sendDocument,
+  taggingXml,
+  type Version,
+  type VersionPage,
+} from '../../api/s3.ts'
 import { objectLink } from '../../api/session.ts'
 import { href, withQuery } from '../../router.ts'
 import { Button, Copyable } from '../../ui/controls.tsx'
@@ -27,7 +37,15 @@ interface DetailsProps {
   onChange: () => void
 }
 
-export function Details({ bucket, objectKey: key, keepsVersions, onClose, onShare, onDelete, onChange }: DetailsProps): VNode {
+export function Details({
+  bucket,
+  objectKey: key,
+  keepsVersions,
+  onClose,
+  onShare,
+  onDelete,
+  onChange,
+}: DetailsProps): VNode {
   const head = useLoad(`head ${bucket}/${key}`, (signal) => headObject(bucket, key, undefined, signal))
   const name = key.split('/').at(-1)!
   const panel = useRef<HTMLElement>(null)
@@ -37,34 +55,62 @@ export function Details({ bucket, objectKey: key, keepsVersions, onClose, onShar
     return () => before?.focus({ preventScroll: true })
   }, [])
   return (
-    <aside class="details" aria-label={name} ref={panel} onKeyDown={(event) => {
-      if (event.key === 'Escape' && (event.target as Element).closest('.menu') === null) onClose()
-    }}>
-      <header><h2 class="grow cut" title={name}>{name}</h2><Button kind="plain" icon="close" aria-label="Close the details" onClick={onClose} /></header>
+    <aside
+      class="details"
+      aria-label={name}
+      ref={panel}
+      onKeyDown={(event) => {
+        if (event.key === 'Escape' && (event.target as Element).closest('.menu') === null) onClose()
+      }}
+    >
+      <header>
+        <h2 class="grow cut" title={name}>
+          {name}
+        </h2>
+        <Button kind="plain" icon="close" aria-label="Close the details" onClick={onClose} />
+      </header>
       <div class="details-body">
         <Shown of={head}>
           {({ size, type, modified, etag, headers }) => (
             <>
               <Preview key={etag} bucket={bucket} objectKey={key} size={size} type={type} etag={etag} />
               <div class="row wrap">
-                <a class="button" href={objectLink(bucket, key)} download={name}><Icon name="download" />Download</a>
-                <Button icon="share" onClick={onShare}>Share</Button>
+                <a class="button" href={objectLink(bucket, key)} download={name}>
+                  <Icon name="download" />
+                  Download
+                </a>
+                <Button icon="share" onClick={onShare}>
+                  Share
+                </Button>
                 <span class="grow" />
                 <Button kind="danger" icon="trash" onClick={onDelete} aria-label={`Delete ${name}`} />
               </div>
               <dl class="facts small">
-                <dt>Size</dt><dd title={`${size} bytes`}>{bytes(size)}</dd>
-                <dt>Type</dt><dd>{type}</dd>
-                <dt>Modified</dt><dd>{exactly(modified)}</dd>
-                <dt>ETag</dt><dd class="mono">{etag}</dd>
-                {headers.map(([header, value]) => [<dt key={header}>{named(header)}</dt>, <dd key={`${header}=`}>{value}</dd>])}
+                <dt>Size</dt>
+                <dd title={`${size} bytes`}>{bytes(size)}</dd>
+                <dt>Type</dt>
+                <dd>{type}</dd>
+                <dt>Modified</dt>
+                <dd>{exactly(modified)}</dd>
+                <dt>ETag</dt>
+                <dd class="mono">{etag}</dd>
+                {headers.map(([header, value]) => [
+                  <dt key={header}>{named(header)}</dt>,
+                  <dd key={`${header}=`}>{value}</dd>,
+                ])}
               </dl>
               <Copyable text={`s3://${bucket}/${key}`} label="S3 address" />
               <Tags bucket={bucket} objectKey={key} />
-              {keepsVersions && <Versions bucket={bucket} objectKey={key} onChange={async () => {
-                await head.reload()
-                onChange()
-              }} />}
+              {keepsVersions && (
+                <Versions
+                  bucket={bucket}
+                  objectKey={key}
+                  onChange={async () => {
+                    await head.reload()
+                    onChange()
+                  }}
+                />
+              )}
             </>
           )}
         </Shown>
@@ -76,7 +122,13 @@ export function Details({ bucket, objectKey: key, keepsVersions, onClose, onShar
 /** `x-amz-meta-camera` -> camera; `x-amz-server-side-encryption` -> Encryption */
 function named(header: string): string {
   if (header.startsWith('x-amz-meta-')) return header.slice('x-amz-meta-'.length)
-  const known: Record<string, string> = { 'x-amz-server-side-encryption': 'Encryption', 'x-amz-storage-class': 'Storage class', 'x-amz-tagging-count': 'Tags', 'x-amz-object-lock-mode': 'Lock', 'x-amz-object-lock-retain-until-date': 'Locked until' }
+  const known: Record<string, string> = {
+    'x-amz-server-side-encryption': 'Encryption',
+    'x-amz-storage-class': 'Storage class',
+    'x-amz-tagging-count': 'Tags',
+    'x-amz-object-lock-mode': 'Lock',
+    'x-amz-object-lock-retain-until-date': 'Locked until',
+  }
   const words = (known[header] ?? header.replace('x-amz-', '')).replaceAll('-', ' ')
   return words[0]!.toUpperCase() + words.slice(1)
 }
@@ -92,17 +144,52 @@ function Tags({ bucket, objectKey: key }: { bucket: string; objectKey: string })
   }
   return (
     <section class="stack">
-      <div class="row"><h3 class="grow">Tags</h3>{!editing && <Button kind="plain" onClick={() => setEditing(true)}>{tags.value.length === 0 ? 'Add' : 'Edit'}</Button>}</div>
-      {editing ? <Pairs pairs={tags.value} onSave={save} onCancel={() => setEditing(false)} />
-        : tags.value.length > 0 && <div class="row wrap">{tags.value.map(([name, value]) => <a key={name} class="badge" title="Find all objects with this tag" href={withQuery(href('/buckets', bucket), { tags: taggingOf(name, value) })}>{name}{value !== '' && `: ${value}`}</a>)}</div>}
+      <div class="row">
+        <h3 class="grow">Tags</h3>
+        {!editing && (
+          <Button kind="plain" onClick={() => setEditing(true)}>
+            {tags.value.length === 0 ? 'Add' : 'Edit'}
+          </Button>
+        )}
+      </div>
+      {editing ? (
+        <Pairs pairs={tags.value} onSave={save} onCancel={() => setEditing(false)} />
+      ) : (
+        tags.value.length > 0 && (
+          <div class="row wrap">
+            {tags.value.map(([name, value]) => (
+              <a
+                key={name}
+                class="badge"
+                title="Find all objects with this tag"
+                href={withQuery(href('/buckets', bucket), { tags: taggingOf(name, value) })}
+              >
+                {name}
+                {value !== '' && `: ${value}`}
+              </a>
+            ))}
+          </div>
+        )
+      )}
     </section>
   )
 }
 
-function Versions({ bucket, objectKey: key, onChange }: { bucket: string; objectKey: string; onChange: () => Promise<void> }): VNode | null {
+function Versions({
+  bucket,
+  objectKey: key,
+  onChange,
+}: {
+  bucket: string
+  objectKey: string
+  onChange: () => Promise<void>
+}): VNode | null {
   const pages = useRef(1)
   const versions = useLoad(`versions ${bucket}/${key}`, (signal) => versionsOf(bucket, key, pages.current, signal))
-  if (versions.value === undefined) return versions.error === null || isRefused(versions.error) ? null : <p class="small muted">{messageOf(versions.error)}</p>
+  if (versions.value === undefined)
+    return versions.error === null || isRefused(versions.error) ? null : (
+      <p class="small muted">{messageOf(versions.error)}</p>
+    )
   const name = key.split('/').at(-1)!
   const changed = async (text: string): Promise<void> => {
     toast(text)
@@ -116,27 +203,46 @@ function Versions({ bucket, objectKey: key, onChange }: { bucket: string; object
     await copyObject(bucket, key, { bucket, key, versionId })
     await changed(`The version of ${when(modified)} is the current one again.`)
   }
-  const remove = ({ versionId }: Version): void => confirm({
-    title: 'Delete this version?', text: 'A deleted version cannot be restored.', action: 'Delete version', run: async () => {
-      const [refused] = await deleteObjects(bucket, [{ key, versionId }])
-      if (refused !== undefined) throw new Error(refused.message)
-      await changed('The version is deleted.')
-    },
-  })
+  const remove = ({ versionId }: Version): void =>
+    confirm({
+      title: 'Delete this version?',
+      text: 'A deleted version cannot be restored.',
+      action: 'Delete version',
+      run: async () => {
+        const [refused] = await deleteObjects(bucket, [{ key, versionId }])
+        if (refused !== undefined) throw new Error(refused.message)
+        await changed('The version is deleted.')
+      },
+    })
   return (
     <section class="stack">
       <h3>Versions</h3>
       <ul class="versions">
         {versions.value.found.map((version) => (
           <li key={version.versionId}>
-            <span class="grow" title={exactly(version.modified)}>{exactly(version.modified)}</span>
-            {version.isLatest ? <span class="badge good">current</span> : version.isDeleteMarker && <span class="badge">deleted</span>}
+            <span class="grow" title={exactly(version.modified)}>
+              {exactly(version.modified)}
+            </span>
+            {version.isLatest ? (
+              <span class="badge good">current</span>
+            ) : (
+              version.isDeleteMarker && <span class="badge">deleted</span>
+            )}
             <span class="muted small">{version.isDeleteMarker ? '' : bytes(version.size)}</span>
-            <Menu label={`Actions for the version of ${exactly(version.modified)}`} items={[
-              !version.isLatest && !version.isDeleteMarker && { text: 'Restore', icon: 'restore', run: () => restore(version) },
-              !version.isDeleteMarker && { text: 'Download', icon: 'download', href: objectLink(bucket, key, version.versionId), download: name },
-              { text: 'Delete', icon: 'trash', danger: true, run: () => remove(version) },
-            ]} />
+            <Menu
+              label={`Actions for the version of ${exactly(version.modified)}`}
+              items={[
+                !version.isLatest &&
+                  !version.isDeleteMarker && { text: 'Restore', icon: 'restore', run: () => restore(version) },
+                !version.isDeleteMarker && {
+                  text: 'Download',
+                  icon: 'download',
+                  href: objectLink(bucket, key, version.versionId),
+                  download: name,
+                },
+                { text: 'Delete', icon: 'trash', danger: true, run: () => remove(version) },
+              ]}
+            />
           </li>
         ))}
       </ul>
@@ -146,7 +252,12 @@ function Versions({ bucket, objectKey: key, onChange }: { bucket: string; object
 }
 
 /** Reads the versions of one object, the newest first. Objects whose keys only begin with this key come after them. */
-async function versionsOf(bucket: string, key: string, pages: number, signal: AbortSignal): Promise<{ found: Version[]; more: boolean }> {
+async function versionsOf(
+  bucket: string,
+  key: string,
+  pages: number,
+  signal: AbortSignal,
+): Promise<{ found: Version[]; more: boolean }> {
   const found: Version[] = []
   let after: VersionPage['next'] = null
   for (let page = 0; page < pages; page++) {

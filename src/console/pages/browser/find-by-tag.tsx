@@ -8,19 +8,30 @@ export function FindByTag({ onClose, onFind }: { onClose: () => void; onFind: (t
   const [name, setName] = useState('')
   const [value, setValue] = useState('')
   return (
-    <Dialog title="Find objects by a tag" onClose={onClose} submit={{
-      text: 'Find', run: () => {
-        onClose()
-        onFind(taggingOf(name, value))
-        return Promise.resolve()
-      },
-    }}>
+    <Dialog
+      title="Find objects by a tag"
+      onClose={onClose}
+      submit={{
+        text: 'Find',
+        run: () => {
+          onClose()
+          onFind(taggingOf(name, value))
+          return Promise.resolve()
+        },
+      }}
+    >
       <TextField label="Name of the tag" required value={name} onInput={setName} />
-      <TextField label="Value" value={value} onInput={setValue} hint="Name and value must match exactly, including upper and lower case." />
+      <TextField
+        label="Value"
+        value={value}
+        onInput={setValue}
+        hint="Name and value must match exactly, including upper and lower case."
+      />
     </Dialog>
   )
 }
 
 export const taggingOf = (name: string, value: string): string => new URLSearchParams({ [name]: value }).toString()
 /** `kind=holiday+photo` -> `kind: holiday photo` */
-export const tagText = (tagging: string): string => [...new URLSearchParams(tagging)].map(([name, value]) => (value === '' ? name : `${name}: ${value}`)).join(', ')
+export const tagText = (tagging: string): string =>
+  [...new URLSearchParams(tagging)].map(([name, value]) => (value === '' ? name : `${name}: ${value}`)).join(', ')

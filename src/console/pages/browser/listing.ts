@@ -1,4 +1,7 @@
-/** The rows of a folder. They are loaded page by page, so that a folder with ten million objects opens as fast as one with ten. */
+/**
+ * The rows of a folder. They are loaded page by page, so that a folder with ten million objects opens as fast as one
+ * with ten.
+ */
 import { listObjects, listVersions } from '../../api/s3.ts'
 
 export interface Row {
@@ -25,13 +28,16 @@ export interface View {
   /** Whether deleted objects are shown too. */
   deleted: boolean
   /**
-   * A search by tags, written as a query string: `team=blue&stage=one`. The list then shows all objects with these tags, including the objects in
-   * subfolders. '' if the user does not search by tags.
+   * A search by tags, written as a query string: `team=blue&stage=one`. The list then shows all objects with these
+   * tags, including the objects in subfolders. '' if the user does not search by tags.
    */
   tags: string
 }
 
-/** A search by tags pauses after so many requests, and the user can continue it. Each request looks through at most 10,000 objects. */
+/**
+ * A search by tags pauses after so many requests, and the user can continue it. Each request looks through at most
+ * 10,000 objects.
+ */
 const SEARCHES = 20
 /** A search by tags also pauses when it has found so many objects. */
 const ENOUGH = 200
@@ -44,7 +50,10 @@ export class FolderListing {
   readonly #abort = new AbortController()
   #next: { token: string } | { key: string; versionId: string } | null | undefined
   #loading = false
-  /** Further pages are added to this array. It is never copied, so that a further page takes the same time however many rows are loaded. */
+  /**
+   * Further pages are added to this array. It is never copied, so that a further page takes the same time however many
+   * rows are loaded.
+   */
   rows: Row[] = []
   error: unknown = null
   /** How many objects a search by tags has looked through. */
@@ -108,19 +117,39 @@ export class FolderListing {
     const { bucket, folder, search, deleted, tags } = this.view
     const prefix = folder + search
     const { signal } = this.#abort
-    const folderRow = (key: string): Row => ({ kind: 'folder', key, name: key.slice(folder.length, -1), size: 0, modified: '' })
+    const folderRow = (key: string): Row => ({
+      kind: 'folder',
+      key,
+      name: key.slice(folder.length, -1),
+      size: 0,
+      modified: '',
+    })
     if (deleted) {
       const after = this.#next != null && 'key' in this.#next ? this.#next : null
       const { folders, versions, next } = await listVersions(bucket, { prefix, delimiter: '/', after, signal })
-      const objects = versions.filter(({ isLatest, key }) => isLatest && key !== folder).map(({ key, size, modified, isDeleteMarker, versionId }): Row => ({
-        kind: isDeleteMarker ? 'deleted' : 'object', key, name: key.slice(folder.length), size, modified, ...(isDeleteMarker ? { versionId } : {}),
-      }))
+      const objects = versions
+        .filter(({ isLatest, key }) => isLatest && key !== folder)
+        .map(({ key, size, modified, isDeleteMarker, versionId }): Row => ({
+          kind: isDeleteMarker ? 'deleted' : 'object',
+          key,
+          name: key.slice(folder.length),
+          size,
+          modified,
+          ...(isDeleteMarker ? { versionId } : {}),
+        }))
       return { rows: inOrder([...folders.map(folderRow), ...objects]), next }
     }
     const token = this.#next != null && 'token' in this.#next ? this.#next.token : undefined
-    const { folders, objects, next, searched } = await listObjects(bucket, { prefix, token, signal, ...(tags === '' ? {} : { tags, delimiter: '' }) })
+    const { folders, objects, next, searched } = await listObjects(bucket, {
+      prefix,
+      token,
+      signal,
+      ...(tags === '' ? {} : { tags, delimiter: '' }),
+    })
     this.searched += searched
-    const rows = objects.filter(({ key }) => key !== folder).map(({ key, size, modified }): Row => ({ kind: 'object', key, name: key.slice(folder.length), size, modified }))
+    const rows = objects
+      .filter(({ key }) => key !== folder)
+      .map(({ key, size, modified }): Row => ({ kind: 'object', key, name: key.slice(folder.length), size, modified }))
     return { rows: inOrder([...folders.map(folderRow), ...rows]), next: next === null ? null : { token: next } }
   }
 }
@@ -131,6 +160,10 @@ const inOrder = (rows: Row[]): Row[] => rows.sort((a, b) => (a.key < b.key ? -1 
 export function ordered(rows: readonly Row[], order: Order, descending: boolean): readonly Row[] {
   if (order === 'name' && !descending) return rows
   const sign = descending ? -1 : 1
-  const compare = { name: (a: Row, b: Row) => (a.name < b.name ? -1 : 1), size: (a: Row, b: Row) => a.size - b.size, modified: (a: Row, b: Row) => (a.modified < b.modified ? -1 : 1) }[order]
+  const compare = {
+    name: (a: Row, b: Row) => (a.name < b.name ? -1 : 1),
+    size: (a: Row, b: Row) => a.size - b.size,
+    modified: (a: Row, b: Row) => (a.modified < b.modified ? -1 : 1),
+  }[order]
   return [...rows].sort((a, b) => Number(b.kind === 'folder') - Number(a.kind === 'folder') || sign * compare(a, b))
 }

@@ -5,17 +5,32 @@ import { TextField } from '../../ui/controls.tsx'
 import { Dialog } from '../../ui/dialog.tsx'
 
 /** S3 has no folders. An empty object whose name ends with `/` stands for a folder, as in other tools. */
-export function NewFolder({ bucket, folder, onClose, onDone }: { bucket: string; folder: string; onClose: () => void; onDone: (key: string) => void }): VNode {
+export function NewFolder({
+  bucket,
+  folder,
+  onClose,
+  onDone,
+}: {
+  bucket: string
+  folder: string
+  onClose: () => void
+  onDone: (key: string) => void
+}): VNode {
   const [name, setName] = useState('')
   return (
-    <Dialog title="New folder" onClose={onClose} submit={{
-      text: 'Create', run: async () => {
-        const key = `${folder}${name.replace(/^\/+|\/+$/g, '')}/`
-        await s3(bucket, key, {}, { method: 'PUT', body: '' })
-        onClose()
-        onDone(key)
-      },
-    }}>
+    <Dialog
+      title="New folder"
+      onClose={onClose}
+      submit={{
+        text: 'Create',
+        run: async () => {
+          const key = `${folder}${name.replace(/^\/+|\/+$/g, '')}/`
+          await s3(bucket, key, {}, { method: 'PUT', body: '' })
+          onClose()
+          onDone(key)
+        },
+      }}
+    >
       <TextField label="Name" required value={name} onInput={setName} pattern=".*[^\/].*" />
     </Dialog>
   )

@@ -30,7 +30,8 @@ export function askToDelete({ bucket, rows, keepsVersions, onDone }: Asked): voi
   const folders = rows.filter(({ kind }) => kind === 'folder').length
   const what = rows.length === 1 ? rows[0]!.name : count(rows.length, 'item')
   confirm({
-    title: `Delete ${what}?`, action: 'Delete',
+    title: `Delete ${what}?`,
+    action: 'Delete',
     text: `${folders > 0 ? 'A folder is deleted with everything in it. ' : ''}${keepsVersions ? 'The bucket keeps versions, so this can be restored.' : 'This cannot be undone.'}`,
     run: async () => {
       void remove(bucket, rows, onDone)
@@ -44,7 +45,11 @@ async function remove(bucket: string, rows: readonly Row[], onDone: () => void):
   const take = async (keys: readonly string[]): Promise<void> => {
     for (let i = 0; i < keys.length; i += MAX_DELETED) {
       const some = keys.slice(i, i + MAX_DELETED)
-      const refused = await deleteObjects(bucket, some.map((key) => ({ key })), abort.signal)
+      const refused = await deleteObjects(
+        bucket,
+        some.map((key) => ({ key })),
+        abort.signal,
+      )
       state.deleted += some.length - refused.length
       state.refused.push(...refused)
       if (state.deleted + state.refused.length >= FEW) progress.value = { ...state }
@@ -54,7 +59,12 @@ async function remove(bucket: string, rows: readonly Row[], onDone: () => void):
     await take(rows.filter(({ kind }) => kind === 'object').map(({ key }) => key))
     for (const { key: prefix } of rows.filter(({ kind }) => kind === 'folder')) {
       for (let token: string | null | undefined; token !== null;) {
-        const page: Awaited<ReturnType<typeof listObjects>> = await listObjects(bucket, { prefix, delimiter: '', signal: abort.signal, ...(token == null ? {} : { token }) })
+        const page: Awaited<ReturnType<typeof listObjects>> = await listObjects(bucket, {
+          prefix,
+          delimiter: '',
+          signal: abort.signal,
+          ...(token == null ? {} : { token }),
+        })
         await take(page.objects.map(({ key }) => key))
         token = page.next
       }
@@ -78,10 +88,19 @@ export function Removal(): VNode | null {
   }
   return (
     <Dialog title={ended ? 'Not everything was deleted' : 'Deleting …'} onClose={close}>
-      <p role="status">{number(deleted)} deleted{refused.length > 0 && `, ${number(refused.length)} not`}.</p>
+      <p role="status">
+        {number(deleted)} deleted{refused.length > 0 && `, ${number(refused.length)} not`}.
+      </p>
       {error !== '' && <Note kind="bad">{error}</Note>}
-      {refused.slice(0, 5).map(({ key, message }) => <Note key={key} kind="bad"><b>{key}</b>: {message}</Note>)}
-      <div class="row"><span class="grow" /><Button onClick={close}>{ended ? 'Close' : 'Stop'}</Button></div>
+      {refused.slice(0, 5).map(({ key, message }) => (
+        <Note key={key} kind="bad">
+          <b>{key}</b>: {message}
+        </Note>
+      ))}
+      <div class="row">
+        <span class="grow" />
+        <Button onClick={close}>{ended ? 'Close' : 'Stop'}</Button>
+      </div>
     </Dialog>
   )
 }

@@ -30,7 +30,20 @@ interface RowsProps {
   onOrder: (by: Order) => void
 }
 
-export function Rows({ rows, complete, error, onEnd, selected, onSelect, open, onOpen, onDelete, menuOf, order, onOrder }: RowsProps): VNode {
+export function Rows({
+  rows,
+  complete,
+  error,
+  onEnd,
+  selected,
+  onSelect,
+  open,
+  onOpen,
+  onDelete,
+  menuOf,
+  order,
+  onOrder,
+}: RowsProps): VNode {
   const box = useRef<HTMLDivElement>(null)
   const [seen, setSeen] = useState({ first: 0, last: 60 })
   const [active, setActive] = useState(0)
@@ -76,7 +89,12 @@ export function Rows({ rows, complete, error, onEnd, selected, onSelect, open, o
     const row = rows[active]
     const page = Math.floor(box.current!.clientHeight / ROW_PX) - 1
     const keys: Record<string, () => void> = {
-      ArrowDown: () => move(active + 1), ArrowUp: () => move(active - 1), PageDown: () => move(active + page), PageUp: () => move(active - page), Home: () => move(0), End: () => move(rows.length - 1),
+      ArrowDown: () => move(active + 1),
+      ArrowUp: () => move(active - 1),
+      PageDown: () => move(active + page),
+      PageUp: () => move(active - page),
+      Home: () => move(0),
+      End: () => move(rows.length - 1),
       Enter: () => row !== undefined && onOpen(row),
       ' ': () => toggle(active, event.shiftKey),
       Delete: () => onDelete(selected.size > 0 ? [...selected.values()] : row === undefined ? [] : [row]),
@@ -89,42 +107,120 @@ export function Rows({ rows, complete, error, onEnd, selected, onSelect, open, o
   }
   const isAll = rows.length > 0 && selected.size === rows.length
   const heading = (by: Order, text: string, className: string): VNode => (
-    <span role="columnheader" class={className} aria-sort={order.by !== by ? 'none' : order.descending ? 'descending' : 'ascending'}>
-      {complete ? <button type="button" onClick={() => onOrder(by)}>{text}{order.by === by && (by !== 'name' || order.descending) && <Icon name="down" size={10} class={order.descending ? '' : 'up'} />}</button> : text}
+    <span
+      role="columnheader"
+      class={className}
+      aria-sort={order.by !== by ? 'none' : order.descending ? 'descending' : 'ascending'}
+    >
+      {complete ? (
+        <button type="button" onClick={() => onOrder(by)}>
+          {text}
+          {order.by === by && (by !== 'name' || order.descending) && (
+            <Icon name="down" size={10} class={order.descending ? '' : 'up'} />
+          )}
+        </button>
+      ) : (
+        text
+      )}
     </span>
   )
   return (
-    <div class="rows" ref={box} role="grid" aria-label="Objects" aria-rowcount={complete ? rows.length + 1 : -1} aria-multiselectable="true" tabIndex={0} aria-activedescendant={rows.length > 0 && active >= seen.first && active < seen.last ? `row-${active}` : undefined} onScroll={look} onKeyDown={press}>
+    <div
+      class="rows"
+      ref={box}
+      role="grid"
+      aria-label="Objects"
+      aria-rowcount={complete ? rows.length + 1 : -1}
+      aria-multiselectable="true"
+      tabIndex={0}
+      aria-activedescendant={
+        rows.length > 0 && active >= seen.first && active < seen.last ? `row-${active}` : undefined
+      }
+      onScroll={look}
+      onKeyDown={press}
+    >
       <div class="rows-head" role="row" aria-rowindex={1}>
-        <span role="columnheader"><input type="checkbox" aria-label="Select all" checked={isAll} indeterminate={!isAll && selected.size > 0} onChange={() => (isAll ? onSelect(new Map()) : selectAll())} /></span>
+        <span role="columnheader">
+          <input
+            type="checkbox"
+            aria-label="Select all"
+            checked={isAll}
+            indeterminate={!isAll && selected.size > 0}
+            onChange={() => (isAll ? onSelect(new Map()) : selectAll())}
+          />
+        </span>
         {heading('name', 'Name', '')}
         {heading('size', 'Size', 'end')}
         {heading('modified', 'Modified', 'date')}
-        <span role="columnheader"><span class="hidden-text">Actions</span></span>
+        <span role="columnheader">
+          <span class="hidden-text">Actions</span>
+        </span>
       </div>
       <div role="rowgroup" class="rows-all" style={{ height: `${rows.length * ROW_PX}px` }}>
         {rows.slice(seen.first, seen.last).map((row, i) => {
           const index = seen.first + i
           const isSelected = selected.has(row.key)
           return (
-            <div key={row.key} id={`row-${index}`} role="row" aria-rowindex={index + 2} aria-selected={isSelected} class={`item ${row.kind} ${index === active ? 'active' : ''} ${row.key === open ? 'open' : ''}`} style={{ top: `${index * ROW_PX}px` }} onClick={(event) => {
-              if ((event.target as Element).closest('input, .menu, [popovertarget]') !== null) return
-              setActive(index)
-              if (event.shiftKey || event.ctrlKey || event.metaKey) toggle(index, event.shiftKey)
-              else onOpen(row)
-            }}>
-              <span role="gridcell"><input type="checkbox" tabIndex={-1} aria-label={`Select ${row.name}`} checked={isSelected} onClick={(event) => toggle(index, event.shiftKey)} /></span>
-              <span role="gridcell" class="item-name"><Icon name={iconOf(row)} /><span class="cut" title={row.name}>{row.name}</span>{row.kind === 'deleted' && <span class="badge">deleted</span>}</span>
-              <span role="gridcell" class="end muted">{row.kind === 'object' ? bytes(row.size) : ''}</span>
-              <span role="gridcell" class="muted date" title={row.modified === '' ? '' : exactly(row.modified)}>{row.modified === '' ? '' : when(row.modified)}</span>
-              <span role="gridcell"><Menu label={`Actions for ${row.name}`} items={menuOf(row)} /></span>
+            <div
+              key={row.key}
+              id={`row-${index}`}
+              role="row"
+              aria-rowindex={index + 2}
+              aria-selected={isSelected}
+              class={`item ${row.kind} ${index === active ? 'active' : ''} ${row.key === open ? 'open' : ''}`}
+              style={{ top: `${index * ROW_PX}px` }}
+              onClick={(event) => {
+                if ((event.target as Element).closest('input, .menu, [popovertarget]') !== null) return
+                setActive(index)
+                if (event.shiftKey || event.ctrlKey || event.metaKey) toggle(index, event.shiftKey)
+                else onOpen(row)
+              }}
+            >
+              <span role="gridcell">
+                <input
+                  type="checkbox"
+                  tabIndex={-1}
+                  aria-label={`Select ${row.name}`}
+                  checked={isSelected}
+                  onClick={(event) => toggle(index, event.shiftKey)}
+                />
+              </span>
+              <span role="gridcell" class="item-name">
+                <Icon name={iconOf(row)} />
+                <span class="cut" title={row.name}>
+                  {row.name}
+                </span>
+                {row.kind === 'deleted' && <span class="badge">deleted</span>}
+              </span>
+              <span role="gridcell" class="end muted">
+                {row.kind === 'object' ? bytes(row.size) : ''}
+              </span>
+              <span role="gridcell" class="muted date" title={row.modified === '' ? '' : exactly(row.modified)}>
+                {row.modified === '' ? '' : when(row.modified)}
+              </span>
+              <span role="gridcell">
+                <Menu label={`Actions for ${row.name}`} items={menuOf(row)} />
+              </span>
             </div>
           )
         })}
       </div>
-      {!complete && rows.length > 0 && (error === null
-        ? <div class="rows-more muted" role="presentation"><Icon name="spinner" /> More …</div>
-        : <div class="rows-more" role="row"><span role="gridcell">{messageOf(error)} <Button icon="refresh" onClick={onEnd}>Try again</Button></span></div>)}
+      {!complete &&
+        rows.length > 0 &&
+        (error === null ? (
+          <div class="rows-more muted" role="presentation">
+            <Icon name="spinner" /> More …
+          </div>
+        ) : (
+          <div class="rows-more" role="row">
+            <span role="gridcell">
+              {messageOf(error)}{' '}
+              <Button icon="refresh" onClick={onEnd}>
+                Try again
+              </Button>
+            </span>
+          </div>
+        ))}
     </div>
   )
 }

@@ -32,7 +32,16 @@ export function UploadPanel(): VNode | null {
   const existing = having('exists')
   const failed = having('failed')
   const done = having('done')
-  const title = open.length > 0 ? `Uploading ${count(open.length, 'file')}` : failed.length > 0 ? `${count(failed.length, 'upload')} failed` : existing.length > 0 ? `${count(existing.length, 'file exists', 'files exist')} already` : done.length === all.length ? `${count(done.length, 'file')} uploaded` : 'Uploads paused'
+  const title =
+    open.length > 0
+      ? `Uploading ${count(open.length, 'file')}`
+      : failed.length > 0
+        ? `${count(failed.length, 'upload')} failed`
+        : existing.length > 0
+          ? `${count(existing.length, 'file exists', 'files exist')} already`
+          : done.length === all.length
+            ? `${count(done.length, 'file')} uploaded`
+            : 'Uploads paused'
   const shown = ORDER.flatMap((state) => having(state).slice(0, MAX_SHOWN)).slice(0, MAX_SHOWN)
   const cancelAll = async (): Promise<void> => {
     await Promise.all(all.map((one) => queue.cancel(one)))
@@ -42,20 +51,52 @@ export function UploadPanel(): VNode | null {
       <header>
         <div class="grow">
           <b role="status">{title}</b>
-          {open.length > 0 && <span class="small muted">{bytes(sent)} of {bytes(size)}{rate > 0 && ` · ${bytes(rate)}/s · ${duration((size - sent) / rate)} left`}</span>}
+          {open.length > 0 && (
+            <span class="small muted">
+              {bytes(sent)} of {bytes(size)}
+              {rate > 0 && ` · ${bytes(rate)}/s · ${duration((size - sent) / rate)} left`}
+            </span>
+          )}
         </div>
-        <Button kind="plain" icon="down" class={folded ? 'up' : ''} aria-label={folded ? 'Show the files' : 'Hide the files'} aria-expanded={!folded} onClick={() => setFolded(!folded)} />
+        <Button
+          kind="plain"
+          icon="down"
+          class={folded ? 'up' : ''}
+          aria-label={folded ? 'Show the files' : 'Hide the files'}
+          aria-expanded={!folded}
+          onClick={() => setFolded(!folded)}
+        />
         <Button kind="plain" icon="close" aria-label={isDone ? 'Close' : 'Cancel all uploads'} onClick={cancelAll} />
       </header>
-      {open.length > 0 && <div class="bar" role="progressbar" aria-label="All uploads" aria-valuenow={Math.round((sent / Math.max(1, size)) * 100)}><i style={{ width: `${(sent / Math.max(1, size)) * 100}%` }} /></div>}
+      {open.length > 0 && (
+        <div
+          class="bar"
+          role="progressbar"
+          aria-label="All uploads"
+          aria-valuenow={Math.round((sent / Math.max(1, size)) * 100)}
+        >
+          <i style={{ width: `${(sent / Math.max(1, size)) * 100}%` }} />
+        </div>
+      )}
       {existing.length > 0 && (
         <div class="upload-question">
           <span class="grow">{count(existing.length, 'object has', 'objects have')} the same name. Replace?</span>
           <Button onClick={() => Promise.all(existing.map((one) => queue.cancel(one)))}>Skip</Button>
-          <Button kind="primary" onClick={() => existing.forEach((one) => queue.resume(one, { replace: true }))}>Replace</Button>
+          <Button kind="primary" onClick={() => existing.forEach((one) => queue.resume(one, { replace: true }))}>
+            Replace
+          </Button>
         </div>
       )}
-      {!folded && <ul tabIndex={0} aria-label="Files">{shown.map((one) => <UploadRow key={one.id} upload={one} />)}{all.length > shown.length && <li class="muted small">and {count(all.length - shown.length, 'more file', 'more files')}</li>}</ul>}
+      {!folded && (
+        <ul tabIndex={0} aria-label="Files">
+          {shown.map((one) => (
+            <UploadRow key={one.id} upload={one} />
+          ))}
+          {all.length > shown.length && (
+            <li class="muted small">and {count(all.length - shown.length, 'more file', 'more files')}</li>
+          )}
+        </ul>
+      )}
     </section>
   )
 }
@@ -66,15 +107,41 @@ function UploadRow({ upload }: { upload: Upload }): VNode {
   const part = sent / Math.max(1, file.size)
   return (
     <li>
-      <Icon name={state === 'done' ? 'check' : state === 'failed' ? 'warning' : iconOf({ kind: 'object', name })} class={state} />
+      <Icon
+        name={state === 'done' ? 'check' : state === 'failed' ? 'warning' : iconOf({ kind: 'object', name })}
+        class={state}
+      />
       <div class="grow">
-        <div class="row"><span class="grow cut" title={key}>{name}</span><span class="small muted">{state === 'running' ? `${Math.floor(part * 100)}%` : state === 'exists' ? 'exists' : state === 'paused' ? 'paused' : bytes(file.size)}</span></div>
+        <div class="row">
+          <span class="grow cut" title={key}>
+            {name}
+          </span>
+          <span class="small muted">
+            {state === 'running'
+              ? `${Math.floor(part * 100)}%`
+              : state === 'exists'
+                ? 'exists'
+                : state === 'paused'
+                  ? 'paused'
+                  : bytes(file.size)}
+          </span>
+        </div>
         {state === 'failed' && <span class="small bad-text">{error}</span>}
-        {(state === 'running' || state === 'paused') && file.size > 0 && <div class="bar"><i style={{ width: `${part * 100}%` }} /></div>}
+        {(state === 'running' || state === 'paused') && file.size > 0 && (
+          <div class="bar">
+            <i style={{ width: `${part * 100}%` }} />
+          </div>
+        )}
       </div>
-      {state === 'running' && <Button kind="plain" icon="pause" aria-label={`Pause ${name}`} onClick={() => queue.pause(upload)} />}
-      {(state === 'paused' || state === 'failed') && <Button kind="plain" icon="refresh" aria-label={`Continue ${name}`} onClick={() => queue.resume(upload)} />}
-      {state !== 'done' && <Button kind="plain" icon="close" aria-label={`Cancel ${name}`} onClick={() => queue.cancel(upload)} />}
+      {state === 'running' && (
+        <Button kind="plain" icon="pause" aria-label={`Pause ${name}`} onClick={() => queue.pause(upload)} />
+      )}
+      {(state === 'paused' || state === 'failed') && (
+        <Button kind="plain" icon="refresh" aria-label={`Continue ${name}`} onClick={() => queue.resume(upload)} />
+      )}
+      {state !== 'done' && (
+        <Button kind="plain" icon="close" aria-label={`Cancel ${name}`} onClick={() => queue.cancel(upload)} />
+      )}
     </li>
   )
 }

@@ -14,7 +14,8 @@ let drawing = false
 let ended = 0
 let lastLookMs = 0
 export const queue = new UploadQueue({
-  transport, memory,
+  transport,
+  memory,
   changed() {
     if (drawing) return
     drawing = true

@@ -17,13 +17,17 @@ import { TagsCard } from './settings/tags.tsx'
 
 export function SettingsPage(): VNode {
   const bucket = route.value.path[1]!
-  const remove = (): void => confirm({
-    title: `Delete ${bucket}?`, text: 'Only an empty bucket can be deleted. Its settings and its policy are deleted too.', action: 'Delete bucket', run: async () => {
-      await deleteBucket(bucket)
-      toast(`${bucket} is deleted.`)
-      go('/buckets')
-    },
-  })
+  const remove = (): void =>
+    confirm({
+      title: `Delete ${bucket}?`,
+      text: 'Only an empty bucket can be deleted. Its settings and its policy are deleted too.',
+      action: 'Delete bucket',
+      run: async () => {
+        await deleteBucket(bucket)
+        toast(`${bucket} is deleted.`)
+        go('/buckets')
+      },
+    })
   return (
     <Page title={[['Buckets', '/buckets'], [bucket, href('/buckets', bucket)], 'Settings']}>
       <div class="stack narrow cards">
@@ -35,8 +39,13 @@ export function SettingsPage(): VNode {
         {session.value!.operator && <QuotaCard bucket={bucket} />}
         <TagsCard bucket={bucket} />
         <section class="card setting">
-          <div class="about"><h2>Delete the bucket</h2><p>The bucket must be empty.</p></div>
-          <Button kind="danger" icon="trash" onClick={remove}>Delete</Button>
+          <div class="about">
+            <h2>Delete the bucket</h2>
+            <p>The bucket must be empty.</p>
+          </div>
+          <Button kind="danger" icon="trash" onClick={remove}>
+            Delete
+          </Button>
         </section>
       </div>
     </Page>

@@ -10,22 +10,53 @@ import { TABS } from './tabs.ts'
 const LOOK_MS = 3000
 
 export function BackgroundPage(): VNode {
-  const background = useLoad('background', (signal) => api<Background>('GET', '/node/background', { signal }), { everyMs: LOOK_MS })
+  const background = useLoad('background', (signal) => api<Background>('GET', '/node/background', { signal }), {
+    everyMs: LOOK_MS,
+  })
   return (
     <Page title={['Operations']} tabs={TABS} flush>
       <Shown of={background}>
         {({ tasks, removalPaused }) => (
           <>
-            {removalPaused !== '' && <div class="toolbar"><Note kind="warn">Nothing is deleted from the drives now: {removalPaused}</Note></div>}
+            {removalPaused !== '' && (
+              <div class="toolbar">
+                <Note kind="warn">Nothing is deleted from the drives now: {removalPaused}</Note>
+              </div>
+            )}
             <table class="table">
-              <thead><tr><th scope="col">Task</th><th scope="col">State</th><th scope="col" class="wide-only">Last result</th><th scope="col" class="end wide-only">Rounds</th></tr></thead>
+              <thead>
+                <tr>
+                  <th scope="col">Task</th>
+                  <th scope="col">State</th>
+                  <th scope="col" class="wide-only">
+                    Last result
+                  </th>
+                  <th scope="col" class="end wide-only">
+                    Rounds
+                  </th>
+                </tr>
+              </thead>
               <tbody>
                 {tasks.map(({ name, state, now, last, lastError, failures, rounds, lastRoundMs }) => (
                   <tr key={name}>
-                    <td><b>{name}</b></td>
-                    <td><span class={`badge ${state === 'running' ? 'good' : state === 'paused' ? 'warn' : ''}`}>{state}</span></td>
-                    <td class="muted wide-only">{now || last}{failures > 0 && lastError !== '' && <p class="bad-text small">{lastError}</p>}</td>
-                    <td class="end muted wide-only" title={lastRoundMs === null ? '' : `the last one ${ago(lastRoundMs)}`}>{number(rounds)}</td>
+                    <td>
+                      <b>{name}</b>
+                    </td>
+                    <td>
+                      <span class={`badge ${state === 'running' ? 'good' : state === 'paused' ? 'warn' : ''}`}>
+                        {state}
+                      </span>
+                    </td>
+                    <td class="muted wide-only">
+                      {now || last}
+                      {failures > 0 && lastError !== '' && <p class="bad-text small">{lastError}</p>}
+                    </td>
+                    <td
+                      class="end muted wide-only"
+                      title={lastRoundMs === null ? '' : `the last one ${ago(lastRoundMs)}`}
+                    >
+                      {number(rounds)}
+                    </td>
                   </tr>
                 ))}
               </tbody>

@@ -13,39 +13,89 @@ import { TABS } from './tabs.ts'
 const LOOK_MS = 2000
 
 export function CheckPage(): VNode {
-  const last = useLoad('check', (signal) => api<Check | null>('GET', '/cluster/check', { signal }), { everyMs: LOOK_MS })
+  const last = useLoad('check', (signal) => api<Check | null>('GET', '/cluster/check', { signal }), {
+    everyMs: LOOK_MS,
+  })
   const [asking, setAsking] = useState(false)
   const runs = last.value != null && !last.value.ended
   const stop = async (): Promise<void> => {
     await api('DELETE', '/cluster/check')
     await last.reload()
   }
-  const begin = session.value!.mayOperate && (runs ? <Button onClick={stop}>Stop</Button> : <Button kind="primary" onClick={() => setAsking(true)}>Check now</Button>)
+  const begin =
+    session.value!.mayOperate &&
+    (runs ? (
+      <Button onClick={stop}>Stop</Button>
+    ) : (
+      <Button kind="primary" onClick={() => setAsking(true)}>
+        Check now
+      </Button>
+    ))
   return (
     <Page title={['Operations']} tabs={TABS} actions={begin}>
       <Shown of={last}>
-        {(check) => check === null ? <Empty icon="search" title="No check yet" actions={begin}>Every node reads its own drives again and again, and repairs what is damaged. A check also compares the drives with the database.</Empty> : <Result check={check} />}
+        {(check) =>
+          check === null ? (
+            <Empty icon="search" title="No check yet" actions={begin}>
+              Every node reads its own drives again and again, and repairs what is damaged. A check also compares the
+              drives with the database.
+            </Empty>
+          ) : (
+            <Result check={check} />
+          )
+        }
       </Shown>
-      {asking && <BeginDialog onClose={() => setAsking(false)} onDone={async () => {
-        setAsking(false)
-        await last.reload()
-      }} />}
+      {asking && (
+        <BeginDialog
+          onClose={() => setAsking(false)}
+          onDone={async () => {
+            setAsking(false)
+            await last.reload()
+          }}
+        />
+      )}
     </Page>
   )
 }
 
-function Result({ check: { ended, cancelled, repairs, deep, elapsedMs, done, whole, found, findings } }: { check: Check }): VNode {
+function Result({
+  check: { ended, cancelled, repairs, deep, elapsedMs, done, whole, found, findings },
+}: {
+  check: Check
+}): VNode {
   const part = done / Math.max(1, whole)
   return (
     <div class="stack narrow">
       <section class="card" aria-label="Last check">
-        <div class="setting"><div class="about progress">
-          <h2>{!ended ? 'The check is running' : cancelled ? 'The check was stopped before its end' : found === 0 ? 'No problems found' : `${count(found, 'problem')} found`}</h2>
-          <p>{number(done)} {deep ? 'shards and rows were read' : 'shards and rows were compared'} in {duration(elapsedMs / 1000)}{repairs && ', with repairs'}.</p>
-          {!ended && <div class="bar" role="progressbar" aria-label="Progress" aria-valuenow={Math.round(part * 100)}><i style={{ width: percent(Math.min(1, part)) }} /></div>}
-        </div></div>
+        <div class="setting">
+          <div class="about progress">
+            <h2>
+              {!ended
+                ? 'The check is running'
+                : cancelled
+                  ? 'The check was stopped before its end'
+                  : found === 0
+                    ? 'No problems found'
+                    : `${count(found, 'problem')} found`}
+            </h2>
+            <p>
+              {number(done)} {deep ? 'shards and rows were read' : 'shards and rows were compared'} in{' '}
+              {duration(elapsedMs / 1000)}
+              {repairs && ', with repairs'}.
+            </p>
+            {!ended && (
+              <div class="bar" role="progressbar" aria-label="Progress" aria-valuenow={Math.round(part * 100)}>
+                <i style={{ width: percent(Math.min(1, part)) }} />
+              </div>
+            )}
+          </div>
+        </div>
       </section>
-      {findings.map(({ kind, bucket, key, text }, i) => <Note key={i} kind="warn"><b>{bucket === null ? kind : `${bucket}/${key ?? ''}`}</b> {text}</Note>)}
+      {findings.map(({ kind, bucket, key, text }, i) => (
+        <Note key={i} kind="warn">
+          <b>{bucket === null ? kind : `${bucket}/${key ?? ''}`}</b> {text}
+        </Note>
+      ))}
     </div>
   )
 }
@@ -55,14 +105,24 @@ function BeginDialog({ onClose, onDone }: { onClose: () => void; onDone: () => P
   const [deep, setDeep] = useState(false)
   const [bucket, setBucket] = useState('')
   return (
-    <Dialog title="Check the region" onClose={onClose} submit={{
-      text: 'Begin', run: async () => {
-        await api('POST', '/cluster/check', { body: { repairs, deep, ...(bucket === '' ? {} : { bucket }) } })
-        await onDone()
-      },
-    }}>
+    <Dialog
+      title="Check the region"
+      onClose={onClose}
+      submit={{
+        text: 'Begin',
+        run: async () => {
+          await api('POST', '/cluster/check', { body: { repairs, deep, ...(bucket === '' ? {} : { bucket }) } })
+          await onDone()
+        },
+      }}
+    >
       <CheckBox label="Repair what is found" checked={repairs} onChange={setRepairs} />
-      <CheckBox label="Read every byte" hint="The check then takes as long as reading all drives once." checked={deep} onChange={setDeep} />
+      <CheckBox
+        label="Read every byte"
+        hint="The check then takes as long as reading all drives once."
+        checked={deep}
+        onChange={setDeep}
+      />
       <TextField label="Bucket" value={bucket} onInput={setBucket} placeholder="all" />
     </Dialog>
   )

@@ -40,13 +40,29 @@ interface Move {
 }
 
 /** The progress, the speed and the remaining time. */
-function Progress({ done, left, move: { bytesPerSecond, waitsFor } }: { done: number; left: number; move: Move }): VNode {
+function Progress({
+  done,
+  left,
+  move: { bytesPerSecond, waitsFor },
+}: {
+  done: number
+  left: number
+  move: Move
+}): VNode {
   const part = done / Math.max(1, done + left)
   return (
     <div class="setting">
       <div class="about progress">
-        <div class="row"><b class="grow">{percent(part)}</b><span class="muted small">{bytes(left)} left{bytesPerSecond > 0 && ` · ${bytes(bytesPerSecond)}/s · ${duration(left / bytesPerSecond)}`}</span></div>
-        <div class="bar" role="progressbar" aria-label="Progress" aria-valuenow={Math.round(part * 100)}><i style={{ width: `${part * 100}%` }} /></div>
+        <div class="row">
+          <b class="grow">{percent(part)}</b>
+          <span class="muted small">
+            {bytes(left)} left
+            {bytesPerSecond > 0 && ` · ${bytes(bytesPerSecond)}/s · ${duration(left / bytesPerSecond)}`}
+          </span>
+        </div>
+        <div class="bar" role="progressbar" aria-label="Progress" aria-valuenow={Math.round(part * 100)}>
+          <i style={{ width: `${part * 100}%` }} />
+        </div>
         {waitsFor !== '' && <p>Waiting: {waitsFor}</p>}
       </div>
     </div>
@@ -64,13 +80,18 @@ function Repair({ state: { repair, redundancy, nodes } }: { state: ClusterStatus
   const gone = nodes.some(({ drives }) => drives.some(({ state }) => state === 'offline'))
   const repairNow = async (): Promise<void> => {
     const { nodes: hosts, drives } = await api<{ nodes: string[]; drives: string[] }>('POST', '/cluster/repair')
-    const away = [hosts.length > 0 && count(hosts.length, 'host'), drives.length > 0 && count(drives.length, 'drive')].filter(Boolean).join(' and ')
+    const away = [hosts.length > 0 && count(hosts.length, 'host'), drives.length > 0 && count(drives.length, 'drive')]
+      .filter(Boolean)
+      .join(' and ')
     toast(away === '' ? 'Nothing has been away long enough.' : `The data of ${away} is being rebuilt.`)
   }
   return (
     <section class="card" aria-label="Repair">
       <div class="setting">
-        <div class="about"><h2>Repair</h2><p>{repairText(redundancy)}</p></div>
+        <div class="about">
+          <h2>Repair</h2>
+          <p>{repairText(redundancy)}</p>
+        </div>
         {gone && session.value!.mayOperate && <Button onClick={repairNow}>Do not wait for what is away</Button>}
       </div>
       {repair !== null && <Progress done={repair.doneBytes} left={repair.leftBytes} move={repair} />}
@@ -85,22 +106,70 @@ function Rebalancing({ state: { rebalancing }, reload }: { state: ClusterStatus;
     await Promise.all([reload(), plan.reload()])
   }
   return (
-    <Card title="Balance" of={plan} about={plan.value === undefined ? undefined : `The fullest and the emptiest drive are ${percent(plan.value.apart)} apart.${plan.value.movedBytes === 0 ? ' Nothing needs to move.' : ''}`}
-      actions={session.value!.mayOperate && (rebalancing === null ? <Button disabled={plan.value?.movedBytes === 0} onClick={change('POST')}>Rebalance</Button> : <Button onClick={change('DELETE')}>Stop</Button>)}>
-      {({ movedBytes, apartAfter }) => rebalancing !== null ? <Progress done={rebalancing.movedBytes} left={Math.max(0, rebalancing.leastBytes)} move={rebalancing} />
-        : movedBytes > 0 && <div class="setting muted">{bytes(movedBytes)} would move. After that, they are {percent(apartAfter)} apart.</div>}
+    <Card
+      title="Balance"
+      of={plan}
+      about={
+        plan.value === undefined
+          ? undefined
+          : `The fullest and the emptiest drive are ${percent(plan.value.apart)} apart.${plan.value.movedBytes === 0 ? ' Nothing needs to move.' : ''}`
+      }
+      actions={
+        session.value!.mayOperate &&
+        (rebalancing === null ? (
+          <Button disabled={plan.value?.movedBytes === 0} onClick={change('POST')}>
+            Rebalance
+          </Button>
+        ) : (
+          <Button onClick={change('DELETE')}>Stop</Button>
+        ))
+      }
+    >
+      {({ movedBytes, apartAfter }) =>
+        rebalancing !== null ? (
+          <Progress done={rebalancing.movedBytes} left={Math.max(0, rebalancing.leastBytes)} move={rebalancing} />
+        ) : (
+          movedBytes > 0 && (
+            <div class="setting muted">
+              {bytes(movedBytes)} would move. After that, they are {percent(apartAfter)} apart.
+            </div>
+          )
+        )
+      }
     </Card>
   )
 }
 
-const clock = (minutes: number): string => `${String(Math.floor(minutes / 60)).padStart(2, '0')}:${String(minutes % 60).padStart(2, '0')}`
+const clock = (minutes: number): string =>
+  `${String(Math.floor(minutes / 60)).padStart(2, '0')}:${String(minutes % 60).padStart(2, '0')}`
 const minutesOf = (text: string): number => Number(text.slice(0, 2)) * 60 + Number(text.slice(3))
 const inWords = (rate: number | null): string => (rate === null ? 'as fast as possible' : `${bytes(rate)}/s`)
 
-function RateSlider({ rate, onInput, onChange }: { rate: number | null; onInput: (rate: number | null) => void; onChange?: (rate: number | null) => void }): VNode {
+function RateSlider({
+  rate,
+  onInput,
+  onChange,
+}: {
+  rate: number | null
+  onInput: (rate: number | null) => void
+  onChange?: (rate: number | null) => void
+}): VNode {
   return (
     <Field label="Each host writes at most" hint={inWords(rate)}>
-      {(names) => <input type="range" class="slider" {...names} min={0} max={STEPS} step={1} value={stepOf(rate)} aria-valuetext={inWords(rate)} onInput={(event) => onInput(rateAt(Number(event.currentTarget.value)))} onChange={(event) => onChange?.(rateAt(Number(event.currentTarget.value)))} />}
+      {(names) => (
+        <input
+          type="range"
+          class="slider"
+          {...names}
+          min={0}
+          max={STEPS}
+          step={1}
+          value={stepOf(rate)}
+          aria-valuetext={inWords(rate)}
+          onInput={(event) => onInput(rateAt(Number(event.currentTarget.value)))}
+          onChange={(event) => onChange?.(rateAt(Number(event.currentTarget.value)))}
+        />
+      )}
     </Field>
   )
 }
@@ -116,29 +185,71 @@ function RateCard({ now }: { now: number }): VNode {
     setMoved(undefined)
   }
   const remove = async ({ from, to, timezone }: Rates['windows'][number]): Promise<void> => {
-    await api('DELETE', `/cluster/rates?${new URLSearchParams({ from: String(from), to: String(to), timezone }).toString()}`)
+    await api(
+      'DELETE',
+      `/cluster/rates?${new URLSearchParams({ from: String(from), to: String(to), timezone }).toString()}`,
+    )
     await rates.reload()
   }
   return (
-    <Card title="Speed" of={rates} about={`The limit for repair, drains and rebalancing. Requests of clients always go first. Now: ${inWords(now === 0 ? null : now)}.`} actions={mayOperate && <Button icon="plus" onClick={() => setAdding(true)}>Add hours</Button>}>
+    <Card
+      title="Speed"
+      of={rates}
+      about={`The limit for repair, drains and rebalancing. Requests of clients always go first. Now: ${inWords(now === 0 ? null : now)}.`}
+      actions={
+        mayOperate && (
+          <Button icon="plus" onClick={() => setAdding(true)}>
+            Add hours
+          </Button>
+        )
+      }
+    >
       {({ general, windows }) => (
         <>
-          <div class="setting"><fieldset class="grow" disabled={!mayOperate}>
-            <RateSlider rate={moved === undefined ? general : moved} onInput={setMoved} onChange={(rate) => {
-              save({ rate }).then(() => toast(`The new limit: ${inWords(rate)}.`), (error: unknown) => toast(messageOf(error), 'bad'))
-            }} />
-          </fieldset></div>
+          <div class="setting">
+            <fieldset class="grow" disabled={!mayOperate}>
+              <RateSlider
+                rate={moved === undefined ? general : moved}
+                onInput={setMoved}
+                onChange={(rate) => {
+                  save({ rate }).then(
+                    () => toast(`The new limit: ${inWords(rate)}.`),
+                    (error: unknown) => toast(messageOf(error), 'bad'),
+                  )
+                }}
+              />
+            </fieldset>
+          </div>
           {windows.map((window) => (
             <div key={`${window.from}-${window.to}`} class="setting">
               <Icon name="restore" />
-              <div class="about"><b>{clock(window.from)} to {clock(window.to)}</b><p>{inWords(window.rate)}, {window.timezone}</p></div>
-              {mayOperate && <Button kind="plain" icon="close" aria-label={`Remove ${clock(window.from)} to ${clock(window.to)}`} onClick={() => remove(window)} />}
+              <div class="about">
+                <b>
+                  {clock(window.from)} to {clock(window.to)}
+                </b>
+                <p>
+                  {inWords(window.rate)}, {window.timezone}
+                </p>
+              </div>
+              {mayOperate && (
+                <Button
+                  kind="plain"
+                  icon="close"
+                  aria-label={`Remove ${clock(window.from)} to ${clock(window.to)}`}
+                  onClick={() => remove(window)}
+                />
+              )}
             </div>
           ))}
-          {adding && <HoursDialog onClose={() => setAdding(false)} onSave={async (body) => {
-            await save(body)
-            setAdding(false)
-          }} />}
+          {adding && (
+            <HoursDialog
+              onClose={() => setAdding(false)}
+              onSave={async (body) => {
+                await save(body)
+                setAdding(false)
+              }}
+            />
+          )}
         </>
       )}
     </Card>
@@ -152,8 +263,18 @@ function HoursDialog({ onClose, onSave }: { onClose: () => void; onSave: (body: 
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions()
   const time = { required: true, pattern: '([01]\\d|2[0-3]):[0-5]\\d' }
   return (
-    <Dialog title="Another limit for some hours" onClose={onClose} submit={{ text: 'Save', run: () => onSave({ rate, hours: { from: minutesOf(from), to: minutesOf(to), timezone: timeZone } }) }}>
-      <div class="inputs"><TextField label="From" value={from} onInput={setFrom} {...time} /><TextField label="Until" value={to} onInput={setTo} {...time} /></div>
+    <Dialog
+      title="Another limit for some hours"
+      onClose={onClose}
+      submit={{
+        text: 'Save',
+        run: () => onSave({ rate, hours: { from: minutesOf(from), to: minutesOf(to), timezone: timeZone } }),
+      }}
+    >
+      <div class="inputs">
+        <TextField label="From" value={from} onInput={setFrom} {...time} />
+        <TextField label="Until" value={to} onInput={setTo} {...time} />
+      </div>
       <RateSlider rate={rate} onInput={setRate} />
       <p class="small muted">Every day, in the time zone {timeZone}.</p>
     </Dialog>

@@ -35,8 +35,16 @@ export function EventsPage(): VNode {
                   const day = new Date(event.timeMs).toDateString()
                   return (
                     <li key={event.id}>
-                      {day !== (all[i - 1] === undefined ? '' : new Date(all[i - 1]!.timeMs).toDateString()) && <h2 class="muted small">{day}</h2>}
-                      <div class="event"><time class="muted" title={exactly(event.timeMs)}>{new Date(event.timeMs).toTimeString().slice(0, 8)}</time><Icon name={iconOf(event.kind)} class={moodOf(event.kind)} /><span title={event.text}>{shortened(event.text)}</span></div>
+                      {day !== (all[i - 1] === undefined ? '' : new Date(all[i - 1]!.timeMs).toDateString()) && (
+                        <h2 class="muted small">{day}</h2>
+                      )}
+                      <div class="event">
+                        <time class="muted" title={exactly(event.timeMs)}>
+                          {new Date(event.timeMs).toTimeString().slice(0, 8)}
+                        </time>
+                        <Icon name={iconOf(event.kind)} class={moodOf(event.kind)} />
+                        <span title={event.text}>{shortened(event.text)}</span>
+                      </div>
                     </li>
                   )
                 })}
@@ -51,5 +59,14 @@ export function EventsPage(): VNode {
 }
 
 const BAD = /dead|failed|hung|offline|full/
-const iconOf = (kind: string): IconName => (BAD.test(kind) ? 'warning' : kind.startsWith('drive') ? 'drive' : /ended|back|online/.test(kind) ? 'check' : kind.startsWith('node') ? 'people' : 'operations')
+const iconOf = (kind: string): IconName =>
+  BAD.test(kind)
+    ? 'warning'
+    : kind.startsWith('drive')
+      ? 'drive'
+      : /ended|back|online/.test(kind)
+        ? 'check'
+        : kind.startsWith('node')
+          ? 'people'
+          : 'operations'
 const moodOf = (kind: string): string => (BAD.test(kind) ? 'bad-text' : 'muted')

@@ -9,7 +9,14 @@ import { EventsPage } from './events.tsx'
 import { HostsPage } from './hosts.tsx'
 import { RegionsPage } from './regions.tsx'
 
-const PAGES: Readonly<Record<string, () => VNode>> = { hosts: HostsPage, data: DataPage, check: CheckPage, events: EventsPage, background: BackgroundPage, regions: RegionsPage }
+const PAGES: Readonly<Record<string, () => VNode>> = {
+  hosts: HostsPage,
+  data: DataPage,
+  check: CheckPage,
+  events: EventsPage,
+  background: BackgroundPage,
+  regions: RegionsPage,
+}
 
 export function OperationsPage(): VNode | null {
   const Part = PAGES[route.value.path[1] ?? '']

@@ -4,6 +4,9 @@ import { rateAt, stepOf, STEPS } from './rate-steps.ts'
 
 test('each step of the slider is a rate of its own, and leads back to the step', () => {
   const rates = Array.from({ length: STEPS + 1 }, (_, step) => rateAt(step))
-  assert.deepEqual(rates.map(stepOf), rates.map((_, step) => step))
+  assert.deepEqual(
+    rates.map(stepOf),
+    rates.map((_, step) => step),
+  )
   assert.deepEqual([rates[0], rates[4], rates[STEPS - 1], rates[STEPS]], [1e6, 1e7, 1e10, null])
 })

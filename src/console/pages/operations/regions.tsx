@@ -12,8 +12,30 @@ export function RegionsPage(): VNode {
       <Shown of={regions}>
         {(all) => (
           <table class="table">
-            <thead><tr><th scope="col">Region</th><th scope="col">Address for clients</th><th scope="col" class="end">Buckets</th><th scope="col" class="wide-only created">Since</th></tr></thead>
-            <tbody>{all.map(({ name, endpoint, buckets, createdMs }) => <tr key={name}><td><b>{name}</b></td><td class="muted">{endpoint || '–'}</td><td class="end muted">{number(buckets)}</td><td class="muted wide-only created">{when(createdMs)}</td></tr>)}</tbody>
+            <thead>
+              <tr>
+                <th scope="col">Region</th>
+                <th scope="col">Address for clients</th>
+                <th scope="col" class="end">
+                  Buckets
+                </th>
+                <th scope="col" class="wide-only created">
+                  Since
+                </th>
+              </tr>
+            </thead>
+            <tbody>
+              {all.map(({ name, endpoint, buckets, createdMs }) => (
+                <tr key={name}>
+                  <td>
+                    <b>{name}</b>
+                  </td>
+                  <td class="muted">{endpoint || '–'}</td>
+                  <td class="end muted">{number(buckets)}</td>
+                  <td class="muted wide-only created">{when(createdMs)}</td>
+                </tr>
+              ))}
+            </tbody>
           </table>
         )}
       </Shown>

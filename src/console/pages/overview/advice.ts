@@ -1,17 +1,32 @@
 /**
- * What an operator can do about the warnings of a node. A warning that already says what to do has no entry. test/tidy/advice.test.ts checks the
- * patterns with the real texts of the warnings.
+ * What an operator can do about the warnings of a node. A warning that already says what to do has no entry.
+ * test/tidy/advice.test.ts checks the patterns with the real texts of the warnings.
  */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
-  [/^all drives are on one host/, 'Start a node on a second host and let it join: objects then spread over both. Until then, keep a backup elsewhere.'],
-  [/are on one file system/, 'Give each drive a disk of its own. Folders on one disk protect against damaged files, but not against the loss of the disk.'],
+  [
+    /^all drives are on one host/,
+    'Start a node on a second host and let it join: objects then spread over both. Until then, keep a backup elsewhere.',
+  ],
+  [
+    /are on one file system/,
+    'Give each drive a disk of its own. Folders on one disk protect against damaged files, but not against the loss of the disk.',
+  ],
   [/^all drives are in zone/, 'Add nodes in another zone, with ANVIL_ZONE set to its name.'],
-  [/^new objects are kept once/, 'Add a second drive. Anvil then protects new objects, and rewrites the existing ones automatically.'],
+  [
+    /^new objects are kept once/,
+    'Add a second drive. Anvil then protects new objects, and rewrites the existing ones automatically.',
+  ],
   [/^objects in .* cannot be read now/, 'Reconnect the drives or hosts that are away. Operations shows them.'],
   [/writes are refused/, 'Add drives, or reconnect the drives that are away.'],
-  [/can spare no shard until repaired$/, 'Do not take any drive away before the repair has ended. Operations shows how far it is, or what it waits for.'],
+  [
+    /can spare no shard until repaired$/,
+    'Do not take any drive away before the repair has ended. Operations shows how far it is, or what it waits for.',
+  ],
   [/is not re-encoded yet$/, 'This ends by itself. Operations shows the progress.'],
-  [/^drive .* is full: |there is no room for that on drives? /, 'Add drives, delete what is not needed, or let lifecycle rules do it.'],
+  [
+    /^drive .* is full: |there is no room for that on drives? /,
+    'Add drives, delete what is not needed, or let lifecycle rules do it.',
+  ],
 ]
 
 export const advise = (warning: string): string => ADVICE.find(([pattern]) => pattern.test(warning))?.[1] ?? ''

@@ -39,29 +39,62 @@ function Headline({ state: { nodes, redundancy, warnings, repair } }: { state: C
   const broken = drives.filter((drive) => driveHealth(drive) === 'bad').length
   const { total, used } = spaceOf(nodes)
   const urgent = redundancy.singleDriveAtRisk || redundancy.code === ''
-  const [health, title] = redundancy.groupsUnreadable > 0 ? ['bad', 'Some objects cannot be read'] as const
-    : urgent ? ['bad', 'Data is at risk'] as const
-    : (redundancy.objectsBelowFull > 0 || repair !== null) && redundancy.repairWaitsFor === '' ? ['warn', 'Data is being repaired'] as const
-    : broken > 0 ? ['warn', `${count(broken, 'drive')} of ${drives.length} ${broken === 1 ? 'is' : 'are'} away`] as const
-    : redundancy.objectsBelowFull > 0 ? ['warn', 'The repair waits'] as const
-    : ['good', warnings.length === 0 ? 'Everything is fine' : 'All drives are online'] as const
+  const [health, title] =
+    redundancy.groupsUnreadable > 0
+      ? (['bad', 'Some objects cannot be read'] as const)
+      : urgent
+        ? (['bad', 'Data is at risk'] as const)
+        : (redundancy.objectsBelowFull > 0 || repair !== null) && redundancy.repairWaitsFor === ''
+          ? (['warn', 'Data is being repaired'] as const)
+          : broken > 0
+            ? (['warn', `${count(broken, 'drive')} of ${drives.length} ${broken === 1 ? 'is' : 'are'} away`] as const)
+            : redundancy.objectsBelowFull > 0
+              ? (['warn', 'The repair waits'] as const)
+              : (['good', warnings.length === 0 ? 'Everything is fine' : 'All drives are online'] as const)
   return (
     <section class="headline" aria-label="State">
-      <span class={`dot ${health}`}><Icon name={health === 'good' ? 'check' : 'warning'} size={18} /></span>
+      <span class={`dot ${health}`}>
+        <Icon name={health === 'good' ? 'check' : 'warning'} size={18} />
+      </span>
       <div class="grow">
         <h2>{title}</h2>
-        <p class="muted">{count(nodes.length, 'host')}, {count(drives.length, 'drive')}{redundancy.code !== '' && <>, objects in {redundancy.code.replace('+', ' + ')} parts</>}{repair !== null && <>. {percent(repair.doneBytes / Math.max(1, repair.doneBytes + repair.leftBytes))} is repaired{repair.bytesPerSecond > 0 && `, ${duration(repair.leftBytes / repair.bytesPerSecond)} left`}</>}</p>
+        <p class="muted">
+          {count(nodes.length, 'host')}, {count(drives.length, 'drive')}
+          {redundancy.code !== '' && <>, objects in {redundancy.code.replace('+', ' + ')} parts</>}
+          {repair !== null && (
+            <>
+              . {percent(repair.doneBytes / Math.max(1, repair.doneBytes + repair.leftBytes))} is repaired
+              {repair.bytesPerSecond > 0 && `, ${duration(repair.leftBytes / repair.bytesPerSecond)} left`}
+            </>
+          )}
+        </p>
       </div>
       <div class="space">
-        <div class="row"><b class="grow">{bytes(used)}</b><span class="muted">of {bytes(total)}</span></div>
-        <div class={`bar ${used / total > 0.9 ? 'bad' : used / total > 0.8 ? 'warn' : ''}`} role="meter" aria-label="Space in use" aria-valuemin={0} aria-valuemax={100} aria-valuenow={Math.round((used / Math.max(1, total)) * 100)}><i style={{ width: `${(used / Math.max(1, total)) * 100}%` }} /></div>
+        <div class="row">
+          <b class="grow">{bytes(used)}</b>
+          <span class="muted">of {bytes(total)}</span>
+        </div>
+        <div
+          class={`bar ${used / total > 0.9 ? 'bad' : used / total > 0.8 ? 'warn' : ''}`}
+          role="meter"
+          aria-label="Space in use"
+          aria-valuemin={0}
+          aria-valuemax={100}
+          aria-valuenow={Math.round((used / Math.max(1, total)) * 100)}
+        >
+          <i style={{ width: `${(used / Math.max(1, total)) * 100}%` }} />
+        </div>
       </div>
     </section>
   )
 }
 
 function Warnings({ state }: { state: ClusterStatus }): VNode | null {
-  const problems = [...state.warnings, ...state.problems.map(({ peer, text }) => `${peer}: ${text}`), ...state.nodes.filter(({ problem }) => problem !== '').map(({ problem }) => problem)]
+  const problems = [
+    ...state.warnings,
+    ...state.problems.map(({ peer, text }) => `${peer}: ${text}`),
+    ...state.nodes.filter(({ problem }) => problem !== '').map(({ problem }) => problem),
+  ]
   if (problems.length === 0) return null
   return (
     <section class="card" aria-label="Warnings">
@@ -70,7 +103,10 @@ function Warnings({ state }: { state: ClusterStatus }): VNode | null {
         return (
           <div key={text} class="setting warning">
             <Icon name="warning" />
-            <div class="about"><b>{shortened(text[0]!.toUpperCase() + text.slice(1))}</b>{advice !== '' && <p>{advice}</p>}</div>
+            <div class="about">
+              <b>{shortened(text[0]!.toUpperCase() + text.slice(1))}</b>
+              {advice !== '' && <p>{advice}</p>}
+            </div>
           </div>
         )
       })}
@@ -81,19 +117,60 @@ function Warnings({ state }: { state: ClusterStatus }): VNode | null {
 function Redundancy({ state: { nodes, redundancy, repair, rebalancing } }: { state: ClusterStatus }): VNode {
   const { code, objectsBelowFull, bytesBelowFull, singleDriveAtRisk, singleNodeAtRisk, singleZoneAtRisk } = redundancy
   const parity = Number(code.split('+')[1] ?? 0)
-  const may = (risk: boolean): VNode => (risk ? <span class="badge warn">no</span> : <span class="badge good">yes</span>)
+  const may = (risk: boolean): VNode =>
+    risk ? <span class="badge warn">no</span> : <span class="badge good">yes</span>
   return (
     <section class="card" aria-label="Redundancy">
-      <div class="card-head"><h2 class="grow">Redundancy</h2>{objectsBelowFull === 0 ? <span class="badge good">full</span> : <span class="badge warn">{count(objectsBelowFull, 'object')} below full</span>}</div>
+      <div class="card-head">
+        <h2 class="grow">Redundancy</h2>
+        {objectsBelowFull === 0 ? (
+          <span class="badge good">full</span>
+        ) : (
+          <span class="badge warn">{count(objectsBelowFull, 'object')} below full</span>
+        )}
+      </div>
       <dl class="card-body facts even">
-        <dt>New objects survive the loss of</dt><dd>{parity === 0 ? 'no drive' : `any ${count(parity, 'drive')}`}</dd>
-        <dt>All data survives the loss of a drive</dt><dd>{may(singleDriveAtRisk)}</dd>
-        <dt>All data survives the loss of a host</dt><dd>{may(singleNodeAtRisk)}</dd>
-        {nodes.some(({ zone }) => zone !== '') && <><dt>All data survives the loss of a zone</dt><dd>{may(singleZoneAtRisk)}</dd></>}
-        {objectsBelowFull > 0 && <><dt>To be repaired</dt><dd>{number(objectsBelowFull)} objects, {bytes(bytesBelowFull)}</dd></>}
-        {repair !== null && <><dt>Repair</dt><dd>{percent(repair.doneBytes / Math.max(1, repair.doneBytes + repair.leftBytes))}, {bytes(repair.bytesPerSecond)}/s</dd></>}
-        {redundancy.repairWaitsFor !== '' && <><dt>The repair waits for</dt><dd>{shortened(redundancy.repairWaitsFor)}</dd></>}
-        {rebalancing !== null && <><dt>Rebalancing</dt><dd>{bytes(rebalancing.movedBytes)} moved</dd></>}
+        <dt>New objects survive the loss of</dt>
+        <dd>{parity === 0 ? 'no drive' : `any ${count(parity, 'drive')}`}</dd>
+        <dt>All data survives the loss of a drive</dt>
+        <dd>{may(singleDriveAtRisk)}</dd>
+        <dt>All data survives the loss of a host</dt>
+        <dd>{may(singleNodeAtRisk)}</dd>
+        {nodes.some(({ zone }) => zone !== '') && (
+          <>
+            <dt>All data survives the loss of a zone</dt>
+            <dd>{may(singleZoneAtRisk)}</dd>
+          </>
+        )}
+        {objectsBelowFull > 0 && (
+          <>
+            <dt>To be repaired</dt>
+            <dd>
+              {number(objectsBelowFull)} objects, {bytes(bytesBelowFull)}
+            </dd>
+          </>
+        )}
+        {repair !== null && (
+          <>
+            <dt>Repair</dt>
+            <dd>
+              {percent(repair.doneBytes / Math.max(1, repair.doneBytes + repair.leftBytes))},{' '}
+              {bytes(repair.bytesPerSecond)}/s
+            </dd>
+          </>
+        )}
+        {redundancy.repairWaitsFor !== '' && (
+          <>
+            <dt>The repair waits for</dt>
+            <dd>{shortened(redundancy.repairWaitsFor)}</dd>
+          </>
+        )}
+        {rebalancing !== null && (
+          <>
+            <dt>Rebalancing</dt>
+            <dd>{bytes(rebalancing.movedBytes)} moved</dd>
+          </>
+        )}
       </dl>
     </section>
   )
@@ -103,13 +180,22 @@ function Databases({ state: { metadata } }: { state: ClusterStatus }): VNode {
   const one = (name: string, { state, reason, embedded }: ClusterStatus['metadata']['global']): VNode => (
     <>
       <dt>{name}</dt>
-      <dd><span class="muted small">{embedded ? 'run by Anvil' : 'your own'}</span> {state === 'ok' ? <span class="badge good">ok</span> : <span class="badge bad">away</span>}{reason !== '' && <p class="small">{reason}</p>}</dd>
+      <dd>
+        <span class="muted small">{embedded ? 'run by Anvil' : 'your own'}</span>{' '}
+        {state === 'ok' ? <span class="badge good">ok</span> : <span class="badge bad">away</span>}
+        {reason !== '' && <p class="small">{reason}</p>}
+      </dd>
     </>
   )
   return (
     <section class="card" aria-label="Postgres">
-      <div class="card-head"><h2>Postgres</h2></div>
-      <dl class="card-body facts even">{one('Buckets, users, policies', metadata.global)}{one('Objects of this region', metadata.regional)}</dl>
+      <div class="card-head">
+        <h2>Postgres</h2>
+      </div>
+      <dl class="card-body facts even">
+        {one('Buckets, users, policies', metadata.global)}
+        {one('Objects of this region', metadata.regional)}
+      </dl>
     </section>
   )
 }

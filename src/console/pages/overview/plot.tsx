@@ -35,18 +35,58 @@ export function Plot({ title, times, lines, write }: PlotProps): VNode {
     const element = box.current!
     const color = (name: string): string => resolved(element, name)
     const colors = lines.map(({ bad }, i) => color(bad === true ? '--bad' : i === 0 ? '--accent' : '--plot-second'))
-    const axis: uPlot.Axis = { stroke: color('--muted'), font: '11px Aileron, system-ui, sans-serif', grid: { stroke: color('--line'), width: 1 }, ticks: { show: false } }
-    const made = new uPlot({
-      width: element.clientWidth, height: HEIGHT_PX, padding: [8, 16, 0, 0], legend: { show: false },
-      cursor: { sync: { key: sync.key }, y: false, points: { size: 6 }, drag: { x: false, y: false } },
-      scales: { x: { range: (_, first) => [Math.max(now() - HOUR_SECONDS, Math.min(first ?? Infinity, now() - LEAST_SECONDS)), now()] }, y: { range: (_, __, max) => [0, Math.max(max * 1.1, 1e-9)] } },
-      axes: [
-        { ...axis, grid: { show: false }, size: 22, space: 70, values: (_, splits) => splits.map((time) => new Date(time * 1000).toTimeString().slice(0, 5)) },
-        { ...axis, size: 58, space: 34, values: (_, splits) => splits.map((value) => (value === 0 ? '0' : write(value))) },
-      ],
-      series: [{}, ...lines.map((_, i): uPlot.Series => ({ stroke: colors[i]!, width: 1.5, points: { show: false }, spanGaps: true, ...(i === 0 ? { fill: `color-mix(in srgb, ${colors[i]!} 9%, transparent)` } : {}) }))],
-      hooks: { setCursor: [({ cursor }) => setAt(cursor.idx ?? null)] },
-    }, [[], [], []], element)
+    const axis: uPlot.Axis = {
+      stroke: color('--muted'),
+      font: '11px Aileron, system-ui, sans-serif',
+      grid: { stroke: color('--line'), width: 1 },
+      ticks: { show: false },
+    }
+    const made = new uPlot(
+      {
+        width: element.clientWidth,
+        height: HEIGHT_PX,
+        padding: [8, 16, 0, 0],
+        legend: { show: false },
+        cursor: { sync: { key: sync.key }, y: false, points: { size: 6 }, drag: { x: false, y: false } },
+        scales: {
+          x: {
+            range: (_, first) => [
+              Math.max(now() - HOUR_SECONDS, Math.min(first ?? Infinity, now() - LEAST_SECONDS)),
+              now(),
+            ],
+          },
+          y: { range: (_, __, max) => [0, Math.max(max * 1.1, 1e-9)] },
+        },
+        axes: [
+          {
+            ...axis,
+            grid: { show: false },
+            size: 22,
+            space: 70,
+            values: (_, splits) => splits.map((time) => new Date(time * 1000).toTimeString().slice(0, 5)),
+          },
+          {
+            ...axis,
+            size: 58,
+            space: 34,
+            values: (_, splits) => splits.map((value) => (value === 0 ? '0' : write(value))),
+          },
+        ],
+        series: [
+          {},
+          ...lines.map((_, i): uPlot.Series => ({
+            stroke: colors[i]!,
+            width: 1.5,
+            points: { show: false },
+            spanGaps: true,
+            ...(i === 0 ? { fill: `color-mix(in srgb, ${colors[i]!} 9%, transparent)` } : {}),
+          })),
+        ],
+        hooks: { setCursor: [({ cursor }) => setAt(cursor.idx ?? null)] },
+      },
+      [[], [], []],
+      element,
+    )
     plot.current = made
     const watcher = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height: HEIGHT_PX }))
     watcher.observe(element)
@@ -64,7 +104,11 @@ export function Plot({ title, times, lines, write }: PlotProps): VNode {
     <figure class="card plot" aria-label={title}>
       <figcaption>
         <b class="grow">{title}</b>
-        {lines.map(({ name, values, bad }, i) => <span key={name} class={`plot-value ${bad === true ? 'bad' : i === 0 ? 'first' : 'second'}`}><span class="muted">{name}</span> {values[shown] == null ? '–' : write(values[shown])}</span>)}
+        {lines.map(({ name, values, bad }, i) => (
+          <span key={name} class={`plot-value ${bad === true ? 'bad' : i === 0 ? 'first' : 'second'}`}>
+            <span class="muted">{name}</span> {values[shown] == null ? '–' : write(values[shown])}
+          </span>
+        ))}
       </figcaption>
       <div ref={box} aria-hidden="true" />
     </figure>

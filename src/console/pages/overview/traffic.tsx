@@ -25,7 +25,9 @@ function useTraffic(): { steps: readonly TrafficStep[]; stepMs: number } {
         const answer = await api<Answer>('GET', `/cluster/metrics?after=${last}`, { signal: abort.signal })
         // A slow answer may arrive after the next one, which has the same steps.
         const known = steps.at(-1)?.endMs ?? 0
-        steps = [...steps, ...answer.steps.filter(({ endMs }) => endMs > known)].filter(({ endMs }) => endMs > Date.now() - HOUR_MS)
+        steps = [...steps, ...answer.steps.filter(({ endMs }) => endMs > known)].filter(
+          ({ endMs }) => endMs > Date.now() - HOUR_MS,
+        )
         setState({ steps, stepMs: answer.stepMs })
       } catch (error) {
         // The page also loads the state of the cluster, and shows the error there.
@@ -43,8 +45,10 @@ function useTraffic(): { steps: readonly TrafficStep[]; stepMs: number } {
 }
 
 const RATE = (value: number): string => `${bytes(Math.round(value))}/s`
-const MS = (value: number): string => (value >= 1000 ? `${(value / 1000).toPrecision(2)} s` : `${value < 10 ? value.toFixed(1) : Math.round(value)} ms`)
-const EACH_SECOND = (value: number): string => `${value < 10 && value > 0 ? value.toFixed(1) : number(Math.round(value))}/s`
+const MS = (value: number): string =>
+  value >= 1000 ? `${(value / 1000).toPrecision(2)} s` : `${value < 10 ? value.toFixed(1) : Math.round(value)} ms`
+const EACH_SECOND = (value: number): string =>
+  `${value < 10 && value > 0 ? value.toFixed(1) : number(Math.round(value))}/s`
 
 export function Traffic(): VNode {
   const { steps, stepMs } = useTraffic()
@@ -53,9 +57,33 @@ export function Traffic(): VNode {
   const times = of(({ endMs }) => endMs / 1000)
   return (
     <section class="plots" aria-label="Traffic of the last hour">
-      <Plot title="Throughput" times={times} write={RATE} lines={[{ name: 'in', values: of(({ receivedBytes }) => receivedBytes / seconds) }, { name: 'out', values: of(({ sentBytes }) => sentBytes / seconds) }]} />
-      <Plot title="Latency" times={times} write={MS} lines={[{ name: 'median', values: of(({ requests, p50Ms }) => (requests === 0 ? null : p50Ms)) }, { name: '99%', values: of(({ requests, p99Ms }) => (requests === 0 ? null : p99Ms)) }]} />
-      <Plot title="Requests" times={times} write={EACH_SECOND} lines={[{ name: 'all', values: of(({ requests }) => requests / seconds) }, { name: 'errors', values: of(({ errors }) => errors / seconds), bad: true }]} />
+      <Plot
+        title="Throughput"
+        times={times}
+        write={RATE}
+        lines={[
+          { name: 'in', values: of(({ receivedBytes }) => receivedBytes / seconds) },
+          { name: 'out', values: of(({ sentBytes }) => sentBytes / seconds) },
+        ]}
+      />
+      <Plot
+        title="Latency"
+        times={times}
+        write={MS}
+        lines={[
+          { name: 'median', values: of(({ requests, p50Ms }) => (requests === 0 ? null : p50Ms)) },
+          { name: '99%', values: of(({ requests, p99Ms }) => (requests === 0 ? null : p99Ms)) },
+        ]}
+      />
+      <Plot
+        title="Requests"
+        times={times}
+        write={EACH_SECOND}
+        lines={[
+          { name: 'all', values: of(({ requests }) => requests / seconds) },
+          { name: 'errors', values: of(({ errors }) => errors / seconds), bad: true },
+        ]}
+      />
     </section>
   )
 }

@@ -1,4 +1,7 @@
-/** anvil login --browser: the user signs in to the console in a browser, and the command gets temporary credentials from the console. */
+/**
+ * anvil login --browser: the user signs in to the console in a browser, and the command gets temporary credentials from
+ * the console.
+ */
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -23,24 +26,40 @@ interface Credentials {
 }
 
 /** @param console the address of a console, such as https://console.example.org. @param signal ends the wait */
-export async function signInWithBrowser(console: string, ca: string | undefined, signal: AbortSignal): Promise<Connection & { endsMs: number }> {
+export async function signInWithBrowser(
+  console: string,
+  ca: string | undefined,
+  signal: AbortSignal,
+): Promise<Connection & { endsMs: number }> {
   const verifier = randomBytes(32).toString('base64url')
   const { promise: code, resolve, reject } = Promise.withResolvers<string>()
   // The console sends the browser to this port of the same computer.
   const server = http.createServer((request: IncomingMessage, response: ServerResponse) => {
     const found = new URL(request.url ?? '/', 'http://localhost').searchParams.get('code')
-    response.writeHead(found === null ? 404 : 200, { 'content-type': 'text/plain; charset=utf-8', connection: 'close' }).end(found === null ? '' : 'You are signed in to the command line. You can close this page.')
+    response
+      .writeHead(found === null ? 404 : 200, { 'content-type': 'text/plain; charset=utf-8', connection: 'close' })
+      .end(found === null ? '' : 'You are signed in to the command line. You can close this page.')
     if (found !== null) resolve(found)
   })
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
   const timer = setTimeout(() => reject(new FileCommandError('nobody signed in within ten minutes')), WAIT_MS)
-  const query = new URLSearchParams({ port: String((server.address() as AddressInfo).port), challenge: createHash('sha256').update(verifier).digest('base64url') })
-  process.stderr.write(`Open this page in a browser on this computer, and sign in:\n\n  ${console}/command-line?${query.toString()}\n\n`)
+  const query = new URLSearchParams({
+    port: String((server.address() as AddressInfo).port),
+    challenge: createHash('sha256').update(verifier).digest('base64url'),
+  })
+  process.stderr.write(
+    `Open this page in a browser on this computer, and sign in:\n\n  ${console}/command-line?${query.toString()}\n\n`,
+  )
   try {
     signal.throwIfAborted()
     signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true })
-    const { endpoint, region, accessKeyId, secretAccessKey, sessionToken, endsMs } = await exchange(console, { code: await code, verifier }, ca, signal)
+    const { endpoint, region, accessKeyId, secretAccessKey, sessionToken, endsMs } = await exchange(
+      console,
+      { code: await code, verifier },
+      ca,
+      signal,
+    )
     return { endpoint, region, accessKey: accessKeyId, secretKey: secretAccessKey, sessionToken, endsMs }
   } finally {
     clearTimeout(timer)
@@ -50,13 +69,30 @@ export async function signInWithBrowser(console: string, ca: string | undefined,
   }
 }
 
-async function exchange(console: string, body: object, ca: string | undefined, signal: AbortSignal): Promise<Credentials> {
-  const call = (console.startsWith('https:') ? https : http).request(`${console}/api/v1/session/command-line/credentials`, { method: 'POST', signal, headers: { 'content-type': 'application/json', 'x-anvil-console': '1' }, ...(ca === undefined ? {} : { ca }) })
+async function exchange(
+  console: string,
+  body: object,
+  ca: string | undefined,
+  signal: AbortSignal,
+): Promise<Credentials> {
+  const call = (console.startsWith('https:') ? https : http).request(
+    `${console}/api/v1/session/command-line/credentials`,
+    {
+      method: 'POST',
+      signal,
+      headers: { 'content-type': 'application/json', 'x-anvil-console': '1' },
+      ...(ca === undefined ? {} : { ca }),
+    },
+  )
   call.end(JSON.stringify(body))
   const [response] = (await once(call, 'response')) as [IncomingMessage]
   const answer = objectIn(await text(response)) as Partial<Credentials & { message: string }>
   if (response.statusCode === 200 && answer.secretAccessKey !== undefined) return answer as Credentials
-  throw new FileCommandError(answer.message ?? `${console} does not answer as the console does (status ${response.statusCode}): check the address, and the proxy if there is one`, EXIT_REFUSED)
+  throw new FileCommandError(
+    answer.message ??
+      `${console} does not answer as the console does (status ${response.statusCode}): check the address, and the proxy if there is one`,
+    EXIT_REFUSED,
+  )
 }
 
 /** The object in a JSON text. A proxy may answer with something else. */

@@ -24,14 +24,18 @@ export function makeBucket(name: string, { json = false, ...options }: BucketOpt
   })
 }
 
-export function removeBucket(name: string, { force = false, json = false, ...options }: BucketOptions & { force?: boolean }): Promise<void> {
+export function removeBucket(
+  name: string,
+  { force = false, json = false, ...options }: BucketOptions & { force?: boolean },
+): Promise<void> {
   return inSession(options, async ({ client }) => {
     const { bucket } = bucketOf(name)
     if (force) await emptyBucket(client, bucket)
     try {
       await client.text({ method: 'DELETE', bucket })
     } catch (error) {
-      if (error instanceof S3Failure && error.code === 'BucketNotEmpty') throw new FileCommandError(`${bucket} is not empty: --force deletes what is in it, old versions too`)
+      if (error instanceof S3Failure && error.code === 'BucketNotEmpty')
+        throw new FileCommandError(`${bucket} is not empty: --force deletes what is in it, old versions too`)
       throw error
     }
     if (json) printJson({ bucket })
@@ -51,9 +55,16 @@ async function emptyBucket(client: S3Client, bucket: string): Promise<void> {
     const text = await listed(client, { method: 'GET', bucket, query }, 'ListVersionsResult')
     const versions = [...elements(text, 'Version'), ...elements(text, 'DeleteMarker')]
     if (versions.length === 0) return
-    await Promise.all(versions.map((one) => client.text({
-      method: 'DELETE', bucket, key: decodeURIComponent(elementText(one, 'Key')!.replaceAll('+', ' ')), query: { versionId: elementText(one, 'VersionId')! },
-    })))
+    await Promise.all(
+      versions.map((one) =>
+        client.text({
+          method: 'DELETE',
+          bucket,
+          key: decodeURIComponent(elementText(one, 'Key')!.replaceAll('+', ' ')),
+          query: { versionId: elementText(one, 'VersionId')! },
+        }),
+      ),
+    )
   }
 }
 
@@ -65,19 +76,25 @@ interface RemoveOptions extends ConnectionOptions {
   json?: boolean
 }
 
-export function remove(names: string[], { recursive = false, filters = [], dryRun = false, quiet = false, json = false, ...options }: RemoveOptions): Promise<void> {
+export function remove(
+  names: string[],
+  { recursive = false, filters = [], dryRun = false, quiet = false, json = false, ...options }: RemoveOptions,
+): Promise<void> {
   return inSession(options, async ({ client }) => {
     let count = 0
     const all = async (bucket: string, keys: string[]): Promise<void> => {
       if (keys.length === 0) return
       if (!dryRun) await deleteObjects(client, bucket, keys)
       count += keys.length
-      if (!quiet && !json) for (const key of keys) printLine(`${dryRun ? 'would do: ' : ''}delete ${shown(placeText({ kind: 'remote', bucket, key }))}`)
+      if (!quiet && !json)
+        for (const key of keys)
+          printLine(`${dryRun ? 'would do: ' : ''}delete ${shown(placeText({ kind: 'remote', bucket, key }))}`)
     }
     for (const place of names.map(parseRemote)) {
       const { bucket, key } = place
       if (!recursive) {
-        if (key === '' || key.endsWith('/')) throw new FileCommandError(`${shown(placeText(place))} is a folder: -r deletes it`, EXIT_WRONG_USE)
+        if (key === '' || key.endsWith('/'))
+          throw new FileCommandError(`${shown(placeText(place))} is a folder: -r deletes it`, EXIT_WRONG_USE)
         await objectHead(client, place)
         await all(bucket, [key])
         continue
@@ -87,7 +104,10 @@ export function remove(names: string[], { recursive = false, filters = [], dryRu
       for await (const { objects } of objectPages(client, bucket, prefix)) {
         isEmpty &&= objects.length === 0
         const keys = objects.map((object) => object.key)
-        await all(bucket, keys.filter((one) => isWanted(filters, one.slice(prefix.length))))
+        await all(
+          bucket,
+          keys.filter((one) => isWanted(filters, one.slice(prefix.length))),
+        )
       }
       // This is no error, because scripts clean up what may not be there.
       if (isEmpty && !quiet) process.stderr.write(`anvil: ${shown(noObjectsIn(place))}\n`)

@@ -1,4 +1,7 @@
-/** Checksums of whole objects. They show whether an object was damaged on its way. The addon computes CRCs ten times as fast as Node's zlib. */
+/**
+ * Checksums of whole objects. They show whether an object was damaged on its way. The addon computes CRCs ten times as
+ * fast as Node's zlib.
+ */
 import { createHash } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
 import type { CrcAlgorithm } from '../../../shared/checksums.ts'
@@ -46,11 +49,20 @@ const hash = (name: string) => (): Checksum => {
 }
 
 const ALGORITHMS: Record<string, () => Checksum> = {
-  crc32: () => new Crc('crc32'), crc32c: () => new Crc('crc32c'), crc64nvme: () => new Crc('crc64nvme'), sha1: hash('sha1'), sha256: hash('sha256'),
+  crc32: () => new Crc('crc32'),
+  crc32c: () => new Crc('crc32c'),
+  crc64nvme: () => new Crc('crc64nvme'),
+  sha1: hash('sha1'),
+  sha256: hash('sha256'),
 }
 
-/** The checksum that S3 names for the whole object, if there is one that can be computed here. That of several parts (`…-3`) cannot. */
-export function namedChecksum(headers: IncomingHttpHeaders): { algorithm: string; value: string; begin: () => Checksum } | null {
+/**
+ * The checksum that S3 names for the whole object, if there is one that can be computed here. That of several parts
+ * (`…-3`) cannot.
+ */
+export function namedChecksum(
+  headers: IncomingHttpHeaders,
+): { algorithm: string; value: string; begin: () => Checksum } | null {
   for (const [algorithm, begin] of Object.entries(ALGORITHMS)) {
     const value = headers[`x-amz-checksum-${algorithm}`]
     if (typeof value === 'string' && !value.includes('-')) return { algorithm, value, begin }

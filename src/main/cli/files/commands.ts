@@ -1,6 +1,6 @@
 /**
- * The commands for users: names, options and examples. What they do is loaded when one runs, so that every `anvil` command starts
- * quickly.
+ * The commands for users: names, options and examples. What they do is loaded when one runs, so that every `anvil`
+ * command starts quickly.
  */
 import { InvalidArgumentError, Option, type Command } from 'commander'
 import { ageMs } from '../age.ts'
@@ -10,53 +10,118 @@ import type { Filter } from './local-files.ts'
 const examples = (...lines: string[]): string => `\nExamples:\n${lines.map((line) => `  anvil ${line}`).join('\n')}`
 
 /** Options of every command that talks to S3. */
-const connecting = (command: Command): Command => command
-  .option('--profile <name>', 'keys and endpoint of this profile (default: the AWS variables, the profile anvil, or the node of this host)')
-  .option('--endpoint <url>', 'another address than that of the profile')
-  .option('--tls-ca <file>', 'certificates to trust')
+const connecting = (command: Command): Command =>
+  command
+    .option(
+      '--profile <name>',
+      'keys and endpoint of this profile (default: the AWS variables, the profile anvil, or the node of this host)',
+    )
+    .option('--endpoint <url>', 'another address than that of the profile')
+    .option('--tls-ca <file>', 'certificates to trust')
 
 const json = (command: Command): Command => command.option('--json', 'print JSON')
 
 export function addFileCommands(program: Command): void {
   const add = (usage: string, description: string, ...lines: string[]): Command =>
-    json(connecting(program.command(usage).description(description).addHelpText('after', examples(...lines))))
+    json(
+      connecting(
+        program
+          .command(usage)
+          .description(description)
+          .addHelpText('after', examples(...lines)),
+      ),
+    )
 
-  add('login [endpoint]', 'keep an endpoint and its keys, also for the AWS tools; on the host of a node it finds them by itself', 'login', 'login https://s3.example.org --access-key AKIA… --profile work', 'login https://console.example.org --browser')
+  add(
+    'login [endpoint]',
+    'keep an endpoint and its keys, also for the AWS tools; on the host of a node it finds them by itself',
+    'login',
+    'login https://s3.example.org --access-key AKIA… --profile work',
+    'login https://console.example.org --browser',
+  )
     .option('--access-key <key>', 'your access key; the secret key is asked for, or read from AWS_SECRET_ACCESS_KEY')
     .option('--region <name>', 'region of the deployment')
     .option('--browser', 'sign in with a browser; the endpoint is then the address of the console')
     .option('--force', 'replace the keys that the profile has for another store, without a question')
     .action(async (endpoint, options) => (await import('./login.ts')).login(endpoint, options))
-  add('ls [place]', 'list buckets, or the objects in one', 'ls', 'ls anvil://photos/2026/', 'ls -r --json anvil://photos')
+  add(
+    'ls [place]',
+    'list buckets, or the objects in one',
+    'ls',
+    'ls anvil://photos/2026/',
+    'ls -r --json anvil://photos',
+  )
     .option('-r, --recursive', 'also what is in folders')
     .action(async (place, options) => (await import('./show.ts')).list(place, options))
-  copying(add('cp <places...>', 'copy files and objects: the last place is the target, - is standard input or output',
-    'cp README.md anvil://photos/', 'cp -r holiday anvil://photos/holiday', 'cp -r anvil://photos/holiday . --exclude "*" --include "*.jpg"', 'cp - anvil://backups/today.tar < today.tar'), 'cp')
-    .option('-r, --recursive', 'all that is in a folder')
-  copying(add('mv <places...>', 'move files and objects: copy them, and delete what has arrived', 'mv anvil://photos/a.jpg anvil://photos/b.jpg', 'mv -r logs anvil://logs/web1'), 'mv')
-    .option('-r, --recursive', 'all that is in a folder')
-  copying(add('sync <source> <target>', 'copy what is missing, has another size or is newer', 'sync holiday anvil://photos/holiday', 'sync --delete anvil://photos/holiday holiday'), 'sync')
+  copying(
+    add(
+      'cp <places...>',
+      'copy files and objects: the last place is the target, - is standard input or output',
+      'cp README.md anvil://photos/',
+      'cp -r holiday anvil://photos/holiday',
+      'cp -r anvil://photos/holiday . --exclude "*" --include "*.jpg"',
+      'cp - anvil://backups/today.tar < today.tar',
+    ),
+    'cp',
+  ).option('-r, --recursive', 'all that is in a folder')
+  copying(
+    add(
+      'mv <places...>',
+      'move files and objects: copy them, and delete what has arrived',
+      'mv anvil://photos/a.jpg anvil://photos/b.jpg',
+      'mv -r logs anvil://logs/web1',
+    ),
+    'mv',
+  ).option('-r, --recursive', 'all that is in a folder')
+  copying(
+    add(
+      'sync <source> <target>',
+      'copy what is missing, has another size or is newer',
+      'sync holiday anvil://photos/holiday',
+      'sync --delete anvil://photos/holiday holiday',
+    ),
+    'sync',
+  )
     .option('--delete', 'delete what the source does not have')
     .option('--size-only', 'compare sizes alone')
   filtering(add('rm <places...>', 'delete objects', 'rm anvil://photos/a.jpg', 'rm -r anvil://photos/old --dry-run'))
     .option('-r, --recursive', 'all that is in a folder')
     .action(async (places, options) => (await import('./change.ts')).remove(places, options))
-  add('cat <place>', 'print an object', 'cat anvil://photos/README.md')
-    .action(async (place, options) => (await import('./copy.ts')).copy('cp', [place, '-'], { ...options, jobs: 1 }))
-  add('stat <place>', 'size, type, checksums and metadata of an object', 'stat anvil://photos/a.jpg')
-    .action(async (place, options) => (await import('./show.ts')).stat(place, options))
-  add('mb <bucket>', 'make a bucket', 'mb anvil://photos')
-    .action(async (bucket, options) => (await import('./change.ts')).makeBucket(bucket, options))
+  add('cat <place>', 'print an object', 'cat anvil://photos/README.md').action(async (place, options) =>
+    (await import('./copy.ts')).copy('cp', [place, '-'], { ...options, jobs: 1 }),
+  )
+  add('stat <place>', 'size, type, checksums and metadata of an object', 'stat anvil://photos/a.jpg').action(
+    async (place, options) => (await import('./show.ts')).stat(place, options),
+  )
+  add('mb <bucket>', 'make a bucket', 'mb anvil://photos').action(async (bucket, options) =>
+    (await import('./change.ts')).makeBucket(bucket, options),
+  )
   add('rb <bucket>', 'remove a bucket', 'rb anvil://photos', 'rb --force anvil://photos')
     .option('--force', 'with everything in it, old versions too')
     .action(async (bucket, options) => (await import('./change.ts')).removeBucket(bucket, options))
-  add('share <place>', 'print a link that works without keys', 'share anvil://photos/a.jpg --expire 1h', 'share --upload anvil://inbox/from-ann.zip')
-    .addOption(new Option('--expire <time>', 'how long it works, such as 30m, 12h or 7d').argParser(age).default(age('7d'), '7d'))
+  add(
+    'share <place>',
+    'print a link that works without keys',
+    'share anvil://photos/a.jpg --expire 1h',
+    'share --upload anvil://inbox/from-ann.zip',
+  )
+    .addOption(
+      new Option('--expire <time>', 'how long it works, such as 30m, 12h or 7d')
+        .argParser(age)
+        .default(age('7d'), '7d'),
+    )
     .option('--upload', 'a link to upload to, with PUT')
     .action(async (place, options) => (await import('./show.ts')).share(place, options))
-  add('du <place>', 'how much a bucket or folder holds', 'du anvil://photos')
-    .action(async (place, options) => (await import('./show.ts')).usage(place, options))
-  add('find <place>', 'find objects by name, size, age and tags', 'find anvil://photos --name "*.jpg" --larger 10M', 'find anvil://logs --older-than 30d', 'find anvil://photos --tag kind=holiday')
+  add('du <place>', 'how much a bucket or folder holds', 'du anvil://photos').action(async (place, options) =>
+    (await import('./show.ts')).usage(place, options),
+  )
+  add(
+    'find <place>',
+    'find objects by name, size, age and tags',
+    'find anvil://photos --name "*.jpg" --larger 10M',
+    'find anvil://logs --older-than 30d',
+    'find anvil://photos --tag kind=holiday',
+  )
     .option('--name <pattern>', 'objects whose name fits, which is the part of the key after the last slash', wildcard)
     .option('--larger <size>', 'objects with more bytes, such as 500K or 10M', size)
     .option('--smaller <size>', 'objects with fewer bytes', size)
@@ -64,39 +129,67 @@ export function addFileCommands(program: Command): void {
     .option('--newer-than <time>', 'objects that were stored since, such as 12h or 30d', age)
     .option('--tag <name=value>', 'objects with this tag; repeat the option for several tags', tag)
     .action(async (place, options) => (await import('./show.ts')).find(place, options))
-  program.command('completion <shell>')
+  program
+    .command('completion <shell>')
     .description('print the completion of these commands for bash, zsh or fish')
-    .addHelpText('after', '\nExamples:\n  source <(anvil completion bash)\n  source <(anvil completion zsh)\n  anvil completion fish | source')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  source <(anvil completion bash)\n  source <(anvil completion zsh)\n  anvil completion fish | source',
+    )
     .action(async (shell: string) => (await import('./completion.ts')).printCompletion(shell))
 }
 
 /** How many files are copied at the same time. Small ones mostly wait for the disks of the nodes. */
 const JOBS = 64
 
-const copying = (command: Command, mode: Mode): Command => filtering(command)
-  .option('-j, --jobs <number>', 'files at a time', count, JOBS)
-  .option('--content-type <type>', 'the type of all objects (default: by their names)')
-  .action(async (...given: unknown[]) => {
-    const options = given.at(-2) as CopyOptions
-    await (await import('./copy.ts')).copy(mode, given.slice(0, -2).flat() as string[], { ...options, ...(mode === 'sync' ? { recursive: true } : {}) })
-  })
+const copying = (command: Command, mode: Mode): Command =>
+  filtering(command)
+    .option('-j, --jobs <number>', 'files at a time', count, JOBS)
+    .option('--content-type <type>', 'the type of all objects (default: by their names)')
+    .action(async (...given: unknown[]) => {
+      const options = given.at(-2) as CopyOptions
+      await (
+        await import('./copy.ts')
+      ).copy(mode, given.slice(0, -2).flat() as string[], {
+        ...options,
+        ...(mode === 'sync' ? { recursive: true } : {}),
+      })
+    })
 
 /** --include and --exclude add to one list, because their order counts. */
 function filtering(command: Command): Command {
-  const add = (include: boolean) => (text: string, before: Filter[] = []): Filter[] => {
-    const filters = (command.getOptionValue('filters') as Filter[] | undefined) ?? before
-    command.setOptionValue('filters', [...filters, { include, text, pattern: wildcard(text) }])
-    return []
-  }
+  const add =
+    (include: boolean) =>
+    (text: string, before: Filter[] = []): Filter[] => {
+      const filters = (command.getOptionValue('filters') as Filter[] | undefined) ?? before
+      command.setOptionValue('filters', [...filters, { include, text, pattern: wildcard(text) }])
+      return []
+    }
   return command
-    .addOption(new Option('--exclude <pattern>', 'leave out what fits; of several patterns, the last that fits decides').argParser(add(false)))
-    .addOption(new Option('--include <pattern>', 'take what fits, although an --exclude before fits as well').argParser(add(true)))
+    .addOption(
+      new Option(
+        '--exclude <pattern>',
+        'leave out what fits; of several patterns, the last that fits decides',
+      ).argParser(add(false)),
+    )
+    .addOption(
+      new Option('--include <pattern>', 'take what fits, although an --exclude before fits as well').argParser(
+        add(true),
+      ),
+    )
     .option('--dry-run', 'only show what would be done')
     .option('-q, --quiet', 'print only errors')
 }
 
 /** `*` is any text, also with `/`, and `?` one character, as the AWS CLI has them. */
-const wildcard = (text: string): RegExp => new RegExp(`^${text.replace(/[.+^${}()|[\]\\]/g, String.raw`\$&`).replaceAll('*', '.*').replaceAll('?', '.')}$`, 's')
+const wildcard = (text: string): RegExp =>
+  new RegExp(
+    `^${text
+      .replace(/[.+^${}()|[\]\\]/g, String.raw`\$&`)
+      .replaceAll('*', '.*')
+      .replaceAll('?', '.')}$`,
+    's',
+  )
 
 function tag(text: string, before: Record<string, string> = {}): Record<string, string> {
   const [, name, value] = /^([^=]+)=(.*)$/s.exec(text) ?? []

@@ -18,12 +18,19 @@ export async function printCompletion(shell: string): Promise<void> {
 type Words = Map<string, string[]>
 
 function wordsOf(command: Command, path = 'anvil', found: Words = new Map()): Words {
-  found.set(path, [...command.commands.map((one) => one.name()), ...command.options.flatMap(({ long }) => (long ? [long] : [])), '--help'])
+  found.set(path, [
+    ...command.commands.map((one) => one.name()),
+    ...command.options.flatMap(({ long }) => (long ? [long] : [])),
+    '--help',
+  ])
   for (const one of command.commands) wordsOf(one, `${path} ${one.name()}`, found)
   return found
 }
 
-/** The longest command at the start of the line decides what may follow. All other words are files. (`path` and `words` are special in zsh.) */
+/**
+ * The longest command at the start of the line decides what may follow. All other words are files. (`path` and `words`
+ * are special in zsh.)
+ */
 const bash = (words: Words): string => `_anvil() {
   local line=anvil word found current=\${COMP_WORDS[COMP_CWORD]}
   for word in "\${COMP_WORDS[@]:1:$((COMP_CWORD-1))}"; do

@@ -1,6 +1,6 @@
 /**
- * Where the file commands connect. Profiles lie in the credentials file of the AWS tools, which read them too. Without one, the node
- * of this host is taken with the keys of its first app.
+ * Where the file commands connect. Profiles lie in the credentials file of the AWS tools, which read them too. Without
+ * one, the node of this host is taken with the keys of its first app.
  */
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
@@ -20,16 +20,25 @@ export interface ConnectionOptions {
 export const DEFAULT_PROFILE = 'anvil'
 const DEFAULT_REGION = 'us-east-1'
 
-/** In this order: --profile, the AWS variables if they name an endpoint, AWS_PROFILE if it does, the profile `anvil`, the node of this host. */
+/**
+ * In this order: --profile, the AWS variables if they name an endpoint, AWS_PROFILE if it does, the profile `anvil`,
+ * the node of this host.
+ */
 export function connectionOf({ profile, endpoint, tlsCa }: ConnectionOptions): Connection {
   const env = process.env
-  const found = profile === undefined
-    ? environmentConnection(endpoint) ?? savedConnection(env['AWS_PROFILE'], endpoint) ?? savedConnection(DEFAULT_PROFILE, endpoint) ?? localConnection()
-    : savedConnection(profile, endpoint)
+  const found =
+    profile === undefined
+      ? (environmentConnection(endpoint) ??
+        savedConnection(env['AWS_PROFILE'], endpoint) ??
+        savedConnection(DEFAULT_PROFILE, endpoint) ??
+        localConnection())
+      : savedConnection(profile, endpoint)
   if (found === null) {
-    throw new FileCommandError(profile === undefined
-      ? 'no node runs on this host, and there are no keys for another one: `anvil login http://HOST:9000` saves them'
-      : `there is no profile ${profile} with keys and an endpoint: \`anvil login --profile ${profile}\` makes it`)
+    throw new FileCommandError(
+      profile === undefined
+        ? 'no node runs on this host, and there are no keys for another one: `anvil login http://HOST:9000` saves them'
+        : `there is no profile ${profile} with keys and an endpoint: \`anvil login --profile ${profile}\` makes it`,
+    )
   }
   return { ...found, endpoint: endpoint ?? found.endpoint, ca: trusted({ tlsCa }) }
 }
@@ -40,14 +49,23 @@ export function trusted({ tlsCa }: Pick<ConnectionOptions, 'tlsCa'>): string | u
   return file ? readFileSync(file, 'utf8') : undefined
 }
 
-/** Keys in the environment count only if an endpoint is set as well. Otherwise they are for AWS, and must not be sent to Anvil. */
+/**
+ * Keys in the environment count only if an endpoint is set as well. Otherwise they are for AWS, and must not be sent to
+ * Anvil.
+ */
 function environmentConnection(given?: string): Connection | null {
   const env = process.env
   const endpoint = given ?? (env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL'])
   const accessKey = env['AWS_ACCESS_KEY_ID']
   const secretKey = env['AWS_SECRET_ACCESS_KEY']
   if (!endpoint || !accessKey || !secretKey) return null
-  return { endpoint, accessKey, secretKey, region: env['AWS_REGION'] || env['AWS_DEFAULT_REGION'] || DEFAULT_REGION, sessionToken: env['AWS_SESSION_TOKEN'] || undefined }
+  return {
+    endpoint,
+    accessKey,
+    secretKey,
+    region: env['AWS_REGION'] || env['AWS_DEFAULT_REGION'] || DEFAULT_REGION,
+    sessionToken: env['AWS_SESSION_TOKEN'] || undefined,
+  }
 }
 
 /** What the node of this host printed at its first start. */
@@ -67,7 +85,12 @@ export function localConnection(): Connection | null {
 
 function savedConnection(profile: string | undefined, given?: string): Connection | null {
   const values = profile ? savedSettings(profile) : {}
-  const { aws_access_key_id: accessKey, aws_secret_access_key: secretKey, aws_session_token: sessionToken, region = DEFAULT_REGION } = values
+  const {
+    aws_access_key_id: accessKey,
+    aws_secret_access_key: secretKey,
+    aws_session_token: sessionToken,
+    region = DEFAULT_REGION,
+  } = values
   const endpoint = given ?? values['endpoint_url']
   return endpoint && accessKey && secretKey ? { endpoint, region, accessKey, secretKey, sessionToken } : null
 }
@@ -75,9 +98,14 @@ function savedConnection(profile: string | undefined, given?: string): Connectio
 export function saveConnection(profile: string, connection: Connection): void {
   const { endpoint, region, accessKey, secretKey, sessionToken } = connection
   saveSettings(profile, {
-    aws_access_key_id: accessKey, aws_secret_access_key: secretKey, aws_session_token: sessionToken,
-    region, endpoint_url: endpoint,
+    aws_access_key_id: accessKey,
+    aws_secret_access_key: secretKey,
+    aws_session_token: sessionToken,
+    region,
+    endpoint_url: endpoint,
     // The AWS tools would use these instead of the keys, or together with them.
-    aws_security_token: undefined, role_arn: undefined, web_identity_token_file: undefined,
+    aws_security_token: undefined,
+    role_arn: undefined,
+    web_identity_token_file: undefined,
   })
 }

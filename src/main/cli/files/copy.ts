@@ -49,9 +49,11 @@ export function copy(mode: Mode, places: string[], options: CopyOptions): Promis
     let to = parsePlace(places.at(-1)!)
     const sources = places.slice(0, -1).map(parsePlace)
     if (sources.length === 0) throw new FileCommandError('name what to copy, and where to', EXIT_WRONG_USE)
-    if (sources.some(({ kind }) => kind === 'local') && to.kind === 'local') throw new FileCommandError('one side must be anvil://BUCKET/KEY: `cp` copies between local files', EXIT_WRONG_USE)
+    if (sources.some(({ kind }) => kind === 'local') && to.kind === 'local')
+      throw new FileCommandError('one side must be anvil://BUCKET/KEY: `cp` copies between local files', EXIT_WRONG_USE)
     const standard = sources.some(({ kind }) => kind === 'standard') || to.kind === 'standard'
-    if (standard && (sources.length > 1 || mode !== 'cp' || options.recursive === true)) throw new FileCommandError('- stands alone, and only for cp', EXIT_WRONG_USE)
+    if (standard && (sources.length > 1 || mode !== 'cp' || options.recursive === true))
+      throw new FileCommandError('- stands alone, and only for cp', EXIT_WRONG_USE)
     const isSingle = mode === 'cp' && sources.length === 1 && options.recursive !== true
     if (isSingle && to.kind === 'local' && isStandardOutput(to.path)) to = { kind: 'standard' }
     if (to.kind === 'standard') endWithReader()
@@ -79,28 +81,49 @@ class Mover {
     this.#mode = mode
     this.#options = options
     const { client } = session
-    this.#transfer = { client, reader: client.isEncrypted ? null : new ObjectReader(client), pieces: new Slots(PIECES), pieceCount: PIECES, moved: (bytes) => void (this.#bytes += bytes) }
+    this.#transfer = {
+      client,
+      reader: client.isEncrypted ? null : new ObjectReader(client),
+      pieces: new Slots(PIECES),
+      pieceCount: PIECES,
+      moved: (bytes) => void (this.#bytes += bytes),
+    }
   }
 
   async run(sources: Place[], to: Place): Promise<void> {
     const { quiet = false, json = false, dryRun = false } = this.#options
     const began = performance.now()
     if (sources.length > 1) this.#targets = new Set()
-    await withBar(() => ({ done: this.#bytes, whole: this.#whole, files: this.#files }), quiet, async () => {
-      for (const from of sources) {
-        if (from.kind === 'standard') await this.#stream(from, to)
-        else await this.#source(from, to, sources.length > 1)
-      }
-      if (this.#mode === 'sync' && this.#options.delete === true) await this.#deleteOthers(sources[0]!, to)
-    }).finally(() => this.#transfer.reader?.close())
+    await withBar(
+      () => ({ done: this.#bytes, whole: this.#whole, files: this.#files }),
+      quiet,
+      async () => {
+        for (const from of sources) {
+          if (from.kind === 'standard') await this.#stream(from, to)
+          else await this.#source(from, to, sources.length > 1)
+        }
+        if (this.#mode === 'sync' && this.#options.delete === true) await this.#deleteOthers(sources[0]!, to)
+      },
+    ).finally(() => this.#transfer.reader?.close())
     const seconds = (performance.now() - began) / 1000
     // If the object goes to standard output, nothing else may be written there.
-    if (json && to.kind !== 'standard') printJson({ files: this.#files, bytes: this.#bytes, failed: this.#failed, seconds: Number(seconds.toFixed(3)), dryRun })
-    else if (!quiet && !dryRun && process.stderr.isTTY) process.stderr.write(`${this.#files} files, ${formatBytes(this.#bytes)} in ${seconds.toFixed(1)} s, ${formatBytes(this.#bytes / seconds)}/s\n`)
+    if (json && to.kind !== 'standard')
+      printJson({
+        files: this.#files,
+        bytes: this.#bytes,
+        failed: this.#failed,
+        seconds: Number(seconds.toFixed(3)),
+        dryRun,
+      })
+    else if (!quiet && !dryRun && process.stderr.isTTY)
+      process.stderr.write(
+        `${this.#files} files, ${formatBytes(this.#bytes)} in ${seconds.toFixed(1)} s, ${formatBytes(this.#bytes / seconds)}/s\n`,
+      )
   }
 
   async #stream(from: Place, to: Place): Promise<void> {
-    if (to.kind !== 'remote' || to.key === '' || to.key.endsWith('/')) throw new FileCommandError('name the object that standard input becomes: anvil://BUCKET/KEY', EXIT_WRONG_USE)
+    if (to.kind !== 'remote' || to.key === '' || to.key.endsWith('/'))
+      throw new FileCommandError('name the object that standard input becomes: anvil://BUCKET/KEY', EXIT_WRONG_USE)
     if (this.#options.dryRun === true) return this.#say({ from, to })
     await uploadStream(this.#transfer, process.stdin, to, this.#options.contentType)
     this.#files++
@@ -115,7 +138,8 @@ class Mover {
     const { recursive = false } = this.#options
     if (from.kind === 'remote') {
       if (recursive) return this.#all(this.#objectItems(from, to))
-      if (from.key === '' || from.key.endsWith('/')) throw new FileCommandError(`${shown(placeText(from))} is a folder: -r copies it`, EXIT_WRONG_USE)
+      if (from.key === '' || from.key.endsWith('/'))
+        throw new FileCommandError(`${shown(placeText(from))} is a folder: -r copies it`, EXIT_WRONG_USE)
       const head = await objectHead(this.#session.client, from)
       this.#whole = (this.#whole ?? 0) + head.size
       return this.#one({ ...head, to: within(to, from.key.slice(from.key.lastIndexOf('/') + 1), several) })
@@ -126,7 +150,11 @@ class Mover {
       if (!recursive) throw new FileCommandError(`${shown(path)} is a folder: -r copies it`, EXIT_WRONG_USE)
       return this.#folder(path, to as RemotePlace)
     }
-    if (!found.isFile()) throw new FileCommandError(`${shown(path)} is neither a file nor a folder; for a pipe, use - and <`, EXIT_WRONG_USE)
+    if (!found.isFile())
+      throw new FileCommandError(
+        `${shown(path)} is neither a file nor a folder; for a pipe, use - and <`,
+        EXIT_WRONG_USE,
+      )
     this.#whole = (this.#whole ?? 0) + found.size
     const target = within(to, basename(resolve(path)), several)
     return this.#one({ from, to: target, size: found.size, modified: found.mtime, etag: '' })
@@ -139,8 +167,12 @@ class Mover {
     for (const { path, why, isExcluded } of skipped) if (!isExcluded) this.#skip(path, why)
     const changed = files.filter(({ name, size, modified }) => !this.#isSame({ size, modified }, there?.get(name)))
     this.#whole = (this.#whole ?? 0) + changed.reduce((sum, { size }) => sum + size, 0)
-    const items = changed.map(({ path, name, ...file }): Item =>
-      ({ ...file, from: { kind: 'local', path }, to: { ...to, key: prefix + name }, etag: '' }))
+    const items = changed.map(({ path, name, ...file }): Item => ({
+      ...file,
+      from: { kind: 'local', path },
+      to: { ...to, key: prefix + name },
+      etag: '',
+    }))
     if (this.#mode !== 'mv') return this.#all(items)
     // A link may lead to a file of this folder, so it is read before that file is deleted.
     await this.#all(items.filter(({ link }) => link !== null))
@@ -151,11 +183,17 @@ class Mover {
   async *#objectItems(from: RemotePlace, to: Place): AsyncGenerator<Item> {
     const prefix = folderPrefix(from.key)
     if (to.kind === 'remote' && to.bucket === from.bucket && folderPrefix(to.key).startsWith(prefix)) {
-      throw new FileCommandError(`${shown(placeText(to))} lies in ${shown(placeText(from))}: it would be copied into itself`, EXIT_WRONG_USE)
+      throw new FileCommandError(
+        `${shown(placeText(to))} lies in ${shown(placeText(from))}: it would be copied into itself`,
+        EXIT_WRONG_USE,
+      )
     }
     const isInTarget = to.kind === 'remote' && to.bucket === from.bucket && prefix.startsWith(folderPrefix(to.key))
     if (isInTarget && this.#options.delete === true) {
-      throw new FileCommandError(`${shown(placeText(from))} lies in ${shown(placeText(to))}: --delete would delete its own source`, EXIT_WRONG_USE)
+      throw new FileCommandError(
+        `${shown(placeText(from))} lies in ${shown(placeText(to))}: --delete would delete its own source`,
+        EXIT_WRONG_USE,
+      )
     }
     const there = this.#mode === 'sync' && to.kind === 'remote' ? await this.#objectsAt(to) : null
     // A bucket may be empty, but a folder without objects does not exist.
@@ -190,14 +228,18 @@ class Mover {
   async #objectsAt({ bucket, key }: RemotePlace): Promise<Map<string, { size: number; modified: Date }>> {
     const prefix = folderPrefix(key)
     const found = new Map<string, { size: number; modified: Date }>()
-    for await (const object of objectsIn(this.#session.client, bucket, prefix)) found.set(object.key.slice(prefix.length), object)
+    for await (const object of objectsIn(this.#session.client, bucket, prefix))
+      found.set(object.key.slice(prefix.length), object)
     return found
   }
 
   /** As `aws s3 sync` decides: the same size, and not older than the source. S3 counts whole seconds. */
   #isSame(source: { size: number; modified: Date }, target?: { size: number; modified: Date }): boolean {
     if (target === undefined || target.size !== source.size) return false
-    return this.#options.sizeOnly === true || Math.floor(source.modified.getTime() / 1000) <= Math.floor(target.modified.getTime() / 1000)
+    return (
+      this.#options.sizeOnly === true ||
+      Math.floor(source.modified.getTime() / 1000) <= Math.floor(target.modified.getTime() / 1000)
+    )
   }
 
   #isWanted(name: string): boolean {
@@ -215,11 +257,18 @@ class Mover {
     if (signal.aborted) return
     const target = placeText(to)
     if (this.#mode === 'mv' && target === placeText(from)) return this.#skip(target, 'would overwrite itself')
-    if (this.#targets?.has(target) === true) return this.#skip(placeText(from), `would overwrite ${target}, which comes from another source`)
+    if (this.#targets?.has(target) === true)
+      return this.#skip(placeText(from), `would overwrite ${target}, which comes from another source`)
     this.#targets?.add(target)
     if (this.#options.dryRun === true) return this.#say({ from, to })
     try {
-      if (from.kind === 'local') await uploadFile(this.#transfer, { path: from.path, size, modified }, to as RemotePlace, this.#options.contentType)
+      if (from.kind === 'local')
+        await uploadFile(
+          this.#transfer,
+          { path: from.path, size, modified },
+          to as RemotePlace,
+          this.#options.contentType,
+        )
       else if (from.kind === 'remote' && to.kind === 'local') await this.#download({ ...item, from }, to.path)
       else if (from.kind === 'remote' && to.kind === 'remote') await copyObject(client, from, to, size)
       else await printObject(this.#transfer, from as RemotePlace, process.stdout)
@@ -289,14 +338,16 @@ class Mover {
     }
     const { bucket, key } = to as RemotePlace
     const others = [...(await this.#objectsAt(to as RemotePlace)).keys()]
-      .filter((name) => this.#isWanted(name) && !isAtSource(name)).map((name) => folderPrefix(key) + name)
+      .filter((name) => this.#isWanted(name) && !isAtSource(name))
+      .map((name) => folderPrefix(key) + name)
     if (this.#options.dryRun !== true) await deleteObjects(client, bucket, others)
     for (const other of others) this.#say({ from: { kind: 'remote', bucket, key: other } })
   }
 
   #say({ from, to }: { from: Place; to?: Place }): void {
     if (this.#options.quiet === true || this.#options.json === true) return
-    const text = to === undefined ? `delete ${shown(placeText(from))}` : `${shown(placeText(from))} -> ${shown(placeText(to))}`
+    const text =
+      to === undefined ? `delete ${shown(placeText(from))}` : `${shown(placeText(from))} -> ${shown(placeText(to))}`
     printLine(this.#options.dryRun === true ? `would do: ${text}` : text)
   }
 }
@@ -304,8 +355,10 @@ class Mover {
 /** In a folder, a file keeps its name. */
 function within(to: Place, name: string, several: boolean): Place {
   if (to.kind === 'standard') return to
-  if (to.kind === 'remote') return several || to.key === '' || to.key.endsWith('/') ? { ...to, key: folderPrefix(to.key) + name } : to
-  const isFolder = several || to.path.endsWith('/') || statSync(to.path, { throwIfNoEntry: false })?.isDirectory() === true
+  if (to.kind === 'remote')
+    return several || to.key === '' || to.key.endsWith('/') ? { ...to, key: folderPrefix(to.key) + name } : to
+  const isFolder =
+    several || to.path.endsWith('/') || statSync(to.path, { throwIfNoEntry: false })?.isDirectory() === true
   if (!isFolder) return to
   if (!isFileName(name)) throw new FileCommandError(`no file can have the name ${name}: name the file to write`)
   return { ...to, path: join(to.path, name) }

@@ -1,11 +1,22 @@
 /**
- * Objects to files. The bytes go to a file beside the final one, which gets its name when everything has arrived and its checksum is
- * right. A large object comes in pieces, several at once; after a cut, the pieces that arrived are kept.
+ * Objects to files. The bytes go to a file beside the final one, which gets its name when everything has arrived and
+ * its checksum is right. A large object comes in pieces, several at once; after a cut, the pieces that arrived are
+ * kept.
  */
 import { createHash } from 'node:crypto'
 import {
-  closeSync, createReadStream, fstatSync, fsync, ftruncateSync, futimesSync, mkdirSync, openSync, readSync, renameSync,
-  rmSync, writeSync,
+  closeSync,
+  createReadStream,
+  fstatSync,
+  fsync,
+  ftruncateSync,
+  futimesSync,
+  mkdirSync,
+  openSync,
+  readSync,
+  renameSync,
+  rmSync,
+  writeSync,
 } from 'node:fs'
 import type { IncomingHttpHeaders } from 'node:http'
 import { dirname, join } from 'node:path'
@@ -32,7 +43,10 @@ export interface DownloadSource {
   modified: Date
 }
 
-export async function objectHead(client: S3Client, from: RemotePlace): Promise<DownloadSource & { headers: IncomingHttpHeaders }> {
+export async function objectHead(
+  client: S3Client,
+  from: RemotePlace,
+): Promise<DownloadSource & { headers: IncomingHttpHeaders }> {
   const { headers } = await client.text({ method: 'HEAD', bucket: from.bucket, key: from.key, headers: WITH_CHECKSUM })
   const modified = headers['last-modified'] === undefined ? new Date(0) : answeredDate(headers['last-modified'])
   return { from, size: Number(headers['content-length']), etag: headers.etag ?? '', modified, headers }
@@ -40,11 +54,26 @@ export async function objectHead(client: S3Client, from: RemotePlace): Promise<D
 
 /** @param isDurable whether the file must be on the disk at the end, because the object will be deleted */
 export async function downloadFile(
-  transfer: Transfer, source: DownloadSource, { path, present }: Target, isDurable: boolean,
+  transfer: Transfer,
+  source: DownloadSource,
+  { path, present }: Target,
+  isDurable: boolean,
 ): Promise<void> {
   const { from, etag, size, modified } = source
   const folder = dirname(path)
-  const name = createHash('sha256').update(JSON.stringify([transfer.client.connection.endpoint, from.bucket, from.key, etag, path, size > PIECE_BYTES ? 0 : process.pid])).digest('hex').slice(0, 24)
+  const name = createHash('sha256')
+    .update(
+      JSON.stringify([
+        transfer.client.connection.endpoint,
+        from.bucket,
+        from.key,
+        etag,
+        path,
+        size > PIECE_BYTES ? 0 : process.pid,
+      ]),
+    )
+    .digest('hex')
+    .slice(0, 24)
   const partial = join(folder, `.anvil-${name}.part`)
   const file = openPartial(partial, folder)
   let keep = false
@@ -63,7 +92,8 @@ export async function downloadFile(
     if (isDurable) syncFolder(folder)
   } catch (error) {
     // Keep what has arrived of a large object for the next attempt, unless it is wrong or the disk is full.
-    if (!keep || error instanceof FileCommandError || (error as NodeJS.ErrnoException).code === 'ENOSPC') rmSync(partial, { force: true })
+    if (!keep || error instanceof FileCommandError || (error as NodeJS.ErrnoException).code === 'ENOSPC')
+      rmSync(partial, { force: true })
     throw error
   } finally {
     closeSync(file)
@@ -81,8 +111,16 @@ function openPartial(partial: string, folder: string): number {
   }
 }
 
-/** Passes the body to the function that `begin` returns. Each attempt calls `begin` again. @param bytes the expected length of the body */
-async function read({ client, reader }: Transfer, request: S3Request, bytes: number, begin: () => (chunk: Uint8Array, headers: IncomingHttpHeaders) => void): Promise<void> {
+/**
+ * Passes the body to the function that `begin` returns. Each attempt calls `begin` again.
+ * @param bytes the expected length of the body
+ */
+async function read(
+  { client, reader }: Transfer,
+  request: S3Request,
+  bytes: number,
+  begin: () => (chunk: Uint8Array, headers: IncomingHttpHeaders) => void,
+): Promise<void> {
   await client.retrying(async () => {
     try {
       if (reader !== null) return await reader.read(request, bytes, begin())
@@ -116,10 +154,12 @@ async function downloadWhole(transfer: Transfer, { from, size }: DownloadSource,
   transfer.moved(at)
 }
 
-const damaged = (from: RemotePlace): FileCommandError => new FileCommandError(`${placeText(from)} has arrived damaged: its checksum differs`)
+const damaged = (from: RemotePlace): FileCommandError =>
+  new FileCommandError(`${placeText(from)} has arrived damaged: its checksum differs`)
 
 /** Some proxies ignore the range, and send the whole object. */
-const wrongRange = (from: RemotePlace): FileCommandError => new FileCommandError(`${placeText(from)} cannot be copied: the server does not send the range that was asked for`)
+const wrongRange = (from: RemotePlace): FileCommandError =>
+  new FileCommandError(`${placeText(from)} cannot be copied: the server does not send the range that was asked for`)
 
 /** After the bytes of the object, the file has a record for each piece that is complete: 1 and its CRC. */
 const RECORD_BYTES = 8
@@ -133,36 +173,52 @@ async function downloadPieces(transfer: Transfer, { from, size, etag }: Download
   const bytesOf = (index: number): number => Math.min(PIECE_BYTES, size - index * PIECE_BYTES)
   const record = Buffer.alloc(RECORD_BYTES)
   const isResumed = fstatSync(file).size > size
-  await forEachOf(Array(count).keys(), pieceCount, (index) => pieces.run(async () => {
-    const begin = index * PIECE_BYTES
-    const bytes = bytesOf(index)
-    if (isResumed && readSync(file, record, 0, RECORD_BYTES, size + index * RECORD_BYTES) === RECORD_BYTES && record.readUInt32BE(0) === 1) {
-      const crc = Buffer.from(record.subarray(4))
-      if (crcOfFile(file, begin, bytes).equals(crc)) {
-        crcs[index] = crc
-        return moved(bytes)
+  await forEachOf(Array(count).keys(), pieceCount, (index) =>
+    pieces.run(async () => {
+      const begin = index * PIECE_BYTES
+      const bytes = bytesOf(index)
+      if (
+        isResumed &&
+        readSync(file, record, 0, RECORD_BYTES, size + index * RECORD_BYTES) === RECORD_BYTES &&
+        record.readUInt32BE(0) === 1
+      ) {
+        const crc = Buffer.from(record.subarray(4))
+        if (crcOfFile(file, begin, bytes).equals(crc)) {
+          crcs[index] = crc
+          return moved(bytes)
+        }
       }
-    }
-    const end = begin + bytes
-    let at = begin
-    let crc = new Crc('crc32')
-    await read(transfer, { method: 'GET', bucket: from.bucket, key: from.key, headers: { range: `bytes=${begin}-${end - 1}`, 'if-match': etag } }, bytes, () => {
-      at = begin
-      crc = new Crc('crc32')
-      return (chunk) => {
-        if (at + chunk.length > end) throw wrongRange(from)
-        crc.update(chunk)
-        writeAll(file, chunk, at)
-        at += chunk.length
-      }
-    })
-    if (at < end) throw wrongRange(from)
-    crcs[index] = crc.crc
-    record.writeUInt32BE(1, 0)
-    crc.crc.copy(record, 4)
-    writeAll(file, record, size + index * RECORD_BYTES)
-    moved(bytes)
-  }))
+      const end = begin + bytes
+      let at = begin
+      let crc = new Crc('crc32')
+      await read(
+        transfer,
+        {
+          method: 'GET',
+          bucket: from.bucket,
+          key: from.key,
+          headers: { range: `bytes=${begin}-${end - 1}`, 'if-match': etag },
+        },
+        bytes,
+        () => {
+          at = begin
+          crc = new Crc('crc32')
+          return (chunk) => {
+            if (at + chunk.length > end) throw wrongRange(from)
+            crc.update(chunk)
+            writeAll(file, chunk, at)
+            at += chunk.length
+          }
+        },
+      )
+      if (at < end) throw wrongRange(from)
+      crcs[index] = crc.crc
+      record.writeUInt32BE(1, 0)
+      crc.crc.copy(record, 4)
+      writeAll(file, record, size + index * RECORD_BYTES)
+      moved(bytes)
+    }),
+  )
   ftruncateSync(file, size)
   if (named === null) return
   const whole = named.begin()
@@ -176,26 +232,37 @@ function crcOfFile(file: number, begin: number, bytes: number): Buffer {
   return crc32(buffer.subarray(0, readSync(file, buffer, 0, bytes, begin)))
 }
 
-async function checksumOfFile(file: number, checksum: ReturnType<NonNullable<ReturnType<typeof namedChecksum>>['begin']>): Promise<string> {
-  for await (const chunk of createReadStream('', { fd: file, start: 0, autoClose: false, highWaterMark: 2 ** 20 })) checksum.update(chunk as Buffer)
+async function checksumOfFile(
+  file: number,
+  checksum: ReturnType<NonNullable<ReturnType<typeof namedChecksum>>['begin']>,
+): Promise<string> {
+  for await (const chunk of createReadStream('', { fd: file, start: 0, autoClose: false, highWaterMark: 2 ** 20 }))
+    checksum.update(chunk as Buffer)
   return checksum.value()
 }
 
 function writeAll(file: number, bytes: Uint8Array, position: number): void {
-  for (let at = 0; at < bytes.length; ) at += writeSync(file, bytes, at, bytes.length - at, position + at)
+  for (let at = 0; at < bytes.length;) at += writeSync(file, bytes, at, bytes.length - at, position + at)
 }
 
 /** To standard output, a pipe or a device. That cannot be taken back, so a wrong checksum shows in the exit code. */
 export async function printObject({ client, moved }: Transfer, from: RemotePlace, output: Writable): Promise<void> {
-  const { headers, body } = await client.retrying(() => client.send({ method: 'GET', bucket: from.bucket, key: from.key, headers: WITH_CHECKSUM }))
+  const { headers, body } = await client.retrying(() =>
+    client.send({ method: 'GET', bucket: from.bucket, key: from.key, headers: WITH_CHECKSUM }),
+  )
   const named = namedChecksum(headers)
   const checksum = named?.begin()
-  await pipeline(body, async function* (chunks: AsyncIterable<Buffer>) {
-    for await (const chunk of chunks) {
-      checksum?.update(chunk)
-      moved(chunk.length)
-      yield chunk
-    }
-  }, output, { end: false })
+  await pipeline(
+    body,
+    async function* (chunks: AsyncIterable<Buffer>) {
+      for await (const chunk of chunks) {
+        checksum?.update(chunk)
+        moved(chunk.length)
+        yield chunk
+      }
+    },
+    output,
+    { end: false },
+  )
   if (checksum !== undefined && checksum.value() !== named!.value) throw damaged(from)
 }

@@ -28,21 +28,30 @@ export async function login(endpoint: string | undefined, options: LoginOptions)
     }
     requireEditable()
     if (browser) {
-      if (endpoint === undefined || !ADDRESS.test(endpoint)) throw new FileCommandError('name the address of the console, such as https://HOST:9001', EXIT_WRONG_USE)
-      const made = await (await import('./browser-login.ts')).signInWithBrowser(endpoint.replace(/\/$/, ''), trusted({ tlsCa }), signal)
+      if (endpoint === undefined || !ADDRESS.test(endpoint))
+        throw new FileCommandError('name the address of the console, such as https://HOST:9001', EXIT_WRONG_USE)
+      const made = await (
+        await import('./browser-login.ts')
+      ).signInWithBrowser(endpoint.replace(/\/$/, ''), trusted({ tlsCa }), signal)
       return { ...made, endpoint: s3 ?? made.endpoint }
     }
     const local = localConnection()
     if (endpoint === undefined && accessKey === undefined) {
-      if (local === null) throw new FileCommandError('no node runs on this host: name one, such as `anvil login http://HOST:9000`', EXIT_WRONG_USE)
+      if (local === null)
+        throw new FileCommandError(
+          'no node runs on this host: name one, such as `anvil login http://HOST:9000`',
+          EXIT_WRONG_USE,
+        )
       return local
     }
     const address = endpoint ?? local?.endpoint
-    if (address === undefined || !ADDRESS.test(address)) throw new FileCommandError('name the address of a node, such as http://HOST:9000', EXIT_WRONG_USE)
+    if (address === undefined || !ADDRESS.test(address))
+      throw new FileCommandError('name the address of a node, such as http://HOST:9000', EXIT_WRONG_USE)
     return {
-      endpoint: address.replace(/\/$/, ''), region: region ?? local?.region ?? 'us-east-1',
-      accessKey: accessKey ?? process.env['AWS_ACCESS_KEY_ID'] ?? await answer('access key: ', false),
-      secretKey: process.env['AWS_SECRET_ACCESS_KEY'] ?? await answer('secret key: ', true),
+      endpoint: address.replace(/\/$/, ''),
+      region: region ?? local?.region ?? 'us-east-1',
+      accessKey: accessKey ?? process.env['AWS_ACCESS_KEY_ID'] ?? (await answer('access key: ', false)),
+      secretKey: process.env['AWS_SECRET_ACCESS_KEY'] ?? (await answer('secret key: ', true)),
     }
   }
   await inSession({ tlsCa, connection: async (signal) => (connection = await wanted(signal)) }, async ({ client }) => {
@@ -51,8 +60,11 @@ export async function login(endpoint: string | undefined, options: LoginOptions)
     saveConnection(profile, connection!)
     const file = credentialsFile()
     if (json) return printJson({ profile, file, endpoint: connection!.endpoint, accessKey: connection!.accessKey })
-    printLine(`${connection!.endpoint} with the access key ${connection!.accessKey} is the profile ${profile} in ${file}`)
-    if (connection!.endsMs !== undefined) printLine(`You must sign in again after ${new Date(connection!.endsMs).toLocaleString('en-GB')}`)
+    printLine(
+      `${connection!.endpoint} with the access key ${connection!.accessKey} is the profile ${profile} in ${file}`,
+    )
+    if (connection!.endsMs !== undefined)
+      printLine(`You must sign in again after ${new Date(connection!.endsMs).toLocaleString('en-GB')}`)
     printLine(`The AWS tools read it too: aws --profile ${profile} s3 ls`)
   })
 }

@@ -1,6 +1,7 @@
 /**
- * Reads objects, or ranges of them, over its own connections. It does not support TLS. Each connection has one buffer. Node's http makes a new
- * buffer for each 64 KiB, and takes three times the CPU. Several threads would be no faster, because they wait for each other to write to the file.
+ * Reads objects, or ranges of them, over its own connections. It does not support TLS. Each connection has one buffer.
+ * Node's http makes a new buffer for each 64 KiB, and takes three times the CPU. Several threads would be no faster,
+ * because they wait for each other to write to the file.
  */
 import type { IncomingHttpHeaders } from 'node:http'
 import net from 'node:net'
@@ -34,7 +35,10 @@ export class ObjectReader {
     client.signal?.addEventListener('abort', () => this.close(), { once: true })
   }
 
-  /** Hands over the body of the answer. The chunks are valid only during the call. @throws UnexpectedAnswer if the body has another length */
+  /**
+   * Hands over the body of the answer. The chunks are valid only during the call.
+   * @throws UnexpectedAnswer if the body has another length
+   */
   async read(request: S3Request, bytes: number, take: ExpectedAnswer['take']): Promise<void> {
     const head = this.#client.head(request)
     let wire = this.#idle.pop()
@@ -65,10 +69,17 @@ class Wire {
 
   constructor(address: { host: string; port: number }, closed: () => void) {
     const buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES)
-    this.#socket = net.connect({ ...address, noDelay: true, onread: { buffer, callback: (bytes) => {
-      this.#arrived(buffer.subarray(0, bytes))
-      return true
-    } } })
+    this.#socket = net.connect({
+      ...address,
+      noDelay: true,
+      onread: {
+        buffer,
+        callback: (bytes) => {
+          this.#arrived(buffer.subarray(0, bytes))
+          return true
+        },
+      },
+    })
     this.#socket.setTimeout(SILENT_MS, () => this.#socket.destroy(new Error(`no answer for ${SILENT_MS / 1000} s`)))
     this.#socket.on('error', (error) => this.#reading?.reject(error))
     this.#socket.on('close', () => {
@@ -125,13 +136,18 @@ class Wire {
     }
     this.#head = null
     const [first = '', ...lines] = text.slice(0, end).split('\r\n')
-    this.#headers = Object.fromEntries(lines.map((line) => [line.slice(0, line.indexOf(':')).toLowerCase(), line.slice(line.indexOf(':') + 1).trim()]))
-    if (!first.startsWith(`HTTP/1.1 ${status} `) || Number(this.#headers['content-length']) !== bytes) throw new UnexpectedAnswer()
+    this.#headers = Object.fromEntries(
+      lines.map((line) => [line.slice(0, line.indexOf(':')).toLowerCase(), line.slice(line.indexOf(':') + 1).trim()]),
+    )
+    if (!first.startsWith(`HTTP/1.1 ${status} `) || Number(this.#headers['content-length']) !== bytes)
+      throw new UnexpectedAnswer()
     return chunk.subarray(end + HEAD_END.length - before)
   }
 }
 
-/** The answer has another status or length than expected. If `S3Client` repeats the request, it gives the proper error. */
+/**
+ * The answer has another status or length than expected. If `S3Client` repeats the request, it gives the proper error.
+ */
 export class UnexpectedAnswer extends Error {
   override readonly name = 'UnexpectedAnswer'
 }

@@ -12,23 +12,48 @@ import { abortUpload, createUpload } from './upload.ts'
 const MAX_COPY_BYTES = 5 * GIB
 
 export async function copyObject(client: S3Client, from: RemotePlace, to: RemotePlace, size: number): Promise<void> {
-  if (from.bucket === to.bucket && from.key === to.key) throw new FileCommandError('source and target are the same object', EXIT_WRONG_USE)
+  if (from.bucket === to.bucket && from.key === to.key)
+    throw new FileCommandError('source and target are the same object', EXIT_WRONG_USE)
   const source = { 'x-amz-copy-source': `/${from.bucket}/${uriEncodePath(from.key)}` }
   const { bucket, key } = to
-  if (size <= MAX_COPY_BYTES) return void await client.text({ method: 'PUT', bucket, key, headers: source })
+  if (size <= MAX_COPY_BYTES) return void (await client.text({ method: 'PUT', bucket, key, headers: source }))
   const { headers } = await client.text({ method: 'HEAD', bucket: from.bucket, key: from.key })
-  const kept = Object.entries(headers).filter(([name]) => name.startsWith('x-amz-meta-') || ['cache-control', 'content-disposition', 'content-encoding', 'content-language'].includes(name))
-  const uploadId = await createUpload(client, to, headers['content-type'] ?? 'application/octet-stream', Object.fromEntries(kept) as Record<string, string>)
+  const kept = Object.entries(headers).filter(
+    ([name]) =>
+      name.startsWith('x-amz-meta-') ||
+      ['cache-control', 'content-disposition', 'content-encoding', 'content-language'].includes(name),
+  )
+  const uploadId = await createUpload(
+    client,
+    to,
+    headers['content-type'] ?? 'application/octet-stream',
+    Object.fromEntries(kept) as Record<string, string>,
+  )
   try {
     const parts: string[] = []
     for (let begin = 0; begin < size; begin += MAX_COPY_BYTES) {
       const { text } = await client.text({
-        method: 'PUT', bucket, key, query: { partNumber: String(parts.length + 1), uploadId },
-        headers: { ...source, 'x-amz-copy-source-range': `bytes=${begin}-${Math.min(size, begin + MAX_COPY_BYTES) - 1}`, 'x-amz-copy-source-if-match': headers.etag! },
+        method: 'PUT',
+        bucket,
+        key,
+        query: { partNumber: String(parts.length + 1), uploadId },
+        headers: {
+          ...source,
+          'x-amz-copy-source-range': `bytes=${begin}-${Math.min(size, begin + MAX_COPY_BYTES) - 1}`,
+          'x-amz-copy-source-if-match': headers.etag!,
+        },
       })
-      parts.push(`<Part><PartNumber>${parts.length + 1}</PartNumber>${element('ETag', elementText(text, 'ETag'))}</Part>`)
+      parts.push(
+        `<Part><PartNumber>${parts.length + 1}</PartNumber>${element('ETag', elementText(text, 'ETag'))}</Part>`,
+      )
     }
-    await client.text({ method: 'POST', bucket, key, query: { uploadId }, body: `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>` })
+    await client.text({
+      method: 'POST',
+      bucket,
+      key,
+      query: { uploadId },
+      body: `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`,
+    })
   } catch (error) {
     await abortUpload(client, to, uploadId)
     throw error
@@ -39,11 +64,25 @@ const MAX_DELETED = 1000
 
 /** Keys that do not exist count as deleted. @throws S3Failure of the first that could not be */
 export async function deleteObjects(client: S3Client, bucket: string, keys: readonly string[]): Promise<void> {
-  if (keys.length === 1) return void await client.text({ method: 'DELETE', bucket, key: keys[0]! })
+  if (keys.length === 1) return void (await client.text({ method: 'DELETE', bucket, key: keys[0]! }))
   for (let at = 0; at < keys.length; at += MAX_DELETED) {
-    const body = `<Delete><Quiet>true</Quiet>${keys.slice(at, at + MAX_DELETED).map((key) => `<Object><Key>${escapeText(key)}</Key></Object>`).join('')}</Delete>`
-    const { text } = await client.text({ method: 'POST', bucket, query: { delete: '' }, body, headers: { 'x-amz-checksum-crc32': crc32(Buffer.from(body)).toString('base64') } })
+    const body = `<Delete><Quiet>true</Quiet>${keys
+      .slice(at, at + MAX_DELETED)
+      .map((key) => `<Object><Key>${escapeText(key)}</Key></Object>`)
+      .join('')}</Delete>`
+    const { text } = await client.text({
+      method: 'POST',
+      bucket,
+      query: { delete: '' },
+      body,
+      headers: { 'x-amz-checksum-crc32': crc32(Buffer.from(body)).toString('base64') },
+    })
     const [failed] = elements(text, 'Error')
-    if (failed !== undefined) throw new S3Failure(403, elementText(failed, 'Code') ?? '', `${elementText(failed, 'Key')}: ${elementText(failed, 'Message')}`)
+    if (failed !== undefined)
+      throw new S3Failure(
+        403,
+        elementText(failed, 'Code') ?? '',
+        `${elementText(failed, 'Key')}: ${elementText(failed, 'Message')}`,
+      )
   }
 }

@@ -28,24 +28,38 @@ const MISDIRECTED = 421
 export function explained(error: unknown, endpoint: string): { text: string; exitCode: number } | null {
   if (error instanceof FileCommandError) return { text: error.message, exitCode: error.exitCode }
   if (error instanceof S3Failure && error.status === MISDIRECTED) return explained(notS3(endpoint), endpoint)
-  if (error instanceof S3Failure) return { text: failureText(error), exitCode: error.status === 404 ? EXIT_NOT_FOUND : error.status === 403 ? EXIT_REFUSED : EXIT_FAILED }
+  if (error instanceof S3Failure)
+    return {
+      text: failureText(error),
+      exitCode: error.status === 404 ? EXIT_NOT_FOUND : error.status === 403 ? EXIT_REFUSED : EXIT_FAILED,
+    }
   if (error instanceof AdminError) return { text: error.message, exitCode: EXIT_FAILED }
   if (!(error instanceof Error)) return null
   const code = 'code' in error ? String(error.code) : ''
   if (code === 'ENOSPC') return { text: `the disk is full: ${error.message}`, exitCode: EXIT_FAILED }
-  if ('path' in error || ('syscall' in error && !('address' in error) && !('hostname' in error) && !/^ECONN|^EPIPE/.test(code))) return { text: error.message, exitCode: code === 'ENOENT' ? EXIT_NOT_FOUND : EXIT_FAILED }
-  if (code !== '' || /socket hang up|no answer for|aborted/.test(error.message)) return { text: `${endpoint} does not answer: ${error.message || code}`, exitCode: EXIT_FAILED }
+  if (
+    'path' in error ||
+    ('syscall' in error && !('address' in error) && !('hostname' in error) && !/^ECONN|^EPIPE/.test(code))
+  )
+    return { text: error.message, exitCode: code === 'ENOENT' ? EXIT_NOT_FOUND : EXIT_FAILED }
+  if (code !== '' || /socket hang up|no answer for|aborted/.test(error.message))
+    return { text: `${endpoint} does not answer: ${error.message || code}`, exitCode: EXIT_FAILED }
   return null
 }
 
 function failureText({ code, message, status }: S3Failure): string {
   switch (code) {
     case 'InvalidAccessKeyId':
-    case 'SignatureDoesNotMatch': return `the keys are wrong (${code}): \`anvil login\` sets them`
-    case 'AccessDenied': return 'access denied: these keys may not do this'
-    case 'NoSuchBucket': return 'there is no such bucket: `anvil ls` shows all, `anvil mb` makes one'
+    case 'SignatureDoesNotMatch':
+      return `the keys are wrong (${code}): \`anvil login\` sets them`
+    case 'AccessDenied':
+      return 'access denied: these keys may not do this'
+    case 'NoSuchBucket':
+      return 'there is no such bucket: `anvil ls` shows all, `anvil mb` makes one'
     case 'NoSuchKey':
-    case 'NotFound': return 'there is no such object'
-    default: return `${message} (${code}, status ${status})`
+    case 'NotFound':
+      return 'there is no such object'
+    default:
+      return `${message} (${code}, status ${status})`
   }
 }

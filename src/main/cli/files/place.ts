@@ -1,4 +1,7 @@
-/** What users name: objects as `anvil://bucket/key` (or s3://), everything else is a path, and `-` is standard input or output. */
+/**
+ * What users name: objects as `anvil://bucket/key` (or s3://), everything else is a path, and `-` is standard input or
+ * output.
+ */
 import { FileCommandError, EXIT_WRONG_USE } from './outcome.ts'
 
 export interface RemotePlace {
@@ -16,27 +19,36 @@ export function parsePlace(text: string): Place {
   if (address === undefined) return { kind: 'local', path: text }
   const slash = address.indexOf('/')
   const bucket = slash < 0 ? address : address.slice(0, slash)
-  if (!/^[A-Za-z0-9][A-Za-z0-9._-]{2,62}$/.test(bucket)) throw new FileCommandError(`${shown(text)} must be anvil://BUCKET/KEY, and a bucket has 3 to 63 letters, digits, dots and dashes`, EXIT_WRONG_USE)
+  if (!/^[A-Za-z0-9][A-Za-z0-9._-]{2,62}$/.test(bucket))
+    throw new FileCommandError(
+      `${shown(text)} must be anvil://BUCKET/KEY, and a bucket has 3 to 63 letters, digits, dots and dashes`,
+      EXIT_WRONG_USE,
+    )
   return { kind: 'remote', bucket, key: slash < 0 ? '' : address.slice(slash + 1) }
 }
 
 export function parseRemote(text: string): RemotePlace {
   const place = parsePlace(text)
-  if (place.kind !== 'remote') throw new FileCommandError(`${shown(text)} must be anvil://BUCKET or anvil://BUCKET/KEY`, EXIT_WRONG_USE)
+  if (place.kind !== 'remote')
+    throw new FileCommandError(`${shown(text)} must be anvil://BUCKET or anvil://BUCKET/KEY`, EXIT_WRONG_USE)
   return place
 }
 
 export function placeText(place: Place): string {
   switch (place.kind) {
-    case 'remote': return `anvil://${place.bucket}/${place.key}`
-    case 'local': return place.path
-    case 'standard': return '-'
+    case 'remote':
+      return `anvil://${place.bucket}/${place.key}`
+    case 'local':
+      return place.path
+    case 'standard':
+      return '-'
   }
 }
 
 /** For a terminal: names may hold line feeds and control sequences. */
 // oxlint-disable-next-line no-control-regex
-export const shown = (name: string): string => name.replace(/[\0-\x1f\x7f-\x9f]/g, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`)
+export const shown = (name: string): string =>
+  name.replace(/[\0-\x1f\x7f-\x9f]/g, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`)
 
 /** The prefix of what lies in a folder: `photos` is `photos/`. */
 export const folderPrefix = (key: string): string => (key === '' || key.endsWith('/') ? key : `${key}/`)

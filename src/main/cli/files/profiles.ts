@@ -19,8 +19,12 @@ export const savedSettings = (profile: string): Settings => settingsIn(credentia
 export const configuredSettings = (profile: string): Settings =>
   settingsIn(configFile(), profile === 'default' ? profile : `profile ${profile}`)
 
-const settingsIn = (file: string, wanted: string): Settings => Object.fromEntries(linesOf(readPrivateFile(file) ?? '')
-  .flatMap(({ section, name, value }) => (section === wanted && name !== undefined ? [[name, value]] : [])))
+const settingsIn = (file: string, wanted: string): Settings =>
+  Object.fromEntries(
+    linesOf(readPrivateFile(file) ?? '').flatMap(({ section, name, value }) =>
+      section === wanted && name !== undefined ? [[name, value]] : [],
+    ),
+  )
 
 /** @throws FileCommandError if the credentials file would not survive a change */
 export function requireEditable(): void {
@@ -45,9 +49,10 @@ function withSettings(text: string, profile: string, settings: Settings): string
   const lines = linesOf(text === '' || text.endsWith('\n') ? text : text + lineEnd)
   const unwritten = new Map(Object.entries(settings).filter(([, value]) => value !== undefined))
   const written = (name: string, indent: string): string =>
-    (unwritten.delete(name) ? `${indent}${name} = ${settings[name]}${lineEnd}` : '')
+    unwritten.delete(name) ? `${indent}${name} = ${settings[name]}${lineEnd}` : ''
   const texts = lines.map(({ text: line, section, name, indent }) =>
-    (section === profile && name !== undefined && Object.hasOwn(settings, name) ? written(name, indent) : line))
+    section === profile && name !== undefined && Object.hasOwn(settings, name) ? written(name, indent) : line,
+  )
   // Comments at the end of a section are about the next one.
   const last = lines.findLastIndex(({ section, isComment }) => section === profile && !isComment)
   const indent = lines.findLast(({ section, name }) => section === profile && name !== undefined)?.indent ?? ''

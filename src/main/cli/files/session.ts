@@ -17,7 +17,10 @@ export interface Session {
 const INTERRUPTED = 130
 
 /** @param options `connection`: makes a connection that is not saved yet. Its signal is aborted with Ctrl-C */
-export async function inSession(options: ConnectionOptions & { connection?: (signal: AbortSignal) => Promise<Connection> }, work: (session: Session) => Promise<void>): Promise<void> {
+export async function inSession(
+  options: ConnectionOptions & { connection?: (signal: AbortSignal) => Promise<Connection> },
+  work: (session: Session) => Promise<void>,
+): Promise<void> {
   const stopping = new AbortController()
   const stopListening = onStopSignal({ stop: () => stopping.abort() })
   let endpoint = options.endpoint ?? ''
@@ -31,7 +34,10 @@ export async function inSession(options: ConnectionOptions & { connection?: (sig
     process.exitCode = process.exitCode === undefined || process.exitCode === why.exitCode ? why.exitCode : EXIT_FAILED
   }
   try {
-    const connection = options.connection === undefined ? connectionOf(options) : { ...await options.connection(stopping.signal), ca: trusted(options) }
+    const connection =
+      options.connection === undefined
+        ? connectionOf(options)
+        : { ...(await options.connection(stopping.signal)), ca: trusted(options) }
     endpoint = connection.endpoint
     client = new S3Client(connection, stopping.signal)
     await work({ client, signal: stopping.signal, fail })
@@ -49,16 +55,20 @@ export async function inSession(options: ConnectionOptions & { connection?: (sig
 const BAR_WIDTH = 24
 
 /** Shows a bar with the rate and the time left, on a terminal only. */
-export async function withBar<T>(state: () => { done: number; whole: number | null; files: number }, isQuiet: boolean, work: () => Promise<T>): Promise<T> {
+export async function withBar<T>(
+  state: () => { done: number; whole: number | null; files: number },
+  isQuiet: boolean,
+  work: () => Promise<T>,
+): Promise<T> {
   if (!process.stderr.isTTY || isQuiet) return work()
   const began = performance.now()
   return withProgress(() => {
     const { done, whole, files } = state()
-    const perSecond = done / Math.max(1, performance.now() - began) * 1000
+    const perSecond = (done / Math.max(1, performance.now() - began)) * 1000
     const rate = `${formatBytes(done)}, ${formatBytes(perSecond)}/s, ${files} files`
     if (whole === null || whole === 0) return rate
     const part = Math.min(1, done / whole)
     const full = Math.round(part * BAR_WIDTH)
-    return `${'█'.repeat(full)}${'░'.repeat(BAR_WIDTH - full)} ${Math.floor(part * 100)} %  ${rate}${perSecond > 0 ? `, ${formatAge((whole - done) / perSecond * 1000)} left` : ''}`
+    return `${'█'.repeat(full)}${'░'.repeat(BAR_WIDTH - full)} ${Math.floor(part * 100)} %  ${rate}${perSecond > 0 ? `, ${formatAge(((whole - done) / perSecond) * 1000)} left` : ''}`
   }, work)
 }

@@ -17,7 +17,8 @@ interface ListOptions extends ConnectionOptions {
 
 const time = (date: Date): string => date.toISOString().slice(0, 19).replace('T', ' ')
 const SIZE_WIDTH = 10
-const line = (date: string, size: string, name: string): void => printLine(`${date.padEnd(19)}  ${size.padStart(SIZE_WIDTH)}  ${shown(name)}`)
+const line = (date: string, size: string, name: string): void =>
+  printLine(`${date.padEnd(19)}  ${size.padStart(SIZE_WIDTH)}  ${shown(name)}`)
 
 export function list(name: string | undefined, options: ListOptions): Promise<void> {
   endWithReader()
@@ -31,7 +32,8 @@ export function list(name: string | undefined, options: ListOptions): Promise<vo
       if (options.json === true) found.push(...prefixes.map((prefix) => ({ prefix })), ...objects.map(objectJson))
       else {
         for (const prefix of prefixes) line('', '-', prefix.slice(shownFrom))
-        for (const { key: one, size, modified } of objects) line(time(modified), formatBytes(size), one.slice(shownFrom))
+        for (const { key: one, size, modified } of objects)
+          line(time(modified), formatBytes(size), one.slice(shownFrom))
       }
     }
     if (options.json === true) printJson(found)
@@ -40,14 +42,21 @@ export function list(name: string | undefined, options: ListOptions): Promise<vo
 
 async function listBuckets(client: S3Client, { json = false }: ListOptions): Promise<void> {
   const text = await bucketList(client)
-  const buckets = elements(text, 'Bucket').map((one) =>
-    ({ bucket: elementText(one, 'Name')!, created: answeredDate(elementText(one, 'CreationDate')) }))
+  const buckets = elements(text, 'Bucket').map((one) => ({
+    bucket: elementText(one, 'Name')!,
+    created: answeredDate(elementText(one, 'CreationDate')),
+  }))
   if (json) return printJson(buckets)
   if (buckets.length === 0) return printLine('(no buckets: `anvil mb anvil://photos` makes one)')
   for (const { bucket, created } of buckets) printLine(`${time(created)}  anvil://${bucket}`)
 }
 
-const objectJson = ({ key, size, modified, etag }: ListedObject): object => ({ key, size, modified, etag: etag.replaceAll('"', '') })
+const objectJson = ({ key, size, modified, etag }: ListedObject): object => ({
+  key,
+  size,
+  modified,
+  etag: etag.replaceAll('"', ''),
+})
 
 export function stat(name: string, options: ListOptions): Promise<void> {
   return inSession(options, async ({ client }) => {
@@ -59,11 +68,23 @@ export function stat(name: string, options: ListOptions): Promise<void> {
     }
     const { size, modified, etag, headers } = await objectHead(client, place)
     const named = (prefix: string): Record<string, string> =>
-      Object.fromEntries(Object.entries(headers).filter(([header]) => header.startsWith(prefix)).map(([header, value]) => [header.slice(prefix.length), String(value)]))
+      Object.fromEntries(
+        Object.entries(headers)
+          .filter(([header]) => header.startsWith(prefix))
+          .map(([header, value]) => [header.slice(prefix.length), String(value)]),
+      )
     const { type: checksumType, ...checksums } = named('x-amz-checksum-')
     const facts = {
-      key: place.key, size, modified: modified.toISOString(), type: headers['content-type'] ?? null, etag: etag.replaceAll('"', ''), version: headers['x-amz-version-id'] ?? null,
-      encryption: headers['x-amz-server-side-encryption'] ?? null, checksums, checksumType: checksumType ?? null, metadata: named('x-amz-meta-'),
+      key: place.key,
+      size,
+      modified: modified.toISOString(),
+      type: headers['content-type'] ?? null,
+      etag: etag.replaceAll('"', ''),
+      version: headers['x-amz-version-id'] ?? null,
+      encryption: headers['x-amz-server-side-encryption'] ?? null,
+      checksums,
+      checksumType: checksumType ?? null,
+      metadata: named('x-amz-meta-'),
     }
     if (options.json === true) printJson(facts)
     else printFacts({ ...facts, size: `${formatBytes(size)} (${size} bytes)` })
@@ -72,7 +93,12 @@ export function stat(name: string, options: ListOptions): Promise<void> {
 
 function printFacts(facts: object): void {
   for (const [name, value] of Object.entries(facts)) {
-    const text = value !== null && typeof value === 'object' ? Object.entries(value as object).map(([key, one]) => `${key}=${String(one)}`).join(' ') : String(value ?? '')
+    const text =
+      value !== null && typeof value === 'object'
+        ? Object.entries(value as object)
+            .map(([key, one]) => `${key}=${String(one)}`)
+            .join(' ')
+        : String(value ?? '')
     if (text !== '') printLine(`${name.replace(/[A-Z]/g, (char) => ` ${char.toLowerCase()}`).padEnd(14)}${shown(text)}`)
   }
 }
@@ -100,7 +126,10 @@ export interface FindOptions extends ListOptions {
   tag?: Record<string, string>
 }
 
-export function find(name: string, { name: pattern, larger = -1, smaller = Infinity, olderThan = 0, newerThan = Infinity, tag, ...options }: FindOptions): Promise<void> {
+export function find(
+  name: string,
+  { name: pattern, larger = -1, smaller = Infinity, olderThan = 0, newerThan = Infinity, tag, ...options }: FindOptions,
+): Promise<void> {
   endWithReader()
   return inSession(options, async ({ client }) => {
     const { bucket, key } = parseRemote(name)
@@ -119,11 +148,15 @@ export function find(name: string, { name: pattern, larger = -1, smaller = Infin
 
 const MAX_SHARE_MS = 7 * 86_400_000
 
-export function share(name: string, { expire, upload = false, json = false, ...options }: ListOptions & { expire: number; upload?: boolean }): Promise<void> {
+export function share(
+  name: string,
+  { expire, upload = false, json = false, ...options }: ListOptions & { expire: number; upload?: boolean },
+): Promise<void> {
   return inSession(options, async ({ client }) => {
     const place = parseRemote(name)
     if (place.key === '') throw new FileCommandError('name an object: anvil://BUCKET/KEY', EXIT_WRONG_USE)
-    if (expire > MAX_SHARE_MS || expire < 1000) throw new FileCommandError('a link works for 1 second to 7 days', EXIT_WRONG_USE)
+    if (expire > MAX_SHARE_MS || expire < 1000)
+      throw new FileCommandError('a link works for 1 second to 7 days', EXIT_WRONG_USE)
     // A link to nothing is a mistake that its receiver would find.
     if (!upload) await objectHead(client, place)
     const url = client.presigned(upload ? 'PUT' : 'GET', place.bucket, place.key, Math.floor(expire / 1000))

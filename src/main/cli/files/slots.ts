@@ -20,8 +20,15 @@ export class Slots {
   }
 }
 
-/** Works on all items, a limited number at the same time. After an error it begins no more, waits for the running ones, and throws. */
-export async function forEachOf<T>(items: AsyncIterable<T> | Iterable<T>, count: number, work: (item: T) => Promise<void>): Promise<void> {
+/**
+ * Works on all items, a limited number at the same time. After an error it begins no more, waits for the running ones,
+ * and throws.
+ */
+export async function forEachOf<T>(
+  items: AsyncIterable<T> | Iterable<T>,
+  count: number,
+  work: (item: T) => Promise<void>,
+): Promise<void> {
   const iterator = Symbol.asyncIterator in items ? items[Symbol.asyncIterator]() : items[Symbol.iterator]()
   const errors: unknown[] = []
   const worker = async (): Promise<void> => {

@@ -48,7 +48,9 @@ function ifPossible(change: () => void): void {
 
 /** Lets `write` fill a pipe or a device. @throws FileCommandError if the target fails */
 export async function writeInto(
-  { path, present }: Target, signal: AbortSignal, write: (output: Writable) => Promise<void>,
+  { path, present }: Target,
+  signal: AbortSignal,
+  write: (output: Writable) => Promise<void>,
 ): Promise<void> {
   const output: Writable = present!.isFIFO()
     ? new Socket({ fd: await openPipe(path, signal), readable: false, signal })

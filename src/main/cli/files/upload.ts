@@ -1,4 +1,6 @@
-/** Files to objects. A large one goes in parts, several at once; after a cut, the parts that arrived are not sent again. */
+/**
+ * Files to objects. A large one goes in parts, several at once; after a cut, the parts that arrived are not sent again.
+ */
 import { createHash } from 'node:crypto'
 import { readFileSync, rmSync } from 'node:fs'
 import { open, type FileHandle } from 'node:fs/promises'
@@ -35,18 +37,29 @@ export interface UploadSource {
   modified: Date
 }
 
-export async function uploadFile(transfer: Transfer, { path, size, modified }: UploadSource, to: RemotePlace, contentType = typeOf(path)): Promise<void> {
+export async function uploadFile(
+  transfer: Transfer,
+  { path, size, modified }: UploadSource,
+  to: RemotePlace,
+  contentType = typeOf(path),
+): Promise<void> {
   if (size <= SMALL_BYTES) return put(transfer, readFileSync(path), to, contentType)
   const file = await open(path)
   try {
-    if (size <= PIECE_BYTES) await transfer.pieces.run(async () => put(transfer, await readPiece(file, 0, size, path), to, contentType))
+    if (size <= PIECE_BYTES)
+      await transfer.pieces.run(async () => put(transfer, await readPiece(file, 0, size, path), to, contentType))
     else await uploadParts(transfer, file, { path, size, modified }, to, contentType)
   } finally {
     await file.close()
   }
 }
 
-async function put({ client, moved }: Transfer, body: Buffer, { bucket, key }: RemotePlace, contentType: string): Promise<void> {
+async function put(
+  { client, moved }: Transfer,
+  body: Buffer,
+  { bucket, key }: RemotePlace,
+  contentType: string,
+): Promise<void> {
   const headers = { 'content-type': contentType, 'x-amz-checksum-crc32': crc32(body).toString('base64') }
   const answer = await client.text({ method: 'PUT', bucket, key, body, headers })
   // Some web servers answer 200 to everything, and `mv` would delete the file.
@@ -61,25 +74,38 @@ interface Part {
   etag: string
 }
 
-async function uploadParts(transfer: Transfer, file: FileHandle, source: UploadSource, to: RemotePlace, contentType: string): Promise<void> {
+async function uploadParts(
+  transfer: Transfer,
+  file: FileHandle,
+  source: UploadSource,
+  to: RemotePlace,
+  contentType: string,
+): Promise<void> {
   const { client, pieces, pieceCount, moved } = transfer
   const { path, size } = source
   const partBytes = Math.max(PIECE_BYTES, Math.ceil(size / MAX_PARTS / MIB) * MIB)
   const begun = new BegunUpload(client, source, to)
   const known = await begun.parts()
-  const uploadId = begun.id ?? await createUpload(client, to, contentType)
+  const uploadId = begun.id ?? (await createUpload(client, to, contentType))
   begun.keep(uploadId)
   const parts: Part[] = []
   try {
-    await forEachOf(Array(Math.ceil(size / partBytes)).keys(), pieceCount, (index) => pieces.run(async () => {
-      const number = index + 1
-      const body = await readPiece(file, index * partBytes, Math.min(partBytes, size - index * partBytes), path)
-      const crc = crc32(body)
-      const there = known.get(number)
-      const same = there !== undefined && there.bytes === body.length && there.crc === crc.toString('base64')
-      parts.push({ number, bytes: body.length, crc, etag: same ? there.etag : await uploadPart(client, to, uploadId, number, body, crc) })
-      moved(body.length)
-    }))
+    await forEachOf(Array(Math.ceil(size / partBytes)).keys(), pieceCount, (index) =>
+      pieces.run(async () => {
+        const number = index + 1
+        const body = await readPiece(file, index * partBytes, Math.min(partBytes, size - index * partBytes), path)
+        const crc = crc32(body)
+        const there = known.get(number)
+        const same = there !== undefined && there.bytes === body.length && there.crc === crc.toString('base64')
+        parts.push({
+          number,
+          bytes: body.length,
+          crc,
+          etag: same ? there.etag : await uploadPart(client, to, uploadId, number, body, crc),
+        })
+        moved(body.length)
+      }),
+    )
     await completeUpload(client, to, uploadId, parts)
   } catch (error) {
     // After any other error, the same command can resume the upload.
@@ -93,11 +119,17 @@ async function uploadParts(transfer: Transfer, file: FileHandle, source: UploadS
 }
 
 /** What comes on standard input, whose size nobody knows. The parts grow, so that 10,000 of them hold 430 GiB. */
-export async function uploadStream(transfer: Transfer, input: Readable, to: RemotePlace, contentType = typeOf(to.key)): Promise<void> {
+export async function uploadStream(
+  transfer: Transfer,
+  input: Readable,
+  to: RemotePlace,
+  contentType = typeOf(to.key),
+): Promise<void> {
   const { client, pieces, pieceCount, moved } = transfer
   const bodies = piecesOf(input)
   const first = await bodies.next()
-  if (first.done === true || first.value.length < PIECE_BYTES) return put(transfer, first.done === true ? Buffer.alloc(0) : first.value, to, contentType)
+  if (first.done === true || first.value.length < PIECE_BYTES)
+    return put(transfer, first.done === true ? Buffer.alloc(0) : first.value, to, contentType)
   const uploadId = await createUpload(client, to, contentType)
   const parts: Part[] = []
   async function* numbered(): AsyncGenerator<{ number: number; body: Buffer }> {
@@ -106,11 +138,13 @@ export async function uploadStream(transfer: Transfer, input: Readable, to: Remo
     for await (const body of bodies) yield { number: number++, body }
   }
   try {
-    await forEachOf(numbered(), pieceCount, ({ number, body }) => pieces.run(async () => {
-      const crc = crc32(body)
-      parts.push({ number, bytes: body.length, crc, etag: await uploadPart(client, to, uploadId, number, body, crc) })
-      moved(body.length)
-    }))
+    await forEachOf(numbered(), pieceCount, ({ number, body }) =>
+      pieces.run(async () => {
+        const crc = crc32(body)
+        parts.push({ number, bytes: body.length, crc, etag: await uploadPart(client, to, uploadId, number, body, crc) })
+        moved(body.length)
+      }),
+    )
     await completeUpload(client, to, uploadId, parts)
   } catch (error) {
     await abortUpload(client, to, uploadId)
@@ -136,7 +170,7 @@ async function* piecesOf(input: Readable): AsyncGenerator<Buffer> {
 
 async function readPiece(file: FileHandle, from: number, bytes: number, path: string): Promise<Buffer> {
   const buffer = Buffer.allocUnsafeSlow(bytes)
-  for (let at = 0; at < bytes; ) {
+  for (let at = 0; at < bytes;) {
     const { bytesRead } = await file.read(buffer, at, bytes - at, from + at)
     if (bytesRead === 0) throw Object.assign(new Error(`${path} became shorter while it was read`), { path })
     at += bytesRead
@@ -144,37 +178,87 @@ async function readPiece(file: FileHandle, from: number, bytes: number, path: st
   return buffer
 }
 
-export async function createUpload(client: S3Client, { bucket, key }: RemotePlace, contentType: string, headers: Record<string, string> = {}): Promise<string> {
+export async function createUpload(
+  client: S3Client,
+  { bucket, key }: RemotePlace,
+  contentType: string,
+  headers: Record<string, string> = {},
+): Promise<string> {
   const { text } = await client.text({
-    method: 'POST', bucket, key, query: { uploads: '' }, headers: { ...headers, 'content-type': contentType, 'x-amz-checksum-algorithm': 'CRC32', 'x-amz-checksum-type': 'FULL_OBJECT' },
+    method: 'POST',
+    bucket,
+    key,
+    query: { uploads: '' },
+    headers: {
+      ...headers,
+      'content-type': contentType,
+      'x-amz-checksum-algorithm': 'CRC32',
+      'x-amz-checksum-type': 'FULL_OBJECT',
+    },
   })
   return elementText(text, 'UploadId')!
 }
 
-async function uploadPart(client: S3Client, { bucket, key }: RemotePlace, uploadId: string, number: number, body: Buffer, crc: Buffer): Promise<string> {
-  const { headers } = await client.text({ method: 'PUT', bucket, key, body, query: { partNumber: String(number), uploadId }, headers: { 'x-amz-checksum-crc32': crc.toString('base64') } })
+async function uploadPart(
+  client: S3Client,
+  { bucket, key }: RemotePlace,
+  uploadId: string,
+  number: number,
+  body: Buffer,
+  crc: Buffer,
+): Promise<string> {
+  const { headers } = await client.text({
+    method: 'PUT',
+    bucket,
+    key,
+    body,
+    query: { partNumber: String(number), uploadId },
+    headers: { 'x-amz-checksum-crc32': crc.toString('base64') },
+  })
   return headers.etag!
 }
 
-async function completeUpload(client: S3Client, { bucket, key }: RemotePlace, uploadId: string, parts: Part[]): Promise<void> {
+async function completeUpload(
+  client: S3Client,
+  { bucket, key }: RemotePlace,
+  uploadId: string,
+  parts: Part[],
+): Promise<void> {
   parts.sort((a, b) => a.number - b.number)
   const whole = new Crc('crc32')
   for (const { crc, bytes } of parts) whole.add(crc, bytes)
-  const list = parts.map(({ number, etag, crc }) => `<Part><PartNumber>${number}</PartNumber><ETag>${etag}</ETag><ChecksumCRC32>${crc.toString('base64')}</ChecksumCRC32></Part>`)
+  const list = parts.map(
+    ({ number, etag, crc }) =>
+      `<Part><PartNumber>${number}</PartNumber><ETag>${etag}</ETag><ChecksumCRC32>${crc.toString('base64')}</ChecksumCRC32></Part>`,
+  )
   try {
     await client.text({
-      method: 'POST', bucket, key, query: { uploadId }, body: `<CompleteMultipartUpload>${list.join('')}</CompleteMultipartUpload>`,
+      method: 'POST',
+      bucket,
+      key,
+      query: { uploadId },
+      body: `<CompleteMultipartUpload>${list.join('')}</CompleteMultipartUpload>`,
       headers: { 'x-amz-checksum-crc32': whole.value(), 'x-amz-checksum-type': 'FULL_OBJECT' },
     })
   } catch (error) {
     // The answer to an earlier attempt may have been lost.
-    const { headers } = await client.text({ method: 'HEAD', bucket, key, headers: { 'x-amz-checksum-mode': 'ENABLED' } }).catch(() => { throw error })
-    if (!(error instanceof S3Failure && error.code === 'NoSuchUpload' && headers['x-amz-checksum-crc32'] === whole.value())) throw error
+    const { headers } = await client
+      .text({ method: 'HEAD', bucket, key, headers: { 'x-amz-checksum-mode': 'ENABLED' } })
+      .catch(() => {
+        throw error
+      })
+    if (!(
+      error instanceof S3Failure &&
+      error.code === 'NoSuchUpload' &&
+      headers['x-amz-checksum-crc32'] === whole.value()
+    ))
+      throw error
   }
 }
 
 export async function abortUpload(client: S3Client, { bucket, key }: RemotePlace, uploadId: string): Promise<void> {
-  await client.text({ method: 'DELETE', bucket, key, query: { uploadId } }).catch(() => null) // The first error is the one to tell. Anvil removes an idle upload by itself.
+  // The first error is the one to tell. Anvil removes an idle upload by itself.
+  await client.text({ method: 'DELETE', bucket, key, query: { uploadId } }).catch(() => null)
 }
 
 /** Remembers an upload that has begun, in a file of the user, until it is complete. */
@@ -187,7 +271,12 @@ class BegunUpload {
   constructor(client: S3Client, { path, size, modified }: UploadSource, to: RemotePlace) {
     const what = [client.connection.endpoint, to.bucket, to.key, resolve(path), size, modified.getTime()]
     const folder = process.env['XDG_STATE_HOME'] || join(homedir(), '.local', 'state')
-    this.#file = join(folder, 'anvil', 'uploads', createHash('sha256').update(JSON.stringify(what)).digest('hex').slice(0, 32))
+    this.#file = join(
+      folder,
+      'anvil',
+      'uploads',
+      createHash('sha256').update(JSON.stringify(what)).digest('hex').slice(0, 32),
+    )
     this.#client = client
     this.#to = to
     const [id, pid] = readPrivateFile(this.#file)?.split(' ') ?? []
@@ -207,11 +296,20 @@ class BegunUpload {
   async parts(): Promise<Map<number, { bytes: number; crc: string; etag: string }>> {
     const found = new Map<number, { bytes: number; crc: string; etag: string }>()
     const { bucket, key } = this.#to
-    for (let after = '0'; this.id !== null; ) {
+    for (let after = '0'; this.id !== null;) {
       try {
-        const { text } = await this.#client.text({ method: 'GET', bucket, key, query: { uploadId: this.id, 'part-number-marker': after } })
+        const { text } = await this.#client.text({
+          method: 'GET',
+          bucket,
+          key,
+          query: { uploadId: this.id, 'part-number-marker': after },
+        })
         for (const part of elements(text, 'Part')) {
-          found.set(Number(elementText(part, 'PartNumber')), { bytes: Number(elementText(part, 'Size')), crc: elementText(part, 'ChecksumCRC32') ?? '', etag: elementText(part, 'ETag')! })
+          found.set(Number(elementText(part, 'PartNumber')), {
+            bytes: Number(elementText(part, 'Size')),
+            crc: elementText(part, 'ChecksumCRC32') ?? '',
+            etag: elementText(part, 'ETag')!,
+          })
         }
         if (elementText(text, 'IsTruncated') !== 'true') break
         after = elementText(text, 'NextPartNumberMarker')!
@@ -236,9 +334,32 @@ function isAlive(pid: number): boolean {
 
 /** Browsers need the type to show an object behind a link. */
 const TYPES: Record<string, string> = {
-  avif: 'image/avif', css: 'text/css', csv: 'text/csv', gif: 'image/gif', gz: 'application/gzip', htm: 'text/html', html: 'text/html', jpeg: 'image/jpeg', jpg: 'image/jpeg',
-  js: 'text/javascript', json: 'application/json', md: 'text/markdown', mjs: 'text/javascript', mov: 'video/quicktime', mp3: 'audio/mpeg', mp4: 'video/mp4', pdf: 'application/pdf',
-  png: 'image/png', svg: 'image/svg+xml', tar: 'application/x-tar', txt: 'text/plain', wasm: 'application/wasm', webm: 'video/webm', webp: 'image/webp', xml: 'application/xml', zip: 'application/zip',
+  avif: 'image/avif',
+  css: 'text/css',
+  csv: 'text/csv',
+  gif: 'image/gif',
+  gz: 'application/gzip',
+  htm: 'text/html',
+  html: 'text/html',
+  jpeg: 'image/jpeg',
+  jpg: 'image/jpeg',
+  js: 'text/javascript',
+  json: 'application/json',
+  md: 'text/markdown',
+  mjs: 'text/javascript',
+  mov: 'video/quicktime',
+  mp3: 'audio/mpeg',
+  mp4: 'video/mp4',
+  pdf: 'application/pdf',
+  png: 'image/png',
+  svg: 'image/svg+xml',
+  tar: 'application/x-tar',
+  txt: 'text/plain',
+  wasm: 'application/wasm',
+  webm: 'video/webm',
+  webp: 'image/webp',
+  xml: 'application/xml',
+  zip: 'application/zip',
 }
 
 const typeOf = (name: string): string => TYPES[extname(name).slice(1).toLowerCase()] ?? 'application/octet-stream'

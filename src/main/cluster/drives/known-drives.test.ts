@@ -17,7 +17,10 @@ test('what is remembered is there for the next process', () => {
   const known = KnownDrives.load(dir)
   known.remember('/d1', a)
   known.remember('/d2', b)
-  assert.deepEqual(KnownDrives.load(dir).all, [{ path: '/d1', driveId: a }, { path: '/d2', driveId: b }])
+  assert.deepEqual(KnownDrives.load(dir).all, [
+    { path: '/d1', driveId: a },
+    { path: '/d2', driveId: b },
+  ])
   known.forget('/d1')
   assert.equal(KnownDrives.load(dir).at('/d1'), undefined)
 })
@@ -31,7 +34,12 @@ test('a drive that moved to another path is remembered there only', () => {
 })
 
 test('a file that is not understood stops the start', () => {
-  for (const text of ['', '{', '{"formatVersion":2,"drives":[]}', '{"formatVersion":1,"drives":[{"path":"/d1","driveId":"x"}]}']) {
+  for (const text of [
+    '',
+    '{',
+    '{"formatVersion":2,"drives":[]}',
+    '{"formatVersion":1,"drives":[{"path":"/d1","driveId":"x"}]}',
+  ]) {
     writeFileSync(join(dir, 'drives.json'), text)
     assert.throws(() => KnownDrives.load(dir))
   }

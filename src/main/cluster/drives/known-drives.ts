@@ -63,7 +63,8 @@ function parse(text: string, file: string): KnownDrive[] {
   }
   return data.drives.map((entry: unknown) => {
     const { path, driveId } = entry as Partial<KnownDrive>
-    if (typeof path !== 'string' || typeof driveId !== 'string' || !isId128(driveId)) throw new Error(`${file} has an entry that is not a drive: ${JSON.stringify(entry)}`)
+    if (typeof path !== 'string' || typeof driveId !== 'string' || !isId128(driveId))
+      throw new Error(`${file} has an entry that is not a drive: ${JSON.stringify(entry)}`)
     return { path, driveId }
   })
 }

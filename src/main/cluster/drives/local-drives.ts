@@ -1,6 +1,6 @@
 /**
- * Drives: those of this host. Finds, creates, opens and watches them, and says which take new shards. The addon stores the shards
- * (docs/design/drive-store.md).
+ * Drives: those of this host. Finds, creates, opens and watches them, and says which take new shards. The addon stores
+ * the shards (docs/design/drive-store.md).
  *
  * Rules:
  * - A node starts with the drives that it has, and looks for the others until they come back (test/e2e/drives.test.ts).
@@ -53,12 +53,20 @@ const WATCH_MS = 1000
 /** The database is asked at most this often which drives operators have taken out of use. */
 const OUT_OF_USE_EVERY_MS = 2000
 
-/** Space that shards leave free: a twentieth of the file system, between 1 and 20 GiB, but at most a tenth of a small one. */
+/**
+ * Space that shards leave free: a twentieth of the file system, between 1 and 20 GiB, but at most a tenth of a small
+ * one.
+ */
 export const reserveBytes = (totalBytes: number): number =>
   Math.min(Math.floor(totalBytes / 10), Math.min(20 * GIB, Math.max(GIB, Math.floor(totalBytes / 20))))
 
 /** Events: `change` when a drive's state has changed, `state` with the drive, `created` for a new one. */
-export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive]; online: [DriveId]; created: [DriveId, path: string] }> {
+export class LocalDrives extends EventEmitter<{
+  change: []
+  state: [LocalDrive]
+  online: [DriveId]
+  created: [DriveId, path: string]
+}> {
   readonly #options: LocalDrivesOptions
   readonly #drives = new Map<string, LocalDrive>()
   #everTwoDrives = false
@@ -74,7 +82,16 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
     super()
     this.#options = options
     for (const path of options.paths) {
-      this.#drives.set(path, { path, driveId: null, state: 'offline', reason: 'not opened yet', drained: false, totalBytes: 0, freeBytes: 0, fileSystem: '' })
+      this.#drives.set(path, {
+        path,
+        driveId: null,
+        state: 'offline',
+        reason: 'not opened yet',
+        drained: false,
+        totalBytes: 0,
+        freeBytes: 0,
+        fileSystem: '',
+      })
     }
   }
 
@@ -90,7 +107,11 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
       for (const drive of this.all) void this.#care(drive)
       this.#readStates()
     }, WATCH_MS)
-    this.#outOfUseLooks ??= lookOnNews({ news: this.#options.news, everyMs: () => OUT_OF_USE_EVERY_MS, look: () => this.#lookForOutOfUse() })
+    this.#outOfUseLooks ??= lookOnNews({
+      news: this.#options.news,
+      everyMs: () => OUT_OF_USE_EVERY_MS,
+      look: () => this.#lookForOutOfUse(),
+    })
   }
 
   async #lookForOutOfUse(): Promise<boolean> {
@@ -98,7 +119,10 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
       await this.#readOutOfUse()
       return true
     } catch (error) {
-      this.#options.logger.debug({ err: error }, 'the database could not be asked which drives are out of use, trying again')
+      this.#options.logger.debug(
+        { err: error },
+        'the database could not be asked which drives are out of use, trying again',
+      )
       return false
     }
   }
@@ -122,7 +146,10 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
     const drained = drive.driveId !== null && this.#drained.has(drive.driveId)
     if (drive.drained === drained) return
     drive.drained = drained
-    this.#options.logger.info({ drive: drive.driveId, path: drive.path }, drained ? 'drive is drained: it takes no new shards' : 'drive takes new shards again')
+    this.#options.logger.info(
+      { drive: drive.driveId, path: drive.path },
+      drained ? 'drive is drained: it takes no new shards' : 'drive takes new shards again',
+    )
     this.emit('change')
   }
 
@@ -131,7 +158,10 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
     const { stateDir, logger } = this.#options
     for (const { path, driveId } of KnownDrives.load(stateDir).all) {
       if (this.#drives.has(path)) continue
-      logger.warn({ path, drive: driveId }, `the drive at ${path} is not in ANVIL_DATA_DIRS, so its data is missing: add its folder, or run "anvil admin drive replace ${path}" if it is gone for good`)
+      logger.warn(
+        { path, drive: driveId },
+        `the drive at ${path} is not in ANVIL_DATA_DIRS, so its data is missing: add its folder, or run "anvil admin drive replace ${path}" if it is gone for good`,
+      )
     }
   }
 
@@ -159,20 +189,35 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
 
   /** Looks after one drive, unless that is already running. */
   #care(drive: LocalDrive): Promise<void> {
-    const caring = this.#caring.get(drive.path) ?? this.#lookAt(drive)
-      .catch((error: unknown) => this.#options.logger.error({ err: error, path: drive.path }, 'the state of a drive could not be read, trying again'))
-      .finally(() => this.#caring.delete(drive.path))
+    const caring =
+      this.#caring.get(drive.path) ??
+      this.#lookAt(drive)
+        .catch((error: unknown) =>
+          this.#options.logger.error(
+            { err: error, path: drive.path },
+            'the state of a drive could not be read, trying again',
+          ),
+        )
+        .finally(() => this.#caring.delete(drive.path))
     this.#caring.set(drive.path, caring)
     return caring
   }
 
   async #lookAt(drive: LocalDrive): Promise<void> {
-    if (isOpen(drive) && this.#options.native.driveStats().some(({ driveId, state }) => driveId === drive.driveId && state === 'gone')) await this.#vanished(drive)
-    if (drive.driveId !== null && KnownDrives.load(this.#options.stateDir).at(drive.path) === undefined) await this.#replaced(drive)
+    if (
+      isOpen(drive) &&
+      this.#options.native.driveStats().some(({ driveId, state }) => driveId === drive.driveId && state === 'gone')
+    )
+      await this.#vanished(drive)
+    if (drive.driveId !== null && KnownDrives.load(this.#options.stateDir).at(drive.path) === undefined)
+      await this.#replaced(drive)
     if (drive.state === 'offline') await this.#tryOpen(drive)
   }
 
-  /** The folder of an open drive has disappeared. Writes to files that are still open would succeed, but nobody could read them again. */
+  /**
+   * The folder of an open drive has disappeared. Writes to files that are still open would succeed, but nobody could
+   * read them again.
+   */
   async #vanished(drive: LocalDrive): Promise<void> {
     this.#set(drive, 'offline', 'its folder is gone: was the disk unmounted?')
     await this.#options.native.closeDrive(drive.driveId!)
@@ -201,7 +246,10 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
       const totalBytes = space.blocks * space.bsize
       drive.fileSystem = String((await stat(drive.path)).dev)
       const info = await native.openDrive({
-        path: drive.path, deploymentId, driveId: expected, reserveBytes: reserveBytes(totalBytes),
+        path: drive.path,
+        deploymentId,
+        driveId: expected,
+        reserveBytes: reserveBytes(totalBytes),
       })
       const driveId = info.driveId as DriveId
       try {
@@ -215,14 +263,26 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
       drive.totalBytes = totalBytes
       this.#noteDrained(drive)
       this.#set(drive, 'online', '')
-      logger.info({ drive: drive.driveId, path: drive.path, io: info.io, recoveredRecords: info.recoveredRecords, recoveryMs: info.recoveryMs }, 'drive online')
+      logger.info(
+        {
+          drive: drive.driveId,
+          path: drive.path,
+          io: info.io,
+          recoveredRecords: info.recoveredRecords,
+          recoveryMs: info.recoveryMs,
+        },
+        'drive online',
+      )
       this.emit('online', drive.driveId)
     } catch (error) {
       this.#set(drive, 'offline', describe(error))
     }
   }
 
-  /** Registers a drive before it takes its first shard: in this node's file, and in the database, which counts the drives of the deployment. */
+  /**
+   * Registers a drive before it takes its first shard: in this node's file, and in the database, which counts the
+   * drives of the deployment.
+   */
   async #register({ path, fileSystem }: LocalDrive, driveId: DriveId, totalBytes: number): Promise<void> {
     const { metadata, nodeId, stateDir } = this.#options
     KnownDrives.load(stateDir).remember(path, driveId)
@@ -238,15 +298,23 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
     const found = await native.probeDrive(drive.path)
     switch (found.state) {
       case 'drive': {
-        if (found.deploymentId !== deploymentId) return this.#offline(drive, `holds a drive of another deployment (${found.deploymentId})`)
+        if (found.deploymentId !== deploymentId)
+          return this.#offline(drive, `holds a drive of another deployment (${found.deploymentId})`)
         const registered = (await metadata.drives.list()).find(({ driveId }) => driveId === found.driveId)
         if (registered?.state === 'lost') {
-          return this.#offline(drive, `holds drive ${found.driveId}, which was given up: "anvil admin drive replace --undo ${drive.path}" uses it and its data again, and an empty folder becomes a new drive`)
+          return this.#offline(
+            drive,
+            `holds drive ${found.driveId}, which was given up: "anvil admin drive replace --undo ${drive.path}" uses it and its data again, and an empty folder becomes a new drive`,
+          )
         }
-        // Only the database knows a drive that was given up and taken back. Its path may have got a new drive meanwhile.
+        // Only the database knows a drive that was given up and taken back. Its path may have got a new drive
+        // meanwhile.
         const isOurs = registered?.nodeId === nodeId || known.all.some((other) => other.driveId === found.driveId)
         if (here !== undefined && !isOurs) {
-          return this.#offline(drive, `holds drive ${found.driveId}, which this node has never seen, in place of ${here.driveId}: run "anvil admin drive replace ${drive.path}" if that one is gone for good`)
+          return this.#offline(
+            drive,
+            `holds drive ${found.driveId}, which this node has never seen, in place of ${here.driveId}: run "anvil admin drive replace ${drive.path}" if that one is gone for good`,
+          )
         }
         return found.driveId as DriveId
       }
@@ -255,7 +323,10 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
       case 'missing':
       case 'empty': {
         if (here !== undefined) {
-          return this.#offline(drive, `is ${found.state}, but drive ${here.driveId} was there: mount its disk, or run "anvil admin drive replace ${drive.path}" if it is gone for good`)
+          return this.#offline(
+            drive,
+            `is ${found.state}, but drive ${here.driveId} was there: mount its disk, or run "anvil admin drive replace ${drive.path}" if it is gone for good`,
+          )
         }
         const driveId = randomId<DriveId>()
         await native.createDrive(drive.path, deploymentId, driveId)
@@ -290,7 +361,11 @@ export class LocalDrives extends EventEmitter<{ change: []; state: [LocalDrive];
     if (drive.state === state && drive.reason === reason) return
     drive.state = state
     drive.reason = reason
-    if (state !== 'online') this.#options.logger.error({ path: drive.path, drive: drive.driveId, state }, `drive ${drive.path} is ${state}${reason === '' ? '' : `: ${reason}`}`)
+    if (state !== 'online')
+      this.#options.logger.error(
+        { path: drive.path, drive: drive.driveId, state },
+        `drive ${drive.path} is ${state}${reason === '' ? '' : `: ${reason}`}`,
+      )
     this.emit('state', drive)
     this.emit('change')
   }

@@ -29,8 +29,8 @@ export const DEFAULTS: SwimConfig = {
 export const FEW_MEMBERS = 16
 
 /**
- * Nodes hear of a death at slightly different times. So they stop telling others some time before they forget it. Otherwise, nodes that
- * have forgotten it would learn it again.
+ * Nodes hear of a death at slightly different times. So they stop telling others some time before they forget it.
+ * Otherwise, nodes that have forgotten it would learn it again.
  */
 export const isStillAnnounced = (config: SwimConfig, goneMs: number): boolean => goneMs < (config.forgetMs * 23) / 24
 
@@ -45,11 +45,11 @@ export interface Share {
 const LEAST_IN_FULL = 1
 
 /**
- * If each of n members sends a piece of news c times to random others, about n e^-c members miss it (Demers et al. 1987, §1.4). c
- * does not grow beyond what hundreds of members need: comparing views finds those that missed something.
+ * If each of n members sends a piece of news c times to random others, about n e^-c members miss it (Demers et al.
+ * 1987, §1.4). c does not grow beyond what hundreds of members need: comparing views finds those that missed something.
  *
- * @param waitingBytes size of all waiting records, each in full. If they exceed the packets of one interval, each goes out in full
- *   less often. Otherwise, the first records would keep the last ones waiting.
+ * @param waitingBytes size of all waiting records, each in full. If they exceed the packets of one interval, each goes
+ *   out in full less often. Otherwise, the first records would keep the last ones waiting.
  */
 export function shareOf(config: SwimConfig, members: number, waitingBytes: number): Share {
   const toAll = members - 1 <= FEW_MEMBERS ? members - 1 : 0
@@ -64,13 +64,16 @@ const MANY_DECADES = 2
 
 /**
  * How long a member stays suspected after `confirmations` further members have accused it (Lifeguard: Dadgar, Phillips,
- * Currey 2018, §IV.B). It begins with the longest time, which suffices to refute a single wrong accuser, and goes down to the least.
- * The least time is what a member needs to hear of the suspicion and to refute it, plus the time that it may be silent. Only the
- * first part grows with the number of members: beyond a hundred, by `suspicionFactorBeyond * probeEndMs` (a second) for ten times as many.
+ * Currey 2018, §IV.B). It begins with the longest time, which suffices to refute a single wrong accuser, and goes down
+ * to the least. The least time is what a member needs to hear of the suspicion and to refute it, plus the time that it
+ * may be silent. Only the first part grows with the number of members: beyond a hundred, by
+ * `suspicionFactorBeyond * probeEndMs` (a second) for ten times as many.
  */
 export function suspicionMs(config: SwimConfig, members: number, confirmations: number): number {
   const decades = Math.max(1, Math.log10(Math.max(1, members)))
-  const factor = config.suspicionFactor * Math.min(decades, MANY_DECADES) + config.suspicionFactorBeyond * Math.max(0, decades - MANY_DECADES)
+  const factor =
+    config.suspicionFactor * Math.min(decades, MANY_DECADES) +
+    config.suspicionFactorBeyond * Math.max(0, decades - MANY_DECADES)
   const least = Math.max(config.suspicionFloorMs, factor * config.probeEndMs)
   // Fewer members can confirm in a small cluster: only one of three.
   const wanted = Math.min(config.suspicionConfirmations, members - 2)

@@ -1,16 +1,17 @@
 /**
- * Gossip: who is alive, who died, and which cached rows are stale. It is the SWIM protocol with Lifeguard's changes; docs/gossip.md
- * describes it and has its figures.
+ * Gossip: who is alive, who died, and which cached rows are stale. It is the SWIM protocol with Lifeguard's changes;
+ * docs/gossip.md describes it and has its figures.
  *
- * The core has no sockets, clocks or keys of its own. A driver (../membership) hands over what arrived and what time it is, and sends
- * what comes out:
+ * The core has no sockets, clocks or keys of its own. A driver (../membership) hands over what arrived and what time it
+ * is, and sends what comes out:
  *
  *     swim.receive(bytes, from, nowMs)   // or tick, join, leave, updateSelf, broadcast, reportLag
  *     for (const output of swim.drain()) act on it
  *     arrange for tick(now) at swim.nextTickMs
  *
  * Rules:
- * - Only a node itself raises its incarnation, and none is ever lowered (rule `own-incarnation`, view.test.ts and swim.test.ts).
+ * - Only a node itself raises its incarnation, and none is ever lowered (rule `own-incarnation`, view.test.ts and
+ *   swim.test.ts).
  * - A member that lies can accuse others, and do nothing worse (hostile.test.ts).
  * - Fields of a newer version survive the way through older nodes (message-codec.test.ts).
  *
@@ -31,21 +32,41 @@ export interface SignedRecord {
   readonly key: number
 }
 
-/** News that is passed on with other messages. `bytes`: its exact length in a message, its own length prefix included. */
+/**
+ * News that is passed on with other messages. `bytes`: its exact length in a message, its own length prefix included.
+ */
 export type News =
   | { readonly kind: 'record'; readonly signed: SignedRecord; readonly bytes: number }
-  /** `by` could not reach `member`, or, with `dead`, has not seen it answer for the time of suspicion. Both are keys. */
-  | { readonly kind: 'suspect' | 'dead'; readonly member: number; readonly incarnation: number; readonly by: number; readonly bytes: number }
+  /**
+   * `by` could not reach `member`, or, with `dead`, has not seen it answer for the time of suspicion. Both are keys.
+   */
+  | {
+      readonly kind: 'suspect' | 'dead'
+      readonly member: number
+      readonly incarnation: number
+      readonly by: number
+      readonly bytes: number
+    }
   /** There is a record of this incarnation. A node that lacks it asks the sender. */
   | { readonly kind: 'notice'; readonly member: number; readonly incarnation: number; readonly bytes: number }
   /** `process` and `number` identify the event, so that each node handles it once. */
-  | { readonly kind: 'event'; readonly origin: NodeId; readonly process: string; readonly number: number; readonly event: ClusterEvent; readonly bytes: number }
+  | {
+      readonly kind: 'event'
+      readonly origin: NodeId
+      readonly process: string
+      readonly number: number
+      readonly event: ClusterEvent
+      readonly bytes: number
+    }
 
 /** A member in an exchange of tables. */
 export interface TableEntry {
   readonly signed: SignedRecord
   readonly state: MemberState
-  /** How long ago the member died or left, as far as the sender knows; 0 if it lives. With it, all nodes forget the dead at the same time. */
+  /**
+   * How long ago the member died or left, as far as the sender knows; 0 if it lives. With it, all nodes forget the dead
+   * at the same time.
+   */
   readonly goneMs: number
 }
 
@@ -66,24 +87,39 @@ export type Message =
   /** The helper is well, but got no answer from the target. */
   | { kind: 'nack'; number: number; news: readonly News[] }
   | { kind: 'gossip'; news: readonly News[] }
-  /** First of an exchange of tables: the sender's own record, how many members it knows, and a hash of each bucket of its table. */
+  /**
+   * First of an exchange of tables: the sender's own record, how many members it knows, and a hash of each bucket of
+   * its table.
+   */
   | { kind: 'digest'; self: SignedRecord; members: number; hashes: Uint32Array }
   /** Answer: the receiver's view of the buckets that differ, a few at a time. */
-  | { kind: 'difference'; self: SignedRecord; bucketCount: number; buckets: readonly { bucket: number; entries: readonly DigestEntry[] }[] }
+  | {
+      kind: 'difference'
+      self: SignedRecord
+      bucketCount: number
+      buckets: readonly { bucket: number; entries: readonly DigestEntry[] }[]
+    }
   /** Full entries of members, and the keys of members whose full entries the sender wants. */
   | { kind: 'entries'; entries: readonly TableEntry[]; wanted: readonly number[] }
 
 /** What the driver must do, in this order. */
 export type Output =
   /**
-   * Send to a member over its connection; dial `addrs` (multiaddrs without /p2p) where there is none. A message that cannot
-   * be sent at once, or within `config.probeTimeoutMs`, may be dropped: the core treats it as lost. `large` ones may
-   * exceed a packet (up to MAX_GOSSIP_MESSAGE_BYTES) and belong on a stream of their own; they may take a few seconds.
+   * Send to a member over its connection; dial `addrs` (multiaddrs without /p2p) where there is none. A message that
+   * cannot be sent at once, or within `config.probeTimeoutMs`, may be dropped: the core treats it as lost. `large` ones
+   * may exceed a packet (up to MAX_GOSSIP_MESSAGE_BYTES) and belong on a stream of their own; they may take a few
+   * seconds.
    */
   | { kind: 'send'; to: NodeId; addrs: readonly string[]; message: Message; large: boolean }
-  /** Dial this address, whatever node answers there, and send over a stream. The answer comes through receive() with the node's id. */
+  /**
+   * Dial this address, whatever node answers there, and send over a stream. The answer comes through receive() with the
+   * node's id.
+   */
   | { kind: 'contact'; addr: string; message: Message }
-  /** This member is probed next, one interval from now. Dial it now if there is no connection: otherwise, the time for dialling counts as its silence. */
+  /**
+   * This member is probed next, one interval from now. Dial it now if there is no connection: otherwise, the time for
+   * dialling counts as its silence.
+   */
   | { kind: 'expect'; to: NodeId; addrs: readonly string[] }
   /** A member is new (`before` is null), or its state or record has changed. `member` is a snapshot. */
   | { kind: 'change'; member: Member; before: MemberState | null }
@@ -106,13 +142,21 @@ export interface SwimConfig {
   gossipIntervalMs: number
   /** How many members get the news each time. @default 3 */
   gossipFanout: number
-  /** Each piece of news is sent `retransmitFactor * ceil(log10(n + 1))` times, and among at most 17 members to each of the others. @default 4 */
+  /**
+   * Each piece of news is sent `retransmitFactor * ceil(log10(n + 1))` times, and among at most 17 members to each of
+   * the others.
+   * @default 4
+   */
   retransmitFactor: number
   /** The most sends of one piece of news, however many members there are. @default 12 */
   retransmitMax: number
   /** How many of these sends have the full record. The others have a short notice of it. @default 6 */
   recordsInFull: number
-  /** Least time of suspicion: `suspicionFactor * max(1, log10(n)) * probeEndMs` up to 100 members, and never below suspicionFloorMs. @default 4 */
+  /**
+   * Least time of suspicion: `suspicionFactor * max(1, log10(n)) * probeEndMs` up to 100 members, and never below
+   * suspicionFloorMs.
+   * @default 4
+   */
   suspicionFactor: number
   /** Beyond 100 members, the least time grows by so many probeEndMs for ten times as many members. @default 1 */
   suspicionFactorBeyond: number
@@ -139,7 +183,10 @@ export interface SwimConfig {
 }
 
 export interface SwimOptions {
-  /** This node. Use the milliseconds since the epoch as the first incarnation, so that a restarted node has a higher one. */
+  /**
+   * This node. Use the milliseconds since the epoch as the first incarnation, so that a restarted node has a higher
+   * one.
+   */
   self: MemberRecord
   config?: Partial<SwimConfig>
   /** In [0, 1). */
@@ -163,11 +210,13 @@ export interface SwimCore {
   receive(message: Uint8Array | Message, from: NodeId, nowMs: number): void
   tick(nowMs: number): void
   /**
-   * Addresses at which other nodes may answer. They are tried at once, then with growing pauses while this node is alone, then now and
-   * then. Replaces earlier ones.
+   * Addresses at which other nodes may answer. They are tried at once, then with growing pauses while this node is
+   * alone, then now and then. Replaces earlier ones.
    */
   join(seedAddrs: readonly string[], nowMs: number): void
-  /** A node may be at this address: mDNS found it, or it connected. Compares tables with the node that answers there. */
+  /**
+   * A node may be at this address: mDNS found it, or it connected. Compares tables with the node that answers there.
+   */
   contact(addr: string, nowMs: number): void
   /** Says goodbye. Call drain() now and after the ticks of the next second, then stop. */
   leave(nowMs: number): void

@@ -67,7 +67,13 @@ export class Core implements CoreParts {
 
   send(to: NodeId, message: Message): void {
     const addrs = this.table.get(to)?.signed.record.addrs ?? []
-    this.outputs.push({ kind: 'send', to, addrs, message, large: !('news' in message) || messageBytes(message) > this.config.packetBytes })
+    this.outputs.push({
+      kind: 'send',
+      to,
+      addrs,
+      message,
+      large: !('news' in message) || messageBytes(message) > this.config.packetBytes,
+    })
   }
 
   output(output: Output): void {
@@ -97,7 +103,10 @@ export class Core implements CoreParts {
     return { ...record, state, changedMs, self: record.nodeId === this.selfId }
   }
 
-  /** This node's view of a member, sent to the member itself, so that it can refute a suspicion (Lifeguard's buddy system). */
+  /**
+   * This node's view of a member, sent to the member itself, so that it can refute a suspicion (Lifeguard's buddy
+   * system).
+   */
   accusationOf(to: NodeId): readonly News[] {
     const entry = this.table.get(to)
     if (entry === undefined || (entry.state !== 'suspect' && entry.state !== 'dead')) return NO_NEWS
@@ -120,7 +129,12 @@ export class Core implements CoreParts {
   }
 
   ping(to: NodeId, number: number): void {
-    this.send(to, { kind: 'ping', number, news: this.newsFor(to, PACKET_HEAD_BYTES + PING_VIEW_BYTES), view: this.isQuiet ? this.table.liveHash : null })
+    this.send(to, {
+      kind: 'ping',
+      number,
+      news: this.newsFor(to, PACKET_HEAD_BYTES + PING_VIEW_BYTES),
+      view: this.isQuiet ? this.table.liveHash : null,
+    })
   }
 
   /** News to send along with a message to this member. */
@@ -129,7 +143,11 @@ export class Core implements CoreParts {
     const first = this.accusationOf(to)
     if (this.news.size === 0) return first
     const budgetBytes = config.packetBytes - headBytes - first.reduce((sum, { bytes }) => sum + bytes, 0)
-    const news = this.news.take(budgetBytes, shareOf(config, this.table.liveCount, this.news.fullBytes), config.packetBytes - headBytes)
+    const news = this.news.take(
+      budgetBytes,
+      shareOf(config, this.table.liveCount, this.news.fullBytes),
+      config.packetBytes - headBytes,
+    )
     return first.length === 0 ? news : [...first, ...news]
   }
 

@@ -35,6 +35,10 @@ export class Events {
   /** A newer event from the same node about the same thing replaces the older one. */
   private passOn(news: Extract<News, { kind: 'event' }>): void {
     const { event, origin } = news
-    this.core.tell(`${origin}/${event.kind}/${event.kind === 'group' ? event.pgId : event.kind === 'region' ? '' : event.key}`, news, () => true)
+    this.core.tell(
+      `${origin}/${event.kind}/${event.kind === 'group' ? event.pgId : event.kind === 'region' ? '' : event.key}`,
+      news,
+      () => true,
+    )
   }
 }

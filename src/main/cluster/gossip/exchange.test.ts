@@ -20,7 +20,13 @@ interface Side {
 }
 
 function side(index: number, entries: readonly TableEntry[]): Side {
-  const swim = new Swim({ self: recordOf(index, { incarnation: 100 }), config: STILL, random: mulberry32(index), nowMs: NOW_MS, ...fakeKeys(index) })
+  const swim = new Swim({
+    self: recordOf(index, { incarnation: 100 }),
+    config: STILL,
+    random: mulberry32(index),
+    nowMs: NOW_MS,
+    ...fakeKeys(index),
+  })
   swim.receive({ kind: 'entries', entries, wanted: [] }, nodeName(999), NOW_MS)
   swim.drain()
   return { swim, name: nodeName(index) }
@@ -33,7 +39,10 @@ function talk(a: Side, b: Side): Message[] {
   for (let rounds = 0, spoke = true; spoke; rounds++) {
     assert.ok(rounds < 20, 'they go on for ever')
     spoke = false
-    for (const [from, to] of [[a, b], [b, a]] as const) {
+    for (const [from, to] of [
+      [a, b],
+      [b, a],
+    ] as const) {
       for (const output of from.swim.drain()) {
         if (output.kind !== 'contact' && (output.kind !== 'send' || output.to !== to.name)) continue
         const bytes = encodeMessage(output.message)
@@ -47,13 +56,32 @@ function talk(a: Side, b: Side): Message[] {
   return all
 }
 
-const signed = (index: number, incarnation: number, leaving: boolean, addrs = [`addr-${index}`]): SignedRecord => signRecord(recordOf(index, { incarnation, addrs }), leaving, fakeKeys(index).sign)
+const signed = (index: number, incarnation: number, leaving: boolean, addrs = [`addr-${index}`]): SignedRecord =>
+  signRecord(recordOf(index, { incarnation, addrs }), leaving, fakeKeys(index).sign)
 
 const FIRST = 10
-const known = fc.option(fc.record({ incarnation: fc.nat({ max: 3 }), state: fc.constantFrom<MemberState>('alive', 'suspect', 'dead', 'left'), goneMs: fc.nat({ max: FORGET_MS }) }))
+const known = fc.option(
+  fc.record({
+    incarnation: fc.nat({ max: 3 }),
+    state: fc.constantFrom<MemberState>('alive', 'suspect', 'dead', 'left'),
+    goneMs: fc.nat({ max: FORGET_MS }),
+  }),
+)
 const table = fc.array(known, { maxLength: 40 })
-const entriesOf = (views: readonly ({ incarnation: number; state: MemberState; goneMs: number } | null)[]): TableEntry[] =>
-  views.flatMap((view, i) => (view === null ? [] : [{ signed: signed(FIRST + i, view.incarnation, view.state === 'left'), state: view.state, goneMs: view.state === 'dead' || view.state === 'left' ? view.goneMs : 0 }]))
+const entriesOf = (
+  views: readonly ({ incarnation: number; state: MemberState; goneMs: number } | null)[],
+): TableEntry[] =>
+  views.flatMap((view, i) =>
+    view === null
+      ? []
+      : [
+          {
+            signed: signed(FIRST + i, view.incarnation, view.state === 'left'),
+            state: view.state,
+            goneMs: view.state === 'dead' || view.state === 'left' ? view.goneMs : 0,
+          },
+        ],
+  )
 
 test('after two exchanges both sides have the newest record that either had of each member, and none is resurrected or killed by it', () => {
   fc.assert(
@@ -77,12 +105,19 @@ test('after two exchanges both sides have the newest record that either had of e
           assert.equal(member.incarnation, newest)
           if (member.state === 'alive') assert.ok(ofNewest.every(({ state }) => state === 'alive'))
           if (member.state === 'dead') assert.ok(had.some(({ state }) => state === 'dead'))
-          assert.equal(member.state === 'left', ofNewest.some(({ state }) => state === 'left'))
+          assert.equal(
+            member.state === 'left',
+            ofNewest.some(({ state }) => state === 'left'),
+          )
         }
       }
-      // A dead member stays suspected for a while by whoever had it for alive. But for that, and for the long gone, they are equal now.
+      // A dead member stays suspected for a while by whoever had it for alive. But for that, and for the long gone,
+      // they are equal now.
       if (ofA.concat(ofB).every((view) => view === null || (view.state !== 'dead' && view.goneMs < FORGET_MS / 2))) {
-        assert.deepEqual(talk(a, b).map(({ kind }) => kind), ['digest'])
+        assert.deepEqual(
+          talk(a, b).map(({ kind }) => kind),
+          ['digest'],
+        )
       }
     }),
   )
@@ -90,20 +125,39 @@ test('after two exchanges both sides have the newest record that either had of e
 
 test('tables of the longest records, and questions for all of them, go in messages that fit', () => {
   const addrs = Array.from({ length: 7 }, (_, i) => `${i}`.repeat(500))
-  const entries = Array.from({ length: 300 }, (_, i): TableEntry => ({ signed: signed(FIRST + i, 1, false, addrs), state: 'alive', goneMs: 0 }))
+  const entries = Array.from({ length: 300 }, (_, i): TableEntry => ({
+    signed: signed(FIRST + i, 1, false, addrs),
+    state: 'alive',
+    goneMs: 0,
+  }))
   const [full, empty] = [side(1, entries), side(2, [])]
   const messages = talk(empty, full)
   assert.ok(messages.filter(({ kind }) => kind === 'entries').length > 10)
   assert.equal([...empty.swim.members()].length, 302)
-  full.swim.receive({ kind: 'entries', entries: [], wanted: entries.flatMap(({ signed: { key } }) => [key, key]) }, empty.name, NOW_MS)
-  const answers = full.swim.drain().flatMap((output) => (output.kind === 'send' && output.message.kind === 'entries' ? [output.message] : []))
-  assert.equal(answers.reduce((sum, answer) => sum + answer.entries.length, 0), 300)
+  full.swim.receive(
+    { kind: 'entries', entries: [], wanted: entries.flatMap(({ signed: { key } }) => [key, key]) },
+    empty.name,
+    NOW_MS,
+  )
+  const answers = full.swim
+    .drain()
+    .flatMap((output) => (output.kind === 'send' && output.message.kind === 'entries' ? [output.message] : []))
+  assert.equal(
+    answers.reduce((sum, answer) => sum + answer.entries.length, 0),
+    300,
+  )
   for (const answer of answers) assert.ok(encodeMessage(answer).length <= MAX_GOSSIP_MESSAGE_BYTES)
 })
 
 test('who died almost as long ago as anybody remembers is told to nobody, and by nobody taken', () => {
   const old = { signed: signed(FIRST, 1, false), state: 'dead' as const, goneMs: FORGET_MS - 1000 }
-  const [a, b] = [side(1, []), side(2, [{ ...old, goneMs: FORGET_MS / 2 }, { signed: signed(FIRST + 1, 1, false), state: 'alive', goneMs: 0 }])]
+  const [a, b] = [
+    side(1, []),
+    side(2, [
+      { ...old, goneMs: FORGET_MS / 2 },
+      { signed: signed(FIRST + 1, 1, false), state: 'alive', goneMs: 0 },
+    ]),
+  ]
   a.swim.receive({ kind: 'entries', entries: [old], wanted: [] }, b.name, NOW_MS)
   assert.equal(a.swim.member(nodeName(FIRST)), undefined)
   talk(a, b)

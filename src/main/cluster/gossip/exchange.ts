@@ -1,7 +1,7 @@
 /**
- * The periodic comparison of two tables. One side sends a hash per bucket of members, the other what it holds in the buckets
- * that differ, so that equal tables of any size cost the same; then both send what the other lacks. A bucket that is empty
- * on the one side, as for a newcomer, is sent in full at once.
+ * The periodic comparison of two tables. One side sends a hash per bucket of members, the other what it holds in the
+ * buckets that differ, so that equal tables of any size cost the same; then both send what the other lacks. A bucket
+ * that is empty on the one side, as for a newcomer, is sent in full at once.
  */
 import type { NodeId } from '../../../shared/ids.ts'
 import { isStillAnnounced } from './config.ts'
@@ -18,7 +18,10 @@ const CHUNK_BYTES = 64 * 1024
 const DIFFERS_EVERY_MS = 500
 const ASK_AGAIN_MS = 300
 const MAX_ASKED = 4096
-/** A new node hears little of others that join at the same time, because few know it yet. So it compares once more after this time. */
+/**
+ * A new node hears little of others that join at the same time, because few know it yet. So it compares once more after
+ * this time.
+ */
 const NEWCOMER_MS = 4000
 /** The most bytes of one answer. The rest comes with the next exchange. */
 const MAX_ANSWER_BYTES = 8 * 1024 * 1024
@@ -39,7 +42,9 @@ export class Exchange {
     this.members = members
     this.own = own
     const { exchangeIntervalMs } = core.config
-    this.atMs = core.clock.timeMs + (core.table.size > 1 ? core.random() * exchangeIntervalMs : Math.min(NEWCOMER_MS, exchangeIntervalMs))
+    this.atMs =
+      core.clock.timeMs +
+      (core.table.size > 1 ? core.random() * exchangeIntervalMs : Math.min(NEWCOMER_MS, exchangeIntervalMs))
   }
 
   get nextMs(): number {
@@ -54,7 +59,10 @@ export class Exchange {
     if (partner !== undefined) this.beginWith(partner.signed.record.nodeId)
   }
 
-  /** Another node's view of the living. That node has had no news for a while. If this one had none either, one of the two has missed something. */
+  /**
+   * Another node's view of the living. That node has had no news for a while. If this one had none either, one of the
+   * two has missed something.
+   */
   onView(view: number | null, from: NodeId): void {
     const { clock, config, isQuiet, table } = this.core
     if (view === null || !isQuiet) return
@@ -83,7 +91,11 @@ export class Exchange {
     const count = hashes.length
     if (2 * members < table.size) {
       // A new node, or one that lacks more than half of the members.
-      this.sendEntries(from, [...table.values()].filter(this.isStillAnnounced).map((entry) => this.tableEntry(entry)), [])
+      this.sendEntries(
+        from,
+        [...table.values()].filter(this.isStillAnnounced).map((entry) => this.tableEntry(entry)),
+        [],
+      )
       return
     }
     const mine = table.hashes(count)
@@ -105,22 +117,29 @@ export class Exchange {
       if (bytes > CHUNK_BYTES) break
       buckets.push({ bucket, entries: digests })
     }
-    if (buckets.length > 0) this.core.send(from, { kind: 'difference', self: this.own.signed, bucketCount: count, buckets })
+    if (buckets.length > 0)
+      this.core.send(from, { kind: 'difference', self: this.own.signed, bucketCount: count, buckets })
     this.sendEntries(from, inFull, [])
   }
 
   /** What the other side holds in the buckets that differ: sends what it lacks, and asks for what this side lacks. */
-  onDifference(bucketCount: number, buckets: readonly { bucket: number; entries: readonly DigestEntry[] }[], from: NodeId): void {
+  onDifference(
+    bucketCount: number,
+    buckets: readonly { bucket: number; entries: readonly DigestEntry[] }[],
+    from: NodeId,
+  ): void {
     const wanted: number[] = []
     const lacking: TableEntry[] = []
     for (const { bucket, entries } of buckets) {
       const rest = new Map<number, Entry>()
-      for (const entry of this.core.table.inBucket(bucket, bucketCount)) if (this.isStillAnnounced(entry)) rest.set(entry.signed.key, entry)
+      for (const entry of this.core.table.inBucket(bucket, bucketCount))
+        if (this.isStillAnnounced(entry)) rest.set(entry.signed.key, entry)
       for (const theirs of entries) {
         const entry = rest.get(theirs.key)
         rest.delete(theirs.key)
         if (entry === undefined || theirs.incarnation > entry.signed.record.incarnation) wanted.push(theirs.key)
-        else if (theirs.incarnation < entry.signed.record.incarnation || outranks(entry.state, theirs.state)) lacking.push(this.tableEntry(entry))
+        else if (theirs.incarnation < entry.signed.record.incarnation || outranks(entry.state, theirs.state))
+          lacking.push(this.tableEntry(entry))
         else if (theirs.state !== entry.state) wanted.push(theirs.key)
       }
       for (const entry of rest.values()) lacking.push(this.tableEntry(entry))
@@ -189,10 +208,15 @@ export class Exchange {
     return { signed, state, goneMs: goneAtMs === 0 ? 0 : Math.max(0, Math.round(this.core.clock.wallMs - goneAtMs)) }
   }
 
-  private isStillAnnounced = (entry: Entry): boolean => isLive(entry) || isStillAnnounced(this.core.config, this.core.clock.wallMs - entry.goneAtMs)
+  private isStillAnnounced = (entry: Entry): boolean =>
+    isLive(entry) || isStillAnnounced(this.core.config, this.core.clock.wallMs - entry.goneAtMs)
 }
 
-const digestEntry = ({ signed: { key, record }, state }: Entry): DigestEntry => ({ key, incarnation: record.incarnation, state })
+const digestEntry = ({ signed: { key, record }, state }: Entry): DigestEntry => ({
+  key,
+  incarnation: record.incarnation,
+  state,
+})
 
 /** Starts at a random bucket. Otherwise, the same buckets would be left out each time. */
 function shuffled<T>(all: readonly T[], random: () => number): T[] {

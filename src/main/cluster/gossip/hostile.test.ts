@@ -18,8 +18,18 @@ class One {
   readonly log: Output[] = []
 
   constructor(members: number, config: Partial<SwimConfig> = {}) {
-    this.swim = new Swim({ self: recordOf(0, { incarnation: 1 }), config, random: mulberry32(1), nowMs: this.nowMs, ...fakeKeys(0) })
-    const entries = Array.from({ length: members }, (_, i) => ({ signed: signedBy(i + 1), state: 'alive' as const, goneMs: 0 }))
+    this.swim = new Swim({
+      self: recordOf(0, { incarnation: 1 }),
+      config,
+      random: mulberry32(1),
+      nowMs: this.nowMs,
+      ...fakeKeys(0),
+    })
+    const entries = Array.from({ length: members }, (_, i) => ({
+      signed: signedBy(i + 1),
+      state: 'alive' as const,
+      goneMs: 0,
+    }))
     this.hear({ kind: 'entries', entries, wanted: [] })
   }
 
@@ -30,7 +40,7 @@ class One {
 
   /** All others answer nothing. */
   pass(ms: number): void {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs = Math.min(endMs, Math.max(this.nowMs + 1, this.swim.nextTickMs))
       this.swim.tick(this.nowMs)
       this.log.push(...this.swim.drain())
@@ -38,7 +48,10 @@ class One {
   }
 
   sent(kind: Message['kind']): Message[] {
-    return this.log.filter((output) => output.kind === 'send').map(({ message }) => message).filter((message) => message.kind === kind)
+    return this.log
+      .filter((output) => output.kind === 'send')
+      .map(({ message }) => message)
+      .filter((message) => message.kind === kind)
   }
 
   state(node: NodeId): string | undefined {
@@ -46,13 +59,23 @@ class One {
   }
 }
 
-const signedBy = (index: number, incarnation = 1): SignedRecord => signRecord(recordOf(index, { incarnation }), false, fakeKeys(index).sign)
+const signedBy = (index: number, incarnation = 1): SignedRecord =>
+  signRecord(recordOf(index, { incarnation }), false, fakeKeys(index).sign)
 /** Nothing happens by itself. */
 const STILL = { probeIntervalMs: 1e9, exchangeIntervalMs: 1e9, reconnectIntervalMs: 1e9 }
 
 test('made-up members fill the table to its bound and no further', () => {
   const one = new One(0, { ...STILL, maxMembers: 20 })
-  for (let i = 1; i < 200; i++) one.hear(i % 2 === 0 ? { kind: 'gossip', news: [recordNews(signedBy(i))] } : { kind: 'entries', entries: [{ signed: signedBy(i), state: i % 3 === 0 ? 'dead' : 'alive', goneMs: 0 }], wanted: [] })
+  for (let i = 1; i < 200; i++)
+    one.hear(
+      i % 2 === 0
+        ? { kind: 'gossip', news: [recordNews(signedBy(i))] }
+        : {
+            kind: 'entries',
+            entries: [{ signed: signedBy(i), state: i % 3 === 0 ? 'dead' : 'alive', goneMs: 0 }],
+            wanted: [],
+          },
+    )
   assert.equal([...one.swim.members()].length, 20)
   assert.equal(one.log.filter((output) => output.kind === 'problem' && output.text.includes('no more')).length, 1)
   // Who is known already may still change.
@@ -78,7 +101,11 @@ test('tables that tell of a suspicion confirm it once, whoever sends them', () =
   const key = memberKey(nodeName(50))
   one.pass(11_000)
   one.hear({ kind: 'gossip', news: [accusationNews('suspect', key, 1, memberKey(nodeName(60)))] })
-  for (let i = 1; i <= 10; i++) one.hear({ kind: 'entries', entries: [{ signed: signedBy(50), state: 'suspect', goneMs: 0 }], wanted: [] }, nodeName(i))
+  for (let i = 1; i <= 10; i++)
+    one.hear(
+      { kind: 'entries', entries: [{ signed: signedBy(50), state: 'suspect', goneMs: 0 }], wanted: [] },
+      nodeName(i),
+    )
   one.pass(suspicionMs(DEFAULTS, 101, 1) - 500)
   assert.equal(one.state(nodeName(50)), 'suspect')
   one.pass(1000)
@@ -99,7 +126,11 @@ test('one accuser is one, however often and in however many messages it accuses'
 test('a wrong age of a death makes it forgotten early at most; a living member it does not touch', () => {
   const one = new One(3, STILL)
   one.hear({ kind: 'gossip', news: [accusationNews('dead', memberKey(nodeName(2)), 1, memberKey(nodeName(1)))] })
-  const entries = [2, 3].map((index) => ({ signed: signedBy(index), state: 'dead' as const, goneMs: Number.MAX_SAFE_INTEGER }))
+  const entries = [2, 3].map((index) => ({
+    signed: signedBy(index),
+    state: 'dead' as const,
+    goneMs: Number.MAX_SAFE_INTEGER,
+  }))
   one.hear({ kind: 'entries', entries, wanted: [] })
   assert.deepEqual([one.state(nodeName(2)), one.state(nodeName(3))], ['dead', 'suspect'])
   one.pass(61_000)

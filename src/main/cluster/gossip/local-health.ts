@@ -1,6 +1,6 @@
 /**
- * Lifeguard's local health multiplier: how far this node may trust its own failure to hear from others. Bad signs (missed
- * answers, being suspected, a late event loop) raise it, good probes lower it, timeouts grow with it.
+ * Lifeguard's local health multiplier: how far this node may trust its own failure to hear from others. Bad signs
+ * (missed answers, being suspected, a late event loop) raise it, good probes lower it, timeouts grow with it.
  */
 export class LocalHealth {
   private value = 0

@@ -38,7 +38,9 @@ export class Members {
   }
 
   get nextMs(): number {
-    return this.deadlineMs === Infinity ? this.forgetAtMs : Math.min(this.forgetAtMs, Math.max(this.deadlineMs, this.core.clock.verdictsFromMs))
+    return this.deadlineMs === Infinity
+      ? this.forgetAtMs
+      : Math.min(this.forgetAtMs, Math.max(this.deadlineMs, this.core.clock.verdictsFromMs))
   }
 
   tick(): void {
@@ -94,7 +96,8 @@ export class Members {
     if (order < 0) return
     if (order === 0) {
       // Two nodes report the same death: the longer time is right.
-      if (isGone && known!.state === theirs.state && goneAtMs < known!.goneAtMs) core.table.set(known!, known!.changedMs, goneAtMs)
+      if (isGone && known!.state === theirs.state && goneAtMs < known!.goneAtMs)
+        core.table.set(known!, known!.changedMs, goneAtMs)
     } else {
       if (!this.admit(signed, from)) return
       if (known !== undefined && !isLive(known) && theirs.state === 'dead') {
@@ -103,8 +106,15 @@ export class Members {
       }
       this.replace(signed, known, known !== undefined || core.clock.timeMs >= this.settledAtMs, goneAtMs)
     }
-    // A reported death counts as a suspicion at first, so that the member can object. After a partition, each half holds the other for dead.
-    if (theirs.state === 'suspect' || theirs.state === 'dead') this.accuse('suspect', signed.key, signed.record.incarnation, theirs.state === 'dead' ? memberKey(from) : UNKNOWN_ACCUSER)
+    // A reported death counts as a suspicion at first, so that the member can object. After a partition, each half
+    // holds the other for dead.
+    if (theirs.state === 'suspect' || theirs.state === 'dead')
+      this.accuse(
+        'suspect',
+        signed.key,
+        signed.record.incarnation,
+        theirs.state === 'dead' ? memberKey(from) : UNKNOWN_ACCUSER,
+      )
   }
 
   private admit(signed: SignedRecord, from: NodeId): boolean {
@@ -119,17 +129,34 @@ export class Members {
       return false
     }
     if (core.table.size >= core.config.maxMembers && core.table.get(nodeId) === undefined) {
-      core.problem(from, 'protocol', `${from} announced ${nodeId}, but this node knows ${core.table.size} members already and has room for no more`)
+      core.problem(
+        from,
+        'protocol',
+        `${from} announced ${nodeId}, but this node knows ${core.table.size} members already and has room for no more`,
+      )
       return false
     }
     return true
   }
 
-  private replace(signed: SignedRecord, known: Entry | undefined, tellOthers: boolean, goneAtMs = this.core.clock.wallMs): void {
+  private replace(
+    signed: SignedRecord,
+    known: Entry | undefined,
+    tellOthers: boolean,
+    goneAtMs = this.core.clock.wallMs,
+  ): void {
     const { core } = this
     const { nodeId, incarnation, processId, startedMs } = signed.record
-    if (known !== undefined && known.signed.record.processId !== processId && startedMs < known.signed.record.startedMs) {
-      core.problem(nodeId, 'duplicate-node', `${nodeId} is announced by two processes (${processId} and ${known.signed.record.processId}): a copied state directory, or a clock that was set back`)
+    if (
+      known !== undefined &&
+      known.signed.record.processId !== processId &&
+      startedMs < known.signed.record.startedMs
+    ) {
+      core.problem(
+        nodeId,
+        'duplicate-node',
+        `${nodeId} is announced by two processes (${processId} and ${known.signed.record.processId}): a copied state directory, or a clock that was set back`,
+      )
     }
     const fresh = viewOf(signed, 'alive')
     const view = known === undefined ? fresh : mergeViews(fresh, known)
@@ -140,10 +167,19 @@ export class Members {
 
   private suspect(entry: Entry, by: number): void {
     const { core } = this
-    const { key, record: { incarnation } } = entry.signed
+    const {
+      key,
+      record: { incarnation },
+    } = entry.signed
     const nowMs = core.clock.timeMs
     core.set(viewOf(entry.signed, 'suspect'))
-    const suspicion: Suspicion = { key, incarnation, sinceMs: nowMs, accusers: new Set([by]), deadlineMs: nowMs + suspicionMs(core.config, core.table.liveCount, 0) }
+    const suspicion: Suspicion = {
+      key,
+      incarnation,
+      sinceMs: nowMs,
+      accusers: new Set([by]),
+      deadlineMs: nowMs + suspicionMs(core.config, core.table.liveCount, 0),
+    }
     this.suspicions.set(key, suspicion)
     this.findDeadline()
     this.passOn('suspect', entry, by)
@@ -152,7 +188,12 @@ export class Members {
   private confirm(entry: Entry, by: number): void {
     const { config, table } = this.core
     const suspicion = this.suspicions.get(entry.signed.key)
-    if (suspicion === undefined || suspicion.accusers.has(by) || suspicion.accusers.size > config.suspicionConfirmations) return
+    if (
+      suspicion === undefined ||
+      suspicion.accusers.has(by) ||
+      suspicion.accusers.size > config.suspicionConfirmations
+    )
+      return
     suspicion.accusers.add(by)
     suspicion.deadlineMs = suspicion.sinceMs + suspicionMs(config, table.liveCount, suspicion.accusers.size - 1)
     this.findDeadline()
@@ -177,10 +218,20 @@ export class Members {
   }
 
   /** A record that is still being sent stays in the queue: nodes without it could not understand the accusation. */
-  private passOn(kind: 'suspect' | 'dead', { signed: { key, record } }: Entry, by: number, isConfirmation = false): void {
+  private passOn(
+    kind: 'suspect' | 'dead',
+    { signed: { key, record } }: Entry,
+    by: number,
+    isConfirmation = false,
+  ): void {
     const news = accusationNews(kind, key, record.incarnation, by)
     // Confirmations shorten a suspicion. The first node whose time is over tells all others.
-    this.core.tell(record.nodeId, news, (old) => kind === 'dead' && old.kind === 'suspect', isConfirmation ? null : news)
+    this.core.tell(
+      record.nodeId,
+      news,
+      (old) => kind === 'dead' && old.kind === 'suspect',
+      isConfirmation ? null : news,
+    )
   }
 
   private forgetOld(): void {
@@ -194,4 +245,3 @@ export class Members {
     }
   }
 }
-

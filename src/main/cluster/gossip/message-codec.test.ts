@@ -46,9 +46,16 @@ test('what a newer version adds behind the known fields is passed over', () => {
       assert.deepEqual(plain(decodeMessage(Buffer.concat([encodeMessage(sent), more]))), plain(sent))
     }),
   )
-  const unknownNews = Buffer.concat([Uint8Array.of(1, 4, 2), new Writer().bytes(Uint8Array.of(99, 1, 2, 3)).end(), new Writer().bytes(Uint8Array.of(4, 0)).end()])
+  const unknownNews = Buffer.concat([
+    Uint8Array.of(1, 4, 2),
+    new Writer().bytes(Uint8Array.of(99, 1, 2, 3)).end(),
+    new Writer().bytes(Uint8Array.of(4, 0)).end(),
+  ])
   assert.throws(() => decodeMessage(unknownNews), WireError)
-  assert.deepEqual(decodeMessage(Buffer.concat([Uint8Array.of(1, 4, 1), new Writer().bytes(Uint8Array.of(99, 1, 2, 3)).end()])), { kind: 'gossip', news: [] })
+  assert.deepEqual(
+    decodeMessage(Buffer.concat([Uint8Array.of(1, 4, 1), new Writer().bytes(Uint8Array.of(99, 1, 2, 3)).end()])),
+    { kind: 'gossip', news: [] },
+  )
 })
 
 test('a record with fields of a newer version is understood, checked and passed on as it came', () => {
@@ -68,8 +75,18 @@ test('a record with fields of a newer version is understood, checked and passed 
 })
 
 test('a node with sixteen drives says so within a packet', () => {
-  const drives = Array.from({ length: 16 }, (_, i) => ({ driveId: String(i).padStart(32, '0') as DriveId, state: 'online' as const, totalBytes: 20e12, freeBytes: 13e12 }))
-  const record = recordOf(0, { drives, addrs: ['/ip4/203.0.113.1/udp/7443/quic-v1'], grpcAddr: 'http://203.0.113.1:50051', incarnation: Date.now() })
+  const drives = Array.from({ length: 16 }, (_, i) => ({
+    driveId: String(i).padStart(32, '0') as DriveId,
+    state: 'online' as const,
+    totalBytes: 20e12,
+    freeBytes: 13e12,
+  }))
+  const record = recordOf(0, {
+    drives,
+    addrs: ['/ip4/203.0.113.1/udp/7443/quic-v1'],
+    grpcAddr: 'http://203.0.113.1:50051',
+    incarnation: Date.now(),
+  })
   assert.ok(messageBytes({ kind: 'gossip', news: [recordNews(signRecord(record, false, fakeKeys(0).sign))] }) < 1200)
 })
 
@@ -80,7 +97,8 @@ test('a record that cannot be announced is refused where it is made', () => {
 
 /** Buffers and Uint8Arrays of the same bytes are the same, and so are objects of different prototypes. */
 function plain(value: unknown): unknown {
-  if (value instanceof Uint8Array || value instanceof Uint32Array || Array.isArray(value)) return Array.from(value as ArrayLike<unknown>, plain)
+  if (value instanceof Uint8Array || value instanceof Uint32Array || Array.isArray(value))
+    return Array.from(value as ArrayLike<unknown>, plain)
   if (value === null || typeof value !== 'object') return value
   return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, plain(item)]))
 }

@@ -10,9 +10,20 @@ import { MAX_INCARNATION, readNodeId, readSigned, writeSigned } from './record-c
 import { numberBytes, prefixedBytes, Reader, textBytes, WireError, Writer } from './wire.ts'
 
 const VERSION = 1
-const KINDS = ['ping', 'ack', 'ping-request', 'nack', 'gossip', 'digest', 'difference', 'entries'] as const satisfies Message['kind'][]
+const KINDS = [
+  'ping',
+  'ack',
+  'ping-request',
+  'nack',
+  'gossip',
+  'digest',
+  'difference',
+  'entries',
+] as const satisfies Message['kind'][]
 const STATES = ['alive', 'suspect', 'dead', 'left'] as const satisfies MemberState[]
-/** With any number of members: the hashes fit a packet, and a bucket that differs is 2 KB of digests with ten thousand. */
+/**
+ * With any number of members: the hashes fit a packet, and a bucket that differs is 2 KB of digests with ten thousand.
+ */
 export const MAX_BUCKETS = 64
 /** Version, kind, and the number of a ping or its like at its longest. */
 export const PACKET_HEAD_BYTES = 12
@@ -53,7 +64,8 @@ export function encodeMessage(message: Message): Uint8Array {
       break
     case 'entries':
       out.number(message.entries.length)
-      for (const { signed, state, goneMs } of message.entries) writeSigned(out.byte(STATES.indexOf(state)).number(goneMs), signed)
+      for (const { signed, state, goneMs } of message.entries)
+        writeSigned(out.byte(STATES.indexOf(state)).number(goneMs), signed)
       out.number(message.wanted.length)
       for (const key of message.wanted) out.key(key)
   }
@@ -73,10 +85,20 @@ export function messageBytes(message: Message): number {
     case 'gossip':
       return 2 + newsBytes(message.news)
     case 'digest':
-      return 2 + signedBytes(message.self) + numberBytes(message.members) + numberBytes(message.hashes.length) + 4 * message.hashes.length
+      return (
+        2 +
+        signedBytes(message.self) +
+        numberBytes(message.members) +
+        numberBytes(message.hashes.length) +
+        4 * message.hashes.length
+      )
     case 'difference':
       return message.buckets.reduce(
-        (sum, { bucket, entries }) => sum + numberBytes(bucket) + numberBytes(entries.length) + entries.reduce((bytes, entry) => bytes + digestEntryBytes(entry), 0),
+        (sum, { bucket, entries }) =>
+          sum +
+          numberBytes(bucket) +
+          numberBytes(entries.length) +
+          entries.reduce((bytes, entry) => bytes + digestEntryBytes(entry), 0),
         2 + signedBytes(message.self) + numberBytes(message.bucketCount) + numberBytes(message.buckets.length),
       )
     case 'entries':
@@ -100,7 +122,12 @@ export function decodeMessage(bytes: Uint8Array): Message {
   if (kind === undefined) throw new WireError('a kind of message that this version does not know')
   switch (kind) {
     case 'ping':
-      return { kind, number: input.number(), news: readList(input), view: input.left > 0 && input.byte() === 1 ? input.uint32() : null }
+      return {
+        kind,
+        number: input.number(),
+        news: readList(input),
+        view: input.left > 0 && input.byte() === 1 ? input.uint32() : null,
+      }
     case 'ack':
     case 'nack':
       return { kind, number: input.number(), news: readList(input) }
@@ -119,7 +146,11 @@ export function decodeMessage(bytes: Uint8Array): Message {
       const bucketCount = readBucketCount(input)
       const buckets = readArray(input, bucketCount, () => ({
         bucket: input.number(bucketCount - 1),
-        entries: readArray(input, input.left, () => ({ key: input.key(), incarnation: input.number(MAX_INCARNATION), state: readState(input) })),
+        entries: readArray(input, input.left, () => ({
+          key: input.key(),
+          incarnation: input.number(MAX_INCARNATION),
+          state: readState(input),
+        })),
       }))
       return { kind, self, bucketCount, buckets }
     }
@@ -134,7 +165,8 @@ export function decodeMessage(bytes: Uint8Array): Message {
   }
 }
 
-const signedBytes = ({ body, signature }: { body: Uint8Array; signature: Uint8Array }): number => prefixedBytes(body.length) + prefixedBytes(signature.length)
+const signedBytes = ({ body, signature }: { body: Uint8Array; signature: Uint8Array }): number =>
+  prefixedBytes(body.length) + prefixedBytes(signature.length)
 
 function newsBytes(news: readonly News[]): number {
   let bytes = numberBytes(news.length)
@@ -147,7 +179,8 @@ function writeList(out: Writer, news: readonly News[]): void {
   for (const item of news) writeNews(out, item)
 }
 
-const readList = (input: Reader): News[] => readArray(input, MAX_NEWS, () => readNews(input)).filter((news) => news !== null)
+const readList = (input: Reader): News[] =>
+  readArray(input, MAX_NEWS, () => readNews(input)).filter((news) => news !== null)
 
 function readArray<T>(input: Reader, max: number, read: () => T): T[] {
   const count = input.number(max)

@@ -16,7 +16,11 @@ const MAX_EVENT_KEY_BYTES = 512
 const MAX_PROCESS_BYTES = 128
 
 export function recordNews(signed: SignedRecord): News {
-  return { kind: 'record', signed, bytes: prefixedBytes(1 + prefixedBytes(signed.body.length) + prefixedBytes(signed.signature.length)) }
+  return {
+    kind: 'record',
+    signed,
+    bytes: prefixedBytes(1 + prefixedBytes(signed.body.length) + prefixedBytes(signed.signature.length)),
+  }
 }
 
 export function accusationNews(kind: 'suspect' | 'dead', member: number, incarnation: number, by: number): News {
@@ -29,9 +33,17 @@ export function noticeNews({ key, record: { incarnation } }: SignedRecord): News
 
 /** @throws RangeError when the event's key is longer than any app's or bucket's name */
 export function eventNews(origin: NodeId, process: string, number: number, event: ClusterEvent): News {
-  if (event.kind !== 'group' && Buffer.byteLength(event.key) > MAX_EVENT_KEY_BYTES) throw new RangeError('the key of a cluster event is too long')
+  if (event.kind !== 'group' && Buffer.byteLength(event.key) > MAX_EVENT_KEY_BYTES)
+    throw new RangeError('the key of a cluster event is too long')
   const payload = event.kind === 'group' ? numberBytes(event.pgId) : textBytes(event.key)
-  return { kind: 'event', origin, process, number, event, bytes: prefixedBytes(2 + textBytes(origin) + textBytes(process) + numberBytes(number) + payload) }
+  return {
+    kind: 'event',
+    origin,
+    process,
+    number,
+    event,
+    bytes: prefixedBytes(2 + textBytes(origin) + textBytes(process) + numberBytes(number) + payload),
+  }
 }
 
 export function writeNews(out: Writer, news: News): void {
@@ -42,13 +54,22 @@ export function writeNews(out: Writer, news: News): void {
       return
     case 'suspect':
     case 'dead':
-      out.byte(news.kind === 'suspect' ? SUSPECT : DEAD).key(news.member).number(news.incarnation).key(news.by)
+      out
+        .byte(news.kind === 'suspect' ? SUSPECT : DEAD)
+        .key(news.member)
+        .number(news.incarnation)
+        .key(news.by)
       return
     case 'notice':
       out.byte(NOTICE).key(news.member).number(news.incarnation)
       return
     case 'event':
-      out.byte(EVENT).text(news.origin).text(news.process).number(news.number).byte(EVENT_KINDS.indexOf(news.event.kind))
+      out
+        .byte(EVENT)
+        .text(news.origin)
+        .text(news.process)
+        .number(news.number)
+        .byte(EVENT_KINDS.indexOf(news.event.kind))
       if (news.event.kind === 'group') out.number(news.event.pgId)
       else out.text(news.event.key)
   }

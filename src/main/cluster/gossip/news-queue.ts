@@ -1,4 +1,7 @@
-/** News that waits to be sent. What was sent least goes first, and among these the newest. Each piece is sent O(log n) times. */
+/**
+ * News that waits to be sent. What was sent least goes first, and among these the newest. Each piece is sent O(log n)
+ * times.
+ */
 import type { Share } from './config.ts'
 import type { News } from './contract.ts'
 
@@ -10,7 +13,10 @@ interface Item {
   stale: boolean
 }
 
-/** The limit of the queue. Beyond it, the oldest piece among those that were sent most is dropped; exchanges of tables will spread it. */
+/**
+ * The limit of the queue. Beyond it, the oldest piece among those that were sent most is dropped; exchanges of tables
+ * will spread it.
+ */
 const MAX_ITEMS = 4096
 /** How many pieces may be skipped because they do not fit into the rest of the packet. */
 const MAX_MISFITS = 8
@@ -66,7 +72,7 @@ export class NewsQueue {
           staleSeen = true
           continue
         }
-        const form = sent < inFull ? item.news : item.brief ?? item.news
+        const form = sent < inFull ? item.news : (item.brief ?? item.news)
         const alone = form.bytes > packetBytes && taken.length === 0 && left === budgetBytes
         if (form.bytes > left && !alone) {
           misfits++
@@ -83,7 +89,8 @@ export class NewsQueue {
       if (staleSeen) this.tiers[sent] = tier.filter(({ stale }) => !stale)
     }
     // Backwards, so that the newest is at the end again.
-    for (let i = taken.length - 1; i >= 0; i--) this.sentOnce(taken[i]!, tiers[i]! + 1, taken[i]!.brief === null ? Math.min(inFull, times) : times)
+    for (let i = taken.length - 1; i >= 0; i--)
+      this.sentOnce(taken[i]!, tiers[i]! + 1, taken[i]!.brief === null ? Math.min(inFull, times) : times)
     return news
   }
 

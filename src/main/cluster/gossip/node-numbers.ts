@@ -10,7 +10,10 @@ export class NodeNumbers {
   private readonly isShared: boolean
   private end = 0
 
-  /** @param isShared by the tables of several nodes, as in a simulation: a number that one does not need any more stays the node's */
+  /**
+   * @param isShared by the tables of several nodes, as in a simulation: a number that one does not need any more stays
+   *   the node's
+   */
   constructor(isShared = false) {
     this.isShared = isShared
   }

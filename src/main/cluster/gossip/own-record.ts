@@ -1,4 +1,7 @@
-/** This node's own record, which no other node raises. Refutes accusations, and notices a second process with the same key. */
+/**
+ * This node's own record, which no other node raises. Refutes accusations, and notices a second process with the same
+ * key.
+ */
 import type { NodeId } from '../../../shared/ids.ts'
 import type { MemberRecord } from '../membership/contract.ts'
 import type { SignedRecord, SwimOptions } from './contract.ts'
@@ -11,7 +14,10 @@ export type SelfUpdate = Partial<Omit<MemberRecord, 'nodeId' | 'processId' | 'in
 
 /** Changes within this time are announced together. */
 const UPDATE_EVERY_MS = 1000
-/** Two processes with one key raise their incarnation above each other's again and again. This is the least time between two raises. */
+/**
+ * Two processes with one key raise their incarnation above each other's again and again. This is the least time between
+ * two raises.
+ */
 const OUTDO_EVERY_MS = 5000
 /** The latest date in JavaScript. The record of another process may have a later time. */
 const LAST_DATE_MS = 8.64e15
@@ -48,7 +54,10 @@ export class OwnRecord {
   }
 
   get nextMs(): number {
-    return Math.min(this.pending === null ? Infinity : this.updateAtMs, this.toOutdo === null ? Infinity : this.outdoAtMs)
+    return Math.min(
+      this.pending === null ? Infinity : this.updateAtMs,
+      this.toOutdo === null ? Infinity : this.outdoAtMs,
+    )
   }
 
   tick(): void {
@@ -69,7 +78,10 @@ export class OwnRecord {
     if (!this.leaving) this.raise(this.current.record.incarnation, {}, true)
   }
 
-  /** Somebody suspects this node or holds it for dead. @returns false: in an incarnation above its own, whose record must be seen first */
+  /**
+   * Somebody suspects this node or holds it for dead.
+   * @returns false: in an incarnation above its own, whose record must be seen first
+   */
   accused(incarnation: number, from: NodeId): boolean {
     if (this.leaving) return true
     if (incarnation > this.current.record.incarnation) return false
@@ -84,11 +96,20 @@ export class OwnRecord {
   /** Another's copy of this node's record. */
   heard({ record }: SignedRecord, from: NodeId): void {
     const mine = this.current.record
-    if (record.incarnation < mine.incarnation || (record.incarnation === mine.incarnation && record.processId === mine.processId)) return
+    if (
+      record.incarnation < mine.incarnation ||
+      (record.incarnation === mine.incarnation && record.processId === mine.processId)
+    )
+      return
     if (record.processId !== mine.processId) {
-      // An earlier process of this node is outdone once. A record that comes back above that is from a process that is alive.
+      // An earlier process of this node is outdone once. A record that comes back above that is from a process that is
+      // alive.
       if (this.double?.processId === record.processId && record.incarnation > this.double.incarnation) {
-        this.core.problem(mine.nodeId, 'duplicate-node', `another process (${record.processId}, started ${new Date(Math.min(record.startedMs, LAST_DATE_MS)).toISOString()}) runs with this node's key: a copied state directory?`)
+        this.core.problem(
+          mine.nodeId,
+          'duplicate-node',
+          `another process (${record.processId}, started ${new Date(Math.min(record.startedMs, LAST_DATE_MS)).toISOString()}) runs with this node's key: a copied state directory?`,
+        )
       }
       this.double = { processId: record.processId, incarnation: record.incarnation }
     }

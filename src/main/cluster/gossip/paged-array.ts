@@ -1,6 +1,6 @@
 /**
- * An array in pages that copies share until one of them writes. A node has one table; a simulator gives ten thousand nodes
- * theirs, all alike at first.
+ * An array in pages that copies share until one of them writes. A node has one table; a simulator gives ten thousand
+ * nodes theirs, all alike at first.
  */
 const PAGE = 64
 

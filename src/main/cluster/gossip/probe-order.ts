@@ -1,6 +1,7 @@
 /**
- * Round-robin in random order over 0 … n-1, where n may grow: a newcomer lands at a random place of what is left of the round,
- * as SWIM wants it. A Fisher-Yates shuffle that is made as it is walked, so memory is in proportion to the steps taken.
+ * Round-robin in random order over 0 … n-1, where n may grow: a newcomer lands at a random place of what is left of the
+ * round, as SWIM wants it. A Fisher-Yates shuffle that is made as it is walked, so memory is in proportion to the steps
+ * taken.
  */
 export class ProbeOrder {
   private readonly moved = new Map<number, number>()

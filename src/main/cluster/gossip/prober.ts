@@ -12,7 +12,9 @@ interface Probe {
   readonly target: NodeId
   readonly targetKey: number
   readonly incarnation: number
-  /** When the next step is due: first the helpers are asked and the target is pinged again, then it is pinged once more. */
+  /**
+   * When the next step is due: first the helpers are asked and the target is pinged again, then it is pinged once more.
+   */
   againAtMs: number
   readonly endMs: number
   /** null: not asked yet. */
@@ -72,7 +74,11 @@ export class Prober {
     for (const [number, relay] of this.relays) {
       if (clock.timeMs < relay.endMs) continue
       this.relays.delete(number)
-      this.core.send(relay.requester, { kind: 'nack', number: relay.theirNumber, news: this.core.newsFor(relay.requester) })
+      this.core.send(relay.requester, {
+        kind: 'nack',
+        number: relay.theirNumber,
+        news: this.core.newsFor(relay.requester),
+      })
     }
     this.findDue()
   }
@@ -95,7 +101,11 @@ export class Prober {
     if (relay === undefined || relay.target !== from) return
     this.relays.delete(number)
     this.findDue()
-    this.core.send(relay.requester, { kind: 'ack', number: relay.theirNumber, news: this.core.newsFor(relay.requester) })
+    this.core.send(relay.requester, {
+      kind: 'ack',
+      number: relay.theirNumber,
+      news: this.core.newsFor(relay.requester),
+    })
   }
 
   nacked(number: number, from: NodeId): void {
@@ -152,7 +162,7 @@ export class Prober {
 
   private choose(): Entry | null {
     const { table } = this.core
-    for (let rounds = 0; rounds < 2; ) {
+    for (let rounds = 0; rounds < 2;) {
       const index = this.order.next(table.numbers.size)
       if (index === null) {
         rounds++
@@ -171,9 +181,19 @@ export class Prober {
     probe.againAtMs = core.clock.timeMs + (core.config.probeTimeoutMs * core.health.multiplier) / 2
     core.ping(target, number)
     if (probe.helpers !== null) return
-    const helpers = core.table.sample(core.config.indirectProbes, core.random, (entry) => entry.state === 'alive' && core.isOther(entry) && entry.signed.record.nodeId !== target)
+    const helpers = core.table.sample(
+      core.config.indirectProbes,
+      core.random,
+      (entry) => entry.state === 'alive' && core.isOther(entry) && entry.signed.record.nodeId !== target,
+    )
     probe.helpers = helpers.map(({ signed }) => signed.record.nodeId)
-    for (const helper of probe.helpers) core.send(helper, { kind: 'ping-request', number, target, news: core.newsFor(helper, PACKET_HEAD_BYTES + textBytes(target)) })
+    for (const helper of probe.helpers)
+      core.send(helper, {
+        kind: 'ping-request',
+        number,
+        target,
+        news: core.newsFor(helper, PACKET_HEAD_BYTES + textBytes(target)),
+      })
   }
 
   private fail(probe: Probe): void {

@@ -1,4 +1,7 @@
-/** Now and then tries dead members and seed addresses, so that the halves of a partition, or two separate clusters, find each other. */
+/**
+ * Now and then tries dead members and seed addresses, so that the halves of a partition, or two separate clusters, find
+ * each other.
+ */
 import type { Core } from './core.ts'
 import type { Exchange } from './exchange.ts'
 import { isLive } from './table.ts'

@@ -7,8 +7,8 @@ import type { SignedRecord, SwimOptions } from './contract.ts'
 import { Reader, WireError, Writer } from './wire.ts'
 
 /**
- * The highest incarnation that is accepted. Otherwise, a false accusation could raise it so high that the node could not refute it.
- * Milliseconds since the epoch are far below.
+ * The highest incarnation that is accepted. Otherwise, a false accusation could raise it so high that the node could
+ * not refute it. Milliseconds since the epoch are far below.
  */
 export const MAX_INCARNATION = 2 ** 48
 const MAX_NAME_BYTES = 128
@@ -30,7 +30,7 @@ export function signRecord(record: MemberRecord, leaving: boolean, sign: SwimOpt
     if (body.length > MAX_GOSSIP_RECORD_BYTES) throw new WireError(`${body.length} bytes`)
     decodeRecord(body)
   } catch (cause) {
-    throw new RangeError('this node\'s record is too large to be announced', { cause })
+    throw new RangeError("this node's record is too large to be announced", { cause })
   }
   return { record, leaving, body, signature: sign(Buffer.concat([PURPOSE, body])), key: memberKey(record.nodeId) }
 }
@@ -64,14 +64,25 @@ export function readNodeId(input: Reader): NodeId {
 
 function encodeRecord(record: MemberRecord, leaving: boolean): Uint8Array {
   const out = new Writer()
-  out.text(record.nodeId).text(record.processId).number(record.incarnation).byte(leaving ? LEAVING : 0)
+  out
+    .text(record.nodeId)
+    .text(record.processId)
+    .number(record.incarnation)
+    .byte(leaving ? LEAVING : 0)
   out.text(record.region).text(record.zone)
   out.number(record.addrs.length)
   for (const addr of record.addrs) out.text(addr)
   out.text(record.grpcAddr).text(record.version).number(record.startedMs)
   out.number(record.drives.length)
   for (const drive of record.drives) {
-    out.bytes(new Writer(64).raw(Buffer.from(drive.driveId, 'hex')).byte(DRIVE_STATES.indexOf(drive.state)).number(drive.totalBytes).number(drive.freeBytes).end())
+    out.bytes(
+      new Writer(64)
+        .raw(Buffer.from(drive.driveId, 'hex'))
+        .byte(DRIVE_STATES.indexOf(drive.state))
+        .number(drive.totalBytes)
+        .number(drive.freeBytes)
+        .end(),
+    )
   }
   return out.end()
 }
@@ -89,7 +100,10 @@ function decodeRecord(body: Uint8Array): { record: MemberRecord; leaving: boolea
   const version = input.text(MAX_NAME_BYTES)
   const startedMs = input.number()
   const drives = Array.from({ length: input.number(MAX_DRIVES) }, () => decodeDrive(input.bytes(MAX_DRIVE_BYTES)))
-  return { record: { nodeId, processId, incarnation, region, zone, addrs, grpcAddr, version, startedMs, drives }, leaving }
+  return {
+    record: { nodeId, processId, incarnation, region, zone, addrs, grpcAddr, version, startedMs, drives },
+    leaving,
+  }
 }
 
 function decodeDrive(bytes: Uint8Array): MemberDrive {

@@ -1,7 +1,7 @@
 /**
- * Time in which this node was really running. A process that got no CPU sees its timers late and its mail unread, and would
- * take that for the silence of others; so the time by which a call comes later than it was wanted does not count, and right
- * after it no verdict falls until the mail has been read.
+ * Time in which this node was really running. A process that got no CPU sees its timers late and its mail unread, and
+ * would take that for the silence of others; so the time by which a call comes later than it was wanted does not count,
+ * and right after it no verdict falls until the mail has been read.
  */
 
 /** Lateness that any busy event loop has. */
@@ -42,7 +42,8 @@ export class RunningClock {
     this.lastMs = now
     if (lateMs <= TOLERANCE_MS) return 0
     this.lostMs += lateMs
-    if (this.timeMs >= this.graceUntilMs - MAX_GRACE_MS + GRACE_EVERY_MS) this.graceUntilMs = this.timeMs + Math.min(lateMs, MAX_GRACE_MS)
+    if (this.timeMs >= this.graceUntilMs - MAX_GRACE_MS + GRACE_EVERY_MS)
+      this.graceUntilMs = this.timeMs + Math.min(lateMs, MAX_GRACE_MS)
     return lateMs
   }
 

@@ -14,7 +14,8 @@ test('three nodes that know one address each find each other', () => {
   const net = new Net(1)
   for (let i = 0; i < 3; i++) net.add(i === 0 ? [] : ['addr-0'])
   net.run(5000)
-  for (const node of net.nodes) assert.deepEqual(net.states(node), { 'node-0': 'alive', 'node-1': 'alive', 'node-2': 'alive' })
+  for (const node of net.nodes)
+    assert.deepEqual(net.states(node), { 'node-0': 'alive', 'node-1': 'alive', 'node-2': 'alive' })
 })
 
 test('a node that falls silent is suspected, then dead; one that says goodbye has left', () => {
@@ -26,7 +27,13 @@ test('a node that falls silent is suspected, then dead; one that says goodbye ha
   net.run(2000)
   assert.equal(net.states(net.nodes[0]!)['node-4'], 'left')
   net.run(15_000)
-  assert.deepEqual(net.states(net.nodes[0]!), { 'node-0': 'alive', 'node-1': 'alive', 'node-2': 'alive', 'node-3': 'dead', 'node-4': 'left' })
+  assert.deepEqual(net.states(net.nodes[0]!), {
+    'node-0': 'alive',
+    'node-1': 'alive',
+    'node-2': 'alive',
+    'node-3': 'dead',
+    'node-4': 'left',
+  })
   const seen = net.changes(0, 'node-3').map(({ member, before }) => `${before} ${member.state}`)
   assert.deepEqual(seen, ['null alive', 'alive suspect', 'suspect dead'])
 })
@@ -70,7 +77,10 @@ test('the dead and the left are forgotten by all and stay away, whatever tables 
   assert.equal(net.states(late)['node-5'], 'left')
   net.run(200_000)
   for (const node of net.nodes.filter(({ running }) => running)) {
-    assert.deepEqual(Object.keys(net.states(node)).filter((id) => id === 'node-4' || id === 'node-5'), [])
+    assert.deepEqual(
+      Object.keys(net.states(node)).filter((id) => id === 'node-4' || id === 'node-5'),
+      [],
+    )
     const forgotten = node.log.filter((output) => output.kind === 'forgotten').map(({ nodeId }) => nodeId)
     assert.deepEqual(forgotten.sort(), ['node-4', 'node-5'])
   }
@@ -158,7 +168,10 @@ test('records of another region, or with a wrong signature, do not enter', () =>
   assert.deepEqual(Object.keys(net.states(net.nodes[0]!)), ['node-0', 'node-1'])
   assert.ok(net.problems(0).includes('wrong-region'))
   const { swim } = net.nodes[0]!
-  const forged = { ...signRecord(recordOf(1, { incarnation: net.nowMs + 1e6 }), false, fakeKeys(1).sign), signature: fakeKeys(2).sign(Buffer.of()) }
+  const forged = {
+    ...signRecord(recordOf(1, { incarnation: net.nowMs + 1e6 }), false, fakeKeys(1).sign),
+    signature: fakeKeys(2).sign(Buffer.of()),
+  }
   swim.receive({ kind: 'gossip', news: [recordNews(forged)] }, nodeName(1), net.nowMs)
   assert.ok(swim.member(nodeName(1))!.incarnation < net.nowMs)
   assert.ok(swim.drain().some((output) => output.kind === 'problem' && output.problem === 'protocol'))
@@ -180,15 +193,23 @@ test('a second process with this key is reported, whatever time its record names
   const problems: string[] = []
   const swim = new Swim({ self: recordOf(0, { incarnation: 3 }), random: mulberry32(1), nowMs: 1000, ...fakeKeys(0) })
   for (const incarnation of [3, 4, 5]) {
-    const other = signRecord(recordOf(0, { incarnation, processId: 'another', startedMs: Number.MAX_SAFE_INTEGER }), false, fakeKeys(0).sign)
+    const other = signRecord(
+      recordOf(0, { incarnation, processId: 'another', startedMs: Number.MAX_SAFE_INTEGER }),
+      false,
+      fakeKeys(0).sign,
+    )
     swim.receive({ kind: 'gossip', news: [recordNews(other)] }, nodeName(1), 1000)
   }
   for (const output of swim.drain()) if (output.kind === 'problem') problems.push(output.problem)
   assert.ok(problems.includes('duplicate-node'))
 })
 
-test('no message makes an incarnation lower, takes this node\'s life, or is anything but answered or ignored', () => {
-  const input = fc.tuple(fc.oneof(message, fc.uint8Array({ maxLength: 100 })), fc.nat({ max: 4 }), fc.nat({ max: 3000 }))
+test("no message makes an incarnation lower, takes this node's life, or is anything but answered or ignored", () => {
+  const input = fc.tuple(
+    fc.oneof(message, fc.uint8Array({ maxLength: 100 })),
+    fc.nat({ max: 4 }),
+    fc.nat({ max: 3000 }),
+  )
   fc.assert(
     fc.property(fc.array(input, { maxLength: 30 }), (inputs) => {
       let nowMs = 1000
@@ -241,25 +262,51 @@ test('whoever hears a notice of a record that it lacks asks for it, once, and ge
   asking!.receive(notice, nodeName(1), net.nowMs)
   asking!.receive(notice, nodeName(2), net.nowMs)
   const sent = asking!.drain().filter((output) => output.kind === 'send')
-  assert.deepEqual(sent.map(({ to, message }) => [to, message]), [[nodeName(1), { kind: 'entries', entries: [], wanted: [signed.key] }]])
-  asked!.receive({ kind: 'entries', entries: [{ signed, state: 'alive', goneMs: 0 }], wanted: [] }, nodeName(2), net.nowMs)
+  assert.deepEqual(
+    sent.map(({ to, message }) => [to, message]),
+    [[nodeName(1), { kind: 'entries', entries: [], wanted: [signed.key] }]],
+  )
+  asked!.receive(
+    { kind: 'entries', entries: [{ signed, state: 'alive', goneMs: 0 }], wanted: [] },
+    nodeName(2),
+    net.nowMs,
+  )
   asked!.drain()
   asked!.receive(sent[0]!.message, nodeName(0), net.nowMs)
-  for (const output of asked!.drain()) if (output.kind === 'send' && output.to === nodeName(0)) asking!.receive(output.message, nodeName(1), net.nowMs)
+  for (const output of asked!.drain())
+    if (output.kind === 'send' && output.to === nodeName(0)) asking!.receive(output.message, nodeName(1), net.nowMs)
   assert.equal(asking!.member(nodeName(9))?.state, 'alive')
   asking!.receive(notice, nodeName(2), net.nowMs)
-  assert.deepEqual(asking!.drain().filter((output) => output.kind === 'send'), [])
+  assert.deepEqual(
+    asking!.drain().filter((output) => output.kind === 'send'),
+    [],
+  )
   const newer = signRecord(recordOf(9, { incarnation: net.nowMs + 1 }), false, fakeKeys(9).sign)
   asked!.receive({ kind: 'gossip', news: [noticeNews(newer)] }, nodeName(2), net.nowMs)
-  assert.ok(asked!.drain().some((output) => output.kind === 'send' && output.to === nodeName(2) && output.message.kind === 'entries'))
+  assert.ok(
+    asked!
+      .drain()
+      .some((output) => output.kind === 'send' && output.to === nodeName(2) && output.message.kind === 'entries'),
+  )
 })
 
 test('an accusation of an incarnation that a node never had raises nothing: it asks for the record', () => {
-  const swim = new Swim({ self: recordOf(0, { incarnation: 1000 }), random: mulberry32(1), nowMs: 1000, ...fakeKeys(0) })
+  const swim = new Swim({
+    self: recordOf(0, { incarnation: 1000 }),
+    random: mulberry32(1),
+    nowMs: 1000,
+    ...fakeKeys(0),
+  })
   const { key } = signRecord(recordOf(0), false, fakeKeys(0).sign)
   swim.receive({ kind: 'gossip', news: [accusationNews('dead', key, 2 ** 48, 7)] }, nodeName(1), 1000)
   assert.equal(swim.self.incarnation, 1000)
-  assert.ok(swim.drain().some((output) => output.kind === 'send' && output.message.kind === 'entries' && output.message.wanted[0] === key))
+  assert.ok(
+    swim
+      .drain()
+      .some(
+        (output) => output.kind === 'send' && output.message.kind === 'entries' && output.message.wanted[0] === key,
+      ),
+  )
   swim.receive({ kind: 'gossip', news: [accusationNews('suspect', key, 1000, 7)] }, nodeName(1), 1000)
   assert.equal(swim.self.incarnation, 1001)
 })

@@ -1,6 +1,6 @@
 /**
- * SWIM (Das, Gupta, Motivala 2002) with Lifeguard (Dadgar, Phillips, Currey 2018) as a state machine: contract.ts says how it
- * is driven, docs/gossip.md how it works.
+ * SWIM (Das, Gupta, Motivala 2002) with Lifeguard (Dadgar, Phillips, Currey 2018) as a state machine: contract.ts says
+ * how it is driven, docs/gossip.md how it works.
  */
 import type { NodeId } from '../../../shared/ids.ts'
 import type { ClusterEvent, Member } from '../membership/contract.ts'
@@ -68,7 +68,8 @@ export class Swim implements SwimCore {
   get nextTickMs(): number {
     const { clock, news } = this.core
     let next = Math.min(this.own.nextMs, news.size > 0 ? this.gossipAtMs : Infinity)
-    if (!this.own.leaving) next = Math.min(next, this.members_.nextMs, this.prober.nextMs, this.exchange.nextMs, this.reconnect.nextMs)
+    if (!this.own.leaving)
+      next = Math.min(next, this.members_.nextMs, this.prober.nextMs, this.exchange.nextMs, this.reconnect.nextMs)
     return clock.want(Math.max(next, clock.timeMs))
   }
 
@@ -148,7 +149,11 @@ export class Swim implements SwimCore {
     const { core } = this
     if (core.news.size === 0 || core.clock.timeMs < this.gossipAtMs) return
     this.gossipAtMs = core.clock.timeMs + core.config.gossipIntervalMs
-    const targets = core.table.sample(core.table.liveCount <= FEW_MEMBERS ? Math.max(fanout, FEW_MEMBERS) : fanout, core.random, core.isOtherLive)
+    const targets = core.table.sample(
+      core.table.liveCount <= FEW_MEMBERS ? Math.max(fanout, FEW_MEMBERS) : fanout,
+      core.random,
+      core.isOtherLive,
+    )
     for (const { signed } of targets) {
       const { nodeId } = signed.record
       const news = core.newsFor(nodeId)
@@ -159,7 +164,7 @@ export class Swim implements SwimCore {
   private hear(message: Message, from: NodeId): void {
     const { core } = this
     if (from === core.selfId) {
-      core.problem(from, 'duplicate-node', 'another process speaks with this node\'s key: a copied state directory?')
+      core.problem(from, 'duplicate-node', "another process speaks with this node's key: a copied state directory?")
       return
     }
     const before = core.table.get(from)
@@ -191,7 +196,8 @@ export class Swim implements SwimCore {
         if (this.exchange.onSelf(message.self, from)) this.exchange.onDigest(message.members, message.hashes, from)
         break
       case 'difference':
-        if (this.exchange.onSelf(message.self, from)) this.exchange.onDifference(message.bucketCount, message.buckets, from)
+        if (this.exchange.onSelf(message.self, from))
+          this.exchange.onDifference(message.bucketCount, message.buckets, from)
         break
       case 'entries':
         this.exchange.onEntries(message.entries, from)
@@ -201,7 +207,8 @@ export class Swim implements SwimCore {
     if (missing !== null) this.exchange.ask(missing, from)
     else if (stranger && after === undefined && message.kind !== 'entries') this.exchange.ask([memberKey(from)], from)
     // It lives and may not know how it is seen; the answer to a ping has told it.
-    if (message.kind !== 'ping' && after?.state === 'dead') core.send(from, { kind: 'gossip', news: core.accusationOf(from) })
+    if (message.kind !== 'ping' && after?.state === 'dead')
+      core.send(from, { kind: 'gossip', news: core.accusationOf(from) })
     // Back from the dead: what else did each side miss?
     if (before?.state === 'dead' && after?.state === 'alive') this.exchange.beginWith(from)
   }
@@ -218,7 +225,8 @@ export class Swim implements SwimCore {
         return this.members_.knows(news.member, news.incarnation) ? null : news.member
       case 'suspect':
       case 'dead':
-        // Of an incarnation that this process has not had: a life before with a clock ahead, or a lie. Its signature tells.
+        // Of an incarnation that this process has not had: a life before with a clock ahead, or a lie. Its signature
+        // tells.
         if (news.member === core.selfKey) return this.own.accused(news.incarnation, from) ? null : news.member
         if (!this.members_.accuse(news.kind, news.member, news.incarnation, news.by)) return news.member
         return null
@@ -228,4 +236,3 @@ export class Swim implements SwimCore {
     }
   }
 }
-

@@ -14,26 +14,43 @@ import { type View, viewOf } from './view.ts'
 const NODES = 12
 const state = fc.constantFrom<MemberState>('alive', 'suspect', 'dead', 'left')
 const step = fc.oneof(
-  { weight: 4, arbitrary: fc.record({ kind: fc.constant('set' as const), node: fc.nat({ max: NODES - 1 }), incarnation: fc.nat({ max: 3 }), state }) },
+  {
+    weight: 4,
+    arbitrary: fc.record({
+      kind: fc.constant('set' as const),
+      node: fc.nat({ max: NODES - 1 }),
+      incarnation: fc.nat({ max: 3 }),
+      state,
+    }),
+  },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('remove' as const), node: fc.nat({ max: NODES - 1 }) }) },
   { weight: 1, arbitrary: fc.constant({ kind: 'fork' as const }) },
 )
 
-const signed = Array.from({ length: NODES }, (_, node) => [0, 1, 2, 3].map((incarnation) => ({
-  staying: signRecord(recordOf(node, { incarnation }), false, fakeKeys(node).sign),
-  leaving: signRecord(recordOf(node, { incarnation }), true, fakeKeys(node).sign),
-})))
-const viewOfStep = (node: number, incarnation: number, as: MemberState): View => viewOf(signed[node]![incarnation]![as === 'left' ? 'leaving' : 'staying'], as)
+const signed = Array.from({ length: NODES }, (_, node) =>
+  [0, 1, 2, 3].map((incarnation) => ({
+    staying: signRecord(recordOf(node, { incarnation }), false, fakeKeys(node).sign),
+    leaving: signRecord(recordOf(node, { incarnation }), true, fakeKeys(node).sign),
+  })),
+)
+const viewOfStep = (node: number, incarnation: number, as: MemberState): View =>
+  viewOf(signed[node]![incarnation]![as === 'left' ? 'leaving' : 'staying'], as)
 
 function check(table: Table, model: ReadonlyMap<NodeId, View>): void {
-  const plain = (views: Iterable<View>): unknown[] => [...views].map((view) => [view.signed.record.nodeId, view.signed.record.incarnation, view.state]).sort()
+  const plain = (views: Iterable<View>): unknown[] =>
+    [...views].map((view) => [view.signed.record.nodeId, view.signed.record.incarnation, view.state]).sort()
   assert.deepEqual(plain(table.values()), plain(model.values()))
   assert.equal(table.size, model.size)
   assert.equal(table.liveCount, [...model.values()].filter(isLive).length)
   assert.deepEqual(plain(table.gone()), plain([...model.values()].filter((view) => !isLive(view))))
   for (const count of [1, 16, MAX_BUCKETS]) {
     const buckets = Array.from({ length: count }, (_, bucket) => plain(table.inBucket(bucket, count)))
-    assert.deepEqual(buckets, Array.from({ length: count }, (_, bucket) => plain([...model.values()].filter((view) => bucketOf(view.signed.key, count) === bucket))))
+    assert.deepEqual(
+      buckets,
+      Array.from({ length: count }, (_, bucket) =>
+        plain([...model.values()].filter((view) => bucketOf(view.signed.key, count) === bucket)),
+      ),
+    )
   }
   for (let node = 0; node < NODES; node++) {
     assert.equal(table.get(nodeName(node))?.state, model.get(nodeName(node))?.state)
@@ -96,8 +113,13 @@ test('tables of the same living members have equal views; another incarnation, a
   fc.assert(
     fc.property(views, views, fc.array(fc.boolean(), { minLength: NODES, maxLength: NODES }), (a, other, differs) => {
       // Half of the time they differ in the dead and the left alone.
-      const b = a.map((view, i) => (differs[i] === true && (differs[0] === true || view.state === 'dead' || view.state === 'left') ? { ...other[i]!, ...(differs[0] === true ? {} : { state: 'left' as const }) } : view))
-      const living = (all: typeof a): unknown => all.map((view) => (view.state === 'alive' || view.state === 'suspect' ? view : null))
+      const b = a.map((view, i) =>
+        differs[i] === true && (differs[0] === true || view.state === 'dead' || view.state === 'left')
+          ? { ...other[i]!, ...(differs[0] === true ? {} : { state: 'left' as const }) }
+          : view,
+      )
+      const living = (all: typeof a): unknown =>
+        all.map((view) => (view.state === 'alive' || view.state === 'suspect' ? view : null))
       assert.equal(tableOf(a).liveHash === tableOf(b).liveHash, JSON.stringify(living(a)) === JSON.stringify(living(b)))
     }),
   )

@@ -14,7 +14,12 @@ export interface Entry extends View {
   readonly goneAtMs: number
 }
 
-const STATE_SALTS: Record<MemberState, number> = { alive: 0x1b56c4e9, suspect: 0x2f6b1e3d, dead: 0x5d588b65, left: 0x7ed55d16 }
+const STATE_SALTS: Record<MemberState, number> = {
+  alive: 0x1b56c4e9,
+  suspect: 0x2f6b1e3d,
+  dead: 0x5d588b65,
+  left: 0x7ed55d16,
+}
 
 export class Table {
   readonly numbers: NodeNumbers
@@ -147,7 +152,12 @@ export const isLive = ({ state }: View): boolean => state === 'alive' || state =
 /** 32 bits that change with member, incarnation and state (multiply and shift as in MurmurHash3's finalizer). */
 function hashOf({ signed: { key, record }, state }: View): number {
   let hash = STATE_SALTS[state]
-  for (const word of [key >>> 0, Math.floor(key / 2 ** 32), record.incarnation >>> 0, Math.floor(record.incarnation / 2 ** 32)]) {
+  for (const word of [
+    key >>> 0,
+    Math.floor(key / 2 ** 32),
+    record.incarnation >>> 0,
+    Math.floor(record.incarnation / 2 ** 32),
+  ]) {
     hash = Math.imul(hash ^ word, 0x85ebca6b)
     hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35)
     hash ^= hash >>> 16

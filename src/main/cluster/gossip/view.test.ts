@@ -7,8 +7,15 @@ import { mergeViews, type View, viewOf } from './view.ts'
 
 /** Views of one member, few enough to meet. */
 const view: fc.Arbitrary<View> = fc
-  .record({ incarnation: fc.integer({ min: 1, max: 3 }), processId: fc.constantFrom('a', 'b'), leaving: fc.boolean(), state: fc.constantFrom('alive' as const, 'suspect' as const, 'dead' as const) })
-  .map(({ incarnation, processId, leaving, state }) => viewOf(signRecord(recordOf(0, { incarnation, processId }), leaving, fakeKeys(0).sign), state))
+  .record({
+    incarnation: fc.integer({ min: 1, max: 3 }),
+    processId: fc.constantFrom('a', 'b'),
+    leaving: fc.boolean(),
+    state: fc.constantFrom('alive' as const, 'suspect' as const, 'dead' as const),
+  })
+  .map(({ incarnation, processId, leaving, state }) =>
+    viewOf(signRecord(recordOf(0, { incarnation, processId }), leaving, fakeKeys(0).sign), state),
+  )
 
 const same = (a: View, b: View): void => {
   assert.equal(a.state, b.state)
@@ -17,7 +24,9 @@ const same = (a: View, b: View): void => {
 
 test('views merge the same in any order and however often', () => {
   fc.assert(fc.property(view, view, (a, b) => same(mergeViews(a, b), mergeViews(b, a))))
-  fc.assert(fc.property(view, view, view, (a, b, c) => same(mergeViews(mergeViews(a, b), c), mergeViews(a, mergeViews(b, c)))))
+  fc.assert(
+    fc.property(view, view, view, (a, b, c) => same(mergeViews(mergeViews(a, b), c), mergeViews(a, mergeViews(b, c)))),
+  )
   fc.assert(fc.property(view, (a) => same(mergeViews(a, a), a)))
   fc.assert(fc.property(view, view, (a, b) => same(mergeViews(mergeViews(a, b), b), mergeViews(a, b))))
 })

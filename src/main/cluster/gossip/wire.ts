@@ -1,6 +1,6 @@
 /**
- * The bytes of gossip: LEB128 numbers up to 2^53, and byte strings and UTF-8 texts with their length before them. A reader
- * never goes past its slice, and whatever follows the fields it knows is a newer version's and left unread.
+ * The bytes of gossip: LEB128 numbers up to 2^53, and byte strings and UTF-8 texts with their length before them. A
+ * reader never goes past its slice, and whatever follows the fields it knows is a newer version's and left unread.
  */
 
 /** What arrived is no message of this format. */

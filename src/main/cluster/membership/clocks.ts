@@ -1,4 +1,7 @@
-/** Compares wall clocks with peers, and reports one that is far off. Anvil itself does not depend on it, but signatures and people do. */
+/**
+ * Compares wall clocks with peers, and reports one that is far off. Anvil itself does not depend on it, but signatures
+ * and people do.
+ */
 import type { NodeId } from '../../../shared/ids.ts'
 import type { PeerIdentity, Transport } from '../transport/contract.ts'
 import { MAX_CLOCK_DIFFERENCE_MS } from '../transport/limits.ts'
@@ -34,7 +37,11 @@ export class Clocks {
     if (this.#timer !== null) clearInterval(this.#timer)
   }
 
-  judge({ nodeId, clockAheadMs, uncertaintyMs }: Pick<PeerIdentity, 'nodeId' | 'clockAheadMs' | 'uncertaintyMs'>): void {
+  judge({
+    nodeId,
+    clockAheadMs,
+    uncertaintyMs,
+  }: Pick<PeerIdentity, 'nodeId' | 'clockAheadMs' | 'uncertaintyMs'>): void {
     const apartMs = Math.abs(clockAheadMs) - uncertaintyMs
     if (apartMs <= MAX_CLOCK_DIFFERENCE_MS) return this.#problems.clear(nodeId, 'clock')
     const text = `has a clock that is ${(apartMs / 1000).toFixed(1)} s ${clockAheadMs > 0 ? 'ahead of' : 'behind'} the one of this node (more than ${MAX_CLOCK_DIFFERENCE_MS / 1000} s): one of the two needs time synchronisation`
@@ -60,6 +67,11 @@ export class Clocks {
     const heardMs = this.#nowMs()
     if (answer.length < ANSWER_BYTES) return
     const theirsMs = Buffer.from(answer).readDoubleBE(0)
-    if (Number.isFinite(theirsMs)) this.judge({ nodeId, clockAheadMs: theirsMs - (sentMs + heardMs) / 2, uncertaintyMs: Math.abs(heardMs - sentMs) / 2 })
+    if (Number.isFinite(theirsMs))
+      this.judge({
+        nodeId,
+        clockAheadMs: theirsMs - (sentMs + heardMs) / 2,
+        uncertaintyMs: Math.abs(heardMs - sentMs) / 2,
+      })
   }
 }

@@ -42,7 +42,9 @@ export interface Member extends MemberRecord {
   self: boolean
 }
 
-/** A change that a node reports to all others at once. If an event is lost, caches are old for their lifetime at most. */
+/**
+ * A change that a node reports to all others at once. If an event is lost, caches are old for their lifetime at most.
+ */
 export type ClusterEvent =
   | { kind: 'app'; key: string }
   | { kind: 'bucket'; key: string }
@@ -75,7 +77,10 @@ export interface Membership {
   /** All known members, with this node, ordered by node id. */
   readonly members: readonly Member[]
   readonly problems: readonly PeerProblem[]
-  /** Lifeguard's local health, for metrics. 0 is well. The higher it is, the less this node trusts its own judgement of others. */
+  /**
+   * Lifeguard's local health, for metrics. 0 is well. The higher it is, the less this node trusts its own judgement of
+   * others.
+   */
   readonly health: number
   /** Announces the present state of this node's drives with the next messages. */
   announceDrives(drives: MemberDrive[]): void

@@ -1,4 +1,7 @@
-/** Decides which addresses found by mDNS are dialled. They are repeated all the time, and anybody on the network can announce some. */
+/**
+ * Decides which addresses found by mDNS are dialled. They are repeated all the time, and anybody on the network can
+ * announce some.
+ */
 
 /** The same address is tried again after this time. */
 const AGAIN_MS = 30_000

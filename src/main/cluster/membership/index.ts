@@ -1,12 +1,15 @@
 /**
  * Membership: who is in the cluster, as this node sees it. It runs the gossip core over the transport.
  *
- * It finds other nodes (seeds.ts, discoveries.ts), knows which of them are registered in the database (registered-nodes.ts), and keeps
- * the reasons why a peer is unreachable or was rejected (problems.ts). contract.ts is what the rest of the process sees.
+ * It finds other nodes (seeds.ts, discoveries.ts), knows which of them are registered in the database
+ * (registered-nodes.ts), and keeps the reasons why a peer is unreachable or was rejected (problems.ts). contract.ts is
+ * what the rest of the process sees.
  *
  * Rules:
- * - A node that is not registered is no peer. A removed one never comes back (rule `registered-nodes`, registered-nodes.test.ts).
+ * - A node that is not registered is no peer. A removed one never comes back (rule `registered-nodes`,
+ *   registered-nodes.test.ts).
  * - While the database is away, known nodes stay peers (the same test).
- * - Strangers cost a bounded number of log lines and queries (rule `bounded-strangers`, problems.test.ts and registered-nodes.test.ts).
+ * - Strangers cost a bounded number of log lines and queries (rule `bounded-strangers`, problems.test.ts and
+ *   registered-nodes.test.ts).
  */
 export { createMembership, type MembershipOptions } from './membership.ts'

@@ -11,7 +11,10 @@ function open() {
   const started: { number: number; settle: (error?: Error) => void }[] = []
   const lost: unknown[] = []
   const large = new LargeMessages({
-    request: (_, bytes) => new Promise<void>((resolve, reject) => started.push({ number: bytes[0]!, settle: (error) => (error === undefined ? resolve() : reject(error)) })),
+    request: (_, bytes) =>
+      new Promise<void>((resolve, reject) =>
+        started.push({ number: bytes[0]!, settle: (error) => (error === undefined ? resolve() : reject(error)) }),
+      ),
     lost: (_, error) => lost.push(error),
   })
   return { large, started, lost }
@@ -21,13 +24,19 @@ test('a table in many messages goes out a few at a time, in order, all of it', a
   const { large, started, lost } = open()
   for (let i = 0; i < 50; i++) large.send(peer, message(i))
   large.send('other' as NodeId, message(99))
-  assert.deepEqual(started.map(({ number }) => number), [0, 1, 2, 3, 99])
+  assert.deepEqual(
+    started.map(({ number }) => number),
+    [0, 1, 2, 3, 99],
+  )
   for (let i = 0; i < 51; i++) {
     assert.ok(started.length <= i + REQUESTS_AT_ONCE + 1)
     started[i]!.settle()
     await turn()
   }
-  assert.deepEqual(started.map(({ number }) => number).filter((number) => number !== 99), Array.from({ length: 50 }, (_, i) => i))
+  assert.deepEqual(
+    started.map(({ number }) => number).filter((number) => number !== 99),
+    Array.from({ length: 50 }, (_, i) => i),
+  )
   assert.deepEqual(lost, [])
 })
 

@@ -1,12 +1,15 @@
 /**
- * Sends messages that exceed a packet, each as a request. A table of ten thousand members takes some fifty of them, and a
- * peer takes only a few requests at a time, so the others wait here.
+ * Sends messages that exceed a packet, each as a request. A table of ten thousand members takes some fifty of them, and
+ * a peer takes only a few requests at a time, so the others wait here.
  */
 import type { NodeId } from '../../../shared/ids.ts'
 
 /** Requests to one peer at a time. A peer takes MAX_REQUESTS_PER_PEER, and not only gossip makes requests. */
 export const REQUESTS_AT_ONCE = 4
-/** The most bytes that wait for one peer: twice the size of one answer of the core. More is dropped, and comes with the next comparison of tables. */
+/**
+ * The most bytes that wait for one peer: twice the size of one answer of the core. More is dropped, and comes with the
+ * next comparison of tables.
+ */
 const MAX_WAITING_BYTES = 16 * 1024 * 1024
 
 interface Peer {

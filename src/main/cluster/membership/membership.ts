@@ -13,7 +13,16 @@ import type { Logger } from '../../../shared/logger.ts'
 import { PeerRefusal, type Transport } from '../transport/contract.ts'
 import { signedBy, type NodeIdentity } from '../transport/identity.ts'
 import { Clocks } from './clocks.ts'
-import type { ClusterEvent, Member, MemberDrive, MemberRecord, Membership, MembershipEvents, MemberState, PeerProblem } from './contract.ts'
+import type {
+  ClusterEvent,
+  Member,
+  MemberDrive,
+  MemberRecord,
+  Membership,
+  MembershipEvents,
+  MemberState,
+  PeerProblem,
+} from './contract.ts'
 import { Discoveries } from './discoveries.ts'
 import { LargeMessages } from './large-messages.ts'
 import { watchLoopLag } from './loop-lag.ts'
@@ -46,7 +55,10 @@ const LAG_EVERY_MS = 500
 const GOODBYE_MS = 1_000
 /** The longest timer. If the core wants a later tick, it is asked again after this time. */
 const MAX_WAIT_MS = 60_000
-/** Up to this many members, each connects to all others at once. In a larger cluster, nodes connect when they have something to send. */
+/**
+ * Up to this many members, each connects to all others at once. In a larger cluster, nodes connect when they have
+ * something to send.
+ */
 const MESH_MEMBERS = 128
 const NOTHING = new Uint8Array()
 
@@ -83,7 +95,8 @@ class SwimMembership extends EventEmitter<MembershipEvents> implements Membershi
     this.#problems = new Problems(logger)
     this.#clocks = new Clocks(transport, this.#problems, wallMs)
     this.#core = new Swim({
-      // This is above the incarnation of the process before, even if that one refuted often: nobody refutes once a millisecond.
+      // This is above the incarnation of the process before, even if that one refuted often: nobody refutes once a
+      // millisecond.
       self: { ...record, nodeId: identity.nodeId, incarnation: wallMs() },
       config: swim,
       random: Math.random,
@@ -97,7 +110,10 @@ class SwimMembership extends EventEmitter<MembershipEvents> implements Membershi
       lost: (to, error) => logger.debug({ err: error, peer: to }, 'a table was not delivered'),
     })
     this.#seeds = new Seeds({
-      nodeId: identity.nodeId, bootstrapAddrs, knownNodes, logger,
+      nodeId: identity.nodeId,
+      bootstrapAddrs,
+      knownNodes,
+      logger,
       resolved: (addr, failure) => {
         if (failure === null) this.#problems.clear(addr)
         else this.#problems.report(addr, 'unreachable', (failure as Error).message)
@@ -111,7 +127,15 @@ class SwimMembership extends EventEmitter<MembershipEvents> implements Membershi
     const transport = this.#transport
     transport.on('packet', this.#onMessage)
     transport.on('connected', (peer) => {
-      this.#problems.clear(peer.nodeId, 'unreachable', 'wrong-secret', 'wrong-deployment', 'wrong-region', 'unregistered', 'protocol')
+      this.#problems.clear(
+        peer.nodeId,
+        'unreachable',
+        'wrong-secret',
+        'wrong-deployment',
+        'wrong-region',
+        'unregistered',
+        'protocol',
+      )
       this.#clocks.judge(peer)
     })
     transport.on('problem', (peer, refusal) => this.#onProblem(peer, refusal))
@@ -121,7 +145,11 @@ class SwimMembership extends EventEmitter<MembershipEvents> implements Membershi
       return NOTHING
     })
     await transport.handle(DOUBLE_PROTOCOL, (from) => {
-      this.#problems.report(this.self.nodeId, 'duplicate-node', `lives twice: ${from} was dialled by another live process with the id of this node. Was its ANVIL_STATE_DIR copied to another host?`)
+      this.#problems.report(
+        this.self.nodeId,
+        'duplicate-node',
+        `lives twice: ${from} was dialled by another live process with the id of this node. Was its ANVIL_STATE_DIR copied to another host?`,
+      )
       return NOTHING
     })
     await this.#clocks.start()
@@ -249,8 +277,8 @@ class SwimMembership extends EventEmitter<MembershipEvents> implements Membershi
   }
 
   /**
-   * Whether the address names the id of a member that is known at this address. The core contacts it by itself, even if it is dead. Dialling
-   * the address as well would only report the same problem twice.
+   * Whether the address names the id of a member that is known at this address. The core contacts it by itself, even if
+   * it is dead. Dialling the address as well would only report the same problem twice.
    */
   #isKnown(addr: string): boolean {
     const [plain = '', nodeId] = addr.split('/p2p/')
@@ -272,33 +300,44 @@ class SwimMembership extends EventEmitter<MembershipEvents> implements Membershi
     }
     const line = { node: nodeId, addrs, zone: member.zone, version: member.version }
     const { logger } = this.#options
-    if (state === 'alive') logger.info(line, before === null ? `node ${nodeId} has joined` : `node ${nodeId} is back: it was ${before}`)
+    if (state === 'alive')
+      logger.info(line, before === null ? `node ${nodeId} has joined` : `node ${nodeId} is back: it was ${before}`)
     else if (state === 'suspect') logger.info(line, `node ${nodeId} does not answer and is suspected`)
     else if (state === 'dead') logger.warn(line, `node ${nodeId} is dead: it did not answer anybody`)
     else logger.info(line, `node ${nodeId} has left`)
     this.emit('state', member, before)
   }
 
-  // ------------------------------------------------------------------------------------------------- from the transport
+  // ------------------------------------------------------------------------------------------------- from the
+  // transport
 
-  readonly #onMessage = (from: NodeId, bytes: Uint8Array): void => this.#do(() => this.#core.receive(bytes, from, nowMs()))
+  readonly #onMessage = (from: NodeId, bytes: Uint8Array): void =>
+    this.#do(() => this.#core.receive(bytes, from, nowMs()))
 
   #onProblem(peer: string, refusal: PeerRefusal): void {
     if (refusal.kind === 'unreachable' && this.#isNotMissed(peer)) return
-    if (refusal.kind === 'duplicate-node' && !this.#problems.has(peer, refusal.kind)) void this.#reportDuplicate(peer as NodeId)
+    if (refusal.kind === 'duplicate-node' && !this.#problems.has(peer, refusal.kind))
+      void this.#reportDuplicate(peer as NodeId)
     this.#problems.report(peer, refusal.kind, refusal.message)
     if (refusal.kind === 'own-address') this.#seeds.isOwn(peer)
-    if (refusal.cause !== undefined) this.#options.logger.debug({ err: refusal, peer }, 'the cause of a problem with a peer')
+    if (refusal.cause !== undefined)
+      this.#options.logger.debug({ err: refusal, peer }, 'the cause of a problem with a peer')
   }
 
-  /** Whether a problem does not matter: the member said goodbye, or it is reached at another address (this host may lack IPv6). */
+  /**
+   * Whether a problem does not matter: the member said goodbye, or it is reached at another address (this host may lack
+   * IPv6).
+   */
   #isNotMissed(peer: string): boolean {
     const [, nodeId] = peer.split('/p2p/')
     if (nodeId === undefined) return this.#core.member(peer as NodeId)?.state === 'left'
     return ['alive', 'left'].includes(this.#core.member(nodeId as NodeId)?.state ?? '') && this.#isKnown(peer)
   }
 
-  /** Two processes have one node id. The one that was just refused knows of the other. This tells the one that is a peer. */
+  /**
+   * Two processes have one node id. The one that was just refused knows of the other. This tells the one that is a
+   * peer.
+   */
   async #reportDuplicate(nodeId: NodeId): Promise<void> {
     if (!this.#transport.isConnected(nodeId)) return
     try {

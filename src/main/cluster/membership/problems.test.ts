@@ -17,7 +17,9 @@ test('a problem is said once, and once more when it is over', () => {
   clock.ms += 1000
   problems.report('peer', 'unreachable', 'still does not answer')
   assert.deepEqual(lines, ['peer peer: does not answer'])
-  assert.deepEqual(problems.list, [{ peer: 'peer', kind: 'unreachable', text: 'still does not answer', sinceMs: 1_000_000 }])
+  assert.deepEqual(problems.list, [
+    { peer: 'peer', kind: 'unreachable', text: 'still does not answer', sinceMs: 1_000_000 },
+  ])
   problems.clear('peer')
   problems.clear('peer')
   assert.equal(lines.length, 2)
@@ -29,7 +31,10 @@ test('one kind can pass while another stays', () => {
   problems.report('peer', 'clock', 'is late')
   problems.report('peer', 'unreachable', 'does not answer')
   problems.clear('peer', 'unreachable')
-  assert.deepEqual(problems.list.map(({ kind }) => kind), ['clock'])
+  assert.deepEqual(
+    problems.list.map(({ kind }) => kind),
+    ['clock'],
+  )
 })
 
 test('what is not seen again passes, an own address does not', () => {
@@ -38,7 +43,10 @@ test('what is not seen again passes, an own address does not', () => {
   problems.report('two', 'own-address', 'text')
   problems.clear('two')
   clock.ms += 16 * 60_000
-  assert.deepEqual(problems.list.map(({ peer }) => peer), ['two'])
+  assert.deepEqual(
+    problems.list.map(({ peer }) => peer),
+    ['two'],
+  )
 })
 
 test('a flood of strangers fills neither the list nor the log', () => {

@@ -1,4 +1,7 @@
-/** Why peers are unreachable or were rejected: a list for `anvil cluster status`, and a log line when a problem is new or over. */
+/**
+ * Why peers are unreachable or were rejected: a list for `anvil cluster status`, and a log line when a problem is new
+ * or over.
+ */
 import type { Logger } from '../../../shared/logger.ts'
 import type { PeerProblem } from './contract.ts'
 
@@ -56,22 +59,27 @@ export class Problems {
   /** The peer no longer has problems of these kinds. Without kinds: no problem that can pass. */
   clear(peer: string, ...kinds: PeerProblem['kind'][]): void {
     for (const [key, problem] of this.#known) {
-      if (problem.peer !== peer || (kinds.length === 0 ? LASTING.has(problem.kind) : !kinds.includes(problem.kind))) continue
+      if (problem.peer !== peer || (kinds.length === 0 ? LASTING.has(problem.kind) : !kinds.includes(problem.kind)))
+        continue
       this.#known.delete(key)
-      this.#say(() => this.#logger.info({ peer, problem: problem.kind }, `peer ${peer}: no longer a problem: ${problem.text}`))
+      this.#say(() =>
+        this.#logger.info({ peer, problem: problem.kind }, `peer ${peer}: no longer a problem: ${problem.text}`),
+      )
     }
   }
 
   #forget(): void {
     const oldestMs = this.#nowMs() - FORGET_MS
-    for (const [key, { kind, seenMs }] of this.#known) if (seenMs < oldestMs && !LASTING.has(kind)) this.#known.delete(key)
+    for (const [key, { kind, seenMs }] of this.#known)
+      if (seenMs < oldestMs && !LASTING.has(kind)) this.#known.delete(key)
   }
 
   /** A flood of strangers must not fill the log. */
   #say(line: () => void): void {
     const nowMs = this.#nowMs()
     if (nowMs - this.#lines.sinceMs >= LINES_EVERY_MS) {
-      if (this.#lines.kept > 0) this.#logger.warn({}, `${this.#lines.kept} more lines about problems with peers were left out`)
+      if (this.#lines.kept > 0)
+        this.#logger.warn({}, `${this.#lines.kept} more lines about problems with peers were left out`)
       this.#lines = { sinceMs: nowMs, count: 0, kept: 0 }
     }
     if (this.#lines.count++ < MAX_LINES) line()

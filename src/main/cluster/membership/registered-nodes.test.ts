@@ -17,7 +17,10 @@ function rig(t: TestContext) {
         registrations: (asked) => {
           database.questions++
           if (database.away) return Promise.reject(new Error('away'))
-          return Promise.resolve({ registered: database.registered.filter((nodeId) => asked.includes(nodeId)), removed: database.removed })
+          return Promise.resolve({
+            registered: database.registered.filter((nodeId) => asked.includes(nodeId)),
+            removed: database.removed,
+          })
         },
       },
     },
@@ -54,5 +57,8 @@ test('a removal is told, and is for good', async (t) => {
   database.removed.push(one)
   await kind(stranger)
   assert.deepEqual([await kind(one), nodes.has(one)], ['removed', false])
-  assert.deepEqual(told, [[one, true], [one, false]])
+  assert.deepEqual(told, [
+    [one, true],
+    [one, false],
+  ])
 })

@@ -1,6 +1,6 @@
 /**
- * Tells which nodes may be peers: only those that are registered in the regional database. Knowing the cluster secret is not
- * enough. Known nodes stay peers while the database is away.
+ * Tells which nodes may be peers: only those that are registered in the regional database. Knowing the cluster secret
+ * is not enough. Known nodes stay peers while the database is away.
  */
 import { EventEmitter } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -41,7 +41,8 @@ export class RegisteredNodes extends EventEmitter<{ change: [nodeId: NodeId, reg
     super()
     this.#options = options
     this.#looks = lookOnNews({
-      news: options.news, everyMs: () => Math.max(REMOVALS_EVERY_MS, this.#known.size * REMOVALS_PER_NODE_MS),
+      news: options.news,
+      everyMs: () => Math.max(REMOVALS_EVERY_MS, this.#known.size * REMOVALS_PER_NODE_MS),
       look: async () => {
         await this.#question()
         return !this.#away
@@ -72,13 +73,17 @@ export class RegisteredNodes extends EventEmitter<{ change: [nodeId: NodeId, reg
 
   /** Why a node may not be a peer; null if it may. */
   async refusal(nodeId: NodeId): Promise<PeerRefusal | null> {
-    if (!this.#known.has(nodeId)) await Promise.race([this.#look(nodeId), sleep(REGISTRATION_TIMEOUT_MS, undefined, { ref: false })])
+    if (!this.#known.has(nodeId))
+      await Promise.race([this.#look(nodeId), sleep(REGISTRATION_TIMEOUT_MS, undefined, { ref: false })])
     const known = this.#known.get(nodeId)
     if (known === true) return null
     if (known === false) return new PeerRefusal('removed', 'was removed from the cluster')
-    return new PeerRefusal('unregistered', this.#away
-      ? 'is not known yet, and the regional database is away, so this node cannot check whether it is registered'
-      : 'is not registered in the regional database of this node')
+    return new PeerRefusal(
+      'unregistered',
+      this.#away
+        ? 'is not known yet, and the regional database is away, so this node cannot check whether it is registered'
+        : 'is not registered in the regional database of this node',
+    )
   }
 
   async #look(nodeId: NodeId): Promise<void> {
@@ -98,18 +103,28 @@ export class RegisteredNodes extends EventEmitter<{ change: [nodeId: NodeId, reg
 
   async #ask(): Promise<void> {
     // A removal can be undone.
-    const asked = [...this.#asked, ...[...this.#known].flatMap(([nodeId, isRegistered]) => (isRegistered ? [] : nodeId))]
+    const asked = [
+      ...this.#asked,
+      ...[...this.#known].flatMap(([nodeId, isRegistered]) => (isRegistered ? [] : nodeId)),
+    ]
     this.#asked.clear()
     this.#next = null
     const askedMs = performance.now()
     try {
-      const { registered, removed } = await this.#options.metadata.nodes.registrations(asked, Math.ceil(askedMs - this.#answeredMs) + OVERLAP_MS)
+      const { registered, removed } = await this.#options.metadata.nodes.registrations(
+        asked,
+        Math.ceil(askedMs - this.#answeredMs) + OVERLAP_MS,
+      )
       this.#answeredMs = askedMs
       this.#away = false
       for (const nodeId of registered) this.#learn(nodeId, true)
       for (const nodeId of removed) this.#learn(nodeId, false)
     } catch (error) {
-      if (!this.#away) this.#options.logger.warn({ err: error }, 'the database does not answer which nodes are registered: known nodes stay peers, new ones wait')
+      if (!this.#away)
+        this.#options.logger.warn(
+          { err: error },
+          'the database does not answer which nodes are registered: known nodes stay peers, new ones wait',
+        )
       this.#away = true
     }
   }

@@ -13,16 +13,25 @@ function setUp(t: TestContext, options: Partial<SeedsOptions> = {}) {
   const found: string[][] = []
   const warnings: string[] = []
   const seeds = new Seeds({
-    nodeId: OURS, bootstrapAddrs: [BOOTSTRAP, OWN], knownNodes: () => Promise.resolve([]), others: () => 0,
-    found: (addrs) => found.push(addrs), resolved: () => {},
+    nodeId: OURS,
+    bootstrapAddrs: [BOOTSTRAP, OWN],
+    knownNodes: () => Promise.resolve([]),
+    others: () => 0,
+    found: (addrs) => found.push(addrs),
+    resolved: () => {},
     logger: { warn: (_: object, text: string) => warnings.push(text) } as unknown as Logger,
     ...options,
   })
   t.after(() => seeds.stop())
-  return { seeds, found, warnings, later: async (ms: number) => {
-    t.mock.timers.tick(ms)
-    for (let i = 0; i < 20; i++) await Promise.resolve()
-  } }
+  return {
+    seeds,
+    found,
+    warnings,
+    later: async (ms: number) => {
+      t.mock.timers.tick(ms)
+      for (let i = 0; i < 20; i++) await Promise.resolve()
+    },
+  }
 }
 
 test('bootstrap addresses first, then those of the nodes in the database, the youngest lease first', async (t) => {
@@ -53,7 +62,10 @@ test('a database that is away is asked again, and that is said once', async (t) 
   let asked = 0
   const { seeds, found, warnings, later } = setUp(t, {
     bootstrapAddrs: [],
-    knownNodes: () => (++asked < 4 ? Promise.reject(new Error('away')) : Promise.resolve([{ nodeId: 'node-b' as NodeId, addrs: [BOOTSTRAP], leaseUntilMs: 1 }])),
+    knownNodes: () =>
+      ++asked < 4
+        ? Promise.reject(new Error('away'))
+        : Promise.resolve([{ nodeId: 'node-b' as NodeId, addrs: [BOOTSTRAP], leaseUntilMs: 1 }]),
   })
   seeds.start()
   for (let i = 0; i < 5; i++) await later(2_000)

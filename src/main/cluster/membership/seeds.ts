@@ -26,7 +26,9 @@ const ALONE_EVERY_MS = 2_000
 const EVERY_MS = 60_000
 /** All nodes together ask this often at most, on average, because each answer has the rows of all nodes. */
 const ASKED_PER_SECOND = 1
-/** How many nodes of the database are tried, those with the youngest leases first. The others are found through them. */
+/**
+ * How many nodes of the database are tried, those with the youngest leases first. The others are found through them.
+ */
 const MAX_KNOWN_NODES = 64
 
 export class Seeds {
@@ -53,7 +55,10 @@ export class Seeds {
     void this.#ask()
     this.#timer = setInterval(() => {
       const others = this.#options.others()
-      const pauseMs = others === 0 ? 0 : randomPauseMs({ nodes: others, perSecond: ASKED_PER_SECOND, leastMs: EVERY_MS, random: this.#random })
+      const pauseMs =
+        others === 0
+          ? 0
+          : randomPauseMs({ nodes: others, perSecond: ASKED_PER_SECOND, leastMs: EVERY_MS, random: this.#random })
       if (performance.now() - this.#askedMs >= pauseMs) void this.#ask()
     }, ALONE_EVERY_MS)
   }
@@ -76,12 +81,17 @@ export class Seeds {
     await Promise.all(this.#options.bootstrapAddrs.filter(isDnsaddr).map((addr) => this.#resolve(addr)))
     try {
       const nodes = await this.#options.knownNodes()
-      const others = nodes.filter(({ nodeId }) => nodeId !== this.#options.nodeId).toSorted((a, b) => b.leaseUntilMs - a.leaseUntilMs)
-      this.#registered = others.slice(0, MAX_KNOWN_NODES).flatMap(({ nodeId, addrs }) => addrs.map((addr) => `${addr.replace(/\/p2p\/.*$/, '')}/p2p/${nodeId}`))
+      const others = nodes
+        .filter(({ nodeId }) => nodeId !== this.#options.nodeId)
+        .toSorted((a, b) => b.leaseUntilMs - a.leaseUntilMs)
+      this.#registered = others
+        .slice(0, MAX_KNOWN_NODES)
+        .flatMap(({ nodeId, addrs }) => addrs.map((addr) => `${addr.replace(/\/p2p\/.*$/, '')}/p2p/${nodeId}`))
       this.#failed = false
       this.#tell()
     } catch (error) {
-      if (!this.#failed) this.#options.logger.warn({ err: error }, 'the database does not say where the other nodes are, asking again')
+      if (!this.#failed)
+        this.#options.logger.warn({ err: error }, 'the database does not say where the other nodes are, asking again')
       this.#failed = true
     } finally {
       this.#asking = false
@@ -100,7 +110,9 @@ export class Seeds {
   }
 
   #tell(): void {
-    const bootstrap = this.#options.bootstrapAddrs.flatMap((addr) => (isDnsaddr(addr) ? this.#listed.get(addr) ?? [] : [addr]))
+    const bootstrap = this.#options.bootstrapAddrs.flatMap((addr) =>
+      isDnsaddr(addr) ? (this.#listed.get(addr) ?? []) : [addr],
+    )
     const addrs = [...new Set([...bootstrap, ...this.#registered])].filter((addr) => !this.#own.has(addr))
     const text = addrs.join(' ')
     if (text === this.#last) return

@@ -14,7 +14,8 @@ export interface PeerAddress {
   nodeId: NodeId | null
 }
 
-const FORM = /^\/(ip4|ip6|dns|dns4|dns6)\/([^/]{1,253})\/udp\/(\d{1,5})\/quic-v1(?:\/p2p\/([1-9A-HJ-NP-Za-km-z]{20,80}))?$/
+const FORM =
+  /^\/(ip4|ip6|dns|dns4|dns6)\/([^/]{1,253})\/udp\/(\d{1,5})\/quic-v1(?:\/p2p\/([1-9A-HJ-NP-Za-km-z]{20,80}))?$/
 /** The most addresses of one name that are tried. */
 const MAX_RESOLVED = 4
 
@@ -25,7 +26,12 @@ export function parseAddress(text: string): PeerAddress | null {
   if (family === 'ip4' && isIP(host) !== 4) return null
   if (family === 'ip6' && isIP(host) !== 6) return null
   if (id !== undefined && !isNodeId(id)) return null
-  return { family: family.startsWith('ip') ? 'ip' : family as PeerAddress['family'], host, port: Number(port), nodeId: id ?? null }
+  return {
+    family: family.startsWith('ip') ? 'ip' : (family as PeerAddress['family']),
+    host,
+    port: Number(port),
+    nodeId: id ?? null,
+  }
 }
 
 export const formatAddress = (host: string, port: number, nodeId: NodeId | null = null): string =>
@@ -39,6 +45,10 @@ export async function resolveAddress(address: PeerAddress): Promise<{ host: stri
     const found = await lookup(host, { all: true, family: family === 'dns4' ? 4 : family === 'dns6' ? 6 : 0 })
     return found.slice(0, MAX_RESOLVED).map(({ address: ip }) => ({ host: ip, port }))
   } catch (error) {
-    throw new PeerRefusal('unreachable', `${host} has no address: ${(error as NodeJS.ErrnoException).code ?? String(error)}`, { cause: error })
+    throw new PeerRefusal(
+      'unreachable',
+      `${host} has no address: ${(error as NodeJS.ErrnoException).code ?? String(error)}`,
+      { cause: error },
+    )
   }
 }

@@ -5,7 +5,16 @@
 import type { NodeId } from '../../../shared/ids.ts'
 
 export type RefusalKind =
-  | 'unreachable' | 'wrong-secret' | 'wrong-deployment' | 'wrong-region' | 'unregistered' | 'removed' | 'clock' | 'duplicate-node' | 'own-address' | 'protocol'
+  | 'unreachable'
+  | 'wrong-secret'
+  | 'wrong-deployment'
+  | 'wrong-region'
+  | 'unregistered'
+  | 'removed'
+  | 'clock'
+  | 'duplicate-node'
+  | 'own-address'
+  | 'protocol'
 
 /** Why a peer is unreachable or was rejected. */
 export class PeerRefusal extends Error {
@@ -25,16 +34,24 @@ export interface PeerIdentity {
   processId: string
   /** The protocol version that both sides use. */
   protocolVersion: number
-  /** How far its wall clock is ahead of ours. The time that messages take makes this uncertain by about `uncertaintyMs`. */
+  /**
+   * How far its wall clock is ahead of ours. The time that messages take makes this uncertain by about `uncertaintyMs`.
+   */
   clockAheadMs: number
   uncertaintyMs: number
 }
 
 /** How many connections a node keeps. */
 export interface ConnectionBounds {
-  /** The most peers. Beyond that, connections to the least recently used ones are closed, and opened again when there is something to send. */
+  /**
+   * The most peers. Beyond that, connections to the least recently used ones are closed, and opened again when there is
+   * something to send.
+   */
   kept: number
-  /** A connection stays for this long after its last use. If there are twice as many as `kept`, it stays for a tenth of this time. */
+  /**
+   * A connection stays for this long after its last use. If there are twice as many as `kept`, it stays for a tenth of
+   * this time.
+   */
   unusedMs: number
 }
 
@@ -71,7 +88,10 @@ export interface TransportEvents {
   connected: [peer: PeerIdentity]
   /** A peer has dialled the listener and proven itself. `port` is its source port, as the listener sees it. */
   inbound: [port: number]
-  /** The last connection to a peer is closed. That says nothing about the peer's health: one of the two may just have had too many connections. */
+  /**
+   * The last connection to a peer is closed. That says nothing about the peer's health: one of the two may just have
+   * had too many connections.
+   */
   disconnected: [nodeId: NodeId]
   /** `peer` is its multiaddr or node id. */
   problem: [peer: string, refusal: PeerRefusal]
@@ -81,7 +101,10 @@ export interface TransportEvents {
 
 export interface Transport {
   readonly nodeId: NodeId
-  /** What the libp2p listeners are bound to. `knownPort` is for addresses of known nodes, since strangers can keep the first listener busy. */
+  /**
+   * What the libp2p listeners are bound to. `knownPort` is for addresses of known nodes, since strangers can keep the
+   * first listener busy.
+   */
   readonly listening: { host: string; port: number; knownPort: number }
   readonly peers: ReadonlyMap<NodeId, PeerIdentity>
   isConnected(nodeId: NodeId): boolean
@@ -94,11 +117,18 @@ export interface Transport {
   setAddrs(nodeId: NodeId, addrs: readonly string[] | null): void
   /** Closes all connections to a node that must not be a peer any more. */
   cut(nodeId: NodeId): void
-  /** Connects before the first message, so that the message need not wait. A failure is only reported as a `problem`. */
+  /**
+   * Connects before the first message, so that the message need not wait. A failure is only reported as a `problem`.
+   */
   open(nodeId: NodeId): void
-  /** Sends a packet, which may be lost. Connects if necessary. If the peer is slow, the oldest waiting packets are dropped. */
+  /**
+   * Sends a packet, which may be lost. Connects if necessary. If the peer is slow, the oldest waiting packets are
+   * dropped.
+   */
   send(nodeId: NodeId, packet: Uint8Array): void
-  /** @throws PeerRefusal if the peer is unreachable or was rejected, Error if the request fails or the answer is late */
+  /**
+   * @throws PeerRefusal if the peer is unreachable or was rejected, Error if the request fails or the answer is late
+   */
   request(nodeId: NodeId, protocol: string, body: Uint8Array, options?: RequestOptions): Promise<Uint8Array>
   /** `protocol` is a short name, the same on both sides. */
   handle(protocol: string, handler: RequestHandler): Promise<void>

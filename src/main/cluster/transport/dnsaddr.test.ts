@@ -11,21 +11,43 @@ const IP4 = '/ip4/192.0.2.1/udp/7443/quic-v1'
 const IP6 = `/ip6/2001:db8::1/udp/7443/quic-v1/p2p/${ID}`
 
 const ZONE: Record<string, string[][]> = {
-  '_dnsaddr.cluster.example': [[`dnsaddr=${IP4}`], ['v=spf1 -all'], ['dnsaddr=/ip6/2001:db8::1/udp/', `7443/quic-v1/p2p/${ID}`], ['dnsaddr=/dnsaddr/more.example'], ['dnsaddr=/ip4/192.0.2.1/tcp/4001']],
+  '_dnsaddr.cluster.example': [
+    [`dnsaddr=${IP4}`],
+    ['v=spf1 -all'],
+    ['dnsaddr=/ip6/2001:db8::1/udp/', `7443/quic-v1/p2p/${ID}`],
+    ['dnsaddr=/dnsaddr/more.example'],
+    ['dnsaddr=/ip4/192.0.2.1/tcp/4001'],
+  ],
   '_dnsaddr.more.example': [['dnsaddr=/dns6/peer.example/udp/1/quic-v1']],
   '_dnsaddr.round.example': [['dnsaddr=/dnsaddr/round.example']],
 }
-const txt = (name: string) => (ZONE[name] === undefined ? Promise.reject(Object.assign(new Error('none'), { code: 'ENOTFOUND' })) : Promise.resolve(ZONE[name]))
+const txt = (name: string) =>
+  ZONE[name] === undefined
+    ? Promise.reject(Object.assign(new Error('none'), { code: 'ENOTFOUND' }))
+    : Promise.resolve(ZONE[name])
 
 test('the addresses that TXT records list, and those of lists within', async () => {
-  assert.ok(isDnsaddr('/dnsaddr/cluster.example') && isDnsaddr(`/dnsaddr/cluster.example/p2p/${ID}`) && !isDnsaddr('/dnsaddr/') && !isDnsaddr('/dns/x/udp/1/quic-v1'))
-  assert.deepEqual(await resolveDnsaddr('/dnsaddr/cluster.example', txt), [IP4, IP6, '/dns6/peer.example/udp/1/quic-v1'])
+  assert.ok(
+    isDnsaddr('/dnsaddr/cluster.example') &&
+      isDnsaddr(`/dnsaddr/cluster.example/p2p/${ID}`) &&
+      !isDnsaddr('/dnsaddr/') &&
+      !isDnsaddr('/dns/x/udp/1/quic-v1'),
+  )
+  assert.deepEqual(await resolveDnsaddr('/dnsaddr/cluster.example', txt), [
+    IP4,
+    IP6,
+    '/dns6/peer.example/udp/1/quic-v1',
+  ])
   assert.deepEqual(await resolveDnsaddr(`/dnsaddr/cluster.example/p2p/${ID}`, txt), [IP6], 'of one node')
 })
 
 test('a name without records, and a list that names itself', async () => {
-  const refused = (text: string) => (error: unknown) => error instanceof PeerRefusal && error.kind === 'unreachable' && error.message.includes(text)
-  await assert.rejects(resolveDnsaddr('/dnsaddr/other.example', txt), refused('_dnsaddr.other.example has no TXT record: ENOTFOUND'))
+  const refused = (text: string) => (error: unknown) =>
+    error instanceof PeerRefusal && error.kind === 'unreachable' && error.message.includes(text)
+  await assert.rejects(
+    resolveDnsaddr('/dnsaddr/other.example', txt),
+    refused('_dnsaddr.other.example has no TXT record: ENOTFOUND'),
+  )
   await assert.rejects(resolveDnsaddr('/dnsaddr/round.example', txt), refused('name no address'))
 })
 

@@ -1,7 +1,7 @@
 /**
  * `/dnsaddr/NAME[/p2p/ID]`: the addresses that TXT records of `_dnsaddr.NAME` list as `dnsaddr=MULTIADDR`
- * (https://github.com/multiformats/multiaddr/blob/master/protocols/DNSADDR.md). So the bootstrap addresses of a cluster can
- * be changed in one place.
+ * (https://github.com/multiformats/multiaddr/blob/master/protocols/DNSADDR.md). So the bootstrap addresses of a cluster
+ * can be changed in one place.
  */
 import { resolveTxt } from 'node:dns/promises'
 import { parseAddress } from './addresses.ts'
@@ -15,11 +15,15 @@ const MAX_ADDRESSES = 64
 export const isDnsaddr = (text: string): boolean => FORM.test(text)
 
 /**
- * Resolves to addresses that can be dialled, in the order of the records. If the list is given with a node id, only that node's addresses.
+ * Resolves to addresses that can be dialled, in the order of the records. If the list is given with a node id, only
+ * that node's addresses.
  * @param txt looks up the TXT records of a name, each as a list of strings
  * @throws PeerRefusal if there is no address
  */
-export async function resolveDnsaddr(text: string, txt: (name: string) => Promise<string[][]> = resolveTxt): Promise<string[]> {
+export async function resolveDnsaddr(
+  text: string,
+  txt: (name: string) => Promise<string[][]> = resolveTxt,
+): Promise<string[]> {
   const found = await listed(text, txt, MAX_DEPTH)
   if (found.length === 0) throw new PeerRefusal('unreachable', 'its TXT records name no address of a peer')
   return [...new Set(found)].slice(0, MAX_ADDRESSES)
@@ -32,9 +36,21 @@ async function listed(text: string, txt: (name: string) => Promise<string[][]>, 
   try {
     records = await txt(`_dnsaddr.${name}`)
   } catch (error) {
-    throw new PeerRefusal('unreachable', `_dnsaddr.${name} has no TXT record: ${(error as NodeJS.ErrnoException).code ?? String(error)}`, { cause: error })
+    throw new PeerRefusal(
+      'unreachable',
+      `_dnsaddr.${name} has no TXT record: ${(error as NodeJS.ErrnoException).code ?? String(error)}`,
+      { cause: error },
+    )
   }
-  const entries = records.map((parts) => /^dnsaddr=(.*)$/.exec(parts.join(''))?.[1] ?? '')
-    .filter((entry) => id === undefined || entry.endsWith(`/p2p/${id}`)).slice(0, MAX_ADDRESSES)
-  return (await Promise.all(entries.map(async (entry) => (isDnsaddr(entry) ? listed(entry, txt, depth - 1) : parseAddress(entry) === null ? [] : [entry])))).flat()
+  const entries = records
+    .map((parts) => /^dnsaddr=(.*)$/.exec(parts.join(''))?.[1] ?? '')
+    .filter((entry) => id === undefined || entry.endsWith(`/p2p/${id}`))
+    .slice(0, MAX_ADDRESSES)
+  return (
+    await Promise.all(
+      entries.map(async (entry) =>
+        isDnsaddr(entry) ? listed(entry, txt, depth - 1) : parseAddress(entry) === null ? [] : [entry],
+      ),
+    )
+  ).flat()
 }

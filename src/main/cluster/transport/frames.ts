@@ -42,7 +42,8 @@ export class FrameDecoder {
     const frames: Uint8Array[] = []
     while (this.#bytes >= HEADER_BYTES) {
       const length = Buffer.from(this.#peekHeader()).readUInt32BE(0)
-      if (length > this.#maxBytes) throw new FrameError(`a message of ${length} bytes, at most ${this.#maxBytes} are allowed`)
+      if (length > this.#maxBytes)
+        throw new FrameError(`a message of ${length} bytes, at most ${this.#maxBytes} are allowed`)
       if (this.#bytes < HEADER_BYTES + length) break
       frames.push(this.#take(HEADER_BYTES + length).subarray(HEADER_BYTES))
     }
@@ -68,7 +69,10 @@ export class FrameDecoder {
 /** Messages in turn, for handshakes and requests. */
 export interface FrameChannel {
   send(bytes: Uint8Array): void
-  /** The next message; null when the other side has ended. @throws FrameError, or what the signal or the connection gives */
+  /**
+   * The next message; null when the other side has ended.
+   * @throws FrameError, or what the signal or the connection gives
+   */
   receive(signal: AbortSignal): Promise<Uint8Array | null>
   /** No more messages from this side. */
   end(): Promise<void>

@@ -10,8 +10,14 @@ const A = 'node-a' as NodeId
 const B = 'node-b' as NodeId
 const SECRET = 'the secret of the cluster'
 
-const credentials = (nodeId: NodeId, other: Partial<Credentials> = {}): Credentials =>
-  ({ nodeId, processId: `process-${nodeId}`, deploymentId: 'd'.repeat(32) as DeploymentId, region: 'eu', clusterSecrets: [SECRET], ...other })
+const credentials = (nodeId: NodeId, other: Partial<Credentials> = {}): Credentials => ({
+  nodeId,
+  processId: `process-${nodeId}`,
+  deploymentId: 'd'.repeat(32) as DeploymentId,
+  region: 'eu',
+  clusterSecrets: [SECRET],
+  ...other,
+})
 
 test('two who know the secret become peers', async () => {
   const [dialler, listener] = await meet({}, {})
@@ -24,25 +30,48 @@ test('two who know the secret become peers', async () => {
 })
 
 test('either side without the secret is refused, and both know why', async () => {
-  for (const [dialler, listener] of [[['another secret 1'], [SECRET]], [[SECRET], ['another secret 2']]]) {
-    assert.deepEqual(await kinds({ clusterSecrets: dialler! }, { clusterSecrets: listener! }), ['wrong-secret', 'wrong-secret'])
+  for (const [dialler, listener] of [
+    [['another secret 1'], [SECRET]],
+    [[SECRET], ['another secret 2']],
+  ]) {
+    assert.deepEqual(await kinds({ clusterSecrets: dialler! }, { clusterSecrets: listener! }), [
+      'wrong-secret',
+      'wrong-secret',
+    ])
   }
 })
 
 test('secrets change node by node', async () => {
   const steps = [['old secret'], ['old secret', 'new secret'], ['new secret', 'old secret'], ['new secret']]
   for (let i = 0; i < steps.length - 1; i++) {
-    for (const [dialler, listener] of [[i, i + 1], [i + 1, i], [i, i]] as const) {
-      assert.deepEqual(await kinds({ clusterSecrets: steps[dialler]! }, { clusterSecrets: steps[listener]! }), [null, null], `${dialler} dials ${listener}`)
+    for (const [dialler, listener] of [
+      [i, i + 1],
+      [i + 1, i],
+      [i, i],
+    ] as const) {
+      assert.deepEqual(
+        await kinds({ clusterSecrets: steps[dialler]! }, { clusterSecrets: steps[listener]! }),
+        [null, null],
+        `${dialler} dials ${listener}`,
+      )
     }
   }
-  assert.deepEqual(await kinds({ clusterSecrets: steps[0]! }, { clusterSecrets: steps[3]! }), ['wrong-secret', 'wrong-secret'])
+  assert.deepEqual(await kinds({ clusterSecrets: steps[0]! }, { clusterSecrets: steps[3]! }), [
+    'wrong-secret',
+    'wrong-secret',
+  ])
   // the dialler was accepted, and does not accept: the listener hears it
-  assert.deepEqual(await kinds({ clusterSecrets: steps[3]! }, { clusterSecrets: steps[1]! }), ['wrong-secret', 'wrong-secret'])
+  assert.deepEqual(await kinds({ clusterSecrets: steps[3]! }, { clusterSecrets: steps[1]! }), [
+    'wrong-secret',
+    'wrong-secret',
+  ])
 })
 
 test('another deployment, another region', async () => {
-  assert.deepEqual(await kinds({ deploymentId: 'e'.repeat(32) as DeploymentId }, {}), ['wrong-deployment', 'wrong-deployment'])
+  assert.deepEqual(await kinds({ deploymentId: 'e'.repeat(32) as DeploymentId }, {}), [
+    'wrong-deployment',
+    'wrong-deployment',
+  ])
   assert.deepEqual(await kinds({ region: 'us' }, {}), ['wrong-region', 'wrong-region'])
 })
 
@@ -58,7 +87,10 @@ test('what only a proven peer is told', async () => {
   assert.deepEqual(await kinds({}, {}, { refuse }, {}), ['duplicate-node', 'duplicate-node'])
   assert.deepEqual(await kinds({}, {}, {}, { refuse }), ['duplicate-node', 'duplicate-node'])
   // a node that does not know the secret is not told that its id is in use
-  assert.deepEqual(await kinds({ clusterSecrets: ['another secret'] }, {}, {}, { refuse }), ['wrong-secret', 'wrong-secret'])
+  assert.deepEqual(await kinds({ clusterSecrets: ['another secret'] }, {}, {}, { refuse }), [
+    'wrong-secret',
+    'wrong-secret',
+  ])
 })
 
 test('a proof for one node, role or connection is none for another', async () => {
@@ -80,7 +112,10 @@ test('a proof for one node, role or connection is none for another', async () =>
 })
 
 test('a version that is too old or too new', async () => {
-  for (const [oldest, newest] of [[2, 3], [-1, 0]]) {
+  for (const [oldest, newest] of [
+    [2, 3],
+    [-1, 0],
+  ]) {
     const result = await listenTo(hello({ oldest, newest }))
     assert.equal(kindOf(result), 'protocol')
     assert.match((result as PeerRefusal).message, /upgrade one version at a time/)
@@ -89,9 +124,19 @@ test('a version that is too old or too new', async () => {
 
 test('what is no handshake', async () => {
   for (const words of [
-    Buffer.from('not JSON'), Buffer.from('null'), Buffer.from('[]'), Buffer.from('{}'), hello({ nonce: 'c2hvcnQ=' }), hello({ nonce: 5 }),
-    hello({ region: 'a\nb' }), hello({ region: '' }), hello({ clockMs: 'x' }), hello({ deploymentId: 'x'.repeat(500) }), Buffer.alloc(MAX_HANDSHAKE_BYTES + 1),
-  ]) assert.equal(kindOf(await listenTo(words)), 'protocol', words.toString().slice(0, 80))
+    Buffer.from('not JSON'),
+    Buffer.from('null'),
+    Buffer.from('[]'),
+    Buffer.from('{}'),
+    hello({ nonce: 'c2hvcnQ=' }),
+    hello({ nonce: 5 }),
+    hello({ region: 'a\nb' }),
+    hello({ region: '' }),
+    hello({ clockMs: 'x' }),
+    hello({ deploymentId: 'x'.repeat(500) }),
+    Buffer.alloc(MAX_HANDSHAKE_BYTES + 1),
+  ])
+    assert.equal(kindOf(await listenTo(words)), 'protocol', words.toString().slice(0, 80))
   assert.equal(kindOf(await listenTo()), 'unreachable')
 })
 
@@ -106,7 +151,12 @@ test('a peer that answers too late', async () => {
 
 type Outcome = Awaited<ReturnType<typeof handshake>> | PeerRefusal
 
-async function meet(dialler: Partial<Credentials>, listener: Partial<Credentials>, diallerOptions: HandshakeOptions = {}, listenerOptions: HandshakeOptions = {}): Promise<[Outcome, Outcome]> {
+async function meet(
+  dialler: Partial<Credentials>,
+  listener: Partial<Credentials>,
+  diallerOptions: HandshakeOptions = {},
+  listenerOptions: HandshakeOptions = {},
+): Promise<[Outcome, Outcome]> {
   const [a, b] = channels()
   return Promise.all([
     outcome(handshake(a, 'dialler', credentials(A, dialler), B, diallerOptions)),
@@ -118,15 +168,25 @@ const kinds = async (...args: Parameters<typeof meet>): Promise<(string | null)[
 
 const kindOf = (result: Outcome): string | null => (result instanceof PeerRefusal ? result.kind : null)
 
-const outcome = async (running: Promise<Outcome>): Promise<Outcome> => running.catch((error: unknown) => {
-  assert.ok(error instanceof PeerRefusal, String(error))
-  return error
-})
+const outcome = async (running: Promise<Outcome>): Promise<Outcome> =>
+  running.catch((error: unknown) => {
+    assert.ok(error instanceof PeerRefusal, String(error))
+    return error
+  })
 
 function hello(other: object): Buffer {
-  return Buffer.from(JSON.stringify({
-    oldest: 1, newest: 1, nonce: Buffer.alloc(32).toString('base64'), processId: 'p', deploymentId: 'd'.repeat(32), region: 'eu', clockMs: Date.now(), ...other,
-  }))
+  return Buffer.from(
+    JSON.stringify({
+      oldest: 1,
+      newest: 1,
+      nonce: Buffer.alloc(32).toString('base64'),
+      processId: 'p',
+      deploymentId: 'd'.repeat(32),
+      region: 'eu',
+      clockMs: Date.now(),
+      ...other,
+    }),
+  )
 }
 
 async function listenTo(...words: Uint8Array[]): Promise<Outcome> {
@@ -146,7 +206,13 @@ async function relay(from: FrameChannel, to: FrameChannel): Promise<void> {
 
 /** Two ends of a stream, framed as on the wire. */
 function channels(): [FrameChannel, FrameChannel] {
-  const ends = [0, 1].map(() => ({ decoder: new FrameDecoder(MAX_HANDSHAKE_BYTES), waiting: [] as Uint8Array[], failure: null as Error | null, ended: false, wake: () => {} }))
+  const ends = [0, 1].map(() => ({
+    decoder: new FrameDecoder(MAX_HANDSHAKE_BYTES),
+    waiting: [] as Uint8Array[],
+    failure: null as Error | null,
+    ended: false,
+    wake: () => {},
+  }))
   return [0, 1].map((i): FrameChannel => {
     const mine = ends[i]!
     const theirs = ends[1 - i]!

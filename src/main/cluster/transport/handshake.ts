@@ -8,8 +8,9 @@
  *              <-      proof | refused
  *   done       ->                        or refused
  *
- * libp2p's TLS has already proven both peer ids. They are part of the HMAC, so nobody in the middle can forward a proof. The
- * first secret of the list is proven, and any of the list is accepted. So the secret can be changed node by node.
+ * libp2p's TLS has already proven both peer ids. They are part of the HMAC, so nobody in the middle can forward a
+ * proof. The first secret of the list is proven, and any of the list is accepted. So the secret can be changed node by
+ * node.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { DeploymentId, NodeId } from '../../../shared/ids.ts'
@@ -57,7 +58,13 @@ const MAX_NAME_CHARACTERS = 128
  * Runs one side of the handshake. `remote` is the peer id that TLS has proven. The channel cannot be used afterwards.
  * @throws PeerRefusal
  */
-export async function handshake(channel: FrameChannel, role: HandshakeRole, ours: Credentials, remote: NodeId, options: HandshakeOptions = {}): Promise<PeerIdentity> {
+export async function handshake(
+  channel: FrameChannel,
+  role: HandshakeRole,
+  ours: Credentials,
+  remote: NodeId,
+  options: HandshakeOptions = {},
+): Promise<PeerIdentity> {
   try {
     const peer = await new Handshake(channel, role, ours, remote, options).run()
     await channel.end()
@@ -80,7 +87,13 @@ class Handshake {
   readonly #nonce = randomBytes(NONCE_BYTES).toString('base64')
   readonly #nowMs: () => number
 
-  constructor(channel: FrameChannel, role: HandshakeRole, ours: Credentials, remote: NodeId, options: HandshakeOptions) {
+  constructor(
+    channel: FrameChannel,
+    role: HandshakeRole,
+    ours: Credentials,
+    remote: NodeId,
+    options: HandshakeOptions,
+  ) {
     this.#channel = channel
     this.#role = role
     this.#ours = ours
@@ -123,37 +136,72 @@ class Handshake {
   }
 
   async #judge(peer: PeerIdentity): Promise<void> {
-    const refusal = await this.#options.refuse?.(peer) ?? null
+    const refusal = (await this.#options.refuse?.(peer)) ?? null
     if (refusal !== null) throw this.#refuse(refusal)
   }
 
   #hello(): Hello {
     const { processId, deploymentId, region } = this.#ours
-    return { oldest: OLDEST_PROTOCOL_VERSION, newest: PROTOCOL_VERSION, nonce: this.#nonce, processId, deploymentId, region, clockMs: this.#nowMs() }
+    return {
+      oldest: OLDEST_PROTOCOL_VERSION,
+      newest: PROTOCOL_VERSION,
+      nonce: this.#nonce,
+      processId,
+      deploymentId,
+      region,
+      clockMs: this.#nowMs(),
+    }
   }
 
   /** Both sides compare the same two hellos, so both know why they disconnect. */
   #compare(theirs: Hello, ourClockMs: number, uncertaintyMs: number): PeerIdentity {
     const protocolVersion = Math.min(PROTOCOL_VERSION, theirs.newest)
     if (protocolVersion < OLDEST_PROTOCOL_VERSION || protocolVersion < theirs.oldest) {
-      throw new PeerRefusal('protocol', `speaks versions ${theirs.oldest} to ${theirs.newest} of the protocol between nodes, this one ${OLDEST_PROTOCOL_VERSION} to ${PROTOCOL_VERSION}: upgrade one version at a time`)
+      throw new PeerRefusal(
+        'protocol',
+        `speaks versions ${theirs.oldest} to ${theirs.newest} of the protocol between nodes, this one ${OLDEST_PROTOCOL_VERSION} to ${PROTOCOL_VERSION}: upgrade one version at a time`,
+      )
     }
     const { deploymentId, region } = this.#ours
     if (theirs.deploymentId !== deploymentId) {
-      throw new PeerRefusal('wrong-deployment', `belongs to deployment ${theirs.deploymentId}, this node to ${deploymentId}`)
+      throw new PeerRefusal(
+        'wrong-deployment',
+        `belongs to deployment ${theirs.deploymentId}, this node to ${deploymentId}`,
+      )
     }
     if (theirs.region !== region) {
-      throw new PeerRefusal('wrong-region', `is in region ${theirs.region}, this node in ${region}: only nodes of one region are peers`)
+      throw new PeerRefusal(
+        'wrong-region',
+        `is in region ${theirs.region}, this node in ${region}: only nodes of one region are peers`,
+      )
     }
-    return { nodeId: this.#remote, processId: theirs.processId, protocolVersion, clockAheadMs: Math.round(theirs.clockMs - ourClockMs), uncertaintyMs: Math.round(uncertaintyMs) }
+    return {
+      nodeId: this.#remote,
+      processId: theirs.processId,
+      protocolVersion,
+      clockAheadMs: Math.round(theirs.clockMs - ourClockMs),
+      uncertaintyMs: Math.round(uncertaintyMs),
+    }
   }
 
   #proof(secret: string, prover: HandshakeRole, theirs: Hello): string {
-    const [dialler, listener] = this.#role === 'dialler' ? ['ours', 'theirs'] as const : ['theirs', 'ours'] as const
-    const sides = { ours: { id: this.#ours.nodeId, hello: this.#nonce }, theirs: { id: this.#remote, hello: theirs.nonce } }
+    const [dialler, listener] = this.#role === 'dialler' ? (['ours', 'theirs'] as const) : (['theirs', 'ours'] as const)
+    const sides = {
+      ours: { id: this.#ours.nodeId, hello: this.#nonce },
+      theirs: { id: this.#remote, hello: theirs.nonce },
+    }
     const mac = createHmac('sha256', secret)
     // Each field begins with its length, so that no two lists of fields give the same bytes.
-    for (const field of [LABEL, prover, sides[dialler].hello, sides[listener].hello, sides[dialler].id, sides[listener].id, this.#ours.deploymentId, this.#ours.region]) {
+    for (const field of [
+      LABEL,
+      prover,
+      sides[dialler].hello,
+      sides[listener].hello,
+      sides[dialler].id,
+      sides[listener].id,
+      this.#ours.deploymentId,
+      this.#ours.region,
+    ]) {
       const bytes = Buffer.from(field)
       const length = Buffer.alloc(4)
       length.writeUInt32BE(bytes.length)
@@ -168,7 +216,10 @@ class Handshake {
       const wanted = Buffer.from(this.#proof(secret, prover, theirs), 'base64')
       return wanted.length === given.length && timingSafeEqual(wanted, given)
     })
-    if (!known.includes(true)) throw this.#refuse(new PeerRefusal('wrong-secret', 'does not know the secret of this cluster: ANVIL_CLUSTER_SECRET differs'))
+    if (!known.includes(true))
+      throw this.#refuse(
+        new PeerRefusal('wrong-secret', 'does not know the secret of this cluster: ANVIL_CLUSTER_SECRET differs'),
+      )
   }
 
   #refuse(refusal: PeerRefusal): PeerRefusal {
@@ -188,10 +239,14 @@ class Handshake {
     try {
       bytes = await this.#channel.receive(signal === undefined ? step : AbortSignal.any([signal, step]))
     } catch (error) {
-      if (step.aborted) throw new PeerRefusal('unreachable', `answers too late: no word of the handshake within ${stepMs} ms`, { cause: error })
+      if (step.aborted)
+        throw new PeerRefusal('unreachable', `answers too late: no word of the handshake within ${stepMs} ms`, {
+          cause: error,
+        })
       throw error
     }
-    if (bytes === null) throw new PeerRefusal('unreachable', 'ended the handshake, or lost the connection, without a word')
+    if (bytes === null)
+      throw new PeerRefusal('unreachable', 'ended the handshake, or lost the connection, without a word')
     const message = parseMessage(bytes)
     const refused = message['refused']
     if (refused !== undefined) throw refusedBy(refused)
@@ -205,11 +260,20 @@ function refusedBy(kind: unknown): PeerRefusal {
     case 'wrong-secret':
       return new PeerRefusal('wrong-secret', 'refuses this node: ANVIL_CLUSTER_SECRET differs')
     case 'duplicate-node':
-      return new PeerRefusal('duplicate-node', 'refuses this node: another live process has the same node id. Was ANVIL_STATE_DIR copied to another host?')
+      return new PeerRefusal(
+        'duplicate-node',
+        'refuses this node: another live process has the same node id. Was ANVIL_STATE_DIR copied to another host?',
+      )
     case 'unregistered':
-      return new PeerRefusal('unregistered', 'does not know this node yet: this node is not registered in the regional database that the other one uses (REGIONAL_DATABASE_URL), or that database is away')
+      return new PeerRefusal(
+        'unregistered',
+        'does not know this node yet: this node is not registered in the regional database that the other one uses (REGIONAL_DATABASE_URL), or that database is away',
+      )
     case 'removed':
-      return new PeerRefusal('removed', 'refuses this node: it was removed from the cluster. To join again it needs a new identity: stop it, delete ANVIL_STATE_DIR/node.key, and start it')
+      return new PeerRefusal(
+        'removed',
+        'refuses this node: it was removed from the cluster. To join again it needs a new identity: stop it, delete ANVIL_STATE_DIR/node.key, and start it',
+      )
     default:
       return new PeerRefusal('protocol', 'refuses this node')
   }
@@ -218,7 +282,13 @@ function refusedBy(kind: unknown): PeerRefusal {
 function asRefusal(error: unknown): PeerRefusal {
   if (error instanceof PeerRefusal) return error
   const kind: RefusalKind = error instanceof FrameError ? 'protocol' : 'unreachable'
-  return new PeerRefusal(kind, kind === 'protocol' ? `does not keep to the protocol: ${(error as Error).message}` : 'the connection broke during the handshake', { cause: error })
+  return new PeerRefusal(
+    kind,
+    kind === 'protocol'
+      ? `does not keep to the protocol: ${(error as Error).message}`
+      : 'the connection broke during the handshake',
+    { cause: error },
+  )
 }
 
 // ------------------------------------------------------------------------------------- what arrives is not trusted
@@ -253,7 +323,13 @@ function parseHello(message: Message): Hello {
 function textOf(message: Message, name: string): string {
   const value = message[name]
   // The text goes into log lines, so it must be printable and short.
-  if (typeof value !== 'string' || value.length === 0 || value.length > MAX_NAME_CHARACTERS || !/^[\x21-\x7e]+$/.test(value)) throw new FrameError(`no ${name}`)
+  if (
+    typeof value !== 'string' ||
+    value.length === 0 ||
+    value.length > MAX_NAME_CHARACTERS ||
+    !/^[\x21-\x7e]+$/.test(value)
+  )
+    throw new FrameError(`no ${name}`)
   return value
 }
 

@@ -1,4 +1,7 @@
-/** A node's identity: an Ed25519 key. Its libp2p peer id is the node's id. Signatures prove the sender even long after the connection. */
+/**
+ * A node's identity: an Ed25519 key. Its libp2p peer id is the node's id. Signatures prove the sender even long after
+ * the connection.
+ */
 import { createPrivateKey, createPublicKey, sign, verify, type KeyObject } from 'node:crypto'
 import { generateKeyPairFromSeed, privateKeyFromProtobuf } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
@@ -36,7 +39,12 @@ export async function identityFromSeed(seed: Uint8Array): Promise<NodeIdentity> 
 
 function identity(privateKey: PrivateKey, seed: Uint8Array): NodeIdentity {
   const key = createPrivateKey({ key: Buffer.concat([PRIVATE_DER, seed]), format: 'der', type: 'pkcs8' })
-  return { nodeId: peerIdFromPrivateKey(privateKey).toString() as NodeId, seed, privateKey, sign: (bytes) => sign(null, bytes, key) }
+  return {
+    nodeId: peerIdFromPrivateKey(privateKey).toString() as NodeId,
+    seed,
+    privateKey,
+    sign: (bytes) => sign(null, bytes, key),
+  }
 }
 
 const publicKeys = new Map<string, KeyObject | null>()

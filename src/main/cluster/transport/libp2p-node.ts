@@ -4,7 +4,15 @@ import type { Libp2p, Listener, Transport } from '@libp2p/interface'
 import { createLibp2p } from 'libp2p'
 import { formatAddress } from './addresses.ts'
 import type { NodeIdentity } from './identity.ts'
-import { DIAL_TIMEOUT_MS, IDLE_TIMEOUT_MS, KEEP_ALIVE_MS, MAX_CONNECTIONS, MAX_UNPROVEN_CONNECTIONS, PARALLEL_HANDSHAKES, PROOF_TIMEOUT_MS } from './limits.ts'
+import {
+  DIAL_TIMEOUT_MS,
+  IDLE_TIMEOUT_MS,
+  KEEP_ALIVE_MS,
+  MAX_CONNECTIONS,
+  MAX_UNPROVEN_CONNECTIONS,
+  PARALLEL_HANDSHAKES,
+  PROOF_TIMEOUT_MS,
+} from './limits.ts'
 
 export interface Libp2pNodeOptions {
   identity: NodeIdentity
@@ -18,15 +26,19 @@ export async function startLibp2p({ identity, listen }: Libp2pNodeOptions): Prom
     nodeInfo: { name: 'anvil', version: '', userAgent: 'anvil' },
     // The signed member record has the addresses that peers dial.
     addresses: { listen: [formatAddress(listen.host, listen.port), formatAddress(listen.host, 0)] },
-    transports: [parallel(quic({
-      handshakeTimeout: DIAL_TIMEOUT_MS,
-      maxIdleTimeout: IDLE_TIMEOUT_MS,
-      keepAliveInterval: KEEP_ALIVE_MS,
-      maxConcurrentStreamLimit: 256,
-      // The most bytes that wait for a stalled peer. Gossip is small, and beyond this the sender drops packets.
-      maxStreamData: 1024 * 1024,
-      maxConnectionData: 8 * 1024 * 1024,
-    }))],
+    transports: [
+      parallel(
+        quic({
+          handshakeTimeout: DIAL_TIMEOUT_MS,
+          maxIdleTimeout: IDLE_TIMEOUT_MS,
+          keepAliveInterval: KEEP_ALIVE_MS,
+          maxConcurrentStreamLimit: 256,
+          // The most bytes that wait for a stalled peer. Gossip is small, and beyond this the sender drops packets.
+          maxStreamData: 1024 * 1024,
+          maxConnectionData: 8 * 1024 * 1024,
+        }),
+      ),
+    ],
     connectionManager: {
       maxConnections: MAX_CONNECTIONS,
       maxParallelDials: 256,
@@ -44,8 +56,9 @@ export async function startLibp2p({ identity, listen }: Libp2pNodeOptions): Prom
 }
 
 /**
- * libp2p-quic accepts connections one at a time, and waits for each handshake to end. So a stranger who sends one datagram and then
- * nothing would keep everybody out until the idle time-out. This makes each listener accept many at a time.
+ * libp2p-quic accepts connections one at a time, and waits for each handshake to end. So a stranger who sends one
+ * datagram and then nothing would keep everybody out until the idle time-out. This makes each listener accept many at a
+ * time.
  */
 function parallel<Components>(make: (components: Components) => Transport): (components: Components) => Transport {
   return (components) => {

@@ -1,4 +1,7 @@
-/** The limits of messages between nodes, apart from the shards themselves (native/plane/src/limits.rs). Units stand last in the names. */
+/**
+ * The limits of messages between nodes, apart from the shards themselves (native/plane/src/limits.rs). Units stand last
+ * in the names.
+ */
 
 /** Version of the protocol between nodes. The version before is understood, too. */
 export const PROTOCOL_VERSION = 1
@@ -29,9 +32,15 @@ export const KEEP_ALIVE_MS = 3_000
 export const REDIAL_FIRST_MS = 500
 export const REDIAL_MOST_MS = 15_000
 
-/** Handshakes that a listener does at the same time: as many as the relay lets begin (UNPROVEN in native/plane/src/limits.rs). */
+/**
+ * Handshakes that a listener does at the same time: as many as the relay lets begin (UNPROVEN in
+ * native/plane/src/limits.rs).
+ */
 export const PARALLEL_HANDSHAKES = 256
-/** Nodes in one question to the database about who is registered. Whoever knows the cluster secret can ask for any number of them. */
+/**
+ * Nodes in one question to the database about who is registered. Whoever knows the cluster secret can ask for any
+ * number of them.
+ */
 export const MAX_NODES_PER_QUESTION = 1_000
 /** Pause between two such questions, so that nobody can keep the database busy with them. */
 export const REGISTRATION_PAUSE_MS = 100
@@ -53,5 +62,8 @@ export const SURPLUS_CONNECTION_MS = 20_000
 /** How many requests of one peer are answered at the same time. */
 export const MAX_REQUESTS_PER_PEER = 16
 
-/** Clocks that differ by more than this are reported as a problem. It does no harm: leases and versions use the database's clock. */
+/**
+ * Clocks that differ by more than this are reported as a problem. It does no harm: leases and versions use the
+ * database's clock.
+ */
 export const MAX_CLOCK_DIFFERENCE_MS = 5_000

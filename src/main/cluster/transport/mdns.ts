@@ -36,7 +36,9 @@ export async function startMdns({ addrs, cluster, logger, found, ...options }: O
     addressManager: { getAddresses: () => own } as unknown as Parameters<ReturnType<typeof mdns>>[0]['addressManager'],
     logger: componentLogger(logger),
   }) as PeerDiscovery & Startable
-  discovery.addEventListener('peer', ({ detail }) => found(detail.multiaddrs.map((addr) => `${addr.toString()}/p2p/${detail.id.toString()}`)))
+  discovery.addEventListener('peer', ({ detail }) =>
+    found(detail.multiaddrs.map((addr) => `${addr.toString()}/p2p/${detail.id.toString()}`)),
+  )
   await discovery.start()
   logger.debug({ tag }, 'looking for peers on the local network')
   return { stop: async () => discovery.stop() }
@@ -48,19 +50,20 @@ const MAX_SAID = 16
 function componentLogger(logger: Logger): ComponentLogger {
   const said = new Set<string>()
   const line = (text: string, args: unknown[]): string => format(text.replaceAll(/%[pae]/g, '%s'), ...args)
-  const forComponent = (name: string): Libp2pLogger => Object.assign(
-    () => {},
-    {
+  const forComponent = (name: string): Libp2pLogger =>
+    Object.assign(() => {}, {
       enabled: false,
       trace: () => {},
       error: (text: string, ...args: unknown[]) => {
-        const problem = line(text, args.map((arg) => (arg instanceof Error ? arg.message : arg)))
+        const problem = line(
+          text,
+          args.map((arg) => (arg instanceof Error ? arg.message : arg)),
+        )
         if (said.has(problem) || said.size >= MAX_SAID) return
         said.add(problem)
         logger.warn({}, `the search for peers on the local network has a problem: ${problem}`)
       },
       newScope: (scope: string) => forComponent(`${name}:${scope}`),
-    },
-  )
+    })
   return { forComponent }
 }

@@ -1,11 +1,17 @@
-/** Sends packets to one peer over one long-lived stream. Gossip tolerates loss, so packets are dropped if they wait too long or there are too many. */
+/**
+ * Sends packets to one peer over one long-lived stream. Gossip tolerates loss, so packets are dropped if they wait too
+ * long or there are too many.
+ */
 import type { Connection, Stream } from '@libp2p/interface'
 import { frame } from './frames.ts'
 import { MAX_WAITING_PACKETS } from './limits.ts'
 
 export const PACKET_PROTOCOL = '/anvil/packets/1'
 
-/** Packets older than this are dropped when their turn comes. Probes are over by then, and news has spread through others. */
+/**
+ * Packets older than this are dropped when their turn comes. Probes are over by then, and news has spread through
+ * others.
+ */
 const PACKET_LIFE_MS = 5_000
 const OPEN_STREAM_MS = 5_000
 
@@ -59,7 +65,8 @@ export class PacketSender {
         if (stream.writableNeedsDrain) await drained(stream)
       }
     } catch {
-      // The peer is unreachable or slow, which the dial has reported. The waiting packets are lost, as the core expects.
+      // The peer is unreachable or slow, which the dial has reported. The waiting packets are lost, as the core
+      // expects.
       this.reset()
       this.#options.dropped(unsent + this.#waiting.length)
       this.#waiting = []

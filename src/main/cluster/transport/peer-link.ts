@@ -49,7 +49,10 @@ export class PeerLink {
 
   /** Whether a request or a handshake is running, or packets are waiting. */
   get busy(): boolean {
-    return this.packets.sending || this.#connections.some(({ streams }) => streams.some(({ protocol }) => protocol !== PACKET_PROTOCOL))
+    return (
+      this.packets.sending ||
+      this.#connections.some(({ streams }) => streams.some(({ protocol }) => protocol !== PACKET_PROTOCOL))
+    )
   }
 
   get idle(): boolean {
@@ -65,13 +68,16 @@ export class PeerLink {
     const open = this.#best()
     if (open !== null) return open
     if (this.dialling === null) {
-      if (performance.now() < this.#notBeforeMs) throw this.#lastFailure ?? new Error(`${this.nodeId} was away a moment ago`)
-      this.dialling = this.#dial(this).catch((error: unknown) => {
-        this.#failed(error as Error)
-        throw error
-      }).finally(() => {
-        this.dialling = null
-      })
+      if (performance.now() < this.#notBeforeMs)
+        throw this.#lastFailure ?? new Error(`${this.nodeId} was away a moment ago`)
+      this.dialling = this.#dial(this)
+        .catch((error: unknown) => {
+          this.#failed(error as Error)
+          throw error
+        })
+        .finally(() => {
+          this.dialling = null
+        })
     }
     return this.dialling
   }
@@ -90,7 +96,8 @@ export class PeerLink {
 
   /** Adds a proven connection. `gone` is called when the last one is closed. */
   add(connection: Connection, identity: PeerIdentity, gone: () => void): void {
-    if (this.#identity !== null && this.#identity.processId !== identity.processId) this.#replaceProcess(this.#identity.processId)
+    if (this.#identity !== null && this.#identity.processId !== identity.processId)
+      this.#replaceProcess(this.#identity.processId)
     this.#identity = identity
     this.#connections.push(connection)
     this.#recovered()
@@ -120,7 +127,7 @@ export class PeerLink {
   }
 
   #preferred(connection: Connection): boolean {
-    return (connection.direction === 'outbound') === (this.#ours < this.nodeId)
+    return (connection.direction === 'outbound') === this.#ours < this.nodeId
   }
 
   #replaceProcess(processId: string): void {

@@ -1,4 +1,7 @@
-/** Knows which connections have proven the cluster secret, and runs the handshakes. Before the proof, nothing else is accepted from a connection. */
+/**
+ * Knows which connections have proven the cluster secret, and runs the handshakes. Before the proof, nothing else is
+ * accepted from a connection.
+ */
 import type { Connection, Stream } from '@libp2p/interface'
 import type { NodeId } from '../../../shared/ids.ts'
 import { PeerRefusal, type PeerIdentity } from './contract.ts'
@@ -49,7 +52,8 @@ export class Proofs {
   /** A new outgoing connection. If its dial was abandoned just before, nobody waits for it any more. */
   expect(connection: Connection): void {
     setTimeout(() => {
-      if (!this.#proven.has(connection) && !this.#unproven.has(connection)) connection.abort(new Error('nobody waits for this connection'))
+      if (!this.#proven.has(connection) && !this.#unproven.has(connection))
+        connection.abort(new Error('nobody waits for this connection'))
     }, PROOF_TIMEOUT_MS).unref()
   }
 
@@ -78,9 +82,11 @@ export class Proofs {
         const stream = await connection.newStream(HANDSHAKE_PROTOCOL, { signal })
         void this.#run(stream, connection, 'dialler', entry)
       } catch (error) {
-        entry.settle((error as Error).name === 'UnsupportedProtocolError'
-          ? new PeerRefusal('protocol', 'is no node of Anvil: it does not know the handshake', { cause: error })
-          : new PeerRefusal('unreachable', 'the connection broke before the handshake', { cause: error }))
+        entry.settle(
+          (error as Error).name === 'UnsupportedProtocolError'
+            ? new PeerRefusal('protocol', 'is no node of Anvil: it does not know the handshake', { cause: error })
+            : new PeerRefusal('unreachable', 'the connection broke before the handshake', { cause: error }),
+        )
       }
     }
     return entry.promise
@@ -112,8 +118,13 @@ export class Proofs {
         resolve(outcome)
       }
     }
-    const timer = setTimeout(() => settle(new PeerRefusal('unreachable', `did not prove itself within ${PROOF_TIMEOUT_MS} ms`)), PROOF_TIMEOUT_MS)
-    connection.addEventListener('close', () => settle(new PeerRefusal('unreachable', 'the connection was closed during the handshake')))
+    const timer = setTimeout(
+      () => settle(new PeerRefusal('unreachable', `did not prove itself within ${PROOF_TIMEOUT_MS} ms`)),
+      PROOF_TIMEOUT_MS,
+    )
+    connection.addEventListener('close', () =>
+      settle(new PeerRefusal('unreachable', 'the connection was closed during the handshake')),
+    )
     const entry = { promise, settle, begun: false }
     this.#unproven.set(connection, entry)
     return entry
@@ -123,7 +134,9 @@ export class Proofs {
     const { credentials, refuse, nowMs } = this.#options
     try {
       const remote = connection.remotePeer.toString() as NodeId
-      entry.settle(await handshake(frameChannel(stream, MAX_HANDSHAKE_BYTES), role, credentials, remote, { refuse, nowMs }))
+      entry.settle(
+        await handshake(frameChannel(stream, MAX_HANDSHAKE_BYTES), role, credentials, remote, { refuse, nowMs }),
+      )
     } catch (error) {
       entry.settle(error as PeerRefusal)
     }

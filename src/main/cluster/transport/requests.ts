@@ -14,8 +14,14 @@ const MAX_FAILURE_CHARACTERS = 300
 export const requestProtocol = (name: string): string => `/anvil/${name}/1`
 
 /** @throws Error when the peer fails, cuts the stream or does not answer before the signal */
-export async function sendRequest(connection: Connection, name: string, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
-  if (body.length > MAX_REQUEST_BYTES) throw new RangeError(`a request of ${body.length} bytes, at most ${MAX_REQUEST_BYTES} are allowed`)
+export async function sendRequest(
+  connection: Connection,
+  name: string,
+  body: Uint8Array,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
+  if (body.length > MAX_REQUEST_BYTES)
+    throw new RangeError(`a request of ${body.length} bytes, at most ${MAX_REQUEST_BYTES} are allowed`)
   const stream = await connection.newStream(requestProtocol(name), { signal })
   const channel = frameChannel(stream, MAX_MESSAGE_BYTES)
   try {
@@ -52,7 +58,10 @@ export async function answerRequest(stream: Stream, from: NodeId, handler: Reque
     answer = Buffer.concat([Buffer.of(ANSWERED), result])
   } catch (error) {
     failure = error
-    answer = Buffer.concat([Buffer.of(FAILED), Buffer.from(error instanceof Error ? error.message : String(error))]).subarray(0, MAX_FAILURE_CHARACTERS)
+    answer = Buffer.concat([
+      Buffer.of(FAILED),
+      Buffer.from(error instanceof Error ? error.message : String(error)),
+    ]).subarray(0, MAX_FAILURE_CHARACTERS)
   }
   channel.send(answer)
   await channel.end()
@@ -60,4 +69,8 @@ export async function answerRequest(stream: Stream, from: NodeId, handler: Reque
 }
 
 /** Text from a peer, made safe for a log line. */
-const printable = (bytes: Uint8Array): string => Buffer.from(bytes).toString('utf8').replaceAll(/[^\x20-\x7e]/g, '?').slice(0, MAX_FAILURE_CHARACTERS)
+const printable = (bytes: Uint8Array): string =>
+  Buffer.from(bytes)
+    .toString('utf8')
+    .replaceAll(/[^\x20-\x7e]/g, '?')
+    .slice(0, MAX_FAILURE_CHARACTERS)

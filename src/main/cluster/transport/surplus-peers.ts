@@ -1,6 +1,6 @@
 /**
- * Decides which connections to close, so that their number stays bounded in a cluster of thousands: those that were not used for
- * the longest time.
+ * Decides which connections to close, so that their number stays bounded in a cluster of thousands: those that were not
+ * used for the longest time.
  *
  * libp2p itself closes only connections without streams, and at its limit it refuses new ones. Here,
  * each connection has a stream for packets. So libp2p would never close one, and would refuse healthy members.
@@ -14,12 +14,19 @@ export interface ConnectedPeer {
   readonly busy: boolean
 }
 
-/** Beyond this many times `kept`, connections are closed after a tenth of `unusedMs`. Even less time would lose packets on their way. */
+/**
+ * Beyond this many times `kept`, connections are closed after a tenth of `unusedMs`. Even less time would lose packets
+ * on their way.
+ */
 const BURST = 2
 const SOONER = 10
 
 /** The peers whose connections to close, the least recently used first. */
-export function surplusPeers<P extends ConnectedPeer>(connected: readonly P[], { kept, unusedMs }: ConnectionBounds, nowMs: number): P[] {
+export function surplusPeers<P extends ConnectedPeer>(
+  connected: readonly P[],
+  { kept, unusedMs }: ConnectionBounds,
+  nowMs: number,
+): P[] {
   const surplus = connected.length - kept
   if (surplus <= 0) return []
   const tooMany = connected.length - BURST * kept

@@ -4,12 +4,30 @@ import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import type { DeploymentId, NodeId } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { formatAddress, parseAddress } from './addresses.ts'
-import { PeerRefusal, type ConnectionBounds, type PeerIdentity, type RequestHandler, type RequestOptions, type Transport, type TransportEvents, type TransportStats } from './contract.ts'
+import {
+  PeerRefusal,
+  type ConnectionBounds,
+  type PeerIdentity,
+  type RequestHandler,
+  type RequestOptions,
+  type Transport,
+  type TransportEvents,
+  type TransportStats,
+} from './contract.ts'
 import { dial, withSignal } from './dial.ts'
 import { FrameDecoder } from './frames.ts'
 import type { NodeIdentity } from './identity.ts'
 import { startLibp2p } from './libp2p-node.ts'
-import { DIAL_TIMEOUT_MS, KEPT_PEERS, MAX_PACKET_BYTES, MAX_REQUESTS_PER_PEER, PART_EVERY_MS, PROOF_TIMEOUT_MS, REQUEST_TIMEOUT_MS, UNUSED_PEER_MS } from './limits.ts'
+import {
+  DIAL_TIMEOUT_MS,
+  KEPT_PEERS,
+  MAX_PACKET_BYTES,
+  MAX_REQUESTS_PER_PEER,
+  PART_EVERY_MS,
+  PROOF_TIMEOUT_MS,
+  REQUEST_TIMEOUT_MS,
+  UNUSED_PEER_MS,
+} from './limits.ts'
 import { startMdns, type LocalDiscovery, type MdnsOptions } from './mdns.ts'
 import { PACKET_PROTOCOL } from './packet-sender.ts'
 import { PeerLink } from './peer-link.ts'
@@ -55,7 +73,15 @@ class Libp2pTransport extends EventEmitter<TransportEvents> implements Transport
   readonly #contacts = new Map<string, Promise<PeerIdentity>>()
   readonly #proofs: Proofs
   readonly #stats = {
-    sentBytes: 0, receivedBytes: 0, sentPackets: 0, receivedPackets: 0, droppedPackets: 0, requests: 0, failedRequests: 0, dials: 0, failedDials: 0,
+    sentBytes: 0,
+    receivedBytes: 0,
+    sentPackets: 0,
+    receivedPackets: 0,
+    droppedPackets: 0,
+    requests: 0,
+    failedRequests: 0,
+    dials: 0,
+    failedDials: 0,
     partings: 0,
   }
   readonly #closing = new AbortController()
@@ -110,8 +136,12 @@ class Libp2pTransport extends EventEmitter<TransportEvents> implements Transport
         if (detail.direction === 'inbound') this.#proofs.await(detail)
         else this.#proofs.expect(detail)
       })
-      await node.handle(HANDSHAKE_PROTOCOL, (stream, connection) => this.#proofs.answer(stream, connection), { maxInboundStreams: 2 })
-      await node.handle(PACKET_PROTOCOL, (stream, connection) => this.#receivePackets(stream, connection), { maxInboundStreams: 4 })
+      await node.handle(HANDSHAKE_PROTOCOL, (stream, connection) => this.#proofs.answer(stream, connection), {
+        maxInboundStreams: 2,
+      })
+      await node.handle(PACKET_PROTOCOL, (stream, connection) => this.#receivePackets(stream, connection), {
+        maxInboundStreams: 4,
+      })
       this.#mdns = await this.#startMdns()
       this.#parting = setInterval(() => this.#closeSurplus(), PART_EVERY_MS)
     } catch (error) {
@@ -122,9 +152,14 @@ class Libp2pTransport extends EventEmitter<TransportEvents> implements Transport
 
   async connect(addr: string, signal?: AbortSignal): Promise<PeerIdentity> {
     const address = parseAddress(addr)
-    if (address === null) throw this.#problem(addr, new PeerRefusal('protocol', 'is no address of a peer: /ip4/192.0.2.1/udp/7443/quic-v1 is one'))
-    if (address.nodeId === this.nodeId || this.#isOwn(addr)) throw this.#problem(addr, ownAddress('is the address of this node itself'))
-    const known = address.nodeId === null ? null : this.#links.get(address.nodeId)?.identity ?? null
+    if (address === null)
+      throw this.#problem(
+        addr,
+        new PeerRefusal('protocol', 'is no address of a peer: /ip4/192.0.2.1/udp/7443/quic-v1 is one'),
+      )
+    if (address.nodeId === this.nodeId || this.#isOwn(addr))
+      throw this.#problem(addr, ownAddress('is the address of this node itself'))
+    const known = address.nodeId === null ? null : (this.#links.get(address.nodeId)?.identity ?? null)
     if (known !== null) return known
     let dialling = this.#contacts.get(addr)
     if (dialling === undefined) {
@@ -156,13 +191,18 @@ class Libp2pTransport extends EventEmitter<TransportEvents> implements Transport
   }
 
   send(nodeId: NodeId, packet: Uint8Array): void {
-    if (packet.length > MAX_PACKET_BYTES) throw new RangeError(`a packet of ${packet.length} bytes, at most ${MAX_PACKET_BYTES} are allowed`)
+    if (packet.length > MAX_PACKET_BYTES)
+      throw new RangeError(`a packet of ${packet.length} bytes, at most ${MAX_PACKET_BYTES} are allowed`)
     if (!this.#closing.signal.aborted) this.#link(nodeId).packets.send(packet)
   }
 
   async request(nodeId: NodeId, protocol: string, body: Uint8Array, options: RequestOptions = {}): Promise<Uint8Array> {
     const timeout = AbortSignal.timeout(options.timeoutMs ?? REQUEST_TIMEOUT_MS)
-    const signal = AbortSignal.any([timeout, this.#closing.signal, ...(options.signal === undefined ? [] : [options.signal])])
+    const signal = AbortSignal.any([
+      timeout,
+      this.#closing.signal,
+      ...(options.signal === undefined ? [] : [options.signal]),
+    ])
     this.#stats.requests++
     try {
       const link = this.#link(nodeId)
@@ -174,26 +214,34 @@ class Libp2pTransport extends EventEmitter<TransportEvents> implements Transport
       return answer
     } catch (error) {
       this.#stats.failedRequests++
-      if (timeout.aborted) throw new Error(`${protocol}: ${nodeId} did not answer within ${options.timeoutMs ?? REQUEST_TIMEOUT_MS} ms`, { cause: error })
+      if (timeout.aborted)
+        throw new Error(`${protocol}: ${nodeId} did not answer within ${options.timeoutMs ?? REQUEST_TIMEOUT_MS} ms`, {
+          cause: error,
+        })
       throw error
     }
   }
 
   async handle(protocol: string, handler: RequestHandler): Promise<void> {
-    await this.#libp2p.handle(requestProtocol(protocol), async (stream, connection) => {
-      const peer = await this.#peerBehind(stream, connection)
-      if (peer === null) return
-      this.#links.get(peer.nodeId)?.used()
-      try {
-        const { receivedBytes, sentBytes, failure } = await answerRequest(stream, peer.nodeId, handler)
-        this.#stats.receivedBytes += receivedBytes
-        this.#stats.sentBytes += sentBytes
-        if (failure !== null) this.#options.logger.warn({ err: failure, peer: peer.nodeId, protocol }, 'a request of a peer failed')
-      } catch (error) {
-        this.#options.logger.debug({ err: error, peer: peer.nodeId, protocol }, 'a peer gave up its request')
-        stream.abort(error as Error)
-      }
-    }, { maxInboundStreams: MAX_REQUESTS_PER_PEER, maxOutboundStreams: MAX_REQUESTS_PER_PEER })
+    await this.#libp2p.handle(
+      requestProtocol(protocol),
+      async (stream, connection) => {
+        const peer = await this.#peerBehind(stream, connection)
+        if (peer === null) return
+        this.#links.get(peer.nodeId)?.used()
+        try {
+          const { receivedBytes, sentBytes, failure } = await answerRequest(stream, peer.nodeId, handler)
+          this.#stats.receivedBytes += receivedBytes
+          this.#stats.sentBytes += sentBytes
+          if (failure !== null)
+            this.#options.logger.warn({ err: failure, peer: peer.nodeId, protocol }, 'a request of a peer failed')
+        } catch (error) {
+          this.#options.logger.debug({ err: error, peer: peer.nodeId, protocol }, 'a peer gave up its request')
+          stream.abort(error as Error)
+        }
+      },
+      { maxInboundStreams: MAX_REQUESTS_PER_PEER, maxOutboundStreams: MAX_REQUESTS_PER_PEER },
+    )
   }
 
   stats(): TransportStats {
@@ -236,7 +284,10 @@ class Libp2pTransport extends EventEmitter<TransportEvents> implements Transport
   }
 
   /** @throws PeerRefusal */
-  async #dialConnection(addrs: readonly string[], nodeId: NodeId | null): Promise<{ connection: Connection; peer: PeerIdentity }> {
+  async #dialConnection(
+    addrs: readonly string[],
+    nodeId: NodeId | null,
+  ): Promise<{ connection: Connection; peer: PeerIdentity }> {
     const signal = AbortSignal.any([AbortSignal.timeout(3 * DIAL_TIMEOUT_MS + PROOF_TIMEOUT_MS), this.#closing.signal])
     this.#stats.dials++
     try {
@@ -244,7 +295,9 @@ class Libp2pTransport extends EventEmitter<TransportEvents> implements Transport
       return { connection, peer: await withSignal(this.#proofs.prove(connection, signal), signal) }
     } catch (error) {
       this.#stats.failedDials++
-      throw error instanceof PeerRefusal ? error : new PeerRefusal('unreachable', `the dial was given up: ${(error as Error).message}`, { cause: error })
+      throw error instanceof PeerRefusal
+        ? error
+        : new PeerRefusal('unreachable', `the dial was given up: ${(error as Error).message}`, { cause: error })
     }
   }
 
@@ -279,7 +332,11 @@ class Libp2pTransport extends EventEmitter<TransportEvents> implements Transport
 
   #closeSurplus(): void {
     const connected = [...this.#links.values()].filter((link) => link.connected)
-    for (const link of surplusPeers(connected, this.#options.bounds ?? { kept: KEPT_PEERS, unusedMs: UNUSED_PEER_MS }, performance.now())) {
+    for (const link of surplusPeers(
+      connected,
+      this.#options.bounds ?? { kept: KEPT_PEERS, unusedMs: UNUSED_PEER_MS },
+      performance.now(),
+    )) {
       this.#stats.partings++
       link.closeAll()
     }
@@ -287,7 +344,10 @@ class Libp2pTransport extends EventEmitter<TransportEvents> implements Transport
 
   async #refuse(peer: PeerIdentity): Promise<PeerRefusal | null> {
     if (this.#links.get(peer.nodeId)?.wasReplaced(peer.processId) !== true) return this.#options.refusal(peer.nodeId)
-    return new PeerRefusal('duplicate-node', 'lives twice: two processes answer with its node id. Was its ANVIL_STATE_DIR copied to another host?')
+    return new PeerRefusal(
+      'duplicate-node',
+      'lives twice: two processes answer with its node id. Was its ANVIL_STATE_DIR copied to another host?',
+    )
   }
 
   async #receivePackets(stream: Stream, connection: Connection): Promise<void> {
@@ -304,7 +364,10 @@ class Libp2pTransport extends EventEmitter<TransportEvents> implements Transport
         }
       } catch (error) {
         stream.abort(error as Error)
-        this.#problem(peer.nodeId, new PeerRefusal('protocol', `sends what is no packet: ${(error as Error).message}`, { cause: error }))
+        this.#problem(
+          peer.nodeId,
+          new PeerRefusal('protocol', `sends what is no packet: ${(error as Error).message}`, { cause: error }),
+        )
       }
     })
   }
@@ -344,8 +407,16 @@ class Libp2pTransport extends EventEmitter<TransportEvents> implements Transport
     const { mdns, publicAddrs, deploymentId, region, logger } = this.#options
     if (mdns === null) return null
     const { host, port } = this.listening
-    const addrs = (publicAddrs.length > 0 ? publicAddrs : [formatAddress(host, port)]).map((addr) => `${addr}/p2p/${this.nodeId}`)
-    return startMdns({ ...mdns, addrs, cluster: `${deploymentId}/${region}`, logger, found: (found) => this.emit('discovered', found) })
+    const addrs = (publicAddrs.length > 0 ? publicAddrs : [formatAddress(host, port)]).map(
+      (addr) => `${addr}/p2p/${this.nodeId}`,
+    )
+    return startMdns({
+      ...mdns,
+      addrs,
+      cluster: `${deploymentId}/${region}`,
+      logger,
+      found: (found) => this.emit('discovered', found),
+    })
   }
 }
 

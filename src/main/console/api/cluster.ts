@@ -6,68 +6,142 @@ import { either, flag, integer, list, nullable, number, object, optional, record
 const long = (about?: string) => text({ max: 100_000, ...(about === undefined ? {} : { about }) })
 const waitsFor = long('Why the work has paused. Empty while the work goes on.')
 
-const drain = object({ empty: flag('The drive holds no data that is needed, and may be removed.'), totalBytes: number(), leftBytes: number(), bytesPerSecond: number(), waitsFor })
+const drain = object({
+  empty: flag('The drive holds no data that is needed, and may be removed.'),
+  totalBytes: number(),
+  leftBytes: number(),
+  bytesPerSecond: number(),
+  waitsFor,
+})
 const drive = object({
-  id: text(), state: text({ about: 'online, full, drained, hung, failed, offline or lost.' }), path: long(), totalBytes: number(), freeBytes: number('-1 if it is not known.'), drain: optional(nullable(drain)),
-  fileSystem: text({ about: 'Drives of one node with the same value share a file system, and their space counts once. Empty if it is not known.' }),
+  id: text(),
+  state: text({ about: 'online, full, drained, hung, failed, offline or lost.' }),
+  path: long(),
+  totalBytes: number(),
+  freeBytes: number('-1 if it is not known.'),
+  drain: optional(nullable(drain)),
+  fileSystem: text({
+    about:
+      'Drives of one node with the same value share a file system, and their space counts once. Empty if it is not known.',
+  }),
 })
 const node = object({
-  id: text(), region: text(), zone: text(), addrs: list(long()), grpcAddr: long(), version: text(), state: text({ about: 'alive, suspect, dead, left or refused.' }),
-  changedMs: number('When the state was last seen to change. 0 if it never was.'), drives: list(drive), problem: long('What is wrong with the node. Empty if nothing is wrong.'),
+  id: text(),
+  region: text(),
+  zone: text(),
+  addrs: list(long()),
+  grpcAddr: long(),
+  version: text(),
+  state: text({ about: 'alive, suspect, dead, left or refused.' }),
+  changedMs: number('When the state was last seen to change. 0 if it never was.'),
+  drives: list(drive),
+  problem: long('What is wrong with the node. Empty if nothing is wrong.'),
 })
-const database = object({ state: text({ about: 'ok or away.' }), reason: long(), embedded: flag('Anvil runs this database itself.') })
+const database = object({
+  state: text({ about: 'ok or away.' }),
+  reason: long(),
+  embedded: flag('Anvil runs this database itself.'),
+})
 
 /** The same fields as in `anvil cluster status --json`. proto/anvil/v1/cluster.proto explains the fields. */
 export const clusterStatus = object({
-  deploymentId: text(), region: text(), nodeId: text({ about: 'The node that answers.' }), nodes: list(node),
+  deploymentId: text(),
+  region: text(),
+  nodeId: text({ about: 'The node that answers.' }),
+  nodes: list(node),
   redundancy: object({
-    code: text({ about: 'The erasure code of new objects, as K+M. Empty if no object can be written.' }), objectsBelowFull: number(), shardsToRepair: number(), groupsBelowFull: number(), bytesBelowFull: number(),
-    singleDriveAtRisk: flag('The loss of one drive could lose data now.'), singleNodeAtRisk: flag(), singleZoneAtRisk: flag(),
-    groupsUnreadable: number('Placement groups whose objects cannot be read now.'), repairWaitsFor: waitsFor,
+    code: text({ about: 'The erasure code of new objects, as K+M. Empty if no object can be written.' }),
+    objectsBelowFull: number(),
+    shardsToRepair: number(),
+    groupsBelowFull: number(),
+    bytesBelowFull: number(),
+    singleDriveAtRisk: flag('The loss of one drive could lose data now.'),
+    singleNodeAtRisk: flag(),
+    singleZoneAtRisk: flag(),
+    groupsUnreadable: number('Placement groups whose objects cannot be read now.'),
+    repairWaitsFor: waitsFor,
   }),
   metadata: object({ global: database, regional: database }),
   warnings: list(long()),
   problems: list(object({ peer: long(), kind: text(), text: long(), sinceMs: number() })),
   rebalancing: nullable(object({ leastBytes: number(), movedBytes: number(), bytesPerSecond: number(), waitsFor })),
   repair: nullable(object({ doneBytes: number(), leftBytes: number(), bytesPerSecond: number(), waitsFor })),
-  moveRate: number('Bytes per second that each node may write now for repair, drains and rebalancing. 0 means no limit.'),
+  moveRate: number(
+    'Bytes per second that each node may write now for repair, drains and rebalancing. 0 means no limit.',
+  ),
   rateWindows: list(object({ hours: text(), rate: number() })),
 })
 
 export const event = object({
-  id: integer(), timeMs: number(), nodeId: text({ about: 'The node that recorded the event. Empty for a change by an operator.' }), kind: text(), text: long(), details: record(either(long(), number())),
+  id: integer(),
+  timeMs: number(),
+  nodeId: text({ about: 'The node that recorded the event. Empty for a change by an operator.' }),
+  kind: text(),
+  text: long(),
+  details: record(either(long(), number())),
 })
 
 export const step = object({
-  endMs: integer(), requests: integer(), errors: integer({ about: 'Answers with status 500 or above.' }), receivedBytes: integer(), sentBytes: integer(), p50Ms: number(), p99Ms: number(),
+  endMs: integer(),
+  requests: integer(),
+  errors: integer({ about: 'Answers with status 500 or above.' }),
+  receivedBytes: integer(),
+  sentBytes: integer(),
+  p50Ms: number(),
+  p99Ms: number(),
 })
 
 export const clusterRoutes: Routes = {
   GetStatus: route({
-    at: 'GET /cluster', summary: 'Nodes, drives, redundancy, databases and warnings', access: 'operators', result: clusterStatus,
+    at: 'GET /cluster',
+    summary: 'Nodes, drives, redundancy, databases and warnings',
+    access: 'operators',
+    result: clusterStatus,
     run: ({ cluster }) => cluster.status(),
   }),
   ListEvents: route({
-    at: 'GET /cluster/events', summary: 'What happened in the region, oldest first', access: 'operators',
+    at: 'GET /cluster/events',
+    summary: 'What happened in the region, oldest first',
+    access: 'operators',
     query: object({
-      after: optional(integer({ about: 'The next events after the event with this id.' })), before: optional(integer({ about: 'The last events before the event with this id.' })),
+      after: optional(integer({ about: 'The next events after the event with this id.' })),
+      before: optional(integer({ about: 'The last events before the event with this id.' })),
       limit: optional(integer({ min: 1, max: 1000, about: 'The default is 100.' })),
     }),
     result: list(event),
     async run({ cluster: { journal }, query: { after, before = Number.MAX_SAFE_INTEGER, limit = 100 } }) {
-      const entries = await (after === undefined ? journal.last(before, limit) : journal.list(Number.MAX_SAFE_INTEGER, after, limit))
-      return entries.map(({ entryId, details, ...entry }) => ({ id: entryId, ...entry, details: details === '' ? {} : JSON.parse(details) as Record<string, string | number> }))
+      const entries = await (after === undefined
+        ? journal.last(before, limit)
+        : journal.list(Number.MAX_SAFE_INTEGER, after, limit))
+      return entries.map(({ entryId, details, ...entry }) => ({
+        id: entryId,
+        ...entry,
+        details: details === '' ? {} : (JSON.parse(details) as Record<string, string | number>),
+      }))
     },
   }),
   GetTraffic: route({
-    at: 'GET /cluster/metrics', summary: 'The S3 requests of the last hour, in steps of ten seconds', access: 'operators',
-    query: object({ after: optional(integer({ about: 'Only steps that ended after this moment, in milliseconds since 1970.' })) }),
-    result: object({ stepMs: integer(), nodes: integer({ about: 'How many nodes the figures include. Nodes that do not answer are left out.' }), steps: list(step) }),
+    at: 'GET /cluster/metrics',
+    summary: 'The S3 requests of the last hour, in steps of ten seconds',
+    access: 'operators',
+    query: object({
+      after: optional(integer({ about: 'Only steps that ended after this moment, in milliseconds since 1970.' })),
+    }),
+    result: object({
+      stepMs: integer(),
+      nodes: integer({ about: 'How many nodes the figures include. Nodes that do not answer are left out.' }),
+      steps: list(step),
+    }),
     async run({ cluster, query: { after = 0 } }) {
       const { nodes, steps } = await cluster.traffic(after)
       return {
-        stepMs: STEP_MS, nodes,
-        steps: steps.map(({ durations, ...counts }) => ({ ...counts, p50Ms: durationAt(durations, 0.5), p99Ms: durationAt(durations, 0.99) })),
+        stepMs: STEP_MS,
+        nodes,
+        steps: steps.map(({ durations, ...counts }) => ({
+          ...counts,
+          p50Ms: durationAt(durations, 0.5),
+          p99Ms: durationAt(durations, 0.99),
+        })),
       }
     },
   }),

@@ -1,7 +1,7 @@
 /**
- * Signs people in to the command line with the console. `anvil login --browser` opens a page of the console and listens on a port of the same
- * computer. The page sends the browser to this port with a code, and the command exchanges the code for temporary credentials. As in RFC 7636, the
- * code is of use only to the command that began the sign-in.
+ * Signs people in to the command line with the console. `anvil login --browser` opens a page of the console and listens
+ * on a port of the same computer. The page sends the browser to this port with a code, and the command exchanges the
+ * code for temporary credentials. As in RFC 7636, the code is of use only to the command that began the sign-in.
  */
 import { createHash } from 'node:crypto'
 import { listRegions } from '../../directory/admin-regions.ts'
@@ -29,8 +29,11 @@ interface Sealed {
 
 export const commandLineRoutes: Routes = {
   AllowCommandLine: route({
-    at: 'POST /session/command-line', summary: 'Create a code that the command line can exchange for temporary credentials', access: 'people who are signed in',
-    body: object({ challenge: secret('SHA-256 of a secret that only the command knows, in base64url.') }), result: object({ code: text({ max: 10_000 }) }),
+    at: 'POST /session/command-line',
+    summary: 'Create a code that the command line can exchange for temporary credentials',
+    access: 'people who are signed in',
+    body: object({ challenge: secret('SHA-256 of a secret that only the command knows, in base64url.') }),
+    result: object({ code: text({ max: 10_000 }) }),
     run({ keyring, signedIn, body: { challenge } }) {
       const { origin, endsMs } = signedIn!
       const sealed: Sealed = { origin, endsMs, challenge, codeEndsMs: Date.now() + CODE_MS }
@@ -39,18 +42,43 @@ export const commandLineRoutes: Routes = {
     },
   }),
   SignInCommandLine: route({
-    at: 'POST /session/command-line/credentials', summary: 'Exchange the code for temporary credentials', access: 'anybody',
+    at: 'POST /session/command-line/credentials',
+    summary: 'Exchange the code for temporary credentials',
+    access: 'anybody',
     body: object({ code: text({ max: 10_000 }), verifier: secret('The secret whose SHA-256 was the challenge.') }),
-    result: object({ endpoint: text(), region: text(), accessKeyId: text(), secretAccessKey: text(), sessionToken: text({ max: 100_000 }), endsMs: integer() }),
+    result: object({
+      endpoint: text(),
+      region: text(),
+      accessKeyId: text(),
+      secretAccessKey: text(),
+      sessionToken: text({ max: 100_000 }),
+      endsMs: integer(),
+    }),
     async run({ keyring, directory, cluster, s3Endpoint, body: { code, verifier } }) {
       const found = opened(keyring, code)
-      if (found === null || found.codeEndsMs < Date.now() || !isSame(found.challenge, createHash('sha256').update(verifier).digest('base64url'))) {
-        throw new Problem(403, 'SignInExpired', 'This sign-in took too long, or another command began it. Run the command again.')
+      if (
+        found === null ||
+        found.codeEndsMs < Date.now() ||
+        !isSame(found.challenge, createHash('sha256').update(verifier).digest('base64url'))
+      ) {
+        throw new Problem(
+          403,
+          'SignInExpired',
+          'This sign-in took too long, or another command began it. Run the command again.',
+        )
       }
       const { region } = await cluster.status()
-      const endpoint = (await directory.inquire(listRegions)).find(({ name }) => name === region)?.endpoint || s3Endpoint()
+      const endpoint =
+        (await directory.inquire(listRegions)).find(({ name }) => name === region)?.endpoint || s3Endpoint()
       const { accessKey, secretKey, token } = makePart(keyring, found, [], found.endsMs)!
-      return { endpoint, region: regionForClients(region), accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken: token, endsMs: Math.floor(found.endsMs) }
+      return {
+        endpoint,
+        region: regionForClients(region),
+        accessKeyId: accessKey,
+        secretAccessKey: secretKey,
+        sessionToken: token,
+        endsMs: Math.floor(found.endsMs),
+      }
     },
   }),
 }

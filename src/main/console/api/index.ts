@@ -53,7 +53,17 @@ export interface ClusterSource {
   background(): Pick<ReturnType<Maintenance['status']>, 'tasks' | 'removalPaused'>
 }
 
-export const routes: Routes = { ...sessionRoutes, ...commandLineRoutes, ...openIdRoutes, ...bucketRoutes, ...shareRoutes, ...clusterRoutes, ...operationRoutes, ...tenantRoutes, ...auditRoutes }
+export const routes: Routes = {
+  ...sessionRoutes,
+  ...commandLineRoutes,
+  ...openIdRoutes,
+  ...bucketRoutes,
+  ...shareRoutes,
+  ...clusterRoutes,
+  ...operationRoutes,
+  ...tenantRoutes,
+  ...auditRoutes,
+}
 
 const FIRST_TENANT = 'default'
 const document = openApiDocument(routes)
@@ -63,7 +73,12 @@ const table = Object.entries(routes).map(([name, route]) => {
   return { name, method, form: new RegExp(`^${path.replace(/\{(\w+)\}/g, '(?<$1>[^/]+)')}$`), route }
 })
 
-export async function answerApi(components: ApiComponents, request: Request, context: FrontContext, session: Session | null): Promise<Answer> {
+export async function answerApi(
+  components: ApiComponents,
+  request: Request,
+  context: FrontContext,
+  session: Session | null,
+): Promise<Answer> {
   const { head } = request
   if (head.method === 'GET' && head.rawPath === `${PREFIX}/openapi.json`) return jsonAnswer(document, 200)
   const { name, route, path } = find(head.method, head.rawPath)
@@ -74,12 +89,28 @@ export async function answerApi(components: ApiComponents, request: Request, con
   const query = route.query?.read(Object.fromEntries(new URLSearchParams(head.rawQuery)), 'The query')
   const body = route.body?.read(parsed(await request.body.collect(MAX_IAM_BODY_BYTES, memory)), 'The body')
   const result = await route.run({
-    ...components, head, path, signedIn, headers,
-    clientAddress: context.clientAddress, stranger: context.permissions(null),
-    query, body,
+    ...components,
+    head,
+    path,
+    signedIn,
+    headers,
+    clientAddress: context.clientAddress,
+    stranger: context.permissions(null),
+    query,
+    body,
   })
-  if (route.access === 'operators' && head.method !== 'GET') await writeDown(components, name, signedIn!, { ...path, ...(query as object | undefined), ...(body as object | undefined) })
-  const answer = route.redirects === true ? emptyAnswer(303, [['Location', result as string]]) : route.result === undefined ? emptyAnswer(204) : await resultAnswer(result)
+  if (route.access === 'operators' && head.method !== 'GET')
+    await writeDown(components, name, signedIn!, {
+      ...path,
+      ...(query as object | undefined),
+      ...(body as object | undefined),
+    })
+  const answer =
+    route.redirects === true
+      ? emptyAnswer(303, [['Location', result as string]])
+      : route.result === undefined
+        ? emptyAnswer(204)
+        : await resultAnswer(result)
   return { ...answer, headers: [...answer.headers, ...headers] }
 }
 
@@ -94,14 +125,28 @@ async function resultAnswer(result: unknown): Promise<Answer> {
   }
   const json = Buffer.concat([...pieces, Buffer.from(']\n')])
   return {
-    status: 200, headers: [['Cache-Control', 'no-store'], ['Content-Type', 'application/json']],
+    status: 200,
+    headers: [
+      ['Cache-Control', 'no-store'],
+      ['Content-Type', 'application/json'],
+    ],
     body: { kind: 'source', source: bufferSource(json), length: json.length },
   }
 }
 
-/** The change is already made. So if the audit log cannot be written, the request does not fail, and the entry goes to the log of the node. */
-async function writeDown({ directory, logger }: ApiComponents, name: string, { app, permissions: { arn, address } }: SignedIn, values: object): Promise<void> {
-  const details = auditDetails(Object.entries(values).map(([key, value]) => [key, typeof value === 'string' ? value : JSON.stringify(value)]))
+/**
+ * The change is already made. So if the audit log cannot be written, the request does not fail, and the entry goes to
+ * the log of the node.
+ */
+async function writeDown(
+  { directory, logger }: ApiComponents,
+  name: string,
+  { app, permissions: { arn, address } }: SignedIn,
+  values: object,
+): Promise<void> {
+  const details = auditDetails(
+    Object.entries(values).map(([key, value]) => [key, typeof value === 'string' ? value : JSON.stringify(value)]),
+  )
   const entry = { tenantId: app.tenantId, actor: arn, address, action: `anvil:${name}`, resource: '', details }
   try {
     await directory.audit(entry)
@@ -114,23 +159,39 @@ async function writeDown({ directory, logger }: ApiComponents, name: string, { a
 function describe(session: Session, context: FrontContext): SignedIn {
   const { tenant = '' } = session.app
   const permissions = context.permissions(session.app)
-  return { ...session, tenant, permissions, operates: (name) => tenant === FIRST_TENANT && permissions.allows(`anvil:${name}`, '*') }
+  return {
+    ...session,
+    tenant,
+    permissions,
+    operates: (name) => tenant === FIRST_TENANT && permissions.allows(`anvil:${name}`, '*'),
+  }
 }
 
 function demand(name: string, access: Access, signedIn: SignedIn | null): void {
   if (signedIn === null) throw new Problem(401, 'NotSignedIn', 'Sign in first: POST /api/v1/session.')
   if (access === 'operators' && !signedIn.operates(name)) {
-    throw new Problem(403, 'NotAnOperator', `Only operators may do this: users of the tenant ${FIRST_TENANT} whose policies allow anvil:${name}.`)
+    throw new Problem(
+      403,
+      'NotAnOperator',
+      `Only operators may do this: users of the tenant ${FIRST_TENANT} whose policies allow anvil:${name}.`,
+    )
   }
 }
 
 function find(method: string, rawPath: string): { name: string; route: Route; path: Record<string, string> } {
   const asked = rawPath.slice(PREFIX.length)
   const found = rawPath.startsWith(`${PREFIX}/`) ? table.filter(({ form }) => form.test(asked)) : []
-  if (found.length === 0) throw new Problem(404, 'NotFound', `There is nothing at this address. ${PREFIX}/openapi.json lists what there is.`)
+  if (found.length === 0)
+    throw new Problem(404, 'NotFound', `There is nothing at this address. ${PREFIX}/openapi.json lists what there is.`)
   const one = found.find((each) => each.method === method)
-  if (one === undefined) throw new Problem(405, 'MethodNotAllowed', `This address answers ${found.map((each) => each.method).join(', ')}.`)
-  return { ...one, path: Object.fromEntries(Object.entries(one.form.exec(asked)?.groups ?? {}).map(([name, value]) => [name, decoded(value)])) }
+  if (one === undefined)
+    throw new Problem(405, 'MethodNotAllowed', `This address answers ${found.map((each) => each.method).join(', ')}.`)
+  return {
+    ...one,
+    path: Object.fromEntries(
+      Object.entries(one.form.exec(asked)?.groups ?? {}).map(([name, value]) => [name, decoded(value)]),
+    ),
+  }
 }
 
 function parsed(body: Buffer): unknown {

@@ -10,9 +10,19 @@ test('strangers cannot flood the log with failed sign-ins', async () => {
   const levels: string[] = []
   const log = (level: string) => (): void => void levels.push(level)
   const call = {
-    logger: { debug: log('debug'), info: log('info'), warn: log('warn'), error: log('error') }, keyring: createKeyring([{ id: 'one', key: randomBytes(32) }]),
-    oidcClients: [], query: { code: 'x', state: 'y' }, headers: [],
-    head: { method: 'GET', rawPath: '/', rawQuery: '', headers: new RequestHeaders(), remoteAddress: '127.0.0.1', secure: false },
+    logger: { debug: log('debug'), info: log('info'), warn: log('warn'), error: log('error') },
+    keyring: createKeyring([{ id: 'one', key: randomBytes(32) }]),
+    oidcClients: [],
+    query: { code: 'x', state: 'y' },
+    headers: [],
+    head: {
+      method: 'GET',
+      rawPath: '/',
+      rawQuery: '',
+      headers: new RequestHeaders(),
+      remoteAddress: '127.0.0.1',
+      secure: false,
+    },
   } as unknown as ApiCall<unknown, unknown>
   for (let i = 0; i < 50; i++) assert.equal(await openIdRoutes['EndOpenId']!.run(call), '/?refused=SignInExpired')
   assert.deepEqual(levels, ['warn', ...Array<string>(49).fill('debug')])

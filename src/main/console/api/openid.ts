@@ -1,4 +1,7 @@
-/** Sign-in with OpenID Connect. The browser goes to the provider and comes back; the person gets the role that trusts the provider's token. */
+/**
+ * Sign-in with OpenID Connect. The browser goes to the provider and comes back; the person gets the role that trusts
+ * the provider's token.
+ */
 import { TimeSlices } from '../../../shared/time-slices.ts'
 import type { TrustingRole } from '../../directory/iam/roles.ts'
 import { type WebIdentity, withoutScheme } from '../../directory/iam/web-identity.ts'
@@ -11,36 +14,60 @@ import { type ApiCall, route, type Routes } from './route.ts'
 import { list, object, optional, text } from './schema.ts'
 import { beginSession, isSame } from './session.ts'
 
-/** The provider sends people back to this address. So pages of other origins may lead to this address, but to no other one of the API. */
+/**
+ * The provider sends people back to this address. So pages of other origins may lead to this address, but to no other
+ * one of the API.
+ */
 export const RETURN_PATH = '/api/v1/session/openid/return'
 
 const long = (about: string) => optional(text({ max: 4096, about }))
 
-/** Strangers can cause any number of failed sign-ins. So only one in this time is a warning, and the log cannot be flooded. */
+/**
+ * Strangers can cause any number of failed sign-ins. So only one in this time is a warning, and the log cannot be
+ * flooded.
+ */
 const WARN_EVERY_MS = 10_000
 let warnedMs = Number.NEGATIVE_INFINITY
 
 export const openIdRoutes: Routes = {
   ListProviders: route({
-    at: 'GET /session/providers', summary: 'The OpenID Connect providers that people can sign in with', access: 'anybody',
-    result: list(object({ issuer: text({ max: 4096 }), name: text({ max: 4096, about: 'The name to show to people.' }) })),
+    at: 'GET /session/providers',
+    summary: 'The OpenID Connect providers that people can sign in with',
+    access: 'anybody',
+    result: list(
+      object({ issuer: text({ max: 4096 }), name: text({ max: 4096, about: 'The name to show to people.' }) }),
+    ),
     run: ({ oidcClients }) => oidcClients.map(({ issuer }) => ({ issuer, name: new URL(issuer).host })),
   }),
   BeginOpenId: route({
-    at: 'GET /session/openid', summary: 'Go to a provider to sign in. For links, not for scripts', access: 'anybody', redirects: true,
+    at: 'GET /session/openid',
+    summary: 'Go to a provider to sign in. For links, not for scripts',
+    access: 'anybody',
+    redirects: true,
     query: object({
       issuer: text({ max: 4096 }),
       role: long('ARN of the role to take on. The default is the first role that trusts the token.'),
-      account: optional(text({
-        max: 63,
-        about: 'Twelve digits, or the name of the tenant. Needed if roles of several accounts trust the token.',
-      })),
-      nonce: optional(text({
-        max: 128, pattern: PROOF_FORM, about: 'Set by the sign-in page. A browser without it is sent to that page.',
-      })),
+      account: optional(
+        text({
+          max: 63,
+          about: 'Twelve digits, or the name of the tenant. Needed if roles of several accounts trust the token.',
+        }),
+      ),
+      nonce: optional(
+        text({
+          max: 128,
+          pattern: PROOF_FORM,
+          about: 'Set by the sign-in page. A browser without it is sent to that page.',
+        }),
+      ),
     }),
     run(call) {
-      const { oidcClients, query: { issuer, role = '', account = '', nonce: appNonce }, head, keyring } = call
+      const {
+        oidcClients,
+        query: { issuer, role = '', account = '', nonce: appNonce },
+        head,
+        keyring,
+      } = call
       const client = oidcClients.find((one) => one.issuer === issuer)
       if (client === undefined) throw new Problem(404, 'NotFound', 'There is no such provider.')
       if (appNonce === undefined && isBrowser(head)) return `/?${new URLSearchParams({ role, account }).toString()}`
@@ -54,13 +81,19 @@ export const openIdRoutes: Routes = {
     },
   }),
   EndOpenId: route({
-    at: 'GET /session/openid/return', summary: 'The provider sends people back to this address', access: 'anybody', redirects: true,
+    at: 'GET /session/openid/return',
+    summary: 'The provider sends people back to this address',
+    access: 'anybody',
+    redirects: true,
     // Providers add parameters of their own, which a client must ignore (RFC 6749, 4.1.2).
-    query: object({
-      code: long('The authorization code of the provider. It is missing if the provider refuses.'),
-      state: long('The same text that was sent to the provider.'),
-      iss: long('The issuer URL of the provider (RFC 9207).'),
-    }, { ignoresOthers: true }),
+    query: object(
+      {
+        code: long('The authorization code of the provider. It is missing if the provider refuses.'),
+        state: long('The same text that was sent to the provider.'),
+        iss: long('The issuer URL of the provider (RFC 9207).'),
+      },
+      { ignoresOthers: true },
+    ),
     run(call) {
       call.headers.push(setJourney(call.head, '', 0))
       return orRefusal(call, () => comeBack(call))
@@ -71,8 +104,14 @@ export const openIdRoutes: Routes = {
 /** Every browser begins this header so. A page cannot change it in a request to another origin. */
 const isBrowser = ({ headers }: RequestHead): boolean => headers.get('user-agent')?.startsWith('Mozilla/') === true
 
-/** Resolves with the next address for the browser. After a failure, this is the page for signing in, which tells the person what the code means. */
-async function orRefusal({ logger }: Pick<ApiCall<unknown, unknown>, 'logger'>, signIn: () => Promise<string>): Promise<string> {
+/**
+ * Resolves with the next address for the browser. After a failure, this is the page for signing in, which tells the
+ * person what the code means.
+ */
+async function orRefusal(
+  { logger }: Pick<ApiCall<unknown, unknown>, 'logger'>,
+  signIn: () => Promise<string>,
+): Promise<string> {
   try {
     return await signIn()
   } catch (error) {
@@ -87,8 +126,15 @@ async function orRefusal({ logger }: Pick<ApiCall<unknown, unknown>, 'logger'>, 
 
 /** Begins the session, and resolves with the next address for the browser. */
 async function comeBack(call: ApiCall<{ code?: string; state?: string; iss?: string }, unknown>): Promise<string> {
-  const { directory, keyring, head, oidcClients, query: { code, state = '', iss } } = call
-  const journey = journeyCookies(head.headers).map((cookie) => openJourney(keyring, cookie))
+  const {
+    directory,
+    keyring,
+    head,
+    oidcClients,
+    query: { code, state = '', iss },
+  } = call
+  const journey = journeyCookies(head.headers)
+    .map((cookie) => openJourney(keyring, cookie))
     .find((one) => one !== null && isSame(one.state, state))
   const client = oidcClients.find(({ issuer }) => issuer === journey?.issuer)
   // The app has not begun a journey without its nonce. In a browser, another page has planted that cookie.
@@ -100,10 +146,15 @@ async function comeBack(call: ApiCall<{ code?: string; state?: string; iss?: str
   }
   if (code === undefined) throw new Problem(403, 'ProviderRefused', 'The provider did not let you in.')
   const identity = await directory.webIdentity(await asked(tokenOf(client, journey, code)))
-  const claim = (name: string): string | undefined => identity.values[`${withoutScheme(identity.issuer)}:${name}`.toLowerCase()]?.[0]
+  const claim = (name: string): string | undefined =>
+    identity.values[`${withoutScheme(identity.issuer)}:${name}`.toLowerCase()]?.[0]
   const isForUs = identity.issuer === client.issuer && identity.audience.includes(client.clientId)
-  if (!isForUs || !isSame(claim('nonce') ?? '', journey.nonce)) throw new Problem(403, 'ProviderRefused', 'The token of the provider is for somebody else.')
-  const roleSession = (claim('email') ?? claim('preferred_username') ?? identity.subject).replace(/[^\w+=,.@-]/g, '-').slice(0, 64).padEnd(2, '-')
+  if (!isForUs || !isSame(claim('nonce') ?? '', journey.nonce))
+    throw new Problem(403, 'ProviderRefused', 'The token of the provider is for somebody else.')
+  const roleSession = (claim('email') ?? claim('preferred_username') ?? identity.subject)
+    .replace(/[^\w+=,.@-]/g, '-')
+    .slice(0, 64)
+    .padEnd(2, '-')
   const role = await roleFor(call, journey, identity, roleSession)
   // The node chooses the proof, so not even the author of a planted journey knows it. Only the app can read a fragment.
   const toApp = journey.appNonce === undefined ? null : { nonce: journey.appNonce, proof: random() }
@@ -118,7 +169,10 @@ async function comeBack(call: ApiCall<{ code?: string; state?: string; iss?: str
  * @throws Problem NoRole, AccountNeeded
  */
 async function roleFor(
-  { directory, stranger }: ApiCall<unknown, unknown>, journey: Journey, identity: WebIdentity, roleSession: string,
+  { directory, stranger }: ApiCall<unknown, unknown>,
+  journey: Journey,
+  identity: WebIdentity,
+  roleSession: string,
 ): Promise<TrustingRole> {
   const values = { ...identity.values, 'sts:rolesessionname': [roleSession] }
   const account = journey.account || (journey.role.split(':')[4] ?? '')
@@ -142,6 +196,11 @@ async function asked<T>(answer: Promise<T>): Promise<T> {
   try {
     return await answer
   } catch (cause) {
-    throw new Problem(502, 'ProviderFailed', 'The provider does not answer, or not as it should. The log of the node says more.', { cause })
+    throw new Problem(
+      502,
+      'ProviderFailed',
+      'The provider does not answer, or not as it should. The log of the node says more.',
+      { cause },
+    )
   }
 }

@@ -12,7 +12,12 @@ export class Problem extends Error {
   /** How long to wait before the next try. */
   readonly retrySeconds: number | null
 
-  constructor(status: number, code: string, message: string, { retrySeconds = null, cause }: { retrySeconds?: number | null; cause?: unknown } = {}) {
+  constructor(
+    status: number,
+    code: string,
+    message: string,
+    { retrySeconds = null, cause }: { retrySeconds?: number | null; cause?: unknown } = {},
+  ) {
     super(message, cause === undefined ? undefined : { cause })
     this.status = status
     this.code = code
@@ -24,12 +29,15 @@ export function toProblem(error: unknown): Problem {
   if (error instanceof Problem) return error
   // The messages of AdminError and IamError are written for people, so the answer has them unchanged.
   if (error instanceof AdminError) return new Problem(409, error.code, error.message)
-  if (error instanceof IamError) return new Problem(error.status, error.code, error.message, { retrySeconds: error.retrySeconds })
+  if (error instanceof IamError)
+    return new Problem(error.status, error.code, error.message, { retrySeconds: error.retrySeconds })
   const { status, code, message } = toS3Error(error)
   return new Problem(status, code, message, AnvilError.is(error, 'SlowDown') ? { retrySeconds: 1 } : {})
 }
 
 export function problemAnswer({ status, code, message, retrySeconds }: Problem, requestId: string): Answer {
   const answer = jsonAnswer({ code, message, requestId }, status)
-  return retrySeconds === null ? answer : { ...answer, headers: [...answer.headers, ['Retry-After', String(retrySeconds)]] }
+  return retrySeconds === null
+    ? answer
+    : { ...answer, headers: [...answer.headers, ['Retry-After', String(retrySeconds)]] }
 }

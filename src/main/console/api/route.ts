@@ -44,7 +44,9 @@ export interface Route<Query = unknown, Body = unknown, Result = unknown> {
 }
 
 /** Gives `run` the types of the schemas. */
-export const route = <Query = undefined, Body = undefined, Result = void>(definition: Route<Query, Body, Result>): Route => definition
+export const route = <Query = undefined, Body = undefined, Result = void>(
+  definition: Route<Query, Body, Result>,
+): Route => definition
 
 /** Routes by name. Policies use the same names, for example `anvil:GetStatus`. */
 export type Routes = Readonly<Record<string, Route>>

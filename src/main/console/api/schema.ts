@@ -1,6 +1,6 @@
 /**
- * Schemas of the JSON that the API takes and returns. Each schema checks a value, gives the value its type, and describes it in the OpenAPI
- * document. https://json-schema.org/draft/2020-12
+ * Schemas of the JSON that the API takes and returns. Each schema checks a value, gives the value its type, and
+ * describes it in the OpenAPI document. https://json-schema.org/draft/2020-12
  */
 import { Problem } from './problem.ts'
 
@@ -26,7 +26,12 @@ interface TextOptions {
 }
 
 export const text = ({ max = 1000, pattern, about, isSecret = false }: TextOptions = {}): Schema<string> => ({
-  document: { type: 'string', maxLength: max, ...(pattern === undefined ? {} : { pattern: pattern.source }), ...described(about) },
+  document: {
+    type: 'string',
+    maxLength: max,
+    ...(pattern === undefined ? {} : { pattern: pattern.source }),
+    ...described(about),
+  },
   read(value, at) {
     if (typeof value !== 'string' || value.length > max) throw wrong(at, `a text of at most ${max} characters`)
     if (!isSecret && !isText(value)) throw wrong(at, 'valid Unicode without NUL')
@@ -41,11 +46,17 @@ export const oneOf = <const T extends string>(choices: readonly T[], about?: str
 })
 
 /** Accepts a text as well, because all values of a query are texts. */
-export const integer = ({ min = 0, max = Number.MAX_SAFE_INTEGER, about }: { min?: number; max?: number; about?: string } = {}): Schema<number> => ({
+export const integer = ({
+  min = 0,
+  max = Number.MAX_SAFE_INTEGER,
+  about,
+}: { min?: number; max?: number; about?: string } = {}): Schema<number> => ({
   document: { type: 'integer', minimum: min, maximum: max, ...described(about) },
   read(value, at) {
     const number = typeof value === 'string' && /^-?\d{1,16}$/.test(value) ? Number(value) : value
-    return typeof number === 'number' && Number.isSafeInteger(number) && number >= min && number <= max ? number : fail(at, `a whole number from ${min} to ${max}`)
+    return typeof number === 'number' && Number.isSafeInteger(number) && number >= min && number <= max
+      ? number
+      : fail(at, `a whole number from ${min} to ${max}`)
   },
 })
 
@@ -66,13 +77,19 @@ export const nullable = <T>({ document, read }: Schema<T>): Schema<T | null> => 
 
 export const list = <T>(item: Schema<T>, { max = 1000 } = {}): Schema<T[]> => ({
   document: { type: 'array', items: item.document },
-  read: (value, at) => (Array.isArray(value) && value.length <= max ? value.map((one, i) => item.read(one, `${at}[${i}]`)) : fail(at, `a list of at most ${max}`)),
+  read: (value, at) =>
+    Array.isArray(value) && value.length <= max
+      ? value.map((one, i) => item.read(one, `${at}[${i}]`))
+      : fail(at, `a list of at most ${max}`),
 })
 
 /** An object with any field names. All values have the same schema. */
 export const record = <T>(item: Schema<T>): Schema<Record<string, T>> => ({
   document: { type: 'object', additionalProperties: item.document },
-  read: (value, at) => (isObject(value) ? Object.fromEntries(Object.entries(value).map(([name, one]) => [name, item.read(one, `${at}.${name}`)])) : fail(at, 'an object')),
+  read: (value, at) =>
+    isObject(value)
+      ? Object.fromEntries(Object.entries(value).map(([name, one]) => [name, item.read(one, `${at}.${name}`)]))
+      : fail(at, 'an object'),
 })
 
 interface Optional<T> extends Schema<T> {
@@ -83,21 +100,30 @@ interface Optional<T> extends Schema<T> {
 export const optional = <T>(schema: Schema<T>): Optional<T> => ({ ...schema, isOptional: true })
 
 type Fields = Record<string, Schema<unknown>>
-type Of<F extends Fields> = { [N in keyof F as F[N] extends Optional<unknown> ? never : N]: TypeOf<F[N]> } & { [N in keyof F as F[N] extends Optional<unknown> ? N : never]?: TypeOf<F[N]> }
+type Of<F extends Fields> = { [N in keyof F as F[N] extends Optional<unknown> ? never : N]: TypeOf<F[N]> } & {
+  [N in keyof F as F[N] extends Optional<unknown> ? N : never]?: TypeOf<F[N]>
+}
 
 /** An object with these fields. Other fields are refused, unless `ignoresOthers` is set. */
 export function object<F extends Fields>(fields: F, { ignoresOthers = false } = {}): Schema<Of<F>> {
   const all = Object.entries(fields)
   return {
     document: {
-      type: 'object', required: all.filter(([, schema]) => !('isOptional' in schema)).map(([name]) => name), properties: Object.fromEntries(all.map(([name, { document }]) => [name, document])),
+      type: 'object',
+      required: all.filter(([, schema]) => !('isOptional' in schema)).map(([name]) => name),
+      properties: Object.fromEntries(all.map(([name, { document }]) => [name, document])),
       additionalProperties: ignoresOthers,
     },
     read(value, at) {
       if (!isObject(value)) throw wrong(at, 'an object')
       const surplus = Object.keys(value).find((name) => !Object.hasOwn(fields, name))
-      if (surplus !== undefined && !ignoresOthers) throw new Problem(400, 'InvalidRequest', `${at} has no field ${surplus.slice(0, 100)}.`)
-      return Object.fromEntries(all.flatMap(([name, schema]) => (value[name] === undefined && 'isOptional' in schema ? [] : [[name, schema.read(value[name], name)]]))) as Of<F>
+      if (surplus !== undefined && !ignoresOthers)
+        throw new Problem(400, 'InvalidRequest', `${at} has no field ${surplus.slice(0, 100)}.`)
+      return Object.fromEntries(
+        all.flatMap(([name, schema]) =>
+          value[name] === undefined && 'isOptional' in schema ? [] : [[name, schema.read(value[name], name)]],
+        ),
+      ) as Of<F>
     },
   }
 }
@@ -114,7 +140,8 @@ export const either = <A, B>(first: Schema<A>, second: Schema<B>): Schema<A | B>
   },
 })
 
-const isObject = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null && !Array.isArray(value)
+const isObject = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
 
 const described = (description: string | undefined): object => (description === undefined ? {} : { description })
 

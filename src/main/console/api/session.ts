@@ -19,9 +19,22 @@ const RETRY_SECONDS = 5
 const secret = text({ max: 128, isSecret: true })
 const byAccessKey = object({ accessKeyId: text({ max: 128 }), secretAccessKey: secret })
 const byPassword = object({
-  account: text({ max: 63, about: 'Twelve digits, or the name of the tenant.' }), userName: text({ max: 64 }), password: secret,
-  code: optional(text({ max: 6, about: 'A one-time code. Users who have a device for such codes get the error CodeNeeded without it.' })),
-  newPassword: optional(text({ max: 128, isSecret: true, about: 'Users who must choose a new password get the error NewPasswordNeeded without it.' })),
+  account: text({ max: 63, about: 'Twelve digits, or the name of the tenant.' }),
+  userName: text({ max: 64 }),
+  password: secret,
+  code: optional(
+    text({
+      max: 6,
+      about: 'A one-time code. Users who have a device for such codes get the error CodeNeeded without it.',
+    }),
+  ),
+  newPassword: optional(
+    text({
+      max: 128,
+      isSecret: true,
+      about: 'Users who must choose a new password get the error NewPasswordNeeded without it.',
+    }),
+  ),
 })
 
 /** The credentials for signing in: an access key or a password. */
@@ -35,31 +48,50 @@ export const session = object({
   operator: flag('The person may see the state of the deployment.'),
   mayOperate: flag('The person may change the deployment as well.'),
   endsMs: integer({ about: 'Milliseconds since 1970.' }),
-  ticket: optional(text({
-    about: 'Only for a session with a proof. It stands for the proof as x-anvil-ticket, the last parameter of a link.',
-  })),
+  ticket: optional(
+    text({
+      about:
+        'Only for a session with a proof. It stands for the proof as x-anvil-ticket, the last parameter of a link.',
+    }),
+  ),
 })
 
 export const sessionRoutes: Routes = {
   SignIn: route({
-    at: 'POST /session', summary: 'Sign in', access: 'anybody', body: credentials,
+    at: 'POST /session',
+    summary: 'Sign in',
+    access: 'anybody',
+    body: credentials,
     async run(call) {
       try {
         await ('accessKeyId' in call.body ? signInWithKey(call, call.body) : signInWithPassword(call, call.body))
       } catch (error) {
         if (!AnvilError.is(error, 'MetadataUnavailable')) throw error
-        const message = 'The database of the users cannot be reached now. Until it is back, you can only sign in with an access key that this node has used lately.'
+        const message =
+          'The database of the users cannot be reached now. Until it is back, you can only sign in with an access key that this node has used lately.'
         throw new Problem(503, 'DatabaseAway', message, { retrySeconds: RETRY_SECONDS, cause: error })
       }
     },
   }),
   ChangePassword: route({
-    at: 'PUT /session/password', summary: 'Change your own password. Other sessions that began with the old password end', access: 'people who are signed in',
+    at: 'PUT /session/password',
+    summary: 'Change your own password. Other sessions that began with the old password end',
+    access: 'people who are signed in',
     body: object({ oldPassword: secret, newPassword: secret }),
     async run(call) {
-      const { directory, body: { oldPassword, newPassword } } = call
+      const {
+        directory,
+        body: { oldPassword, newPassword },
+      } = call
       const { permissions, origin, endsMs } = call.signedIn!
-      await directory.iam('ChangePassword', new Map([['OldPassword', oldPassword], ['NewPassword', newPassword]]), permissions)
+      await directory.iam(
+        'ChangePassword',
+        new Map([
+          ['OldPassword', oldPassword],
+          ['NewPassword', newPassword],
+        ]),
+        permissions,
+      )
       const passwordMark = (await directory.app(permissions.userId))?.passwordMark
       if (origin.passwordMark === undefined || passwordMark === undefined) return
       beginSession(call, { ...origin, passwordMark }, { endsMs })
@@ -69,14 +101,19 @@ export const sessionRoutes: Routes = {
     },
   }),
   GetSession: route({
-    at: 'GET /session', summary: 'Who am I?', access: 'people who are signed in', result: session,
+    at: 'GET /session',
+    summary: 'Who am I?',
+    access: 'people who are signed in',
+    result: session,
     run({ signedIn, head }) {
       const proof = proofOf(head)
       return { ...shown(signedIn!), ...(proof === null ? {} : { ticket: ticketOf(proof) }) }
     },
   }),
   SignOut: route({
-    at: 'DELETE /session', summary: 'Sign out', access: 'anybody',
+    at: 'DELETE /session',
+    summary: 'Sign out',
+    access: 'anybody',
     run({ head, headers }) {
       headers.push(setSession(head, '', 0))
     },
@@ -84,12 +121,19 @@ export const sessionRoutes: Routes = {
 }
 
 const shown = ({ app, tenant, permissions, operates, endsMs }: SignedIn) => ({
-  account: accountOf(app.tenantId), tenant, arn: permissions.arn, userName: permissions.userName ?? null, operator: operates('GetStatus'), mayOperate: operates('BeginRebalancing'), endsMs,
+  account: accountOf(app.tenantId),
+  tenant,
+  arn: permissions.arn,
+  userName: permissions.userName ?? null,
+  operator: operates('GetStatus'),
+  mayOperate: operates('BeginRebalancing'),
+  endsMs,
 })
 
 /** Adds the cookie of a new session to the answer. @param proof binds the session. @default that of the request */
 export function beginSession(
-  { keyring, head, headers }: ApiCall<unknown, unknown>, origin: SessionOrigin,
+  { keyring, head, headers }: ApiCall<unknown, unknown>,
+  origin: SessionOrigin,
   { endsMs = Date.now() + SESSION_MS, proof = proofOf(head) }: { endsMs?: number; proof?: string | null } = {},
 ): void {
   const binding = proof === null ? undefined : bindingOf(proof)
@@ -97,7 +141,10 @@ export function beginSession(
   headers.push(setSession(head, cookie, Math.ceil((endsMs - Date.now()) / 1000)))
 }
 
-async function signInWithKey(call: ApiCall<unknown, unknown>, { accessKeyId, secretAccessKey }: TypeOf<typeof byAccessKey>): Promise<void> {
+async function signInWithKey(
+  call: ApiCall<unknown, unknown>,
+  { accessKeyId, secretAccessKey }: TypeOf<typeof byAccessKey>,
+): Promise<void> {
   const { directory, clientAddress } = call
   const app = await directory.guesses.attempt({ address: clientAddress, user: null, browser: null }, async () => {
     const found = await directory.app(accessKeyId)
@@ -107,7 +154,10 @@ async function signInWithKey(call: ApiCall<unknown, unknown>, { accessKeyId, sec
   if (app === null) throw new Problem(403, 'WrongCredentials', 'The access key or its secret is wrong.')
   directory.used(app, 'console')
   beginSession(call, {
-    sourceKey: app.clientId, sourceMark: markOfSecret(secretAccessKey), roleId: '', roleSession: '',
+    sourceKey: app.clientId,
+    sourceMark: markOfSecret(secretAccessKey),
+    roleId: '',
+    roleSession: '',
   })
 }
 

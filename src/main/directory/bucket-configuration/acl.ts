@@ -8,9 +8,14 @@ export const acl: ConfigurationKind<readonly AclGrant[]> = {
   parse: (document) => JSON.parse(document) as AclGrant[],
   async checkWrite(grants, { present, unknownPrincipal }) {
     if (present.publicAccessBlock?.blockPublicAcls === true && grants.some(isPublicGrant)) {
-      throw new AnvilError('AccessDenied', 'The ACL allows public access, and the bucket\'s public access block (BlockPublicAcls) forbids such ACLs.')
+      throw new AnvilError(
+        'AccessDenied',
+        "The ACL allows public access, and the bucket's public access block (BlockPublicAcls) forbids such ACLs.",
+      )
     }
-    const unknown = await unknownPrincipal(grants.map(({ grantee }) => grantee).filter((grantee) => !grantee.startsWith('http')))
+    const unknown = await unknownPrincipal(
+      grants.map(({ grantee }) => grantee).filter((grantee) => !grantee.startsWith('http')),
+    )
     if (unknown !== null) throw invalidConfiguration('InvalidArgument', `Invalid id: ${unknown}`)
   },
 }

@@ -1,7 +1,9 @@
 /** CORS rules, as a JSON array. The gateway has checked them (operations/bucket-cors.ts). */
 import type { ConfigurationKind } from './kind.ts'
 
-/** https://docs.aws.amazon.com/AmazonS3/latest/API/API_CORSRule.html. Origins and allowed headers may have one asterisk. */
+/**
+ * https://docs.aws.amazon.com/AmazonS3/latest/API/API_CORSRule.html. Origins and allowed headers may have one asterisk.
+ */
 export interface CorsRule {
   id?: string
   methods: readonly string[]

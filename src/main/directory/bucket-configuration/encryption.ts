@@ -1,4 +1,7 @@
-/** Default encryption of new objects, if the request does not ask for another: `{"algorithm":"AES256"}` (SSE-S3), or SSE-KMS. */
+/**
+ * Default encryption of new objects, if the request does not ask for another: `{"algorithm":"AES256"}` (SSE-S3), or
+ * SSE-KMS.
+ */
 import { invalidConfiguration, type ConfigurationKind } from './kind.ts'
 
 export interface DefaultEncryption {
@@ -15,7 +18,8 @@ const ALGORITHMS = ['AES256', 'aws:kms']
 export const encryption: ConfigurationKind<DefaultEncryption> = {
   parse(document) {
     const encryption = JSON.parse(document) as DefaultEncryption
-    if (!ALGORITHMS.includes(encryption.algorithm)) throw invalidConfiguration('MalformedXML', `There is no encryption ${encryption.algorithm}`)
+    if (!ALGORITHMS.includes(encryption.algorithm))
+      throw invalidConfiguration('MalformedXML', `There is no encryption ${encryption.algorithm}`)
     return encryption
   },
 }

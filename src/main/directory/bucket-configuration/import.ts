@@ -1,4 +1,6 @@
-/** The old store whose objects the bucket takes over, as a JSON object. Operators set it (`anvil admin bucket import`). */
+/**
+ * The old store whose objects the bucket takes over, as a JSON object. Operators set it (`anvil admin bucket import`).
+ */
 import type { ConfigurationKind } from './kind.ts'
 import type { RemoteBucket } from './remote-bucket.ts'
 

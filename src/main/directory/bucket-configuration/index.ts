@@ -1,6 +1,7 @@
 /**
- * What can be set on a bucket. Each kind is a file here and a line in `KINDS`, and is named as S3 names the sub-resource. Its document is a
- * row of the table bucket_configurations; its compiled form comes with the bucket from the cache.
+ * What can be set on a bucket. Each kind is a file here and a line in `KINDS`, and is named as S3 names the
+ * sub-resource. Its document is a row of the table bucket_configurations; its compiled form comes with the bucket from
+ * the cache.
  */
 import { AnvilError } from '../../../shared/errors.ts'
 import { acl } from './acl.ts'
@@ -23,7 +24,26 @@ import { tagging } from './tagging.ts'
 import { versioning } from './versioning.ts'
 import { website } from './website.ts'
 
-const KINDS = { acl, cors, destinations, encryption, import: importKind, inventory, lifecycle, logging, notification, ownershipControls, policy, publicAccessBlock, quota, replication, requestPayment, tagging, versioning, website }
+const KINDS = {
+  acl,
+  cors,
+  destinations,
+  encryption,
+  import: importKind,
+  inventory,
+  lifecycle,
+  logging,
+  notification,
+  ownershipControls,
+  policy,
+  publicAccessBlock,
+  quota,
+  replication,
+  requestPayment,
+  tagging,
+  versioning,
+  website,
+}
 
 export type ConfigurationName = keyof typeof KINDS
 
@@ -36,15 +56,24 @@ export const configurationKind = (name: ConfigurationName): ConfigurationKind<un
  * @param documents by the name of their kind; null: none
  * @throws AnvilError Internal for what this version cannot read: without it, a bucket could allow too much
  */
-export function compileConfiguration(bucket: string, documents: Readonly<Record<string, string>> | null): BucketConfiguration {
+export function compileConfiguration(
+  bucket: string,
+  documents: Readonly<Record<string, string>> | null,
+): BucketConfiguration {
   if (documents === null) return NOTHING_SET
-  return Object.fromEntries(Object.entries(documents).map(([name, document]) => {
-    try {
-      return [name, configurationKind(name as ConfigurationName).parse(document, bucket)]
-    } catch (cause) {
-      throw new AnvilError('Internal', `this version of Anvil cannot read the configuration ${name} of bucket ${bucket}`, { cause })
-    }
-  }))
+  return Object.fromEntries(
+    Object.entries(documents).map(([name, document]) => {
+      try {
+        return [name, configurationKind(name as ConfigurationName).parse(document, bucket)]
+      } catch (cause) {
+        throw new AnvilError(
+          'Internal',
+          `this version of Anvil cannot read the configuration ${name} of bucket ${bucket}`,
+          { cause },
+        )
+      }
+    }),
+  )
 }
 
 const NOTHING_SET: BucketConfiguration = {}

@@ -4,11 +4,15 @@ import type { BucketConfiguration } from './index.ts'
 /** One thing that can be set on a bucket. */
 export interface ConfigurationKind<Compiled> {
   /**
-   * Reads a document, both when it is written and when its bucket is loaded into the cache. So a later version may accept more, never less.
+   * Reads a document, both when it is written and when its bucket is loaded into the cache. So a later version may
+   * accept more, never less.
    * @throws AnvilError InvalidConfiguration with S3's code
    */
   parse(document: string, bucket: string): Compiled
-  /** What depends on the rest of the deployment, and is checked only when the document is written. @throws AnvilError */
+  /**
+   * What depends on the rest of the deployment, and is checked only when the document is written.
+   * @throws AnvilError
+   */
   checkWrite?(compiled: Compiled, context: WriteContext): Promise<void>
 }
 

@@ -1,4 +1,6 @@
-/** Where the access log of a bucket goes, as a JSON object. The gateway has checked it (operations/bucket-logging.ts). */
+/**
+ * Where the access log of a bucket goes, as a JSON object. The gateway has checked it (operations/bucket-logging.ts).
+ */
 import type { ConfigurationKind } from './kind.ts'
 
 export interface Logging {
@@ -6,8 +8,8 @@ export interface Logging {
   target: string
   prefix: string
   /**
-   * How keys go on behind the prefix: with the time alone, or with folders for account, region, bucket and day. The day is that of the
-   * requests or that of the delivery. @default SimplePrefix
+   * How keys go on behind the prefix: with the time alone, or with folders for account, region, bucket and day. The day
+   * is that of the requests or that of the delivery. @default SimplePrefix
    */
   keyFormat?: 'SimplePrefix' | 'EventTime' | 'DeliveryTime'
   /** Whoever has set it could not write to the target, so only the target's policy allows the log. */

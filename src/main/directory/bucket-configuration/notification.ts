@@ -1,4 +1,7 @@
-/** Which events are sent to which targets, as a JSON array. The gateway has checked it (operations/bucket-notification.ts). */
+/**
+ * Which events are sent to which targets, as a JSON array. The gateway has checked it
+ * (operations/bucket-notification.ts).
+ */
 import type { ConfigurationKind } from './kind.ts'
 
 /** No event fits more than one rule. */

@@ -10,7 +10,10 @@ export const ownershipControls: ConfigurationKind<ObjectOwnership> = {
   },
   async checkWrite(ownership, { present }) {
     if (ownership === 'BucketOwnerEnforced' && present.acl !== undefined) {
-      throw invalidConfiguration('InvalidBucketAclWithObjectOwnership', 'Bucket cannot have ACLs set with ObjectOwnership\'s BucketOwnerEnforced setting')
+      throw invalidConfiguration(
+        'InvalidBucketAclWithObjectOwnership',
+        "Bucket cannot have ACLs set with ObjectOwnership's BucketOwnerEnforced setting",
+      )
     }
   },
 }

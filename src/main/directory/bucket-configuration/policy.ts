@@ -14,13 +14,18 @@ export const policy: ConfigurationKind<BucketPolicy> = {
   },
   async checkWrite({ document, isPublic, principals }, { present, unknownPrincipal }) {
     if (isPublic && present.publicAccessBlock?.blockPublicPolicy === true) {
-      throw new AnvilError('AccessDenied', 'The policy allows public access, and the bucket\'s public access block (BlockPublicPolicy) forbids such policies.')
+      throw new AnvilError(
+        'AccessDenied',
+        "The policy allows public access, and the bucket's public access block (BlockPublicPolicy) forbids such policies.",
+      )
     }
     const kept = present.policy === undefined ? [] : invalidDates(present.policy.document)
     const invalid = invalidDates(document).find((date) => !kept.includes(date))
     if (invalid !== undefined) throw invalidConfiguration('MalformedPolicy', `${invalid} is not a date`)
     // An app that the policy names already may have been deleted. That must not keep anybody from changing the rest.
-    const unknown = await unknownPrincipal(principals.filter((name) => present.policy?.principals.includes(name) !== true))
+    const unknown = await unknownPrincipal(
+      principals.filter((name) => present.policy?.principals.includes(name) !== true),
+    )
     if (unknown !== null) throw invalidConfiguration('MalformedPolicy', `Invalid principal in policy: ${unknown}`)
   },
 }

@@ -11,7 +11,8 @@ export type PublicAccessBlock = Readonly<Record<(typeof FLAGS)[number], boolean>
 export const publicAccessBlock: ConfigurationKind<PublicAccessBlock> = {
   parse(document) {
     const flags = JSON.parse(document) as PublicAccessBlock
-    if (!FLAGS.every((name) => typeof flags[name] === 'boolean')) throw invalidConfiguration('MalformedXML', `Each of ${FLAGS.join(', ')} must be true or false`)
+    if (!FLAGS.every((name) => typeof flags[name] === 'boolean'))
+      throw invalidConfiguration('MalformedXML', `Each of ${FLAGS.join(', ')} must be true or false`)
     return flags
   },
 }

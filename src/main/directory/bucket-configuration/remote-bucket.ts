@@ -31,7 +31,14 @@ export function wrapAccess(access: RemoteAccess, keyring: Keyring, purpose: stri
 }
 
 export function unwrapAccess(remote: RemoteBucket, keyring: Keyring, purpose: string): RemoteAccess {
-  const { endpoint, region, bucket, accessKey, virtualHost = false, secretKey: { keyId, wrapped } } = remote
+  const {
+    endpoint,
+    region,
+    bucket,
+    accessKey,
+    virtualHost = false,
+    secretKey: { keyId, wrapped },
+  } = remote
   const [secretKey = '', sessionToken] = keyring.unwrap(keyId, wrapped, purpose).toString().split('\n')
   return { endpoint, region, bucket, accessKey, virtualHost, secretKey, sessionToken }
 }

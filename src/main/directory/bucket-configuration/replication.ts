@@ -1,4 +1,7 @@
-/** Which objects are copied to which destinations, as a JSON object. The gateway has checked it (operations/bucket-replication.ts). */
+/**
+ * Which objects are copied to which destinations, as a JSON object. The gateway has checked it
+ * (operations/bucket-replication.ts).
+ */
 import type { ReplicationRule } from '../../../shared/replication.ts'
 import type { ConfigurationKind } from './kind.ts'
 

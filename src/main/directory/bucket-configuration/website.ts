@@ -11,7 +11,10 @@ export interface WebsiteRedirect {
   key?: string
 }
 
-/** https://docs.aws.amazon.com/AmazonS3/latest/API/API_RoutingRule.html. Without conditions, a rule is for every request. */
+/**
+ * https://docs.aws.amazon.com/AmazonS3/latest/API/API_RoutingRule.html. Without conditions, a rule is for every
+ * request.
+ */
 export interface RoutingRule {
   ifPrefix?: string
   /** The status that the request would be answered with. */

@@ -1,4 +1,6 @@
-/** Access keys of users. https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateAccessKey.html and its neighbours */
+/**
+ * Access keys of users. https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateAccessKey.html and its neighbours
+ */
 import { iamAccessDenied, limitExceeded, noSuchEntity } from '../../../shared/iam-error.ts'
 import { insertApp } from '../apps.ts'
 import { makeCredentials } from '../credentials.ts'
@@ -21,25 +23,50 @@ export const accessKeyOperations: Record<string, IamOperation> = {
     if ((rowCount ?? 0) >= MAX_KEYS) throw limitExceeded(`Cannot exceed quota for AccessKeysPerUser: ${MAX_KEYS}`)
     const made = makeCredentials()
     await insertApp(call.client, call.keyring, { ...made, tenantId: call.tenantId, name: user.name })
-    return { AccessKey: { UserName: user.name, AccessKeyId: made.accessKey, Status: 'Active', SecretAccessKey: made.secretKey, CreateDate: new Date() } }
+    return {
+      AccessKey: {
+        UserName: user.name,
+        AccessKeyId: made.accessKey,
+        Status: 'Active',
+        SecretAccessKey: made.secretKey,
+        CreateDate: new Date(),
+      },
+    }
   },
   async ListAccessKeys(call) {
     const user = await call.identity('user', call.userName())
-    return call.page('AccessKeyMetadata', async (after, limit) => {
-      const { rows } = await call.client.query<KeyRow>('SELECT client_id, disabled, created_at FROM apps WHERE user_id = $1 AND client_id > $2 ORDER BY client_id LIMIT $3', [user.id, after, limit])
-      return rows
-    }, (row) => row.client_id, (row) => ({ UserName: user.name, AccessKeyId: row.client_id, Status: statusOf(row), CreateDate: row.created_at }))
+    return call.page(
+      'AccessKeyMetadata',
+      async (after, limit) => {
+        const { rows } = await call.client.query<KeyRow>(
+          'SELECT client_id, disabled, created_at FROM apps WHERE user_id = $1 AND client_id > $2 ORDER BY client_id LIMIT $3',
+          [user.id, after, limit],
+        )
+        return rows
+      },
+      (row) => row.client_id,
+      (row) => ({ UserName: user.name, AccessKeyId: row.client_id, Status: statusOf(row), CreateDate: row.created_at }),
+    )
   },
   async UpdateAccessKey(call) {
     const status = call.required('Status', /^(Active|Inactive)$/)
     const { user, id } = await keyOf(call)
-    const { rows: [key] } = await call.client.query<{ locked: boolean }>(
-      'SELECT locked FROM apps WHERE user_id = $1 AND client_id = $2 FOR NO KEY UPDATE', [user.id, id],
+    const {
+      rows: [key],
+    } = await call.client.query<{ locked: boolean }>(
+      'SELECT locked FROM apps WHERE user_id = $1 AND client_id = $2 FOR NO KEY UPDATE',
+      [user.id, id],
     )
     if (key?.locked === true && status === 'Active') {
       throw iamAccessDenied(`An operator has disabled the key ${id}. Only an operator can enable it.`)
     }
-    await changeKey(call, user, id, 'UPDATE apps SET disabled = $3 WHERE user_id = $1 AND client_id = $2', status === 'Inactive')
+    await changeKey(
+      call,
+      user,
+      id,
+      'UPDATE apps SET disabled = $3 WHERE user_id = $1 AND client_id = $2',
+      status === 'Inactive',
+    )
     return {}
   },
   async DeleteAccessKey(call) {
@@ -55,15 +82,25 @@ export const accessKeyOperations: Record<string, IamOperation> = {
   },
   async GetAccessKeyLastUsed(call) {
     const id = call.required('AccessKeyId', ACCESS_KEY)
-    const { rows: [found] } = await call.client.query<{ name: string; used_at: Date | null; service: string | null; region: string | null }>(
-      'SELECT a.name, u.used_at, u.service, u.region FROM apps a LEFT JOIN key_uses u USING (client_id) WHERE a.tenant_id = $1 AND a.client_id = $2', [call.tenantId, id],
+    const {
+      rows: [found],
+    } = await call.client.query<{ name: string; used_at: Date | null; service: string | null; region: string | null }>(
+      'SELECT a.name, u.used_at, u.service, u.region FROM apps a LEFT JOIN key_uses u USING (client_id) WHERE a.tenant_id = $1 AND a.client_id = $2',
+      [call.tenantId, id],
     )
     if (found === undefined) {
       call.demand(call.arn('user/*'))
       throw noSuchKey(id)
     }
     const user = await call.identity('user', found.name)
-    return { UserName: user.name, AccessKeyLastUsed: { LastUsedDate: found.used_at ?? undefined, ServiceName: found.service ?? 'N/A', Region: found.region ?? 'N/A' } }
+    return {
+      UserName: user.name,
+      AccessKeyLastUsed: {
+        LastUsedDate: found.used_at ?? undefined,
+        ServiceName: found.service ?? 'N/A',
+        Region: found.region ?? 'N/A',
+      },
+    }
   },
 }
 
@@ -76,7 +113,13 @@ async function keyOf(call: IamCall): Promise<{ user: IdentityRow; id: string }> 
   return { user: await call.changed('user', call.userName()), id }
 }
 
-async function changeKey(call: IamCall, user: IdentityRow, id: string, query: string, ...more: unknown[]): Promise<void> {
+async function changeKey(
+  call: IamCall,
+  user: IdentityRow,
+  id: string,
+  query: string,
+  ...more: unknown[]
+): Promise<void> {
   const { rowCount } = await call.client.query(query, [user.id, id, ...more])
   if (!rowCount) throw noSuchKey(id)
 }

@@ -1,7 +1,13 @@
 /** One call of the IAM API: its parameters, its permissions, and what more than one operation needs. */
 import type { PoolClient } from 'pg'
 import { accountOf, checkNewPolicy, PolicyError, type PolicyKind } from '../../access/index.ts'
-import { iamAccessDenied, limitExceeded, malformedPolicy, noSuchEntity, validationError } from '../../../shared/iam-error.ts'
+import {
+  iamAccessDenied,
+  limitExceeded,
+  malformedPolicy,
+  noSuchEntity,
+  validationError,
+} from '../../../shared/iam-error.ts'
 import { MAX_IAM_PAGE_CHARS, MAX_IDENTITY_POLICY_BYTES } from '../../../shared/limits.ts'
 import { TimeSlices } from '../../../shared/time-slices.ts'
 import type { Keyring } from '../../secrets/keyring.ts'
@@ -40,9 +46,21 @@ export const LISTED_COLUMNS = `${COLUMNS}, '{}'::jsonb AS tags`
  * https://docs.aws.amazon.com/service-authorization/latest/reference/list_awsidentityandaccessmanagementiam.html
  */
 const WITH_PRESENT_BOUNDARY: ReadonlySet<string> = new Set([
-  'AttachUserPolicy', 'DetachUserPolicy', 'PutUserPolicy', 'DeleteUserPolicy', 'DeleteUserPermissionsBoundary',
-  'AttachRolePolicy', 'DetachRolePolicy', 'PutRolePolicy', 'DeleteRolePolicy', 'DeleteRolePermissionsBoundary',
-  'GetRole', 'UpdateRole', 'UpdateRoleDescription', 'UpdateAssumeRolePolicy', 'DeleteRole',
+  'AttachUserPolicy',
+  'DetachUserPolicy',
+  'PutUserPolicy',
+  'DeleteUserPolicy',
+  'DeleteUserPermissionsBoundary',
+  'AttachRolePolicy',
+  'DetachRolePolicy',
+  'PutRolePolicy',
+  'DeleteRolePolicy',
+  'DeleteRolePermissionsBoundary',
+  'GetRole',
+  'UpdateRole',
+  'UpdateRoleDescription',
+  'UpdateAssumeRolePolicy',
+  'DeleteRole',
 ])
 
 export const boundaryValues = (arn: string | null | undefined): CallValues =>
@@ -58,7 +76,10 @@ const MAX_NAME_CHARS: Record<IdentityKind, number> = { user: 64, group: 128, rol
 const DEFAULT_ITEMS = 100
 export const MAX_ITEMS = 1000
 
-interface IamCallInput extends Pick<IamCall, 'client' | 'keyring' | 'issuers' | 'webIdentity' | 'newPassword' | 'mfaMs' | 'caller'> {
+interface IamCallInput extends Pick<
+  IamCall,
+  'client' | 'keyring' | 'issuers' | 'webIdentity' | 'newPassword' | 'mfaMs' | 'caller'
+> {
   action: string
   parameters: IamParameters
 }
@@ -104,14 +125,18 @@ export class IamCall {
   /** @throws IamError ValidationError when it is missing or has another form */
   required(name: string, form?: RegExp): string {
     const value = this.optional(name, form)
-    if (value === undefined || value === '') throw validationError(`1 validation error detected: Value null at '${name}' failed to satisfy constraint: Member must not be null`)
+    if (value === undefined || value === '')
+      throw validationError(
+        `1 validation error detected: Value null at '${name}' failed to satisfy constraint: Member must not be null`,
+      )
     return value
   }
 
   /** @throws IamError ValidationError when it is not between these */
   seconds(name: string, min: number, max: number): number | undefined {
     const text = this.optional(name, /^\d{1,6}$/)
-    if (text !== undefined && (Number(text) < min || Number(text) > max)) throw validationError(`${name} must be from ${min} to ${max}.`)
+    if (text !== undefined && (Number(text) < min || Number(text) > max))
+      throw validationError(`${name} must be from ${min} to ${max}.`)
     return text === undefined ? undefined : Number(text)
   }
 
@@ -122,7 +147,10 @@ export class IamCall {
 
   /** @throws IamError AccessDenied unless the caller may do that to it. */
   demand(resource: string, values: CallValues = {}, action = this.#action): void {
-    if (!this.caller.allows(`iam:${action}`, resource, values)) throw iamAccessDenied(`User: ${this.caller.arn} is not authorized to perform: iam:${action} on resource: ${resource}`)
+    if (!this.caller.allows(`iam:${action}`, resource, values))
+      throw iamAccessDenied(
+        `User: ${this.caller.arn} is not authorized to perform: iam:${action} on resource: ${resource}`,
+      )
   }
 
   /** `user/path/name` in the account of the caller. */
@@ -134,7 +162,10 @@ export class IamCall {
     return this.arn(`${kind}${path}${name}`)
   }
 
-  /** The user, group or role that the call names, after asking for permission on it. @throws IamError NoSuchEntity, AccessDenied */
+  /**
+   * The user, group or role that the call names, after asking for permission on it.
+   * @throws IamError NoSuchEntity, AccessDenied
+   */
   async identity(kind: IdentityKind, name = this.nameOf(kind), values: CallValues = {}): Promise<IdentityRow> {
     const found = await this.find(kind, name)
     const present = WITH_PRESENT_BOUNDARY.has(this.#action) ? boundaryValues(found?.boundary) : {}
@@ -144,21 +175,26 @@ export class IamCall {
 
   /** Finds an identity without checking a permission. For calls that need a permission on something else. */
   async find(kind: IdentityKind, name: string): Promise<IdentityRow | undefined> {
-    const { rows } = await this.client.query<IdentityRow>(`SELECT ${IDENTITY_COLUMNS} FROM identities WHERE tenant_id = $1 AND kind = $2 AND name = $3`, [this.tenantId, kind, name])
+    const { rows } = await this.client.query<IdentityRow>(
+      `SELECT ${IDENTITY_COLUMNS} FROM identities WHERE tenant_id = $1 AND kind = $2 AND name = $3`,
+      [this.tenantId, kind, name],
+    )
     return rows[0]
   }
 
   /** Like `identity`, for a change. Only the root user can change the root user. */
   async changed(kind: IdentityKind, name?: string, values?: CallValues): Promise<IdentityRow> {
     const found = await this.identity(kind, name, values)
-    if (found.root && found.id !== this.caller.userId) throw iamAccessDenied(`User ${found.name} is the root of the account: nobody else can change it.`)
+    if (found.root && found.id !== this.caller.userId)
+      throw iamAccessDenied(`User ${found.name} is the root of the account: nobody else can change it.`)
     return found
   }
 
   /** `UserName`, `GroupName` or `RoleName`. */
   nameOf(kind: IdentityKind, parameter = `${titleOf(kind)}Name`): string {
     const name = this.required(parameter, NAME)
-    if (name.length > MAX_NAME_CHARS[kind]) throw validationError(`${parameter} must have length less than or equal to ${MAX_NAME_CHARS[kind]}`)
+    if (name.length > MAX_NAME_CHARS[kind])
+      throw validationError(`${parameter} must have length less than or equal to ${MAX_NAME_CHARS[kind]}`)
     return name
   }
 
@@ -180,15 +216,20 @@ export class IamCall {
        WHERE (
          SELECT sum(octet_length(document))
          FROM (SELECT policies_of(id) UNION ALL SELECT boundary_document(boundary_id)) AS p (document)
-       ) > $2 LIMIT 1`, [identities, MAX_IDENTITY_POLICY_BYTES],
+       ) > $2 LIMIT 1`,
+      [identities, MAX_IDENTITY_POLICY_BYTES],
     )
-    if (rowCount) throw limitExceeded(`The policies of a user, those of its groups and its boundary among them, can have at most ${MAX_IDENTITY_POLICY_BYTES} bytes together.`)
+    if (rowCount)
+      throw limitExceeded(
+        `The policies of a user, those of its groups and its boundary among them, can have at most ${MAX_IDENTITY_POLICY_BYTES} bytes together.`,
+      )
   }
 
   /** A policy that this version understands. @throws IamError MalformedPolicyDocument, LimitExceeded */
   document(parameter: string, kind: PolicyKind, maxChars: number): string {
     const text = this.required(parameter)
-    if (text.length > 131_072 || text.replace(/\s/g, '').length > maxChars) throw malformedPolicy(`The policy is longer than ${maxChars} characters.`)
+    if (text.length > 131_072 || text.replace(/\s/g, '').length > maxChars)
+      throw malformedPolicy(`The policy is longer than ${maxChars} characters.`)
     this.compiled(() => checkNewPolicy(text, kind))
     return text
   }
@@ -212,8 +253,11 @@ export class IamCall {
    * @param select returns at most `limit` rows whose keys come after `after`
    */
   async page<Row>(
-    name: string, select: (after: string, limit: number) => Promise<Row[]> | Row[], keyOf: (row: Row) => string,
-    itemOf: (row: Row) => IamResult | string | Promise<IamResult>, defaultItems = DEFAULT_ITEMS,
+    name: string,
+    select: (after: string, limit: number) => Promise<Row[]> | Row[],
+    keyOf: (row: Row) => string,
+    itemOf: (row: Row) => IamResult | string | Promise<IamResult>,
+    defaultItems = DEFAULT_ITEMS,
   ): Promise<IamResult> {
     const max = Number(this.optional('MaxItems', /^\d{1,4}$/) ?? defaultItems)
     if (max < 1 || max > MAX_ITEMS) throw validationError(`MaxItems must be from 1 to ${MAX_ITEMS}.`)

@@ -6,6 +6,9 @@ import { operations } from './index.ts'
 
 test('docs/iam.md lists every call that works, and no other', () => {
   const page = readFileSync(join(import.meta.dirname, '../../../../docs/iam.md'), 'utf8')
-  const listed = page.split('\n').filter((line) => /^\| [^-]/.test(line)).flatMap((line) => line.split('|')[2]!.match(/\b[A-Z][a-z]+[A-Z]\w+/g) ?? [])
+  const listed = page
+    .split('\n')
+    .filter((line) => /^\| [^-]/.test(line))
+    .flatMap((line) => line.split('|')[2]!.match(/\b[A-Z][a-z]+[A-Z]\w+/g) ?? [])
   assert.deepEqual(listed.toSorted(), [...operations.keys(), 'GetCallerIdentity'].toSorted())
 })

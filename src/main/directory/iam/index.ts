@@ -1,17 +1,17 @@
 /**
- * IAM: users, groups, roles and policies of an account, as AWS's API names them. Each operation checks permission, validates, and changes
- * the database. The gateway only speaks the protocol (gateway/iam).
+ * IAM: users, groups, roles and policies of an account, as AWS's API names them. Each operation checks permission,
+ * validates, and changes the database. The gateway only speaks the protocol (gateway/iam).
  *
  * Rules:
  * - An operation sees only the account of its caller: every query has its tenant.
- * - An operation checks the permission on everything that it touches (`IamCall.demand`), by ARN. Without permission, the answer does not
- *   tell whether the thing exists.
+ * - An operation checks the permission on everything that it touches (`IamCall.demand`), by ARN. Without permission,
+ *   the answer does not tell whether the thing exists.
  * - Changes of one account run one after the other, so limits hold when many arrive at once.
  * - No parameter is dropped unnoticed (parameters.ts), and none does the work of another action without its permission.
  * - Only the root user can change the root user, or get a key for it.
  *
- * To add an operation: its function in one of the tables below. Names that begin with Get, List, Simulate or Assume change nothing.
- * test/integration/iam/every-operation.test.ts finds it by itself.
+ * To add an operation: its function in one of the tables below. Names that begin with Get, List, Simulate or Assume
+ * change nothing. test/integration/iam/every-operation.test.ts finds it by itself.
  */
 import type { PoolClient } from 'pg'
 import { IamError } from '../../../shared/iam-error.ts'
@@ -41,11 +41,23 @@ import type { VerifyWebIdentity } from './web-identity.ts'
 import { userOperations } from './users.ts'
 
 /** By the names that AWS has. docs/iam.md lists them. */
-export const operations: ReadonlyMap<string, IamOperation> = new Map(Object.entries({
-  ...userOperations, ...accessKeyOperations, ...groupOperations, ...inlinePolicyOperations, ...managedPolicyOperations, ...attachmentOperations,
-  ...roleOperations, ...stsOperations, ...providerOperations, ...simulationOperations, ...loginProfileOperations, ...mfaDeviceOperations,
-  ...boundaryOperations,
-}))
+export const operations: ReadonlyMap<string, IamOperation> = new Map(
+  Object.entries({
+    ...userOperations,
+    ...accessKeyOperations,
+    ...groupOperations,
+    ...inlinePolicyOperations,
+    ...managedPolicyOperations,
+    ...attachmentOperations,
+    ...roleOperations,
+    ...stsOperations,
+    ...providerOperations,
+    ...simulationOperations,
+    ...loginProfileOperations,
+    ...mfaDeviceOperations,
+    ...boundaryOperations,
+  }),
+)
 
 const isRead = (action: string): boolean => /^(Get|List|Simulate|Assume)/.test(action)
 
@@ -67,14 +79,19 @@ interface IamComponents {
 
 /** @throws IamError, AnvilError MetadataUnavailable */
 export async function runIam(
-  components: IamComponents, action: string, given: ReadonlyMap<string, string>, caller: IamCaller,
+  components: IamComponents,
+  action: string,
+  given: ReadonlyMap<string, string>,
+  caller: IamCaller,
 ): Promise<IamResult> {
   const { pool, keyring, turns, issuers, verify, changed } = components
   const operation = operations.get(action)
-  if (operation === undefined) throw new IamError('InvalidAction', 400, `Could not find operation ${action} for version 2010-05-08`)
+  if (operation === undefined)
+    throw new IamError('InvalidAction', 400, `Could not find operation ${action} for version 2010-05-08`)
   const parameters = new IamParameters(action, given)
   // What is slow, or needs connections of its own, is done before the call takes a connection to the database.
-  const webIdentity = action === 'AssumeRoleWithWebIdentity' ? await verify(parameters.optional('WebIdentityToken') ?? '') : null
+  const webIdentity =
+    action === 'AssumeRoleWithWebIdentity' ? await verify(parameters.optional('WebIdentityToken') ?? '') : null
   const mfaMs =
     action === 'AssumeRole' || action === 'GetSessionToken'
       ? await secondFactorOf(components, parameters, caller)
@@ -84,13 +101,22 @@ export async function runIam(
 
   const change = async (): Promise<Awaited<ReturnType<IamOperation>>> => {
     const newPassword = await newPasswordOf(components, { action, parameters, caller, callWith })
-    return pool.write((client) => inTransaction(client, async () => {
-      const { tenantId, arn, address } = caller
-      await client.query('SELECT FROM tenants WHERE id = $1 FOR NO KEY UPDATE', [tenantId])
-      const made = await operation(callWith(client, newPassword))
-      await insertAudit(client, { tenantId, actor: arn, address, action, resource: '', details: auditDetails(parameters.read) })
-      return made
-    }))
+    return pool.write((client) =>
+      inTransaction(client, async () => {
+        const { tenantId, arn, address } = caller
+        await client.query('SELECT FROM tenants WHERE id = $1 FOR NO KEY UPDATE', [tenantId])
+        const made = await operation(callWith(client, newPassword))
+        await insertAudit(client, {
+          tenantId,
+          actor: arn,
+          address,
+          action,
+          resource: '',
+          details: auditDetails(parameters.read),
+        })
+        return made
+      }),
+    )
   }
   const run = isRead(action) ? () => pool.read((client) => operation(callWith(client))) : change
   const result = await (takesTurns(action) ? turns.take(caller.tenantId, run) : run())

@@ -1,6 +1,15 @@
-/** Managed policies and their versions. https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreatePolicy.html and its neighbours */
+/**
+ * Managed policies and their versions. https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreatePolicy.html and
+ * its neighbours
+ */
 import { AWS_POLICIES } from '../../access/index.ts'
-import { deleteConflict, entityExists, limitExceeded, noSuchEntity, validationError } from '../../../shared/iam-error.ts'
+import {
+  deleteConflict,
+  entityExists,
+  limitExceeded,
+  noSuchEntity,
+  validationError,
+} from '../../../shared/iam-error.ts'
 import type { IamResult } from '../contract.ts'
 import { type IamCall, type IamOperation, NAME, PATH } from './call.ts'
 import { firstTags, tagItems, tagOperations } from './tags.ts'
@@ -53,7 +62,10 @@ const VERSION = /^v[1-9]\d{0,8}$/
 export const managedPolicyOperations: Record<string, IamOperation> = {
   ...tagOperations('Policy', async (call, change) => {
     const { id, tags } = await (change ? ownPolicy(call) : policy(call))
-    return { tags, save: (next) => call.client.query('UPDATE managed_policies SET tags = $2 WHERE id = $1', [id, next]) }
+    return {
+      tags,
+      save: (next) => call.client.query('UPDATE managed_policies SET tags = $2 WHERE id = $1', [id, next]),
+    }
   }),
   async CreatePolicy(call) {
     const name = call.required('PolicyName', NAME)
@@ -62,14 +74,25 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
     call.demand(arn)
     const tags = firstTags(call, 'Policy', arn)
     const document = call.document('PolicyDocument', 'identity', MAX_CHARS)
-    const { rows: [{ count } = { count: 0 }] } = await call.client.query<{ count: number }>('SELECT count(*)::integer AS count FROM managed_policies WHERE tenant_id = $1', [call.tenantId])
+    const {
+      rows: [{ count } = { count: 0 }],
+    } = await call.client.query<{ count: number }>(
+      'SELECT count(*)::integer AS count FROM managed_policies WHERE tenant_id = $1',
+      [call.tenantId],
+    )
     if (count >= MAX_POLICIES) throw limitExceeded(`Cannot exceed quota for PoliciesPerAccount: ${MAX_POLICIES}`)
-    const { rows: [made] } = await call.client.query<{ id: string }>(
+    const {
+      rows: [made],
+    } = await call.client.query<{ id: string }>(
       `INSERT INTO managed_policies (id, tenant_id, name, path, description, tags) VALUES (new_identity_id('ANPA'), $1, $2, $3, $4, $5) ON CONFLICT DO NOTHING RETURNING id`,
       [call.tenantId, name, path, call.optional('Description', /^.{0,1000}$/s) ?? '', tags],
     )
-    if (made === undefined) throw entityExists(`A policy called ${name} already exists. Duplicate names are not allowed.`)
-    await call.client.query('INSERT INTO managed_policy_versions (policy_id, version, document) VALUES ($1, 1, $2)', [made.id, document])
+    if (made === undefined)
+      throw entityExists(`A policy called ${name} already exists. Duplicate names are not allowed.`)
+    await call.client.query('INSERT INTO managed_policy_versions (policy_id, version, document) VALUES ($1, 1, $2)', [
+      made.id,
+      document,
+    ])
     return { Policy: describePolicy(await findPolicy(call, arn)) }
   },
   async GetPolicy(call) {
@@ -80,17 +103,22 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
     const scope = call.optional('Scope', /^(All|AWS|Local)$/) ?? 'All'
     const { attached, boundary } = usesAskedFor(call)
     const onlyUsed = call.optional('OnlyAttached', /^(true|false)$/) === 'true' || attached !== boundary
-    return call.page('Policies', async (after, limit) => {
-      const { rows } = await call.client.query<PolicyRow>(
-        `SELECT id, arn, path, description, default_version, '{}'::jsonb AS tags, attachments, boundaries,
+    return call.page(
+      'Policies',
+      async (after, limit) => {
+        const { rows } = await call.client.query<PolicyRow>(
+          `SELECT id, arn, path, description, default_version, '{}'::jsonb AS tags, attachments, boundaries,
            created_at, changed_at
          FROM (SELECT p.*, ${USES} FROM ${POLICIES} AS p) AS p
          WHERE arn COLLATE "C" > $3 AND starts_with(path, $4) AND ($5 = 'All' OR (id = arn) = ($5 = 'AWS'))
            AND (NOT $6 OR ($7 AND attachments > 0) OR ($8 AND boundaries > 0)) ORDER BY arn COLLATE "C" LIMIT $9`,
-        [...ofAccount(call.tenantId), after, call.pathPrefix(), scope, onlyUsed, attached, boundary, limit],
-      )
-      return rows
-    }, ({ arn }) => arn, describePolicy)
+          [...ofAccount(call.tenantId), after, call.pathPrefix(), scope, onlyUsed, attached, boundary, limit],
+        )
+        return rows
+      },
+      ({ arn }) => arn,
+      describePolicy,
+    )
   },
   async DeletePolicy(call) {
     const { id, attachments, boundaries } = await ownPolicy(call)
@@ -99,7 +127,10 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
       throw deleteConflict('Cannot delete a policy that is the permissions boundary of a user or role.')
     }
     const { rowCount } = await call.client.query('SELECT FROM managed_policy_versions WHERE policy_id = $1', [id])
-    if ((rowCount ?? 0) > 1) throw deleteConflict('This policy has more than one version. Before you delete a policy, you must delete the policy\'s versions. The default version is deleted with the policy.')
+    if ((rowCount ?? 0) > 1)
+      throw deleteConflict(
+        "This policy has more than one version. Before you delete a policy, you must delete the policy's versions. The default version is deleted with the policy.",
+      )
     await call.client.query('DELETE FROM managed_policies WHERE id = $1', [id])
     return {}
   },
@@ -107,11 +138,17 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
     const { id } = await ownPolicy(call)
     const document = call.document('PolicyDocument', 'identity', MAX_CHARS)
     const { rowCount } = await call.client.query('SELECT FROM managed_policy_versions WHERE policy_id = $1', [id])
-    if ((rowCount ?? 0) >= MAX_VERSIONS) throw limitExceeded(`A managed policy can have up to ${MAX_VERSIONS} versions. Before you create a new version, you must delete an existing version.`)
+    if ((rowCount ?? 0) >= MAX_VERSIONS)
+      throw limitExceeded(
+        `A managed policy can have up to ${MAX_VERSIONS} versions. Before you create a new version, you must delete an existing version.`,
+      )
     const isDefault = call.optional('SetAsDefault', /^(true|false)$/) === 'true'
-    const { rows: [made] } = await call.client.query<VersionRow>(
+    const {
+      rows: [made],
+    } = await call.client.query<VersionRow>(
       `WITH p AS (UPDATE managed_policies SET last_version = last_version + 1, default_version = CASE WHEN $3 THEN last_version + 1 ELSE default_version END, changed_at = now() WHERE id = $1 RETURNING last_version)
-       INSERT INTO managed_policy_versions (policy_id, version, document) SELECT $1, last_version, $2 FROM p RETURNING version, document, created_at`, [id, document, isDefault],
+       INSERT INTO managed_policy_versions (policy_id, version, document) SELECT $1, last_version, $2 FROM p RETURNING version, document, created_at`,
+      [id, document, isDefault],
     )
     if (isDefault) await checkHolders(call, id)
     return { PolicyVersion: { ...describeVersion(made!, isDefault ? made!.version : 0), Document: undefined } }
@@ -124,7 +161,8 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
     const found = await policy(call)
     const versions = await versionsOf(call, found)
     return call.page(
-      'Versions', (after) => versions.filter(({ version }) => after === '' || version < Number(after)),
+      'Versions',
+      (after) => versions.filter(({ version }) => after === '' || version < Number(after)),
       ({ version }) => String(version),
       (row) => ({ ...describeVersion(row, found.default_version), Document: undefined }),
     )
@@ -133,13 +171,19 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
     const found = await ownPolicy(call)
     const { version } = await versionOf(call, found)
     if (version === found.default_version) throw deleteConflict('Cannot delete the default version of a policy.')
-    await call.client.query('DELETE FROM managed_policy_versions WHERE policy_id = $1 AND version = $2', [found.id, version])
+    await call.client.query('DELETE FROM managed_policy_versions WHERE policy_id = $1 AND version = $2', [
+      found.id,
+      version,
+    ])
     return {}
   },
   async SetDefaultPolicyVersion(call) {
     const found = await ownPolicy(call)
     const { version } = await versionOf(call, found)
-    await call.client.query('UPDATE managed_policies SET default_version = $2, changed_at = now() WHERE id = $1', [found.id, version])
+    await call.client.query('UPDATE managed_policies SET default_version = $2, changed_at = now() WHERE id = $1', [
+      found.id,
+      version,
+    ])
     await checkHolders(call, found.id)
     return {}
   },
@@ -148,27 +192,59 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
 async function checkHolders(call: IamCall, id: string): Promise<void> {
   const { rows } = await call.client.query<{ identity_id: string }>(
     `SELECT identity_id FROM attached_policies WHERE policy_id = $1
-     UNION SELECT id FROM identities WHERE boundary_id = $1`, [id],
+     UNION SELECT id FROM identities WHERE boundary_id = $1`,
+    [id],
   )
   await call.checkSize(rows.map((row) => row.identity_id))
 }
 
-export const describePolicy = ({ id, arn, path, description, default_version, tags, attachments, boundaries, created_at, changed_at }: PolicyRow): IamResult => ({
-  PolicyName: nameOfPolicy(arn), PolicyId: id.replace(/^arn.*\//, 'ANPAAWS'), Arn: arn, Path: path, DefaultVersionId: `v${default_version}`,
-  AttachmentCount: attachments, PermissionsBoundaryUsageCount: boundaries, IsAttachable: true, Description: description === '' ? undefined : description, CreateDate: created_at, UpdateDate: changed_at,
+export const describePolicy = ({
+  id,
+  arn,
+  path,
+  description,
+  default_version,
+  tags,
+  attachments,
+  boundaries,
+  created_at,
+  changed_at,
+}: PolicyRow): IamResult => ({
+  PolicyName: nameOfPolicy(arn),
+  PolicyId: id.replace(/^arn.*\//, 'ANPAAWS'),
+  Arn: arn,
+  Path: path,
+  DefaultVersionId: `v${default_version}`,
+  AttachmentCount: attachments,
+  PermissionsBoundaryUsageCount: boundaries,
+  IsAttachable: true,
+  Description: description === '' ? undefined : description,
+  CreateDate: created_at,
+  UpdateDate: changed_at,
   Tags: Object.keys(tags).length === 0 ? undefined : tagItems(tags),
 })
 
 export const nameOfPolicy = (arn: string): string => arn.slice(arn.lastIndexOf('/') + 1)
 
-const describeVersion = ({ version, document, created_at }: VersionRow, defaultVersion: number): IamResult =>
-  ({ Document: encodeURIComponent(document), VersionId: `v${version}`, IsDefaultVersion: version === defaultVersion, CreateDate: created_at })
+const describeVersion = ({ version, document, created_at }: VersionRow, defaultVersion: number): IamResult => ({
+  Document: encodeURIComponent(document),
+  VersionId: `v${version}`,
+  IsDefaultVersion: version === defaultVersion,
+  CreateDate: created_at,
+})
 
 /** Of the account or of AWS. @throws IamError NoSuchEntity */
 export async function findPolicy(
-  call: IamCall, arn = call.required('PolicyArn', POLICY_ARN), tenantId = call.tenantId,
+  call: IamCall,
+  arn = call.required('PolicyArn', POLICY_ARN),
+  tenantId = call.tenantId,
 ): Promise<PolicyRow> {
-  const { rows: [found] } = await call.client.query<PolicyRow>(`SELECT p.*, ${USES} FROM ${POLICIES} AS p WHERE arn = $3`, [...ofAccount(tenantId), arn])
+  const {
+    rows: [found],
+  } = await call.client.query<PolicyRow>(`SELECT p.*, ${USES} FROM ${POLICIES} AS p WHERE arn = $3`, [
+    ...ofAccount(tenantId),
+    arn,
+  ])
   if (found === undefined) throw noSuchEntity(`Policy ${arn} does not exist or is not attachable.`)
   return found
 }
@@ -188,7 +264,12 @@ async function ownPolicy(call: IamCall): Promise<PolicyRow> {
 
 async function versionsOf(call: IamCall, { id, arn, created_at }: PolicyRow): Promise<VersionRow[]> {
   if (id === arn) return [{ version: 1, document: AWS_POLICIES.get(arn)!, created_at }]
-  return (await call.client.query<VersionRow>('SELECT version, document, created_at FROM managed_policy_versions WHERE policy_id = $1 ORDER BY version DESC', [id])).rows
+  return (
+    await call.client.query<VersionRow>(
+      'SELECT version, document, created_at FROM managed_policy_versions WHERE policy_id = $1 ORDER BY version DESC',
+      [id],
+    )
+  ).rows
 }
 
 /** Of the default version. */

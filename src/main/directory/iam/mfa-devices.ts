@@ -1,6 +1,16 @@
-/** Second factors: apps that show one-time codes. https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateVirtualMFADevice.html and its neighbours */
+/**
+ * Second factors: apps that show one-time codes.
+ * https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateVirtualMFADevice.html and its neighbours
+ */
 import { randomBytes } from 'node:crypto'
-import { deleteConflict, entityExists, IamError, limitExceeded, noSuchEntity, validationError } from '../../../shared/iam-error.ts'
+import {
+  deleteConflict,
+  entityExists,
+  IamError,
+  limitExceeded,
+  noSuchEntity,
+  validationError,
+} from '../../../shared/iam-error.ts'
 import { base32, stepOfCode } from '../../secrets/one-time-codes.ts'
 import type { Keyring } from '../../secrets/keyring.ts'
 import type { IamResult } from '../contract.ts'
@@ -27,22 +37,33 @@ export interface DeviceRow {
 const purpose = (tenantId: number, name: string): string => `mfa/${tenantId}/${name}`
 
 /** The time step of the code if the device shows this code now; otherwise null. Steps up to `after` do not count. */
-const stepOfDevice = (keyring: Keyring, { tenant_id: tenantId, name, secret_key_id: keyId, secret, last_step: used }: DeviceRow, code: string, after = Number(used)): number | null =>
+const stepOfDevice = (
+  keyring: Keyring,
+  { tenant_id: tenantId, name, secret_key_id: keyId, secret, last_step: used }: DeviceRow,
+  code: string,
+  after = Number(used),
+): number | null =>
   stepOfCode(keyring.unwrap(keyId, secret, purpose(tenantId, name)), code, { nowMs: Date.now(), used: after })
 
 /**
  * Whether one of the devices shows this code. A code works only once, even if two requests send it at the same time.
  */
 export async function useCode(
-  pool: GlobalPool, keyring: Keyring, devices: readonly DeviceRow[], code: string,
+  pool: GlobalPool,
+  keyring: Keyring,
+  devices: readonly DeviceRow[],
+  code: string,
 ): Promise<boolean> {
   for (const device of devices) {
     const step = stepOfDevice(keyring, device, code)
     if (step === null) continue
-    const { rowCount } = await pool.write((client) => client.query(
-      'UPDATE mfa_devices SET last_step = $3 WHERE tenant_id = $1 AND name = $2 AND last_step < $3',
-      [device.tenant_id, device.name, step],
-    ))
+    const { rowCount } = await pool.write((client) =>
+      client.query('UPDATE mfa_devices SET last_step = $3 WHERE tenant_id = $1 AND name = $2 AND last_step < $3', [
+        device.tenant_id,
+        device.name,
+        step,
+      ]),
+    )
     if (rowCount) return true
   }
   return false
@@ -56,19 +77,29 @@ export const mfaDeviceOperations: Record<string, IamOperation> = {
     const path = call.optional('Path', PATH) ?? '/'
     const arn = arnOf(call, { path, name })
     call.demand(arn)
-    const { rowCount } = await call.client.query('SELECT FROM mfa_devices WHERE tenant_id = $1 AND user_id IS NULL', [call.tenantId])
-    if ((rowCount ?? 0) >= MAX_LOOSE_DEVICES) throw limitExceeded(`Cannot exceed quota for unassigned MFA devices: ${MAX_LOOSE_DEVICES}`)
+    const { rowCount } = await call.client.query('SELECT FROM mfa_devices WHERE tenant_id = $1 AND user_id IS NULL', [
+      call.tenantId,
+    ])
+    if ((rowCount ?? 0) >= MAX_LOOSE_DEVICES)
+      throw limitExceeded(`Cannot exceed quota for unassigned MFA devices: ${MAX_LOOSE_DEVICES}`)
     const secret = randomBytes(SECRET_BYTES)
     const { keyId, wrapped } = call.keyring.wrap(secret, purpose(call.tenantId, name))
     const { rowCount: made } = await call.client.query(
-      'INSERT INTO mfa_devices (tenant_id, name, path, secret_key_id, secret) VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING', [call.tenantId, name, path, keyId, wrapped],
+      'INSERT INTO mfa_devices (tenant_id, name, path, secret_key_id, secret) VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING',
+      [call.tenantId, name, path, keyId, wrapped],
     )
     if (!made) throw entityExists('MFADevice entity at the same path and name already exists.')
     const seed = base32(secret)
     const { qrCodePng } = await import('./qr-code.ts')
     const label = encodeURIComponent(`Anvil:${name}`)
     // Both are sent as base64, as on AWS, although the seed is text already.
-    return { VirtualMFADevice: { SerialNumber: arn, Base32StringSeed: Buffer.from(seed).toString('base64'), QRCodePNG: qrCodePng(`otpauth://totp/${label}?secret=${seed}&issuer=Anvil`).toString('base64') } }
+    return {
+      VirtualMFADevice: {
+        SerialNumber: arn,
+        Base32StringSeed: Buffer.from(seed).toString('base64'),
+        QRCodePNG: qrCodePng(`otpauth://totp/${label}?secret=${seed}&issuer=Anvil`).toString('base64'),
+      },
+    }
   },
   async EnableMFADevice(call) {
     const user = await call.changed('user')
@@ -78,37 +109,75 @@ export const mfaDeviceOperations: Record<string, IamOperation> = {
     if ((rowCount ?? 0) >= MAX_DEVICES) throw limitExceeded(`Cannot exceed quota for MfaDevicesPerUser: ${MAX_DEVICES}`)
     // Two consecutive codes prove that the clock of the device is right.
     const first = stepOfDevice(call.keyring, device, call.required('AuthenticationCode1', CODE))
-    const second = first === null ? null : stepOfDevice(call.keyring, device, call.required('AuthenticationCode2', CODE), first)
-    if (first === null || second !== first + 1) throw new IamError('InvalidAuthenticationCode', 403, 'These are not two consecutive codes of this device.')
-    await call.client.query('UPDATE mfa_devices SET user_id = $3, last_step = $4, enabled_at = now() WHERE tenant_id = $1 AND name = $2', [call.tenantId, device.name, user.id, second])
+    const second =
+      first === null ? null : stepOfDevice(call.keyring, device, call.required('AuthenticationCode2', CODE), first)
+    if (first === null || second !== first + 1)
+      throw new IamError('InvalidAuthenticationCode', 403, 'These are not two consecutive codes of this device.')
+    await call.client.query(
+      'UPDATE mfa_devices SET user_id = $3, last_step = $4, enabled_at = now() WHERE tenant_id = $1 AND name = $2',
+      [call.tenantId, device.name, user.id, second],
+    )
     return {}
   },
   async ListMFADevices(call) {
     const user = await call.identity('user', call.userName())
-    return call.page('MFADevices', async (after, limit) => {
-      const { rows } = await call.client.query<DeviceRow>('SELECT * FROM mfa_devices WHERE user_id = $1 AND name > $2 ORDER BY name LIMIT $3', [user.id, after, limit])
-      return rows
-    }, ({ name }) => name, (device) => ({ UserName: user.name, SerialNumber: arnOf(call, device), EnableDate: device.enabled_at ?? undefined }))
+    return call.page(
+      'MFADevices',
+      async (after, limit) => {
+        const { rows } = await call.client.query<DeviceRow>(
+          'SELECT * FROM mfa_devices WHERE user_id = $1 AND name > $2 ORDER BY name LIMIT $3',
+          [user.id, after, limit],
+        )
+        return rows
+      },
+      ({ name }) => name,
+      (device) => ({
+        UserName: user.name,
+        SerialNumber: arnOf(call, device),
+        EnableDate: device.enabled_at ?? undefined,
+      }),
+    )
   },
   async ListVirtualMFADevices(call) {
     call.demand(call.arn('mfa/'))
-    const assigned = { Assigned: true, Unassigned: false, Any: null }[call.optional('AssignmentStatus', /^(Assigned|Unassigned|Any)$/) ?? 'Any'] ?? null
-    return call.page('VirtualMFADevices', async (after, limit) => {
-      const { rows } = await call.client.query<DeviceRow & { user_name: string | null; user_path: string }>(
-        `SELECT d.*, i.name AS user_name, i.path AS user_path FROM mfa_devices d LEFT JOIN identities i ON i.id = d.user_id
-         WHERE d.tenant_id = $1 AND d.name > $2 AND ($3::boolean IS NULL OR (d.user_id IS NOT NULL) = $3) ORDER BY d.name LIMIT $4`, [call.tenantId, after, assigned, limit],
-      )
-      return rows
-    }, ({ name }) => name, (device): IamResult => ({
-      SerialNumber: arnOf(call, device), EnableDate: device.enabled_at ?? undefined,
-      User: device.user_name === null ? undefined : { UserName: device.user_name, UserId: device.user_id ?? '', Arn: call.arnOf({ kind: 'user', path: device.user_path, name: device.user_name }) },
-    }))
+    const assigned =
+      { Assigned: true, Unassigned: false, Any: null }[
+        call.optional('AssignmentStatus', /^(Assigned|Unassigned|Any)$/) ?? 'Any'
+      ] ?? null
+    return call.page(
+      'VirtualMFADevices',
+      async (after, limit) => {
+        const { rows } = await call.client.query<DeviceRow & { user_name: string | null; user_path: string }>(
+          `SELECT d.*, i.name AS user_name, i.path AS user_path FROM mfa_devices d LEFT JOIN identities i ON i.id = d.user_id
+         WHERE d.tenant_id = $1 AND d.name > $2 AND ($3::boolean IS NULL OR (d.user_id IS NOT NULL) = $3) ORDER BY d.name LIMIT $4`,
+          [call.tenantId, after, assigned, limit],
+        )
+        return rows
+      },
+      ({ name }) => name,
+      (device): IamResult => ({
+        SerialNumber: arnOf(call, device),
+        EnableDate: device.enabled_at ?? undefined,
+        User:
+          device.user_name === null
+            ? undefined
+            : {
+                UserName: device.user_name,
+                UserId: device.user_id ?? '',
+                Arn: call.arnOf({ kind: 'user', path: device.user_path, name: device.user_name }),
+              },
+      }),
+    )
   },
   async DeactivateMFADevice(call) {
     const user = await call.changed('user', call.userName())
     const device = await named(call)
-    if (device.user_id !== user.id) throw noSuchEntity(`MFA Device ${device.name} does not belong to user ${user.name}.`)
-    await call.client.query('UPDATE mfa_devices SET user_id = NULL, enabled_at = NULL WHERE tenant_id = $1 AND name = $2', [call.tenantId, device.name])
+    if (device.user_id !== user.id)
+      throw noSuchEntity(`MFA Device ${device.name} does not belong to user ${user.name}.`)
+    await call.client.query(
+      'UPDATE mfa_devices SET user_id = NULL, enabled_at = NULL WHERE tenant_id = $1 AND name = $2',
+      [call.tenantId, device.name],
+    )
     return {}
   },
   async DeleteVirtualMFADevice(call) {
@@ -126,8 +195,14 @@ export const SERIAL_NUMBER = /^[\w+=/:,.@-]{9,256}$/
 async function named(call: IamCall): Promise<DeviceRow> {
   const serial = call.required('SerialNumber', SERIAL_NUMBER)
   const name = serial.slice(serial.lastIndexOf('/') + 1)
-  const { rows: [found] } = await call.client.query<DeviceRow>('SELECT * FROM mfa_devices WHERE tenant_id = $1 AND name = $2', [call.tenantId, name])
+  const {
+    rows: [found],
+  } = await call.client.query<DeviceRow>('SELECT * FROM mfa_devices WHERE tenant_id = $1 AND name = $2', [
+    call.tenantId,
+    name,
+  ])
   if (found !== undefined && arnOf(call, found) === serial) return found
-  if (!serial.startsWith(call.arn('mfa/'))) throw validationError('SerialNumber must be the ARN of a virtual MFA device of this account.')
+  if (!serial.startsWith(call.arn('mfa/')))
+    throw validationError('SerialNumber must be the ARN of a virtual MFA device of this account.')
   throw noSuchEntity(`VirtualMFADevice with serial number ${serial} does not exist.`)
 }

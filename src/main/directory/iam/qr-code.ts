@@ -21,7 +21,10 @@ export function qrCodePng(text: string): Buffer {
   head.writeUInt32BE(pixels, 4)
   head[8] = 1
   return Buffer.concat([
-    Buffer.from('89504e470d0a1a0a', 'hex'), chunk('IHDR', head), chunk('IDAT', deflateSync(Buffer.concat(lines.flatMap((line) => Array<Buffer>(SCALE).fill(line))))), chunk('IEND', Buffer.alloc(0)),
+    Buffer.from('89504e470d0a1a0a', 'hex'),
+    chunk('IHDR', head),
+    chunk('IDAT', deflateSync(Buffer.concat(lines.flatMap((line) => Array<Buffer>(SCALE).fill(line))))),
+    chunk('IEND', Buffer.alloc(0)),
   ])
 }
 

@@ -14,7 +14,8 @@ const DESCRIPTION = /^.{0,1000}$/s
 export const roleOperations: Record<string, IamOperation> = {
   async CreateRole(call) {
     const made = await createIdentity(call, 'role', () => ({
-      trust: call.document('AssumeRolePolicyDocument', 'trust', MAX_TRUST_CHARS), ...descriptionOf(call),
+      trust: call.document('AssumeRolePolicyDocument', 'trust', MAX_TRUST_CHARS),
+      ...descriptionOf(call),
     }))
     return { Role: describeRole(call, made) }
   },
@@ -45,7 +46,10 @@ export const roleOperations: Record<string, IamOperation> = {
   },
 }
 
-/** A role that names the provider of a token. The caller must still check whether the trust policy of the role allows the token. */
+/**
+ * A role that names the provider of a token. The caller must still check whether the trust policy of the role allows
+ * the token.
+ */
 export interface TrustingRole {
   id: string
   arn: string
@@ -65,22 +69,31 @@ const ROLES_AT_ONCE = 100
  * @param onlyAccount its name or its twelve digits; '' for all accounts
  */
 export async function* rolesTrusting(
-  pool: GlobalPool, { issuer, audience }: Pick<WebIdentity, 'issuer' | 'audience'>, onlyAccount: string,
+  pool: GlobalPool,
+  { issuer, audience }: Pick<WebIdentity, 'issuer' | 'audience'>,
+  onlyAccount: string,
 ): AsyncGenerator<TrustingRole> {
   for (let after: [tenantId: number, name: string] = [0, '']; ;) {
     const values = [issuer, audience, `oidc-provider/${withoutScheme(issuer)}`, onlyAccount, ...after, ROLES_AT_ONCE]
-    const { rows } = await pool.read((client) => client.query<TrustingRow>(
-      `SELECT i.id, i.tenant_id, i.name, i.path, i.settings FROM identities i JOIN tenants t ON t.id = i.tenant_id
+    const { rows } = await pool.read((client) =>
+      client.query<TrustingRow>(
+        `SELECT i.id, i.tenant_id, i.name, i.path, i.settings FROM identities i JOIN tenants t ON t.id = i.tenant_id
        JOIN oidc_providers p ON p.tenant_id = i.tenant_id AND p.url = $1 AND p.client_ids && $2
        WHERE i.kind = 'role' AND position($3 IN i.settings ->> 'trust') > 0
          AND $4 IN ('', t.name, lpad(t.id::text, 12, '0')) AND (i.tenant_id, i.name) > ($5, $6)
-       ORDER BY i.tenant_id, i.name LIMIT $7`, values,
-    ))
+       ORDER BY i.tenant_id, i.name LIMIT $7`,
+        values,
+      ),
+    )
     for (const row of rows) {
       const account = accountOf(row.tenant_id)
       yield {
-        id: row.id, arn: `arn:aws:iam::${account}:role${row.path}${row.name}`, account, trust: row.settings.trust ?? '',
-        provider: providerArn(account, issuer), maxSeconds: maxSecondsOf(row),
+        id: row.id,
+        arn: `arn:aws:iam::${account}:role${row.path}${row.name}`,
+        account,
+        trust: row.settings.trust ?? '',
+        provider: providerArn(account, issuer),
+        maxSeconds: maxSecondsOf(row),
       }
       after = [row.tenant_id, row.name]
     }
@@ -93,7 +106,10 @@ type TrustingRow = Pick<IdentityRow, 'id' | 'name' | 'path' | 'settings'> & { te
 export const maxSecondsOf = ({ settings }: Pick<IdentityRow, 'settings'>): number => settings.maxSeconds ?? HOUR
 
 const describeRole = (call: IamCall, row: IdentityRow): IamResult => ({
-  ...describe(call, row), AssumeRolePolicyDocument: encodeURIComponent(row.settings.trust ?? ''), Description: row.settings.description, MaxSessionDuration: maxSecondsOf(row),
+  ...describe(call, row),
+  AssumeRolePolicyDocument: encodeURIComponent(row.settings.trust ?? ''),
+  Description: row.settings.description,
+  MaxSessionDuration: maxSecondsOf(row),
 })
 
 /** The settings that the call contains. */

@@ -16,7 +16,8 @@ import type { IamParameters } from './parameters.ts'
  * @throws IamError ValidationError, AccessDenied, TooManyAttempts
  */
 export async function secondFactorOf(
-  { pool, keyring, guesses }: { pool: GlobalPool; keyring: Keyring; guesses: Guesses }, parameters: IamParameters,
+  { pool, keyring, guesses }: { pool: GlobalPool; keyring: Keyring; guesses: Guesses },
+  parameters: IamParameters,
   { tenantId, userId, address }: IamCaller,
 ): Promise<number | null> {
   const [serial, code] = [parameters.optional('SerialNumber', SERIAL_NUMBER), parameters.optional('TokenCode', CODE)]

@@ -1,7 +1,14 @@
 /** What policies would decide. https://docs.aws.amazon.com/IAM/latest/APIReference/API_SimulatePrincipalPolicy.html */
 import {
-  type AccessRequest, deniesBounded, type Grant, identityOf, type IdentityDescription, isAllowed, parsePolicy,
-  type Policy, type Principal,
+  type AccessRequest,
+  deniesBounded,
+  type Grant,
+  identityOf,
+  type IdentityDescription,
+  isAllowed,
+  parsePolicy,
+  type Policy,
+  type Principal,
 } from '../../access/index.ts'
 import { malformedPolicy, noSuchEntity, validationError } from '../../../shared/iam-error.ts'
 import { MAX_BUCKET_POLICY_BYTES } from '../../../shared/limits.ts'
@@ -27,10 +34,13 @@ export const simulationOperations: Record<string, IamOperation> = {
     call.demand(arn)
     const found = await call.find(ENTITY_ARN.exec(arn)![1] as IdentityKind, arn.slice(arn.lastIndexOf('/') + 1))
     if (found === undefined || call.arnOf(found) !== arn) throw noSuchEntity(`The entity ${arn} cannot be found.`)
-    const { rows: [held] } = await call.client.query<{ policies: string[]; grants: Grant[]; boundary: string | null }>(
+    const {
+      rows: [held],
+    } = await call.client.query<{ policies: string[]; grants: Grant[]; boundary: string | null }>(
       `SELECT ARRAY(SELECT policies_of($1)) AS policies, boundary_document(boundary_id) AS boundary,
          coalesce((SELECT json_agg(DISTINCT jsonb_build_object('action', action, 'resource', resource)) FROM grants WHERE user_id = $1), '[]') AS grants
-       FROM identities WHERE id = $1`, [found.id],
+       FROM identities WHERE id = $1`,
+      [found.id],
     )
     if (held === undefined) throw noSuchEntity(`The entity ${arn} cannot be found.`)
     return () => simulate(call, arn, { ...held, root: found.root, boundary: held.boundary ?? undefined })
@@ -64,7 +74,11 @@ async function simulate(call: IamCall, sourceArn: string, held: Held): Promise<I
 function questionsOf(call: IamCall): Pick<AccessRequest, 'action' | 'resource'>[] {
   const [actions, resources] = [call.list('ActionNames'), call.list('ResourceArns')]
   if (resources.length === 0) resources.push('*')
-  if (actions.length === 0 || Math.max(actions.length, resources.length) > MAX_NAMES || actions.length * resources.length > MAX_QUESTIONS) {
+  if (
+    actions.length === 0 ||
+    Math.max(actions.length, resources.length) > MAX_NAMES ||
+    actions.length * resources.length > MAX_QUESTIONS
+  ) {
     throw validationError(
       `There must be 1 to ${MAX_QUESTIONS} questions, with at most ${MAX_NAMES} actions and resources.`,
     )
@@ -80,7 +94,9 @@ function questionsOf(call: IamCall): Pick<AccessRequest, 'action' | 'resource'>[
 
 /** The descriptions are new for each call, so their compiled policies are not kept after the call. */
 async function simulationOf(
-  call: IamCall, sourceArn: string, { policies = [], boundary, ...held }: Held,
+  call: IamCall,
+  sourceArn: string,
+  { policies = [], boundary, ...held }: Held,
 ): Promise<Simulation> {
   const slices = new TimeSlices()
   const compile = async (part: Held): Promise<Policy> => {
@@ -103,7 +119,10 @@ async function simulationOf(
     principal: arn.startsWith(`arn:aws:iam::${account}:role/`)
       ? { account, arn: `${arn}/session`, role: arn }
       : { account, arn },
-    owner: owner ?? account, own, slices, context: await contextOf(call, slices),
+    owner: owner ?? account,
+    own,
+    slices,
+    context: await contextOf(call, slices),
     boundary: limit === undefined ? null : await compile({ grants: [], policies: [limit] }),
     resource: ofResource === undefined ? [] : [call.compiled(() => parsePolicy(ofResource, 'bucket'))],
   }
@@ -160,9 +179,11 @@ async function answer(
   await slices.pause()
   const policies = { identity: saying(byOwn), boundary: byBoundary === null ? null : saying(byBoundary), resource }
   return {
-    EvalActionName: question.action, EvalResourceName: question.resource,
+    EvalActionName: question.action,
+    EvalResourceName: question.resource,
     EvalDecision: isDenied ? 'explicitDeny' : isAllowed(request, owner, policies) ? 'allowed' : 'implicitDeny',
-    MatchedStatements: [], MissingContextValues: [...missing],
+    MatchedStatements: [],
+    MissingContextValues: [...missing],
     PermissionsBoundaryDecisionDetail:
       byBoundary === null ? undefined : { AllowedByPermissionsBoundary: byBoundary === 'allow' },
   }
@@ -170,5 +191,6 @@ async function answer(
 
 /** Stands for policies that have been evaluated already. */
 const saying = (verdict: 'allow' | 'deny' | 'none'): Policy => ({
-  evaluate: () => verdict, allowsSomewhere: () => verdict === 'allow',
+  evaluate: () => verdict,
+  allowsSomewhere: () => verdict === 'allow',
 })

@@ -17,7 +17,10 @@ const SESSION_NAME = /^[\w+=,.@-]{2,64}$/
  * As on AWS, these credentials cannot call IAM without a second factor: otherwise a key for some hours could make one
  * for ever.
  */
-const SESSION_OF_USER = JSON.stringify({ Version: '2012-10-17', Statement: { Effect: 'Allow', Action: ['s3:*', 'sts:*'], Resource: '*' } })
+const SESSION_OF_USER = JSON.stringify({
+  Version: '2012-10-17',
+  Statement: { Effect: 'Allow', Action: ['s3:*', 'sts:*'], Resource: '*' },
+})
 
 export const stsOperations: Record<string, IamOperation> = {
   async GetSessionToken(call) {
@@ -33,26 +36,45 @@ export const stsOperations: Record<string, IamOperation> = {
     const roleSession = call.required('RoleSessionName', SESSION_NAME)
     const externalId = call.optional('ExternalId', /^[\w+=,.@:/-]{2,1224}$/)
     const values = {
-      'sts:rolesessionname': [roleSession], ...(externalId === undefined ? {} : { 'sts:externalid': [externalId] }),
+      'sts:rolesessionname': [roleSession],
+      ...(externalId === undefined ? {} : { 'sts:externalid': [externalId] }),
       ...(call.mfaMs === null ? {} : { 'aws:multifactorauthpresent': ['true'], 'aws:multifactorauthage': ['0'] }),
     }
-    // The error is the same if the role does not exist. So callers without permission cannot find out whether it exists.
-    if (role?.settings.trust === undefined || !call.caller.mayAssume({ arn: roleArn, account, trust: role.settings.trust }, values)) {
+    // The error is the same if the role does not exist. So callers without permission cannot find out whether it
+    // exists.
+    if (
+      role?.settings.trust === undefined ||
+      !call.caller.mayAssume({ arn: roleArn, account, trust: role.settings.trust }, values)
+    ) {
       throw iamAccessDenied(`User: ${arn} is not authorized to perform: sts:AssumeRole on resource: ${roleArn}`)
     }
     return roleCredentials(
-      call, role, roleArn, { ...sourceOf(call), roleSession }, isSession ? HOUR : maxSecondsOf(role),
+      call,
+      role,
+      roleArn,
+      { ...sourceOf(call), roleSession },
+      isSession ? HOUR : maxSecondsOf(role),
     )
   },
   async AssumeRoleWithWebIdentity(call) {
     const { issuer, subject, audience, values } = call.webIdentity!
     const { role, account, roleArn } = await namedRole(call)
     const roleSession = call.required('RoleSessionName', SESSION_NAME)
-    const { rows: [provider] } = await call.client.query<{ client_ids: string[] }>('SELECT client_ids FROM oidc_providers WHERE tenant_id = $1::bigint AND url = $2', [account, issuer])
+    const {
+      rows: [provider],
+    } = await call.client.query<{ client_ids: string[] }>(
+      'SELECT client_ids FROM oidc_providers WHERE tenant_id = $1::bigint AND url = $2',
+      [account, issuer],
+    )
     const client = audience.find((id) => provider?.client_ids.includes(id))
-    if (provider !== undefined && client === undefined) throw new IamError('InvalidIdentityToken', 400, 'Incorrect token audience')
+    if (provider !== undefined && client === undefined)
+      throw new IamError('InvalidIdentityToken', 400, 'Incorrect token audience')
     const own = { ...values, 'sts:rolesessionname': [roleSession] }
-    if (client === undefined || role?.settings.trust === undefined || !call.caller.mayAssume({ arn: roleArn, account, trust: role.settings.trust }, own, providerArn(account, issuer))) {
+    if (
+      client === undefined ||
+      role?.settings.trust === undefined ||
+      !call.caller.mayAssume({ arn: roleArn, account, trust: role.settings.trust }, own, providerArn(account, issuer))
+    ) {
       throw iamAccessDenied('Not authorized to perform sts:AssumeRoleWithWebIdentity')
     }
     const made = await roleCredentials(call, role, roleArn, { sourceKey: '', roleSession }, maxSecondsOf(role))
@@ -66,24 +88,37 @@ const sourceOf = ({ caller: { source }, mfaMs }: IamCall): IamCaller['source'] =
 })
 
 /** In any account. */
-export async function namedRole(call: IamCall): Promise<{ role: IdentityRow | undefined; account: string; roleArn: string }> {
+export async function namedRole(
+  call: IamCall,
+): Promise<{ role: IdentityRow | undefined; account: string; roleArn: string }> {
   const roleArn = call.required('RoleArn', /^arn:aws:iam::\d{12}:role\/[\x21-\x7e]{1,640}$/)
   const [, account = '', path = '', name = ''] = /^arn:aws:iam::(\d+):role(\/.*?)([^/]*)$/.exec(roleArn) ?? []
-  const { rows: [role] } = await call.client.query<IdentityRow>(
-    `SELECT ${IDENTITY_COLUMNS} FROM identities WHERE tenant_id = $1::bigint AND kind = 'role' AND path = $2 AND name = $3`, [account, path, name],
+  const {
+    rows: [role],
+  } = await call.client.query<IdentityRow>(
+    `SELECT ${IDENTITY_COLUMNS} FROM identities WHERE tenant_id = $1::bigint AND kind = 'role' AND path = $2 AND name = $3`,
+    [account, path, name],
   )
   return { role, account, roleArn }
 }
 
 export async function roleCredentials(
-  call: IamCall, role: IdentityRow, roleArn: string, from: Omit<SessionOrigin, 'roleId'>, maxSeconds: number,
+  call: IamCall,
+  role: IdentityRow,
+  roleArn: string,
+  from: Omit<SessionOrigin, 'roleId'>,
+  maxSeconds: number,
 ): Promise<IamResult> {
   const seconds = call.seconds('DurationSeconds', 900, 12 * HOUR) ?? HOUR
-  if (seconds > maxSeconds) throw validationError('The requested DurationSeconds exceeds the MaxSessionDuration set for this role.')
+  if (seconds > maxSeconds)
+    throw validationError('The requested DurationSeconds exceeds the MaxSessionDuration set for this role.')
   const policies = await sessionPolicies(call, roleArn)
   return {
     Credentials: credentials(call, { ...from, roleId: role.id, policies }, seconds),
-    AssumedRoleUser: { AssumedRoleId: `${role.id}:${from.roleSession}`, Arn: `${roleArn.replace(':iam:', ':sts:').replace(/role\/.*$/, 'assumed-role')}/${role.name}/${from.roleSession}` },
+    AssumedRoleUser: {
+      AssumedRoleId: `${role.id}:${from.roleSession}`,
+      Arn: `${roleArn.replace(':iam:', ':sts:').replace(/role\/.*$/, 'assumed-role')}/${role.name}/${from.roleSession}`,
+    },
   }
 }
 
@@ -100,11 +135,17 @@ async function sessionPolicies(call: IamCall, roleArn: string): Promise<string[]
   return all
 }
 
-const tooLarge = (): IamError => new IamError('PackedPolicyTooLarge', 400, 'The session policies are too long together.')
+const tooLarge = (): IamError =>
+  new IamError('PackedPolicyTooLarge', 400, 'The session policies are too long together.')
 
 function credentials(call: IamCall, claims: Omit<SessionClaims, 'endsMs'>, seconds: number): IamResult {
   const endsMs = Date.now() + seconds * 1000
   const made = makeSession(call.keyring, { ...claims, endsMs })
   if (made === null) throw tooLarge()
-  return { AccessKeyId: made.accessKey, SecretAccessKey: made.secretKey, SessionToken: made.token, Expiration: new Date(endsMs) }
+  return {
+    AccessKeyId: made.accessKey,
+    SecretAccessKey: made.secretKey,
+    SessionToken: made.token,
+    Expiration: new Date(endsMs),
+  }
 }

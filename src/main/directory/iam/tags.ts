@@ -11,10 +11,17 @@ function tagsOf(call: IamCall, present: TagMap = {}): Record<string, string> {
   const [keys, values] = [call.list('Tags', 'Key'), call.list('Tags', 'Value')]
   if (keys.length !== values.length) throw validationError('Each tag needs a Key and a Value.')
   if (new Set(keys).size < keys.length) throw validationError('Duplicate tag keys found.')
-  for (const text of [...keys, ...values]) if (!/^[\p{L}\p{Z}\p{N}_.:/=+\-@]*$/u.test(text)) throw validationError('A tag has characters that are not allowed.')
-  if (keys.some((key) => key === '' || key.length > MAX_TAG_KEY_CHARS) || values.some((value) => value.length > MAX_TAG_VALUE_CHARS)) throw validationError('A tag is too long, or its key is empty.')
+  for (const text of [...keys, ...values])
+    if (!/^[\p{L}\p{Z}\p{N}_.:/=+\-@]*$/u.test(text))
+      throw validationError('A tag has characters that are not allowed.')
+  if (
+    keys.some((key) => key === '' || key.length > MAX_TAG_KEY_CHARS) ||
+    values.some((value) => value.length > MAX_TAG_VALUE_CHARS)
+  )
+    throw validationError('A tag is too long, or its key is empty.')
   const tags = Object.fromEntries([...Object.entries(present), ...keys.map((key, i) => [key, values[i]!])])
-  if (Object.keys(tags).length > MAX_TAGS_OF_BUCKET) throw validationError(`There can be at most ${MAX_TAGS_OF_BUCKET} tags.`)
+  if (Object.keys(tags).length > MAX_TAGS_OF_BUCKET)
+    throw validationError(`There can be at most ${MAX_TAGS_OF_BUCKET} tags.`)
   return tags
 }
 
@@ -31,7 +38,10 @@ export function firstTags(call: IamCall, title: string, arn: string): Record<str
 export const tagItems = (tags: TagMap): IamResult[] => Object.entries(tags).map(([Key, Value]) => ({ Key, Value }))
 
 /** `TagUser`, `UntagUser` and `ListUserTags`, or the same for another thing. @param find also asks for permission */
-export const tagOperations = (title: string, find: (call: IamCall, change: boolean) => Promise<{ tags: TagMap; save(tags: TagMap): Promise<unknown> }>): Record<string, IamOperation> => ({
+export const tagOperations = (
+  title: string,
+  find: (call: IamCall, change: boolean) => Promise<{ tags: TagMap; save(tags: TagMap): Promise<unknown> }>,
+): Record<string, IamOperation> => ({
   async [`Tag${title}`](call) {
     const { tags, save } = await find(call, true)
     await save(tagsOf(call, tags))
@@ -45,7 +55,15 @@ export const tagOperations = (title: string, find: (call: IamCall, change: boole
   },
   async [`List${title}Tags`](call) {
     const { tags } = await find(call, false)
-    const keysAfter = (after: string): string[] => Object.keys(tags).sort().filter((key) => key > after)
-    return call.page('Tags', keysAfter, (key) => key, (key) => ({ Key: key, Value: tags[key] }))
+    const keysAfter = (after: string): string[] =>
+      Object.keys(tags)
+        .sort()
+        .filter((key) => key > after)
+    return call.page(
+      'Tags',
+      keysAfter,
+      (key) => key,
+      (key) => ({ Key: key, Value: tags[key] }),
+    )
   },
 })

@@ -4,7 +4,15 @@ import { MAX_IAM_PAGE_CHARS, MAX_IAM_USERS } from '../../../shared/limits.ts'
 import type { IamResult } from '../contract.ts'
 import { setBoundary } from './boundaries.ts'
 import {
-  boundaryValues, IDENTITY_COLUMNS, type IamCall, type IamOperation, type IdentityKind, type IdentityRow, LISTED_COLUMNS, PATH, titleOf,
+  boundaryValues,
+  IDENTITY_COLUMNS,
+  type IamCall,
+  type IamOperation,
+  type IdentityKind,
+  type IdentityRow,
+  LISTED_COLUMNS,
+  PATH,
+  titleOf,
 } from './call.ts'
 import { POLICY_ARN } from './managed-policies.ts'
 import { firstTags, tagItems, tagOperations } from './tags.ts'
@@ -12,20 +20,29 @@ import { firstTags, tagItems, tagOperations } from './tags.ts'
 const MAX_IDENTITIES: Record<IdentityKind, number> = { user: MAX_IAM_USERS, group: 300, role: 1000 }
 const ID_PREFIX: Record<IdentityKind, string> = { user: 'AIDA', group: 'AGPA', role: 'AROA' }
 
-const tagsOfIdentity = (kind: 'user' | 'role'): Record<string, IamOperation> => tagOperations(titleOf(kind), async (call, change) => {
-  const { id, tags } = await (change ? call.changed(kind) : call.identity(kind))
-  return { tags, save: (next) => call.client.query('UPDATE identities SET tags = $2 WHERE id = $1', [id, next]) }
-})
+const tagsOfIdentity = (kind: 'user' | 'role'): Record<string, IamOperation> =>
+  tagOperations(titleOf(kind), async (call, change) => {
+    const { id, tags } = await (change ? call.changed(kind) : call.identity(kind))
+    return { tags, save: (next) => call.client.query('UPDATE identities SET tags = $2 WHERE id = $1', [id, next]) }
+  })
 
-/** Answers with an empty list. Terraform asks for such lists before it deletes a user, and users of Anvil have nothing in them. */
-const emptyList = (name: string): IamOperation => async (call) => {
-  await call.identity('user', call.userName())
-  return { [name]: [], IsTruncated: false }
-}
+/**
+ * Answers with an empty list. Terraform asks for such lists before it deletes a user, and users of Anvil have nothing
+ * in them.
+ */
+const emptyList =
+  (name: string): IamOperation =>
+  async (call) => {
+    await call.identity('user', call.userName())
+    return { [name]: [], IsTruncated: false }
+  }
 
 export const userOperations: Record<string, IamOperation> = {
-  ...tagsOfIdentity('user'), ...tagsOfIdentity('role'),
-  ListSSHPublicKeys: emptyList('SSHPublicKeys'), ListSigningCertificates: emptyList('Certificates'), ListServiceSpecificCredentials: emptyList('ServiceSpecificCredentials'),
+  ...tagsOfIdentity('user'),
+  ...tagsOfIdentity('role'),
+  ListSSHPublicKeys: emptyList('SSHPublicKeys'),
+  ListSigningCertificates: emptyList('Certificates'),
+  ListServiceSpecificCredentials: emptyList('ServiceSpecificCredentials'),
   async CreateUser(call) {
     return { User: describe(call, await createIdentity(call, 'user')) }
   },
@@ -47,7 +64,11 @@ export const userOperations: Record<string, IamOperation> = {
 export const describe = (call: IamCall, row: IdentityRow): IamResult => {
   const title = titleOf(row.kind)
   return {
-    Path: row.path, [`${title}Name`]: row.name, [`${title}Id`]: row.id, Arn: call.arnOf(row), CreateDate: row.created_at,
+    Path: row.path,
+    [`${title}Name`]: row.name,
+    [`${title}Id`]: row.id,
+    Arn: call.arnOf(row),
+    CreateDate: row.created_at,
     PermissionsBoundary:
       row.boundary === null ? undefined : { PermissionsBoundaryType: 'Policy', PermissionsBoundaryArn: row.boundary },
     Tags: Object.keys(row.tags).length === 0 ? undefined : tagItems(row.tags),
@@ -55,7 +76,11 @@ export const describe = (call: IamCall, row: IdentityRow): IamResult => {
 }
 
 /** @param settingsOf is called once the caller is known to have the permission */
-export async function createIdentity(call: IamCall, kind: IdentityKind, settingsOf = (): IdentityRow['settings'] => ({})): Promise<IdentityRow> {
+export async function createIdentity(
+  call: IamCall,
+  kind: IdentityKind,
+  settingsOf = (): IdentityRow['settings'] => ({}),
+): Promise<IdentityRow> {
   const name = call.nameOf(kind)
   const path = call.optional('Path', PATH) ?? '/'
   const arn = call.arnOf({ kind, path, name })
@@ -63,9 +88,17 @@ export async function createIdentity(call: IamCall, kind: IdentityKind, settings
   call.demand(arn, boundaryValues(boundary))
   const tags = kind === 'group' ? {} : firstTags(call, titleOf(kind), arn)
   const settings = settingsOf()
-  const { rows: [{ count } = { count: 0 }] } = await call.client.query<{ count: number }>('SELECT count(*)::integer AS count FROM identities WHERE tenant_id = $1 AND kind = $2', [call.tenantId, kind])
-  if (count >= MAX_IDENTITIES[kind]) throw limitExceeded(`Cannot exceed quota for ${titleOf(kind)}sPerAccount: ${MAX_IDENTITIES[kind]}`)
-  const { rows: [made] } = await call.client.query<IdentityRow>(
+  const {
+    rows: [{ count } = { count: 0 }],
+  } = await call.client.query<{ count: number }>(
+    'SELECT count(*)::integer AS count FROM identities WHERE tenant_id = $1 AND kind = $2',
+    [call.tenantId, kind],
+  )
+  if (count >= MAX_IDENTITIES[kind])
+    throw limitExceeded(`Cannot exceed quota for ${titleOf(kind)}sPerAccount: ${MAX_IDENTITIES[kind]}`)
+  const {
+    rows: [made],
+  } = await call.client.query<IdentityRow>(
     `INSERT INTO identities (id, tenant_id, kind, name, path, settings, tags) VALUES (new_identity_id($1), $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING RETURNING ${IDENTITY_COLUMNS}`,
     [ID_PREFIX[kind], call.tenantId, kind, name, path, settings, tags],
   )
@@ -76,20 +109,27 @@ export async function createIdentity(call: IamCall, kind: IdentityKind, settings
 }
 
 export async function listIdentities(
-  call: IamCall, kind: IdentityKind, itemOf: (row: IdentityRow) => IamResult = (row) => describe(call, row),
+  call: IamCall,
+  kind: IdentityKind,
+  itemOf: (row: IdentityRow) => IamResult = (row) => describe(call, row),
 ): Promise<IamResult> {
   call.demand(call.arn(`${kind}/`))
-  return call.page(`${titleOf(kind)}s`, async (after, limit) => {
-    // A trust policy can be long. Read more than a page can show, but not much more.
-    const { rows } = await call.client.query<IdentityRow>(
-      `SELECT * FROM (
+  return call.page(
+    `${titleOf(kind)}s`,
+    async (after, limit) => {
+      // A trust policy can be long. Read more than a page can show, but not much more.
+      const { rows } = await call.client.query<IdentityRow>(
+        `SELECT * FROM (
          SELECT ${LISTED_COLUMNS}, sum(length(settings ->> 'trust')) OVER (ORDER BY name) AS chars FROM identities
          WHERE tenant_id = $1 AND kind = $2 AND name > $3 AND starts_with(path, $4) ORDER BY name LIMIT $5
        ) AS listed WHERE coalesce(chars, 0) <= $6 ORDER BY name`,
-      [call.tenantId, kind, after, call.pathPrefix(), limit, 2 * MAX_IAM_PAGE_CHARS],
-    )
-    return rows
-  }, ({ name }) => name, itemOf)
+        [call.tenantId, kind, after, call.pathPrefix(), limit, 2 * MAX_IAM_PAGE_CHARS],
+      )
+      return rows
+    },
+    ({ name }) => name,
+    itemOf,
+  )
 }
 
 export async function renameIdentity(call: IamCall, kind: 'user' | 'group'): Promise<void> {
@@ -99,7 +139,10 @@ export async function renameIdentity(call: IamCall, kind: 'user' | 'group'): Pro
   const path = call.optional('NewPath', PATH) ?? found.path
   // As on AWS, who renames it must be allowed to use the new name as well.
   call.demand(call.arnOf({ kind, path, name }))
-  const { rowCount: taken } = await call.client.query('SELECT FROM identities WHERE tenant_id = $1 AND kind = $2 AND name = $3 AND id <> $4', [call.tenantId, kind, name, found.id])
+  const { rowCount: taken } = await call.client.query(
+    'SELECT FROM identities WHERE tenant_id = $1 AND kind = $2 AND name = $3 AND id <> $4',
+    [call.tenantId, kind, name, found.id],
+  )
   if (taken) throw entityExists(`${titleOf(kind)} with name ${name} already exists.`)
   await call.client.query('UPDATE identities SET name = $2, path = $3 WHERE id = $1', [found.id, name, path])
   await call.client.query('UPDATE apps SET name = $2 WHERE user_id = $1', [found.id, name])
@@ -107,14 +150,23 @@ export async function renameIdentity(call: IamCall, kind: 'user' | 'group'): Pro
 
 /** What must be removed before, in the words of AWS's errors. */
 const HOLDINGS: Record<IdentityKind, readonly (readonly [query: string, what: string])[]> = {
-  user: [['apps WHERE user_id', 'access keys'], ['login_profiles WHERE user_id', 'login profile'], ['mfa_devices WHERE user_id', 'MFA device'], ['group_members WHERE user_id', 'groups']],
+  user: [
+    ['apps WHERE user_id', 'access keys'],
+    ['login_profiles WHERE user_id', 'login profile'],
+    ['mfa_devices WHERE user_id', 'MFA device'],
+    ['group_members WHERE user_id', 'groups'],
+  ],
   group: [['group_members WHERE group_id', 'users in group']],
   role: [],
 }
 
 export async function deleteIdentity(call: IamCall, kind: IdentityKind): Promise<void> {
   const { id } = await call.changed(kind)
-  for (const [query, what] of [...HOLDINGS[kind], ['inline_policies WHERE identity_id', 'policies'], ['attached_policies WHERE identity_id', 'attached policies']] as const) {
+  for (const [query, what] of [
+    ...HOLDINGS[kind],
+    ['inline_policies WHERE identity_id', 'policies'],
+    ['attached_policies WHERE identity_id', 'attached policies'],
+  ] as const) {
     const { rowCount } = await call.client.query(`SELECT FROM ${query} = $1 LIMIT 1`, [id])
     if (rowCount) throw deleteConflict(`Cannot delete entity, must delete or detach ${what} first.`)
   }

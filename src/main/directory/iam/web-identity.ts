@@ -1,6 +1,6 @@
 /**
- * Tokens of OpenID Connect providers. A node only asks providers that its operator has named (ANVIL_OIDC_ISSUERS). Otherwise an account
- * could make it send requests to any address of its network.
+ * Tokens of OpenID Connect providers. A node only asks providers that its operator has named (ANVIL_OIDC_ISSUERS).
+ * Otherwise an account could make it send requests to any address of its network.
  */
 import { createRemoteJWKSet, decodeJwt, errors, jwtVerify, type JWTPayload, type JWTVerifyGetKey } from 'jose'
 import { IamError } from '../../../shared/iam-error.ts'
@@ -25,7 +25,10 @@ const MAX_DOCUMENT_CHARS = 100_000
 
 export const withoutScheme = (issuer: string): string => issuer.replace(/^https?:\/\//, '')
 
-/** @param issuers of ANVIL_OIDC_ISSUERS. @returns a function that throws IamError InvalidIdentityToken, ExpiredTokenException, IDPCommunicationError */
+/**
+ * @param issuers of ANVIL_OIDC_ISSUERS.
+ * @returns a function that throws IamError InvalidIdentityToken, ExpiredTokenException, IDPCommunicationError
+ */
 export function createWebIdentities(issuers: readonly string[]): VerifyWebIdentity {
   const keys = new Map<string, Promise<JWTVerifyGetKey>>()
 
@@ -41,8 +44,13 @@ export function createWebIdentities(issuers: readonly string[]): VerifyWebIdenti
   return async (token) => {
     try {
       const { iss: issuer } = decodeJwt(token)
-      if (issuer === undefined || !issuers.includes(issuer)) throw invalid('No OpenIDConnect provider found in your account for the issuer of this token.')
-      const { payload } = await jwtVerify(token, await keysOf(issuer), { issuer, algorithms: ALGORITHMS, requiredClaims: ['sub', 'aud', 'exp'] })
+      if (issuer === undefined || !issuers.includes(issuer))
+        throw invalid('No OpenIDConnect provider found in your account for the issuer of this token.')
+      const { payload } = await jwtVerify(token, await keysOf(issuer), {
+        issuer,
+        algorithms: ALGORITHMS,
+        requiredClaims: ['sub', 'aud', 'exp'],
+      })
       return identityOf(issuer, payload)
     } catch (error) {
       throw toIamError(error)
@@ -58,16 +66,26 @@ export interface Provider {
 
 /** https://openid.net/specs/openid-connect-discovery-1_0.html#ProviderConfig. @throws Error */
 export async function discoverProvider(issuer: string): Promise<Provider> {
-  const response = await fetch(`${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`, { redirect: 'error', signal: AbortSignal.timeout(TIMEOUT_MS) })
+  const response = await fetch(`${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`, {
+    redirect: 'error',
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  })
   const text = await response.text()
-  if (!response.ok || text.length > MAX_DOCUMENT_CHARS) throw new Error(`the provider ${issuer} answered ${response.status}, ${text.length} characters`)
+  if (!response.ok || text.length > MAX_DOCUMENT_CHARS)
+    throw new Error(`the provider ${issuer} answered ${response.status}, ${text.length} characters`)
   const found = JSON.parse(text) as Record<string, unknown>
   const urlOf = (name: string): string => (typeof found[name] === 'string' ? found[name] : '')
-  if (found['issuer'] !== issuer || urlOf('jwks_uri') === '') throw new Error(`the provider at ${issuer} calls itself ${String(found['issuer'])}, or has no keys`)
-  return { keys: urlOf('jwks_uri'), authorizationEndpoint: urlOf('authorization_endpoint'), tokenEndpoint: urlOf('token_endpoint') }
+  if (found['issuer'] !== issuer || urlOf('jwks_uri') === '')
+    throw new Error(`the provider at ${issuer} calls itself ${String(found['issuer'])}, or has no keys`)
+  return {
+    keys: urlOf('jwks_uri'),
+    authorizationEndpoint: urlOf('authorization_endpoint'),
+    tokenEndpoint: urlOf('token_endpoint'),
+  }
 }
 
-const discover = async (issuer: string): Promise<JWTVerifyGetKey> => createRemoteJWKSet(new URL((await discoverProvider(issuer)).keys), { timeoutDuration: TIMEOUT_MS })
+const discover = async (issuer: string): Promise<JWTVerifyGetKey> =>
+  createRemoteJWKSet(new URL((await discoverProvider(issuer)).keys), { timeoutDuration: TIMEOUT_MS })
 
 /** If the token says who asked for it (`azp`), that is its audience, and `oaud` has the original one, as on AWS. */
 function identityOf(issuer: string, payload: JWTPayload): WebIdentity {
@@ -77,7 +95,10 @@ function identityOf(issuer: string, payload: JWTPayload): WebIdentity {
   const values = new Map<string, string[]>()
   for (const [name, value] of Object.entries({ ...payload, aud: audience, oaud: aud })) {
     const key = `${withoutScheme(issuer)}:${name}`.toLowerCase()
-    const texts = [value].flat().filter((one) => ['string', 'number', 'boolean'].includes(typeof one)).map(String)
+    const texts = [value]
+      .flat()
+      .filter((one) => ['string', 'number', 'boolean'].includes(typeof one))
+      .map(String)
     // Condition keys do not depend on letter case. A claim `Email` must not take the place of `email`.
     if (texts.length > 0 && (name === name.toLowerCase() || !values.has(key))) values.set(key, texts)
   }
@@ -86,11 +107,18 @@ function identityOf(issuer: string, payload: JWTPayload): WebIdentity {
 
 const isName = (value: unknown): value is string => typeof value === 'string' && !value.includes('\0')
 
-const invalid = (message: string, options?: ErrorOptions): IamError => new IamError('InvalidIdentityToken', 400, message, options)
+const invalid = (message: string, options?: ErrorOptions): IamError =>
+  new IamError('InvalidIdentityToken', 400, message, options)
 
 function toIamError(error: unknown): IamError {
   if (error instanceof IamError) return error
   if (error instanceof errors.JWTExpired) return new IamError('ExpiredTokenException', 400, 'Token expired')
-  if (error instanceof errors.JOSEError && !(error instanceof errors.JWKSTimeout)) return invalid('The token is malformed, or its provider has not signed it.', { cause: error })
-  return new IamError('IDPCommunicationError', 400, 'The identity provider cannot be reached, or its answer is not valid.', { cause: error })
+  if (error instanceof errors.JOSEError && !(error instanceof errors.JWKSTimeout))
+    return invalid('The token is malformed, or its provider has not signed it.', { cause: error })
+  return new IamError(
+    'IDPCommunicationError',
+    400,
+    'The identity provider cannot be reached, or its answer is not valid.',
+    { cause: error },
+  )
 }

@@ -1,8 +1,9 @@
 /**
- * Access logs of buckets. Lines are kept in memory and written as objects from time to time, as on AWS without a promise: a node that is
- * killed loses its last ones.
+ * Access logs of buckets. Lines are kept in memory and written as objects from time to time, as on AWS without a
+ * promise: a node that is killed loses its last ones.
  *
- * A delivery is no request, so it is never logged itself. That is why a bucket can log into itself, or two into each other.
+ * A delivery is no request, so it is never logged itself. That is why a bucket can log into itself, or two into each
+ * other.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { TimeSlices } from '../../../shared/time-slices.ts'
@@ -83,7 +84,7 @@ export class AccessLog {
   async #writeFrom(first: Batch, ended: () => void): Promise<void> {
     for (let batch: Batch | undefined = first; batch !== undefined; batch = this.#waiting.take()) {
       try {
-        const outcome = await this.#write(batch) ? 'delivered' : 'dropped'
+        const outcome = (await this.#write(batch)) ? 'delivered' : 'dropped'
         this.#waiting.done(batch)
         this.#options.onLines(outcome, batch.lines.length)
       } catch (error) {
@@ -106,7 +107,12 @@ export class AccessLog {
 
   /** False: the target is gone, or does not allow it. */
   async #write({ source, logging, eventMs, id, lines }: Batch): Promise<boolean> {
-    const key = logKey(logging, source, logging.keyFormat === 'EventTime' ? Math.floor(eventMs / DAY_MS) * DAY_MS : this.#options.now(), id)
+    const key = logKey(
+      logging,
+      source,
+      logging.keyFormat === 'EventTime' ? Math.floor(eventMs / DAY_MS) * DAY_MS : this.#options.now(),
+      id,
+    )
     const target = await this.#options.directory.bucket(logging.target)
     if (target === null || target.region !== source.region || target.tenantId !== source.tenantId) return false
     if (!mayDeliver({ service: 'logging.s3.amazonaws.com', source, target, key, byPolicy: logging.byPolicy }))
@@ -118,12 +124,21 @@ export class AccessLog {
 
 /** The lines are ASCII. */
 function* chunksOf(lines: readonly string[]): Generator<Buffer> {
-  for (let at = 0; at < lines.length; at += LINES_TOGETHER) yield Buffer.from(lines.slice(at, at + LINES_TOGETHER).join(''), 'latin1')
+  for (let at = 0; at < lines.length; at += LINES_TOGETHER)
+    yield Buffer.from(lines.slice(at, at + LINES_TOGETHER).join(''), 'latin1')
 }
 
 /** https://docs.aws.amazon.com/AmazonS3/latest/userguide/ServerLogs.html#server-log-keyname-format */
-export function logKey({ prefix, keyFormat = 'SimplePrefix' }: Logging, { name, tenantId, region }: Pick<Bucket, 'name' | 'tenantId' | 'region'>, timeMs: number, id: string): string {
+export function logKey(
+  { prefix, keyFormat = 'SimplePrefix' }: Logging,
+  { name, tenantId, region }: Pick<Bucket, 'name' | 'tenantId' | 'region'>,
+  timeMs: number,
+  id: string,
+): string {
   const time = new Date(timeMs).toISOString().slice(0, 19).replace(/[T:]/g, '-')
-  const folders = keyFormat === 'SimplePrefix' ? '' : `${accountOf(tenantId)}/${regionForClients(region)}/${name}/${time.slice(0, 10).replaceAll('-', '/')}/`
+  const folders =
+    keyFormat === 'SimplePrefix'
+      ? ''
+      : `${accountOf(tenantId)}/${regionForClients(region)}/${name}/${time.slice(0, 10).replaceAll('-', '/')}/`
   return `${prefix}${folders}${time}-${id}`
 }

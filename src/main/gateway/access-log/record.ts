@@ -51,15 +51,35 @@ export function recordLine(request: LoggedRequest): string {
   const app = authentication?.app ?? null
   const { uri, referer, userAgent, host } = fieldsOfHead(head)
   return `${[
-    ownerId(bucket.tenantId), bucket.name, `[${timeText(Math.floor(startedMs / 1000))}]`, plain(request.clientAddress), app === null ? NONE : plain(principalOf(app).arn), request.requestId,
-    request.operation, orNone(sent(uriEncodePath(request.key), MAX_LOGGED_URI_CHARS)), uri, orNone(status), orNone(request.error),
-    orNone(sentBytes), request.objectBytes ?? NONE, Math.max(0, endedMs - startedMs), request.turnAroundMs ?? NONE,
-    referer, userAgent, plain(sent(request.versionId)), request.hostId,
+    ownerId(bucket.tenantId),
+    bucket.name,
+    `[${timeText(Math.floor(startedMs / 1000))}]`,
+    plain(request.clientAddress),
+    app === null ? NONE : plain(principalOf(app).arn),
+    request.requestId,
+    request.operation,
+    orNone(sent(uriEncodePath(request.key), MAX_LOGGED_URI_CHARS)),
+    uri,
+    orNone(status),
+    orNone(request.error),
+    orNone(sentBytes),
+    request.objectBytes ?? NONE,
+    Math.max(0, endedMs - startedMs),
+    request.turnAroundMs ?? NONE,
+    referer,
+    userAgent,
+    plain(sent(request.versionId)),
+    request.hostId,
     app === null ? NONE : authentication?.version2 === true ? 'SigV2' : 'SigV4',
     // The HTTP server does not tell the cipher suite.
-    NONE, AUTH_TYPES[authentication?.authType ?? 'none'], host,
+    NONE,
+    AUTH_TYPES[authentication?.authType ?? 'none'],
+    host,
     // The version of TLS, an access point, whether an ACL was needed, and AWS's region of the client.
-    NONE, NONE, NONE, NONE,
+    NONE,
+    NONE,
+    NONE,
+    NONE,
   ].join(' ')}\n`
 }
 
@@ -87,12 +107,13 @@ const IPV6_HOST = /^\[[\da-f:.]{2,45}\](:\d{1,5})?$/i
 
 const AUTH_TYPES = { 'REST-HEADER': 'AuthHeader', 'REST-QUERY-STRING': 'QueryString', POST: NONE, none: NONE }
 
-const orNone = (value: string | number | undefined): string => (value === undefined || value === '' || value === 0 ? NONE : String(value))
+const orNone = (value: string | number | undefined): string =>
+  value === undefined || value === '' || value === 0 ? NONE : String(value)
 const sent = (text: string, mostChars = MAX_LOGGED_HEADER_CHARS): string => withoutUrlSecrets(text.slice(0, mostChars))
 
 /**
- * Clients choose much of a line, so no text may end its field or its line. A backslash would hide the closing quote from
- * some readers, and a bracket begins a field like that of the time.
+ * Clients choose much of a line, so no text may end its field or its line. A backslash would hide the closing quote
+ * from some readers, and a bracket begins a field like that of the time.
  */
 const quoted = (text: string): string => `"${text.replace(/[^ -~]+|["\\]+/g, percentEncoded)}"`
 const plain = (text: string): string => orNone(text.replace(/[^!-~]+|["\\[\]]+/g, percentEncoded))
@@ -115,18 +136,36 @@ const timeText = rememberingLast((seconds) => {
 
 /** AWS's names for sub-resources that are not just the name in capitals. */
 const RESOURCES: Readonly<Record<string, string>> = {
-  delete: 'MULTI_OBJECT_DELETE', 'legal-hold': 'OBJECT_LOCK_LEGALHOLD', logging: 'LOGGING_STATUS', 'object-lock': 'OBJECT_LOCK_CONFIGURATION',
-  ownershipControls: 'OWNERSHIP_CONTROLS', partNumber: 'PART', policy: 'BUCKETPOLICY', policyStatus: 'POLICY_STATUS', publicAccessBlock: 'PUBLIC_ACCESS_BLOCK',
-  requestPayment: 'REQUEST_PAYMENT', retention: 'OBJECT_LOCK_RETENTION', uploadId: 'UPLOAD', versions: 'BUCKETVERSIONS',
+  delete: 'MULTI_OBJECT_DELETE',
+  'legal-hold': 'OBJECT_LOCK_LEGALHOLD',
+  logging: 'LOGGING_STATUS',
+  'object-lock': 'OBJECT_LOCK_CONFIGURATION',
+  ownershipControls: 'OWNERSHIP_CONTROLS',
+  partNumber: 'PART',
+  policy: 'BUCKETPOLICY',
+  policyStatus: 'POLICY_STATUS',
+  publicAccessBlock: 'PUBLIC_ACCESS_BLOCK',
+  requestPayment: 'REQUEST_PAYMENT',
+  retention: 'OBJECT_LOCK_RETENTION',
+  uploadId: 'UPLOAD',
+  versions: 'BUCKETVERSIONS',
 }
 
-/** `REST.GET.OBJECT`. @param name of the operation; that of the catalogue, `WebsiteVisit`, or anything for an unknown one */
+/**
+ * `REST.GET.OBJECT`.
+ * @param name of the operation; that of the catalogue, `WebsiteVisit`, or anything for an unknown one
+ */
 export function operationText(name: string, method: string, key: string): string {
   if (name === 'WebsiteVisit') return `WEBSITE.${method}.OBJECT`
   const request = S3_OPERATIONS[name as S3OperationName] as string | undefined
   const ofKey = key !== '' || name === 'PostObject'
   const subResource = /\?([\w-]+)(?!=|[\w-])/.exec(request ?? '')?.[1]
-  const resource = subResource === undefined ? (ofKey ? 'OBJECT' : 'BUCKET') : (RESOURCES[subResource] ?? subResource.toUpperCase().replaceAll('-', '_'))
+  const resource =
+    subResource === undefined
+      ? ofKey
+        ? 'OBJECT'
+        : 'BUCKET'
+      : (RESOURCES[subResource] ?? subResource.toUpperCase().replaceAll('-', '_'))
   const isCopy = request?.endsWith(' x-amz-copy-source') === true
   return `REST.${isCopy ? 'COPY' : plain(method)}.${ofKey && resource === 'TAGGING' ? 'OBJECT_TAGGING' : resource}`
 }
@@ -134,6 +173,7 @@ export function operationText(name: string, method: string, key: string): string
 /** The size of the whole object that an answer is about. */
 export function objectBytesOf({ status, headers, body }: Answer): number | null {
   if (body.kind !== 'source' && body.kind !== 'head') return null
-  const total = status === 206 ? headers.find(([name]) => name.toLowerCase() === 'content-range')?.[1].split('/')[1] : undefined
+  const total =
+    status === 206 ? headers.find(([name]) => name.toLowerCase() === 'content-range')?.[1].split('/')[1] : undefined
   return total === undefined ? body.length : Number(total)
 }

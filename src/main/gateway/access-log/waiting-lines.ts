@@ -114,8 +114,9 @@ export class WaitingLines {
     tenant.bytes += batch.bytes
     if (batch === this.#retry) return void (this.#retry = undefined)
     // Other buckets may log into the same target.
-    const { same = [], others = [] } =
-      Object.groupBy(tenant.due, ({ logging }) => (logging.target === batch.logging.target ? 'same' : 'others'))
+    const { same = [], others = [] } = Object.groupBy(tenant.due, ({ logging }) =>
+      logging.target === batch.logging.target ? 'same' : 'others',
+    )
     tenant.due = others
     tenant.retries = [...tenant.retries, ...same]
   }
@@ -170,8 +171,12 @@ export class WaitingLines {
   }
 }
 
-const batchesOf = ({ failed, retries, due, open }: TenantLines): Batch[] =>
-  [...failed, ...retries, ...due, ...open.values()]
+const batchesOf = ({ failed, retries, due, open }: TenantLines): Batch[] => [
+  ...failed,
+  ...retries,
+  ...due,
+  ...open.values(),
+]
 
 function largestOf(tenants: readonly TenantLines[]): TenantLines | undefined {
   let largest: TenantLines | undefined

@@ -27,12 +27,28 @@ interface Sent {
   disabled?: boolean
 }
 
-function send({ method = 'GET', url, headers, secrets = [SECRET], region = 'us-east-1', bucketRegion, nowMs = NOW, disabled = false }: Sent): Promise<Authentication> {
+function send({
+  method = 'GET',
+  url,
+  headers,
+  secrets = [SECRET],
+  region = 'us-east-1',
+  bucketRegion,
+  nowMs = NOW,
+  disabled = false,
+}: Sent): Promise<Authentication> {
   const [rawPath, rawQuery = ''] = url.split('?')
   const app: App = { clientId: KEY, tenantId: 1 as TenantId, name: 'test', secrets, grants: [], disabled }
   return authenticate(
-    { method, rawPath: rawPath!, headers: RequestHeaders.of(Object.entries(headers)) }, new Query(rawQuery),
-    { directory: { app: (id) => Promise.resolve(id === KEY ? app : null), session: () => Promise.resolve(null) }, keys: new SigningKeys(), region, nowMs, bucketRegion: () => Promise.resolve(bucketRegion ?? null) },
+    { method, rawPath: rawPath!, headers: RequestHeaders.of(Object.entries(headers)) },
+    new Query(rawQuery),
+    {
+      directory: { app: (id) => Promise.resolve(id === KEY ? app : null), session: () => Promise.resolve(null) },
+      keys: new SigningKeys(),
+      region,
+      nowMs,
+      bucketRegion: () => Promise.resolve(bucketRegion ?? null),
+    },
   )
 }
 
@@ -45,8 +61,13 @@ const common = { host, 'x-amz-date': '20130524T000000Z' }
 const getObject = {
   url: '/test.txt',
   headers: {
-    ...common, range: 'bytes=0-9', 'x-amz-content-sha256': EMPTY,
-    authorization: authorization('host;range;x-amz-content-sha256;x-amz-date', 'f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41'),
+    ...common,
+    range: 'bytes=0-9',
+    'x-amz-content-sha256': EMPTY,
+    authorization: authorization(
+      'host;range;x-amz-content-sha256;x-amz-date',
+      'f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41',
+    ),
   },
 }
 
@@ -56,23 +77,37 @@ const vectors: Record<string, Sent> = {
     method: 'PUT',
     url: '/test$file.text',
     headers: {
-      host, date: 'Fri, 24 May 2013 00:00:00 GMT', 'x-amz-date': '20130524T000000Z', 'x-amz-storage-class': 'REDUCED_REDUNDANCY',
+      host,
+      date: 'Fri, 24 May 2013 00:00:00 GMT',
+      'x-amz-date': '20130524T000000Z',
+      'x-amz-storage-class': 'REDUCED_REDUNDANCY',
       'x-amz-content-sha256': '44ce7dd67c959e0d3524ffac1771dfbba87d2b6b4b4e99e42034a8b803f8b072',
-      authorization: authorization('date;host;x-amz-content-sha256;x-amz-date;x-amz-storage-class', '98ad721746da40c64f1a55b78f14c238d841ea1380cd77a1b5971af0ece108bd'),
+      authorization: authorization(
+        'date;host;x-amz-content-sha256;x-amz-date;x-amz-storage-class',
+        '98ad721746da40c64f1a55b78f14c238d841ea1380cd77a1b5971af0ece108bd',
+      ),
     },
   },
   'GET Bucket Lifecycle': {
     url: '/?lifecycle',
     headers: {
-      ...common, 'x-amz-content-sha256': EMPTY,
-      authorization: authorization('host;x-amz-content-sha256;x-amz-date', 'fea454ca298b7da1c68078a5d1bdbfbbe0d65c699e0f91ac7a200a0136783543'),
+      ...common,
+      'x-amz-content-sha256': EMPTY,
+      authorization: authorization(
+        'host;x-amz-content-sha256;x-amz-date',
+        'fea454ca298b7da1c68078a5d1bdbfbbe0d65c699e0f91ac7a200a0136783543',
+      ),
     },
   },
   'GET Bucket (List Objects)': {
     url: '/?max-keys=2&prefix=J',
     headers: {
-      ...common, 'x-amz-content-sha256': EMPTY,
-      authorization: authorization('host;x-amz-content-sha256;x-amz-date', '34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7'),
+      ...common,
+      'x-amz-content-sha256': EMPTY,
+      authorization: authorization(
+        'host;x-amz-content-sha256;x-amz-date',
+        '34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7',
+      ),
     },
   },
 }
@@ -100,9 +135,17 @@ test("AWS's example: chunked upload, whose signature seeds those of the chunks",
     method: 'PUT',
     url: '/examplebucket/chunkObject.txt',
     headers: {
-      host: 's3.amazonaws.com', 'x-amz-date': '20130524T000000Z', 'x-amz-storage-class': 'REDUCED_REDUNDANCY', 'content-encoding': 'aws-chunked',
-      'x-amz-content-sha256': 'STREAMING-AWS4-HMAC-SHA256-PAYLOAD', 'x-amz-decoded-content-length': '66560', 'content-length': '66824',
-      authorization: authorization('content-encoding;content-length;host;x-amz-content-sha256;x-amz-date;x-amz-decoded-content-length;x-amz-storage-class', signature),
+      host: 's3.amazonaws.com',
+      'x-amz-date': '20130524T000000Z',
+      'x-amz-storage-class': 'REDUCED_REDUNDANCY',
+      'content-encoding': 'aws-chunked',
+      'x-amz-content-sha256': 'STREAMING-AWS4-HMAC-SHA256-PAYLOAD',
+      'x-amz-decoded-content-length': '66560',
+      'content-length': '66824',
+      authorization: authorization(
+        'content-encoding;content-length;host;x-amz-content-sha256;x-amz-date;x-amz-decoded-content-length;x-amz-storage-class',
+        signature,
+      ),
     },
   })
   assert.equal(payload.kind, 'chunked')
@@ -118,11 +161,18 @@ test("AWS's example: chunked upload with a trailer", async () => {
     method: 'PUT',
     url: '/examplebucket/chunkObject.txt',
     headers: {
-      host: 's3.amazonaws.com', 'x-amz-date': '20130524T000000Z', 'x-amz-storage-class': 'REDUCED_REDUNDANCY', 'content-encoding': 'aws-chunked',
-      'x-amz-content-sha256': 'STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER', 'x-amz-decoded-content-length': '66560', 'content-length': '66824', 'x-amz-trailer': 'x-amz-checksum-crc32c',
+      host: 's3.amazonaws.com',
+      'x-amz-date': '20130524T000000Z',
+      'x-amz-storage-class': 'REDUCED_REDUNDANCY',
+      'content-encoding': 'aws-chunked',
+      'x-amz-content-sha256': 'STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER',
+      'x-amz-decoded-content-length': '66560',
+      'content-length': '66824',
+      'x-amz-trailer': 'x-amz-checksum-crc32c',
       authorization: authorization(
         'content-encoding;host;x-amz-content-sha256;x-amz-date;x-amz-decoded-content-length;x-amz-storage-class;x-amz-trailer',
-        '106e2a8a18243abcf37539882f36619c00e2dfc72633413f02d3b74544bfeb8e'),
+        '106e2a8a18243abcf37539882f36619c00e2dfc72633413f02d3b74544bfeb8e',
+      ),
     },
   })
   assert.ok(payload.kind === 'chunked' && payload.chunked.signed)
@@ -160,7 +210,9 @@ test('us-east-1 is taken where the region is `local`; any other is told the righ
   await refused({ ...getObject, region: 'eu-1' }, 'AuthorizationHeaderMalformed', { Region: 'eu-1' })
   // signed for where the bucket is: the redirect is another's business
   await send({ ...getObject, region: 'eu-1', bucketRegion: 'us-east-1' })
-  await refused({ ...getObject, region: 'eu-1', bucketRegion: 'eu-2' }, 'AuthorizationHeaderMalformed', { Region: 'eu-2' })
+  await refused({ ...getObject, region: 'eu-1', bucketRegion: 'eu-2' }, 'AuthorizationHeaderMalformed', {
+    Region: 'eu-2',
+  })
 })
 
 test('presigned URLs live as long as they say', async () => {
@@ -168,14 +220,28 @@ test('presigned URLs live as long as they say', async () => {
   await send({ ...url, nowMs: NOW + 86_400_000 })
   await refused({ ...url, nowMs: NOW + 86_400_001 }, 'AccessDenied', { 'X-Amz-Expires': '86400' })
   await refused({ ...url, nowMs: NOW - 15 * 60_000 - 1 }, 'AccessDenied')
-  await refused({ ...url, url: presignedUrl.replace('Expires=86400', 'Expires=604801') }, 'AuthorizationQueryParametersError')
-  await refused({ ...url, url: presignedUrl.replace('Expires=86400', 'Expires=-1') }, 'AuthorizationQueryParametersError')
-  await refused({ ...url, url: presignedUrl.replace('Expires=86400', 'Expires=x') }, 'AuthorizationQueryParametersError')
-  await refused({ ...url, url: presignedUrl.replace('&X-Amz-Date=20130524T000000Z', '') }, 'AuthorizationQueryParametersError')
+  await refused(
+    { ...url, url: presignedUrl.replace('Expires=86400', 'Expires=604801') },
+    'AuthorizationQueryParametersError',
+  )
+  await refused(
+    { ...url, url: presignedUrl.replace('Expires=86400', 'Expires=-1') },
+    'AuthorizationQueryParametersError',
+  )
+  await refused(
+    { ...url, url: presignedUrl.replace('Expires=86400', 'Expires=x') },
+    'AuthorizationQueryParametersError',
+  )
+  await refused(
+    { ...url, url: presignedUrl.replace('&X-Amz-Date=20130524T000000Z', '') },
+    'AuthorizationQueryParametersError',
+  )
   await refused({ ...url, url: presignedUrl.replace('Expires=86400', 'Expires=86401') }, 'SignatureDoesNotMatch')
   await refused({ ...url, url: `${presignedUrl}&response-content-type=text/html` }, 'SignatureDoesNotMatch')
   await refused({ ...url, headers: { host, authorization: 'x' } }, 'InvalidArgument')
-  await refused({ ...url, headers: { host, 'x-amz-acl': 'private' } }, 'AccessDenied', { HeadersNotSigned: 'x-amz-acl' })
+  await refused({ ...url, headers: { host, 'x-amz-acl': 'private' } }, 'AccessDenied', {
+    HeadersNotSigned: 'x-amz-acl',
+  })
 })
 
 test('what is missing or malformed has its own error', async () => {
@@ -188,18 +254,35 @@ test('what is missing or malformed has its own error', async () => {
   await refused({ ...getObject, headers: withoutDate }, 'AccessDenied')
   await refused(withAuthorization('AWS4-HMAC-SHA256 Credential=x'), 'AuthorizationHeaderMalformed')
   await refused(withAuthorization(authorization(signed, '0', 'KEY')), 'AuthorizationHeaderMalformed')
-  await refused(withAuthorization(authorization(signed, '0', `${KEY}/20130523/us-east-1/s3/aws4_request`)), 'AuthorizationHeaderMalformed')
-  await refused(withAuthorization(authorization(signed, '0', `${KEY}/20130524/us-east-1/ec2/aws4_request`)), 'AuthorizationHeaderMalformed')
-  await refused(withAuthorization(authorization(signed, '0', `${KEY}/20130524/us-east-1/s3/aws5_request`)), 'AuthorizationHeaderMalformed')
-  await refused(withAuthorization(authorization(signed, '0', '/20130524/us-east-1/s3/aws4_request')), 'AuthorizationHeaderMalformed')
-  await refused(withAuthorization(authorization(signed, '0', 'OTHER/20130524/us-east-1/s3/aws4_request')), 'InvalidAccessKeyId')
+  await refused(
+    withAuthorization(authorization(signed, '0', `${KEY}/20130523/us-east-1/s3/aws4_request`)),
+    'AuthorizationHeaderMalformed',
+  )
+  await refused(
+    withAuthorization(authorization(signed, '0', `${KEY}/20130524/us-east-1/ec2/aws4_request`)),
+    'AuthorizationHeaderMalformed',
+  )
+  await refused(
+    withAuthorization(authorization(signed, '0', `${KEY}/20130524/us-east-1/s3/aws5_request`)),
+    'AuthorizationHeaderMalformed',
+  )
+  await refused(
+    withAuthorization(authorization(signed, '0', '/20130524/us-east-1/s3/aws4_request')),
+    'AuthorizationHeaderMalformed',
+  )
+  await refused(
+    withAuthorization(authorization(signed, '0', 'OTHER/20130524/us-east-1/s3/aws4_request')),
+    'InvalidAccessKeyId',
+  )
   await refused(withAuthorization(authorization(signed, 'zz')), 'SignatureDoesNotMatch')
   await refused(withAuthorization(`AWS ${KEY}:c2ln`), 'InvalidRequest')
   await refused(withAuthorization('Bearer x'), 'InvalidArgument')
   await refused({ url: `/b/x?AWSAccessKeyId=${KEY}&Signature=x&Expires=1`, headers: { host } }, 'AccessDenied')
   await refused({ ...getObject, disabled: true }, 'InvalidAccessKeyId')
   await refused({ ...getObject, headers: { ...headers, 'x-amz-security-token': 't' } }, 'InvalidToken')
-  await refused({ ...getObject, headers: { ...headers, 'x-amz-meta-a': 'not signed' } }, 'AccessDenied', { HeadersNotSigned: 'x-amz-meta-a' })
+  await refused({ ...getObject, headers: { ...headers, 'x-amz-meta-a': 'not signed' } }, 'AccessDenied', {
+    HeadersNotSigned: 'x-amz-meta-a',
+  })
 })
 
 test('without a signature nobody asks', async () => {

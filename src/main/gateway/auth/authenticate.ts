@@ -2,8 +2,8 @@
  * Who sends a request. SigV4 in the Authorization header or in the query (presigned), or nobody.
  * https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-authenticating-requests.html
  *
- * The region of a signature must be the node's or the bucket's. If the deployment's region is `local`, the default that nobody chose,
- * `us-east-1` is accepted as well, because clients sign for it when they were not told a region.
+ * The region of a signature must be the node's or the bucket's. If the deployment's region is `local`, the default that
+ * nobody chose, `us-east-1` is accepted as well, because clients sign for it when they were not told a region.
  */
 import { parseAmzDate, parseHttpDate, parseIsoDate } from '../../../shared/dates.ts'
 import { MAX_CLOCK_SKEW_MS, MAX_PRESIGN_SECONDS } from '../../../shared/limits.ts'
@@ -27,7 +27,10 @@ export interface Authentication {
   payload: Payload
   /** Where the signature was, in the words of s3:authType; null: anonymous. */
   authType: 'REST-HEADER' | 'REST-QUERY-STRING' | 'POST' | null
-  /** When the client signed it, by the client's clock in milliseconds; null: anonymous. Version 2 does not tell, and counts as very old. */
+  /**
+   * When the client signed it, by the client's clock in milliseconds; null: anonymous. Version 2 does not tell, and
+   * counts as very old.
+   */
   signedMs: number | null
   /** By a URL or form of Signature Version 2. */
   version2?: true
@@ -44,7 +47,10 @@ export interface AuthenticateContext {
   nowMs: number
   /** Region of the bucket that is addressed; null where there is none. Asked only of signatures for another region. */
   bucketRegion(): Promise<string | null>
-  /** Of requests to IAM and STS: they are signed for that service, and the hash of the body need not be in a header. @default S3 */
+  /**
+   * Of requests to IAM and STS: they are signed for that service, and the hash of the body need not be in a header.
+   * @default S3
+   */
   service?: { name: 'iam' | 'sts'; bodySha256: string }
   /** The bucket that the Host header names, if any. */
   hostedBucket?: string
@@ -73,28 +79,36 @@ interface Claim extends SignatureClaim {
 export const ALGORITHM = 'AWS4-HMAC-SHA256'
 
 /** Whether the query has a signature, as in a presigned URL. */
-export const isPresigned = (query: Query): boolean => query.has('X-Amz-Algorithm') || query.has('X-Amz-Signature') || query.has('X-Amz-Credential')
+export const isPresigned = (query: Query): boolean =>
+  query.has('X-Amz-Algorithm') || query.has('X-Amz-Signature') || query.has('X-Amz-Credential')
 
-export async function authenticate(head: AuthenticatedHead, query: Query, context: AuthenticateContext): Promise<Authentication> {
+export async function authenticate(
+  head: AuthenticatedHead,
+  query: Query,
+  context: AuthenticateContext,
+): Promise<Authentication> {
   if (context.caller !== undefined) return known(head, context.caller, context)
   const authorization = head.headers.get('authorization')
   const inQuery = isPresigned(query)
   if (authorization !== undefined && (inQuery || query.has('Signature'))) {
     throw invalidArgument(
       'Only one auth mechanism allowed; only the X-Amz-Algorithm query parameter, Signature query string parameter or the Authorization header should be specified',
-      'Authorization', '',
+      'Authorization',
+      '',
     )
   }
   if (authorization === undefined && !inQuery) {
     if (isSignedV2(query)) return verifyV2(head, query, context)
     return { ...ANONYMOUS, payload: anonymousPayload(head) }
   }
-  const claim = authorization === undefined ? claimOfQuery(head, query, context) : claimOfHeader(head, authorization, context)
+  const claim =
+    authorization === undefined ? claimOfQuery(head, query, context) : claimOfHeader(head, authorization, context)
   return await verify(head, query, claim, context)
 }
 
 function known(head: AuthenticatedHead, app: App | null, { nowMs, service }: AuthenticateContext): Authentication {
-  const payload: Payload = service === undefined ? anonymousPayload(head) : { kind: 'signed', sha256: service.bodySha256 }
+  const payload: Payload =
+    service === undefined ? anonymousPayload(head) : { kind: 'signed', sha256: service.bodySha256 }
   return app === null ? { ...ANONYMOUS, payload } : { app, payload, authType: 'REST-HEADER', signedMs: nowMs }
 }
 
@@ -102,7 +116,12 @@ function known(head: AuthenticatedHead, app: App | null, { nowMs, service }: Aut
 function anonymousPayload(head: AuthenticatedHead): Payload {
   const contentSha256 = head.headers.get('x-amz-content-sha256')
   if (contentSha256 === undefined || contentSha256.startsWith('STREAMING-AWS4')) return { kind: 'unsigned' }
-  return parsePayload(contentSha256, head.headers, { signature: '', signingKey: new Uint8Array(), amzDate: '', scope: '' })
+  return parsePayload(contentSha256, head.headers, {
+    signature: '',
+    signingKey: new Uint8Array(),
+    amzDate: '',
+    scope: '',
+  })
 }
 
 async function verifyV2(head: AuthenticatedHead, query: Query, context: AuthenticateContext): Promise<Authentication> {
@@ -113,33 +132,66 @@ async function verifyV2(head: AuthenticatedHead, query: Query, context: Authenti
   if (app.secrets.some((secret) => matchesV2(secret, signed))) {
     return { app, payload: anonymousPayload(head), authType: 'REST-QUERY-STRING', signedMs: 0, version2: true }
   }
-  throw new S3Error('SignatureDoesNotMatch', 403, 'The request signature we calculated does not match the signature you provided. Check your key and signing method.', {
-    elements: [['AWSAccessKeyId', signed.accessKeyId], ['StringToSign', signed.text], ['SignatureProvided', signed.signature]],
-  })
+  throw new S3Error(
+    'SignatureDoesNotMatch',
+    403,
+    'The request signature we calculated does not match the signature you provided. Check your key and signing method.',
+    {
+      elements: [
+        ['AWSAccessKeyId', signed.accessKeyId],
+        ['StringToSign', signed.text],
+        ['SignatureProvided', signed.signature],
+      ],
+    },
+  )
 }
 
-async function verify(head: AuthenticatedHead, query: Query, claim: Claim, context: AuthenticateContext): Promise<Authentication> {
+async function verify(
+  head: AuthenticatedHead,
+  query: Query,
+  claim: Claim,
+  context: AuthenticateContext,
+): Promise<Authentication> {
   const { headers } = head
   // The token must stand where the signature covers the token.
   if (claim.presigned ? headers.has('x-amz-security-token') : query.has('X-Amz-Security-Token')) throw invalidToken()
   const app = await claimedApp(claim, context)
   const scope = scopeOf(claim.credential)
   const request = {
-    method: head.method, rawPath: head.rawPath, query, headers, signedHeaders: claim.signedHeaders, payloadHash: claim.contentSha256,
+    method: head.method,
+    rawPath: head.rawPath,
+    query,
+    headers,
+    signedHeaders: claim.signedHeaders,
+    payloadHash: claim.contentSha256,
   }
   const canonical = canonicalRequest(request)
   const textHead = signedHead(claim.amzDate, scope)
-  const signer = signingKeyOf(app, claim, context, (key) => loadNative().matchesRequest(key, textHead, canonical, claim.signature))
+  const signer = signingKeyOf(app, claim, context, (key) =>
+    loadNative().matchesRequest(key, textHead, canonical, claim.signature),
+  )
   if (signer === null) throw signatureMismatch(claim.credential.accessKeyId, claim.signature, textHead, request)
   const { secret, signingKey } = signer
   checkSignedHeaders(head, claim)
-  const payload = parsePayload(claim.contentSha256, headers, { signature: claim.signature, signingKey, amzDate: claim.amzDate, scope })
+  const payload = parsePayload(claim.contentSha256, headers, {
+    signature: claim.signature,
+    signingKey,
+    amzDate: claim.amzDate,
+    scope,
+  })
   return {
-    app, payload, authType: claim.presigned ? 'REST-QUERY-STRING' : 'REST-HEADER', signedMs: claim.dateMs, secret,
+    app,
+    payload,
+    authType: claim.presigned ? 'REST-QUERY-STRING' : 'REST-HEADER',
+    signedMs: claim.dateMs,
+    secret,
   }
 }
 
-/** The app that a signature says it is from. @throws S3Error for a wrong region, date or service, and when there is no such app */
+/**
+ * The app that a signature says it is from.
+ * @throws S3Error for a wrong region, date or service, and when there is no such app
+ */
 export async function claimedApp(claim: SignatureClaim, context: AuthenticateContext): Promise<App> {
   checkScope(claim, context.service?.name ?? 's3')
   if (claim.credential.region !== context.region) await checkRegion(claim, context)
@@ -147,7 +199,11 @@ export async function claimedApp(claim: SignatureClaim, context: AuthenticateCon
 }
 
 /** @param token of temporary credentials. @throws S3Error InvalidAccessKeyId, InvalidToken, ExpiredToken */
-export async function appOf(accessKeyId: string, token: string | undefined, { directory, nowMs }: AuthenticateContext): Promise<App> {
+export async function appOf(
+  accessKeyId: string,
+  token: string | undefined,
+  { directory, nowMs }: AuthenticateContext,
+): Promise<App> {
   if (token !== undefined) {
     const session = await directory.session(accessKeyId, token)
     if (session === null) throw invalidToken()
@@ -157,11 +213,18 @@ export async function appOf(accessKeyId: string, token: string | undefined, { di
   const app = await directory.app(accessKeyId)
   // A role has no secrets, and its id is no access key.
   if (app !== null && !app.disabled && app.secrets.length > 0) return app
-  throw new S3Error('InvalidAccessKeyId', 403, 'The AWS Access Key Id you provided does not exist in our records.', { elements: [['AWSAccessKeyId', accessKeyId]] })
+  throw new S3Error('InvalidAccessKeyId', 403, 'The AWS Access Key Id you provided does not exist in our records.', {
+    elements: [['AWSAccessKeyId', accessKeyId]],
+  })
 }
 
 /** The secret of the app whose key `matches` the signature, and that key; null when there is no such secret. */
-export function signingKeyOf(app: App, { credential }: SignatureClaim, { keys }: AuthenticateContext, matches: (key: Buffer) => boolean): { secret: string; signingKey: Buffer } | null {
+export function signingKeyOf(
+  app: App,
+  { credential }: SignatureClaim,
+  { keys }: AuthenticateContext,
+  matches: (key: Buffer) => boolean,
+): { secret: string; signingKey: Buffer } | null {
   for (const secret of app.secrets) {
     const key = keys.key(secret, credential.date, credential.region, credential.service)
     if (matches(key)) return { secret, signingKey: key }
@@ -169,14 +232,17 @@ export function signingKeyOf(app: App, { credential }: SignatureClaim, { keys }:
   return null
 }
 
-export const invalidToken = (): S3Error => new S3Error('InvalidToken', 400, 'The provided token is malformed or otherwise not valid.')
+export const invalidToken = (): S3Error =>
+  new S3Error('InvalidToken', 400, 'The provided token is malformed or otherwise not valid.')
 
 function claimOfHeader(head: AuthenticatedHead, authorization: string, context: AuthenticateContext): Claim {
   if (!authorization.startsWith(`${ALGORITHM} `)) {
     if (authorization.startsWith('AWS ')) throw signatureV2()
     // A browser or a proxy may have added the header. Only its scheme is no secret, and it may have none.
     throw invalidArgument(
-      'Unsupported Authorization Type', 'Authorization', /^[\w-]+(?= )/.exec(authorization)?.[0] ?? '',
+      'Unsupported Authorization Type',
+      'Authorization',
+      /^[\w-]+(?= )/.exec(authorization)?.[0] ?? '',
     )
   }
   const header = readAuthorization(authorization.slice(ALGORITHM.length + 1))
@@ -185,17 +251,32 @@ function claimOfHeader(head: AuthenticatedHead, authorization: string, context: 
   const { amzDate, dateMs } = dateOf(head)
   const skew = Math.abs(context.nowMs - dateMs)
   if (skew > MAX_CLOCK_SKEW_MS) {
-    throw new S3Error('RequestTimeTooSkewed', 403, 'The difference between the request time and the current time is too large.', {
-      elements: [
-        ['RequestTime', amzDate],
-        ['ServerTime', new Date(context.nowMs).toISOString()],
-        ['MaxAllowedSkewMilliseconds', String(MAX_CLOCK_SKEW_MS)],
-      ],
-    })
+    throw new S3Error(
+      'RequestTimeTooSkewed',
+      403,
+      'The difference between the request time and the current time is too large.',
+      {
+        elements: [
+          ['RequestTime', amzDate],
+          ['ServerTime', new Date(context.nowMs).toISOString()],
+          ['MaxAllowedSkewMilliseconds', String(MAX_CLOCK_SKEW_MS)],
+        ],
+      },
+    )
   }
   const contentSha256 = head.headers.get('x-amz-content-sha256') ?? context.service?.bodySha256
-  if (contentSha256 === undefined) throw invalidRequest('Missing required header for this request: x-amz-content-sha256')
-  return { credential, signedHeaders, signature, amzDate, dateMs, contentSha256, presigned: false, token: head.headers.get('x-amz-security-token') }
+  if (contentSha256 === undefined)
+    throw invalidRequest('Missing required header for this request: x-amz-content-sha256')
+  return {
+    credential,
+    signedHeaders,
+    signature,
+    amzDate,
+    dateMs,
+    contentSha256,
+    presigned: false,
+    token: head.headers.get('x-amz-security-token'),
+  }
 }
 
 interface SignedDate {
@@ -221,27 +302,53 @@ let lastDate: SignedDate & { text: string | undefined } = { text: undefined, amz
 const dateHeaderMs = (text: string): number | null => parseHttpDate(text) ?? parseIsoDate(text)
 
 function claimOfQuery(head: AuthenticatedHead, query: Query, context: AuthenticateContext): Claim {
-  const names = ['X-Amz-Algorithm', 'X-Amz-Credential', 'X-Amz-Signature', 'X-Amz-Date', 'X-Amz-SignedHeaders', 'X-Amz-Expires'] as const
+  const names = [
+    'X-Amz-Algorithm',
+    'X-Amz-Credential',
+    'X-Amz-Signature',
+    'X-Amz-Date',
+    'X-Amz-SignedHeaders',
+    'X-Amz-Expires',
+  ] as const
   const [algorithm, credentialText, signature, amzDate, signedHeaders, expires] = names.map((name) => query.get(name))
   if (
-    algorithm === undefined || credentialText === undefined || signature === undefined || amzDate === undefined ||
-    signedHeaders === undefined || expires === undefined
+    algorithm === undefined ||
+    credentialText === undefined ||
+    signature === undefined ||
+    amzDate === undefined ||
+    signedHeaders === undefined ||
+    expires === undefined
   ) {
-    throw queryParameters('Query-string authentication version 4 requires the X-Amz-Algorithm, X-Amz-Credential, X-Amz-Signature, X-Amz-Date, X-Amz-SignedHeaders, and X-Amz-Expires parameters.')
+    throw queryParameters(
+      'Query-string authentication version 4 requires the X-Amz-Algorithm, X-Amz-Credential, X-Amz-Signature, X-Amz-Date, X-Amz-SignedHeaders, and X-Amz-Expires parameters.',
+    )
   }
   if (algorithm !== ALGORITHM) throw queryParameters(`X-Amz-Algorithm only supports "${ALGORITHM}"`)
   const credential = parseCredential(credentialText)
   if (credential === null) {
-    throw queryParameters('Error parsing the X-Amz-Credential parameter; the Credential is mal-formed; expecting "<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request".')
+    throw queryParameters(
+      'Error parsing the X-Amz-Credential parameter; the Credential is mal-formed; expecting "<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request".',
+    )
   }
   const dateMs = parseAmzDate(amzDate)
-  if (dateMs === null) throw queryParameters('X-Amz-Date must be in the ISO8601 Long Format "yyyyMMdd\'T\'HHmmss\'Z\'"')
+  if (dateMs === null) throw queryParameters("X-Amz-Date must be in the ISO8601 Long Format \"yyyyMMdd'T'HHmmss'Z'\"")
   checkExpiry(expires, dateMs, context.nowMs)
   const signed = parseSignedHeaders(signedHeaders)
   if (signed === null) throw queryParameters('X-Amz-SignedHeaders may name each header only once')
-  const contentSha256 = query.get('X-Amz-Content-Sha256') ??
-    (signed.names.has('x-amz-content-sha256') ? head.headers.get('x-amz-content-sha256') : undefined) ?? UNSIGNED_PAYLOAD
-  return { credential, signedHeaders: signed, signature, amzDate, dateMs, contentSha256, presigned: true, token: query.get('X-Amz-Security-Token') }
+  const contentSha256 =
+    query.get('X-Amz-Content-Sha256') ??
+    (signed.names.has('x-amz-content-sha256') ? head.headers.get('x-amz-content-sha256') : undefined) ??
+    UNSIGNED_PAYLOAD
+  return {
+    credential,
+    signedHeaders: signed,
+    signature,
+    amzDate,
+    dateMs,
+    contentSha256,
+    presigned: true,
+    token: query.get('X-Amz-Security-Token'),
+  }
 }
 
 function checkExpiry(expires: string, dateMs: number, nowMs: number): void {
@@ -249,12 +356,18 @@ function checkExpiry(expires: string, dateMs: number, nowMs: number): void {
   const seconds = Number(expires)
   if (seconds < 0) throw queryParameters('X-Amz-Expires must be non-negative')
   if (seconds > MAX_PRESIGN_SECONDS) {
-    throw queryParameters(`X-Amz-Expires must be less than a week (in seconds); that is, the given X-Amz-Expires must be less than ${MAX_PRESIGN_SECONDS} seconds`)
+    throw queryParameters(
+      `X-Amz-Expires must be less than a week (in seconds); that is, the given X-Amz-Expires must be less than ${MAX_PRESIGN_SECONDS} seconds`,
+    )
   }
   const endMs = dateMs + seconds * 1000
   if (nowMs > endMs) {
     throw accessDenied('Request has expired', {
-      elements: [['X-Amz-Expires', expires], ['Expires', new Date(endMs).toISOString()], ['ServerTime', new Date(nowMs).toISOString()]],
+      elements: [
+        ['X-Amz-Expires', expires],
+        ['Expires', new Date(endMs).toISOString()],
+        ['ServerTime', new Date(nowMs).toISOString()],
+      ],
     })
   }
   if (dateMs > nowMs + MAX_CLOCK_SKEW_MS) throw accessDenied('Request is not yet valid')
@@ -262,13 +375,18 @@ function checkExpiry(expires: string, dateMs: number, nowMs: number): void {
 
 /** The error for a wrong credential depends on where the credential was. */
 const credentialMalformed = ({ presigned }: SignatureClaim, text: string, options?: S3ErrorOptions): S3Error =>
-  presigned ? queryParameters(`Error parsing the X-Amz-Credential parameter; ${text}`, options) : headerMalformed(text, options)
+  presigned
+    ? queryParameters(`Error parsing the X-Amz-Credential parameter; ${text}`, options)
+    : headerMalformed(text, options)
 
 /**
- * A signature for the region of the bucket is right in every region: the client is then redirected to the bucket. For any other region,
- * the error says which region to sign for.
+ * A signature for the region of the bucket is right in every region: the client is then redirected to the bucket. For
+ * any other region, the error says which region to sign for.
  */
-async function checkRegion(claim: SignatureClaim, { region, bucketRegion, service }: AuthenticateContext): Promise<void> {
+async function checkRegion(
+  claim: SignatureClaim,
+  { region, bucketRegion, service }: AuthenticateContext,
+): Promise<void> {
   const signed = claim.credential.region
   if (signed === regionForClients(region)) return
   // For IAM, clients always sign for us-east-1.
@@ -277,7 +395,8 @@ async function checkRegion(claim: SignatureClaim, { region, bucketRegion, servic
   if (signed === bucket) return
   const expected = regionForClients(bucket)
   throw credentialMalformed(claim, `the region '${signed}' is wrong; expecting '${expected}'`, {
-    elements: [['Region', expected]], headers: [['x-amz-bucket-region', expected]],
+    elements: [['Region', expected]],
+    headers: [['x-amz-bucket-region', expected]],
   })
 }
 
@@ -287,24 +406,36 @@ function checkScope(claim: SignatureClaim, service: string): void {
   if (!/^\d{8}$/.test(credential.date) || !amzDate.startsWith(credential.date)) {
     throw malformed(`the date in the credential '${credential.date}' is not that of the request.`)
   }
-  if (credential.service !== service) throw malformed(`incorrect service "${credential.service}". This endpoint belongs to "${service}".`)
-  if (credential.terminator !== 'aws4_request') throw malformed(`incorrect terminal "${credential.terminator}". This endpoint uses "aws4_request".`)
+  if (credential.service !== service)
+    throw malformed(`incorrect service "${credential.service}". This endpoint belongs to "${service}".`)
+  if (credential.terminator !== 'aws4_request')
+    throw malformed(`incorrect terminal "${credential.terminator}". This endpoint uses "aws4_request".`)
 }
 
-/** The signature must cover the host and every x-amz-* and x-anvil-* header. Otherwise a stolen signature could be used with other headers. */
+/**
+ * The signature must cover the host and every x-amz-* and x-anvil-* header. Otherwise a stolen signature could be used
+ * with other headers.
+ */
 function checkSignedHeaders({ headers }: AuthenticatedHead, { signedHeaders, presigned }: Claim): void {
   const missing: string[] = []
   for (const name of headers.names()) {
-    const mustBe = name === 'host' || name.startsWith('x-anvil-') || (name.startsWith('x-amz-') && !(presigned && name === 'x-amz-content-sha256'))
+    const mustBe =
+      name === 'host' ||
+      name.startsWith('x-anvil-') ||
+      (name.startsWith('x-amz-') && !(presigned && name === 'x-amz-content-sha256'))
     if (mustBe && !signedHeaders.names.has(name)) missing.push(name)
   }
   if (missing.length > 0) {
-    throw accessDenied('There were headers present in the request which were not signed', { elements: [['HeadersNotSigned', missing.join(', ')]] })
+    throw accessDenied('There were headers present in the request which were not signed', {
+      elements: [['HeadersNotSigned', missing.join(', ')]],
+    })
   }
 }
 
 const signatureV2 = (): S3Error =>
-  invalidRequest(`The authorization mechanism you have provided (Signature Version 2) is not supported. Please use ${ALGORITHM}.`)
+  invalidRequest(
+    `The authorization mechanism you have provided (Signature Version 2) is not supported. Please use ${ALGORITHM}.`,
+  )
 
 const headerMalformed = (text: string, options: S3ErrorOptions = {}): S3Error =>
   new S3Error('AuthorizationHeaderMalformed', 400, `The authorization header is malformed; ${text}`, options)

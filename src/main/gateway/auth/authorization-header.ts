@@ -1,6 +1,6 @@
 /**
- * Reads the Authorization header of SigV4. From one request of a client to the next, only the signature at its end differs. So what stands
- * before it is read once.
+ * Reads the Authorization header of SigV4. From one request of a client to the next, only the signature at its end
+ * differs. So what stands before it is read once.
  */
 import { type Credential, parseCredential } from './credential.ts'
 
@@ -27,7 +27,8 @@ const known = new Map<string, Omit<AuthorizationHeader, 'signature'>>()
 export function readAuthorization(text: string): AuthorizationHeader | string {
   const common = text.slice(0, -SIGNATURE_CHARS)
   const signature = text.slice(-SIGNATURE_CHARS)
-  if (common.length > MAX_KNOWN_CHARS || !common.endsWith('Signature=') || !SIGNATURE.test(signature)) return parse(text)
+  if (common.length > MAX_KNOWN_CHARS || !common.endsWith('Signature=') || !SIGNATURE.test(signature))
+    return parse(text)
   let rest = known.get(common)
   if (rest === undefined) {
     const parsed = parse(text)
@@ -41,20 +42,26 @@ export function readAuthorization(text: string): AuthorizationHeader | string {
 
 function parse(text: string): AuthorizationHeader | string {
   const components = text.split(',')
-  const fields = new Map(components.map((field): [string, string] => {
-    const equals = field.indexOf('=')
-    return equals === -1 ? [field.trim(), ''] : [field.slice(0, equals).trim(), field.slice(equals + 1).trim()]
-  }))
+  const fields = new Map(
+    components.map((field): [string, string] => {
+      const equals = field.indexOf('=')
+      return equals === -1 ? [field.trim(), ''] : [field.slice(0, equals).trim(), field.slice(equals + 1).trim()]
+    }),
+  )
   // Two Authorization headers are joined with a comma, so they are refused here as well.
   if (fields.size < components.length) return 'each component may be given only once.'
   const names = fields.get('SignedHeaders')
   const signature = fields.get('Signature')
   const credentialText = fields.get('Credential')
-  if (credentialText === undefined || names === undefined || signature === undefined) return 'the Credential, SignedHeaders and Signature components are required.'
+  if (credentialText === undefined || names === undefined || signature === undefined)
+    return 'the Credential, SignedHeaders and Signature components are required.'
   const credential = parseCredential(credentialText)
-  if (credential === null) return 'the Credential is mal-formed; expecting "<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request".'
+  if (credential === null)
+    return 'the Credential is mal-formed; expecting "<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request".'
   const signedHeaders = parseSignedHeaders(names)
-  return signedHeaders === null ? 'SignedHeaders may name each header only once.' : { credential, signedHeaders, signature }
+  return signedHeaders === null
+    ? 'SignedHeaders may name each header only once.'
+    : { credential, signedHeaders, signature }
 }
 
 /** null if a name is repeated. The canonical request holds a value for each name, so repeats would make it huge. */

@@ -1,6 +1,6 @@
 /**
- * The canonical request of SigV4 as S3 reads it: the path is encoded once and not normalised, queries are sorted by their
- * encoded form, header values are trimmed and folded.
+ * The canonical request of SigV4 as S3 reads it: the path is encoded once and not normalised, queries are sorted by
+ * their encoded form, header values are trimmed and folded.
  * https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html
  */
 import type { RequestHeaders } from '../http/headers.ts'
@@ -19,7 +19,14 @@ export interface CanonicalInput {
   payloadHash: string
 }
 
-export function canonicalRequest({ method, rawPath, query, headers, signedHeaders, payloadHash }: CanonicalInput): string {
+export function canonicalRequest({
+  method,
+  rawPath,
+  query,
+  headers,
+  signedHeaders,
+  payloadHash,
+}: CanonicalInput): string {
   let lines = ''
   for (const name of signedHeaders.names) lines += `${name}:${valueOf(headers, name)}\n`
   return `${method}\n${uriEncodePath(decodePath(rawPath))}\n${canonicalQuery(query)}\n${lines}\n${signedHeaders.text}\n${payloadHash}`

@@ -18,6 +18,7 @@ export function parseCredential(text: string): Credential | null {
   return accessKeyId === '' ? null : { accessKeyId, date, region, service, terminator }
 }
 
-export const scopeOf = ({ date, region, service, terminator }: Credential): string => `${date}/${region}/${service}/${terminator}`
+export const scopeOf = ({ date, region, service, terminator }: Credential): string =>
+  `${date}/${region}/${service}/${terminator}`
 
 export const formatAmzDate = (ms: number): string => new Date(ms).toISOString().replace(/[-:]|\.\d{3}/g, '')

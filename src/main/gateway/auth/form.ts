@@ -1,7 +1,19 @@
-/** Who sends an upload form: the signer of its policy, or nobody. https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-authentication-HTTPPOST.html */
+/**
+ * Who sends an upload form: the signer of its policy, or nobody.
+ * https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-authentication-HTTPPOST.html
+ */
 import { parseAmzDate } from '../../../shared/dates.ts'
 import { invalidArgument, invalidRequest, S3Error } from '../errors.ts'
-import { ALGORITHM, ANONYMOUS, type AuthenticateContext, type Authentication, appOf, claimedApp, invalidToken, signingKeyOf } from './authenticate.ts'
+import {
+  ALGORITHM,
+  ANONYMOUS,
+  type AuthenticateContext,
+  type Authentication,
+  appOf,
+  claimedApp,
+  invalidToken,
+  signingKeyOf,
+} from './authenticate.ts'
 import { parseCredential } from './credential.ts'
 import { matchesV2 } from './signature-v2.ts'
 import { signatureMatches } from './signing-key.ts'
@@ -10,41 +22,74 @@ import { signatureMatches } from './signing-key.ts'
 const SIGNATURE_FIELDS = ['policy', 'x-amz-algorithm', 'x-amz-credential', 'x-amz-date', 'x-amz-signature'] as const
 
 /** @param fields by their names in lower case. @throws S3Error */
-export async function authenticateForm(fields: ReadonlyMap<string, string>, context: AuthenticateContext): Promise<Authentication> {
+export async function authenticateForm(
+  fields: ReadonlyMap<string, string>,
+  context: AuthenticateContext,
+): Promise<Authentication> {
   if (fields.has('awsaccesskeyid')) return authenticateFormV2(fields, context)
   const token = fields.get('x-amz-security-token')
   if (!SIGNATURE_FIELDS.some((name) => fields.has(name))) {
     if (token !== undefined) throw invalidToken()
     return ANONYMOUS
   }
-  const [policy, algorithm, credentialText, amzDate, signature] = SIGNATURE_FIELDS.map((name) => requiredField(fields, name)) as [string, string, string, string, string]
+  const [policy, algorithm, credentialText, amzDate, signature] = SIGNATURE_FIELDS.map((name) =>
+    requiredField(fields, name),
+  ) as [string, string, string, string, string]
   if (algorithm !== ALGORITHM) throw invalidRequest(`The only supported x-amz-algorithm is ${ALGORITHM}.`)
   const credential = parseCredential(credentialText)
-  if (credential === null) throw invalidArgument('The credential is mal-formed; expecting "<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request".', 'x-amz-credential', credentialText)
+  if (credential === null)
+    throw invalidArgument(
+      'The credential is mal-formed; expecting "<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request".',
+      'x-amz-credential',
+      credentialText,
+    )
   const signedMs = parseAmzDate(amzDate)
-  if (signedMs === null) throw invalidArgument('x-amz-date must have the form yyyyMMdd\'T\'HHmmss\'Z\'', 'x-amz-date', amzDate)
+  if (signedMs === null)
+    throw invalidArgument("x-amz-date must have the form yyyyMMdd'T'HHmmss'Z'", 'x-amz-date', amzDate)
   const claim = { credential, signature, amzDate, presigned: false, token }
   const app = await claimedApp(claim, context)
-  if (signingKeyOf(app, claim, context, (key) => signatureMatches(key, policy, signature)) !== null) return { ...ANONYMOUS, app, authType: 'POST', signedMs }
+  if (signingKeyOf(app, claim, context, (key) => signatureMatches(key, policy, signature)) !== null)
+    return { ...ANONYMOUS, app, authType: 'POST', signedMs }
   throw signatureDoesNotMatch(credential.accessKeyId, signature)
 }
 
-/** boto3 still makes these forms by default. https://docs.aws.amazon.com/AmazonS3/latest/userguide/HTTPPOSTForms.html */
-async function authenticateFormV2(fields: ReadonlyMap<string, string>, context: AuthenticateContext): Promise<Authentication> {
-  const [accessKeyId, text, signature] = ['awsaccesskeyid', 'policy', 'signature'].map((name) => requiredField(fields, name)) as [string, string, string]
+/**
+ * boto3 still makes these forms by default. https://docs.aws.amazon.com/AmazonS3/latest/userguide/HTTPPOSTForms.html
+ */
+async function authenticateFormV2(
+  fields: ReadonlyMap<string, string>,
+  context: AuthenticateContext,
+): Promise<Authentication> {
+  const [accessKeyId, text, signature] = ['awsaccesskeyid', 'policy', 'signature'].map((name) =>
+    requiredField(fields, name),
+  ) as [string, string, string]
   const app = await appOf(accessKeyId, fields.get('x-amz-security-token'), context)
-  if (app.secrets.some((secret) => matchesV2(secret, { signature, text }))) return { ...ANONYMOUS, app, authType: 'POST', signedMs: 0, version2: true }
+  if (app.secrets.some((secret) => matchesV2(secret, { signature, text })))
+    return { ...ANONYMOUS, app, authType: 'POST', signedMs: 0, version2: true }
   throw signatureDoesNotMatch(accessKeyId, signature)
 }
 
 const signatureDoesNotMatch = (accessKeyId: string, signature: string): S3Error =>
-  new S3Error('SignatureDoesNotMatch', 403, 'The request signature we calculated does not match the signature you provided. Check your key and signing method.', {
-    elements: [['AWSAccessKeyId', accessKeyId], ['SignatureProvided', signature]],
-  })
+  new S3Error(
+    'SignatureDoesNotMatch',
+    403,
+    'The request signature we calculated does not match the signature you provided. Check your key and signing method.',
+    {
+      elements: [
+        ['AWSAccessKeyId', accessKeyId],
+        ['SignatureProvided', signature],
+      ],
+    },
+  )
 
 /** @throws S3Error InvalidArgument */
 export function requiredField(fields: ReadonlyMap<string, string>, name: string): string {
   const value = fields.get(name)
-  if (value === undefined) throw invalidArgument(`Bucket POST must contain a field named '${name}'. If it is specified, please check the order of the fields.`, name, '')
+  if (value === undefined)
+    throw invalidArgument(
+      `Bucket POST must contain a field named '${name}'. If it is specified, please check the order of the fields.`,
+      name,
+      '',
+    )
   return value
 }

@@ -13,7 +13,15 @@ import { type CanonicalInput, canonicalRequest } from './canonical.ts'
 
 const SHOWN_PREFIXES = ['x-amz-', 'amz-sdk-', 'content-', 'if-']
 const SHOWN_NAMES: ReadonlySet<string> = new Set([
-  'host', 'date', 'range', 'accept', 'accept-encoding', 'cache-control', 'expect', 'expires', 'transfer-encoding',
+  'host',
+  'date',
+  'range',
+  'accept',
+  'accept-encoding',
+  'cache-control',
+  'expect',
+  'expires',
+  'transfer-encoding',
   'user-agent',
 ])
 const HIDDEN = '…'
@@ -23,18 +31,25 @@ const isShown = (name: string): boolean =>
 
 /** @param textHead the string to sign, without the hash at its end */
 export function signatureMismatch(
-  accessKeyId: string, signature: string, textHead: string, request: CanonicalInput,
+  accessKeyId: string,
+  signature: string,
+  textHead: string,
+  request: CanonicalInput,
 ): S3Error {
   const names = [...request.signedHeaders.names]
-  const headers = RequestHeaders.of(names.flatMap((name) =>
-    (isShown(name) ? request.headers.all(name) : [HIDDEN]).map((value) => [name, value] as const)))
+  const headers = RequestHeaders.of(
+    names.flatMap((name) =>
+      (isShown(name) ? request.headers.all(name) : [HIDDEN]).map((value) => [name, value] as const),
+    ),
+  )
   const whole = canonicalRequest({ ...request, headers })
   // With the true hash, anybody could test guesses of a hidden value.
   const text = textHead + (names.every(isShown) ? hash('sha256', whole, 'hex') : HIDDEN)
   // Proxies and clients log answers, so this one must not have the client's encryption key (SSE-C).
   const canonical = whole.replace(/(customer-key[:=])[^\n&]*/gi, `$1${HIDDEN}`)
   return new S3Error(
-    'SignatureDoesNotMatch', 403,
+    'SignatureDoesNotMatch',
+    403,
     'The request signature we calculated does not match the signature you provided. Check your key and signing method.',
     {
       elements: [
@@ -50,4 +65,6 @@ export function signatureMismatch(
 }
 
 const bytes = (text: string): string =>
-  Buffer.from(text.slice(0, MAX_ERROR_TEXT_CHARS)).toString('hex').replace(/..(?=.)/g, '$& ')
+  Buffer.from(text.slice(0, MAX_ERROR_TEXT_CHARS))
+    .toString('hex')
+    .replace(/..(?=.)/g, '$& ')

@@ -38,7 +38,8 @@ export function parsePayload(contentSha256: string, headers: RequestHeaders, see
       if (!/^[0-9a-f]{64}$/i.test(contentSha256)) {
         throw invalidArgument(
           'x-amz-content-sha256 must be UNSIGNED-PAYLOAD, STREAMING-AWS4-HMAC-SHA256-PAYLOAD, STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER, STREAMING-UNSIGNED-PAYLOAD-TRAILER or a valid sha256 value.',
-          'x-amz-content-sha256', contentSha256,
+          'x-amz-content-sha256',
+          contentSha256,
         )
       }
       return { kind: 'signed', sha256: contentSha256.toLowerCase() }
@@ -61,4 +62,7 @@ function chunked(headers: RequestHeaders, seed: Seed | null, trailer: boolean): 
 }
 
 const trailerNames = (headers: RequestHeaders): string[] =>
-  (headers.get('x-amz-trailer') ?? '').split(',').map((name) => name.trim().toLowerCase()).filter((name) => name !== '')
+  (headers.get('x-amz-trailer') ?? '')
+    .split(',')
+    .map((name) => name.trim().toLowerCase())
+    .filter((name) => name !== '')

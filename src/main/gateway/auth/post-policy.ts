@@ -16,7 +16,8 @@ type Condition =
   | ({ operator: 'content-length-range' } & SizeRange)
 
 /** Fields that no condition needs to name. */
-const isExempt = (field: string): boolean => ['policy', 'x-amz-signature', 'awsaccesskeyid', 'signature'].includes(field) || field.startsWith('x-ignore-')
+const isExempt = (field: string): boolean =>
+  ['policy', 'x-amz-signature', 'awsaccesskeyid', 'signature'].includes(field) || field.startsWith('x-ignore-')
 
 /**
  * Holds all fields of a form to its policy, and returns what the policy says of the file's size.
@@ -39,7 +40,9 @@ export function checkPolicy(text: string, fields: ReadonlyMap<string, string>, n
     named.add(field)
     if (!holds(condition, fields.get(field) ?? '')) {
       // The client's encryption key (SSE-C) must not be in an answer.
-      throw accessDenied(`Invalid according to Policy: Policy Condition failed: ["${operator}", "$${field}", "${field.endsWith('customer-key') ? '…' : value}"]`)
+      throw accessDenied(
+        `Invalid according to Policy: Policy Condition failed: ["${operator}", "$${field}", "${field.endsWith('customer-key') ? '…' : value}"]`,
+      )
     }
   }
   const extra = [...fields.keys()].filter((field) => !named.has(field) && !isExempt(field))
@@ -50,14 +53,20 @@ export function checkPolicy(text: string, fields: ReadonlyMap<string, string>, n
 function holds({ operator, field, value }: Exclude<Condition, SizeRange>, given: string): boolean {
   if (operator === 'eq') return given === value
   // Each type of a list must be allowed.
-  return field === 'content-type' ? given.split(',').every((type) => type.trimStart().startsWith(value)) : given.startsWith(value)
+  return field === 'content-type'
+    ? given.split(',').every((type) => type.trimStart().startsWith(value))
+    : given.startsWith(value)
 }
 
 function parsePolicy(text: string): { expirationMs: number; conditions: Condition[] } {
   let document: unknown
   try {
     // S3 allows \$ in the texts of a policy, which JSON does not.
-    document = JSON.parse(Buffer.from(text, 'base64').toString('utf8').replace(/\\(.)/gs, (escape, char) => (char === '$' ? '$' : escape)))
+    document = JSON.parse(
+      Buffer.from(text, 'base64')
+        .toString('utf8')
+        .replace(/\\(.)/gs, (escape, char) => (char === '$' ? '$' : escape)),
+    )
   } catch {
     throw invalidPolicy('Invalid JSON.')
   }
@@ -74,30 +83,36 @@ function parsePolicy(text: string): { expirationMs: number; conditions: Conditio
 function parseCondition(condition: unknown): Condition {
   if (isObject(condition)) {
     const [entry, ...others] = Object.entries(condition)
-    if (entry === undefined || others.length > 0) throw invalidPolicy('Invalid Simple-Condition: Simple-Conditions must have exactly one property specified.')
+    if (entry === undefined || others.length > 0)
+      throw invalidPolicy('Invalid Simple-Condition: Simple-Conditions must have exactly one property specified.')
     const [field, value] = entry
     if (typeof value !== 'string') throw invalidPolicy('Invalid Simple-Condition: value must be a string.')
     return { operator: 'eq', field: field.toLowerCase(), value }
   }
-  if (!Array.isArray(condition) || condition.length !== 3 || typeof condition[0] !== 'string') throw invalidPolicy('Invalid Condition: must have an operator and two arguments.')
+  if (!Array.isArray(condition) || condition.length !== 3 || typeof condition[0] !== 'string')
+    throw invalidPolicy('Invalid Condition: must have an operator and two arguments.')
   const [operator, first, second] = [condition[0].toLowerCase(), condition[1], condition[2]]
   if (operator === 'content-length-range') {
     const [min, max] = [sizeOf(first), sizeOf(second)]
     if (min > max) throw invalidPolicy('Invalid content-length-range: the minimum is larger than the maximum.')
     return { operator, min, max }
   }
-  if (operator !== 'eq' && operator !== 'starts-with') throw invalidPolicy(`Invalid Condition: unknown operation '${operator}'.`)
-  if (typeof first !== 'string' || !first.startsWith('$') || typeof second !== 'string') throw invalidPolicy(`Invalid ${operator}: expected "$field" and a string.`)
+  if (operator !== 'eq' && operator !== 'starts-with')
+    throw invalidPolicy(`Invalid Condition: unknown operation '${operator}'.`)
+  if (typeof first !== 'string' || !first.startsWith('$') || typeof second !== 'string')
+    throw invalidPolicy(`Invalid ${operator}: expected "$field" and a string.`)
   return { operator, field: first.slice(1).toLowerCase(), value: second }
 }
 
 /** Some libraries write numbers as texts. */
 function sizeOf(value: unknown): number {
   const size = typeof value === 'string' && /^\d+$/.test(value) ? Number(value) : value
-  if (typeof size !== 'number' || !Number.isSafeInteger(size) || size < 0) throw invalidPolicy('Invalid content-length-range: expected two sizes in bytes.')
+  if (typeof size !== 'number' || !Number.isSafeInteger(size) || size < 0)
+    throw invalidPolicy('Invalid content-length-range: expected two sizes in bytes.')
   return size
 }
 
-const isObject = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null && !Array.isArray(value)
+const isObject = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
 
 const invalidPolicy = (text: string): S3Error => new S3Error('InvalidPolicyDocument', 400, `Invalid Policy: ${text}`)

@@ -9,9 +9,20 @@ const SECRET = 'wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY'
 const EXPIRES = 1175139620
 const NOW = EXPIRES * 1000 - 60_000
 
-function matches(resource: string, query: string, text: string | null, { method = 'GET', headers = {}, nowMs = NOW } = {}): boolean {
-  const signature = text === null ? '' : `&Signature=${encodeURIComponent(createHmac('sha1', SECRET).update(text).digest('base64'))}`
-  const parsed = parseSignatureV2({ method, headers: RequestHeaders.of(Object.entries(headers)) }, new Query(`AWSAccessKeyId=AKID&Expires=${EXPIRES}${query}${signature}`), resource, nowMs)
+function matches(
+  resource: string,
+  query: string,
+  text: string | null,
+  { method = 'GET', headers = {}, nowMs = NOW } = {},
+): boolean {
+  const signature =
+    text === null ? '' : `&Signature=${encodeURIComponent(createHmac('sha1', SECRET).update(text).digest('base64'))}`
+  const parsed = parseSignatureV2(
+    { method, headers: RequestHeaders.of(Object.entries(headers)) },
+    new Query(`AWSAccessKeyId=AKID&Expires=${EXPIRES}${query}${signature}`),
+    resource,
+    nowMs,
+  )
   return matchesV2(SECRET, parsed)
 }
 
@@ -22,8 +33,18 @@ test('the example of the AWS documentation', () => {
 
 test('headers in the request and in the URL, and parameters that change the answer, are signed', () => {
   const put = `PUT\n\ntext/x\n${EXPIRES}\nx-amz-acl:private\nx-amz-meta-a:1\n/b/k`
-  assert.ok(matches('/b/k', '&x-amz-meta-a=1&content-type=text%2Fx', put, { method: 'PUT', headers: { 'content-type': 'text/x', 'x-amz-acl': 'private' } }))
-  assert.ok(!matches('/b/k', '&x-amz-meta-a=1', put, { method: 'PUT', headers: { 'content-type': 'text/html', 'x-amz-acl': 'private' } }))
+  assert.ok(
+    matches('/b/k', '&x-amz-meta-a=1&content-type=text%2Fx', put, {
+      method: 'PUT',
+      headers: { 'content-type': 'text/x', 'x-amz-acl': 'private' },
+    }),
+  )
+  assert.ok(
+    !matches('/b/k', '&x-amz-meta-a=1', put, {
+      method: 'PUT',
+      headers: { 'content-type': 'text/html', 'x-amz-acl': 'private' },
+    }),
+  )
   const get = `GET\n\n\n${EXPIRES}\n/b/k?response-content-type=a b&versionId=null`
   assert.ok(matches('/b/k', '&versionId=null&response-content-type=a%20b', get))
   assert.ok(!matches('/b/k', '&versionId=null&response-content-type=text/html', get))
@@ -31,7 +52,11 @@ test('headers in the request and in the URL, and parameters that change the answ
 
 test('what the signature would not cover is refused', () => {
   const refused = (resource: string, query: string, more = {}) => {
-    assert.throws(() => matches(resource, query, 'any', more), (error: { code: string }) => ['AccessDenied', 'InvalidRequest'].includes(error.code), query)
+    assert.throws(
+      () => matches(resource, query, 'any', more),
+      (error: { code: string }) => ['AccessDenied', 'InvalidRequest'].includes(error.code),
+      query,
+    )
   }
   refused('/b/k', '&attributes')
   refused('/b/k', '&legal-hold')

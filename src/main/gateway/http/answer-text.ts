@@ -1,4 +1,6 @@
-/** Answers as the text of HTTP/1.1. uWS gets this text as the value of the header `Server`, and adds the last line end. */
+/**
+ * Answers as the text of HTTP/1.1. uWS gets this text as the value of the header `Server`, and adds the last line end.
+ */
 import type { Answer } from './answer.ts'
 
 /** Each line begins with a line end. */
@@ -8,7 +10,9 @@ export function headerLines(headers: Answer['headers']): string {
   return lines
 }
 
-/** Headers and document of the last answer of a connection. The line end that uWS adds counts as part of the document. */
+/**
+ * Headers and document of the last answer of a connection. The line end that uWS adds counts as part of the document.
+ */
 export function wholeAnswer({ status, headers, body }: Answer, method: string): { text: string; bodyBytes: number } {
   const all: Answer['headers'] = [...headers, ['Date', new Date().toUTCString()], ['Connection', 'close']]
   const length = body.kind === 'text' ? Buffer.byteLength(body.text) + 2 : body.kind === 'head' ? body.length : 0

@@ -17,8 +17,8 @@ export class CertificateFiles {
   }
 
   /**
-   * True once for each new pair. Two files never change at the same moment, so a certificate that does not fit its key is one error, and
-   * is tried again when one of the files changes. @throws Error when the new pair cannot be used
+   * True once for each new pair. Two files never change at the same moment, so a certificate that does not fit its key
+   * is one error, and is tried again when one of the files changes. @throws Error when the new pair cannot be used
    */
   async changed(): Promise<boolean> {
     const [cert, key] = await this.#contents()
@@ -40,4 +40,5 @@ export class CertificateFiles {
   }
 }
 
-const digestOf = (cert: Buffer, key: Buffer): string => createHash('sha256').update(cert).update('\0').update(key).digest('hex')
+const digestOf = (cert: Buffer, key: Buffer): string =>
+  createHash('sha256').update(cert).update('\0').update(key).digest('hex')

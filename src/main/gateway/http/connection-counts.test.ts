@@ -9,8 +9,10 @@ import { Proxies } from './proxies.ts'
 
 test('all IPv6 addresses of a /64 are one client; an IPv4 address is the same client on IPv4 and IPv6 sockets', () => {
   assert.equal(clientNetwork('192.0.2.7'), '192.0.2.7')
-  for (const address of ['0000:0000:0000:0000:0000:ffff:c000:0207', '::ffff:192.0.2.7', '::ffff:c000:207']) assert.equal(clientNetwork(address), '192.0.2.7')
-  for (const address of ['2001:0db8:0000:0001:0000:0000:0000:0001', '2001:db8:0:1::2', '2001:db8:0:1:ffff::']) assert.equal(clientNetwork(address), '2001:db8:0:1')
+  for (const address of ['0000:0000:0000:0000:0000:ffff:c000:0207', '::ffff:192.0.2.7', '::ffff:c000:207'])
+    assert.equal(clientNetwork(address), '192.0.2.7')
+  for (const address of ['2001:0db8:0000:0001:0000:0000:0000:0001', '2001:db8:0:1::2', '2001:db8:0:1:ffff::'])
+    assert.equal(clientNetwork(address), '2001:db8:0:1')
   assert.equal(clientNetwork('::1'), '0:0:0:0')
 })
 
@@ -18,13 +20,19 @@ test('the connections of each client are counted from the tables of the kernel',
   const server = net.createServer().listen({ host: '::', port: 0 })
   await once(server, 'listening')
   const { port } = server.address() as AddressInfo
-  const clients = ['127.0.0.2', '127.0.0.2', '127.0.0.3'].map((localAddress): Socket => net.connect({ host: '127.0.0.1', port, localAddress }))
+  const clients = ['127.0.0.2', '127.0.0.2', '127.0.0.3'].map((localAddress): Socket =>
+    net.connect({ host: '127.0.0.1', port, localAddress }),
+  )
   await Promise.all(clients.map((client) => once(client, 'connect')))
   const counts = new Map<string, number>()
-  for (const table of ['tcp', 'tcp6']) countConnections(await readFile(`/proc/self/net/${table}`, 'latin1'), port, counts)
+  for (const table of ['tcp', 'tcp6'])
+    countConnections(await readFile(`/proc/self/net/${table}`, 'latin1'), port, counts)
   for (const client of clients) client.destroy()
   server.close()
-  assert.deepEqual([...counts].sort(), [['127.0.0.2', 2], ['127.0.0.3', 1]])
+  assert.deepEqual([...counts].sort(), [
+    ['127.0.0.2', 2],
+    ['127.0.0.3', 1],
+  ])
 })
 
 test('behind a trusted proxy the client is the last forwarded address that is no proxy; nobody else can choose an address', () => {
@@ -32,5 +40,6 @@ test('behind a trusted proxy the client is the last forwarded address that is no
   assert.equal(proxies.client('10.0.0.1', '198.51.100.1, 203.0.113.5, 10.0.0.2'), '203.0.113.5')
   assert.equal(proxies.client('0000:0000:0000:0000:0000:ffff:0a00:0001', '203.0.113.5'), '203.0.113.5')
   assert.equal(proxies.client('192.0.2.7', '203.0.113.5'), '192.0.2.7')
-  for (const header of [undefined, '', 'unknown', '203.0.113.5, nonsense']) assert.equal(proxies.client('10.0.0.1', header), '10.0.0.1')
+  for (const header of [undefined, '', 'unknown', '203.0.113.5, nonsense'])
+    assert.equal(proxies.client('10.0.0.1', header), '10.0.0.1')
 })

@@ -1,10 +1,11 @@
 /**
- * Limits the connections of S3 clients, so that the process does not run out of open files and no client takes all places.
- * Below three quarters of the limit everybody may connect. Above that, a client with more connections than its fair share gets
- * no further ones. A surplus connection is closed without an answer, because it has not sent a request yet.
+ * Limits the connections of S3 clients, so that the process does not run out of open files and no client takes all
+ * places. Below three quarters of the limit everybody may connect. Above that, a client with more connections than its
+ * fair share gets no further ones. A surplus connection is closed without an answer, because it has not sent a request
+ * yet.
  *
- * uWebSockets.js does not say whose connection has closed. So this file asks the kernel how many connections each client has,
- * and only while connections are scarce. The kernel's numbers cover all gateway threads.
+ * uWebSockets.js does not say whose connection has closed. So this file asks the kernel how many connections each
+ * client has, and only while connections are scarce. The kernel's numbers cover all gateway threads.
  */
 import { readFile } from 'node:fs/promises'
 import { clientNetwork } from '../../../shared/client-network.ts'

@@ -1,6 +1,7 @@
 /**
- * One request and its answer on a uWebSockets.js connection. The request object of uWS is only valid in the callback, so the head is
- * copied at once. The response object must not be used after an abort or the end of the answer, so only this class has it.
+ * One request and its answer on a uWebSockets.js connection. The request object of uWS is only valid in the callback,
+ * so the head is copied at once. The response object must not be used after an abort or the end of the answer, so only
+ * this class has it.
  */
 import { AnvilError } from '../../../shared/errors.ts'
 import { MAX_DISCARDED_BYTES } from '../../../shared/limits.ts'
@@ -19,8 +20,8 @@ const NOTHING = new Uint8Array(0)
 /** Time between two pieces of white space while the document of an answer is not known yet. */
 const LATE_INTERVAL_MS = 5_000
 /**
- * uWS closes an idle connection after 28 to 32 s. A request that is sent at that moment fails with ECONNRESET. This header asks clients
- * to stop using the connection well before.
+ * uWS closes an idle connection after 28 to 32 s. A request that is sent at that moment fails with ECONNRESET. This
+ * header asks clients to stop using the connection well before.
  */
 const KEEP_ALIVE = 'Keep-Alive: timeout=20'
 
@@ -73,7 +74,9 @@ export class Exchange {
   #bodyPaused = false
   /** All bodies are held back (see IntakeGate). */
   #held = false
-  /** Once an early answer is out, the connection ends with the request's body, or when so many bytes of it have come. */
+  /**
+   * Once an early answer is out, the connection ends with the request's body, or when so many bytes of it have come.
+   */
   #lingerBytes: number | null = null
   /** The client was too slow with its body, so nobody waits for the rest. */
   #timedOut = false
@@ -106,17 +109,20 @@ export class Exchange {
     }
     this.#pace = new Pace(options.now, options.minBytesPerSec)
     this.#pace.wait()
-    this.body = new RequestBody({
-      pause: () => {
-        this.#bodyPaused = true
-        this.#pace.rest()
-        if (!this.#over) res.pause()
+    this.body = new RequestBody(
+      {
+        pause: () => {
+          this.#bodyPaused = true
+          this.#pace.rest()
+          if (!this.#over) res.pause()
+        },
+        resume: () => {
+          this.#bodyPaused = false
+          if (!this.#held) this.#readOn()
+        },
       },
-      resume: () => {
-        this.#bodyPaused = false
-        if (!this.#held) this.#readOn()
-      },
-    }, options.kept)
+      options.kept,
+    )
     res.onAborted(() => {
       this.#abort()
     })
@@ -173,8 +179,9 @@ export class Exchange {
       discardAnswer(answer)
       return
     }
-    // uWS may still be parsing the read that brought this request. If we answered now, uWS would serve the rest of that read as
-    // another request, even after an answer that closes the connection. Before the answer, such a rest ends the connection.
+    // uWS may still be parsing the read that brought this request. If we answered now, uWS would serve the rest of that
+    // read as another request, even after an answer that closes the connection. Before the answer, such a rest ends the
+    // connection.
     if (this.#readTurn === readTurn()) {
       setImmediate(() => {
         this.#send(answer)
@@ -221,9 +228,9 @@ export class Exchange {
   }
 
   /**
-   * Answers before the request's body has ended, drops the rest of the body, and then closes the connection. If it were closed at
-   * once, the kernel would reset it at the next bytes, and the client might never see the answer. It cannot stay open either:
-   * the end of a body stops uWS's timeout, and only the end of an answer starts it.
+   * Answers before the request's body has ended, drops the rest of the body, and then closes the connection. If it were
+   * closed at once, the kernel would reset it at the next bytes, and the client might never see the answer. It cannot
+   * stay open either: the end of a body stops uWS's timeout, and only the end of an answer starts it.
    */
   #sendAndLinger(answer: Answer): void {
     const { text, bodyBytes } = wholeAnswer(answer, this.head.method)
@@ -231,7 +238,8 @@ export class Exchange {
     const [announced, most] = [this.#announcedBytes(), this.body.received + MAX_DISCARDED_BYTES]
     // A short body is read to its end. In chunks, it is somewhat longer than its client has announced.
     this.#lingerBytes = announced <= most ? announced + MAX_DISCARDED_BYTES : most
-    // For uWS, this is one header of an answer that has not ended. Its timeout still cuts off a client that stops sending.
+    // For uWS, this is one header of an answer that has not ended. Its timeout still cuts off a client that stops
+    // sending.
     this.#res.cork(() => {
       this.#res.writeStatus(statusLine(answer.status)).writeHeader('Server', text)
     })
@@ -267,15 +275,20 @@ export class Exchange {
   }
 
   /**
-   * Called every few seconds. Cuts off a client that sends or reads its body too slowly. For all other requests it resets uWS's own
-   * timeout. Each `resume` starts that timeout, so it also runs while the client waits for this node.
+   * Called every few seconds. Cuts off a client that sends or reads its body too slowly. For all other requests it
+   * resets uWS's own timeout. Each `resume` starts that timeout, so it also runs while the client waits for this node.
    */
   tick(): void {
     if (this.#over) return
     if (!this.#answered && this.body.waitsForClient && this.#pace.tooSlow()) {
       this.#timedOut = true
       this.#options.tooSlow('upload')
-      this.body.fail(new AnvilError('RequestTimeout', 'Your socket connection to the server was not read from or written to within the timeout period. Idle connections will be closed.'))
+      this.body.fail(
+        new AnvilError(
+          'RequestTimeout',
+          'Your socket connection to the server was not read from or written to within the timeout period. Idle connections will be closed.',
+        ),
+      )
       return
     }
     this.#stream?.pump()
@@ -292,8 +305,8 @@ export class Exchange {
   }
 
   /**
-   * How long the client says that its body is. The JavaScript SDK sends aws-chunked bodies with Transfer-Encoding: chunked,
-   * and tells the decoded length: the framing adds little. Infinity when nothing is told.
+   * How long the client says that its body is. The JavaScript SDK sends aws-chunked bodies with Transfer-Encoding:
+   * chunked, and tells the decoded length: the framing adds little. Infinity when nothing is told.
    */
   #announcedBytes(): number {
     const { headers } = this.head
@@ -309,7 +322,10 @@ export class Exchange {
     this.#res.writeHeader('Server', headers)
   }
 
-  /** Over TLS a long document goes out in chunks: if the socket takes only a part of a write, the same bytes must be written again. */
+  /**
+   * Over TLS a long document goes out in chunks: if the socket takes only a part of a write, the same bytes must be
+   * written again.
+   */
   #isLongForTls(bytes: number): boolean {
     return this.#options.secure && bytes > TLS_CHUNK_BYTES
   }
@@ -323,12 +339,17 @@ export class Exchange {
   }
 
   /**
-   * The client's socket is full. uWS would buffer any number of answers for a client that does not read them. So the rest of the
-   * document waits here, and the request stays unanswered until it is out: uWS closes a connection that sends another request
-   * before that.
+   * The client's socket is full. uWS would buffer any number of answers for a client that does not read them. So the
+   * rest of the document waits here, and the request stays unanswered until it is out: uWS closes a connection that
+   * sends another request before that.
    */
   #sendRest(document: Buffer): void {
-    this.#stream = this.#streamOf(bufferSource(document.subarray(this.#res.getWriteOffset())), document.length, false, null)
+    this.#stream = this.#streamOf(
+      bufferSource(document.subarray(this.#res.getWriteOffset())),
+      document.length,
+      false,
+      null,
+    )
     this.#stream.start()
   }
 

@@ -1,6 +1,7 @@
 /**
- * multipart/form-data (RFC 7578) as browsers and FormData write it, for the uploads of forms. Bytes go in, and fields and the bytes of
- * the file come out: no sockets, no waiting. Whatever differs from that form is refused, so that nobody can read a form in two ways.
+ * multipart/form-data (RFC 7578) as browsers and FormData write it, for the uploads of forms. Bytes go in, and fields
+ * and the bytes of the file come out: no sockets, no waiting. Whatever differs from that form is refused, so that
+ * nobody can read a form in two ways.
  */
 import { MAX_FORM_FIELDS_BYTES } from '../../../shared/limits.ts'
 import { invalidArgument, S3Error } from '../errors.ts'
@@ -33,7 +34,9 @@ export class FormReader {
 
   /** @throws S3Error PreconditionFailed when the request is no form */
   constructor(headers: RequestHeaders) {
-    const match = /^multipart\/form-data *;(?:[^"]*;)? *boundary=("?)([\w'()+,./:=?-]{1,70})\1 *(?:;|$)/i.exec(headers.get('content-type') ?? '')
+    const match = /^multipart\/form-data *;(?:[^"]*;)? *boundary=("?)([\w'()+,./:=?-]{1,70})\1 *(?:;|$)/i.exec(
+      headers.get('content-type') ?? '',
+    )
     if (match === null) {
       throw new S3Error('PreconditionFailed', 412, 'At least one of the pre-conditions you specified did not hold', {
         elements: [['Condition', 'Bucket POST must be of the enclosure-type multipart/form-data']],
@@ -46,11 +49,18 @@ export class FormReader {
   readFields(chunk: Uint8Array): number | null {
     let at = 0
     while (at < chunk.length && this.fileName === null) {
-      at = this.#head === null ? this.#readValue(chunk, at, (bytes) => this.#value.push(new Uint8Array(bytes))) : this.#readHead(chunk, at)
+      at =
+        this.#head === null
+          ? this.#readValue(chunk, at, (bytes) => this.#value.push(new Uint8Array(bytes)))
+          : this.#readHead(chunk, at)
     }
     this.#fieldsBytes += at
     if (this.#fieldsBytes > MAX_FORM_FIELDS_BYTES) {
-      throw new S3Error('MaxPostPreDataLengthExceeded', 400, 'Your POST request fields preceding the upload file were too large.')
+      throw new S3Error(
+        'MaxPostPreDataLengthExceeded',
+        400,
+        'Your POST request fields preceding the upload file were too large.',
+      )
     }
     return this.fileName === null ? null : at
   }
@@ -58,7 +68,8 @@ export class FormReader {
   /** Hands on the bytes of the file. What follows it is ignored. @throws S3Error MalformedPOSTRequest */
   readFile(chunk: Uint8Array, write: (bytes: Uint8Array) => void): void {
     let at = 0
-    while (at < chunk.length && !this.fileEnded) at = this.#head === null ? this.#readValue(chunk, at, write) : this.#readHead(chunk, at)
+    while (at < chunk.length && !this.fileEnded)
+      at = this.#head === null ? this.#readValue(chunk, at, write) : this.#readHead(chunk, at)
   }
 
   /** Reads to the end of the value or chunk, and returns where that is. */
@@ -103,7 +114,12 @@ export class FormReader {
         const last = head[0] === DASH && head[1] === DASH
         if (!last && !(head[0] === CR && head[1] === LF)) throw malformedForm()
         if (this.fileName !== null) this.fileEnded = true
-        else if (last) throw new S3Error('IncorrectNumberOfFilesInPostRequest', 400, 'POST requires exactly one file upload per request.')
+        else if (last)
+          throw new S3Error(
+            'IncorrectNumberOfFilesInPostRequest',
+            400,
+            'POST requires exactly one file upload per request.',
+          )
         if (this.fileEnded) return at
       }
       if (head.length >= 4 && head.at(-1) === LF && head.at(-2) === CR && head.at(-3) === LF && head.at(-4) === CR) {
@@ -120,7 +136,11 @@ export class FormReader {
 /** How many bytes at the end of `data` may be the beginning of the delimiter. That has its only CR in front. */
 function beginningAtEnd(data: Buffer, delimiter: Buffer): number {
   const at = data.lastIndexOf(CR)
-  return at !== -1 && data.length - at < delimiter.length && data.subarray(at).equals(delimiter.subarray(0, data.length - at)) ? data.length - at : 0
+  return at !== -1 &&
+    data.length - at < delimiter.length &&
+    data.subarray(at).equals(delimiter.subarray(0, data.length - at))
+    ? data.length - at
+    : 0
 }
 
 const DISPOSITION = /^content-disposition: *form-data((?:; *\w+=(?:"(?:[^"\\]|\\"|\\(?!"))*"|[^\s;"]+))*)$/i
@@ -141,7 +161,8 @@ function partOf(head: string): Part {
 }
 
 /** Browsers write `%22` for a quote, older clients `\"`. https://html.spec.whatwg.org/#multipart-form-data */
-const unescaped = (text: string): string => text.replaceAll('\\"', '"').replaceAll('%22', '"').replaceAll('%0D', '\r').replaceAll('%0A', '\n')
+const unescaped = (text: string): string =>
+  text.replaceAll('\\"', '"').replaceAll('%22', '"').replaceAll('%0D', '\r').replaceAll('%0A', '\n')
 
 /** @throws S3Error MalformedPOSTRequest for anything but UTF-8, and for NUL */
 function textOf(bytes: Uint8Array): string {
@@ -155,4 +176,5 @@ function textOf(bytes: Uint8Array): string {
   return text
 }
 
-export const malformedForm = (): S3Error => new S3Error('MalformedPOSTRequest', 400, 'The body of your POST request is not well-formed multipart/form-data.')
+export const malformedForm = (): S3Error =>
+  new S3Error('MalformedPOSTRequest', 400, 'The body of your POST request is not well-formed multipart/form-data.')

@@ -1,6 +1,7 @@
 /**
- * Protects against request smuggling (RFC 9112 §6.3, §11.2). A proxy and this node must agree on where a request ends. If they
- * do not, the proxy gives one client's answer to another. uWebSockets.js refuses most ambiguous requests; this file refuses the rest.
+ * Protects against request smuggling (RFC 9112 §6.3, §11.2). A proxy and this node must agree on where a request ends.
+ * If they do not, the proxy gives one client's answer to another. uWebSockets.js refuses most ambiguous requests; this
+ * file refuses the rest.
  */
 import { S3Error } from '../errors.ts'
 import type { RequestHead } from './exchange.ts'
@@ -11,20 +12,25 @@ export function checkFraming(headers: RequestHeaders): void {
   const lengths = headers.all('content-length')
   const codings = headers.all('transfer-encoding')
   // uWS ignores an empty header and uses the other one.
-  if (lengths.length + codings.length > 1) throw ambiguous('Give either Content-Length or Transfer-Encoding, and only once')
-  if (lengths[0] !== undefined && !/^\d+$/.test(lengths[0])) throw ambiguous('Content-Length must be a whole number of bytes')
-  if (codings[0] !== undefined && codings[0].toLowerCase() !== 'chunked') throw ambiguous('The only supported Transfer-Encoding is chunked')
+  if (lengths.length + codings.length > 1)
+    throw ambiguous('Give either Content-Length or Transfer-Encoding, and only once')
+  if (lengths[0] !== undefined && !/^\d+$/.test(lengths[0]))
+    throw ambiguous('Content-Length must be a whole number of bytes')
+  if (codings[0] !== undefined && codings[0].toLowerCase() !== 'chunked')
+    throw ambiguous('The only supported Transfer-Encoding is chunked')
 }
 
 const ambiguous = (message: string): S3Error => new S3Error('InvalidRequest', 400, message, { close: true })
 
 /**
- * Whether a proxy may disagree with uWS about the end of the body. uWS is lenient with the framing of chunks (line ends,
- * extensions), and some proxies pass it on unchanged. Over plain HTTP every request may come through a proxy. Over TLS only those
- * with a proxy's header count: a client that connects directly could fool only itself, and boto3 sends every object in chunks.
+ * Whether a proxy may disagree with uWS about the end of the body. uWS is lenient with the framing of chunks (line
+ * ends, extensions), and some proxies pass it on unchanged. Over plain HTTP every request may come through a proxy.
+ * Over TLS only those with a proxy's header count: a client that connects directly could fool only itself, and boto3
+ * sends every object in chunks.
  */
 export const endIsUncertain = ({ headers, secure }: RequestHead): boolean =>
-  headers.has('transfer-encoding') && (!secure || ['via', 'forwarded', 'x-forwarded-for'].some((name) => headers.has(name)))
+  headers.has('transfer-encoding') &&
+  (!secure || ['via', 'forwarded', 'x-forwarded-for'].some((name) => headers.has(name)))
 
 let turn = 0
 let turnEnds = false

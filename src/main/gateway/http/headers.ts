@@ -4,8 +4,8 @@ export const isHeaderName = (text: string): boolean => /^[\w!#$%&'*+.^`|~-]+$/.t
 export const isHeaderValue = (text: string): boolean => !/[\x00-\x08\x0a-\x1f\x7f]/.test(text)
 
 /**
- * Headers of a request: lower-case names, values as they came with the white space around them removed. A repeated header
- * keeps every value, in order; reading it as one joins them with a comma (RFC 9110 §5.2).
+ * Headers of a request: lower-case names, values as they came with the white space around them removed. A repeated
+ * header keeps every value, in order; reading it as one joins them with a comma (RFC 9110 §5.2).
  */
 export class RequestHeaders {
   readonly #values = new Map<string, string | string[]>()

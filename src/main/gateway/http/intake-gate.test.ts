@@ -23,7 +23,10 @@ test('all bodies rest while memory is short, and go on when it is there again', 
   pressure = 0.9
   gate.chunk()
   assert.equal(gate.closed, true)
-  assert.deepEqual(requests.map(({ held }) => held), [true, true])
+  assert.deepEqual(
+    requests.map(({ held }) => held),
+    [true, true],
+  )
   pressure = 0.82
   await sleep(30)
   assert.equal(gate.closed, true, 'as long as memory is short')
@@ -31,5 +34,8 @@ test('all bodies rest while memory is short, and go on when it is there again', 
   pressure = 0.79
   for (const deadline = Date.now() + 2000; gate.closed && Date.now() < deadline;) await sleep(5)
   assert.equal(gate.closed, false)
-  assert.deepEqual(requests.map(({ held }) => held), [false, false])
+  assert.deepEqual(
+    requests.map(({ held }) => held),
+    [false, false],
+  )
 })

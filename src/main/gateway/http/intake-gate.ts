@@ -1,7 +1,7 @@
 /**
- * Pauses all uploads while the memory for bodies is nearly used up. A single upload is paused when its sink is full, but it must
- * still take what was read from its socket. With thousands of sockets, that could be more than the memory limit. So the gate
- * looks at the memory after each chunk, and pauses all sockets at once when little is left.
+ * Pauses all uploads while the memory for bodies is nearly used up. A single upload is paused when its sink is full,
+ * but it must still take what was read from its socket. With thousands of sockets, that could be more than the memory
+ * limit. So the gate looks at the memory after each chunk, and pauses all sockets at once when little is left.
  */
 import type { KeptBytes } from './request-body.ts'
 
@@ -17,8 +17,8 @@ export interface IntakeMemory extends KeptBytes {
 }
 
 /**
- * Above three quarters nothing is admitted, and what is used there are chunks that came when their upload's stripe was full:
- * it becomes less by itself. The two marks are apart, so that sockets are not paused and resumed all the time.
+ * Above three quarters nothing is admitted, and what is used there are chunks that came when their upload's stripe was
+ * full: it becomes less by itself. The two marks are apart, so that sockets are not paused and resumed all the time.
  */
 const CLOSE_ABOVE = 0.85
 const OPEN_BELOW = 0.8

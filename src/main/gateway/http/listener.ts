@@ -74,7 +74,8 @@ export class Listener {
 
   #open(): Listening {
     const { host, onConnection, onRequest, tls } = this.#options
-    const app = tls === null ? this.#uws.App() : this.#uws.SSLApp({ cert_file_name: tls.certFile, key_file_name: tls.keyFile })
+    const app =
+      tls === null ? this.#uws.App() : this.#uws.SSLApp({ cert_file_name: tls.certFile, key_file_name: tls.keyFile })
     app.filter((res, change) => {
       onConnection(res, Number(change))
     })
@@ -101,8 +102,8 @@ export class Listener {
   }
 
   /**
-   * A certificate belongs to an app of uWS, so a new certificate needs a new app. Both listen on the port for a moment, then the old
-   * socket closes. Established connections stay with the old app.
+   * A certificate belongs to an app of uWS, so a new certificate needs a new app. Both listen on the port for a moment,
+   * then the old socket closes. Established connections stay with the old app.
    */
   async #renew(): Promise<void> {
     const { logger } = this.#options

@@ -8,24 +8,28 @@ import { loadUws, setUwsLimits } from './load-uws.ts'
 const BIG_HEADER_BYTES = 20 * 1024
 
 if (isMainThread) {
-  test('threads share one port, take large headers, and end without taking the process along', { timeout: 30_000 }, async () => {
-    setUwsLimits()
-    const port = await freePort()
-    const workers = [1, 2].map(() => new Worker(new URL(import.meta.url), { workerData: { port } }))
-    const ready = await Promise.all(workers.map((worker) => once(worker, 'message')))
-    assert.deepEqual(ready, [['listening'], ['listening']])
+  test(
+    'threads share one port, take large headers, and end without taking the process along',
+    { timeout: 30_000 },
+    async () => {
+      setUwsLimits()
+      const port = await freePort()
+      const workers = [1, 2].map(() => new Worker(new URL(import.meta.url), { workerData: { port } }))
+      const ready = await Promise.all(workers.map((worker) => once(worker, 'message')))
+      assert.deepEqual(ready, [['listening'], ['listening']])
 
-    const answered = new Set<string>()
-    for (let i = 0; i < 200; i++) answered.add(await get(port, 'x'.repeat(BIG_HEADER_BYTES)))
-    assert.equal(answered.size, 2)
+      const answered = new Set<string>()
+      for (let i = 0; i < 200; i++) answered.add(await get(port, 'x'.repeat(BIG_HEADER_BYTES)))
+      assert.equal(answered.size, 2)
 
-    for (const worker of workers) {
-      const ended = once(worker, 'exit')
-      worker.postMessage('close')
-      assert.deepEqual(await ended, [0])
-    }
-    await assert.rejects(get(port, 'x'), { code: 'ECONNREFUSED' })
-  })
+      for (const worker of workers) {
+        const ended = once(worker, 'exit')
+        worker.postMessage('close')
+        assert.deepEqual(await ended, [0])
+      }
+      await assert.rejects(get(port, 'x'), { code: 'ECONNREFUSED' })
+    },
+  )
 
   test('the main thread serves and closes too', { timeout: 30_000 }, async () => {
     const server = await listen(await freePort())
@@ -73,7 +77,9 @@ function get(port: number, header: string): Promise<string> {
       let body = ''
       response.setEncoding('utf8')
       response.on('data', (chunk: string) => (body += chunk))
-      response.on('end', () => (response.statusCode === 200 ? resolve(body) : reject(new Error(`status ${response.statusCode}`))))
+      response.on('end', () =>
+        response.statusCode === 200 ? resolve(body) : reject(new Error(`status ${response.statusCode}`)),
+      )
     })
     request.on('error', reject)
   })

@@ -1,20 +1,21 @@
 /**
- * The one place that loads uWebSockets.js. On a glibc older than 2.38 the package's own library does not load; the setup
- * (scripts/setup/uws.mjs) then prepares a copy of it and a shim, and says so in .cache/uws/prepared.json. Where there is
- * no such file (the container image, whose glibc is new) the package is used as it is.
+ * The one place that loads uWebSockets.js. On a glibc older than 2.38 the package's own library does not load; the
+ * setup (scripts/setup/uws.mjs) then prepares a copy of it and a shim, and says so in .cache/uws/prepared.json. Where
+ * there is no such file (the container image, whose glibc is new) the package is used as it is.
  *
- * A thread must close its listen sockets (`us_listen_socket_close`) and its apps (`close()`) before it ends, on every way
- * out: libuv aborts the whole process otherwise ("uv_loop_close() while having open handles").
+ * A thread must close its listen sockets (`us_listen_socket_close`) and its apps (`close()`) before it ends, on every
+ * way out: libuv aborts the whole process otherwise ("uv_loop_close() while having open handles").
  *
  * What uWebSockets.js does by itself:
  * - It answers `Expect: 100-continue`.
  * - It ignores a pause while reads fill its buffer, unless the addon limits them (`limitSocketReads`).
- * - It refuses HTTP/1.0 (505), heads over MAX_HEADERS_BYTES (431), and broken framing, a missing Host, or Transfer-Encoding together with
- *   Content-Length (400). These answers are short HTML pages, not S3's XML.
+ * - It refuses HTTP/1.0 (505), heads over MAX_HEADERS_BYTES (431), and broken framing, a missing Host, or
+ *   Transfer-Encoding together with Content-Length (400). These answers are short HTML pages, not S3's XML.
  * - It closes a connection on which a second request arrives before the first is answered. No S3 client does that.
- * - It takes bytes above 0x7f at the ends of a header's value for white space. Raw UTF-8 in user metadata may be cut there, and then the
- *   signature does not match. The AWS SDKs refuse or encode such values.
- * - It ignores all headers behind one without a name (`: x`), and does not tell. A proxy must refuse such a request, as nginx and HAProxy do.
+ * - It takes bytes above 0x7f at the ends of a header's value for white space. Raw UTF-8 in user metadata may be cut
+ *   there, and then the signature does not match. The AWS SDKs refuse or encode such values.
+ * - It ignores all headers behind one without a name (`: x`), and does not tell. A proxy must refuse such a request, as
+ *   nginx and HAProxy do.
  */
 import fs from 'node:fs'
 import { createRequire } from 'node:module'
@@ -50,13 +51,19 @@ export function loadUws(): UwsModule {
 export function setUwsLimits(): void {
   const wanted = String(MAX_HEADERS_BYTES)
   if (isMainThread) process.env[headersVariable] = wanted
-  else if (process.env[headersVariable] !== wanted) throw new Error('setUwsLimits() must run on the main thread before a gateway thread starts')
+  else if (process.env[headersVariable] !== wanted)
+    throw new Error('setUwsLimits() must run on the main thread before a gateway thread starts')
 }
 
 function load({ library, shim }: Prepared): UwsModule {
   setUwsLimits()
   // Global, so that the dynamic linker finds the shim's symbols when it binds the library.
-  if (shim !== null) process.dlopen({ exports: {} }, path.join(preparedDir, shim), os.constants.dlopen.RTLD_NOW | os.constants.dlopen.RTLD_GLOBAL)
+  if (shim !== null)
+    process.dlopen(
+      { exports: {} },
+      path.join(preparedDir, shim),
+      os.constants.dlopen.RTLD_NOW | os.constants.dlopen.RTLD_GLOBAL,
+    )
   if (library === null) return createRequire(import.meta.url)('uWebSockets.js') as UwsModule
   const module = { exports: {} }
   process.dlopen(module, path.join(preparedDir, library), os.constants.dlopen.RTLD_NOW)

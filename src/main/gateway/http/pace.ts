@@ -1,10 +1,12 @@
 /**
- * Tells whether a client sends or reads a body fast enough. Only the time counts in which this node waits for the client, not
- * the time in which it holds the client back or is busy itself.
+ * Tells whether a client sends or reads a body fast enough. Only the time counts in which this node waits for the
+ * client, not the time in which it holds the client back or is busy itself.
  */
 import { BODY_WINDOW_MS } from '../../../shared/limits.ts'
 
-/** If more time than this has passed between two looks, this process did not run. The rest of the time does not count. */
+/**
+ * If more time than this has passed between two looks, this process did not run. The rest of the time does not count.
+ */
 const LONGEST_STEP_MS = 10_000
 
 export class Pace {

@@ -1,4 +1,7 @@
-/** The proxies and load balancers that the operator has named in ANVIL_TRUSTED_PROXIES. Each brings the requests of many clients. */
+/**
+ * The proxies and load balancers that the operator has named in ANVIL_TRUSTED_PROXIES. Each brings the requests of many
+ * clients.
+ */
 import { BlockList, isIP } from 'node:net'
 
 export class Proxies {
@@ -19,8 +22,9 @@ export class Proxies {
   }
 
   /**
-   * The address of the client behind the proxies. Each proxy appends to X-Forwarded-For the address that it got the request from.
-   * So the client is the last address there that is not a trusted proxy. Addresses before it may be made up.
+   * The address of the client behind the proxies. Each proxy appends to X-Forwarded-For the address that it got the
+   * request from. So the client is the last address there that is not a trusted proxy. Addresses before it may be made
+   * up.
    */
   client(remoteAddress: string, forwardedFor: string | undefined): string {
     if (forwardedFor === undefined || !this.includes(remoteAddress)) return remoteAddress

@@ -10,7 +10,10 @@ function body(most = Infinity) {
   const kept = { bytes: 0 }
   const take = (bytes: number): boolean => kept.bytes + bytes <= most && (kept.bytes += bytes) >= 0
   const free = (bytes: number): void => void (kept.bytes -= bytes)
-  const request = new RequestBody({ pause: () => calls.push('pause'), resume: () => calls.push('resume') }, { take, free })
+  const request = new RequestBody(
+    { pause: () => calls.push('pause'), resume: () => calls.push('resume') },
+    { take, free },
+  )
   return { request, calls, kept }
 }
 
@@ -91,7 +94,12 @@ test('a full sink pauses the socket until it has drained, and gets what had been
 
 test('a sink that fails, and a client that goes, reject', async () => {
   const first = body()
-  const piped = first.request.pipeTo({ write: () => { throw new Error('disk') }, drained: () => Promise.resolve() })
+  const piped = first.request.pipeTo({
+    write: () => {
+      throw new Error('disk')
+    },
+    drained: () => Promise.resolve(),
+  })
   first.request.push(Buffer.from('a'), false)
   await assert.rejects(piped, /disk/)
   first.request.push(Buffer.from('b'), false) // nobody reads it: paused
@@ -107,14 +115,20 @@ test('a sink that fails, and a client that goes, reject', async () => {
   await assert.rejects(second.request.collect(10, uncounted), /gone/)
 
   const third = body()
-  const stuck = third.request.pipeTo({ write: () => false, drained: () => Promise.reject(new AnvilError('SlowDown', 'no memory')) })
+  const stuck = third.request.pipeTo({
+    write: () => false,
+    drained: () => Promise.reject(new AnvilError('SlowDown', 'no memory')),
+  })
   third.request.push(Buffer.from('a'), false)
   await assert.rejects(stuck, { kind: 'SlowDown' })
 })
 
 test('a document is counted while it arrives, and refused if there is no room for it', async () => {
   const documents = { bytes: 0 }
-  const memory = { take: (bytes: number) => documents.bytes + bytes <= 5 && (documents.bytes += bytes) > 0, free: (bytes: number) => void (documents.bytes -= bytes) }
+  const memory = {
+    take: (bytes: number) => documents.bytes + bytes <= 5 && (documents.bytes += bytes) > 0,
+    free: (bytes: number) => void (documents.bytes -= bytes),
+  }
   const [first, second] = [body().request, body().request]
   const collected = first.collect(10, memory)
   first.push(Buffer.from('abcd'), false)

@@ -1,9 +1,10 @@
 /**
- * The body of a request. uWebSockets.js hands over each chunk as it arrives, and reuses its memory when the callback returns. Chunks
- * that arrive before anybody reads the body are copied, and the socket is paused. `kept` counts these copies.
+ * The body of a request. uWebSockets.js hands over each chunk as it arrives, and reuses its memory when the callback
+ * returns. Chunks that arrive before anybody reads the body are copied, and the socket is paused. `kept` counts these
+ * copies.
  *
- * A pause takes effect after the current read from the socket (rule `exact-pause`). One read may bring several chunks, so a sink that is
- * full must still take the chunks that come.
+ * A pause takes effect after the current read from the socket (rule `exact-pause`). One read may bring several chunks,
+ * so a sink that is full must still take the chunks that come.
  */
 import { AnvilError } from '../../../shared/errors.ts'
 import type { BodySink } from '../../objects/contract.ts'
@@ -109,8 +110,8 @@ export class RequestBody {
   }
 
   /**
-   * Feeds `read` until it returns how much of its chunk it took. The rest is kept for the next reader. Also resolves when the body is
-   * complete. @param memory counts the bytes until then. @throws AnvilError SlowDown
+   * Feeds `read` until it returns how much of its chunk it took. The rest is kept for the next reader. Also resolves
+   * when the body is complete. @param memory counts the bytes until then. @throws AnvilError SlowDown
    */
   async readUntil(read: (chunk: Uint8Array) => number | null, memory: KeptBytes): Promise<void> {
     let size = 0
@@ -144,7 +145,8 @@ export class RequestBody {
     try {
       await this.pipeTo({
         write(chunk) {
-          if (size + chunk.length > maxBytes) throw new AnvilError('EntityTooLarge', 'The request body is too large', { details: { max: maxBytes } })
+          if (size + chunk.length > maxBytes)
+            throw new AnvilError('EntityTooLarge', 'The request body is too large', { details: { max: maxBytes } })
           if (!memory.take(chunk.length)) throw tooManyDocuments()
           size += chunk.length
           chunks.push(new Uint8Array(chunk))
@@ -233,4 +235,5 @@ export class RequestBody {
   }
 }
 
-const tooManyDocuments = (): AnvilError => new AnvilError('SlowDown', 'this client is sending too many documents at the same time')
+const tooManyDocuments = (): AnvilError =>
+  new AnvilError('SlowDown', 'this client is sending too many documents at the same time')

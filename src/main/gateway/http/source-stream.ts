@@ -1,7 +1,7 @@
 /**
- * Sends a BodySource as the body of an answer, no faster than the client reads it. While the client's socket is full, the bytes
- * stay in the source, which counts their memory. If the client reads nothing for SLOW_READER_MS, the source frees that memory and
- * reads the bytes again later. So a slow client costs a socket and a few KiB, not a whole stripe.
+ * Sends a BodySource as the body of an answer, no faster than the client reads it. While the client's socket is full,
+ * the bytes stay in the source, which counts their memory. If the client reads nothing for SLOW_READER_MS, the source
+ * frees that memory and reads the bytes again later. So a slow client costs a socket and a few KiB, not a whole stripe.
  */
 import { KIB, SLOW_READER_MS } from '../../../shared/limits.ts'
 import type { BodySource } from '../../objects/contract.ts'
@@ -10,11 +10,15 @@ import type { Pace } from './pace.ts'
 
 /** Largest write to a socket without TLS. */
 const CHUNK_BYTES = 256 * KIB
-/** Largest write over TLS. If the socket takes only a part of it, the same bytes must be written again, so all of them are kept. */
+/**
+ * Largest write over TLS. If the socket takes only a part of it, the same bytes must be written again, so all of them
+ * are kept.
+ */
 export const TLS_CHUNK_BYTES = 64 * KIB
 /**
- * How much is kept for a client that has stopped reading. Writing these bytes shows whether the client reads again, before more
- * is read from the drives. It must be more than 16 KiB: uWS accepts that much even while the socket is full.
+ * How much is kept for a client that has stopped reading. Writing these bytes shows whether the client reads again,
+ * before more is read from the drives. It must be more than 16 KiB: uWS accepts that much even while the socket is
+ * full.
  */
 const KEPT_BYTES = 20 * KIB
 
@@ -88,7 +92,8 @@ export class SourceStream {
       (bytes) => {
         this.#waiting = false
         if (this.#over) return
-        if (bytes === 0 && this.#length > this.#sent) this.#fail(new Error(`the body ended ${this.#length - this.#sent} bytes early`))
+        if (bytes === 0 && this.#length > this.#sent)
+          this.#fail(new Error(`the body ended ${this.#length - this.#sent} bytes early`))
         else this.pump()
       },
       (error: unknown) => {

@@ -5,7 +5,16 @@
  * This room reads the form, checks the signature and writes the answer. What the operations do is in directory/iam.
  */
 import { createHash } from 'node:crypto'
-import { accountOf, identityOf, isAllowed, mayAssumeRole, parsePolicy, userIdOf, type AccessRequest, type Principal } from '../../access/index.ts'
+import {
+  accountOf,
+  identityOf,
+  isAllowed,
+  mayAssumeRole,
+  parsePolicy,
+  userIdOf,
+  type AccessRequest,
+  type Principal,
+} from '../../access/index.ts'
 import { iamAccessDenied, IamError, validationError } from '../../../shared/iam-error.ts'
 import { MAX_IAM_BODY_BYTES, MAX_IAM_PARAMETERS } from '../../../shared/limits.ts'
 import type { TenantId } from '../../../shared/ids.ts'
@@ -53,18 +62,34 @@ export async function answerIam(request: IamRequest): Promise<Answer> {
     const parameters = parametersOf(body)
     const action = parameters.get('Action') ?? ''
     if (parameters.get('Version') === '2011-06-15') service = 'sts'
-    if (request.onlySts && service === 'iam') throw iamAccessDenied('This port does not answer IAM. The operator has given IAM an address of its own (PUBLIC_IAM_ADDR).')
+    if (request.onlySts && service === 'iam')
+      throw iamAccessDenied(
+        'This port does not answer IAM. The operator has given IAM an address of its own (PUBLIC_IAM_ADDR).',
+      )
     const bodySha256 = createHash('sha256').update(body).digest('hex')
-    const authentication = action === WITH_TOKEN ? ANONYMOUS : await authenticate(request.head, new Query(''), { ...request.signatures, service: { name: service, bodySha256 } })
+    const authentication =
+      action === WITH_TOKEN
+        ? ANONYMOUS
+        : await authenticate(request.head, new Query(''), {
+            ...request.signatures,
+            service: { name: service, bodySha256 },
+          })
     const { app, payload } = authentication
     if (action !== WITH_TOKEN) {
       if (app === null) throw new IamError('MissingAuthenticationToken', 403, 'Request is missing Authentication Token')
-      if (payload.kind !== 'signed' || payload.sha256 !== bodySha256) throw new IamError('SignatureDoesNotMatch', 403, 'The body is not the one that was signed.')
+      if (payload.kind !== 'signed' || payload.sha256 !== bodySha256)
+        throw new IamError('SignatureDoesNotMatch', 403, 'The body is not the one that was signed.')
       request.countForKey(app, service)
     }
     const caller = callerOf(app, authentication, request)
-    if (STS.has(action) !== (service === 'sts')) throw new IamError('InvalidAction', 400, `Could not find operation ${action} for version ${parameters.get('Version') ?? ''}`)
-    const result = action === 'GetCallerIdentity' ? callerIdentity(caller) : await request.directory.iam(action, parameters, caller)
+    if (STS.has(action) !== (service === 'sts'))
+      throw new IamError(
+        'InvalidAction',
+        400,
+        `Could not find operation ${action} for version ${parameters.get('Version') ?? ''}`,
+      )
+    const result =
+      action === 'GetCallerIdentity' ? callerIdentity(caller) : await request.directory.iam(action, parameters, caller)
     return xmlAnswer(await resultXml(service, action, result, request.requestId))
   } catch (error) {
     if (error instanceof ClientGone) throw error
@@ -88,18 +113,34 @@ function parametersOf(body: Buffer): Map<string, string> {
 
 /** Describes the caller to the code that checks permissions. */
 export function callerOf(
-  app: App | null, authentication: Authentication, { head, region, signatures, clientAddress }: Pick<IamRequest, 'head' | 'region' | 'clientAddress'> & { signatures: { nowMs: number } },
+  app: App | null,
+  authentication: Authentication,
+  {
+    head,
+    region,
+    signatures,
+    clientAddress,
+  }: Pick<IamRequest, 'head' | 'region' | 'clientAddress'> & { signatures: { nowMs: number } },
 ): IamCaller {
   const identity = app === null ? null : identityOf(app)
   const policies = {
-    identity: identity?.policy ?? null, session: identity?.session ?? null, boundary: identity?.boundary ?? null,
+    identity: identity?.policy ?? null,
+    session: identity?.session ?? null,
+    boundary: identity?.boundary ?? null,
   }
   const asking = { head, headers: head.headers, authentication, region, now: () => signatures.nowMs, clientAddress }
   /** What names no account, such as `*`, belongs to that of the caller. */
   const ownerOf = (resource: string): number =>
     Number(/^arn:aws:iam::(\d{12}):/.exec(resource)?.[1] ?? app?.tenantId ?? NO_TENANT)
-  const asked = (principal: Principal | null, action: string, resource: string, own: CallValues = {}): AccessRequest => ({
-    principal, action, resource,
+  const asked = (
+    principal: Principal | null,
+    action: string,
+    resource: string,
+    own: CallValues = {},
+  ): AccessRequest => ({
+    principal,
+    action,
+    resource,
     values: (key) => own[key] ?? conditionValue(key, { principal, owner: ownerOf(resource), request: asking }),
   })
   const principal = identity?.principal ?? null
@@ -112,11 +153,16 @@ export function callerOf(
     address: clientAddress(),
     source: sourceOf(app, authentication),
     isSession: app?.sourceKey !== undefined,
-    allows: (action, resource, own) => principal !== null && isAllowed(asked(principal, action, resource, own), principal.account, { ...policies, resource: [] }),
+    allows: (action, resource, own) =>
+      principal !== null &&
+      isAllowed(asked(principal, action, resource, own), principal.account, { ...policies, resource: [] }),
     isDenied: (action, resource) =>
       Object.values(policies).some((policy) => policy?.evaluate(asked(principal, action, resource)) === 'deny'),
     mayAssume({ arn, account, trust }, own, provider) {
-      const request = provider === undefined ? asked(principal, 'sts:AssumeRole', arn, own) : asked({ account: '', arn: provider }, 'sts:AssumeRoleWithWebIdentity', arn, own)
+      const request =
+        provider === undefined
+          ? asked(principal, 'sts:AssumeRole', arn, own)
+          : asked({ account: '', arn: provider }, 'sts:AssumeRoleWithWebIdentity', arn, own)
       return mayAssumeRole(request, account, policies, parsePolicy(trust, 'trust'))
     },
   }
@@ -134,12 +180,21 @@ function sourceOf(app: App | null, { secret }: Authentication): IamCaller['sourc
 const NO_TENANT = 0 as TenantId
 
 /** Needs no permission, as on AWS. */
-const callerIdentity = ({ tenantId, arn, userId }: IamCaller): IamResult => ({ Arn: arn, UserId: userId, Account: accountOf(tenantId) })
+const callerIdentity = ({ tenantId, arn, userId }: IamCaller): IamResult => ({
+  Arn: arn,
+  UserId: userId,
+  Account: accountOf(tenantId),
+})
 
 /** The signature's errors have other names here than on S3. */
 const CODES: Readonly<Record<string, string>> = {
-  InvalidAccessKeyId: 'InvalidClientTokenId', AuthorizationHeaderMalformed: 'IncompleteSignature', InvalidToken: 'InvalidClientTokenId', RequestTimeTooSkewed: 'SignatureDoesNotMatch',
-  SlowDown: 'Throttling', ServiceUnavailable: 'ServiceUnavailable', InternalError: 'ServiceFailure',
+  InvalidAccessKeyId: 'InvalidClientTokenId',
+  AuthorizationHeaderMalformed: 'IncompleteSignature',
+  InvalidToken: 'InvalidClientTokenId',
+  RequestTimeTooSkewed: 'SignatureDoesNotMatch',
+  SlowDown: 'Throttling',
+  ServiceUnavailable: 'ServiceUnavailable',
+  InternalError: 'ServiceFailure',
 }
 
 function toIamError(error: unknown): IamError {

@@ -5,13 +5,20 @@ import { TimeSlices } from '../../../shared/time-slices.ts'
 import type { IamResult, IamValue } from '../../directory/contract.ts'
 import { element, parent, XML_DECLARATION } from '../xml/writer.ts'
 
-const NAMESPACES = { iam: 'https://iam.amazonaws.com/doc/2010-05-08/', sts: 'https://sts.amazonaws.com/doc/2011-06-15/' }
+const NAMESPACES = {
+  iam: 'https://iam.amazonaws.com/doc/2010-05-08/',
+  sts: 'https://sts.amazonaws.com/doc/2011-06-15/',
+}
 type Service = keyof typeof NAMESPACES
 
-const root = (name: string, service: Service, content: string): string => `${XML_DECLARATION}<${name} xmlns="${NAMESPACES[service]}">${content}</${name}>`
+const root = (name: string, service: Service, content: string): string =>
+  `${XML_DECLARATION}<${name} xmlns="${NAMESPACES[service]}">${content}</${name}>`
 
 export async function resultXml(
-  service: Service, action: string, result: IamResult, requestId: string,
+  service: Service,
+  action: string,
+  result: IamResult,
+  requestId: string,
 ): Promise<string> {
   // A page of a list can be a megabyte of characters that must be escaped.
   const slices = new TimeSlices()
@@ -33,7 +40,16 @@ export async function resultXml(
 }
 
 export const errorXml = (service: Service, { code, status, message }: IamError, requestId: string): string =>
-  root('ErrorResponse', service, parent('Error', element('Type', status < 500 ? 'Sender' : 'Receiver') + element('Code', code) + element('Message', readable(message))) + element('RequestId', requestId))
+  root(
+    'ErrorResponse',
+    service,
+    parent(
+      'Error',
+      element('Type', status < 500 ? 'Sender' : 'Receiver') +
+        element('Code', code) +
+        element('Message', readable(message)),
+    ) + element('RequestId', requestId),
+  )
 
 /** A message may repeat what the client sent. Readers of XML refuse most control characters, even escaped ones. */
 const readable = (message: string): string =>
@@ -42,10 +58,18 @@ const readable = (message: string): string =>
     .toWellFormed()
     .replace(/[\p{Cc}\ufffe\uffff]/gu, '\ufffd')
 
-const contentOf = (result: IamResult): string => Object.entries(result).map(([name, value]) => valueXml(name, value)).join('')
+const contentOf = (result: IamResult): string =>
+  Object.entries(result)
+    .map(([name, value]) => valueXml(name, value))
+    .join('')
 
 function valueXml(name: string, value: IamValue): string {
   if (value === undefined || typeof value !== 'object') return element(name, value)
   if (value instanceof Date) return element(name, value.toISOString().replace(/\.\d+/, ''))
-  return parent(name, Array.isArray(value) ? value.map((one: IamValue) => valueXml('member', one)).join('') : contentOf(value as IamResult))
+  return parent(
+    name,
+    Array.isArray(value)
+      ? value.map((one: IamValue) => valueXml('member', one)).join('')
+      : contentOf(value as IamResult),
+  )
 }

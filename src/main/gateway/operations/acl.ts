@@ -1,11 +1,22 @@
-/** PutBucketAcl, GetBucketAcl, PutObjectAcl, GetObjectAcl; and the ACL that a write brings. A bucket has them while its ownership allows it. */
+/**
+ * PutBucketAcl, GetBucketAcl, PutObjectAcl, GetObjectAcl; and the ACL that a write brings. A bucket has them while its
+ * ownership allows it.
+ */
 import type { AclGrant, ObjectAcl } from '../../../shared/acl.ts'
 import { canonicalIdOf, isPublicGrant } from '../../access/index.ts'
 import type { Bucket } from '../../directory/contract.ts'
 import { accessDenied, S3Error } from '../errors.ts'
 import { type Answer, emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import type { AclSetting } from '../permissions/intent.ts'
-import { aclOfHeaders, describeAcl, hasAclHeaders, hasAcls, ownerOnly, parseAcl, parseAclHeaders } from '../request/acl.ts'
+import {
+  aclOfHeaders,
+  describeAcl,
+  hasAclHeaders,
+  hasAcls,
+  ownerOnly,
+  parseAcl,
+  parseAclHeaders,
+} from '../request/acl.ts'
 import { refuseAcl } from '../request/unsupported.ts'
 import { parseLargeXml } from '../xml/reader.ts'
 import { element, parent, s3Document } from '../xml/writer.ts'
@@ -22,7 +33,11 @@ export const putBucketAcl: Operation = {
       does: { acl: setting },
       async run() {
         if (!isPrivate(grants, owner)) checkAclsEnabled(call.bucket)
-        await call.directory.configureBucket(call.bucket.id, 'acl', isPrivate(grants, owner) ? null : JSON.stringify(grants))
+        await call.directory.configureBucket(
+          call.bucket.id,
+          'acl',
+          isPrivate(grants, owner) ? null : JSON.stringify(grants),
+        )
         return emptyAnswer(200)
       },
     }
@@ -55,7 +70,10 @@ export const putObjectAcl: Operation = {
         const { grants } = requestedAcl(call, document, owner)
         if (!isPrivate(grants, owner)) checkAclsEnabled(bucket)
         checkPublic(bucket, grants)
-        return emptyAnswer(200, versionHeader(bucket, await call.store.setObjectAcl(call, keptAcl(bucket, { owner, grants }))))
+        return emptyAnswer(
+          200,
+          versionHeader(bucket, await call.store.setObjectAcl(call, keptAcl(bucket, { owner, grants }))),
+        )
       },
     }
   },
@@ -78,13 +96,20 @@ export const getObjectAcl: Operation = {
  * the request asks for none. Another tenant owns what it writes.
  * @throws S3Error AccessControlListNotSupported, AccessDenied, InvalidArgument
  */
-export function aclToWrite({ bucket, headers, authentication: { app } }: Call): { acl?: ObjectAcl; setting?: AclSetting } {
+export function aclToWrite({ bucket, headers, authentication: { app } }: Call): {
+  acl?: ObjectAcl
+  setting?: AclSetting
+} {
   if (!hasAcls(bucket)) {
     refuseAcl(headers)
-    return headers.has('x-amz-acl') ? { setting: { canned: headers.all('x-amz-acl'), grants: {}, isPrivate: true } } : {}
+    return headers.has('x-amz-acl')
+      ? { setting: { canned: headers.all('x-amz-acl'), grants: {}, isPrivate: true } }
+      : {}
   }
   const bucketOwner = canonicalIdOf(bucket.tenantId)
-  const givenAway = bucket.configuration.ownershipControls === 'BucketOwnerPreferred' && headers.get('x-amz-acl') === 'bucket-owner-full-control'
+  const givenAway =
+    bucket.configuration.ownershipControls === 'BucketOwnerPreferred' &&
+    headers.get('x-amz-acl') === 'bucket-owner-full-control'
   const owner = app === null || givenAway ? bucketOwner : canonicalIdOf(app.tenantId)
   const asked = parseAclHeaders(headers, { owner, bucketOwner })
   const grants = asked ?? ownerOnly(owner)
@@ -95,7 +120,8 @@ export function aclToWrite({ bucket, headers, authentication: { app } }: Call): 
   }
 }
 
-export const isPrivate = (grants: readonly AclGrant[], owner: string): boolean => grants.length === 1 && grants[0]!.grantee === owner && grants[0]!.permission === 'FULL_CONTROL'
+export const isPrivate = (grants: readonly AclGrant[], owner: string): boolean =>
+  grants.length === 1 && grants[0]!.grantee === owner && grants[0]!.permission === 'FULL_CONTROL'
 const keptAcl = ({ tenantId }: Bucket, acl: ObjectAcl): ObjectAcl | undefined =>
   acl.owner === canonicalIdOf(tenantId) && isPrivate(acl.grants, acl.owner) ? undefined : acl
 
@@ -109,7 +135,11 @@ async function aclDocument(call: Call): Promise<ObjectAcl | null> {
 }
 
 /** From the headers, or else from the body. */
-function requestedAcl({ bucket, headers }: Call, document: ObjectAcl | null, owner: string): { grants: readonly AclGrant[]; setting: AclSetting } {
+function requestedAcl(
+  { bucket, headers }: Call,
+  document: ObjectAcl | null,
+  owner: string,
+): { grants: readonly AclGrant[]; setting: AclSetting } {
   const owners = { owner, bucketOwner: canonicalIdOf(bucket.tenantId) }
   const inHeaders = parseAclHeaders(headers, owners)
   if (inHeaders !== null) return { grants: inHeaders, setting: aclOfHeaders(headers, inHeaders, owners) }
@@ -128,8 +158,22 @@ function checkPublic({ configuration: { publicAccessBlock } }: Bucket, grants: r
 
 const XSI = 'xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type'
 
-const aclAnswer = ({ owner, grants }: ObjectAcl): Answer => xmlAnswer(s3Document('AccessControlPolicy',
-  parent('Owner', element('ID', owner)) + parent('AccessControlList', grants.map(({ grantee, permission }) => {
-    const [type, name] = grantee.startsWith('http') ? ['Group', 'URI'] : ['CanonicalUser', 'ID']
-    return parent('Grant', `<Grantee ${XSI}="${type}">${element(name, grantee)}</Grantee>${element('Permission', permission)}`)
-  }).join(''))))
+const aclAnswer = ({ owner, grants }: ObjectAcl): Answer =>
+  xmlAnswer(
+    s3Document(
+      'AccessControlPolicy',
+      parent('Owner', element('ID', owner)) +
+        parent(
+          'AccessControlList',
+          grants
+            .map(({ grantee, permission }) => {
+              const [type, name] = grantee.startsWith('http') ? ['Group', 'URI'] : ['CanonicalUser', 'ID']
+              return parent(
+                'Grant',
+                `<Grantee ${XSI}="${type}">${element(name, grantee)}</Grantee>${element('Permission', permission)}`,
+              )
+            })
+            .join(''),
+        ),
+    ),
+  )

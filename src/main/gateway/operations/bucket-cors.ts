@@ -18,7 +18,8 @@ export const putBucketCors: Operation = {
   access: 's3:PutBucketCORS',
   async run(call) {
     const document = await call.readDocument()
-    if (document.length > MAX_CORS_BYTES) throw invalidRequest(`A CORS configuration may have at most ${MAX_CORS_BYTES} bytes.`)
+    if (document.length > MAX_CORS_BYTES)
+      throw invalidRequest(`A CORS configuration may have at most ${MAX_CORS_BYTES} bytes.`)
     const root = await parseDocument(document, 'CORSConfiguration')
     const rules = root.children.map(parseRule)
     if (rules.length === 0 || rules.length > MAX_CORS_RULES) throw malformedXml()
@@ -32,7 +33,10 @@ export const getBucketCors: Operation = {
   access: 's3:GetBucketCORS',
   async run({ bucket }) {
     const { cors } = bucket.configuration
-    if (cors === undefined) throw new S3Error('NoSuchCORSConfiguration', 404, 'The CORS configuration does not exist', { elements: [['BucketName', bucket.name]] })
+    if (cors === undefined)
+      throw new S3Error('NoSuchCORSConfiguration', 404, 'The CORS configuration does not exist', {
+        elements: [['BucketName', bucket.name]],
+      })
     return xmlAnswer(s3Document('CORSConfiguration', cors.map(ruleXml).join('')))
   },
 }
@@ -50,24 +54,48 @@ export const deleteBucketCors: Operation = {
 function parseRule(rule: XmlElement): CorsRule {
   const id = childText(rule, 'ID')
   const age = childText(rule, 'MaxAgeSeconds')
-  const [methods, origins, headers, exposed] = ['AllowedMethod', 'AllowedOrigin', 'AllowedHeader', 'ExposeHeader'].map((name) => childTexts(rule, name)) as [string[], string[], string[], string[]]
-  if (methods.length === 0 || origins.length === 0 || (age !== undefined && !/^-?\d{1,9}$/.test(age))) throw malformedXml()
+  const [methods, origins, headers, exposed] = ['AllowedMethod', 'AllowedOrigin', 'AllowedHeader', 'ExposeHeader'].map(
+    (name) => childTexts(rule, name),
+  ) as [string[], string[], string[], string[]]
+  if (methods.length === 0 || origins.length === 0 || (age !== undefined && !/^-?\d{1,9}$/.test(age)))
+    throw malformedXml()
   if (id !== undefined && id.length > MAX_RULE_ID_CHARS) throw malformedXml()
   const unknown = methods.find((method) => !CORS_METHODS.includes(method))
-  if (unknown !== undefined) throw invalidRequest(`Found unsupported HTTP method in CORS config. Unsupported method is ${unknown}`)
-  for (const [name, values] of [['AllowedOrigin', origins], ['AllowedHeader', headers]] as const) {
+  if (unknown !== undefined)
+    throw invalidRequest(`Found unsupported HTTP method in CORS config. Unsupported method is ${unknown}`)
+  for (const [name, values] of [
+    ['AllowedOrigin', origins],
+    ['AllowedHeader', headers],
+  ] as const) {
     const wrong = values.find((value) => value.split('*').length > 2)
     if (wrong !== undefined) throw invalidRequest(`${name} "${wrong}" can not have more than one wildcard.`)
   }
   const noName = [...headers, ...exposed].find((name) => !isHeaderName(name))
   if (noName !== undefined) throw invalidRequest(`"${noName}" contains characters that no header can have.`)
   const wild = exposed.find((name) => name.includes('*'))
-  if (wild !== undefined) throw invalidRequest(`ExposeHeader "${wild}" contains wildcard. We currently do not support wildcard for ExposeHeader.`)
-  return { ...(id === undefined ? {} : { id }), methods, origins, headers, exposed, ...(age === undefined ? {} : { maxAgeSeconds: Number(age) }) }
+  if (wild !== undefined)
+    throw invalidRequest(
+      `ExposeHeader "${wild}" contains wildcard. We currently do not support wildcard for ExposeHeader.`,
+    )
+  return {
+    ...(id === undefined ? {} : { id }),
+    methods,
+    origins,
+    headers,
+    exposed,
+    ...(age === undefined ? {} : { maxAgeSeconds: Number(age) }),
+  }
 }
 
 const ruleXml = ({ id, methods, origins, headers, exposed, maxAgeSeconds }: CorsRule): string => {
   const all = (name: string, values: readonly string[]): string => values.map((value) => element(name, value)).join('')
-  return parent('CORSRule', element('ID', id) + all('AllowedMethod', methods) + all('AllowedOrigin', origins) + all('AllowedHeader', headers) + all('ExposeHeader', exposed) +
-    element('MaxAgeSeconds', maxAgeSeconds))
+  return parent(
+    'CORSRule',
+    element('ID', id) +
+      all('AllowedMethod', methods) +
+      all('AllowedOrigin', origins) +
+      all('AllowedHeader', headers) +
+      all('ExposeHeader', exposed) +
+      element('MaxAgeSeconds', maxAgeSeconds),
+  )
 }

@@ -1,4 +1,6 @@
-/** GetBucketEncryption, PutBucketEncryption, DeleteBucketEncryption: SSE-S3 or SSE-KMS as the bucket's default, or none. */
+/**
+ * GetBucketEncryption, PutBucketEncryption, DeleteBucketEncryption: SSE-S3 or SSE-KMS as the bucket's default, or none.
+ */
 import { invalidArgument, malformedXml, notImplemented, S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import { child, childText, childTexts, type XmlElement } from '../xml/reader.ts'
@@ -11,14 +13,30 @@ export const getBucketEncryption: Operation = {
   async run(call) {
     const { encryption } = call.bucket.configuration
     if (encryption === undefined) {
-      throw new S3Error('ServerSideEncryptionConfigurationNotFoundError', 404, 'The server side encryption configuration was not found', {
-        elements: [['BucketName', call.bucketName]],
-      })
+      throw new S3Error(
+        'ServerSideEncryptionConfigurationNotFoundError',
+        404,
+        'The server side encryption configuration was not found',
+        {
+          elements: [['BucketName', call.bucketName]],
+        },
+      )
     }
     const { algorithm, key, bucketKey = false, blocksCustomerKeys = false } = encryption
-    return xmlAnswer(s3Document('ServerSideEncryptionConfiguration', parent('Rule',
-      parent('ApplyServerSideEncryptionByDefault', element('SSEAlgorithm', algorithm) + element('KMSMasterKeyID', key)) + element('BucketKeyEnabled', bucketKey) +
-      (blocksCustomerKeys ? parent('BlockedEncryptionTypes', element('EncryptionType', 'SSE-C')) : ''))))
+    return xmlAnswer(
+      s3Document(
+        'ServerSideEncryptionConfiguration',
+        parent(
+          'Rule',
+          parent(
+            'ApplyServerSideEncryptionByDefault',
+            element('SSEAlgorithm', algorithm) + element('KMSMasterKeyID', key),
+          ) +
+            element('BucketKeyEnabled', bucketKey) +
+            (blocksCustomerKeys ? parent('BlockedEncryptionTypes', element('EncryptionType', 'SSE-C')) : ''),
+        ),
+      ),
+    )
   },
 }
 
@@ -34,10 +52,19 @@ export const putBucketEncryption: Operation = {
     if (algorithm === 'aws:kms:dsse') throw notImplemented(`SSEAlgorithm ${algorithm}`)
     const key = childText(byDefault, 'KMSMasterKeyID')
     if (algorithm !== 'AES256' && algorithm !== 'aws:kms') throw malformedXml()
-    if (algorithm === 'AES256' && key !== undefined) throw invalidArgument('a KMSMasterKeyID is not applicable if the default sse algorithm is not aws:kms', 'KMSMasterKeyID', key)
+    if (algorithm === 'AES256' && key !== undefined)
+      throw invalidArgument(
+        'a KMSMasterKeyID is not applicable if the default sse algorithm is not aws:kms',
+        'KMSMasterKeyID',
+        key,
+      )
     const bucketKey = childText(rules[0]!, 'BucketKeyEnabled')?.toLowerCase() === 'true' || undefined
     const blocksCustomerKeys = blocksSseC(rules[0]!) || undefined
-    await call.directory.configureBucket(call.bucket.id, 'encryption', JSON.stringify({ algorithm, key, bucketKey, blocksCustomerKeys }))
+    await call.directory.configureBucket(
+      call.bucket.id,
+      'encryption',
+      JSON.stringify({ algorithm, key, bucketKey, blocksCustomerKeys }),
+    )
     return emptyAnswer(200)
   },
 }

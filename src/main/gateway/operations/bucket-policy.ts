@@ -1,4 +1,7 @@
-/** PutBucketPolicy, GetBucketPolicy, DeleteBucketPolicy, GetBucketPolicyStatus. What a policy may say: directory/bucket-configuration/policy.ts. */
+/**
+ * PutBucketPolicy, GetBucketPolicy, DeleteBucketPolicy, GetBucketPolicyStatus. What a policy may say:
+ * directory/bucket-configuration/policy.ts.
+ */
 import type { BucketPolicy } from '../../access/index.ts'
 import { S3Error } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
@@ -17,7 +20,11 @@ export const putBucketPolicy: Operation = {
 export const getBucketPolicy: Operation = {
   name: 'GetBucketPolicy',
   access: 's3:GetBucketPolicy',
-  run: async (call) => ({ status: 200, headers: [], body: { kind: 'text', text: policyOf(call).document, contentType: 'application/json' } }),
+  run: async (call) => ({
+    status: 200,
+    headers: [],
+    body: { kind: 'text', text: policyOf(call).document, contentType: 'application/json' },
+  }),
 }
 
 export const deleteBucketPolicy: Operation = {
@@ -38,5 +45,7 @@ export const getBucketPolicyStatus: Operation = {
 function policyOf({ bucket, bucketName }: Call): BucketPolicy {
   const { policy } = bucket.configuration
   if (policy !== undefined) return policy
-  throw new S3Error('NoSuchBucketPolicy', 404, 'The bucket policy does not exist', { elements: [['BucketName', bucketName]] })
+  throw new S3Error('NoSuchBucketPolicy', 404, 'The bucket policy does not exist', {
+    elements: [['BucketName', bucketName]],
+  })
 }

@@ -19,7 +19,8 @@ export const getBucketTagging: Operation = {
   access: 's3:GetBucketTagging',
   async run({ bucket }) {
     const { tagging } = bucket.configuration
-    if (tagging === undefined) throw new S3Error('NoSuchTagSet', 404, 'The TagSet does not exist', { elements: [['BucketName', bucket.name]] })
+    if (tagging === undefined)
+      throw new S3Error('NoSuchTagSet', 404, 'The TagSet does not exist', { elements: [['BucketName', bucket.name]] })
     return xmlAnswer(taggingDocument(tagging))
   },
 }

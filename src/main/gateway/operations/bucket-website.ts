@@ -41,21 +41,27 @@ export const deleteBucketWebsite: Operation = {
 }
 
 export const noWebsite = (bucket: string): S3Error =>
-  new S3Error('NoSuchWebsiteConfiguration', 404, 'The specified bucket does not have a website configuration', { elements: [['BucketName', bucket]] })
+  new S3Error('NoSuchWebsiteConfiguration', 404, 'The specified bucket does not have a website configuration', {
+    elements: [['BucketName', bucket]],
+  })
 
 /** @throws S3Error MalformedXML, InvalidArgument, InvalidRequest */
 function parseWebsite(root: XmlElement): Website {
-  const [all, index, error, rules] = ['RedirectAllRequestsTo', 'IndexDocument', 'ErrorDocument', 'RoutingRules'].map((name) => child(root, name))
+  const [all, index, error, rules] = ['RedirectAllRequestsTo', 'IndexDocument', 'ErrorDocument', 'RoutingRules'].map(
+    (name) => child(root, name),
+  )
   if (all !== undefined) {
     const host = hostOf(all)
     if (index !== undefined || error !== undefined || rules !== undefined || host === undefined) throw malformedXml()
     return { redirectAll: { host, protocol: protocolOf(all) } }
   }
   const suffix = index === undefined ? '' : (childText(index, 'Suffix', true) ?? '')
-  if (suffix === '' || suffix.includes('/')) throw invalidArgument('The IndexDocument Suffix is not well formed', 'IndexDocument', suffix)
+  if (suffix === '' || suffix.includes('/'))
+    throw invalidArgument('The IndexDocument Suffix is not well formed', 'IndexDocument', suffix)
   const errorKey = error === undefined ? undefined : childText(error, 'Key', true)
   if (error !== undefined && (errorKey ?? '') === '') throw malformedXml()
-  if ((rules?.children.length ?? 0) > MAX_ROUTING_RULES) throw invalidRequest(`There can be at most ${MAX_ROUTING_RULES} routing rules`)
+  if ((rules?.children.length ?? 0) > MAX_ROUTING_RULES)
+    throw invalidRequest(`There can be at most ${MAX_ROUTING_RULES} routing rules`)
   return { index: suffix, error: errorKey, rules: (rules?.children ?? []).map(parseRule) }
 }
 
@@ -64,25 +70,36 @@ function parseRule(rule: XmlElement): RoutingRule {
   const to = child(rule, 'Redirect')
   if (to === undefined) throw malformedXml()
   const redirect = {
-    protocol: protocolOf(to), host: hostOf(to), status: statusOf(to, 'HttpRedirectCode', 301, 399),
-    prefix: childText(to, 'ReplaceKeyPrefixWith', true), key: childText(to, 'ReplaceKeyWith', true),
+    protocol: protocolOf(to),
+    host: hostOf(to),
+    status: statusOf(to, 'HttpRedirectCode', 301, 399),
+    prefix: childText(to, 'ReplaceKeyPrefixWith', true),
+    key: childText(to, 'ReplaceKeyWith', true),
   }
-  if (redirect.prefix !== undefined && redirect.key !== undefined) throw invalidRequest('You can only define ReplaceKeyPrefix or ReplaceKey but not both.')
+  if (redirect.prefix !== undefined && redirect.key !== undefined)
+    throw invalidRequest('You can only define ReplaceKeyPrefix or ReplaceKey but not both.')
   const ifPrefix = condition === undefined ? undefined : childText(condition, 'KeyPrefixEquals', true)
   const ifStatus = condition === undefined ? undefined : statusOf(condition, 'HttpErrorCodeReturnedEquals', 400, 599)
-  if (condition !== undefined && ifPrefix === undefined && ifStatus === undefined) throw invalidRequest('Condition cannot be empty. To redirect all requests without a condition, the condition element shouldn\'t be present.')
+  if (condition !== undefined && ifPrefix === undefined && ifStatus === undefined)
+    throw invalidRequest(
+      "Condition cannot be empty. To redirect all requests without a condition, the condition element shouldn't be present.",
+    )
   return { ifPrefix, ifStatus, redirect }
 }
 
 function hostOf(element: XmlElement): string | undefined {
   const host = childText(element, 'HostName')
-  if (host !== undefined && (!/^[^\s/?#@]+$/.test(host) || !isHeaderValue(host))) throw invalidArgument('The HostName is not well formed', 'HostName', host)
+  if (host !== undefined && (!/^[^\s/?#@]+$/.test(host) || !isHeaderValue(host)))
+    throw invalidArgument('The HostName is not well formed', 'HostName', host)
   return host
 }
 
 function protocolOf(element: XmlElement): 'http' | 'https' | undefined {
   const protocol = childText(element, 'Protocol')
-  if (protocol !== undefined && protocol !== 'http' && protocol !== 'https') throw invalidRequest('Invalid protocol, protocol can be http or https. If not defined the protocol will be selected automatically.')
+  if (protocol !== undefined && protocol !== 'http' && protocol !== 'https')
+    throw invalidRequest(
+      'Invalid protocol, protocol can be http or https. If not defined the protocol will be selected automatically.',
+    )
   return protocol
 }
 
@@ -90,19 +107,37 @@ function statusOf(element: XmlElement, name: string, least: number, most: number
   const text = childText(element, name)
   if (text === undefined) return undefined
   const status = Number(text)
-  if (!Number.isInteger(status) || status < least || status > most) throw invalidRequest(`The provided ${name} (${text}) is not valid. Valid codes are from ${least} to ${most}.`)
+  if (!Number.isInteger(status) || status < least || status > most)
+    throw invalidRequest(`The provided ${name} (${text}) is not valid. Valid codes are from ${least} to ${most}.`)
   return status
 }
 
 function contentOf(website: Website): string {
-  if (website.redirectAll !== undefined) return parent('RedirectAllRequestsTo', element('HostName', website.redirectAll.host) + element('Protocol', website.redirectAll.protocol))
+  if (website.redirectAll !== undefined)
+    return parent(
+      'RedirectAllRequestsTo',
+      element('HostName', website.redirectAll.host) + element('Protocol', website.redirectAll.protocol),
+    )
   const { index, error, rules } = website
-  return parent('IndexDocument', element('Suffix', index)) + (error === undefined ? '' : parent('ErrorDocument', element('Key', error))) +
+  return (
+    parent('IndexDocument', element('Suffix', index)) +
+    (error === undefined ? '' : parent('ErrorDocument', element('Key', error))) +
     (rules.length === 0 ? '' : parent('RoutingRules', rules.map(ruleXml).join('')))
+  )
 }
 
 function ruleXml({ ifPrefix, ifStatus, redirect: { protocol, host, status, prefix, key } }: RoutingRule): string {
   const condition = element('KeyPrefixEquals', ifPrefix) + element('HttpErrorCodeReturnedEquals', ifStatus)
-  return parent('RoutingRule', (condition === '' ? '' : parent('Condition', condition)) + parent('Redirect',
-    element('Protocol', protocol) + element('HostName', host) + element('HttpRedirectCode', status) + element('ReplaceKeyPrefixWith', prefix) + element('ReplaceKeyWith', key)))
+  return parent(
+    'RoutingRule',
+    (condition === '' ? '' : parent('Condition', condition)) +
+      parent(
+        'Redirect',
+        element('Protocol', protocol) +
+          element('HostName', host) +
+          element('HttpRedirectCode', status) +
+          element('ReplaceKeyPrefixWith', prefix) +
+          element('ReplaceKeyWith', key),
+      ),
+  )
 }

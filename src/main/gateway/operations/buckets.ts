@@ -25,7 +25,9 @@ export const createBucket: Operation = {
   async plan(call) {
     const { bucketName: name, headers, region } = call
     if (!isBucketName(name)) {
-      throw new S3Error('InvalidBucketName', 400, 'The specified bucket is not valid.', { elements: [['BucketName', name]] })
+      throw new S3Error('InvalidBucketName', 400, 'The specified bucket is not valid.', {
+        elements: [['BucketName', name]],
+      })
     }
     refuseUnsupported(headers)
     if ((headers.get('x-amz-bucket-namespace') ?? 'global') !== 'global') throw notImplemented('x-amz-bucket-namespace')
@@ -35,12 +37,19 @@ export const createBucket: Operation = {
     const ownership = parseOwnership(call)
     const acl = parseAclHeaders(headers, owners)
     const configuration = {
-      ...ownershipAndAcl(ownership ?? call.defaultObjectOwnership, acl === null || isPrivate(acl, owners.owner) ? null : acl),
+      ...ownershipAndAcl(
+        ownership ?? call.defaultObjectOwnership,
+        acl === null || isPrivate(acl, owners.owner) ? null : acl,
+      ),
       ...(tags === undefined ? {} : { tagging: JSON.stringify(tags) }),
     }
     const objectLock = asksForObjectLock(call)
     return {
-      does: { tags, acl: acl === null ? undefined : aclOfHeaders(headers, acl, owners), newBucket: { ownership, objectLock } },
+      does: {
+        tags,
+        acl: acl === null ? undefined : aclOfHeaders(headers, acl, owners),
+        newBucket: { ownership, objectLock },
+      },
       async run() {
         try {
           await call.store.createBucket({ name, tenantId, region, configuration, objectLock })
@@ -53,21 +62,31 @@ export const createBucket: Operation = {
   },
 }
 
-const asksForObjectLock = ({ headers }: Call): boolean => headers.get('x-amz-bucket-object-lock-enabled')?.toLowerCase() === 'true'
+const asksForObjectLock = ({ headers }: Call): boolean =>
+  headers.get('x-amz-bucket-object-lock-enabled')?.toLowerCase() === 'true'
 
 /** @throws S3Error InvalidArgument */
 function parseOwnership({ headers }: Call): ObjectOwnership | undefined {
   const asked = headers.get('x-amz-object-ownership')
   const ownership = OBJECT_OWNERSHIPS.find((one) => one === asked)
-  if (asked !== undefined && ownership === undefined) throw invalidArgument('Invalid x-amz-object-ownership header', 'x-amz-object-ownership', asked)
+  if (asked !== undefined && ownership === undefined)
+    throw invalidArgument('Invalid x-amz-object-ownership header', 'x-amz-object-ownership', asked)
   return ownership
 }
 
 /** @param acl null: only the owner has access. @throws S3Error InvalidBucketAclWithObjectOwnership */
-function ownershipAndAcl(ownership: ObjectOwnership, acl: readonly AclGrant[] | null): NonNullable<NewBucket['configuration']> {
-  if (ownership !== 'BucketOwnerEnforced') return { ownershipControls: ownership, ...(acl === null ? {} : { acl: JSON.stringify(acl) }) }
+function ownershipAndAcl(
+  ownership: ObjectOwnership,
+  acl: readonly AclGrant[] | null,
+): NonNullable<NewBucket['configuration']> {
+  if (ownership !== 'BucketOwnerEnforced')
+    return { ownershipControls: ownership, ...(acl === null ? {} : { acl: JSON.stringify(acl) }) }
   if (acl === null) return {}
-  throw new S3Error('InvalidBucketAclWithObjectOwnership', 400, 'Bucket cannot have ACLs set with ObjectOwnership\'s BucketOwnerEnforced setting')
+  throw new S3Error(
+    'InvalidBucketAclWithObjectOwnership',
+    400,
+    "Bucket cannot have ACLs set with ObjectOwnership's BucketOwnerEnforced setting",
+  )
 }
 
 /**
@@ -79,14 +98,22 @@ async function mayBeMadeAgain({ directory, store, bucketName, region }: Call, ob
   return bucket?.region === region && (!objectLock || (await store.of(bucket).bucketVersions(bucket)).objectLock)
 }
 
-/** The tags of the new bucket. @throws S3Error MalformedXML, IllegalLocationConstraintException, InvalidTag, NotImplemented */
+/**
+ * The tags of the new bucket.
+ * @throws S3Error MalformedXML, IllegalLocationConstraintException, InvalidTag, NotImplemented
+ */
 async function parseConfiguration(document: Buffer, region: string): Promise<Tags | null> {
   if (document.length === 0) return null
   const root = await parseDocument(document, 'CreateBucketConfiguration')
-  if (child(root, 'Bucket') !== undefined || child(root, 'Location') !== undefined) throw notImplemented('directory buckets')
+  if (child(root, 'Bucket') !== undefined || child(root, 'Location') !== undefined)
+    throw notImplemented('directory buckets')
   const location = childText(root, 'LocationConstraint') ?? ''
   if (location !== '' && location !== region && location !== regionForClients(region)) {
-    throw new S3Error('IllegalLocationConstraintException', 400, `The ${location} location constraint is incompatible for the region specific endpoint this request was sent to.`)
+    throw new S3Error(
+      'IllegalLocationConstraintException',
+      400,
+      `The ${location} location constraint is incompatible for the region specific endpoint this request was sent to.`,
+    )
   }
   const tags = child(root, 'Tags')
   return tags === undefined || tags.children.length === 0 ? null : parseTagSet(tags, 'bucket')
@@ -98,7 +125,8 @@ export const headBucket: Operation = {
   run(call) {
     const region: [string, string] = ['x-amz-bucket-region', regionForClients(call.bucket.region)]
     // SDKs and Terraform ask for the region without a signature, and find it in the refusal.
-    if (!call.permissions.allows({ action: 's3:HeadBucket', bucket: call.bucket })) throw accessDenied('Access Denied', { headers: [region] })
+    if (!call.permissions.allows({ action: 's3:HeadBucket', bucket: call.bucket }))
+      throw accessDenied('Access Denied', { headers: [region] })
     return Promise.resolve(emptyAnswer(200, [region, ['x-amz-access-point-alias', 'false']]))
   },
 }

@@ -32,8 +32,20 @@ export const completeUpload: Operation = {
         const objectSize = announcedSize(call)
         const parts = await parseParts(await documentOf(call))
         const origin = isReplica ? replicaOrigin(call) : changeOrigin(call)
-        const work = call.store.completeUpload({ bucket, key, uploadId, parts, checksum, objectSize, condition, origin })
-        return answerWhenDone(call, work.then((result) => completeDocument(call, result)))
+        const work = call.store.completeUpload({
+          bucket,
+          key,
+          uploadId,
+          parts,
+          checksum,
+          objectSize,
+          condition,
+          origin,
+        })
+        return answerWhenDone(
+          call,
+          work.then((result) => completeDocument(call, result)),
+        )
       },
     }
   },
@@ -57,7 +69,8 @@ function parsePart(part: XmlElement): CompleteUploadRequest['parts'][number] {
   const etag = childText(part, 'ETag')
   if (!/^\d{1,9}$/.test(number) || etag === undefined) throw malformedXml()
   const partNumber = Number(number)
-  if (partNumber < 1 || partNumber > MAX_PARTS) throw invalidArgument(`PartNumber must be >= 1 and <= ${MAX_PARTS}`, 'PartNumber', number)
+  if (partNumber < 1 || partNumber > MAX_PARTS)
+    throw invalidArgument(`PartNumber must be >= 1 and <= ${MAX_PARTS}`, 'PartNumber', number)
   const given = part.children.flatMap(({ name }) => {
     const algorithm = algorithms.get(name)
     const value = algorithm && childText(part, name)
@@ -88,9 +101,16 @@ function announcedSize({ headers }: Call): number | null {
 function completeDocument(call: Call, result: PutObjectResult): LateResult {
   const { versionId, etag, checksum, encryption } = result
   return {
-    document: s3Document('CompleteMultipartUploadResult',
-      element('Location', urlOf(call.head, call.head.rawPath)) + element('Bucket', call.bucketName) + element('Key', call.key) + element('ETag', quoted(etag)) +
-      (checksum === null ? '' : element(checksumElement(checksum.algorithm), checksum.value) + element('ChecksumType', checksum.type))),
+    document: s3Document(
+      'CompleteMultipartUploadResult',
+      element('Location', urlOf(call.head, call.head.rawPath)) +
+        element('Bucket', call.bucketName) +
+        element('Key', call.key) +
+        element('ETag', quoted(etag)) +
+        (checksum === null
+          ? ''
+          : element(checksumElement(checksum.algorithm), checksum.value) + element('ChecksumType', checksum.type)),
+    ),
     headers: [...newVersionHeader(versionId), ...newExpirationHeader(call, result), ...encryptionHeaders(encryption)],
   }
 }

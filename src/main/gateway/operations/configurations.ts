@@ -1,4 +1,6 @@
-/** Configurations that Anvil does not support yet. Some clients read them anyway, so they get S3's answer for "none". */
+/**
+ * Configurations that Anvil does not support yet. Some clients read them anyway, so they get S3's answer for "none".
+ */
 import type { S3Action } from '../../access/index.ts'
 import type { S3OperationName } from '../catalogue.ts'
 import { S3Error } from '../errors.ts'
@@ -9,12 +11,16 @@ import type { Operation } from './operation.ts'
 const partly = 'always the answer for "none", since it cannot be set yet'
 
 const absent = (name: S3OperationName, access: S3Action, code: string, message: string): Operation => ({
-  name, access, partly,
+  name,
+  access,
+  partly,
   run: (call) => Promise.reject(new S3Error(code, 404, message, { elements: [['BucketName', call.bucketName]] })),
 })
 
 const document = (name: S3OperationName, access: S3Action, root: string, content = ''): Operation => ({
-  name, access, partly,
+  name,
+  access,
+  partly,
   run: () => Promise.resolve(xmlAnswer(s3Document(root, content))),
 })
 
@@ -27,6 +33,10 @@ const noneOf = (kind: 'Analytics' | 'IntelligentTiering' | 'Metrics', access: S3
 export const absentConfigurations: readonly Operation[] = [
   document('GetBucketAccelerateConfiguration', 's3:GetAccelerateConfiguration', 'AccelerateConfiguration'),
   ...noneOf('Analytics', 's3:GetAnalyticsConfiguration', 'ListBucketAnalyticsConfigurationResult'),
-  ...noneOf('IntelligentTiering', 's3:GetIntelligentTieringConfiguration', 'ListBucketIntelligentTieringConfigurationsOutput'),
+  ...noneOf(
+    'IntelligentTiering',
+    's3:GetIntelligentTieringConfiguration',
+    'ListBucketIntelligentTieringConfigurationsOutput',
+  ),
   ...noneOf('Metrics', 's3:GetMetricsConfiguration', 'ListMetricsConfigurationsResult'),
 ]

@@ -1,6 +1,6 @@
 /**
- * Continuation tokens say where a listing goes on. Each has a short digest over bucket and position. So a token that is invented, cut off or
- * from another bucket is an error, and not a listing that begins somewhere.
+ * Continuation tokens say where a listing goes on. Each has a short digest over bucket and position. So a token that is
+ * invented, cut off or from another bucket is an error, and not a listing that begins somewhere.
  */
 import { createHash } from 'node:crypto'
 import type { BucketId } from '../../../shared/ids.ts'

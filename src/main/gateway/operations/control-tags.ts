@@ -1,6 +1,7 @@
 /**
- * The tags of buckets in the S3 Control API, which Terraform uses. Its requests have the ARN of the bucket in the path, and may have the account in
- * front of the host name. https://docs.aws.amazon.com/AmazonS3/latest/API/API_control_ListTagsForResource.html
+ * The tags of buckets in the S3 Control API, which Terraform uses. Its requests have the ARN of the bucket in the path,
+ * and may have the account in front of the host name.
+ * https://docs.aws.amazon.com/AmazonS3/latest/API/API_control_ListTagsForResource.html
  */
 import { MAX_TAGS_OF_BUCKET } from '../../../shared/limits.ts'
 import { malformedXml, notImplemented, S3Error } from '../errors.ts'
@@ -16,14 +17,16 @@ import type { Operation } from './operation.ts'
 const ROOT = '/v20180820/'
 
 /** A bucket may have the name v20180820 too, but only requests to S3 Control have the header x-amz-account-id. */
-export const isControlRequest = ({ rawPath, headers }: RequestHead): boolean => rawPath.startsWith(ROOT) && headers.has('x-amz-account-id')
+export const isControlRequest = ({ rawPath, headers }: RequestHead): boolean =>
+  rawPath.startsWith(ROOT) && headers.has('x-amz-account-id')
 
 /** @throws S3Error NotImplemented, MethodNotAllowed */
 export function findControl({ method, rawPath }: RequestHead): { address: Address; operation: Operation } {
   const [, bucket] = /^tags\/arn:aws:s3:::([^/]+)$/.exec(decodePath(rawPath.slice(ROOT.length))) ?? []
   if (bucket === undefined) throw notImplemented('S3 Control, except for the tags of buckets')
   const operation = operations[method]
-  if (operation === undefined) throw new S3Error('MethodNotAllowed', 405, 'The specified method is not allowed against this resource.')
+  if (operation === undefined)
+    throw new S3Error('MethodNotAllowed', 405, 'The specified method is not allowed against this resource.')
   return { address: { bucket, key: '', virtualHost: false }, operation }
 }
 
@@ -32,9 +35,12 @@ const operations: Readonly<Record<string, Operation>> = {
   GET: {
     name: 'GetBucketTagging',
     access: 's3:ListTagsForResource',
-    run: ({ bucket }) => Promise.resolve(xmlAnswer(
-      `${XML_DECLARATION}<ListTagsForResourceResult xmlns="http://awss3control.amazonaws.com/doc/2018-08-20/">${parent('Tags', tagElements(bucket.configuration.tagging ?? {}))}</ListTagsForResourceResult>`,
-    )),
+    run: ({ bucket }) =>
+      Promise.resolve(
+        xmlAnswer(
+          `${XML_DECLARATION}<ListTagsForResourceResult xmlns="http://awss3control.amazonaws.com/doc/2018-08-20/">${parent('Tags', tagElements(bucket.configuration.tagging ?? {}))}</ListTagsForResourceResult>`,
+        ),
+      ),
   },
   /** TagResource: adds tags, and replaces those with the same names. */
   POST: {
@@ -47,7 +53,8 @@ const operations: Readonly<Record<string, Operation>> = {
       const added = parseTagSet(set, 'bucket')
       await call.directory.configureBucket(call.bucket.id, 'tagging', ({ configuration }) => {
         const tags = { ...configuration.tagging, ...added }
-        if (Object.keys(tags).length > MAX_TAGS_OF_BUCKET) throw new S3Error('BadRequest', 400, `Bucket tags cannot be greater than ${MAX_TAGS_OF_BUCKET}`)
+        if (Object.keys(tags).length > MAX_TAGS_OF_BUCKET)
+          throw new S3Error('BadRequest', 400, `Bucket tags cannot be greater than ${MAX_TAGS_OF_BUCKET}`)
         return JSON.stringify(tags)
       })
       return emptyAnswer(204)

@@ -17,7 +17,14 @@ import { element, s3Document } from '../xml/writer.ts'
 import { changeOrigin } from './event-origin.ts'
 import { answerWhenDone, type LateResult } from './late-answer.ts'
 import { parseNewObject } from './new-object.ts'
-import { expirationHeader, hidingMissing, newVersionHeader, nullIfMissing, quoted, versionHeader } from './object-answer.ts'
+import {
+  expirationHeader,
+  hidingMissing,
+  newVersionHeader,
+  nullIfMissing,
+  quoted,
+  versionHeader,
+} from './object-answer.ts'
 import type { Call, Operation } from './operation.ts'
 
 export const copyObject: Operation = {
@@ -32,11 +39,18 @@ export const copyObject: Operation = {
     const metadataDirective = directive(call, 'x-amz-metadata-directive')
     const keepsTags = directive(call, 'x-amz-tagging-directive') !== 'REPLACE'
     // S3 checks the metadata of the request even if it does not use it.
-    const { object: { tags, acl, lock, encryption, ...given }, settings } = parseNewObject(call, keepsTags ? {} : parseTaggingHeader(headers))
+    const {
+      object: { tags, acl, lock, encryption, ...given },
+      settings,
+    } = parseNewObject(call, keepsTags ? {} : parseTaggingHeader(headers))
     const algorithm = headers.get('x-amz-checksum-algorithm')
     const request: CopyObjectRequest = {
       source: { ...source, admit },
-      bucket, key, acl, lock, encryption,
+      bucket,
+      key,
+      acl,
+      lock,
+      encryption,
       tags: keepsTags ? undefined : tags,
       replace: metadataDirective === 'REPLACE' ? given : null,
       storageClass: settings.storageClass ?? null,
@@ -57,7 +71,13 @@ export const copyObject: Operation = {
       return object === null ? [] : [{ tags: object.tags }]
     }
     return {
-      does: { ...settings, condition: request.condition, createsObject: true, copy: { source: name, metadataDirective }, inherited },
+      does: {
+        ...settings,
+        condition: request.condition,
+        createsObject: true,
+        copy: { source: name, metadataDirective },
+        inherited,
+      },
       also: [read],
       run: () => copy(call, request),
     }
@@ -76,15 +96,29 @@ function demandTags({ permissions, intent }: Call, read: Intent, object: ObjectH
 function copy(call: Call, request: CopyObjectRequest): Promise<Answer> {
   const { source, key, replace, storageClass, redirectLocation, encryption } = request
   checkSource(call, source)
-  if (isOntoItself(request) && replace === null && storageClass === null && redirectLocation === undefined && encryption.kind === 'bucket-default') {
-    throw invalidRequest("This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.")
+  if (
+    isOntoItself(request) &&
+    replace === null &&
+    storageClass === null &&
+    redirectLocation === undefined &&
+    encryption.kind === 'bucket-default'
+  ) {
+    throw invalidRequest(
+      "This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.",
+    )
   }
   const work = call.store.copyObject(request).catch(hidingMissing(call, source.bucket, source.key))
-  return answerWhenDone(call, work.then((result) => {
-    const { document, headers: more = [] } = copyDocument('CopyObjectResult', result)
-    const versions = [...newVersionHeader(result.versionId), ...versionHeader(source.bucket, result.sourceVersionId, 'x-amz-copy-source-version-id')]
-    return { document, headers: [...versions, ...expirationHeader(call, { key, ...result }), ...more] }
-  }))
+  return answerWhenDone(
+    call,
+    work.then((result) => {
+      const { document, headers: more = [] } = copyDocument('CopyObjectResult', result)
+      const versions = [
+        ...newVersionHeader(result.versionId),
+        ...versionHeader(source.bucket, result.sourceVersionId, 'x-amz-copy-source-version-id'),
+      ]
+      return { document, headers: [...versions, ...expirationHeader(call, { key, ...result }), ...more] }
+    }),
+  )
 }
 
 const isOntoItself = ({ source, bucket, key }: CopyObjectRequest): boolean =>
@@ -99,7 +133,9 @@ export async function copySource(call: Call): Promise<{ source: CopySource; read
   call.logAccess(bucket, { operation, key, versionId: versionId === undefined ? '' : versionText(versionId) })
   return {
     source: {
-      bucket, key, versionId,
+      bucket,
+      key,
+      versionId,
       conditions: parseReadConditions(headers, 'x-amz-copy-source-'),
       readKey: parseCustomerKey(call.head, true),
       requestId: call.tracedId,
@@ -115,12 +151,20 @@ export function checkSource(call: Call, { bucket }: CopySource): void {
   if (bucket.region !== call.region) throw notImplemented(`a copy from a bucket of another region (${bucket.region})`)
 }
 
-export function copyDocument(root: string, result: Pick<CopyResult, 'etag' | 'modifiedMs' | 'checksum' | 'encryption'>): LateResult {
+export function copyDocument(
+  root: string,
+  result: Pick<CopyResult, 'etag' | 'modifiedMs' | 'checksum' | 'encryption'>,
+): LateResult {
   const { etag, modifiedMs, checksum, encryption } = result
   return {
-    document: s3Document(root,
-      element('LastModified', isoSeconds(modifiedMs)) + element('ETag', quoted(etag)) +
-      (checksum === null ? '' : element(checksumElement(checksum.algorithm), checksum.value) + element('ChecksumType', checksum.type))),
+    document: s3Document(
+      root,
+      element('LastModified', isoSeconds(modifiedMs)) +
+        element('ETag', quoted(etag)) +
+        (checksum === null
+          ? ''
+          : element(checksumElement(checksum.algorithm), checksum.value) + element('ChecksumType', checksum.type)),
+    ),
     headers: encryptionHeaders(encryption),
   }
 }
@@ -128,6 +172,7 @@ export function copyDocument(root: string, result: Pick<CopyResult, 'etag' | 'mo
 /** @throws S3Error InvalidArgument */
 function directive(call: Call, header: string): 'COPY' | 'REPLACE' | undefined {
   const text = call.headers.get(header)
-  if (text !== undefined && text !== 'COPY' && text !== 'REPLACE') throw invalidArgument('Unknown metadata directive.', header, text)
+  if (text !== undefined && text !== 'COPY' && text !== 'REPLACE')
+    throw invalidArgument('Unknown metadata directive.', header, text)
   return text
 }

@@ -36,21 +36,31 @@ export const createUpload: Operation = {
   },
 }
 
-const answerTo = ({ bucketName, key }: Call, upload: UploadRecord): Answer => xmlAnswer(
-  s3Document('InitiateMultipartUploadResult', element('Bucket', bucketName) + element('Key', key) + element('UploadId', upload.uploadId)),
-  [
-    ...(upload.checksumAlgorithm === null ? [] : [['x-amz-checksum-algorithm', algorithmName(upload.checksumAlgorithm)] as [string, string]]),
-    ...(upload.checksumType === null ? [] : [['x-amz-checksum-type', upload.checksumType] as [string, string]]),
-    ...encryptionHeaders(upload.encryption),
-  ],
-)
+const answerTo = ({ bucketName, key }: Call, upload: UploadRecord): Answer =>
+  xmlAnswer(
+    s3Document(
+      'InitiateMultipartUploadResult',
+      element('Bucket', bucketName) + element('Key', key) + element('UploadId', upload.uploadId),
+    ),
+    [
+      ...(upload.checksumAlgorithm === null
+        ? []
+        : [['x-amz-checksum-algorithm', algorithmName(upload.checksumAlgorithm)] as [string, string]]),
+      ...(upload.checksumType === null ? [] : [['x-amz-checksum-type', upload.checksumType] as [string, string]]),
+      ...encryptionHeaders(upload.encryption),
+    ],
+  )
 
 /** @throws S3Error InvalidRequest */
-function checksumWanted({ headers }: Call): { checksumAlgorithm: ChecksumAlgorithm | null; checksumType: ChecksumType | null } {
+function checksumWanted({ headers }: Call): {
+  checksumAlgorithm: ChecksumAlgorithm | null
+  checksumType: ChecksumType | null
+} {
   const text = headers.get('x-amz-checksum-algorithm')
   const type = parseChecksumType(headers)
   if (text === undefined) {
-    if (type !== null) throw invalidRequest('The x-amz-checksum-type header can only be used with the x-amz-checksum-algorithm header.')
+    if (type !== null)
+      throw invalidRequest('The x-amz-checksum-type header can only be used with the x-amz-checksum-algorithm header.')
     return { checksumAlgorithm: null, checksumType: null }
   }
   const algorithm = parseAlgorithm(text, 'x-amz-checksum-algorithm')
@@ -71,7 +81,10 @@ export const abortUpload: Operation = {
     const initiatedMs = parseTime(name, headers.get(name))
     if (initiatedMs !== undefined) {
       const { upload } = await store.listParts(bucket.id, key, uploadIdOf(call), 0, 1)
-      if (isoSeconds(upload.startedMs) !== isoSeconds(initiatedMs)) throw new AnvilError('PreconditionFailed', 'the upload was initiated at another time', { details: { condition: name } })
+      if (isoSeconds(upload.startedMs) !== isoSeconds(initiatedMs))
+        throw new AnvilError('PreconditionFailed', 'the upload was initiated at another time', {
+          details: { condition: name },
+        })
     }
     await store.abortUpload(bucket.id, key, uploadIdOf(call))
     return emptyAnswer(204)

@@ -20,12 +20,27 @@ export const deleteObject: Operation = {
       async run() {
         if (replica !== undefined && replica.versionId !== null) {
           await call.store.replicateMarker(bucket.id, key, replica, replicaOrigin(call))
-          return emptyAnswer(204, [['x-amz-version-id', replica.versionId], ['x-amz-delete-marker', 'true']])
+          return emptyAnswer(204, [
+            ['x-amz-version-id', replica.versionId],
+            ['x-amz-delete-marker', 'true'],
+          ])
         }
-        const named = versionId === undefined ? undefined : { id: versionId, bypassGovernance: bypassesGovernance(call, call.intent) }
-        const { version } = await call.store.deleteObject(bucket.id, key, condition, named, replica === undefined ? changeOrigin(call) : replicaOrigin(call))
+        const named =
+          versionId === undefined
+            ? undefined
+            : { id: versionId, bypassGovernance: bypassesGovernance(call, call.intent) }
+        const { version } = await call.store.deleteObject(
+          bucket.id,
+          key,
+          condition,
+          named,
+          replica === undefined ? changeOrigin(call) : replicaOrigin(call),
+        )
         if (version === undefined) return emptyAnswer(204)
-        return emptyAnswer(204, [['x-amz-version-id', versionText(version.id)], ...(version.isDeleteMarker ? [['x-amz-delete-marker', 'true'] as [string, string]] : [])])
+        return emptyAnswer(204, [
+          ['x-amz-version-id', versionText(version.id)],
+          ...(version.isDeleteMarker ? [['x-amz-delete-marker', 'true'] as [string, string]] : []),
+        ])
       },
     }
   },

@@ -31,20 +31,33 @@ export const deleteObjects: Operation = {
     const { quiet, wanted } = parseDelete(await call.readXml('Delete', { digestRequired: true }))
     await refuseForbidden(call, wanted)
     const tried = onePerKey(wanted)
-    const results = tried.length === 0
-      ? []
-      : await call.store.deleteObjects(call.bucket.id, tried, changeOrigin(call))
-    const outcomes = new Map(tried.map((item, index): [string, DeleteOutcome | S3Error] => {
-      const result = results[index]!
-      return [nameOf(item), 'error' in result ? call.lateError(result.error) : result]
-    }))
-    return xmlAnswer(s3Document('DeleteResult', (await mapInSlices(wanted, (item) => {
-      const outcome = item.refusal ?? outcomes.get(nameOf(item))!
-      call.logAccess(call.bucket, { operation: 'BATCH.DELETE.OBJECT', key: item.key, versionId: item.versionId, error: outcome instanceof S3Error ? outcome : null })
-      const name = element('Key', item.key) + (item.versionId === '' ? '' : element('VersionId', item.versionId))
-      if (outcome instanceof S3Error) return parent('Error', name + element('Code', outcome.code) + element('Message', outcome.message))
-      return quiet ? '' : parent('Deleted', name + markerXml(outcome))
-    })).join('')))
+    const results = tried.length === 0 ? [] : await call.store.deleteObjects(call.bucket.id, tried, changeOrigin(call))
+    const outcomes = new Map(
+      tried.map((item, index): [string, DeleteOutcome | S3Error] => {
+        const result = results[index]!
+        return [nameOf(item), 'error' in result ? call.lateError(result.error) : result]
+      }),
+    )
+    return xmlAnswer(
+      s3Document(
+        'DeleteResult',
+        (
+          await mapInSlices(wanted, (item) => {
+            const outcome = item.refusal ?? outcomes.get(nameOf(item))!
+            call.logAccess(call.bucket, {
+              operation: 'BATCH.DELETE.OBJECT',
+              key: item.key,
+              versionId: item.versionId,
+              error: outcome instanceof S3Error ? outcome : null,
+            })
+            const name = element('Key', item.key) + (item.versionId === '' ? '' : element('VersionId', item.versionId))
+            if (outcome instanceof S3Error)
+              return parent('Error', name + element('Code', outcome.code) + element('Message', outcome.message))
+            return quiet ? '' : parent('Deleted', name + markerXml(outcome))
+          })
+        ).join(''),
+      ),
+    )
   },
 }
 
@@ -65,9 +78,14 @@ async function refuseForbidden(call: Call, wanted: readonly Wanted[]): Promise<v
 const nameOf = ({ key, versionId }: Wanted): string => `${key}\0${versionId}`
 
 const markerXml = ({ version }: DeleteOutcome): string =>
-  version?.isDeleteMarker === true ? element('DeleteMarker', true) + element('DeleteMarkerVersionId', versionText(version.id)) : ''
+  version?.isDeleteMarker === true
+    ? element('DeleteMarker', true) + element('DeleteMarkerVersionId', versionText(version.id))
+    : ''
 
-/** Deletions of the same key run one after the other. Without this, a key that is named a thousand times would cost a thousand commits. */
+/**
+ * Deletions of the same key run one after the other. Without this, a key that is named a thousand times would cost a
+ * thousand commits.
+ */
 function onePerKey(wanted: readonly Wanted[]): Wanted[] {
   const named = new Map<string, Wanted>()
   for (const item of wanted) {
@@ -96,7 +114,10 @@ function parseObject(object: XmlElement): Wanted {
   const wanted: Wanted = { key, versionId, refusal: null }
   if (etag !== undefined && etag !== '') wanted.ifMatch = unquote(etag)
   try {
-    Object.assign(wanted, sizeAndTime(['Size', childText(object, 'Size')], ['LastModifiedTime', childText(object, 'LastModifiedTime')]))
+    Object.assign(
+      wanted,
+      sizeAndTime(['Size', childText(object, 'Size')], ['LastModifiedTime', childText(object, 'LastModifiedTime')]),
+    )
     if (versionId !== '') wanted.version = { id: versionNamed(versionId), bypassGovernance: false }
   } catch (error) {
     wanted.refusal = toS3Error(error)
@@ -104,7 +125,10 @@ function parseObject(object: XmlElement): Wanted {
   return wanted
 }
 
-/** Here, unlike in other requests, an id that no version can have is one of a version that does not exist. @throws S3Error NoSuchVersion */
+/**
+ * Here, unlike in other requests, an id that no version can have is one of a version that does not exist.
+ * @throws S3Error NoSuchVersion
+ */
 function versionNamed(text: string): VersionId | null {
   try {
     return parseVersionId(text) ?? null

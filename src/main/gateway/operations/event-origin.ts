@@ -2,11 +2,16 @@ import type { EventOrigin } from '../../metadata/contract.ts'
 import type { Call } from './operation.ts'
 
 /** Who makes the request, as notifications tell it. */
-export const originOf = ({ authentication: { app }, clientAddress, requestId, hostId }: Call): EventOrigin =>
-  ({ principalId: app === null ? 'anonymous' : `AWS:${app.clientId}`, sourceAddress: clientAddress(), requestId, hostId })
+export const originOf = ({ authentication: { app }, clientAddress, requestId, hostId }: Call): EventOrigin => ({
+  principalId: app === null ? 'anonymous' : `AWS:${app.clientId}`,
+  sourceAddress: clientAddress(),
+  requestId,
+  hostId,
+})
 
 /** Who changes an object. Only notifications need this, so it is undefined if the bucket has none. */
-export const changeOrigin = (call: Call): EventOrigin | undefined => (call.bucket.configuration.notification === undefined ? undefined : originOf(call))
+export const changeOrigin = (call: Call): EventOrigin | undefined =>
+  call.bucket.configuration.notification === undefined ? undefined : originOf(call)
 
 /** Who sends a replica. `isReplica` keeps this bucket from replicating the change again. */
 export const replicaOrigin = (call: Call): EventOrigin => ({ ...originOf(call), isReplica: true })

@@ -54,13 +54,17 @@ function readRequest(call: Call): HeadRequest {
   const { headers, query } = call
   const partNumber = query.get('partNumber')
   const rangeHeader = headers.get('range')
-  if (partNumber !== undefined && rangeHeader !== undefined) throw invalidRequest('Cannot specify both Range header and partNumber query parameter')
+  if (partNumber !== undefined && rangeHeader !== undefined)
+    throw invalidRequest('Cannot specify both Range header and partNumber query parameter')
   return {
     bucket: call.bucket,
     key: call.key,
     versionId: call.versionId,
     conditions: parseReadConditions(headers),
-    range: partNumber === undefined ? parseRange(rangeHeader) : { kind: 'part', partNumber: parsePartNumber(partNumber, MAX_PARTS) },
+    range:
+      partNumber === undefined
+        ? parseRange(rangeHeader)
+        : { kind: 'part', partNumber: parsePartNumber(partNumber, MAX_PARTS) },
     readKey: parseCustomerKey(call.head),
     requestId: call.tracedId,
   }
@@ -69,18 +73,25 @@ function readRequest(call: Call): HeadRequest {
 function resultHeaders(call: Call, { record, start, end, partial, partCount }: HeadResult): [string, string][] {
   const allows = (action: S3Action): boolean => call.permissions.allows({ ...call.intent, action }, record)
   const headers = recordHeaders(record)
-  headers.push(...versionHeader(call.bucket, record.versionId), ...lockHeaders({
-    retention: record.retention !== null && allows('s3:GetObjectRetention') ? record.retention : null,
-    legalHold: record.legalHold && allows('s3:GetObjectLegalHold'),
-  }))
+  headers.push(
+    ...versionHeader(call.bucket, record.versionId),
+    ...lockHeaders({
+      retention: record.retention !== null && allows('s3:GetObjectRetention') ? record.retention : null,
+      legalHold: record.legalHold && allows('s3:GetObjectLegalHold'),
+    }),
+  )
   if (partial) headers.push(['Content-Range', `bytes ${start}-${end - 1}/${record.size}`])
   // The checksum is that of the whole object. A client would compare it with the checksum of the part.
-  if (end - start === record.size && call.headers.get('x-amz-checksum-mode')?.toUpperCase() === 'ENABLED') headers.push(...checksumHeaders(record.checksum))
+  if (end - start === record.size && call.headers.get('x-amz-checksum-mode')?.toUpperCase() === 'ENABLED')
+    headers.push(...checksumHeaders(record.checksum))
   // Only current versions expire.
   if (call.versionId === undefined) headers.push(...expirationHeader(call, record))
   headers.push(...replicationHeader(call, record))
   const tagCount = Object.keys(record.tags).length
-  if (tagCount > 0 && allows(actionOn(call.bucket, call.versionId, 's3:GetObjectTagging', 's3:GetObjectVersionTagging'))) {
+  if (
+    tagCount > 0 &&
+    allows(actionOn(call.bucket, call.versionId, 's3:GetObjectTagging', 's3:GetObjectVersionTagging'))
+  ) {
     headers.push(['x-amz-tagging-count', String(tagCount)])
   }
   if (partCount !== null && call.query.has('partNumber')) headers.push(['x-amz-mp-parts-count', String(partCount)])
@@ -96,7 +107,10 @@ const overridable: Record<string, string> = {
   'response-content-encoding': 'Content-Encoding',
 }
 
-/** Anonymous callers may not use them, or a link could make a public object look like something else. @throws S3Error InvalidRequest */
+/**
+ * Anonymous callers may not use them, or a link could make a public object look like something else.
+ * @throws S3Error InvalidRequest
+ */
 function responseOverrides(call: Call): [string, string][] {
   if (call.query.entries.length === 0) return []
   const overrides = Object.entries(overridable).flatMap(([parameter, header]): [string, string][] => {
@@ -110,4 +124,6 @@ function responseOverrides(call: Call): [string, string][] {
 }
 
 const replaced = (headers: [string, string][], overrides: [string, string][]): [string, string][] =>
-  overrides.length === 0 ? headers : [...headers.filter(([name]) => !overrides.some(([other]) => other === name)), ...overrides]
+  overrides.length === 0
+    ? headers
+    : [...headers.filter(([name]) => !overrides.some(([other]) => other === name)), ...overrides]

@@ -2,7 +2,12 @@
 import { getBucketAcl, getObjectAcl, putBucketAcl, putObjectAcl } from './acl.ts'
 import { deleteBucketCors, getBucketCors, putBucketCors } from './bucket-cors.ts'
 import { deleteBucketEncryption, getBucketEncryption, putBucketEncryption } from './bucket-encryption.ts'
-import { deleteBucketInventory, getBucketInventory, listBucketInventories, putBucketInventory } from './bucket-inventory.ts'
+import {
+  deleteBucketInventory,
+  getBucketInventory,
+  listBucketInventories,
+  putBucketInventory,
+} from './bucket-inventory.ts'
 import { deleteBucketLifecycle, getBucketLifecycle, putBucketLifecycle } from './bucket-lifecycle.ts'
 import { getBucketLogging, putBucketLogging } from './bucket-logging.ts'
 import { getBucketNotification, putBucketNotification } from './bucket-notification.ts'
@@ -25,11 +30,20 @@ import { listUploads } from './list-uploads.ts'
 import { listObjectVersions } from './list-versions.ts'
 import { getObjectAttributes } from './object-attributes.ts'
 import {
-  getObjectLegalHold, getObjectLockConfiguration, getObjectRetention, putObjectLegalHold, putObjectLockConfiguration, putObjectRetention,
+  getObjectLegalHold,
+  getObjectLockConfiguration,
+  getObjectRetention,
+  putObjectLegalHold,
+  putObjectLockConfiguration,
+  putObjectRetention,
 } from './object-lock.ts'
 import { deleteObjectTagging, getObjectTagging, putObjectTagging } from './object-tagging.ts'
 import type { Operation } from './operation.ts'
-import { deleteBucketOwnershipControls, getBucketOwnershipControls, putBucketOwnershipControls } from './ownership-controls.ts'
+import {
+  deleteBucketOwnershipControls,
+  getBucketOwnershipControls,
+  putBucketOwnershipControls,
+} from './ownership-controls.ts'
 import { postObject } from './post-object.ts'
 import { preflightRequest } from './preflight-request.ts'
 import { deletePublicAccessBlock, getPublicAccessBlock, putPublicAccessBlock } from './public-access-block.ts'
@@ -40,21 +54,83 @@ import { uploadPart, uploadPartCopy } from './upload-part.ts'
 import { getBucketVersioning, putBucketVersioning } from './versioning.ts'
 
 export const operations: readonly Operation[] = [
-  listBuckets, createBucket, headBucket, deleteBucket, getBucketLocation,
-  getBucketEncryption, putBucketEncryption, deleteBucketEncryption,
-  getBucketPolicy, putBucketPolicy, deleteBucketPolicy, getBucketPolicyStatus, getPublicAccessBlock, putPublicAccessBlock, deletePublicAccessBlock,
-  getBucketVersioning, putBucketVersioning, getObjectLockConfiguration, putObjectLockConfiguration,
-  getBucketTagging, putBucketTagging, deleteBucketTagging, getBucketCors, putBucketCors, deleteBucketCors,
-  getBucketWebsite, putBucketWebsite, deleteBucketWebsite, getBucketRequestPayment, putBucketRequestPayment,
-  getBucketLogging, putBucketLogging, getBucketNotification, putBucketNotification, getBucketLifecycle, putBucketLifecycle, deleteBucketLifecycle,
-  getBucketInventory, putBucketInventory, listBucketInventories, deleteBucketInventory,
-  getBucketReplication, putBucketReplication, deleteBucketReplication,
+  listBuckets,
+  createBucket,
+  headBucket,
+  deleteBucket,
+  getBucketLocation,
+  getBucketEncryption,
+  putBucketEncryption,
+  deleteBucketEncryption,
+  getBucketPolicy,
+  putBucketPolicy,
+  deleteBucketPolicy,
+  getBucketPolicyStatus,
+  getPublicAccessBlock,
+  putPublicAccessBlock,
+  deletePublicAccessBlock,
+  getBucketVersioning,
+  putBucketVersioning,
+  getObjectLockConfiguration,
+  putObjectLockConfiguration,
+  getBucketTagging,
+  putBucketTagging,
+  deleteBucketTagging,
+  getBucketCors,
+  putBucketCors,
+  deleteBucketCors,
+  getBucketWebsite,
+  putBucketWebsite,
+  deleteBucketWebsite,
+  getBucketRequestPayment,
+  putBucketRequestPayment,
+  getBucketLogging,
+  putBucketLogging,
+  getBucketNotification,
+  putBucketNotification,
+  getBucketLifecycle,
+  putBucketLifecycle,
+  deleteBucketLifecycle,
+  getBucketInventory,
+  putBucketInventory,
+  listBucketInventories,
+  deleteBucketInventory,
+  getBucketReplication,
+  putBucketReplication,
+  deleteBucketReplication,
   ...absentConfigurations,
-  listObjects, listObjectsV2, listObjectVersions,
-  getObject, headObject, putObject, postObject, copyObject, renameObject, deleteObject, deleteObjects, getObjectAttributes,
-  getObjectTagging, putObjectTagging, deleteObjectTagging,
-  createUpload, uploadPart, uploadPartCopy, listParts, listUploads, completeUpload, abortUpload,
-  getObjectRetention, putObjectRetention, getObjectLegalHold, putObjectLegalHold,
-  getBucketAcl, putBucketAcl, getObjectAcl, putObjectAcl, getBucketOwnershipControls, putBucketOwnershipControls, deleteBucketOwnershipControls,
+  listObjects,
+  listObjectsV2,
+  listObjectVersions,
+  getObject,
+  headObject,
+  putObject,
+  postObject,
+  copyObject,
+  renameObject,
+  deleteObject,
+  deleteObjects,
+  getObjectAttributes,
+  getObjectTagging,
+  putObjectTagging,
+  deleteObjectTagging,
+  createUpload,
+  uploadPart,
+  uploadPartCopy,
+  listParts,
+  listUploads,
+  completeUpload,
+  abortUpload,
+  getObjectRetention,
+  putObjectRetention,
+  getObjectLegalHold,
+  putObjectLegalHold,
+  getBucketAcl,
+  putBucketAcl,
+  getObjectAcl,
+  putObjectAcl,
+  getBucketOwnershipControls,
+  putBucketOwnershipControls,
+  deleteBucketOwnershipControls,
   preflightRequest,
 ]

@@ -1,7 +1,7 @@
 /**
- * Answers of operations that may take minutes: copies and CompleteMultipartUpload. If the result is there within some seconds, the answer is
- * an ordinary one. If not, the status 200 is sent, and then white space, which keeps the connection open. If the operation then fails, the
- * document is an <Error>. S3 does the same, so SDKs look for it.
+ * Answers of operations that may take minutes: copies and CompleteMultipartUpload. If the result is there within some
+ * seconds, the answer is an ordinary one. If not, the status 200 is sent, and then white space, which keeps the
+ * connection open. If the operation then fails, the document is an <Error>. S3 does the same, so SDKs look for it.
  */
 import { type Answer, XML_TYPE, xmlAnswer } from '../http/answer.ts'
 import { XML_DECLARATION } from '../xml/writer.ts'

@@ -28,12 +28,22 @@ export const listBuckets: Operation = {
     const token = call.query.get('continuation-token')
     const limit = maxBuckets(call)
     const visible = await visibleBuckets(call, app, prefix, token === undefined ? '' : decodeToken(token, scope), limit)
-    if (visible.length === 0 && call.permissions.denies({ ...call.intent, bucket: { name: '*', tenantId: app.tenantId } })) throw accessDenied()
+    if (
+      visible.length === 0 &&
+      call.permissions.denies({ ...call.intent, bucket: { name: '*', tenantId: app.tenantId } })
+    )
+      throw accessDenied()
     const page = visible.slice(0, limit)
     const next = visible.length > limit ? encodeToken(page.at(-1)!.name, scope) : null
-    return xmlAnswer(s3Document('ListAllMyBucketsResult',
-      parent('Owner', element('ID', canonicalIdOf(app.tenantId)) + element('DisplayName', `tenant-${app.tenantId}`)) +
-      parent('Buckets', page.map(bucketXml).join('')) + element('ContinuationToken', next) + (prefix === '' ? '' : element('Prefix', prefix))))
+    return xmlAnswer(
+      s3Document(
+        'ListAllMyBucketsResult',
+        parent('Owner', element('ID', canonicalIdOf(app.tenantId)) + element('DisplayName', `tenant-${app.tenantId}`)) +
+          parent('Buckets', page.map(bucketXml).join('')) +
+          element('ContinuationToken', next) +
+          (prefix === '' ? '' : element('Prefix', prefix)),
+      ),
+    )
   },
 }
 
@@ -45,7 +55,13 @@ function maxBuckets(call: Call): number {
 }
 
 /** One more than `limit` when there are more. */
-async function visibleBuckets(call: Call, app: App, prefix: string, after: string, limit: number): Promise<ListedBucket[]> {
+async function visibleBuckets(
+  call: Call,
+  app: App,
+  prefix: string,
+  after: string,
+  limit: number,
+): Promise<ListedBucket[]> {
   const region = call.query.get('bucket-region')
   const visible: ListedBucket[] = []
   const slices = new TimeSlices()
@@ -63,4 +79,9 @@ async function visibleBuckets(call: Call, app: App, prefix: string, after: strin
 }
 
 const bucketXml = (bucket: ListedBucket): string =>
-  parent('Bucket', element('Name', bucket.name) + element('CreationDate', isoSeconds(bucket.createdMs)) + element('BucketRegion', regionForClients(bucket.region)))
+  parent(
+    'Bucket',
+    element('Name', bucket.name) +
+      element('CreationDate', isoSeconds(bucket.createdMs)) +
+      element('BucketRegion', regionForClients(bucket.region)),
+  )

@@ -12,6 +12,7 @@ export interface ListEncoding {
 export function listEncoding(query: Query): ListEncoding {
   const type = query.get('encoding-type')
   if (type === undefined || type === '') return { encode: (text) => text, encodingType: null }
-  if (type.toLowerCase() !== 'url') throw invalidArgument('Invalid Encoding Method specified in Request', 'encoding-type', type)
+  if (type.toLowerCase() !== 'url')
+    throw invalidArgument('Invalid Encoding Method specified in Request', 'encoding-type', type)
   return { encode: urlEncode, encodingType: 'url' }
 }

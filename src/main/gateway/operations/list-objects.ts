@@ -21,13 +21,23 @@ export const listObjects: Operation = {
     const { prefix, delimiter, maxKeys, encode, encodingType } = listing(call)
     const page = await list(call, marker)
     const last = page.entries.at(-1)
-    return xmlAnswer(s3Document('ListBucketResult',
-      element('Name', call.bucketName) + element('Prefix', encode(prefix)) + element('Marker', encode(marker)) +
-      // Without a delimiter the last key is the marker, as S3 has it.
-      (page.truncated && delimiter !== '' && last !== undefined ? element('NextMarker', encode(nameOf(last))) : '') +
-      element('MaxKeys', maxKeys) + (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) +
-      element('EncodingType', encodingType) + element('IsTruncated', page.truncated) +
-      await entriesXml(call, page, encode, true)))
+    return xmlAnswer(
+      s3Document(
+        'ListBucketResult',
+        element('Name', call.bucketName) +
+          element('Prefix', encode(prefix)) +
+          element('Marker', encode(marker)) +
+          // Without a delimiter the last key is the marker, as S3 has it.
+          (page.truncated && delimiter !== '' && last !== undefined
+            ? element('NextMarker', encode(nameOf(last)))
+            : '') +
+          element('MaxKeys', maxKeys) +
+          (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) +
+          element('EncodingType', encodingType) +
+          element('IsTruncated', page.truncated) +
+          (await entriesXml(call, page, encode, true)),
+      ),
+    )
   }),
 }
 
@@ -39,17 +49,27 @@ export const listObjectsV2: Operation = {
     const startAfter = call.query.get('start-after') ?? ''
     const after = token === undefined || token === '' ? startAfter : decodeToken(token, call.bucket.id)
     const { prefix, delimiter, maxKeys, encode, encodingType } = listing(call)
-    const page = await listTagged(call, after) ?? await list(call, after)
+    const page = (await listTagged(call, after)) ?? (await list(call, after))
     const last = page.searched?.last ?? page.entries.map(nameOf).at(-1)
-    return xmlAnswer(s3Document('ListBucketResult',
-      element('Name', call.bucketName) + element('Prefix', encode(prefix)) +
-      element('ContinuationToken', token) +
-      (page.truncated && last !== undefined ? element('NextContinuationToken', encodeToken(last, call.bucket.id)) : '') +
-      (startAfter === '' ? '' : element('StartAfter', encode(startAfter))) + element('SearchedKeys', page.searched?.keys) +
-      element('KeyCount', page.entries.length) + element('MaxKeys', maxKeys) +
-      (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) +
-      element('EncodingType', encodingType) + element('IsTruncated', page.truncated) +
-      await entriesXml(call, page, encode, call.query.get('fetch-owner') === 'true')))
+    return xmlAnswer(
+      s3Document(
+        'ListBucketResult',
+        element('Name', call.bucketName) +
+          element('Prefix', encode(prefix)) +
+          element('ContinuationToken', token) +
+          (page.truncated && last !== undefined
+            ? element('NextContinuationToken', encodeToken(last, call.bucket.id))
+            : '') +
+          (startAfter === '' ? '' : element('StartAfter', encode(startAfter))) +
+          element('SearchedKeys', page.searched?.keys) +
+          element('KeyCount', page.entries.length) +
+          element('MaxKeys', maxKeys) +
+          (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) +
+          element('EncodingType', encodingType) +
+          element('IsTruncated', page.truncated) +
+          (await entriesXml(call, page, encode, call.query.get('fetch-owner') === 'true')),
+      ),
+    )
   }),
 }
 
@@ -58,11 +78,20 @@ export function planListing(limit: 'max-keys' | null, run: (call: Call) => Promi
   return (call) => {
     const { query } = call
     const maxKeys = limit !== null && query.get(limit) ? query.count(limit, Number.POSITIVE_INFINITY) : undefined
-    return { does: { listing: { prefix: query.get('prefix'), delimiter: query.get('delimiter'), maxKeys } }, run: () => run(call) }
+    return {
+      does: { listing: { prefix: query.get('prefix'), delimiter: query.get('delimiter'), maxKeys } },
+      run: () => run(call),
+    }
   }
 }
 
-function listing(call: Call): { prefix: string; delimiter: string; maxKeys: number; encode: (text: string) => string; encodingType: 'url' | null } {
+function listing(call: Call): {
+  prefix: string
+  delimiter: string
+  maxKeys: number
+  encode: (text: string) => string
+  encodingType: 'url' | null
+} {
   return {
     prefix: call.query.get('prefix') ?? '',
     delimiter: call.query.get('delimiter') ?? '',
@@ -80,17 +109,31 @@ async function list(call: Call, after: string): Promise<ListPage> {
 /** A query parameter that only Anvil has. Its value has the same form as the header `x-amz-tagging`. */
 const TAGS = 'x-anvil-tagging'
 
-/** Finds objects by their tags, and leaves out objects whose tags the caller may not read. Returns null if the request names no tags. @throws S3Error InvalidArgument, InvalidTag */
+/**
+ * Finds objects by their tags, and leaves out objects whose tags the caller may not read. Returns null if the request
+ * names no tags.
+ * @throws S3Error InvalidArgument, InvalidTag
+ */
 async function listTagged(call: Call, after: string): Promise<ListPage | null> {
   const tags = parseTags(call.query.get(TAGS) ?? '', TAGS)
   const { prefix, delimiter, maxKeys } = listing(call)
   if (Object.keys(tags).length === 0 || maxKeys === 0) return null
   if (delimiter !== '') throw invalidArgument('A search by tags has no delimiter.', 'delimiter', delimiter)
-  // Always ask the store for a full page. The store ends a small page at an object with the tag, and would so reveal an object whose tags the caller may not read.
-  const page = await call.store.listObjects({ bucketId: call.bucket.id, prefix, delimiter, after, limit: MAX_LIST_KEYS, tags })
+  // Always ask the store for a full page. The store ends a small page at an object with the tag, and would so reveal an
+  // object whose tags the caller may not read.
+  const page = await call.store.listObjects({
+    bucketId: call.bucket.id,
+    prefix,
+    delimiter,
+    after,
+    limit: MAX_LIST_KEYS,
+    tags,
+  })
   const readable = await withReadableTags(call, page.entries)
   const entries = readable.slice(0, maxKeys)
-  return entries.length === readable.length ? { ...page, entries } : { entries, truncated: true, searched: { ...page.searched!, last: nameOf(entries.at(-1)!) } }
+  return entries.length === readable.length
+    ? { ...page, entries }
+    : { entries, truncated: true, searched: { ...page.searched!, last: nameOf(entries.at(-1)!) } }
 }
 
 /** Decisions that run together share one query for the tags, but hold the thread together, too. */
@@ -102,7 +145,9 @@ async function withReadableTags({ bucket, permissions }: Call, entries: readonly
   for (let at = 0; at < entries.length; at += DECIDED_TOGETHER) {
     await slices.pause()
     const some = entries.slice(at, at + DECIDED_TOGETHER)
-    const allowed = await Promise.all(some.map((entry) => permissions.decide({ action: 's3:GetObjectTagging', bucket, key: nameOf(entry) })))
+    const allowed = await Promise.all(
+      some.map((entry) => permissions.decide({ action: 's3:GetObjectTagging', bucket, key: nameOf(entry) })),
+    )
     readable.push(...some.filter((_, i) => allowed[i]))
   }
   return readable
@@ -110,17 +155,25 @@ async function withReadableTags({ bucket, permissions }: Call, entries: readonly
 
 export const nameOf = (entry: ListEntry): string => (entry.kind === 'object' ? entry.key : entry.prefix)
 
-async function entriesXml(call: Call, page: ListPage, encode: (text: string) => string, withOwner: boolean): Promise<string> {
+async function entriesXml(
+  call: Call,
+  page: ListPage,
+  encode: (text: string) => string,
+  withOwner: boolean,
+): Promise<string> {
   const owner = withOwner ? ownerXml(call) : ''
   // One template for each row: with a call for each element, a page took several times as long.
   let contents = ''
   let prefixes = ''
   await eachInSlices(page.entries, (entry) => {
-    if (entry.kind === 'prefix') prefixes += `<CommonPrefixes><Prefix>${escapeText(encode(entry.prefix))}</Prefix></CommonPrefixes>`
+    if (entry.kind === 'prefix')
+      prefixes += `<CommonPrefixes><Prefix>${escapeText(encode(entry.prefix))}</Prefix></CommonPrefixes>`
     else {
       const { key, modifiedMs, etag, checksum, size, storageClass } = entry
       contents += `<Contents><Key>${escapeText(encode(key))}</Key><LastModified>${isoSeconds(modifiedMs)}</LastModified><ETag>&quot;${escapeText(etag)}&quot;</ETag>${
-        checksum === null ? '' : `<ChecksumAlgorithm>${algorithmName(checksum.algorithm)}</ChecksumAlgorithm><ChecksumType>${checksum.type}</ChecksumType>`
+        checksum === null
+          ? ''
+          : `<ChecksumAlgorithm>${algorithmName(checksum.algorithm)}</ChecksumAlgorithm><ChecksumType>${checksum.type}</ChecksumType>`
       }<Size>${size}</Size>${owner}<StorageClass>${escapeText(storageClass)}</StorageClass></Contents>`
     }
   })
@@ -128,4 +181,7 @@ async function entriesXml(call: Call, page: ListPage, encode: (text: string) => 
 }
 
 export const ownerXml = (call: Call, name = 'Owner'): string =>
-  parent(name, element('ID', canonicalIdOf(call.bucket.tenantId)) + element('DisplayName', `tenant-${call.bucket.tenantId}`))
+  parent(
+    name,
+    element('ID', canonicalIdOf(call.bucket.tenantId)) + element('DisplayName', `tenant-${call.bucket.tenantId}`),
+  )

@@ -22,14 +22,38 @@ export const listParts: Operation = {
     const { upload, parts } = page
     // With max-parts=0 there is no last part to go on from: a client would ask for the next page for ever.
     const truncated = page.truncated && limit > 0
-    return xmlAnswer(s3Document('ListPartsResult',
-      element('Bucket', call.bucketName) + element('Key', key) + element('UploadId', upload.uploadId) +
-      parent('Initiator', element('ID', upload.initiator) + element('DisplayName', upload.initiator)) + ownerXml(call) +
-      element('StorageClass', upload.storageClass) + element('PartNumberMarker', after) +
-      element('NextPartNumberMarker', parts.at(-1)?.partNumber ?? after) + element('MaxParts', limit) + element('IsTruncated', truncated) +
-      (upload.checksumAlgorithm === null ? '' : element('ChecksumAlgorithm', algorithmName(upload.checksumAlgorithm)) + element('ChecksumType', upload.checksumType)) +
-      parts.map((part) => parent('Part',
-        element('PartNumber', part.partNumber) + element('LastModified', isoSeconds(part.modifiedMs)) + element('ETag', quoted(part.etag)) +
-        element('Size', part.size) + (part.checksum === null ? '' : element(checksumElement(part.checksum.algorithm), part.checksum.value)))).join('')))
+    return xmlAnswer(
+      s3Document(
+        'ListPartsResult',
+        element('Bucket', call.bucketName) +
+          element('Key', key) +
+          element('UploadId', upload.uploadId) +
+          parent('Initiator', element('ID', upload.initiator) + element('DisplayName', upload.initiator)) +
+          ownerXml(call) +
+          element('StorageClass', upload.storageClass) +
+          element('PartNumberMarker', after) +
+          element('NextPartNumberMarker', parts.at(-1)?.partNumber ?? after) +
+          element('MaxParts', limit) +
+          element('IsTruncated', truncated) +
+          (upload.checksumAlgorithm === null
+            ? ''
+            : element('ChecksumAlgorithm', algorithmName(upload.checksumAlgorithm)) +
+              element('ChecksumType', upload.checksumType)) +
+          parts
+            .map((part) =>
+              parent(
+                'Part',
+                element('PartNumber', part.partNumber) +
+                  element('LastModified', isoSeconds(part.modifiedMs)) +
+                  element('ETag', quoted(part.etag)) +
+                  element('Size', part.size) +
+                  (part.checksum === null
+                    ? ''
+                    : element(checksumElement(part.checksum.algorithm), part.checksum.value)),
+              ),
+            )
+            .join(''),
+      ),
+    )
   },
 }

@@ -22,32 +22,70 @@ export const listObjectVersions: Operation = {
     const delimiter = query.get('delimiter') ?? ''
     const keyMarker = query.get('key-marker') ?? ''
     const versionMarker = query.get('version-id-marker') ?? ''
-    if (versionMarker !== '' && keyMarker === '') throw invalidArgument('A version-id marker cannot be specified without a key marker.', 'version-id-marker', versionMarker)
+    if (versionMarker !== '' && keyMarker === '')
+      throw invalidArgument(
+        'A version-id marker cannot be specified without a key marker.',
+        'version-id-marker',
+        versionMarker,
+      )
     const limit = query.count('max-keys', MAX_LIST_KEYS)
     const { encode, encodingType } = listEncoding(query)
     const versionAfter = versionMarker === '' ? undefined : parseVersionId(versionMarker)
-    const page: VersionPage = limit === 0
-      ? { entries: [], truncated: false }
-      : await call.store.listVersions({ bucketId: bucket.id, prefix, delimiter, keyAfter: keyMarker, versionAfter, limit })
+    const page: VersionPage =
+      limit === 0
+        ? { entries: [], truncated: false }
+        : await call.store.listVersions({
+            bucketId: bucket.id,
+            prefix,
+            delimiter,
+            keyAfter: keyMarker,
+            versionAfter,
+            limit,
+          })
     const last = page.entries.at(-1)
-    const next = !page.truncated || last === undefined ? ''
-      : last.kind === 'prefix' ? element('NextKeyMarker', encode(last.prefix))
-      : element('NextKeyMarker', encode(last.key)) + element('NextVersionIdMarker', versionText(last.versionId))
+    const next =
+      !page.truncated || last === undefined
+        ? ''
+        : last.kind === 'prefix'
+          ? element('NextKeyMarker', encode(last.prefix))
+          : element('NextKeyMarker', encode(last.key)) + element('NextVersionIdMarker', versionText(last.versionId))
     const owner = ownerXml(call)
-    return xmlAnswer(s3Document('ListVersionsResult',
-      element('Name', call.bucketName) + element('Prefix', encode(prefix)) + element('KeyMarker', encode(keyMarker)) +
-      element('VersionIdMarker', versionMarker) + next + element('MaxKeys', limit) +
-      (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) + element('EncodingType', encodingType) +
-      element('IsTruncated', page.truncated) + (await mapInSlices(page.entries, (entry) => entryXml(entry, encode, owner))).join('')))
+    return xmlAnswer(
+      s3Document(
+        'ListVersionsResult',
+        element('Name', call.bucketName) +
+          element('Prefix', encode(prefix)) +
+          element('KeyMarker', encode(keyMarker)) +
+          element('VersionIdMarker', versionMarker) +
+          next +
+          element('MaxKeys', limit) +
+          (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) +
+          element('EncodingType', encodingType) +
+          element('IsTruncated', page.truncated) +
+          (await mapInSlices(page.entries, (entry) => entryXml(entry, encode, owner))).join(''),
+      ),
+    )
   }),
 }
 
 function entryXml(entry: VersionEntry, encode: (text: string) => string, owner: string): string {
   if (entry.kind === 'prefix') return parent('CommonPrefixes', element('Prefix', encode(entry.prefix)))
-  const shared = element('Key', encode(entry.key)) + element('VersionId', versionText(entry.versionId)) + element('IsLatest', entry.isLatest) +
+  const shared =
+    element('Key', encode(entry.key)) +
+    element('VersionId', versionText(entry.versionId)) +
+    element('IsLatest', entry.isLatest) +
     element('LastModified', isoSeconds(entry.modifiedMs))
   if (entry.kind === 'marker') return parent('DeleteMarker', shared + owner)
-  return parent('Version', shared + element('ETag', quoted(entry.etag)) +
-    (entry.checksum === null ? '' : element('ChecksumAlgorithm', algorithmName(entry.checksum.algorithm)) + element('ChecksumType', entry.checksum.type)) +
-    element('Size', entry.size) + element('StorageClass', entry.storageClass) + owner)
+  return parent(
+    'Version',
+    shared +
+      element('ETag', quoted(entry.etag)) +
+      (entry.checksum === null
+        ? ''
+        : element('ChecksumAlgorithm', algorithmName(entry.checksum.algorithm)) +
+          element('ChecksumType', entry.checksum.type)) +
+      element('Size', entry.size) +
+      element('StorageClass', entry.storageClass) +
+      owner,
+  )
 }

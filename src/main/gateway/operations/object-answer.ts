@@ -18,7 +18,8 @@ import type { Call } from './operation.ts'
 export const quoted = (etag: string): string => `"${etag}"`
 
 /** Of a path on this host, as the client addressed it. */
-export const urlOf = ({ secure, headers }: RequestHead, rawPath: string): string => `${secure ? 'https' : 'http'}://${headers.get('host') ?? ''}${rawPath}`
+export const urlOf = ({ secure, headers }: RequestHead, rawPath: string): string =>
+  `${secure ? 'https' : 'http'}://${headers.get('host') ?? ''}${rawPath}`
 
 /** What the request names, as the database knows it. @throws NoSuchKey, NoSuchVersion, IsDeleteMarker, AccessDenied */
 export async function existingObject(call: Call): Promise<ObjectHead> {
@@ -36,21 +37,39 @@ export function nullIfMissing(error: unknown): null {
 }
 
 /** Of a version that is read. In a bucket that never had versions, no answer names one. */
-export const versionHeader = (bucket: Bucket, versionId: VersionId | null, name = 'x-amz-version-id'): [string, string][] =>
+export const versionHeader = (
+  bucket: Bucket,
+  versionId: VersionId | null,
+  name = 'x-amz-version-id',
+): [string, string][] =>
   versionId === null && bucket.configuration.versioning === undefined ? [] : [[name, versionText(versionId)]]
 
 /** Of a version that was written. S3 does not name a new `null` version. */
-export const newVersionHeader = (versionId: VersionId | null): [string, string][] => (versionId === null ? [] : [['x-amz-version-id', versionId]])
+export const newVersionHeader = (versionId: VersionId | null): [string, string][] =>
+  versionId === null ? [] : [['x-amz-version-id', versionId]]
 
 /** When the object expires, if a lifecycle rule names it. */
-export function expirationHeader({ bucket, lifecycleDayMs }: Call, object: Pick<ObjectHead, 'key' | 'size' | 'tags' | 'modifiedMs'>): [string, string][] {
+export function expirationHeader(
+  { bucket, lifecycleDayMs }: Call,
+  object: Pick<ObjectHead, 'key' | 'size' | 'tags' | 'modifiedMs'>,
+): [string, string][] {
   const expiration = expirationOf(bucket.configuration.lifecycle ?? [], object, lifecycleDayMs)
-  return expiration === null ? [] : [['x-amz-expiration', `expiry-date="${httpDate(expiration.atMs)}", rule-id="${encodeURIComponent(expiration.ruleId)}"`]]
+  return expiration === null
+    ? []
+    : [
+        [
+          'x-amz-expiration',
+          `expiry-date="${httpDate(expiration.atMs)}", rule-id="${encodeURIComponent(expiration.ruleId)}"`,
+        ],
+      ]
 }
 
 /** The same for an object that was written now. */
-export const newExpirationHeader = (call: Call, { size, tags }: Pick<PutObjectResult, 'size' | 'tags'>): [string, string][] =>
-  (tags === null ? [] : expirationHeader(call, { key: call.key, size, tags, modifiedMs: call.now() }))
+export const newExpirationHeader = (
+  call: Call,
+  { size, tags }: Pick<PutObjectResult, 'size' | 'tags'>,
+): [string, string][] =>
+  tags === null ? [] : expirationHeader(call, { key: call.key, size, tags, modifiedMs: call.now() })
 
 /** The header with the state of the replication. For a replica, the state is REPLICA. */
 export function replicationHeader({ bucket: { configuration } }: Call, object: ObjectHead): [string, string][] {
@@ -75,10 +94,12 @@ export function recordHeaders(record: ObjectHead): [string, string][] {
   return headers
 }
 
-const headerCase = (name: string): string => (name.startsWith('x-amz-') ? name : name.replace(/(^|-)[a-z]/g, (c) => c.toUpperCase()))
+const headerCase = (name: string): string =>
+  name.startsWith('x-amz-') ? name : name.replace(/(^|-)[a-z]/g, (c) => c.toUpperCase())
 
 /**
- * If the caller may not list the bucket, a missing key or version is AccessDenied, as on S3. So the answer does not tell which exist.
+ * If the caller may not list the bucket, a missing key or version is AccessDenied, as on S3. So the answer does not
+ * tell which exist.
  */
 export function hidingMissing(call: Call, bucket: Bucket, key: string): (error: unknown) => never {
   return (error) => {

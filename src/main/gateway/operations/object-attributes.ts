@@ -19,28 +19,49 @@ export const getObjectAttributes: Operation = {
   versionAccess: 's3:GetObjectVersionAttributes',
   async run(call) {
     const wanted = wantedAttributes(call)
-    const head = await call.store.headObject({
-      bucket: call.bucket, key: call.key, versionId: call.versionId, conditions: parseReadConditions(call.headers), range: { kind: 'whole' }, readKey: parseCustomerKey(call.head),
-    }).catch(hidingMissing(call, call.bucket, call.key))
+    const head = await call.store
+      .headObject({
+        bucket: call.bucket,
+        key: call.key,
+        versionId: call.versionId,
+        conditions: parseReadConditions(call.headers),
+        range: { kind: 'whole' },
+        readKey: parseCustomerKey(call.head),
+      })
+      .catch(hidingMissing(call, call.bucket, call.key))
     const { record } = head
     call.permissions.confirm(call.intent, record)
     const content =
       (wanted.has('ETag') ? element('ETag', record.etag) : '') +
       (wanted.has('Checksum') && record.checksum !== null
-        ? parent('Checksum', element(checksumElement(record.checksum.algorithm), record.checksum.value) + element('ChecksumType', record.checksum.type))
+        ? parent(
+            'Checksum',
+            element(checksumElement(record.checksum.algorithm), record.checksum.value) +
+              element('ChecksumType', record.checksum.type),
+          )
         : '') +
       (wanted.has('ObjectParts') ? await partsXml(call, head) : '') +
       (wanted.has('StorageClass') ? element('StorageClass', record.storageClass) : '') +
       (wanted.has('ObjectSize') ? element('ObjectSize', record.size) : '')
-    return xmlAnswer(s3Document('GetObjectAttributesResponse', content), [['Last-Modified', httpDate(record.modifiedMs)], ...versionHeader(call.bucket, record.versionId)])
+    return xmlAnswer(s3Document('GetObjectAttributesResponse', content), [
+      ['Last-Modified', httpDate(record.modifiedMs)],
+      ...versionHeader(call.bucket, record.versionId),
+    ])
   },
 }
 
 function wantedAttributes(call: Call): Set<string> {
   const text = call.headers.get('x-amz-object-attributes') ?? ''
-  const wanted = text.split(',').map((name) => name.trim()).filter((name) => name !== '')
-  if (wanted.length === 0) throw invalidRequest('The x-amz-object-attributes header specifying the attributes to be retrieved is either missing or empty')
-  if (wanted.some((name) => !known.has(name))) throw invalidArgument('Invalid attribute name specified.', 'x-amz-object-attributes', text)
+  const wanted = text
+    .split(',')
+    .map((name) => name.trim())
+    .filter((name) => name !== '')
+  if (wanted.length === 0)
+    throw invalidRequest(
+      'The x-amz-object-attributes header specifying the attributes to be retrieved is either missing or empty',
+    )
+  if (wanted.some((name) => !known.has(name)))
+    throw invalidArgument('Invalid attribute name specified.', 'x-amz-object-attributes', text)
   return new Set(wanted)
 }
 
@@ -52,18 +73,30 @@ async function partsXml(call: Call, { record, partCount }: HeadResult): Promise<
   const page = parts.slice(0, limit)
   // As in ListParts: an empty page is never truncated.
   const truncated = limit > 0 && parts.length > limit
-  return parent('ObjectParts',
-    element('PartsCount', partCount) + element('PartNumberMarker', after) +
-    element('NextPartNumberMarker', page.at(-1)?.partNumber ?? after) +
-    element('MaxParts', limit) + element('IsTruncated', truncated) +
-    page.map((part) => parent('Part',
-      element('PartNumber', part.partNumber) + element('Size', part.size) +
-      (part.checksum === null ? '' : element(checksumElement(part.checksum.algorithm), part.checksum.value)))).join(''))
+  return parent(
+    'ObjectParts',
+    element('PartsCount', partCount) +
+      element('PartNumberMarker', after) +
+      element('NextPartNumberMarker', page.at(-1)?.partNumber ?? after) +
+      element('MaxParts', limit) +
+      element('IsTruncated', truncated) +
+      page
+        .map((part) =>
+          parent(
+            'Part',
+            element('PartNumber', part.partNumber) +
+              element('Size', part.size) +
+              (part.checksum === null ? '' : element(checksumElement(part.checksum.algorithm), part.checksum.value)),
+          ),
+        )
+        .join(''),
+  )
 }
 
 function count(call: Call, header: string, most: number, absent = most): number {
   const text = call.headers.get(header)
   if (text === undefined) return absent
-  if (!/^\d{1,9}$/.test(text)) throw invalidArgument(`Provided ${header} not an integer or within integer range`, header, text)
+  if (!/^\d{1,9}$/.test(text))
+    throw invalidArgument(`Provided ${header} not an integer or within integer range`, header, text)
   return Math.min(Number(text), most)
 }

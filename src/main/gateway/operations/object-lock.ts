@@ -1,5 +1,6 @@
 /**
- * Object Lock: its configuration for a bucket, and retention and legal hold of versions. The database decides what a lock forbids.
+ * Object Lock: its configuration for a bucket, and retention and legal hold of versions. The database decides what a
+ * lock forbids.
  * https://docs.aws.amazon.com/AmazonS3/latest/userguide/object-lock.html
  */
 import type { DefaultRetention, ObjectHead, Retention } from '../../metadata/contract.ts'
@@ -21,10 +22,30 @@ export const getObjectLockConfiguration: Operation = {
   async run(call) {
     const { objectLock, defaultRetention } = await call.store.bucketVersions(call.bucket)
     if (!objectLock) {
-      throw new S3Error('ObjectLockConfigurationNotFoundError', 404, 'Object Lock configuration does not exist for this bucket', { elements: [['BucketName', call.bucketName]] })
+      throw new S3Error(
+        'ObjectLockConfigurationNotFoundError',
+        404,
+        'Object Lock configuration does not exist for this bucket',
+        { elements: [['BucketName', call.bucketName]] },
+      )
     }
-    return xmlAnswer(s3Document('ObjectLockConfiguration', element('ObjectLockEnabled', 'Enabled') + (defaultRetention === null ? '' : parent('Rule', parent('DefaultRetention',
-      element('Mode', defaultRetention.mode) + element('Days', defaultRetention.days) + element('Years', defaultRetention.years))))))
+    return xmlAnswer(
+      s3Document(
+        'ObjectLockConfiguration',
+        element('ObjectLockEnabled', 'Enabled') +
+          (defaultRetention === null
+            ? ''
+            : parent(
+                'Rule',
+                parent(
+                  'DefaultRetention',
+                  element('Mode', defaultRetention.mode) +
+                    element('Days', defaultRetention.days) +
+                    element('Years', defaultRetention.years),
+                ),
+              )),
+      ),
+    )
   },
 }
 
@@ -67,7 +88,12 @@ export const getObjectRetention: Operation = {
   async run(call) {
     const { retention } = await lockable(call)
     if (retention === null) throw notLocked()
-    return xmlAnswer(s3Document('Retention', element('Mode', retention.mode) + element('RetainUntilDate', new Date(retention.untilMs).toISOString())))
+    return xmlAnswer(
+      s3Document(
+        'Retention',
+        element('Mode', retention.mode) + element('RetainUntilDate', new Date(retention.untilMs).toISOString()),
+      ),
+    )
   },
 }
 
@@ -81,7 +107,9 @@ export const putObjectRetention: Operation = {
     return {
       does: { retention: retention ?? undefined },
       async run() {
-        await call.store.setRetention(call, retention, bypassesGovernance(call, call.intent)).catch(hidingMissing(call, call.bucket, call.key))
+        await call.store
+          .setRetention(call, retention, bypassesGovernance(call, call.intent))
+          .catch(hidingMissing(call, call.bucket, call.key))
         return emptyAnswer(200)
       },
     }
@@ -89,7 +117,10 @@ export const putObjectRetention: Operation = {
 }
 
 /** Whether the request asks to ignore the governance retention of this version, and the caller may. */
-export const bypassesGovernance = ({ headers, permissions }: Call, { bucket, key, versionId, retention }: Intent): boolean =>
+export const bypassesGovernance = (
+  { headers, permissions }: Call,
+  { bucket, key, versionId, retention }: Intent,
+): boolean =>
   headers.get('x-amz-bypass-governance-retention')?.toLowerCase() === 'true' &&
   permissions.allows({ action: 's3:BypassGovernanceRetention', bucket, key, versionId, retention })
 
@@ -133,8 +164,10 @@ export const putObjectLegalHold: Operation = {
 
 /** @throws S3Error InvalidRequest for a bucket without Object Lock */
 async function lockable(call: Call): Promise<ObjectHead> {
-  if (!(await call.store.bucketVersions(call.bucket)).objectLock) throw invalidRequest('Bucket is missing Object Lock Configuration')
+  if (!(await call.store.bucketVersions(call.bucket)).objectLock)
+    throw invalidRequest('Bucket is missing Object Lock Configuration')
   return existingObject(call)
 }
 
-const notLocked = (): S3Error => new S3Error('NoSuchObjectLockConfiguration', 404, 'The specified object does not have a ObjectLock configuration')
+const notLocked = (): S3Error =>
+  new S3Error('NoSuchObjectLockConfiguration', 404, 'The specified object does not have a ObjectLock configuration')

@@ -13,7 +13,11 @@ export const putObjectTagging: Operation = {
     const tags = parseTagging(await call.readXml('Tagging'), 'object')
     return {
       does: { tags },
-      run: async () => emptyAnswer(200, versionHeader(bucket, await call.store.setObjectTags(call, tags).catch(hidingMissing(call, bucket, key)))),
+      run: async () =>
+        emptyAnswer(
+          200,
+          versionHeader(bucket, await call.store.setObjectTags(call, tags).catch(hidingMissing(call, bucket, key))),
+        ),
     }
   },
 }
@@ -34,6 +38,9 @@ export const deleteObjectTagging: Operation = {
   versionAccess: 's3:DeleteObjectVersionTagging',
   async run(call) {
     const { bucket, key } = call
-    return emptyAnswer(204, versionHeader(bucket, await call.store.setObjectTags(call, {}).catch(hidingMissing(call, bucket, key))))
+    return emptyAnswer(
+      204,
+      versionHeader(bucket, await call.store.setObjectTags(call, {}).catch(hidingMissing(call, bucket, key))),
+    )
   },
 }

@@ -28,7 +28,10 @@ interface Declaration {
   access: S3Action | null
   /** The query may name a version (`versionId`). Then the caller needs this action instead. */
   versionAccess?: S3Action
-  /** The operation asks by itself whether the caller has `access`, for each key or bucket that it touches (`Call.permissions`). */
+  /**
+   * The operation asks by itself whether the caller has `access`, for each key or bucket that it touches
+   * (`Call.permissions`).
+   */
   checksAccess?: boolean
   /** Never for anonymous callers, whatever a policy allows. */
   signed?: boolean
@@ -36,7 +39,10 @@ interface Declaration {
   authenticates?: boolean
   /** It transfers the bytes of objects, which take memory. */
   carriesBytes?: boolean
-  /** The operation adds data to the bucket, so a quota can refuse the request. A part of an upload adds bytes, but no object. */
+  /**
+   * The operation adds data to the bucket, so a quota can refuse the request. A part of an upload adds bytes, but no
+   * object.
+   */
   adds?: 'object' | 'bytes'
   /** The bucket need not exist (CreateBucket, ListBuckets). */
   withoutBucket?: boolean
@@ -60,7 +66,9 @@ interface Planning {
 }
 
 export interface Plan {
-  /** What the request does to the bucket or key that it addresses. The further actions that it needs follow from this. */
+  /**
+   * What the request does to the bucket or key that it addresses. The further actions that it needs follow from this.
+   */
   does: Details
   /** What else it does, such as reading the source of a copy. */
   also?: readonly Intent[]
@@ -97,7 +105,10 @@ export interface Call {
   lifecycleDayMs: number
   notificationTargets: readonly NotificationTarget[]
   requestId: string
-  /** The request id for the object store. If the request is traced, it also names the span that the work on shards belongs to. */
+  /**
+   * The request id for the object store. If the request is traced, it also names the span that the work on shards
+   * belongs to.
+   */
   tracedId: string
   /** x-amz-id-2. */
   hostId: string
@@ -122,7 +133,10 @@ export interface Call {
   readDocument(options?: ReadDocumentOptions): Promise<Buffer>
   /** The same, parsed and checked against its schema. @throws S3Error MalformedXML, NotImplemented */
   readXml(name: DocumentName, options?: ReadDocumentOptions): Promise<XmlElement>
-  /** Adds a line to the access log of a bucket, for something that the request does besides its main work, such as reading the source of a copy. */
+  /**
+   * Adds a line to the access log of a bucket, for something that the request does besides its main work, such as
+   * reading the source of a copy.
+   */
   logAccess(bucket: Bucket, access: Pick<LoggedAccess, 'key' | 'versionId' | 'error'> & { operation: string }): void
   /** Logs an error that is part of a document, and returns its S3 form. */
   lateError(error: unknown): S3Error
@@ -133,7 +147,12 @@ export interface Call {
   /** For operations that authenticate by themselves: what signatures are checked against. */
   signatures: AuthenticateContext
   /** Goes on with the caller, key and headers that the body names. Checks their permission. @throws S3Error */
-  runAs(authentication: Authentication, key: string, headers: RequestHeaders, plan: (call: Call) => Plan): Promise<Answer>
+  runAs(
+    authentication: Authentication,
+    key: string,
+    headers: RequestHeaders,
+    plan: (call: Call) => Plan,
+  ): Promise<Answer>
   /** Reads the body until `read` returns how much of its chunk it took. `upload` goes on from there. */
   readUntil(read: (chunk: Uint8Array) => number | null): Promise<void>
   /** Feeds the request's body to the sink and finishes it; aborts it when anything fails. */

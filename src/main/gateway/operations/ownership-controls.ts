@@ -21,8 +21,11 @@ export const putBucketOwnershipControls: Operation = {
 export const getBucketOwnershipControls: Operation = {
   name: 'GetBucketOwnershipControls',
   access: 's3:GetBucketOwnershipControls',
-  run: async ({ bucket: { configuration: { ownershipControls = 'BucketOwnerEnforced' } } }) =>
-    xmlAnswer(s3Document('OwnershipControls', parent('Rule', element('ObjectOwnership', ownershipControls)))),
+  run: async ({
+    bucket: {
+      configuration: { ownershipControls = 'BucketOwnerEnforced' },
+    },
+  }) => xmlAnswer(s3Document('OwnershipControls', parent('Rule', element('ObjectOwnership', ownershipControls)))),
 }
 
 export const deleteBucketOwnershipControls: Operation = {

@@ -31,11 +31,18 @@ export const postObject: Operation = {
     const fields = expanded(form.fields, form.fileName)
     const authentication = await authenticateForm(fields, call.signatures)
     const policy = fields.get('policy')
-    const size = policy === undefined ? anySize : checkPolicy(policy, new Map(fields).set('bucket', call.bucketName), call.signatures.nowMs)
+    const size =
+      policy === undefined
+        ? anySize
+        : checkPolicy(policy, new Map(fields).set('bucket', call.bucketName), call.signatures.nowMs)
     return call.runAs(authentication, keyOf(fields), headersOf(fields, call.headers), (upload) => {
       call.checkOwner('x-amz-expected-bucket-owner', upload.bucket)
       const { request, does } = parsePut(upload, {
-        contentLength: -1, awsChunked: null, expectSha256: '', expectMd5: parseContentMd5(upload.headers), checksum: parseBodyChecksum(upload.headers, []),
+        contentLength: -1,
+        awsChunked: null,
+        expectSha256: '',
+        expectMd5: parseContentMd5(upload.headers),
+        checksum: parseBodyChecksum(upload.headers, []),
       })
       return {
         does,
@@ -66,9 +73,14 @@ function keyOf(fields: ReadonlyMap<string, string>): string {
 /** Headers that no field can replace. Bucket policies ask for them. */
 const OF_THE_REQUEST = ['if-match', 'if-none-match', 'referer', 'user-agent']
 
-/** Fields describe the object as the headers of a PutObject do, but `tagging` is a document. @throws S3Error InvalidArgument, MalformedXML, InvalidTag */
+/**
+ * Fields describe the object as the headers of a PutObject do, but `tagging` is a document.
+ * @throws S3Error InvalidArgument, MalformedXML, InvalidTag
+ */
 function headersOf(fields: ReadonlyMap<string, string>, sent: RequestHeaders): RequestHeaders {
-  const headers = RequestHeaders.of(OF_THE_REQUEST.flatMap((name) => sent.all(name).map((value) => [name, value] as const)))
+  const headers = RequestHeaders.of(
+    OF_THE_REQUEST.flatMap((name) => sent.all(name).map((value) => [name, value] as const)),
+  )
   for (const [field, value] of fields) {
     if (field === 'tagging') {
       const tagging = checkedDocument(parseXml(Buffer.from(value)), 'Tagging')
@@ -77,7 +89,8 @@ function headersOf(fields: ReadonlyMap<string, string>, sent: RequestHeaders): R
     }
     const name = field === 'acl' ? 'x-amz-acl' : field
     if (!/^(x-amz-|content-|cache-control$|expires$)/.test(name)) continue
-    if (!isHeaderName(name) || !isHeaderValue(value)) throw invalidArgument(`The field ${field} has characters that no header can have`, field, '')
+    if (!isHeaderName(name) || !isHeaderValue(value))
+      throw invalidArgument(`The field ${field} has characters that no header can have`, field, '')
     headers.add(name, value.trim())
   }
   return headers
@@ -91,7 +104,8 @@ function fileSink<Result>(form: FormReader, sink: BodySink<Result>, { min, max }
       let more = true
       form.readFile(chunk, (bytes) => {
         size += bytes.length
-        if (size > max) throw new AnvilError('EntityTooLarge', 'the policy allows less', { details: { proposed: size, max } })
+        if (size > max)
+          throw new AnvilError('EntityTooLarge', 'the policy allows less', { details: { proposed: size, max } })
         more = sink.write(bytes) && more
       })
       return more
@@ -100,7 +114,9 @@ function fileSink<Result>(form: FormReader, sink: BodySink<Result>, { min, max }
     async finish() {
       if (form.fileEnded && size >= min) return sink.finish()
       sink.abort()
-      throw form.fileEnded ? new AnvilError('EntityTooSmall', 'the policy asks for more', { details: { proposed: size, minimum: min } }) : malformedForm()
+      throw form.fileEnded
+        ? new AnvilError('EntityTooSmall', 'the policy asks for more', { details: { proposed: size, minimum: min } })
+        : malformedForm()
     },
     abort: () => {
       sink.abort()
@@ -108,11 +124,17 @@ function fileSink<Result>(form: FormReader, sink: BodySink<Result>, { min, max }
   }
 }
 
-function answerTo({ head, bucketName }: Call, { key }: Call, fields: ReadonlyMap<string, string>, result: PutObjectResult): Answer {
+function answerTo(
+  { head, bucketName }: Call,
+  { key }: Call,
+  fields: ReadonlyMap<string, string>,
+  result: PutObjectResult,
+): Answer {
   const etag = quoted(result.etag)
   const redirect = URL.parse(fields.get('success_action_redirect') ?? fields.get('redirect') ?? '')
   if (redirect !== null && /^https?:$/.test(redirect.protocol)) {
-    for (const [name, value] of Object.entries({ bucket: bucketName, key, etag })) redirect.searchParams.append(name, value)
+    for (const [name, value] of Object.entries({ bucket: bucketName, key, etag }))
+      redirect.searchParams.append(name, value)
     return emptyAnswer(303, [['Location', redirect.href], ...resultHeaders(result)])
   }
   const location = urlOf(head, `${head.rawPath.replace(/\/$/, '')}/${uriEncodePath(key)}`)
@@ -120,6 +142,11 @@ function answerTo({ head, bucketName }: Call, { key }: Call, fields: ReadonlyMap
   const status = fields.get('success_action_status')
   if (status !== '201') return emptyAnswer(status === '200' ? 200 : 204, headers)
   return xmlAnswer(
-    s3Document('PostResponse', element('Location', location) + element('Bucket', bucketName) + element('Key', key) + element('ETag', etag)), headers, 201,
+    s3Document(
+      'PostResponse',
+      element('Location', location) + element('Bucket', bucketName) + element('Key', key) + element('ETag', etag),
+    ),
+    headers,
+    201,
   )
 }

@@ -11,16 +11,26 @@ export const preflightRequest: Operation = {
   authenticates: true,
   async run({ bucketName, directory, headers }) {
     const method = headers.get('access-control-request-method')
-    if ((headers.get('origin') ?? '') === '') throw new S3Error('BadRequest', 400, 'Insufficient information. Origin request header needed.')
-    if (method === undefined || !CORS_METHODS.includes(method)) throw new S3Error('BadRequest', 400, `Invalid Access-Control-Request-Method: ${method ?? 'null'}`)
+    if ((headers.get('origin') ?? '') === '')
+      throw new S3Error('BadRequest', 400, 'Insufficient information. Origin request header needed.')
+    if (method === undefined || !CORS_METHODS.includes(method))
+      throw new S3Error('BadRequest', 400, `Invalid Access-Control-Request-Method: ${method ?? 'null'}`)
     const rules = (await directory.bucket(bucketName))?.configuration.cors
     const allowed = corsHeaders(rules, method, headers)
     if (allowed !== null) return emptyAnswer(200, allowed)
     // S3's words with S3's slip: a test of minio-go compares them.
-    throw new S3Error('AccessForbidden', 403, rules === undefined
-      ? 'CORSResponse: CORS is not enabled for this bucket.'
-      : 'CORSResponse: This CORS request is not allowed. This is usually because the evalution of Origin, request method / Access-Control-Request-Method or Access-Control-Request-Headers are not whitelisted by the resource\'s CORS spec.', {
-      elements: [['Method', method], ['ResourceType', 'BUCKET']],
-    })
+    throw new S3Error(
+      'AccessForbidden',
+      403,
+      rules === undefined
+        ? 'CORSResponse: CORS is not enabled for this bucket.'
+        : "CORSResponse: This CORS request is not allowed. This is usually because the evalution of Origin, request method / Access-Control-Request-Method or Access-Control-Request-Headers are not whitelisted by the resource's CORS spec.",
+      {
+        elements: [
+          ['Method', method],
+          ['ResourceType', 'BUCKET'],
+        ],
+      },
+    )
   },
 }

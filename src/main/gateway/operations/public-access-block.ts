@@ -27,11 +27,22 @@ export const getPublicAccessBlock: Operation = {
   async run(call) {
     const { publicAccessBlock: flags } = call.bucket.configuration
     if (flags === undefined) {
-      throw new S3Error('NoSuchPublicAccessBlockConfiguration', 404, 'The public access block configuration was not found', { elements: [['BucketName', call.bucketName]] })
+      throw new S3Error(
+        'NoSuchPublicAccessBlockConfiguration',
+        404,
+        'The public access block configuration was not found',
+        { elements: [['BucketName', call.bucketName]] },
+      )
     }
-    return xmlAnswer(s3Document('PublicAccessBlockConfiguration',
-      element('BlockPublicAcls', flags.blockPublicAcls) + element('IgnorePublicAcls', flags.ignorePublicAcls) +
-      element('BlockPublicPolicy', flags.blockPublicPolicy) + element('RestrictPublicBuckets', flags.restrictPublicBuckets)))
+    return xmlAnswer(
+      s3Document(
+        'PublicAccessBlockConfiguration',
+        element('BlockPublicAcls', flags.blockPublicAcls) +
+          element('IgnorePublicAcls', flags.ignorePublicAcls) +
+          element('BlockPublicPolicy', flags.blockPublicPolicy) +
+          element('RestrictPublicBuckets', flags.restrictPublicBuckets),
+      ),
+    )
   },
 }
 

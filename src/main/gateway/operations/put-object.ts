@@ -31,7 +31,8 @@ export const putObject: Operation = {
       bytes: Math.max(0, request.body.contentLength),
       async run() {
         const result = await call.upload(counted(call, request.body, await call.store.putObject(request)))
-        const size: Answer['headers'] = request.writeOffset === undefined ? [] : [['x-amz-object-size', String(result.size)]]
+        const size: Answer['headers'] =
+          request.writeOffset === undefined ? [] : [['x-amz-object-size', String(result.size)]]
         return emptyAnswer(200, [...resultHeaders(result), ...newExpirationHeader(call, result), ...size])
       },
     }
@@ -47,7 +48,11 @@ export function parsePut(call: Call, body: BodySpec): { request: PutObjectReques
   const condition = parseWriteCondition(headers)
   const writeOffset = parseWriteOffset(headers, body)
   const request: PutObjectRequest = {
-    bucket, key, ...object, condition, writeOffset,
+    bucket,
+    key,
+    ...object,
+    condition,
+    writeOffset,
     body: { ...body, requestId: tracedId },
     ...(replica === undefined ? { origin: changeOrigin(call) } : { replica, origin: replicaOrigin(call) }),
   }
@@ -55,15 +60,21 @@ export function parsePut(call: Call, body: BodySpec): { request: PutObjectReques
   return { request, does: { ...settings, condition, createsObject: true, isReplica: replica !== undefined } }
 }
 
-/** An append leaves the settings of the object as they are. So it must not ask for others. @throws S3Error InvalidRequest */
+/**
+ * An append leaves the settings of the object as they are. So it must not ask for others.
+ * @throws S3Error InvalidRequest
+ */
 function checkAppend({ acl, bucket }: PutObjectRequest, asked: Settings, existing: ObjectHead): void {
   const kmsKey = asked.encryption?.kind === 'kms' ? asked.encryption.key : undefined
   const differs = Object.entries({
     ACL: asked.acl !== undefined && !isDeepStrictEqual(acl, existing.acl),
     'storage class': asked.storageClass !== undefined && asked.storageClass !== existing.storageClass,
-    'redirect location': asked.redirectLocation !== undefined &&
+    'redirect location':
+      asked.redirectLocation !== undefined &&
       asked.redirectLocation !== existing.headers['x-amz-website-redirect-location'],
-    'KMS key': kmsKey !== undefined && existing.encryption.kind === 'kms' &&
+    'KMS key':
+      kmsKey !== undefined &&
+      existing.encryption.kind === 'kms' &&
       findKmsKey(bucket.kmsKeys, kmsKey)?.arn !== existing.encryption.key,
   }).find(([, isOther]) => isOther)
   if (differs !== undefined) throw invalidRequest(`An append cannot change the ${differs[0]} of the object.`)
@@ -84,5 +95,9 @@ export function counted<Result>(call: Call, { contentLength }: BodySpec, sink: B
   }
 }
 
-export const resultHeaders = ({ versionId, etag, checksum, encryption }: PutObjectResult): Answer['headers'] =>
-  [['ETag', quoted(etag)], ...newVersionHeader(versionId), ...checksumHeaders(checksum), ...encryptionHeaders(encryption)]
+export const resultHeaders = ({ versionId, etag, checksum, encryption }: PutObjectResult): Answer['headers'] => [
+  ['ETag', quoted(etag)],
+  ...newVersionHeader(versionId),
+  ...checksumHeaders(checksum),
+  ...encryptionHeaders(encryption),
+]

@@ -1,6 +1,6 @@
 /**
- * https://docs.aws.amazon.com/AmazonS3/latest/API/API_RenameObject.html: AWS has it for directory buckets only, Anvil for all buckets
- * without versions.
+ * https://docs.aws.amazon.com/AmazonS3/latest/API/API_RenameObject.html: AWS has it for directory buckets only, Anvil
+ * for all buckets without versions.
  */
 import { AnvilError } from '../../../shared/errors.ts'
 import type { ObjectHead, WriteCondition } from '../../metadata/contract.ts'
@@ -24,12 +24,16 @@ export const renameObject: Operation = {
   plan(call) {
     const { bucket, key: to, headers, permissions } = call
     const from = parseSource(headers, bucket.name)
-    const conditions = { source: parseReadConditions(headers, 'x-amz-rename-source-'), destination: parseReadConditions(headers) }
+    const conditions = {
+      source: parseReadConditions(headers, 'x-amz-rename-source-'),
+      destination: parseReadConditions(headers),
+    }
     // Under its new name, the caller may be allowed to read it. So the old name must allow that as well.
     const read: Intent = { action: 's3:GetObject', bucket, key: from }
     const admit = (object: ObjectHead): void => {
       permissions.confirm(read, object)
-      const mayReadTags = Object.keys(object.tags).length === 0 || permissions.allows({ ...read, action: 's3:GetObjectTagging' }, object)
+      const mayReadTags =
+        Object.keys(object.tags).length === 0 || permissions.allows({ ...read, action: 's3:GetObjectTagging' }, object)
       // The object keeps all its settings, so the new name must allow a write with them.
       if (!mayReadTags || !permissions.allowsWith(call.intent, storedSettings(bucket, object))) {
         throw new AnvilError('AccessDenied', 'the caller may not give the settings of the object to the new name')
@@ -41,10 +45,14 @@ export const renameObject: Operation = {
     }
     return {
       does: { condition: asWriteCondition(conditions.destination), createsObject: true, inherited },
-      also: [read, { ...read, action: 's3:DeleteObject', condition: { ifMatch: asWriteCondition(conditions.source).ifMatch } }],
+      also: [
+        read,
+        { ...read, action: 's3:DeleteObject', condition: { ifMatch: asWriteCondition(conditions.source).ifMatch } },
+      ],
       async run() {
         // As on AWS: a client that takes the name for a folder would leave its content behind.
-        if (from.endsWith('/') || to.endsWith('/')) throw invalidRequest('RenameObject renames single objects, whose names do not end with a slash.')
+        if (from.endsWith('/') || to.endsWith('/'))
+          throw invalidRequest('RenameObject renames single objects, whose names do not end with a slash.')
         const request = { bucket, from, to, conditions, admit, token: parseToken(headers), origin: changeOrigin(call) }
         await call.store.renameObject(request).catch(hidingMissing(call, bucket, from))
         return emptyAnswer(200)
@@ -64,13 +72,15 @@ function parseSource(headers: RequestHeaders, bucket: string): string {
   const header = headers.get('x-amz-rename-source') ?? ''
   const path = decodeQueryPart(header).replace(/^\//, '')
   const key = path.startsWith(`${bucket}/`) ? path.slice(bucket.length + 1) : path
-  if (key === '') throw invalidArgument('x-amz-rename-source must name an object of the bucket.', 'x-amz-rename-source', header)
+  if (key === '')
+    throw invalidArgument('x-amz-rename-source must name an object of the bucket.', 'x-amz-rename-source', header)
   return checkedKey(key)
 }
 
 /** @throws S3Error InvalidArgument */
 function parseToken(headers: RequestHeaders): string | undefined {
   const token = headers.get('x-amz-client-token')
-  if (token !== undefined && !/^[!-~]{1,64}$/.test(token)) throw invalidArgument('A client token has 1 to 64 printable ASCII characters.', 'x-amz-client-token', token)
+  if (token !== undefined && !/^[!-~]{1,64}$/.test(token))
+    throw invalidArgument('A client token has 1 to 64 printable ASCII characters.', 'x-amz-client-token', token)
   return token
 }

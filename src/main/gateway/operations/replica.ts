@@ -6,13 +6,23 @@ import { invalidArgument, invalidRequest } from '../errors.ts'
 import { parseVersionId } from '../request/version-id.ts'
 import type { Call } from './operation.ts'
 
-/** How far the time of a replica may be ahead of this node's clock. A replica with a time far in the future would stay the newest version. */
+/**
+ * How far the time of a replica may be ahead of this node's clock. A replica with a time far in the future would stay
+ * the newest version.
+ */
 const MAX_AHEAD_MS = DAY_MS
 /** A replica takes its place by its time, whatever is there. So these would not be obeyed. */
-const CONDITIONS = ['if-match', 'if-none-match', 'x-amz-if-match-size', 'x-amz-if-match-last-modified-time', 'x-amz-write-offset-bytes']
+const CONDITIONS = [
+  'if-match',
+  'if-none-match',
+  'x-amz-if-match-size',
+  'x-amz-if-match-last-modified-time',
+  'x-amz-write-offset-bytes',
+]
 
 /**
- * Returns the version, time and ETag that the sender gives the replica. Returns undefined if the request does not send a replica.
+ * Returns the version, time and ETag that the sender gives the replica. Returns undefined if the request does not send
+ * a replica.
  * @throws S3Error InvalidArgument, InvalidRequest
  */
 export function replicaOf(call: Call): PutObjectRequest['replica'] {
@@ -23,8 +33,17 @@ export function replicaOf(call: Call): PutObjectRequest['replica'] {
   const given = new URLSearchParams(text)
   const [modified, etag] = [given.get('modified') ?? '', given.get('etag') ?? '']
   const versionId = parseVersionId(given.get('version') ?? 'null')!
-  if (!/^\d{1,15}$/.test(modified) || Number(modified) > call.now() + MAX_AHEAD_MS || !/^([\da-f]{32,64}(-\d{1,5})?)?$/.test(etag)) {
+  if (
+    !/^\d{1,15}$/.test(modified) ||
+    Number(modified) > call.now() + MAX_AHEAD_MS ||
+    !/^([\da-f]{32,64}(-\d{1,5})?)?$/.test(etag)
+  ) {
     throw invalidArgument('The description of the replica is invalid', REPLICA_HEADER, text)
   }
-  return { versionId: call.bucket.configuration.versioning === undefined ? null : versionId, modifiedMs: Number(modified), etag, isCurrent: given.get('current') === 'true' }
+  return {
+    versionId: call.bucket.configuration.versioning === undefined ? null : versionId,
+    modifiedMs: Number(modified),
+    etag,
+    isCurrent: given.get('current') === 'true',
+  }
 }

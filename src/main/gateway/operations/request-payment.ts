@@ -1,4 +1,7 @@
-/** PutBucketRequestPayment and GetBucketRequestPayment. call.ts refuses requests without the consent that the bucket asks for. */
+/**
+ * PutBucketRequestPayment and GetBucketRequestPayment. call.ts refuses requests without the consent that the bucket
+ * asks for.
+ */
 import { malformedXml } from '../errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import { childText } from '../xml/reader.ts'
@@ -20,5 +23,9 @@ export const putBucketRequestPayment: Operation = {
 export const getBucketRequestPayment: Operation = {
   name: 'GetBucketRequestPayment',
   access: 's3:GetBucketRequestPayment',
-  run: async ({ bucket: { configuration: { requestPayment = 'BucketOwner' } } }) => xmlAnswer(s3Document('RequestPaymentConfiguration', element('Payer', requestPayment))),
+  run: async ({
+    bucket: {
+      configuration: { requestPayment = 'BucketOwner' },
+    },
+  }) => xmlAnswer(s3Document('RequestPaymentConfiguration', element('Payer', requestPayment))),
 }

@@ -44,8 +44,11 @@ export const uploadPart: Operation = {
   },
 }
 
-const ofPart = (call: Call, readKey: ReadKey): Details =>
-  ({ createsObject: false, encryption: readKey === null ? undefined : { kind: 'c' }, inherited: settingsOfUpload(call) })
+const ofPart = (call: Call, readKey: ReadKey): Details => ({
+  createsObject: false,
+  encryption: readKey === null ? undefined : { kind: 'c' },
+  inherited: settingsOfUpload(call),
+})
 
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_UploadPartCopy.html */
 export const uploadPartCopy: Operation = {
@@ -68,9 +71,20 @@ export const uploadPartCopy: Operation = {
       also: [read],
       run() {
         checkSource(call, source)
-        const request = { source: { ...source, admit }, bucket, key, partNumber, range, uploadId: uploadIdOf(call), readKey }
+        const request = {
+          source: { ...source, admit },
+          bucket,
+          key,
+          partNumber,
+          range,
+          uploadId: uploadIdOf(call),
+          readKey,
+        }
         const work = call.store.uploadPartCopy(request).catch(hidingMissing(call, source.bucket, source.key))
-        return answerWhenDone(call, work.then((result) => copyDocument('CopyPartResult', result)))
+        return answerWhenDone(
+          call,
+          work.then((result) => copyDocument('CopyPartResult', result)),
+        )
       },
     }
   },

@@ -22,10 +22,16 @@ export const putBucketVersioning: Operation = {
     const root = await call.readXml('VersioningConfiguration')
     const [status, mfaDelete] = [childText(root, 'Status'), childText(root, 'MfaDelete')]
     if (mfaDelete === 'Enabled') throw notImplemented('MfaDelete')
-    if (status === undefined) throw new S3Error('IllegalVersioningConfigurationException', 400, 'The Versioning element must be specified')
-    if ((status !== 'Enabled' && status !== 'Suspended') || (mfaDelete !== undefined && mfaDelete !== 'Disabled')) throw malformedXml()
+    if (status === undefined)
+      throw new S3Error('IllegalVersioningConfigurationException', 400, 'The Versioning element must be specified')
+    if ((status !== 'Enabled' && status !== 'Suspended') || (mfaDelete !== undefined && mfaDelete !== 'Disabled'))
+      throw malformedXml()
     if (status === 'Suspended' && call.bucket.configuration.replication !== undefined) {
-      throw new S3Error('InvalidBucketState', 409, 'A replication configuration is present on this bucket, so you cannot change the versioning state. To change the versioning state, first delete the replication configuration.')
+      throw new S3Error(
+        'InvalidBucketState',
+        409,
+        'A replication configuration is present on this bucket, so you cannot change the versioning state. To change the versioning state, first delete the replication configuration.',
+      )
     }
     await call.store.setVersioning(call.bucket, status)
     return emptyAnswer(200)

@@ -41,23 +41,41 @@ export interface AskingRequest {
 /** @param tag of keys that end in a slash: what follows it, in lower case */
 type Value = (asked: Asked, tag?: string) => string | readonly string[] | undefined
 
-const header = (name: string): Value => ({ request: { headers } }) => headers.get(name)
+const header =
+  (name: string): Value =>
+  ({ request: { headers } }) =>
+    headers.get(name)
 
-const ofIntent = (value: (intent: Intent) => ReturnType<Value>): Value => ({ intent }) => intent && value(intent)
+const ofIntent =
+  (value: (intent: Intent) => ReturnType<Value>): Value =>
+  ({ intent }) =>
+    intent && value(intent)
 
 const grant = (name: string): Value => ofIntent(({ acl }) => acl?.grants[name])
 
 /** Names of condition keys do not depend on letter case, not even those of tags. */
 const valuesOf = (tags: Tags | undefined, tag?: string): readonly string[] | undefined => {
-  const values = Object.entries(tags ?? {}).filter(([key]) => key.toLowerCase() === tag).map(([, value]) => value)
+  const values = Object.entries(tags ?? {})
+    .filter(([key]) => key.toLowerCase() === tag)
+    .map(([, value]) => value)
   return values.length === 0 ? undefined : values
 }
 /** Only these have an existing object, as on AWS: no PutObject and no DeleteObject. */
 const OF_EXISTING: ReadonlySet<string> = new Set<S3Action>([
-  's3:GetObject', 's3:GetObjectAttributes', 's3:GetObjectAcl', 's3:PutObjectAcl',
-  's3:GetObjectTagging', 's3:PutObjectTagging', 's3:DeleteObjectTagging',
-  's3:GetObjectVersion', 's3:GetObjectVersionAttributes', 's3:GetObjectVersionAcl', 's3:PutObjectVersionAcl',
-  's3:GetObjectVersionTagging', 's3:PutObjectVersionTagging', 's3:DeleteObjectVersionTagging',
+  's3:GetObject',
+  's3:GetObjectAttributes',
+  's3:GetObjectAcl',
+  's3:PutObjectAcl',
+  's3:GetObjectTagging',
+  's3:PutObjectTagging',
+  's3:DeleteObjectTagging',
+  's3:GetObjectVersion',
+  's3:GetObjectVersionAttributes',
+  's3:GetObjectVersionAcl',
+  's3:PutObjectVersionAcl',
+  's3:GetObjectVersionTagging',
+  's3:PutObjectVersionTagging',
+  's3:DeleteObjectVersionTagging',
 ])
 
 const isOfExisting = (intent?: Intent): boolean =>
@@ -76,14 +94,30 @@ const VALUES: Record<ConditionKey, Value> = {
   'aws:ResourceAccount': ({ owner }) => accountOf(owner),
   'aws:PrincipalArn': ({ principal }) => principal?.role ?? principal?.arn,
   'aws:PrincipalAccount': ({ principal }) => principal?.account ?? 'anonymous',
-  'aws:PrincipalType': ({ principal }) => (principal === null ? 'Anonymous' : principal.role === undefined ? 'User' : 'AssumedRole'),
-  'aws:username': ({ request: { authentication: { app } } }) => (app?.roleSession === undefined ? app?.name : undefined),
-  'aws:userid': ({ request: { authentication: { app } } }) => userIdOf(app),
+  'aws:PrincipalType': ({ principal }) =>
+    principal === null ? 'Anonymous' : principal.role === undefined ? 'User' : 'AssumedRole',
+  'aws:username': ({
+    request: {
+      authentication: { app },
+    },
+  }) => (app?.roleSession === undefined ? app?.name : undefined),
+  'aws:userid': ({
+    request: {
+      authentication: { app },
+    },
+  }) => userIdOf(app),
   // As on AWS, only temporary credentials have these.
-  'aws:MultiFactorAuthPresent': ({ request: { authentication: { app } } }) =>
-    (app?.sourceKey === undefined ? undefined : String(app.mfaMs !== undefined)),
-  'aws:MultiFactorAuthAge': ({ request: { authentication: { app }, now } }) =>
-    (app?.mfaMs === undefined ? undefined : String(Math.max(0, Math.floor((now() - app.mfaMs) / 1000)))),
+  'aws:MultiFactorAuthPresent': ({
+    request: {
+      authentication: { app },
+    },
+  }) => (app?.sourceKey === undefined ? undefined : String(app.mfaMs !== undefined)),
+  'aws:MultiFactorAuthAge': ({
+    request: {
+      authentication: { app },
+      now,
+    },
+  }) => (app?.mfaMs === undefined ? undefined : String(Math.max(0, Math.floor((now() - app.mfaMs) / 1000)))),
   // Only calls of IAM have these (directory/iam/call.ts).
   'iam:PermissionsBoundary': () => undefined,
   'iam:PolicyARN': () => undefined,
@@ -100,13 +134,27 @@ const VALUES: Record<ConditionKey, Value> = {
   // A node makes buckets in its own region only.
   's3:LocationConstraint': ({ intent, request: { region } }) => (intent?.newBucket === undefined ? undefined : region),
   's3:ResourceAccount': ({ owner }) => accountOf(owner),
-  's3:authType': ({ request: { authentication: { authType } } }) => authType ?? undefined,
-  's3:signatureversion': ({ request: { authentication: { app, version2 } } }) => (app === null ? undefined : version2 === true ? 'AWS' : 'AWS4-HMAC-SHA256'),
-  's3:signatureAge': ({ request: { authentication: { signedMs }, now } }) => (signedMs === null ? undefined : String(Math.max(0, now() - signedMs))),
+  's3:authType': ({
+    request: {
+      authentication: { authType },
+    },
+  }) => authType ?? undefined,
+  's3:signatureversion': ({
+    request: {
+      authentication: { app, version2 },
+    },
+  }) => (app === null ? undefined : version2 === true ? 'AWS' : 'AWS4-HMAC-SHA256'),
+  's3:signatureAge': ({
+    request: {
+      authentication: { signedMs },
+      now,
+    },
+  }) => (signedMs === null ? undefined : String(Math.max(0, now() - signedMs))),
   's3:if-match': ofIntent(({ condition }) => condition?.ifMatch),
   's3:if-none-match': ofIntent(({ condition }) => condition?.ifNoneMatch),
   's3:ObjectCreationOperation': ofIntent(({ createsObject }) => createsObject?.toString()),
-  's3:ExistingObjectTag/': ({ intent, existingTags }, tag) => (isOfExisting(intent) ? valuesOf(existingTags?.(), tag) : undefined),
+  's3:ExistingObjectTag/': ({ intent, existingTags }, tag) =>
+    isOfExisting(intent) ? valuesOf(existingTags?.(), tag) : undefined,
   's3:RequestObjectTag/': ({ intent }, tag) => valuesOf(objectTags(intent), tag),
   's3:RequestObjectTagKeys': ({ intent }) => Object.keys(objectTags(intent) ?? {}),
   's3:x-amz-acl': ofIntent(({ acl }) => acl?.canned),
@@ -115,20 +163,30 @@ const VALUES: Record<ConditionKey, Value> = {
   's3:x-amz-grant-read-acp': grant('x-amz-grant-read-acp'),
   's3:x-amz-grant-write': grant('x-amz-grant-write'),
   's3:x-amz-grant-write-acp': grant('x-amz-grant-write-acp'),
-  's3:x-amz-content-sha256': ({ request: { authentication: { payload } } }) => contentSha256(payload),
+  's3:x-amz-content-sha256': ({
+    request: {
+      authentication: { payload },
+    },
+  }) => contentSha256(payload),
   's3:x-amz-copy-source': ofIntent(({ copy }) => copy?.source),
   's3:x-amz-metadata-directive': ofIntent(({ copy }) => copy?.metadataDirective),
   's3:x-amz-object-ownership': ofIntent(({ newBucket }) => newBucket?.ownership),
   's3:x-amz-server-side-encryption': ofIntent(({ encryption }) => encryption && ALGORITHMS[encryption.kind]),
   's3:x-amz-server-side-encryption-aws-kms-key-id': ofIntent(kmsKeyNames),
-  's3:x-amz-server-side-encryption-customer-algorithm': ofIntent(({ encryption }) => (encryption?.kind === 'c' ? 'AES256' : undefined)),
+  's3:x-amz-server-side-encryption-customer-algorithm': ofIntent(({ encryption }) =>
+    encryption?.kind === 'c' ? 'AES256' : undefined,
+  ),
   's3:x-amz-storage-class': ofIntent(({ storageClass }) => storageClass),
   's3:x-amz-website-redirect-location': ofIntent(({ redirectLocation }) => redirectLocation),
   's3:object-lock-mode': ofIntent(({ retention }) => retention?.mode),
-  's3:object-lock-retain-until-date': ofIntent(({ retention }) => retention && new Date(retention.untilMs).toISOString()),
+  's3:object-lock-retain-until-date': ofIntent(
+    ({ retention }) => retention && new Date(retention.untilMs).toISOString(),
+  ),
   's3:object-lock-remaining-retention-days': ({ intent, request: { now } }) =>
     intent?.retention && String(Math.ceil((intent.retention.untilMs - now()) / DAY_MS)),
-  's3:object-lock-legal-hold': ofIntent(({ legalHold }) => (legalHold === undefined ? undefined : legalHold ? 'ON' : 'OFF')),
+  's3:object-lock-legal-hold': ofIntent(({ legalHold }) =>
+    legalHold === undefined ? undefined : legalHold ? 'ON' : 'OFF',
+  ),
 }
 
 const byLowerKey = new Map(Object.entries(VALUES).map(([key, value]) => [key.toLowerCase(), value]))

@@ -101,5 +101,9 @@ export function needsOf(intent: Intent): Need[] {
  * the object itself. Any other id counts as a version, because the cache may not know yet that the bucket has some.
  */
 export const actionOn = (
-  { configuration }: AccessedBucket, versionId: VersionId | null | undefined, current: S3Action, ofVersion: S3Action,
-): S3Action => (versionId === undefined || (versionId === null && configuration?.versioning === undefined) ? current : ofVersion)
+  { configuration }: AccessedBucket,
+  versionId: VersionId | null | undefined,
+  current: S3Action,
+  ofVersion: S3Action,
+): S3Action =>
+  versionId === undefined || (versionId === null && configuration?.versioning === undefined) ? current : ofVersion

@@ -2,8 +2,19 @@
 import type { AclGrant } from '../../../shared/acl.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import {
-  accountOf, aclPolicy, identityOf, isAllowed, isAllowedSomewhere, isDenied, isPublicGrant, S3_ACTIONS,
-  type AccessRequest, type Identity, type Policies, type Policy, type S3Action,
+  accountOf,
+  aclPolicy,
+  identityOf,
+  isAllowed,
+  isAllowedSomewhere,
+  isDenied,
+  isPublicGrant,
+  S3_ACTIONS,
+  type AccessRequest,
+  type Identity,
+  type Policies,
+  type Policy,
+  type S3Action,
 } from '../../access/index.ts'
 import type { ObjectHead } from '../../metadata/contract.ts'
 import { accessDenied } from '../errors.ts'
@@ -53,7 +64,10 @@ export class Permissions {
    */
   allowsWith(intent: Intent, descriptions: readonly Settings[]): boolean {
     return descriptions.some((settings) =>
-      needsOf({ ...intent, ...settings }).every((need) => need.intent.createsObject === undefined || this.#isMet(need, () => null)))
+      needsOf({ ...intent, ...settings }).every(
+        (need) => need.intent.createsObject === undefined || this.#isMet(need, () => null),
+      ),
+    )
   }
 
   /**
@@ -63,7 +77,8 @@ export class Permissions {
   confirm(intent: Intent, object: ObjectHead): void {
     const found = this.#found?.get(intent)
     if (found === undefined || (found?.etag === object.etag && found.modifiedMs === object.modifiedMs)) return
-    if (!this.allows(intent, object)) throw new AnvilError('AccessDenied', 'the object has been replaced by one that the caller may not use')
+    if (!this.allows(intent, object))
+      throw new AnvilError('AccessDenied', 'the object has been replaced by one that the caller may not use')
   }
 
   /** Whether a statement denies it, and not only nothing allows it. */
@@ -99,9 +114,16 @@ export class Permissions {
     const { action, bucket, key } = intent
     if (bucket.configuration?.requestPayment === 'Requester' && !this.#pays(bucket)) return false
     const principal = this.#identity?.principal ?? null
-    const asked = { principal, owner: bucket.tenantId, request: this.#request, intent, existingTags: () => existing()?.tags }
+    const asked = {
+      principal,
+      owner: bucket.tenantId,
+      request: this.#request,
+      intent,
+      existingTags: () => existing()?.tags,
+    }
     const request: AccessRequest = {
-      principal, action,
+      principal,
+      action,
       resource: `arn:aws:s3:::${bucket.name}${S3_ACTIONS[action] === 'object' ? `/${key}` : ''}`,
       values: (condition) => conditionValue(condition, asked),
     }
@@ -119,13 +141,21 @@ export class Permissions {
     if (createsObject === undefined) return aclPolicy(counting(bucket, existing()?.acl?.grants), 'object')
     // The ACL of the object that is replaced says nothing about the new one. As on AWS, whoever may write by the
     // bucket's ACL may give their object an ACL.
-    const writers = counting(bucket, bucket.configuration?.acl).filter(({ permission }) => /^(WRITE|FULL_CONTROL)$/.test(permission))
-    return aclPolicy(writers.map(({ grantee }) => ({ grantee, permission: 'WRITE_ACP' })), 'object')
+    const writers = counting(bucket, bucket.configuration?.acl).filter(({ permission }) =>
+      /^(WRITE|FULL_CONTROL)$/.test(permission),
+    )
+    return aclPolicy(
+      writers.map(({ grantee }) => ({ grantee, permission: 'WRITE_ACP' })),
+      'object',
+    )
   }
 
   /** Whether the caller has agreed to pay for the request. Who is anonymous cannot. */
   #pays({ tenantId }: AccessedBucket): boolean {
-    const { authentication: { app }, headers } = this.#request
+    const {
+      authentication: { app },
+      headers,
+    } = this.#request
     return app !== null && (app.tenantId === tenantId || headers.get('x-amz-request-payer') === 'requester')
   }
 
@@ -145,7 +175,8 @@ export class Permissions {
 
 const ANY_OBJECT_ACL = aclPolicy([{ grantee: '', permission: 'FULL_CONTROL' }], 'object')
 
-const withAcls = ({ configuration }: AccessedBucket): boolean => configuration !== undefined && hasAcls({ configuration })
+const withAcls = ({ configuration }: AccessedBucket): boolean =>
+  configuration !== undefined && hasAcls({ configuration })
 
 const counting = ({ configuration }: AccessedBucket, grants: readonly AclGrant[] = []): readonly AclGrant[] =>
-  (configuration?.publicAccessBlock?.ignorePublicAcls === true ? grants.filter((grant) => !isPublicGrant(grant)) : grants)
+  configuration?.publicAccessBlock?.ignorePublicAcls === true ? grants.filter((grant) => !isPublicGrant(grant)) : grants

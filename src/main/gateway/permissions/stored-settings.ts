@@ -14,7 +14,8 @@ export function storedSettings({ tenantId }: Pick<Bucket, 'tenantId'>, stored: O
   const bucketOwner = canonicalIdOf(tenantId)
   const { owner, grants } = acl ?? { owner: bucketOwner, grants: ownerOnly(bucketOwner) }
   const all: Settings = {
-    tags, storageClass,
+    tags,
+    storageClass,
     acl: describeAcl(grants, { owner, bucketOwner }),
     retention: retention ?? undefined,
     legalHold: legalHold || undefined,

@@ -32,21 +32,26 @@ const CANNED: Readonly<Record<string, (owners: Owners) => AclGrant[]>> = {
   'bucket-owner-full-control': ({ owner, bucketOwner }) => (owner === bucketOwner ? [] : [full(bucketOwner)]),
 }
 
-export const hasAcls = ({ configuration: { ownershipControls = 'BucketOwnerEnforced' } }: Pick<Bucket, 'configuration'>): boolean =>
-  ownershipControls !== 'BucketOwnerEnforced'
+export const hasAcls = ({
+  configuration: { ownershipControls = 'BucketOwnerEnforced' },
+}: Pick<Bucket, 'configuration'>): boolean => ownershipControls !== 'BucketOwnerEnforced'
 
 export const ownerOnly = (owner: string): AclGrant[] => [full(owner)]
 
 const headerOf = (permission: AclPermission): string => `x-amz-grant-${permission.toLowerCase().replaceAll('_', '-')}`
 
-const hasGrants = (headers: RequestHeaders): boolean => [...headers.names()].some((name) => name.startsWith('x-amz-grant-'))
+const hasGrants = (headers: RequestHeaders): boolean =>
+  [...headers.names()].some((name) => name.startsWith('x-amz-grant-'))
 export const hasAclHeaders = (headers: RequestHeaders): boolean => headers.has('x-amz-acl') || hasGrants(headers)
 
 /** The grants that the headers ask for; null without such headers. @throws S3Error InvalidArgument, InvalidRequest */
 export function parseAclHeaders(headers: RequestHeaders, owners: Owners): AclGrant[] | null {
   const canned = headers.get('x-amz-acl')
-  if (canned !== undefined && hasGrants(headers)) throw invalidRequest('Specifying both Canned ACLs and Header Grants is not allowed')
-  const grants = PERMISSIONS.flatMap((permission) => granteesOf(headers, headerOf(permission)).map((grantee) => grant(permission, grantee)))
+  if (canned !== undefined && hasGrants(headers))
+    throw invalidRequest('Specifying both Canned ACLs and Header Grants is not allowed')
+  const grants = PERMISSIONS.flatMap((permission) =>
+    granteesOf(headers, headerOf(permission)).map((grantee) => grant(permission, grantee)),
+  )
   if (grants.length > MAX_ACL_GRANTS) throw malformedAcl()
   if (canned === undefined) return grants.length === 0 ? null : grants
   const meaning = Object.hasOwn(CANNED, canned) ? CANNED[canned] : undefined
@@ -54,7 +59,10 @@ export function parseAclHeaders(headers: RequestHeaders, owners: Owners): AclGra
   return [full(owners.owner), ...meaning(owners)]
 }
 
-/** For policies: the ACL that a request asks for in its headers. @param grants what `parseAclHeaders` has made of them */
+/**
+ * For policies: the ACL that a request asks for in its headers.
+ * @param grants what `parseAclHeaders` has made of them
+ */
 export function aclOfHeaders(headers: RequestHeaders, grants: readonly AclGrant[], owners: Owners): AclSetting {
   const given = PERMISSIONS.map(headerOf).filter((name) => headers.has(name))
   return {
@@ -66,11 +74,23 @@ export function aclOfHeaders(headers: RequestHeaders, grants: readonly AclGrant[
 
 /** For policies: an ACL from a document or from the database, as the headers that would give it. */
 export function describeAcl(grants: readonly AclGrant[], owners: Owners): AclSetting {
-  const text = (list: readonly AclGrant[]): string => list.map(({ permission, grantee }) => `${permission} ${grantee}`).sort().join()
-  const canned = Object.keys(CANNED).filter((name) => text([full(owners.owner), ...CANNED[name]!(owners)]) === text(grants))
-  const byHeader = Object.entries(Object.groupBy(grants, ({ permission }) => headerOf(permission))).map(([name, list = []]) =>
-    [name, list.map(({ grantee }) => `${grantee.startsWith('http') ? 'uri' : 'id'}=${grantee}`).join(',')] as const)
-  return { canned, grants: canned.length > 0 ? {} : Object.fromEntries(byHeader), isPrivate: isForOwners(grants, owners) }
+  const text = (list: readonly AclGrant[]): string =>
+    list
+      .map(({ permission, grantee }) => `${permission} ${grantee}`)
+      .sort()
+      .join()
+  const canned = Object.keys(CANNED).filter(
+    (name) => text([full(owners.owner), ...CANNED[name]!(owners)]) === text(grants),
+  )
+  const byHeader = Object.entries(Object.groupBy(grants, ({ permission }) => headerOf(permission))).map(
+    ([name, list = []]) =>
+      [name, list.map(({ grantee }) => `${grantee.startsWith('http') ? 'uri' : 'id'}=${grantee}`).join(',')] as const,
+  )
+  return {
+    canned,
+    grants: canned.length > 0 ? {} : Object.fromEntries(byHeader),
+    isPrivate: isForOwners(grants, owners),
+  }
 }
 
 const isForOwners = (grants: readonly AclGrant[], { owner, bucketOwner }: Owners): boolean =>
@@ -78,10 +98,14 @@ const isForOwners = (grants: readonly AclGrant[], { owner, bucketOwner }: Owners
 
 /** `id="…", uri="…"` */
 function granteesOf(headers: RequestHeaders, name: string): string[] {
-  return (headers.get(name) ?? '').split(',').map((part) => part.trim()).filter((part) => part !== '').map((part) => {
-    const [, kind, value] = /^(\w+)\s*=\s*"?([^"]*)"?$/.exec(part) ?? []
-    return checkedGrantee(kind, value)
-  })
+  return (headers.get(name) ?? '')
+    .split(',')
+    .map((part) => part.trim())
+    .filter((part) => part !== '')
+    .map((part) => {
+      const [, kind, value] = /^(\w+)\s*=\s*"?([^"]*)"?$/.exec(part) ?? []
+      return checkedGrantee(kind, value)
+    })
 }
 
 /** Of an AccessControlPolicy. @throws S3Error MalformedACLError, InvalidArgument */
@@ -108,7 +132,11 @@ function checkSchema(root: XmlElement): void {
 }
 
 function granteeOf(element: XmlElement): string {
-  for (const [name, kind] of [['ID', 'id'], ['URI', 'uri'], ['EmailAddress', 'emailAddress']] as const) {
+  for (const [name, kind] of [
+    ['ID', 'id'],
+    ['URI', 'uri'],
+    ['EmailAddress', 'emailAddress'],
+  ] as const) {
     const value = childText(element, name)
     if (value !== undefined) return checkedGrantee(kind, value)
   }
@@ -116,10 +144,20 @@ function granteeOf(element: XmlElement): string {
 }
 
 function checkedGrantee(kind: string | undefined, value = ''): string {
-  if (kind === 'emailAddress') throw new S3Error('UnresolvableGrantByEmailAddress', 400, 'The email address you provided does not match any account on record.')
+  if (kind === 'emailAddress')
+    throw new S3Error(
+      'UnresolvableGrantByEmailAddress',
+      400,
+      'The email address you provided does not match any account on record.',
+    )
   if (kind === 'id' && /^[\da-f]{64}$/.test(value)) return value
   if (kind === 'uri' && GROUPS.includes(value)) return value
   throw invalidArgument(kind === 'uri' ? 'Invalid group uri' : 'Invalid id', kind ?? 'grantee', value)
 }
 
-const malformedAcl = (): S3Error => new S3Error('MalformedACLError', 400, 'The XML you provided was not well-formed or did not validate against our published schema')
+const malformedAcl = (): S3Error =>
+  new S3Error(
+    'MalformedACLError',
+    400,
+    'The XML you provided was not well-formed or did not validate against our published schema',
+  )

@@ -21,7 +21,11 @@ export function parseAddress(host: string, rawPath: string, s3Domain: string | n
   const slash = rawPath.indexOf('/', 1)
   return slash === -1
     ? { bucket: decodePath(rawPath.slice(1)), key: '', virtualHost: false }
-    : { bucket: decodePath(rawPath.slice(1, slash)), key: checkedKey(decodePath(rawPath.slice(slash + 1))), virtualHost: false }
+    : {
+        bucket: decodePath(rawPath.slice(1, slash)),
+        key: checkedKey(decodePath(rawPath.slice(slash + 1))),
+        virtualHost: false,
+      }
 }
 
 function bucketOfHost(host: string, s3Domain: string): string {
@@ -36,7 +40,10 @@ const withoutPort = (host: string): string => host.replace(/:\d*$/, '')
 export function checkedKey(key: string): string {
   if (Buffer.byteLength(key) > MAX_KEY_BYTES) {
     throw new S3Error('KeyTooLongError', 400, 'Your key is too long', {
-      elements: [['Size', String(Buffer.byteLength(key))], ['MaxSizeAllowed', String(MAX_KEY_BYTES)]],
+      elements: [
+        ['Size', String(Buffer.byteLength(key))],
+        ['MaxSizeAllowed', String(MAX_KEY_BYTES)],
+      ],
     })
   }
   return key

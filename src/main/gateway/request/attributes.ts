@@ -9,18 +9,34 @@ export const DEFAULT_CONTENT_TYPE = 'binary/octet-stream'
 const META_PREFIX = 'x-amz-meta-'
 
 const storedHeaderNames = [
-  'content-type', 'cache-control', 'content-disposition', 'content-language', 'expires', 'x-amz-website-redirect-location',
+  'content-type',
+  'cache-control',
+  'content-disposition',
+  'content-language',
+  'expires',
+  'x-amz-website-redirect-location',
 ] as const
 
 /**
- * The classes whose objects can be read at once. Objects of archive classes (GLACIER, DEEP_ARCHIVE) must be restored first, which Anvil
- * does not support. Further classes belong to other products.
+ * The classes whose objects can be read at once. Objects of archive classes (GLACIER, DEEP_ARCHIVE) must be restored
+ * first, which Anvil does not support. Further classes belong to other products.
  */
-const storageClasses = new Set(['STANDARD', 'REDUCED_REDUNDANCY', 'STANDARD_IA', 'ONEZONE_IA', 'INTELLIGENT_TIERING', 'GLACIER_IR'])
+const storageClasses = new Set([
+  'STANDARD',
+  'REDUCED_REDUNDANCY',
+  'STANDARD_IA',
+  'ONEZONE_IA',
+  'INTELLIGENT_TIERING',
+  'GLACIER_IR',
+])
 
 /** @throws S3Error MetadataTooLarge, InvalidStorageClass, InvalidRedirectLocation */
 export function parseAttributes(headers: RequestHeaders): ObjectAttributes {
-  return { headers: parseStoredHeaders(headers), userMetadata: parseUserMetadata(headers), storageClass: parseStorageClass(headers) ?? 'STANDARD' }
+  return {
+    headers: parseStoredHeaders(headers),
+    userMetadata: parseUserMetadata(headers),
+    storageClass: parseStorageClass(headers) ?? 'STANDARD',
+  }
 }
 
 /** @throws S3Error InvalidRedirectLocation */
@@ -32,10 +48,18 @@ export function parseStoredHeaders(headers: RequestHeaders): StoredHeaders {
   }
   const location = stored['x-amz-website-redirect-location']
   if (location !== undefined && !/^(\/|https?:\/\/)/.test(location)) {
-    throw new S3Error('InvalidRedirectLocation', 400, 'The website redirect location must have a prefix of \'http://\' or \'https://\' or \'/\'.')
+    throw new S3Error(
+      'InvalidRedirectLocation',
+      400,
+      "The website redirect location must have a prefix of 'http://' or 'https://' or '/'.",
+    )
   }
   // aws-chunked describes the request and not the object.
-  const encoding = (headers.get('content-encoding') ?? '').split(',').map((part) => part.trim()).filter((part) => part !== '' && part !== 'aws-chunked').join(',')
+  const encoding = (headers.get('content-encoding') ?? '')
+    .split(',')
+    .map((part) => part.trim())
+    .filter((part) => part !== '' && part !== 'aws-chunked')
+    .join(',')
   if (encoding !== '') stored['content-encoding'] = encoding
   return stored
 }
@@ -53,7 +77,10 @@ function parseUserMetadata(headers: RequestHeaders): Record<string, string> {
   }
   if (size > MAX_USER_METADATA_BYTES) {
     throw new S3Error('MetadataTooLarge', 400, 'Your metadata headers exceed the maximum allowed metadata size', {
-      elements: [['Size', String(size)], ['MaxSizeAllowed', String(MAX_USER_METADATA_BYTES)]],
+      elements: [
+        ['Size', String(size)],
+        ['MaxSizeAllowed', String(MAX_USER_METADATA_BYTES)],
+      ],
     })
   }
   return Object.fromEntries(metadata)
@@ -64,19 +91,23 @@ export function parseStorageClass(headers: RequestHeaders): string | null {
   const text = headers.get('x-amz-storage-class')
   if (text === undefined) return null
   if (!storageClasses.has(text)) {
-    throw new S3Error('InvalidStorageClass', 400, 'The storage class you specified is not valid', { elements: [['StorageClassRequested', text]] })
+    throw new S3Error('InvalidStorageClass', 400, 'The storage class you specified is not valid', {
+      elements: [['StorageClassRequested', text]],
+    })
   }
   return text
 }
 
 /**
  * User metadata as headers of an answer. What is not printable ASCII goes as an encoded word (RFC 2047), as S3 does:
- * clients decode it, and a raw byte would not survive every HTTP library. Earlier versions stored names that no header can have.
- * Those are left out; as on S3, the answer says how many there are.
+ * clients decode it, and a raw byte would not survive every HTTP library. Earlier versions stored names that no header
+ * can have. Those are left out; as on S3, the answer says how many there are.
  */
 export function userMetadataHeaders(metadata: Record<string, string>): [string, string][] {
   const entries = Object.entries(metadata)
-  const headers = entries.filter(([name]) => isHeaderName(name)).map(([name, value]): [string, string] => [`${META_PREFIX}${name}`, encodedWord(value)])
+  const headers = entries
+    .filter(([name]) => isHeaderName(name))
+    .map(([name, value]): [string, string] => [`${META_PREFIX}${name}`, encodedWord(value)])
   if (headers.length < entries.length) headers.push(['x-amz-missing-meta', String(entries.length - headers.length)])
   return headers
 }

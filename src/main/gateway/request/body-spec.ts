@@ -13,8 +13,10 @@ export function parseBodySpec(headers: RequestHeaders, payload: Payload): BodySp
   const name = chunked === null ? 'content-length' : 'x-amz-decoded-content-length'
   const text = headers.get(name)
   const ofUnknownLength = chunked === null && headers.has('transfer-encoding')
-  if (text === undefined && !ofUnknownLength) throw new AnvilError('MissingContentLength', 'You must provide the Content-Length HTTP header.')
-  if (text !== undefined && !/^\d{1,15}$/.test(text)) throw invalidArgument(`The value of ${name} is not a length`, name, text)
+  if (text === undefined && !ofUnknownLength)
+    throw new AnvilError('MissingContentLength', 'You must provide the Content-Length HTTP header.')
+  if (text !== undefined && !/^\d{1,15}$/.test(text))
+    throw invalidArgument(`The value of ${name} is not a length`, name, text)
   const contentLength = text === undefined ? -1 : Number(text)
   if (contentLength > MAX_BLOB_BYTES) {
     throw new AnvilError('EntityTooLarge', 'too large', { details: { proposed: contentLength, max: MAX_BLOB_BYTES } })

@@ -22,25 +22,33 @@ export function parseAlgorithm(text: string, header: string): ChecksumAlgorithm 
   const algorithm = text.toLowerCase()
   if (!isAlgorithm(algorithm)) {
     const valid = CHECKSUM_ALGORITHMS.map(algorithmName).join(', ')
-    throw invalidRequest(`Value for ${header} header is invalid. Checksum algorithm provided is unsupported. Please try again with any of the valid types: [${valid}]`)
+    throw invalidRequest(
+      `Value for ${header} header is invalid. Checksum algorithm provided is unsupported. Please try again with any of the valid types: [${valid}]`,
+    )
   }
   return algorithm
 }
 
 /** The one x-amz-checksum-* of the head; null without one. @throws S3Error InvalidRequest */
 export function headerChecksum(headers: RequestHeaders): { algorithm: ChecksumAlgorithm; value: string } | null {
-  const [name, ...more] = [...headers.names()].filter((each) => each.startsWith(PREFIX) && !ABOUT_CHECKSUMS.includes(each))
+  const [name, ...more] = [...headers.names()].filter(
+    (each) => each.startsWith(PREFIX) && !ABOUT_CHECKSUMS.includes(each),
+  )
   if (name === undefined) return null
-  if (more.length > 0) throw invalidRequest('Expecting a single x-amz-checksum- header. Multiple checksum Types are not allowed.')
+  if (more.length > 0)
+    throw invalidRequest('Expecting a single x-amz-checksum- header. Multiple checksum Types are not allowed.')
   const algorithm = name.slice(PREFIX.length)
   if (!isAlgorithm(algorithm)) throw invalidRequest(`The checksum header ${name} is not supported.`)
   return { algorithm, value: headers.get(name)! }
 }
 
-/** @throws S3Error InvalidRequest unless it is the base64 of a digest of that algorithm; composite ones may end in -N. */
+/**
+ * @throws S3Error InvalidRequest unless it is the base64 of a digest of that algorithm; composite ones may end in -N.
+ */
 export function checkDigestForm(algorithm: ChecksumAlgorithm, value: string, composite = false): void {
   const digest = composite ? value.replace(/-\d{1,5}$/, '') : value
-  if (!isBase64Of(digest, CHECKSUMS[algorithm].bytes)) throw invalidRequest(`Value for ${checksumHeader(algorithm)} header is invalid.`)
+  if (!isBase64Of(digest, CHECKSUMS[algorithm].bytes))
+    throw invalidRequest(`Value for ${checksumHeader(algorithm)} header is invalid.`)
 }
 
 /** What the body of a PutObject or UploadPart must match. @throws S3Error InvalidRequest */
@@ -48,13 +56,18 @@ export function parseBodyChecksum(headers: RequestHeaders, trailerNames: readonl
   const asked = headers.get('x-amz-sdk-checksum-algorithm') ?? headers.get('x-amz-checksum-algorithm')
   const algorithm = asked === undefined ? null : parseAlgorithm(asked, 'x-amz-sdk-checksum-algorithm')
   const given = headerChecksum(headers)
-  const trailing = trailerNames.filter((name) => name.startsWith(PREFIX)).map((name) => name.slice(PREFIX.length)).filter(isAlgorithm)
+  const trailing = trailerNames
+    .filter((name) => name.startsWith(PREFIX))
+    .map((name) => name.slice(PREFIX.length))
+    .filter(isAlgorithm)
   if (trailing.length > 1 || (given !== null && trailing.length > 0)) {
     throw invalidRequest('Expecting a single x-amz-checksum- header. Multiple checksum Types are not allowed.')
   }
   const named = given?.algorithm ?? trailing[0] ?? null
   if (algorithm !== null && named !== null && algorithm !== named) {
-    throw invalidRequest('x-amz-sdk-checksum-algorithm specified, but no corresponding x-amz-checksum-* or x-amz-trailer headers were found.')
+    throw invalidRequest(
+      'x-amz-sdk-checksum-algorithm specified, but no corresponding x-amz-checksum-* or x-amz-trailer headers were found.',
+    )
   }
   if (given !== null) {
     checkDigestForm(given.algorithm, given.value)
@@ -78,13 +91,17 @@ export const isBase64Of = (text: string, bytes: number): boolean => {
 }
 
 /** base64 of the checksum of a request document (at most 2 MiB of XML). Bodies of objects are hashed in the workers. */
-export const digestBase64 = (algorithm: ChecksumAlgorithm, document: Uint8Array): string => loadNative().digest(algorithm, document).toString('base64')
+export const digestBase64 = (algorithm: ChecksumAlgorithm, document: Uint8Array): string =>
+  loadNative().digest(algorithm, document).toString('base64')
 
 /** Headers of an answer that tell an object's checksum. */
 export function checksumHeaders(checksum: Checksum | null): [string, string][] {
   return checksum === null
     ? []
-    : [[checksumHeader(checksum.algorithm), checksum.value], ['x-amz-checksum-type', checksum.type]]
+    : [
+        [checksumHeader(checksum.algorithm), checksum.value],
+        ['x-amz-checksum-type', checksum.type],
+      ]
 }
 
 /** x-amz-checksum-type. @throws S3Error InvalidRequest */

@@ -6,7 +6,10 @@ import { invalidArgument, notImplemented } from '../errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
 
 /** `prefix` is '' for what the request addresses, otherwise that of the source of a copy or a rename. */
-export function parseReadConditions(headers: RequestHeaders, prefix: '' | 'x-amz-copy-source-' | 'x-amz-rename-source-' = ''): ReadConditions {
+export function parseReadConditions(
+  headers: RequestHeaders,
+  prefix: '' | 'x-amz-copy-source-' | 'x-amz-rename-source-' = '',
+): ReadConditions {
   const conditions: ReadConditions = {}
   const ifMatch = headers.get(`${prefix}if-match`)
   const ifNoneMatch = headers.get(`${prefix}if-none-match`)
@@ -37,14 +40,23 @@ export function parseWriteCondition(headers: RequestHeaders): WriteCondition {
 /** AWS has those on size and time for directory buckets only. @throws S3Error InvalidArgument, NotImplemented */
 export const parseDeleteCondition = (headers: RequestHeaders): DeleteCondition => ({
   ...parseWriteCondition(headers),
-  ...sizeAndTime(['x-amz-if-match-size', headers.get('x-amz-if-match-size')], ['x-amz-if-match-last-modified-time', headers.get('x-amz-if-match-last-modified-time')]),
+  ...sizeAndTime(
+    ['x-amz-if-match-size', headers.get('x-amz-if-match-size')],
+    ['x-amz-if-match-last-modified-time', headers.get('x-amz-if-match-last-modified-time')],
+  ),
 })
 
-/** The names are for errors. A value that cannot be read is refused: ignoring it could delete what the client wants to keep. @throws S3Error InvalidArgument */
+/**
+ * The names are for errors. A value that cannot be read is refused: ignoring it could delete what the client wants to
+ * keep.
+ * @throws S3Error InvalidArgument
+ */
 export function sizeAndTime(
-  [sizeName, size]: [name: string, text: string | undefined], [timeName, time]: [name: string, text: string | undefined],
+  [sizeName, size]: [name: string, text: string | undefined],
+  [timeName, time]: [name: string, text: string | undefined],
 ): Pick<DeleteCondition, 'ifSize' | 'ifModifiedMs'> {
-  if (size !== undefined && !/^\d{1,15}$/.test(size)) throw invalidArgument('This is not a number of bytes.', sizeName, size)
+  if (size !== undefined && !/^\d{1,15}$/.test(size))
+    throw invalidArgument('This is not a number of bytes.', sizeName, size)
   const ms = parseTime(timeName, time)
   return { ...(size === undefined ? {} : { ifSize: Number(size) }), ...(ms === undefined ? {} : { ifModifiedMs: ms }) }
 }
@@ -58,9 +70,13 @@ export function parseTime(name: string, text: string | undefined): number | unde
 
 /** ETags without quotes and without the mark of weak ones, which S3 compares alike. */
 export const parseEtags = (header: string): string[] =>
-  header.split(',').map((part) => unquote(part.trim().replace(/^W\//, ''))).filter((etag) => etag !== '')
+  header
+    .split(',')
+    .map((part) => unquote(part.trim().replace(/^W\//, '')))
+    .filter((etag) => etag !== '')
 
-export const unquote = (text: string): string => (text.length >= 2 && text.startsWith('"') && text.endsWith('"') ? text.slice(1, -1) : text)
+export const unquote = (text: string): string =>
+  text.length >= 2 && text.startsWith('"') && text.endsWith('"') ? text.slice(1, -1) : text
 
 /** Milliseconds; undefined when it is no date, which is then ignored (RFC 9110 §13.1.3). */
 function dateOf(text: string | undefined): number | undefined {

@@ -17,15 +17,24 @@ export function parseCopySource(header: string): CopySourceName {
   const question = header.search(/\?versionId=/)
   const path = (question === -1 ? header : header.slice(0, question)).replace(/^\//, '')
   const versionId = parseVersionId(question === -1 ? undefined : header.slice(question + '?versionId='.length))
-  if (path.startsWith('arn:')) throw invalidArgument('Access points are not supported as a copy source', 'x-amz-copy-source', header)
+  if (path.startsWith('arn:'))
+    throw invalidArgument('Access points are not supported as a copy source', 'x-amz-copy-source', header)
   // Some clients also encode the slash between bucket and key. So decode first, then split.
   // As on S3, a plus is a space: s5cmd sends it.
   const decoded = decodedSource(path, header)
   const slash = decoded.indexOf('/')
   if (slash < 1 || slash === decoded.length - 1) {
-    throw invalidArgument('Copy Source must mention the source bucket and key: sourcebucket/sourcekey', 'x-amz-copy-source', header)
+    throw invalidArgument(
+      'Copy Source must mention the source bucket and key: sourcebucket/sourcekey',
+      'x-amz-copy-source',
+      header,
+    )
   }
-  return { bucket: decoded.slice(0, slash), key: checkedKey(decoded.slice(slash + 1)), ...(versionId === undefined ? {} : { versionId }) }
+  return {
+    bucket: decoded.slice(0, slash),
+    key: checkedKey(decoded.slice(slash + 1)),
+    ...(versionId === undefined ? {} : { versionId }),
+  }
 }
 
 function decodedSource(path: string, header: string): string {

@@ -19,11 +19,19 @@ export function parseEncryption(head: SecureHead): RequestedEncryption {
   const customer = parseCustomerKey(head)
   const ofKms = sse === undefined || sse === 'AES256' ? OF_KMS.find((name) => headers.has(name)) : undefined
   if (ofKms !== undefined) {
-    throw invalidArgument('Server Side Encryption with AWS KMS managed key requires HTTP header x-amz-server-side-encryption : aws:kms', ofKms, headers.get(ofKms)!)
+    throw invalidArgument(
+      'Server Side Encryption with AWS KMS managed key requires HTTP header x-amz-server-side-encryption : aws:kms',
+      ofKms,
+      headers.get(ofKms)!,
+    )
   }
   if (sse === undefined) return customer === null ? { kind: 'bucket-default' } : { kind: 'c', ...customer }
   if (customer !== null) {
-    throw invalidArgument('Server Side Encryption with Customer provided key is incompatible with the encryption method specified', SSE, sse)
+    throw invalidArgument(
+      'Server Side Encryption with Customer provided key is incompatible with the encryption method specified',
+      SSE,
+      sse,
+    )
   }
   if (sse === 'aws:kms') return { kind: 'kms', ...parseKmsHeaders(headers) }
   if (sse === 'aws:kms:dsse' || sse === 'aws:fsx') throw notImplemented(`${SSE}: ${sse}`)
@@ -35,23 +43,36 @@ export function parseEncryption(head: SecureHead): RequestedEncryption {
 function parseKmsHeaders(headers: SecureHead['headers']): { key?: string; context?: string; bucketKey?: boolean } {
   const context = headers.get(`${SSE}-context`)
   if (context !== undefined && !isContext(context)) {
-    throw invalidArgument('The header x-amz-server-side-encryption-context shall be Base64-encoded UTF-8 string holding JSON which represents a string-string map', `${SSE}-context`, context)
+    throw invalidArgument(
+      'The header x-amz-server-side-encryption-context shall be Base64-encoded UTF-8 string holding JSON which represents a string-string map',
+      `${SSE}-context`,
+      context,
+    )
   }
-  return { key: headers.get(`${SSE}-aws-kms-key-id`), context, bucketKey: headers.get(`${SSE}-bucket-key-enabled`)?.toLowerCase() === 'true' || undefined }
+  return {
+    key: headers.get(`${SSE}-aws-kms-key-id`),
+    context,
+    bucketKey: headers.get(`${SSE}-bucket-key-enabled`)?.toLowerCase() === 'true' || undefined,
+  }
 }
 
 function isContext(text: string): boolean {
   try {
     const map = JSON.parse(Buffer.from(text, 'base64').toString()) as unknown
-    return typeof map === 'object' && map !== null && !Array.isArray(map) && Object.values(map).every((value) => typeof value === 'string')
+    return (
+      typeof map === 'object' &&
+      map !== null &&
+      !Array.isArray(map) &&
+      Object.values(map).every((value) => typeof value === 'string')
+    )
   } catch {
     return false
   }
 }
 
 /**
- * The client's key (SSE-C) for the object itself, or for the source of a copy. As on S3, the key must not cross a network unencrypted. So
- * the client must use TLS or be on this host. @throws S3Error InvalidArgument, InvalidRequest
+ * The client's key (SSE-C) for the object itself, or for the source of a copy. As on S3, the key must not cross a
+ * network unencrypted. So the client must use TLS or be on this host. @throws S3Error InvalidArgument, InvalidRequest
  */
 export function parseCustomerKey({ headers, secure, remoteAddress }: SecureHead, source = false): ReadKey {
   const prefix = source ? 'x-amz-copy-source-server-side-encryption-customer-' : `${SSE}-customer-`
@@ -60,27 +81,54 @@ export function parseCustomerKey({ headers, secure, remoteAddress }: SecureHead,
   const keyMd5 = headers.get(`${prefix}key-md5`)
   if (algorithm === undefined && keyText === undefined && keyMd5 === undefined) return null
   if (!secure && !isLoopback(remoteAddress)) {
-    throw invalidRequest('Requests specifying Server Side Encryption with Customer provided keys must be made over a secure connection.')
+    throw invalidRequest(
+      'Requests specifying Server Side Encryption with Customer provided keys must be made over a secure connection.',
+    )
   }
   if (algorithm === undefined) {
-    throw invalidArgument('Requests specifying Server Side Encryption with Customer provided keys must provide a valid encryption algorithm.', `${prefix}algorithm`, 'null')
+    throw invalidArgument(
+      'Requests specifying Server Side Encryption with Customer provided keys must provide a valid encryption algorithm.',
+      `${prefix}algorithm`,
+      'null',
+    )
   }
   if (algorithm !== 'AES256') {
-    throw new S3Error('InvalidEncryptionAlgorithmError', 400, 'The encryption request you specified is not valid. The valid value is AES256.', {
-      elements: [['ArgumentName', `${prefix}algorithm`], ['ArgumentValue', algorithm]],
-    })
+    throw new S3Error(
+      'InvalidEncryptionAlgorithmError',
+      400,
+      'The encryption request you specified is not valid. The valid value is AES256.',
+      {
+        elements: [
+          ['ArgumentName', `${prefix}algorithm`],
+          ['ArgumentValue', algorithm],
+        ],
+      },
+    )
   }
   if (keyText === undefined) {
-    throw invalidArgument('Requests specifying Server Side Encryption with Customer provided keys must provide an appropriate secret key.', `${prefix}key`, 'null')
+    throw invalidArgument(
+      'Requests specifying Server Side Encryption with Customer provided keys must provide an appropriate secret key.',
+      `${prefix}key`,
+      'null',
+    )
   }
   if (keyMd5 === undefined) {
-    throw invalidArgument('Requests specifying Server Side Encryption with Customer provided keys must provide the client calculated MD5 of the secret key.', `${prefix}key-md5`, 'null')
+    throw invalidArgument(
+      'Requests specifying Server Side Encryption with Customer provided keys must provide the client calculated MD5 of the secret key.',
+      `${prefix}key-md5`,
+      'null',
+    )
   }
   // The answer must not repeat the key, even if it is invalid.
-  if (!isBase64Of(keyText, 32)) throw invalidArgument('The secret key was invalid for the specified algorithm.', `${prefix}key`, '')
+  if (!isBase64Of(keyText, 32))
+    throw invalidArgument('The secret key was invalid for the specified algorithm.', `${prefix}key`, '')
   const key = Buffer.from(keyText, 'base64')
   if (createHash('md5').update(key).digest('base64') !== keyMd5) {
-    throw invalidArgument('The calculated MD5 hash of the key did not match the hash that was provided.', `${prefix}key-md5`, keyMd5)
+    throw invalidArgument(
+      'The calculated MD5 hash of the key did not match the hash that was provided.',
+      `${prefix}key-md5`,
+      keyMd5,
+    )
   }
   return { key, keyMd5 }
 }
@@ -93,8 +141,15 @@ export function encryptionHeaders(encryption: Encryption): [string, string][] {
     case 's3':
       return [[SSE, 'AES256']]
     case 'kms':
-      return [[SSE, 'aws:kms'], [`${SSE}-aws-kms-key-id`, encryption.key], ...(encryption.bucketKey === true ? [[`${SSE}-bucket-key-enabled`, 'true'] as [string, string]] : [])]
+      return [
+        [SSE, 'aws:kms'],
+        [`${SSE}-aws-kms-key-id`, encryption.key],
+        ...(encryption.bucketKey === true ? [[`${SSE}-bucket-key-enabled`, 'true'] as [string, string]] : []),
+      ]
     case 'c':
-      return [[`${SSE}-customer-algorithm`, 'AES256'], [`${SSE}-customer-key-MD5`, encryption.keyMd5]]
+      return [
+        [`${SSE}-customer-algorithm`, 'AES256'],
+        [`${SSE}-customer-key-MD5`, encryption.keyMd5],
+      ]
   }
 }

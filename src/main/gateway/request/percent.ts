@@ -17,7 +17,8 @@ export function decodeQueryPart(raw: string): string {
 }
 
 function decode(raw: string): string {
-  // uWS replaces bytes that are not UTF-8 by U+FFFD. Clients escape everything but ASCII, so a U+FFFD here stands for lost bytes.
+  // uWS replaces bytes that are not UTF-8 by U+FFFD. Clients escape everything but ASCII, so a U+FFFD here stands for
+  // lost bytes.
   if (raw.includes('\ufffd') || raw.includes('\0')) throw invalidUri()
   if (!raw.includes('%')) return raw
   const bytes = Buffer.from(raw, 'utf8')

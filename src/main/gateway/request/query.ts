@@ -12,12 +12,13 @@ export class Query {
   /** @throws S3Error InvalidURI, InvalidRequest */
   constructor(rawQuery: string) {
     const parts = rawQuery === '' ? [] : rawQuery.split('&').filter((part) => part !== '')
-    if (parts.length > MAX_QUERY_PARAMETERS) throw invalidRequest(`A request may have at most ${MAX_QUERY_PARAMETERS} query parameters.`)
+    if (parts.length > MAX_QUERY_PARAMETERS)
+      throw invalidRequest(`A request may have at most ${MAX_QUERY_PARAMETERS} query parameters.`)
     this.entries = parts.map((part) => {
       const equals = part.indexOf('=')
       return equals === -1
-        ? [decodeQueryPart(part), ''] as const
-        : [decodeQueryPart(part.slice(0, equals)), decodeQueryPart(part.slice(equals + 1))] as const
+        ? ([decodeQueryPart(part), ''] as const)
+        : ([decodeQueryPart(part.slice(0, equals)), decodeQueryPart(part.slice(equals + 1))] as const)
     })
     for (const [name, value] of this.entries) this.#values.set(name, this.#values.has(name) ? null : value)
   }
@@ -27,8 +28,8 @@ export class Query {
   }
 
   /**
-   * undefined if the parameter is absent. One that is repeated is refused: a signature does not cover the order of parameters, so
-   * nobody knows which value was meant. @throws S3Error InvalidArgument
+   * undefined if the parameter is absent. One that is repeated is refused: a signature does not cover the order of
+   * parameters, so nobody knows which value was meant. @throws S3Error InvalidArgument
    */
   get(name: string): string | undefined {
     const value = this.#values.get(name)

@@ -14,7 +14,9 @@ export function parseRange(header: string | undefined): ReadRange {
   const [, first, last] = match as unknown as [string, string, string]
   if (first === '') return last === '' ? { kind: 'whole' } : { kind: 'suffix', length: bounded(last) }
   if (last === '') return { kind: 'bytes', first: bounded(first), last: null }
-  return bounded(last) < bounded(first) ? { kind: 'whole' } : { kind: 'bytes', first: bounded(first), last: bounded(last) }
+  return bounded(last) < bounded(first)
+    ? { kind: 'whole' }
+    : { kind: 'bytes', first: bounded(first), last: bounded(last) }
 }
 
 /** No object is as large as the largest safe integer. */
@@ -27,7 +29,8 @@ export function parseCopyRange(header: string | undefined): ReadRange {
   if (match === null || bounded(match[2]!) < bounded(match[1]!)) {
     throw invalidArgument(
       'The x-amz-copy-source-range value must be of the form bytes=first-last where first and last are the zero-based offsets of the first and last bytes to copy',
-      'x-amz-copy-source-range', header,
+      'x-amz-copy-source-range',
+      header,
     )
   }
   return { kind: 'bytes', first: bounded(match[1]!), last: bounded(match[2]!) }
@@ -36,6 +39,7 @@ export function parseCopyRange(header: string | undefined): ReadRange {
 /** partNumber of a GET or HEAD, or of an upload. @throws S3Error InvalidArgument */
 export function parsePartNumber(text: string, most: number): number {
   const number = /^\d{1,6}$/.test(text) ? Number(text) : 0
-  if (number < 1 || number > most) throw invalidArgument(`Part number must be an integer between 1 and ${most}, inclusive`, 'partNumber', text)
+  if (number < 1 || number > most)
+    throw invalidArgument(`Part number must be an integer between 1 and ${most}, inclusive`, 'partNumber', text)
   return number
 }

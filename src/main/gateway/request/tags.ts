@@ -3,7 +3,12 @@
  * https://docs.aws.amazon.com/AmazonS3/latest/userguide/object-tagging.html
  */
 import type { Tags } from '../../objects/contract.ts'
-import { MAX_TAG_KEY_CHARS, MAX_TAG_VALUE_CHARS, MAX_TAGS_OF_BUCKET, MAX_TAGS_OF_OBJECT } from '../../../shared/limits.ts'
+import {
+  MAX_TAG_KEY_CHARS,
+  MAX_TAG_VALUE_CHARS,
+  MAX_TAGS_OF_BUCKET,
+  MAX_TAGS_OF_OBJECT,
+} from '../../../shared/limits.ts'
 import { invalidArgument, malformedXml, S3Error } from '../errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
 import { child, childText, type XmlElement } from '../xml/reader.ts'
@@ -11,15 +16,26 @@ import { element, parent, s3Document } from '../xml/writer.ts'
 
 const HEADER = 'x-amz-tagging'
 
-/** The tags in the header `x-amz-tagging`; none if the request does not have this header. @throws S3Error InvalidArgument, InvalidTag */
+/**
+ * The tags in the header `x-amz-tagging`; none if the request does not have this header.
+ * @throws S3Error InvalidArgument, InvalidTag
+ */
 export const parseTaggingHeader = (headers: RequestHeaders): Tags => parseTags(headers.get(HEADER) ?? '', HEADER)
 
-/** Reads tags that are written as a query string. @param name the header or parameter with the tags, for the error message. @throws S3Error InvalidArgument, InvalidTag */
+/**
+ * Reads tags that are written as a query string.
+ * @param name the header or parameter with the tags, for the error message.
+ * @throws S3Error InvalidArgument, InvalidTag
+ */
 export function parseTags(text: string, name: string): Tags {
   if (text === '') return {}
   const tags = [...new URLSearchParams(text)]
   if (hasDuplicates(tags)) {
-    throw invalidArgument(`The header '${name}' shall be encoded as UTF-8 then URLEncoded URL query parameters without tag name duplicates.`, name, text)
+    throw invalidArgument(
+      `The header '${name}' shall be encoded as UTF-8 then URLEncoded URL query parameters without tag name duplicates.`,
+      name,
+      text,
+    )
   }
   return checked(tags, MAX_TAGS_OF_OBJECT)
 }
@@ -48,15 +64,26 @@ export function parseTagSet(set: XmlElement, of: 'bucket' | 'object' | 'filter')
 }
 
 export const taggingDocument = (tags: Tags): string => s3Document('Tagging', parent('TagSet', tagElements(tags)))
-export const tagElements = (tags: Tags): string => Object.entries(tags).map(([key, value]) => parent('Tag', element('Key', key) + element('Value', value))).join('')
+export const tagElements = (tags: Tags): string =>
+  Object.entries(tags)
+    .map(([key, value]) => parent('Tag', element('Key', key) + element('Value', value)))
+    .join('')
 
-const hasDuplicates = (tags: readonly [string, string][]): boolean => new Set(tags.map(([key]) => key)).size < tags.length
+const hasDuplicates = (tags: readonly [string, string][]): boolean =>
+  new Set(tags.map(([key]) => key)).size < tags.length
 
 function checked(tags: readonly [string, string][], most: number): Tags {
-  if (tags.length > most) throw new S3Error('BadRequest', 400, `${most === MAX_TAGS_OF_OBJECT ? 'Object' : 'Bucket'} tags cannot be greater than ${most}`)
+  if (tags.length > most)
+    throw new S3Error(
+      'BadRequest',
+      400,
+      `${most === MAX_TAGS_OF_OBJECT ? 'Object' : 'Bucket'} tags cannot be greater than ${most}`,
+    )
   for (const [key, value] of tags) {
-    if (key === '' || key.length > MAX_TAG_KEY_CHARS || !ALLOWED.test(key)) throw invalidTag('The TagKey you have provided is invalid', key)
-    if (value.length > MAX_TAG_VALUE_CHARS || !ALLOWED.test(value)) throw invalidTag('The TagValue you have provided is invalid', key)
+    if (key === '' || key.length > MAX_TAG_KEY_CHARS || !ALLOWED.test(key))
+      throw invalidTag('The TagKey you have provided is invalid', key)
+    if (value.length > MAX_TAG_VALUE_CHARS || !ALLOWED.test(value))
+      throw invalidTag('The TagValue you have provided is invalid', key)
     if (/^aws:/i.test(key)) throw invalidTag('System tags cannot be added/updated by requester', key)
   }
   return Object.fromEntries(tags)

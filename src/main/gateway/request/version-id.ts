@@ -1,7 +1,9 @@
 import { fromUuid, isId128, type VersionId } from '../../../shared/ids.ts'
 import { invalidArgument } from '../errors.ts'
 
-/** MinIO writes version ids like this. Objects that came from there keep their ids, and programs may have stored them. */
+/**
+ * MinIO writes version ids like this. Objects that came from there keep their ids, and programs may have stored them.
+ */
 const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
 
 /** undefined: none is named. null: the `null` version. @throws S3Error InvalidArgument */

@@ -3,7 +3,10 @@ import { invalidArgument, invalidRequest } from '../errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
 
 /** Where an append begins; undefined: it is none. @throws S3Error InvalidArgument, InvalidRequest */
-export function parseWriteOffset(headers: RequestHeaders, { contentLength }: Pick<BodySpec, 'contentLength'>): number | undefined {
+export function parseWriteOffset(
+  headers: RequestHeaders,
+  { contentLength }: Pick<BodySpec, 'contentLength'>,
+): number | undefined {
   const name = 'x-amz-write-offset-bytes'
   const text = headers.get(name)
   if (text === undefined || text === '') return undefined

@@ -22,14 +22,19 @@ export interface Gateways {
   metrics(): Promise<MetricValues[]>
   /** The traffic of each thread since the thread started. */
   traffic(): Promise<TrafficCounts[]>
-  /** No new requests; resolves when the running ones have ended or the time is over. A thread that has died has none. */
+  /**
+   * No new requests; resolves when the running ones have ended or the time is over. A thread that has died has none.
+   */
   drain(ms: number): Promise<void>
   close(): Promise<void>
 }
 
 const merge = (reports: readonly GatewayReport[]): { inUse: ReadonlySet<PgId>; oldestReadMs: number | null } => {
   const starts = reports.flatMap((report) => report.oldestReadMs ?? [])
-  return { inUse: new Set(reports.flatMap((report) => report.inUse)), oldestReadMs: starts.length === 0 ? null : Math.min(...starts) }
+  return {
+    inUse: new Set(reports.flatMap((report) => report.inUse)),
+    oldestReadMs: starts.length === 0 ? null : Math.min(...starts),
+  }
 }
 
 /** The gateway on the main thread: its runtime has the node's own groups, and reads the view through its host. */
@@ -45,12 +50,17 @@ export const mainThreadGateways = (runtime: GatewayRuntime): Gateways => ({
   close: () => Promise.resolve(),
 })
 
-/** Adds the gateways of other ports to those of the S3 port. They run on the main thread, whose metrics include theirs. */
+/**
+ * Adds the gateways of other ports to those of the S3 port. They run on the main thread, whose metrics include theirs.
+ */
 export const withOtherPorts = (gateways: Gateways, others: readonly GatewayRuntime[]): Gateways => ({
   ...gateways,
   report: async () => {
     const { inUse, oldestReadMs } = await gateways.report()
-    return merge([{ inUse: [...inUse], oldestReadMs }, ...others.map((other) => ({ inUse: other.inUse(), oldestReadMs: other.oldestReadMs() }))])
+    return merge([
+      { inUse: [...inUse], oldestReadMs },
+      ...others.map((other) => ({ inUse: other.inUse(), oldestReadMs: other.oldestReadMs() })),
+    ])
   },
   drain: async (ms) => {
     await Promise.all([gateways, ...others].map((one) => one.drain(ms)))
@@ -58,7 +68,10 @@ export const withOtherPorts = (gateways: Gateways, others: readonly GatewayRunti
 })
 
 export interface ThreadListeners {
-  /** A thread ended by an error, or had one that nobody caught. Its connections may be lost, so the node must not just go on. */
+  /**
+   * A thread ended by an error, or had one that nobody caught. Its connections may be lost, so the node must not just
+   * go on.
+   */
   onFailure(error: Error): void
   /** A thread changed something that others may have cached. */
   onChange(event: ClusterEvent): void
@@ -68,9 +81,17 @@ export interface ThreadListeners {
  * @param data its config has the port that the threads share; not 0
  * @param signal ends the waiting for a database that is away
  */
-export async function threadGateways(count: number, data: Omit<ThreadData, 'thread'>, listeners: ThreadListeners, signal?: AbortSignal): Promise<Gateways> {
+export async function threadGateways(
+  count: number,
+  data: Omit<ThreadData, 'thread'>,
+  listeners: ThreadListeners,
+  signal?: AbortSignal,
+): Promise<Gateways> {
   setUwsLimits()
-  const threads = Array.from({ length: count }, (_, i) => new GatewayThread({ ...data, thread: `gateway-${i + 1}` }, listeners))
+  const threads = Array.from(
+    { length: count },
+    (_, i) => new GatewayThread({ ...data, thread: `gateway-${i + 1}` }, listeners),
+  )
   const closeAll = async (): Promise<void> => {
     await Promise.all(threads.map((thread) => thread.close()))
   }
@@ -86,7 +107,9 @@ export async function threadGateways(count: number, data: Omit<ThreadData, 'thre
   }
   return {
     async listen() {
-      const [first] = await Promise.all(threads.map(async (thread) => (await thread.ask('listen', { type: 'listen' })).port))
+      const [first] = await Promise.all(
+        threads.map(async (thread) => (await thread.ask('listen', { type: 'listen' })).port),
+      )
       return { port: first! }
     },
     update: (view) => {
@@ -98,9 +121,12 @@ export async function threadGateways(count: number, data: Omit<ThreadData, 'thre
     sealed: (ids) => {
       for (const thread of threads) thread.post({ type: 'sealed', ids })
     },
-    report: async () => merge(await Promise.all(threads.map(async (thread) => (await thread.ask('report', { type: 'report' })).report))),
-    metrics: () => Promise.all(threads.map(async (thread) => (await thread.ask('metrics', { type: 'metrics' })).values)),
-    traffic: () => Promise.all(threads.map(async (thread) => (await thread.ask('traffic', { type: 'traffic' })).counts)),
+    report: async () =>
+      merge(await Promise.all(threads.map(async (thread) => (await thread.ask('report', { type: 'report' })).report))),
+    metrics: () =>
+      Promise.all(threads.map(async (thread) => (await thread.ask('metrics', { type: 'metrics' })).values)),
+    traffic: () =>
+      Promise.all(threads.map(async (thread) => (await thread.ask('traffic', { type: 'traffic' })).counts)),
     drain: async (ms) => {
       await Promise.all(threads.map((thread) => thread.drain(ms)))
     },
@@ -115,7 +141,10 @@ class GatewayThread {
   readonly #ended: Promise<unknown>
   readonly #onFailure: (error: Error) => void
   /** Requests of each kind that wait for their answer, oldest first. */
-  readonly #waiting = new Map<FromThread['type'], { resolve: (answer: FromThread) => void; reject: (error: Error) => void }[]>()
+  readonly #waiting = new Map<
+    FromThread['type'],
+    { resolve: (answer: FromThread) => void; reject: (error: Error) => void }[]
+  >()
   #dead: Error | null = null
   #closing = false
 

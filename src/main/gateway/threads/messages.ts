@@ -47,8 +47,9 @@ export type ToThread =
   | { type: 'close' }
 
 /**
- * Each request is answered by the message of the same name, or by `failed`. An error that nobody caught in the thread is `failed` as well.
- * The thread still runs until it is closed: if it ended with open sockets, libuv would abort the process.
+ * Each request is answered by the message of the same name, or by `failed`. An error that nobody caught in the thread
+ * is `failed` as well. The thread still runs until it is closed: if it ended with open sockets, libuv would abort the
+ * process.
  */
 export type FromThread =
   | { type: 'created' }

@@ -1,7 +1,7 @@
 /**
- * Everything that one gateway thread needs: connections to both databases, placement, the object store, the S3 server. It runs on the main
- * thread (ANVIL_GATEWAY_THREADS=0), or in any number of threads that share the port. Each has its own connections and caches. Drives, workers
- * and background work belong to the node.
+ * Everything that one gateway thread needs: connections to both databases, placement, the object store, the S3 server.
+ * It runs on the main thread (ANVIL_GATEWAY_THREADS=0), or in any number of threads that share the port. Each has its
+ * own connections and caches. Drives, workers and background work belong to the node.
  */
 import type { ClientConfig } from 'pg'
 import { AnvilError } from '../../../shared/errors.ts'
@@ -18,7 +18,12 @@ import { createGateway, type GatewayHealth, type GatewayOptions } from '../index
 import { followingMoves } from '../../metadata/moved-buckets.ts'
 import { objectMetadata, openObjectMetadata, type MetadataOptions } from '../../metadata/index.ts'
 import type { ObjectMetadata } from '../../metadata/contract.ts'
-import { createThreadMetrics, isTraffic, type MetricValues, type ThreadMetrics } from '../../observability/thread-metrics.ts'
+import {
+  createThreadMetrics,
+  isTraffic,
+  type MetricValues,
+  type ThreadMetrics,
+} from '../../observability/thread-metrics.ts'
 import type { Tracer } from '../../observability/tracing.ts'
 import type { TrafficCounts } from '../../observability/traffic.ts'
 import type { ClusterEvent } from '../../cluster/membership/contract.ts'
@@ -38,7 +43,10 @@ import { createKeyring, type Keyring } from '../../secrets/keyring.ts'
 
 /** If the directory answers within this time, the answer came from its cache. Traces leave such calls out. */
 const CACHED_MS = 0.5
-/** How often a gateway thread looks for changes in the global database, in case it has missed one. The main thread tells it about each change at once. */
+/**
+ * How often a gateway thread looks for changes in the global database, in case it has missed one. The main thread tells
+ * it about each change at once.
+ */
 const THREAD_POLL_MS = 300_000
 
 export interface GatewayInput {
@@ -73,7 +81,10 @@ export interface RegionalStorage {
 /** What one thread needs to read and write objects. `metadata` and `groups` are those of REGIONAL_DATABASE_URL. */
 export interface StorageRuntime extends RegionalStorage {
   directory: CachedDirectory
-  /** The storage of a bucket. That of a further database is made when it is first needed, and connects when it is first asked. */
+  /**
+   * The storage of a bucket. That of a further database is made when it is first needed, and connects when it is first
+   * asked.
+   */
   of(bucket: Pick<Bucket, 'database'>): RegionalStorage
   /** By the numbers of the databases: those that this thread has needed so far. */
   readonly databases: ReadonlyMap<number, RegionalStorage>
@@ -96,27 +107,44 @@ export interface GatewayRuntime {
 
 /** If the regional database is away, waits for it until `signal`. The global one may stay away. */
 export async function openStorageRuntime(
-  input: GatewayInput, host: Pick<GatewayHost, 'native' | 'logger' | 'tracer' | 'view' | 'thread' | 'changed'> & { databaseAdded?(): void; pollPauseMs?(): number; nodes?(): number }, signal?: AbortSignal,
+  input: GatewayInput,
+  host: Pick<GatewayHost, 'native' | 'logger' | 'tracer' | 'view' | 'thread' | 'changed'> & {
+    databaseAdded?(): void
+    pollPauseMs?(): number
+    nodes?(): number
+  },
+  signal?: AbortSignal,
 ): Promise<StorageRuntime> {
   const { config } = input
   const { native, logger } = host
   const keys = createKeyring(config.encryptionKeys)
   const metrics = createThreadMetrics(host.thread)
   const common: Omit<MetadataOptions, 'connection'> = {
-    logger, requestsOnly: host.thread !== 'main', onBatch: metrics.batch, nodes: () => host.nodes?.() ?? 1,
-    connections: (host.thread === 'main' ? config.databaseConnections.main : config.databaseConnections.gateway) - DIRECTORY_CONNECTIONS,
+    logger,
+    requestsOnly: host.thread !== 'main',
+    onBatch: metrics.batch,
+    nodes: () => host.nodes?.() ?? 1,
+    connections:
+      (host.thread === 'main' ? config.databaseConnections.main : config.databaseConnections.gateway) -
+      DIRECTORY_CONNECTIONS,
   }
-  const metadata = await whileMetadataAway(input.regional, logger, signal, () => openObjectMetadata({ ...common, connection: input.regional }))
-  const directory = await openDirectory({
-    database: input.global, keyring: keys, cacheTtlMs: config.metadataCacheTtlMs, logger, region: regionForClients(config.region), oidcIssuers: config.oidcIssuers,
-    onOwnChange: (change) => host.changed(change), onDatabase: () => host.databaseAdded?.(),
-    pollPauseMs: host.pollPauseMs ?? (() => THREAD_POLL_MS),
-  }).catch(
-    async (error: unknown) => {
-      await metadata.close()
-      throw error
-    },
+  const metadata = await whileMetadataAway(input.regional, logger, signal, () =>
+    openObjectMetadata({ ...common, connection: input.regional }),
   )
+  const directory = await openDirectory({
+    database: input.global,
+    keyring: keys,
+    cacheTtlMs: config.metadataCacheTtlMs,
+    logger,
+    region: regionForClients(config.region),
+    oidcIssuers: config.oidcIssuers,
+    onOwnChange: (change) => host.changed(change),
+    onDatabase: () => host.databaseAdded?.(),
+    pollPauseMs: host.pollPauseMs ?? (() => THREAD_POLL_MS),
+  }).catch(async (error: unknown) => {
+    await metadata.close()
+    throw error
+  })
   const own = new Map([[0, metadata]])
   const metadataIn = async (number: number): Promise<ObjectMetadata> => {
     if (!own.has(number)) {
@@ -131,7 +159,11 @@ export async function openStorageRuntime(
     return {
       metadata: following,
       groups: new PlacementGroups({
-        metadata: following, native, view: () => host.view(), erasureCode: config.erasureCode, allowUnprotectedWrites: config.allowUnprotectedWrites,
+        metadata: following,
+        native,
+        view: () => host.view(),
+        erasureCode: config.erasureCode,
+        allowUnprotectedWrites: config.allowUnprotectedWrites,
         sealed: (pgId) => host.changed({ kind: 'group', pgId }),
       }),
     }
@@ -141,7 +173,11 @@ export async function openStorageRuntime(
   const further = (link: DatabaseLink): RegionalStorage => {
     const known = databases.get(link.number)
     if (known !== undefined) return known
-    const opened = objectMetadata({ ...common, logger: loggerOf(logger, link.number), connection: connectionOf(keys, config.region, link) })
+    const opened = objectMetadata({
+      ...common,
+      logger: loggerOf(logger, link.number),
+      connection: connectionOf(keys, config.region, link),
+    })
     own.set(link.number, opened)
     const storage = storageIn(opened, link.number)
     databases.set(link.number, storage)
@@ -177,33 +213,62 @@ function tracedMetadata(metadata: ObjectMetadata, tracer: Tracer | null): Object
   const { objects, versions, uploads, parts, blobs } = metadata
   return {
     ...metadata,
-    objects: tracer.traced('objects', objects), versions: tracer.traced('versions', versions), uploads: tracer.traced('uploads', uploads),
-    parts: tracer.traced('parts', parts), blobs: tracer.traced('blobs', blobs),
+    objects: tracer.traced('objects', objects),
+    versions: tracer.traced('versions', versions),
+    uploads: tracer.traced('uploads', uploads),
+    parts: tracer.traced('parts', parts),
+    blobs: tracer.traced('blobs', blobs),
   }
 }
 
 /** Says in each line which database it is about. */
 export function loggerOf(logger: Logger, database: number): Logger {
-  const at = (level: keyof Logger) => (fields: object, message: string): void => logger[level]({ ...fields, database }, `database ${database}: ${message}`)
+  const at =
+    (level: keyof Logger) =>
+    (fields: object, message: string): void =>
+      logger[level]({ ...fields, database }, `database ${database}: ${message}`)
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }
 }
 
-/** How many requests wait for a connection to the busiest database. One that is away does not count, because requests for it do not slow down the others. */
+/**
+ * How many requests wait for a connection to the busiest database. One that is away does not count, because requests
+ * for it do not slow down the others.
+ */
 function waiting({ databases, metadata }: StorageRuntime): number {
   if (databases.size === 1) return metadata.waiting()
-  return Math.max(...[...databases.values()].map((each) => (each.metadata.health().state === 'ok' ? each.metadata.waiting() : 0)))
+  return Math.max(
+    ...[...databases.values()].map((each) => (each.metadata.health().state === 'ok' ? each.metadata.waiting() : 0)),
+  )
 }
 
 /** Runs a step of the start, again and again while the regional database is away. */
-export const whileMetadataAway = <T>(regional: ClientConfig, logger: Logger, signal: AbortSignal | undefined, step: () => Promise<T>): Promise<T> =>
-  whileAway({ what: describe(regional), isAway: (error) => AnvilError.is(error, 'MetadataUnavailable'), logger, signal }, step)
+export const whileMetadataAway = <T>(
+  regional: ClientConfig,
+  logger: Logger,
+  signal: AbortSignal | undefined,
+  step: () => Promise<T>,
+): Promise<T> =>
+  whileAway(
+    { what: describe(regional), isAway: (error) => AnvilError.is(error, 'MetadataUnavailable'), logger, signal },
+    step,
+  )
 
-export function openStore({ etag }: Config, storage: StorageRuntime, native: Native, runningReads: RunningReads): { store: ObjectStore; importer: Importer; replicaTargets: ReplicaTargets } {
+export function openStore(
+  { etag }: Config,
+  storage: StorageRuntime,
+  native: Native,
+  runningReads: RunningReads,
+): { store: ObjectStore; importer: Importer; replicaTargets: ReplicaTargets } {
   const { metadata, directory, groups, keys } = storage
   const shared = { native, etag, keys, groupsIn: (database: number) => storage.databases.get(database)!.groups }
   const importer = new ImportCopier(importSources(keys), (bucket) => ({ ...shared, ...storage.of(bucket) }))
   const own = new AnvilObjectStore({
-    ...shared, metadata, directory, groups, runningReads, storageOf: (bucket) => storage.of(bucket),
+    ...shared,
+    metadata,
+    directory,
+    groups,
+    runningReads,
+    storageOf: (bucket) => storage.of(bucket),
     bringSource: async ({ bucket, key }) => {
       if (await importer.isThere(bucket, key)) await importer.bring(bucket, key)
     },
@@ -214,7 +279,8 @@ export function openStore({ etag }: Config, storage: StorageRuntime, native: Nat
       const inner = own.of(bucket)
       if (bucket.configuration.import === undefined) return inner
       let known = imported.get(bucket)
-      if (known === undefined) imported.set(bucket, (known = importedStore(inner, bucket, storage.of(bucket).metadata, importer)))
+      if (known === undefined)
+        imported.set(bucket, (known = importedStore(inner, bucket, storage.of(bucket).metadata, importer)))
       return known
     },
   })
@@ -223,28 +289,49 @@ export function openStore({ etag }: Config, storage: StorageRuntime, native: Nat
 
 /** By default, this is the gateway of the S3 port. */
 export function createGatewayRuntime(
-  config: Config, storage: StorageRuntime, host: GatewayHost, { front, answers = config.iam === null ? 'S3, IAM and STS' : 'S3 and STS' }: Pick<GatewayOptions, 'front' | 'answers'> = {},
+  config: Config,
+  storage: StorageRuntime,
+  host: GatewayHost,
+  {
+    front,
+    answers = config.iam === null ? 'S3, IAM and STS' : 'S3 and STS',
+  }: Pick<GatewayOptions, 'front' | 'answers'> = {},
 ): GatewayRuntime {
   const { directory } = storage
   const { native, logger, tracer } = host
   const runningReads = new RunningReads()
   const { store } = openStore(config, storage, native, runningReads)
   const gateway = createGateway({
-    front, answers, store, logger, tracer, region: config.region,
-    directory: tracer === null ? directory : tracer.traced('directory', directory, { methods: ['app', 'session', 'bucket'], leastMs: CACHED_MS }),
-    listen: config.http, tls: config.tls, s3Domain: config.s3Domain,
+    front,
+    answers,
+    store,
+    logger,
+    tracer,
+    region: config.region,
+    directory:
+      tracer === null
+        ? directory
+        : tracer.traced('directory', directory, { methods: ['app', 'session', 'bucket'], leastMs: CACHED_MS }),
+    listen: config.http,
+    tls: config.tls,
+    s3Domain: config.s3Domain,
     websiteDomain: config.websiteDomain,
     defaultObjectOwnership: config.defaultObjectOwnership,
     lifecycleDayMs: config.lifecycleDayMs,
     notificationTargets: config.notificationTargets,
-    accessLog: { intervalMs: config.accessLogIntervalMs, maxBytes: Math.floor(MAX_ACCESS_LOG_BYTES / Math.max(1, config.gatewayThreads)) },
+    accessLog: {
+      intervalMs: config.accessLogIntervalMs,
+      maxBytes: Math.floor(MAX_ACCESS_LOG_BYTES / Math.max(1, config.gatewayThreads)),
+    },
     onLogLines: storage.metrics.logLines,
-    health: () => host.health(), ready: () => host.ready(),
+    health: () => host.health(),
+    ready: () => host.ready(),
     onRequest: (figures) => {
       if (isTraffic(figures.operation)) native.clientAsked()
       storage.metrics.request(figures)
     },
-    onLimited: storage.metrics.limited, onConnection: storage.metrics.connection,
+    onLimited: storage.metrics.limited,
+    onConnection: storage.metrics.connection,
     onListening: (port) => {
       native.limitUnsent(port, MAX_UNSENT_BYTES)
     },

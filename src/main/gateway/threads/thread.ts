@@ -20,7 +20,14 @@ const encryptionKeys = data.config.encryptionKeys.map(({ id, key }) => ({ id, ke
 const config = { ...data.config, encryptionKeys }
 const native = loadNative()
 const host: GatewayHost = {
-  thread: data.thread, native, logger: createLogger(config.rustLog), tracer: createTracer(config.tracing, native), rates: data.rates, view: () => view.drives, health: () => view.health, ready: () => view.ready,
+  thread: data.thread,
+  native,
+  logger: createLogger(config.rustLog),
+  tracer: createTracer(config.tracing, native),
+  rates: data.rates,
+  view: () => view.drives,
+  health: () => view.health,
+  ready: () => view.ready,
   changed: (event) => send({ type: 'event', event }),
 }
 const storage = await openStorage()
@@ -74,7 +81,8 @@ async function handle(message: ToThread): Promise<void> {
   }
 }
 
-const failed = (error: unknown): void => send({ type: 'failed', error: error instanceof Error ? error : new Error(String(error)) })
+const failed = (error: unknown): void =>
+  send({ type: 'failed', error: error instanceof Error ? error : new Error(String(error)) })
 
 port.on('message', (message: ToThread) => {
   handle(message).catch(failed)

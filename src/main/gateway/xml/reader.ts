@@ -1,7 +1,7 @@
 /**
- * A small strict reader for the XML that S3 requests carry: elements, attributes, text, CDATA and comments. No DOCTYPE, no
- * entities but the five of XML and numeric ones, no processing instruction but the declaration: nothing that can expand or
- * reach outside. Namespaces are read and dropped, as S3 takes requests with and without its own.
+ * A small strict reader for the XML that S3 requests carry: elements, attributes, text, CDATA and comments. No DOCTYPE,
+ * no entities but the five of XML and numeric ones, no processing instruction but the declaration: nothing that can
+ * expand or reach outside. Namespaces are read and dropped, as S3 takes requests with and without its own.
  */
 import { MAX_XML_ATTRIBUTES, MAX_XML_BODY_BYTES, MAX_XML_DEPTH, MAX_XML_ELEMENTS } from '../../../shared/limits.ts'
 import { TimeSlices } from '../../../shared/time-slices.ts'
@@ -25,7 +25,10 @@ const spaceForm = /\s*/y
 /** How much of a document is read between two chances to pause. It takes a few ms at most. */
 const PIECE_CHARS = 8192
 
-/** The root element of a document that is known to be small, or that no client has written. @throws S3Error MalformedXML */
+/**
+ * The root element of a document that is known to be small, or that no client has written.
+ * @throws S3Error MalformedXML
+ */
 export function parseXml(bytes: Uint8Array): XmlElement {
   const reading = read(bytes)
   for (;;) {
@@ -102,7 +105,7 @@ class Reader {
 
   /** White space and comments outside the root. */
   *#misc(): Reading<void> {
-    for (;; yield) {
+    for (; ; yield) {
       this.#match(spaceForm)
       if (!this.#text.startsWith('<!--', this.#at)) return
       this.#comment()
@@ -114,7 +117,11 @@ class Reader {
     this.#expect('<')
     const qualified = this.#match(nameForm) ?? fail()
     const seen = new Set<string>()
-    for (let attribute = this.#match(attributeForm, 1); attribute !== undefined; attribute = this.#match(attributeForm, 1)) {
+    for (
+      let attribute = this.#match(attributeForm, 1);
+      attribute !== undefined;
+      attribute = this.#match(attributeForm, 1)
+    ) {
       if (seen.has(attribute) || seen.size === MAX_XML_ATTRIBUTES) throw malformedXml()
       seen.add(attribute)
     }
@@ -193,10 +200,18 @@ function fail(): never {
   throw malformedXml()
 }
 
-const entities = new Map([['amp', '&'], ['lt', '<'], ['gt', '>'], ['quot', '"'], ['apos', "'"]])
+const entities = new Map([
+  ['amp', '&'],
+  ['lt', '<'],
+  ['gt', '>'],
+  ['quot', '"'],
+  ['apos', "'"],
+])
 const referenceForm = /&(?:([a-z]{2,4})|#(\d{1,7})|#x([0-9A-Fa-f]{1,6}));/y
 
-/** Decodes one reference after the other and stops at the first wrong one. `replace` would first search the whole text. */
+/**
+ * Decodes one reference after the other and stops at the first wrong one. `replace` would first search the whole text.
+ */
 function unescapeText(raw: string): string {
   checked(raw)
   let text = ''
@@ -234,7 +249,9 @@ export function child(parent: XmlElement, name: string): XmlElement | undefined 
 
 /** The texts of all children of that name, white space at both ends removed. @throws S3Error MalformedXML */
 export function childTexts(parent: XmlElement, name: string): string[] {
-  return parent.children.filter((element) => element.name === name).map(({ children, text }) => (children.length > 0 ? fail() : text.trim()))
+  return parent.children
+    .filter((element) => element.name === name)
+    .map(({ children, text }) => (children.length > 0 ? fail() : text.trim()))
 }
 
 /** Its text, white space at both ends removed unless `exact` (keys are taken exactly). */

@@ -109,10 +109,12 @@ function misplaced(path: XmlElement[], what: string, shape: Shape): S3Error {
 
 /** As XPath writes it: `LifecycleConfiguration/Rule[2]/Filter`. */
 function placeOf(path: XmlElement[]): string {
-  return path.map((element, depth) => {
-    const same = path[depth - 1]?.children.filter(({ name }) => name === element.name) ?? []
-    return same.length > 1 ? `${element.name}[${same.indexOf(element) + 1}]` : element.name
-  }).join('/')
+  return path
+    .map((element, depth) => {
+      const same = path[depth - 1]?.children.filter(({ name }) => name === element.name) ?? []
+      return same.length > 1 ? `${element.name}[${same.indexOf(element) + 1}]` : element.name
+    })
+    .join('/')
 }
 
 /** A name may be as long as the document. */

@@ -9,7 +9,9 @@ export const s3Document = (root: string, content: string): string =>
 
 /** An element with text; nothing at all when the text is null. */
 export const element = (name: string, text: string | number | boolean | null | undefined): string =>
-  text === null || text === undefined ? '' : `<${name}>${typeof text === 'string' ? escapeText(text) : String(text)}</${name}>`
+  text === null || text === undefined
+    ? ''
+    : `<${name}>${typeof text === 'string' ? escapeText(text) : String(text)}</${name}>`
 
 /** An element whose content is XML already. */
 export const parent = (name: string, content: string): string => `<${name}>${content}</${name}>`
@@ -24,7 +26,8 @@ export function escapeText(text: string): string {
 }
 
 // oxlint-disable-next-line no-control-regex
-const special = /[&<>"\x00-\x09\x0b-\x1f\x7f-\x9f\ufffe\uffff]|[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/g
+const special =
+  /[&<>"\x00-\x09\x0b-\x1f\x7f-\x9f\ufffe\uffff]|[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/g
 
 function reference(character: string): string {
   switch (character) {
@@ -43,4 +46,6 @@ function reference(character: string): string {
 
 /** encoding-type=url: everything but unreserved characters and `/`, as UTF-8 in percent signs. */
 export const urlEncode = (text: string): string =>
-  encodeURIComponent(text.toWellFormed()).replace(/[!'()*]/g, (c) => `%${c.charCodeAt(0).toString(16).toUpperCase()}`).replaceAll('%2F', '/')
+  encodeURIComponent(text.toWellFormed())
+    .replace(/[!'()*]/g, (c) => `%${c.charCodeAt(0).toString(16).toUpperCase()}`)
+    .replaceAll('%2F', '/')

@@ -1,9 +1,10 @@
 /**
- * Base backups of the embedded Postgres, stored on the drives like any object. A backup and the WAL since its start, which the drives
- * hold as well, give the database back as of its last commit.
+ * Base backups of the embedded Postgres, stored on the drives like any object. A backup and the WAL since its start,
+ * which the drives hold as well, give the database back as of its last commit.
  *
- * A new backup is made when the WAL since the newest one has grown larger than the backup itself. It is made at once when too few
- * drives hold that WAL, because a restore from the new backup does not need it. WAL from before the oldest backup is removed.
+ * A new backup is made when the WAL since the newest one has grown larger than the backup itself. It is made at once
+ * when too few drives hold that WAL, because a restore from the new backup does not need it. WAL from before the oldest
+ * backup is removed.
  */
 import { pipeline } from 'node:stream/promises'
 import { Readable } from 'node:stream'
@@ -15,7 +16,16 @@ import type { Native } from '../../../shared/native.ts'
 import type { WalPlace } from '../../../shared/native-wal.ts'
 import type { BlobLayout, MetadataPart } from '../../metadata/contract.ts'
 import { count, type BackgroundTask } from '../background.ts'
-import { hasGap, LaterMark, rememberBackups, withDriveTimeout, storedBackups, storedBackupsOf, type StoredBackup, type StoredBlob } from './stored-backups.ts'
+import {
+  hasGap,
+  LaterMark,
+  rememberBackups,
+  withDriveTimeout,
+  storedBackups,
+  storedBackupsOf,
+  type StoredBackup,
+  type StoredBlob,
+} from './stored-backups.ts'
 
 export interface MetadataBackupOptions {
   native: Pick<Native, 'driveMark' | 'setDriveMark' | 'walStatus' | 'trimWal'>
@@ -35,7 +45,9 @@ export interface MetadataBackupOptions {
 /** Reads a backup from Postgres, and stores its bytes. */
 export interface BackupSource {
   /** The tar file of the database, and the part of the WAL that it needs. */
-  withBackup<T>(work: (backup: { start: WalPlace; tar: AsyncIterable<Buffer>; end: Promise<WalPlace> }) => Promise<T>): Promise<T>
+  withBackup<T>(
+    work: (backup: { start: WalPlace; tar: AsyncIterable<Buffer>; end: Promise<WalPlace> }) => Promise<T>,
+  ): Promise<T>
   /** When it resolves, the bytes are durable and their rows committed (`keepBlob`). */
   write(bytes: AsyncIterable<Buffer>): Promise<BlobLayout[]>
 }
@@ -57,7 +69,16 @@ const RETRY_MS = 30_000
 /** Below this much WAL, no new backup is made. */
 const MIN_WAL_BYTES = 256 * MIB
 
-export function metadataBackups({ native, metadata, logger, drives, copies, source, restorableSinceMs, now = Date.now }: MetadataBackupOptions): MetadataBackups {
+export function metadataBackups({
+  native,
+  metadata,
+  logger,
+  drives,
+  copies,
+  source,
+  restorableSinceMs,
+  now = Date.now,
+}: MetadataBackupOptions): MetadataBackups {
   let stored: StoredBackup[] = []
   let notBeforeMs = 0
   // Only one backup runs at a time, also if a start waits for one.
@@ -77,7 +98,8 @@ export function metadataBackups({ native, metadata, logger, drives, copies, sour
       told.delete(driveId)
       return null
     } catch (error) {
-      if (!told.has(driveId)) logger.warn({ err: error, drive: driveId }, 'the list of metadata backups on a drive cannot be read')
+      if (!told.has(driveId))
+        logger.warn({ err: error, drive: driveId }, 'the list of metadata backups on a drive cannot be read')
       told.add(driveId)
       return error as Error
     }
@@ -98,7 +120,8 @@ export function metadataBackups({ native, metadata, logger, drives, copies, sour
         logger.warn({ err: error, drive: driveId }, 'a drive could not note where the backup of the metadata is')
       })
     }
-    if (failed.length === online.length) throw failed[0] ?? new Error('no drive is online that could note where the backup of the metadata is')
+    if (failed.length === online.length)
+      throw failed[0] ?? new Error('no drive is online that could note where the backup of the metadata is')
     stored = backups
   }
 
@@ -106,19 +129,33 @@ export function metadataBackups({ native, metadata, logger, drives, copies, sour
   const look = async (): Promise<void> => {
     if (drives().length === 0) return
     // A drive that has come back may list newer backups than the others.
-    const known = kept(storedBackups(native, drives().filter((driveId) => unreadable(driveId) === null), stored), restorableSinceMs())
+    const known = kept(
+      storedBackups(
+        native,
+        drives().filter((driveId) => unreadable(driveId) === null),
+        stored,
+      ),
+      restorableSinceMs(),
+    )
     const rows = new Map((await metadata.blobs.kept(SYSTEM_BUCKET)).map((row) => [row.blobId, row]))
     const ids = known.flatMap(({ blobs }) => blobs.map(({ blobId }) => blobId))
     // Ids are ordered by time. Keep newer blobs: they may belong to a backup that only absent drives know.
     const newest = ids.toSorted().at(-1) ?? ''
-    for (const blobId of rows.keys()) if (!ids.includes(blobId) && blobId < newest) await metadata.blobs.drop(SYSTEM_BUCKET, blobId)
-    await remember(await Promise.all(known.map(async (one) => {
-      const blobs = await Promise.all(one.blobs.map(async (blob) => {
-        const row = rows.get(blob.blobId)
-        return row === undefined ? blob : placed(metadata, row)
-      }))
-      return JSON.stringify(blobs) === JSON.stringify(one.blobs) ? one : { ...one, blobs, placedMs: now() }
-    })))
+    for (const blobId of rows.keys())
+      if (!ids.includes(blobId) && blobId < newest) await metadata.blobs.drop(SYSTEM_BUCKET, blobId)
+    await remember(
+      await Promise.all(
+        known.map(async (one) => {
+          const blobs = await Promise.all(
+            one.blobs.map(async (blob) => {
+              const row = rows.get(blob.blobId)
+              return row === undefined ? blob : placed(metadata, row)
+            }),
+          )
+          return JSON.stringify(blobs) === JSON.stringify(one.blobs) ? one : { ...one, blobs, placedMs: now() }
+        }),
+      ),
+    )
   }
 
   /** Why a new backup is needed; null if the newest one is good enough. */
@@ -130,9 +167,13 @@ export function metadataBackups({ native, metadata, logger, drives, copies, sour
     const newest = stored.find((one) => one.systemId === systemId && one.start.timeline === timeline)
     if (newest === undefined) return 'there is none of this database'
     const { start } = newest
-    if (wholeSince > start.position || hasGap(native, drives(), newest.storedMs)) return 'the log after the newest one has gaps'
-    if (active.filter(({ since }) => since <= start.position).length < Math.min(copies(), drives().length)) return 'other drives hold the log since the newest one'
-    return position - start.position > Math.max(MIN_WAL_BYTES, newest.bytes) ? 'the log since the newest one is larger than that backup' : null
+    if (wholeSince > start.position || hasGap(native, drives(), newest.storedMs))
+      return 'the log after the newest one has gaps'
+    if (active.filter(({ since }) => since <= start.position).length < Math.min(copies(), drives().length))
+      return 'other drives hold the log since the newest one'
+    return position - start.position > Math.max(MIN_WAL_BYTES, newest.bytes)
+      ? 'the log since the newest one is larger than that backup'
+      : null
   }
 
   const store = async (why: string): Promise<StoredBackup> => {
@@ -156,7 +197,8 @@ export function metadataBackups({ native, metadata, logger, drives, copies, sour
     const all = [made, ...stored]
     const keep = kept(all, restorableSinceMs())
     await remember(keep)
-    for (const { blobId } of all.filter((one) => !keep.includes(one)).flatMap(({ blobs }) => blobs)) await metadata.blobs.drop(SYSTEM_BUCKET, blobId)
+    for (const { blobId } of all.filter((one) => !keep.includes(one)).flatMap(({ blobs }) => blobs))
+      await metadata.blobs.drop(SYSTEM_BUCKET, blobId)
     const oldest = keep.at(-1)!.start
     await native.trimWal(oldest.timeline, oldest.position - (oldest.position % WAL_SEGMENT_BYTES))
     logger.info({ bytes: made.bytes, why }, 'a backup of the metadata is stored on the drives')
@@ -175,24 +217,26 @@ export function metadataBackups({ native, metadata, logger, drives, copies, sour
     },
     look: () => inTurn(look),
     ensure: async () => void (await inTurn(ensure)),
-    store: () => inTurn(async () => {
-      await look()
-      return store('an operator has asked for it')
-    }),
+    store: () =>
+      inTurn(async () => {
+        await look()
+        return store('an operator has asked for it')
+      }),
     task: {
       name: 'metadata backup',
       idleMs: LOOK_MS,
-      round: (progress) => inTurn(async () => {
-        if (now() < notBeforeMs || copies() === 0) return false
-        notBeforeMs = now() + RETRY_MS
-        const bytes = await ensure()
-        if (bytes > 0) {
-          count(progress, 'stored')
-          count(progress, 'bytes', bytes)
-        }
-        notBeforeMs = 0
-        return false
-      }),
+      round: (progress) =>
+        inTurn(async () => {
+          if (now() < notBeforeMs || copies() === 0) return false
+          notBeforeMs = now() + RETRY_MS
+          const bytes = await ensure()
+          if (bytes > 0) {
+            count(progress, 'stored')
+            count(progress, 'bytes', bytes)
+          }
+          notBeforeMs = 0
+          return false
+        }),
     },
   }
 }
@@ -201,15 +245,18 @@ export function metadataBackups({ native, metadata, logger, drives, copies, sour
 const WAL_SEGMENT_BYTES = 16 * MIB
 
 /**
- * Which backups to keep, newest first: the newest two, since one may be damaged, and the last one before `sinceMs` (or else the
- * oldest). With the WAL after that one, any later moment can be restored.
+ * Which backups to keep, newest first: the newest two, since one may be damaged, and the last one before `sinceMs` (or
+ * else the oldest). With the WAL after that one, any later moment can be restored.
  */
 function kept(backups: readonly StoredBackup[], sinceMs: number): StoredBackup[] {
   const oldest = backups.find(({ storedMs }) => storedMs <= sinceMs) ?? backups.at(-1)
   return backups.filter((one, i) => i < 2 || one === oldest)
 }
 
-async function placed(metadata: MetadataPart<{ groups: 'get' }>, { blobId, pgId, size, stripeBytes }: BlobLayout): Promise<StoredBlob> {
+async function placed(
+  metadata: MetadataPart<{ groups: 'get' }>,
+  { blobId, pgId, size, stripeBytes }: BlobLayout,
+): Promise<StoredBlob> {
   const group = await metadata.groups.get(pgId)
   if (group === null) throw new Error(`placement group ${pgId} is not known`)
   const { k, m, members, generation } = group

@@ -1,6 +1,6 @@
 /**
- * After a restore of older metadata, the rows of groups that have moved since name the old drives, which may hold nothing any more.
- * This finds the present drives by asking them what they hold. No node of the region may be running.
+ * After a restore of older metadata, the rows of groups that have moved since name the old drives, which may hold
+ * nothing any more. This finds the present drives by asking them what they hold. No node of the region may be running.
  */
 import type { BlobId, BucketId, DriveId, PgId } from '../../../shared/ids.ts'
 import type { Native, ShardName } from '../../../shared/native.ts'
@@ -15,7 +15,10 @@ export interface MovedShardsOptions {
 
 const PAGE = 1000
 
-/** If another drive holds more of a group's blobs than the member does, makes that drive the member. Returns how many members were replaced. */
+/**
+ * If another drive holds more of a group's blobs than the member does, makes that drive the member. Returns how many
+ * members were replaced.
+ */
 export async function adoptMovedShards(options: MovedShardsOptions): Promise<number> {
   const groups = new Map((await options.metadata.groups.list()).map((group) => [group.id, group]))
   let adopted = 0
@@ -25,7 +28,7 @@ export async function adoptMovedShards(options: MovedShardsOptions): Promise<num
     const wanted = new Map<number, DriveId>()
     for (const [index, drives] of holders) wanted.set(index, await bestHolder(options, group, index, drives))
     // A drive can be a member only once, so it must leave its old index first.
-    for (let before = -1; before !== wanted.size; ) {
+    for (let before = -1; before !== wanted.size;) {
       before = wanted.size
       for (const [index, driveId] of wanted) {
         if (members.includes(driveId)) continue
@@ -39,12 +42,20 @@ export async function adoptMovedShards(options: MovedShardsOptions): Promise<num
 }
 
 /** Drives that hold shards although the group's row names another drive, by group and index. */
-async function strangers({ native, drives }: MovedShardsOptions, groups: ReadonlyMap<PgId, PlacementGroup>): Promise<Map<PgId, Map<number, Set<DriveId>>>> {
+async function strangers(
+  { native, drives }: MovedShardsOptions,
+  groups: ReadonlyMap<PgId, PlacementGroup>,
+): Promise<Map<PgId, Map<number, Set<DriveId>>>> {
   const found = new Map<PgId, Map<number, Set<DriveId>>>()
   for (const driveId of drives) {
     let cursor: string | null = null
     do {
-      const page: Awaited<ReturnType<typeof native.listShards>> = await native.listShards(driveId, cursor, PAGE, Number.MAX_SAFE_INTEGER)
+      const page: Awaited<ReturnType<typeof native.listShards>> = await native.listShards(
+        driveId,
+        cursor,
+        PAGE,
+        Number.MAX_SAFE_INTEGER,
+      )
       for (const { pgId, index } of page.shards) {
         const group = groups.get(pgId as PgId)
         if (group === undefined || index >= group.members.length || group.members[index] === driveId) continue
@@ -58,16 +69,24 @@ async function strangers({ native, drives }: MovedShardsOptions, groups: Readonl
 }
 
 /** The member stays, unless another drive holds more. An absent member stays, unless another drive holds everything. */
-async function bestHolder({ native, metadata, drives }: MovedShardsOptions, group: PlacementGroup, index: number, others: ReadonlySet<DriveId>): Promise<DriveId> {
+async function bestHolder(
+  { native, metadata, drives }: MovedShardsOptions,
+  group: PlacementGroup,
+  index: number,
+  others: ReadonlySet<DriveId>,
+): Promise<DriveId> {
   const member = group.members[index]!
   const isHere = drives.includes(member)
   const held = new Map([...(isHere ? [member] : []), ...others].map((driveId) => [driveId, 0]))
   let wanted = 0
   for (let after: { bucketId: BucketId; blobId: BlobId } | null = null; ;) {
     const rows = await metadata.blobs.ofGroup(group.id, after, PAGE)
-    const names: ShardName[] = rows.filter(({ references }) => references > 0).map(({ bucketId, blobId, pgId }) => ({ bucketId, blobId, pgId, index }))
+    const names: ShardName[] = rows
+      .filter(({ references }) => references > 0)
+      .map(({ bucketId, blobId, pgId }) => ({ bucketId, blobId, pgId, index }))
     wanted += names.length
-    for (const [driveId, count] of held) held.set(driveId, count + (await native.hasShards(driveId, names)).filter(Boolean).length)
+    for (const [driveId, count] of held)
+      held.set(driveId, count + (await native.hasShards(driveId, names)).filter(Boolean).length)
     if (rows.length < PAGE) break
     after = rows.at(-1)!
   }
@@ -75,7 +94,11 @@ async function bestHolder({ native, metadata, drives }: MovedShardsOptions, grou
   return isHere || (wanted > 0 && most === wanted) ? best : member
 }
 
-async function replaceMembers({ metadata }: MovedShardsOptions, { id, members: before }: PlacementGroup, members: readonly DriveId[]): Promise<number> {
+async function replaceMembers(
+  { metadata }: MovedShardsOptions,
+  { id, members: before }: PlacementGroup,
+  members: readonly DriveId[],
+): Promise<number> {
   const changed = members.flatMap((driveId, index) => (driveId === before[index] ? [] : [index]))
   if (changed.length === 0) return 0
   // Only closed groups move, so this one was closed after the restored moment.
@@ -84,7 +107,8 @@ async function replaceMembers({ metadata }: MovedShardsOptions, { id, members: b
   if ((await now()).incoming !== null) await metadata.groups.giveUpMove(id, (await now()).generation)
   for (const index of changed) {
     const { generation } = await now()
-    if (!(await metadata.groups.replaceMember(id, index, before[index]!, members[index]!, generation))) throw new Error(`placement group ${id} was changed by another process meanwhile`)
+    if (!(await metadata.groups.replaceMember(id, index, before[index]!, members[index]!, generation)))
+      throw new Error(`placement group ${id} was changed by another process meanwhile`)
   }
   return changed.length
 }

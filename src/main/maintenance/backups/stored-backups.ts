@@ -1,6 +1,6 @@
 /**
- * Base backups of the embedded Postgres on the drives. Each drive lists them in a mark, with everything that is needed to read one
- * without Postgres.
+ * Base backups of the embedded Postgres on the drives. Each drive lists them in a mark, with everything that is needed
+ * to read one without Postgres.
  */
 import { pipeline } from 'node:stream/promises'
 import { Readable } from 'node:stream'
@@ -47,12 +47,19 @@ export function storedBackupsOf(native: Pick<Native, 'driveMark'>, driveId: Driv
   const text = native.driveMark(driveId, MARK)
   if (text === null) return []
   const [version, packed] = text.split(' ')
-  if (version !== MARK_VERSION) throw new LaterMark(`drive ${driveId} has a list of backups in format ${version}, this version of Anvil reads ${MARK_VERSION}`)
+  if (version !== MARK_VERSION)
+    throw new LaterMark(
+      `drive ${driveId} has a list of backups in format ${version}, this version of Anvil reads ${MARK_VERSION}`,
+    )
   return JSON.parse(inflateRawSync(Buffer.from(packed!, 'base64')).toString()) as StoredBackup[]
 }
 
 /** The backups that any of the drives lists, together with the known ones; newest first. */
-export function storedBackups(native: Pick<Native, 'driveMark'>, drives: readonly DriveId[], known: readonly StoredBackup[] = []): StoredBackup[] {
+export function storedBackups(
+  native: Pick<Native, 'driveMark'>,
+  drives: readonly DriveId[],
+  known: readonly StoredBackup[] = [],
+): StoredBackup[] {
   const all = new Map<string, StoredBackup>()
   for (const one of [...known, ...drives.flatMap((driveId) => storedBackupsOf(native, driveId))]) {
     const name = one.blobs[0]!.blobId
@@ -63,7 +70,11 @@ export function storedBackups(native: Pick<Native, 'driveMark'>, drives: readonl
 }
 
 /** Writes the list durably. Does nothing if the drive has the same list already. */
-export async function rememberBackups(native: Marks, driveId: DriveId, backups: readonly StoredBackup[]): Promise<void> {
+export async function rememberBackups(
+  native: Marks,
+  driveId: DriveId,
+  backups: readonly StoredBackup[],
+): Promise<void> {
   // Compressed, because a mark holds only 16 KiB. The blobs of a large database repeat the ids of the same few drives.
   const text = `${MARK_VERSION} ${deflateRawSync(JSON.stringify(backups)).toString('base64')}`
   if (native.driveMark(driveId, MARK) !== text) await native.setDriveMark(driveId, MARK, text)
@@ -82,13 +93,15 @@ export async function withDriveTimeout(work: Promise<void>): Promise<void> {
 }
 
 /**
- * Notes on the drives that commits may be missing in their log from now on. Does nothing if that has been noted since the newest
- * backup.
+ * Notes on the drives that commits may be missing in their log from now on. Does nothing if that has been noted since
+ * the newest backup.
  */
 export async function noteGap(native: Marks, drives: readonly DriveId[]): Promise<void> {
   const newest = Math.max(0, ...drives.map((driveId) => newestMs(native, driveId)))
   if (hasGap(native, drives, newest)) return
-  await Promise.allSettled(drives.map((driveId) => withDriveTimeout(native.setDriveMark(driveId, GAP_MARK, String(Date.now())))))
+  await Promise.allSettled(
+    drives.map((driveId) => withDriveTimeout(native.setDriveMark(driveId, GAP_MARK, String(Date.now())))),
+  )
 }
 
 function newestMs(native: Marks, driveId: DriveId): number {
@@ -118,7 +131,15 @@ async function* readBlobs(native: Native, stored: StoredBackup): AsyncGenerator<
   for (const { blobId, size, stripeBytes, group } of stored.blobs) {
     native.setPg(group)
     const handle = native.openRead({
-      bucketId: SYSTEM_BUCKET, blobId, pgId: group.pgId, size, stripeBytes, encrypted: false, dataKey: Buffer.alloc(0), offset: 0, length: size,
+      bucketId: SYSTEM_BUCKET,
+      blobId,
+      pgId: group.pgId,
+      size,
+      stripeBytes,
+      encrypted: false,
+      dataKey: Buffer.alloc(0),
+      offset: 0,
+      length: size,
     })
     try {
       while ((await native.readReady(handle)) > 0) {

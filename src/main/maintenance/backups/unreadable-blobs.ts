@@ -16,13 +16,25 @@ export interface UnreadableBlobsOptions {
 const PAGE = 1000
 
 /** Blobs that cannot be read because the drives hold too few of their shards, some at a time. */
-export async function* unreadableBlobs({ native, metadata, drives }: UnreadableBlobsOptions): AsyncGenerator<BlobRow[], void> {
+export async function* unreadableBlobs({
+  native,
+  metadata,
+  drives,
+}: UnreadableBlobsOptions): AsyncGenerator<BlobRow[], void> {
   for (const { id, k, members } of await metadata.groups.list()) {
     for (let after: { bucketId: BucketId; blobId: BlobId } | null = null; ;) {
       const page: BlobRow[] = await metadata.blobs.ofGroup(id, after, PAGE)
       const rows = page.filter(({ references }) => references > 0)
-      const held = await Promise.all(members.map(async (driveId, index) =>
-        drives.includes(driveId) ? native.hasShards(driveId, rows.map(({ bucketId, blobId, pgId }) => ({ bucketId, blobId, pgId, index }))) : []))
+      const held = await Promise.all(
+        members.map(async (driveId, index) =>
+          drives.includes(driveId)
+            ? native.hasShards(
+                driveId,
+                rows.map(({ bucketId, blobId, pgId }) => ({ bucketId, blobId, pgId, index })),
+              )
+            : [],
+        ),
+      )
       const unreadable = rows.filter((_, i) => held.filter((shards) => shards[i]).length < k)
       if (unreadable.length > 0) yield unreadable
       if (page.length < PAGE) break

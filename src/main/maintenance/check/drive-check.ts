@@ -1,4 +1,6 @@
-/** Checks one drive of this node, a step at a time: first its shards against the rows, then the rows against its shards. */
+/**
+ * Checks one drive of this node, a step at a time: first its shards against the rows, then the rows against its shards.
+ */
 import { METADATA_GROUP, type BlobId, type BucketId, type DriveId, type PgId } from '../../../shared/ids.ts'
 import type { Native, ShardRecord } from '../../../shared/native.ts'
 import type { BlobRow, CheckPiece, Finding, MetadataPart, RegionCheck } from '../../metadata/contract.ts'
@@ -8,7 +10,12 @@ import { shardBytes } from './shard-bytes.ts'
 
 export interface DriveCheckOptions {
   native: Pick<Native, 'driveMark' | 'setDriveMark' | 'driveStats' | 'hasShards' | 'listShards'>
-  metadata: MetadataPart<{ groups: 'get' | 'getMany' | 'onDrives'; blobs: 'getMany' | 'ofGroup'; condemned: 'add' | 'among'; repairs: 'report' }>
+  metadata: MetadataPart<{
+    groups: 'get' | 'getMany' | 'onDrives'
+    blobs: 'getMany' | 'ofGroup'
+    condemned: 'add' | 'among'
+    repairs: 'report'
+  }>
   /** Whether the shard belongs to this database. @default there is only one */
   isOwn?: (shard: ShardRecord) => boolean
   /** Shards sealed within this time may still get a row. */
@@ -16,7 +23,9 @@ export interface DriveCheckOptions {
 }
 
 /** Where a piece goes on. */
-type Place = { step: 'shards'; cursor: string | null } | { step: 'rows'; done: PgId; after: { bucketId: BucketId; blobId: BlobId } | null }
+type Place =
+  | { step: 'shards'; cursor: string | null }
+  | { step: 'rows'; done: PgId; after: { bucketId: BucketId; blobId: BlobId } | null }
 
 const SHARDS = 1000
 const ROWS = 500
@@ -24,15 +33,29 @@ const NO_BLOB = '0'.repeat(32) as BlobId
 /** A cursor of the drive before all shards of a bucket: the bucket's id, and zeros for the rest of the key. */
 const beforeBucket = (bucketId: BucketId): string => bucketId.toString(16).padStart(16, '0') + '0'.repeat(50)
 
-export async function driveStep(options: DriveCheckOptions, check: RegionCheck, piece: CheckPiece): Promise<{ piece: CheckPiece; findings: Finding[] }> {
+export async function driveStep(
+  options: DriveCheckOptions,
+  check: RegionCheck,
+  piece: CheckPiece,
+): Promise<{ piece: CheckPiece; findings: Finding[] }> {
   const driveId = piece.driveId!
-  const place: Place = piece.place === '' ? { step: 'shards', cursor: check.bucketId === null ? null : beforeBucket(check.bucketId) } : JSON.parse(piece.place) as Place
-  const { looked, findings, next } = place.step === 'shards' ? await shardsStep(options, check, driveId, place.cursor) : await rowsStep(options, check, driveId, place)
+  const place: Place =
+    piece.place === ''
+      ? { step: 'shards', cursor: check.bucketId === null ? null : beforeBucket(check.bucketId) }
+      : (JSON.parse(piece.place) as Place)
+  const { looked, findings, next } =
+    place.step === 'shards'
+      ? await shardsStep(options, check, driveId, place.cursor)
+      : await rowsStep(options, check, driveId, place)
   const shards = options.native.driveStats().find((stats) => stats.driveId === driveId)?.shards ?? 0
   return {
     findings,
     piece: {
-      ...piece, place: next === null ? piece.place : JSON.stringify(next), done: piece.done + looked, found: piece.found + findings.length, ended: next === null,
+      ...piece,
+      place: next === null ? piece.place : JSON.stringify(next),
+      done: piece.done + looked,
+      found: piece.found + findings.length,
+      ended: next === null,
       // Each shard is looked at from both sides. For a single bucket, the number of shards is not known.
       whole: check.bucketId === null ? 2 * shards : 0,
     },
@@ -46,32 +69,77 @@ interface Step {
   next: Place | null
 }
 
-async function shardsStep(options: DriveCheckOptions, check: RegionCheck, driveId: DriveId, cursor: string | null): Promise<Step> {
+async function shardsStep(
+  options: DriveCheckOptions,
+  check: RegionCheck,
+  driveId: DriveId,
+  cursor: string | null,
+): Promise<Step> {
   const { native, metadata, uncommittedMs, isOwn = () => true } = options
   const page = await native.listShards(driveId, cursor, SHARDS, Date.now() - uncommittedMs)
-  const wanted = page.shards.filter((shard) => shard.sealed && shard.pgId !== METADATA_GROUP && isOwn(shard) && (check.bucketId === null || shard.bucketId === check.bucketId))
+  const wanted = page.shards.filter(
+    (shard) =>
+      shard.sealed &&
+      shard.pgId !== METADATA_GROUP &&
+      isOwn(shard) &&
+      (check.bucketId === null || shard.bucketId === check.bucketId),
+  )
   const isPast = check.bucketId !== null && page.shards.some(({ bucketId }) => bucketId > check.bucketId!)
   const { suspects, named } = await suspectsOf({ metadata }, driveId, wanted)
   const orphans = await unknownShards(options, suspects, check.repairs)
-  const misfits = named.filter(({ shard, row, group }) => row.references > 0 && group !== undefined && shard.bytes !== shardBytes(row, group.k))
-  if (check.repairs && misfits.length > 0) await metadata.repairs.report(misfits.map(({ row: { bucketId, blobId, pgId }, shard }) => ({ bucketId, blobId, pgId, index: shard.index, reason: 'crc' })))
+  const misfits = named.filter(
+    ({ shard, row, group }) => row.references > 0 && group !== undefined && shard.bytes !== shardBytes(row, group.k),
+  )
+  if (check.repairs && misfits.length > 0)
+    await metadata.repairs.report(
+      misfits.map(({ row: { bucketId, blobId, pgId }, shard }) => ({
+        bucketId,
+        blobId,
+        pgId,
+        index: shard.index,
+        reason: 'crc',
+      })),
+    )
   return {
     looked: wanted.length,
     findings: [
-      ...orphans.map((shard) => finding('orphan', shard, `shard ${shard.index} of blob ${shard.blobId} on drive ${driveId} belongs to nothing (${shard.bytes} bytes)`)),
-      ...misfits.map(({ shard, row, group }) => finding('wrong-size', shard, `shard ${shard.index} on drive ${driveId} has ${shard.bytes} bytes instead of ${shardBytes(row, group!.k)}`)),
+      ...orphans.map((shard) =>
+        finding(
+          'orphan',
+          shard,
+          `shard ${shard.index} of blob ${shard.blobId} on drive ${driveId} belongs to nothing (${shard.bytes} bytes)`,
+        ),
+      ),
+      ...misfits.map(({ shard, row, group }) =>
+        finding(
+          'wrong-size',
+          shard,
+          `shard ${shard.index} on drive ${driveId} has ${shard.bytes} bytes instead of ${shardBytes(row, group!.k)}`,
+        ),
+      ),
     ],
-    next: page.cursor === null || isPast ? { step: 'rows', done: 0 as PgId, after: null } : { step: 'shards', cursor: page.cursor },
+    next:
+      page.cursor === null || isPast
+        ? { step: 'rows', done: 0 as PgId, after: null }
+        : { step: 'shards', cursor: page.cursor },
   }
 }
 
 /**
- * Suspects without any row that orphan collection does not know yet. A row that names another group is no finding: the blob was re-encoded,
- * and its old shards go soon.
+ * Suspects without any row that orphan collection does not know yet. A row that names another group is no finding: the
+ * blob was re-encoded, and its old shards go soon.
  */
-async function unknownShards({ metadata }: DriveCheckOptions, suspects: readonly ShardRecord[], repairs: boolean): Promise<ShardRecord[]> {
+async function unknownShards(
+  { metadata }: DriveCheckOptions,
+  suspects: readonly ShardRecord[],
+  repairs: boolean,
+): Promise<ShardRecord[]> {
   if (suspects.length === 0) return []
-  const pairs = suspects.map(({ bucketId, blobId, pgId }) => ({ bucketId: bucketId as BucketId, blobId: blobId as BlobId, pgId: pgId as PgId }))
+  const pairs = suspects.map(({ bucketId, blobId, pgId }) => ({
+    bucketId: bucketId as BucketId,
+    blobId: blobId as BlobId,
+    pgId: pgId as PgId,
+  }))
   const condemned = new Set((await metadata.condemned.among(pairs)).map(({ blobId, pgId }) => `${blobId}/${pgId}`))
   const rows = await rowsOf(metadata, suspects)
   const unknown = suspects.filter((shard) => !condemned.has(`${shard.blobId}/${shard.pgId}`) && !rows.has(shard.blobId))
@@ -79,7 +147,12 @@ async function unknownShards({ metadata }: DriveCheckOptions, suspects: readonly
   return unknown
 }
 
-async function rowsStep(options: DriveCheckOptions, check: RegionCheck, driveId: DriveId, { done, after }: Extract<Place, { step: 'rows' }>): Promise<Step> {
+async function rowsStep(
+  options: DriveCheckOptions,
+  check: RegionCheck,
+  driveId: DriveId,
+  { done, after }: Extract<Place, { step: 'rows' }>,
+): Promise<Step> {
   const { metadata } = options
   const [group] = await metadata.groups.onDrives([driveId], { after: done, limit: 1 })
   if (group === undefined) return { looked: 0, findings: [], next: null }
@@ -90,23 +163,49 @@ async function rowsStep(options: DriveCheckOptions, check: RegionCheck, driveId:
   const index = group.members.indexOf(driveId)
   // Some may have been deleted or re-encoded meanwhile.
   const now = missing.length === 0 ? new Map<string, BlobRow>() : await rowsOf(metadata, missing)
-  const lacking = missing.filter(({ blobId, pgId }) => now.get(blobId)?.pgId === pgId && now.get(blobId)!.references > 0)
-  if (check.repairs) await metadata.repairs.report(lacking.map(({ bucketId, blobId, pgId }) => ({ bucketId, blobId, pgId, index, reason: 'missing' })))
+  const lacking = missing.filter(
+    ({ blobId, pgId }) => now.get(blobId)?.pgId === pgId && now.get(blobId)!.references > 0,
+  )
+  if (check.repairs)
+    await metadata.repairs.report(
+      lacking.map(({ bucketId, blobId, pgId }) => ({ bucketId, blobId, pgId, index, reason: 'missing' })),
+    )
   const isGroupDone = page.length < ROWS || wanted.length < page.length
   return {
     looked: asked,
-    findings: lacking.map((row) => finding('missing-shard', { ...row, index }, `shard ${index} of ${group.k}+${group.m} is missing on drive ${driveId}`)),
-    next: isGroupDone ? { step: 'rows', done: group.id, after: null } : { step: 'rows', done, after: { bucketId: page.at(-1)!.bucketId, blobId: page.at(-1)!.blobId } },
+    findings: lacking.map((row) =>
+      finding(
+        'missing-shard',
+        { ...row, index },
+        `shard ${index} of ${group.k}+${group.m} is missing on drive ${driveId}`,
+      ),
+    ),
+    next: isGroupDone
+      ? { step: 'rows', done: group.id, after: null }
+      : { step: 'rows', done, after: { bucketId: page.at(-1)!.bucketId, blobId: page.at(-1)!.blobId } },
   }
 }
 
 /** The present rows of blobs, by blob. */
-async function rowsOf(metadata: MetadataPart<{ blobs: 'getMany' }>, blobs: readonly { bucketId: number; blobId: string }[]): Promise<Map<string, BlobRow>> {
-  const rows = await Promise.all([...Map.groupBy(blobs, ({ bucketId }) => bucketId)].map(([bucketId, list]) =>
-    metadata.blobs.getMany(bucketId as BucketId, list.map(({ blobId }) => blobId as BlobId))))
+async function rowsOf(
+  metadata: MetadataPart<{ blobs: 'getMany' }>,
+  blobs: readonly { bucketId: number; blobId: string }[],
+): Promise<Map<string, BlobRow>> {
+  const rows = await Promise.all(
+    [...Map.groupBy(blobs, ({ bucketId }) => bucketId)].map(([bucketId, list]) =>
+      metadata.blobs.getMany(
+        bucketId as BucketId,
+        list.map(({ blobId }) => blobId as BlobId),
+      ),
+    ),
+  )
   return new Map(rows.flat().flatMap((row) => (row === null ? [] : [[row.blobId, row]])))
 }
 
-function finding(kind: Finding['kind'], { bucketId, blobId, pgId, index }: { bucketId: number; blobId: string; pgId: number; index: number }, text: string): Finding {
+function finding(
+  kind: Finding['kind'],
+  { bucketId, blobId, pgId, index }: { bucketId: number; blobId: string; pgId: number; index: number },
+  text: string,
+): Finding {
   return { kind, name: `${blobId}/${pgId}/${index}`, bucketId: bucketId as BucketId, blobId: blobId as BlobId, text }
 }

@@ -1,7 +1,7 @@
 /**
- * The check of the whole region that `anvil admin fsck` begins. Each node checks its own drives, and the nodes share out the buckets. The
- * database knows how far each piece is, so the check goes on after a restart. It removes nothing: with --repair, what is found goes to the
- * repair queue, to orphan collection and into the counters of buckets.
+ * The check of the whole region that `anvil admin fsck` begins. Each node checks its own drives, and the nodes share
+ * out the buckets. The database knows how far each piece is, so the check goes on after a restart. It removes nothing:
+ * with --repair, what is found goes to the repair queue, to orphan collection and into the counters of buckets.
  */
 import type { Journal } from '../../../shared/journal.ts'
 import { formatAge } from '../../../shared/amounts.ts'
@@ -12,7 +12,12 @@ import { eachDrive } from '../each-drive.ts'
 import { driveStep, type DriveCheckOptions } from './drive-check.ts'
 
 export interface RegionCheckOptions extends Pick<DriveCheckOptions, 'native' | 'isOwn'> {
-  metadata: DriveCheckOptions['metadata'] & MetadataPart<{ groups: 'bytesOnDrives' | 'moving'; drives: 'list' | 'groupsOn'; checks: 'current' | 'progress' | 'ofDrives' | 'openDrives' | 'take' | 'keep' | 'note' | 'finish' | 'accounts' }>
+  metadata: DriveCheckOptions['metadata'] &
+    MetadataPart<{
+      groups: 'bytesOnDrives' | 'moving'
+      drives: 'list' | 'groupsOn'
+      checks: 'current' | 'progress' | 'ofDrives' | 'openDrives' | 'take' | 'keep' | 'note' | 'finish' | 'accounts'
+    }>
   cluster: Pick<ClusterView, 'local' | 'reachable'>
   journal?: Journal
   /** Begins to scrub the drives of this node. */
@@ -24,7 +29,9 @@ export interface RegionCheckOptions extends Pick<DriveCheckOptions, 'native' | '
 }
 
 const IDLE_MS = 3000
-/** The check pauses as long as it works: so it uses half of a connection to the database and of a thread of each drive. */
+/**
+ * The check pauses as long as it works: so it uses half of a connection to the database and of a thread of each drive.
+ */
 const REST = 1
 const LEASE_MS = 30_000
 
@@ -47,17 +54,27 @@ export function regionCheck(options: RegionCheckOptions): BackgroundTask {
       const mine = await metadata.checks.ofDrives(cluster.local())
       if (check.deep && scrubbed !== check.id && mine.some(({ place }) => place === '')) options.scrub()
       scrubbed = check.id
-      await eachDrive(mine.map(({ driveId }) => driveId!), async (driveId) => {
-        if (signal.aborted) return
-        progress.now = `drive ${driveId}`
-        const { piece, findings } = await driveStep(driveOptions, check, mine.find((one) => one.driveId === driveId)!)
-        await note(piece, findings)
-      })
+      await eachDrive(
+        mine.map(({ driveId }) => driveId!),
+        async (driveId) => {
+          if (signal.aborted) return
+          progress.now = `drive ${driveId}`
+          const { piece, findings } = await driveStep(
+            driveOptions,
+            check,
+            mine.find((one) => one.driveId === driveId)!,
+          )
+          await note(piece, findings)
+        },
+      )
       const other = signal.aborted ? null : await metadata.checks.take(LEASE_MS)
       if (other === null) return mine.length > 0
       progress.now = other.name
       if (other.bucketId === null) return (await checkRest(options, check, other, note)) || mine.length > 0
-      const renewal = setInterval(() => void metadata.checks.keep(other.name, LEASE_MS).catch(() => false), LEASE_MS / 3)
+      const renewal = setInterval(
+        () => void metadata.checks.keep(other.name, LEASE_MS).catch(() => false),
+        LEASE_MS / 3,
+      )
       try {
         const { rows, findings } = await metadata.checks.accounts(other.bucketId, check.repairs)
         await note({ ...other, done: rows, found: findings.length, ended: true }, findings)
@@ -69,9 +86,15 @@ export function regionCheck(options: RegionCheckOptions): BackgroundTask {
   }
 }
 
-/** Drives that nobody can check, and drives that are gone although groups need them. Ends the check after all other pieces. */
+/**
+ * Drives that nobody can check, and drives that are gone although groups need them. Ends the check after all other
+ * pieces.
+ */
 async function checkRest(
-  { metadata, cluster, journal, absentMs = 15_000 }: RegionCheckOptions, check: RegionCheck, piece: CheckPiece, note: (piece: CheckPiece, findings: readonly Finding[]) => Promise<void>,
+  { metadata, cluster, journal, absentMs = 15_000 }: RegionCheckOptions,
+  check: RegionCheck,
+  piece: CheckPiece,
+  note: (piece: CheckPiece, findings: readonly Finding[]) => Promise<void>,
 ): Promise<boolean> {
   if (piece.place === '') {
     const findings = await lostDrives(metadata)
@@ -82,7 +105,9 @@ async function checkRest(
     for (const one of await metadata.checks.openDrives()) {
       if (reachable.has(one.driveId!)) continue
       const text = `drive ${one.driveId} was not checked${one.place === '' ? '' : ' to its end'}: it does not answer`
-      await note({ ...one, found: one.found + 1, ended: true }, [{ kind: 'absent-drive', name: one.driveId!, bucketId: null, blobId: null, text }])
+      await note({ ...one, found: one.found + 1, ended: true }, [
+        { kind: 'absent-drive', name: one.driveId!, bucketId: null, blobId: null, text },
+      ])
     }
   }
   if (!(await metadata.checks.finish(check.id))) {
@@ -90,13 +115,22 @@ async function checkRest(
     return false
   }
   const { done, found, elapsedMs } = (await metadata.checks.progress())!
-  journal?.note({ kind: 'check-ended', text: `the check of the region has ended after ${formatAge(elapsedMs)}: ${found} findings`, details: { done, found, ms: elapsedMs } })
+  journal?.note({
+    kind: 'check-ended',
+    text: `the check of the region has ended after ${formatAge(elapsedMs)}: ${found} findings`,
+    details: { done, found, ms: elapsedMs },
+  })
   return false
 }
 
 async function lostDrives(metadata: RegionCheckOptions['metadata']): Promise<Finding[]> {
-  const there = new Set((await metadata.drives.list()).filter(({ state }) => state === 'active').map(({ driveId }) => driveId))
-  const named = [...(await metadata.groups.bytesOnDrives()).keys(), ...(await metadata.groups.moving()).flatMap(({ members }) => members)]
+  const there = new Set(
+    (await metadata.drives.list()).filter(({ state }) => state === 'active').map(({ driveId }) => driveId),
+  )
+  const named = [
+    ...(await metadata.groups.bytesOnDrives()).keys(),
+    ...(await metadata.groups.moving()).flatMap(({ members }) => members),
+  ]
   const gone = new Set(named.filter((driveId) => !there.has(driveId)))
   const findings: Finding[] = []
   for (const driveId of gone) {

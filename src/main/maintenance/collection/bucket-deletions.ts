@@ -6,7 +6,8 @@ import { count, type BackgroundTask } from '../background.ts'
 const IDLE_MS = 60_000
 
 export function bucketDeletions(
-  metadata: MetadataPart<{ buckets: 'deleting' | 'finishDelete' }>, directory: Pick<Directory, 'removeBucket'>,
+  metadata: MetadataPart<{ buckets: 'deleting' | 'finishDelete' }>,
+  directory: Pick<Directory, 'removeBucket'>,
 ): BackgroundTask {
   return {
     name: 'bucket deletions',

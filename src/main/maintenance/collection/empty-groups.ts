@@ -1,7 +1,7 @@
 /**
- * Deletes closed placement groups without data: groups that were used only for a moment, and groups that re-encoding or deletes have
- * emptied. A closed group that is empty stays empty (rule `group-lock`). Shards that drives still hold in a deleted group belong to
- * nobody (orphans.ts).
+ * Deletes closed placement groups without data: groups that were used only for a moment, and groups that re-encoding or
+ * deletes have emptied. A closed group that is empty stays empty (rule `group-lock`). Shards that drives still hold in
+ * a deleted group belong to nobody (orphans.ts).
  */
 import type { PgId } from '../../../shared/ids.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
@@ -50,7 +50,10 @@ export class EmptyGroups {
     if (under === null) return
     await this.#look()
     const now = monotonicMs()
-    const due = [...this.#dueMs].filter(([, dueMs]) => dueMs <= now).map(([id]) => id).slice(0, PAGE)
+    const due = [...this.#dueMs]
+      .filter(([, dueMs]) => dueMs <= now)
+      .map(([id]) => id)
+      .slice(0, PAGE)
     if (due.length === 0) return
     const deleted = new Set(await metadata.deletedGroups.deleteEmpty(due, under))
     for (const id of due) {
@@ -74,7 +77,10 @@ export class EmptyGroups {
   }
 }
 
-/** Remembers which closed groups have no blobs. None can come into them any more, and they are neither moved nor re-encoded. */
+/**
+ * Remembers which closed groups have no blobs. None can come into them any more, and they are neither moved nor
+ * re-encoded.
+ */
 export class EmptyClosedGroups {
   readonly #metadata: MetadataPart<{ blobs: 'ofGroup' }>
   readonly #known = new Set<PgId>()

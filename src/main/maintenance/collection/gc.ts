@@ -19,7 +19,10 @@ export interface GarbageOptions {
   logger: Logger
   /** Drives that can be written now. */
   drives(): DriveId[]
-  /** Data that was deleted after this moment is kept, so that a restore can go back to before the deletion. @default nothing is kept */
+  /**
+   * Data that was deleted after this moment is kept, so that a restore can go back to before the deletion.
+   * @default nothing is kept
+   */
   deletedBeforeMs?: () => number
   /** Blobs of one round. @default 1000 */
   batch?: number
@@ -56,15 +59,18 @@ export function garbageCollection(options: GarbageOptions): BackgroundTask {
         if (group === null) {
           // The database lacks rows. People must look at that, and the other blobs need not wait for it.
           for (const item of list) unknown.add(item.blobId)
-          if (!told.has(pgId)) logger.warn({ pg: pgId, blobs: list.length }, 'garbage in an unknown placement group is kept')
+          if (!told.has(pgId))
+            logger.warn({ pg: pgId, blobs: list.length }, 'garbage in an unknown placement group is kept')
           told.add(pgId)
           continue
         }
         for (const item of list) removal.add(item, group, lost)
       }
-      if (unknown.size > 0) progress.now = `removing ${items.length - unknown.size} blobs; ${unknown.size} are in unknown placement groups and are kept`
+      if (unknown.size > 0)
+        progress.now = `removing ${items.length - unknown.size} blobs; ${unknown.size} are in unknown placement groups and are kept`
       const failed = await removal.run()
-      for (const error of removal.errors) logger.warn({ err: error }, 'a drive could not remove garbage, trying again later')
+      for (const error of removal.errors)
+        logger.warn({ err: error }, 'a drive could not remove garbage, trying again later')
       const gone: Garbage[] = items.filter((item) => !failed.has(item.blobId) && !unknown.has(item.blobId))
       await metadata.garbage.forget(gone, database)
       count(progress, 'blobs', gone.length)

@@ -19,16 +19,23 @@ import { remembered } from '../remembered.ts'
 import { EmptyGroups, type EmptyGroupOptions } from './empty-groups.ts'
 
 export interface UpkeepOptions extends AbsenceOptions, EmptyGroupOptions {
-  metadata: EmptyGroupOptions['metadata'] & MetadataPart<{
-    groups: 'list' | 'seal' | 'sealed' | 'takeTurns' | 'close' | 'closable'; leases: 'take'; nodes: 'list' | 'wantedGroups'; drives: 'list'
-  }>
+  metadata: EmptyGroupOptions['metadata'] &
+    MetadataPart<{
+      groups: 'list' | 'seal' | 'sealed' | 'takeTurns' | 'close' | 'closable'
+      leases: 'take'
+      nodes: 'list' | 'wantedGroups'
+      drives: 'list'
+    }>
   groups: PlacementGroups
   journal?: Journal
   /** Placement groups with an upload in any thread of this process. */
   inUse(): Promise<ReadonlySet<PgId>>
   /** Called when groups were sealed, before `inUse`. After that, no thread begins new uploads in them. */
   groupsSealed(ids: ReadonlySet<PgId>): void
-  /** Called with how far the slots of a large cluster have taken turns (placement/slots.ts). @default nothing listens */
+  /**
+   * Called with how far the slots of a large cluster have taken turns (placement/slots.ts).
+   * @default nothing listens
+   */
   turned?(turns: number): void
   /** Called when this node has changed or deleted a group's row, to tell the others. */
   changed(pgId: PgId): void
@@ -52,8 +59,10 @@ export function groupUpkeep(options: UpkeepOptions): BackgroundTask {
     async round(progress) {
       // A node without drives may not delete anything (removal-guard.ts), and would keep the others from doing it.
       const led = leads
-      leads = cluster.local().length > 0 && (await metadata.leases.take('placement groups', cluster.processId, LEASE_MS))
-      if (leads && !led) options.journal?.note({ kind: 'leader', text: `node ${cluster.self} leads the upkeep of the region now` })
+      leads =
+        cluster.local().length > 0 && (await metadata.leases.take('placement groups', cluster.processId, LEASE_MS))
+      if (leads && !led)
+        options.journal?.note({ kind: 'leader', text: `node ${cluster.self} leads the upkeep of the region now` })
       expected.note()
       if (leads) await seal(options, expected, progress)
       // This includes groups that a writer, re-encoding or another node has sealed.
@@ -78,27 +87,39 @@ async function seal(options: UpkeepOptions, expected: ExpectedDrives, progress: 
   const look = await readDriveStates(options)
   const [unwanted, slots] = [unwantedGroups(options, expected, look), groups.slots]
   const fullBytes = fullGroupBytes(look.known.filter(({ driveId }) => !isDead(driveId, look)))
-  // Read after the wanted groups, so that a group which was opened in between is recognised as newer than the nodes' reports.
+  // Read after the wanted groups, so that a group which was opened in between is recognised as newer than the nodes'
+  // reports.
   for (const group of await metadata.groups.list({ states: ['open'] })) {
     const isFull = group.bytes >= fullBytes
     if (!isFull && !(await unwanted(group))) continue
     await metadata.groups.seal(group.id)
-    if (isFull && slots !== null && slots.turnsPerFullGroup > 0) await metadata.groups.takeTurns(slots.turnsPerFullGroup)
+    if (isFull && slots !== null && slots.turnsPerFullGroup > 0)
+      await metadata.groups.takeTurns(slots.turnsPerFullGroup)
     changed(group.id)
     count(progress, 'sealed')
     if (!isFull) given++
   }
   // The journal has no entry for full groups, because groups get full all the time.
-  if (given > 0) journal?.note({ kind: 'groups-sealed', text: `the drives have changed: ${given} placement groups get no new objects any more`, details: { groups: given } })
+  if (given > 0)
+    journal?.note({
+      kind: 'groups-sealed',
+      text: `the drives have changed: ${given} placement groups get no new objects any more`,
+      details: { groups: given },
+    })
 }
 
-function unwantedGroups({ metadata, groups }: UpkeepOptions, expected: ExpectedDrives, look: DriveStates): (group: PlacementGroup) => Promise<boolean> {
+function unwantedGroups(
+  { metadata, groups }: UpkeepOptions,
+  expected: ExpectedDrives,
+  look: DriveStates,
+): (group: PlacementGroup) => Promise<boolean> {
   const { slots } = groups
   // While no drive takes shards, no better group can be opened.
   if (slots === null) return () => Promise.resolve(false)
   const ifWhole = groups.slotsWith(expected.of(look))
   const slices = new TimeSlices()
-  // Nodes with the same view want the same groups. So the reports of the nodes matter only for groups that this view does not want.
+  // Nodes with the same view want the same groups. So the reports of the nodes matter only for groups that this view
+  // does not want.
   const reports = remembered(Infinity, () => metadata.nodes.wantedGroups())
   return async (group) => {
     await slices.pause()
@@ -111,7 +132,12 @@ function unwantedGroups({ metadata, groups }: UpkeepOptions, expected: ExpectedD
   }
 }
 
-async function close({ metadata, inUse, changed }: UpkeepOptions, sealed: readonly PgId[], empty: EmptyGroups, progress: Progress): Promise<void> {
+async function close(
+  { metadata, inUse, changed }: UpkeepOptions,
+  sealed: readonly PgId[],
+  empty: EmptyGroups,
+  progress: Progress,
+): Promise<void> {
   const busy = await inUse()
   const unused = new Set(await metadata.groups.closable())
   for (const id of sealed) {

@@ -1,6 +1,6 @@
 /**
- * Deletes what the lifecycle rules of buckets name. Each day, and whenever the rules of a bucket change, a pass goes through its objects,
- * versions and uploads. A round is one page, and the next round of any node goes on behind it.
+ * Deletes what the lifecycle rules of buckets name. Each day, and whenever the rules of a bucket change, a pass goes
+ * through its objects, versions and uploads. A round is one page, and the next round of any node goes on behind it.
  *
  * Deletions take the way of a client's, with one more condition: the row must still be the one that was judged.
  */
@@ -9,7 +9,14 @@ import { AnvilError } from '../../../shared/errors.ts'
 import { daysAgoMs, matchesFilter, type LifecycleRule } from '../../../shared/lifecycle.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Bucket, Directory } from '../../directory/contract.ts'
-import type { ExpiringObject, ExpiringVersion, LifecyclePlace, MetadataPart, OldRows, Page } from '../../metadata/contract.ts'
+import type {
+  ExpiringObject,
+  ExpiringVersion,
+  LifecyclePlace,
+  MetadataPart,
+  OldRows,
+  Page,
+} from '../../metadata/contract.ts'
 import { count, type BackgroundTask, type Progress } from '../background.ts'
 import { remembered } from '../remembered.ts'
 import { type ReplicationMetadata, withoutUnreplicated } from '../replication/unreplicated.ts'
@@ -26,7 +33,12 @@ const DELETED_TOGETHER = 250
 const START: LifecyclePlace = { table: 'objects', key: '' }
 
 export interface LifecycleOptions {
-  metadata: MetadataPart<{ lifecycle: 'passes' | 'notePass' | 'objects' | 'versions' | 'uploads'; objects: 'expire'; uploads: 'abort' }> & ReplicationMetadata
+  metadata: MetadataPart<{
+    lifecycle: 'passes' | 'notePass' | 'objects' | 'versions' | 'uploads'
+    objects: 'expire'
+    uploads: 'abort'
+  }> &
+    ReplicationMetadata
   directory: Pick<Directory, 'configuredBuckets' | 'bucketWithId'>
   region: string
   logger: Pick<Logger, 'warn'>
@@ -35,7 +47,14 @@ export interface LifecycleOptions {
   pageRows?: number
 }
 
-export function lifecycle({ metadata, directory, region, dayMs, logger, pageRows = PAGE_ROWS }: LifecycleOptions): BackgroundTask {
+export function lifecycle({
+  metadata,
+  directory,
+  region,
+  dayMs,
+  logger,
+  pageRows = PAGE_ROWS,
+}: LifecycleOptions): BackgroundTask {
   const configured = remembered(RULES_KNOWN_MS, () => directory.configuredBuckets(region, 'lifecycle'))
   const idleMs = Math.min(IDLE_MS, dayMs / 2)
   const turns = new TenantTurns()
@@ -47,13 +66,15 @@ export function lifecycle({ metadata, directory, region, dayMs, logger, pageRows
     async round(progress, signal) {
       const buckets = await configured()
       const { nowMs, passes } = await metadata.lifecycle.passes(buckets.map(({ id }) => id))
-      const next = turns.next(buckets.flatMap((bucket) => {
-        const pass = `${Math.floor(nowMs / dayMs)} ${bucket.changedMs}`
-        const last = passes.get(bucket.id)
-        // A pass that takes longer than a day is finished first.
-        if (last !== undefined && last.place !== null) return [{ ...bucket, pass: last.name, place: last.place }]
-        return last?.name === pass ? [] : [{ ...bucket, pass, place: START }]
-      }))
+      const next = turns.next(
+        buckets.flatMap((bucket) => {
+          const pass = `${Math.floor(nowMs / dayMs)} ${bucket.changedMs}`
+          const last = passes.get(bucket.id)
+          // A pass that takes longer than a day is finished first.
+          if (last !== undefined && last.place !== null) return [{ ...bucket, pass: last.name, place: last.place }]
+          return last?.name === pass ? [] : [{ ...bucket, pass, place: START }]
+        }),
+      )
       if (next === undefined) return false
       progress.now = `${next.name}: ${next.place.table} from ${JSON.stringify(next.place.key)}`
       try {
@@ -81,12 +102,21 @@ export function lifecycle({ metadata, directory, region, dayMs, logger, pageRows
   }
 
   /** Answers where the pass goes on. */
-  async function page(bucket: Bucket, place: LifecyclePlace, nowMs: number, progress: Progress, signal: AbortSignal): Promise<LifecyclePlace | null> {
+  async function page(
+    bucket: Bucket,
+    place: LifecyclePlace,
+    nowMs: number,
+    progress: Progress,
+    signal: AbortSignal,
+  ): Promise<LifecyclePlace | null> {
     const { id, configuration } = bucket
     const rules = (configuration.lifecycle ?? []).filter(({ enabled }) => enabled)
     const ago = (days: number): number => daysAgoMs(days, nowMs, dayMs)
-    const after = <Row>({ next }: Page<Row>, table: LifecyclePlace['table'], following: LifecyclePlace | null): LifecyclePlace | null =>
-      next === null ? following : { table, ...next }
+    const after = <Row>(
+      { next }: Page<Row>,
+      table: LifecyclePlace['table'],
+      following: LifecyclePlace | null,
+    ): LifecyclePlace | null => (next === null ? following : { table, ...next })
     switch (place.table) {
       case 'objects': {
         const found = await metadata.lifecycle.objects(id, expiringObjects(rules, nowMs, ago), place.key, pageRows)
@@ -105,7 +135,9 @@ export function lifecycle({ metadata, directory, region, dayMs, logger, pageRows
         return after(found, 'versions', { table: 'uploads', key: '' })
       }
       case 'uploads': {
-        const old = rules.flatMap(({ filter, abortUploadsAfterDays: days }): OldRows[] => (days === undefined ? [] : [{ filter, beforeMs: ago(days) }]))
+        const old = rules.flatMap(({ filter, abortUploadsAfterDays: days }): OldRows[] =>
+          days === undefined ? [] : [{ filter, beforeMs: ago(days) }],
+        )
         const found = old.length === 0 ? [] : await metadata.lifecycle.uploads(id, old, DELETED_TOGETHER)
         for (const { key, uploadId } of found) {
           if (signal.aborted) break
@@ -116,7 +148,13 @@ export function lifecycle({ metadata, directory, region, dayMs, logger, pageRows
     }
   }
 
-  async function expire(bucket: Bucket, rows: readonly ExpiringObject[], counter: string, progress: Progress, signal: AbortSignal): Promise<void> {
+  async function expire(
+    bucket: Bucket,
+    rows: readonly ExpiringObject[],
+    counter: string,
+    progress: Progress,
+    signal: AbortSignal,
+  ): Promise<void> {
     for (let at = 0; at < rows.length && !signal.aborted; at += DELETED_TOGETHER) {
       const due = rows.slice(at, at + DELETED_TOGETHER)
       const free = await withoutUnreplicated(metadata, bucket, due)
@@ -142,13 +180,25 @@ const expiringObjects = (rules: readonly LifecycleRule[], nowMs: number, ago: (d
 const expiringVersions = (rules: readonly LifecycleRule[], nowMs: number, ago: (days: number) => number): OldRows[] =>
   rules.flatMap(({ filter, noncurrent, expiration: { days, deleteMarkers } = {} }) => [
     ...(noncurrent === undefined ? [] : [{ filter, beforeMs: ago(noncurrent.days) }]),
-    ...(deleteMarkers === true || days !== undefined ? [{ filter, beforeMs: days === undefined ? nowMs : ago(days), deleteMarkers: true as const }] : []),
+    ...(deleteMarkers === true || days !== undefined
+      ? [{ filter, beforeMs: days === undefined ? nowMs : ago(days), deleteMarkers: true as const }]
+      : []),
   ])
 
 /** A delete marker that hides nothing any more expires, too. */
-function expires({ filter, noncurrent, expiration }: LifecycleRule, version: ExpiringVersion, ago: (days: number) => number): boolean {
+function expires(
+  { filter, noncurrent, expiration }: LifecycleRule,
+  version: ExpiringVersion,
+  ago: (days: number) => number,
+): boolean {
   const { noncurrentSinceMs, newerNoncurrent, isOnlyVersion, modifiedMs } = version
   if (!matchesFilter(filter, version)) return false
-  if (noncurrentSinceMs !== null) return noncurrent !== undefined && noncurrentSinceMs <= ago(noncurrent.days) && newerNoncurrent >= (noncurrent.keep ?? 0)
-  return isOnlyVersion && (expiration?.deleteMarkers === true || (expiration?.days !== undefined && modifiedMs <= ago(expiration.days)))
+  if (noncurrentSinceMs !== null)
+    return (
+      noncurrent !== undefined && noncurrentSinceMs <= ago(noncurrent.days) && newerNoncurrent >= (noncurrent.keep ?? 0)
+    )
+  return (
+    isOnlyVersion &&
+    (expiration?.deleteMarkers === true || (expiration?.days !== undefined && modifiedMs <= ago(expiration.days)))
+  )
 }

@@ -7,7 +7,13 @@
 import { METADATA_GROUP, type BlobId, type BucketId, type DriveId, type PgId } from '../../../shared/ids.ts'
 import { randomPauseMs } from '../../../shared/random-pause.ts'
 import type { Native, ShardRecord } from '../../../shared/native.ts'
-import type { BlobRow, DatabaseIdentity, MetadataPart, ObjectMetadata, PlacementGroup } from '../../metadata/contract.ts'
+import type {
+  BlobRow,
+  DatabaseIdentity,
+  MetadataPart,
+  ObjectMetadata,
+  PlacementGroup,
+} from '../../metadata/contract.ts'
 import type { PlacementGroups } from '../../placement/groups.ts'
 import { count, type BackgroundTask, type Progress } from '../background.ts'
 import { eachDrive } from '../each-drive.ts'
@@ -20,7 +26,10 @@ export interface OrphanOptions {
   metadata: ObjectMetadata
   groups: PlacementGroups
   guard: RemovalGuard
-  /** Whether the shard belongs to this database. Shards of other databases are left alone. @default there is only one */
+  /**
+   * Whether the shard belongs to this database. Shards of other databases are left alone.
+   * @default there is only one
+   */
   isOwn?: (shard: ShardRecord) => boolean
   /** Drives of this node that can be read. */
   drives(): DriveId[]
@@ -82,7 +91,11 @@ export function orphanCollection(options: OrphanOptions): BackgroundTask {
         more ||= page.cursor !== null
         count(progress, 'records looked at', page.shards.length)
         // An unsealed shard still has a writer, however slow. If the writer goes, so does the shard.
-        const { suspects, superseded } = await suspectsOf(options, driveId, page.shards.filter((shard) => shard.sealed && shard.pgId !== METADATA_GROUP && isOwn(shard)))
+        const { suspects, superseded } = await suspectsOf(
+          options,
+          driveId,
+          page.shards.filter((shard) => shard.sealed && shard.pgId !== METADATA_GROUP && isOwn(shard)),
+        )
         for (const move of await removeSuperseded(options, driveId, superseded, database, progress)) {
           // Only once: if the other drive lacked something, too, the two would replace each other for ever.
           const name = `${move.group.id}/${move.index}/${move.to}`
@@ -96,9 +109,13 @@ export function orphanCollection(options: OrphanOptions): BackgroundTask {
         const removable = new Set((await metadata.condemned.judge(pairs, database, deletedBeforeMs?.())).map(pairKey))
         const shards: ShardRecord[] = []
         const generations: number[] = []
-        for (const [pgId, list] of Map.groupBy(suspects.filter((suspect) => removable.has(pairKey(suspect))), (shard) => shard.pgId)) {
+        for (const [pgId, list] of Map.groupBy(
+          suspects.filter((suspect) => removable.has(pairKey(suspect))),
+          (shard) => shard.pgId,
+        )) {
           // The present generation. A drive that knows a higher one refuses the whole removal.
-          const generation = (await groups.refresh(pgId as PgId))?.generation ?? (await metadata.deletedGroups.generation(pgId as PgId))
+          const generation =
+            (await groups.refresh(pgId as PgId))?.generation ?? (await metadata.deletedGroups.generation(pgId as PgId))
           if (generation === null) {
             // These belong to another state of the database. People must look at them.
             count(progress, 'shards of unknown groups', list.length)
@@ -107,21 +124,28 @@ export function orphanCollection(options: OrphanOptions): BackgroundTask {
           shards.push(...list)
           generations.push(...list.map(() => generation))
         }
-        await native.deleteShards(driveId, shards.map(({ bucketId, blobId, pgId, index }) => ({ bucketId, blobId, pgId, index })), generations)
+        await native.deleteShards(
+          driveId,
+          shards.map(({ bucketId, blobId, pgId, index }) => ({ bucketId, blobId, pgId, index })),
+          generations,
+        )
         count(progress, 'shards removed', shards.length)
       })
-      if (!more && (await metadata.leases.take('condemned rows', options.processId, LEASE_MS))) await forgetDone(options)
+      if (!more && (await metadata.leases.take('condemned rows', options.processId, LEASE_MS)))
+        await forgetDone(options)
       return more
     },
   }
 }
 
 /**
- * Records whose blob has no row, whose row names another group, or whose group has another drive at their index. `named` are the others,
- * with their rows.
+ * Records whose blob has no row, whose row names another group, or whose group has another drive at their index.
+ * `named` are the others, with their rows.
  */
 export async function suspectsOf(
-  { metadata }: { metadata: MetadataPart<{ blobs: 'getMany'; groups: 'getMany' }> }, driveId: DriveId, shards: ShardRecord[],
+  { metadata }: { metadata: MetadataPart<{ blobs: 'getMany'; groups: 'getMany' }> },
+  driveId: DriveId,
+  shards: ShardRecord[],
 ): Promise<{ suspects: ShardRecord[]; superseded: ShardRecord[]; named: NamedShard[] }> {
   const byBucket = new Map<number, ShardRecord[]>()
   for (const shard of shards) {
@@ -132,10 +156,14 @@ export async function suspectsOf(
   const suspects: ShardRecord[] = []
   const superseded: ShardRecord[] = []
   const named: NamedShard[] = []
-  // This process may not know the present members: a node that was paused or cut off while a group was moved has not heard of it.
+  // This process may not know the present members: a node that was paused or cut off while a group was moved has not
+  // heard of it.
   const groups = await metadata.groups.getMany(shards.map(({ pgId }) => pgId as PgId))
   for (const [bucketId, list] of byBucket) {
-    const rows = await metadata.blobs.getMany(bucketId as BucketId, list.map((shard) => shard.blobId as BlobId))
+    const rows = await metadata.blobs.getMany(
+      bucketId as BucketId,
+      list.map((shard) => shard.blobId as BlobId),
+    )
     for (const [i, shard] of list.entries()) {
       const group = groups.get(shard.pgId as PgId)
       if (isSuspect(shard, rows[i] ?? null)) suspects.push(shard)
@@ -157,20 +185,28 @@ const isFormerMember = (group: PlacementGroup, index: number, driveId: DriveId):
   group.members[index] !== driveId && !(group.incoming?.index === index && group.incoming.drive === driveId)
 
 /**
- * Removes the shards of a former member. The present row of the group decides, and the removal carries its generation. A drive that
- * knows a higher generation, because it will become a member again, refuses. A shard is removed only if the member has its own: a move
- * leaves out shards that it cannot rebuild, and then the old shard may be the one that is needed to read the blob. Returns moves that
- * make the drive the member again, if the member lacks shards that the drive has.
+ * Removes the shards of a former member. The present row of the group decides, and the removal carries its generation.
+ * A drive that knows a higher generation, because it will become a member again, refuses. A shard is removed only if
+ * the member has its own: a move leaves out shards that it cannot rebuild, and then the old shard may be the one that
+ * is needed to read the blob. Returns moves that make the drive the member again, if the member lacks shards that the
+ * drive has.
  */
 async function removeSuperseded(
-  options: OrphanOptions, driveId: DriveId, shards: readonly ShardRecord[], under: DatabaseIdentity, progress: Progress,
+  options: OrphanOptions,
+  driveId: DriveId,
+  shards: readonly ShardRecord[],
+  under: DatabaseIdentity,
+  progress: Progress,
 ): Promise<Move[]> {
   const { native, metadata, groups, reachable } = options
   const back: Move[] = []
   for (const [pgId, list] of Map.groupBy(shards, (shard) => shard.pgId)) {
     const group = await groups.refresh(pgId as PgId)
     if (group === null || group.state !== 'closed') continue
-    for (const [index, former] of Map.groupBy(list.filter((shard) => isFormerMember(group, shard.index, driveId)), (shard) => shard.index)) {
+    for (const [index, former] of Map.groupBy(
+      list.filter((shard) => isFormerMember(group, shard.index, driveId)),
+      (shard) => shard.index,
+    )) {
       const member = group.members[index]!
       // Nobody knows what an absent drive has.
       if (!reachable().includes(member)) continue
@@ -179,10 +215,15 @@ async function removeSuperseded(
       const done = names.filter((_, i) => held[i])
       if (done.length < names.length) {
         count(progress, 'shards of former members kept, which the member lacks', names.length - done.length)
-        if (group.incoming === null && !group.members.includes(driveId)) back.push({ group, index, from: member, to: driveId })
+        if (group.incoming === null && !group.members.includes(driveId))
+          back.push({ group, index, from: member, to: driveId })
       }
       if (done.length === 0 || !(await metadata.database.mayRemove(under))) continue
-      await native.deleteShards(driveId, done, done.map(() => group.generation))
+      await native.deleteShards(
+        driveId,
+        done,
+        done.map(() => group.generation),
+      )
       count(progress, 'shards of former members removed', done.length)
     }
   }
@@ -194,19 +235,28 @@ const isSuspect = (shard: ShardRecord, row: BlobRow | null): boolean => row === 
 function uniquePairs(shards: ShardRecord[]): Pair[] {
   const pairs = new Map<string, Pair>()
   for (const { bucketId, blobId, pgId } of shards) {
-    pairs.set(pairKey({ blobId, pgId }), { bucketId: bucketId as BucketId, blobId: blobId as BlobId, pgId: pgId as PgId })
+    pairs.set(pairKey({ blobId, pgId }), {
+      bucketId: bucketId as BucketId,
+      blobId: blobId as BlobId,
+      pgId: pgId as PgId,
+    })
   }
   return [...pairs.values()]
 }
 
 /**
- * Removes rows of condemned pairs. They stay until their group is closed (so that no commit can come) and no drive holds a shard. A drive
- * that was declared lost never comes back. The members of a deleted group are unknown, so its rows are removed by age.
+ * Removes rows of condemned pairs. They stay until their group is closed (so that no commit can come) and no drive
+ * holds a shard. A drive that was declared lost never comes back. The members of a deleted group are unknown, so its
+ * rows are removed by age.
  */
 async function forgetDone({ native, metadata, groups, reachable }: OrphanOptions): Promise<void> {
   const here = new Set(reachable())
   const lost = await lostDrives(metadata)
-  for (let page = await metadata.condemned.list(PAGE); page.length > 0; page = await metadata.condemned.list(PAGE, page.at(-1))) {
+  for (
+    let page = await metadata.condemned.list(PAGE);
+    page.length > 0;
+    page = await metadata.condemned.list(PAGE, page.at(-1))
+  ) {
     const closed = new Map<PgId, PlacementGroup | null>()
     for (const { pgId } of page) {
       if (closed.has(pgId)) continue
@@ -215,15 +265,24 @@ async function forgetDone({ native, metadata, groups, reachable }: OrphanOptions
     }
     const candidates = page.flatMap((pair) => {
       const group = closed.get(pair.pgId) ?? null
-      return group !== null && group.members.every((driveId) => here.has(driveId) || lost.has(driveId)) ? [{ pair, group }] : []
+      return group !== null && group.members.every((driveId) => here.has(driveId) || lost.has(driveId))
+        ? [{ pair, group }]
+        : []
     })
     // Ask each drive once, about everything that it may hold.
-    const asked = candidates.flatMap(({ pair, group }) => group.members.flatMap((driveId, index) => (lost.has(driveId) ? [] : [{ pair, driveId, index }])))
+    const asked = candidates.flatMap(({ pair, group }) =>
+      group.members.flatMap((driveId, index) => (lost.has(driveId) ? [] : [{ pair, driveId, index }])),
+    )
     const left = new Set<Pair>()
-    await Promise.all([...Map.groupBy(asked, ({ driveId }) => driveId)].map(async ([driveId, list]) => {
-      const held = await native.hasShards(driveId, list.map(({ pair: { bucketId, blobId, pgId }, index }) => ({ bucketId, blobId, pgId, index })))
-      for (const [i, { pair }] of list.entries()) if (held[i]) left.add(pair)
-    }))
+    await Promise.all(
+      [...Map.groupBy(asked, ({ driveId }) => driveId)].map(async ([driveId, list]) => {
+        const held = await native.hasShards(
+          driveId,
+          list.map(({ pair: { bucketId, blobId, pgId }, index }) => ({ bucketId, blobId, pgId, index })),
+        )
+        for (const [i, { pair }] of list.entries()) if (held[i]) left.add(pair)
+      }),
+    )
     const done = candidates.map(({ pair }) => pair).filter((pair) => !left.has(pair))
     await metadata.condemned.forget(done)
     if (page.length < PAGE) break

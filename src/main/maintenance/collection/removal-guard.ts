@@ -1,6 +1,7 @@
 /**
- * Rule `lesser-database`: no data is removed if the database may lack the newest commits. Drives remember the
- * Postgres system id and the highest timeline that they have seen. After either has changed, removal pauses until an operator confirms.
+ * Rule `lesser-database`: no data is removed if the database may lack the newest commits. Drives remember the Postgres
+ * system id and the highest timeline that they have seen. After either has changed, removal pauses until an operator
+ * confirms.
  */
 import type { DriveId } from '../../../shared/ids.ts'
 import type { Journal } from '../../../shared/journal.ts'
@@ -33,9 +34,9 @@ export class RemovalGuard {
   }
 
   /**
-   * The database that a removal may rely on now. Pass it as `under` to the calls that finish the removal. null: removal is paused, and `reason`
-   * says why. Marks drives that have never seen a database. A node without drives knows no earlier database, so it leaves
-   * removals to the others.
+   * The database that a removal may rely on now. Pass it as `under` to the calls that finish the removal. null: removal
+   * is paused, and `reason` says why. Marks drives that have never seen a database. A node without drives knows no
+   * earlier database, so it leaves removals to the others.
    */
   async database(): Promise<DatabaseIdentity | null> {
     const { native, drives } = this.#options
@@ -48,11 +49,15 @@ export class RemovalGuard {
       if (seen === null) await native.setDriveMark(driveId, this.#mark, markOf(identity))
       else if (seen !== markOf(identity)) {
         this.#options.journal?.note({
-          kind: 'database-changed', once: `database ${seen} ${markOf(identity)}`, details: { before: seen, now: markOf(identity) },
+          kind: 'database-changed',
+          once: `database ${seen} ${markOf(identity)}`,
+          details: { before: seen, now: markOf(identity) },
           text: 'the regional database was restored, or a standby was promoted: no unused data is removed until an operator has checked it',
         })
-        return this.#pause(`drive ${driveId} knew database ${seen}, this is ${markOf(identity)}: was it restored or promoted? `
-          + 'Check it, then run "anvil admin removal confirm"')
+        return this.#pause(
+          `drive ${driveId} knew database ${seen}, this is ${markOf(identity)}: was it restored or promoted? ` +
+            'Check it, then run "anvil admin removal confirm"',
+        )
       }
     }
     this.reason = this.#options.atRisk?.() ?? ''

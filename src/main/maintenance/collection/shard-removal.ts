@@ -15,8 +15,15 @@ export class ShardRemoval {
     this.#drives = new Set(drives)
   }
 
-  /** Adds all shards of a blob in its group. An absent member makes the blob wait. A member that was declared lost does not. */
-  add(item: { bucketId: BucketId; blobId: BlobId; pgId: PgId }, group: PlacementGroup, lost: ReadonlySet<DriveId>): void {
+  /**
+   * Adds all shards of a blob in its group. An absent member makes the blob wait. A member that was declared lost does
+   * not.
+   */
+  add(
+    item: { bucketId: BucketId; blobId: BlobId; pgId: PgId },
+    group: PlacementGroup,
+    lost: ReadonlySet<DriveId>,
+  ): void {
     group.members.forEach((driveId, index) => {
       if (lost.has(driveId)) return
       if (this.#drives.has(driveId)) this.addShard(driveId, { ...item, index }, group.generation)
@@ -24,7 +31,8 @@ export class ShardRemoval {
     })
     // A drive that is about to become a member counts, too. Shards that it does not have yet will not come any more.
     const { incoming } = group
-    if (incoming !== null && this.#drives.has(incoming.drive)) this.addShard(incoming.drive, { ...item, index: incoming.index }, group.generation)
+    if (incoming !== null && this.#drives.has(incoming.drive))
+      this.addShard(incoming.drive, { ...item, index: incoming.index }, group.generation)
   }
 
   addShard(driveId: DriveId, shard: ShardName, generation: number): void {
@@ -37,14 +45,16 @@ export class ShardRemoval {
 
   /** Removes durably. Returns blobs of which something may be left. If a drive fails, its blobs are kept for later. */
   async run(): Promise<ReadonlySet<BlobId>> {
-    await Promise.all([...this.#byDrive].map(async ([driveId, { shards, generations }]) => {
-      try {
-        await this.#native.deleteShards(driveId, shards, generations)
-      } catch (error) {
-        for (const shard of shards) this.#failed.add(shard.blobId as BlobId)
-        this.errors.push(error)
-      }
-    }))
+    await Promise.all(
+      [...this.#byDrive].map(async ([driveId, { shards, generations }]) => {
+        try {
+          await this.#native.deleteShards(driveId, shards, generations)
+        } catch (error) {
+          for (const shard of shards) this.#failed.add(shard.blobId as BlobId)
+          this.errors.push(error)
+        }
+      }),
+    )
     return this.#failed
   }
 
@@ -56,7 +66,11 @@ export class ShardRemoval {
 const NO_BLOB = { bucketId: 0 as BucketId, blobId: '0'.repeat(32) as BlobId }
 
 /** Tells a drive the group's generation, durably. From then on, the drive refuses requests with an older one. */
-export function tellGeneration(native: Pick<Native, 'deleteShards'>, driveId: DriveId, { id, generation }: Pick<PlacementGroup, 'id' | 'generation'>): Promise<void> {
+export function tellGeneration(
+  native: Pick<Native, 'deleteShards'>,
+  driveId: DriveId,
+  { id, generation }: Pick<PlacementGroup, 'id' | 'generation'>,
+): Promise<void> {
   return native.deleteShards(driveId, [{ ...NO_BLOB, pgId: id, index: 0 }], [generation])
 }
 

@@ -1,8 +1,9 @@
 /**
- * Writes the inventories of buckets: lists of all their objects or versions, each day or week. One is written from its beginning to its
- * end by one node. If that node stops, the next one begins again.
+ * Writes the inventories of buckets: lists of all their objects or versions, each day or week. One is written from its
+ * beginning to its end by one node. If that node stops, the next one begins again.
  *
- * Tenants take turns after each data file, so a huge bucket does not hold up the others. A tenant has one inventory under way at a time.
+ * Tenants take turns after each data file, so a huge bucket does not hold up the others. A tenant has one inventory
+ * under way at a time.
  */
 import { createHash } from 'node:crypto'
 import { eachInSlices } from '../../../shared/time-slices.ts'
@@ -56,7 +57,7 @@ export function inventories(options: InventoriesOptions): BackgroundTask {
         do {
           const bucket = await nextBucket()
           if (bucket === undefined) return false
-          if (await turns.run(bucket, () => turn(bucket, progress, signal)) && begun.size === 0) return true
+          if ((await turns.run(bucket, () => turn(bucket, progress, signal))) && begun.size === 0) return true
         } while (!signal.aborted)
         return false
       } finally {
@@ -93,7 +94,10 @@ export function inventories(options: InventoriesOptions): BackgroundTask {
       else retryMs.set(`${bucket.id} ${one.writer.inventory.id}`, monotonicMs() + idleMs)
       count(progress, 'failed')
       const why = error instanceof Error ? error.message : String(error)
-      logger.warn({ err: error, bucket: bucket.name, tenantId: bucket.tenantId }, `an inventory failed, trying again later: ${why}`)
+      logger.warn(
+        { err: error, bucket: bucket.name, tenantId: bucket.tenantId },
+        `an inventory failed, trying again later: ${why}`,
+      )
     }
     return true
   }
@@ -117,7 +121,10 @@ export function inventories(options: InventoriesOptions): BackgroundTask {
   }
 
   async function goOn(
-    { bucket, writer, name }: Begun, source: Bucket | null, progress: Progress, signal: AbortSignal,
+    { bucket, writer, name }: Begun,
+    source: Bucket | null,
+    progress: Progress,
+    signal: AbortSignal,
   ): Promise<void> {
     const present = source?.configuration.inventory ?? []
     const { id } = writer.inventory
@@ -132,7 +139,12 @@ export function inventories(options: InventoriesOptions): BackgroundTask {
       await giveUp(bucket)
       count(progress, 'refused')
     }
-    await metadata.inventories.noteWritten(bucket.id, id, name, present.map((one) => one.id))
+    await metadata.inventories.noteWritten(
+      bucket.id,
+      id,
+      name,
+      present.map((one) => one.id),
+    )
   }
 
   async function giveUp({ tenantId }: ConfiguredBucket): Promise<Begun | undefined> {

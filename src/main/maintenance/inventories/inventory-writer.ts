@@ -76,10 +76,21 @@ export class InventoryWriter {
     if (this.#place !== null) return false
     const files = this.#files.map(({ versionId: _versionId, ...file }): DataFile => file)
     const time = new Date(this.#beganMs).toISOString().slice(0, 16).replace(':', '-')
-    const manifest = Buffer.from(JSON.stringify({
-      sourceBucket: source.name, destinationBucket: `arn:aws:s3:::${target.name}`, version: '2016-11-30',
-      creationTimestamp: String(this.#beganMs), fileFormat: format, fileSchema: table.schema, files,
-    }, null, 2))
+    const manifest = Buffer.from(
+      JSON.stringify(
+        {
+          sourceBucket: source.name,
+          destinationBucket: `arn:aws:s3:::${target.name}`,
+          version: '2016-11-30',
+          creationTimestamp: String(this.#beganMs),
+          fileFormat: format,
+          fileSchema: table.schema,
+          files,
+        },
+        null,
+        2,
+      ),
+    )
     const links = Buffer.from(files.map((file) => `s3://${target.name}/${file.key}`).join('\n'))
     await this.#put(source, `${folder}/hive/dt=${time.replace('T', '-')}/symlink.txt`, 'text/plain', links)
     await this.#put(source, `${folder}/${time}Z/manifest.json`, 'application/json', manifest)
@@ -92,13 +103,21 @@ export class InventoryWriter {
     const target = this.#target
     if (target === null) return
     const store = this.#options.store.of(target)
-    await Promise.allSettled(this.#files.splice(0).map(({ key, versionId: id }) =>
-      store.deleteObject(target.id, key, {}, id === null ? undefined : { id, bypassGovernance: false })))
+    await Promise.allSettled(
+      this.#files
+        .splice(0)
+        .map(({ key, versionId: id }) =>
+          store.deleteObject(target.id, key, {}, id === null ? undefined : { id, bypassGovernance: false }),
+        ),
+    )
   }
 
   /** The next file; null if there are no more rows. */
   async #encode(
-    source: Bucket, table: ReturnType<typeof inventoryTable>, progress: Progress, signal: AbortSignal,
+    source: Bucket,
+    table: ReturnType<typeof inventoryTable>,
+    progress: Progress,
+    signal: AbortSignal,
   ): Promise<Uint8Array | null> {
     const { metadata, pageRows = PAGE_ROWS, fileRows = FILE_ROWS } = this.#options
     const { id, prefix = '', versions } = this.inventory
@@ -140,8 +159,11 @@ export class InventoryWriter {
   async #targetFor(source: Bucket, key: string): Promise<Bucket> {
     const chosen = this.inventory.target
     const target = await this.#options.directory.bucket(chosen.bucket)
-    const isRight = target !== null && target.region === source.region && target.id === (this.#target ?? target).id
-      && isChosenTarget({ chosenMs: source.changedMs?.inventory, ...chosen }, source, target)
+    const isRight =
+      target !== null &&
+      target.region === source.region &&
+      target.id === (this.#target ?? target).id &&
+      isChosenTarget({ chosenMs: source.changedMs?.inventory, ...chosen }, source, target)
     if (!isRight || !mayDeliver({ service: 's3.amazonaws.com', source, target, key, byPolicy: chosen.byPolicy })) {
       throw new DeliveryRefused(`the bucket ${chosen.bucket} does not take the inventory`)
     }

@@ -6,7 +6,10 @@ export class TableFiles {
   readonly #worker: Worker
 
   private constructor({ format, columns }: TableFormat) {
-    this.#worker = new Worker(new URL('../../../workers/table-file.ts', import.meta.url), { workerData: { format, columns } satisfies TableFormat, name: 'inventory' })
+    this.#worker = new Worker(new URL('../../../workers/table-file.ts', import.meta.url), {
+      workerData: { format, columns } satisfies TableFormat,
+      name: 'inventory',
+    })
     // If the thread fails between two calls, the next call notices that it has ended.
     this.#worker.on('error', () => {})
   }
@@ -31,7 +34,9 @@ export class TableFiles {
     await this.#worker.terminate()
   }
 
-  #ask<Kind extends TableRequest['kind']>(request: TableRequest & { kind: Kind }): Promise<Extract<TableAnswer, { kind: Kind }>> {
+  #ask<Kind extends TableRequest['kind']>(
+    request: TableRequest & { kind: Kind },
+  ): Promise<Extract<TableAnswer, { kind: Kind }>> {
     const answer = this.#answer(request.kind)
     this.#worker.postMessage(request)
     return answer
@@ -43,7 +48,8 @@ export class TableFiles {
         this.#worker.off('message', answered).off('error', failed).off('exit', ended)
         done()
       }
-      const answered = (answer: TableAnswer): void => settle(() => resolve(answer as Extract<TableAnswer, { kind: Kind }>))
+      const answered = (answer: TableAnswer): void =>
+        settle(() => resolve(answer as Extract<TableAnswer, { kind: Kind }>))
       const failed = (error: Error): void => settle(() => reject(error))
       const ended = (): void => settle(() => reject(new Error('the thread that encodes inventories has ended')))
       this.#worker.on('message', answered).on('error', failed).on('exit', ended)

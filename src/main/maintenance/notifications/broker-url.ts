@@ -10,8 +10,13 @@ export interface BrokerUrl {
   destination: string
 }
 
-export const parseBrokerUrl = ({ protocol, host, searchParams, username, password, pathname }: URL, port: number): BrokerUrl => ({
-  servers: [host, ...searchParams.getAll('server')].map((server) => (/:\d+$/.test(server) ? server : `${server}:${port}`)),
+export const parseBrokerUrl = (
+  { protocol, host, searchParams, username, password, pathname }: URL,
+  port: number,
+): BrokerUrl => ({
+  servers: [host, ...searchParams.getAll('server')].map((server) =>
+    /:\d+$/.test(server) ? server : `${server}:${port}`,
+  ),
   tls: protocol.endsWith('+tls:'),
   user: decodeURIComponent(username),
   password: decodeURIComponent(password),

@@ -1,10 +1,10 @@
 /**
  * Sends the events of objects to one target. Each target has a task of its own, so none waits for another.
  *
- * A node takes the oldest events of one bucket under a lease. It sends the events of a key one after the other, and several keys at once.
- * What the target did not take stays in the database, with all later events of the key, and is sent again after a pause.
- * The other keys go on meanwhile (failed-keys.ts). Only a target that is away makes the whole bucket wait.
- * Tenants that share a target take turns.
+ * A node takes the oldest events of one bucket under a lease. It sends the events of a key one after the other, and
+ * several keys at once. What the target did not take stays in the database, with all later events of the key, and is
+ * sent again after a pause. The other keys go on meanwhile (failed-keys.ts). Only a target that is away makes the whole
+ * bucket wait. Tenants that share a target take turns.
  */
 import type { BucketId, TenantId } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
@@ -51,8 +51,11 @@ export function delivery(options: DeliveryOptions): BackgroundTask {
   const { metadata, directory, region, target, sender, holder, logger } = options
   const listener = listenerOf(target.name)
   const turns = new TenantTurns()
-  const tenants = remembered(TENANTS_KNOWN_MS, async () =>
-    new Map((await directory.configuredBuckets(region, 'notification')).map(({ id, tenantId }) => [id, tenantId])))
+  const tenants = remembered(
+    TENANTS_KNOWN_MS,
+    async () =>
+      new Map((await directory.configuredBuckets(region, 'notification')).map(({ id, tenantId }) => [id, tenantId])),
+  )
   const failedKeys = new FailedKeys(BATCH_EVENTS)
   /** Batches in a row for which the target was away. */
   const failures = new Map<BucketId, number>()
@@ -77,7 +80,8 @@ export function delivery(options: DeliveryOptions): BackgroundTask {
         // Another node has been faster, or all its events wait for another attempt.
         ready = ready.filter((other) => other.id !== id)
       }
-      // After a failure, the events wait longer than this task pauses. Until they are sent again, operators see the reason.
+      // After a failure, the events wait longer than this task pauses. Until they are sent again, operators see the
+      // reason.
       progress.now = monotonicMs() < problem.endMs ? problem.text : ''
       const failure = unreported
       unreported = null

@@ -1,4 +1,7 @@
-/** Kafka: all replicas that are in sync must have a notification. The key of the message is BUCKET/KEY, so one partition has all events of a key. */
+/**
+ * Kafka: all replicas that are in sync must have a notification. The key of the message is BUCKET/KEY, so one partition
+ * has all events of a key.
+ */
 import type { Producer } from '@platformatic/kafka'
 import { kafkaMechanism } from '../../../shared/notification-target.ts'
 import { parseBrokerUrl } from './broker-url.ts'
@@ -19,8 +22,15 @@ export function kafka(url: URL): Sender {
   const open = async (): Promise<Producer<string, string, string, string>> => {
     const { Producer, stringSerializers } = await import('@platformatic/kafka')
     return new Producer({
-      clientId: 'anvil', bootstrapBrokers: servers, serializers: stringSerializers, acks: ALL_REPLICAS, connectTimeout: TIMEOUT_MS, timeout: TIMEOUT_MS, retries: 0,
-      ...(tls ? { tls: {} } : {}), ...(user === '' ? {} : { sasl: { mechanism, username: user, password } }),
+      clientId: 'anvil',
+      bootstrapBrokers: servers,
+      serializers: stringSerializers,
+      acks: ALL_REPLICAS,
+      connectTimeout: TIMEOUT_MS,
+      timeout: TIMEOUT_MS,
+      retries: 0,
+      ...(tls ? { tls: {} } : {}),
+      ...(user === '' ? {} : { sasl: { mechanism, username: user, password } }),
     })
   }
 

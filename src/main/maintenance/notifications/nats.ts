@@ -1,6 +1,6 @@
 /**
- * NATS with JetStream: a stream must hold the subject, and its acknowledgement counts. Without a stream, NATS would drop what nobody
- * is there to receive.
+ * NATS with JetStream: a stream must hold the subject, and its acknowledgement counts. Without a stream, NATS would
+ * drop what nobody is there to receive.
  */
 import type { NatsConnection } from '@nats-io/transport-node'
 import { parseBrokerUrl } from './broker-url.ts'
@@ -27,7 +27,14 @@ export function nats(url: URL): Sender {
   const open = async (): Promise<NatsConnection> => {
     const { connect } = await import('@nats-io/transport-node')
     const login = user === '' ? {} : password === '' ? { token: user } : { user, pass: password }
-    const opened = await connect({ servers, name: 'anvil', timeout: TIMEOUT_MS, reconnect: false, ...(tls ? { tls: {} } : {}), ...login })
+    const opened = await connect({
+      servers,
+      name: 'anvil',
+      timeout: TIMEOUT_MS,
+      reconnect: false,
+      ...(tls ? { tls: {} } : {}),
+      ...login,
+    })
     void opened.closed().then(() => (connection = null))
     return opened
   }

@@ -15,8 +15,14 @@ export interface Notification {
 }
 
 const NAMES: Record<Exclude<ObjectEvent['kind'], 'test' | 'tags'>, string> = {
-  put: 'ObjectCreated:Put', post: 'ObjectCreated:Post', copy: 'ObjectCreated:Copy', complete: 'ObjectCreated:CompleteMultipartUpload', delete: 'ObjectRemoved:Delete',
-  deleteMarker: 'ObjectRemoved:DeleteMarkerCreated', expire: 'LifecycleExpiration:Delete', expireMarker: 'LifecycleExpiration:DeleteMarkerCreated',
+  put: 'ObjectCreated:Put',
+  post: 'ObjectCreated:Post',
+  copy: 'ObjectCreated:Copy',
+  complete: 'ObjectCreated:CompleteMultipartUpload',
+  delete: 'ObjectRemoved:Delete',
+  deleteMarker: 'ObjectRemoved:DeleteMarkerCreated',
+  expire: 'LifecycleExpiration:Delete',
+  expireMarker: 'LifecycleExpiration:DeleteMarkerCreated',
 }
 
 /** null: no rule of the bucket wants this event to be sent to this target. */
@@ -25,7 +31,18 @@ export function notificationOf(event: ObjectEvent, bucket: Bucket, target: strin
   const eventTime = new Date(event.timeMs).toISOString()
   if (kind === 'test') {
     const { requestId: RequestId, hostId: HostId } = event.origin!
-    return { bucket: bucket.name, key, body: JSON.stringify({ Service: 'Amazon S3', Event: 's3:TestEvent', Time: eventTime, Bucket: bucket.name, RequestId, HostId }) }
+    return {
+      bucket: bucket.name,
+      key,
+      body: JSON.stringify({
+        Service: 'Amazon S3',
+        Event: 's3:TestEvent',
+        Time: eventTime,
+        Bucket: bucket.name,
+        RequestId,
+        HostId,
+      }),
+    }
   }
   if (kind === 'tags') return null
   const eventName = NAMES[kind]
@@ -41,7 +58,11 @@ export function notificationOf(event: ObjectEvent, bucket: Bucket, target: strin
     s3: {
       s3SchemaVersion: '1.0',
       configurationId: rule.id,
-      bucket: { name: bucket.name, ownerIdentity: { principalId: canonicalIdOf(bucket.tenantId) }, arn: `arn:aws:s3:::${bucket.name}` },
+      bucket: {
+        name: bucket.name,
+        ownerIdentity: { principalId: canonicalIdOf(bucket.tenantId) },
+        arn: `arn:aws:s3:::${bucket.name}`,
+      },
       object: {
         key: encodeURIComponent(key).replaceAll('%20', '+').replaceAll('%2F', '/'),
         ...(size === null ? {} : { size }),
@@ -63,9 +84,13 @@ type Rule = NonNullable<Bucket['configuration']['notification']>[number]
  */
 function ruleFor({ configuration: { notification = [] } }: Bucket, key: string, eventName: string): Rule | undefined {
   const rules = notification.filter(({ events }) => events.some((one) => fits(one, eventName)))
-  return rules.find(({ prefix = '', suffix = '' }) => key.startsWith(prefix) && key.endsWith(suffix)) ??
-    rules.find(({ prefix = '', suffix = '' }) =>
-      readingsOf(prefix).some((one) => key.startsWith(one)) && readingsOf(suffix).some((one) => key.endsWith(one)))
+  return (
+    rules.find(({ prefix = '', suffix = '' }) => key.startsWith(prefix) && key.endsWith(suffix)) ??
+    rules.find(
+      ({ prefix = '', suffix = '' }) =>
+        readingsOf(prefix).some((one) => key.startsWith(one)) && readingsOf(suffix).some((one) => key.endsWith(one)),
+    )
+  )
 }
 
 const readingsOf = (filter: string): string[] => [filter, unescape(filter.replaceAll('+', ' '))]
@@ -74,7 +99,8 @@ const readingsOf = (filter: string): string[] => [filter, unescape(filter.replac
 const S3 = 's3.amazonaws.com'
 
 function originFields({ kind, origin }: ObjectEvent): object {
-  if (kind === 'expire' || kind === 'expireMarker') return { userIdentity: { principalId: S3 }, requestParameters: { sourceIPAddress: S3 } }
+  if (kind === 'expire' || kind === 'expireMarker')
+    return { userIdentity: { principalId: S3 }, requestParameters: { sourceIPAddress: S3 } }
   if (origin === null) return {}
   const { principalId, sourceAddress, requestId, hostId } = origin
   return {
@@ -84,4 +110,5 @@ function originFields({ kind, origin }: ObjectEvent): object {
   }
 }
 
-const fits = (rule: string, eventName: string): boolean => (rule.endsWith('*') ? eventName.startsWith(rule.slice(0, -1)) : eventName === rule)
+const fits = (rule: string, eventName: string): boolean =>
+  rule.endsWith('*') ? eventName.startsWith(rule.slice(0, -1)) : eventName === rule

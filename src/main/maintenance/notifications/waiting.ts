@@ -1,6 +1,7 @@
 /**
- * Counts the notifications that wait for each target, and warns if they are many. Beyond the limit, the oldest are deleted, or they would
- * fill the database that also holds the objects. Only tenants with more than their fair share of the limit lose any.
+ * Counts the notifications that wait for each target, and warns if they are many. Beyond the limit, the oldest are
+ * deleted, or they would fill the database that also holds the objects. Only tenants with more than their fair share of
+ * the limit lose any.
  */
 import { fairLevel } from '../../../shared/fair-level.ts'
 import { GIVEN_UP_AT_ONCE } from '../../../shared/limits.ts'
@@ -23,23 +24,41 @@ export interface WaitingOptions {
   logger: Pick<Logger, 'warn'>
 }
 
-export function waitingNotifications({ metadata: { events: table }, directory, region, targets, limit, logger }: WaitingOptions): BackgroundTask & { warnings(): string[] } {
+export function waitingNotifications({
+  metadata: { events: table },
+  directory,
+  region,
+  targets,
+  limit,
+  logger,
+}: WaitingOptions): BackgroundTask & { warnings(): string[] } {
   const giveUp = async (target: string, progress: Progress): Promise<void> => {
     const listener = listenerOf(target)
     const waiting = await table.waitingByBucket(listener)
     const tenantOf = new Map(
       (await directory.configuredBuckets(region, 'notification')).map(({ id, tenantId }) => [id, tenantId]),
     )
-    const tenants = [...Map.groupBy(waiting.keys(), (id) => tenantOf.get(id)).values()]
-      .map((bucketIds) => ({ bucketIds, events: bucketIds.reduce((sum, id) => sum + waiting.get(id)!, 0) }))
-    const share = Math.floor(fairLevel(tenants.map(({ events }) => events), limit))
+    const tenants = [...Map.groupBy(waiting.keys(), (id) => tenantOf.get(id)).values()].map((bucketIds) => ({
+      bucketIds,
+      events: bucketIds.reduce((sum, id) => sum + waiting.get(id)!, 0),
+    }))
+    const share = Math.floor(
+      fairLevel(
+        tenants.map(({ events }) => events),
+        limit,
+      ),
+    )
     let given = 0
     for (const { bucketIds } of tenants.filter(({ events }) => events > share)) {
-      for (let last = GIVEN_UP_AT_ONCE; last === GIVEN_UP_AT_ONCE; given += last) last = await table.giveUpOldest(listener, share, bucketIds)
+      for (let last = GIVEN_UP_AT_ONCE; last === GIVEN_UP_AT_ONCE; given += last)
+        last = await table.giveUpOldest(listener, share, bucketIds)
     }
     if (given === 0) return
     count(progress, `given up for ${target}`, given)
-    logger.warn({ target, given, limit }, `more than ${limit} notifications wait for the target ${target}: the ${given} oldest were given up`)
+    logger.warn(
+      { target, given, limit },
+      `more than ${limit} notifications wait for the target ${target}: the ${given} oldest were given up`,
+    )
   }
   let warnings: string[] = []
   return {
@@ -54,9 +73,15 @@ export function waitingNotifications({ metadata: { events: table }, directory, r
       progress.now = waiting.map(({ target, events }) => `${target}: ${shown(events)}`).join(', ')
       warnings = waiting.flatMap(({ target, events }) => {
         if (events > 0 && !targets.some(({ name }) => name === target)) {
-          return [`${shown(events)} notifications wait for the target ${target}, which is not in ANVIL_NOTIFY_TARGETS: add it, or remove it from the notifications of the buckets`]
+          return [
+            `${shown(events)} notifications wait for the target ${target}, which is not in ANVIL_NOTIFY_TARGETS: add it, or remove it from the notifications of the buckets`,
+          ]
         }
-        return events < MANY ? [] : [`${shown(events)} notifications wait for the target ${target} and take space in the database: \`anvil admin background\` shows why`]
+        return events < MANY
+          ? []
+          : [
+              `${shown(events)} notifications wait for the target ${target} and take space in the database: \`anvil admin background\` shows why`,
+            ]
       })
       return false
     },

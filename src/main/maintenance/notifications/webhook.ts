@@ -32,7 +32,10 @@ export function webhook(url: URL): Sender {
   }
 }
 
-async function post({ host, href }: URL, request: { body: string; headers: Record<string, string>; signal: AbortSignal }): Promise<number> {
+async function post(
+  { host, href }: URL,
+  request: { body: string; headers: Record<string, string>; signal: AbortSignal },
+): Promise<number> {
   try {
     // A redirect could lead to an address that no administrator has chosen.
     const response = await fetch(href, { method: 'POST', redirect: 'manual', ...request })

@@ -37,19 +37,29 @@ export async function readDriveStates({ metadata, cluster, delayMs }: AbsenceOpt
   const isGone = (node: NodeRecord | undefined): boolean =>
     node !== undefined && node.lease !== 'held' && node.awayMs >= delayMs && cluster.isGone(node.nodeId)
   const reachable = new Set(cluster.reachable())
-  const gone = drives.filter(({ driveId, nodeId, awayMs }) => isGone(nodes.get(nodeId)) || (awayMs !== null && awayMs >= delayMs && !reachable.has(driveId)))
+  const gone = drives.filter(
+    ({ driveId, nodeId, awayMs }) =>
+      isGone(nodes.get(nodeId)) || (awayMs !== null && awayMs >= delayMs && !reachable.has(driveId)),
+  )
   return {
     gone: new Set(gone.map(({ driveId }) => driveId)),
     lost: new Set(drives.filter(({ state }) => state === 'lost').map(({ driveId }) => driveId)),
-    drained: new Map(drives.flatMap(({ driveId, state, drain }) => (drain === null || state === 'lost' ? [] : [[driveId, drain]]))),
-    known: drives.map(({ driveId, nodeId, totalBytes }) => ({ driveId, nodeId, zone: nodes.get(nodeId)?.zone ?? '', totalBytes })),
+    drained: new Map(
+      drives.flatMap(({ driveId, state, drain }) => (drain === null || state === 'lost' ? [] : [[driveId, drain]])),
+    ),
+    known: drives.map(({ driveId, nodeId, totalBytes }) => ({
+      driveId,
+      nodeId,
+      zone: nodes.get(nodeId)?.zone ?? '',
+      totalBytes,
+    })),
   }
 }
 
 /**
- * The drives that would take new shards if all temporarily absent ones were there. A node that is suspect, silent or dead counts until
- * it is gone for good. A node that answers reports which of its drives are full or offline: these still count for the delay
- * after this process saw them last.
+ * The drives that would take new shards if all temporarily absent ones were there. A node that is suspect, silent or
+ * dead counts until it is gone for good. A node that answers reports which of its drives are full or offline: these
+ * still count for the delay after this process saw them last.
  */
 export class ExpectedDrives {
   readonly #options: AbsenceOptions
@@ -80,6 +90,8 @@ export class ExpectedDrives {
       return !answering.has(nodeId) || this.#nowMs() - (this.#seen.get(driveId)?.ms ?? this.#startedMs) < delayMs
     })
     // Use the node's last announcement: placement used it, and the database row may be older.
-    return [...placeable, ...away.map((drive) => this.#seen.get(drive.driveId)?.drive ?? drive)].toSorted((a, b) => (a.driveId < b.driveId ? -1 : 1))
+    return [...placeable, ...away.map((drive) => this.#seen.get(drive.driveId)?.drive ?? drive)].toSorted((a, b) =>
+      a.driveId < b.driveId ? -1 : 1,
+    )
   }
 }

@@ -1,4 +1,7 @@
-/** Decides when to retry things that have failed. Each failure doubles the pause, up to a limit. The caller passes the time. */
+/**
+ * Decides when to retry things that have failed. Each failure doubles the pause, up to a limit. The caller passes the
+ * time.
+ */
 const FIRST_MS = 5_000
 const LONGEST_MS = 10 * 60_000
 /** Beyond this number, the oldest entries are forgotten, and so retried a little early. */

@@ -5,10 +5,24 @@ import { TIB } from '../../../shared/limits.ts'
 import { drainObstacle, type DrainRequest } from './drain-check.ts'
 
 /** `counts[i]` drives on node i, each as full as `used` says, with one group on the first drives. */
-function obstacle(counts: readonly number[], drained: readonly string[], { used = 0.3, code = [4, 2] } = {}): string | undefined {
-  const drives = counts.flatMap((n, host) => Array.from({ length: n }, (_, i) => ({ driveId: `n${host}d${i}`, nodeId: `n${host}`, zone: '', totalBytes: TIB, freeBytes: TIB * (1 - used) })))
+function obstacle(
+  counts: readonly number[],
+  drained: readonly string[],
+  { used = 0.3, code = [4, 2] } = {},
+): string | undefined {
+  const drives = counts.flatMap((n, host) =>
+    Array.from({ length: n }, (_, i) => ({
+      driveId: `n${host}d${i}`,
+      nodeId: `n${host}`,
+      zone: '',
+      totalBytes: TIB,
+      freeBytes: TIB * (1 - used),
+    })),
+  )
   const [k, m] = code as [number, number]
-  const groups: DrainRequest['groups'] = [{ k, m, members: drives.slice(0, k + m).map(({ driveId }) => driveId as DriveId), bytes: used * TIB * k }]
+  const groups: DrainRequest['groups'] = [
+    { k, m, members: drives.slice(0, k + m).map(({ driveId }) => driveId as DriveId), bytes: used * TIB * k },
+  ]
   return drainObstacle({ drives, drained: new Set(drained), groups, erasureCode: 'auto' })?.kind
 }
 

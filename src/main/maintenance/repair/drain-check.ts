@@ -36,22 +36,42 @@ export function drainObstacle({ drives, drained, groups, erasureCode }: DrainReq
 /** How many drives, nodes and zones may fail before a new object can be lost. */
 function survived(drives: readonly PlacementDrive[], plan: PlacementPlan): LossesSurvived {
   const known = new Map(drives.map((drive) => [drive.driveId, drive]))
-  return leastSurvived(new Slots(drives, plan).sample().map((members) => lossesSurvived(plan.k, members.map((driveId) => known.get(driveId)!))))!
+  return leastSurvived(
+    new Slots(drives, plan).sample().map((members) =>
+      lossesSurvived(
+        plan.k,
+        members.map((driveId) => known.get(driveId)!),
+      ),
+    ),
+  )!
 }
 
-/** If a group finds another drive for its shard, only that shard is written. Otherwise the whole group is written again, and its old shards are deleted. */
-function bytesToWrite(groups: DrainRequest['groups'], drained: ReadonlySet<string>, rest: number, { k, m }: ErasureCode): number {
+/**
+ * If a group finds another drive for its shard, only that shard is written. Otherwise the whole group is written again,
+ * and its old shards are deleted.
+ */
+function bytesToWrite(
+  groups: DrainRequest['groups'],
+  drained: ReadonlySet<string>,
+  rest: number,
+  { k, m }: ErasureCode,
+): number {
   let sum = 0
   for (const group of groups) {
     const leaving = group.members.filter((driveId) => drained.has(driveId)).length
     if (leaving === 0) continue
     const staying = group.members.length - leaving
-    sum += rest >= group.members.length ? leaving * group.bytes / group.k : Math.max(0, group.bytes * (k + m) / k - staying * group.bytes / group.k)
+    sum +=
+      rest >= group.members.length
+        ? (leaving * group.bytes) / group.k
+        : Math.max(0, (group.bytes * (k + m)) / k - (staying * group.bytes) / group.k)
   }
   return sum
 }
 
-/** How much can still be written, until the drives are nearly full or new groups no longer find enough nodes and zones. */
+/**
+ * How much can still be written, until the drives are nearly full or new groups no longer find enough nodes and zones.
+ */
 function roomOn(drives: DrainRequest['drives'], plan: PlacementPlan): number {
   const free = drives.reduce((sum, drive) => sum + Math.max(0, drive.freeBytes - keptFreeBytes(drive.totalBytes)), 0)
   const total = drives.reduce((sum, drive) => sum + drive.totalBytes, 0)

@@ -28,21 +28,49 @@ class Region {
   constructor() {
     for (const i of [0, 1, 2, 3]) {
       const [nodeId, driveId] = [`n${i}` as NodeId, `d${i}` as DriveId]
-      this.nodes.set(nodeId, { nodeId, addrs: [], grpcAddr: '', zone: '', version: '', leaseUntilMs: 0, awayMs: 0, lease: 'held' })
-      this.drives.set(driveId, { driveId, nodeId, path: '', totalBytes: TIB, state: 'active', drain: null, awayMs: null, fileSystem: '' })
+      this.nodes.set(nodeId, {
+        nodeId,
+        addrs: [],
+        grpcAddr: '',
+        zone: '',
+        version: '',
+        leaseUntilMs: 0,
+        awayMs: 0,
+        lease: 'held',
+      })
+      this.drives.set(driveId, {
+        driveId,
+        nodeId,
+        path: '',
+        totalBytes: TIB,
+        state: 'active',
+        drain: null,
+        awayMs: null,
+        fileSystem: '',
+      })
       this.announced.set(driveId, { driveId, nodeId, zone: '', totalBytes: TIB })
       this.answering.add(nodeId)
     }
     const cluster = {
-      placeable: () => [...this.announced.values()], nodes: () => [...this.answering] as NodeId[], isGone: (nodeId: NodeId) => this.givenUp.has(nodeId),
+      placeable: () => [...this.announced.values()],
+      nodes: () => [...this.answering] as NodeId[],
+      isGone: (nodeId: NodeId) => this.givenUp.has(nodeId),
       reachable: () => [...this.announced.keys()],
     } as unknown as ClusterView
     const groups = new PlacementGroups({
-      view: () => ({ version: this.#view.version++, drives: cluster.placeable(), everTwoDrives: true }), erasureCode: 'auto', allowUnprotectedWrites: false,
+      view: () => ({ version: this.#view.version++, drives: cluster.placeable(), everTwoDrives: true }),
+      erasureCode: 'auto',
+      allowUnprotectedWrites: false,
     } as PlacementOptions)
     this.options = {
-      metadata: { nodes: { list: () => Promise.resolve([...this.nodes.values()]) }, drives: { list: () => Promise.resolve([...this.drives.values()]) } },
-      cluster, groups, delayMs: DELAY_MS, nowMs: () => this.nowMs,
+      metadata: {
+        nodes: { list: () => Promise.resolve([...this.nodes.values()]) },
+        drives: { list: () => Promise.resolve([...this.drives.values()]) },
+      },
+      cluster,
+      groups,
+      delayMs: DELAY_MS,
+      nowMs: () => this.nowMs,
     }
   }
 
@@ -72,7 +100,10 @@ test('a drive that is away for a while counts for the code that is settled, one 
   assert.equal((await situations.now()).whole, false, 'the delay is not over')
   region.node('n3', GONE)
   const gone = await situations.now()
-  assert.deepEqual([codeOf(gone.code), codeOf(gone.settledCode), gone.whole, [...gone.gone]], ['1+2', '1+2', true, ['d3']])
+  assert.deepEqual(
+    [codeOf(gone.code), codeOf(gone.settledCode), gone.whole, [...gone.gone]],
+    ['1+2', '1+2', true, ['d3']],
+  )
 })
 
 test('gone for good is what gossip has given up and whose lease has ended; a node without a row is neither', async () => {
@@ -118,7 +149,11 @@ test('a lost drive is not waited for, and one that takes shards is not gone, whe
   region.announced.set('d2', { driveId: 'd2', nodeId: 'n0', zone: 'z', totalBytes: TIB })
   const carried = await situations.now()
   assert.deepEqual([...carried.gone], [])
-  assert.deepEqual([carried.known.get('d2')?.nodeId, carried.known.get('d1')?.nodeId], ['n0', 'n1'], 'what it says itself is newer than its row')
+  assert.deepEqual(
+    [carried.known.get('d2')?.nodeId, carried.known.get('d1')?.nodeId],
+    ['n0', 'n1'],
+    'what it says itself is newer than its row',
+  )
 })
 
 test('what is away counts with the size that it announced last', async () => {
@@ -127,9 +162,17 @@ test('what is away counts with the size that it announced last', async () => {
   region.announced.set('d3', { driveId: 'd3', nodeId: 'n3', zone: '', totalBytes: 2 * TIB })
   expected.note()
   region.falls(3)
-  const known = [...region.drives.values()].map(({ driveId, nodeId, totalBytes }) => ({ driveId, nodeId, zone: '', totalBytes }))
+  const known = [...region.drives.values()].map(({ driveId, nodeId, totalBytes }) => ({
+    driveId,
+    nodeId,
+    zone: '',
+    totalBytes,
+  }))
   const look = { gone: new Set<DriveId>(), lost: new Set<DriveId>(), drained: new Map(), known }
-  assert.deepEqual(expected.of(look).map(({ totalBytes }) => totalBytes / TIB), [1, 1, 1, 2])
+  assert.deepEqual(
+    expected.of(look).map(({ totalBytes }) => totalBytes / TIB),
+    [1, 1, 1, 2],
+  )
 })
 
 test('a drive is gone when its node has not been able to use it for the delay, unless it can be read', async () => {

@@ -36,7 +36,10 @@ export class DriveSituations {
     return {
       placeable: [...placeable.values()],
       // For a drive that takes shards, the node's announcement is newer than the database row.
-      known: new Map<string, PlacementDrive>([...look.known.map((drive) => [drive.driveId, drive] as const), ...placeable]),
+      known: new Map<string, PlacementDrive>([
+        ...look.known.map((drive) => [drive.driveId, drive] as const),
+        ...placeable,
+      ]),
       // A drive that was carried to another host takes shards there, even if its first node is gone.
       gone: new Set([...look.gone].filter((driveId) => !placeable.has(driveId))),
       lost: look.lost,
@@ -45,8 +48,17 @@ export class DriveSituations {
       code,
       settledCode: groups.codeOf(expected),
       whole: expected.length === placeable.size,
-      fresh: code === null ? null : leastSurvived(groups.winners().map((members) =>
-        lossesSurvived(code.k, members.flatMap((driveId) => placeable.get(driveId) ?? [])))),
+      fresh:
+        code === null
+          ? null
+          : leastSurvived(
+              groups.winners().map((members) =>
+                lossesSurvived(
+                  code.k,
+                  members.flatMap((driveId) => placeable.get(driveId) ?? []),
+                ),
+              ),
+            ),
     }
   }
 }

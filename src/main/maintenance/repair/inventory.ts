@@ -1,7 +1,7 @@
 /**
  * Asks this node's drives for every shard that a row wants there. Scrubbing reads only shards that a drive knows. If a
- * damaged header hides a record, or a file is lost, the drive no longer knows the shard. A read misses it if it needs that data,
- * but nobody would miss a parity shard until others are lost. Repair rebuilds what is missing.
+ * damaged header hides a record, or a file is lost, the drive no longer knows the shard. A read misses it if it needs
+ * that data, but nobody would miss a parity shard until others are lost. Repair rebuilds what is missing.
  */
 import type { BlobId, BucketId, DriveId, PgId } from '../../../shared/ids.ts'
 import type { Damage, Native } from '../../../shared/native.ts'
@@ -33,7 +33,9 @@ const BATCH = 500
 const LOOK_MS = 1000
 /** The position, for the database with this number. */
 const cursorMark = (database = 0): string => (database === 0 ? 'inventory-cursor' : `inventory-cursor-${database}`)
-/** How long the list of a drive's groups is used to find the next one. Missing shards are judged by the present rows. */
+/**
+ * How long the list of a drive's groups is used to find the next one. Missing shards are judged by the present rows.
+ */
 const GROUPS_GOOD_MS = 60_000
 /** How often the position is saved. */
 const MARK_EVERY_MS = 60_000
@@ -99,30 +101,49 @@ function placeOf(places: Map<DriveId, Place>, driveId: DriveId, options: Invento
   return place
 }
 
-const newPlace = ({ metadata }: InventoryOptions, driveId: DriveId, done: PgId): Place =>
-  ({ done, after: null, dueMs: 0, markedMs: Date.now(), groups: remembered(GROUPS_GOOD_MS, () => metadata.groups.onDrives([driveId])) })
+const newPlace = ({ metadata }: InventoryOptions, driveId: DriveId, done: PgId): Place => ({
+  done,
+  after: null,
+  dueMs: 0,
+  markedMs: Date.now(),
+  groups: remembered(GROUPS_GOOD_MS, () => metadata.groups.onDrives([driveId])),
+})
 
 /** One batch of the group's blobs; true when it was the last. */
 async function checkGroup(
-  { native, metadata, report, batch = BATCH }: InventoryOptions, group: PlacementGroup, driveId: DriveId, place: Place, progress: Progress,
+  { native, metadata, report, batch = BATCH }: InventoryOptions,
+  group: PlacementGroup,
+  driveId: DriveId,
+  place: Place,
+  progress: Progress,
 ): Promise<boolean> {
   const page = await metadata.blobs.ofGroup(group.id, place.after, batch)
   const { asked, missing } = await missingShards({ native, metadata }, group, driveId, page)
   count(progress, 'shards', asked)
   if (missing.length > 0) count(progress, 'missing', missing.length)
   // DamageReports reads the rows again before a shard counts as missing.
-  for (const { bucketId, blobId, pgId } of missing) report({ bucketId, blobId, pgId, index: group.members.indexOf(driveId), driveId, reason: 'missing' })
+  for (const { bucketId, blobId, pgId } of missing)
+    report({ bucketId, blobId, pgId, index: group.members.indexOf(driveId), driveId, reason: 'missing' })
   place.after = page.length < batch ? null : page.at(-1)!
   return place.after === null
 }
 
-/** Which blobs of a group lack their shard on this member. Some may have been deleted or moved in this moment: their rows tell. */
+/**
+ * Which blobs of a group lack their shard on this member. Some may have been deleted or moved in this moment: their
+ * rows tell.
+ */
 export async function missingShards(
-  { native, metadata }: { native: Pick<Native, 'hasShards'>; metadata: MetadataPart<{ groups: 'get' }> }, group: PlacementGroup, driveId: DriveId, page: readonly BlobRow[],
+  { native, metadata }: { native: Pick<Native, 'hasShards'>; metadata: MetadataPart<{ groups: 'get' }> },
+  group: PlacementGroup,
+  driveId: DriveId,
+  page: readonly BlobRow[],
 ): Promise<{ asked: number; missing: BlobRow[] }> {
   const index = group.members.indexOf(driveId)
   const rows = page.filter(({ references }) => references > 0)
-  const held = await native.hasShards(driveId, rows.map(({ bucketId, blobId, pgId }) => ({ bucketId, blobId, pgId, index })))
+  const held = await native.hasShards(
+    driveId,
+    rows.map(({ bucketId, blobId, pgId }) => ({ bucketId, blobId, pgId, index })),
+  )
   const missing = rows.filter((_, i) => !held[i])
   // After a move, the shards of the former member are removed.
   const isMember = missing.length === 0 || (await metadata.groups.get(group.id))?.members[index] === driveId

@@ -1,6 +1,6 @@
 /**
- * Tells whether data of dead drives must still be rebuilt on other drives. A list of the dead drives does not show that, because the drives of
- * a dead node stay in the database until an operator removes the node.
+ * Tells whether data of dead drives must still be rebuilt on other drives. A list of the dead drives does not show
+ * that, because the drives of a dead node stay in the database until an operator removes the node.
  */
 import type { PgId } from '../../../shared/ids.ts'
 import type { MetadataPart, PlacementGroup } from '../../metadata/contract.ts'

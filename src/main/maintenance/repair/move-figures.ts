@@ -24,7 +24,15 @@ export class MoveFigures {
   }
 
   get all(): MovingData[] {
-    return [...this.#known].filter(([, { seenMs }]) => monotonicMs() - seenMs < GOOD_MS)
-      .map(([work, { figures: { doneBytes, leftBytes, elapsedMs, waitsFor } }]) => ({ work, doneBytes, leftBytes, elapsedMs, waitsFor }))
+    return [...this.#known]
+      .filter(([, { seenMs }]) => monotonicMs() - seenMs < GOOD_MS)
+      .map(
+        ([
+          work,
+          {
+            figures: { doneBytes, leftBytes, elapsedMs, waitsFor },
+          },
+        ]) => ({ work, doneBytes, leftBytes, elapsedMs, waitsFor }),
+      )
   }
 }

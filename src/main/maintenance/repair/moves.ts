@@ -1,14 +1,15 @@
 /**
- * Replaces dead members of closed groups, members whose drive is drained, and those that a rebalancing moves (rules `generations` and `moves`):
+ * Replaces dead members of closed groups, members whose drive is drained, and those that a rebalancing moves (rules
+ * `generations` and `moves`):
  * 1. writes the intent into the group's row, and tells it to the new drive, before the first byte;
  * 2. lists the blobs after that, and copies or rebuilds each shard on the new drive under the new generation;
  * 3. replaces the member by compare-and-set.
  *
- * What is lost comes first, then drains, then rebalancing. Planned moves look at the drives again every few seconds, and stop when a further
- * drive is lost. They continue later, with the shards that the new drive does not have yet.
- * The intent is withdrawn if the old member comes back, its drain or the rebalancing is cancelled, or the new drive goes out of use. repair.ts
- * withdraws one that keeps a damaged shard waiting. Empty groups are deleted instead (empty-groups.ts). What the old drive
- * holds is removed by orphans.ts.
+ * What is lost comes first, then drains, then rebalancing. Planned moves look at the drives again every few seconds,
+ * and stop when a further drive is lost. They continue later, with the shards that the new drive does not have yet.
+ * The intent is withdrawn if the old member comes back, its drain or the rebalancing is cancelled, or the new drive
+ * goes out of use. repair.ts withdraws one that keeps a damaged shard waiting. Empty groups are deleted instead
+ * (empty-groups.ts). What the old drive holds is removed by orphans.ts.
  */
 import type { BlobId, BucketId, DriveId, PgId } from '../../../shared/ids.ts'
 import { filterInSlices } from '../../../shared/time-slices.ts'
@@ -33,8 +34,14 @@ import { tellGeneration } from '../collection/shard-removal.ts'
 export interface MoveOptions {
   native: Pick<Native, 'rebuildShardOn' | 'hasShards' | 'deleteShards'>
   metadata: MetadataPart<{
-    database: 'identity'; nodes: 'list'; drives: 'list'; groups: 'ofShare' | 'onDrives' | 'beginMove' | 'giveUpMove' | 'replaceMember'; blobs: 'ofGroup'; leases: 'take'
-    repairs: 'report' | 'list'; dataMoves: 'rebalancing' | 'noteMoved'
+    database: 'identity'
+    nodes: 'list'
+    drives: 'list'
+    groups: 'ofShare' | 'onDrives' | 'beginMove' | 'giveUpMove' | 'replaceMember'
+    blobs: 'ofGroup'
+    leases: 'take'
+    repairs: 'report' | 'list'
+    dataMoves: 'rebalancing' | 'noteMoved'
   }>
   groups: Pick<PlacementGroups, 'reload' | 'code' | 'codeOf' | 'winners'>
   cluster: ClusterView
@@ -82,32 +89,57 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
   const lostData = new LostData(metadata)
   const planGoodMs = (): number => pauseAmong(cluster.nodes().length, options.planGoodMs ?? PLAN_GOOD_MS)
   /** Moves one shard. A failure is only noted, and the next round tries again. */
-  const tryMove = async (move: Move, why: string, database: DatabaseIdentity, progress: Progress, signal: AbortSignal): Promise<boolean> => {
+  const tryMove = async (
+    move: Move,
+    why: string,
+    database: DatabaseIdentity,
+    progress: Progress,
+    signal: AbortSignal,
+  ): Promise<boolean> => {
     progress.now = `group ${move.group.id}, shard ${move.index}: ${why}`
     try {
       return await moveShards(options, move, database, progress, signal)
     } catch (error) {
       count(progress, 'failures')
-      logger.warn({ err: error, pg: move.group.id, index: move.index }, 'a shard could not be moved, trying again later')
+      logger.warn(
+        { err: error, pg: move.group.id, index: move.index },
+        'a shard could not be moved, trying again later',
+      )
       return false
     }
   }
-  /** Stops planned moves when a further drive is lost, because the shard of a large group may take an hour. Returns whether there is more to do. */
-  const untilLoss = async (situation: Situation, signal: AbortSignal, work: (signal: AbortSignal) => Promise<boolean>): Promise<boolean> => {
+  /**
+   * Stops planned moves when a further drive is lost, because the shard of a large group may take an hour. Returns
+   * whether there is more to do.
+   */
+  const untilLoss = async (
+    situation: Situation,
+    signal: AbortSignal,
+    work: (signal: AbortSignal) => Promise<boolean>,
+  ): Promise<boolean> => {
     const loss = new AbortController()
     const look = async (): Promise<void> => {
       const { gone, lost } = await situations.now()
       if ([...gone, ...lost].some((driveId) => !isDead(driveId, situation))) loss.abort()
     }
-    const looking = setInterval(() => void look().catch(() => {}), planGoodMs()) // If the database is away, the moves fail by themselves.
+    // If the database is away, the moves fail by themselves.
+    const looking = setInterval(() => void look().catch(() => {}), planGoodMs())
     try {
       return (await work(AbortSignal.any([signal, loss.signal]))) || loss.signal.aborted
     } finally {
       clearInterval(looking)
     }
   }
-  const replaceDead = async (first: Situation, closed: readonly PlacementGroup[], database: DatabaseIdentity, progress: Progress, signal: AbortSignal): Promise<boolean> => {
-    const waiting = (await filterInSlices(closed, (group) => group.members.some((driveId) => isDead(driveId, first)))).sort((a, b) => membersToSpare(a, first) - membersToSpare(b, first))
+  const replaceDead = async (
+    first: Situation,
+    closed: readonly PlacementGroup[],
+    database: DatabaseIdentity,
+    progress: Progress,
+    signal: AbortSignal,
+  ): Promise<boolean> => {
+    const waiting = (
+      await filterInSlices(closed, (group) => group.members.some((driveId) => isDead(driveId, first)))
+    ).sort((a, b) => membersToSpare(a, first) - membersToSpare(b, first))
     let moved = false
     let left = 0
     const queue = waiting.values()
@@ -124,17 +156,35 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
         const move = planMove(options, group, await situations.now())
         if (move === null) continue
         const urgent = membersToSpare(group, first) <= 0
-        if (await tryMove({ ...move, urgent }, `${waiting.length} groups of this node have members on drives that are gone`, database, progress, signal)) moved = true
+        if (
+          await tryMove(
+            { ...move, urgent },
+            `${waiting.length} groups of this node have members on drives that are gone`,
+            database,
+            progress,
+            signal,
+          )
+        )
+          moved = true
       }
     }
     await Promise.all(Array.from({ length: GROUPS_AT_ONCE }, worker))
-    if (left > 0) progress.now = `${left} groups of this node have a member on a drive that is gone, and the drives that are left can do no better`
+    if (left > 0)
+      progress.now = `${left} groups of this node have a member on a drive that is gone, and the drives that are left can do no better`
     return moved
   }
-  const emptyDrained = async (situation: Situation, closed: readonly PlacementGroup[], database: DatabaseIdentity, progress: Progress, signal: AbortSignal): Promise<boolean> => {
+  const emptyDrained = async (
+    situation: Situation,
+    closed: readonly PlacementGroup[],
+    database: DatabaseIdentity,
+    progress: Progress,
+    signal: AbortSignal,
+  ): Promise<boolean> => {
     const endMs = monotonicMs() + planGoodMs()
     let moved = false
-    for (const group of await filterInSlices(closed, ({ members }) => members.some((driveId) => situation.drained.has(driveId)))) {
+    for (const group of await filterInSlices(closed, ({ members }) =>
+      members.some((driveId) => situation.drained.has(driveId)),
+    )) {
       if (signal.aborted || monotonicMs() > endMs) return moved
       const move = planMove(options, group, situation)
       if (move?.planned !== true || (await emptied.has(group.id))) continue
@@ -143,17 +193,33 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
     return moved
   }
   /** rebalancing.ts has written the intents of these moves. */
-  const rebalance = async (situation: Situation, database: DatabaseIdentity, progress: Progress, signal: AbortSignal): Promise<boolean> => {
+  const rebalance = async (
+    situation: Situation,
+    database: DatabaseIdentity,
+    progress: Progress,
+    signal: AbortSignal,
+  ): Promise<boolean> => {
     if ((await metadata.dataMoves.rebalancing()) === null) return false
     const takes = new Set(situation.placeable.map(({ driveId }) => driveId))
-    const begun = (await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'], sizes: true })).filter(({ incoming }) => incoming !== null && takes.has(incoming.drive))
+    const begun = (await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'], sizes: true })).filter(
+      ({ incoming }) => incoming !== null && takes.has(incoming.drive),
+    )
     if (begun.length === 0 || (await balanceWaits(situation, metadata, lostData)) !== '') return false
     const endMs = monotonicMs() + planGoodMs()
     let moved = false
     for (const group of begun) {
       if (signal.aborted || monotonicMs() > endMs) return moved
       const { index, drive } = group.incoming!
-      if (!(await tryMove({ group, index, from: group.members[index]!, to: drive, planned: true }, 'the drives are evened out', database, progress, signal))) continue
+      if (
+        !(await tryMove(
+          { group, index, from: group.members[index]!, to: drive, planned: true },
+          'the drives are evened out',
+          database,
+          progress,
+          signal,
+        ))
+      )
+        continue
       await metadata.dataMoves.noteMoved(group.bytes / group.k)
       moved = true
     }
@@ -170,9 +236,15 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
       const { gone, lost, drained } = situation
       if (gone.size === 0 && lost.size === 0 && drained.size === 0) emptied.clear()
       else {
-        const closed = await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'], ...(drained.size > 0 ? { sizes: true } : {}) })
+        const closed = await metadata.groups.ofShare(ownShare(cluster), {
+          states: ['closed'],
+          ...(drained.size > 0 ? { sizes: true } : {}),
+        })
         if (await replaceDead(situation, closed, database, progress, signal)) return true
-        if (await untilLoss(situation, signal, (running) => emptyDrained(situation, closed, database, progress, running))) return true
+        if (
+          await untilLoss(situation, signal, (running) => emptyDrained(situation, closed, database, progress, running))
+        )
+          return true
       }
       return untilLoss(situation, signal, (running) => rebalance(situation, database, progress, running))
     },
@@ -180,25 +252,46 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
 }
 
 /** Withdraws intents that are not needed any more. Orphan collection removes what the new drive has got. */
-async function withdrawNeedlessMoves({ metadata, groups, cluster, logger, moved }: MoveOptions, situation: Situation, emptied: EmptyClosedGroups, progress: Progress): Promise<void> {
-  const begun = (await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'] })).filter(({ incoming }) => incoming !== null)
+async function withdrawNeedlessMoves(
+  { metadata, groups, cluster, logger, moved }: MoveOptions,
+  situation: Situation,
+  emptied: EmptyClosedGroups,
+  progress: Progress,
+): Promise<void> {
+  const begun = (await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'] })).filter(
+    ({ incoming }) => incoming !== null,
+  )
   if (begun.length === 0) return
-  const back = new Set((await metadata.nodes.list()).filter((node) => node.lease === 'held' && !cluster.isGone(node.nodeId)).map(({ nodeId }) => nodeId))
-  const there = new Set((await metadata.drives.list())
-    .filter(({ nodeId, state, drain, awayMs }) => state === 'active' && drain === null && awayMs === null && back.has(nodeId))
-    .map(({ driveId }) => driveId))
+  const back = new Set(
+    (await metadata.nodes.list())
+      .filter((node) => node.lease === 'held' && !cluster.isGone(node.nodeId))
+      .map(({ nodeId }) => nodeId),
+  )
+  const there = new Set(
+    (await metadata.drives.list())
+      .filter(
+        ({ nodeId, state, drain, awayMs }) =>
+          state === 'active' && drain === null && awayMs === null && back.has(nodeId),
+      )
+      .map(({ driveId }) => driveId),
+  )
   const rebalances = (await metadata.dataMoves.rebalancing()) !== null
   const placeable = new Set(cluster.placeable().map(({ driveId }) => driveId))
   for (const { id, generation, members, incoming } of begun) {
     const { index, drive } = incoming!
-    // Keep the moves of a rebalancing, even for an empty group. Sizes are approximate, so the plan would choose the same move again.
+    // Keep the moves of a rebalancing, even for an empty group. Sizes are approximate, so the plan would choose the
+    // same move again.
     if (rebalances && placeable.has(drive)) continue
-    const needless = there.has(members[index]!) || isDead(drive, situation) || situation.drained.has(drive) || (await emptied.has(id))
+    const needless =
+      there.has(members[index]!) || isDead(drive, situation) || situation.drained.has(drive) || (await emptied.has(id))
     if (!needless || !(await metadata.groups.giveUpMove(id, generation))) continue
     await groups.reload(id)
     moved(id)
     count(progress, 'moves given up')
-    logger.info({ pg: id, ...incoming }, 'a move was given up: the member is back, the new drive is out of use, or the group holds nothing')
+    logger.info(
+      { pg: id, ...incoming },
+      'a move was given up: the member is back, the new drive is out of use, or the group holds nothing',
+    )
   }
 }
 
@@ -208,21 +301,44 @@ function planMove(options: MoveOptions, group: PlacementGroup, situation: Situat
   const lacksMember = group.members.some((driveId) => isDead(driveId, situation))
   // A lost shard goes wherever a shard can be written. One that can still be read leaves room for new writes.
   const room = new Room(options.cluster)
-  const roomy = lacksMember ? situation : { ...situation, placeable: placeable.filter(({ driveId }) => room.take([driveId as DriveId], group.bytes / group.k) === null) }
+  const roomy = lacksMember
+    ? situation
+    : {
+        ...situation,
+        placeable: placeable.filter(({ driveId }) => room.take([driveId as DriveId], group.bytes / group.k) === null),
+      }
   const remedy = remedyFor(group, roomy, options.noRoom?.(group.id))
   if (remedy.kind === 'none') return null
-  // A move that was begun goes on to the same drive, as long as that drive takes shards. The move of a drained member waits until no member is dead.
+  // A move that was begun goes on to the same drive, as long as that drive takes shards. The move of a drained member
+  // waits until no member is dead.
   const { incoming } = group
   const from = incoming === null ? undefined : group.members[incoming.index]!
-  if (incoming !== null && from !== undefined && (lacksMember ? isDead(from, situation) : drained.has(from)) && placeable.some((drive) => drive.driveId === incoming.drive)) {
+  if (
+    incoming !== null &&
+    from !== undefined &&
+    (lacksMember ? isDead(from, situation) : drained.has(from)) &&
+    placeable.some((drive) => drive.driveId === incoming.drive)
+  ) {
     return { group, index: incoming.index, from, to: incoming.drive, planned: !lacksMember }
   }
   if (remedy.kind !== 'move') return null
-  return { group, index: remedy.index, from: group.members[remedy.index]!, to: remedy.to as DriveId, planned: !lacksMember }
+  return {
+    group,
+    index: remedy.index,
+    from: group.members[remedy.index]!,
+    to: remedy.to as DriveId,
+    planned: !lacksMember,
+  }
 }
 
 /** Moves one member of one group. Returns whether it was replaced. */
-export async function moveShards(options: MoveOptions, move: Move, database: DatabaseIdentity, progress: Progress, signal: AbortSignal): Promise<boolean> {
+export async function moveShards(
+  options: MoveOptions,
+  move: Move,
+  database: DatabaseIdentity,
+  progress: Progress,
+  signal: AbortSignal,
+): Promise<boolean> {
   const { metadata, cluster, leaseMs = LEASE_MS } = options
   const renew = (): Promise<boolean> => metadata.leases.take(moveLease(move.group.id), cluster.processId, leaseMs)
   if (!(await renew())) return false
@@ -236,19 +352,30 @@ export async function moveShards(options: MoveOptions, move: Move, database: Dat
 }
 
 async function replaceMember(
-  options: MoveOptions, move: Move, database: DatabaseIdentity, progress: Progress, signal: AbortSignal,
+  options: MoveOptions,
+  move: Move,
+  database: DatabaseIdentity,
+  progress: Progress,
+  signal: AbortSignal,
 ): Promise<boolean> {
   const { group, index, from, to } = move
   const { native, metadata, groups, logger, batch = BATCH } = options
   const begun = await metadata.groups.beginMove(group.id, index, to, group.generation)
   if (begun === null) return false
-  // From here on, this node's requests carry the new generation. The new drive must know it before it is asked what it has. It may
-  // have been a member before, and a collector with an older view must not remove shards that are needed now.
+  // From here on, this node's requests carry the new generation. The new drive must know it before it is asked what it
+  // has. It may have been a member before, and a collector with an older view must not remove shards that are needed
+  // now.
   await groups.reload(group.id)
   await tellGeneration(native, to, begun)
   for (let after: { bucketId: BucketId; blobId: BlobId } | null = null; ;) {
     const rows: BlobRow[] = await metadata.blobs.ofGroup(group.id, after, batch)
-    await copyAll(options, move, rows.filter((row) => row.references > 0), progress, signal)
+    await copyAll(
+      options,
+      move,
+      rows.filter((row) => row.references > 0),
+      progress,
+      signal,
+    )
     if (signal.aborted) return false
     if (rows.length < batch) break
     after = rows.at(-1)!
@@ -263,9 +390,16 @@ async function replaceMember(
 
 /** Copies the shards, or rebuilds those that the old drive does not give. */
 async function copyAll(
-  { native, metadata, cluster, pace }: MoveOptions, { group, index, from, to, planned, urgent }: Move, rows: readonly BlobRow[], progress: Progress, signal: AbortSignal,
+  { native, metadata, cluster, pace }: MoveOptions,
+  { group, index, from, to, planned, urgent }: Move,
+  rows: readonly BlobRow[],
+  progress: Progress,
+  signal: AbortSignal,
 ): Promise<void> {
-  const held = await native.hasShards(to, rows.map(({ bucketId, blobId, pgId }) => ({ bucketId, blobId, pgId, index })))
+  const held = await native.hasShards(
+    to,
+    rows.map(({ bucketId, blobId, pgId }) => ({ bucketId, blobId, pgId, index })),
+  )
   const queue = rows.filter((_, i) => !held[i])
   const others = group.members.filter((_, at) => at !== index)
   const enoughAnswer = (): boolean => {
@@ -276,13 +410,19 @@ async function copyAll(
     for (let row = queue.shift(); row !== undefined && !signal.aborted; row = queue.shift()) {
       const { bucketId, blobId, pgId } = row
       try {
-        const givesWay = await pace?.take(row.size / group.k, planned === true ? 'planned' : urgent === true ? 'urgent' : 'repair')
+        const givesWay = await pace?.take(
+          row.size / group.k,
+          planned === true ? 'planned' : urgent === true ? 'urgent' : 'repair',
+        )
         await native.rebuildShardOn(storedBytes(row), index, to, givesWay)
         count(progress, 'shards')
         count(progress, 'bytes', row.size)
       } catch (error) {
         // The old drive may have the last shard that somebody could still save.
-        const isNeeded = planned === true && (!cluster.reachable().includes(from) || (await native.hasShards(from, [{ bucketId, blobId, pgId, index }]))[0] === true)
+        const isNeeded =
+          planned === true &&
+          (!cluster.reachable().includes(from) ||
+            (await native.hasShards(from, [{ bucketId, blobId, pgId, index }]))[0] === true)
         if (nativeErrorKind(error) !== 'ShardsUnavailable' || !enoughAnswer() || isNeeded) {
           // Stop here, and begin the move again later. While fewer than k members answer, the lost drive may be
           // needed when it comes back.

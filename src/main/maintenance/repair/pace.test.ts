@@ -6,7 +6,10 @@ import { Pace } from './pace.ts'
 test('what is written stays near the rate; a changed rate holds within a second, also for what waits', async () => {
   let rate: number | null = 100 * MIB
   let nowMs = 0
-  const pace = new Pace({ dataMoves: { rate: () => Promise.resolve(rate), noteRepaired: () => Promise.resolve() } }, { clock: { nowMs: () => nowMs, sleep: async (ms) => (nowMs += ms) } })
+  const pace = new Pace(
+    { dataMoves: { rate: () => Promise.resolve(rate), noteRepaired: () => Promise.resolve() } },
+    { clock: { nowMs: () => nowMs, sleep: async (ms) => (nowMs += ms) } },
+  )
   const write = async (bytes: number, pieces: number): Promise<number> => {
     const beganMs = nowMs
     for (let i = 0; i < pieces; i++) await pace.take(bytes / pieces)
@@ -25,16 +28,23 @@ test('what is written stays near the rate; a changed rate holds within a second,
 test('a thousand nodes together read the rate a hundred times a second', async () => {
   let looks = 0
   let nowMs = 0
-  const pace = new Pace({ dataMoves: { rate: () => (looks++, Promise.resolve(null)), noteRepaired: () => Promise.resolve() } }, {
-    clock: { nowMs: () => nowMs, sleep: () => Promise.resolve() }, nodes: () => 1000,
-  })
+  const pace = new Pace(
+    { dataMoves: { rate: () => (looks++, Promise.resolve(null)), noteRepaired: () => Promise.resolve() } },
+    {
+      clock: { nowMs: () => nowMs, sleep: () => Promise.resolve() },
+      nodes: () => 1000,
+    },
+  )
   for (; nowMs < 60_000; nowMs += 100) await pace.take(1)
   assert.equal(looks, 6)
 })
 
 test('work that begins while the rate is read for the first time is limited, too', async () => {
   let nowMs = 0
-  const pace = new Pace({ dataMoves: { rate: () => Promise.resolve(100 * MIB), noteRepaired: () => Promise.resolve() } }, { clock: { nowMs: () => nowMs, sleep: async (ms) => (nowMs += ms) } })
+  const pace = new Pace(
+    { dataMoves: { rate: () => Promise.resolve(100 * MIB), noteRepaired: () => Promise.resolve() } },
+    { clock: { nowMs: () => nowMs, sleep: async (ms) => (nowMs += ms) } },
+  )
   await Promise.all([1, 2, 3].map(() => pace.take(1000 * MIB)))
   assert.ok(nowMs >= 10_000, `3000 MiB at 100 MiB/s took ${nowMs} ms`)
 })
@@ -42,8 +52,15 @@ test('work that begins while the rate is read for the first time is limited, too
 test('work gives way to clients unless an operator has set a rate or data is in danger', async () => {
   let rate: number | null = null
   let nowMs = 0
-  const pace = new Pace({ dataMoves: { rate: () => Promise.resolve(rate), noteRepaired: () => Promise.resolve() } }, { clock: { nowMs: () => nowMs, sleep: async (ms) => (nowMs += ms) } })
-  const answers = async (): Promise<boolean[]> => [await pace.take(1, 'planned'), await pace.take(1, 'repair'), await pace.take(1, 'urgent')]
+  const pace = new Pace(
+    { dataMoves: { rate: () => Promise.resolve(rate), noteRepaired: () => Promise.resolve() } },
+    { clock: { nowMs: () => nowMs, sleep: async (ms) => (nowMs += ms) } },
+  )
+  const answers = async (): Promise<boolean[]> => [
+    await pace.take(1, 'planned'),
+    await pace.take(1, 'repair'),
+    await pace.take(1, 'urgent'),
+  ]
   assert.deepEqual(await answers(), [true, true, false])
   rate = 100 * MIB
   nowMs += 1000

@@ -1,7 +1,7 @@
 /**
- * Decides how fast this host writes for repair, drains and rebalancing, and counts what it writes for repair. Operators may set a rate, and
- * change it at any time. Without a rate, the work gives way to clients: the engine rests after each stripe while they are active
- * (native/engine/src/clients.rs).
+ * Decides how fast this host writes for repair, drains and rebalancing, and counts what it writes for repair. Operators
+ * may set a rate, and change it at any time. Without a rate, the work gives way to clients: the engine rests after each
+ * stripe while they are active (native/engine/src/clients.rs).
  */
 import { setTimeout as timer } from 'node:timers/promises'
 import { monotonicMs } from '../../../shared/monotonic.ts'
@@ -9,7 +9,10 @@ import type { MetadataPart } from '../../metadata/contract.ts'
 
 /** How often the rate is read again, also while work waits. */
 const LOOK_MS = 1000
-/** All nodes together read the rate at most this often. They also save their progress at most this often, because each save changes the same row. */
+/**
+ * All nodes together read the rate at most this often. They also save their progress at most this often, because each
+ * save changes the same row.
+ */
 const LOOKS_PER_SECOND = 100
 /** So much may be written ahead of the rate, so that small shards do not wait for timers. */
 const AHEAD_MS = 100
@@ -50,7 +53,10 @@ export class Pace {
   /** Bytes for repair that the database does not know yet. */
   #repaired = 0
 
-  constructor(metadata: MetadataPart<{ dataMoves: 'rate' | 'noteRepaired' }>, { clock = REAL, ahead = { bytes: 0, sinceMs: 0 }, nodes = () => 1 }: PaceOptions = {}) {
+  constructor(
+    metadata: MetadataPart<{ dataMoves: 'rate' | 'noteRepaired' }>,
+    { clock = REAL, ahead = { bytes: 0, sinceMs: 0 }, nodes = () => 1 }: PaceOptions = {},
+  ) {
     this.#ahead = ahead
     this.#nodes = nodes
     this.#metadata = metadata
@@ -65,7 +71,7 @@ export class Pace {
   }
 
   #lookMs(): number {
-    return Math.max(LOOK_MS, this.#nodes() * 1000 / LOOKS_PER_SECOND)
+    return Math.max(LOOK_MS, (this.#nodes() * 1000) / LOOKS_PER_SECOND)
   }
 
   #count(bytes: number): void {
@@ -96,9 +102,9 @@ export class Pace {
         this.#ahead.bytes = 0
         return
       }
-      this.#ahead.bytes = Math.max(0, this.#ahead.bytes - this.#rate * (now - this.#ahead.sinceMs) / 1000)
+      this.#ahead.bytes = Math.max(0, this.#ahead.bytes - (this.#rate * (now - this.#ahead.sinceMs)) / 1000)
       this.#ahead.sinceMs = now
-      const aheadMs = this.#ahead.bytes / this.#rate * 1000
+      const aheadMs = (this.#ahead.bytes / this.#rate) * 1000
       if (aheadMs <= AHEAD_MS) {
         this.#ahead.bytes += bytes
         return

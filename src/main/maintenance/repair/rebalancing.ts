@@ -1,7 +1,7 @@
 /**
- * Moves data until all drives are about equally full. One node decides when to begin, which shards to move next, and when to end. It writes the
- * intents of these moves into the rows of the groups, and each node moves the shards of its own share (moves.ts).
- * It waits while there is something to repair, or a drive is away (rule `repair-first`).
+ * Moves data until all drives are about equally full. One node decides when to begin, which shards to move next, and
+ * when to end. It writes the intents of these moves into the rows of the groups, and each node moves the shards of its
+ * own share (moves.ts). It waits while there is something to repair, or a drive is away (rule `repair-first`).
  */
 import { formatAge, formatBytes } from '../../../shared/amounts.ts'
 import type { DriveId, PgId } from '../../../shared/ids.ts'
@@ -16,7 +16,10 @@ import { LostData, type LostDataTables } from './lost-data.ts'
 import type { MoveFigures } from './move-figures.ts'
 import { DriveSituations, type Situation, type SituationOptions } from './drive-situation.ts'
 
-/** Together, the moves of a rebalancing are at most this many times the least that must move. New data may change the plan meanwhile. */
+/**
+ * Together, the moves of a rebalancing are at most this many times the least that must move. New data may change the
+ * plan meanwhile.
+ */
 const MOST_MOVED = 1.1
 const LOOK_MS = 10_000
 /** While a rebalancing runs in a small cluster. */
@@ -29,16 +32,24 @@ const PLANNED_AT_ONCE = 100
 const enoughFor = (nodes: number): number => Math.max(50, 2 * nodes)
 
 /** Why a rebalancing waits, for people; '' if it does not. */
-export async function balanceWaits(situation: Situation, metadata: MetadataPart<{ repairs: 'list' }>, lostData: LostData): Promise<string> {
+export async function balanceWaits(
+  situation: Situation,
+  metadata: MetadataPart<{ repairs: 'list' }>,
+  lostData: LostData,
+): Promise<string> {
   if (!situation.whole) return 'drives that are away'
   if ((await metadata.repairs.list(1, null)).length > 0 || (await lostData.isLeft(situation))) return 'repair'
   return [...situation.drained.values()].some(({ state }) => state === 'emptying') ? 'drains' : ''
 }
 
 export interface RebalancingOptions extends SituationOptions {
-  metadata: SituationOptions['metadata'] & LostDataTables & MetadataPart<{
-    groups: 'getMany' | 'moving' | 'bytesOnDrives' | 'beginMove'; repairs: 'list'; dataMoves: 'rebalancing' | 'beginRebalancing' | 'endRebalancing' | 'noteBalanceWaits'
-  }>
+  metadata: SituationOptions['metadata'] &
+    LostDataTables &
+    MetadataPart<{
+      groups: 'getMany' | 'moving' | 'bytesOnDrives' | 'beginMove'
+      repairs: 'list'
+      dataMoves: 'rebalancing' | 'beginRebalancing' | 'endRebalancing' | 'noteBalanceWaits'
+    }>
   groups: SituationOptions['groups'] & Pick<PlacementGroups, 'retire'>
   logger: Logger
   journal?: Journal
@@ -55,7 +66,10 @@ export function rebalancing(options: RebalancingOptions): BackgroundTask {
   const lostData = new LostData(metadata)
   let isRunning = false
   let nextPlanMs = -Infinity
-  const planFor = async ({ placeable, known }: Situation, limits: { tolerated?: number; mostMoves: number }): Promise<BalancePlan> => {
+  const planFor = async (
+    { placeable, known }: Situation,
+    limits: { tolerated?: number; mostMoves: number },
+  ): Promise<BalancePlan> => {
     const beganMs = monotonicMs()
     const plan = await balancePlan(metadata.groups, placeable, known, limits)
     nextPlanMs = monotonicMs() + (monotonicMs() - beganMs) * REST
@@ -76,7 +90,10 @@ export function rebalancing(options: RebalancingOptions): BackgroundTask {
     const now = await metadata.dataMoves.rebalancing()
     if (now === null || moving.length >= enoughFor(cluster.nodes().length)) return
     const plan = await planFor(situation, { mostMoves: PLANNED_AT_ONCE })
-    let leftBytes = moving.reduce((left, { bytes, k }) => left - bytes / k, now.leastBytes * MOST_MOVED - now.movedBytes)
+    let leftBytes = moving.reduce(
+      (left, { bytes, k }) => left - bytes / k,
+      now.leastBytes * MOST_MOVED - now.movedBytes,
+    )
     const moves: BalanceMove[] = []
     for (const move of plan.moves) {
       if (move.bytes > leftBytes) continue
@@ -89,7 +106,9 @@ export function rebalancing(options: RebalancingOptions): BackgroundTask {
     const text = `rebalancing has ended: drives are ${percent(plan.apart)} apart`
     logger.info({ ...now, apart: plan.apart }, text)
     journal?.note({
-      kind: 'rebalancing-ended', text: `${text}, ${formatBytes(now.movedBytes)} moved in ${formatAge(now.elapsedMs)}`, details: { bytes: now.movedBytes, ms: now.elapsedMs },
+      kind: 'rebalancing-ended',
+      text: `${text}, ${formatBytes(now.movedBytes)} moved in ${formatAge(now.elapsedMs)}`,
+      details: { bytes: now.movedBytes, ms: now.elapsedMs },
     })
   }
   return {
@@ -100,7 +119,12 @@ export function rebalancing(options: RebalancingOptions): BackgroundTask {
     async round(progress, signal) {
       const now = await metadata.dataMoves.rebalancing()
       isRunning = now !== null
-      figures?.set('rebalancing', now === null ? null : { ...now, doneBytes: now.movedBytes, leftBytes: Math.max(0, now.leastBytes - now.movedBytes) })
+      figures?.set(
+        'rebalancing',
+        now === null
+          ? null
+          : { ...now, doneBytes: now.movedBytes, leftBytes: Math.max(0, now.leastBytes - now.movedBytes) },
+      )
       if (now === null && beginAt === 0) return false
       const situation = await situations.now()
       const waitsFor = await balanceWaits(situation, metadata, lostData)
@@ -118,7 +142,11 @@ export function rebalancing(options: RebalancingOptions): BackgroundTask {
 }
 
 /** A move that cannot begin now is planned again later. */
-async function writeIntents({ metadata, groups }: RebalancingOptions, moves: readonly BalanceMove[], signal: AbortSignal): Promise<void> {
+async function writeIntents(
+  { metadata, groups }: RebalancingOptions,
+  moves: readonly BalanceMove[],
+  signal: AbortSignal,
+): Promise<void> {
   const rows = await metadata.groups.getMany(moves.map(({ pgId }) => pgId as PgId))
   for (const { pgId, index, from, to } of moves) {
     if (signal.aborted) return

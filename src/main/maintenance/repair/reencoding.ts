@@ -1,6 +1,6 @@
 /**
- * Re-encodes blobs in groups that protect less than the drives now allow: groups that were opened with fewer drives, or that have
- * lost members which no other drive can replace (`remedyFor` decides). It writes new shards into an open
+ * Re-encodes blobs in groups that protect less than the drives now allow: groups that were opened with fewer drives, or
+ * that have lost members which no other drive can replace (`remedyFor` decides). It writes new shards into an open
  * group, and then changes the group in the blob's row by compare-and-set.
  */
 import { filterInSlices } from '../../../shared/time-slices.ts'
@@ -20,7 +20,13 @@ import { ownShare } from '../shares.ts'
 
 export interface ReencodingOptions {
   native: Pick<Native, 'reencodeBlob'>
-  metadata: MetadataPart<{ database: 'identity'; nodes: 'list'; drives: 'list'; groups: 'ofShare'; blobs: 'ofGroup' | 'get' | 'move' }>
+  metadata: MetadataPart<{
+    database: 'identity'
+    nodes: 'list'
+    drives: 'list'
+    groups: 'ofShare'
+    blobs: 'ofGroup' | 'get' | 'move'
+  }>
   groups: PlacementGroups
   cluster: ClusterView
   logger: Logger
@@ -73,7 +79,11 @@ export function reencoding(options: ReencodingOptions): Reencoding {
     emptied = new Set()
     const found = await filterInSlices(closed, (group) => {
       if (before.has(group.id)) emptied.add(group.id)
-      else return remedyFor(group, situation).kind === 're-encode' && group.members.filter((driveId) => reachable.has(driveId)).length >= group.k
+      else
+        return (
+          remedyFor(group, situation).kind === 're-encode' &&
+          group.members.filter((driveId) => reachable.has(driveId)).length >= group.k
+        )
       return false
     })
     return found.sort((a, b) => membersToSpare(a, situation) - membersToSpare(b, situation))
@@ -89,7 +99,8 @@ export function reencoding(options: ReencodingOptions): Reencoding {
   return {
     name: 're-encoding',
     idleMs: IDLE_MS,
-    // While there are such groups, the task does not rest, because it must try again to move blobs that it could not move.
+    // While there are such groups, the task does not rest, because it must try again to move blobs that it could not
+    // move.
     waitsForNews: () => needing === 0,
     noRoom,
     async round(progress, signal) {
@@ -119,7 +130,15 @@ export function reencoding(options: ReencodingOptions): Reencoding {
         more ||= !pass.done.has(group.id)
         if (wanted.length === 0) continue
         progress.now = `group ${group.id} (${group.k}+${group.m}) into ${situation.code!.k}+${situation.code!.m}: this node has ${candidates.length} groups to re-encode`
-        const full = await new Batch({ options, room: pass.room, from: group, situation, database, progress, signal }).run(wanted)
+        const full = await new Batch({
+          options,
+          room: pass.room,
+          from: group,
+          situation,
+          database,
+          progress,
+          signal,
+        }).run(wanted)
         if (full !== null) {
           pass.done.add(group.id)
           noRoom.set(group.id, full)
@@ -163,7 +182,9 @@ class Batch {
     this.#input = input
     const { gone, known } = input.situation
     this.#goneDrives = input.from.members.filter((driveId) => gone.has(driveId))
-    this.#goneNodes = this.#goneDrives.map((driveId) => known.get(driveId)!.nodeId as NodeId).filter((nodeId) => input.options.cluster.isGone(nodeId))
+    this.#goneNodes = this.#goneDrives
+      .map((driveId) => known.get(driveId)!.nodeId as NodeId)
+      .filter((nodeId) => input.options.cluster.isGone(nodeId))
   }
 
   /** Resolves with a drive that had no room. Then not everything was tried. */
@@ -178,7 +199,10 @@ class Batch {
           count(progress, 'bytes', row.size)
         } catch (error) {
           count(progress, 'failures')
-          options.logger.warn({ err: error, blob: row.blobId, pg: row.pgId }, 'a blob could not be re-encoded, trying again later')
+          options.logger.warn(
+            { err: error, blob: row.blobId, pg: row.pgId },
+            'a blob could not be re-encoded, trying again later',
+          )
         }
       }
     }
@@ -188,16 +212,27 @@ class Batch {
 
   /** A batch may take hours. If a node or drive comes back meanwhile, it keeps its data. */
   #goesOn(): boolean {
-    const { options: { cluster }, signal } = this.#input
-    const isBack = this.#goneNodes.some((nodeId) => !cluster.isGone(nodeId)) || this.#goneDrives.some((driveId) => cluster.reachable().includes(driveId))
+    const {
+      options: { cluster },
+      signal,
+    } = this.#input
+    const isBack =
+      this.#goneNodes.some((nodeId) => !cluster.isGone(nodeId)) ||
+      this.#goneDrives.some((driveId) => cluster.reachable().includes(driveId))
     return !signal.aborted && this.#full === null && !isBack
   }
 
   async #reencode(row: BlobRow): Promise<boolean> {
-    const { options: { native, metadata, groups, pace }, from, situation, database, room } = this.#input
+    const {
+      options: { native, metadata, groups, pace },
+      from,
+      situation,
+      database,
+      room,
+    } = this.#input
     const { code } = situation
     const { bucketId, blobId, pgId } = row
-    const bytes = code === null ? 0 : row.size * (code.k + code.m) / code.k
+    const bytes = code === null ? 0 : (row.size * (code.k + code.m)) / code.k
     const givesWay = await pace?.take(bytes, membersToSpare(from, situation) > 0 ? 'repair' : 'urgent')
     const { group, release } = await groups.take(blobId)
     try {
@@ -209,7 +244,8 @@ class Batch {
       const missing = left.map((index) => ({ blobId, pgId: group.id, index }))
       if (await metadata.blobs.move(bucketId, blobId, pgId, group.id, missing, database)) return true
       // The new shards are orphans now, and are collected. Either the blob is gone, or its new group does not take it:
-      // the group was closed, or the pair was condemned after an interrupted attempt. Then only another group will take it.
+      // the group was closed, or the pair was condemned after an interrupted attempt. Then only another group will take
+      // it.
       const now = await metadata.blobs.get(bucketId, blobId)
       if (now !== null && now.references > 0 && now.pgId === pgId) await groups.retire(group.id)
       return false

@@ -1,7 +1,7 @@
 /**
- * Follows the repair of the whole region: how much must still be written so that everything is protected as well as the drives allow, and
- * what that waits for. Each node measures its own share of the placement groups, and one of them notes the sum (rule `own-share`).
- * repair.ts, moves.ts and reencoding.ts do the work.
+ * Follows the repair of the whole region: how much must still be written so that everything is protected as well as the
+ * drives allow, and what that waits for. Each node measures its own share of the placement groups, and one of them
+ * notes the sum (rule `own-share`). repair.ts, moves.ts and reencoding.ts do the work.
  */
 import { eachInSlices } from '../../../shared/time-slices.ts'
 import type { DriveId, PgId } from '../../../shared/ids.ts'
@@ -18,9 +18,15 @@ import type { MoveFigures } from './move-figures.ts'
 import { roomWarnings } from './room.ts'
 
 export interface RepairProgressOptions extends SituationOptions {
-  metadata: SituationOptions['metadata'] & MetadataPart<{
-    groups: 'ofShare'; blobs: 'ofGroup'; repairs: 'bytesLeft'; dataMoves: 'repair' | 'noteRepair'; shareReports: 'exchange'; leases: 'take'
-  }>
+  metadata: SituationOptions['metadata'] &
+    MetadataPart<{
+      groups: 'ofShare'
+      blobs: 'ofGroup'
+      repairs: 'bytesLeft'
+      dataMoves: 'repair' | 'noteRepair'
+      shareReports: 'exchange'
+      leases: 'take'
+    }>
   /** Groups of this node's share whose data could not be re-encoded because a drive had no room. */
   noRoom: ReadonlyMap<PgId, DriveId>
   journal?: Journal
@@ -28,7 +34,10 @@ export interface RepairProgressOptions extends SituationOptions {
 }
 
 export interface RepairProgressTask extends BackgroundTask {
-  /** Groups whose data could not be re-encoded, each with a drive that had no room. Of the other nodes' shares, only some are named. */
+  /**
+   * Groups whose data could not be re-encoded, each with a drive that had no room. Of the other nodes' shares, only
+   * some are named.
+   */
   readonly noRoom: ReadonlyMap<PgId, DriveId>
   warnings(): string[]
 }
@@ -67,54 +76,99 @@ export function repairProgress(options: RepairProgressOptions): RepairProgressTa
   let emptied = new Set<PgId>()
   const withData = async (found: readonly Need[]): Promise<Need[]> => {
     emptied = new Set(found.map(({ pgId }) => pgId).filter((pgId) => emptied.has(pgId)))
-    for (const { pgId } of found.filter((need) => !emptied.has(need.pgId)).toSorted((a, b) => a.bytes - b.bytes).slice(0, ASKED_AT_ONCE)) {
+    for (const { pgId } of found
+      .filter((need) => !emptied.has(need.pgId))
+      .toSorted((a, b) => a.bytes - b.bytes)
+      .slice(0, ASKED_AT_ONCE)) {
       if ((await metadata.blobs.ofGroup(pgId, null, 1)).length === 0) emptied.add(pgId)
     }
     return found.filter(({ pgId }) => !emptied.has(pgId))
   }
-  const note = (kind: 'repair-begun' | 'repair-ended', { sinceMs, elapsedMs, doneBytes, leftBytes, waitsFor }: RepairProgress): void => {
+  const note = (
+    kind: 'repair-begun' | 'repair-ended',
+    { sinceMs, elapsedMs, doneBytes, leftBytes, waitsFor }: RepairProgress,
+  ): void => {
     if (elapsedMs < EVENT_AFTER_MS) return
-    const text = kind === 'repair-begun' ? `data is repaired: about ${formatBytes(leftBytes)} are left${waitsFor === '' ? '' : `; it waits for ${waitsFor}`}`
-      : `repair has ended: ${formatBytes(doneBytes)} written in ${formatAge(elapsedMs)}`
+    const text =
+      kind === 'repair-begun'
+        ? `data is repaired: about ${formatBytes(leftBytes)} are left${waitsFor === '' ? '' : `; it waits for ${waitsFor}`}`
+        : `repair has ended: ${formatBytes(doneBytes)} written in ${formatAge(elapsedMs)}`
     journal?.note({ kind, text, details: { bytes: doneBytes, ms: elapsedMs }, once: `${kind} ${sinceMs}` })
   }
   const look = async (): Promise<void> => {
     const situation = await situations.now()
-    const found = await withData(await needs(await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'], sizes: true }), situation, options.noRoom))
-    const own: Report | null = found.length === 0 && options.noRoom.size === 0 ? null : {
-      leftBytes: found.reduce((sum, { bytes }) => sum + bytes, 0), waits: found.some(({ waits }) => waits),
-      groupsWithoutRoom: options.noRoom.size, noRoom: [...options.noRoom].sort(([a], [b]) => a - b).slice(0, NAMED),
-    }
+    const found = await withData(
+      await needs(
+        await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'], sizes: true }),
+        situation,
+        options.noRoom,
+      ),
+    )
+    const own: Report | null =
+      found.length === 0 && options.noRoom.size === 0
+        ? null
+        : {
+            leftBytes: found.reduce((sum, { bytes }) => sum + bytes, 0),
+            waits: found.some(({ waits }) => waits),
+            groupsWithoutRoom: options.noRoom.size,
+            noRoom: [...options.noRoom].sort(([a], [b]) => a - b).slice(0, NAMED),
+          }
     reports = await metadata.shareReports.exchange('repair', cluster, own)
     isWhole = situation.whole
     const nodes = cluster.nodes().join()
     if (nodes !== sharing.nodes) sharing = { nodes, sinceMs: monotonicMs() }
     noRoom.clear()
-    for (const [pgId, driveId] of [...options.noRoom, ...reports.flatMap((report) => report.noRoom)]) noRoom.set(pgId, driveId)
+    for (const [pgId, driveId] of [...options.noRoom, ...reports.flatMap((report) => report.noRoom)])
+      noRoom.set(pgId, driveId)
   }
   const noteSum = async (): Promise<boolean> => {
     const before = await metadata.dataMoves.repair()
     const leftBytes = reports.reduce((sum, report) => sum + report.leftBytes, await metadata.repairs.bytesLeft())
     // When nodes come or go, groups pass to other nodes. For a moment, no report may include them.
-    if (leftBytes === 0 && before !== null && monotonicMs() - sharing.sinceMs < 2 * pauseAmong(cluster.nodes().length, LOOK_MS)) return false
+    if (
+      leftBytes === 0 &&
+      before !== null &&
+      monotonicMs() - sharing.sinceMs < 2 * pauseAmong(cluster.nodes().length, LOOK_MS)
+    )
+      return false
     let waitsFor = ''
     if (before !== null && leftBytes > 0 && before.doneBytes === lastBytes) {
       const [full] = noRoom.values()
-      waitsFor = reports.some(({ waits }) => waits) || !isWhole ? 'drives that are away' : full !== undefined ? `free space on other drives, such as ${full}` : 'shards that could not be rebuilt yet'
+      waitsFor =
+        reports.some(({ waits }) => waits) || !isWhole
+          ? 'drives that are away'
+          : full !== undefined
+            ? `free space on other drives, such as ${full}`
+            : 'shards that could not be rebuilt yet'
     }
     lastBytes = before?.doneBytes ?? -1
     if (before !== null || leftBytes > 0) await metadata.dataMoves.noteRepair(leftBytes, waitsFor)
     if (before !== null) note(leftBytes > 0 ? 'repair-begun' : 'repair-ended', { ...before, leftBytes, waitsFor })
-    figures?.set('repair', leftBytes === 0 ? null : { doneBytes: before?.doneBytes ?? 0, elapsedMs: before?.elapsedMs ?? 0, leftBytes, waitsFor })
+    figures?.set(
+      'repair',
+      leftBytes === 0
+        ? null
+        : { doneBytes: before?.doneBytes ?? 0, elapsedMs: before?.elapsedMs ?? 0, leftBytes, waitsFor },
+    )
     return false
   }
-  const noting = oneAtATime({ name: NAME, idleMs: LOOK_MS, round: noteSum }, {
-    metadata, holder: cluster.processId, able: () => cluster.local().length > 0, nodes: () => cluster.nodes().length,
-  })
+  const noting = oneAtATime(
+    { name: NAME, idleMs: LOOK_MS, round: noteSum },
+    {
+      metadata,
+      holder: cluster.processId,
+      able: () => cluster.local().length > 0,
+      nodes: () => cluster.nodes().length,
+    },
+  )
   return {
     ...noting,
     noRoom,
-    warnings: () => roomWarnings(noRoom, reports.reduce((sum, report) => sum + report.groupsWithoutRoom, 0)),
+    warnings: () =>
+      roomWarnings(
+        noRoom,
+        reports.reduce((sum, report) => sum + report.groupsWithoutRoom, 0),
+      ),
     waitsForNews: () => reports.length === 0,
     async round(progress, signal) {
       await look()
@@ -131,7 +185,11 @@ interface Need {
 }
 
 /** Groups that lack a member or protect less than new ones. */
-async function needs(groups: readonly PlacementGroup[], situation: Situation, noRoom: ReadonlyMap<PgId, DriveId>): Promise<Need[]> {
+async function needs(
+  groups: readonly PlacementGroup[],
+  situation: Situation,
+  noRoom: ReadonlyMap<PgId, DriveId>,
+): Promise<Need[]> {
   const { drained, code } = situation
   const found: Need[] = []
   await eachInSlices(groups, (group) => {
@@ -141,7 +199,10 @@ async function needs(groups: readonly PlacementGroup[], situation: Situation, no
     if (dead === 0 && group.members.some((driveId) => drained.has(driveId))) return
     const { kind } = remedyFor(group, situation, noRoom.has(group.id))
     if (kind === 'none') return
-    const bytes = kind === 're-encode' && code !== null ? group.bytes * (code.k + code.m) / code.k : dead * group.bytes / group.k
+    const bytes =
+      kind === 're-encode' && code !== null
+        ? (group.bytes * (code.k + code.m)) / code.k
+        : (dead * group.bytes) / group.k
     found.push({ pgId: group.id, bytes: Math.ceil(bytes), waits: kind === 'wait' })
   })
   return found

@@ -5,21 +5,34 @@ import type { Damage } from '../../../shared/native.ts'
 import type { BlobRow } from '../../metadata/contract.ts'
 import { DamageReports } from './repair.ts'
 
-const damage = (more: Partial<Damage> = {}): Damage => ({ bucketId: 1, blobId: 'b', pgId: 2, index: 0, driveId: 'd', reason: 'crc', ...more })
+const damage = (more: Partial<Damage> = {}): Damage => ({
+  bucketId: 1,
+  blobId: 'b',
+  pgId: 2,
+  index: 0,
+  driveId: 'd',
+  reason: 'crc',
+  ...more,
+})
 
 function reports() {
   const reported: string[] = []
   const state = { away: false, references: 1 }
-  const of = new DamageReports({
-    repairs: {
-      report(entries) {
-        if (state.away) return Promise.reject(new Error('the database is away'))
-        reported.push(...entries.map(({ blobId, index, reason }) => `${blobId}/${index}/${reason}`))
-        return Promise.resolve()
+  const of = new DamageReports(
+    {
+      repairs: {
+        report(entries) {
+          if (state.away) return Promise.reject(new Error('the database is away'))
+          reported.push(...entries.map(({ blobId, index, reason }) => `${blobId}/${index}/${reason}`))
+          return Promise.resolve()
+        },
+      },
+      blobs: {
+        getMany: (_, ids) => Promise.resolve(ids.map(() => ({ pgId: 2, references: state.references }) as BlobRow)),
       },
     },
-    blobs: { getMany: (_, ids) => Promise.resolve(ids.map(() => ({ pgId: 2, references: state.references }) as BlobRow)) },
-  }, pino({ level: 'silent' }))
+    pino({ level: 'silent' }),
+  )
   return { of, reported, state }
 }
 

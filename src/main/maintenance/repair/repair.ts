@@ -1,11 +1,19 @@
 /**
- * Rebuilds the shards in the repair queue: shards that a write left out, and those that a read or scrubbing found damaged.
- * An entry is removed by its id, so a shard that is reported again during its repair is not forgotten (rule `repair-ids`).
+ * Rebuilds the shards in the repair queue: shards that a write left out, and those that a read or scrubbing found
+ * damaged. An entry is removed by its id, so a shard that is reported again during its repair is not forgotten (rule
+ * `repair-ids`).
  */
 import type { BlobId, BucketId, DriveId, PgId } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Damage, Native } from '../../../shared/native.ts'
-import type { BlobRow, GroupShare, MetadataPart, ObjectMetadata, PlacementGroup, RepairEntry } from '../../metadata/contract.ts'
+import type {
+  BlobRow,
+  GroupShare,
+  MetadataPart,
+  ObjectMetadata,
+  PlacementGroup,
+  RepairEntry,
+} from '../../metadata/contract.ts'
 import type { PlacementGroups } from '../../placement/groups.ts'
 import { count, type BackgroundTask, type Progress } from '../background.ts'
 import { Backoff } from './backoff.ts'
@@ -36,8 +44,13 @@ export const NO_KEY = Buffer.alloc(0)
 
 /** The stored form of a blob. Repair needs no encryption key. */
 export const storedBytes = (row: BlobRow) => ({
-  bucketId: row.bucketId, blobId: row.blobId, pgId: row.pgId, size: row.size, stripeBytes: row.stripeBytes,
-  encrypted: row.encrypted, dataKey: NO_KEY,
+  bucketId: row.bucketId,
+  blobId: row.blobId,
+  pgId: row.pgId,
+  size: row.size,
+  stripeBytes: row.stripeBytes,
+  encrypted: row.encrypted,
+  dataKey: NO_KEY,
 })
 
 /** The name of the lease that a node holds while it moves a shard of this group. */
@@ -71,7 +84,8 @@ export function shardRepair(options: RepairOptions): ShardRepair {
       const queue = [...entries]
       const worker = async (): Promise<void> => {
         for (let entry = queue.shift(); entry !== undefined && !signal.aborted; entry = queue.shift()) {
-          if (backoff.isDue(entry.entryId, Date.now())) await repairOne(options, entry, known.get(entry.pgId) ?? null, online, progress, backoff)
+          if (backoff.isDue(entry.entryId, Date.now()))
+            await repairOne(options, entry, known.get(entry.pgId) ?? null, online, progress, backoff)
         }
       }
       await Promise.all(Array.from({ length: CONCURRENCY }, worker))
@@ -81,22 +95,30 @@ export function shardRepair(options: RepairOptions): ShardRepair {
 }
 
 /**
- * The groups of the entries. They are read after the entries, so that a shard that was reported during a move is judged by the
- * group's members during or after that move, and not by older ones.
+ * The groups of the entries. They are read after the entries, so that a shard that was reported during a move is judged
+ * by the group's members during or after that move, and not by older ones.
  */
-async function groupsNow(groups: RepairOptions['groups'], entries: readonly RepairEntry[]): Promise<ReadonlyMap<PgId, PlacementGroup | null>> {
+async function groupsNow(
+  groups: RepairOptions['groups'],
+  entries: readonly RepairEntry[],
+): Promise<ReadonlyMap<PgId, PlacementGroup | null>> {
   const ids = [...new Set(entries.map(({ pgId }) => pgId))]
   return new Map(await Promise.all(ids.map(async (id) => [id, await groups.refresh(id)] as const)))
 }
 
 async function repairOne(
-  options: RepairOptions, entry: RepairEntry, group: PlacementGroup | null, online: ReadonlySet<DriveId>, progress: Progress, backoff: Backoff<number>,
+  options: RepairOptions,
+  entry: RepairEntry,
+  group: PlacementGroup | null,
+  online: ReadonlySet<DriveId>,
+  progress: Progress,
+  backoff: Backoff<number>,
 ): Promise<void> {
   const { native, metadata, logger } = options
   const row = await metadata.blobs.get(entry.bucketId, entry.blobId)
   if (row === null || row.references === 0 || row.pgId !== entry.pgId) {
-    // The blob was deleted or re-encoded into another group, so there is nothing to repair here. Garbage collection may be removing the shards
-    // of a blob without references, and each removed one would count as damage.
+    // The blob was deleted or re-encoded into another group, so there is nothing to repair here. Garbage collection may
+    // be removing the shards of a blob without references, and each removed one would count as damage.
     await metadata.repairs.forget([entry.entryId])
     backoff.done(entry.entryId)
     return
@@ -117,15 +139,27 @@ async function repairOne(
   } catch (error) {
     count(progress, 'failures')
     const times = backoff.failed(entry.entryId, Date.now())
-    // Also with `Moved`: the next round reads the group's row again. The error is logged once, and the progress shows how many wait.
+    // Also with `Moved`: the next round reads the group's row again. The error is logged once, and the progress shows
+    // how many wait.
     const level = times === 1 ? 'warn' : 'debug'
-    logger[level]({ err: error, blob: entry.blobId, pg: entry.pgId, index: entry.index, times }, 'a shard could not be rebuilt, trying again later')
+    logger[level](
+      { err: error, blob: entry.blobId, pg: entry.pgId, index: entry.index, times },
+      'a shard could not be rebuilt, trying again later',
+    )
   }
 }
 
-/** Withdraws the group's move unless a node works on it now. A planned move may wait for hours, and a rebalancing waits for repair (rule `repair-first`). */
-async function withdrawWaitingMove({ metadata, groups, logger }: RepairOptions, { id, generation, incoming }: PlacementGroup, progress: Progress): Promise<boolean> {
-  if (!(await metadata.leases.take(moveLease(id), 'repair', 0)) || !(await metadata.groups.giveUpMove(id, generation))) return false
+/**
+ * Withdraws the group's move unless a node works on it now. A planned move may wait for hours, and a rebalancing waits
+ * for repair (rule `repair-first`).
+ */
+async function withdrawWaitingMove(
+  { metadata, groups, logger }: RepairOptions,
+  { id, generation, incoming }: PlacementGroup,
+  progress: Progress,
+): Promise<boolean> {
+  if (!(await metadata.leases.take(moveLease(id), 'repair', 0)) || !(await metadata.groups.giveUpMove(id, generation)))
+    return false
   await groups.reload(id)
   count(progress, 'moves given up')
   logger.info({ pg: id, ...incoming }, 'a move was given up: its shard must be repaired first')
@@ -137,9 +171,9 @@ const REPORT_AGAIN_MS = 10_000
 const FLUSH_MS = 100
 
 /**
- * Puts shards that reads and scrubbing find damaged into the repair queue, each once in a while. A shard may be missing only because
- * somebody looked in the wrong place: the hint in an object's row still names the group where the blob was before
- * it was re-encoded, or the blob was deleted. So the blob's row is read first.
+ * Puts shards that reads and scrubbing find damaged into the repair queue, each once in a while. A shard may be missing
+ * only because somebody looked in the wrong place: the hint in an object's row still names the group where the blob was
+ * before it was re-encoded, or the blob was deleted. So the blob's row is read first.
  */
 export class DamageReports {
   readonly #metadata: MetadataPart<{ repairs: 'report'; blobs: 'getMany' }>
@@ -187,9 +221,15 @@ export class DamageReports {
       const missing = await this.#missed(batch.filter(({ reason }) => reason === 'missing'))
       const damaged = [...batch.filter(({ reason }) => reason !== 'missing'), ...missing]
       if (damaged.length > 0) {
-        await this.#metadata.repairs.report(damaged.map(({ bucketId, blobId, pgId, index, reason }) => ({
-          bucketId: bucketId as BucketId, blobId: blobId as BlobId, pgId: pgId as PgId, index, reason,
-        })))
+        await this.#metadata.repairs.report(
+          damaged.map(({ bucketId, blobId, pgId, index, reason }) => ({
+            bucketId: bucketId as BucketId,
+            blobId: blobId as BlobId,
+            pgId: pgId as PgId,
+            index,
+            reason,
+          })),
+        )
       }
       for (const one of missing) this.#note(one)
     } catch (error) {
@@ -203,7 +243,10 @@ export class DamageReports {
   async #missed(missing: readonly Damage[]): Promise<Damage[]> {
     const missed: Damage[] = []
     for (const [bucketId, list] of Map.groupBy(missing, (one) => one.bucketId)) {
-      const rows = await this.#metadata.blobs.getMany(bucketId as BucketId, list.map((one) => one.blobId as BlobId))
+      const rows = await this.#metadata.blobs.getMany(
+        bucketId as BucketId,
+        list.map((one) => one.blobId as BlobId),
+      )
       missed.push(...list.filter((one, i) => rows[i] != null && rows[i].references > 0 && rows[i].pgId === one.pgId))
     }
     return missed

@@ -23,7 +23,10 @@ test('the reserve and a share above it are left to new writes', () => {
 
 test('what was taken counts until the drive announces anew what is free', () => {
   const { room, free } = roomOf({ a: 50, b: 10 })
-  assert.deepEqual([1, 2, 3, 4].map(() => room.take([a, b], GIB)), [null, null, null, b])
+  assert.deepEqual(
+    [1, 2, 3, 4].map(() => room.take([a, b], GIB)),
+    [null, null, null, b],
+  )
   assert.equal(room.take([a], GIB), null, 'the other one has room')
   free.set(b, 8)
   assert.deepEqual([room.take([a, b], GIB), room.take([a, b], GIB)], [null, b])
@@ -37,6 +40,18 @@ test('where one has no room nothing is taken of the others', () => {
 
 test('a line for people, when there is something to say', () => {
   assert.deepEqual(roomWarnings(new Map()), [])
-  assert.match(roomWarnings(new Map([[1 as PgId, a]]))[0]!, /^what lies in 1 placement group would be protected better .* on drive a: free some space/)
-  assert.match(roomWarnings(new Map([[1 as PgId, b], [2 as PgId, a], [3 as PgId, b]]))[0]!, /in 3 placement groups .* on drives a, b:/)
+  assert.match(
+    roomWarnings(new Map([[1 as PgId, a]]))[0]!,
+    /^what lies in 1 placement group would be protected better .* on drive a: free some space/,
+  )
+  assert.match(
+    roomWarnings(
+      new Map([
+        [1 as PgId, b],
+        [2 as PgId, a],
+        [3 as PgId, b],
+      ]),
+    )[0]!,
+    /in 3 placement groups .* on drives a, b:/,
+  )
 })

@@ -18,7 +18,9 @@ export class Room {
     this.#cluster = cluster
   }
 
-  /** A drive of `members` without room for a shard of this size. null: all have room, and the space now counts as used. */
+  /**
+   * A drive of `members` without room for a shard of this size. null: all have room, and the space now counts as used.
+   */
   take(members: readonly DriveId[], shardBytes: number): DriveId | null {
     const full = members.find((driveId) => this.#free(driveId) - shardBytes < this.#kept(driveId))
     if (full !== undefined) return full
@@ -47,6 +49,8 @@ export const keptFreeBytes = (totalBytes: number): number => reserveBytes(totalB
 export function roomWarnings(noRoom: ReadonlyMap<PgId, DriveId>, groups = noRoom.size): string[] {
   if (noRoom.size === 0) return []
   const drives = [...new Set(noRoom.values())].sort()
-  return [`what lies in ${groups === 1 ? '1 placement group' : `${groups} placement groups`} would be protected better if it were re-encoded, `
-    + `and there is no room for that on ${drives.length === 1 ? 'drive' : 'drives'} ${drives.join(', ')}: free some space, or add drives`]
+  return [
+    `what lies in ${groups === 1 ? '1 placement group' : `${groups} placement groups`} would be protected better if it were re-encoded, ` +
+      `and there is no room for that on ${drives.length === 1 ? 'drive' : 'drives'} ${drives.join(', ')}: free some space, or add drives`,
+  ]
 }

@@ -1,6 +1,6 @@
 /**
- * Notes in the database which drives of this node are failed, hung or missing. After the delay, all nodes take such a drive for gone
- * (absent-drives.ts). If data on it can spare no further shard, this task ends the delay.
+ * Notes in the database which drives of this node are failed, hung or missing. After the delay, all nodes take such a
+ * drive for gone (absent-drives.ts). If data on it can spare no further shard, this task ends the delay.
  */
 import type { DriveId } from '../../../shared/ids.ts'
 import type { Journal } from '../../../shared/journal.ts'
@@ -34,7 +34,10 @@ export function usableDrives(options: UsableDrivesOptions): BackgroundTask {
   }
 }
 
-async function hurryIfUrgent({ metadata, cluster, delayMs, journal }: UsableDrivesOptions, away: readonly DriveId[]): Promise<void> {
+async function hurryIfUrgent(
+  { metadata, cluster, delayMs, journal }: UsableDrivesOptions,
+  away: readonly DriveId[],
+): Promise<void> {
   const drives = await metadata.drives.list()
   const reachable = new Set(cluster.reachable())
   const absent = drives.map(({ driveId }) => driveId).filter((driveId) => !reachable.has(driveId))

@@ -1,6 +1,7 @@
 /**
- * Sends the changes of one bucket to one destination (docs/design/replication.md). One node at a time does it, under a lease. It sends
- * several keys at once, but the changes of each key one after the other. Changes that fail stay in the queue.
+ * Sends the changes of one bucket to one destination (docs/design/replication.md). One node at a time does it, under a
+ * lease. It sends several keys at once, but the changes of each key one after the other. Changes that fail stay in the
+ * queue.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { TimeSlices } from '../../../shared/time-slices.ts'
@@ -46,9 +47,15 @@ const BATCH_EVENTS = 500
 /** Keys that are sent at once. */
 const LANES = 16
 const LEASE_MS = 20_000
-/** After this time, the queue is read again. That also renews the lease, because a large object may take longer than the lease. */
+/**
+ * After this time, the queue is read again. That also renews the lease, because a large object may take longer than the
+ * lease.
+ */
 const READ_AGAIN_MS = 5000
-/** A change that was read so long ago is not sent, but read again. The lease may be over by then, and another node may have sent later changes. */
+/**
+ * A change that was read so long ago is not sent, but read again. The lease may be over by then, and another node may
+ * have sent later changes.
+ */
 const STALE_MS = LEASE_MS / 2
 /** New changes are noticed within this time while others are under way. */
 const LOOK_MS = 250
@@ -60,7 +67,10 @@ const RETRIED_KEYS = LANES / 2
 
 const CLIENT_KEY = 'only the client has its encryption key'
 
-/** Events of new objects. Delete markers and new tags are replicated as well. As on S3, removed versions and deletions by lifecycle rules are not. */
+/**
+ * Events of new objects. Delete markers and new tags are replicated as well. As on S3, removed versions and deletions
+ * by lifecycle rules are not.
+ */
 const WRITES: readonly ObjectEvent['kind'][] = ['put', 'post', 'copy', 'complete']
 
 /** UNSENT: the old store of an import never gets the change. */
@@ -135,7 +145,10 @@ export class ReplicationQueue {
           held = batch ?? held
           // Read the bucket after the events, so that its rules are never older than the changes.
           bucket = batch === null ? null : await this.#options.directory.bucketWithId(this.#bucketId)
-          waiting = bucket === null || this.#destinationOf(bucket) === undefined ? [] : [...Map.groupBy(batch!.events, ({ key }) => key)]
+          waiting =
+            bucket === null || this.#destinationOf(bucket) === undefined
+              ? []
+              : [...Map.groupBy(batch!.events, ({ key }) => key)]
           if (waiting.length === 0 && busy.size === 0) break
         }
         while (waiting.length > 0 && busy.size < LANES) {
@@ -147,17 +160,25 @@ export class ReplicationQueue {
     } finally {
       await Promise.all(busy.values())
       if (held !== null) await this.#save(held)
-      if (held !== null) await events.done({ ...held, events: [] }, isAway ? Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** this.#failedRounds++) : 0)
+      if (held !== null)
+        await events.done(
+          { ...held, events: [] },
+          isAway ? Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** this.#failedRounds++) : 0,
+        )
       if (!signal.aborted && (failure !== null || refused.size === 0)) this.#note(failure)
     }
   }
 
   /** The changes of keys that have not failed come first. A few keys whose pause is over follow them. */
   async #take(busy: readonly string[], nowMs: number): Promise<EventBatch | null> {
-    const { metadata: { events }, holder } = this.#options
+    const {
+      metadata: { events },
+      holder,
+    } = this.#options
     const refused = this.#refused
     const underWay = [...busy, ...this.#sent.map(({ event }) => event.key)]
-    const take = (without: string[]): Promise<EventBatch | null> => events.take(this.#to.listener, holder, BATCH_EVENTS, LEASE_MS, [...underWay, ...without])
+    const take = (without: string[]): Promise<EventBatch | null> =>
+      events.take(this.#to.listener, holder, BATCH_EVENTS, LEASE_MS, [...underWay, ...without])
     const fresh = await take(refused.all())
     const pausing = refused.pausing(nowMs)
     if (pausing.length === refused.size) return fresh
@@ -180,21 +201,34 @@ export class ReplicationQueue {
 
   #note(failure: Error | null): void {
     const problem = failure?.message ?? ''
-    if (problem !== '' && problem !== this.problem) this.#options.logger.warn({ err: failure, bucketId: this.#bucketId }, `replication waits and tries again: ${problem}`)
+    if (problem !== '' && problem !== this.problem)
+      this.#options.logger.warn(
+        { err: failure, bucketId: this.#bucketId },
+        `replication waits and tries again: ${problem}`,
+      )
     this.problem = problem
   }
 
-  /** Saves the outcomes, and deletes from the queue what was sent. The database does this much faster for many changes at once than one by one. */
+  /**
+   * Saves the outcomes, and deletes from the queue what was sent. The database does this much faster for many changes
+   * at once than one by one.
+   */
   async #save(batch: EventBatch): Promise<void> {
     const sent = this.#sent.splice(0)
     const { events, versions, imports } = this.#options.metadata
-    const having = (outcome: Outcome): ObjectEvent[] => sent.flatMap((one) => (one.outcome === outcome ? [one.event] : []))
+    const having = (outcome: Outcome): ObjectEvent[] =>
+      sent.flatMap((one) => (one.outcome === outcome ? [one.event] : []))
     for (const outcome of ['COMPLETED', 'FAILED'] as const) {
       const names = having(outcome)
-      if (names.length > 0) await unlessGone(() => versions.setReplication(this.#bucketId, names, this.#to.name, outcome))
+      if (names.length > 0)
+        await unlessGone(() => versions.setReplication(this.#bucketId, names, this.#to.name, outcome))
     }
     const unsent = having('UNSENT')
-    if (unsent.length > 0) await imports.noteUnsent(this.#bucketId, unsent.map(({ key }) => key))
+    if (unsent.length > 0)
+      await imports.noteUnsent(
+        this.#bucketId,
+        unsent.map(({ key }) => key),
+      )
     await events.delivered({ ...batch, events: sent.map(({ event }) => event) })
   }
 
@@ -208,20 +242,50 @@ export class ReplicationQueue {
     const destination = this.#destinationOf(bucket)!
     if (destination.writeBack !== true) return this.#replicate(bucket, destination, event, progress, signal)
     const { store, importer, replicaTargets, logger } = this.#options
-    const outcome = await writeBack({ bucket, store: store.of(bucket), importer, target: replicaTargets(destination) }, event, progress, signal)
-    if (outcome === 'UNSENT') logger.warn({ bucket: bucket.name, tenantId: bucket.tenantId, key: event.key, versionId: event.versionId, destination: destination.name }, `an object cannot be sent to the old store: ${CLIENT_KEY}`)
+    const outcome = await writeBack(
+      { bucket, store: store.of(bucket), importer, target: replicaTargets(destination) },
+      event,
+      progress,
+      signal,
+    )
+    if (outcome === 'UNSENT')
+      logger.warn(
+        {
+          bucket: bucket.name,
+          tenantId: bucket.tenantId,
+          key: event.key,
+          versionId: event.versionId,
+          destination: destination.name,
+        },
+        `an object cannot be sent to the old store: ${CLIENT_KEY}`,
+      )
     return outcome
   }
 
-  async #replicate(bucket: Bucket, destination: Destination, { kind, key, versionId, timeMs }: ObjectEvent, progress: Progress, signal: AbortSignal): Promise<Outcome | null> {
+  async #replicate(
+    bucket: Bucket,
+    destination: Destination,
+    { kind, key, versionId, timeMs }: ObjectEvent,
+    progress: Progress,
+    signal: AbortSignal,
+  ): Promise<Outcome | null> {
     const { rules } = bucket.configuration.replication ?? { rules: [] }
     const refused = (what: string, why: string): null => {
-      this.#options.logger.warn({ bucket: bucket.name, tenantId: bucket.tenantId, key, versionId, destination: destination.name }, `${what} cannot be replicated: ${why}`)
+      this.#options.logger.warn(
+        { bucket: bucket.name, tenantId: bucket.tenantId, key, versionId, destination: destination.name },
+        `${what} cannot be replicated: ${why}`,
+      )
       return null
     }
     if (kind === 'deleteMarker') {
-      if (replicationRule(rules, destination.name, { key, tags: {}, encryption: { kind: 'none' } })?.deleteMarkers !== true) return null
-      const refusal = await this.#options.replicaTargets(destination).markDeleted(key, { versionId, modifiedMs: timeMs })
+      if (
+        replicationRule(rules, destination.name, { key, tags: {}, encryption: { kind: 'none' } })?.deleteMarkers !==
+        true
+      )
+        return null
+      const refusal = await this.#options
+        .replicaTargets(destination)
+        .markDeleted(key, { versionId, modifiedMs: timeMs })
       if (refusal !== null) return refused('a delete marker', refusal)
       count(progress, 'delete markers')
       return null
@@ -237,8 +301,12 @@ export class ReplicationQueue {
         const refusal = outcome === 'COMPLETED' ? await this.#options.replicaTargets(destination).setTags(object) : null
         return refusal === null ? null : refused('a change of tags', refusal)
       }
-      const refusal = object.encryption.kind === 'c' ? CLIENT_KEY
-        : await this.#options.replicaTargets(destination).put({ object, rule, read: reading(store, bucket, object, signal) })
+      const refusal =
+        object.encryption.kind === 'c'
+          ? CLIENT_KEY
+          : await this.#options
+              .replicaTargets(destination)
+              .put({ object, rule, read: reading(store, bucket, object, signal) })
       if (refusal !== null) refused('an object', refusal)
       count(progress, refusal === null ? 'objects' : 'refused objects')
       if (refusal === null) count(progress, 'bytes', object.size)

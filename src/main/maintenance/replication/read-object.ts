@@ -5,24 +5,47 @@ import type { Bucket } from '../../directory/contract.ts'
 import type { ObjectHead } from '../../metadata/contract.ts'
 import type { ObjectStore } from '../../objects/contract.ts'
 
-/** Returns null if the object was deleted or replaced meanwhile. Then there is nothing to send, or a later change sends it. */
+/**
+ * Returns null if the object was deleted or replaced meanwhile. Then there is nothing to send, or a later change sends
+ * it.
+ */
 export async function unlessGone<T>(work: () => Promise<T>): Promise<T | null> {
   try {
     return await work()
   } catch (error) {
-    if (!(['NoSuchKey', 'NoSuchVersion', 'IsDeleteMarker', 'NoSuchBucket', 'PreconditionFailed'] as const).some((kind) => AnvilError.is(error, kind))) throw error
+    if (
+      !(['NoSuchKey', 'NoSuchVersion', 'IsDeleteMarker', 'NoSuchBucket', 'PreconditionFailed'] as const).some((kind) =>
+        AnvilError.is(error, kind),
+      )
+    )
+      throw error
     return null
   }
 }
 
 /** The function that `ReplicaTarget.put` reads the object with. */
-export const reading = (store: ObjectStore, bucket: Bucket, object: ObjectHead, signal: AbortSignal) => (first: number, end: number): AsyncGenerator<Uint8Array> =>
-  read(store, bucket, object, { first, end }, signal)
+export const reading =
+  (store: ObjectStore, bucket: Bucket, object: ObjectHead, signal: AbortSignal) =>
+  (first: number, end: number): AsyncGenerator<Uint8Array> =>
+    read(store, bucket, object, { first, end }, signal)
 
-async function* read(store: ObjectStore, bucket: Bucket, { key, versionId, etag, size }: ObjectHead, { first, end }: { first: number; end: number }, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+async function* read(
+  store: ObjectStore,
+  bucket: Bucket,
+  { key, versionId, etag, size }: ObjectHead,
+  { first, end }: { first: number; end: number },
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
   if (first === end) return
   const range = end - first === size ? { kind: 'whole' as const } : { kind: 'bytes' as const, first, last: end - 1 }
-  const { body } = await store.getObject({ bucket, key, versionId, conditions: { ifMatch: [etag] }, range, readKey: null })
+  const { body } = await store.getObject({
+    bucket,
+    key,
+    versionId,
+    conditions: { ifMatch: [etag] },
+    range,
+    readKey: null,
+  })
   try {
     for (let left = end - first; left > 0;) {
       signal.throwIfAborted()

@@ -1,4 +1,6 @@
-/** The keys of a queue whose changes have failed. Each has a back-off of its own, so that the other keys do not wait. */
+/**
+ * The keys of a queue whose changes have failed. Each has a back-off of its own, so that the other keys do not wait.
+ */
 
 const FIRST_PAUSE_MS = 1000
 const LONGEST_PAUSE_MS = 60_000
@@ -16,7 +18,10 @@ export class RefusedKeys {
   failed(key: string, nowMs: number): boolean {
     const failures = this.#keys.get(key)?.failures ?? 0
     if (failures === 0 && this.#keys.size >= MOST_REFUSED) return false
-    this.#keys.set(key, { failures: failures + 1, dueMs: nowMs + Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** failures) })
+    this.#keys.set(key, {
+      failures: failures + 1,
+      dueMs: nowMs + Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** failures),
+    })
     return true
   }
 

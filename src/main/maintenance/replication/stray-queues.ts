@@ -1,11 +1,18 @@
 /**
- * Ends queues of changes that are for no destination any more. The destinations and rules of a bucket are in the global database, and its queues in the
- * regional one. So a queue is left when an operator has removed its destination, and when a change of the rules was interrupted.
+ * Ends queues of changes that are for no destination any more. The destinations and rules of a bucket are in the global
+ * database, and its queues in the regional one. So a queue is left when an operator has removed its destination, and
+ * when a change of the rules was interrupted.
  */
 import { randomUUID } from 'node:crypto'
 import type { BucketId } from '../../../shared/ids.ts'
 import { GIVEN_UP_AT_ONCE } from '../../../shared/limits.ts'
-import { destinationListener, isDestinationListener, LISTENERS_LEASE_MS, listenersLease, usedDestinations } from '../../../shared/replication.ts'
+import {
+  destinationListener,
+  isDestinationListener,
+  LISTENERS_LEASE_MS,
+  listenersLease,
+  usedDestinations,
+} from '../../../shared/replication.ts'
 import type { Directory } from '../../directory/contract.ts'
 import type { MetadataPart } from '../../metadata/contract.ts'
 import { count, type BackgroundTask } from '../background.ts'

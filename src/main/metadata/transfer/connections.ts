@@ -16,7 +16,9 @@ export async function withConnections<T>(databases: Databases, work: (clients: C
   const clients = { regional: new DatabaseClient(databases.regional), global: new DatabaseClient(databases.global) }
   const lost: string[] = []
   for (const side of SIDES) {
-    clients[side].on('error', ({ message }) => lost.push(`the connection to the ${side} database ${describe(databases[side])} was lost (${message})`))
+    clients[side].on('error', ({ message }) =>
+      lost.push(`the connection to the ${side} database ${describe(databases[side])} was lost (${message})`),
+    )
   }
   const end = (): Promise<unknown> => Promise.allSettled(SIDES.map((side) => clients[side].end()))
   try {
@@ -26,6 +28,8 @@ export async function withConnections<T>(databases: Databases, work: (clients: C
     return result
   } catch (error) {
     await end()
-    throw lost.length === 0 ? error : new TransferError(`${lost[0]}: run the command again when it is back`, { cause: error })
+    throw lost.length === 0
+      ? error
+      : new TransferError(`${lost[0]}: run the command again when it is back`, { cause: error })
   }
 }

@@ -1,4 +1,6 @@
-/** Both databases as a stream of bytes, each as one snapshot. Writers go on: what they commit meanwhile is not in it. */
+/**
+ * Both databases as a stream of bytes, each as one snapshot. Writers go on: what they commit meanwhile is not in it.
+ */
 import { randomBytes } from 'node:crypto'
 import pg from 'pg'
 import { to as copyTo } from 'pg-copy-streams'
@@ -20,7 +22,11 @@ export interface ExportProgress {
 const FRAME_BYTES = 256 * 1024
 const SNAPSHOT = 'BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY'
 
-export type ExportWork<T> = (facts: ExportFacts, bytes: AsyncGenerator<Buffer, void>, progress: Readonly<ExportProgress>) => Promise<T>
+export type ExportWork<T> = (
+  facts: ExportFacts,
+  bytes: AsyncGenerator<Buffer, void>,
+  progress: Readonly<ExportProgress>,
+) => Promise<T>
 
 /**
  * Takes the snapshots, then lets `work` read the stream; it may stop reading at any place.
@@ -35,7 +41,9 @@ export async function withExport<T>(databases: Databases, anvil: string, work: E
     const own = await regionalFacts(regional)
     await global.query(SNAPSHOT)
     const facts: ExportFacts = {
-      id: randomBytes(16).toString('hex'), anvil, ...own,
+      id: randomBytes(16).toString('hex'),
+      anvil,
+      ...own,
       schema: { regional: await migrationsOf(regional, 'regional'), global: await migrationsOf(global, 'global') },
       sequences: { regional: await lastValues(regional, 'regional'), global: await lastValues(global, 'global') },
     }
@@ -100,12 +108,23 @@ async function regionalFacts(client: pg.Client): Promise<Omit<ExportFacts, 'id' 
        deployment_id::text AS deployment, region FROM regional_marker`,
   )
   const { ms, snapshot, system, timeline, deployment, region } = rows[0]!
-  if (deployment === null || region === null) throw new TransferError('the regional database belongs to no deployment yet: there is nothing to export')
-  return { exportedMs: Number(ms), snapshot, systemId: system, timeline, deploymentId: fromUuid<DeploymentId>(deployment), region }
+  if (deployment === null || region === null)
+    throw new TransferError('the regional database belongs to no deployment yet: there is nothing to export')
+  return {
+    exportedMs: Number(ms),
+    snapshot,
+    systemId: system,
+    timeline,
+    deploymentId: fromUuid<DeploymentId>(deployment),
+    region,
+  }
 }
 
 async function migrationsOf(client: pg.Client, side: Side): Promise<string[]> {
-  const { rows } = await client.query<{ name: string }>('SELECT name FROM anvil_migrations WHERE set = $1 ORDER BY version', [side])
+  const { rows } = await client.query<{ name: string }>(
+    'SELECT name FROM anvil_migrations WHERE set = $1 ORDER BY version',
+    [side],
+  )
   return rows.map(({ name }) => name)
 }
 

@@ -1,8 +1,8 @@
 /**
- * The format of a metadata export. A line of JSON (the head), then for each table a line of JSON (whose it is, its columns)
- * and its rows in COPY's text format, cut into frames: 4 bytes of length, big-endian, then that many bytes; a frame of
- * length 0 ends the table. Last a line of JSON with `end`, the number of rows, and the SHA-256 of every byte before that
- * line: what was cut off or changed is never taken for whole.
+ * The format of a metadata export. A line of JSON (the head), then for each table a line of JSON (whose it is, its
+ * columns) and its rows in COPY's text format, cut into frames: 4 bytes of length, big-endian, then that many bytes; a
+ * frame of length 0 ends the table. Last a line of JSON with `end`, the number of rows, and the SHA-256 of every byte
+ * before that line: what was cut off or changed is never taken for whole.
  */
 import { createHash, type Hash } from 'node:crypto'
 import { SIDES, type Side, type TableColumns } from './tables.ts'
@@ -100,7 +100,9 @@ export class ExportReader {
     const head = await this.#line()
     if (head['format'] !== FORMAT) throw new DamagedExport('this is no export of metadata')
     if (head['version'] !== FORMAT_VERSION) {
-      throw new TransferError(`the export has format version ${String(head['version'])}, this version of anvil reads ${FORMAT_VERSION}: import it with the version that made it (${String(head['anvil'])})`)
+      throw new TransferError(
+        `the export has format version ${String(head['version'])}, this version of anvil reads ${FORMAT_VERSION}: import it with the version that made it (${String(head['anvil'])})`,
+      )
     }
     if (!isHead(head)) throw new DamagedExport('the export is damaged: its head is not whole')
     return head
@@ -114,9 +116,12 @@ export class ExportReader {
       if (!isTableHead(next)) throw new DamagedExport('the export is damaged: a table has no head')
       return next
     }
-    if (next['sha256'] !== digest.digest('hex')) throw new DamagedExport('the export is damaged: its checksum is another one')
-    if (next['rows'] !== rows) throw new DamagedExport(`the export is damaged: it should hold ${String(next['rows'])} rows and holds ${rows}`)
-    if (this.#buffer.length > 0 || !(await this.#source.next()).done) throw new DamagedExport('the export is damaged: something follows its end')
+    if (next['sha256'] !== digest.digest('hex'))
+      throw new DamagedExport('the export is damaged: its checksum is another one')
+    if (next['rows'] !== rows)
+      throw new DamagedExport(`the export is damaged: it should hold ${String(next['rows'])} rows and holds ${rows}`)
+    if (this.#buffer.length > 0 || !(await this.#source.next()).done)
+      throw new DamagedExport('the export is damaged: something follows its end')
     return null
   }
 
@@ -137,7 +142,7 @@ export class ExportReader {
   }
 
   async #line(): Promise<Record<string, unknown>> {
-    for (let from = 0; ; ) {
+    for (let from = 0; ;) {
       const at = this.#buffer.indexOf(0x0a, from)
       if (at >= 0) return parseLine(this.#take(at + 1).toString('utf8'))
       if (this.#buffer.length > MAX_LINE_BYTES) throw new DamagedExport('this is no export of metadata')
@@ -185,14 +190,25 @@ function parseLine(text: string): Record<string, unknown> {
   throw new DamagedExport('this is no export of metadata, or it is damaged')
 }
 
-const isStrings = (value: unknown): value is string[] => Array.isArray(value) && value.every((one) => typeof one === 'string')
+const isStrings = (value: unknown): value is string[] =>
+  Array.isArray(value) && value.every((one) => typeof one === 'string')
 
 function isHead(head: Record<string, unknown>): head is Record<string, unknown> & ExportHead {
-  const texts = ['id', 'anvil', 'deploymentId', 'region', 'systemId', 'snapshot'].every((name) => typeof head[name] === 'string')
+  const texts = ['id', 'anvil', 'deploymentId', 'region', 'systemId', 'snapshot'].every(
+    (name) => typeof head[name] === 'string',
+  )
   const numbers = ['exportedMs', 'timeline'].every((name) => Number.isSafeInteger(head[name]))
   const { schema, sequences } = head as Partial<ExportHead>
-  return texts && numbers && SIDES.every((side) =>
-    isStrings(schema?.[side]) && typeof sequences?.[side] === 'object' && Object.values(sequences[side]).every((value) => Number.isSafeInteger(value)))
+  return (
+    texts &&
+    numbers &&
+    SIDES.every(
+      (side) =>
+        isStrings(schema?.[side]) &&
+        typeof sequences?.[side] === 'object' &&
+        Object.values(sequences[side]).every((value) => Number.isSafeInteger(value)),
+    )
+  )
 }
 
 const isTableHead = (head: Record<string, unknown>): head is Record<string, unknown> & TableHead =>

@@ -1,6 +1,6 @@
 /**
- * Fills two empty databases from an export. Each in one transaction, committed one after the other once the whole export
- * was read and found unchanged; an import that was ended between the two commits is completed by doing it again.
+ * Fills two empty databases from an export. Each in one transaction, committed one after the other once the whole
+ * export was read and found unchanged; an import that was ended between the two commits is completed by doing it again.
  */
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
@@ -18,7 +18,10 @@ export interface Imported {
   rows: number
 }
 
-/** @returns why this export is not for this node, before anything is committed; the client is in the global database's transaction */
+/**
+ * @returns why this export is not for this node, before anything is committed; the client is in the global database's
+ *   transaction
+ */
 export type ImportCheck = (head: ExportHead, global: pg.Client) => Promise<void>
 
 /** So many numbers are left out, that a node which polled the old database's changes sees a gap and forgets all. */
@@ -32,7 +35,11 @@ const HOUR_MS = 3_600_000
  * @param check throws what keeps the import from being committed
  * @throws TransferError when the source is no whole export of a version that can be read, or a database is not empty
  */
-export async function importMetadata(databases: Databases, source: AsyncIterable<Buffer>, { check }: { check: ImportCheck }): Promise<Imported> {
+export async function importMetadata(
+  databases: Databases,
+  source: AsyncIterable<Buffer>,
+  { check }: { check: ImportCheck },
+): Promise<Imported> {
   const reader = new ExportReader(source)
   const head = await reader.head()
   for (const side of SIDES) await prepareSchema(databases[side], side, head)
@@ -56,11 +63,16 @@ async function prepareSchema(config: pg.ClientConfig, side: Side, head: ExportHe
   const known = migrationNames(MIGRATIONS[side])
   const exported = head.schema[side]
   const unknown = exported.find((name, i) => known[i] !== name)
-  if (unknown !== undefined) throw new TransferError(`the export was made by a newer version of anvil (${head.anvil}): this one does not know ${side}/${unknown}`)
+  if (unknown !== undefined)
+    throw new TransferError(
+      `the export was made by a newer version of anvil (${head.anvil}): this one does not know ${side}/${unknown}`,
+    )
   const { empty, pending } = await schemaState(config, MIGRATIONS[side])
   const applied = known.length - pending.length
   if (!empty && applied > exported.length) {
-    throw new TransferError(`the ${side} database ${describe(config)} was migrated to ${known[applied - 1]}, the export to ${exported.at(-1)}: give an empty database, which is then brought to both`)
+    throw new TransferError(
+      `the ${side} database ${describe(config)} was migrated to ${known[applied - 1]}, the export to ${exported.at(-1)}: give an empty database, which is then brought to both`,
+    )
   }
   await migrate(config, MIGRATIONS[side], undefined, exported.length)
 }
@@ -80,11 +92,15 @@ async function requireEmpty(clients: Clients, databases: Databases, head: Export
     return null
   }
   const refuse = (side: Side, table: string): never => {
-    throw new TransferError(`the ${side} database ${describe(databases[side])} is not empty (${table}): an import fills empty databases only`)
+    throw new TransferError(
+      `the ${side} database ${describe(databases[side])} is not empty (${table}): an import fills empty databases only`,
+    )
   }
   const inGlobal = await used('global')
   if (inGlobal !== null) refuse('global', inGlobal)
-  const { rows } = await clients.regional.query<{ mark: string | null }>(`SELECT obj_description('regional_marker'::regclass) AS mark`)
+  const { rows } = await clients.regional.query<{ mark: string | null }>(
+    `SELECT obj_description('regional_marker'::regclass) AS mark`,
+  )
   if (rows[0]!.mark === importMark(head)) return true
   const inRegional = await used('regional')
   if (inRegional !== null) refuse('regional', inRegional)
@@ -93,7 +109,10 @@ async function requireEmpty(clients: Clients, databases: Databases, head: Export
 
 /** Rows read, also those that are in the database already. */
 async function fill(clients: Clients, reader: ExportReader, regionalDone: boolean): Promise<number> {
-  const known = { regional: await knownTables(clients.regional, 'regional'), global: await knownTables(clients.global, 'global') }
+  const known = {
+    regional: await knownTables(clients.regional, 'regional'),
+    global: await knownTables(clients.global, 'global'),
+  }
   const seen = new Set<string>()
   let rows = 0
   for (let next = await reader.next(rows); next !== null; next = await reader.next(rows)) {
@@ -102,7 +121,10 @@ async function fill(clients: Clients, reader: ExportReader, regionalDone: boolea
       throw new TransferError(`the export holds a table ${next.table} that this version of anvil does not know`)
     }
     seen.add(next.table)
-    rows += next.database === 'regional' && regionalDone ? await countRows(reader) : await copyRows(clients[next.database], next, reader)
+    rows +=
+      next.database === 'regional' && regionalDone
+        ? await countRows(reader)
+        : await copyRows(clients[next.database], next, reader)
   }
   const absent = SIDES.flatMap((side) => [...known[side].keys()]).find((table) => !seen.has(table))
   if (absent !== undefined) throw new DamagedExport(`the export is damaged: it lacks the table ${absent}`)
@@ -124,7 +146,8 @@ async function copyRows(client: pg.Client, head: TableHead, reader: ExportReader
     await pipeline(Readable.from(reader.frames()), sink)
   } catch (error) {
     // class 22: data that is not of the column's type
-    if (sqlState(error)?.startsWith('22') === true) throw new DamagedExport(`the export is damaged: ${table}: ${(error as Error).message}`, { cause: error })
+    if (sqlState(error)?.startsWith('22') === true)
+      throw new DamagedExport(`the export is damaged: ${table}: ${(error as Error).message}`, { cause: error })
     throw error
   }
   if (head.database === 'global') await client.query(`ALTER TABLE ${pg.escapeIdentifier(table)} ENABLE TRIGGER USER`)
@@ -160,12 +183,22 @@ async function settleGlobal(client: pg.Client, head: ExportHead): Promise<void> 
   await client.query('UPDATE change_head SET number = number + $1', [CHANGES_GAP])
 }
 
-/** Moves the sequences on, because drives and logs may hold ids that were given after this state of the database. @param given the last value of each sequence */
-export async function raiseSequences(client: pg.Client, side: Side, given: Readonly<Record<string, number>>): Promise<void> {
+/**
+ * Moves the sequences on, because drives and logs may hold ids that were given after this state of the database.
+ * @param given the last value of each sequence
+ */
+export async function raiseSequences(
+  client: pg.Client,
+  side: Side,
+  given: Readonly<Record<string, number>>,
+): Promise<void> {
   for (const [name, { gap, byTime }] of Object.entries(SEQUENCES[side])) {
     // By the time, since the same export may be imported once more after ids were given.
     const least = byTime ? Math.floor(Date.now() / 1000) * 1000 : 0
-    await client.query('SELECT setval(name, $2) FROM to_regclass($1) AS name WHERE name IS NOT NULL', [name, Math.max((given[name] ?? 0) + gap, least)])
+    await client.query('SELECT setval(name, $2) FROM to_regclass($1) AS name WHERE name IS NOT NULL', [
+      name,
+      Math.max((given[name] ?? 0) + gap, least),
+    ])
   }
 }
 

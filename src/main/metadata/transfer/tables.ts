@@ -7,12 +7,57 @@ export type Side = (typeof SIDES)[number]
 /** In the order in which they are filled: what others refer to comes first. */
 export const TABLES: Record<Side, readonly string[]> = {
   regional: [
-    'bucket_state', 'bucket_usage', 'usage_changes', 'events', 'objects', 'object_versions', 'blobs', 'uploads', 'parts', 'manifests', 'completed_uploads', 'renames', 'lifecycle_passes', 'inventories', 'bucket_imports', 'import_keys', 'import_differences', 'placement_groups',
-    'placement_group_sizes', 'deleted_groups', 'nodes', 'drives', 'data_moves', 'journal', 'gc_queue', 'repair_queue', 'condemned',
+    'bucket_state',
+    'bucket_usage',
+    'usage_changes',
+    'events',
+    'objects',
+    'object_versions',
+    'blobs',
+    'uploads',
+    'parts',
+    'manifests',
+    'completed_uploads',
+    'renames',
+    'lifecycle_passes',
+    'inventories',
+    'bucket_imports',
+    'import_keys',
+    'import_differences',
+    'placement_groups',
+    'placement_group_sizes',
+    'deleted_groups',
+    'nodes',
+    'drives',
+    'data_moves',
+    'journal',
+    'gc_queue',
+    'repair_queue',
+    'condemned',
   ],
   global: [
-    'deployment', 'encryption_keys', 'regions', 'regional_databases', 'tenants', 'identities', 'group_members', 'inline_policies', 'managed_policies', 'managed_policy_versions', 'attached_policies', 'oidc_providers', 'login_profiles', 'mfa_devices', 'apps', 'key_uses',
-    'grants', 'kms_keys', 'buckets', 'bucket_configurations', 'audit_log', 'change_head',
+    'deployment',
+    'encryption_keys',
+    'regions',
+    'regional_databases',
+    'tenants',
+    'identities',
+    'group_members',
+    'inline_policies',
+    'managed_policies',
+    'managed_policy_versions',
+    'attached_policies',
+    'oidc_providers',
+    'login_profiles',
+    'mfa_devices',
+    'apps',
+    'key_uses',
+    'grants',
+    'kms_keys',
+    'buckets',
+    'bucket_configurations',
+    'audit_log',
+    'change_head',
   ],
 }
 
@@ -29,18 +74,39 @@ export const TABLES: Record<Side, readonly string[]> = {
  * - Pending imports: a view.
  */
 export const LEFT_OUT: Record<Side, readonly string[]> = {
-  regional: ['anvil_migrations', 'regional_marker', 'commit_batches', 'leases', 'missing_groups', 'share_reports', 'bucket_changes', 'pending_imports', 'checks', 'check_pieces', 'check_findings'],
+  regional: [
+    'anvil_migrations',
+    'regional_marker',
+    'commit_batches',
+    'leases',
+    'missing_groups',
+    'share_reports',
+    'bucket_changes',
+    'pending_imports',
+    'checks',
+    'check_pieces',
+    'check_findings',
+  ],
   global: ['anvil_migrations', 'changes', 'bucket_moves', 'bucket_sizes', 'bucket_size_times', 'wrong_attempts'],
 }
 
 /**
- * Sequences, and how far above the exported value they go on: ids that were given after the export may lie on drives or in
- * logs, and never come again. 64-bit ones go on at 1000 a second of the present time at least. Tenants and buckets have
- * 32-bit ids.
+ * Sequences, and how far above the exported value they go on: ids that were given after the export may lie on drives or
+ * in logs, and never come again. 64-bit ones go on at 1000 a second of the present time at least. Tenants and buckets
+ * have 32-bit ids.
  */
 export const SEQUENCES: Record<Side, Readonly<Record<string, { gap: number; byTime: boolean }>>> = {
-  regional: { placement_group_id: { gap: 1_000_000, byTime: true }, repair_entry_id: { gap: 1_000_000, byTime: true }, event_id: { gap: 1_000_000, byTime: true }, journal_entry_id: { gap: 1000, byTime: false } },
-  global: { tenants_id_seq: { gap: 1000, byTime: false }, buckets_id_seq: { gap: 100_000, byTime: false }, audit_log_id_seq: { gap: 1000, byTime: false } },
+  regional: {
+    placement_group_id: { gap: 1_000_000, byTime: true },
+    repair_entry_id: { gap: 1_000_000, byTime: true },
+    event_id: { gap: 1_000_000, byTime: true },
+    journal_entry_id: { gap: 1000, byTime: false },
+  },
+  global: {
+    tenants_id_seq: { gap: 1000, byTime: false },
+    buckets_id_seq: { gap: 100_000, byTime: false },
+    audit_log_id_seq: { gap: 1000, byTime: false },
+  },
 }
 
 export interface TableColumns {

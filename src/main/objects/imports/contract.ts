@@ -1,4 +1,7 @@
-/** The old store of an import: one bucket of another S3 store (docs/design/bucket-imports.md). src/main/s3-client implements it. */
+/**
+ * The old store of an import: one bucket of another S3 store (docs/design/bucket-imports.md). src/main/s3-client
+ * implements it.
+ */
 import type { VersionId } from '../../../shared/ids.ts'
 import type { Bucket } from '../../directory/contract.ts'
 import type { Checksum, ImportedKey, ListPage, Retention, StoredHeaders } from '../../metadata/contract.ts'
@@ -49,7 +52,10 @@ export interface SourceBody {
   close(): void
 }
 
-/** Every method may throw AnvilError SourceUnavailable. `version` is the name of a SourceVersion. @default the current version */
+/**
+ * Every method may throw AnvilError SourceUnavailable. `version` is the name of a SourceVersion.
+ * @default the current version
+ */
 export interface ImportSource {
   /** The owner of the bucket; '' if the store cannot compare owners. */
   owner(): Promise<string>
@@ -57,8 +63,14 @@ export interface ImportSource {
   /** Whether the store seems to answer for this key with the object of another key, such as `a/b` for `a//b`. */
   isAlias(key: string): Promise<boolean>
   tags(key: string, version?: string): Promise<Tags>
-  /** Reads the whole object if there is no `range`. Returns null if the object is gone, no longer has this ETag, or does not have this part. */
-  read(key: string, options?: { version?: string | undefined; etag?: string; range?: SourceRange }): Promise<SourceBody | null>
+  /**
+   * Reads the whole object if there is no `range`. Returns null if the object is gone, no longer has this ETag, or does
+   * not have this part.
+   */
+  read(
+    key: string,
+    options?: { version?: string | undefined; etag?: string; range?: SourceRange },
+  ): Promise<SourceBody | null>
   /** How many parts the object was uploaded in, if they can be read one by one. Otherwise null. */
   partCount(key: string, version?: string): Promise<number | null>
   /** All versions and delete markers of the key, the newest first. */
@@ -80,7 +92,10 @@ export const OLDER_VERSION = 'the older version'
 /** Copies objects from the old store, for requests and for background work. */
 export interface Importer {
   sourceOf: SourceOf
-  /** Whether an object that is not here may be in the old store. @throws AnvilError SourceUnavailable if only its list can tell */
+  /**
+   * Whether an object that is not here may be in the old store.
+   * @throws AnvilError SourceUnavailable if only its list can tell
+   */
   isThere(bucket: Bucket, key: string): Promise<boolean>
   /**
    * Copies an object that is not here yet, with its older versions.
@@ -88,6 +103,9 @@ export interface Importer {
    * @returns the number of its bytes, or null if there was nothing left to copy
    */
   bring(bucket: Bucket, key: string, listedEtag?: string | null): Promise<number | null>
-  /** Ends the import of a key that a client has changed here. If the bucket has versions, the old versions of the key are copied first. */
+  /**
+   * Ends the import of a key that a client has changed here. If the bucket has versions, the old versions of the key
+   * are copied first.
+   */
   settle(bucket: Bucket, key: string): Promise<void>
 }

@@ -7,11 +7,16 @@ import type { ImportSource } from './contract.ts'
 type Metadata = MetadataPart<{ imports: 'list' | 'known' }>
 
 /**
- * The objects that are not here yet are looked up first. So an object that is copied between the two steps is found twice, and not missed.
- * A search by tags finds only what is here, because listings of the old store have no tags.
+ * The objects that are not here yet are looked up first. So an object that is copied between the two steps is found
+ * twice, and not missed. A search by tags finds only what is here, because listings of the old store have no tags.
  * @param here lists what is in Anvil
  */
-export async function mergedListing(metadata: Metadata, source: () => ImportSource, request: ListRequest, here: () => Promise<ListPage>): Promise<ListPage> {
+export async function mergedListing(
+  metadata: Metadata,
+  source: () => ImportSource,
+  request: ListRequest,
+  here: () => Promise<ListPage>,
+): Promise<ListPage> {
   if (request.tags !== undefined) return here()
   const pending = await metadata.imports.list(request)
   const there = pending.complete ? pending : await listSource(metadata, source(), request)
@@ -19,14 +24,22 @@ export async function mergedListing(metadata: Metadata, source: () => ImportSour
 }
 
 /** Asks the old store itself, as long as its list has not been read. */
-async function listSource({ imports }: Metadata, source: ImportSource, { bucketId, ...request }: ListRequest): Promise<ListPage> {
+async function listSource(
+  { imports }: Metadata,
+  source: ImportSource,
+  { bucketId, ...request }: ListRequest,
+): Promise<ListPage> {
   const entries: ListEntry[] = []
   for (let after = request.after; ;) {
     const page = await source.list({ ...request, after: beyond(request, after) })
     entries.push(...(await unknown(imports, bucketId, page.entries)))
     if (!page.truncated || entries.length >= request.limit) return { entries, truncated: page.truncated }
     const last = page.entries.map(nameOf).reduce((most, name) => (compare(name, most) > 0 ? name : most), after)
-    if (last === after) throw new AnvilError('SourceUnavailable', 'the old store says that its list has more entries, but does not send them')
+    if (last === after)
+      throw new AnvilError(
+        'SourceUnavailable',
+        'the old store says that its list has more entries, but does not send them',
+      )
     after = last
   }
 }
@@ -41,8 +54,15 @@ function beyond({ prefix, delimiter }: Pick<ListRequest, 'prefix' | 'delimiter'>
 
 const compare = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b))
 
-async function unknown(imports: Metadata['imports'], bucketId: BucketId, entries: readonly ListEntry[]): Promise<ListEntry[]> {
-  const known = await imports.known(bucketId, entries.flatMap((entry) => (entry.kind === 'object' ? [entry.key] : [])))
+async function unknown(
+  imports: Metadata['imports'],
+  bucketId: BucketId,
+  entries: readonly ListEntry[],
+): Promise<ListEntry[]> {
+  const known = await imports.known(
+    bucketId,
+    entries.flatMap((entry) => (entry.kind === 'object' ? [entry.key] : [])),
+  )
   return entries.filter((entry) => entry.kind === 'prefix' || !known.has(entry.key))
 }
 
@@ -54,10 +74,15 @@ interface Page<Entry> {
 
 const nameOf = (entry: Named): string => (entry.kind === 'prefix' ? entry.prefix : entry.key)
 
-/** If both pages have a name, only the entries of `here` are kept. Entries with the same name stay in their order, because sorting is stable. */
+/**
+ * If both pages have a name, only the entries of `here` are kept. Entries with the same name stay in their order,
+ * because sorting is stable.
+ */
 export function merge<Entry extends Named>(here: Page<Entry>, there: Page<Entry>, limit: number): Page<Entry> {
   const names = new Set(here.entries.map(nameOf))
   const entries = [...here.entries, ...there.entries.filter((entry) => !names.has(nameOf(entry)))]
-    .map((entry) => ({ entry, name: Buffer.from(nameOf(entry)) })).sort((a, b) => Buffer.compare(a.name, b.name)).map(({ entry }) => entry)
+    .map((entry) => ({ entry, name: Buffer.from(nameOf(entry)) }))
+    .sort((a, b) => Buffer.compare(a.name, b.name))
+    .map(({ entry }) => entry)
   return { entries: entries.slice(0, limit), truncated: here.truncated || there.truncated || entries.length > limit }
 }

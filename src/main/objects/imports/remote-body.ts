@@ -1,4 +1,7 @@
-/** A body that comes from the old store of an import and goes on to a client. If the connection to that store ends early, a new one continues. */
+/**
+ * A body that comes from the old store of an import and goes on to a client. If the connection to that store ends
+ * early, a new one continues.
+ */
 import { AnvilError } from '../../../shared/errors.ts'
 import type { BodySource } from '../contract.ts'
 import type { ImportSource, SourceBody } from './contract.ts'
@@ -31,7 +34,8 @@ export class RemoteBody implements BodySource {
       try {
         this.#open ??= await this.#begin()
         const next = await this.#open.chunks.next()
-        if (next.done === true) throw new AnvilError('SourceUnavailable', `the old store sent too few bytes of ${this.#key}`)
+        if (next.done === true)
+          throw new AnvilError('SourceUnavailable', `the old store sent too few bytes of ${this.#key}`)
         this.#waiting = next.value
         this.#first += next.value.length
       } catch (error) {

@@ -27,30 +27,64 @@ export function AccessCard({ bucket }: { bucket: string }): VNode {
     policy.put(document)
     setOpen(null)
   }
-  const remove = (document: string, at: number): void => confirm({
-    title: 'Remove this access?', text: 'The access ends at once on this node, and within two seconds on all others.', action: 'Remove', run: async () => {
-      const all = parsed(document)
-      const left = all.Statement.filter((_, i) => i !== at)
-      await save(left.length === 0 ? '' : written({ ...all, Statement: left }))
-    },
-  })
+  const remove = (document: string, at: number): void =>
+    confirm({
+      title: 'Remove this access?',
+      text: 'The access ends at once on this node, and within two seconds on all others.',
+      action: 'Remove',
+      run: async () => {
+        const all = parsed(document)
+        const left = all.Statement.filter((_, i) => i !== at)
+        await save(left.length === 0 ? '' : written({ ...all, Statement: left }))
+      },
+    })
   return (
-    <Card title="Access" of={policy} about="The policy of this bucket gives access to these users. Other users need a policy of their own." actions={<><Button onClick={() => setOpen('json')}>Policy</Button><Button kind="primary" icon="plus" onClick={() => setOpen('grant')}>Give access</Button></>}>
+    <Card
+      title="Access"
+      of={policy}
+      about="The policy of this bucket gives access to these users. Other users need a policy of their own."
+      actions={
+        <>
+          <Button onClick={() => setOpen('json')}>Policy</Button>
+          <Button kind="primary" icon="plus" onClick={() => setOpen('grant')}>
+            Give access
+          </Button>
+        </>
+      }
+    >
       {(document) => (
         <>
           {parsed(document).Statement.map((statement, i) => {
             const { who, may, where, denies, conditional } = inWords(statement)
             return (
               <div key={i} class="setting grant">
-                <div class="about"><b>{who}</b><p>{where}{conditional && ', under conditions'}</p></div>
-                <span class={`badge ${denies ? 'bad' : who === 'Everybody' ? 'warn' : ''}`}>{denies ? `denied: ${may}` : may}</span>
-                <Menu label={`Actions for ${who}`} items={[{ text: 'Edit as JSON', icon: 'settings', run: () => setOpen('json') }, { text: 'Remove', icon: 'trash', danger: true, run: () => remove(document, i) }]} />
+                <div class="about">
+                  <b>{who}</b>
+                  <p>
+                    {where}
+                    {conditional && ', under conditions'}
+                  </p>
+                </div>
+                <span class={`badge ${denies ? 'bad' : who === 'Everybody' ? 'warn' : ''}`}>
+                  {denies ? `denied: ${may}` : may}
+                </span>
+                <Menu
+                  label={`Actions for ${who}`}
+                  items={[
+                    { text: 'Edit as JSON', icon: 'settings', run: () => setOpen('json') },
+                    { text: 'Remove', icon: 'trash', danger: true, run: () => remove(document, i) },
+                  ]}
+                />
               </div>
             )
           })}
           <PublicAccess bucket={bucket} />
-          {open === 'grant' && <GrantDialog bucket={bucket} document={document} onSave={save} onClose={() => setOpen(null)} />}
-          {open === 'json' && <JsonDialog bucket={bucket} document={document} onSave={save} onClose={() => setOpen(null)} />}
+          {open === 'grant' && (
+            <GrantDialog bucket={bucket} document={document} onSave={save} onClose={() => setOpen(null)} />
+          )}
+          {open === 'json' && (
+            <JsonDialog bucket={bucket} document={document} onSave={save} onClose={() => setOpen(null)} />
+          )}
         </>
       )}
     </Card>
@@ -64,23 +98,61 @@ function PublicAccess({ bucket }: { bucket: string }): VNode | null {
   })
   if (block.value === undefined) return null
   const change = async (on: boolean): Promise<void> => {
-    await putConfiguration(bucket, 'publicAccessBlock', s3Document(xml('PublicAccessBlockConfiguration', BLOCKS.map((name) => xml(name, on)))))
+    await putConfiguration(
+      bucket,
+      'publicAccessBlock',
+      s3Document(
+        xml(
+          'PublicAccessBlockConfiguration',
+          BLOCKS.map((name) => xml(name, on)),
+        ),
+      ),
+    )
     block.put(on)
     toast(on ? 'Nobody can make the bucket public now.' : 'A policy may make the bucket public now.')
   }
-  return <Switch title="Never public" about="Refuses new policies that let everybody in, and ignores existing ones." on={block.value} onChange={change} />
+  return (
+    <Switch
+      title="Never public"
+      about="Refuses new policies that let everybody in, and ignores existing ones."
+      on={block.value}
+      onChange={change}
+    />
+  )
 }
 
-export function Switch({ title, about, on, onChange, disabled = false }: { title: string; about: string; on: boolean; onChange: (on: boolean) => Promise<void>; disabled?: boolean }): VNode {
+export function Switch({
+  title,
+  about,
+  on,
+  onChange,
+  disabled = false,
+}: {
+  title: string
+  about: string
+  on: boolean
+  onChange: (on: boolean) => Promise<void>
+  disabled?: boolean
+}): VNode {
   return (
     <label class="setting">
-      <span class="about"><b>{title}</b><p>{about}</p></span>
-      <input type="checkbox" role="switch" class="switch" checked={on} disabled={disabled} onChange={({ currentTarget }) => {
-        onChange(currentTarget.checked).catch((error: unknown) => {
-          currentTarget.checked = on
-          toast(messageOf(error), 'bad')
-        })
-      }} />
+      <span class="about">
+        <b>{title}</b>
+        <p>{about}</p>
+      </span>
+      <input
+        type="checkbox"
+        role="switch"
+        class="switch"
+        checked={on}
+        disabled={disabled}
+        onChange={({ currentTarget }) => {
+          onChange(currentTarget.checked).catch((error: unknown) => {
+            currentTarget.checked = on
+            toast(messageOf(error), 'bad')
+          })
+        }}
+      />
     </label>
   )
 }
@@ -98,28 +170,76 @@ function GrantDialog({ bucket, document, onSave, onClose }: PolicyDialogProps): 
   const [other, setOther] = useState('')
   const [level, setLevel] = useState<Level>('read')
   const [folder, setFolder] = useState('')
-  const options = [['', 'Choose …'] as const, ...(users.value ?? []).map(({ name, arn }) => [arn, name] as const), ['*', 'Everybody, without signing in'] as const, ['other', 'Somebody of another account'] as const]
+  const options = [
+    ['', 'Choose …'] as const,
+    ...(users.value ?? []).map(({ name, arn }) => [arn, name] as const),
+    ['*', 'Everybody, without signing in'] as const,
+    ['other', 'Somebody of another account'] as const,
+  ]
   return (
-    <Dialog title="Give access" onClose={onClose} submit={{ text: 'Give access', disabled: who === '' || (who === 'other' && other === ''), run: async () => {
-      await onSave(withGrant(document, bucket, { who: who === 'other' ? other : who, level, folder }))
-      const user = users.value?.find(({ arn }) => arn === who)
-      // A user who may open a bucket may not always list all buckets. So show the address.
-      if (user !== undefined) toast(`${user.name} can open the bucket at ${location.origin}${href('/buckets', bucket)}`)
-    } }}>
+    <Dialog
+      title="Give access"
+      onClose={onClose}
+      submit={{
+        text: 'Give access',
+        disabled: who === '' || (who === 'other' && other === ''),
+        run: async () => {
+          await onSave(withGrant(document, bucket, { who: who === 'other' ? other : who, level, folder }))
+          const user = users.value?.find(({ arn }) => arn === who)
+          // A user who may open a bucket may not always list all buckets. So show the address.
+          if (user !== undefined)
+            toast(`${user.name} can open the bucket at ${location.origin}${href('/buckets', bucket)}`)
+        },
+      }}
+    >
       <SelectField label="Who" value={who} options={options} onChange={setWho} />
-      {who === 'other' && <TextField label="Account or ARN" required value={other} onInput={setOther} placeholder="000000000002" hint="With the twelve digits of an account, that account decides which of its users get access." />}
+      {who === 'other' && (
+        <TextField
+          label="Account or ARN"
+          required
+          value={other}
+          onInput={setOther}
+          placeholder="000000000002"
+          hint="With the twelve digits of an account, that account decides which of its users get access."
+        />
+      )}
       {who === '*' && <Note kind="warn">Anybody who knows the address can use these objects.</Note>}
-      <SelectField label="Permissions" value={level} options={(Object.entries(LEVEL_NAMES) as [Level, string][])} onChange={setLevel} />
-      {level !== 'all' && <TextField label="Only names that begin with" value={folder} onInput={setFolder} placeholder="the whole bucket" />}
+      <SelectField
+        label="Permissions"
+        value={level}
+        options={Object.entries(LEVEL_NAMES) as [Level, string][]}
+        onChange={setLevel}
+      />
+      {level !== 'all' && (
+        <TextField
+          label="Only names that begin with"
+          value={folder}
+          onInput={setFolder}
+          placeholder="the whole bucket"
+        />
+      )}
     </Dialog>
   )
 }
 
 function JsonDialog({ bucket, document, onSave, onClose }: PolicyDialogProps): VNode {
   // Without a policy, the editor begins with an example.
-  const [value, setValue] = useState(() => (document === '' ? withGrant('', bucket, { who: session.value!.account, level: 'read', folder: '' }) : pretty(document)))
+  const [value, setValue] = useState(() =>
+    document === ''
+      ? withGrant('', bucket, { who: session.value!.account, level: 'read', folder: '' })
+      : pretty(document),
+  )
   return (
-    <Dialog wide title={`Policy of ${bucket}`} onClose={onClose} submit={{ text: value.trim() === '' ? 'Remove the policy' : 'Save', disabled: fault(value, { bucket }) !== '', run: () => onSave(value.trim()) }}>
+    <Dialog
+      wide
+      title={`Policy of ${bucket}`}
+      onClose={onClose}
+      submit={{
+        text: value.trim() === '' ? 'Remove the policy' : 'Save',
+        disabled: fault(value, { bucket }) !== '',
+        run: () => onSave(value.trim()),
+      }}
+    >
       <PolicyEditor value={value} onInput={setValue} of={{ bucket }} />
     </Dialog>
   )

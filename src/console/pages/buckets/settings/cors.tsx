@@ -24,36 +24,97 @@ export function CorsCard({ bucket }: { bucket: string }): VNode {
     await rules.reload()
   }
   return (
-    <Card title="Web sites" of={rules} about="Pages of these sites may use the bucket from a browser (CORS)." actions={<Button icon="plus" onClick={() => setAdding(true)}>Add</Button>}>
+    <Card
+      title="Web sites"
+      of={rules}
+      about="Pages of these sites may use the bucket from a browser (CORS)."
+      actions={
+        <Button icon="plus" onClick={() => setAdding(true)}>
+          Add
+        </Button>
+      }
+    >
       {(found) => (
         <>
           {found.map((rule, i) => (
             <div key={i} class="setting">
-              <div class="about"><b>{texts(rule, 'AllowedOrigin').join(', ')}</b><p>{texts(rule, 'AllowedMethod').join(', ')}</p></div>
-              <Menu label={`Actions for ${texts(rule, 'AllowedOrigin').join(', ')}`} items={[{ text: 'Remove', icon: 'trash', danger: true, run: () => save(found.filter((one) => one !== rule).map(unchanged)) }]} />
+              <div class="about">
+                <b>{texts(rule, 'AllowedOrigin').join(', ')}</b>
+                <p>{texts(rule, 'AllowedMethod').join(', ')}</p>
+              </div>
+              <Menu
+                label={`Actions for ${texts(rule, 'AllowedOrigin').join(', ')}`}
+                items={[
+                  {
+                    text: 'Remove',
+                    icon: 'trash',
+                    danger: true,
+                    run: () => save(found.filter((one) => one !== rule).map(unchanged)),
+                  },
+                ]}
+              />
             </div>
           ))}
-          {adding && <SiteDialog onClose={() => setAdding(false)} onSave={async (rule) => {
-            await save([...found.map(unchanged), rule])
-            setAdding(false)
-          }} />}
+          {adding && (
+            <SiteDialog
+              onClose={() => setAdding(false)}
+              onSave={async (rule) => {
+                await save([...found.map(unchanged), rule])
+                setAdding(false)
+              }}
+            />
+          )}
         </>
       )}
     </Card>
   )
 }
 
-function SiteDialog({ onClose, onSave }: { onClose: () => void; onSave: (rule: { markup: string }) => Promise<void> }): VNode {
+function SiteDialog({
+  onClose,
+  onSave,
+}: {
+  onClose: () => void
+  onSave: (rule: { markup: string }) => Promise<void>
+}): VNode {
   const [sites, setSites] = useState('')
   const [writes, setWrites] = useState(false)
   return (
-    <Dialog title="New web site" onClose={onClose} submit={{
-      text: 'Add', run: () => onSave(xml('CORSRule',
-        sites.split(/[\s,]+/).filter((site) => site !== '').map((site) => xml('AllowedOrigin', site)),
-        [...READING, ...(writes ? WRITING : [])].map((method) => xml('AllowedMethod', method)), xml('AllowedHeader', '*'), xml('ExposeHeader', 'ETag'), xml('MaxAgeSeconds', 3600))),
-    }}>
-      <TextField label="Sites" required value={sites} onInput={setSites} placeholder="https://example.org" hint="Separate several sites with spaces. * means every site." />
-      <Check label="These sites may also write" hint="The user still needs permission to write." checked={writes} onChange={setWrites} />
+    <Dialog
+      title="New web site"
+      onClose={onClose}
+      submit={{
+        text: 'Add',
+        run: () =>
+          onSave(
+            xml(
+              'CORSRule',
+              sites
+                .split(/[\s,]+/)
+                .filter((site) => site !== '')
+                .map((site) => xml('AllowedOrigin', site)),
+              [...READING, ...(writes ? WRITING : [])].map((method) => xml('AllowedMethod', method)),
+              xml('AllowedHeader', '*'),
+              xml('ExposeHeader', 'ETag'),
+              xml('MaxAgeSeconds', 3600),
+            ),
+          ),
+      }}
+    >
+      <TextField
+        label="Sites"
+        required
+        value={sites}
+        onInput={setSites}
+        placeholder="https://example.org"
+        hint="Separate several sites with spaces. * means every site."
+      />
+      <Check
+        label="These sites may also write"
+        hint="The user still needs permission to write."
+        checked={writes}
+        onChange={setWrites}
+      />
     </Dialog>
   )
 }

@@ -66,6 +66,8 @@ function sentenceOf({ objects, versions, due, among }: Reach): string | null {
     ...(versions > 0 ? [count(versions, 'old version')] : []),
   ].join(' and ')
   const more = among === null ? '' : ` Only the first ${number(among)} were counted, and there are more.`
-  return `Of what is in the bucket now, the rule deletes ${what}: ${number(due)} at once, ` +
+  return (
+    `Of what is in the bucket now, the rule deletes ${what}: ${number(due)} at once, ` +
     `and ${number(objects + versions - due)} when their days have passed.${more}`
+  )
 }

@@ -24,20 +24,48 @@ export function LifecycleCard({ bucket }: { bucket: string }): VNode {
     await rules.reload()
   }
   return (
-    <Card title="Lifecycle" of={rules} about="Deletes old objects, versions and unfinished uploads automatically." actions={<Button icon="plus" onClick={() => setAdding(true)}>Add a rule</Button>}>
+    <Card
+      title="Lifecycle"
+      of={rules}
+      about="Deletes old objects, versions and unfinished uploads automatically."
+      actions={
+        <Button icon="plus" onClick={() => setAdding(true)}>
+          Add a rule
+        </Button>
+      }
+    >
       {(found) => (
         <>
           {found.map((rule) => (
             <div key={text(rule, 'ID')} class="setting">
-              <div class="about"><b>{effects(rule)}</b><p>{scope(rule)}</p></div>
+              <div class="about">
+                <b>{effects(rule)}</b>
+                <p>{scope(rule)}</p>
+              </div>
               {text(rule, 'Status') !== 'Enabled' && <span class="badge">off</span>}
-              <Menu label={`Actions for the rule ${text(rule, 'ID')}`} items={[{ text: 'Remove', icon: 'trash', danger: true, run: () => save(found.filter((one) => one !== rule).map(unchanged)) }]} />
+              <Menu
+                label={`Actions for the rule ${text(rule, 'ID')}`}
+                items={[
+                  {
+                    text: 'Remove',
+                    icon: 'trash',
+                    danger: true,
+                    run: () => save(found.filter((one) => one !== rule).map(unchanged)),
+                  },
+                ]}
+              />
             </div>
           ))}
-          {adding && <RuleDialog bucket={bucket} onClose={() => setAdding(false)} onSave={async (rule) => {
-            await save([...found.map(unchanged), rule])
-            setAdding(false)
-          }} />}
+          {adding && (
+            <RuleDialog
+              bucket={bucket}
+              onClose={() => setAdding(false)}
+              onSave={async (rule) => {
+                await save([...found.map(unchanged), rule])
+                setAdding(false)
+              }}
+            />
+          )}
         </>
       )}
     </Card>
@@ -52,11 +80,19 @@ function effects(rule: Element): string {
   const expiration = child(rule, 'Expiration')
   const said = [
     days('Expiration', 'Days') > 0 && `deletes objects after ${count(days('Expiration', 'Days'), 'day')}`,
-    expiration !== undefined && text(expiration, 'Date') !== '' && `deletes objects on ${text(expiration, 'Date').slice(0, 10)}`,
-    expiration !== undefined && text(expiration, 'ExpiredObjectDeleteMarker') === 'true' && 'removes delete markers that have no versions',
-    days('NoncurrentVersionExpiration', 'NoncurrentDays') > 0 && `deletes old versions after ${count(days('NoncurrentVersionExpiration', 'NoncurrentDays'), 'day')}`,
-    days('AbortIncompleteMultipartUpload', 'DaysAfterInitiation') > 0 && `ends unfinished uploads after ${count(days('AbortIncompleteMultipartUpload', 'DaysAfterInitiation'), 'day')}`,
-  ].filter((one) => one !== false).join(', ')
+    expiration !== undefined &&
+      text(expiration, 'Date') !== '' &&
+      `deletes objects on ${text(expiration, 'Date').slice(0, 10)}`,
+    expiration !== undefined &&
+      text(expiration, 'ExpiredObjectDeleteMarker') === 'true' &&
+      'removes delete markers that have no versions',
+    days('NoncurrentVersionExpiration', 'NoncurrentDays') > 0 &&
+      `deletes old versions after ${count(days('NoncurrentVersionExpiration', 'NoncurrentDays'), 'day')}`,
+    days('AbortIncompleteMultipartUpload', 'DaysAfterInitiation') > 0 &&
+      `ends unfinished uploads after ${count(days('AbortIncompleteMultipartUpload', 'DaysAfterInitiation'), 'day')}`,
+  ]
+    .filter((one) => one !== false)
+    .join(', ')
   return said === '' ? text(rule, 'ID') : said[0]!.toUpperCase() + said.slice(1)
 }
 
@@ -76,16 +112,26 @@ interface RuleDialogProps {
 
 function RuleDialog({ bucket, onClose, onSave }: RuleDialogProps): VNode {
   const [fields, setFields] = useState({ prefix: '', expire: '', old: '', uploads: '7' })
-  const field = (name: keyof typeof fields) => ({ value: fields[name], onInput: (value: string) => setFields({ ...fields, [name]: value }) })
+  const field = (name: keyof typeof fields) => ({
+    value: fields[name],
+    onInput: (value: string) => setFields({ ...fields, [name]: value }),
+  })
   const { prefix, expire, old, uploads } = fields
   // Closing the form ends the count, so that no rule is saved afterwards.
   const [closed] = useState(() => new AbortController())
   useEffect(() => () => closed.abort(), [closed])
-  const save = (): Promise<void> => onSave(xml('Rule',
-    xml('ID', `rule-${Date.now().toString(36)}`), xml('Filter', xml('Prefix', prefix)), xml('Status', 'Enabled'),
-    expire === '' ? null : xml('Expiration', xml('Days', expire)),
-    old === '' ? null : xml('NoncurrentVersionExpiration', xml('NoncurrentDays', old)),
-    uploads === '' ? null : xml('AbortIncompleteMultipartUpload', xml('DaysAfterInitiation', uploads))))
+  const save = (): Promise<void> =>
+    onSave(
+      xml(
+        'Rule',
+        xml('ID', `rule-${Date.now().toString(36)}`),
+        xml('Filter', xml('Prefix', prefix)),
+        xml('Status', 'Enabled'),
+        expire === '' ? null : xml('Expiration', xml('Days', expire)),
+        old === '' ? null : xml('NoncurrentVersionExpiration', xml('NoncurrentDays', old)),
+        uploads === '' ? null : xml('AbortIncompleteMultipartUpload', xml('DaysAfterInitiation', uploads)),
+      ),
+    )
   const add = async (): Promise<void> => {
     const days = (typed: string): number | null => (typed === '' ? null : Number(typed))
     const reach = await reachOf(bucket, { prefix, objectDays: days(expire), versionDays: days(old) }, closed.signal)
@@ -93,14 +139,41 @@ function RuleDialog({ bucket, onClose, onSave }: RuleDialogProps): VNode {
     else confirm({ title: 'Delete what is in the bucket?', text: reach, action: 'Add the rule', run: save })
   }
   return (
-    <Dialog title="New lifecycle rule" onClose={onClose} submit={{
-      text: 'Add', disabled: expire === '' && old === '' && uploads === '', run: add,
-    }}>
+    <Dialog
+      title="New lifecycle rule"
+      onClose={onClose}
+      submit={{
+        text: 'Add',
+        disabled: expire === '' && old === '' && uploads === '',
+        run: add,
+      }}
+    >
       <TextField label="Names that begin with" placeholder="all objects" {...field('prefix')} />
       <div class="inputs">
-        <TextField label="Objects" type="number" min={1} placeholder="keep" hint="Days until they are deleted" {...field('expire')} />
-        <TextField label="Old versions" type="number" min={1} placeholder="keep" hint="Days after they were replaced" {...field('old')} />
-        <TextField label="Unfinished uploads" type="number" min={1} placeholder="keep" hint="Days after they began" {...field('uploads')} />
+        <TextField
+          label="Objects"
+          type="number"
+          min={1}
+          placeholder="keep"
+          hint="Days until they are deleted"
+          {...field('expire')}
+        />
+        <TextField
+          label="Old versions"
+          type="number"
+          min={1}
+          placeholder="keep"
+          hint="Days after they were replaced"
+          {...field('old')}
+        />
+        <TextField
+          label="Unfinished uploads"
+          type="number"
+          min={1}
+          placeholder="keep"
+          hint="Days after they began"
+          {...field('uploads')}
+        />
       </div>
     </Dialog>
   )

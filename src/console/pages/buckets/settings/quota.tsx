@@ -15,25 +15,67 @@ export function QuotaCard({ bucket }: { bucket: string }): VNode {
   const quota = useLoad(`quota ${bucket}`, (signal) => api<BucketQuota>('GET', path, { signal }))
   const [editing, setEditing] = useState(false)
   const { bytes, objects } = quota.value ?? { bytes: null, objects: null }
-  const limits = [bytes !== null && inBytes(bytes), objects !== null && count(objects, 'object')].filter((limit) => limit !== false)
+  const limits = [bytes !== null && inBytes(bytes), objects !== null && count(objects, 'object')].filter(
+    (limit) => limit !== false,
+  )
   return (
-    <Card title="Quota" of={quota} about={limits.length === 0 ? 'This bucket has no limit.' : `At most ${limits.join(' and ')}.`} actions={<Button onClick={() => setEditing(true)}>{limits.length === 0 ? 'Set a limit' : 'Change'}</Button>}>
-      {(now) => editing && <QuotaDialog now={now} onClose={() => setEditing(false)} onSave={async (body) => {
-        await api('PUT', path, { body })
-        quota.put(body)
-        setEditing(false)
-      }} />}
+    <Card
+      title="Quota"
+      of={quota}
+      about={limits.length === 0 ? 'This bucket has no limit.' : `At most ${limits.join(' and ')}.`}
+      actions={<Button onClick={() => setEditing(true)}>{limits.length === 0 ? 'Set a limit' : 'Change'}</Button>}
+    >
+      {(now) =>
+        editing && (
+          <QuotaDialog
+            now={now}
+            onClose={() => setEditing(false)}
+            onSave={async (body) => {
+              await api('PUT', path, { body })
+              quota.put(body)
+              setEditing(false)
+            }}
+          />
+        )
+      }
     </Card>
   )
 }
 
-function QuotaDialog({ now, onClose, onSave }: { now: BucketQuota; onClose: () => void; onSave: (quota: BucketQuota) => Promise<void> }): VNode {
+function QuotaDialog({
+  now,
+  onClose,
+  onSave,
+}: {
+  now: BucketQuota
+  onClose: () => void
+  onSave: (quota: BucketQuota) => Promise<void>
+}): VNode {
   const [gigabytes, setGigabytes] = useState(now.bytes === null ? '' : String(now.bytes / GB))
   const [objects, setObjects] = useState(now.objects === null ? '' : String(now.objects))
   return (
-    <Dialog title="Quota of the bucket" onClose={onClose} submit={{ text: 'Save', run: () => onSave({ bytes: gigabytes === '' ? null : Math.round(Number(gigabytes) * GB), objects: objects === '' ? null : Number(objects) }) }}>
+    <Dialog
+      title="Quota of the bucket"
+      onClose={onClose}
+      submit={{
+        text: 'Save',
+        run: () =>
+          onSave({
+            bytes: gigabytes === '' ? null : Math.round(Number(gigabytes) * GB),
+            objects: objects === '' ? null : Number(objects),
+          }),
+      }}
+    >
       <div class="inputs">
-        <TextField label="Gigabytes" type="number" min={0} step="any" value={gigabytes} onInput={setGigabytes} placeholder="no limit" />
+        <TextField
+          label="Gigabytes"
+          type="number"
+          min={0}
+          step="any"
+          value={gigabytes}
+          onInput={setGigabytes}
+          placeholder="no limit"
+        />
         <TextField label="Objects" type="number" min={1} value={objects} onInput={setObjects} placeholder="no limit" />
       </div>
       <p class="small muted">Old versions and unfinished uploads count too. Reads and deletes always work.</p>

@@ -20,9 +20,32 @@ export function TagsCard({ bucket }: { bucket: string }): VNode {
     setEditing(false)
   }
   return (
-    <Card title="Tags" of={tags} about="Names and values that describe the bucket for you or for other programs." actions={!editing && <Button onClick={() => setEditing(true)}>Edit</Button>}>
-      {(pairs) => editing ? <div class="setting"><div class="grow"><Pairs pairs={pairs} onSave={save} onCancel={() => setEditing(false)} /></div></div>
-        : pairs.length > 0 && <div class="setting wrap">{pairs.map(([name, value]) => <span key={name} class="badge">{name}{value !== '' && `: ${value}`}</span>)}</div>}
+    <Card
+      title="Tags"
+      of={tags}
+      about="Names and values that describe the bucket for you or for other programs."
+      actions={!editing && <Button onClick={() => setEditing(true)}>Edit</Button>}
+    >
+      {(pairs) =>
+        editing ? (
+          <div class="setting">
+            <div class="grow">
+              <Pairs pairs={pairs} onSave={save} onCancel={() => setEditing(false)} />
+            </div>
+          </div>
+        ) : (
+          pairs.length > 0 && (
+            <div class="setting wrap">
+              {pairs.map(([name, value]) => (
+                <span key={name} class="badge">
+                  {name}
+                  {value !== '' && `: ${value}`}
+                </span>
+              ))}
+            </div>
+          )
+        )
+      }
     </Card>
   )
 }
