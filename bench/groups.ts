@@ -6,7 +6,7 @@
  *   node scripts/node24.mjs bench/groups.ts --hosts 60
  */
 import { parseArgs } from 'node:util'
-import type { BackgroundTask } from '../src/main/maintenance/background.ts'
+import type { BackgroundTask } from '../src/main/tasks/background.ts'
 import { fullGroupBytes } from '../src/main/placement/slots.ts'
 import { DRIVE_BYTES, LargeRegion, nodeOf } from '../test/support/large-region.ts'
 import { startMetadata } from '../test/support/metadata.ts'

@@ -12,7 +12,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { Client, type ClientConfig } from 'pg'
-import { EMBEDDED_DATABASES, embeddedClientConfig } from '../src/main/postgres/supervisor.ts'
+import { EMBEDDED_DATABASES, embeddedClientConfig } from '../src/main/postgres/embedded/supervisor.ts'
 import { TestCluster } from '../test/support/cluster.ts'
 import { NodeProcess } from '../test/support/node-process.ts'
 import { signedRequest } from '../test/support/raw-http.ts'

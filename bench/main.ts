@@ -1,16 +1,16 @@
 /**
  * `npm run bench`: signed PUT and GET against one node on the embedded default, over a matrix of worker counts, sizes
- * and connections. Prints every figure, says which counts to use here, and writes JSON and docs/benchmark.md.
+ * and connections. Prints every figure, says which counts to use here, and writes JSON and docs/operate/benchmark.md.
  *
  *   npm run bench                          the whole matrix npm run bench -- --quick               one short case of
  *   each kind, writes nothing npm run bench -- --copies              only what the copies of the metadata cost; writes
  *   that section npm run bench -- --versioned           only what versions cost a PUT; writes nothing npm run bench --
- *   --against seaweedfs   Anvil and another server in turns, load by load; writes that table of docs/performance.md npm
- *   run bench -- --peer versitygw      another server in the same run (also: minio, seaweedfs); may be given more than
- *   once npm run bench -- --workers 1,2,4       instead of 1, 2, 4 … up to the number of cores npm run bench --
- *   --drives 6            drives of the node npm run bench -- --sizes 4096,65536    only these sizes npm run bench --
- *   --seconds 2          measured time of each case npm run bench -- --json FILE           where the JSON goes
- *   (default: out/bench.json)
+ *   --against seaweedfs   Anvil and another server in turns, load by load; writes that table of
+ *   docs/operate/performance.md npm run bench -- --peer versitygw      another server in the same run (also: minio,
+ *   seaweedfs); may be given more than once npm run bench -- --workers 1,2,4       instead of 1, 2, 4 … up to the
+ *   number of cores npm run bench -- --drives 6            drives of the node npm run bench -- --sizes 4096,65536
+ *   only these sizes npm run bench -- --seconds 2          measured time of each case npm run bench -- --json FILE
+ *   where the JSON goes (default: out/bench.json)
  */
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-/** Tables for people: on the terminal and in docs/benchmark.md. */
+/** Tables for people: on the terminal and in docs/operate/benchmark.md. */
 import { readFileSync } from 'node:fs'
 import { availableParallelism, cpus, loadavg, release, totalmem } from 'node:os'
 import { MIB, sizeName } from './cases.ts'
@@ -147,7 +147,7 @@ export const withCopies = (document: string, report: Pick<Report, 'copies' | 'da
 
 const COMPARISON = /(<!-- comparison -->\n)[^]*?(\n<!-- end of the comparison -->)/
 
-/** docs/performance.md with its table made anew. */
+/** docs/operate/performance.md with its table made anew. */
 export function withComparison(
   document: string,
   {

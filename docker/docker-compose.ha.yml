@@ -1,5 +1,5 @@
 # Three hosts, of which any one may fail. Each runs Postgres, etcd and a node. If the host of the primary database dies, Patroni
-# promotes another one. docs/postgres.md explains it.
+# promotes another one. docs/operate/postgres.md explains it.
 #   cp docker/.env.example docker/.env        fill it in, with HOST_A, HOST_B and HOST_C; the same file on all hosts
 #   HOST=203.0.113.2 docker compose -f docker/docker-compose.ha.yml up -d          on each of the three, with its own address
 #   HOST=203.0.113.5 docker compose -f docker/docker-compose.ha.yml up -d anvil    on a further host, which runs only a node

@@ -1,7 +1,7 @@
 # Host A: both databases and the first node.
 #   cp docker/.env.example docker/.env        and fill it in
 #   docker compose -f docker/docker-compose.yml up -d
-# More hosts: docker/docker-compose.node.yml; docs/cluster-tutorial.md goes through it.
+# More hosts: docker/docker-compose.node.yml; docs/install/cluster-tutorial.md goes through it.
 name: anvil
 
 x-postgres: &postgres

@@ -1,4 +1,4 @@
-# Alerts for Prometheus. Each description says what to do. docs/monitoring.md says how to name the jobs that scrape the nodes.
+# Alerts for Prometheus. Each description says what to do. docs/operate/monitoring.md says how to name the jobs that scrape the nodes.
 groups:
   - name: anvil
     rules:

@@ -4,7 +4,7 @@ import path from 'node:path'
 import { operations } from '../src/main/gateway/operations/index.ts'
 import { documentOf } from '../test/e2e/permissions/model.ts'
 
-const FILE = path.resolve(import.meta.dirname, '../src/main/gateway/xml/generated/s3-documents.ts')
+const FILE = path.resolve(import.meta.dirname, '../src/main/s3/xml/generated/s3-documents.ts')
 
 export const currentSchemas = (): string => fs.readFileSync(FILE, 'utf8')
 

@@ -1,11 +1,13 @@
-/** `npm run generate:s3-errors` writes docs/s3-errors.md from the tables that test/e2e/errors.test.ts plays. */
+/**
+ * `npm run generate:s3-errors` writes docs/reference/s3-errors.md from the tables that test/e2e/errors.test.ts plays.
+ */
 import fs from 'node:fs'
 import path from 'node:path'
 import { shownElsewhere, sharedErrors } from '../test/e2e/errors/shared-errors.ts'
 import type { ErrorCase } from '../test/e2e/errors/error-case.ts'
 import { errorTable } from '../test/e2e/errors/index.ts'
 
-const PAGE = path.resolve(import.meta.dirname, '../docs/s3-errors.md')
+const PAGE = path.resolve(import.meta.dirname, '../docs/reference/s3-errors.md')
 const TEST = 'test/e2e/errors.test.ts'
 
 export const currentPage = (): string => fs.readFileSync(PAGE, 'utf8')

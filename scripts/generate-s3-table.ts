@@ -1,6 +1,6 @@
 /**
- * `npm run generate:s3-table` writes the table of operations in docs/s3-compatibility.md, from S3's catalogue and what
- * Anvil's operations declare.
+ * `npm run generate:s3-table` writes the table of operations in docs/reference/s3-compatibility.md, from S3's catalogue
+ * and what Anvil's operations declare.
  */
 import fs from 'node:fs'
 import path from 'node:path'
@@ -8,7 +8,7 @@ import { OWN_ACTIONS, type S3Action } from '../src/main/access/actions.ts'
 import { S3_OPERATIONS } from '../src/main/gateway/catalogue.ts'
 import { operations } from '../src/main/gateway/operations/index.ts'
 
-const PAGE = path.resolve(import.meta.dirname, '../docs/s3-compatibility.md')
+const PAGE = path.resolve(import.meta.dirname, '../docs/reference/s3-compatibility.md')
 const BEGIN = '<!-- npm run generate:s3-table writes this table -->\n'
 const END = '<!-- end of the table -->'
 

@@ -1,4 +1,4 @@
-# Tests each change, and publishes the image of `main`. On a tag such as v0.1.0 it publishes a release: docs/releasing.md.
+# Tests each change, and publishes the image of `main`. On a tag such as v0.1.0 it publishes a release: docs/internals/releasing.md.
 name: Build
 
 on:

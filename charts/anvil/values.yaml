@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains the installation step by step.
+# docs/install/kubernetes.md explains the installation step by step.
 
 image:
   repository: ghcr.io/worka-ai/anvil
@@ -8,13 +8,13 @@ image:
   # Names of Secrets for a private registry.
   pullSecrets: []
 
-# The number of pods. Each pod is a node of the cluster. docs/cluster.md says how many nodes may fail.
+# The number of pods. Each pod is a node of the cluster. docs/operate/cluster.md says how many nodes may fail.
 replicas: 4
 
 # A Secret whose entries are settings: JWT_SECRET, ANVIL_SECRET_ENCRYPTION_KEY and ANVIL_CLUSTER_SECRET. It must exist.
 secret: anvil
 
-# All other settings of docs/settings.md. They take precedence over what the chart sets.
+# All other settings of docs/reference/settings.md. They take precedence over what the chart sets.
 settings:
   REGION: us-east-1
   # ANVIL_BOOTSTRAP_BUCKETS: photos,logs
@@ -65,7 +65,7 @@ ingress:
   enabled: false
   className: ""
   annotations: {}
-  # Clients sign the name of the host, so it must reach Anvil unchanged (docs/proxies.md).
+  # Clients sign the name of the host, so it must reach Anvil unchanged (docs/operate/proxies.md).
   host: s3.example.org
   # The host name of the console. Empty: the console is not published.
   consoleHost: ""

@@ -1,4 +1,4 @@
-/** Makes docs/commands.md from the commands themselves. */
+/** Makes docs/reference/commands.md from the commands themselves. */
 import { type Command, Help, type Option } from 'commander'
 import { allCommands } from '../../src/main/cli/program.ts'
 

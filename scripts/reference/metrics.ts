@@ -1,4 +1,4 @@
-/** Makes docs/metrics.md from the registries that a node serves. */
+/** Makes docs/reference/metrics.md from the registries that a node serves. */
 import { type MetricObject, Registry } from 'prom-client'
 import { nodeMetrics, type NodeMetricsSources } from '../../src/main/node/metrics.ts'
 import { createThreadMetrics } from '../../src/main/observability/thread-metrics.ts'

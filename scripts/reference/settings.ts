@@ -1,4 +1,4 @@
-/** Makes docs/settings.md from the definitions of the settings. */
+/** Makes docs/reference/settings.md from the definitions of the settings. */
 import { platformFacts } from '../../src/main/config/platform.ts'
 import { GROUPS, readSettings, type Setting } from '../../src/main/config/settings.ts'
 import { generateSecrets } from '../../src/main/secrets/generated.ts'

@@ -1,5 +1,5 @@
 /**
- * The closed set of failures that Anvil reports. A kind says what went wrong in Anvil's terms; gateway/errors.ts maps
+ * The closed set of failures that Anvil reports. A kind says what went wrong in Anvil's terms; s3/errors.ts maps
  * each to S3's code and status in one exhaustive switch, gRPC has its own. The cause stays in the log.
  */
 export type AnvilErrorKind =

@@ -1,5 +1,6 @@
 /**
- * What happens in the region, for operators: `anvil cluster events` shows it, and docs/monitoring.md lists the kinds.
+ * What happens in the region, for operators: `anvil cluster events` shows it, and docs/operate/monitoring.md lists the
+ * kinds.
  */
 
 export type HappeningKind =

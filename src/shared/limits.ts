@@ -1,7 +1,8 @@
 /**
  * The limits of Anvil, in one place, with the defaults of those that operators can set. Units stand last in the names.
  * Two lists stand apart, next to the code that they protect: src/main/cluster/transport/limits.ts and
- * native/plane/src/limits.rs, for messages between nodes. docs/limits.md explains to operators what clients notice.
+ * native/plane/src/limits.rs, for messages between nodes. docs/operate/limits.md explains to operators what clients
+ * notice.
  */
 
 export const KIB = 1024

@@ -6,7 +6,7 @@
  * The message of an error is `[Kind] text`, with one of {@link NativeErrorKind}. `nativeError` turns it into an
  * AnvilError. Every function may throw, and every promise may reject.
  */
-import type { ChecksumAlgorithm, CrcAlgorithm } from './checksums.ts'
+import type { ChecksumAlgorithm, CrcAlgorithm } from './s3/checksums.ts'
 import { AnvilError, type AnvilErrorKind } from './errors.ts'
 import type { NativePlane } from './native-plane.ts'
 import type { NativeWal } from './native-wal.ts'

@@ -1,4 +1,4 @@
-/** The table of results, on the terminal and in docs/clients.md. */
+/** The table of results, on the terminal and in docs/use/clients.md. */
 import fs from 'node:fs'
 import path from 'node:path'
 
@@ -17,9 +17,9 @@ export function printTable(results: Result[]): void {
   for (const line of table(results)) console.log(line)
 }
 
-const FILE = path.resolve(import.meta.dirname, '../../docs/clients.md')
+const FILE = path.resolve(import.meta.dirname, '../../docs/use/clients.md')
 
-/** Puts the results into docs/clients.md. Clients that did not run keep theirs: a run of all takes long. */
+/** Puts the results into docs/use/clients.md. Clients that did not run keep theirs: a run of all takes long. */
 export function writeReport(results: Result[], versions: Record<string, string>): void {
   const date = new Date().toISOString().slice(0, 10)
   const failures = results

@@ -29,7 +29,7 @@ import { flipBytes } from './corruption.ts'
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const read = (...path: string[]): string => readFileSync(join(root, ...path), 'utf8')
 const program = join(root, '.cache', 'prometheus', 'bin', 'prometheus')
-const skip = existsSync(program) ? false : 'Prometheus is not installed: docs/development.md has the command'
+const skip = existsSync(program) ? false : 'Prometheus is not installed: docs/internals/development.md has the command'
 /** Only root may mount the small file system that the test fills. */
 const mayMount = process.getuid!() === 0
 const DISK_BYTES = 1024 ** 3
@@ -70,8 +70,8 @@ after(async () => {
 })
 
 /**
- * Uses the configuration of docs/monitoring.md, but Prometheus scrapes every two seconds, and the alerts fire without
- * their delay of minutes.
+ * Uses the configuration of docs/operate/monitoring.md, but Prometheus scrapes every two seconds, and the alerts fire
+ * without their delay of minutes.
  */
 async function startPrometheus(targets: string[]): Promise<void> {
   const [, example] = /^```yaml\n(.*?)^```/ms.exec(read('docs', 'monitoring.md'))!

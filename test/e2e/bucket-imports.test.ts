@@ -1,4 +1,6 @@
-/** Imports of buckets from another Anvil, and from other products if they are installed (docs/development.md). */
+/**
+ * Imports of buckets from another Anvil, and from other products if they are installed (docs/internals/development.md).
+ */
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
@@ -49,7 +51,7 @@ const STORES: Record<string, () => Promise<Store>> = {
 const isMissing = (product: string): string | false =>
   product === 'anvil' || existsSync(binaryOf(product))
     ? false
-    : `there is no ${binaryOf(product)} (docs/development.md)`
+    : `there is no ${binaryOf(product)} (docs/internals/development.md)`
 const clientOf = ({ endpoint, credentials }: Store): S3Client =>
   new S3Client({ endpoint, region: 'us-east-1', credentials, forcePathStyle: true })
 

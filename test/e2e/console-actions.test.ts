@@ -16,8 +16,8 @@ import {
 import { parquetWriteBuffer } from 'hyparquet-writer'
 import type { Browser, Locator, Page } from 'playwright-core'
 import { bytes as sizeText } from '../../src/console/ui/format.ts'
-import type { clusterStatus } from '../../src/main/console/api/cluster.ts'
-import type { TypeOf } from '../../src/main/console/api/schema.ts'
+import type { clusterStatus } from '../../src/main/api/routes/cluster.ts'
+import type { TypeOf } from '../../src/main/api/routes/schema.ts'
 import {
   accessibilityFaults,
   drop,

@@ -1,7 +1,7 @@
 /** The console's API with bad texts, rate limits and boundaries. */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { routes } from '../../src/main/console/api/index.ts'
+import { routes } from '../../src/main/api/routes/index.ts'
 import { ConsoleClient } from '../support/console-client.ts'
 import { credentialsOf, iamClient } from '../support/iam-client.ts'
 import { NodeProcess } from '../support/node-process.ts'

@@ -1,6 +1,6 @@
 /**
  * What people do in the console, in a real browser against a real node. With ANVIL_PICTURES=1, it also takes the
- * pictures of docs/console.md.
+ * pictures of docs/use/console.md.
  */
 import assert from 'node:assert/strict'
 import { createHash, randomBytes } from 'node:crypto'
@@ -264,7 +264,7 @@ test('the command line lists the same photos', options, async () => {
 })
 
 test(
-  'the commands of docs/console.md show the photos, the users and the access',
+  'the commands of docs/use/console.md show the photos, the users and the access',
   { skip: skip === false ? !isInstalled('aws') && 'the AWS CLI is missing' : skip },
   async () => {
     const { accessKeyId, secretAccessKey } = node.credentials
@@ -274,7 +274,7 @@ test(
       AWS_DEFAULT_REGION: 'us-east-1',
       AWS_ENDPOINT_URL: node.endpoint,
     }
-    const said = await play([blockWith('docs/console.md', 'aws iam')], { node, env })
+    const said = await play([blockWith('docs/use/console.md', 'aws iam')], { node, env })
     assert.match(said, /lighthouse\.jpg[^]*"anna",\s+"first"[^]*:user\/anna/)
   },
 )

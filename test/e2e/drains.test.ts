@@ -209,7 +209,7 @@ test('a node of a cluster is emptied, stopped and removed', { timeout: 300_000 }
     const operator: Reader = { node: first, standIns: [['ID', nodeId]] }
     const beganMs = performance.now()
     assert.match(
-      await whileAwake(cluster.nodes, play([blockWith('docs/cluster.md', 'drain node')], operator)),
+      await whileAwake(cluster.nodes, play([blockWith('docs/operate/cluster.md', 'drain node')], operator)),
       new RegExp(`node ${nodeId} is empty and may be removed`),
     )
     t.diagnostic(`it was empty after ${Math.round(performance.now() - beganMs)} ms`)
@@ -220,7 +220,7 @@ test('a node of a cluster is emptied, stopped and removed', { timeout: 300_000 }
     serving = rest
     await load.answered()
     await leaving.stop()
-    await play([blockWith('docs/cluster.md', 'node remove')], operator)
+    await play([blockWith('docs/operate/cluster.md', 'node remove')], operator)
     const before = load.requests.length
     await until('requests go on', () => load.requests.length > before + 3 * PER_SECOND)
     await assertNoneFailed(load, () => cluster.logTails())

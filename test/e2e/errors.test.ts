@@ -1,4 +1,6 @@
-/** Asks a real node for every error in the tables of errors/. docs/s3-errors.md is made of the same tables. */
+/**
+ * Asks a real node for every error in the tables of errors/. docs/reference/s3-errors.md is made of the same tables.
+ */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { S3_OPERATIONS, type S3OperationName } from '../../src/main/gateway/catalogue.ts'

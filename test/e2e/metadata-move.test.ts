@@ -51,7 +51,7 @@ it('moves with every object; the drives keep everything until an operator confir
   await s3.send(new PutObjectCommand({ Bucket, Key: 'late', Body: bytes(100_000, 9) }))
   await node.stop()
   assert.match(
-    await play([blockWith('docs/backup.md', 'metadata export')], { node, env: node.env }),
+    await play([blockWith('docs/operate/backup.md', 'metadata export')], { node, env: node.env }),
     /metadata\.anvil: the metadata of deployment/,
   )
   assert.equal(statSync(file).mode & 0o777, 0o600)
@@ -83,7 +83,7 @@ it('moves with every object; the drives keep everything until an operator confir
   )
   Object.assign(node.env, own)
   assert.match(
-    await play([blockWith('docs/backup.md', 'metadata import')], { node, env: node.env }),
+    await play([blockWith('docs/operate/backup.md', 'metadata import')], { node, env: node.env }),
     /imported \d+ rows/,
   )
   assert.match((await node.anvil('admin', 'metadata', 'import', '--from', file)).stderr, /not empty/)
@@ -99,7 +99,7 @@ it('moves with every object; the drives keep everything until an operator confir
   assert.match(paused.background.removalPaused, /removal confirm/)
   await runNow(node)
   assert.equal((await status(node)).metadata.garbage, 1)
-  await play([blockWith('docs/backup.md', 'removal confirm')], { node })
+  await play([blockWith('docs/operate/backup.md', 'removal confirm')], { node })
   await untilStatus(
     node,
     'what was deleted is removed after the operator confirmed',

@@ -89,8 +89,8 @@ it('a restore that was killed while its server runs is repeated at once; a third
 /** Other tests run nodes on this host, so a command must be told which node it is for if that node is stopped. */
 const own = ({ stateDir }: NodeProcess): Record<string, string> => ({ ANVIL_STATE_DIR: stateDir })
 
-it('comes back with the commands of docs/backup.md', async () => {
-  const said = await play([blockWith('docs/backup.md', 'anvil-data/lost')], {
+it('comes back with the commands of docs/operate/backup.md', async () => {
+  const said = await play([blockWith('docs/operate/backup.md', 'anvil-data/lost')], {
     node,
     env: own(node),
     standIns: [['/mnt/a,/mnt/b,/mnt/c', node.drives.join()]],
@@ -144,7 +144,7 @@ it('lists what a restore to an earlier moment cannot bring back', async () => {
       async () => (await short.sql('SELECT FROM blobs WHERE bucket_id > 0')).length === 1,
     )
     await short.stop()
-    const stdout = await play([blockWith('docs/backup.md', 'restore --to')], {
+    const stdout = await play([blockWith('docs/operate/backup.md', 'restore --to')], {
       node: short,
       env: own(short),
       standIns: [

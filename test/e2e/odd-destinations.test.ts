@@ -18,9 +18,9 @@ import {
   CopyObjectCommand,
 } from '@aws-sdk/client-s3'
 import { binaryOf, startPeer } from '../../bench/peers.ts'
-import { S3Client as RawClient } from '../../src/main/s3-client/s3-client.ts'
+import { S3Client as RawClient } from '../../src/main/s3/client.ts'
 import { newVersionId } from '../../src/shared/ids.ts'
-import { REPLICA_HEADER } from '../../src/shared/names.ts'
+import { REPLICA_HEADER } from '../../src/shared/s3/names.ts'
 import { ask } from '../chaos/client.ts'
 import { bytes } from '../support/bytes.ts'
 import { NodeProcess } from '../support/node-process.ts'
@@ -84,7 +84,9 @@ const PLAIN = ['d1/r', 'd2/r', 'd3/r', 'd4/r', 'd5/r']
 const ODD = ['d1//r', '/d2/r', 'd3/./r', 'd4/x/../r', 'd5\\r']
 
 for (const product of ['minio', 'seaweedfs', 'versitygw', 'garage']) {
-  const skip = existsSync(binaryOf(product)) ? false : `there is no ${binaryOf(product)} (docs/development.md)`
+  const skip = existsSync(binaryOf(product))
+    ? false
+    : `there is no ${binaryOf(product)} (docs/internals/development.md)`
   test(
     `write-back to ${product} changes no object whose key it would fold, and sends headers as they are`,
     { skip },

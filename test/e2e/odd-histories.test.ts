@@ -27,8 +27,8 @@ before(async () => (node = await NodeProcess.started()))
 after(() => node?.dispose())
 
 /**
- * Until an object is copied, a list of versions shows only its current one (docs/migrate.md). A read by version id
- * copies it.
+ * Until an object is copied, a list of versions shows only its current one (docs/install/migrate.md). A read by version
+ * id copies it.
  */
 const send: Send = async (what, call) => {
   if (what === 'listVersions')

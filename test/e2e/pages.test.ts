@@ -15,7 +15,9 @@ import { whileAwake } from './status.ts'
 
 const root = path.resolve(import.meta.dirname, '../..')
 /** The node has the settings of these pages from the beginning. So it need not start again for each of them. */
-const SETTINGS = ['docs/iam.md', 'docs/notifications.md', 'docs/websites.md'].flatMap(blocksOf).map(settingsOf)
+const SETTINGS = ['docs/reference/iam.md', 'docs/use/notifications.md', 'docs/use/websites.md']
+  .flatMap(blocksOf)
+  .map(settingsOf)
 /** Not every host has these programs. A page that uses a missing one is skipped. */
 const PROGRAMS = ['aws', 'grpcurl']
 /** What the pages expect in the folder of the reader. */
@@ -49,7 +51,7 @@ function standIns(): [string | RegExp, string][] {
   const { accessKeyId, secretAccessKey } = node.credentials
   return [
     ...['a', 'b', 'c', 'd', 'e'].map((letter, i): [string, string] => [`/mnt/${letter}`, node.drives[i]!]),
-    // docs/drives.md has six drives. The node has had one of them since its first start.
+    // docs/operate/drives.md has six drives. The node has had one of them since its first start.
     ['/mnt/f', 'anvil-data/drive1'],
     ['http://127.0.0.1:9000', node.endpoint],
     ['http://127.0.0.1:9001', `http://127.0.0.1:${node.consolePort}`],

@@ -148,7 +148,10 @@ test('a node whose region is not registered says which command registers it', as
 })
 
 test('a new region: its database, its name, and a node without any flag; three nodes in each, clusters of their own', async () => {
-  const first = play([blockWith('docs/regions.md', 'regions create')], { node: america.first, env: america.first.env })
+  const first = play([blockWith('docs/operate/regions.md', 'regions create')], {
+    node: america.first,
+    env: america.first.env,
+  })
   await Promise.all([europe.complete(), first.then(() => america.complete())])
   assert.match(await first, /applied[^]*registered/)
   const regions = JSON.parse(await europe.node(1).admin('regions', 'list', '--json')) as {
@@ -283,7 +286,7 @@ test('a bucket is replicated to a bucket of the other region, which has another 
     await s3(node).send(new CreateBucketCommand({ Bucket }))
     await s3(node).send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration: { Status: 'Enabled' } }))
   }
-  await play([blockWith('docs/regions.md', 'add-destination')], {
+  await play([blockWith('docs/operate/regions.md', 'add-destination')], {
     node: europe.first,
     standIns: [
       ['https://america.example.org', there.endpoint],

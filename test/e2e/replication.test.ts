@@ -1,6 +1,6 @@
 /**
  * Replication of buckets: between two nodes of Anvil in both directions, and to other products if they are installed
- * (docs/development.md).
+ * (docs/internals/development.md).
  */
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
@@ -28,11 +28,11 @@ import {
 } from '@aws-sdk/client-s3'
 import { binaryOf, startPeer } from '../../bench/peers.ts'
 import type { ObjectHead } from '../../src/main/metadata/contract.ts'
-import { replicaTarget } from '../../src/main/s3-client/replica-target.ts'
-import { S3Client as RawClient } from '../../src/main/s3-client/s3-client.ts'
+import { replicaTarget } from '../../src/main/features/replication/replica-target.ts'
+import { S3Client as RawClient } from '../../src/main/s3/client.ts'
 import { newBlobId, newVersionId, type BucketId } from '../../src/shared/ids.ts'
 import { MIB, REPLICA_CHUNK_BYTES } from '../../src/shared/limits.ts'
-import { REPLICA_HEADER } from '../../src/shared/names.ts'
+import { REPLICA_HEADER } from '../../src/shared/s3/names.ts'
 import { bytes } from '../support/bytes.ts'
 import { NodeProcess } from '../support/node-process.ts'
 import { untilImported } from '../support/other-stores.ts'
@@ -493,7 +493,9 @@ it('an object that is too large for one request is sent in parts', async () => {
 })
 
 for (const product of ['minio', 'seaweedfs', 'versitygw', 'garage']) {
-  const skip = existsSync(binaryOf(product)) ? false : `there is no ${binaryOf(product)} (docs/development.md)`
+  const skip = existsSync(binaryOf(product))
+    ? false
+    : `there is no ${binaryOf(product)} (docs/internals/development.md)`
   it(`a bucket is replicated to ${product}`, { skip }, async () => {
     const Bucket = `to-${product}`
     const { host, port, credentials, stop } = await startPeer(product)

@@ -22,7 +22,7 @@ import {
   type S3Client,
 } from '@aws-sdk/client-s3'
 import { withClient } from '../../src/main/postgres/connection.ts'
-import { EMBEDDED_DATABASES, embeddedClientConfig } from '../../src/main/postgres/supervisor.ts'
+import { EMBEDDED_DATABASES, embeddedClientConfig } from '../../src/main/postgres/embedded/supervisor.ts'
 import { NodeProcess } from '../support/node-process.ts'
 import { until } from '../support/until.ts'
 import { runNow, status, untilStatus } from './status.ts'

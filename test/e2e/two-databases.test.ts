@@ -96,7 +96,7 @@ after(async () => {
 it('a further database gets buckets as soon as every node uses it', async () => {
   await cluster.first.s3().send(new CreateBucketCommand({ Bucket: 'one' }))
   await cluster.sql('CREATE TABLE filler AS SELECT repeat(md5(i::text), 30) FROM generate_series(1, 5000) AS i')
-  await play([blockWith('docs/postgres.md', 'add-database')], {
+  await play([blockWith('docs/operate/postgres.md', 'add-database')], {
     node: cluster.first,
     standIns: [['postgres://anvil:PASSWORD@db4/anvil_regional_2', `'${server.url}'`]],
   })
@@ -172,7 +172,7 @@ it('a bucket moves to the other database under load, although the node that move
   }
   const clients = Promise.all(others.flatMap((node, i) => [client(node, i * 2), client(node, i * 2 + 1)]))
   try {
-    const moved = play([blockWith('docs/postgres.md', 'move-bucket')], {
+    const moved = play([blockWith('docs/operate/postgres.md', 'move-bucket')], {
       node: others[0]!,
       standIns: [['photos', Bucket]],
     })

@@ -1,6 +1,6 @@
 /**
  * Imports with `--write-back`: at any time, clients can go back to the old store. Other products are tested if they are
- * installed (docs/development.md).
+ * installed (docs/internals/development.md).
  */
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
@@ -122,7 +122,9 @@ async function sameOnBothSides(Bucket: string, old: S3Client): Promise<void> {
 
 STORES.forEach(({ name, product, hasVersions, start }, i) => {
   const skip =
-    product === null || existsSync(binaryOf(product)) ? false : `there is no ${binaryOf(product)} (docs/development.md)`
+    product === null || existsSync(binaryOf(product))
+      ? false
+      : `there is no ${binaryOf(product)} (docs/internals/development.md)`
   describe(`from ${name}`, { skip }, () => {
     const Bucket = `back-${i}`
     let store: Store

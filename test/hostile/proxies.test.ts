@@ -1,6 +1,6 @@
 /**
- * nginx and HAProxy in front of a gateway, configured as in docs/proxies.md. S3 clients must work through them, and
- * request smuggling must not.
+ * nginx and HAProxy in front of a gateway, configured as in docs/operate/proxies.md. S3 clients must work through them,
+ * and request smuggling must not.
  */
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'

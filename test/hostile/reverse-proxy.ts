@@ -1,4 +1,4 @@
-/** Starts nginx or HAProxy with the configuration of docs/proxies.md, in front of a port of this machine. */
+/** Starts nginx or HAProxy with the configuration of docs/operate/proxies.md, in front of a port of this machine. */
 import { spawn } from 'node:child_process'
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -16,7 +16,7 @@ export interface ReverseProxy {
   stop(): Promise<void>
 }
 
-const docs = path.resolve(import.meta.dirname, '../../docs/proxies.md')
+const docs = path.resolve(import.meta.dirname, '../../docs/operate/proxies.md')
 
 /** On Debian both are in /usr/sbin, which is not on every PATH. */
 export const installedProxy = (kind: ProxyKind): string | undefined =>

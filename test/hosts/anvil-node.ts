@@ -92,7 +92,7 @@ export function endpoint(node: AnvilNode): string {
 /** The SDK's client, without retries: a test sees each answer as it came. */
 export function s3(node: AnvilNode): S3Client {
   const region = node.settings.env['REGION'] ?? 'local'
-  // Only an agent with a timeout follows the Keep-Alive header (docs/limits.md).
+  // Only an agent with a timeout follows the Keep-Alive header (docs/operate/limits.md).
   const httpAgent = new Agent({ keepAlive: true, timeout: 60_000 })
   return new S3Client({
     endpoint: endpoint(node),

@@ -21,13 +21,13 @@ const CHECK_EVERY_MS = 500
 /** The limit for open files that the compose files ask for. */
 const OPEN_FILES = 65_536
 
-/** The docker-compose of this checkout. docs/development.md explains how to install it. */
+/** The docker-compose of this checkout. docs/internals/development.md explains how to install it. */
 const own = path.join(checkout, '.cache', 'compose', 'bin', 'docker-compose')
 const program = fs.existsSync(own) ? own : 'docker-compose'
 
 /** What a scenario lacks to run `docker compose`; null if it is installed. */
 export const lacksCompose = (): string | null =>
-  program === own || isInstalled(program) ? null : 'docker-compose (docs/development.md)'
+  program === own || isInstalled(program) ? null : 'docker-compose (docs/internals/development.md)'
 
 export class DockerEngine {
   readonly #stage: Stage

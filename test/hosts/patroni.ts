@@ -13,7 +13,7 @@ import { composeService } from './compose.ts'
 import { type Host, unplug } from './network.ts'
 
 const files = path.resolve(import.meta.dirname, '../../docker/postgres-ha')
-/** Where docs/development.md installs them. */
+/** Where docs/internals/development.md installs them. */
 const installed = path.resolve(import.meta.dirname, '../../.cache/ha/bin')
 const PATH = `${installed}:${process.env['PATH']}`
 /** Postgres refuses to run as root. */

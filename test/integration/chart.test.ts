@@ -48,8 +48,8 @@ describe('the Helm chart', { skip: missing === null ? false : `this machine lack
     }
   })
 
-  test('docs/kubernetes.md names values and objects that the chart has', () => {
-    const page = blocksOf('docs/kubernetes.md')
+  test('docs/install/kubernetes.md names values and objects that the chart has', () => {
+    const page = blocksOf('docs/install/kubernetes.md')
       .map(({ text }) => text)
       .join('')
     const options = [...page.matchAll(/^helm (?:install|upgrade) .*$/gm)].map(([command]) =>

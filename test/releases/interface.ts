@@ -27,7 +27,7 @@ const found = (text: string, form: RegExp): string[] =>
 
 /** The first cells of the tables of settings. */
 function settingsOf(checkout: string): string[] {
-  const page = textOf(join(checkout, 'docs/settings.md')) || textOf(join(checkout, 'README.md'))
+  const page = textOf(join(checkout, 'docs/reference/settings.md')) || textOf(join(checkout, 'README.md'))
   return found(page, /^\| ([A-Z][A-Z\d_, *†]+) \|/gm)
     .flatMap((cell) => cell.match(/\w+/g)!)
     .map((name) => `setting ${name}`)
@@ -74,12 +74,12 @@ async function probesOf(node: NodeProcess): Promise<string[]> {
 
 /** A test of IAM holds this page to the code. */
 const iamCallsOf = (checkout: string): string[] =>
-  found(textOf(join(checkout, 'docs/iam.md')).split('\n## ')[0]!, /^\|[^|]*\|(.*)\|$/gm)
+  found(textOf(join(checkout, 'docs/reference/iam.md')).split('\n## ')[0]!, /^\|[^|]*\|(.*)\|$/gm)
     .flatMap((cell) => cell.match(/\b[A-Z][a-z]+[A-Z]\w+/g) ?? [])
     .map((name) => `IAM ${name}`)
 
 function routesOf(checkout: string): string[] {
-  const { paths = {} } = JSON.parse(textOf(join(checkout, 'docs/openapi.json')) || '{}') as {
+  const { paths = {} } = JSON.parse(textOf(join(checkout, 'docs/reference/openapi.json')) || '{}') as {
     paths?: Record<string, object>
   }
   return Object.entries(paths).flatMap(([path, methods]) =>
@@ -89,7 +89,7 @@ function routesOf(checkout: string): string[] {
 
 async function metricsOf(checkout: string, node: NodeProcess): Promise<string[]> {
   const served = await (await fetch(`http://${node.env['ANVIL_METRICS_BIND_ADDR']}/metrics`)).text()
-  const documented = found(textOf(join(checkout, 'docs/metrics.md')), /^\| `?(anvil_\w+)/gm)
+  const documented = found(textOf(join(checkout, 'docs/reference/metrics.md')), /^\| `?(anvil_\w+)/gm)
   return [...found(served, /^# TYPE (anvil_\w+) (\w+)/gm), ...documented].map((metric) => `metric ${metric}`)
 }
 

@@ -1,5 +1,5 @@
 /**
- * `npm run sim`: the gossip core in simulated time, deterministic by seed. docs/gossip.md has the figures.
+ * `npm run sim`: the gossip core in simulated time, deterministic by seed. docs/internals/gossip.md has the figures.
  *
  *   npm run sim -- --nodes 100 --seeds 100 --kill 3
  *   npm run sim -- --nodes 100 --seeds 100 --slow 0.1 --seconds 70

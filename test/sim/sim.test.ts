@@ -1,4 +1,4 @@
-/** The promises of docs/gossip.md on a few seeds; `npm run sim` plays them on many. */
+/** The promises of docs/internals/gossip.md on a few seeds; `npm run sim` plays them on many. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Outcome, play, type Scenario } from './scenario.ts'

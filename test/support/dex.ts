@@ -1,4 +1,7 @@
-/** Dex, a real OpenID Connect provider, with one person: ann@example.org. docs/development.md says how to get it. */
+/**
+ * Dex, a real OpenID Connect provider, with one person: ann@example.org. docs/internals/development.md says how to get
+ * it.
+ */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -11,7 +14,7 @@ import { until } from './until.ts'
 const PROGRAM = fileURLToPath(new URL('../../.cache/dex/dex', import.meta.url))
 
 /** Why Dex cannot run here; false: it can. For the option `skip` of a test. */
-export const withoutDex = existsSync(PROGRAM) ? false : `there is no ${PROGRAM} (docs/development.md)`
+export const withoutDex = existsSync(PROGRAM) ? false : `there is no ${PROGRAM} (docs/internals/development.md)`
 
 /** bcrypt of `password`. */
 const HASH = '$2a$10$2b2cU8CPhOTaGrs1HRQuAueS7JTT5ZHsHSzYiFPm1leZck7Mc8T4W'

@@ -3,10 +3,10 @@
  * drives are only rows.
  */
 import { Redundancy } from '../../src/main/cluster/redundancy.ts'
-import type { ClusterView } from '../../src/main/maintenance/cluster-view.ts'
-import { rebalancing } from '../../src/main/maintenance/repair/rebalancing.ts'
+import type { ClusterView } from '../../src/main/tasks/cluster-view.ts'
+import { rebalancing } from '../../src/main/maintenance/moves/rebalancing.ts'
 import { repairProgress } from '../../src/main/maintenance/repair/repair-progress.ts'
-import { ownShare } from '../../src/main/maintenance/shares.ts'
+import { ownShare } from '../../src/main/tasks/partitions.ts'
 import type { ObjectMetadata } from '../../src/main/metadata/contract.ts'
 import type { PlacementDrive } from '../../src/main/placement/erasure-code.ts'
 import { PlacementGroups } from '../../src/main/placement/groups.ts'

@@ -27,14 +27,14 @@ interface Unrun {
 
 export const UNRUN: readonly Unrun[] = [
   { page: 'README.md', commands: ['sudo apt-get', 'curl --proto'], because: 'They install programs on the host.' },
-  { page: 'docs/chaos.md', commands: ['npm run chaos'], because: 'A campaign takes ten minutes.' },
+  { page: 'docs/internals/chaos.md', commands: ['npm run chaos'], because: 'A campaign takes ten minutes.' },
   {
-    page: 'docs/command-line.md',
+    page: 'docs/use/command-line.md',
     commands: ['npx anvil login https://console'],
     because: 'A person signs in with a browser. test/e2e/console-openid.test.ts does that.',
   },
   {
-    page: 'docs/development.md',
+    page: 'docs/internals/development.md',
     because: 'They run all tests, or install programs for tests.',
     commands: [
       'npm test',
@@ -51,27 +51,31 @@ export const UNRUN: readonly Unrun[] = [
     ],
   },
   {
-    page: 'docs/iam.md',
+    page: 'docs/reference/iam.md',
     commands: ['aws iam enable-mfa-device'],
     because: 'The codes come from a phone. test/integration/iam/passwords.test.ts computes them.',
   },
   {
-    page: 'docs/packages.md',
+    page: 'docs/install/packages.md',
     commands: ['npm run package', 'tar', 'anvil-', 'sudo', 'rustup'],
     because: 'They need a host of their own. test/hosts/scenarios/package.ts does the same on a new Debian.',
   },
   {
-    page: 'docs/postgres.md',
+    page: 'docs/operate/postgres.md',
     commands: ['HOST='],
     because: 'It needs three hosts. test/hosts/scenarios/compose-ha.ts runs this file on three.',
   },
   {
-    page: 'docs/postgres.md',
+    page: 'docs/operate/postgres.md',
     commands: ['NEW/'],
     because: 'They need the programs of two major versions of Postgres.',
   },
-  { page: 'docs/releasing.md', commands: ['git tag', 'gh'], because: 'They publish a release, and look at it.' },
-  { page: 'docs/s3-errors.md', commands: ['node --test'], because: '`npm test` runs this file.' },
+  {
+    page: 'docs/internals/releasing.md',
+    commands: ['git tag', 'gh'],
+    because: 'They publish a release, and look at it.',
+  },
+  { page: 'docs/reference/s3-errors.md', commands: ['node --test'], because: '`npm test` runs this file.' },
 ]
 
 export const pages = (): string[] => ['README.md', ...fs.globSync('docs/**/*.md', { cwd: root }).sort()]

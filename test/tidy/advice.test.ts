@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { advise } from '../../src/console/pages/overview/advice.ts'
-import { roomWarnings } from '../../src/main/maintenance/repair/room.ts'
+import { roomWarnings } from '../../src/main/maintenance/moves/room.ts'
 import { type HealthInput, healthReport } from '../../src/main/node/health.ts'
 import { chooseErasureCode } from '../../src/main/placement/erasure-code.ts'
 import { lossWarnings } from '../../src/main/placement/loss-risk.ts'

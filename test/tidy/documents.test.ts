@@ -15,12 +15,12 @@ for (const [name, page] of Object.entries(REFERENCE)) {
   })
 }
 
-test('docs/openapi.json is up to date (npm run generate:api)', () => {
-  assert.equal(fs.readFileSync(path.join(root, 'docs/openapi.json'), 'utf8'), apiText())
+test('docs/reference/openapi.json is up to date (npm run generate:api)', () => {
+  assert.equal(fs.readFileSync(path.join(root, 'docs/reference/openapi.json'), 'utf8'), apiText())
 })
 
 test('every page is in the index of its folder', () => {
-  for (const folder of ['docs', 'docs/design']) {
+  for (const folder of ['docs', 'docs/internals']) {
     const index = fs.readFileSync(path.join(root, folder, 'README.md'), 'utf8')
     const pages = fs.readdirSync(path.join(root, folder)).filter((name) => name.endsWith('.md') && name !== 'README.md')
     assert.deepEqual(

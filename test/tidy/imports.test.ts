@@ -97,11 +97,11 @@ const allowed: Record<Room, Room[]> = {
 const homes: Record<string, string[]> = {
   'uWebSockets.js': ['src/main/gateway/http/'],
   piscina: ['src/main/node/worker-pool.ts', 'src/workers/'],
-  pg: ['src/main/postgres/', 'src/main/metadata/', 'src/main/directory/', 'src/main/gateway/threads/', 'src/main/cli/'],
+  pg: ['src/main/postgres/', 'src/main/metadata/', 'src/main/directory/', 'src/main/node/threads/', 'src/main/cli/'],
   'hyparquet-writer': ['src/workers/'],
   'pg-copy-streams': ['src/main/metadata/'],
   commander: ['src/main/cli/'],
-  '@grpc/grpc-js': ['src/main/grpc/', 'src/main/cli/grpc-client.ts'],
+  '@grpc/grpc-js': ['src/main/grpc/', 'src/main/cli/cluster/grpc-client.ts'],
   jose: ['src/main/grpc/', 'src/main/directory/iam/'],
   'prom-client': ['src/main/observability/', 'src/main/node/metrics.ts'],
   // Loaded only if there is a collector.
@@ -114,8 +114,8 @@ const homes: Record<string, string[]> = {
   '@libp2p/mdns': ['src/main/cluster/transport/'],
   '@libp2p/peer-id': ['src/main/cluster/transport/'],
   '@multiformats/multiaddr': ['src/main/cluster/transport/'],
-  '@nats-io/transport-node': ['src/main/maintenance/notifications/'],
-  '@platformatic/kafka': ['src/main/maintenance/notifications/'],
+  '@nats-io/transport-node': ['src/main/features/notifications/'],
+  '@platformatic/kafka': ['src/main/features/notifications/'],
 }
 
 /** Generated; for the compiler alone. */

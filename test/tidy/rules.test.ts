@@ -1,4 +1,4 @@
-/** The rules of docs/design: what the code cites is there, and so are the tests that prove it. */
+/** The rules of docs/internals: what the code cites is there, and so are the tests that prove it. */
 import assert from 'node:assert/strict'
 import fs from 'node:fs'
 import path from 'node:path'
@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { handWritten, root } from './sources.ts'
 
 /** Sections whose heading is a name, such as `write-quorum`. */
-const rules = handWritten(['docs/design'], ['.md'])
+const rules = handWritten(['docs/internals'], ['.md'])
   .flatMap(({ text }) => text.split(/^##+ /m))
   .map((section) => ({ name: section.slice(0, section.indexOf('\n')), text: section }))
   .filter(({ name }) => /^[a-z]+(-[a-z]+)*$/.test(name))

@@ -11,12 +11,12 @@ import { shownElsewhere } from '../e2e/errors/shared-errors.ts'
 import { errorTable } from '../e2e/errors/index.ts'
 import { root } from './sources.ts'
 
-test('docs/s3-compatibility.md lists the operations as they are', () => {
+test('docs/reference/s3-compatibility.md lists the operations as they are', () => {
   const page = currentPage()
   assert.equal(page, freshPage(page), 'run `npm run generate:s3-table`')
 })
 
-test('docs/s3-errors.md lists the errors as the tests expect them', () => {
+test('docs/reference/s3-errors.md lists the errors as the tests expect them', () => {
   assert.equal(currentErrors(), errorsPage(), 'run `npm run generate:s3-errors`')
 })
 

@@ -36,7 +36,7 @@ if (spawnSync('docker', ['buildx', 'version']).status !== 0) lacking.push('docke
 if (process.getuid?.() !== 0) lacking.push('root')
 if (lacking.length > 0) {
   console.log(
-    `npm run test:workflow needs ${lacking.join(', ')}: docs/development.md has the commands\n0 passed, 0 failed, 1 skipped`,
+    `npm run test:workflow needs ${lacking.join(', ')}: docs/internals/development.md has the commands\n0 passed, 0 failed, 1 skipped`,
   )
   process.exit(0)
 }
@@ -150,7 +150,7 @@ function actArguments(version: string): string[] {
   ]
 }
 
-/** What docs/releasing.md asks for, in a clone. Returns the release notes. */
+/** What docs/internals/releasing.md asks for, in a clone. Returns the release notes. */
 async function commitRelease(version: string): Promise<string> {
   const repository = at('repository')
   const git = (...args: string[]): Promise<string> =>

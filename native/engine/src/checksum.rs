@@ -11,7 +11,7 @@ pub enum Checksum {
 }
 
 impl Checksum {
-    /// All of them, by the name in the header. `src/shared/checksums.ts` has the same names, and what S3 says of each.
+    /// All of them, by the name in the header. `src/shared/s3/checksums.ts` has the same names, and what S3 says of each.
     pub const ALL: [(&str, Checksum); 10] = [
         ("crc32", Checksum::Crc(crc::Algorithm::Crc32)),
         ("crc32c", Checksum::Crc(crc::Algorithm::Crc32c)),

@@ -1,10 +1,10 @@
 /** The node's own API (/api/v1). The types of its answers come from the node's source. */
-import type { auditEntry } from '../../main/console/api/audit.ts'
-import type { quotaLimits, bucketUsage, regions } from '../../main/console/api/buckets.ts'
-import type { clusterStatus, event, step } from '../../main/console/api/cluster.ts'
-import type { background, check, plan, rates } from '../../main/console/api/operations.ts'
-import type { TypeOf } from '../../main/console/api/schema.ts'
-import type { credentials, session } from '../../main/console/api/session.ts'
+import type { auditEntry } from '../../main/api/routes/audit.ts'
+import type { quotaLimits, bucketUsage, regions } from '../../main/api/routes/buckets.ts'
+import type { clusterStatus, event, step } from '../../main/api/routes/cluster.ts'
+import type { background, check, plan, rates } from '../../main/api/routes/operations.ts'
+import type { TypeOf } from '../../main/api/routes/schema.ts'
+import type { credentials, session } from '../../main/api/routes/session.ts'
 import { send } from './http.ts'
 
 export type Credentials = TypeOf<typeof credentials>

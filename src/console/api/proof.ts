@@ -1,6 +1,6 @@
 /**
  * The proof: a random text that the app sends with each request. The session cookie counts only together with it
- * (src/main/console/proof.ts). It is in the local storage, which all tabs of the console share, and no other origin.
+ * (src/main/api/proof.ts). It is in the local storage, which all tabs of the console share, and no other origin.
  */
 const PROOF = 'proof'
 const NONCE = 'sign-in nonce'

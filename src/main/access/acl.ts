@@ -1,7 +1,7 @@
 /**
  * ACLs as policies of a resource. https://docs.aws.amazon.com/AmazonS3/latest/userguide/acl-overview.html#permissions
  */
-import type { AclGrant, AclPermission } from '../../shared/acl.ts'
+import type { AclGrant, AclPermission } from '../../shared/s3/acl.ts'
 import type { S3Action } from './actions.ts'
 import type { Policy } from './policy.ts'
 import { canonicalIdOf, type Principal } from './principal.ts'

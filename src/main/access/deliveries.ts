@@ -1,5 +1,5 @@
 /** S3 itself writes access logs and inventories into buckets. Policies name the service that does it. */
-import type { InventoryTarget } from '../../shared/inventory.ts'
+import type { InventoryTarget } from '../../shared/s3/inventory.ts'
 import type { Policy, Verdict } from './policy.ts'
 import { accountOf, canonicalIdOf } from './principal.ts'
 

@@ -4,12 +4,12 @@
 import { CommanderError } from 'commander'
 import { AnvilError } from '../../shared/errors.ts'
 import { DeploymentError } from '../directory/deployment.ts'
-import { AdminError } from '../directory/admin-error.ts'
+import { AdminError } from '../../shared/admin-error.ts'
 import { NoDeploymentError } from '../config/load-node-config.ts'
 import { TransferError } from '../metadata/transfer/format.ts'
 import { isUnavailable, sqlState } from '../postgres/connection.ts'
 import { SchemaError } from '../postgres/migrate.ts'
-import { StateInUseError } from '../postgres/state-lock.ts'
+import { StateInUseError } from '../postgres/embedded/state-lock.ts'
 import { DatabaseTlsError } from '../postgres/tls.ts'
 
 /** Settings or the command line are wrong. */

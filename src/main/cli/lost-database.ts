@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Config } from '../config/contract.ts'
-import { AdminError } from '../directory/admin-error.ts'
+import { AdminError } from '../../shared/admin-error.ts'
 import { DRIVE_FILE } from '../cluster/drives/drive-file.ts'
-import { hasDatabase } from '../postgres/restored-files.ts'
+import { hasDatabase } from '../postgres/embedded/restored-files.ts'
 
 /**
  * Call it before anything is created in the state folder.

@@ -17,7 +17,7 @@
  *   addon before its action runs.
  *
  * To add a command: a file here, a line in admin.ts, an example in examples.ts, and its name in the list of that test.
- * Then `npm run generate:reference` writes it into docs/commands.md.
+ * Then `npm run generate:reference` writes it into docs/reference/commands.md.
  */
 import { CommanderError } from 'commander'
 import { outliveReaders } from './output.ts'
@@ -28,9 +28,9 @@ const program = anvilCommand()
 // `anvil admin …` and `anvil help admin` load their commands.
 const words = process.argv.slice(2, 4)
 if (words.includes('admin'))
-  await (await import('./admin.ts')).addAdminCommands(program, words[0] === 'admin' ? words[1] : undefined)
+  await (await import('./admin/commands.ts')).addAdminCommands(program, words[0] === 'admin' ? words[1] : undefined)
 else program.command('admin').description('manage the deployment')
-if (words.includes('cluster')) (await import('./cluster.ts')).addClusterCommands(program)
+if (words.includes('cluster')) (await import('./cluster/commands.ts')).addClusterCommands(program)
 else program.command('cluster').description('the cluster of a region, as one of its nodes sees it')
 
 if (process.argv.includes('--help') || process.argv.includes('-h') || words[0] === 'help')

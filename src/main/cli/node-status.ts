@@ -1,7 +1,7 @@
 /** Asks the node that runs on this host, over its admin socket. */
 import { adminSocketPath } from '../node/admin-socket-path.ts'
-import { AdminError } from '../directory/admin-error.ts'
-import { http } from '../s3-client/light-http.ts'
+import { AdminError } from '../../shared/admin-error.ts'
+import { http } from '../s3/light-http.ts'
 
 /** @throws AdminError if no node runs on this state folder, or if it answers with an error */
 export function askNode(stateDir: string, method: 'GET' | 'POST', path: string, timeoutMs?: number): Promise<unknown> {

@@ -13,7 +13,7 @@ export function anvilCommand(): Command {
       "for the first node: create the databases' tables, the region and the first app; does no harm if they exist",
     )
     .allowExcessArguments(false)
-    .addHelpText('after', '\nSettings are environment variables: docs/settings.md lists them.')
+    .addHelpText('after', '\nSettings are environment variables: docs/reference/settings.md lists them.')
     .showHelpAfterError('(see anvil --help)')
     .helpCommand(true)
     .exitOverride()
@@ -26,8 +26,8 @@ export function anvilCommand(): Command {
 export async function allCommands(): Promise<Command> {
   const program = anvilCommand()
   const [{ addClusterCommands }, { addAdminCommands }, { addExamples }] = await Promise.all([
-    import('./cluster.ts'),
-    import('./admin.ts'),
+    import('./cluster/commands.ts'),
+    import('./admin/commands.ts'),
     import('./examples.ts'),
   ])
   addClusterCommands(program)

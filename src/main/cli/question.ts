@@ -1,7 +1,7 @@
 /** Asks the person who runs a command. */
 import { createInterface } from 'node:readline/promises'
 import { Writable } from 'node:stream'
-import { AdminError } from '../directory/admin-error.ts'
+import { AdminError } from '../../shared/admin-error.ts'
 
 /**
  * Reads the answer from the terminal, or from a line of standard input.

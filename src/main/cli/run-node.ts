@@ -1,7 +1,7 @@
 /** anvil [--init-cluster] */
 import type { Logger } from '../../shared/logger.ts'
 import type { RunningNode } from '../node/node.ts'
-import { requireConfig } from './admin-databases.ts'
+import { requireConfig } from './admin/databases.ts'
 import { ExitError, EXIT_FAILURE, EXIT_USAGE } from './failure.ts'
 import { requireNoLostDatabase } from './lost-database.ts'
 import { leaveNote } from './running-node.ts'

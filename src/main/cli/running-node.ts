@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url'
 import { stateDir as stateDirOf } from '../config/folders.ts'
 import type { Environment } from '../config/load.ts'
 import { folderFacts } from '../config/platform.ts'
-import { AdminError } from '../directory/admin-error.ts'
+import { AdminError } from '../../shared/admin-error.ts'
 import { hasCode, readPrivateFile, writePrivateFile } from '../secrets/private-file.ts'
 
 interface Note {

@@ -1,5 +1,6 @@
 /**
- * Cluster: the other nodes of the region, and the drives of all of them. docs/design/cluster.md explains the protocols.
+ * Cluster: the other nodes of the region, and the drives of all of them. docs/internals/cluster.md explains the
+ * protocols.
  *
  *     transport/    authenticated connections between nodes
  *     gossip/       who is alive: a state machine without sockets or clocks

@@ -2,8 +2,8 @@
  * Config: the settings of a node, from its environment.
  *
  * Each setting is defined once, in this file: its variable, what it does, its default and how its text is read. The
- * type `Config` follows from the definitions, and so does docs/settings.md. load.ts reads them all, values.ts has the
- * forms that texts may have, and load-node-config.ts adds the secrets that a node keeps in its state folder.
+ * type `Config` follows from the definitions, and so does docs/reference/settings.md. load.ts reads them all, values.ts
+ * has the forms that texts may have, and load-node-config.ts adds the secrets that a node keeps in its state folder.
  *
  * Rules, tested in load.test.ts:
  * - Every mistake is told at once, a line each: what the text was, and what it must be.
@@ -15,14 +15,14 @@
  * last in its name (`undeleteMs`). `Config` holds secrets: never log it.
  */
 import { join, resolve } from 'node:path'
-import { OBJECT_OWNERSHIPS, type ObjectOwnership } from '../../shared/acl.ts'
+import { OBJECT_OWNERSHIPS, type ObjectOwnership } from '../../shared/s3/acl.ts'
 import {
   DEFAULT_CLIENT_CONNECTIONS,
   DEFAULT_MIN_BODY_BYTES_PER_SEC,
   MAX_DRIVES_PER_NODE,
   MIB,
 } from '../../shared/limits.ts'
-import type { NotificationTarget } from '../../shared/notification-target.ts'
+import type { NotificationTarget } from '../../shared/s3/notification-target.ts'
 import type { OidcClient } from '../../shared/oidc-client.ts'
 import type { GeneratedSecrets } from '../secrets/generated.ts'
 import { publicAddrsOf, publicUrlOf } from './addresses.ts'
@@ -32,7 +32,7 @@ import type { PlatformFacts } from './platform.ts'
 import * as form from './values.ts'
 import type { Read } from './values.ts'
 
-/** The sections of docs/settings.md, in their order. */
+/** The sections of docs/reference/settings.md, in their order. */
 export const GROUPS = [
   'Start',
   'Drives',
@@ -63,7 +63,7 @@ export interface Setting<T> {
   together?: string
 }
 
-/** Called once for each setting: reads it from an environment, or collects it for docs/settings.md. */
+/** Called once for each setting: reads it from an environment, or collects it for docs/reference/settings.md. */
 export type ReadSetting = <T>(variable: string, setting: Setting<T>) => T
 
 const MIN_MEMORY_BYTES = 64 * MIB
@@ -599,7 +599,7 @@ const MOST_GATEWAY_THREADS = 16
  * The default numbers of threads. On one or two cores, the gateway runs on the main thread, since a thread of its own
  * would only take turns with it. On more cores, there are more threads than cores, because each load keeps other
  * threads busy: small requests need two thirds of their CPU time in the gateway threads, and large uploads need more
- * than half in the workers (docs/performance.md).
+ * than half in the workers (docs/operate/performance.md).
  */
 export function threadDefaults(cores: number): { gatewayThreads: number; workers: number } {
   const gatewayThreads = cores <= 2 ? 0 : Math.min(MOST_GATEWAY_THREADS, Math.floor(cores / 2))

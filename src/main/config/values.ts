@@ -1,10 +1,10 @@
 /** The forms of settings: each reads one text into a value, or says what it must be. Pure. */
 import { isIP } from 'node:net'
-import { isBucketName } from '../../shared/bucket-name.ts'
+import { isBucketName } from '../../shared/s3/bucket-name.ts'
 import { parseDatabaseUrl } from '../../shared/database-url.ts'
 import { GIB, KIB, MIB, TIB } from '../../shared/limits.ts'
-import { isAccessKeyId } from '../../shared/names.ts'
-import { kafkaMechanism, type NotificationTarget } from '../../shared/notification-target.ts'
+import { isAccessKeyId } from '../../shared/s3/names.ts'
+import { kafkaMechanism, type NotificationTarget } from '../../shared/s3/notification-target.ts'
 import type { OidcClient } from '../../shared/oidc-client.ts'
 import { keyId, type EncryptionKey } from '../secrets/keyring.ts'
 

@@ -1,4 +1,4 @@
-/** Buckets that an operator moves to another database of their region (docs/design/bucket-moves.md). */
+/** Buckets that an operator moves to another database of their region (docs/internals/bucket-moves.md). */
 import type { ClientBase } from 'pg'
 import { AnvilError } from '../../shared/errors.ts'
 import type { BucketId } from '../../shared/ids.ts'

@@ -2,7 +2,7 @@
 import type { ClientBase, ClientConfig } from 'pg'
 import { AnvilError } from '../../shared/errors.ts'
 import { MAX_CACHED_NAMES } from '../../shared/limits.ts'
-import { hasBucketNameForm, isAccessKeyId } from '../../shared/names.ts'
+import { hasBucketNameForm, isAccessKeyId } from '../../shared/s3/names.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Keyring } from '../secrets/keyring.ts'
 import { selectApps } from './apps.ts'

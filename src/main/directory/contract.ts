@@ -215,7 +215,7 @@ export interface Session {
   /** With the limits of the session. Its client id and secret are those of the session. */
   app: App
   endsMs: number
-  /** Set for a session of a browser: the hash of a secret that must come with the cookie (console/proof.ts). */
+  /** Set for a session of a browser: the hash of a secret that must come with the cookie (api/proof.ts). */
   binding?: string | undefined
 }
 

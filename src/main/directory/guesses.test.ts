@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { AnvilError } from '../../shared/errors.ts'
-import { IamError } from '../../shared/iam-error.ts'
+import { IamError } from '../../shared/s3/iam-error.ts'
 import { Guesses } from './guesses.ts'
 import { attemptsInMemory } from './wrong-attempts.ts'
 

@@ -6,7 +6,7 @@
  * give further attempts.
  */
 import { clientNetwork } from '../../shared/client-network.ts'
-import { IamError } from '../../shared/iam-error.ts'
+import { IamError } from '../../shared/s3/iam-error.ts'
 import { type Allowance, type AttemptCounter, attemptsInMemory } from './wrong-attempts.ts'
 
 const OF_ADDRESS: Allowance = { free: 20, everyMs: 30_000 }

@@ -1,7 +1,7 @@
 /** Quotas in the global database: which buckets have a quota, and how large these buckets are. */
 import type { ClientBase } from 'pg'
 import type { Held, Quota } from '../../shared/quota.ts'
-import { AdminError } from './admin-error.ts'
+import { AdminError } from '../../shared/admin-error.ts'
 import type { Bucket, LimitedBuckets, MeasuredBucket, MeasuredSizes } from './contract.ts'
 
 /** SQL: the quota of tenant `t` as JSON, or null if the tenant has no quota. */

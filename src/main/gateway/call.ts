@@ -1,19 +1,19 @@
 /** One call of an operation: what it is given, and the checks that come before it runs. */
 import { createHash } from 'node:crypto'
-import type { ObjectOwnership } from '../../shared/acl.ts'
+import type { ObjectOwnership } from '../../shared/s3/acl.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import type { VersionId } from '../../shared/ids.ts'
 import { MAX_XML_BODY_BYTES } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
-import { IMPORT_HEADER } from '../../shared/names.ts'
-import type { NotificationTarget } from '../../shared/notification-target.ts'
-import { regionForClients } from '../../shared/region.ts'
+import { IMPORT_HEADER } from '../../shared/s3/names.ts'
+import type { NotificationTarget } from '../../shared/s3/notification-target.ts'
+import { regionForClients } from '../../shared/s3/region.ts'
 import { accountOf, canonicalIdOf } from '../access/index.ts'
 import type { App, Bucket, Directory } from '../directory/contract.ts'
 import type { ObjectHead } from '../metadata/contract.ts'
 import type { BodySink, ObjectStore } from '../objects/contract.ts'
 import type { Tracer } from '../observability/tracing.ts'
-import type { LoggedAccess } from './access-log/record.ts'
+import type { LoggedAccess } from '../features/access-logs/record.ts'
 import type { AuthenticateContext, Authentication } from './auth/authenticate.ts'
 import { type ErrorContext, errorElement } from './error-answer.ts'
 import {
@@ -24,7 +24,7 @@ import {
   noSuchBucket,
   S3Error,
   toS3Error,
-} from './errors.ts'
+} from '../s3/errors.ts'
 import type { Answer } from './http/answer.ts'
 import { ClientGone, type RequestHead } from './http/exchange.ts'
 import type { RequestHeaders } from './http/headers.ts'
@@ -39,8 +39,8 @@ import type { Address } from './request/address.ts'
 import { checkDigestForm, digestBase64, headerChecksum, parseContentMd5 } from './request/checksum.ts'
 import type { Query } from './request/query.ts'
 import { parseVersionId } from './request/version-id.ts'
-import type { XmlElement } from './xml/reader.ts'
-import { type DocumentName, parseDocument } from './xml/schema.ts'
+import type { XmlElement } from '../s3/xml/reader.ts'
+import { type DocumentName, parseDocument } from '../s3/xml/schema.ts'
 
 export interface CallComponents {
   store: ObjectStore

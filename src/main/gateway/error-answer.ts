@@ -1,8 +1,8 @@
 /** An error as S3 answers it. */
 import { MAX_ERROR_TEXT_CHARS } from '../../shared/limits.ts'
-import type { S3Error } from './errors.ts'
+import type { S3Error } from '../s3/errors.ts'
 import { type Answer, XML_TYPE } from './http/answer.ts'
-import { element, parent, XML_DECLARATION } from './xml/writer.ts'
+import { element, parent, XML_DECLARATION } from '../s3/xml/writer.ts'
 
 export interface ErrorContext {
   /** Path of what was asked for, as S3 names it: /bucket/key. */

@@ -9,15 +9,15 @@ import {
   MEMORY_SCARCE_ABOVE,
   MEMORY_WAIT_MS,
 } from '../../shared/limits.ts'
-import { DAY_MS } from '../../shared/lifecycle.ts'
+import { DAY_MS } from '../../shared/s3/lifecycle.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Config } from '../config/contract.ts'
 import type { App, Directory } from '../directory/contract.ts'
 import type { ObjectStore } from '../objects/contract.ts'
-import { AccessLog } from './access-log/access-log.ts'
-import { operationText } from './access-log/record.ts'
+import { AccessLog } from '../features/access-logs/access-log.ts'
+import { operationText } from '../features/access-logs/record.ts'
 import { ANONYMOUS } from './auth/authenticate.ts'
-import { SigningKeys } from './auth/signing-key.ts'
+import { SigningKeys } from '../s3/signing-key.ts'
 import type { RequestFigures } from '../observability/thread-metrics.ts'
 import type { Tracer } from '../observability/tracing.ts'
 import { DocumentMemory } from './document-memory.ts'
@@ -127,7 +127,7 @@ export interface Gateway {
   readonly active: number
 }
 
-/** Limits that refuse or cut off a client. docs/limits.md explains them. */
+/** Limits that refuse or cut off a client. docs/operate/limits.md explains them. */
 export type Limit = 'connections' | 'requests' | 'documents' | 'slow upload' | 'slow download'
 
 /** For tests that run a gateway alone. */

@@ -1,6 +1,6 @@
 /**
  * The S3 gateway: S3 over HTTP in front, an `ObjectStore` and a `Directory` behind. It holds no state but that of
- * running requests. docs/s3-compatibility.md lists its operations and how they differ from AWS.
+ * running requests. docs/reference/s3-compatibility.md lists its operations and how they differ from AWS.
  *
  * The way of a request:
  * 1. http/exchange.ts takes it off the connection. Its body waits until somebody reads it (http/request-body.ts).

@@ -2,7 +2,7 @@
  * The span of a request, with the names that OpenTelemetry has for HTTP and S3:
  * https://opentelemetry.io/docs/specs/semconv/http/http-spans/
  */
-import { withoutUrlSecrets } from '../../shared/url-secrets.ts'
+import { withoutUrlSecrets } from '../../shared/s3/url-secrets.ts'
 import type { Span } from '../observability/tracing.ts'
 import type { Outcome } from './handler.ts'
 import type { Exchange } from './http/exchange.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { S3_OPERATIONS } from './catalogue.ts'
-import { S3Error } from './errors.ts'
+import { S3Error } from '../s3/errors.ts'
 import { RequestHeaders } from './http/headers.ts'
 import { operations } from './operations/index.ts'
 import type { Operation } from './operations/operation.ts'

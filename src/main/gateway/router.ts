@@ -1,6 +1,6 @@
 /** Which operation a request is: a table, made once from S3's catalogue and the operations that Anvil has. */
 import { S3_OPERATIONS, type S3OperationName } from './catalogue.ts'
-import { invalidArgument, notImplemented, S3Error } from './errors.ts'
+import { invalidArgument, notImplemented, S3Error } from '../s3/errors.ts'
 import type { RequestHeaders } from './http/headers.ts'
 import type { Operation } from './operations/operation.ts'
 import type { Address } from './request/address.ts'

@@ -16,7 +16,7 @@ import type { ClusterStatus } from './generated/anvil/v1/ClusterStatus.ts'
 import type { ClusterStatus__Output } from './generated/anvil/v1/ClusterStatus.ts'
 import type { GetAccessTokenRequest } from './generated/anvil/v1/GetAccessTokenRequest.ts'
 import { until } from '../../../test/support/until.ts'
-import { clusterClient } from '../cli/grpc-client.ts'
+import { clusterClient } from '../cli/cluster/grpc-client.ts'
 import { authService, proofOf } from './auth-service.ts'
 import { authorize } from './caller.ts'
 import { Challenges } from './challenges.ts'
@@ -214,13 +214,13 @@ test('from another host, both need TLS', async () => {
   assert.deepEqual(await accepted('10.0.0.1:5000', true), [true, true])
 })
 
-/** The block of docs/grpc.md that has `mark` in it. */
+/** The block of docs/reference/grpc.md that has `mark` in it. */
 function example(language: string, mark: string): string {
-  const text = readFileSync(new URL('../../../docs/grpc.md', import.meta.url), 'utf8')
+  const text = readFileSync(new URL('../../../docs/reference/grpc.md', import.meta.url), 'utf8')
   const block = [...text.matchAll(/^```(\w+)\n(.*?)^```/gms)].find(
     ([, name, lines]) => name === language && lines!.includes(mark),
   )
-  assert.ok(block, `docs/grpc.md has no example in ${language} with ${mark}`)
+  assert.ok(block, `docs/reference/grpc.md has no example in ${language} with ${mark}`)
   return block[2]!
 }
 
@@ -239,7 +239,7 @@ const examples = [
 for (const { tool, program, lines } of examples) {
   const isThere = spawnSync(tool, ['version']).error === undefined
   test(
-    `the proof that docs/grpc.md makes with ${tool} is taken`,
+    `the proof that docs/reference/grpc.md makes with ${tool} is taken`,
     { skip: !isThere && `${tool} is not installed` },
     async () => {
       const challenge = await newChallenge()

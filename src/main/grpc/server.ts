@@ -1,6 +1,7 @@
 /**
  * gRPC: the services of proto/anvil/v1 on GRPC_BIND_ADDR. Health and reflection are for everybody, AuthService gives
- * tokens to apps, ClusterService shows the state of the cluster to administrators. docs/grpc.md is for clients.
+ * tokens to apps, ClusterService shows the state of the cluster to administrators. docs/reference/grpc.md is for
+ * clients.
  *
  * It keeps no data but the challenges that were used in the last minute.
  *

@@ -1,7 +1,7 @@
 /** Writes the sizes of buckets with a quota into the global database, so that all regions can check the quotas. */
 import type { Directory } from '../directory/contract.ts'
 import type { MetadataPart } from '../metadata/contract.ts'
-import type { BackgroundTask } from './background.ts'
+import type { BackgroundTask } from '../tasks/background.ts'
 
 const IDLE_MS = 5000
 

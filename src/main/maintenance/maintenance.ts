@@ -1,5 +1,5 @@
 /**
- * Maintenance: all background work of a node, started and stopped together. docs/design/maintenance.md explains each
+ * Maintenance: all background work of a node, started and stopped together. docs/internals/maintenance.md explains each
  * task.
  *
  *     repair/       data that could be protected better: damaged and missing shards, lost drives, scrubbing
@@ -27,54 +27,54 @@
  *
  * To add a task: a function in one of the folders that returns a `BackgroundTask`, and a line in `tasks` below. Keep a
  * round short, since a stop waits for it, and count what it does with `count`. Wrap it in `alone` if one node is
- * enough. If it removes anything, read docs/design/durability.md first.
+ * enough. If it removes anything, read docs/internals/durability.md first.
  */
 import { databaseOf, type DriveId, type PgId } from '../../shared/ids.ts'
 import type { Journal } from '../../shared/journal.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { RegionNews } from '../../shared/region-news.ts'
 import type { Damage, Native } from '../../shared/native.ts'
-import type { NotificationTarget } from '../../shared/notification-target.ts'
+import type { NotificationTarget } from '../../shared/s3/notification-target.ts'
 import type { Directory } from '../directory/contract.ts'
 import type { ObjectMetadata } from '../metadata/contract.ts'
 import type { ObjectStore } from '../objects/contract.ts'
-import type { Importer } from '../objects/imports/contract.ts'
-import type { ReplicaTargets } from '../objects/replication/contract.ts'
+import type { Importer } from '../features/imports/contract.ts'
+import type { ReplicaTargets } from '../features/replication/contract.ts'
 import type { PlacementGroups } from '../placement/groups.ts'
-import { type BackgroundTask, BackgroundWork, pauseAmong, type TaskStatus } from './background.ts'
-import { bucketImports } from './bucket-imports.ts'
-import { bucketMoves, type BucketMoveOptions } from './bucket-moves.ts'
+import { type BackgroundTask, BackgroundWork, pauseAmong, type TaskStatus } from '../tasks/background.ts'
+import { bucketImports } from '../features/imports/task.ts'
+import { bucketMoves, type BucketMoveOptions } from './moves/bucket-moves.ts'
 import { bucketSizes } from './bucket-sizes.ts'
 import { bucketDeletions } from './collection/bucket-deletions.ts'
-import type { ClusterView } from './cluster-view.ts'
+import type { ClusterView } from '../tasks/cluster-view.ts'
 import { regionCheck } from './check/region-check.ts'
 import { compaction, scrubbing, type Scrubbing } from './repair/drive-upkeep.ts'
 import { uploadExpiry } from './collection/expired-uploads.ts'
 import { garbageCollection } from './collection/gc.ts'
 import { groupUpkeep } from './collection/groups-upkeep.ts'
-import { lifecycle } from './collection/lifecycle.ts'
-import { drains } from './repair/drains.ts'
-import { inventories } from './inventories/inventories.ts'
-import { inventory, type Inventory } from './repair/inventory.ts'
-import { type MoveOptions, moveShards, shardMoves } from './repair/moves.ts'
-import { delivery } from './notifications/delivery.ts'
-import { senderTo } from './notifications/sender.ts'
-import { waitingNotifications } from './notifications/waiting.ts'
-import { MoveFigures, type MovingData } from './repair/move-figures.ts'
-import { Pace, type WrittenAhead } from './repair/pace.ts'
+import { lifecycle } from '../features/lifecycle/task.ts'
+import { drains } from './moves/drains.ts'
+import { inventories } from '../features/inventories/task.ts'
+import { inventory, type Inventory } from './repair/missing-shards.ts'
+import { type MoveOptions, moveShards, shardMoves } from './moves/moves.ts'
+import { delivery } from '../features/notifications/task.ts'
+import { senderTo } from '../features/notifications/sender.ts'
+import { waitingNotifications } from '../features/notifications/waiting.ts'
+import { MoveFigures, type MovingData } from './moves/move-figures.ts'
+import { Pace, type WrittenAhead } from '../tasks/pace.ts'
 import { repairProgress } from './repair/repair-progress.ts'
-import { oneAtATime } from './one-at-a-time.ts'
+import { oneAtATime } from '../tasks/one-at-a-time.ts'
 import { orphanCollection } from './collection/orphans.ts'
-import { rebalancing } from './repair/rebalancing.ts'
-import { reencoding } from './repair/reencoding.ts'
+import { rebalancing } from './moves/rebalancing.ts'
+import { reencoding } from './moves/reencoding.ts'
 import { RemovalGuard } from './collection/removal-guard.ts'
 import { DamageReports, shardRepair } from './repair/repair.ts'
 import { usableDrives } from './repair/usable-drives.ts'
-import { remembered } from './remembered.ts'
-import { remoteOwners } from './remote-owners.ts'
-import { replication, type ReplicationLag } from './replication/replication.ts'
-import { strayQueues } from './replication/stray-queues.ts'
-import { ownShare } from './shares.ts'
+import { remembered } from '../tasks/remembered.ts'
+import { remoteOwners } from '../features/other-stores/remote-owners.ts'
+import { replication, type ReplicationLag } from '../features/replication/task.ts'
+import { strayQueues } from '../features/replication/stray-queues.ts'
+import { ownShare } from '../tasks/partitions.ts'
 
 /** Within this time, orphan collection has usually checked all drives. */
 const ORPHANS_FOUND_MS = 300_000

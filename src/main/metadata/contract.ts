@@ -1,19 +1,19 @@
 /**
  * The regional metadata: what Postgres knows of objects, blobs, placement groups and pending work, in Anvil's terms.
- * Implemented in this folder against Postgres 18, by the rules of docs/design/durability.md. Nothing here knows HTTP or
- * S3's XML.
+ * Implemented in this folder against Postgres 18, by the rules of docs/internals/durability.md. Nothing here knows HTTP
+ * or S3's XML.
  *
  * Every method may throw AnvilError MetadataUnavailable when Postgres is away longer than METADATA_WAIT_MS.
  */
-import type { ObjectAcl } from '../../shared/acl.ts'
+import type { ObjectAcl } from '../../shared/s3/acl.ts'
 import type { BlobId, BucketId, DeploymentId, DriveId, NodeId, PgId, UploadId, VersionId } from '../../shared/ids.ts'
-import type { CheckTable } from './check-model.ts'
-import type { BucketMoveTable } from './bucket-move-model.ts'
-import type { GroupShare, LossCost, Rebalancing, RepairProgress, WeakGroups } from './data-moves-model.ts'
+import type { CheckTable } from './storage/check-model.ts'
+import type { BucketMoveTable } from './region/bucket-move-model.ts'
+import type { GroupShare, LossCost, Rebalancing, RepairProgress, WeakGroups } from './storage/data-moves-model.ts'
 import type { RateWindow } from '../../shared/rate-window.ts'
-import type { EventOrigin, EventTable } from './event-model.ts'
-import type { AdoptedName, ImportTable } from './import-model.ts'
-import type { JournalEntry, NewJournalEntry } from './journal-model.ts'
+import type { EventOrigin, EventTable } from './features/event-model.ts'
+import type { AdoptedName, ImportTable } from './features/import-model.ts'
+import type { JournalEntry, NewJournalEntry } from './region/journal-model.ts'
 import type {
   AppendOutcome,
   AppendRequest,
@@ -64,12 +64,12 @@ import type {
   WriteCondition,
 } from './model.ts'
 
-export type * from './bucket-move-model.ts'
-export type * from './check-model.ts'
-export type * from './data-moves-model.ts'
-export type * from './event-model.ts'
-export type * from './import-model.ts'
-export type * from './journal-model.ts'
+export type * from './region/bucket-move-model.ts'
+export type * from './storage/check-model.ts'
+export type * from './storage/data-moves-model.ts'
+export type * from './features/event-model.ts'
+export type * from './features/import-model.ts'
+export type * from './region/journal-model.ts'
 export type * from './model.ts'
 
 /** Live objects. */

@@ -3,13 +3,13 @@
  * only; other rooms import them from contract.ts.
  */
 import type { BlobId, BucketId, DriveId, NodeId, PgId, UploadId, VersionId } from '../../shared/ids.ts'
-import type { ObjectAcl } from '../../shared/acl.ts'
-import type { LifecycleFilter } from '../../shared/lifecycle.ts'
-import type { ChecksumAlgorithm, ChecksumType } from '../../shared/checksums.ts'
-import type { ReplicationOutcomes } from '../../shared/replication.ts'
-import type { EventOrigin } from './event-model.ts'
+import type { ObjectAcl } from '../../shared/s3/acl.ts'
+import type { LifecycleFilter } from '../../shared/s3/lifecycle.ts'
+import type { ChecksumAlgorithm, ChecksumType } from '../../shared/s3/checksums.ts'
+import type { ReplicationOutcomes } from '../../shared/s3/replication.ts'
+import type { EventOrigin } from './features/event-model.ts'
 
-export type * from './upload-model.ts'
+export type * from './objects/upload-model.ts'
 
 // ---------------------------------------------------------------------------------------------------------------
 // objects

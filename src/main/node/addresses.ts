@@ -2,7 +2,7 @@
 import type { Logger } from '../../shared/logger.ts'
 import type { Config } from '../config/contract.ts'
 import { assertPortFree } from '../gateway/index.ts'
-import type { StorageRuntime } from '../gateway/threads/runtime.ts'
+import type { StorageRuntime } from './threads/runtime.ts'
 import type { StatusSource } from '../grpc/cluster-service.ts'
 import { startGrpcServer, type GrpcServer } from '../grpc/server.ts'
 import { startMetricsServer, type MetricsServer } from '../observability/metrics-server.ts'

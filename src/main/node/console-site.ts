@@ -2,18 +2,13 @@
 import { fileURLToPath } from 'node:url'
 import type { Logger } from '../../shared/logger.ts'
 import type { Config } from '../config/contract.ts'
-import type { ClusterSource } from '../console/api/index.ts'
-import { createConsole } from '../console/console.ts'
+import type { ClusterSource } from '../api/routes/index.ts'
+import { createConsole } from '../api/server.ts'
 import { assertPortFree, type Front } from '../gateway/index.ts'
-import {
-  createGatewayRuntime,
-  type GatewayHost,
-  type GatewayRuntime,
-  type StorageRuntime,
-} from '../gateway/threads/runtime.ts'
+import { createGatewayRuntime, type GatewayHost, type GatewayRuntime, type StorageRuntime } from './threads/runtime.ts'
 import type { StatusSource } from '../grpc/cluster-service.ts'
-import { wholeRegion } from '../metadata/whole-region.ts'
-import type { OperatedRegion } from '../operators/region.ts'
+import { wholeRegion } from '../metadata/region/whole-region.ts'
+import type { OperatedRegion } from '../admin/region.ts'
 
 /** `vite build` writes the browser app into this folder. */
 const FILES = fileURLToPath(new URL('../../../dist/console', import.meta.url))

@@ -16,14 +16,14 @@ import {
 import { unreadableBlobs } from '../maintenance/backups/unreadable-blobs.ts'
 import type { ObjectMetadata } from '../metadata/contract.ts'
 import { openObjectMetadata } from '../metadata/index.ts'
-import { objectsOfBlobs } from '../metadata/objects-of-blobs.ts'
-import { raiseSequences } from '../metadata/transfer/import.ts'
+import { objectsOfBlobs } from '../metadata/storage/objects-of-blobs.ts'
+import { raiseSequences } from '../metadata/transfer/load.ts'
 import { lastValues } from '../metadata/transfer/export.ts'
 import { SIDES } from '../metadata/transfer/tables.ts'
 import { withClient } from '../postgres/connection.ts'
 import type { Logger } from '../../shared/logger.ts'
-import { finishRestore, removeDatabase, restoreFiles } from '../postgres/restored-files.ts'
-import { EMBEDDED_DATABASES, startEmbeddedPostgres, type EmbeddedPostgres } from '../postgres/supervisor.ts'
+import { finishRestore, removeDatabase, restoreFiles } from '../postgres/embedded/restored-files.ts'
+import { EMBEDDED_DATABASES, startEmbeddedPostgres, type EmbeddedPostgres } from '../postgres/embedded/supervisor.ts'
 
 export interface RestoreOptions {
   native: Native

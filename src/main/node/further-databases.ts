@@ -1,7 +1,7 @@
 /**
- * A region may have more databases than REGIONAL_DATABASE_URL (docs/postgres.md). Each is complete by itself: this node
- * has a lease, its drives and background work in each. If one is away, only the work for it waits. The list is in the
- * global database.
+ * A region may have more databases than REGIONAL_DATABASE_URL (docs/operate/postgres.md). Each is complete by itself:
+ * this node has a lease, its drives and background work in each. If one is away, only the work for it waits. The list
+ * is in the global database.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { databaseOf, type DeploymentId, type DriveId, type NodeId } from '../../shared/ids.ts'
@@ -10,9 +10,9 @@ import type { Damage } from '../../shared/native.ts'
 import type { LocalDrives } from '../cluster/drives/local-drives.ts'
 import type { DatabaseLink } from '../directory/contract.ts'
 import { connectionOf, type ListedDatabase } from '../directory/index.ts'
-import { loggerOf, type RegionalStorage, type StorageRuntime } from '../gateway/threads/runtime.ts'
+import { loggerOf, type RegionalStorage, type StorageRuntime } from './threads/runtime.ts'
 import type { Maintenance } from '../maintenance/maintenance.ts'
-import type { MovingData } from '../maintenance/repair/move-figures.ts'
+import type { MovingData } from '../maintenance/moves/move-figures.ts'
 import type { ObjectMetadata } from '../metadata/contract.ts'
 import { describe } from '../postgres/connection.ts'
 import { MIGRATIONS, SchemaError, schemaState } from '../postgres/migrate.ts'

@@ -39,8 +39,8 @@ import {
   withOtherPorts,
   type Gateways,
   type ThreadListeners,
-} from '../gateway/threads/gateways.ts'
-import type { NodeView } from '../gateway/threads/messages.ts'
+} from './threads/gateways.ts'
+import type { NodeView } from './threads/messages.ts'
 import { clusterStatusSource } from './cluster-status.ts'
 import {
   createGatewayRuntime,
@@ -50,7 +50,7 @@ import {
   type GatewayHost,
   type RegionalStorage,
   type StorageRuntime,
-} from '../gateway/threads/runtime.ts'
+} from './threads/runtime.ts'
 import { type HealthInput, NodeHealth } from './health.ts'
 import { ConsoleSite } from './console-site.ts'
 import { checkHost } from './host-checks.ts'
@@ -61,8 +61,8 @@ import { fileSystemWarnings } from '../../shared/file-systems.ts'
 import type { ClusterEvent, Membership } from '../cluster/membership/contract.ts'
 import { FurtherDatabases, statusOfAll } from './further-databases.ts'
 import { createMaintenance, type Maintenance, type MaintenanceOptions } from '../maintenance/maintenance.ts'
-import { ownShare } from '../maintenance/shares.ts'
-import { wholeRegion, type RegionMetadata } from '../metadata/whole-region.ts'
+import { ownShare } from '../tasks/partitions.ts'
+import { wholeRegion, type RegionMetadata } from '../metadata/region/whole-region.ts'
 import { metadataCopies, type MetadataCopies, storeBackup } from './metadata-copies.ts'
 import { loadIdentity } from './node-id.ts'
 import { NodeLease, type NodeLeaseOptions } from './lease.ts'

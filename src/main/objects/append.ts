@@ -1,6 +1,6 @@
 /** Appending to an object: the bytes become one more part of it, encrypted with its key. */
 import { AnvilError, invalidWriteOffset } from '../../shared/errors.ts'
-import type { ChecksumAlgorithm } from '../../shared/checksums.ts'
+import type { ChecksumAlgorithm } from '../../shared/s3/checksums.ts'
 import type { Native } from '../../shared/native.ts'
 import type { Checksum, ObjectHead } from '../metadata/contract.ts'
 import { DEFAULT_CHECKSUM, isCrc } from './assemble.ts'

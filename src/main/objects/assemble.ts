@@ -1,5 +1,5 @@
 /** Size, ETag and checksum of an object that is made of parts, and the checks that S3 makes before. */
-import { type ChecksumAlgorithm, CHECKSUMS, type CrcAlgorithm } from '../../shared/checksums.ts'
+import { type ChecksumAlgorithm, CHECKSUMS, type CrcAlgorithm } from '../../shared/s3/checksums.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import { MAX_OBJECT_BYTES, MIN_PART_BYTES } from '../../shared/limits.ts'
 import type { Native } from '../../shared/native.ts'

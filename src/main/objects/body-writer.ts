@@ -2,7 +2,7 @@
  * Takes one body through the addon: opens an upload in a placement group, feeds it, seals it, and gives the caller what
  * the metadata needs. PutObject, UploadPart and copies use it.
  */
-import type { ChecksumAlgorithm } from '../../shared/checksums.ts'
+import type { ChecksumAlgorithm } from '../../shared/s3/checksums.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import { newBlobId, type BlobId, type BucketId } from '../../shared/ids.ts'
 import { INLINE_BYTES, MAX_BLOB_BYTES } from '../../shared/limits.ts'

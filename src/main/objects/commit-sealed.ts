@@ -4,7 +4,7 @@
  * - Fewer members than the quorum have their shard, but enough to read them (rule `write-quorum`).
  * - The group was closed meanwhile, or the orphan collector has condemned the shards because they had no row for too
  *   long (rules `orphans` and `group-lock`). After such a refusal it is certain that the first commit had no effect.
- * - The bucket has moved to another database, which has groups of its own (docs/design/bucket-moves.md).
+ * - The bucket has moved to another database, which has groups of its own (docs/internals/bucket-moves.md).
  *
  * The shards in the old group are collected as orphans. If they cannot be read any more, the request fails.
  */

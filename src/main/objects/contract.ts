@@ -5,9 +5,9 @@
  * Errors are AnvilErrors; each operation may throw NoSuchBucket (deleted meanwhile), MetadataUnavailable, ShuttingDown,
  * and those named.
  */
-import type { ObjectAcl } from '../../shared/acl.ts'
+import type { ObjectAcl } from '../../shared/s3/acl.ts'
 import type { BucketId, UploadId, VersionId } from '../../shared/ids.ts'
-import type { ChecksumAlgorithm, ChecksumType } from '../../shared/checksums.ts'
+import type { ChecksumAlgorithm, ChecksumType } from '../../shared/s3/checksums.ts'
 import type { AwsChunked } from '../../shared/native.ts'
 import type { Bucket, NewBucket } from '../directory/contract.ts'
 import type {

@@ -5,7 +5,7 @@
  */
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto'
 import { AnvilError, unreachable } from '../../shared/errors.ts'
-import { findKmsKey } from '../../shared/kms-names.ts'
+import { findKmsKey } from '../../shared/s3/kms-names.ts'
 import type { BucketId } from '../../shared/ids.ts'
 import type { Bucket, KmsKey } from '../directory/contract.ts'
 import type { Encryption } from '../metadata/contract.ts'

@@ -1,5 +1,5 @@
 /** Multipart uploads: S3's semantics over the metadata and the body writer. */
-import { CHECKSUMS } from '../../shared/checksums.ts'
+import { CHECKSUMS } from '../../shared/s3/checksums.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import { newUploadId } from '../../shared/ids.ts'
 import type { Bucket } from '../directory/contract.ts'

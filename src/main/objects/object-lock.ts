@@ -1,6 +1,6 @@
 import { AnvilError } from '../../shared/errors.ts'
 import type { BucketId } from '../../shared/ids.ts'
-import { DAY_MS } from '../../shared/lifecycle.ts'
+import { DAY_MS } from '../../shared/s3/lifecycle.ts'
 import type { MetadataPart } from '../metadata/contract.ts'
 import type { VersionLock } from './contract.ts'
 

@@ -10,7 +10,7 @@
  * - Copies: copier.ts. Within a bucket a copy refers to the same bytes if it can.
  * - system-blobs.ts stores bytes of the deployment itself, such as exports of the metadata.
  *
- * Rules, besides those of docs/design/durability.md:
+ * Rules, besides those of docs/internals/durability.md:
  * - A body that was sent whole is committed if enough drives hold it, even if its placement group is closed meanwhile
  *   (closed-group.test.ts) or drives are lost on the way (below-quorum.test.ts).
  * - A read returns the newest bytes or fails. It never returns older ones (half-of-the-drives.test.ts).
@@ -22,12 +22,12 @@
  * aborts it. Conditions of writes are looked at early only to save the client the upload; the database decides.
  */
 import { randomUUID } from 'node:crypto'
-import type { ObjectAcl } from '../../shared/acl.ts'
+import type { ObjectAcl } from '../../shared/s3/acl.ts'
 import { AnvilError, invalidWriteOffset } from '../../shared/errors.ts'
 import type { BucketId, UploadId, VersionId } from '../../shared/ids.ts'
 import { MAX_LIST_KEYS } from '../../shared/limits.ts'
-import { listenerOf } from '../../shared/notification-target.ts'
-import { LISTENERS_LEASE_MS, listenersLease, replicationListener } from '../../shared/replication.ts'
+import { listenerOf } from '../../shared/s3/notification-target.ts'
+import { LISTENERS_LEASE_MS, listenersLease, replicationListener } from '../../shared/s3/replication.ts'
 import type { Bucket, Directory } from '../directory/contract.ts'
 import type {
   BucketVersions,
@@ -78,7 +78,7 @@ import { checkNotFull } from './full-bucket.ts'
 import { lockOf, withDefaultRetention } from './object-lock.ts'
 import { MultipartUploads, type MultipartOptions } from './multipart.ts'
 import { headObject, ObjectReader } from './reader.ts'
-import { placeOfReplica } from './replication/place.ts'
+import { placeOfReplica } from './replica-place.ts'
 import type { RunningReads } from './running-reads.ts'
 
 export interface ObjectStoreOptions extends MultipartOptions {

@@ -1,7 +1,7 @@
 /** The node's log: lines of JSON (pino), or readable lines on a terminal. Secrets are never logged. */
 import { isatty } from 'node:tty'
 import { type DestinationStream, pino, type Logger, type LoggerOptions } from 'pino'
-import { withoutUrlSecrets } from '../../shared/url-secrets.ts'
+import { withoutUrlSecrets } from '../../shared/s3/url-secrets.ts'
 import { LogLimit } from './log-limit.ts'
 
 export type { Logger } from 'pino'

@@ -78,7 +78,7 @@ export function createThreadMetrics(thread: string, registry = new Registry()): 
   const connections = new Gauge({ name: 'anvil_s3_connections', help: 'Open connections of S3 clients', registers })
   const limited = new Counter({
     name: 'anvil_s3_limited_total',
-    help: 'How often each limit refused or cut off a client (docs/limits.md)',
+    help: 'How often each limit refused or cut off a client (docs/operate/limits.md)',
     labelNames: ['limit'],
     registers,
   })

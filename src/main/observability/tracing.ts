@@ -1,6 +1,6 @@
 /**
- * Traces of requests for OpenTelemetry (docs/monitoring.md#traces). Without OTEL_EXPORTER_OTLP_ENDPOINT there is no
- * tracer.
+ * Traces of requests for OpenTelemetry (docs/operate/monitoring.md#traces). Without OTEL_EXPORTER_OTLP_ENDPOINT there
+ * is no tracer.
  *
  * A finished span goes into a buffer of the addon, which also gets the spans of shards. A thread of its own sends them
  * to the collector (span-exporter.ts). So no request waits for the collector.

@@ -1,5 +1,5 @@
 /**
- * Placement: which drives take which shards. docs/design/placement.md explains it.
+ * Placement: which drives take which shards. docs/internals/placement.md explains it.
  *
  * Everything here but this file is pure: erasure-code.ts chooses the code, slots.ts the drives of each slot,
  * replacement.ts and remedy.ts what happens when drives are lost, loss-risk.ts what the next loss could cost.

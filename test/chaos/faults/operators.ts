@@ -5,7 +5,7 @@
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ClusterStatus__Output } from '../../../src/main/grpc/generated/anvil/v1/ClusterStatus.ts'
-import { drivesOf } from '../../../src/main/operators/region.ts'
+import { drivesOf } from '../../../src/main/admin/region.ts'
 import { chooseErasureCode } from '../../../src/main/placement/erasure-code.ts'
 import { status } from '../../e2e/status.ts'
 import { until } from '../../support/until.ts'

@@ -1,6 +1,6 @@
 /**
  * Errors of S3 operations, as data. errors.test.ts sends each request to a real node, and scripts/generate-s3-errors.ts
- * writes docs/s3-errors.md from the same tables, so the page says only what was tried.
+ * writes docs/reference/s3-errors.md from the same tables, so the page says only what was tried.
  *
  * A new operation needs an entry in bucket-errors.ts or object-errors.ts. A row is the code, the status, the cause in a
  * few words, and how the request differs from the plain one that catalogue.ts describes. NoSuchBucket and AccessDenied

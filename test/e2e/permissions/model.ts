@@ -1,6 +1,6 @@
 /** The inputs of S3's operations, from the model in the AWS SDK. */
 import * as sdk from '@aws-sdk/client-s3'
-import { type Children, isList, type Shape } from '../../../src/main/gateway/xml/schema.ts'
+import { type Children, isList, type Shape } from '../../../src/main/s3/xml/schema.ts'
 
 export interface Inputs {
   headers: string[]

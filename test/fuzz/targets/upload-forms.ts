@@ -3,7 +3,7 @@
  * same.
  */
 import assert from 'node:assert/strict'
-import { S3Error } from '../../../src/main/gateway/errors.ts'
+import { S3Error } from '../../../src/main/s3/errors.ts'
 import { FormReader } from '../../../src/main/gateway/http/form.ts'
 import { RequestHeaders } from '../../../src/main/gateway/http/headers.ts'
 import { refused } from '../refused.ts'

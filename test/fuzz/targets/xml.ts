@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { S3Error } from '../../../src/main/gateway/errors.ts'
-import { parseXml, type XmlElement } from '../../../src/main/gateway/xml/reader.ts'
-import { element, parent } from '../../../src/main/gateway/xml/writer.ts'
+import { S3Error } from '../../../src/main/s3/errors.ts'
+import { parseXml, type XmlElement } from '../../../src/main/s3/xml/reader.ts'
+import { element, parent } from '../../../src/main/s3/xml/writer.ts'
 import { refused } from '../refused.ts'
 import type { FuzzTarget } from '../target.ts'
 

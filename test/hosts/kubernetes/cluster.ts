@@ -24,7 +24,7 @@ const LOG_TAIL_CHARS = 1000
 export const lacksKubernetes = (): string | null =>
   fs.existsSync(operatorFile) && isInstalled('containerd') && fs.existsSync('/usr/lib/cni/ptp')
     ? null
-    : 'the programs of Kubernetes (docs/development.md)'
+    : 'the programs of Kubernetes (docs/internals/development.md)'
 
 export class Kubernetes {
   readonly folder: string

@@ -1,6 +1,6 @@
 /**
- * The compose files, with the commands of docs/cluster-tutorial.md: `docker compose` speaks to Podman, which serves
- * Docker's API on each host.
+ * The compose files, with the commands of docs/install/cluster-tutorial.md: `docker compose` speaks to Podman, which
+ * serves Docker's API on each host.
  */
 import assert from 'node:assert/strict'
 import { AnvilContainer } from '../anvil-container.ts'
@@ -24,7 +24,7 @@ export const compose: Scenario = {
     const a = hostA(owner)
     const first = await DockerEngine.start(stage, a)
     const up = (): Promise<string> =>
-      first.play(blockWith('docs/cluster-tutorial.md', 'docker-compose.yml up'), { ...variables, HOST_A })
+      first.play(blockWith('docs/install/cluster-tutorial.md', 'docker-compose.yml up'), { ...variables, HOST_A })
     after(() => first.compose('docker-compose.yml', { ...variables, HOST_A }, 'down', '--volumes'))
     await step('on host A, `docker compose up` starts both databases, and then anvil1', up)
     await step('the databases accept only the role of Anvil, which is no superuser, and only with TLS', () =>
@@ -46,12 +46,12 @@ export const compose: Scenario = {
     const b = await joinHost(owner, 2)
     after(() => b.namespace.remove())
     const status = (): Promise<string> =>
-      first.play(blockWith('docs/cluster-tutorial.md', 'anvil cluster status'), { ...variables, HOST_A })
+      first.play(blockWith('docs/install/cluster-tutorial.md', 'anvil cluster status'), { ...variables, HOST_A })
     const second = await DockerEngine.start(stage, b)
     const settings = { ...variables, HOST_A, HOST_B: b.address }
     after(() => second.compose('docker-compose.node.yml', settings, 'down', '--volumes'))
     await step('on host B, docker-compose.node.yml starts anvil2, which joins', async () => {
-      await second.play(blockWith('docs/cluster-tutorial.md', 'docker-compose.node.yml up'), settings)
+      await second.play(blockWith('docs/install/cluster-tutorial.md', 'docker-compose.node.yml up'), settings)
       const anvil2 = composed(stage, b, 'anvil2')
       await untilReady(anvil2)
       await until('both are members', async () => ((await status()).match(/ alive /g) ?? []).length === 2, {

@@ -1,4 +1,4 @@
-/** Follows docs/kubernetes.md in a real Kubernetes with CloudNativePG, while clients use the service. */
+/** Follows docs/install/kubernetes.md in a real Kubernetes with CloudNativePG, while clients use the service. */
 import assert from 'node:assert/strict'
 import { S3Client } from '@aws-sdk/client-s3'
 import { chart } from '../../support/chart.ts'
@@ -14,7 +14,7 @@ const [FIRST, NEXT] = ['0.1.0', '0.2.0']
 const SOME = 50
 
 export const kubernetes: Scenario = {
-  title: 'Kubernetes: docs/kubernetes.md on five hosts, under load',
+  title: 'Kubernetes: docs/install/kubernetes.md on five hosts, under load',
   lacks: lacksKubernetes,
   async play(stage) {
     const { step, note } = stage
@@ -50,11 +50,11 @@ export const kubernetes: Scenario = {
     })
     await step('the operator of CloudNativePG runs', () => cluster.installCloudNativePg())
     await step('install: four nodes find each other, in the zones of their hosts', async () => {
-      await follow(blockWith('docs/kubernetes.md', 'helm install'), FIRST)
+      await follow(blockWith('docs/install/kubernetes.md', 'helm install'), FIRST)
       await untilMembers(4)
     })
     await step('the console answers, and the first key works at the service', async () => {
-      const { text } = blockWith('docs/kubernetes.md', 'port-forward')
+      const { text } = blockWith('docs/install/kubernetes.md', 'port-forward')
       const said = await cluster.shell(
         `${text.trimEnd()} >&2 &\ntrap "kill $!" EXIT\necho\ncurl --fail --retry 20 --retry-connrefused --retry-delay 1 http://localhost:9001`,
       )
@@ -73,7 +73,7 @@ export const kubernetes: Scenario = {
       await goesOn(4)
     })
     await step('upgrade', async () => {
-      await follow(blockWith('docs/kubernetes.md', '--reset-then-reuse-values --version 0.2.0'))
+      await follow(blockWith('docs/install/kubernetes.md', '--reset-then-reuse-values --version 0.2.0'))
       assert.equal(
         (await kubectl('get', 'pods', '--output=jsonpath={..spec.containers[*].image}')).split(`anvil:${NEXT}`).length -
           1,
@@ -82,7 +82,7 @@ export const kubernetes: Scenario = {
       await goesOn(4)
     })
     await step('add a node', async () => {
-      await follow(blockWith('docs/kubernetes.md', 'replicas=5'))
+      await follow(blockWith('docs/install/kubernetes.md', 'replicas=5'))
       await goesOn(5)
     })
     await step('a sixth pod waits for a host of its own', async () => {
@@ -92,19 +92,19 @@ export const kubernetes: Scenario = {
           'pod/anvil-5',
           '--output=jsonpath={.status.conditions[?(@.type=="PodScheduled")].message}{.spec.nodeName}',
         )
-      const block = blockWith('docs/kubernetes.md', 'replicas=5')
+      const block = blockWith('docs/install/kubernetes.md', 'replicas=5')
       await follow({ ...block, text: block.text.replace('replicas=5', 'replicas=6') })
       assert.match(await cluster.until('the scheduler has decided', state), /anti-affinity/)
       await follow(block)
     })
     await step('remove a node', async () => {
-      const id = (await follow(blockWith('docs/kubernetes.md', 'node list'))).split(' ')[0]!
-      const block = blockWith('docs/kubernetes.md', 'drain node')
+      const id = (await follow(blockWith('docs/install/kubernetes.md', 'node list'))).split(' ')[0]!
+      const block = blockWith('docs/install/kubernetes.md', 'drain node')
       await follow({ ...block, text: block.text.replaceAll(/\bID\b/g, id) })
       await goesOn(4)
     })
     await step('replace a volume', async () => {
-      await follow(blockWith('docs/kubernetes.md', 'drive replace'))
+      await follow(blockWith('docs/install/kubernetes.md', 'drive replace'))
       await goesOn(4)
     })
     await step('while one host is drained, the pod of another one may not be evicted', async () => {
@@ -140,7 +140,7 @@ export const kubernetes: Scenario = {
       )
     })
     await step('remove everything', async () => {
-      await follow(blockWith('docs/kubernetes.md', 'uninstall'))
+      await follow(blockWith('docs/install/kubernetes.md', 'uninstall'))
       await cluster.until('nothing is left', async () => (await kubectl('get', 'pods,pvc,services')) === '')
     })
   },

@@ -27,7 +27,7 @@ export const operatorsDay = (runtime: Runtime): Scenario => ({
   lacks: () =>
     patroniIsInstalled()
       ? null
-      : 'Patroni, etcd and Postgres 18: docs/development.md has the command that installs them',
+      : 'Patroni, etcd and Postgres 18: docs/internals/development.md has the command that installs them',
   async play(stage) {
     const { step, note, after, folder } = stage
     const hosts: Host[] = []

@@ -135,9 +135,9 @@ export const packages = (arch: Arch): Scenario => ({
       booted(
         'for try in $(seq 120); do anvil ls >/dev/null 2>&1 && break; sleep 0.5; done\nanvil cat anvil://photos/data | cmp - data',
       )
-    await step('the commands of docs/packages.md install and start the Debian package', async () => {
+    await step('the commands of docs/install/packages.md install and start the Debian package', async () => {
       // A person changes nothing in the editor, and reads the log when the node has started.
-      const typed = blockWith('docs/packages.md', 'systemctl enable')
+      const typed = blockWith('docs/install/packages.md', 'systemctl enable')
         .text.replace(/anvil_\S+\.deb/, file)
         .replace('sudo editor', 'sudo test -f')
         .replace('sudo journalctl', `${ROUND_TRIP}\nsudo journalctl`)

@@ -1,4 +1,4 @@
-/** The commands of docs/container.md, and its recipes that replace MinIO's image, as they stand there. */
+/** The commands of docs/install/container.md, and its recipes that replace MinIO's image, as they stand there. */
 import assert from 'node:assert/strict'
 import fs from 'node:fs'
 import path from 'node:path'
@@ -13,7 +13,7 @@ import { checkout, podman } from '../podman.ts'
 import type { Scenario } from '../steps.ts'
 
 const START_MS = 180_000
-/** The folder with Testcontainers. docs/development.md explains how to install it. */
+/** The folder with Testcontainers. docs/internals/development.md explains how to install it. */
 const testcontainers = path.join(checkout, '.cache', 'testcontainers')
 
 const ENDPOINT = 'http://127.0.0.1:9000'
@@ -23,14 +23,14 @@ interface Recipe {
 }
 
 export const dockerRun: Scenario = {
-  title: 'docker run: the first commands of docs/container.md',
+  title: 'docker run: the first commands of docs/install/container.md',
   lacks: () => (isInstalled('docker') ? null : 'the command line of Docker'),
   async play(stage) {
     const engine = await DockerEngine.start(stage, hostA(stage.owner))
     const name = engine.project
     await stage.step('the log has the keys, and S3 and the console answer', async () => {
       // The name tells which containers and volumes are those of the test.
-      const commands = blockWith('docs/container.md', 'docker run').text.replaceAll(
+      const commands = blockWith('docs/install/container.md', 'docker run').text.replaceAll(
         /(--name |-v |logs )anvil/g,
         `$1${name}`,
       )
@@ -79,7 +79,7 @@ export const recipes: Scenario = {
 export const testcontainersRecipe: Scenario = {
   title: 'Recipes instead of MinIO: Testcontainers',
   lacks: () =>
-    fs.existsSync(path.join(testcontainers, 'node_modules')) ? null : 'Testcontainers (docs/development.md)',
+    fs.existsSync(path.join(testcontainers, 'node_modules')) ? null : 'Testcontainers (docs/internals/development.md)',
   async play(stage) {
     const engine = await DockerEngine.start(stage, hostA(stage.owner))
     stage.after(async () => {

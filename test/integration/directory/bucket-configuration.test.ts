@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { accountOf, withPublicAccess } from '../../../src/main/access/index.ts'
-import { createTenant, deleteTenant } from '../../../src/main/directory/admin-tenants.ts'
+import { createTenant, deleteTenant } from '../../../src/main/admin/tenants.ts'
 import { selectBucket } from '../../../src/main/directory/buckets.ts'
 import { withClient } from '../../../src/main/postgres/connection.ts'
 import { migrate, MIGRATIONS } from '../../../src/main/postgres/migrate.ts'

@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { setAppDisabled } from '../../../src/main/directory/admin-apps.ts'
-import { SOCKET_PORT } from '../../../src/main/postgres/layout.ts'
+import { setAppDisabled } from '../../../src/main/admin/apps.ts'
+import { SOCKET_PORT } from '../../../src/main/postgres/embedded/layout.ts'
 import { AnvilError } from '../../../src/shared/errors.ts'
 import { startFaultProxy, type FaultProxy } from '../../support/fault-proxy.ts'
 import { until } from '../postgres/rig.ts'

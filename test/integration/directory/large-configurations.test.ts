@@ -1,8 +1,8 @@
 /** Buckets whose configurations have megabytes do not come with the answers for other buckets. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createTenant } from '../../../src/main/directory/admin-tenants.ts'
-import { mayNotify } from '../../../src/shared/notification-target.ts'
+import { createTenant } from '../../../src/main/admin/tenants.ts'
+import { mayNotify } from '../../../src/shared/s3/notification-target.ts'
 import { directoryRig } from './rig.ts'
 
 const rules = (prefix: string): string =>

@@ -7,7 +7,7 @@ import { describe, test, type TestContext } from 'node:test'
 import { loadConfig } from '../../../src/main/config/load.ts'
 import type { Config } from '../../../src/main/config/contract.ts'
 import { platformFacts } from '../../../src/main/config/platform.ts'
-import { createRegion } from '../../../src/main/directory/admin-regions.ts'
+import { createRegion } from '../../../src/main/admin/regions.ts'
 import { DeploymentError } from '../../../src/main/directory/deployment.ts'
 import { openDirectory } from '../../../src/main/directory/index.ts'
 import {
@@ -16,7 +16,7 @@ import {
   type PrepareOptions,
 } from '../../../src/main/directory/prepare-databases.ts'
 import { withClient } from '../../../src/main/postgres/connection.ts'
-import { lockState, StateInUseError } from '../../../src/main/postgres/state-lock.ts'
+import { lockState, StateInUseError } from '../../../src/main/postgres/embedded/state-lock.ts'
 import { createKeyring, keyId } from '../../../src/main/secrets/keyring.ts'
 import { generateSecrets } from '../../../src/main/secrets/generated.ts'
 import { startFaultProxy } from '../../support/fault-proxy.ts'

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import type { Client, ClientConfig } from 'pg'
 import type { TenantId } from '../../../src/shared/ids.ts'
-import { createApp } from '../../../src/main/directory/admin-apps.ts'
+import { createApp } from '../../../src/main/admin/apps.ts'
 import {
   openDirectory,
   type CachedDirectory,
@@ -15,7 +15,7 @@ import {
 import type { Credentials } from '../../../src/main/directory/credentials.ts'
 import { ensureDeployment } from '../../../src/main/directory/deployment.ts'
 import { withClient } from '../../../src/main/postgres/connection.ts'
-import { SOCKET_PORT, socketPath } from '../../../src/main/postgres/layout.ts'
+import { SOCKET_PORT, socketPath } from '../../../src/main/postgres/embedded/layout.ts'
 import { migrate, MIGRATIONS } from '../../../src/main/postgres/migrate.ts'
 import { createKeyring, keyId } from '../../../src/main/secrets/keyring.ts'
 import { atEnd, initializedFolder, quiet, type Cleanup, type StateFolder } from '../postgres/rig.ts'

@@ -1,4 +1,4 @@
-/** A greedy client and a modest one: only the greedy one may be refused (docs/limits.md). */
+/** A greedy client and a modest one: only the greedy one may be refused (docs/operate/limits.md). */
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { after, before, beforeEach, test } from 'node:test'

@@ -48,11 +48,11 @@ import type {
   UploadPartResult,
 } from '../../../src/main/objects/contract.ts'
 import { resolveRange } from '../../../src/main/objects/range.ts'
-import type { ObjectAcl } from '../../../src/shared/acl.ts'
+import type { ObjectAcl } from '../../../src/shared/s3/acl.ts'
 import { AnvilError } from '../../../src/shared/errors.ts'
 import { type BucketId, newUploadId, type UploadId } from '../../../src/shared/ids.ts'
 import { MIN_PART_BYTES } from '../../../src/shared/limits.ts'
-import type { ChecksumAlgorithm } from '../../../src/shared/checksums.ts'
+import type { ChecksumAlgorithm } from '../../../src/shared/s3/checksums.ts'
 import { decodeAwsChunked } from './aws-chunked.ts'
 import type { MemoryDirectory } from './memory-directory.ts'
 

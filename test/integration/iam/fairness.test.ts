@@ -1,7 +1,7 @@
 /** One account cannot use up what IAM and STS have for all. */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { setRateLimit } from '../../../src/main/directory/admin-apps.ts'
+import { setRateLimit } from '../../../src/main/admin/apps.ts'
 import { MAX_IAM_PAGE_CHARS, MAX_IAM_PARAMETERS } from '../../../src/shared/limits.ts'
 import { credentialsOf } from '../../support/iam-client.ts'
 import { until } from '../../support/until.ts'

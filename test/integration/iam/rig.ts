@@ -1,7 +1,7 @@
 /** A gateway over a real global database. Objects are in memory. */
 import { HeadBucketCommand, type S3Client, type S3ServiceException } from '@aws-sdk/client-s3'
-import { createTenant } from '../../../src/main/directory/admin-tenants.ts'
-import { createApp } from '../../../src/main/directory/admin-apps.ts'
+import { createTenant } from '../../../src/main/admin/tenants.ts'
+import { createApp } from '../../../src/main/admin/apps.ts'
 import type { CachedDirectory } from '../../../src/main/directory/cached-directory.ts'
 import { iamClient, type IamClient, type IamCredentials } from '../../support/iam-client.ts'
 import { directoryRig, keyring, type DirectoryRig } from '../directory/rig.ts'

@@ -1,7 +1,7 @@
 /** Keys and sessions from before revocations and boundaries, and nodes of that version beside the new schema. */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { setAppDisabled, rotateSecret } from '../../../src/main/directory/admin-apps.ts'
+import { setAppDisabled, rotateSecret } from '../../../src/main/admin/apps.ts'
 import { wrapAppSecret } from '../../../src/main/directory/apps.ts'
 import { openDirectory } from '../../../src/main/directory/cached-directory.ts'
 import { makeSession } from '../../../src/main/directory/sessions.ts'

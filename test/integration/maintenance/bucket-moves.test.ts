@@ -1,20 +1,24 @@
 /**
  * Buckets move between two databases of a region, over the same drives, while clients use them
- * (docs/design/bucket-moves.md).
+ * (docs/internals/bucket-moves.md).
  */
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, test } from 'node:test'
 import pg from 'pg'
 import type { Bucket } from '../../../src/main/directory/contract.ts'
-import { bucketMoves, type BucketMoveOptions, type MovePlace } from '../../../src/main/maintenance/bucket-moves.ts'
+import {
+  bucketMoves,
+  type BucketMoveOptions,
+  type MovePlace,
+} from '../../../src/main/maintenance/moves/bucket-moves.ts'
 import { garbageCollection } from '../../../src/main/maintenance/collection/gc.ts'
 import { orphanCollection } from '../../../src/main/maintenance/collection/orphans.ts'
 import { RemovalGuard } from '../../../src/main/maintenance/collection/removal-guard.ts'
 import type { BucketMoveTable, ObjectMetadata } from '../../../src/main/metadata/contract.ts'
-import { prepareFurtherDatabase } from '../../../src/main/metadata/further-database.ts'
+import { prepareFurtherDatabase } from '../../../src/main/metadata/region/further-database.ts'
 import { openObjectMetadata } from '../../../src/main/metadata/index.ts'
-import { followingMoves } from '../../../src/main/metadata/moved-buckets.ts'
+import { followingMoves } from '../../../src/main/metadata/region/moved-buckets.ts'
 import { unspecifiedBody } from '../../../src/main/objects/body-writer.ts'
 import type { AnvilObjectStore } from '../../../src/main/objects/store.ts'
 import { databaseOf, randomId, type BucketId, type DeploymentId } from '../../../src/shared/ids.ts'

@@ -1,7 +1,7 @@
 /** Nodes that have nothing to do leave the database alone, and begin at once when there is work. */
 import { after, before, test } from 'node:test'
 import { RegionWatch } from '../../../src/main/cluster/region-watch.ts'
-import { BackgroundWork } from '../../../src/main/maintenance/background.ts'
+import { BackgroundWork } from '../../../src/main/tasks/background.ts'
 import { shardRepair } from '../../../src/main/maintenance/repair/repair.ts'
 import type { PlacementGroups } from '../../../src/main/placement/groups.ts'
 import { newBlobId, type NodeId } from '../../../src/shared/ids.ts'

@@ -12,7 +12,7 @@ import {
 } from '../../../src/main/maintenance/backups/metadata-backups.ts'
 import type { StoredBackup } from '../../../src/main/maintenance/backups/stored-backups.ts'
 import { writeSystemBlobs } from '../../../src/main/objects/system-blobs.ts'
-import { withBaseBackup } from '../../../src/main/postgres/base-backup.ts'
+import { withBaseBackup } from '../../../src/main/postgres/embedded/base-backup.ts'
 import { METADATA_GROUP, SYSTEM_BUCKET } from '../../../src/shared/ids.ts'
 import { MIB } from '../../../src/shared/limits.ts'
 import { startStorage, type StorageRig } from '../../support/storage.ts'

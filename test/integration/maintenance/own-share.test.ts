@@ -1,7 +1,7 @@
 /** No node reads all placement groups, and still each knows how the whole region is (rule `own-share`). */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { isMine } from '../../../src/main/maintenance/shares.ts'
+import { isMine } from '../../../src/main/tasks/partitions.ts'
 import type { ObjectMetadata } from '../../../src/main/metadata/contract.ts'
 import type { DriveId, NodeId, PgId } from '../../../src/shared/ids.ts'
 import { GIB } from '../../../src/shared/limits.ts'

@@ -4,7 +4,7 @@
  * are the matter.
  */
 import assert from 'node:assert/strict'
-import type { BackgroundTask } from '../../../src/main/maintenance/background.ts'
+import type { BackgroundTask } from '../../../src/main/tasks/background.ts'
 import { groupUpkeep } from '../../../src/main/maintenance/collection/groups-upkeep.ts'
 import type { PlacementGroup } from '../../../src/main/metadata/contract.ts'
 import type { PlacementDrive } from '../../../src/main/placement/erasure-code.ts'

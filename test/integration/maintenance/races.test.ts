@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { moveShards } from '../../../src/main/maintenance/repair/moves.ts'
+import { moveShards } from '../../../src/main/maintenance/moves/moves.ts'
 import type { OrphanOptions } from '../../../src/main/maintenance/collection/orphans.ts'
 import { moveLease, shardRepair } from '../../../src/main/maintenance/repair/repair.ts'
 import { tellGeneration } from '../../../src/main/maintenance/collection/shard-removal.ts'

@@ -1,7 +1,7 @@
 /** A rebalancing that begins by itself, over real drives and a real Postgres. Repair comes first. */
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, test } from 'node:test'
-import { rebalancing } from '../../../src/main/maintenance/repair/rebalancing.ts'
+import { rebalancing } from '../../../src/main/maintenance/moves/rebalancing.ts'
 import { shardRepair } from '../../../src/main/maintenance/repair/repair.ts'
 import type { Rebalancing } from '../../../src/main/metadata/contract.ts'
 import type { NodeId, PgId } from '../../../src/shared/ids.ts'

@@ -1,7 +1,7 @@
 /** However many nodes repair, the database reads each entry of the repair queue once in a pass of all of them. */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { isMine, ownShare } from '../../../src/main/maintenance/shares.ts'
+import { isMine, ownShare } from '../../../src/main/tasks/partitions.ts'
 import type { RepairEntry } from '../../../src/main/metadata/contract.ts'
 import type { NodeId } from '../../../src/shared/ids.ts'
 import { startMetadata, type TestMetadata } from '../../support/metadata.ts'

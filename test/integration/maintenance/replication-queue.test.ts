@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ReplicationQueue, type QueueOptions } from '../../../src/main/maintenance/replication/queue.ts'
+import { ReplicationQueue, type QueueOptions } from '../../../src/main/features/replication/queue.ts'
 import type { ObjectEvent } from '../../../src/main/metadata/contract.ts'
 import { AnvilError } from '../../../src/shared/errors.ts'
 import type { BucketId } from '../../../src/shared/ids.ts'
-import type { ReplicationRule } from '../../../src/shared/replication.ts'
+import type { ReplicationRule } from '../../../src/shared/s3/replication.ts'
 
 const bucketId = 1 as BucketId
 const everything: ReplicationRule = {

@@ -1,9 +1,9 @@
 /** Queues of replication whose destination or rule is gone. */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { strayQueues, type StrayQueueOptions } from '../../../src/main/maintenance/replication/stray-queues.ts'
+import { strayQueues, type StrayQueueOptions } from '../../../src/main/features/replication/stray-queues.ts'
 import type { BucketId } from '../../../src/shared/ids.ts'
-import { listenersLease } from '../../../src/shared/replication.ts'
+import { listenersLease } from '../../../src/shared/s3/replication.ts'
 import { inlineRecord, startMetadata, type TestMetadata } from '../../support/metadata.ts'
 
 let t: TestMetadata

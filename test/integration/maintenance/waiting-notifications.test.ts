@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { waitingNotifications } from '../../../src/main/maintenance/notifications/waiting.ts'
+import { waitingNotifications } from '../../../src/main/features/notifications/waiting.ts'
 import { inlineRecord, startMetadata, type TestMetadata } from '../../support/metadata.ts'
 import { directoryOf } from './listed-buckets.ts'
 

@@ -1,5 +1,5 @@
 /**
- * The rules of docs/design/durability.md, as far as the metadata holds them. `unknown-outcome`, `multipart` and
+ * The rules of docs/internals/durability.md, as far as the metadata holds them. `unknown-outcome`, `multipart` and
  * `postgres-away` have files of their own.
  */
 import assert from 'node:assert/strict'

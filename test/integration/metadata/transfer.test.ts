@@ -10,7 +10,7 @@ import type { ObjectMetadata, PlacementGroup } from '../../../src/main/metadata/
 import type { Databases } from '../../../src/main/metadata/transfer/connections.ts'
 import { withExport } from '../../../src/main/metadata/transfer/export.ts'
 import { TransferError } from '../../../src/main/metadata/transfer/format.ts'
-import { importMetadata } from '../../../src/main/metadata/transfer/import.ts'
+import { importMetadata } from '../../../src/main/metadata/transfer/load.ts'
 import { LEFT_OUT, SIDES, TABLES } from '../../../src/main/metadata/transfer/tables.ts'
 import { migrate, MIGRATIONS } from '../../../src/main/postgres/migrate.ts'
 import { newVersionId, randomId, type BucketId, type DeploymentId } from '../../../src/shared/ids.ts'

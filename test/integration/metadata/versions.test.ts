@@ -12,7 +12,7 @@ import type {
   WriteCondition,
 } from '../../../src/main/metadata/contract.ts'
 import { newBlobId, newVersionId, type BucketId, type PgId, type VersionId } from '../../../src/shared/ids.ts'
-import { compareKeys } from '../../../src/main/metadata/keys.ts'
+import { compareKeys } from '../../../src/main/metadata/objects/keys.ts'
 import {
   blobRecord,
   contentOf,

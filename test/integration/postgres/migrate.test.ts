@@ -7,7 +7,7 @@ import { after, before, describe, test, type TestContext } from 'node:test'
 import type { ClientConfig } from 'pg'
 import { withClient } from '../../../src/main/postgres/connection.ts'
 import { migrate, MIGRATIONS, SchemaError, schemaState } from '../../../src/main/postgres/migrate.ts'
-import type { EmbeddedPostgres } from '../../../src/main/postgres/supervisor.ts'
+import type { EmbeddedPostgres } from '../../../src/main/postgres/embedded/supervisor.ts'
 import { initializedFolder, until, type StateFolder } from './rig.ts'
 
 describe('migrations', () => {

@@ -7,14 +7,14 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { text } from 'node:stream/consumers'
 import { withClient } from '../../../src/main/postgres/connection.ts'
-import { postgresLayout } from '../../../src/main/postgres/layout.ts'
+import { postgresLayout } from '../../../src/main/postgres/embedded/layout.ts'
 import type { Logger } from '../../../src/shared/logger.ts'
-import { processesIn } from '../../../src/main/postgres/postmaster.ts'
+import { processesIn } from '../../../src/main/postgres/embedded/postmaster.ts'
 import {
   embeddedClientConfig,
   startEmbeddedPostgres,
   type EmbeddedPostgres,
-} from '../../../src/main/postgres/supervisor.ts'
+} from '../../../src/main/postgres/embedded/supervisor.ts'
 
 /** Whatever is given to `after` runs at the end, also where the test fails. */
 export interface Cleanup {

@@ -2,8 +2,8 @@
  * A process that supervises the embedded Postgres of a state folder, as a node does: `node supervise.ts STATE_DIR`.
  * Ends in order at SIGTERM.
  */
-import { lockState } from '../../../src/main/postgres/state-lock.ts'
-import { startEmbeddedPostgres } from '../../../src/main/postgres/supervisor.ts'
+import { lockState } from '../../../src/main/postgres/embedded/state-lock.ts'
+import { startEmbeddedPostgres } from '../../../src/main/postgres/embedded/supervisor.ts'
 
 const stateDir = process.argv[2]!
 const say = (level: string) => (fields: object, message: string) =>

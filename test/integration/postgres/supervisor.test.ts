@@ -6,10 +6,10 @@ import { chownSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, 
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { postgresLayout, socketPath } from '../../../src/main/postgres/layout.ts'
-import { processesIn } from '../../../src/main/postgres/postmaster.ts'
-import { lockState, StateInUseError } from '../../../src/main/postgres/state-lock.ts'
-import { startEmbeddedPostgres } from '../../../src/main/postgres/supervisor.ts'
+import { postgresLayout, socketPath } from '../../../src/main/postgres/embedded/layout.ts'
+import { processesIn } from '../../../src/main/postgres/embedded/postmaster.ts'
+import { lockState, StateInUseError } from '../../../src/main/postgres/embedded/state-lock.ts'
+import { startEmbeddedPostgres } from '../../../src/main/postgres/embedded/supervisor.ts'
 import { initializedFolder, kill, quiet, stateFolder, until } from './rig.ts'
 
 const root = process.getuid!() === 0

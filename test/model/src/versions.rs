@@ -1,4 +1,4 @@
-//! The versions of one key, as docs/design/metadata.md has them: `current` is its row in `objects`, `older` are its rows in
+//! The versions of one key, as docs/internals/metadata.md has them: `current` is its row in `objects`, `older` are its rows in
 //! `object_versions`. Each commit is compared with `truth`, one plain list that S3's definition changes in one step.
 use crate::model::{Class, Step};
 use crate::World;

@@ -1,6 +1,6 @@
 /**
  * `npm run sim:placement`: the real code of src/main/placement over simulated drives, from a seed.
- * docs/design/placement.md has the figures.
+ * docs/internals/placement.md has the figures.
  *
  *   npm run sim:placement                                   6, 60, 1,000 and 16,000 drives
  *   npm run sim:placement -- --hosts 1000 --drives 16       one cluster

@@ -1,6 +1,6 @@
 /** Checks what a server answers. The address may be that of the console, of a proxy or of any web server. */
 import { parseHttpDate, parseIsoDate } from '../../../shared/dates.ts'
-import type { S3Client, S3Request } from '../../s3-client/s3-client.ts'
+import type { S3Client, S3Request } from '../../s3/client.ts'
 import { FileCommandError, notS3 } from './outcome.ts'
 
 /** A date in a listing or a header. @throws FileCommandError */

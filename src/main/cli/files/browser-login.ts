@@ -8,14 +8,14 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import https from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
-import { http } from '../../s3-client/light-http.ts'
+import { http } from '../../s3/light-http.ts'
 import { EXIT_REFUSED, FileCommandError } from './outcome.ts'
-import type { Connection } from '../../s3-client/s3-client.ts'
+import type { Connection } from '../../s3/client.ts'
 
 /** How long the command waits for the user to sign in. */
 const WAIT_MS = 600_000
 
-/** The answer of the console (src/main/console/api/command-line.ts). */
+/** The answer of the console (src/main/api/routes/command-line.ts). */
 interface Credentials {
   endpoint: string
   region: string

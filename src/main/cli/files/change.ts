@@ -8,7 +8,7 @@ import { type Filter, isWanted } from './local-files.ts'
 import { deleteObjects } from './objects.ts'
 import { EXIT_WRONG_USE, FileCommandError } from './outcome.ts'
 import { folderPrefix, noObjectsIn, parseRemote, placeText, shown, type RemotePlace } from './place.ts'
-import { elements, elementText, S3Failure, type S3Client } from '../../s3-client/s3-client.ts'
+import { elements, elementText, S3Failure, type S3Client } from '../../s3/client.ts'
 import { inSession } from './session.ts'
 
 interface BucketOptions extends ConnectionOptions {

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
-import type { CrcAlgorithm } from '../../../shared/checksums.ts'
+import type { CrcAlgorithm } from '../../../shared/s3/checksums.ts'
 import { loadNative } from '../../../shared/load-native.ts'
 
 export interface Checksum {

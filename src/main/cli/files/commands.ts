@@ -3,7 +3,7 @@
  * command starts quickly.
  */
 import { InvalidArgumentError, Option, type Command } from 'commander'
-import { ageMs } from '../age.ts'
+import { ageMs } from '../admin/age.ts'
 import type { CopyOptions, Mode } from './copy.ts'
 import type { Filter } from './local-files.ts'
 

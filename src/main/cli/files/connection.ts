@@ -9,7 +9,7 @@ import { firstAppFile } from '../../directory/first-app-file.ts'
 import { runningNode } from '../running-node.ts'
 import { FileCommandError } from './outcome.ts'
 import { savedSettings, saveSettings } from './profiles.ts'
-import type { Connection } from '../../s3-client/s3-client.ts'
+import type { Connection } from '../../s3/client.ts'
 
 export interface ConnectionOptions {
   profile?: string

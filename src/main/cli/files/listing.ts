@@ -1,6 +1,6 @@
 /** The objects of a bucket. */
 import { answeredDate, listed } from './answers.ts'
-import { elements, elementText, type S3Client } from '../../s3-client/s3-client.ts'
+import { elements, elementText, type S3Client } from '../../s3/client.ts'
 
 export interface ListedObject {
   key: string

@@ -5,7 +5,7 @@ import { bucketList } from './answers.ts'
 import { DEFAULT_PROFILE, localConnection, saveConnection, trusted, type ConnectionOptions } from './connection.ts'
 import { EXIT_WRONG_USE, FileCommandError } from './outcome.ts'
 import { configuredSettings, credentialsFile, requireEditable, savedSettings } from './profiles.ts'
-import { S3Failure, type Connection, type S3Client } from '../../s3-client/s3-client.ts'
+import { S3Failure, type Connection, type S3Client } from '../../s3/client.ts'
 import { inSession } from './session.ts'
 
 interface LoginOptions extends ConnectionOptions {

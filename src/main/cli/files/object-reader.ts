@@ -6,7 +6,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import net from 'node:net'
 import { MIB } from '../../../shared/limits.ts'
-import type { S3Client, S3Request } from '../../s3-client/s3-client.ts'
+import type { S3Client, S3Request } from '../../s3/client.ts'
 
 const SILENT_MS = 60_000
 const BUFFER_BYTES = MIB

@@ -1,11 +1,11 @@
 /** Copies and deletions that the server does by itself. */
 import { GIB } from '../../../shared/limits.ts'
-import { element, escapeText } from '../../gateway/xml/writer.ts'
-import { uriEncodePath } from '../../gateway/request/percent.ts'
+import { element, escapeText } from '../../s3/xml/writer.ts'
+import { uriEncodePath } from '../../s3/percent.ts'
 import { crc32 } from './checksum.ts'
 import { FileCommandError, EXIT_WRONG_USE } from './outcome.ts'
 import type { RemotePlace } from './place.ts'
-import { elements, elementText, S3Failure, type S3Client } from '../../s3-client/s3-client.ts'
+import { elements, elementText, S3Failure, type S3Client } from '../../s3/client.ts'
 import { abortUpload, createUpload } from './upload.ts'
 
 /** The largest object that S3 copies in one request. */

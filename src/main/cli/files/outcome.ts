@@ -1,6 +1,6 @@
 /** How the file commands end: exit codes for scripts, and one line for people. */
-import { AdminError } from '../../directory/admin-error.ts'
-import { S3Failure } from '../../s3-client/s3-client.ts'
+import { AdminError } from '../../../shared/admin-error.ts'
+import { S3Failure } from '../../s3/client.ts'
 
 export const EXIT_FAILED = 1
 export const EXIT_WRONG_USE = 2

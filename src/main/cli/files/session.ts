@@ -5,7 +5,7 @@ import { onStopSignal } from '../stop-signals.ts'
 import { connectionOf, trusted, type ConnectionOptions } from './connection.ts'
 import { EXIT_FAILED, explained } from './outcome.ts'
 import { shown } from './place.ts'
-import { S3Client, type Connection } from '../../s3-client/s3-client.ts'
+import { S3Client, type Connection } from '../../s3/client.ts'
 
 export interface Session {
   client: S3Client

@@ -7,7 +7,7 @@ import { objectHead } from './download.ts'
 import { objectPages, objectsIn, type ListedObject } from './listing.ts'
 import { EXIT_WRONG_USE, FileCommandError } from './outcome.ts'
 import { folderPrefix, parseRemote, placeText, shown } from './place.ts'
-import { elements, elementText, type S3Client } from '../../s3-client/s3-client.ts'
+import { elements, elementText, type S3Client } from '../../s3/client.ts'
 import { inSession } from './session.ts'
 
 interface ListOptions extends ConnectionOptions {

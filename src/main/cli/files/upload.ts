@@ -13,7 +13,7 @@ import { Crc, crc32 } from './checksum.ts'
 import type { ObjectReader } from './object-reader.ts'
 import { notS3 } from './outcome.ts'
 import type { RemotePlace } from './place.ts'
-import { elements, elementText, S3Failure, type S3Client } from '../../s3-client/s3-client.ts'
+import { elements, elementText, S3Failure, type S3Client } from '../../s3/client.ts'
 import { forEachOf, type Slots } from './slots.ts'
 
 export const PIECE_BYTES = 8 * MIB

@@ -1,6 +1,6 @@
 /**
  * Drives: those of this host. Finds, creates, opens and watches them, and says which take new shards. The addon stores
- * the shards (docs/design/drive-store.md).
+ * the shards (docs/internals/drive-store.md).
  *
  * Rules:
  * - A node starts with the drives that it has, and looks for the others until they come back (test/e2e/drives.test.ts).

@@ -1,4 +1,4 @@
-/** The protocol's times and counts. docs/gossip.md says why these. */
+/** The protocol's times and counts. docs/internals/gossip.md says why these. */
 import type { SwimConfig } from './contract.ts'
 
 export const DEFAULTS: SwimConfig = {

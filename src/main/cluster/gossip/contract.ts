@@ -1,6 +1,6 @@
 /**
  * Gossip: who is alive, who died, and which cached rows are stale. It is the SWIM protocol with Lifeguard's changes;
- * docs/gossip.md describes it and has its figures.
+ * docs/internals/gossip.md describes it and has its figures.
  *
  * The core has no sockets, clocks or keys of its own. A driver (../membership) hands over what arrived and what time it
  * is, and sends what comes out:

@@ -1,6 +1,6 @@
 /**
  * SWIM (Das, Gupta, Motivala 2002) with Lifeguard (Dadgar, Phillips, Currey 2018) as a state machine: contract.ts says
- * how it is driven, docs/gossip.md how it works.
+ * how it is driven, docs/internals/gossip.md how it works.
  */
 import type { NodeId } from '../../../shared/ids.ts'
 import type { ClusterEvent, Member } from '../membership/contract.ts'

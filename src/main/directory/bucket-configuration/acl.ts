@@ -1,5 +1,5 @@
 /** The bucket's own ACL, as a JSON array of grants. It counts while the bucket's ownership allows ACLs. */
-import type { AclGrant } from '../../../shared/acl.ts'
+import type { AclGrant } from '../../../shared/s3/acl.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import { isPublicGrant } from '../../access/index.ts'
 import { invalidConfiguration, type ConfigurationKind } from './kind.ts'

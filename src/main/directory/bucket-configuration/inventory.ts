@@ -1,5 +1,5 @@
 /** Inventories of the bucket, as a JSON array. The gateway has checked them (operations/bucket-inventory.ts). */
-import type { InventoryConfiguration } from '../../../shared/inventory.ts'
+import type { InventoryConfiguration } from '../../../shared/s3/inventory.ts'
 import type { ConfigurationKind } from './kind.ts'
 
 export const inventory: ConfigurationKind<readonly InventoryConfiguration[]> = {

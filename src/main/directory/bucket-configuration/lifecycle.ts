@@ -1,5 +1,5 @@
 /** Lifecycle rules, as a JSON array. The gateway has checked them (operations/bucket-lifecycle.ts). */
-import type { LifecycleRule } from '../../../shared/lifecycle.ts'
+import type { LifecycleRule } from '../../../shared/s3/lifecycle.ts'
 import type { ConfigurationKind } from './kind.ts'
 
 export const lifecycle: ConfigurationKind<readonly LifecycleRule[]> = {

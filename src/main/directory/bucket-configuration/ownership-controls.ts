@@ -1,5 +1,5 @@
 /** Whether the bucket has ACLs. Not set: BucketOwnerEnforced, so none. */
-import { OBJECT_OWNERSHIPS, type ObjectOwnership } from '../../../shared/acl.ts'
+import { OBJECT_OWNERSHIPS, type ObjectOwnership } from '../../../shared/s3/acl.ts'
 import { invalidConfiguration, type ConfigurationKind } from './kind.ts'
 
 export const ownershipControls: ConfigurationKind<ObjectOwnership> = {

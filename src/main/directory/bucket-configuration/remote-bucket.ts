@@ -13,7 +13,7 @@ export interface RemoteBucket {
   virtualHost?: boolean
   /**
    * Requests expect this owner of the bucket. '': the store cannot compare owners. Absent: it was not asked yet
-   * (maintenance/remote-owners.ts).
+   * (features/other-stores/remote-owners.ts).
    */
   owner?: string
 }

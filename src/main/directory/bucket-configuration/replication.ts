@@ -2,7 +2,7 @@
  * Which objects are copied to which destinations, as a JSON object. The gateway has checked it
  * (operations/bucket-replication.ts).
  */
-import type { ReplicationRule } from '../../../shared/replication.ts'
+import type { ReplicationRule } from '../../../shared/s3/replication.ts'
 import type { ConfigurationKind } from './kind.ts'
 
 export interface Replication {

@@ -1,7 +1,7 @@
 /**
  * Access keys of users. https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateAccessKey.html and its neighbours
  */
-import { iamAccessDenied, limitExceeded, noSuchEntity } from '../../../shared/iam-error.ts'
+import { iamAccessDenied, limitExceeded, noSuchEntity } from '../../../shared/s3/iam-error.ts'
 import { insertApp } from '../apps.ts'
 import { makeCredentials } from '../credentials.ts'
 import type { IamCall, IamOperation, IdentityRow } from './call.ts'

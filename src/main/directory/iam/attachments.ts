@@ -2,7 +2,7 @@
  * Which users, groups and roles have a managed policy.
  * https://docs.aws.amazon.com/IAM/latest/APIReference/API_AttachUserPolicy.html and its neighbours
  */
-import { limitExceeded, noSuchEntity } from '../../../shared/iam-error.ts'
+import { limitExceeded, noSuchEntity } from '../../../shared/s3/iam-error.ts'
 import type { IamResult } from '../contract.ts'
 import { type IamCall, type IamOperation, type IdentityKind, type IdentityRow, MAX_ITEMS, titleOf } from './call.ts'
 import { findPolicy, nameOfPolicy, policy as namedPolicy, POLICY_ARN, usesAskedFor } from './managed-policies.ts'

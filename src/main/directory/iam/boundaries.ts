@@ -2,7 +2,7 @@
  * Permissions boundaries of users and roles.
  * https://docs.aws.amazon.com/IAM/latest/UserGuide/access_policies_boundaries.html
  */
-import { noSuchEntity, validationError } from '../../../shared/iam-error.ts'
+import { noSuchEntity, validationError } from '../../../shared/s3/iam-error.ts'
 import { boundaryValues, type IamCall, type IamOperation, type IdentityRow, titleOf } from './call.ts'
 import { findPolicy, POLICY_ARN } from './managed-policies.ts'
 

@@ -7,7 +7,7 @@ import {
   malformedPolicy,
   noSuchEntity,
   validationError,
-} from '../../../shared/iam-error.ts'
+} from '../../../shared/s3/iam-error.ts'
 import { MAX_IAM_PAGE_CHARS, MAX_IDENTITY_POLICY_BYTES } from '../../../shared/limits.ts'
 import { TimeSlices } from '../../../shared/time-slices.ts'
 import type { Keyring } from '../../secrets/keyring.ts'

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { operations } from './index.ts'
 
-test('docs/iam.md lists every call that works, and no other', () => {
-  const page = readFileSync(join(import.meta.dirname, '../../../../docs/iam.md'), 'utf8')
+test('docs/reference/iam.md lists every call that works, and no other', () => {
+  const page = readFileSync(join(import.meta.dirname, '../../../../docs/reference/iam.md'), 'utf8')
   const listed = page
     .split('\n')
     .filter((line) => /^\| [^-]/.test(line))

@@ -1,5 +1,5 @@
 /** Groups of users. https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateGroup.html and its neighbours */
-import { limitExceeded, validationError } from '../../../shared/iam-error.ts'
+import { limitExceeded, validationError } from '../../../shared/s3/iam-error.ts'
 import type { IamResult } from '../contract.ts'
 import { type IamCall, type IamOperation, type IdentityRow, LISTED_COLUMNS, missing } from './call.ts'
 import { createIdentity, deleteIdentity, describe, listIdentities, renameIdentity } from './users.ts'

@@ -14,7 +14,7 @@
  * change nothing. test/integration/iam/every-operation.test.ts finds it by itself.
  */
 import type { PoolClient } from 'pg'
-import { IamError } from '../../../shared/iam-error.ts'
+import { IamError } from '../../../shared/s3/iam-error.ts'
 import { inTransaction } from '../../postgres/connection.ts'
 import type { Keyring } from '../../secrets/keyring.ts'
 import { auditDetails, insertAudit } from '../audit-log.ts'
@@ -40,7 +40,7 @@ import type { Turns } from './turns.ts'
 import type { VerifyWebIdentity } from './web-identity.ts'
 import { userOperations } from './users.ts'
 
-/** By the names that AWS has. docs/iam.md lists them. */
+/** By the names that AWS has. docs/reference/iam.md lists them. */
 export const operations: ReadonlyMap<string, IamOperation> = new Map(
   Object.entries({
     ...userOperations,

@@ -2,7 +2,7 @@
  * Policies that belong to one user, group or role.
  * https://docs.aws.amazon.com/IAM/latest/APIReference/API_PutUserPolicy.html and its neighbours
  */
-import { limitExceeded, noSuchEntity } from '../../../shared/iam-error.ts'
+import { limitExceeded, noSuchEntity } from '../../../shared/s3/iam-error.ts'
 import { type IamOperation, type IdentityKind, NAME, titleOf } from './call.ts'
 
 /** Of all inline policies together, without white space. */

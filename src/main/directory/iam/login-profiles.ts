@@ -3,7 +3,7 @@
  * and its neighbours
  */
 import type { PoolClient } from 'pg'
-import { entityExists, IamError, iamAccessDenied, noSuchEntity } from '../../../shared/iam-error.ts'
+import { entityExists, IamError, iamAccessDenied, noSuchEntity } from '../../../shared/s3/iam-error.ts'
 import { hashPassword, isPassword } from '../../secrets/passwords.ts'
 import type { IamCaller, IamResult } from '../contract.ts'
 import type { GlobalPool } from '../global-pool.ts'

@@ -9,7 +9,7 @@ import {
   limitExceeded,
   noSuchEntity,
   validationError,
-} from '../../../shared/iam-error.ts'
+} from '../../../shared/s3/iam-error.ts'
 import type { IamResult } from '../contract.ts'
 import { type IamCall, type IamOperation, NAME, PATH } from './call.ts'
 import { firstTags, tagItems, tagOperations } from './tags.ts'

@@ -10,7 +10,7 @@ import {
   limitExceeded,
   noSuchEntity,
   validationError,
-} from '../../../shared/iam-error.ts'
+} from '../../../shared/s3/iam-error.ts'
 import { base32, stepOfCode } from '../../secrets/one-time-codes.ts'
 import type { Keyring } from '../../secrets/keyring.ts'
 import type { IamResult } from '../contract.ts'

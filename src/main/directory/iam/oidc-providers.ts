@@ -2,7 +2,7 @@
  * OpenID Connect providers that an account trusts.
  * https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateOpenIDConnectProvider.html and its neighbours
  */
-import { entityExists, limitExceeded, noSuchEntity, validationError } from '../../../shared/iam-error.ts'
+import { entityExists, limitExceeded, noSuchEntity, validationError } from '../../../shared/s3/iam-error.ts'
 import type { IamCall, IamOperation } from './call.ts'
 import { firstTags, tagItems, tagOperations } from './tags.ts'
 import { withoutScheme } from './web-identity.ts'

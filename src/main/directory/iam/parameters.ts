@@ -4,7 +4,7 @@
  * No parameter of AWS's models is dropped unnoticed: an operation reads it, or it is in one of the two tables here.
  * test/integration/iam/every-operation.test.ts compares them with the models.
  */
-import { validationError } from '../../../shared/iam-error.ts'
+import { validationError } from '../../../shared/s3/iam-error.ts'
 
 /** Reasons, by operation and parameter. */
 type Reasons = Readonly<Record<string, Readonly<Record<string, string>>>>

@@ -3,7 +3,7 @@
  * https://docs.aws.amazon.com/STS/latest/APIReference/API_GetSessionToken.html
  */
 import { accountOf } from '../../access/index.ts'
-import { iamAccessDenied, validationError } from '../../../shared/iam-error.ts'
+import { iamAccessDenied, validationError } from '../../../shared/s3/iam-error.ts'
 import type { Keyring } from '../../secrets/keyring.ts'
 import type { IamCaller } from '../contract.ts'
 import type { GlobalPool } from '../global-pool.ts'

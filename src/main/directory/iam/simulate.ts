@@ -10,7 +10,7 @@ import {
   type Policy,
   type Principal,
 } from '../../access/index.ts'
-import { malformedPolicy, noSuchEntity, validationError } from '../../../shared/iam-error.ts'
+import { malformedPolicy, noSuchEntity, validationError } from '../../../shared/s3/iam-error.ts'
 import { MAX_BUCKET_POLICY_BYTES } from '../../../shared/limits.ts'
 import { TimeSlices } from '../../../shared/time-slices.ts'
 import type { IamResult } from '../contract.ts'

@@ -1,5 +1,5 @@
 /** Temporary credentials. https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRole.html and its neighbours */
-import { iamAccessDenied, IamError, validationError } from '../../../shared/iam-error.ts'
+import { iamAccessDenied, IamError, validationError } from '../../../shared/s3/iam-error.ts'
 import { MAX_SESSION_POLICY_CHARS } from '../../../shared/limits.ts'
 import type { IamCaller, IamResult, SessionOrigin } from '../contract.ts'
 import { makeSession, type SessionClaims } from '../sessions.ts'

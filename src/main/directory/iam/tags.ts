@@ -1,5 +1,5 @@
 /** Tags of identities, managed policies and providers. https://docs.aws.amazon.com/IAM/latest/UserGuide/id_tags.html */
-import { validationError } from '../../../shared/iam-error.ts'
+import { validationError } from '../../../shared/s3/iam-error.ts'
 import { MAX_TAG_KEY_CHARS, MAX_TAG_VALUE_CHARS, MAX_TAGS_OF_BUCKET } from '../../../shared/limits.ts'
 import type { IamResult } from '../contract.ts'
 import type { IamCall, IamOperation } from './call.ts'

@@ -1,5 +1,5 @@
 /** Users. https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateUser.html and its neighbours */
-import { deleteConflict, entityExists, limitExceeded } from '../../../shared/iam-error.ts'
+import { deleteConflict, entityExists, limitExceeded } from '../../../shared/s3/iam-error.ts'
 import { MAX_IAM_PAGE_CHARS, MAX_IAM_USERS } from '../../../shared/limits.ts'
 import type { IamResult } from '../contract.ts'
 import { setBoundary } from './boundaries.ts'

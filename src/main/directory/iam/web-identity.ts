@@ -3,7 +3,7 @@
  * Otherwise an account could make it send requests to any address of its network.
  */
 import { createRemoteJWKSet, decodeJwt, errors, jwtVerify, type JWTPayload, type JWTVerifyGetKey } from 'jose'
-import { IamError } from '../../../shared/iam-error.ts'
+import { IamError } from '../../../shared/s3/iam-error.ts'
 
 export interface WebIdentity {
   /** As the provider names itself; without `https://` it is in the ARN and in the names of condition keys. */

@@ -3,11 +3,11 @@ import { createHash } from 'node:crypto'
 import { test } from 'node:test'
 import type { App } from '../../directory/contract.ts'
 import type { TenantId } from '../../../shared/ids.ts'
-import { S3Error } from '../errors.ts'
+import { S3Error } from '../../s3/errors.ts'
 import { RequestHeaders } from '../http/headers.ts'
 import { Query } from '../request/query.ts'
 import { authenticate, type Authentication } from './authenticate.ts'
-import { SigningKeys } from './signing-key.ts'
+import { SigningKeys } from '../../s3/signing-key.ts'
 
 /** The credentials and the date of the examples in AWS's "Authenticating Requests (AWS Signature Version 4)". */
 const KEY = 'AKIAIOSFODNN7EXAMPLE'

@@ -9,17 +9,17 @@ import { parseAmzDate, parseHttpDate, parseIsoDate } from '../../../shared/dates
 import { MAX_CLOCK_SKEW_MS, MAX_PRESIGN_SECONDS } from '../../../shared/limits.ts'
 import { loadNative } from '../../../shared/load-native.ts'
 import type { App, Directory } from '../../directory/contract.ts'
-import { accessDenied, invalidArgument, invalidRequest, S3Error, type S3ErrorOptions } from '../errors.ts'
+import { accessDenied, invalidArgument, invalidRequest, S3Error, type S3ErrorOptions } from '../../s3/errors.ts'
 import type { RequestHead } from '../http/exchange.ts'
 import type { Query } from '../request/query.ts'
-import { regionForClients } from '../../../shared/region.ts'
+import { regionForClients } from '../../../shared/s3/region.ts'
 import { parseSignedHeaders, readAuthorization, type SignedHeaders } from './authorization-header.ts'
 import { canonicalRequest, signedHead } from './canonical.ts'
-import { type Credential, formatAmzDate, parseCredential, scopeOf } from './credential.ts'
+import { type Credential, formatAmzDate, parseCredential, scopeOf } from '../../s3/credential.ts'
 import { signatureMismatch } from './mismatch.ts'
 import { parsePayload, type Payload, UNSIGNED_PAYLOAD } from './payload.ts'
 import { isSignedV2, matchesV2, parseSignatureV2 } from './signature-v2.ts'
-import type { SigningKeys } from './signing-key.ts'
+import type { SigningKeys } from '../../s3/signing-key.ts'
 
 export interface Authentication {
   /** null: anonymous. */

@@ -2,7 +2,7 @@
  * Reads the Authorization header of SigV4. From one request of a client to the next, only the signature at its end
  * differs. So what stands before it is read once.
  */
-import { type Credential, parseCredential } from './credential.ts'
+import { type Credential, parseCredential } from '../../s3/credential.ts'
 
 export interface AuthorizationHeader {
   credential: Credential

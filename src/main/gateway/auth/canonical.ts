@@ -5,7 +5,7 @@
  */
 import type { RequestHeaders } from '../http/headers.ts'
 import type { SignedHeaders } from './authorization-header.ts'
-import { decodePath, uriEncode, uriEncodePath } from '../request/percent.ts'
+import { decodePath, uriEncode, uriEncodePath } from '../../s3/percent.ts'
 import type { Query } from '../request/query.ts'
 
 export interface CanonicalInput {

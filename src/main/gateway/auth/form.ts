@@ -3,7 +3,7 @@
  * https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-authentication-HTTPPOST.html
  */
 import { parseAmzDate } from '../../../shared/dates.ts'
-import { invalidArgument, invalidRequest, S3Error } from '../errors.ts'
+import { invalidArgument, invalidRequest, S3Error } from '../../s3/errors.ts'
 import {
   ALGORITHM,
   ANONYMOUS,
@@ -14,9 +14,9 @@ import {
   invalidToken,
   signingKeyOf,
 } from './authenticate.ts'
-import { parseCredential } from './credential.ts'
+import { parseCredential } from '../../s3/credential.ts'
 import { matchesV2 } from './signature-v2.ts'
-import { signatureMatches } from './signing-key.ts'
+import { signatureMatches } from '../../s3/signing-key.ts'
 
 /** A form with any of them is signed, and needs them all. */
 const SIGNATURE_FIELDS = ['policy', 'x-amz-algorithm', 'x-amz-credential', 'x-amz-date', 'x-amz-signature'] as const

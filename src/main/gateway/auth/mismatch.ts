@@ -7,7 +7,7 @@
  */
 import { hash } from 'node:crypto'
 import { MAX_ERROR_TEXT_CHARS } from '../../../shared/limits.ts'
-import { S3Error } from '../errors.ts'
+import { S3Error } from '../../s3/errors.ts'
 import { RequestHeaders } from '../http/headers.ts'
 import { type CanonicalInput, canonicalRequest } from './canonical.ts'
 

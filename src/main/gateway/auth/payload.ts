@@ -1,6 +1,6 @@
 /** What x-amz-content-sha256 says of the body, and which trailers are announced. */
 import type { AwsChunked } from '../../../shared/native.ts'
-import { invalidArgument, notImplemented } from '../errors.ts'
+import { invalidArgument, notImplemented } from '../../s3/errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
 
 export const UNSIGNED_PAYLOAD = 'UNSIGNED-PAYLOAD'

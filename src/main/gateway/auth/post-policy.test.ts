@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { createHmac } from 'node:crypto'
 import { test } from 'node:test'
 import { MemoryDirectory } from '../../../../test/integration/gateway/memory-directory.ts'
-import { S3Error } from '../errors.ts'
+import { S3Error } from '../../s3/errors.ts'
 import { authenticateForm } from './form.ts'
 import { checkPolicy } from './post-policy.ts'
-import { SigningKeys } from './signing-key.ts'
+import { SigningKeys } from '../../s3/signing-key.ts'
 
 const EXPIRATION = '2026-01-02T00:00:00.000Z'
 const nowMs = Date.parse('2026-01-01T00:00:00Z')

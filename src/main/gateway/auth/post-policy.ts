@@ -3,7 +3,7 @@
  * https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-HTTPPOSTConstructPolicy.html
  */
 import { parseIsoDate } from '../../../shared/dates.ts'
-import { accessDenied, S3Error } from '../errors.ts'
+import { accessDenied, S3Error } from '../../s3/errors.ts'
 
 /** Bytes that the file may have, both ends included. */
 export interface SizeRange {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { MAX_FORM_FIELDS_BYTES } from '../../../shared/limits.ts'
-import { S3Error } from '../errors.ts'
+import { S3Error } from '../../s3/errors.ts'
 import { FormReader } from './form.ts'
 import { RequestHeaders } from './headers.ts'
 

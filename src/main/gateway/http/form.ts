@@ -4,7 +4,7 @@
  * nobody can read a form in two ways.
  */
 import { MAX_FORM_FIELDS_BYTES } from '../../../shared/limits.ts'
-import { invalidArgument, S3Error } from '../errors.ts'
+import { invalidArgument, S3Error } from '../../s3/errors.ts'
 import type { RequestHeaders } from './headers.ts'
 
 const [CR, LF, DASH] = [13, 10, 45]

@@ -3,7 +3,7 @@
  * If they do not, the proxy gives one client's answer to another. uWebSockets.js refuses most ambiguous requests; this
  * file refuses the rest.
  */
-import { S3Error } from '../errors.ts'
+import { S3Error } from '../../s3/errors.ts'
 import type { RequestHead } from './exchange.ts'
 import type { RequestHeaders } from './headers.ts'
 

@@ -15,14 +15,14 @@ import {
   type AccessRequest,
   type Principal,
 } from '../../access/index.ts'
-import { iamAccessDenied, IamError, validationError } from '../../../shared/iam-error.ts'
+import { iamAccessDenied, IamError, validationError } from '../../../shared/s3/iam-error.ts'
 import { MAX_IAM_BODY_BYTES, MAX_IAM_PARAMETERS } from '../../../shared/limits.ts'
 import type { TenantId } from '../../../shared/ids.ts'
 import { markOfSecret } from '../../../shared/secret-mark.ts'
 import type { App, CallValues, Directory, IamCaller, IamResult } from '../../directory/contract.ts'
 import { ANONYMOUS, authenticate, type AuthenticateContext, type Authentication } from '../auth/authenticate.ts'
 import { conditionValue } from '../permissions/condition-values.ts'
-import { S3Error, toS3Error } from '../errors.ts'
+import { S3Error, toS3Error } from '../../s3/errors.ts'
 import { type Answer, xmlAnswer } from '../http/answer.ts'
 import { ClientGone, type RequestHead } from '../http/exchange.ts'
 import type { KeptBytes, RequestBody } from '../http/request-body.ts'

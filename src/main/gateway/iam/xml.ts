@@ -1,9 +1,9 @@
 /** Answers of AWS's query protocol: https://smithy.io/2.0/aws/protocols/aws-query-protocol.html */
-import type { IamError } from '../../../shared/iam-error.ts'
+import type { IamError } from '../../../shared/s3/iam-error.ts'
 import { MAX_ERROR_TEXT_CHARS } from '../../../shared/limits.ts'
 import { TimeSlices } from '../../../shared/time-slices.ts'
 import type { IamResult, IamValue } from '../../directory/contract.ts'
-import { element, parent, XML_DECLARATION } from '../xml/writer.ts'
+import { element, parent, XML_DECLARATION } from '../../s3/xml/writer.ts'
 
 const NAMESPACES = {
   iam: 'https://iam.amazonaws.com/doc/2010-05-08/',

@@ -2,10 +2,10 @@
  * PutBucketAcl, GetBucketAcl, PutObjectAcl, GetObjectAcl; and the ACL that a write brings. A bucket has them while its
  * ownership allows it.
  */
-import type { AclGrant, ObjectAcl } from '../../../shared/acl.ts'
+import type { AclGrant, ObjectAcl } from '../../../shared/s3/acl.ts'
 import { canonicalIdOf, isPublicGrant } from '../../access/index.ts'
 import type { Bucket } from '../../directory/contract.ts'
-import { accessDenied, S3Error } from '../errors.ts'
+import { accessDenied, S3Error } from '../../s3/errors.ts'
 import { type Answer, emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import type { AclSetting } from '../permissions/intent.ts'
 import {
@@ -18,8 +18,8 @@ import {
   parseAclHeaders,
 } from '../request/acl.ts'
 import { refuseAcl } from '../request/unsupported.ts'
-import { parseLargeXml } from '../xml/reader.ts'
-import { element, parent, s3Document } from '../xml/writer.ts'
+import { parseLargeXml } from '../../s3/xml/reader.ts'
+import { element, parent, s3Document } from '../../s3/xml/writer.ts'
 import { existingObject, versionHeader } from './object-answer.ts'
 import type { Call, Operation } from './operation.ts'
 

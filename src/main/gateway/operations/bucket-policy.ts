@@ -3,9 +3,9 @@
  * directory/bucket-configuration/policy.ts.
  */
 import type { BucketPolicy } from '../../access/index.ts'
-import { S3Error } from '../errors.ts'
+import { S3Error } from '../../s3/errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { element, s3Document } from '../xml/writer.ts'
+import { element, s3Document } from '../../s3/xml/writer.ts'
 import type { Call, Operation } from './operation.ts'
 
 export const putBucketPolicy: Operation = {

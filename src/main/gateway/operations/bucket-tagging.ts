@@ -1,5 +1,5 @@
 /** PutBucketTagging, GetBucketTagging, DeleteBucketTagging. */
-import { S3Error } from '../errors.ts'
+import { S3Error } from '../../s3/errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import { parseTagging, taggingDocument } from '../request/tags.ts'
 import type { Operation } from './operation.ts'

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import type { BucketId } from '../../../shared/ids.ts'
-import { invalidArgument } from '../errors.ts'
+import { invalidArgument } from '../../s3/errors.ts'
 
 const VERSION = 1
 const DIGEST_BYTES = 6

@@ -2,7 +2,7 @@
 import type { HeadRequest, HeadResult } from '../../objects/contract.ts'
 import { MAX_PARTS } from '../../../shared/limits.ts'
 import type { S3Action } from '../../access/index.ts'
-import { invalidRequest } from '../errors.ts'
+import { invalidRequest } from '../../s3/errors.ts'
 import { actionOn } from '../permissions/intent.ts'
 import { checksumHeaders } from '../request/checksum.ts'
 import { parseReadConditions } from '../request/conditions.ts'

@@ -7,13 +7,17 @@ import {
   getBucketInventory,
   listBucketInventories,
   putBucketInventory,
-} from './bucket-inventory.ts'
-import { deleteBucketLifecycle, getBucketLifecycle, putBucketLifecycle } from './bucket-lifecycle.ts'
-import { getBucketLogging, putBucketLogging } from './bucket-logging.ts'
-import { getBucketNotification, putBucketNotification } from './bucket-notification.ts'
+} from '../../features/inventories/operations.ts'
+import { deleteBucketLifecycle, getBucketLifecycle, putBucketLifecycle } from '../../features/lifecycle/operations.ts'
+import { getBucketLogging, putBucketLogging } from '../../features/access-logs/operations.ts'
+import { getBucketNotification, putBucketNotification } from '../../features/notifications/operations.ts'
 import { deleteBucketPolicy, getBucketPolicy, getBucketPolicyStatus, putBucketPolicy } from './bucket-policy.ts'
-import { deleteBucketReplication, getBucketReplication, putBucketReplication } from './bucket-replication.ts'
-import { deleteBucketWebsite, getBucketWebsite, putBucketWebsite } from './bucket-website.ts'
+import {
+  deleteBucketReplication,
+  getBucketReplication,
+  putBucketReplication,
+} from '../../features/replication/operations.ts'
+import { deleteBucketWebsite, getBucketWebsite, putBucketWebsite } from '../../features/websites/operations.ts'
 import { deleteBucketTagging, getBucketTagging, putBucketTagging } from './bucket-tagging.ts'
 import { createBucket, deleteBucket, getBucketLocation, headBucket } from './buckets.ts'
 import { completeUpload } from './complete-upload.ts'

@@ -4,7 +4,7 @@
  * connection open. If the operation then fails, the document is an <Error>. S3 does the same, so SDKs look for it.
  */
 import { type Answer, XML_TYPE, xmlAnswer } from '../http/answer.ts'
-import { XML_DECLARATION } from '../xml/writer.ts'
+import { XML_DECLARATION } from '../../s3/xml/writer.ts'
 import type { Call } from './operation.ts'
 
 export interface LateResult {

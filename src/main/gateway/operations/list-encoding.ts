@@ -1,6 +1,6 @@
-import { invalidArgument } from '../errors.ts'
+import { invalidArgument } from '../../s3/errors.ts'
 import type { Query } from '../request/query.ts'
-import { urlEncode } from '../xml/writer.ts'
+import { urlEncode } from '../../s3/xml/writer.ts'
 
 export interface ListEncoding {
   /** Applied to every key, prefix, delimiter and marker of the answer. */

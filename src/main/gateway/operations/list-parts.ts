@@ -1,9 +1,9 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListParts.html */
 import { MAX_LIST_KEYS } from '../../../shared/limits.ts'
-import { isoSeconds } from '../dates.ts'
+import { isoSeconds } from '../../s3/dates.ts'
 import { xmlAnswer } from '../http/answer.ts'
 import { algorithmName, checksumElement } from '../request/checksum.ts'
-import { element, parent, s3Document } from '../xml/writer.ts'
+import { element, parent, s3Document } from '../../s3/xml/writer.ts'
 import { uploadIdOf } from './create-upload.ts'
 import { ownerXml } from './list-objects.ts'
 import { quoted } from './object-answer.ts'

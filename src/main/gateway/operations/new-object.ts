@@ -1,5 +1,5 @@
 /** What PutObject, forms, CopyObject and CreateMultipartUpload set on the object that they write. */
-import type { ObjectAcl } from '../../../shared/acl.ts'
+import type { ObjectAcl } from '../../../shared/s3/acl.ts'
 import type { ObjectAttributes, RequestedEncryption, Tags, VersionLock } from '../../objects/contract.ts'
 import type { Settings } from '../permissions/intent.ts'
 import { parseAttributes, parseStorageClass } from '../request/attributes.ts'

@@ -1,14 +1,14 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObjectAttributes.html */
 import type { HeadResult } from '../../objects/contract.ts'
 import { MAX_LIST_KEYS, MAX_PARTS } from '../../../shared/limits.ts'
-import { invalidArgument, invalidRequest } from '../errors.ts'
+import { invalidArgument, invalidRequest } from '../../s3/errors.ts'
 import { xmlAnswer } from '../http/answer.ts'
 import { checksumElement } from '../request/checksum.ts'
 import { parseReadConditions } from '../request/conditions.ts'
 import { parseCustomerKey } from '../request/encryption.ts'
-import { element, parent, s3Document } from '../xml/writer.ts'
+import { element, parent, s3Document } from '../../s3/xml/writer.ts'
 import { hidingMissing, versionHeader } from './object-answer.ts'
-import { httpDate } from '../dates.ts'
+import { httpDate } from '../../s3/dates.ts'
 import type { Call, Operation } from './operation.ts'
 
 const known = new Set(['ETag', 'Checksum', 'ObjectParts', 'StorageClass', 'ObjectSize'])

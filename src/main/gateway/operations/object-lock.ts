@@ -4,12 +4,12 @@
  * https://docs.aws.amazon.com/AmazonS3/latest/userguide/object-lock.html
  */
 import type { DefaultRetention, ObjectHead, Retention } from '../../metadata/contract.ts'
-import { invalidArgument, invalidRequest, malformedXml, S3Error } from '../errors.ts'
+import { invalidArgument, invalidRequest, malformedXml, S3Error } from '../../s3/errors.ts'
 import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import type { Intent } from '../permissions/intent.ts'
 import { refuseEventHold, retainUntil } from '../request/object-lock.ts'
-import { child, childText, type XmlElement } from '../xml/reader.ts'
-import { element, parent, s3Document } from '../xml/writer.ts'
+import { child, childText, type XmlElement } from '../../s3/xml/reader.ts'
+import { element, parent, s3Document } from '../../s3/xml/writer.ts'
 import { existingObject, hidingMissing } from './object-answer.ts'
 import type { Call, Operation } from './operation.ts'
 

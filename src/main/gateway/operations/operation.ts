@@ -1,22 +1,22 @@
 /** What an operation declares, and what it gets for one request. */
-import type { ObjectOwnership } from '../../../shared/acl.ts'
+import type { ObjectOwnership } from '../../../shared/s3/acl.ts'
 import type { S3Action } from '../../access/index.ts'
 import type { VersionId } from '../../../shared/ids.ts'
-import type { NotificationTarget } from '../../../shared/notification-target.ts'
+import type { NotificationTarget } from '../../../shared/s3/notification-target.ts'
 import type { App, Bucket, Directory } from '../../directory/contract.ts'
 import type { BodySink, ObjectStore } from '../../objects/contract.ts'
-import type { LoggedAccess } from '../access-log/record.ts'
+import type { LoggedAccess } from '../../features/access-logs/record.ts'
 import type { AuthenticateContext, Authentication } from '../auth/authenticate.ts'
 import type { S3OperationName } from '../catalogue.ts'
-import type { S3Error } from '../errors.ts'
+import type { S3Error } from '../../s3/errors.ts'
 import type { Answer } from '../http/answer.ts'
 import type { RequestHead } from '../http/exchange.ts'
 import type { RequestHeaders } from '../http/headers.ts'
 import type { Details, Intent } from '../permissions/intent.ts'
 import type { Permissions } from '../permissions/permissions.ts'
 import type { Query } from '../request/query.ts'
-import type { XmlElement } from '../xml/reader.ts'
-import type { DocumentName } from '../xml/schema.ts'
+import type { XmlElement } from '../../s3/xml/reader.ts'
+import type { DocumentName } from '../../s3/xml/schema.ts'
 
 /** Unless it declares something else, the bucket must exist in this region, and the caller needs `access`. */
 export type Operation = Declaration & (Running | Planning)
@@ -48,7 +48,7 @@ interface Declaration {
   withoutBucket?: boolean
   /** The bucket may be in another region. */
   anyRegion?: boolean
-  /** What differs from AWS, for docs/s3-compatibility.md. */
+  /** What differs from AWS, for docs/reference/s3-compatibility.md. */
   partly?: string
 }
 

@@ -1,5 +1,5 @@
 import { corsHeaders } from '../cors.ts'
-import { S3Error } from '../errors.ts'
+import { S3Error } from '../../s3/errors.ts'
 import { emptyAnswer } from '../http/answer.ts'
 import { CORS_METHODS } from './bucket-cors.ts'
 import type { Operation } from './operation.ts'

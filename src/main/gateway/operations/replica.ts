@@ -1,8 +1,8 @@
-/** Reads the header with which another bucket sends its replicas to this one (docs/design/replication.md). */
-import { DAY_MS } from '../../../shared/lifecycle.ts'
-import { REPLICA_HEADER } from '../../../shared/names.ts'
+/** Reads the header with which another bucket sends its replicas to this one (docs/internals/replication.md). */
+import { DAY_MS } from '../../../shared/s3/lifecycle.ts'
+import { REPLICA_HEADER } from '../../../shared/s3/names.ts'
 import type { PutObjectRequest } from '../../objects/contract.ts'
-import { invalidArgument, invalidRequest } from '../errors.ts'
+import { invalidArgument, invalidRequest } from '../../s3/errors.ts'
 import { parseVersionId } from '../request/version-id.ts'
 import type { Call } from './operation.ts'
 

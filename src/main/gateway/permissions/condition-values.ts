@@ -3,8 +3,8 @@
  * https://docs.aws.amazon.com/service-authorization/latest/reference/list_amazons3.html#amazons3-policy-keys
  * https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_condition-keys.html
  */
-import { findKmsKey, namesOfKmsKey } from '../../../shared/kms-names.ts'
-import { DAY_MS } from '../../../shared/lifecycle.ts'
+import { findKmsKey, namesOfKmsKey } from '../../../shared/s3/kms-names.ts'
+import { DAY_MS } from '../../../shared/s3/lifecycle.ts'
 import { accountOf, type ConditionKey, type Principal, type S3Action, userIdOf } from '../../access/index.ts'
 import type { Tags } from '../../objects/contract.ts'
 import type { Authentication } from '../auth/authenticate.ts'

@@ -4,7 +4,7 @@
  * condition, and one that it obeys cannot get past its permission.
  * https://docs.aws.amazon.com/AmazonS3/latest/userguide/using-with-s3-policy-actions.html
  */
-import type { ObjectOwnership } from '../../../shared/acl.ts'
+import type { ObjectOwnership } from '../../../shared/s3/acl.ts'
 import type { VersionId } from '../../../shared/ids.ts'
 import type { S3Action } from '../../access/index.ts'
 import type { Bucket } from '../../directory/contract.ts'

@@ -1,5 +1,5 @@
 /** Decides the intents of one request: it puts their needs to the policies of the caller and of the bucket. */
-import type { AclGrant } from '../../../shared/acl.ts'
+import type { AclGrant } from '../../../shared/s3/acl.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import {
   accountOf,
@@ -17,7 +17,7 @@ import {
   type S3Action,
 } from '../../access/index.ts'
 import type { ObjectHead } from '../../metadata/contract.ts'
-import { accessDenied } from '../errors.ts'
+import { accessDenied } from '../../s3/errors.ts'
 import { hasAcls } from '../request/acl.ts'
 import { type AskingRequest, conditionValue } from './condition-values.ts'
 import { type AccessedBucket, type Intent, type Need, needsOf, type Settings } from './intent.ts'

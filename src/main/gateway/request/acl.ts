@@ -1,13 +1,13 @@
 /** ACLs in headers (x-amz-acl, x-amz-grant-*) and in documents. */
-import type { AclGrant, AclPermission, ObjectAcl } from '../../../shared/acl.ts'
+import type { AclGrant, AclPermission, ObjectAcl } from '../../../shared/s3/acl.ts'
 import { MAX_ACL_GRANTS } from '../../../shared/limits.ts'
 import { ALL_USERS, AUTHENTICATED_USERS } from '../../access/index.ts'
 import type { Bucket } from '../../directory/contract.ts'
-import { invalidArgument, invalidRequest, S3Error } from '../errors.ts'
+import { invalidArgument, invalidRequest, S3Error } from '../../s3/errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
 import type { AclSetting } from '../permissions/intent.ts'
-import { child, childText, type XmlElement } from '../xml/reader.ts'
-import { checkedDocument } from '../xml/schema.ts'
+import { child, childText, type XmlElement } from '../../s3/xml/reader.ts'
+import { checkedDocument } from '../../s3/xml/schema.ts'
 
 const GROUPS = [ALL_USERS, AUTHENTICATED_USERS, 'http://acs.amazonaws.com/groups/s3/LogDelivery']
 const PERMISSIONS: readonly AclPermission[] = ['FULL_CONTROL', 'READ', 'WRITE', 'READ_ACP', 'WRITE_ACP']

@@ -1,7 +1,7 @@
 /** Which bucket and key a request means: path style, and virtual-host style under the configured domain. */
 import { MAX_KEY_BYTES } from '../../../shared/limits.ts'
-import { S3Error } from '../errors.ts'
-import { decodePath } from './percent.ts'
+import { S3Error } from '../../s3/errors.ts'
+import { decodePath } from '../../s3/percent.ts'
 
 export interface Address {
   /** '' for the service itself. */

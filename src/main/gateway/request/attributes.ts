@@ -2,7 +2,7 @@
 import type { StoredHeaders } from '../../metadata/contract.ts'
 import type { ObjectAttributes } from '../../objects/contract.ts'
 import { MAX_USER_METADATA_BYTES } from '../../../shared/limits.ts'
-import { S3Error } from '../errors.ts'
+import { S3Error } from '../../s3/errors.ts'
 import { isHeaderName, type RequestHeaders } from '../http/headers.ts'
 
 export const DEFAULT_CONTENT_TYPE = 'binary/octet-stream'

@@ -3,7 +3,7 @@ import { MAX_BLOB_BYTES } from '../../../shared/limits.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import type { BodySpec } from '../../objects/contract.ts'
 import type { Payload } from '../auth/payload.ts'
-import { invalidArgument } from '../errors.ts'
+import { invalidArgument } from '../../s3/errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
 import { parseBodyChecksum, parseContentMd5 } from './checksum.ts'
 

@@ -1,10 +1,15 @@
 /** x-amz-checksum-*, x-amz-sdk-checksum-algorithm, x-amz-trailer and Content-MD5. */
 import type { Checksum } from '../../metadata/contract.ts'
 import type { BodySpec } from '../../objects/contract.ts'
-import { CHECKSUM_ALGORITHMS, type ChecksumAlgorithm, CHECKSUMS, type ChecksumType } from '../../../shared/checksums.ts'
+import {
+  CHECKSUM_ALGORITHMS,
+  type ChecksumAlgorithm,
+  CHECKSUMS,
+  type ChecksumType,
+} from '../../../shared/s3/checksums.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import { loadNative } from '../../../shared/load-native.ts'
-import { invalidRequest, S3Error } from '../errors.ts'
+import { invalidRequest, S3Error } from '../../s3/errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
 
 const PREFIX = 'x-amz-checksum-'

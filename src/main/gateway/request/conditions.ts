@@ -2,7 +2,7 @@
 import { parseHttpDate, parseIsoDate } from '../../../shared/dates.ts'
 import type { DeleteCondition, WriteCondition } from '../../metadata/contract.ts'
 import type { ReadConditions } from '../../objects/contract.ts'
-import { invalidArgument, notImplemented } from '../errors.ts'
+import { invalidArgument, notImplemented } from '../../s3/errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
 
 /** `prefix` is '' for what the request addresses, otherwise that of the source of a copy or a rename. */

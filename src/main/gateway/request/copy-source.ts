@@ -1,8 +1,8 @@
 /** x-amz-copy-source: `/bucket/key` or `bucket/key`, percent-encoded, with `?versionId=` at most. */
 import type { VersionId } from '../../../shared/ids.ts'
-import { invalidArgument } from '../errors.ts'
+import { invalidArgument } from '../../s3/errors.ts'
 import { checkedKey } from './address.ts'
-import { decodeQueryPart } from './percent.ts'
+import { decodeQueryPart } from '../../s3/percent.ts'
 import { parseVersionId } from './version-id.ts'
 
 export interface CopySourceName {

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { isLoopback } from '../../../shared/loopback.ts'
 import type { Encryption } from '../../metadata/contract.ts'
 import type { ReadKey, RequestedEncryption } from '../../objects/contract.ts'
-import { invalidArgument, invalidRequest, notImplemented, S3Error } from '../errors.ts'
+import { invalidArgument, invalidRequest, notImplemented, S3Error } from '../../s3/errors.ts'
 import type { RequestHead } from '../http/exchange.ts'
 import { isBase64Of } from './checksum.ts'
 

@@ -2,7 +2,7 @@
 import { parseIsoDate } from '../../../shared/dates.ts'
 import type { Retention } from '../../metadata/contract.ts'
 import type { BodySpec, VersionLock } from '../../objects/contract.ts'
-import { invalidArgument, invalidRequest, notImplemented } from '../errors.ts'
+import { invalidArgument, invalidRequest, notImplemented } from '../../s3/errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
 import type { Settings } from '../permissions/intent.ts'
 

@@ -1,7 +1,7 @@
 /** The query of a request, decoded once. */
 import { MAX_QUERY_PARAMETERS } from '../../../shared/limits.ts'
-import { invalidArgument, invalidRequest } from '../errors.ts'
-import { decodeQueryPart } from './percent.ts'
+import { invalidArgument, invalidRequest } from '../../s3/errors.ts'
+import { decodeQueryPart } from '../../s3/percent.ts'
 
 export class Query {
   /** In the order sent. */

@@ -1,6 +1,6 @@
 /** The Range header of a read, and x-amz-copy-source-range. */
 import type { ReadRange } from '../../objects/contract.ts'
-import { invalidArgument } from '../errors.ts'
+import { invalidArgument } from '../../s3/errors.ts'
 
 const form = /^bytes=(\d*)-(\d*)$/
 

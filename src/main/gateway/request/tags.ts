@@ -9,10 +9,10 @@ import {
   MAX_TAGS_OF_BUCKET,
   MAX_TAGS_OF_OBJECT,
 } from '../../../shared/limits.ts'
-import { invalidArgument, malformedXml, S3Error } from '../errors.ts'
+import { invalidArgument, malformedXml, S3Error } from '../../s3/errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
-import { child, childText, type XmlElement } from '../xml/reader.ts'
-import { element, parent, s3Document } from '../xml/writer.ts'
+import { child, childText, type XmlElement } from '../../s3/xml/reader.ts'
+import { element, parent, s3Document } from '../../s3/xml/writer.ts'
 
 const HEADER = 'x-amz-tagging'
 

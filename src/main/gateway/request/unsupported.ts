@@ -1,5 +1,5 @@
 /** Headers that ask for something that Anvil does not have. They are refused, so that nobody believes it was done. */
-import { notImplemented, S3Error } from '../errors.ts'
+import { notImplemented, S3Error } from '../../s3/errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
 
 /** ACLs that change nothing: the bucket's tenant owns everything, and policies give access to others. */

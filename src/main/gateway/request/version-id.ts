@@ -1,5 +1,5 @@
 import { fromUuid, isId128, type VersionId } from '../../../shared/ids.ts'
-import { invalidArgument } from '../errors.ts'
+import { invalidArgument } from '../../s3/errors.ts'
 
 /**
  * MinIO writes version ids like this. Objects that came from there keep their ids, and programs may have stored them.

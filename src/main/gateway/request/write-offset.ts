@@ -1,5 +1,5 @@
 import type { BodySpec } from '../../objects/contract.ts'
-import { invalidArgument, invalidRequest } from '../errors.ts'
+import { invalidArgument, invalidRequest } from '../../s3/errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
 
 /** Where an append begins; undefined: it is none. @throws S3Error InvalidArgument, InvalidRequest */

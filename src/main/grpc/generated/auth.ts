@@ -15,7 +15,7 @@ export interface ProtoGrpcType {
   anvil: {
     v1: {
       /**
-       * Access tokens for the other services. docs/grpc.md shows how a client proves that it has a secret without sending it.
+       * Access tokens for the other services. docs/reference/grpc.md shows how a client proves that it has a secret without sending it.
        */
       AuthService: SubtypeConstructor<typeof grpc.Client, _anvil_v1_AuthServiceClient> & { service: _anvil_v1_AuthServiceDefinition }
       GetAccessTokenRequest: MessageTypeDefinition<_anvil_v1_GetAccessTokenRequest, _anvil_v1_GetAccessTokenRequest__Output>

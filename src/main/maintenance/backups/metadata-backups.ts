@@ -15,7 +15,7 @@ import type { Logger } from '../../../shared/logger.ts'
 import type { Native } from '../../../shared/native.ts'
 import type { WalPlace } from '../../../shared/native-wal.ts'
 import type { BlobLayout, MetadataPart } from '../../metadata/contract.ts'
-import { count, type BackgroundTask } from '../background.ts'
+import { count, type BackgroundTask } from '../../tasks/background.ts'
 import {
   hasGap,
   LaterMark,

@@ -5,7 +5,7 @@ import { METADATA_GROUP, type BlobId, type BucketId, type DriveId, type PgId } f
 import type { Native, ShardRecord } from '../../../shared/native.ts'
 import type { BlobRow, CheckPiece, Finding, MetadataPart, RegionCheck } from '../../metadata/contract.ts'
 import { suspectsOf } from '../collection/orphans.ts'
-import { missingShards } from '../repair/inventory.ts'
+import { missingShards } from '../repair/missing-shards.ts'
 import { shardBytes } from './shard-bytes.ts'
 
 export interface DriveCheckOptions {

@@ -6,8 +6,8 @@
 import type { Journal } from '../../../shared/journal.ts'
 import { formatAge } from '../../../shared/amounts.ts'
 import type { CheckPiece, Finding, MetadataPart, RegionCheck } from '../../metadata/contract.ts'
-import { count, type BackgroundTask } from '../background.ts'
-import type { ClusterView } from '../cluster-view.ts'
+import { count, type BackgroundTask } from '../../tasks/background.ts'
+import type { ClusterView } from '../../tasks/cluster-view.ts'
 import { eachDrive } from '../each-drive.ts'
 import { driveStep, type DriveCheckOptions } from './drive-check.ts'
 

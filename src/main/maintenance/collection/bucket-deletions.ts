@@ -1,7 +1,7 @@
 /** Finishes bucket deletions that a crash has interrupted (`deleting` is set, and the global row may remain). */
 import type { Directory } from '../../directory/contract.ts'
 import type { MetadataPart } from '../../metadata/contract.ts'
-import { count, type BackgroundTask } from '../background.ts'
+import { count, type BackgroundTask } from '../../tasks/background.ts'
 
 const IDLE_MS = 60_000
 

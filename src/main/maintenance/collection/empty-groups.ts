@@ -6,7 +6,7 @@
 import type { PgId } from '../../../shared/ids.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import type { DatabaseIdentity, MetadataPart } from '../../metadata/contract.ts'
-import { count, type Progress } from '../background.ts'
+import { count, type Progress } from '../../tasks/background.ts'
 
 export interface EmptyGroupOptions {
   metadata: MetadataPart<{ groups: 'closed' | 'get'; blobs: 'ofGroup'; deletedGroups: 'deleteEmpty' }>

@@ -1,6 +1,6 @@
 /** Aborts multipart uploads that got no part for a week, so that their parts do not stay for ever. */
 import type { MetadataPart } from '../../metadata/contract.ts'
-import { count, type BackgroundTask } from '../background.ts'
+import { count, type BackgroundTask } from '../../tasks/background.ts'
 
 const EXPIRY_MS = 7 * 24 * 3600_000
 const BATCH = 100

@@ -7,7 +7,7 @@ import type { Logger } from '../../../shared/logger.ts'
 import type { Native } from '../../../shared/native.ts'
 import type { Garbage, ObjectMetadata } from '../../metadata/contract.ts'
 import type { PlacementGroups } from '../../placement/groups.ts'
-import { count, type BackgroundTask } from '../background.ts'
+import { count, type BackgroundTask } from '../../tasks/background.ts'
 import type { RemovalGuard } from './removal-guard.ts'
 import { lostDrives, ShardRemoval } from './shard-removal.ts'
 

@@ -14,8 +14,8 @@ import { groupDigest, type PlacementGroups } from '../../placement/groups.ts'
 import { isDead } from '../../placement/remedy.ts'
 import { fullGroupBytes } from '../../placement/slots.ts'
 import { readDriveStates, ExpectedDrives, type AbsenceOptions, type DriveStates } from '../repair/absent-drives.ts'
-import { count, type BackgroundTask, type Progress } from '../background.ts'
-import { remembered } from '../remembered.ts'
+import { count, type BackgroundTask, type Progress } from '../../tasks/background.ts'
+import { remembered } from '../../tasks/remembered.ts'
 import { EmptyGroups, type EmptyGroupOptions } from './empty-groups.ts'
 
 export interface UpkeepOptions extends AbsenceOptions, EmptyGroupOptions {

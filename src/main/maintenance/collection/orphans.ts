@@ -15,9 +15,9 @@ import type {
   PlacementGroup,
 } from '../../metadata/contract.ts'
 import type { PlacementGroups } from '../../placement/groups.ts'
-import { count, type BackgroundTask, type Progress } from '../background.ts'
+import { count, type BackgroundTask, type Progress } from '../../tasks/background.ts'
 import { eachDrive } from '../each-drive.ts'
-import type { Move } from '../repair/moves.ts'
+import type { Move } from '../moves/moves.ts'
 import type { RemovalGuard } from './removal-guard.ts'
 import { lostDrives } from './shard-removal.ts'
 

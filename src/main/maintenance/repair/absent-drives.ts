@@ -3,7 +3,7 @@ import type { DriveId } from '../../../shared/ids.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import type { DriveDrain, NodeRecord, MetadataPart } from '../../metadata/contract.ts'
 import type { PlacementDrive } from '../../placement/erasure-code.ts'
-import type { ClusterView } from '../cluster-view.ts'
+import type { ClusterView } from '../../tasks/cluster-view.ts'
 
 export interface AbsenceOptions {
   metadata: MetadataPart<{ nodes: 'list'; drives: 'list' }>

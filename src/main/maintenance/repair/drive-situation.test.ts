@@ -6,7 +6,7 @@ import type { DriveRecord, NodeRecord } from '../../metadata/contract.ts'
 import type { PlacementDrive } from '../../placement/erasure-code.ts'
 import { PlacementGroups, type PlacementOptions } from '../../placement/groups.ts'
 import { ExpectedDrives } from './absent-drives.ts'
-import type { ClusterView } from '../cluster-view.ts'
+import type { ClusterView } from '../../tasks/cluster-view.ts'
 import { DriveSituations } from './drive-situation.ts'
 
 const DELAY_MS = 900_000

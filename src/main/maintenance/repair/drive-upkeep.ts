@@ -2,7 +2,7 @@
 import type { DriveId } from '../../../shared/ids.ts'
 import { MIB } from '../../../shared/limits.ts'
 import type { Native } from '../../../shared/native.ts'
-import { count, type BackgroundTask } from '../background.ts'
+import { count, type BackgroundTask } from '../../tasks/background.ts'
 import { eachDrive } from '../each-drive.ts'
 
 export interface DriveUpkeepOptions {

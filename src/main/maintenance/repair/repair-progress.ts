@@ -10,12 +10,12 @@ import type { Journal } from '../../../shared/journal.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import type { MetadataPart, PlacementGroup, RepairProgress } from '../../metadata/contract.ts'
 import { isDead, remedyFor } from '../../placement/remedy.ts'
-import { pauseAmong, type BackgroundTask } from '../background.ts'
-import { oneAtATime } from '../one-at-a-time.ts'
-import { ownShare } from '../shares.ts'
+import { pauseAmong, type BackgroundTask } from '../../tasks/background.ts'
+import { oneAtATime } from '../../tasks/one-at-a-time.ts'
+import { ownShare } from '../../tasks/partitions.ts'
 import { DriveSituations, type Situation, type SituationOptions } from './drive-situation.ts'
-import type { MoveFigures } from './move-figures.ts'
-import { roomWarnings } from './room.ts'
+import type { MoveFigures } from '../moves/move-figures.ts'
+import { roomWarnings } from '../moves/room.ts'
 
 export interface RepairProgressOptions extends SituationOptions {
   metadata: SituationOptions['metadata'] &

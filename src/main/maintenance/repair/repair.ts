@@ -15,9 +15,9 @@ import type {
   RepairEntry,
 } from '../../metadata/contract.ts'
 import type { PlacementGroups } from '../../placement/groups.ts'
-import { count, type BackgroundTask, type Progress } from '../background.ts'
-import { Backoff } from './backoff.ts'
-import type { Pace } from './pace.ts'
+import { count, type BackgroundTask, type Progress } from '../../tasks/background.ts'
+import { Backoff } from '../../tasks/backoff.ts'
+import type { Pace } from '../../tasks/pace.ts'
 
 export interface RepairOptions {
   native: Native

@@ -5,8 +5,8 @@
 import type { DriveId } from '../../../shared/ids.ts'
 import type { Journal } from '../../../shared/journal.ts'
 import type { MetadataPart } from '../../metadata/contract.ts'
-import type { BackgroundTask } from '../background.ts'
-import type { ClusterView } from '../cluster-view.ts'
+import type { BackgroundTask } from '../../tasks/background.ts'
+import type { ClusterView } from '../../tasks/cluster-view.ts'
 
 export interface UsableDrivesOptions {
   metadata: MetadataPart<{ drives: 'list' | 'noteUsable' | 'repairWithoutDelay'; groups: 'withoutDrives' }>

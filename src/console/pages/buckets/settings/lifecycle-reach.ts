@@ -1,6 +1,6 @@
 /** Counts what a new lifecycle rule would delete of the things that a bucket has now. */
 import { parseIsoDate } from '../../../../shared/dates.ts'
-import { DAY_MS, daysAgoMs } from '../../../../shared/lifecycle.ts'
+import { DAY_MS, daysAgoMs } from '../../../../shared/s3/lifecycle.ts'
 import { ApiError } from '../../../api/http.ts'
 import { listVersions, type VersionPage } from '../../../api/s3.ts'
 import { count, number } from '../../../ui/format.ts'

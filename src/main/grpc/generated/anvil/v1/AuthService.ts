@@ -8,7 +8,7 @@ import type { GetChallengeRequest as _anvil_v1_GetChallengeRequest, GetChallenge
 import type { GetChallengeResponse as _anvil_v1_GetChallengeResponse, GetChallengeResponse__Output as _anvil_v1_GetChallengeResponse__Output } from '../../anvil/v1/GetChallengeResponse.ts';
 
 /**
- * Access tokens for the other services. docs/grpc.md shows how a client proves that it has a secret without sending it.
+ * Access tokens for the other services. docs/reference/grpc.md shows how a client proves that it has a secret without sending it.
  */
 export interface AuthServiceClient extends grpc.Client {
   /**
@@ -46,7 +46,7 @@ export interface AuthServiceClient extends grpc.Client {
 }
 
 /**
- * Access tokens for the other services. docs/grpc.md shows how a client proves that it has a secret without sending it.
+ * Access tokens for the other services. docs/reference/grpc.md shows how a client proves that it has a secret without sending it.
  */
 export interface AuthServiceHandlers extends grpc.UntypedServiceImplementation {
   /**

@@ -12,7 +12,7 @@ export interface Event {
    */
   'nodeId'?: (string);
   /**
-   * Such as node-dead or drain-ended: docs/monitoring.md lists them.
+   * Such as node-dead or drain-ended: docs/operate/monitoring.md lists them.
    */
   'kind'?: (string);
   /**
@@ -36,7 +36,7 @@ export interface Event__Output {
    */
   'nodeId': (string);
   /**
-   * Such as node-dead or drain-ended: docs/monitoring.md lists them.
+   * Such as node-dead or drain-ended: docs/operate/monitoring.md lists them.
    */
   'kind': (string);
   /**

@@ -1,0 +1,162 @@
+/** Apps and their secrets, as an operator manages them. */
+import type { ClientBase } from 'pg'
+import { inTransaction } from '../postgres/connection.ts'
+import type { Keyring } from '../secrets/keyring.ts'
+import { AdminError } from '../../shared/admin-error.ts'
+import { grant } from './grants.ts'
+import { insertApp, RATE_LIMIT, wrapAppSecret } from '../directory/apps.ts'
+import { makeCredentials, makeSecretKey, type Credentials } from '../directory/credentials.ts'
+
+export interface AppSummary {
+  /** The access key. */
+  clientId: string
+  tenant: string
+  name: string
+  disabled: boolean
+  /** 2 while its secret rotates. */
+  secrets: number
+  grants: number
+  /** For each second on each node. null: no limit */
+  rateLimit: { requests?: number; bytes?: number } | null
+  createdAt: Date
+}
+
+/**
+ * A new app, which may do nothing until it is granted something. A root is granted everything, like the first app.
+ * @throws AdminError when the tenant has an app of that name
+ */
+export async function createApp(
+  client: ClientBase,
+  keyring: Keyring,
+  { root = false, ...app }: { tenantId: number; name: string; root?: boolean },
+): Promise<Credentials> {
+  const credentials = makeCredentials()
+  return inTransaction(client, async () => {
+    const { rowCount } = await client.query(
+      `INSERT INTO identities (id, tenant_id, kind, name, root) VALUES (new_identity_id('AIDA'), $1, 'user', $2, $3) ON CONFLICT DO NOTHING`,
+      [app.tenantId, app.name, root],
+    )
+    if (!rowCount) throw new AdminError(`the tenant has an app ${app.name} already`)
+    await insertApp(client, keyring, { ...credentials, ...app })
+    if (root) await grant(client, credentials.accessKey, { action: '*', resource: '*' })
+    return credentials
+  })
+}
+
+/** By tenant and name. `tenant` null: of all. */
+export async function listApps(client: ClientBase, tenant: string | null): Promise<AppSummary[]> {
+  const { rows } = await client.query<AppSummary>(
+    `SELECT a.client_id AS "clientId", t.name AS tenant, a.name, a.disabled, CASE WHEN a.old_secret IS NULL THEN 1 ELSE 2 END AS secrets,
+       (SELECT count(*)::integer FROM grants g WHERE g.user_id = a.user_id) AS grants, ${RATE_LIMIT} AS "rateLimit", a.created_at AS "createdAt"
+     FROM apps a JOIN tenants t ON t.id = a.tenant_id WHERE $1::text IS NULL OR t.name = $1 ORDER BY t.name, a.name`,
+    [tenant],
+  )
+  return rows
+}
+
+/**
+ * Sets how many requests and bytes a second each node allows this access key. An absent field means no limit.
+ * @throws AdminError
+ */
+export async function setRateLimit(
+  client: ClientBase,
+  clientId: string,
+  { requests = null, bytes = null }: { requests?: number | null; bytes?: number | null },
+): Promise<void> {
+  const { rowCount } = await client.query(
+    'UPDATE apps SET requests_per_second = $2, bytes_per_second = $3 WHERE client_id = $1',
+    [clientId, requests, bytes],
+  )
+  if (!rowCount) throw new AdminError(`there is no access key ${clientId}`)
+}
+
+/** How an operator names an app. */
+export interface AppReference {
+  /** A client id, a name, or `tenant/name`. */
+  app: string
+  /** The tenant of the app. Needed if several tenants have an app of this name. */
+  tenant?: string | undefined
+}
+
+/**
+ * @param anyKey the change concerns the user, so any of its access keys may be given. @default false
+ * @returns the client id
+ * @throws AdminError
+ */
+export async function findApp(
+  client: ClientBase,
+  { app, tenant }: AppReference,
+  { anyKey = false } = {},
+): Promise<string> {
+  const { rows } = await client.query<{ client_id: string; user_id: string; tenant: string; exact: boolean }>(
+    `SELECT a.client_id, a.user_id, t.name AS tenant, a.client_id = $1 AS exact FROM apps a JOIN tenants t ON t.id = a.tenant_id
+     WHERE (a.client_id = $1 OR a.name = $1 OR t.name || '/' || a.name = $1) AND ($2::text IS NULL OR t.name = $2) ORDER BY exact DESC, t.name`,
+    [app, tenant],
+  )
+  const [first, second] = rows
+  if (!first) throw new AdminError(`there is no app ${app}${tenant === undefined ? '' : ` in tenant ${tenant}`}`)
+  const isOneUser = rows.every(({ user_id }) => user_id === first.user_id)
+  if (second && !first.exact && isOneUser && !anyKey)
+    throw new AdminError(
+      `${app} has several access keys; name one of them: ${rows.map(({ client_id }) => client_id).join(', ')}`,
+    )
+  if (second && !first.exact && !isOneUser)
+    throw new AdminError(
+      `several tenants have an app ${app}; name one of them with --tenant: ${[...new Set(rows.map((row) => row.tenant))].join(', ')}`,
+    )
+  return first.client_id
+}
+
+/**
+ * Gives the app a second secret. Both are valid until the old one is dropped.
+ * @throws AdminError if it has two already
+ */
+export async function rotateSecret(client: ClientBase, keyring: Keyring, clientId: string): Promise<Credentials> {
+  const secretKey = makeSecretKey()
+  const { keyId, wrapped } = wrapAppSecret(keyring, clientId, secretKey)
+  const { rowCount } = await client.query(
+    `UPDATE apps SET old_secret_key_id = secret_key_id, old_secret = secret, secret_key_id = $2, secret = $3 WHERE client_id = $1 AND old_secret IS NULL`,
+    [clientId, keyId, wrapped],
+  )
+  if (!rowCount)
+    throw new AdminError(
+      `app ${clientId} has two live secrets already; drop the old one first: anvil admin app drop-old-secret --app ${clientId}`,
+    )
+  return { accessKey: clientId, secretKey }
+}
+
+/** @throws AdminError when it has one secret only */
+export async function dropOldSecret(client: ClientBase, clientId: string): Promise<void> {
+  const { rowCount } = await client.query(
+    'UPDATE apps SET old_secret = NULL, old_secret_key_id = NULL WHERE client_id = $1 AND old_secret IS NOT NULL',
+    [clientId],
+  )
+  if (!rowCount) throw new AdminError(`app ${clientId} has no old secret`)
+}
+
+/** The keys of the same user that still work. */
+export async function otherActiveKeys(client: ClientBase, clientId: string): Promise<string[]> {
+  const { rows } = await client.query<{ client_id: string }>(
+    `SELECT client_id FROM apps WHERE user_id = (SELECT user_id FROM apps WHERE client_id = $1)
+       AND client_id <> $1 AND NOT disabled ORDER BY client_id`,
+    [clientId],
+  )
+  return rows.map((row) => row.client_id)
+}
+
+/**
+ * While the key is disabled, IAM cannot make it active, and the password of its user does not work.
+ * @throws AdminError
+ */
+export async function setAppDisabled(client: ClientBase, clientId: string, disabled: boolean): Promise<void> {
+  const { rowCount } = await client.query('UPDATE apps SET disabled = $2, locked = $2 WHERE client_id = $1', [
+    clientId,
+    disabled,
+  ])
+  if (!rowCount) throw new AdminError(`there is no access key ${clientId}`)
+}
+
+/** With all that the user has: its grants, its policies and any other key. Buckets belong to the tenant and stay. */
+export async function deleteApp(client: ClientBase, clientId: string): Promise<void> {
+  await client.query('DELETE FROM identities WHERE id = (SELECT user_id FROM apps WHERE client_id = $1)', [clientId])
+}

@@ -1,0 +1,123 @@
+/** Takes drives and nodes out of use without losing anything. */
+import { byFileSystem } from '../../shared/file-systems.ts'
+import type { ClusterStatus__Output } from '../grpc/generated/anvil/v1/ClusterStatus.ts'
+import { formatBytes } from '../../shared/amounts.ts'
+import type { DriveId, NodeId } from '../../shared/ids.ts'
+import { AdminError } from '../../shared/admin-error.ts'
+import { drainObstacle, type DrainObstacle } from '../maintenance/moves/drain-check.ts'
+import type { DriveRecord } from '../metadata/contract.ts'
+import type { LossesSurvived } from '../placement/losses-survived.ts'
+import { noteOperator } from './journal.ts'
+import { drivesOf, type OperatedRegion } from './region.ts'
+
+/** A drive or a node that data moves away from. */
+export interface DrainTarget {
+  what: DriveId | { nodeId: NodeId }
+  /** The name to show to people. */
+  name: string
+  drives: readonly DriveRecord[]
+}
+
+/** Returns undefined if there is no such drive, or if the drive is lost. */
+export async function driveToDrain(
+  { metadata }: Pick<OperatedRegion, 'metadata'>,
+  driveId: string | undefined,
+): Promise<DrainTarget | undefined> {
+  const drive = (await metadata.drives.list()).find((one) => one.driveId === driveId && one.state === 'active')
+  return drive === undefined
+    ? undefined
+    : { what: drive.driveId, name: `drive ${drive.driveId} (${drive.path})`, drives: [drive] }
+}
+
+/** Returns undefined if there is no such node. */
+export async function nodeToDrain(
+  { metadata }: Pick<OperatedRegion, 'metadata'>,
+  nodeId: string,
+): Promise<DrainTarget | undefined> {
+  const node = (await metadata.nodes.list()).find((one) => one.nodeId === nodeId)
+  if (node === undefined) return undefined
+  return {
+    what: { nodeId: node.nodeId },
+    name: `node ${nodeId}`,
+    drives: (await metadata.drives.list()).filter((drive) => drive.nodeId === nodeId && drive.state === 'active'),
+  }
+}
+
+/**
+ * @param force drain even if data is protected less afterwards.
+ * @throws AdminError if the other drives cannot take the data
+ */
+export async function beginDrain(
+  region: OperatedRegion,
+  { what, name, drives }: DrainTarget,
+  force: boolean,
+): Promise<void> {
+  const { metadata, erasureCode } = region
+  const drained = new Set<string>(drives.map(({ driveId }) => driveId))
+  const obstacle = drainObstacle({
+    drives: drivesOf(withSpaceOnce(await region.status())).filter(
+      ({ driveId, takesShards }) => takesShards || drained.has(driveId),
+    ),
+    drained,
+    groups: await metadata.groups.onDrives(drives.map(({ driveId }) => driveId)),
+    erasureCode,
+  })
+  if (obstacle !== null && !(obstacle.kind === 'weaker' && force))
+    throw new AdminError(
+      `${name} cannot be drained: ${obstacleText(obstacle)}`,
+      obstacle.kind === 'weaker' ? 'NeedsForce' : 'Refused',
+    )
+  await metadata.drives.drain(what, force)
+  await noteOperator(region, {
+    kind: 'drain-begun',
+    text: `${name} is drained${force ? ', even if data is protected less afterwards' : ''}`,
+  })
+}
+
+export async function cancelDrain(
+  region: Pick<OperatedRegion, 'metadata' | 'by'>,
+  { what, name }: DrainTarget,
+): Promise<void> {
+  await region.metadata.drives.cancelDrain(what)
+  await noteOperator(region, { kind: 'drain-cancelled', text: `${name} is used again: its drain was cancelled` })
+}
+
+/** Drives on one file system each get a part of its space. */
+function withSpaceOnce(status: ClusterStatus__Output): ClusterStatus__Output {
+  const nodes = status.nodes.map((node) => ({
+    ...node,
+    drives: byFileSystem(node.drives.filter(({ state }) => state !== 'lost')).flatMap((sharing) =>
+      sharing.map((drive) => ({
+        ...drive,
+        totalBytes: drive.totalBytes / sharing.length,
+        freeBytes: drive.freeBytes / sharing.length,
+      })),
+    ),
+  }))
+  return { ...status, nodes }
+}
+
+function obstacleText(obstacle: DrainObstacle): string {
+  switch (obstacle.kind) {
+    case 'alone':
+      return 'at least two other drives must take new data'
+    case 'space':
+      return `the other drives lack space: about ${formatBytes(obstacle.neededBytes)} must be written, and they have room for ${formatBytes(obstacle.roomBytes)}`
+    case 'weaker':
+      return `data would be protected less: it would survive the loss of ${lossText(obstacle.afterwards)}, and survives ${lossText(obstacle.now)} now. You can force the drain if you accept that`
+  }
+}
+
+function lossText({ drives, nodes, zones }: LossesSurvived): string {
+  const parts = [
+    [drives, 'drive'],
+    [nodes, 'node'],
+    [zones, 'zone'],
+  ] as const
+  return (
+    parts
+      .filter(([count]) => count > 0)
+      .map(([count, name]) => `${count} ${name}${count === 1 ? '' : 's'}`)
+      .join(' or ') || 'nothing'
+  )
+}

@@ -1,0 +1,145 @@
+/** Changes that an operator makes when drives or nodes are gone. */
+import { AnvilError } from '../../shared/errors.ts'
+import type { DriveId, NodeId } from '../../shared/ids.ts'
+import { AdminError } from '../../shared/admin-error.ts'
+import type { DriveRecord, LossCost } from '../metadata/contract.ts'
+import { noteOperator } from './journal.ts'
+import type { OperatedRegion } from './region.ts'
+
+type Region = Pick<OperatedRegion, 'metadata' | 'by'>
+
+export interface GiveUp {
+  /** Give it up, whatever that costs. */
+  force: boolean
+  /** Whether a drive can be read, for drives of which the caller knows more than the database. */
+  isThere?: ReadonlyMap<DriveId, boolean>
+}
+
+/**
+ * The drive is gone for good: its data is rebuilt on the others, and its node may make a new drive in its folder.
+ * @returns what that costs, for people
+ * @throws AdminError if the drive works, or data needs it
+ */
+export async function replaceDrive(region: Region, driveId: DriveId, { force, isThere }: GiveUp): Promise<string> {
+  const drives = await drivesNow(region, isThere)
+  const drive = drives.find((one) => one.driveId === driveId)
+  if (drive === undefined)
+    throw new AdminError(`there is no drive ${driveId}: \`anvil admin drive list\` shows all of them`)
+  const { path } = drive
+  const cost = await costOfLosing(region, [driveId], drives)
+  if (!force && drive.state === 'active') {
+    requireReadable(`drive ${path}`, cost)
+    if (drive.isThere && drive.drain?.state !== 'empty') {
+      const remedy = `Empty it first with \`anvil admin drain drive ${driveId}\`, or use --force`
+      throw new AdminError(
+        `drive ${path} works and is not drained. If it is given up, ${costText(cost)}. ${remedy}`,
+        'NeedsForce',
+      )
+    }
+  }
+  await region.metadata.drives.setState(driveId, 'lost')
+  await noteOperator(region, {
+    kind: 'drive-replaced',
+    text: `drive ${driveId} (${path}) is given up: ${costText(cost)}`,
+    details: { drive: driveId, path },
+  })
+  return costText(cost)
+}
+
+/**
+ * Undoes `replaceDrive`. Shards that were not rebuilt elsewhere are used again.
+ * @throws AdminError if it was not given up by itself
+ */
+export async function takeDriveBack(region: Region, driveId: DriveId): Promise<void> {
+  const drive = (await region.metadata.drives.list()).find((one) => one.driveId === driveId)
+  if (drive?.state !== 'lost')
+    throw new AdminError(`no drive ${driveId} was given up: \`anvil admin drive list\` shows all of them`)
+  if (!(await region.metadata.nodes.list()).some(({ nodeId }) => nodeId === drive.nodeId)) {
+    throw new AdminError(
+      `the node of drive ${driveId} was removed: run \`anvil admin node remove --undo ${drive.nodeId}\` first`,
+    )
+  }
+  await region.metadata.drives.setState(driveId, 'active')
+  await noteOperator(region, {
+    kind: 'drive-taken-back',
+    text: `drive ${driveId} (${drive.path}) is used again`,
+    details: { drive: driveId, path: drive.path },
+  })
+}
+
+/**
+ * The node is shut out, and its drives count as lost.
+ * @returns what that costs, for people
+ * @throws AdminError if there is no such node, if it runs, or if data needs its drives
+ */
+export async function removeNode(region: Region, nodeId: string, { force, isThere }: GiveUp): Promise<string> {
+  const drives = await drivesNow(region, isThere)
+  const cost = await costOfLosing(
+    region,
+    drives.filter((drive) => drive.nodeId === nodeId && drive.state === 'active').map(({ driveId }) => driveId),
+    drives,
+  )
+  if (!force) requireReadable(`node ${nodeId}`, cost)
+  const isRemoved = await region.metadata.nodes.remove(nodeId as NodeId, force).catch((error: unknown) => {
+    throw AnvilError.is(error, 'InvalidRequest') ? new AdminError(error.message, 'NeedsForce') : error
+  })
+  if (!isRemoved) throw new AdminError(`there is no node ${nodeId}`)
+  await noteOperator(region, { kind: 'node-removed', text: `node ${nodeId} was removed for good: ${costText(cost)}` })
+  return costText(cost)
+}
+
+/** Undoes `removeNode`. @throws AdminError if no such node was removed */
+export async function readmitNode(region: Region, nodeId: string): Promise<void> {
+  if (!(await region.metadata.nodes.readmit(nodeId as NodeId))) throw new AdminError(`no node ${nodeId} was removed`)
+  await noteOperator(region, { kind: 'node-readmitted', text: `node ${nodeId} may join again, with its drives` })
+}
+
+/** Rebuilds what lies on nodes and drives that are away, without waiting for them. Returns their ids. */
+export async function repairNow(region: Region): Promise<{ nodes: NodeId[]; drives: DriveId[] }> {
+  const nodes = await region.metadata.nodes.repairWithoutDelay()
+  const drives = await region.metadata.drives.repairWithoutDelay()
+  const gone = [...nodes, ...drives]
+  if (gone.length > 0)
+    await noteOperator(region, {
+      kind: 'repair-hurried',
+      text: `what lies on ${gone.join(', ')} is rebuilt without waiting`,
+    })
+  return { nodes, drives }
+}
+
+type DriveNow = DriveRecord & { isThere: boolean }
+
+/** Needs no running node: each node notes in the database which of its drives it cannot use. */
+async function drivesNow({ metadata }: Region, known: GiveUp['isThere']): Promise<DriveNow[]> {
+  const running = new Set(
+    (await metadata.nodes.list()).filter(({ lease }) => lease === 'held').map(({ nodeId }) => nodeId),
+  )
+  return (await metadata.drives.list()).map((drive) => ({
+    ...drive,
+    isThere:
+      drive.state === 'active' && (known?.get(drive.driveId) ?? (running.has(drive.nodeId) && drive.awayMs === null)),
+  }))
+}
+
+const costOfLosing = (
+  { metadata }: Region,
+  driveIds: readonly DriveId[],
+  drives: readonly DriveNow[],
+): Promise<LossCost> =>
+  metadata.groups.withoutDrives(
+    driveIds,
+    drives.filter(({ isThere }) => !isThere).map(({ driveId }) => driveId),
+  )
+
+function requireReadable(name: string, { leastSpare }: LossCost): void {
+  if (leastSpare === null || leastSpare >= 0) return
+  const remedy = 'Bring back the drives and nodes that are away, or use --force if you accept the loss'
+  throw new AdminError(`${name} is needed: without it, objects cannot be read or rebuilt. ${remedy}`, 'NeedsForce')
+}
+
+function costText({ groups, leastSpare }: LossCost): string {
+  if (leastSpare === null) return 'no data needs it'
+  if (leastSpare < 0) return 'objects cannot be read unless other drives come back'
+  const spare = ['no further drive', 'one more drive'][leastSpare] ?? `${leastSpare} more drives`
+  return `${groups === 1 ? '1 placement group is' : `${groups} placement groups are`} rebuilt, and until then ${spare} may fail`
+}

@@ -1,0 +1,23 @@
+/**
+ * Refuses requests that pages of other origins send with the cookie of a person who is signed in. SameSite=Strict alone
+ * is not enough: other ports of the same host count as the same site.
+ */
+import type { RequestHead } from '../gateway/http/exchange.ts'
+import { Problem } from './routes/problem.ts'
+
+const SAFE = new Set(['GET', 'HEAD'])
+
+/** @throws Problem ForeignOrigin, MissingHeader */
+export function refuseForeign({ method, headers }: RequestHead): void {
+  const isSafe = SAFE.has(method)
+  const site = headers.get('sec-fetch-site')
+  const origin = headers.get('origin')
+  // Browsers leave Sec-Fetch-Site out over plain HTTP, except on this host. `none`: somebody has typed the address.
+  const isForeign =
+    site === undefined
+      ? origin !== undefined && URL.parse(origin)?.host !== headers.get('host')?.toLowerCase()
+      : site !== 'same-origin' && !(isSafe && site === 'none')
+  if (isForeign) throw new Problem(403, 'ForeignOrigin', 'Only pages of the console itself may send this request.')
+  if (!isSafe && headers.get('x-anvil-console') !== '1')
+    throw new Problem(403, 'MissingHeader', 'Requests that change something need the header `x-anvil-console: 1`.')
+}

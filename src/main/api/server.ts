@@ -1,0 +1,94 @@
+/**
+ * The console: the browser app and what it needs, on a port of its own (ANVIL_CONSOLE_BIND_ADDR). docs/use/console.md
+ * explains how to use it.
+ *
+ * | path | what answers |
+ * |---|---|
+ * | /s3/… | the S3 API, path style, by the handler of the S3 port |
+ * | /iam | IAM and STS, also by the handler of the S3 port |
+ * | /api/v1/… | JSON, described by /api/v1/openapi.json (api/) |
+ * | the rest | the files of the browser app (files.ts) |
+ *
+ * A cookie holds the session of the person, sealed (directory/sessions.ts). So every node can read the session, and no
+ * table is needed.
+ *
+ * Rules (test/e2e/console.test.ts):
+ * - A page of another origin can neither change nor read anything (origin.ts).
+ * - The cookie of a browser is no session without a secret that only the console's origin has (proof.ts,
+ *   test/e2e/stored-page.test.ts).
+ * - What people have stored never runs as a page of the console, whatever its type is (objects.ts).
+ * - The console uses the permission checks of the S3 port. It has only one check of its own: who is an operator.
+ */
+import { errorAnswer } from '../gateway/error-answer.ts'
+import { S3Error } from '../s3/errors.ts'
+import type { Answer } from '../gateway/http/answer.ts'
+import { ClientGone, type RequestHead } from '../gateway/http/exchange.ts'
+import { checkFraming } from '../gateway/http/framing.ts'
+import type { Front, FrontContext, Request } from '../gateway/index.ts'
+import { answerApi, type ApiComponents } from './routes/index.ts'
+import { RETURN_PATH } from './routes/openid.ts'
+import { problemAnswer, toProblem } from './routes/problem.ts'
+import { appFiles } from './files.ts'
+import { asObject } from './objects.ts'
+import { refuseForeign } from './origin.ts'
+import { sessionOf } from './proof.ts'
+
+export interface ConsoleOptions extends ApiComponents {
+  /** Folder of the built browser app. */
+  filesDir: string
+}
+
+export function createConsole(options: ConsoleOptions): Front {
+  const files = appFiles(options.filesDir)
+  const { directory, logger } = options
+
+  const answer = async (request: Request, context: FrontContext): Promise<void> => {
+    const { head } = request
+    context.name('Console')
+    checkFraming(head.headers)
+    const [, room = ''] = /^\/(s3|iam|api)(?=\/|$)/.exec(head.rawPath) ?? []
+    if (room === '') return request.answer(isForS3(head) ? misdirected(head, context) : await files(head))
+    if (head.method !== 'GET' || head.rawPath !== RETURN_PATH) refuseForeign(head)
+    const session = await sessionOf(directory, head)
+    if (room === 'api') return request.answer(await answerApi(options, request, context, session))
+    await context.serve(
+      room === 's3' ? asObject(request) : { ...wrapped(request), head: { ...head, rawPath: '/' } },
+      session?.app ?? null,
+    )
+  }
+
+  return async (request, context) => {
+    try {
+      await answer(request, context)
+    } catch (error) {
+      if (error instanceof ClientGone) return
+      const problem = toProblem(error)
+      // Strangers can cause any number of refusals such as SlowDown. These must not flood the log.
+      const log = problem.retrySeconds === null ? logger.error : logger.debug
+      if (problem.status >= 500)
+        log.call(
+          logger,
+          { err: error, requestId: context.requestId, path: request.head.rawPath },
+          'a request to the console failed',
+        )
+      request.answer({
+        ...problemAnswer(problem, context.requestId),
+        ...(error instanceof S3Error && error.close ? { close: true } : {}),
+      })
+    }
+  }
+}
+
+/** A client of S3 would take a page of the console for an empty list, or for its object. */
+const isForS3 = ({ headers }: RequestHead): boolean => headers.get('authorization')?.startsWith('AWS') === true
+
+function misdirected({ rawPath }: RequestHead, { requestId }: FrontContext): Answer {
+  const error = new S3Error('MisdirectedRequest', 421, 'This is the port of the console. S3 has a port of its own.')
+  return errorAnswer(error, { resource: rawPath, requestId, hostId: '' })
+}
+
+const wrapped = (request: Request): Request => ({
+  head: request.head,
+  body: request.body,
+  answer: (answer) => request.answer(answer),
+})

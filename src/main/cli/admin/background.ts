@@ -1,0 +1,148 @@
+/** anvil admin status, background, scrub, removal: what only the running node of this host knows. */
+import type { Command } from 'commander'
+import type { HealthReport } from '../../node/health.ts'
+import type { Maintenance } from '../../maintenance/maintenance.ts'
+import type { CopiesStatus } from '../../node/metadata-copies.ts'
+import { requireConfig } from './databases.ts'
+import { askNode } from '../node-status.ts'
+import { printJson, printLine, printRows } from '../output.ts'
+
+interface NodeStatus {
+  health: HealthReport
+  drives: {
+    path: string
+    driveId: string | null
+    state: string
+    reason: string
+    totalBytes: number
+    freeBytes: number
+  }[]
+  driveStats: {
+    driveId: string
+    liveBytes: number
+    deadBytes: number
+    shards: number
+    crcErrors: number
+    ioErrors: number
+  }[]
+  engine: Record<string, number>
+  metadata: Record<string, number>
+  background: ReturnType<Maintenance['status']>
+  /** null: the metadata is on Postgres servers of the operator. */
+  metadataCopies: CopiesStatus | null
+}
+
+const GIB = 2 ** 30
+const gib = (bytes: number): string => (bytes / GIB).toFixed(1)
+
+const ask = async (method: 'GET' | 'POST', path: string): Promise<unknown> => {
+  const { config } = requireConfig({ mayGenerate: false })
+  return askNode(config.stateDir, method, path)
+}
+
+export function addBackgroundCommands(admin: Command): void {
+  admin
+    .command('status')
+    .description("this host's node: health, drives, counts")
+    .option('--json', 'print JSON')
+    .action(async ({ json }: { json?: boolean }) => {
+      const status = (await ask('GET', '/status')) as NodeStatus
+      if (json) printJson(status)
+      else printStatus(status)
+    })
+  admin
+    .command('background')
+    .description('the background work of this host: what it does now, and what it has done')
+    .option('--json', 'print JSON')
+    .option('--run', 'start the next round of everything now')
+    .action(async ({ json, run }: { json?: boolean; run?: boolean }) => {
+      if (run) await ask('POST', '/run-now')
+      const { background } = (await ask('GET', '/status')) as NodeStatus
+      if (json) return printJson(background)
+      const rows = background.tasks.map((task) => ({
+        task: task.name,
+        state: task.state,
+        now: task.now,
+        last: task.last,
+        done: Object.entries(task.counters)
+          .map(([name, value]) => `${name} ${value}`)
+          .join(', '),
+        failures: task.failures,
+        error: task.lastError,
+      }))
+      printRows(rows, ['task', 'state', 'now', 'last', 'done', 'failures', 'error'])
+      if (background.removalPaused !== '') printLine(`removal is paused: ${background.removalPaused}`)
+    })
+  admin
+    .command('scrub')
+    .description('read and verify everything on the drives of this host now')
+    .action(async () => {
+      await ask('POST', '/scrub')
+      printLine('scrubbing; `anvil admin background` shows how far it is')
+    })
+  admin
+    .command('removal')
+    .description('deletion of data that no object uses any more')
+    .command('confirm')
+    .description(
+      'say that the database was checked after a restore or promotion: Anvil may delete data from the drives again',
+    )
+    .action(async () => {
+      await ask('POST', '/removal/confirm')
+      const [{ withMetadata }, { noteOperator }, { operatorName }] = await Promise.all([
+        import('./region-metadata.ts'),
+        import('../../admin/journal.ts'),
+        import('../operator.ts'),
+      ])
+      await withMetadata((metadata) =>
+        noteOperator(
+          { metadata, by: operatorName() },
+          {
+            kind: 'removal-confirmed',
+            text: 'the regional database was checked: the node of this host may remove unused data again',
+          },
+        ),
+      )
+      printLine('removal goes on')
+    })
+}
+
+function printStatus({ health, drives, driveStats, metadata, metadataCopies }: NodeStatus): void {
+  printLine(`node      ${health.status}, version ${health.version}, code ${health.code ?? 'none'}`)
+  printLine(`metadata  ${health.metadata.state}${health.metadata.reason === '' ? '' : `: ${health.metadata.reason}`}`)
+  if (metadataCopies !== null) printLine(`metadata  ${copiesText(metadataCopies)}`)
+  printLine(
+    `counts    ${Object.entries(metadata)
+      .map(([name, value]) => `${name} ${value}`)
+      .join(', ')}`,
+  )
+  for (const warning of health.warnings) printLine(`warning   ${warning}`)
+  printLine('')
+  const stats = new Map(driveStats.map((one) => [one.driveId, one]))
+  printRows(
+    drives.map((drive) => {
+      const one = drive.driveId === null ? undefined : stats.get(drive.driveId)
+      return {
+        path: drive.path,
+        state: drive.state,
+        liveGiB: gib(one?.liveBytes ?? 0),
+        freeGiB: gib(drive.freeBytes),
+        totalGiB: gib(drive.totalBytes),
+        shards: one?.shards ?? 0,
+        errors: (one?.crcErrors ?? 0) + (one?.ioErrors ?? 0),
+      }
+    }),
+    ['path', 'state', 'liveGiB', 'freeGiB', 'totalGiB', 'shards', 'errors'],
+  )
+}
+
+function copiesText({ wanted, drives, onOtherDisks, restorableSinceMs }: CopiesStatus): string {
+  if (wanted === 0) return 'one copy, in the embedded Postgres'
+  if (drives.length === 0 || restorableSinceMs === null)
+    return 'one copy, in the embedded Postgres; the drives hold none yet'
+  const since = new Date(restorableSinceMs).toISOString()
+  const disks = onOtherDisks
+    ? ''
+    : '; but all of them are on the disk of ANVIL_STATE_DIR: if it is lost, everything is lost'
+  return `in the embedded Postgres and on ${drives.length} drives; can be restored as of any moment since ${since}${disks}`
+}

@@ -1,0 +1,74 @@
+/** anvil admin …: everything that talks to the databases directly. */
+import type { Command } from 'commander'
+import { auditCommand } from './audited.ts'
+
+type Add = (admin: Command) => void
+
+/** Commands that change nothing. All others are written to the audit log when they have changed the global database. */
+export const ONLY_LOOKING: ReadonlySet<string> = new Set([
+  'app list',
+  'audit',
+  'background',
+  'bucket imports',
+  'bucket list',
+  'bucket replication',
+  'drive list',
+  'kms-key list',
+  'metadata databases',
+  'metadata export',
+  'node list',
+  'policy list',
+  'regions list',
+  'status',
+  'tenant list',
+])
+
+/** The files with their commands: `anvil admin status` loads one of them, `anvil admin --help` all. */
+const FILES: { commands: string[]; load: () => Promise<Add> }[] = [
+  { commands: ['migrate'], load: async () => (await import('./migrate.ts')).addMigrateCommand },
+  { commands: ['regions'], load: async () => (await import('./regions.ts')).addRegionCommands },
+  { commands: ['tenant'], load: async () => (await import('./tenant.ts')).addTenantCommands },
+  { commands: ['app'], load: async () => (await import('./app.ts')).addAppCommands },
+  { commands: ['policy'], load: async () => (await import('./policy.ts')).addPolicyCommands },
+  { commands: ['bucket'], load: async () => (await import('./bucket.ts')).addBucketCommands },
+  { commands: ['kms-key'], load: async () => (await import('./kms-key.ts')).addKmsKeyCommands },
+  { commands: ['drive'], load: async () => (await import('./drive.ts')).addDriveCommands },
+  { commands: ['drain'], load: async () => (await import('./drain.ts')).addDrainCommands },
+  { commands: ['rebalance'], load: async () => (await import('./rebalance.ts')).addRebalanceCommands },
+  { commands: ['fsck'], load: async () => (await import('./fsck.ts')).addFsckCommand },
+  { commands: ['audit'], load: async () => (await import('./audit.ts')).addAuditCommand },
+  {
+    commands: ['metadata', 'recovery-kit'],
+    load: async () => (await import('./metadata.ts')).addMetadataCommands,
+  },
+  { commands: ['node', 'repair'], load: async () => (await import('./node.ts')).addNodeCommands },
+  {
+    commands: ['status', 'background', 'scrub', 'removal'],
+    load: async () => (await import('./background.ts')).addBackgroundCommands,
+  },
+]
+
+/** @param wanted the command after `admin`, if that is known: only its file is loaded */
+export async function addAdminCommands(program: Command, wanted?: string): Promise<void> {
+  const admin = program
+    .command('admin')
+    .description(
+      'manage the deployment; needs the same settings as a node, and takes effect on running nodes within 2 seconds',
+    )
+    .hook('preAction', (_, action) => {
+      if (!ONLY_LOOKING.has(pathOf(action)))
+        auditCommand(`anvil admin ${pathOf(action)}`, { ...argumentsOf(action), ...action.opts() })
+    })
+  const one = FILES.filter(({ commands }) => wanted !== undefined && commands.includes(wanted))
+  for (const add of await Promise.all((one.length > 0 ? one : FILES).map(({ load }) => load()))) add(admin)
+}
+
+/** The arguments of a command by their names, without its options. */
+const argumentsOf = ({ registeredArguments, args }: Command): Record<string, string> =>
+  Object.fromEntries(args.map((value, i) => [registeredArguments[i]!.name(), value]))
+
+/** For `anvil admin tenant list`, this is `tenant list`. */
+const pathOf = (command: Command): string =>
+  command.parent === null || command.parent.name() === 'admin'
+    ? command.name()
+    : `${pathOf(command.parent)} ${command.name()}`

@@ -1,0 +1,172 @@
+/** The databases of a deployment for one `anvil admin` command, with the settings that a node has. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Client, ClientConfig } from 'pg'
+import type { Config } from '../../config/contract.ts'
+import { mistakeLine, namesServers } from '../../config/load.ts'
+import { loadNodeConfig } from '../../config/load-node-config.ts'
+import { AdminError } from '../../../shared/admin-error.ts'
+import { checkKeys, deploymentId } from '../../directory/deployment.ts'
+import { refuseEmbeddedAfterMove } from '../../directory/external-databases.ts'
+import { clientConfigOfUrl, isUnavailable, withClient } from '../../postgres/connection.ts'
+import type { Logger } from '../../../shared/logger.ts'
+import { MIGRATIONS, schemaState } from '../../postgres/migrate.ts'
+import { lockState, StateInUseError } from '../../postgres/embedded/state-lock.ts'
+import { embeddedClientConfig, EMBEDDED_DATABASES, startEmbeddedPostgres } from '../../postgres/embedded/supervisor.ts'
+import { createKeyring, type Keyring } from '../../secrets/keyring.ts'
+import { mayChange, noteCommand } from './audited.ts'
+import { ExitError, EXIT_USAGE } from '../failure.ts'
+import { requireNoLostDatabase } from '../lost-database.ts'
+import { askNode } from '../node-status.ts'
+import { runningNode } from '../running-node.ts'
+import { exitAs, onStopSignal } from '../stop-signals.ts'
+
+export interface AdminDatabases {
+  config: Config
+  global: ClientConfig
+  regional: ClientConfig
+  /** Whether a node runs on the embedded Postgres now. With the operator's own servers nobody knows: false. */
+  nodeRuns: boolean
+  /** The databases are embedded, in the state folder. Then the region has only this one. */
+  embedded: boolean
+}
+
+/**
+ * Loads the settings. A command (`mayGenerate: false`) takes missing ones from the node that runs on this host. Writes
+ * every mistake to standard error.
+ * @returns `nodeRuns` is true if there is such a node
+ * @throws ExitError
+ */
+export function requireConfig(options: { mayGenerate: boolean | 'unkept' }): {
+  config: Config
+  warnings: string[]
+  nodeRuns: boolean
+} {
+  // If the command names databases, it may be about another deployment.
+  const node = options.mayGenerate === false && !namesServers(process.env) ? runningNode(process.env) : null
+  const loaded =
+    node === null
+      ? loadNodeConfig(process.env, options)
+      : loadNodeConfig(
+          { ...node.env, ...process.env, HOME: node.env['HOME'], ANVIL_STATE_DIR: node.stateDir },
+          { ...options, workingDir: node.workingDir },
+        )
+  if (!('mistakes' in loaded)) return { ...loaded, nodeRuns: node !== null }
+  for (const mistake of loaded.mistakes) process.stderr.write(`anvil: ${mistakeLine(mistake)}\n`)
+  throw new ExitError(EXIT_USAGE)
+}
+
+/**
+ * Runs `work` while both databases can be reached. On the embedded default, that is the Postgres of the running node.
+ * If no node runs, Postgres is started for as long as the command takes.
+ */
+export async function withDatabases<T>(work: (databases: AdminDatabases) => Promise<T>): Promise<T> {
+  const { config, nodeRuns } = requireConfig({ mayGenerate: false })
+  if (config.globalDatabaseUrl !== null && config.regionalDatabaseUrl !== null) {
+    return work({
+      config,
+      global: clientConfigOfUrl(config.globalDatabaseUrl),
+      regional: clientConfigOfUrl(config.regionalDatabaseUrl),
+      nodeRuns: false,
+      embedded: false,
+    })
+  }
+  refuseEmbeddedAfterMove(config.stateDir)
+  requireNoLostDatabase(config)
+  const databases = {
+    config,
+    global: embeddedClientConfig(config.stateDir, EMBEDDED_DATABASES.global),
+    regional: embeddedClientConfig(config.stateDir, EMBEDDED_DATABASES.regional),
+    embedded: true,
+  }
+  // The lock would tell as well, but that takes a tenth of a second.
+  const lock = nodeRuns ? null : await lockUnlessNodeRuns(config.stateDir)
+  if (lock === null) {
+    await untilReachable(databases.global)
+    return work({ ...databases, nodeRuns: true })
+  }
+  const starting = startEmbeddedPostgres({ stateDir: config.stateDir, logger: problemsOnly })
+  const stopListening = onStopSignal({
+    stop: (signal) => void starting.then((postgres) => postgres.stop()).finally(() => exitAs(signal)),
+  })
+  try {
+    const postgres = await starting
+    try {
+      return await work({ ...databases, nodeRuns: false })
+    } finally {
+      await postgres.stop()
+    }
+  } finally {
+    stopListening()
+    lock.release()
+  }
+}
+
+/** Runs `work` on the global database. The deployment must exist, and this command must have its keys. */
+export async function withDirectory<T>(
+  work: (client: Client, keyring: Keyring, databases: AdminDatabases) => Promise<T>,
+): Promise<T> {
+  return withDatabases(async (databases) => {
+    const { config, global } = databases
+    const { empty, pending } = await schemaState(global, MIGRATIONS.global)
+    if (empty)
+      throw new AdminError(
+        'the global database holds no deployment yet: start its first node with `anvil --init-cluster`',
+      )
+    if (pending.length > 0)
+      throw new AdminError(`the global database lacks ${pending.join(', ')}: run \`anvil admin migrate\``)
+    return withClient(global, async (client) => {
+      const id = await deploymentId(client)
+      if (id === null)
+        throw new AdminError(
+          'the global database holds no deployment yet: start its first node with `anvil --init-cluster`',
+        )
+      await checkKeys(client, id, config.encryptionKeys)
+      const result = await work(client, createKeyring(config.encryptionKeys), databases)
+      await noteCommand(client)
+      if (mayChange()) await tellNode(config.stateDir)
+      return result
+    })
+  })
+}
+
+const TELL_WITHIN_MS = 2000
+
+/** Asks the node on this host to tell all others. If none runs, they notice the change by themselves within seconds. */
+async function tellNode(stateDir: string): Promise<void> {
+  try {
+    await askNode(stateDir, 'POST', '/directory-changed', TELL_WITHIN_MS)
+  } catch (error) {
+    if (!(error instanceof AdminError)) throw error
+  }
+}
+
+async function lockUnlessNodeRuns(stateDir: string): Promise<{ release(): void } | null> {
+  try {
+    return await lockState(stateDir, 'admin')
+  } catch (error) {
+    if (error instanceof StateInUseError && error.holder?.role === 'node') return null
+    throw error
+  }
+}
+
+const REACHABLE_WITHIN_MS = 30_000
+
+/** The node may have started a moment ago, while its Postgres is still starting. */
+async function untilReachable(config: ClientConfig): Promise<void> {
+  for (const deadline = Date.now() + REACHABLE_WITHIN_MS; ;) {
+    try {
+      return await withClient(config, async (client) => void (await client.query('SELECT')))
+    } catch (error) {
+      if (!isUnavailable(error) || Date.now() > deadline) throw error
+    }
+    await sleep(200)
+  }
+}
+
+/** The output of a command is its result, so only warnings and errors are logged. */
+export const problemsOnly: Logger = {
+  debug: () => {},
+  info: () => {},
+  warn: (_fields, message) => void process.stderr.write(`anvil: ${message}\n`),
+  error: (_fields, message) => void process.stderr.write(`anvil: ${message}\n`),
+}

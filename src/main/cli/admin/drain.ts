@@ -1,0 +1,134 @@
+/** anvil admin drain …: takes drives and nodes out of use without losing anything. */
+import { resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Command } from 'commander'
+import { KnownDrives } from '../../cluster/drives/known-drives.ts'
+import { AdminError } from '../../../shared/admin-error.ts'
+import type { RegionMetadata } from '../../metadata/region/whole-region.ts'
+import { beginDrain, cancelDrain, driveToDrain, nodeToDrain, type DrainTarget } from '../../admin/drains.ts'
+import { setRate } from '../../admin/rates.ts'
+import { isId128 } from '../../../shared/ids.ts'
+import { drainText } from '../cluster/table.ts'
+import type { ClusterClient } from '../cluster/grpc-client.ts'
+import { operatorName } from '../operator.ts'
+import { printLine } from '../output.ts'
+import { withProgress } from '../progress.ts'
+import { type GivenRate, RATE_OPTION } from './rate.ts'
+import { ANSWER_MS, type NodeAddress, withMetadata, withOperatedRegion } from './region-metadata.ts'
+
+interface DrainOptions extends NodeAddress {
+  cancel?: boolean
+  force?: boolean
+  wait: boolean
+  rate?: GivenRate
+}
+
+/** The drive or node that an operator named. */
+interface Target extends DrainTarget {
+  /** How it is removed when it is empty. */
+  next: string
+}
+
+type Find = (metadata: RegionMetadata, stateDir: string) => Promise<Target>
+
+const LOOK_MS = 1000
+
+export function addDrainCommands(admin: Command): void {
+  const drain = admin
+    .command('drain')
+    .description('take drives and nodes out of use: they get no new data, and what they hold moves to others')
+  const add = (command: string, description: string, find: (name: string) => Find): void => {
+    drain
+      .command(command)
+      .description(description)
+      .option('--cancel', 'use it again; what has moved stays where it is')
+      .option('--force', 'also if data is protected less afterwards')
+      .option('--no-wait', 'return at once; `anvil cluster status` shows how far it is')
+      .option(...RATE_OPTION)
+      .option('--host <url>', 'gRPC address of the node to ask (default: PUBLIC_GRPC_ADDR)')
+      .option('--tls-ca <file>', "certificates to trust beside the system's")
+      .action((name: string, options: DrainOptions) => run(find(name), options))
+  }
+  add('drive <path|id>', 'empty a drive: a path of this host, or the id of any drive', findDrive)
+  add('node <id>', 'empty all drives of a node', findNode)
+}
+
+const findDrive =
+  (name: string): Find =>
+  async (metadata, stateDir) => {
+    const drive = await driveToDrain(
+      { metadata },
+      isId128(name) ? name : KnownDrives.load(stateDir).at(resolve(name))?.driveId,
+    )
+    if (drive === undefined)
+      throw new AdminError(
+        `there is no drive ${name}: \`anvil admin drive list\` shows all of them, and a path must be one of this host`,
+      )
+    return {
+      ...drive,
+      next: `run \`anvil admin drive replace ${drive.drives[0]!.path}\` on its host, and take the disk out`,
+    }
+  }
+
+const findNode =
+  (name: string): Find =>
+  async (metadata) => {
+    const node = await nodeToDrain({ metadata }, name)
+    if (node === undefined)
+      throw new AdminError(`there is no node ${name}: \`anvil admin node list\` shows all of them`)
+    return { ...node, next: `stop it, and run \`anvil admin node remove ${name}\`` }
+  }
+
+async function run(find: Find, { cancel = false, force = false, wait, rate, ...where }: DrainOptions): Promise<void> {
+  if (cancel) {
+    const name = await withMetadata(async (metadata, stateDir) => {
+      const region = { metadata, by: operatorName() }
+      const target = await find(metadata, stateDir)
+      if (rate !== undefined) await setRate(region, rate.bytes)
+      await cancelDrain(region, target)
+      return target.name
+    })
+    return printLine(`${name} is used again`)
+  }
+  await withOperatedRegion(where, async (region, client, stateDir) => {
+    const target = await find(region.metadata, stateDir)
+    if (rate !== undefined) await setRate(region, rate.bytes)
+    await beginDrain(region, target, force)
+    if (!wait)
+      return printLine(`${target.name} takes no new data and is emptied; \`anvil cluster status\` shows how far it is`)
+    await untilEmpty(client, target)
+    printLine(`${target.name} is empty and may be removed: ${target.next}`)
+  })
+}
+
+/** Shows the progress. The drain goes on if this command is ended. */
+async function untilEmpty(client: ClusterClient, { name, drives }: Target): Promise<void> {
+  const wanted = new Set<string>(drives.map(({ driveId }) => driveId))
+  let begun = false
+  let text = `${name} takes no new data; the drain goes on if you stop this command`
+  await withProgress(
+    () => text,
+    async () => {
+      for (;;) {
+        const status = await client.status(ANSWER_MS).catch((error: unknown) => {
+          if (!(error instanceof AdminError)) throw error
+          text = `${error.message}; trying again`
+          return null
+        })
+        const mine = status?.nodes.flatMap((node) => node.drives.filter(({ id }) => wanted.has(id)))
+        if (mine !== undefined) {
+          if (mine.every(({ drain }) => drain?.empty === true)) return
+          const isDrained = mine.every(({ drain }) => drain !== null)
+          // The first answers may be older than the drain.
+          if (begun && !isDrained) throw new AdminError(`the drain of ${name} was cancelled`)
+          begun ||= isDrained
+          text =
+            mine
+              .flatMap(({ id, drain }) => (drain === null || drain.empty ? [] : [`drive ${id} ${drainText(drain)}`]))
+              .join('; ') || text
+        }
+        await sleep(LOOK_MS)
+      }
+    },
+  )
+}

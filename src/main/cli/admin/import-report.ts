@@ -1,0 +1,129 @@
+/** What the commands say of imports: their progress, and what is missing at the end (docs/install/migrate.md). */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { formatAge, formatBytes } from '../../../shared/amounts.ts'
+import { AdminError } from '../../../shared/admin-error.ts'
+import { tenantId } from '../../admin/tenants.ts'
+import { selectBucket, selectBucketWithId } from '../../directory/buckets.ts'
+import type { ImportProgress } from '../../metadata/contract.ts'
+import { withClient } from '../../postgres/connection.ts'
+import { withDatabases } from './databases.ts'
+import { printJson, printLine, printRows } from '../output.ts'
+import { withProgress } from '../progress.ts'
+import { withRegion } from './region-metadata.ts'
+
+const LOOK_MS = 1000
+/** `ImportReport.now` of an import that an operator has ended. */
+export const CANCELLED = 'was cancelled'
+
+interface ListedImport extends ImportProgress {
+  bucket: string
+  /** The address and the bucket of the other store; '' after the end of the import. */
+  from: string
+}
+
+/** Returns the imports of this region, including those that have ended. `tenant` undefined: those of all tenants. */
+const look = (tenant?: string): Promise<ListedImport[]> =>
+  withDatabases((databases) =>
+    withRegion(databases, async (_, each) => {
+      const progress = (
+        await Promise.all([...each.values()].map(({ metadata }) => metadata.imports.progress()))
+      ).flatMap((some) => [...some])
+      return withClient(databases.global, async (client) => {
+        const owner = tenant === undefined ? null : await tenantId(client, tenant)
+        const listed: ListedImport[] = []
+        for (const [id, one] of progress) {
+          const bucket = await selectBucketWithId(client, id)
+          const from = bucket?.configuration.import
+          if (bucket !== null && (owner === null || bucket.tenantId === owner))
+            listed.push({
+              bucket: bucket.name,
+              from: from === undefined ? '' : `${from.endpoint}/${from.bucket}`,
+              ...one,
+            })
+        }
+        return listed
+      })
+    }),
+  )
+
+export async function listImports({ tenant, json = false }: { tenant?: string; json?: boolean }): Promise<void> {
+  const imports = await look(tenant)
+  if (json) return printJson(imports)
+  printRows(
+    imports.map((one) => ({ ...one, state: stateText(one) })),
+    ['bucket', 'from', 'state'],
+  )
+}
+
+function stateText({
+  phase,
+  report: { now = '', listed, left, bytesPerSecond = 0, compared },
+}: ImportProgress): string {
+  if (phase === 'ended' && (compared === undefined || now === CANCELLED))
+    return left === undefined ? now : `${now}: ${left.objects} objects were not copied`
+  if (phase === 'ended') {
+    const { equal, changedHere, changedThere, examples, missing = 0 } = compared!
+    const differing =
+      changedThere === 0
+        ? ''
+        : `, for example ${examples
+            .slice(0, 3)
+            .map((key) => JSON.stringify(key))
+            .join(', ')}`
+    return `has ended: ${equal} objects are equal, ${changedHere} were changed here, ${changedThere} in the old store after they were copied${differing}${missing === 0 ? '' : `; ${missing} are missing here`}`
+  }
+  if (left === undefined || listed === undefined) return now
+  const time =
+    bytesPerSecond > 0
+      ? `, ${formatBytes(bytesPerSecond)}/s, about ${formatAge((left.bytes / bytesPerSecond) * 1000)} left`
+      : ''
+  return `${now}: ${left.objects} of ${listed.objects} objects are left, ${formatBytes(left.bytes)} of ${formatBytes(listed.bytes)}${time}`
+}
+
+/** Shows the progress until the import has ended. If the user stops this command, the import continues. */
+export async function untilEnded(name: string): Promise<void> {
+  let text = `bucket ${name} can be used; the copy goes on if you stop this command`
+  const ended = await withProgress(
+    () => text,
+    async () => {
+      for (;;) {
+        const one = (await look()).find(({ bucket }) => bucket === name)
+        if (one === undefined) throw new AdminError(`bucket ${name} was deleted, or is in another region`)
+        text = stateText(one)
+        if (one.phase === 'ended' && one.from === '') return one
+        await sleep(LOOK_MS)
+      }
+    },
+  )
+  printLine(`bucket ${name}: ${text}`)
+  if (!isComplete(ended))
+    throw new AdminError(`keep the old store: \`anvil admin bucket import-report ${name}\` names what is not here`)
+}
+
+/** Whether the old store has nothing that is not here, apart from what clients have changed here. */
+function isComplete({ phase, report: { now, compared, refused } }: ImportProgress): boolean {
+  if (phase !== 'ended' || now === CANCELLED || compared === undefined) return false
+  // Imports of earlier releases have counted impossible keys only in `refused`.
+  return compared.changedThere === 0 && (compared.missing ?? 0) === 0 && refused === undefined
+}
+
+/** Prints each difference on a line of its own, so that the list may have any length. */
+export async function printReport(name: string, { json = false }: { json?: boolean }): Promise<void> {
+  const progress = await withDatabases((databases) =>
+    withRegion(databases, async (_, each) => {
+      const bucket = await withClient(databases.global, (client) => selectBucket(client, name))
+      if (bucket === null) throw new AdminError(`there is no bucket ${name}`)
+      const imports = each.get(bucket.database?.number ?? 0)?.metadata.imports
+      const found = (await imports?.progress())?.get(bucket.id)
+      if (found === undefined) throw new AdminError(`bucket ${name} has had no import in this region`)
+      for await (const page of imports!.differences(bucket.id)) {
+        for (const one of page)
+          printLine(json ? JSON.stringify(one) : `${one.kind}  ${JSON.stringify(one.key)}: ${one.reason}`)
+      }
+      return found
+    }),
+  )
+  if (!isComplete(progress))
+    throw new AdminError(`the import of bucket ${name} is not complete: ${stateText(progress)}`)
+  if (!json) printLine(`bucket ${name}: ${stateText(progress)}`)
+}

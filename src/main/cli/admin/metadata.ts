@@ -1,0 +1,137 @@
+/** anvil admin metadata …: export, import, and restore from the copies on the drives. */
+import type { Command } from 'commander'
+import type { Config } from '../../config/contract.ts'
+import { AdminError } from '../../../shared/admin-error.ts'
+import { checkKeys } from '../../directory/deployment.ts'
+import { withExport } from '../../metadata/transfer/export.ts'
+import { importMetadata, type ImportCheck } from '../../metadata/transfer/load.ts'
+import { fromUuid, type DeploymentId } from '../../../shared/ids.ts'
+import { VERSION } from '../../node/version.ts'
+import { recoveryKey } from '../../secrets/recovery-kit.ts'
+import { requireConfig, withDatabases } from './databases.ts'
+import { addFurtherDatabaseCommands } from './further-databases.ts'
+import { askNode } from '../node-status.ts'
+import { newFilePath, readExport, STANDARD, writeNewFile, writeStandardOutput } from './export-file.ts'
+import type { RestoreArguments } from './restore-metadata.ts'
+import { formatBytes } from '../../../shared/amounts.ts'
+import { printLine } from '../output.ts'
+import { share, withProgress } from '../progress.ts'
+import { connectionsOf } from './region-metadata.ts'
+
+export function addMetadataCommands(admin: Command): void {
+  const metadata = admin
+    .command('metadata')
+    .description('the metadata of the deployment: export, import, and the copies on the drives')
+  metadata
+    .command('export')
+    .description(
+      'write both databases to a file, each as of one moment; secrets in it stay encrypted with ANVIL_SECRET_ENCRYPTION_KEY',
+    )
+    .requiredOption('--to <path>', 'a new file, a folder, or - for standard output')
+    .action(async ({ to }: { to: string }) => exportTo(to))
+  metadata
+    .command('import')
+    .description(
+      'fill two empty databases (GLOBAL_DATABASE_URL, REGIONAL_DATABASE_URL) from an export: all of it or nothing',
+    )
+    .requiredOption('--from <path>', 'a file, or - for standard input')
+    .action(async ({ from }: { from: string }) => importFrom(from))
+  metadata
+    .command('store-export')
+    .description(
+      'store a backup of the embedded Postgres on the drives now, beside those that the node makes by itself',
+    )
+    .action(async () => {
+      const { config } = requireConfig({ mayGenerate: false })
+      const { exportedMs, bytes } = (await askNode(config.stateDir, 'POST', '/metadata/export')) as {
+        exportedMs: number
+        bytes: number
+      }
+      printLine(`stored on the drives as of ${new Date(exportedMs).toISOString()}, ${formatBytes(bytes)}`)
+    })
+  metadata
+    .command('restore')
+    .description(
+      'bring a lost embedded Postgres back from the drives, with every acknowledged write; stop the node first',
+    )
+    .option(
+      '--to <moment>',
+      'restore the state of this moment, such as "2026-12-17 08:00", for example if somebody deleted too much',
+    )
+    .option('--key <key>', 'the recovery key; needed if the secrets in ANVIL_STATE_DIR are lost as well')
+    .action(async (options: RestoreArguments) => {
+      const { restoreMetadata } = await import('./restore-metadata.ts')
+      await restoreMetadata(options)
+    })
+  addFurtherDatabaseCommands(metadata)
+  admin
+    .command('recovery-kit')
+    .description("show the recovery key, which opens the copy of this node's secrets on its drives; keep it elsewhere")
+    .action(() => {
+      const { config } = requireConfig({ mayGenerate: false })
+      printLine(recoveryKey(config.stateDir).key)
+    })
+}
+
+async function exportTo(to: string): Promise<void> {
+  await withDatabases(async (databases) => {
+    const { global, regional, nodeRuns } = databases
+    if ((await connectionsOf(databases)).size > 1) {
+      throw new AdminError(
+        'an export holds one regional database, and this region has several: back each up with the tools of Postgres (docs/operate/postgres.md)',
+      )
+    }
+    await withExport({ global, regional }, VERSION, async (facts, bytes, progress) => {
+      const moment = new Date(facts.exportedMs).toISOString()
+      const describe = (): string => `exported ${progress.rows} rows${share(progress.rows, progress.expected)}`
+      if (to === STANDARD) await withProgress(describe, () => writeStandardOutput(bytes))
+      else {
+        const path = newFilePath(to, `anvil-metadata-${facts.region}-${moment.replaceAll(':', '')}.export`)
+        const size = await withProgress(describe, () => writeNewFile(path, bytes))
+        printLine(
+          `${path}: the metadata of deployment ${facts.deploymentId}, region ${facts.region}, as of ${moment}; ${formatBytes(size)}`,
+        )
+      }
+      if (nodeRuns)
+        process.stderr.write(
+          'anvil: a node is running on these databases, and the export lacks what it writes from now on. To move the deployment, stop the node first\n',
+        )
+    })
+  })
+}
+
+async function importFrom(from: string): Promise<void> {
+  await withDatabases(async ({ config, global, regional, nodeRuns }) => {
+    if (nodeRuns) throw new AdminError('a node is running on these databases: stop it first')
+    const { source, wholeBytes } = readExport(from)
+    let bytes = 0
+    const counted = async function* (): AsyncGenerator<Buffer, void> {
+      for await (const chunk of source) {
+        bytes += chunk.length
+        yield chunk
+      }
+    }
+    const { head, rows } = await withProgress(
+      () => `imported ${formatBytes(bytes)}${share(bytes, wholeBytes)}`,
+      () => importMetadata({ global, regional }, counted(), { check: importCheck(config) }),
+    )
+    printLine(
+      `imported ${rows} rows of deployment ${head.deploymentId}, region ${head.region}, as of ${new Date(head.exportedMs).toISOString()}`,
+    )
+    printLine(
+      'The drives know another database, so nodes delete nothing from them until you run `anvil admin removal confirm` on each host.',
+    )
+    printLine(
+      'Check first that the objects are there and can be read. Objects that were written after the export are missing, and their data may be deleted once you confirm.',
+    )
+  })
+}
+
+/** The export must be of this node's region, and this node must have its keys. @throws AdminError, DeploymentError */
+const importCheck =
+  (config: Config): ImportCheck =>
+  async (head, global) => {
+    if (head.region !== config.region)
+      throw new AdminError(`the export is of region ${head.region}, REGION is ${config.region}`)
+    await checkKeys(global, fromUuid<DeploymentId>(head.deploymentId), config.encryptionKeys)
+  }

@@ -1,0 +1,70 @@
+/** anvil admin node … and anvil admin repair now: the nodes of this region, as the database knows them. */
+import type { Command } from 'commander'
+import { readmitNode, removeNode, repairNow } from '../../admin/losses.ts'
+import { changeRate, readTime } from './rebalance.ts'
+import { drivesOfHost } from './host-drives.ts'
+import { operatorName } from '../operator.ts'
+import { withMetadata } from './region-metadata.ts'
+import { printJson, printLine, printRows } from '../output.ts'
+
+export function addNodeCommands(admin: Command): void {
+  const node = admin.command('node').description('nodes of this region')
+  node
+    .command('list')
+    .description('show all nodes with their ids, also those that do not answer')
+    .option('--json', 'print JSON')
+    .action(async ({ json }: { json?: boolean }) => {
+      printRows(
+        await withMetadata((metadata) => metadata.nodes.list()),
+        ['nodeId', 'lease', 'zone', 'version', 'grpcAddr', 'addrs'],
+        { json },
+      )
+    })
+  node
+    .command('remove <id>')
+    .description(
+      'shut out a node that is gone for good or no longer trusted: it cannot join any more, and its drives count as lost',
+    )
+    .option(
+      '--force',
+      'also if objects cannot be read without it, or while it runs: the other nodes disconnect it, and it stops',
+    )
+    .option('--undo', 'let a node that was removed join again, with the shards that its drives still have')
+    .action(async (id: string, { force = false, undo = false }: { force?: boolean; undo?: boolean }) => {
+      printLine(
+        await withMetadata(async (metadata, stateDir) => {
+          const region = { metadata, by: operatorName() }
+          if (undo) {
+            await readmitNode(region, id)
+            return `node ${id} may join again: start it`
+          }
+          const cost = await removeNode(region, id, { force, isThere: await drivesOfHost(metadata, stateDir) })
+          return `node ${id} is removed, and the other nodes disconnect it within seconds: ${cost}`
+        }),
+      )
+    })
+  const repair = admin.command('repair').description('repair, and how fast data moves between drives')
+  repair
+    .command('rate <rate>')
+    .description(
+      'what each node may write for repair, drains and rebalancing, such as 200MB/s, or unlimited to give way to clients (the default); holds at once, and until it is changed. With "normal" instead of a rate, the hours of --from and --to have no rate of their own any more',
+    )
+    .option('--from <time>', 'only at some hours of each day, from this time, such as 22:00', readTime)
+    .option('--to <time>', 'until this time, such as 06:00', readTime)
+    .option('--timezone <name>', 'of these times, such as Europe/Berlin (default: that of this host)')
+    .action(changeRate)
+  repair
+    .command('now')
+    .description('rebuild the data of nodes and drives that are away, without waiting for ANVIL_REPAIR_DELAY_SECS')
+    .option('--json', 'print JSON')
+    .action(async ({ json }: { json?: boolean }) => {
+      const { nodes, drives } = await withMetadata((metadata) => repairNow({ metadata, by: operatorName() }))
+      if (json) return printJson(nodes)
+      const gone = [...nodes, ...drives]
+      printLine(
+        gone.length === 0
+          ? 'no node is gone, and no drive'
+          : `what lies on ${gone.join(', ')} is rebuilt on other drives now`,
+      )
+    })
+}

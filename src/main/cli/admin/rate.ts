@@ -1,0 +1,25 @@
+/** Rates, as commands take them. */
+import * as form from '../../config/values.ts'
+import { AdminError } from '../../../shared/admin-error.ts'
+
+/** Reads the value of `--rate` and of `repair rate`, in bytes a second. null: no limit. @throws AdminError */
+export function readRate(text: string): number | null {
+  if (text === 'unlimited') return null
+  const rate = form.bytes(text.replace(/\/s$/, ''), 1)
+  if ('value' in rate) return rate.value
+  throw new AdminError(`the rate is ${text}, must be like 200MB/s, or unlimited`)
+}
+
+/** The value of the option `--rate`. It is an object, because commander takes null for a missing value. */
+export interface GivenRate {
+  /** null: no limit */
+  bytes: number | null
+}
+
+export const givenRate = (text: string): GivenRate => ({ bytes: readRate(text) })
+
+export const RATE_OPTION = [
+  '--rate <rate>',
+  'what each node may write for repair, drains and rebalancing, such as 200MB/s, or unlimited to give way to clients (the default); it stays until it is changed',
+  givenRate,
+] as const

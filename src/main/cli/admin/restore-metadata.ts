@@ -1,0 +1,175 @@
+/**
+ * anvil admin metadata restore: brings the embedded Postgres back from the drives, complete or as of an earlier moment.
+ */
+import { appendFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline/promises'
+import { parseIsoDate } from '../../../shared/dates.ts'
+import type { Config } from '../../config/contract.ts'
+import { NoDeploymentError } from '../../config/load-node-config.ts'
+import { AdminError } from '../../../shared/admin-error.ts'
+import { restoreEmbedded, type Restored } from '../../node/embedded-restore.ts'
+import type { DriveId } from '../../../shared/ids.ts'
+import { loadNative } from '../../../shared/load-native.ts'
+import type { Native } from '../../../shared/native.ts'
+import { createLogger } from '../../observability/logger.ts'
+import { hasDatabase } from '../../postgres/embedded/restored-files.ts'
+import { lockState } from '../../postgres/embedded/state-lock.ts'
+import { restoreRecoveryKit } from '../../secrets/recovery-kit.ts'
+import { startWorkerPool } from '../../node/worker-pool.ts'
+import { problemsOnly, requireConfig } from './databases.ts'
+import { printLine } from '../output.ts'
+import { withProgress } from '../progress.ts'
+import { exitAs, onStopSignal } from '../stop-signals.ts'
+
+export interface RestoreArguments {
+  /** The moment to go back to, as the user typed it. */
+  to?: string
+  /** The recovery key. Needed when the secrets of the state folder are lost as well. */
+  key?: string
+}
+
+/** This file in the state folder has a line for each unreadable object: `bucket/key` as a JSON string. */
+const UNREADABLE_FILE = 'unreadable-objects.txt'
+
+export async function restoreMetadata({ to, key }: RestoreArguments): Promise<void> {
+  const until = to === undefined ? null : moment(to)
+  // The secrets of the state folder may be lost, too, so the settings are read without them.
+  const { config } = requireConfig({ mayGenerate: 'unkept' })
+  if (config.globalDatabaseUrl !== null)
+    throw new AdminError(
+      'the metadata is on your own Postgres servers: restore their backup, or use `anvil admin metadata import`',
+    )
+  const lock = await lockState(config.stateDir, 'admin')
+  onStopSignal({ stop: exitAs })
+  try {
+    if (hasDatabase(config.stateDir)) {
+      throw new AdminError(
+        `there is a database in ${config.stateDir}/postgres: move that folder away first, and keep it until you have seen that everything is there`,
+      )
+    }
+    const native = loadNative()
+    native.init({ memoryLimitBytes: config.memoryLimitBytes, logFilter: 'error', runtimeThreads: 2 })
+    const drives = await openDrives(native, config)
+    const workers = startWorkerPool(native, 1, createLogger('error'))
+    try {
+      await requireSecrets(native, config, drives, key)
+      const list = join(config.stateDir, UNREADABLE_FILE)
+      rmSync(list, { force: true }) // of an earlier restore
+      const unreadable = (names: readonly string[]): void =>
+        appendFileSync(list, names.map((name) => `${JSON.stringify(name)}\n`).join(''), { mode: 0o600 })
+      const progress = { now: 'looking for a backup' }
+      const restored = await withProgress(
+        () => progress.now,
+        () =>
+          restoreEmbedded({
+            native,
+            drives,
+            stateDir: config.stateDir,
+            until,
+            logger: problemsOnly,
+            warn,
+            unreadable,
+            progress,
+          }),
+      )
+      if (restored === null)
+        throw new AdminError('no backup of the metadata that can be read was found on the drives: are drives missing?')
+      report(restored, until)
+      if (restored.unreadable > 0) {
+        printLine(
+          `${restored.unreadable} of the objects cannot be read: their data was removed since${restored.missing.length > 0 ? ', or lies on the missing drives' : ''}. They are listed in ${list}`,
+        )
+      }
+    } finally {
+      await workers.close()
+      for (const driveId of drives) await native.closeDrive(driveId)
+    }
+  } finally {
+    lock.release()
+  }
+}
+
+const warn = (line: string): void => void process.stderr.write(`anvil: ${line}\n`)
+
+/** @throws AdminError */
+function moment(text: string): Date {
+  const ms = parseIsoDate(text, 'local')
+  if (ms === null) {
+    const forms = `"2026-12-17 08:00" (this host's time) or 2026-12-17T08:00:00Z`
+    throw new AdminError(`--to is ${text}, must be a moment such as ${forms}`)
+  }
+  if (ms > Date.now()) throw new AdminError('--to must lie in the past')
+  return new Date(ms)
+}
+
+/** Opens the drives that are there. They must belong to one deployment. */
+async function openDrives(native: Native, { dataDirs }: Config): Promise<DriveId[]> {
+  const found = await Promise.all(dataDirs.map(async (path) => ({ path, probe: await native.probeDrive(path) })))
+  const drives = found.flatMap(({ path, probe }) => (probe.state === 'drive' ? [{ path, ...probe }] : []))
+  for (const { path, probe } of found) if (probe.state !== 'drive') warn(`${path} holds no drive (${probe.state})`)
+  const [first] = drives
+  if (first === undefined) throw new AdminError('no drive was found: set ANVIL_DATA_DIRS as the node has it')
+  const other = drives.find(({ deploymentId }) => deploymentId !== first.deploymentId)
+  if (other !== undefined) {
+    throw new AdminError(
+      `the drives at ${first.path} and ${other.path} belong to different deployments (${first.deploymentId}, ${other.deploymentId}): set ANVIL_DATA_DIRS to the drives of one`,
+    )
+  }
+  const ids: DriveId[] = []
+  for (const { path, deploymentId, driveId } of drives) {
+    try {
+      await native.openDrive({ path, deploymentId, driveId, reserveBytes: 0 })
+      ids.push(driveId as DriveId)
+    } catch (error) {
+      warn(`the drive at ${path} cannot be opened: ${(error as Error).message}`)
+    }
+  }
+  return ids
+}
+
+/** If the state folder has lost its secrets, brings them back with the recovery key. */
+async function requireSecrets(
+  native: Native,
+  { stateDir }: Config,
+  drives: readonly DriveId[],
+  given: string | undefined,
+): Promise<void> {
+  try {
+    requireConfig({ mayGenerate: false })
+  } catch (error) {
+    if (!(error instanceof NoDeploymentError)) throw error
+    const key = given ?? process.env['ANVIL_RECOVERY_KEY'] ?? (await askForKey())
+    if (!restoreRecoveryKit(native, stateDir, drives, key))
+      throw new AdminError('the recovery key does not open the kit on these drives')
+    printLine('the secrets and the identity of this node are back')
+  }
+}
+
+async function askForKey(): Promise<string> {
+  if (!process.stdin.isTTY)
+    throw new AdminError(
+      'the secrets of this node are lost as well: give the recovery key with --key or in ANVIL_RECOVERY_KEY',
+    )
+  const terminal = createInterface({ input: process.stdin, output: process.stderr })
+  try {
+    return await terminal.question('Recovery key (shown at the first start, `anvil admin recovery-kit`): ')
+  } finally {
+    terminal.close()
+  }
+}
+
+function report({ missing, isWhole, adopted, objects }: Restored, until: Date | null): void {
+  printLine(`restored the metadata of ${objects} objects${until === null ? '' : ` as of ${until.toISOString()}`}`)
+  if (missing.length > 0) printLine(`${missing.length} of its drives are missing`)
+  if (adopted > 0)
+    printLine(`${adopted} members of placement groups had moved to other drives since then, and were found there`)
+  if (isWhole) {
+    printLine('Every write, delete and change that was acknowledged is there. Start the node.')
+    return
+  }
+  printLine('Start the node and check that the objects you need are there.')
+  printLine(
+    'Nothing is removed from the drives until you run `anvil admin removal confirm`. After that, data that belongs to no object is deleted.',
+  )
+}

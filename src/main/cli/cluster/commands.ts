@@ -1,0 +1,165 @@
+/** anvil cluster …: the state of the cluster and what happened in it, asked of any node. */
+import { existsSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Command } from 'commander'
+import type { ClusterStatus__Output } from '../../grpc/generated/anvil/v1/ClusterStatus.ts'
+import type { Event__Output } from '../../grpc/generated/anvil/v1/Event.ts'
+import { AdminError } from '../../../shared/admin-error.ts'
+import { adminSocketPath } from '../../node/admin-socket-path.ts'
+import { requireConfig } from '../admin/databases.ts'
+import { sinceOption } from '../admin/age.ts'
+import { clusterTable } from './table.ts'
+import type { ClusterClient } from './grpc-client.ts'
+import { askNode } from '../node-status.ts'
+import { endWithReader, printJson, printLine } from '../output.ts'
+import { runningNode } from '../running-node.ts'
+
+interface ConnectOptions {
+  host?: string
+  tlsCa?: string
+}
+
+interface StatusOptions extends ConnectOptions {
+  watch?: boolean
+  json?: boolean
+}
+
+export function addClusterCommands(program: Command): void {
+  const cluster = program.command('cluster').description('the cluster of a region, as one of its nodes sees it')
+  cluster
+    .command('status')
+    .description('nodes, drives, redundancy, databases')
+    .option('--watch', 'keep running, and show each change')
+    .option('--json', 'print JSON: one object, or with --watch one for each change')
+    .option('--host <url>', 'gRPC address of the node to ask (default: PUBLIC_GRPC_ADDR)')
+    .option('--tls-ca <file>', "certificates to trust beside the system's")
+    .action(status)
+  cluster
+    .command('events')
+    .description('what happened in the region and why, in the last 30 days')
+    .addOption(sinceOption('how far back, such as 30m, 12h or 7d', '1d'))
+    .option('--follow', 'keep running, and show each new event')
+    .option('--json', 'print JSON: one array, or with --follow one object for each event')
+    .option('--host <url>', 'gRPC address of the node to ask (default: PUBLIC_GRPC_ADDR)')
+    .option('--tls-ca <file>', "certificates to trust beside the system's")
+    .action(events)
+}
+
+interface EventsOptions extends ConnectOptions {
+  since: number
+  follow?: boolean
+  json?: boolean
+}
+
+/** How long one answer may take. */
+const ANSWER_MS = 10_000
+const AGAIN_MS = 1000
+
+async function connect({ host, tlsCa }: ConnectOptions): Promise<ClusterClient> {
+  const { config } = requireConfig({ mayGenerate: false })
+  const { clusterClient } = await import('./grpc-client.ts')
+  return clusterClient({ url: host ?? config.publicGrpcAddr, jwtSecret: config.jwtSecret, caFile: tlsCa })
+}
+
+/**
+ * How many of the last events are asked for again. Events that are written at the same moment may become visible out of
+ * order.
+ */
+const OVERLAP = 100
+
+async function events({ since, follow = false, json = false, ...where }: EventsOptions): Promise<void> {
+  endWithReader()
+  const node = follow || where.host !== undefined ? null : ownNode()
+  const client = node === null ? await connect(where) : null
+  const next = (after: number): Promise<Event__Output[]> =>
+    client?.events({ youngerThanMs: since, afterId: after }, ANSWER_MS) ??
+    (askNode(node!.stateDir, 'GET', `/events?younger=${since}&after=${after}`, ANSWER_MS) as Promise<Event__Output[]>)
+  let shown = new Set<number>()
+  let last = 0
+  /** Events that were not shown yet. */
+  const fresh = async (): Promise<Event__Output[]> => {
+    const found: Event__Output[] = []
+    for (let after = Math.max(0, last - OVERLAP); ; after = last) {
+      const page = await next(after)
+      found.push(...page.filter(({ id }) => !shown.has(id)))
+      if (page.length === 0 || page.at(-1)!.id <= last) break
+      last = page.at(-1)!.id
+      shown = new Set([...shown, ...page.map(({ id }) => id)].filter((id) => id > last - 2 * OVERLAP))
+    }
+    // Some were written later than they happened, because the database was away.
+    return found.toSorted((a, b) => a.timeMs - b.timeMs)
+  }
+  const show = (event: Event__Output): void => printLine(json ? JSON.stringify(eventJson(event)) : eventLine(event))
+  try {
+    if (!follow) {
+      const all = await fresh()
+      if (json) printJson(all.map(eventJson))
+      else if (all.length === 0) printLine('nothing happened')
+      else all.forEach(show)
+      return
+    }
+    await keepLooking(async () => {
+      for (const event of await fresh()) show(event)
+    })
+  } finally {
+    client?.close()
+  }
+}
+
+const eventJson = ({ timeMs, details, ...event }: Event__Output): object => ({
+  time: new Date(timeMs).toISOString(),
+  ...event,
+  details: details === '' ? {} : (JSON.parse(details) as object),
+})
+
+/** `2026-03-01 12:30:05  12D3KooW…  drive /mnt/a is full`, with the time of this host. */
+function eventLine({ timeMs, nodeId, text }: Event__Output): string {
+  const time = new Date(timeMs - new Date(timeMs).getTimezoneOffset() * 60_000)
+    .toISOString()
+    .slice(0, 19)
+    .replace('T', ' ')
+  return `${time}  ${(nodeId === '' ? 'operator' : nodeId.slice(-8)).padEnd(8)}  ${text}`
+}
+
+/** Looks again and again, also while the node does not answer. */
+async function keepLooking(look: () => Promise<void>): Promise<never> {
+  for (;;) {
+    try {
+      await look()
+    } catch (error) {
+      if (!(error instanceof AdminError)) throw error
+      process.stderr.write(`anvil: ${error.message}; trying again\n`)
+    }
+    await sleep(AGAIN_MS)
+  }
+}
+
+/**
+ * The node of this host, if it has a socket. Commands use the socket instead of gRPC, because gRPC takes too long to
+ * load.
+ */
+function ownNode(): { stateDir: string } | null {
+  const node = runningNode(process.env)
+  return node !== null && existsSync(adminSocketPath(node.stateDir)) ? node : null
+}
+
+async function status({ watch = false, json = false, ...where }: StatusOptions): Promise<void> {
+  endWithReader()
+  const show = (answer: ClusterStatus__Output): void => {
+    if (json) return watch ? printLine(JSON.stringify(answer)) : printJson(answer)
+    if (watch && process.stdout.isTTY) process.stdout.write('\x1b[2J\x1b[H')
+    for (const line of clusterTable(answer, Date.now())) printLine(line)
+    if (watch) printLine('')
+  }
+  const node = watch || where.host !== undefined ? null : ownNode()
+  if (node !== null) return show((await askNode(node.stateDir, 'GET', '/cluster', ANSWER_MS)) as ClusterStatus__Output)
+  const client = await connect(where)
+  try {
+    if (!watch) return show(await client.status(ANSWER_MS))
+    await keepLooking(async () => {
+      for await (const answer of client.watch()) show(answer)
+    })
+  } finally {
+    client.close()
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * Calls Anvil's gRPC services for commands. Each call has an administrator's token of its own, made with JWT_SECRET.
+ */
+import { readFile } from 'node:fs/promises'
+import { hostname } from 'node:os'
+import { ChannelCredentials, credentials, Metadata, type ServiceError, status as code } from '@grpc/grpc-js'
+import { AdminError } from '../../../shared/admin-error.ts'
+import type { ClusterStatus__Output } from '../../grpc/generated/anvil/v1/ClusterStatus.ts'
+import type { GetChallengeResponse__Output } from '../../grpc/generated/anvil/v1/GetChallengeResponse.ts'
+import type { ListEventsResponse__Output } from '../../grpc/generated/anvil/v1/ListEventsResponse.ts'
+import type { Event__Output } from '../../grpc/generated/anvil/v1/Event.ts'
+import { AuthService, ClusterService } from '../../grpc/services.ts'
+import { ADMIN_TOKEN_SECONDS, mintToken } from '../../grpc/tokens.ts'
+
+export interface ClusterClient {
+  /** @throws AdminError with a line for people */
+  status(timeoutMs: number): Promise<ClusterStatus__Output>
+  /** The next events after one, none if there are no more. @throws AdminError */
+  events(wanted: { youngerThanMs: number; afterId: number }, timeoutMs: number): Promise<Event__Output[]>
+  /**
+   * Each change. Goes on with a new token when one expires.
+   * @throws AdminError when the node does not answer any more
+   */
+  watch(): AsyncIterable<ClusterStatus__Output>
+  close(): void
+}
+
+export interface ClusterClientOptions {
+  url: string
+  jwtSecret: string
+  caFile?: string | undefined
+  /** How long a token is valid. @default ADMIN_TOKEN_SECONDS */
+  tokenSeconds?: number
+}
+
+/** How long to wait for the challenge of a watch. The watch itself has no deadline. */
+const CHALLENGE_TIMEOUT_MS = 10_000
+
+export async function clusterClient({
+  url,
+  jwtSecret,
+  caFile,
+  tokenSeconds = ADMIN_TOKEN_SECONDS,
+}: ClusterClientOptions): Promise<ClusterClient> {
+  const { target, secure } = parseTarget(url)
+  const ca = caFile === undefined ? null : await readFile(caFile)
+  const channelCredentials = secure ? credentials.createSsl(ca) : ChannelCredentials.createInsecure()
+  const client = new ClusterService(target, channelCredentials)
+  // Both services share one connection, so that the call reaches the node that gave the challenge.
+  const auth = new AuthService(target, channelCredentials, { channelOverride: client.getChannel() })
+  const answered = <T>(call: (done: (error: ServiceError | null, answer?: T) => void) => void): Promise<T> =>
+    new Promise((resolve, reject) => {
+      call((error, answer) => {
+        if (error !== null) reject(failure(error, url))
+        else resolve(answer!)
+      })
+    })
+  const challenge = async (timeoutMs: number): Promise<string> =>
+    (
+      await answered<GetChallengeResponse__Output>((done) =>
+        auth.getChallenge({}, { deadline: Date.now() + timeoutMs }, done),
+      )
+    ).challenge
+  const tokenFor = async ({ path }: { path: string }, timeoutMs: number): Promise<Metadata> => {
+    const call = { path, challenge: await challenge(timeoutMs) }
+    const metadata = new Metadata()
+    metadata.set(
+      'authorization',
+      `Bearer ${await mintToken(jwtSecret, { role: 'admin', subject: `anvil@${hostname()}`, call }, tokenSeconds)}`,
+    )
+    return metadata
+  }
+  return {
+    async status(timeoutMs) {
+      const metadata = await tokenFor(ClusterService.service.GetStatus, timeoutMs)
+      return answered((done) => client.getStatus({}, metadata, { deadline: Date.now() + timeoutMs }, done))
+    },
+    async events(wanted, timeoutMs) {
+      const metadata = await tokenFor(ClusterService.service.ListEvents, timeoutMs)
+      return (
+        await answered<ListEventsResponse__Output>((done) =>
+          client.listEvents(wanted, metadata, { deadline: Date.now() + timeoutMs }, done),
+        )
+      ).events
+    },
+    async *watch() {
+      let last = ''
+      for (let isOver = false; !isOver;) {
+        isOver = true
+        let isAnswered = false
+        const call = client.watchStatus({}, await tokenFor(ClusterService.service.WatchStatus, CHALLENGE_TIMEOUT_MS))
+        try {
+          for await (const answer of call) {
+            isAnswered = true
+            const text = JSON.stringify(answer)
+            // A new stream begins with the present state, which may have been shown already.
+            if (text !== last) yield answer as ClusterStatus__Output
+            last = text
+          }
+        } catch (error) {
+          // The token was accepted a moment ago, so it has expired.
+          if (!isAnswered || (error as ServiceError).code !== code.UNAUTHENTICATED)
+            throw failure(error as ServiceError, url)
+          isOver = false
+        } finally {
+          call.cancel()
+        }
+      }
+    },
+    close: () => client.close(),
+  }
+}
+
+function parseTarget(url: string): { target: string; secure: boolean } {
+  const parsed = URL.parse(url.includes('://') ? url : `http://${url}`)
+  if (parsed === null || (parsed.protocol !== 'http:' && parsed.protocol !== 'https:'))
+    throw new AdminError(`--host is ${url}, must be a URL like http://host:50051`)
+  const secure = parsed.protocol === 'https:'
+  return { target: `${parsed.hostname}:${parsed.port === '' ? (secure ? 443 : 80) : parsed.port}`, secure }
+}
+
+function failure(error: ServiceError, url: string): AdminError {
+  const why =
+    error.code === code.UNAUTHENTICATED
+      ? `${error.details} (is JWT_SECRET the same as on the node?)`
+      : error.details || error.message
+  return new AdminError(`the node at ${url} did not answer: ${why}`)
+}

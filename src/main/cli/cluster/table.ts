@@ -1,0 +1,132 @@
+/** The state of the cluster as a table for people. */
+import { spaceOf } from '../../../shared/file-systems.ts'
+import type { ClusterStatus__Output } from '../../grpc/generated/anvil/v1/ClusterStatus.ts'
+import type { Drain__Output } from '../../grpc/generated/anvil/v1/Drain.ts'
+import type { Database__Output } from '../../grpc/generated/anvil/v1/Database.ts'
+import type { Rebalancing__Output } from '../../grpc/generated/anvil/v1/Rebalancing.ts'
+import type { Repair__Output } from '../../grpc/generated/anvil/v1/Repair.ts'
+import { formatAge, formatBytes } from '../../../shared/amounts.ts'
+import { tableLines } from '../output.ts'
+
+export function clusterTable(status: ClusterStatus__Output, nowMs: number): string[] {
+  const { redundancy, metadata } = status
+  const nodes = status.nodes.map((node) => ({
+    node: node.id,
+    state: node.state,
+    since: node.changedMs === 0 ? '-' : formatAge(nowMs - node.changedMs),
+    zone: node.zone || '-',
+    version: node.version,
+    drives: `${node.drives.filter((drive) => drive.state === 'online').length}/${node.drives.length}`,
+    used: used(node),
+    address: node.addrs.join(' '),
+  }))
+  const drives = status.nodes.flatMap((node) =>
+    node.drives.map((drive) => ({
+      drive: drive.id,
+      state: drive.state,
+      node: node.id.slice(-8),
+      path: drive.path || '-',
+      size: formatBytes(drive.totalBytes),
+      free: drive.freeBytes < 0 ? '-' : formatBytes(drive.freeBytes),
+    })),
+  )
+  return [
+    `region ${status.region}, deployment ${status.deploymentId}, asked of ${status.nodeId}`,
+    '',
+    ...tableLines(nodes, ['node', 'state', 'since', 'zone', 'version', 'drives', 'used', 'address']),
+    ...status.nodes.filter(({ problem }) => problem !== '').map(({ id, problem }) => `node ${id} ${problem}`),
+    ...olderNodes(status.nodes),
+    '',
+    ...tableLines(drives, ['drive', 'state', 'node', 'path', 'size', 'free']),
+    ...drainLines(status),
+    '',
+    `redundancy  new objects ${redundancy?.code || 'none: writes are refused'}; ${riskText(status)}`,
+    `            ${redundancy?.objectsBelowFull ?? 0} objects below full redundancy (${redundancy?.shardsToRepair ?? 0} shards to repair), ${redundancy?.groupsBelowFull ?? 0} placement groups with ${formatBytes(redundancy?.bytesBelowFull ?? 0)}`,
+    ...(redundancy?.repairWaitsFor && redundancy.repairWaitsFor !== status.repair?.waitsFor
+      ? [`            the repair waits for ${redundancy.repairWaitsFor}`]
+      : []),
+    `databases   global ${database(metadata?.global)}, regional ${database(metadata?.regional)}`,
+    ...status.warnings.map((warning) => `warning     ${warning}`),
+    ...status.problems.map(
+      (problem) =>
+        `peer        ${problem.peer}: ${problem.text} (${problem.kind}, for ${formatAge(nowMs - problem.sinceMs)})`,
+    ),
+  ]
+}
+
+/** A line that names the nodes that an upgrade has not reached yet. */
+export function olderNodes(
+  nodes: readonly Pick<ClusterStatus__Output['nodes'][number], 'id' | 'state' | 'version'>[],
+): string[] {
+  const running = nodes.filter(({ state }) => state === 'alive' || state === 'suspect')
+  const newest = running
+    .map(({ version }) => version)
+    .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }))
+    .at(-1)
+  const older = running.filter(({ version }) => version !== newest)
+  return older.length === 0
+    ? []
+    : [
+        `${older.length} of ${running.length} nodes run an older version than ${newest}: ${older.map(({ id }) => id).join(', ')}`,
+      ]
+}
+
+export function rebalancingText({ leastBytes, movedBytes, bytesPerSecond, waitsFor }: Rebalancing__Output): string {
+  const left = Math.max(0, leastBytes - movedBytes)
+  return `drives are evened out: ${formatBytes(movedBytes)} of at most ${formatBytes(leastBytes)} moved${speedText(left, bytesPerSecond, 'at most ')}${waitsText(waitsFor)}`
+}
+
+const repairText = ({ doneBytes, leftBytes, bytesPerSecond, waitsFor }: Repair__Output): string =>
+  `data is repaired: ${formatBytes(doneBytes)} written, about ${formatBytes(leftBytes)} left${speedText(leftBytes, bytesPerSecond)}${waitsText(waitsFor)}`
+
+/** Empty before there is any progress, because the time left is unknown then. */
+const speedText = (leftBytes: number, bytesPerSecond: number, atMost = ''): string =>
+  bytesPerSecond === 0
+    ? ''
+    : `, ${formatBytes(bytesPerSecond)}/s, ${atMost}${formatAge((leftBytes / bytesPerSecond) * 1000)} left`
+const waitsText = (waitsFor: string): string => (waitsFor === '' ? '' : `; waits for ${waitsFor}`)
+
+function drainLines({ nodes, rebalancing, repair, moveRate, rateWindows }: ClusterStatus__Output): string[] {
+  const lines = nodes.flatMap((node) => {
+    const drives = node.drives.filter(({ state }) => state !== 'lost')
+    if (drives.length > 0 && drives.every(({ drain }) => drain?.empty === true))
+      return [`node ${node.id} is empty and may be removed`]
+    return drives.flatMap(({ id, drain }) => (drain === null ? [] : [`drive ${id} ${drainText(drain)}`]))
+  })
+  if (repair !== null) lines.unshift(repairText(repair))
+  if (rebalancing !== null) lines.push(rebalancingText(rebalancing))
+  if (moveRate > 0) lines.push(`each node writes at most ${formatBytes(moveRate)}/s for repair, drains and rebalancing`)
+  lines.push(
+    ...rateWindows.map(
+      ({ hours, rate }) => `from ${hours}: ${rate === 0 ? 'without a limit' : `at most ${formatBytes(rate)}/s`}`,
+    ),
+  )
+  return lines
+}
+
+/** How far a drain is, for people. */
+export function drainText({ empty, totalBytes, leftBytes, bytesPerSecond, waitsFor }: Drain__Output): string {
+  if (empty) return 'is empty and may be removed'
+  return `is emptied: ${formatBytes(totalBytes - leftBytes)} of ${formatBytes(totalBytes)} moved${speedText(leftBytes, bytesPerSecond)}${waitsText(waitsFor)}`
+}
+
+function riskText({ redundancy, nodes }: ClusterStatus__Output): string {
+  const zoned = nodes.some(({ zone }) => zone !== '')
+  if ((redundancy?.groupsUnreadable ?? 0) > 0) return 'some objects cannot be read now'
+  if (redundancy?.singleDriveAtRisk === true) return 'the loss of one drive can lose data'
+  if (redundancy?.singleNodeAtRisk === true) return 'the loss of one node can lose data'
+  if (!zoned) return 'any one drive or node may be lost'
+  return redundancy?.singleZoneAtRisk === true
+    ? 'any one drive or node may be lost, the loss of a zone can lose data'
+    : 'any one drive, node or zone may be lost'
+}
+
+function database(state: Database__Output | null | undefined): string {
+  if (state === null || state === undefined) return 'unknown'
+  return `${state.state}${state.reason === '' ? '' : ` (${state.reason})`}${state.embedded ? ', embedded: one copy' : ''}`
+}
+
+function used(node: ClusterStatus__Output['nodes'][number]): string {
+  const space = spaceOf([node])
+  return space.total === 0 ? '-' : `${formatBytes(space.used)} of ${formatBytes(space.total)}`
+}

@@ -1,0 +1,179 @@
+/** One line of an access log: https://docs.aws.amazon.com/AmazonS3/latest/userguide/LogFormat.html */
+import { MAX_LOGGED_HEADER_CHARS, MAX_LOGGED_URI_CHARS } from '../../../shared/limits.ts'
+import { withoutUrlSecrets } from '../../../shared/s3/url-secrets.ts'
+import { canonicalIdOf, principalOf } from '../../access/index.ts'
+import type { Bucket } from '../../directory/contract.ts'
+import type { Authentication } from '../../gateway/auth/authenticate.ts'
+import { S3_OPERATIONS, type S3OperationName } from '../../gateway/catalogue.ts'
+import type { S3Error } from '../../s3/errors.ts'
+import type { Answer } from '../../gateway/http/answer.ts'
+import type { RequestHead } from '../../gateway/http/exchange.ts'
+import { uriEncodePath } from '../../s3/percent.ts'
+
+/** What a request does to a bucket with an access log. */
+export interface LoggedAccess {
+  bucket: Bucket
+  /** '' for none. */
+  key: string
+  /** As the client wrote it; '' for none. */
+  versionId: string
+  /** null: the caller is not known. */
+  authentication: Authentication | null
+  /** Set for what the request does besides its main work: the name in the log, such as BATCH.DELETE.OBJECT. */
+  operation?: string
+  /** What became of it; null: it was done. @default what the request is answered */
+  error?: S3Error | null
+}
+
+/** Of a line. */
+export interface LoggedRequest extends Omit<LoggedAccess, 'error'> {
+  operation: string
+  head: RequestHead
+  clientAddress: string
+  requestId: string
+  hostId: string
+  startedMs: number
+  endedMs: number
+  /** From the last byte of the request to the first one of the answer. */
+  turnAroundMs: number | null
+  /** 0: the client went away before there was an answer. */
+  status: number
+  /** S3's code; '' for none. */
+  error: string
+  sentBytes: number
+  objectBytes: number | null
+}
+
+const NONE = '-'
+
+export function recordLine(request: LoggedRequest): string {
+  const { bucket, head, authentication, status, sentBytes, startedMs, endedMs } = request
+  const app = authentication?.app ?? null
+  const { uri, referer, userAgent, host } = fieldsOfHead(head)
+  return `${[
+    ownerId(bucket.tenantId),
+    bucket.name,
+    `[${timeText(Math.floor(startedMs / 1000))}]`,
+    plain(request.clientAddress),
+    app === null ? NONE : plain(principalOf(app).arn),
+    request.requestId,
+    request.operation,
+    orNone(sent(uriEncodePath(request.key), MAX_LOGGED_URI_CHARS)),
+    uri,
+    orNone(status),
+    orNone(request.error),
+    orNone(sentBytes),
+    request.objectBytes ?? NONE,
+    Math.max(0, endedMs - startedMs),
+    request.turnAroundMs ?? NONE,
+    referer,
+    userAgent,
+    plain(sent(request.versionId)),
+    request.hostId,
+    app === null ? NONE : authentication?.version2 === true ? 'SigV2' : 'SigV4',
+    // The HTTP server does not tell the cipher suite.
+    NONE,
+    AUTH_TYPES[authentication?.authType ?? 'none'],
+    host,
+    // The version of TLS, an access point, whether an ACL was needed, and AWS's region of the client.
+    NONE,
+    NONE,
+    NONE,
+    NONE,
+  ].join(' ')}\n`
+}
+
+let lastHead: { head: RequestHead; fields: Record<'uri' | 'referer' | 'userAgent' | 'host', string> } | null = null
+
+/** One DeleteObjects makes a thousand lines with the same head. */
+function fieldsOfHead(head: RequestHead): NonNullable<typeof lastHead>['fields'] {
+  if (lastHead?.head === head) return lastHead.fields
+  const { method, rawPath, rawQuery, headers } = head
+  const host = headers.get('host') ?? ''
+  const fields = {
+    uri: quoted(
+      `${method} ${sent(rawQuery === '' ? rawPath : `${rawPath}?${rawQuery}`, MAX_LOGGED_URI_CHARS)} HTTP/1.1`,
+    ),
+    referer: quoted(orNone(sent((headers.get('referer') ?? '').replace(USER_AND_PASSWORD, '$1')))),
+    userAgent: quoted(orNone(sent(headers.get('user-agent') ?? ''))),
+    host: IPV6_HOST.test(host) ? host : plain(sent(host)),
+  }
+  lastHead = { head, fields }
+  return fields
+}
+
+const USER_AND_PASSWORD = /^(\w+:\/\/)[^/?#]*@/
+const IPV6_HOST = /^\[[\da-f:.]{2,45}\](:\d{1,5})?$/i
+
+const AUTH_TYPES = { 'REST-HEADER': 'AuthHeader', 'REST-QUERY-STRING': 'QueryString', POST: NONE, none: NONE }
+
+const orNone = (value: string | number | undefined): string =>
+  value === undefined || value === '' || value === 0 ? NONE : String(value)
+const sent = (text: string, mostChars = MAX_LOGGED_HEADER_CHARS): string => withoutUrlSecrets(text.slice(0, mostChars))
+
+/**
+ * Clients choose much of a line, so no text may end its field or its line. A backslash would hide the closing quote
+ * from some readers, and a bracket begins a field like that of the time.
+ */
+const quoted = (text: string): string => `"${text.replace(/[^ -~]+|["\\]+/g, percentEncoded)}"`
+const plain = (text: string): string => orNone(text.replace(/[^!-~]+|["\\[\]]+/g, percentEncoded))
+const percentEncoded = (text: string): string => Buffer.from(text).toString('hex').toUpperCase().replace(/../g, '%$&')
+
+const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec']
+
+/** Lines that follow each other often have the same owner and second. These two were most of a line's cost. */
+function rememberingLast(textOf: (number: number) => string): (number: number) => string {
+  let last: { number: number; text: string } | null = null
+  return (number) => (last?.number === number ? last : (last = { number, text: textOf(number) })).text
+}
+
+const ownerId = rememberingLast(canonicalIdOf)
+/** `06/Feb/2019:00:00:38 +0000` */
+const timeText = rememberingLast((seconds) => {
+  const text = new Date(seconds * 1000).toISOString()
+  return `${text.slice(8, 10)}/${MONTHS[Number(text.slice(5, 7)) - 1]}/${text.slice(0, 4)}:${text.slice(11, 19)} +0000`
+})
+
+/** AWS's names for sub-resources that are not just the name in capitals. */
+const RESOURCES: Readonly<Record<string, string>> = {
+  delete: 'MULTI_OBJECT_DELETE',
+  'legal-hold': 'OBJECT_LOCK_LEGALHOLD',
+  logging: 'LOGGING_STATUS',
+  'object-lock': 'OBJECT_LOCK_CONFIGURATION',
+  ownershipControls: 'OWNERSHIP_CONTROLS',
+  partNumber: 'PART',
+  policy: 'BUCKETPOLICY',
+  policyStatus: 'POLICY_STATUS',
+  publicAccessBlock: 'PUBLIC_ACCESS_BLOCK',
+  requestPayment: 'REQUEST_PAYMENT',
+  retention: 'OBJECT_LOCK_RETENTION',
+  uploadId: 'UPLOAD',
+  versions: 'BUCKETVERSIONS',
+}
+
+/**
+ * `REST.GET.OBJECT`.
+ * @param name of the operation; that of the catalogue, `WebsiteVisit`, or anything for an unknown one
+ */
+export function operationText(name: string, method: string, key: string): string {
+  if (name === 'WebsiteVisit') return `WEBSITE.${method}.OBJECT`
+  const request = S3_OPERATIONS[name as S3OperationName] as string | undefined
+  const ofKey = key !== '' || name === 'PostObject'
+  const subResource = /\?([\w-]+)(?!=|[\w-])/.exec(request ?? '')?.[1]
+  const resource =
+    subResource === undefined
+      ? ofKey
+        ? 'OBJECT'
+        : 'BUCKET'
+      : (RESOURCES[subResource] ?? subResource.toUpperCase().replaceAll('-', '_'))
+  const isCopy = request?.endsWith(' x-amz-copy-source') === true
+  return `REST.${isCopy ? 'COPY' : plain(method)}.${ofKey && resource === 'TAGGING' ? 'OBJECT_TAGGING' : resource}`
+}
+
+/** The size of the whole object that an answer is about. */
+export function objectBytesOf({ status, headers, body }: Answer): number | null {
+  if (body.kind !== 'source' && body.kind !== 'head') return null
+  const total =
+    status === 206 ? headers.find(([name]) => name.toLowerCase() === 'content-range')?.[1].split('/')[1] : undefined
+  return total === undefined ? body.length : Number(total)
+}

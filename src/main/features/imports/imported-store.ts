@@ -1,0 +1,226 @@
+/**
+ * The store of a bucket that takes over the objects of another S3 store (docs/internals/bucket-imports.md). Each
+ * request looks for the object in Anvil first, and asks the old store only if the object is missing.
+ */
+import { AnvilError } from '../../../shared/errors.ts'
+import type { BlobId } from '../../../shared/ids.ts'
+import { MIB } from '../../../shared/limits.ts'
+import { withMethods } from '../../../shared/with-methods.ts'
+import type { Bucket } from '../../directory/contract.ts'
+import type {
+  DeleteCondition,
+  MetadataPart,
+  ObjectHead,
+  VersionEntry,
+  VersionListRequest,
+  VersionPage,
+  WriteCondition,
+} from '../../metadata/contract.ts'
+import { checkReadConditions, preconditionFailed } from '../../objects/conditions.ts'
+import type { GetResult, HeadRequest, HeadResult, ObjectStore } from '../../objects/contract.ts'
+import { resolveRange } from '../../objects/range.ts'
+import type { Importer, ImportSource, SourceObject } from './contract.ts'
+import { merge, mergedListing } from './merged-listing.ts'
+import { RemoteBody } from './remote-body.ts'
+
+type Metadata = MetadataPart<{ imports: 'settle' | 'settleDeleted' | 'known' | 'list' }>
+
+/**
+ * A client waits until an object up to this size is copied. Larger objects, and objects that may have many versions,
+ * are sent from the old store, and copied at the same time.
+ */
+const COPY_FIRST_BYTES = 8 * MIB
+
+export function importedStore(inner: ObjectStore, bucket: Bucket, metadata: Metadata, importer: Importer): ObjectStore {
+  const { imports } = metadata
+  /**
+   * Call this only if the old store is needed. So objects that are here can be read even if the secret key of the old
+   * store cannot be decrypted.
+   */
+  const source = (): ImportSource => importer.sourceOf(bucket)
+  const hasVersions = bucket.configuration.versioning !== undefined
+
+  const isThere = (key: string): Promise<boolean> => importer.isThere(bucket, key)
+  const bring = async (key: string): Promise<void> => {
+    if (await isThere(key)) await importer.bring(bucket, key)
+  }
+  const bringAll = async (keys: readonly string[]): Promise<void> => void (await Promise.all(keys.map(bring)))
+  /** Runs `work`. If the object is not here yet, copies it and runs `work` again. */
+  const withObject = <Answer>(key: string, work: () => Promise<Answer>): Promise<Answer> =>
+    work().catch(async (error: unknown) => {
+      if (!isMissing(error)) throw error
+      await bring(key)
+      return work()
+    })
+  /**
+   * Whether only the old store has the object. False for a key that a client has deleted here, even if its old versions
+   * are still to be copied.
+   */
+  const isOnlyThere = async (key: string): Promise<boolean> => {
+    const isHere = await inner.describeObject({ bucket, key }).then(
+      () => true,
+      (error: unknown) => {
+        if (AnvilError.is(error, 'NoSuchKey')) return !isMissing(error)
+        throw error
+      },
+    )
+    return !isHere && isThere(key)
+  }
+  const checkWrite = async (key: string, { ifMatch, ifNoneMatch }: WriteCondition): Promise<void> => {
+    if (ifMatch !== undefined) await bring(key)
+    else if (ifNoneMatch !== undefined && (await isOnlyThere(key)) && (await source().head(key)) !== null)
+      throw preconditionFailed('If-None-Match')
+  }
+
+  /**
+   * Answers a request with `work`, or from the old store if the object is not here yet.
+   * @param copies whether a small object is copied first
+   * @param remote answers the request from the old store
+   */
+  async function orRemote<Answer>(
+    request: HeadRequest,
+    work: () => Promise<Answer>,
+    copies: boolean,
+    remote: (object: SourceObject) => Promise<Answer> | Answer,
+  ): Promise<Answer> {
+    try {
+      return await work()
+    } catch (error) {
+      if (!isMissing(error)) throw error
+      // Another node may have copied the object meanwhile.
+      if (!(await isThere(request.key))) return work()
+      const object = request.versionId === undefined ? await source().head(request.key) : null
+      // If the object is gone, `bring` gives up its key. The parts of an object are known only after it was copied.
+      if (
+        object === null ||
+        request.range.kind === 'part' ||
+        (copies && object.size <= COPY_FIRST_BYTES && bucket.configuration.import?.versions !== true)
+      ) {
+        await importer.bring(bucket, request.key)
+        return work()
+      }
+      return remote(object)
+    }
+  }
+
+  const headOf = (request: HeadRequest, object: SourceObject): HeadResult => {
+    checkReadConditions(request.conditions, object.etag, object.modifiedMs)
+    const range = request.range.kind === 'part' ? { kind: 'whole' as const } : request.range
+    return { record: recordOf(bucket, request.key, object, {}), ...resolveRange(range, object.size), partCount: null }
+  }
+
+  return withMethods(inner, {
+    headObject: (request) =>
+      orRemote(
+        request,
+        () => inner.headObject(request),
+        false,
+        (object) => headOf(request, object),
+      ),
+    getObject: (request) =>
+      orRemote<GetResult>(
+        request,
+        () => inner.getObject(request),
+        true,
+        async (object) => {
+          const head = headOf(request, object)
+          const body = new RemoteBody(source(), request.key, { etag: object.etag, first: head.start, end: head.end })
+          await body.ready()
+          // Background work copies the object later, and notes why that fails.
+          importer.bring(bucket, request.key).catch(() => null)
+          return { ...head, body }
+        },
+      ),
+    describeObject: (name) =>
+      inner.describeObject(name).catch(async (error: unknown) => {
+        if (!isMissing(error)) throw error
+        const object = name.versionId === undefined && (await isThere(name.key)) ? await source().head(name.key) : null
+        return object === null
+          ? withObject(name.key, () => inner.describeObject(name))
+          : recordOf(
+              bucket,
+              name.key,
+              object,
+              object.isTagged && bucket.configuration.import?.withoutTags !== true ? await source().tags(name.key) : {},
+            )
+      }),
+    async putObject(request) {
+      if (request.writeOffset !== undefined) await bring(request.key)
+      else await checkWrite(request.key, request.condition)
+      return inner.putObject(request)
+    },
+    async completeUpload(request) {
+      await checkWrite(request.key, request.condition)
+      return inner.completeUpload(request)
+    },
+    async copyObject(request) {
+      await checkWrite(request.key, request.condition)
+      return inner.copyObject(request)
+    },
+    async deleteObject(bucketId, key, condition, version, origin) {
+      if (version !== undefined || isConditional(condition)) await bring(key)
+      if (!hasVersions) await imports.settleDeleted(bucket.id, [key])
+      return inner.deleteObject(bucketId, key, condition, version, origin)
+    },
+    async deleteObjects(bucketId, requests, origin) {
+      await bringAll(
+        requests.filter((request) => request.version !== undefined || isConditional(request)).map(({ key }) => key),
+      )
+      if (!hasVersions)
+        await imports.settleDeleted(
+          bucket.id,
+          requests.map(({ key }) => key),
+        )
+      return inner.deleteObjects(bucketId, requests, origin)
+    },
+    async renameObject(request) {
+      await bringAll([request.from, request.to])
+      await imports.settle(bucket.id, [request.from])
+      return inner.renameObject(request)
+    },
+    setObjectTags: (name, tags) => withObject(name.key, () => inner.setObjectTags(name, tags)),
+    setObjectAcl: (name, acl) => withObject(name.key, () => inner.setObjectAcl(name, acl)),
+    setRetention: (name, retention, bypass) => withObject(name.key, () => inner.setRetention(name, retention, bypass)),
+    setLegalHold: (name, legalHold) => withObject(name.key, () => inner.setLegalHold(name, legalHold)),
+    listObjects: (request) => mergedListing(metadata, source, request, () => inner.listObjects(request)),
+    listVersions: (request) => listVersions(metadata, inner, request),
+  })
+}
+
+/** A key that is hidden by a delete marker is not missing: a client has deleted it here. */
+const isMissing = (error: unknown): boolean =>
+  (AnvilError.is(error, 'NoSuchKey') && error.details['deleteMarker'] === undefined) ||
+  AnvilError.is(error, 'NoSuchVersion')
+
+const isConditional = ({ ifMatch, ifSize, ifModifiedMs }: DeleteCondition): boolean =>
+  ifMatch !== undefined || ifSize !== undefined || ifModifiedMs !== undefined
+
+/** Describes an object that is not here yet. */
+const recordOf = (
+  bucket: Bucket,
+  key: string,
+  { md5: _md5, hidesMd5: _hidesMd5, isTagged: _isTagged, ...object }: SourceObject,
+  tags: Record<string, string>,
+): ObjectHead => ({
+  ...object,
+  bucketId: bucket.id,
+  key,
+  versionId: bucket.configuration.import?.versions === true ? object.versionId : null,
+  tags,
+  encryption: { kind: 'none' },
+  body: { kind: 'inline', blobId: '' as BlobId },
+})
+
+/** An object that is not here yet is shown as its only version. */
+async function listVersions(
+  { imports }: Metadata,
+  inner: ObjectStore,
+  request: VersionListRequest,
+): Promise<VersionPage> {
+  const { bucketId, prefix, delimiter, keyAfter, limit } = request
+  const { entries, truncated } = await imports.list({ bucketId, prefix, delimiter, after: keyAfter, limit })
+  const pending = entries.map((entry): VersionEntry =>
+    entry.kind === 'prefix' ? entry : { ...entry, kind: 'version', versionId: null, isLatest: true },
+  )
+  return merge(await inner.listVersions(request), { entries: pending, truncated }, limit)
+}

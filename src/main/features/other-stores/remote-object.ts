@@ -1,0 +1,97 @@
+/** Reads what the headers of another store's answer say of an object. */
+import { isUtf8 } from 'node:buffer'
+import { hash } from 'node:crypto'
+import type { IncomingHttpHeaders } from 'node:http'
+import { CHECKSUM_ALGORITHMS, CHECKSUMS } from '../../../shared/s3/checksums.ts'
+import { parseHttpDate, parseIsoDate } from '../../../shared/dates.ts'
+import { AnvilError } from '../../../shared/errors.ts'
+import { isId128, type VersionId } from '../../../shared/ids.ts'
+import type { Checksum, Retention, StoredHeaders } from '../../metadata/contract.ts'
+import type { SourceObject } from '../imports/contract.ts'
+import { hidesMd5, md5Of } from '../../s3/client.ts'
+
+export const unquoted = (etag = ''): string => etag.replace(/^W\//, '').replaceAll('"', '')
+/**
+ * An archived object can be copied only after it was restored. Its copy is not archived, so it gets the class STANDARD.
+ */
+export const readableClass = (name = 'STANDARD'): string =>
+  name === '' || name === 'GLACIER' || name === 'DEEP_ARCHIVE' ? 'STANDARD' : name
+
+const STORED: readonly (keyof StoredHeaders)[] = [
+  'content-type',
+  'cache-control',
+  'content-disposition',
+  'content-encoding',
+  'content-language',
+  'expires',
+  'x-amz-website-redirect-location',
+]
+const META = 'x-amz-meta-'
+
+/** Node decodes headers as Latin-1. Most clients have sent UTF-8; bytes that are no UTF-8 stay Latin-1. */
+function textOf(header: string | string[] | undefined): string | undefined {
+  if (header === undefined) return undefined
+  const bytes = Buffer.from(String(header), 'latin1')
+  return isUtf8(bytes) ? bytes.toString() : String(header)
+}
+
+/**
+ * Version ids of MinIO and Anvil stay as they are. Ids of other products have another form, and are hashed, so that a
+ * repeated copy gives the same ids.
+ */
+export function versionIdOf(name: string): VersionId | null {
+  const plain = name.replaceAll('-', '').toLowerCase()
+  return name === 'null' || name === '' ? null : ((isId128(plain) ? plain : hash('md5', name)) as VersionId)
+}
+
+/** `size` and `modifiedMs` are NaN if the answer does not have them. */
+export function objectOf(headers: IncomingHttpHeaders): SourceObject {
+  return {
+    size: Number(/\/(\d+)$/.exec(headers['content-range'] ?? '')?.[1] ?? headers['content-length']),
+    etag: unquoted(headers.etag),
+    md5: md5Of(headers),
+    hidesMd5: hidesMd5(headers),
+    versionId: versionIdOf(String(headers['x-amz-version-id'] ?? '')),
+    modifiedMs: parseHttpDate(headers['last-modified'] ?? '') ?? Number.NaN,
+    storageClass: readableClass(textOf(headers['x-amz-storage-class'])),
+    headers: Object.fromEntries(
+      STORED.flatMap((name) => (headers[name] === undefined ? [] : [[name, textOf(headers[name])]])),
+    ),
+    userMetadata: Object.fromEntries(
+      Object.entries(headers).flatMap(([name, value]) =>
+        name.startsWith(META) ? [[name.slice(META.length), textOf(value) ?? '']] : [],
+      ),
+    ),
+    isTagged: Number(headers['x-amz-tagging-count'] ?? 0) > 0,
+    retention: retentionOf(headers),
+    legalHold: headers['x-amz-object-lock-legal-hold'] === 'ON',
+    checksum: checksumOf(headers),
+  }
+}
+
+function retentionOf(headers: IncomingHttpHeaders): Retention | null {
+  const mode = headers['x-amz-object-lock-mode']
+  if (mode !== 'GOVERNANCE' && mode !== 'COMPLIANCE') return null
+  const until = String(headers['x-amz-object-lock-retain-until-date'])
+  const untilMs = parseIsoDate(until) ?? parseHttpDate(until)
+  if (untilMs === null)
+    throw new AnvilError(
+      'SourceUnavailable',
+      `the other store gives ${until} as the end of a retention, which is no date`,
+    )
+  return { mode, untilMs }
+}
+
+function checksumOf(headers: IncomingHttpHeaders): Checksum | null {
+  for (const algorithm of CHECKSUM_ALGORITHMS) {
+    const value = headers[`x-amz-checksum-${algorithm}`]
+    if (typeof value !== 'string') continue
+    const type = headers['x-amz-checksum-type']
+    if (type === 'COMPOSITE' || value.includes('-')) return { algorithm, value, type: 'COMPOSITE' }
+    // Garage sends neither the type nor the number of parts. A checksum that may be of either type cannot be compared.
+    const isUnclear =
+      type === undefined && /-\d+$/.test(unquoted(headers.etag)) && CHECKSUMS[algorithm].multipart.includes('COMPOSITE')
+    return isUnclear ? null : { algorithm, value, type: 'FULL_OBJECT' }
+  }
+  return null
+}

@@ -1,0 +1,127 @@
+/**
+ * Sends bodies to another store, and makes sure that it has stored them. An answer of 200 proves nothing: some stores
+ * keep the framing of `aws-chunked` as the body, or keep its name as the object's Content-Encoding.
+ *
+ * So only Anvil and AWS get that form, with a CRC32 at the end, which their answer must repeat:
+ * https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-streaming-trailers.html. Other stores get the plain body and
+ * its Content-MD5, which is compared with the ETag in their answer.
+ */
+import { createHash } from 'node:crypto'
+import { crc32 } from 'node:zlib'
+import { REPLICA_CHUNK_BYTES } from '../../../shared/limits.ts'
+import { md5Of, type S3Client, type S3Request } from '../../s3/client.ts'
+
+const TRAILER = 'x-amz-checksum-crc32'
+
+export interface Body {
+  size: number
+  /** Chunks of REPLICA_CHUNK_BYTES; the last one has the rest. May be called again. */
+  read(): AsyncIterable<Uint8Array>
+}
+
+export interface SentBody {
+  /** As the store writes it, in quotes. */
+  etag: string
+  /** The CRC32 in base64. null: it was not sent */
+  checksum: string | null
+  /** False if the answer has nothing that can be compared with the bytes. */
+  isConfirmed: boolean
+}
+
+/** @param request without a body @returns null if the answer does not show that the store knows this form */
+export async function sendWithTrailer(
+  client: S3Client,
+  request: S3Request,
+  { size, read }: Body,
+): Promise<SentBody | null> {
+  const body = new CheckedBody(size, read)
+  const { headers } = await client.text(body.in(request))
+  return headers[TRAILER] === body.checksum
+    ? { etag: headers.etag ?? '', checksum: body.checksum, isConfirmed: true }
+    : null
+}
+
+/**
+ * The body is read twice, because its MD5 comes before it.
+ * @param ownEtag the ETag that the object has here. Another Anvil answers with it.
+ * @throws WrongAnswer
+ */
+export async function sendPlain(
+  client: S3Client,
+  request: S3Request,
+  { size, read }: Body,
+  ownEtag: string,
+): Promise<SentBody> {
+  const sum = createHash('md5')
+  let only: Uint8Array | undefined
+  for await (const chunk of read()) sum.update((only = chunk))
+  const md5 = sum.digest()
+  const body = size <= REPLICA_CHUNK_BYTES ? { body: only ?? '' } : { stream: { bytes: size, chunks: read } }
+  const { headers } = await client.text({
+    ...request,
+    ...body,
+    headers: { ...request.headers, 'content-md5': md5.toString('base64') },
+  })
+  if (headers.etag === undefined)
+    throw new WrongAnswer(`does not say that it has stored ${request.key}: its answer has no ETag`)
+  const isConfirmed = md5Of(headers) === md5.toString('hex') || headers.etag === `"${ownEtag}"`
+  if (!isConfirmed && md5Of(headers) !== null)
+    throw new WrongAnswer(`has stored other bytes of ${request.key} than it was sent`)
+  return { etag: headers.etag, checksum: null, isConfirmed }
+}
+
+/**
+ * The store has answered with success, but has not done what it was asked. The message goes on after the store's name.
+ */
+export class WrongAnswer extends Error {}
+
+/** A body in the form `aws-chunked`, with its checksum at the end. */
+class CheckedBody {
+  readonly #size: number
+  readonly #read: () => AsyncIterable<Uint8Array>
+  /** The CRC32 in base64. It is known when the whole body was sent. */
+  checksum = ''
+
+  constructor(size: number, read: () => AsyncIterable<Uint8Array>) {
+    this.#size = size
+    this.#read = read
+  }
+
+  /** Returns the request with this body. */
+  in(request: S3Request): S3Request {
+    const encoding = request.headers?.['content-encoding']
+    return {
+      ...request,
+      headers: {
+        ...request.headers,
+        'content-encoding': encoding === undefined ? 'aws-chunked' : `aws-chunked,${encoding}`,
+        'x-amz-decoded-content-length': String(this.#size),
+        'x-amz-trailer': TRAILER,
+      },
+      stream: { bytes: this.#sentBytes(), chunks: () => this.#chunks() },
+    }
+  }
+
+  #sentBytes(): number {
+    const withFrame = (bytes: number): number => (bytes === 0 ? 0 : bytes.toString(16).length + 4 + bytes)
+    return (
+      Math.floor(this.#size / REPLICA_CHUNK_BYTES) * withFrame(REPLICA_CHUNK_BYTES) +
+      withFrame(this.#size % REPLICA_CHUNK_BYTES) +
+      `0\r\n${TRAILER}:AAAAAA==\r\n\r\n`.length
+    )
+  }
+
+  async *#chunks(): AsyncGenerator<Uint8Array> {
+    let sum = 0
+    for await (const chunk of this.#read()) {
+      sum = crc32(chunk, sum)
+      yield Buffer.from(`${chunk.length.toString(16)}\r\n`)
+      yield chunk
+      yield Buffer.from('\r\n')
+    }
+    const bytes = Buffer.alloc(4)
+    bytes.writeUInt32BE(sum)
+    this.checksum = bytes.toString('base64')
+    yield Buffer.from(`0\r\n${TRAILER}:${this.checksum}\r\n\r\n`)
+  }
+}

@@ -1,0 +1,316 @@
+/**
+ * Sends the changes of one bucket to one destination (docs/internals/replication.md). One node at a time does it, under
+ * a lease. It sends several keys at once, but the changes of each key one after the other. Changes that fail stay in
+ * the queue.
+ */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { TimeSlices } from '../../../shared/time-slices.ts'
+import { AnvilError } from '../../../shared/errors.ts'
+import type { BucketId } from '../../../shared/ids.ts'
+import type { Logger } from '../../../shared/logger.ts'
+import { monotonicMs } from '../../../shared/monotonic.ts'
+import { replicationRule } from '../../../shared/s3/replication.ts'
+import type { Bucket, Directory } from '../../directory/contract.ts'
+import type { EventBatch, MetadataPart, ObjectEvent } from '../../metadata/contract.ts'
+import type { ObjectStore } from '../../objects/contract.ts'
+import type { Importer } from '../imports/contract.ts'
+import type { ReplicaTargets } from './contract.ts'
+import { count, type Progress } from '../../tasks/background.ts'
+import { reading, unlessGone } from './read-object.ts'
+import { RefusedKeys } from './refused-keys.ts'
+import { writeBack } from './write-back.ts'
+
+export interface QueueOptions {
+  metadata: MetadataPart<{ events: 'take' | 'delivered' | 'done'; versions: 'setReplication'; imports: 'noteUnsent' }>
+  directory: Pick<Directory, 'bucketWithId'>
+  store: ObjectStore
+  importer: Pick<Importer, 'settle'>
+  replicaTargets: ReplicaTargets
+  /** The id of this process. */
+  holder: string
+  logger: Pick<Logger, 'warn'>
+  /** The clock for the pauses of keys and the age of changes. @default monotonicMs */
+  nowMs?: () => number
+}
+
+/** The destination of a queue. */
+export interface QueueDestination {
+  id: string
+  /** The name that replication rules use. */
+  name: string
+  listener: string
+}
+
+type Destination = NonNullable<Bucket['configuration']['destinations']>[number]
+
+const BATCH_EVENTS = 500
+/** Keys that are sent at once. */
+const LANES = 16
+const LEASE_MS = 20_000
+/**
+ * After this time, the queue is read again. That also renews the lease, because a large object may take longer than the
+ * lease.
+ */
+const READ_AGAIN_MS = 5000
+/**
+ * A change that was read so long ago is not sent, but read again. The lease may be over by then, and another node may
+ * have sent later changes.
+ */
+const STALE_MS = LEASE_MS / 2
+/** New changes are noticed within this time while others are under way. */
+const LOOK_MS = 250
+/** The pause after the destination was away. Each time that this happens again, the pause doubles. */
+const FIRST_PAUSE_MS = 2000
+const LONGEST_PAUSE_MS = 60_000
+/** While new changes wait, each batch has at most so many keys that have failed before. */
+const RETRIED_KEYS = LANES / 2
+
+const CLIENT_KEY = 'only the client has its encryption key'
+
+/**
+ * Events of new objects. Delete markers and new tags are replicated as well. As on S3, removed versions and deletions
+ * by lifecycle rules are not.
+ */
+const WRITES: readonly ObjectEvent['kind'][] = ['put', 'post', 'copy', 'complete']
+
+/** UNSENT: the old store of an import never gets the change. */
+type Outcome = 'COMPLETED' | 'FAILED' | 'UNSENT'
+
+export class ReplicationQueue {
+  readonly #options: QueueOptions
+  readonly #bucketId: BucketId
+  readonly #to: QueueDestination
+  #failedRounds = 0
+  readonly #refused = new RefusedKeys()
+  /** Changes that are done, but are still in the queue. */
+  readonly #sent: { event: ObjectEvent; outcome: Outcome | null }[] = []
+  /** Why the destination has not accepted all changes; '' if it has. */
+  problem = ''
+
+  constructor(options: QueueOptions, bucketId: BucketId, to: QueueDestination) {
+    this.#options = options
+    this.#bucketId = bucketId
+    this.#to = to
+  }
+
+  /** Sends changes until only those of keys that pause are left, or until the destination is away. */
+  async run(progress: Progress, signal: AbortSignal): Promise<void> {
+    const { events } = this.#options.metadata
+    const busy = new Map<string, Promise<void>>()
+    const refused = this.#refused
+    let held: EventBatch | null = null
+    /** Failures that a destination would cause if it were away, since the last success. */
+    let doubts = 0
+    let isAway = false
+    let failure: Error | null = null
+    let readMs = -Infinity
+    let takenMs = 0
+    let waiting: [string, ObjectEvent[]][] = []
+    let bucket: Bucket | null = null
+    // Changes that fit no rule are done without any wait, and each is compared with up to a thousand rules.
+    const slices = new TimeSlices()
+
+    const send = async (from: Bucket, key: string, changes: ObjectEvent[], staleMs: number): Promise<void> => {
+      try {
+        for (const event of changes) {
+          await slices.pause()
+          if (signal.aborted || this.#nowMs() > staleMs) return
+          const outcome = await this.#send(from, event, progress, signal)
+          this.#sent.push({ event, outcome })
+          refused.forget(key)
+          this.#failedRounds = doubts = 0
+        }
+      } catch (error) {
+        failure = error as Error
+        if (AnvilError.is(error, 'SourceUnavailable')) doubts++
+        if (!refused.failed(key, this.#nowMs()) || AnvilError.is(error, 'MetadataUnavailable')) isAway = true
+      } finally {
+        busy.delete(key)
+      }
+    }
+
+    try {
+      while (!signal.aborted && !isAway) {
+        if (doubts >= LANES) {
+          doubts = 0
+          if (!(await this.#answers(bucket))) isAway = true
+          continue
+        }
+        const sinceMs = monotonicMs() - readMs
+        if (sinceMs > READ_AGAIN_MS || (waiting.length === 0 && (busy.size === 0 || sinceMs > LOOK_MS))) {
+          if (held !== null) await this.#save(held)
+          takenMs = this.#nowMs()
+          const batch = await this.#take([...busy.keys()], takenMs)
+          readMs = monotonicMs()
+          held = batch ?? held
+          // Read the bucket after the events, so that its rules are never older than the changes.
+          bucket = batch === null ? null : await this.#options.directory.bucketWithId(this.#bucketId)
+          waiting =
+            bucket === null || this.#destinationOf(bucket) === undefined
+              ? []
+              : [...Map.groupBy(batch!.events, ({ key }) => key)]
+          if (waiting.length === 0 && busy.size === 0) break
+        }
+        while (waiting.length > 0 && busy.size < LANES) {
+          const [key, changes] = waiting.shift()!
+          busy.set(key, send(bucket!, key, changes, takenMs + STALE_MS))
+        }
+        await Promise.race([...busy.values(), sleep(LOOK_MS, undefined, { ref: false })])
+      }
+    } finally {
+      await Promise.all(busy.values())
+      if (held !== null) await this.#save(held)
+      if (held !== null)
+        await events.done(
+          { ...held, events: [] },
+          isAway ? Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** this.#failedRounds++) : 0,
+        )
+      if (!signal.aborted && (failure !== null || refused.size === 0)) this.#note(failure)
+    }
+  }
+
+  /** The changes of keys that have not failed come first. A few keys whose pause is over follow them. */
+  async #take(busy: readonly string[], nowMs: number): Promise<EventBatch | null> {
+    const {
+      metadata: { events },
+      holder,
+    } = this.#options
+    const refused = this.#refused
+    const underWay = [...busy, ...this.#sent.map(({ event }) => event.key)]
+    const take = (without: string[]): Promise<EventBatch | null> =>
+      events.take(this.#to.listener, holder, BATCH_EVENTS, LEASE_MS, [...underWay, ...without])
+    const fresh = await take(refused.all())
+    const pausing = refused.pausing(nowMs)
+    if (pausing.length === refused.size) return fresh
+    const mixed = await take(pausing)
+    if (mixed === null && busy.length === 0) refused.forgetDue(nowMs - LONGEST_PAUSE_MS)
+    const due = (mixed?.events ?? []).filter(({ key }) => refused.has(key))
+    const keys = new Set([...new Set(due.map(({ key }) => key))].slice(0, fresh === null ? undefined : RETRIED_KEYS))
+    const batch = fresh ?? mixed
+    return batch && { ...batch, events: [...(fresh?.events ?? []), ...due.filter(({ key }) => keys.has(key))] }
+  }
+
+  async #answers(bucket: Bucket | null): Promise<boolean> {
+    const destination = bucket === null ? undefined : this.#destinationOf(bucket)
+    return destination !== undefined && this.#options.replicaTargets(destination).answers()
+  }
+
+  #nowMs(): number {
+    return (this.#options.nowMs ?? monotonicMs)()
+  }
+
+  #note(failure: Error | null): void {
+    const problem = failure?.message ?? ''
+    if (problem !== '' && problem !== this.problem)
+      this.#options.logger.warn(
+        { err: failure, bucketId: this.#bucketId },
+        `replication waits and tries again: ${problem}`,
+      )
+    this.problem = problem
+  }
+
+  /**
+   * Saves the outcomes, and deletes from the queue what was sent. The database does this much faster for many changes
+   * at once than one by one.
+   */
+  async #save(batch: EventBatch): Promise<void> {
+    const sent = this.#sent.splice(0)
+    const { events, versions, imports } = this.#options.metadata
+    const having = (outcome: Outcome): ObjectEvent[] =>
+      sent.flatMap((one) => (one.outcome === outcome ? [one.event] : []))
+    for (const outcome of ['COMPLETED', 'FAILED'] as const) {
+      const names = having(outcome)
+      if (names.length > 0)
+        await unlessGone(() => versions.setReplication(this.#bucketId, names, this.#to.name, outcome))
+    }
+    const unsent = having('UNSENT')
+    if (unsent.length > 0)
+      await imports.noteUnsent(
+        this.#bucketId,
+        unsent.map(({ key }) => key),
+      )
+    await events.delivered({ ...batch, events: sent.map(({ event }) => event) })
+  }
+
+  #destinationOf(bucket: Bucket): Destination | undefined {
+    return bucket.configuration.destinations?.find(({ id }) => id === this.#to.id)
+  }
+
+  async #send(bucket: Bucket, event: ObjectEvent, progress: Progress, signal: AbortSignal): Promise<Outcome | null> {
+    // A replica is not sent on. Otherwise, two buckets would send it to each other for ever.
+    if (event.origin?.isReplica === true) return null
+    const destination = this.#destinationOf(bucket)!
+    if (destination.writeBack !== true) return this.#replicate(bucket, destination, event, progress, signal)
+    const { store, importer, replicaTargets, logger } = this.#options
+    const outcome = await writeBack(
+      { bucket, store: store.of(bucket), importer, target: replicaTargets(destination) },
+      event,
+      progress,
+      signal,
+    )
+    if (outcome === 'UNSENT')
+      logger.warn(
+        {
+          bucket: bucket.name,
+          tenantId: bucket.tenantId,
+          key: event.key,
+          versionId: event.versionId,
+          destination: destination.name,
+        },
+        `an object cannot be sent to the old store: ${CLIENT_KEY}`,
+      )
+    return outcome
+  }
+
+  async #replicate(
+    bucket: Bucket,
+    destination: Destination,
+    { kind, key, versionId, timeMs }: ObjectEvent,
+    progress: Progress,
+    signal: AbortSignal,
+  ): Promise<Outcome | null> {
+    const { rules } = bucket.configuration.replication ?? { rules: [] }
+    const refused = (what: string, why: string): null => {
+      this.#options.logger.warn(
+        { bucket: bucket.name, tenantId: bucket.tenantId, key, versionId, destination: destination.name },
+        `${what} cannot be replicated: ${why}`,
+      )
+      return null
+    }
+    if (kind === 'deleteMarker') {
+      if (
+        replicationRule(rules, destination.name, { key, tags: {}, encryption: { kind: 'none' } })?.deleteMarkers !==
+        true
+      )
+        return null
+      const refusal = await this.#options
+        .replicaTargets(destination)
+        .markDeleted(key, { versionId, modifiedMs: timeMs })
+      if (refusal !== null) return refused('a delete marker', refusal)
+      count(progress, 'delete markers')
+      return null
+    }
+    if (kind !== 'tags' && !WRITES.includes(kind)) return null
+    const store = this.#options.store.of(bucket)
+    return unlessGone(async () => {
+      const object = await store.describeObject({ bucket, key, versionId })
+      const rule = replicationRule(rules, destination.name, object)
+      if (rule === undefined) return null
+      if (kind === 'tags') {
+        const outcome = object.replication === 'REPLICA' ? undefined : object.replication?.[destination.name]
+        const refusal = outcome === 'COMPLETED' ? await this.#options.replicaTargets(destination).setTags(object) : null
+        return refusal === null ? null : refused('a change of tags', refusal)
+      }
+      const refusal =
+        object.encryption.kind === 'c'
+          ? CLIENT_KEY
+          : await this.#options
+              .replicaTargets(destination)
+              .put({ object, rule, read: reading(store, bucket, object, signal) })
+      if (refusal !== null) refused('an object', refusal)
+      count(progress, refusal === null ? 'objects' : 'refused objects')
+      if (refusal === null) count(progress, 'bytes', object.size)
+      return refusal === null ? 'COMPLETED' : 'FAILED'
+    })
+  }
+}

@@ -1,0 +1,373 @@
+/** Sends replicas to another S3 store (docs/internals/replication.md). */
+import { hash } from 'node:crypto'
+import type { IncomingHttpHeaders } from 'node:http'
+import { isDeepStrictEqual } from 'node:util'
+import { AnvilError } from '../../../shared/errors.ts'
+import { GIB, MAX_BLOB_BYTES, MAX_PARTS } from '../../../shared/limits.ts'
+import { REPLICA_HEADER } from '../../../shared/s3/names.ts'
+import { destinationPurpose } from '../../directory/bucket-configuration/destinations.ts'
+import { unwrapAccess } from '../../directory/bucket-configuration/remote-bucket.ts'
+import { userMetadataHeaders } from '../../gateway/request/attributes.ts'
+import { lockHeaders } from '../../gateway/request/object-lock.ts'
+import { element, parent } from '../../s3/xml/writer.ts'
+import type { ObjectHead } from '../../metadata/contract.ts'
+import type { OutgoingReplica, ReplicaTarget, ReplicaTargets } from './contract.ts'
+import type { Keyring } from '../../secrets/keyring.ts'
+import { type Body, sendPlain, type SentBody, sendWithTrailer, WrongAnswer } from './body-sender.ts'
+import { expectingOwner, ownerOfBucket } from '../other-stores/bucket-owner.ts'
+import { keyKeeping, mayFold } from '../other-stores/folding.ts'
+import { objectOf } from '../other-stores/remote-object.ts'
+import { elementText, mayPass, S3Client, S3Failure, type Connection, type S3Request } from '../../s3/client.ts'
+
+/** Two attempts are enough, because the queue sends a failed change again later. */
+const PATIENCE = { attempts: 2, silentMs: 30_000 }
+
+/**
+ * Errors that come again for the same object. Other errors may go away, such as those for a wrong access key, a missing
+ * bucket or a full store.
+ */
+const FINAL = new Set([
+  'EntityTooLarge',
+  'InvalidArgument',
+  'InvalidHeaderValue',
+  'InvalidStorageClass',
+  'InvalidTag',
+  'InvalidURI',
+  'KeyTooLongError',
+  'MetadataTooLarge',
+  'NotImplemented',
+  'XMinioInvalidObjectName',
+])
+
+/** Errors for an unknown version id: the replica was deleted in the other store, or that store makes its own ids. */
+const UNKNOWN_VERSION = new Set([
+  'InvalidArgument',
+  'InvalidVersionId',
+  'MethodNotAllowed',
+  'NoSuchKey',
+  'NoSuchVersion',
+  'NotImplemented',
+])
+
+/** Errors of stores that do not know bodies with a checksum at their end. */
+const UNKNOWN_TRAILER = new Set(['NotImplemented', 'XAmzContentSHA256Mismatch'])
+
+/** One client for each destination, so that its connections are used again. */
+export function replicaTargets(keyring: Keyring): ReplicaTargets {
+  const targets = new Map<string, { document: string; target: ReplicaTarget }>()
+  return (destination) => {
+    const { id, bucket, owner, writeBack = false } = destination
+    const document = JSON.stringify(destination)
+    const known = targets.get(id)
+    if (known?.document === document) return known.target
+    const connection = { ...unwrapAccess(destination, keyring, destinationPurpose(id)), headers: expectingOwner(owner) }
+    const target = replicaTarget(connection, bucket, { becomesCurrent: writeBack })
+    targets.set(id, { document, target })
+    return target
+  }
+}
+
+/** Values of the header `Server`. These stores fold no keys, and know checksums at the end of a body. */
+const EXACT_STORES = new Set(['Anvil', 'AmazonS3'])
+
+export interface TargetOptions {
+  /** Another Anvil puts each change on top of its key's versions, whatever their times are. @default false */
+  becomesCurrent?: boolean
+  /** A larger object is sent as an upload of several parts. @default what a PUT may have */
+  largestPut?: number
+  /** @default 1 GiB */
+  partBytes?: number
+}
+
+export const replicaTarget = (connection: Connection, bucket: string, options: TargetOptions = {}): ReplicaTarget =>
+  new S3Target(connection, bucket, options)
+
+class S3Target implements ReplicaTarget {
+  readonly #client: S3Client
+  readonly #bucket: string
+  readonly #options: Required<TargetOptions>
+  readonly #keeps: (key: string) => Promise<boolean>
+  /** Whether it is one of EXACT_STORES. null: it has not answered yet */
+  #isExact: boolean | null = null
+
+  constructor(connection: Connection, bucket: string, options: TargetOptions) {
+    this.#client = new S3Client(connection, undefined, PATIENCE)
+    this.#bucket = bucket
+    this.#options = { becomesCurrent: false, largestPut: MAX_BLOB_BYTES, partBytes: GIB, ...options }
+    this.#keeps = keyKeeping(this.#client, bucket)
+  }
+
+  async put(replica: OutgoingReplica): Promise<string | null> {
+    const {
+      object: { key, size, etag },
+      read,
+    } = replica
+    if (!(await this.#canHave(key)))
+      return `${this.#client.connection.endpoint} refuses keys like ${JSON.stringify(key)}, or takes them for other keys`
+    return this.#changing(async () => {
+      if (size > this.#options.largestPut) return this.#putParts(replica)
+      const headers = { ...headersOf(replica), ...this.#named(replica.object) }
+      const { isConfirmed } = await this.#send(
+        { method: 'PUT', key, headers },
+        { size, read: () => read(0, size) },
+        etag,
+      )
+      if (!isConfirmed) await this.#checkSize(replica.object)
+    })
+  }
+
+  async setTags({ key, versionId, tags }: ObjectHead): Promise<string | null> {
+    if (!(await this.#canHave(key))) return null
+    const body = parent(
+      'Tagging',
+      parent(
+        'TagSet',
+        Object.entries(tags)
+          .map(([name, value]) => parent('Tag', element('Key', name) + element('Value', value)))
+          .join(''),
+      ),
+    )
+    const query = { tagging: '', ...(versionId === null ? {} : { versionId }) }
+    return this.#changing(() =>
+      this.#ask({ method: 'PUT', key, query, headers: { 'content-md5': hash('md5', body, 'base64') }, body }).catch(
+        (error: unknown) => {
+          if (!(error instanceof S3Failure) || !UNKNOWN_VERSION.has(error.code)) throw error
+        },
+      ),
+    )
+  }
+
+  async has({ key, etag, headers, userMetadata }: ObjectHead): Promise<boolean> {
+    const answer = (await this.#canHave(key)) ? await this.#asking(() => this.#head(key)) : null
+    if (answer === null) return false
+    const there = objectOf(answer)
+    // Stores give an object without a type a type of their own.
+    const typed = { 'content-type': there.headers['content-type'] }
+    return (
+      there.etag === etag &&
+      isDeepStrictEqual({ ...typed, ...there.headers }, { ...typed, ...headers }) &&
+      isDeepStrictEqual(new Map(userMetadataHeaders(there.userMetadata)), new Map(userMetadataHeaders(userMetadata)))
+    )
+  }
+
+  async markDeleted(key: string, marker: Pick<ObjectHead, 'versionId' | 'modifiedMs'>): Promise<string | null> {
+    return (await this.#canHave(key))
+      ? this.#changing(() => this.#ask({ method: 'DELETE', key, headers: this.#named(marker) }))
+      : null
+  }
+
+  owner(): Promise<string> {
+    return this.#asking(() => ownerOfBucket(this.#client, this.#bucket))
+  }
+
+  answers(): Promise<boolean> {
+    return this.#headBucket().then(
+      () => true,
+      () => false,
+    )
+  }
+
+  #ask(request: S3Request): ReturnType<S3Client['text']> {
+    return this.#client.text({ ...request, bucket: this.#bucket })
+  }
+
+  /** A refusal counts as an answer: the access key may only be allowed to write. */
+  async #headBucket(): Promise<IncomingHttpHeaders> {
+    const { headers } = await this.#ask({ method: 'HEAD' }).catch((error: unknown) => {
+      if (error instanceof S3Failure && !mayPass(error)) return error
+      throw error
+    })
+    return headers
+  }
+
+  /** null: there is no such object. */
+  #head(key: string): Promise<IncomingHttpHeaders | null> {
+    return this.#ask({ method: 'HEAD', key }).then(
+      ({ headers }) => headers,
+      (error: unknown) => {
+        if (error instanceof S3Failure && error.status === 404) return null
+        throw error
+      },
+    )
+  }
+
+  async #isExactStore(): Promise<boolean> {
+    return (this.#isExact ??= EXACT_STORES.has(String((await this.#headBucket())['server'])))
+  }
+
+  /** Whether an object there can have exactly this key. */
+  async #canHave(key: string): Promise<boolean> {
+    return (
+      !mayFold(key) ||
+      this.#asking(
+        async () => (await this.#isExactStore()) || this.#keeps(key),
+        `, when Anvil tries whether it keeps keys like ${JSON.stringify(key)},`,
+      )
+    )
+  }
+
+  async #send(request: S3Request, body: Body, ownEtag = ''): Promise<SentBody> {
+    const inBucket = { ...request, bucket: this.#bucket }
+    if (await this.#isExactStore()) {
+      const sent = await sendWithTrailer(this.#client, inBucket, body).catch((error: unknown) => {
+        if (error instanceof S3Failure && UNKNOWN_TRAILER.has(error.code)) return null
+        throw error
+      })
+      if (sent !== null) return sent
+      // It only has the name of an exact store.
+      this.#isExact = false
+    }
+    return sendPlain(this.#client, inBucket, body, ownEtag)
+  }
+
+  /** For objects whose ETag cannot be compared. An access key that may only write cannot do even this. */
+  async #checkSize({ key, size }: ObjectHead): Promise<void> {
+    const there = await this.#head(key).catch((error: unknown) => {
+      if (error instanceof S3Failure && error.status === 403) return undefined
+      throw error
+    })
+    if (there !== undefined && Number(there?.['content-length']) !== size)
+      throw new WrongAnswer(`does not have the ${size} bytes of ${key} that it was sent`)
+  }
+
+  async #putParts(replica: OutgoingReplica): Promise<void> {
+    const {
+      object: { key, size },
+      read,
+    } = replica
+    const headers = {
+      ...headersOf(replica),
+      ...((await this.#isExactStore()) ? { 'x-amz-checksum-algorithm': 'CRC32' } : {}),
+    }
+    const uploadId = elementText(
+      (await this.#ask({ method: 'POST', key, query: { uploads: '' }, headers })).text,
+      'UploadId',
+    )
+    if (uploadId === undefined) throw new WrongAnswer(`has not begun an upload of ${key}`)
+    const bytes = Math.max(this.#options.partBytes, Math.ceil(size / MAX_PARTS))
+    const parts: string[] = []
+    try {
+      for (let first = 0; first < size; first += bytes) {
+        const end = Math.min(size, first + bytes)
+        const partNumber = String(parts.length + 1)
+        const { etag, checksum } = await this.#send(
+          { method: 'PUT', key, query: { partNumber, uploadId } },
+          { size: end - first, read: () => read(first, end) },
+        )
+        parts.push(
+          parent(
+            'Part',
+            element('PartNumber', partNumber) +
+              element('ETag', etag) +
+              (checksum === null ? '' : element('ChecksumCRC32', checksum)),
+          ),
+        )
+      }
+      await this.#ask({
+        method: 'POST',
+        key,
+        query: { uploadId },
+        headers: this.#named(replica.object),
+        body: parent('CompleteMultipartUpload', parts.join('')),
+      })
+    } catch (error) {
+      // If this fails, the store keeps the parts until it gives up the upload.
+      await this.#ask({ method: 'DELETE', key, query: { uploadId } }).catch(() => null)
+      throw error
+    }
+    await this.#checkSize(replica.object)
+  }
+
+  /** Only Anvil reads this header. */
+  #named({
+    versionId,
+    modifiedMs,
+    etag = '',
+  }: Pick<ObjectHead, 'versionId' | 'modifiedMs'> & { etag?: string }): Record<string, string> {
+    const current: Record<string, string> = this.#options.becomesCurrent ? { current: 'true' } : {}
+    return {
+      [REPLICA_HEADER]: new URLSearchParams({
+        version: versionId ?? 'null',
+        modified: String(modifiedMs),
+        etag,
+        ...current,
+      }).toString(),
+    }
+  }
+
+  /** @param when is added to the store's name in messages */
+  #asking<T>(work: () => Promise<T>, when = ''): Promise<T> {
+    const store = this.#client.connection.endpoint + when
+    return work().catch((error: unknown) => {
+      // The object could not be read from Anvil.
+      if (AnvilError.is(error)) throw error
+      if (error instanceof WrongAnswer) throw new Error(`${store} ${error.message}`, { cause: error })
+      const text = `${store} answers ${error instanceof S3Failure ? `${error.code}: ` : ''}${error instanceof Error ? error.message : String(error)}`
+      throw error instanceof S3Failure && !mayPass(error)
+        ? new Error(text, { cause: error })
+        : new AnvilError('SourceUnavailable', text, { cause: error })
+    })
+  }
+
+  /** @returns why the store will never accept the change, or null if it has accepted it */
+  async #changing(work: () => Promise<unknown>): Promise<string | null> {
+    try {
+      await this.#asking(work)
+      return null
+    } catch (error) {
+      const { cause, message } = error as Error
+      if (cause instanceof S3Failure && FINAL.has(cause.code)) return message
+      throw error
+    }
+  }
+}
+
+/**
+ * Finds out whether an access key may write to a bucket of another store. It begins an upload of several parts and
+ * gives it up, which changes nothing there.
+ * @throws AnvilError SourceUnavailable if the key may not
+ */
+export async function checkWriteAccess(connection: Connection, bucket: string): Promise<void> {
+  const client = new S3Client(connection, undefined, PATIENCE)
+  const key = 'anvil-checks-its-access-key'
+  try {
+    const begun = await client.text({ method: 'POST', bucket, key, query: { uploads: '' } })
+    await client.text({ method: 'DELETE', bucket, key, query: { uploadId: elementText(begun.text, 'UploadId') ?? '' } })
+  } catch (error) {
+    throw new AnvilError(
+      'SourceUnavailable',
+      `${connection.endpoint} does not let this access key write to the bucket ${bucket}: ${error instanceof Error ? error.message : String(error)}`,
+      { cause: error },
+    )
+  } finally {
+    client.close()
+  }
+}
+
+function headersOf({
+  object: { headers, userMetadata, tags, retention, legalHold },
+  rule: { storageClass, kmsKey },
+}: OutgoingReplica): Record<string, string> {
+  const tagging = Object.entries(tags)
+    .map((pair) => pair.map(encodeURIComponent).join('='))
+    .join('&')
+  return {
+    ...headers,
+    ...Object.fromEntries(userMetadataHeaders(userMetadata)),
+    // S3 refuses a retention that is over.
+    ...Object.fromEntries(
+      lockHeaders({
+        retention: retention !== null && retention.untilMs > Date.now() + RETENTION_LEFT_MS ? retention : null,
+        legalHold,
+      }),
+    ),
+    ...(tagging === '' ? {} : { 'x-amz-tagging': tagging }),
+    ...(storageClass === undefined ? {} : { 'x-amz-storage-class': storageClass }),
+    ...(kmsKey === undefined
+      ? {}
+      : { 'x-amz-server-side-encryption': 'aws:kms', 'x-amz-server-side-encryption-aws-kms-key-id': kmsKey }),
+  }
+}
+
+/** A lock that ends sooner may be over when the replica arrives. */
+const RETENTION_LEFT_MS = 60_000

@@ -1,0 +1,131 @@
+/**
+ * Replicates buckets to other stores (docs/internals/replication.md). Each destination has a queue of its own, so none
+ * waits for another.
+ */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { formatAge } from '../../../shared/amounts.ts'
+import { monotonicMs } from '../../../shared/monotonic.ts'
+import { destinationListener, usedDestinations } from '../../../shared/s3/replication.ts'
+import type { ConfiguredBucket, Directory } from '../../directory/contract.ts'
+import type { MetadataPart } from '../../metadata/contract.ts'
+import type { BackgroundTask, Progress } from '../../tasks/background.ts'
+import { ReplicationQueue, type QueueOptions } from './queue.ts'
+
+/** How far a destination of a bucket is behind. */
+export interface ReplicationLag {
+  bucket: string
+  destination: string
+  /** The number of changes that wait, counted up to 100,000. */
+  waiting: number
+  /** How long the oldest change has waited. */
+  lagMs: number
+}
+
+export interface ReplicationOptions extends QueueOptions {
+  metadata: QueueOptions['metadata'] & MetadataPart<{ events: 'backlog' }>
+  directory: Pick<Directory, 'bucketWithId' | 'configuredBuckets'>
+  region: string
+}
+
+/** The pause while no bucket is replicated. */
+const IDLE_MS = 15_000
+const LOOK_MS = 1000
+const MEASURE_MS = 5000
+export const MOST_COUNTED = 100_000
+
+interface Running {
+  queue: ReplicationQueue
+  /** The last run of the queue. It has ended if `isRunning` is false. */
+  run: Promise<void>
+  isRunning: boolean
+}
+
+export function replication(
+  options: ReplicationOptions,
+): BackgroundTask & { lags(): readonly ReplicationLag[]; warnings(): string[] } {
+  const { metadata, directory, region, logger } = options
+  const queues = new Map<string, Running>()
+  let lags = new Map<string, ReplicationLag>()
+  let measuredMs = -Infinity
+
+  const begin = (one: Running, progress: Progress, signal: AbortSignal): void => {
+    one.isRunning = true
+    one.run = one.queue
+      .run(progress, signal)
+      .catch((error: unknown) => {
+        if (!signal.aborted)
+          logger.warn(
+            { err: error },
+            `replication was interrupted, and goes on: ${error instanceof Error ? error.message : String(error)}`,
+          )
+      })
+      .finally(() => (one.isRunning = false))
+  }
+
+  const destinationsOf = async ({ id: bucketId, name: bucket }: ConfiguredBucket) =>
+    usedDestinations((await directory.bucketWithId(bucketId))?.configuration ?? {}).map((to) => ({
+      id: to.id,
+      name: to.name,
+      listener: destinationListener(to),
+      bucketId,
+      bucket,
+    }))
+
+  return {
+    name: 'replication',
+    get idleMs() {
+      return queues.size === 0 ? IDLE_MS : LOOK_MS
+    },
+    lags: () => [...lags.values()],
+    warnings: () =>
+      [...lags.values()].flatMap(({ bucket, destination, waiting }) =>
+        waiting < MOST_COUNTED
+          ? []
+          : [
+              `${MOST_COUNTED} or more changes of bucket ${bucket} wait for the destination ${destination} and take space in the database: \`anvil admin background\` shows why`,
+            ],
+      ),
+    async round(progress, signal) {
+      const wanted: Awaited<ReturnType<typeof destinationsOf>> = []
+      for (const bucket of await directory.configuredBuckets(region, 'destinations'))
+        wanted.push(...(await destinationsOf(bucket)))
+      for (const to of wanted) {
+        let one = queues.get(to.id)
+        if (one === undefined)
+          queues.set(
+            to.id,
+            (one = { queue: new ReplicationQueue(options, to.bucketId, to), run: Promise.resolve(), isRunning: false }),
+          )
+        if (!one.isRunning) begin(one, progress, signal)
+      }
+      for (const [id, { isRunning }] of queues)
+        if (!isRunning && !wanted.some((one) => one.id === id)) queues.delete(id)
+      const runs = Promise.all([...queues.values()].map(({ run }) => run))
+      await Promise.race([runs, sleep(LOOK_MS, undefined, { ref: false })])
+      if (monotonicMs() - measuredMs > MEASURE_MS) {
+        measuredMs = monotonicMs()
+        lags = new Map(
+          await Promise.all(
+            wanted.map(async ({ id, bucketId, bucket, name, listener }) => {
+              const { events, oldestMs } = await metadata.events.backlog(bucketId, listener, MOST_COUNTED)
+              return [id, { bucket, destination: name, waiting: events, lagMs: oldestMs }] as const
+            }),
+          ),
+        )
+      }
+      progress.now = [...lags]
+        .flatMap(([id, { bucket, destination, waiting, lagMs }]) => {
+          const problem = queues.get(id)?.queue.problem ?? ''
+          return waiting === 0
+            ? []
+            : [
+                `${bucket} to ${destination}: ${waiting} changes wait, the oldest for ${formatAge(lagMs)}${problem === '' ? '' : ` (${problem})`}`,
+              ]
+        })
+        .join('; ')
+      // When the node stops, it waits for this round. So the round must wait for the changes that are being sent.
+      if (signal.aborted) await runs
+      return [...queues.values()].some(({ isRunning }) => isRunning)
+    },
+  }
+}

@@ -1,0 +1,365 @@
+/**
+ * Moves buckets to another database of the region when an operator asks for it (docs/internals/bucket-moves.md). An
+ * attempt copies the whole bucket while clients use it. Then it copies the changes. It stops the writers only for the
+ * last changes. If an attempt fails, the next attempt begins from the start, but does not copy blobs again that are in
+ * the new database already.
+ */
+import { randomUUID } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { formatBytes } from '../../../shared/amounts.ts'
+import { AnvilError } from '../../../shared/errors.ts'
+import type { BlobId, BucketId } from '../../../shared/ids.ts'
+import type { Journal } from '../../../shared/journal.ts'
+import type { Logger } from '../../../shared/logger.ts'
+import { monotonicMs } from '../../../shared/monotonic.ts'
+import type { Native } from '../../../shared/native.ts'
+import type { BucketOrders, Directory } from '../../directory/contract.ts'
+import type { BlobRow, MissingShard, ObjectMetadata } from '../../metadata/contract.ts'
+import type { PlacementGroups } from '../../placement/groups.ts'
+import { count, type BackgroundTask, type Progress } from '../../tasks/background.ts'
+import type { Pace } from '../../tasks/pace.ts'
+import { storedBytes } from '../repair/repair.ts'
+
+export interface BucketMoveOptions {
+  native: Pick<Native, 'reencodeBlob'>
+  directory: BucketOrders & Pick<Directory, 'bucketWithId'>
+  region: string
+  /** The databases of the region, by number. */
+  databases: ReadonlyMap<number, MovePlace>
+  pace: Pick<Pace, 'take'>
+  logger: Logger
+  journal: Journal
+}
+
+export interface MovePlace {
+  metadata: ObjectMetadata
+  groups: PlacementGroups
+}
+
+const IDLE_MS = 2000
+const NOTE_MS = 2000
+/** The writers are stopped when the last round of copying changes had fewer changes than this. */
+const FEW_CHANGES = 500
+/** If copying the last changes takes longer, the writers go on, and are stopped again later. */
+const STOPPED_MS = 4000
+const AGAIN_MS = 2000
+const MOST_AGAIN_MS = 30_000
+const BLOBS_AT_ONCE = 8
+const BLOB_ATTEMPTS = 20
+const BLOB_PAUSE_MS = 100
+
+/** Another attempt has taken over, the operator has changed the order, or this node is stopping. */
+class Superseded extends Error {}
+
+export function bucketMoves(options: BucketMoveOptions): BackgroundTask {
+  const { databases, directory, region, logger } = options
+  return {
+    name: 'moves of buckets',
+    idleMs: IDLE_MS,
+    async round(progress, signal) {
+      // Most regions have only one database, so there is nothing to ask.
+      if (databases.size === 1) return false
+      const wanted = await directory.bucketMoves(region)
+      let moved = 0
+      for (const { bucketId, from, to } of wanted) {
+        try {
+          await new BucketMove(options, bucketId, to, progress, signal).run(from)
+          moved++
+        } catch (error) {
+          if (signal.aborted || error instanceof Superseded) return false
+          logger.warn({ err: error, bucketId, to }, 'a bucket could not be moved to another database, trying again')
+          await directory.noteBucketMove(
+            bucketId,
+            `trying again after an error: ${error instanceof Error ? error.message : String(error)}`,
+          )
+        }
+      }
+      if (moved > 0) return true
+      for (const [number, { metadata }] of databases) {
+        if (metadata.health().state === 'away') continue
+        for (const bucketId of await metadata.bucketMoves.unfinished()) {
+          if (!wanted.some((order) => order.bucketId === bucketId)) await tidyUp(options, bucketId, number)
+        }
+      }
+      return false
+    },
+  }
+}
+
+const placeOf = ({ databases }: BucketMoveOptions, number: number): MovePlace => {
+  const place = databases.get(number)
+  if (place === undefined) throw new AnvilError('MetadataUnavailable', `this node does not use database ${number} yet`)
+  return place
+}
+
+/**
+ * Finds the database that has the bucket, and corrects the directory. If an attempt has left the writers waiting, they
+ * go on.
+ * @param said the number of the database that has the bucket according to the directory
+ * @returns the number of the database, or null if that database does not know the bucket
+ */
+async function settle(
+  options: BucketMoveOptions,
+  bucketId: BucketId,
+  moveId: string,
+  said: number,
+): Promise<number | null> {
+  const { metadata } = placeOf(options, said)
+  const other = await metadata.buckets.movedTo(bucketId)
+  if (other === null) return said
+  if (other === undefined) return null
+  // If the other database does not have the bucket yet, no earlier attempt can give it the bucket after this call.
+  if (await placeOf(options, other).metadata.bucketMoves.expect(bucketId, moveId, said)) {
+    if (!(await metadata.bucketMoves.takeOver(bucketId, moveId, other))) throw new Superseded()
+    return said
+  }
+  await options.directory.setBucketDatabase(bucketId, other)
+  return other
+}
+
+/** Removes what a move has left in a database. */
+async function tidyUp(options: BucketMoveOptions, bucketId: BucketId, number: number): Promise<void> {
+  const moveId = randomUUID()
+  const {
+    metadata: { buckets, bucketMoves: own },
+  } = placeOf(options, number)
+  const bucket = await options.directory.bucketWithId(bucketId)
+  const home = bucket === null ? null : await settle(options, bucketId, moveId, bucket.database?.number ?? 0)
+  const elsewhere = await buckets.movedTo(bucketId)
+  const isMine =
+    elsewhere == null ? await own.takeOver(bucketId, moveId, null) : await own.expect(bucketId, moveId, elsewhere)
+  if (!isMine || !(await own.untrack(bucketId, moveId))) return
+  if (elsewhere != null) {
+    // A failover of the new database must not bring back a state from before the move (rule `lesser-database`).
+    const there = home === null ? null : placeOf(options, home).metadata.database
+    if (there !== null && !(await there.mayRemove(await there.identity()))) return
+    if (!(await own.clear(bucketId, moveId))) return
+    for (let blobs = await own.blobs(bucketId, null); blobs.length > 0; blobs = await own.blobs(bucketId, null)) {
+      // The blobs become garbage. Garbage collection waits for running reads before it removes them.
+      if (!(await own.setReferences(bucketId, moveId, new Map(blobs.map(({ blobId }) => [blobId, 0]))))) return
+    }
+  }
+  await own.finish(bucketId, moveId)
+}
+
+class BucketMove {
+  readonly #options: BucketMoveOptions
+  readonly #bucketId: BucketId
+  readonly #to: number
+  readonly #target: MovePlace
+  readonly #progress: Progress
+  readonly #signal: AbortSignal
+  readonly #moveId = randomUUID()
+  #source!: MovePlace
+  #notedMs = -Infinity
+  #bytes = 0
+
+  constructor(options: BucketMoveOptions, bucketId: BucketId, to: number, progress: Progress, signal: AbortSignal) {
+    this.#options = options
+    this.#bucketId = bucketId
+    this.#to = to
+    this.#target = placeOf(options, to)
+    this.#progress = progress
+    this.#signal = signal
+  }
+
+  /** @param said the number of the database that has the bucket according to the directory */
+  async run(said: number): Promise<void> {
+    const [id, moveId, { directory, journal }] = [this.#bucketId, this.#moveId, this.#options]
+    const from = await settle(this.#options, id, moveId, said)
+    if (from === null || from === this.#to) return directory.setBucketDatabase(id, this.#to)
+    this.#source = placeOf(this.#options, from)
+    const [source, target] = [this.#source.metadata.bucketMoves, this.#target.metadata.bucketMoves]
+    mustBe(await target.expect(id, moveId, from))
+    mustBe(await source.takeOver(id, moveId, null))
+    mustBe(await source.track(id, moveId))
+    mustBe(await target.clear(id, moveId))
+    await this.#copy()
+    await this.#dropUnknownBlobs()
+    for (let attempt = 1; ; attempt++) {
+      while ((await this.#catchUp()) >= FEW_CHANGES) await this.#note(() => 'copying what has changed meanwhile')
+      if (await this.#switch(from)) break
+      await this.#note(
+        () =>
+          'writes could not be stopped: a transaction, a connection or the last changes took too long, or very many notifications wait. Trying again',
+        true,
+      )
+      await sleep(Math.min(attempt * AGAIN_MS, MOST_AGAIN_MS), undefined, { signal: this.#signal })
+    }
+    journal.note({
+      kind: 'bucket-moved',
+      text: `bucket ${id} has moved from database ${from} to database ${this.#to}`,
+      details: { bucketId: id, from, to: this.#to },
+    })
+  }
+
+  async #copy(): Promise<void> {
+    const {
+      metadata: { bucketMoves: source },
+    } = this.#source
+    const lastBlob = await source.lastKey(this.#bucketId, 'blobs')
+    for (let after: BlobId | null = null; lastBlob !== null;) {
+      const blobs = await source.blobs(this.#bucketId, after, lastBlob[0])
+      if (blobs.length === 0) break
+      await this.#takeBlobs(blobs.map(({ blobId }) => blobId))
+      after = blobs.at(-1)!.blobId
+    }
+    for (const table of source.tables) {
+      const lastKey = await source.lastKey(this.#bucketId, table)
+      for (let after: string[] | null = null; lastKey !== null;) {
+        const page = await source.page(this.#bucketId, table, after, lastKey)
+        if (page === null) break
+        mustBe(await this.#target.metadata.bucketMoves.receive(this.#bucketId, this.#moveId, page))
+        after = page.last
+        await this.#note(() => `copying ${table.replace('_', ' ')}`)
+      }
+    }
+  }
+
+  /** Drops blobs that an earlier attempt has copied and that were deleted since. */
+  async #dropUnknownBlobs(): Promise<void> {
+    const {
+      metadata: { bucketMoves: target },
+    } = this.#target
+    for (
+      let blobs = await target.blobs(this.#bucketId, null);
+      blobs.length > 0;
+      blobs = await target.blobs(this.#bucketId, blobs.at(-1)!.blobId)
+    ) {
+      await this.#takeBlobs(blobs.map(({ blobId }) => blobId))
+    }
+  }
+
+  /** Copies the oldest recorded changes. Returns their number. */
+  async #catchUp(): Promise<number> {
+    const {
+      metadata: { bucketMoves: source },
+    } = this.#source
+    const { ids, pages, blobIds } = await source.changes(this.#bucketId)
+    if (ids.length === 0) return 0
+    await this.#takeBlobs(blobIds)
+    for (const page of pages)
+      mustBe(await this.#target.metadata.bucketMoves.receive(this.#bucketId, this.#moveId, page))
+    await source.forgetChanges(this.#bucketId, ids)
+    return ids.length
+  }
+
+  /** Writers wait while this runs. Returns false if it takes too long. Then the writers go on in the old database. */
+  async #switch(from: number): Promise<boolean> {
+    const [id, moveId] = [this.#bucketId, this.#moveId]
+    const [source, target] = [this.#source.metadata.bucketMoves, this.#target.metadata.bucketMoves]
+    await this.#note(() => 'stopping writes for a moment', true)
+    const begunMs = monotonicMs()
+    try {
+      if (await source.stop(id, moveId, this.#to)) {
+        let left = 1
+        while (left > 0 && monotonicMs() - begunMs < STOPPED_MS) left = await this.#catchUp()
+        if (left === 0) {
+          const rows = await source.wholeRows(id)
+          if ((await source.disconnectAll()) && (await target.open(id, moveId, rows))) {
+            this.#options.logger.info(
+              { bucketId: id, to: this.#to, stoppedMs: Math.round(monotonicMs() - begunMs) },
+              'a bucket has moved to another database',
+            )
+            return true
+          }
+        }
+      }
+    } finally {
+      // After a success, this tells the directory the new database. After a failure, it lets the writers go on.
+      await settle(this.#options, id, moveId, from)
+    }
+    return false
+  }
+
+  /** Copies blobs that are missing in the new database. For the others, it copies only the number of references. */
+  async #takeBlobs(ids: readonly BlobId[]): Promise<void> {
+    const [old, known] = await Promise.all(
+      [this.#source, this.#target].map(({ metadata }) => metadata.blobs.getMany(this.#bucketId, [...ids])),
+    )
+    const isKnown = (i: number): boolean => (known![i]?.references ?? 0) > 0
+    const references = new Map(
+      ids.flatMap((blobId, i) => (isKnown(i) ? [[blobId, old![i]?.references ?? 0] as const] : [])),
+    )
+    mustBe(await this.#target.metadata.bucketMoves.setReferences(this.#bucketId, this.#moveId, references))
+    let missing = old!.filter((row, i): row is BlobRow => row !== null && row.references > 0 && !isKnown(i))
+    while (missing.length > 0) missing = await this.#write(missing)
+  }
+
+  /** Writes blobs into groups of the new database. Returns the blobs that must be written again, into other groups. */
+  async #write(rows: readonly BlobRow[]): Promise<BlobRow[]> {
+    const written: Written[] = []
+    const queue = [...rows]
+    const worker = async (): Promise<void> => {
+      for (let row = queue.shift(); row !== undefined; row = queue.shift()) {
+        const copy = await this.#reencode(row)
+        if (copy !== null) written.push(copy)
+      }
+    }
+    try {
+      const ended = await Promise.allSettled(Array.from({ length: BLOBS_AT_ONCE }, worker))
+      for (const end of ended) if (end.status === 'rejected') throw end.reason
+      const refused = await this.#target.metadata.bucketMoves.receiveBlobs(this.#bucketId, this.#moveId, written)
+      if (refused === null) throw new Superseded()
+      for (const pgId of new Set(written.filter(({ blobId }) => refused.includes(blobId)).map(({ pgId }) => pgId)))
+        await this.#target.groups.retire(pgId)
+      return rows.filter(({ blobId }) => refused.includes(blobId))
+    } finally {
+      for (const { release } of written) release()
+    }
+  }
+
+  /** Writes one blob. Returns null if the blob was deleted meanwhile. */
+  async #reencode(row: BlobRow): Promise<Written | null> {
+    const { native, pace } = this.#options
+    for (let now: BlobRow | null = row, attempt = 1; ; attempt++) {
+      await this.#note(() => `copying objects: ${formatBytes(this.#bytes)} so far`)
+      const { group, release } = await this.#target.groups.take(row.blobId)
+      try {
+        const givesWay = await pace.take((now.size * (group.k + group.m)) / group.k)
+        await this.#source.groups.ensure(now.pgId)
+        const left = await native.reencodeBlob(storedBytes(now), group.id, givesWay)
+        count(this.#progress, 'blobs')
+        count(this.#progress, 'bytes', now.size)
+        this.#bytes += now.size
+        return {
+          ...now,
+          pgId: group.id,
+          missing: left.map((index) => ({ blobId: row.blobId, pgId: group.id, index })),
+          release,
+        }
+      } catch (error) {
+        release()
+        // Maybe the blob was deleted or moved to another group, or some drives do not answer for a moment.
+        const [present] = await this.#source.metadata.blobs.getMany(this.#bucketId, [row.blobId])
+        if (present == null || present.references === 0) return null
+        if (attempt === BLOB_ATTEMPTS) throw error
+        now = present
+        await sleep(BLOB_PAUSE_MS)
+        await this.#source.groups.reload(now.pgId)
+      }
+    }
+  }
+
+  /**
+   * Shows the operator what the move does now.
+   * @throws Superseded if the operator has changed the order, or this node is stopping
+   */
+  async #note(state: () => string, always = false): Promise<void> {
+    if (this.#signal.aborted) throw new Superseded()
+    if (!always && monotonicMs() - this.#notedMs < NOTE_MS) return
+    this.#notedMs = monotonicMs()
+    this.#progress.now = `bucket ${this.#bucketId} to database ${this.#to}: ${state()}`
+    mustBe((await this.#options.directory.noteBucketMove(this.#bucketId, state())) === this.#to)
+  }
+}
+
+interface Written extends BlobRow {
+  missing: MissingShard[]
+  /** Call this when the blob is committed. Until then, its group cannot be closed. */
+  release(): void
+}
+
+function mustBe(goesOn: boolean): void {
+  if (!goesOn) throw new Superseded()
+}

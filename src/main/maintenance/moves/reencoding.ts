@@ -1,0 +1,256 @@
+/**
+ * Re-encodes blobs in groups that protect less than the drives now allow: groups that were opened with fewer drives, or
+ * that have lost members which no other drive can replace (`remedyFor` decides). It writes new shards into an open
+ * group, and then changes the group in the blob's row by compare-and-set.
+ */
+import { filterInSlices } from '../../../shared/time-slices.ts'
+import type { BlobId, BucketId, DriveId, NodeId, PgId } from '../../../shared/ids.ts'
+import type { Logger } from '../../../shared/logger.ts'
+import type { Native } from '../../../shared/native.ts'
+import type { BlobRow, DatabaseIdentity, MetadataPart, PlacementGroup } from '../../metadata/contract.ts'
+import type { PlacementGroups } from '../../placement/groups.ts'
+import { membersToSpare, remedyFor } from '../../placement/remedy.ts'
+import { count, type BackgroundTask, type Progress } from '../../tasks/background.ts'
+import type { ClusterView } from '../../tasks/cluster-view.ts'
+import { DriveSituations, type Situation } from '../repair/drive-situation.ts'
+import type { Pace } from '../../tasks/pace.ts'
+import { storedBytes } from '../repair/repair.ts'
+import { Room } from './room.ts'
+import { ownShare } from '../../tasks/partitions.ts'
+
+export interface ReencodingOptions {
+  native: Pick<Native, 'reencodeBlob'>
+  metadata: MetadataPart<{
+    database: 'identity'
+    nodes: 'list'
+    drives: 'list'
+    groups: 'ofShare'
+    blobs: 'ofGroup' | 'get' | 'move'
+  }>
+  groups: PlacementGroups
+  cluster: ClusterView
+  logger: Logger
+  /** How long a node must have been gone before its data is re-encoded without it. So a reboot costs nothing. */
+  delayMs: number
+  /** How fast this host may write. @default without a limit */
+  pace?: Pick<Pace, 'take'>
+  /** Blobs of one round. @default 100 */
+  batch?: number
+}
+
+export interface Reencoding extends BackgroundTask {
+  /** Groups of this node's share that could not be protected better because a drive had no room, with that drive. */
+  readonly noRoom: ReadonlyMap<PgId, DriveId>
+}
+
+const IDLE_MS = 5000
+const BATCH = 100
+const CONCURRENCY = 4
+/** When a group that found no room is tried again. Room comes back as old shards are collected. */
+const ROOM_AGAIN_MS = 30_000
+
+/** A pass visits each blob once, so that blobs which cannot be moved now do not hold up the others. */
+class Pass {
+  readonly reached = new Map<PgId, { bucketId: BucketId; blobId: BlobId }>()
+  readonly done = new Set<PgId>()
+  readonly room: Room
+
+  constructor(cluster: ClusterView) {
+    this.room = new Room(cluster)
+  }
+}
+
+export function reencoding(options: ReencodingOptions): Reencoding {
+  const { metadata, groups, cluster, batch = BATCH } = options
+  const noRoom = new Map<PgId, DriveId>()
+  /** When each group was checked for room. */
+  const roomSeenMs = new Map<PgId, number>()
+  const situations = new DriveSituations(options)
+  /** Closed groups without data. They are deleted, not re-encoded. */
+  let emptied = new Set<PgId>()
+  /** How many groups this node must re-encode. */
+  let needing = 0
+  let pass = new Pass(cluster)
+
+  const needy = async (situation: Situation): Promise<PlacementGroup[]> => {
+    const reachable = new Set(cluster.reachable())
+    const closed = await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'] })
+    const before = emptied
+    emptied = new Set()
+    const found = await filterInSlices(closed, (group) => {
+      if (before.has(group.id)) emptied.add(group.id)
+      else
+        return (
+          remedyFor(group, situation).kind === 're-encode' &&
+          group.members.filter((driveId) => reachable.has(driveId)).length >= group.k
+        )
+      return false
+    })
+    return found.sort((a, b) => membersToSpare(a, situation) - membersToSpare(b, situation))
+  }
+  const lookForRoom = async (group: PlacementGroup): Promise<void> => {
+    roomSeenMs.set(group.id, performance.now())
+    const [row] = (await metadata.blobs.ofGroup(group.id, null, batch)).filter(({ references }) => references > 0)
+    const full = row === undefined ? null : await fullDrive(options, new Room(cluster), row)
+    if (full === null) noRoom.delete(group.id)
+    else noRoom.set(group.id, full)
+  }
+
+  return {
+    name: 're-encoding',
+    idleMs: IDLE_MS,
+    // While there are such groups, the task does not rest, because it must try again to move blobs that it could not
+    // move.
+    waitsForNews: () => needing === 0,
+    noRoom,
+    async round(progress, signal) {
+      if (groups.code === null) return false
+      const database = await metadata.database.identity()
+      const situation = await situations.now()
+      const candidates = await needy(situation)
+      needing = candidates.length
+      const ids = new Set(candidates.map(({ id }) => id))
+      for (const id of [...roomSeenMs.keys()].filter((one) => !ids.has(one))) {
+        roomSeenMs.delete(id)
+        noRoom.delete(id)
+      }
+      let more = false
+      for (const group of candidates) {
+        if (pass.done.has(group.id)) continue
+        if (performance.now() - (roomSeenMs.get(group.id) ?? -Infinity) > ROOM_AGAIN_MS) await lookForRoom(group)
+        if (noRoom.has(group.id)) continue
+        await groups.ensure(group.id)
+        const rows = await metadata.blobs.ofGroup(group.id, pass.reached.get(group.id) ?? null, batch)
+        const last = rows.at(-1)
+        if (last === undefined && !pass.reached.has(group.id)) emptied.add(group.id)
+        if (rows.length < batch || last === undefined) pass.done.add(group.id)
+        else pass.reached.set(group.id, last)
+        // Blobs without a reference are left to garbage collection.
+        const wanted = rows.filter((row) => row.references > 0)
+        more ||= !pass.done.has(group.id)
+        if (wanted.length === 0) continue
+        progress.now = `group ${group.id} (${group.k}+${group.m}) into ${situation.code!.k}+${situation.code!.m}: this node has ${candidates.length} groups to re-encode`
+        const full = await new Batch({
+          options,
+          room: pass.room,
+          from: group,
+          situation,
+          database,
+          progress,
+          signal,
+        }).run(wanted)
+        if (full !== null) {
+          pass.done.add(group.id)
+          noRoom.set(group.id, full)
+        }
+        return true
+      }
+      if (more) return true
+      pass = new Pass(cluster)
+      return false
+    },
+  }
+}
+
+/** A drive of the new group that has no room for a shard of this blob. */
+async function fullDrive({ groups }: ReencodingOptions, room: Room, row: BlobRow): Promise<DriveId | null> {
+  const { group, release } = await groups.take(row.blobId)
+  release()
+  return room.take(group.members, row.size / group.k)
+}
+
+interface BatchInput {
+  options: ReencodingOptions
+  room: Room
+  from: PlacementGroup
+  /** The state of the drives on which the decision was based. */
+  situation: Situation
+  database: DatabaseIdentity
+  progress: Progress
+  signal: AbortSignal
+}
+
+/** Some blobs of one group. */
+class Batch {
+  readonly #input: BatchInput
+  /** The members of the group that are gone, and their nodes if these are gone, too. */
+  readonly #goneDrives: readonly DriveId[]
+  readonly #goneNodes: readonly NodeId[]
+  #full: DriveId | null = null
+
+  constructor(input: BatchInput) {
+    this.#input = input
+    const { gone, known } = input.situation
+    this.#goneDrives = input.from.members.filter((driveId) => gone.has(driveId))
+    this.#goneNodes = this.#goneDrives
+      .map((driveId) => known.get(driveId)!.nodeId as NodeId)
+      .filter((nodeId) => input.options.cluster.isGone(nodeId))
+  }
+
+  /** Resolves with a drive that had no room. Then not everything was tried. */
+  async run(rows: readonly BlobRow[]): Promise<DriveId | null> {
+    const { options, progress } = this.#input
+    const queue = [...rows]
+    const worker = async (): Promise<void> => {
+      for (let row = queue.shift(); row !== undefined && this.#goesOn(); row = queue.shift()) {
+        try {
+          if (!(await this.#reencode(row))) continue
+          count(progress, 'blobs')
+          count(progress, 'bytes', row.size)
+        } catch (error) {
+          count(progress, 'failures')
+          options.logger.warn(
+            { err: error, blob: row.blobId, pg: row.pgId },
+            'a blob could not be re-encoded, trying again later',
+          )
+        }
+      }
+    }
+    await Promise.all(Array.from({ length: CONCURRENCY }, worker))
+    return this.#full
+  }
+
+  /** A batch may take hours. If a node or drive comes back meanwhile, it keeps its data. */
+  #goesOn(): boolean {
+    const {
+      options: { cluster },
+      signal,
+    } = this.#input
+    const isBack =
+      this.#goneNodes.some((nodeId) => !cluster.isGone(nodeId)) ||
+      this.#goneDrives.some((driveId) => cluster.reachable().includes(driveId))
+    return !signal.aborted && this.#full === null && !isBack
+  }
+
+  async #reencode(row: BlobRow): Promise<boolean> {
+    const {
+      options: { native, metadata, groups, pace },
+      from,
+      situation,
+      database,
+      room,
+    } = this.#input
+    const { code } = situation
+    const { bucketId, blobId, pgId } = row
+    const bytes = code === null ? 0 : (row.size * (code.k + code.m)) / code.k
+    const givesWay = await pace?.take(bytes, membersToSpare(from, situation) > 0 ? 'repair' : 'urgent')
+    const { group, release } = await groups.take(blobId)
+    try {
+      // If the code has changed since the batch began, decide again.
+      if (group.id === pgId || group.k !== code?.k || group.m !== code.m) return false
+      this.#full ??= room.take(group.members, row.size / group.k)
+      if (this.#full !== null) return false
+      const left = await native.reencodeBlob(storedBytes(row), group.id, givesWay)
+      const missing = left.map((index) => ({ blobId, pgId: group.id, index }))
+      if (await metadata.blobs.move(bucketId, blobId, pgId, group.id, missing, database)) return true
+      // The new shards are orphans now, and are collected. Either the blob is gone, or its new group does not take it:
+      // the group was closed, or the pair was condemned after an interrupted attempt. Then only another group will take
+      // it.
+      const now = await metadata.blobs.get(bucketId, blobId)
+      if (now !== null && now.references > 0 && now.pgId === pgId) await groups.retire(group.id)
+      return false
+    } finally {
+      release()
+    }
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * Checks whether drives have room for re-encoding. It makes copies, and the old shards are removed only some time
+ * later. Enough space must be left for new writes.
+ */
+import type { DriveId, PgId } from '../../../shared/ids.ts'
+import { reserveBytes } from '../../cluster/drives/local-drives.ts'
+import type { ClusterView } from '../../tasks/cluster-view.ts'
+
+/** The share of a drive that stays free for new writes, above the reserve that no shard may use. */
+const KEPT_FREE_SHARE = 0.02
+
+export class Room {
+  readonly #cluster: Pick<ClusterView, 'placeable' | 'freeBytes'>
+  /** Bytes that were written since a drive's free space was announced. */
+  readonly #written = new Map<DriveId, { announced: number; bytes: number }>()
+
+  constructor(cluster: Pick<ClusterView, 'placeable' | 'freeBytes'>) {
+    this.#cluster = cluster
+  }
+
+  /**
+   * A drive of `members` without room for a shard of this size. null: all have room, and the space now counts as used.
+   */
+  take(members: readonly DriveId[], shardBytes: number): DriveId | null {
+    const full = members.find((driveId) => this.#free(driveId) - shardBytes < this.#kept(driveId))
+    if (full !== undefined) return full
+    for (const driveId of members) this.#written.get(driveId)!.bytes += shardBytes
+    return null
+  }
+
+  #free(driveId: DriveId): number {
+    const announced = this.#cluster.freeBytes(driveId)
+    let written = this.#written.get(driveId)
+    if (written?.announced !== announced) this.#written.set(driveId, (written = { announced, bytes: 0 }))
+    return announced - written.bytes
+  }
+
+  #kept(driveId: DriveId): number {
+    return keptFreeBytes(this.#cluster.placeable().find((drive) => drive.driveId === driveId)?.totalBytes ?? 0)
+  }
+}
+
+export const keptFreeBytes = (totalBytes: number): number => reserveBytes(totalBytes) + totalBytes * KEPT_FREE_SHARE
+
+/**
+ * @param noRoom groups that could not be re-encoded, each with a drive that had no room
+ * @param groups how many there are, if `noRoom` names only some
+ */
+export function roomWarnings(noRoom: ReadonlyMap<PgId, DriveId>, groups = noRoom.size): string[] {
+  if (noRoom.size === 0) return []
+  const drives = [...new Set(noRoom.values())].sort()
+  return [
+    `what lies in ${groups === 1 ? '1 placement group' : `${groups} placement groups`} would be protected better if it were re-encoded, ` +
+      `and there is no room for that on ${drives.length === 1 ? 'drive' : 'drives'} ${drives.join(', ')}: free some space, or add drives`,
+  ]
+}

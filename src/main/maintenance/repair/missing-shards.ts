@@ -1,0 +1,151 @@
+/**
+ * Asks this node's drives for every shard that a row wants there. Scrubbing reads only shards that a drive knows. If a
+ * damaged header hides a record, or a file is lost, the drive no longer knows the shard. A read misses it if it needs
+ * that data, but nobody would miss a parity shard until others are lost. Repair rebuilds what is missing.
+ */
+import type { BlobId, BucketId, DriveId, PgId } from '../../../shared/ids.ts'
+import type { Damage, Native } from '../../../shared/native.ts'
+import type { BlobRow, MetadataPart, PlacementGroup } from '../../metadata/contract.ts'
+import { count, type BackgroundTask, type Progress } from '../../tasks/background.ts'
+import { eachDrive } from '../each-drive.ts'
+import { remembered, type Remembered } from '../../tasks/remembered.ts'
+
+export interface InventoryOptions {
+  /** Which of the region's databases this is. @default 0 */
+  database?: number
+  native: Pick<Native, 'driveMark' | 'setDriveMark' | 'driveStats' | 'hasShards'>
+  metadata: MetadataPart<{ groups: 'get' | 'onDrives'; blobs: 'ofGroup' }>
+  /** Drives of this node that can be read. */
+  drives(): DriveId[]
+  /** Within this time every shard of a drive is asked for once. */
+  periodMs: number
+  report(missing: Damage): void
+  /** Blobs asked about at a time. @default 500 */
+  batch?: number
+}
+
+export interface Inventory extends BackgroundTask {
+  /** Asks for everything once, without pauses. */
+  hurry(): void
+}
+
+const BATCH = 500
+const LOOK_MS = 1000
+/** The position, for the database with this number. */
+const cursorMark = (database = 0): string => (database === 0 ? 'inventory-cursor' : `inventory-cursor-${database}`)
+/**
+ * How long the list of a drive's groups is used to find the next one. Missing shards are judged by the present rows.
+ */
+const GROUPS_GOOD_MS = 60_000
+/** How often the position is saved. */
+const MARK_EVERY_MS = 60_000
+
+interface Place {
+  /** Groups up to this one are done. 0: none. */
+  done: PgId
+  /** The position within the next group. */
+  after: { bucketId: BucketId; blobId: BlobId } | null
+  /** When the next step is due. This spreads a pass over the period. */
+  dueMs: number
+  markedMs: number
+  /** The groups on the drive, in the order of their ids. */
+  groups: Remembered<PlacementGroup[]>
+}
+
+export function inventory(options: InventoryOptions): Inventory {
+  const { native, drives, periodMs, batch = BATCH } = options
+  const places = new Map<DriveId, Place>()
+  let hurried = new Set<DriveId>()
+  return {
+    name: 'inventory',
+    idleMs: LOOK_MS,
+    hurry() {
+      hurried = new Set(drives())
+      for (const driveId of hurried) places.set(driveId, newPlace(options, driveId, 0 as PgId))
+    },
+    async round(progress) {
+      const here = drives()
+      // A drive that has disappeared during a hurried pass must not keep this task busy.
+      hurried = new Set(here.filter((driveId) => hurried.has(driveId)))
+      const due = here.filter((driveId) => hurried.has(driveId) || (places.get(driveId)?.dueMs ?? 0) <= Date.now())
+      if (due.length === 0) return false
+      const shards = new Map(native.driveStats().map((stats) => [stats.driveId, stats.shards]))
+      await eachDrive(due, async (driveId) => {
+        progress.now = `drive ${driveId}`
+        const place = placeOf(places, driveId, options)
+        const mine = await place.groups()
+        place.dueMs = Date.now() + periodMs / (1 + mine.length + (shards.get(driveId) ?? 0) / batch)
+        const next = mine.find(({ id }) => id > place.done)
+        if (next !== undefined && !(await checkGroup(options, next, driveId, place, progress))) return
+        place.done = next?.id ?? (0 as PgId)
+        if (next === undefined) {
+          count(progress, 'passes')
+          hurried.delete(driveId)
+        }
+        if (next === undefined || Date.now() - place.markedMs > MARK_EVERY_MS) {
+          place.markedMs = Date.now()
+          await native.setDriveMark(driveId, cursorMark(options.database), String(place.done))
+        }
+      })
+      return hurried.size > 0
+    },
+  }
+}
+
+function placeOf(places: Map<DriveId, Place>, driveId: DriveId, options: InventoryOptions): Place {
+  let place = places.get(driveId)
+  if (place === undefined) {
+    const done = Number(options.native.driveMark(driveId, cursorMark(options.database)) ?? 0) as PgId
+    places.set(driveId, (place = newPlace(options, driveId, done)))
+  }
+  return place
+}
+
+const newPlace = ({ metadata }: InventoryOptions, driveId: DriveId, done: PgId): Place => ({
+  done,
+  after: null,
+  dueMs: 0,
+  markedMs: Date.now(),
+  groups: remembered(GROUPS_GOOD_MS, () => metadata.groups.onDrives([driveId])),
+})
+
+/** One batch of the group's blobs; true when it was the last. */
+async function checkGroup(
+  { native, metadata, report, batch = BATCH }: InventoryOptions,
+  group: PlacementGroup,
+  driveId: DriveId,
+  place: Place,
+  progress: Progress,
+): Promise<boolean> {
+  const page = await metadata.blobs.ofGroup(group.id, place.after, batch)
+  const { asked, missing } = await missingShards({ native, metadata }, group, driveId, page)
+  count(progress, 'shards', asked)
+  if (missing.length > 0) count(progress, 'missing', missing.length)
+  // DamageReports reads the rows again before a shard counts as missing.
+  for (const { bucketId, blobId, pgId } of missing)
+    report({ bucketId, blobId, pgId, index: group.members.indexOf(driveId), driveId, reason: 'missing' })
+  place.after = page.length < batch ? null : page.at(-1)!
+  return place.after === null
+}
+
+/**
+ * Which blobs of a group lack their shard on this member. Some may have been deleted or moved in this moment: their
+ * rows tell.
+ */
+export async function missingShards(
+  { native, metadata }: { native: Pick<Native, 'hasShards'>; metadata: MetadataPart<{ groups: 'get' }> },
+  group: PlacementGroup,
+  driveId: DriveId,
+  page: readonly BlobRow[],
+): Promise<{ asked: number; missing: BlobRow[] }> {
+  const index = group.members.indexOf(driveId)
+  const rows = page.filter(({ references }) => references > 0)
+  const held = await native.hasShards(
+    driveId,
+    rows.map(({ bucketId, blobId, pgId }) => ({ bucketId, blobId, pgId, index })),
+  )
+  const missing = rows.filter((_, i) => !held[i])
+  // After a move, the shards of the former member are removed.
+  const isMember = missing.length === 0 || (await metadata.groups.get(group.id))?.members[index] === driveId
+  return { asked: rows.length, missing: isMember ? missing : [] }
+}

@@ -1,0 +1,204 @@
+/**
+ * The row of an object, defined once. The encoder of rows, the statements that write `objects`, the SELECT lists and
+ * the records all come from here.
+ *
+ * A new column needs a migration, a field of ObjectRecord, and two lines here: one in CONTENT, which writes it, and one
+ * in `headOf`, which reads it.
+ */
+import type { BucketId, VersionId } from '../../../shared/ids.ts'
+import { DECODE, type DataRow } from '../../postgres/wire/binary-rows.ts'
+import type { ObjectHead, ObjectRecord, Retention } from '../contract.ts'
+import {
+  attributesColumn,
+  attributesOf,
+  bodyNumber,
+  bodyOf,
+  checksumColumn,
+  checksumOf,
+  contentId,
+  groupHint,
+  inlineData,
+  NOT_ENCRYPTED,
+  partCount,
+  storageClassColumn,
+  storageClassOf,
+  stripeBytes,
+  tagsColumn,
+  tagsOf,
+  withData,
+} from '../objects/records.ts'
+import { NOW_MS } from './references.ts'
+import type { RowArray } from '../../postgres/wire/row-array.ts'
+
+/** Writes a value of a record as a field of a row. */
+type Encode = (rows: RowArray, record: ObjectRecord) => void
+type ColumnType = keyof typeof DECODE
+type Value<Type extends ColumnType> = Parameters<RowArray[Type]>[0]
+
+// One closure for each type and not one for all: V8 then knows which method it calls. This runs for every field of
+// every PUT.
+const ENCODE: { [Type in ColumnType]: (of: (record: ObjectRecord) => Value<Type>) => Encode } = {
+  bool: (of) => (rows, record) => rows.bool(of(record)),
+  int2: (of) => (rows, record) => rows.int2(of(record)),
+  int4: (of) => (rows, record) => rows.int4(of(record)),
+  int8: (of) => (rows, record) => rows.int8(of(record)),
+  uuid: (of) => (rows, record) => rows.uuid(of(record)),
+  text: (of) => (rows, record) => rows.text(of(record)),
+  bytea: (of) => (rows, record) => rows.bytea(of(record)),
+}
+
+const column = <Type extends ColumnType, Of extends (record: ObjectRecord) => Value<Type>>(
+  type: Type,
+  of: Of,
+): { type: Type; of: Of; encode: Encode } => ({ type, of, encode: ENCODE[type](of) })
+
+/** By their numbers in the database. */
+export const RETENTION_MODES: readonly Retention['mode'][] = ['GOVERNANCE', 'COMPLIANCE']
+
+/** What a writer gives besides bucket and key. The database itself sets `modified_ms`. */
+const CONTENT = {
+  size: column('int8', ({ size }) => size),
+  content_id: column('uuid', ({ body }) => contentId(body)),
+  pg_id: column('int8', ({ body }) => groupHint(body)),
+  stripe_bytes: column('int4', ({ body }) => stripeBytes(body)),
+  part_count: column('int4', ({ body }) => partCount(body)),
+  body: column('int2', ({ body }) => bodyNumber(body)),
+  encrypted: column('bool', ({ encryption }) => encryption.kind !== 'none'),
+  etag: column('text', ({ etag }) => etag),
+  storage_class: column('text', ({ storageClass }) => storageClassColumn(storageClass)),
+  checksum: column('text', ({ checksum }) => checksumColumn(checksum)),
+  attributes: column('text', (record) => attributesColumn(record)),
+  version_id: column('uuid', ({ versionId }) => versionId),
+  tags: column('text', ({ tags }) => tagsColumn(tags)),
+  retention_mode: column('int2', ({ retention }) =>
+    retention === null ? null : RETENTION_MODES.indexOf(retention.mode),
+  ),
+  retain_until_ms: column('int8', ({ retention }) => retention?.untilMs ?? null),
+  legal_hold: column('bool', ({ legalHold }) => legalHold || null),
+  data: column('bytea', ({ body }) => inlineData(body)),
+}
+
+type Content = { [Name in keyof typeof CONTENT]: ReturnType<(typeof CONTENT)[Name]['of']> }
+/** A row as it is read. Its bucket is known to the reader. */
+export type ObjectRow = Content & { key: string; modified_ms: number }
+export type ObjectColumn = keyof ObjectRow
+
+const NAMES = Object.keys(CONTENT) as (keyof Content)[]
+const COLUMNS = Object.values(CONTENT)
+
+/** `INSERT INTO objects (INSERTED) SELECT STAGED FROM …` */
+export const INSERTED = ['bucket_id', 'key', ...NAMES, 'modified_ms'].join(', ')
+export const STAGED = stagedWith({})
+/** STAGED with other expressions for some columns. */
+export function stagedWith(expressions: Partial<Record<keyof Content, string>>, modifiedMs = NOW_MS): string {
+  return ['bucket_id', 'key', ...NAMES.map((name) => expressions[name] ?? name), modifiedMs].join(', ')
+}
+
+/** What a row takes along when it moves between `objects` and `object_versions`, besides bucket and key. */
+export const MOVED_COLUMNS: readonly string[] = [...NAMES, 'modified_ms']
+
+/** SET for a row `o` of `objects` that is overwritten by one of `from`. */
+export const overwrittenBy = (from: string, modifiedMs = `greatest(o.modified_ms, ${NOW_MS})`): string =>
+  [...NAMES.map((name) => `${name} = ${from}.${name}`), `modified_ms = ${modifiedMs}`].join(', ')
+
+/** Columns of rows on their way to `objects`. */
+export const STAGE_COLUMNS = [
+  'bucket_id int8',
+  'key text COLLATE "C"',
+  ...NAMES.map((name) => `${name} ${CONTENT[name].type}`),
+].join(', ')
+export const STAGE_FIELDS = 2 + NAMES.length
+
+/** The fields of STAGE_COLUMNS. */
+export function encodeObject(rows: RowArray, record: ObjectRecord): void {
+  rows.int8(record.bucketId)
+  rows.text(record.key)
+  for (const { encode } of COLUMNS) encode(rows, record)
+}
+
+/** The same for a delete, which names no more than a version. */
+export function encodeName(rows: RowArray, bucketId: BucketId, key: string, versionId: VersionId | null): void {
+  rows.int8(bucketId)
+  rows.text(key)
+  for (const name of NAMES) {
+    if (name === 'version_id') rows.uuid(versionId)
+    else rows.null(CONTENT[name].type)
+  }
+}
+
+/** `VALUES (INSERTED_VALUES)` with the parameters of `insertedValues`. */
+export const INSERTED_VALUES = [...Array.from({ length: STAGE_FIELDS }, (_, i) => `$${i + 1}`), NOW_MS].join(', ')
+export const insertedValues = (record: ObjectRecord): unknown[] => [
+  record.bucketId,
+  record.key,
+  ...COLUMNS.map(({ of }) => of(record)),
+]
+
+/** The same parameters as a row with the columns of INSERTED, but for `modified_ms`. */
+export const INSERTED_ROW = [
+  '$1::int8 AS bucket_id',
+  '$2::text AS key',
+  ...NAMES.map((name, i) => `$${i + 3}::${CONTENT[name].type} AS ${name}`),
+].join(', ')
+
+const typeOf = (name: ObjectColumn): ColumnType =>
+  name === 'key' ? 'text' : name === 'modified_ms' ? 'int8' : CONTENT[name].type
+
+/** Some columns, for a SELECT. */
+export interface Selection<Name extends ObjectColumn> {
+  columns: string
+  read(row: DataRow): Pick<ObjectRow, Name>
+}
+
+export function selection<Name extends ObjectColumn>(...names: Name[]): Selection<Name> {
+  const decoders = names.map((name) => DECODE[typeOf(name)])
+  return {
+    columns: names.join(', '),
+    read({ bytes, start }) {
+      const row: Record<string, unknown> = {}
+      for (let i = 0, at = start; i < names.length; i++) {
+        const length = bytes.readInt32BE(at)
+        at += 4
+        row[names[i]!] = length < 0 ? null : decoders[i]!(bytes, at, at + length)
+        if (length > 0) at += length
+      }
+      return row as Pick<ObjectRow, Name>
+    },
+  }
+}
+
+type HeadColumn = Exclude<ObjectColumn, 'data'>
+/** All but the bytes of inline bodies, which Postgres keeps outside the row. */
+export const HEAD: Selection<HeadColumn> = selection('key', 'modified_ms', ...NAMES.filter((name) => name !== 'data'))
+export const WHOLE: Selection<ObjectColumn> = selection('key', 'modified_ms', ...NAMES)
+
+export function headOf(bucketId: BucketId, row: Pick<ObjectRow, HeadColumn>): ObjectHead {
+  const { h, u, e, a, p } = attributesOf(row.attributes)
+  return {
+    bucketId,
+    key: row.key,
+    versionId: row.version_id,
+    size: row.size,
+    etag: row.etag,
+    modifiedMs: row.modified_ms,
+    storageClass: storageClassOf(row.storage_class),
+    headers: h ?? {},
+    userMetadata: u ?? {},
+    tags: tagsOf(row.tags),
+    retention:
+      row.retention_mode === null
+        ? null
+        : { mode: RETENTION_MODES[row.retention_mode]!, untilMs: row.retain_until_ms ?? 0 },
+    legalHold: row.legal_hold ?? false,
+    ...(a === undefined ? {} : { acl: a }),
+    ...(p === undefined ? {} : { replication: p }),
+    checksum: checksumOf(row.checksum),
+    encryption: e ?? NOT_ENCRYPTED,
+    body: bodyOf(row.body, row.content_id, row.size, row.pg_id, row.stripe_bytes, row.part_count),
+  }
+}
+
+export function objectOf(bucketId: BucketId, row: ObjectRow): ObjectRecord {
+  const head = headOf(bucketId, row)
+  return { ...head, body: withData(head.body, row.data) }
+}

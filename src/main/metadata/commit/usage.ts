@@ -1,0 +1,48 @@
+/**
+ * How many objects and bytes each bucket holds. The transaction that changes objects also inserts what it changed, one
+ * row for each bucket: no writer waits for another, as they would for a counter.
+ */
+import type { BucketId } from '../../../shared/ids.ts'
+import type { BucketUsage } from '../contract.ts'
+import type { Pool } from '../../postgres/pool.ts'
+
+/**
+ * @param source rows of a bucket_id and two sizes: `size` (null: deleted) and `old_size` (null: there was no object)
+ */
+export const noteUsage = (source: string): string => `
+  INSERT INTO usage_changes (bucket_id, objects, bytes)
+  SELECT bucket_id, count(size) - count(old_size), coalesce(sum(size), 0) - coalesce(sum(old_size), 0) FROM ${source} GROUP BY bucket_id`
+
+/** Exact: a change that was not folded yet is counted from its own row. */
+export async function usage(pool: Pool): Promise<Map<BucketId, BucketUsage>> {
+  const rows = await pool.query<[BucketId, number, number]>(
+    `SELECT bucket_id, sum(objects)::int8, sum(bytes)::int8 FROM (TABLE bucket_usage UNION ALL TABLE usage_changes) AS counted
+     WHERE bucket_id IN (SELECT bucket_id FROM bucket_usage) GROUP BY bucket_id`,
+  )
+  return new Map(rows.map(([bucketId, objects, bytes]) => [bucketId, { objects, bytes }]))
+}
+
+/** The usage of these buckets, including the parts of uploads that are not completed. */
+export async function stored(pool: Pool, buckets: readonly BucketId[]): Promise<Map<BucketId, BucketUsage>> {
+  const rows = await pool.query<[BucketId, number, number]>(
+    `SELECT bucket_id, sum(objects)::int8, sum(bytes)::int8 FROM (
+       SELECT bucket_id, objects, bytes FROM bucket_usage UNION ALL SELECT bucket_id, objects, bytes FROM usage_changes
+       UNION ALL SELECT bucket_id, 0, p.size FROM uploads JOIN parts AS p USING (bucket_id, upload_id) WHERE bucket_id = ANY ($1)
+     ) AS counted WHERE bucket_id = ANY ($1) GROUP BY bucket_id`,
+    [buckets],
+  )
+  return new Map(rows.map(([bucketId, objects, bytes]) => [bucketId, { objects, bytes }]))
+}
+
+/**
+ * Adds the changes to the counters, whose rows are made and deleted with their buckets. Several nodes may do this at
+ * once.
+ */
+export async function foldUsage(pool: Pool): Promise<void> {
+  await pool.query(
+    `WITH changes AS (DELETE FROM usage_changes RETURNING *)
+     UPDATE bucket_usage AS u SET objects = u.objects + c.objects, bytes = u.bytes + c.bytes
+     FROM (SELECT bucket_id, sum(objects) AS objects, sum(bytes) AS bytes FROM changes GROUP BY bucket_id ORDER BY bucket_id) AS c
+     WHERE u.bucket_id = c.bucket_id`,
+  )
+}

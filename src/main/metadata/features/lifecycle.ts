@@ -1,0 +1,259 @@
+/**
+ * What lifecycle rules read. A pass goes through the rows of a bucket in the order of their primary key, a page at a
+ * time, and only where keys have a prefix that some rule names. The database filters the rows, so most of them never
+ * leave it.
+ */
+import type { BucketId, UploadId, VersionId } from '../../../shared/ids.ts'
+import type {
+  ExpiringObject,
+  ExpiringVersion,
+  LifecyclePass,
+  LifecyclePlace,
+  LifecycleTable,
+  OldRows,
+  Page,
+} from '../contract.ts'
+import { after, compareKeys, successor } from '../objects/keys.ts'
+import type { Pool } from '../../postgres/pool.ts'
+import { tagsOf } from '../objects/records.ts'
+import { CLOCK_MS } from '../commit/references.ts'
+
+/** Rules keep at most 100 noncurrent versions, and a delete marker may stand before them. */
+const NEWER_COUNTED = 101
+
+export class Lifecycle implements LifecycleTable {
+  readonly #pool: Pool
+
+  constructor(pool: Pool) {
+    this.#pool = pool
+  }
+
+  async passes(bucketIds: readonly BucketId[]): Promise<{ nowMs: number; passes: Map<BucketId, LifecyclePass> }> {
+    const rows = await this.#pool.query<[number, BucketId | null, string, string | null]>(
+      `SELECT ${CLOCK_MS}, p.bucket_id, p.name, p.place FROM (SELECT) AS clock LEFT JOIN lifecycle_passes AS p ON p.bucket_id = ANY($1::int8[])`,
+      [bucketIds],
+    )
+    const passes = rows.flatMap(([, bucketId, name, place]): [BucketId, LifecyclePass][] =>
+      bucketId === null
+        ? []
+        : [[bucketId, { name, place: place === null ? null : (JSON.parse(place) as LifecyclePlace) }]],
+    )
+    return { nowMs: rows[0]![0], passes: new Map(passes) }
+  }
+
+  async notePass(bucketId: BucketId, { name, place }: LifecyclePass): Promise<void> {
+    await this.#pool.query(
+      'INSERT INTO lifecycle_passes (bucket_id, name, place) VALUES ($1, $2, $3) ON CONFLICT (bucket_id) DO UPDATE SET name = excluded.name, place = excluded.place',
+      [bucketId, name, place === null ? null : JSON.stringify(place)],
+    )
+  }
+
+  async objects(
+    bucketId: BucketId,
+    wanted: readonly OldRows[],
+    from: string,
+    limit: number,
+  ): Promise<Page<ExpiringObject>> {
+    const range = rangeFrom(wanted, from)
+    if (range === null) return { rows: [], next: null }
+    const sql = new Conditions([bucketId, range.from, rowsFor(range, limit)])
+    const old = sql.anyOf(range)
+    const rows = await this.#pool.query<[string, string, boolean, boolean]>(
+      `SELECT key, revision::text, n = $3, ${old} FROM (
+         SELECT key, size, modified_ms, tags, xmin AS revision, row_number() OVER (ORDER BY key) AS n
+         FROM objects WHERE bucket_id = $1 AND key >= $2 ${sql.below(range.upper)} ORDER BY key LIMIT $3
+       ) AS page WHERE n = $3 OR ${old}`,
+      sql.values,
+    )
+    const last = rows.at(-1)
+    return {
+      rows: rows.filter(([, , , isOld]) => isOld).map(([key, revision]) => ({ key, revision })),
+      next: last?.[2] === true ? { key: after(last[0]) } : placeAt(range.upper),
+    }
+  }
+
+  async versions(
+    bucketId: BucketId,
+    wanted: readonly OldRows[],
+    from: { key: string; sequence?: number },
+    limit: number,
+  ): Promise<Page<ExpiringVersion>> {
+    const range = rangeFrom(wanted, from.key)
+    if (range === null) return { rows: [], next: null }
+    const sql = new Conditions([
+      bucketId,
+      range.from,
+      rowsFor(range, limit),
+      range.from === from.key ? (from.sequence ?? Number.MIN_SAFE_INTEGER) : Number.MIN_SAFE_INTEGER,
+    ])
+    const old = sql.anyOf(range)
+    const newestMs = sql.value(
+      Math.max(0, ...range.wanted.flatMap(({ beforeMs, deleteMarkers }) => (deleteMarkers === true ? [] : [beforeMs]))),
+    )
+    const others = (table: string, condition = ''): string =>
+      `FROM ${table} AS o WHERE o.bucket_id = $1 AND o.key = page.key ${condition}`
+    // Each step looks up more, for fewer rows. OFFSET 0 keeps the planner from joining them. The row before a version
+    // is the next newer one of its key.
+    const rows = await this.#pool.query<
+      [
+        string,
+        number,
+        boolean,
+        boolean,
+        string,
+        VersionId | null,
+        number,
+        string | null,
+        number,
+        number | null,
+        number,
+        boolean,
+      ]
+    >(
+      `SELECT key, sequence, n = $3, old AND (since_ms IS NULL OR since_ms <= ${newestMs}), revision::text, version_id, size, tags, modified_ms, since_ms,
+         (SELECT count(*)::int4 FROM (SELECT ${others('object_versions', 'AND o.sequence < page.sequence')} LIMIT ${NEWER_COUNTED}) AS newer)
+           - (NOT EXISTS (SELECT ${others('objects')}))::int4,
+         since_ms IS NULL AND NOT EXISTS (SELECT ${others('object_versions', 'AND o.sequence > page.sequence')})
+       FROM (
+         SELECT *, CASE WHEN old THEN coalesce(
+           CASE WHEN n = 1 THEN (SELECT o.modified_ms ${others('object_versions', 'AND o.sequence < page.sequence ORDER BY o.sequence DESC LIMIT 1')})
+                WHEN key_before = key THEN modified_before END,
+           (SELECT o.modified_ms ${others('objects')})) END AS since_ms
+         FROM (
+           SELECT *, ${old} AS old FROM (
+             SELECT key, sequence, size, modified_ms, tags, version_id, delete_marker, xmin AS revision,
+               row_number() OVER w AS n, lag(key) OVER w AS key_before, lag(modified_ms) OVER w AS modified_before
+             FROM object_versions WHERE bucket_id = $1 AND (key, sequence) >= ($2, $4) ${sql.below(range.upper)} WINDOW w AS (ORDER BY key, sequence) ORDER BY key, sequence LIMIT $3
+           ) AS page OFFSET 0
+         ) AS page WHERE n = $3 OR old OFFSET 0
+       ) AS page WHERE n = $3 OR since_ms IS NULL OR since_ms <= ${newestMs}`,
+      sql.values,
+    )
+    const last = rows.at(-1)
+    return {
+      rows: rows
+        .filter(([, , , isOld]) => isOld)
+        .map(
+          ([
+            key,
+            ,
+            ,
+            ,
+            revision,
+            versionId,
+            size,
+            tags,
+            modifiedMs,
+            noncurrentSinceMs,
+            newerNoncurrent,
+            isOnlyVersion,
+          ]) => ({
+            key,
+            revision,
+            versionId,
+            size,
+            tags: tagsOf(tags),
+            modifiedMs,
+            noncurrentSinceMs,
+            newerNoncurrent,
+            isOnlyVersion,
+          }),
+        ),
+      next: last?.[2] === true ? { key: last[0], sequence: last[1] + 1 } : placeAt(range.upper),
+    }
+  }
+
+  async uploads(
+    bucketId: BucketId,
+    wanted: readonly OldRows[],
+    limit: number,
+  ): Promise<{ key: string; uploadId: UploadId }[]> {
+    const sql = new Conditions([bucketId, limit])
+    const old = sql.anyOf({ from: '', upper: null, wanted, prefix: '' }, 'started_ms')
+    const rows = await this.#pool.query<[string, UploadId]>(
+      `SELECT key, upload_id FROM uploads WHERE bucket_id = $1 AND ${old} ORDER BY key, upload_id LIMIT $2`,
+      sql.values,
+    )
+    return rows.map(([key, uploadId]) => ({ key, uploadId }))
+  }
+}
+
+/** Keys with one prefix, and the filters for them. */
+interface Range {
+  prefix: string
+  /** Inclusive. */
+  from: string
+  /** Exclusive; null: the end of the bucket. */
+  upper: string | null
+  wanted: readonly OldRows[]
+}
+
+/** The first range with keys from `from` on. Prefixes that begin with another one are in its range. */
+function rangeFrom(wanted: readonly OldRows[], from: string): Range | null {
+  const prefixes = [...new Set(wanted.map(({ filter }) => filter.prefix ?? ''))]
+    .map((text) => ({ text, bytes: Buffer.from(text) }))
+    .sort((a, b) => a.bytes.compare(b.bytes))
+    .map(({ text }) => text)
+  let prefix: string | null = null
+  for (const next of prefixes) {
+    if (prefix !== null && next.startsWith(prefix)) continue
+    prefix = next
+    const upper = prefix === '' ? null : successor(prefix)
+    if (upper !== null && compareKeys(from, upper) >= 0) continue
+    return {
+      prefix,
+      from: compareKeys(from, prefix) > 0 ? from : prefix,
+      upper,
+      wanted: wanted.filter(({ filter }) => (filter.prefix ?? '').startsWith(next)),
+    }
+  }
+  return null
+}
+
+/**
+ * How often one page compares a row with a filter. A filter with tags counts many times, because the row's tags are
+ * parsed for it.
+ */
+const MOST_COMPARISONS = 1_000_000
+const TAGS_COUNT_AS = 40
+
+/** With many filters a page is shorter, so that it takes the database about as long as with one. */
+function rowsFor({ wanted }: Range, limit: number): number {
+  const perRow = wanted.reduce((sum, { filter }) => sum + (filter.tags === undefined ? 1 : TAGS_COUNT_AS), 0)
+  return Math.min(limit, Math.ceil(MOST_COMPARISONS / perRow))
+}
+
+const placeAt = (upper: string | null): { key: string } | null => (upper === null ? null : { key: upper })
+
+/** Builds conditions, and collects the values of their parameters. */
+class Conditions {
+  readonly values: unknown[]
+
+  constructor(values: unknown[]) {
+    this.values = values
+  }
+
+  below(upper: string | null): string {
+    return upper === null ? '' : `AND key < ${this.value(upper)}`
+  }
+
+  /** Rows that one of the filters wants, and that are old enough for it. */
+  anyOf({ prefix: common, wanted }: Range, time = 'modified_ms'): string {
+    return `(${wanted
+      .map(({ filter: { prefix = '', tags, sizeAbove, sizeBelow }, beforeMs, deleteMarkers }) =>
+        [
+          `${time} <= ${this.value(beforeMs)}`,
+          ...(deleteMarkers === true ? ['delete_marker'] : []),
+          ...(prefix === common ? [] : [`starts_with(key, ${this.value(prefix)})`]),
+          ...(sizeAbove === undefined ? [] : [`size > ${this.value(sizeAbove)}`]),
+          ...(sizeBelow === undefined ? [] : [`size < ${this.value(sizeBelow)}`]),
+          ...(tags === undefined ? [] : [`tags::jsonb @> ${this.value(JSON.stringify(tags))}::jsonb`]),
+        ].join(' AND '),
+      )
+      .join(' OR ')})`
+  }
+
+  value(value: unknown): string {
+    return `$${this.values.push(value)}`
+  }
+}

@@ -1,0 +1,225 @@
+/**
+ * Listing of live keys. A page begins as a range scan, and this code folds the keys into common prefixes. If most keys
+ * fold, it goes on with a skip scan: the database jumps past each prefix.
+ *
+ * An entry is a key, or a common prefix (the key up to and with the first delimiter after the prefix asked for).
+ * Entries come in the order of `COLLATE "C"`, and only those greater than `after`.
+ */
+import { AnvilError } from '../../../shared/errors.ts'
+import { MAX_SEARCHED_KEYS } from '../../../shared/limits.ts'
+import type { ListEntry, ListPage, ListRequest } from '../contract.ts'
+import { after as following, compareKeys, isStorable, successor } from './keys.ts'
+import { selection } from '../commit/object-row.ts'
+import type { Pool } from '../../postgres/pool.ts'
+import { checksumOf, storageClassOf } from './records.ts'
+
+const FIRST_CHUNK_ROWS = 64
+const MAX_CHUNK_ROWS = 1024
+/** Entries of one skip scan. */
+const SKIP_ENTRIES = 256
+/** Fewer entries than this share of the rows: skip. More objects than this share of a skip scan: go back to ranges. */
+const SKIP_BELOW = 0.25
+
+const LISTED = selection('key', 'size', 'etag', 'modified_ms', 'storage_class', 'checksum')
+type Row = ReturnType<typeof LISTED.read>
+
+export class Listing {
+  readonly #pool: Pool
+  readonly #table: string
+
+  /** @param table the table or view to list. Its columns must have the same names as those of `objects` */
+  constructor(pool: Pool, table = 'objects') {
+    this.#pool = pool
+    this.#table = table
+  }
+
+  /** @throws AnvilError InvalidArgument for text that is not Unicode */
+  async list({ bucketId, prefix, delimiter, after, limit, tags }: ListRequest): Promise<ListPage> {
+    const bounds = listBounds(prefix, delimiter, after)
+    if (bounds === null || limit <= 0) return { entries: [], truncated: false }
+    const { upper } = bounds
+    if (tags !== undefined) return this.#tagged(bucketId, bounds.from, upper, limit, tags)
+    const wanted = limit + 1
+    const entries: ListEntry[] = []
+    let from: string | null = bounds.from
+    let chunkRows = bounds.delimiter === '' ? wanted : Math.min(wanted, FIRST_CHUNK_ROWS)
+    const skipTo = bounds.delimiter === '' ? null : successor(bounds.delimiter)
+    let skip = false
+    while (from !== null && entries.length < wanted) {
+      if (skip && skipTo !== null) {
+        const asked = Math.min(wanted - entries.length, SKIP_ENTRIES)
+        const rows = await this.#skip(bucketId, from, upper, prefix, bounds.delimiter, skipTo, asked)
+        const before = entries.length
+        from = fold(rows, bounds.delimiter, prefix, entries, wanted)
+        const prefixes = entries.slice(before).filter(({ kind }) => kind === 'prefix').length
+        if (rows.length < asked) from = null
+        skip = prefixes > rows.length * SKIP_BELOW
+        continue
+      }
+      const rows = await this.#range(bucketId, from, upper, chunkRows)
+      const before = entries.length
+      from = fold(rows, bounds.delimiter, prefix, entries, wanted)
+      if (rows.length < chunkRows) from = null
+      skip = entries.length - before < rows.length * SKIP_BELOW
+      chunkRows = Math.min(chunkRows * 4, MAX_CHUNK_ROWS)
+    }
+    const truncated = entries.length > limit
+    return { entries: truncated ? entries.slice(0, limit) : entries, truncated }
+  }
+
+  async #tagged(
+    bucketId: number,
+    from: string,
+    upper: string | null,
+    limit: number,
+    tags: Record<string, string>,
+  ): Promise<ListPage> {
+    // The last row always comes with the others, because it says how far the search has come.
+    const rows = await this.#pool.query<
+      [
+        key: string,
+        size: number,
+        etag: string,
+        modifiedMs: number,
+        storageClass: string | null,
+        checksum: string | null,
+        n: number,
+        found: boolean,
+      ]
+    >(
+      `WITH page AS MATERIALIZED (
+         SELECT ${LISTED.columns}, coalesce(tags::jsonb @> $3::jsonb, false) AS found, row_number() OVER (ORDER BY key) AS n
+         FROM objects WHERE bucket_id = $1 AND key >= $2 ${upper === null ? '' : 'AND key < $4'} ORDER BY key LIMIT ${MAX_SEARCHED_KEYS}
+       )
+       SELECT key, size, etag, modified_ms, storage_class, checksum, n, found FROM page WHERE found OR n = (SELECT count(*) FROM page) ORDER BY n`,
+      [bucketId, from, JSON.stringify(tags), ...(upper === null ? [] : [upper])],
+    )
+    const found = rows.filter((row) => row[7])
+    const last = found.length > limit ? found[limit - 1] : rows.at(-1)
+    if (last === undefined) return { entries: [], truncated: false }
+    return {
+      entries: found.slice(0, limit).map(([key, size, etag, modifiedMs, storageClass, checksum]) => ({
+        kind: 'object',
+        key,
+        size,
+        etag,
+        modifiedMs,
+        storageClass: storageClassOf(storageClass),
+        checksum: checksumOf(checksum),
+      })),
+      truncated: found.length > limit || last[6] === MAX_SEARCHED_KEYS,
+      searched: { keys: last[6], last: last[0] },
+    }
+  }
+
+  #range(bucketId: number, from: string, upper: string | null, rows: number): Promise<Row[]> {
+    return upper === null
+      ? this.#rows(
+          `SELECT ${LISTED.columns} FROM ${this.#table} WHERE bucket_id = $1 AND key >= $2 ORDER BY key LIMIT $3`,
+          [bucketId, from, rows],
+          'list',
+        )
+      : this.#rows(
+          `SELECT ${LISTED.columns} FROM ${this.#table} WHERE bucket_id = $1 AND key >= $2 AND key < $3 ORDER BY key LIMIT $4`,
+          [bucketId, from, upper, rows],
+          'list-within',
+        )
+  }
+
+  /** The first key of each entry. */
+  #skip(
+    bucketId: number,
+    from: string,
+    upper: string | null,
+    prefix: string,
+    delimiter: string,
+    skipTo: string,
+    entries: number,
+  ): Promise<Row[]> {
+    const within = upper === null ? '' : 'AND o.key < $7'
+    const at = 'strpos(substr(o.key, $3), $4) AS at'
+    const values: unknown[] = [bucketId, from, Array.from(prefix).length + 1, delimiter, skipTo, entries]
+    if (upper !== null) values.push(upper)
+    return this.#rows(
+      `WITH RECURSIVE walk AS (
+         (SELECT 1 AS n, ${columnsOf('o')}, ${at} FROM ${this.#table} AS o WHERE o.bucket_id = $1 AND o.key >= $2 ${within} ORDER BY o.key LIMIT 1)
+         UNION ALL
+         SELECT w.n + 1, next.* FROM walk AS w CROSS JOIN LATERAL (
+           SELECT ${columnsOf('o')}, ${at} FROM ${this.#table} AS o
+           WHERE o.bucket_id = $1 ${within}
+             AND o.key >= CASE WHEN w.at > 0 THEN left(w.key, $3 + w.at - 2) || $5 ELSE w.key || chr(1) END
+           ORDER BY o.key LIMIT 1
+         ) AS next
+         WHERE w.n < $6
+       )
+       SELECT ${LISTED.columns} FROM walk ORDER BY n`,
+      values,
+      upper === null ? 'skip' : 'skip-within',
+    )
+  }
+
+  #rows(text: string, values: unknown[], name: string): Promise<Row[]> {
+    return this.#pool.objects(LISTED, text, values, `${name} ${this.#table}`)
+  }
+}
+
+const columnsOf = (table: string): string =>
+  LISTED.columns
+    .split(', ')
+    .map((column) => `${table}.${column}`)
+    .join(', ')
+
+/** Where a page starts (inclusive) and ends (exclusive; null: with the bucket). null: it is empty. */
+export function listBounds(
+  prefix: string,
+  delimiter: string,
+  after: string,
+): { from: string; upper: string | null; delimiter: string } | null {
+  for (const text of [prefix, delimiter, after]) {
+    if (!text.isWellFormed()) throw new AnvilError('InvalidArgument', 'prefix, delimiter and marker must be Unicode')
+  }
+  // No key holds NUL.
+  if (!isStorable(prefix)) return null
+  const folds = isStorable(delimiter) ? delimiter : ''
+  const upper = prefix === '' ? null : successor(prefix)
+  const nul = after.indexOf('\0')
+  const marker = nul < 0 ? after : after.slice(0, nul)
+  if (marker === '' || compareKeys(marker, prefix) < 0) return { from: prefix, upper, delimiter: folds }
+  if (upper !== null && compareKeys(marker, upper) >= 0) return null
+  let from: string | null = following(marker)
+  if (folds !== '') {
+    const at = marker.indexOf(folds, prefix.length)
+    // Within a common prefix: that entry is not greater than the marker.
+    if (at >= 0) from = successor(marker.slice(0, at + folds.length))
+  }
+  return from === null ? null : { from, upper, delimiter: folds }
+}
+
+/** Adds the entries of rows in key order; returns where to go on, null when nothing can follow. */
+function fold(rows: Row[], delimiter: string, prefix: string, entries: ListEntry[], wanted: number): string | null {
+  let covered: string | null = null
+  let next: string | null = null
+  for (const { key, size, etag, modified_ms: modifiedMs, storage_class: storageClass, checksum } of rows) {
+    if (covered !== null && key.startsWith(covered)) continue
+    if (entries.length === wanted) break
+    const at = delimiter === '' ? -1 : key.indexOf(delimiter, prefix.length)
+    if (at >= 0) {
+      covered = key.slice(0, at + delimiter.length)
+      entries.push({ kind: 'prefix', prefix: covered })
+      next = successor(covered)
+    } else {
+      covered = null
+      entries.push({
+        kind: 'object',
+        key,
+        size,
+        etag,
+        modifiedMs,
+        storageClass: storageClassOf(storageClass),
+        checksum: checksumOf(checksum),
+      })
+      next = following(key)
+    }
+  }
+  return next
+}

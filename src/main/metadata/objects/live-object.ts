@@ -1,0 +1,105 @@
+/** Writing one object row within a transaction that decides: copies by reference and completed uploads. */
+import type { ObjectEvent, ObjectRecord, WriteCondition } from '../contract.ts'
+import { newVersionId, type VersionId } from '../../../shared/ids.ts'
+import { appendEvents, eventKind } from '../features/events.ts'
+import {
+  INSERTED,
+  INSERTED_ROW,
+  INSERTED_VALUES,
+  insertedValues,
+  overwrittenBy,
+  STAGE_FIELDS,
+} from '../commit/object-row.ts'
+import { OUTCOME } from '../commit/outcome.ts'
+import { BODY_INLINE } from './records.ts'
+import { refusal } from './objects.ts'
+import type { Session } from '../../postgres/session.ts'
+import { noteUsage } from '../commit/usage.ts'
+import { LOCK_KEY, writeVersions } from '../commit/version-programs.ts'
+
+/** What a row held before. */
+export interface Replaced {
+  contentId: string
+  body: number
+}
+
+export interface Written {
+  modifiedMs: number
+  /** Null: it is the `null` version, or the bucket has no versions. */
+  versionId: VersionId | null
+  replaced: Replaced | null
+}
+
+/**
+ * Writes the row if the condition holds for the locked live row. The caller drops the reference of what it replaced, in
+ * a later statement.
+ * @param event the kind of the event for listeners; null if they get no event
+ * @param hasVersions of the locked bucket
+ * @throws AnvilError PreconditionFailed, NoSuchKey
+ */
+export async function writeLiveObject(
+  session: Session,
+  record: ObjectRecord,
+  condition: WriteCondition,
+  event: 'copy' | 'complete' | null,
+  hasVersions: boolean,
+): Promise<Written> {
+  const { bucketId, key } = record
+  if (hasVersions) await session.query(LOCK_KEY, [bucketId, key], 'lock-versions')
+  if (condition.ifMatch !== undefined || (hasVersions && condition.ifNoneMatch !== undefined)) {
+    const [live] = await session.query<[string]>(
+      'SELECT etag FROM objects WHERE bucket_id = $1 AND key = $2 FOR UPDATE',
+      [bucketId, key],
+      'lock-object',
+    )
+    if (live === undefined && condition.ifMatch !== undefined) throw refusal(OUTCOME.ABSENT, condition)
+    const holds =
+      condition.ifMatch === undefined
+        ? live === undefined
+        : condition.ifMatch === '*' || condition.ifMatch === live?.[0]
+    if (!holds) throw refusal(OUTCOME.PRECONDITION_FAILED, condition)
+  }
+  return hasVersions ? writeVersion(session, record, event) : overwrite(session, record, condition, event)
+}
+
+/** Listeners are told by the same statement. */
+const event = `${appendEvents('written', '= $1', `$${STAGE_FIELDS + 1}`)} WHERE $${STAGE_FIELDS + 1} IS NOT NULL`
+
+async function writeVersion(
+  session: Session,
+  record: ObjectRecord,
+  kind: ObjectEvent['kind'] | null,
+): Promise<Written> {
+  const [row] = await session.query<[number, VersionId | null, string | null, number | null]>(
+    `WITH input AS (SELECT ${INSERTED_ROW}), ${writeVersions('input')}, event AS (${event})
+     SELECT w.modified_ms, w.version_id, d.content_id, d.body FROM written AS w LEFT JOIN dropped_content AS d ON true`,
+    [...insertedValues({ ...record, versionId: newVersionId() }), kind === null ? null : eventKind(kind)],
+    'write-version',
+  )
+  const [modifiedMs, versionId, contentId, body] = row!
+  return { modifiedMs, versionId, replaced: contentId === null || body === null ? null : { contentId, body } }
+}
+
+async function overwrite(
+  session: Session,
+  record: ObjectRecord,
+  condition: WriteCondition,
+  kind: ObjectEvent['kind'] | null,
+): Promise<Written> {
+  const onConflict = condition.ifNoneMatch === undefined ? `UPDATE SET ${overwrittenBy('excluded')}` : 'NOTHING'
+  const [row] = await session.query<[number, string | null, number | null]>(
+    `WITH written AS (
+       INSERT INTO objects AS o (${INSERTED}) VALUES (${INSERTED_VALUES}) ON CONFLICT (bucket_id, key) DO ${onConflict}
+       RETURNING new.bucket_id, new.key, new.size, new.modified_ms, new.etag, new.version_id,
+         old.content_id AS old_content, old.body AS old_body, old.size AS old_size
+     ), usage AS (${noteUsage('written')}), event AS (${event})
+     SELECT modified_ms, old_content, old_body FROM written`,
+    [...insertedValues(record), kind === null ? null : eventKind(kind)],
+    condition.ifNoneMatch === undefined ? 'write-object' : 'create-object',
+  )
+  if (row === undefined) throw refusal(OUTCOME.PRECONDITION_FAILED, condition)
+  const [modifiedMs, contentId, oldBody] = row
+  const replaced =
+    contentId === null || oldBody === null || oldBody === BODY_INLINE ? null : { contentId, body: oldBody }
+  return { modifiedMs, versionId: null, replaced }
+}

@@ -1,0 +1,344 @@
+/** Writes and deletes of live objects: what the group commit takes, and copies by reference. */
+import { AnvilError, assert } from '../../../shared/errors.ts'
+import { newVersionId, type BucketId, type VersionId } from '../../../shared/ids.ts'
+import type {
+  AdoptedName,
+  DeleteCondition,
+  DeleteOutcome,
+  DeleteRequest,
+  EventOrigin,
+  ExpiringObject,
+  MissingShard,
+  ObjectRecord,
+  PutOutcome,
+  VersionToRemove,
+  WriteCondition,
+} from '../contract.ts'
+import type { GroupCommit } from '../commit/group-commit.ts'
+import { checkKey, checkText, isStorable } from './keys.ts'
+import type { Mutation, MutationResult } from '../commit/mutation.ts'
+import { isRefused, OUTCOME } from '../commit/outcome.ts'
+import type { ProgramName } from '../commit/programs.ts'
+import type { Pool } from '../../postgres/pool.ts'
+import { missingMask } from '../commit/references.ts'
+import { bucketMoved } from '../../postgres/session.ts'
+import { MUST_BE_ABSENT } from '../commit/version-programs.ts'
+
+export class Objects {
+  readonly #commits: GroupCommit
+  readonly #pool: Pool
+  /**
+   * Buckets that have versions, as far as this process knows. The commit judges, and a bucket that has had versions
+   * always has them.
+   */
+  readonly #versioned = new Set<BucketId>()
+
+  constructor(commits: GroupCommit, pool: Pool) {
+    this.#commits = commits
+    this.#pool = pool
+  }
+
+  async put(
+    record: ObjectRecord,
+    condition: WriteCondition,
+    missing: MissingShard[],
+    event: 'put' | 'post' | 'copy' = 'put',
+    origin?: EventOrigin,
+  ): Promise<PutOutcome> {
+    assert(record.body.kind !== 'parts', 'a body of parts comes from completeUpload or putReference')
+    checkRecord(record)
+    const versionId = newVersionId()
+    const { code, modifiedMs, hasVersions } = await this.#submit(record.bucketId, (hasVersions) => ({
+      ...(hasVersions ? versionProgramOf(condition, 'putVersion') : programOf(condition)),
+      event,
+      origin,
+      bucketId: record.bucketId,
+      key: record.key,
+      record: hasVersions ? { ...record, versionId } : record,
+      versionId: null,
+      missing: missingMask(missing),
+    }))
+    if (isRefused(code)) throw refusal(code, condition)
+    return { modifiedMs, versionId: hasVersions && code !== OUTCOME.NULL_VERSION ? versionId : null }
+  }
+
+  /**
+   * Writes the object or delete marker of an import, unless its key was settled. In buckets with versions, it becomes
+   * the oldest version.
+   * @returns false if the key was settled before, or a client has written it meanwhile
+   */
+  async adopt(
+    { bucketId, key, modifiedMs, versionId }: AdoptedName,
+    record: ObjectRecord | null,
+    missing: MissingShard[],
+  ): Promise<boolean> {
+    checkKey(key)
+    if (record !== null) checkRecord(record)
+    const { code } = await this.#submit(bucketId, (hasVersions) => ({
+      program: hasVersions ? 'adoptVersion' : 'adopt',
+      condition: String(modifiedMs),
+      event: 'put',
+      bucketId,
+      key,
+      record,
+      versionId,
+      missing: missingMask(missing),
+    }))
+    if (code === OUTCOME.PRECONDITION_FAILED) return false
+    if (isRefused(code)) throw refusal(code, {})
+    return true
+  }
+
+  async replicate(
+    { bucketId, key, modifiedMs, versionId }: AdoptedName,
+    record: ObjectRecord | null,
+    missing: MissingShard[],
+    origin?: EventOrigin,
+  ): Promise<void> {
+    checkKey(key)
+    if (record !== null) checkRecord(record)
+    const { code } = await this.#submit(
+      bucketId,
+      (hasVersions) =>
+        !hasVersions
+          ? null
+          : {
+              program: 'replicate',
+              condition: String(modifiedMs),
+              event: record === null ? 'deleteMarker' : 'put',
+              origin,
+              bucketId,
+              key,
+              record,
+              versionId,
+              missing: missingMask(missing),
+            },
+      true,
+    )
+    // The version is here already.
+    if (code === OUTCOME.PRECONDITION_FAILED) return
+    if (isRefused(code)) throw refusal(code, {})
+  }
+
+  async delete(
+    bucketId: BucketId,
+    key: string,
+    condition: DeleteCondition,
+    version?: VersionToRemove,
+    origin?: EventOrigin,
+  ): Promise<DeleteOutcome> {
+    // Such a key has no object.
+    if (!isStorable(key)) return { existed: false }
+    if (condition.ifNoneMatch !== undefined)
+      throw new AnvilError('NotImplemented', 'If-None-Match on a delete', { details: { feature: 'If-None-Match' } })
+    if (condition.ifSize !== undefined || condition.ifModifiedMs !== undefined)
+      return this.#deleteJudged(bucketId, key, condition, version, origin)
+    const markerId = newVersionId()
+    // In a bucket without versions, there is no version but `null`.
+    const namesVersion = version !== undefined && version.id !== null
+    const { code, hasVersions } = await this.#submit(
+      bucketId,
+      (hasVersions) =>
+        namesVersion && !hasVersions
+          ? null
+          : {
+              ...(!hasVersions
+                ? { program: 'delete', condition: condition.ifMatch ?? null }
+                : version === undefined
+                  ? versionProgramOf(condition, 'markDeleted')
+                  : {
+                      program: version.bypassGovernance ? 'removeGovernedVersion' : 'removeVersion',
+                      condition: condition.ifMatch ?? null,
+                    }),
+              event: hasVersions && version === undefined ? 'deleteMarker' : 'delete',
+              origin,
+              bucketId,
+              key,
+              record: null,
+              versionId: version === undefined ? markerId : version.id,
+              missing: null,
+            },
+      namesVersion,
+    )
+    if (code === OUTCOME.ABSENT && (condition.ifMatch === undefined || version !== undefined)) {
+      return hasVersions && version !== undefined
+        ? { existed: false, version: { id: version.id, isDeleteMarker: false } }
+        : { existed: false }
+    }
+    if (isRefused(code)) throw refusal(code, condition)
+    if (hasVersions && version !== undefined)
+      return { existed: true, version: { id: version.id, isDeleteMarker: code === OUTCOME.REMOVED_MARKER } }
+    return deleted(hasVersions, code, markerId)
+  }
+
+  /** Looks at the object, and deletes exactly the row that it has seen. */
+  async #deleteJudged(
+    bucketId: BucketId,
+    key: string,
+    { ifMatch, ifSize, ifModifiedMs }: DeleteCondition,
+    version?: VersionToRemove,
+    origin?: EventOrigin,
+  ): Promise<DeleteOutcome> {
+    for (let attempt = 0; attempt < MAX_LOOKS; attempt++) {
+      const [row] = await this.#pool.query<[string, string, number, number]>(
+        'SELECT xmin::text, etag, size, modified_ms FROM objects WHERE bucket_id = $1 AND key = $2',
+        [bucketId, key],
+        'judged',
+      )
+      if (row === undefined && ifMatch !== undefined) throw refusal(OUTCOME.ABSENT, {})
+      if (row === undefined) return { existed: false }
+      const [revision, etag, size, modifiedMs] = row
+      const failed =
+        ifMatch !== undefined && ifMatch !== '*' && ifMatch !== etag
+          ? 'If-Match'
+          : ifSize !== undefined && ifSize !== size
+            ? 'x-amz-if-match-size'
+            : ifModifiedMs !== undefined && Math.floor(ifModifiedMs / 1000) !== Math.floor(modifiedMs / 1000)
+              ? 'x-amz-if-match-last-modified-time'
+              : null
+      if (failed !== null)
+        throw new AnvilError('PreconditionFailed', 'a condition of the request does not hold', {
+          details: { condition: failed },
+        })
+      const markerId = newVersionId()
+      const { code, hasVersions } = await this.#submit(bucketId, (hasVersions) => {
+        if (hasVersions && version !== undefined)
+          throw new AnvilError('NotImplemented', 'conditions on the size or time of a version')
+        return {
+          ...judged(hasVersions, { key, revision }, hasVersions ? 'deleteMarker' : 'delete', bucketId, markerId),
+          origin,
+        }
+      })
+      if (!isRefused(code)) return deleted(hasVersions, code, markerId)
+      if (code !== OUTCOME.PRECONDITION_FAILED && code !== OUTCOME.ABSENT) throw refusal(code, {})
+    }
+    throw new AnvilError('ConditionalRequestConflict', 'the object is written all the time')
+  }
+
+  async expire(bucketId: BucketId, row: ExpiringObject): Promise<'expired' | 'changed' | 'locked'> {
+    const markerId = newVersionId()
+    const isCurrent = row.versionId === undefined
+    const { code } = await this.#submit(bucketId, (hasVersions) =>
+      isCurrent || hasVersions
+        ? judged(hasVersions, row, hasVersions && isCurrent ? 'expireMarker' : 'expire', bucketId, markerId)
+        : null,
+    )
+    if (code === OUTCOME.LOCKED) return 'locked'
+    return isRefused(code) ? 'changed' : 'expired'
+  }
+
+  /** Each key on its own: one that fails does not stop the others. */
+  deleteMany(
+    bucketId: BucketId,
+    keys: DeleteRequest[],
+    origin?: EventOrigin,
+  ): Promise<(DeleteOutcome | { error: unknown })[]> {
+    return Promise.all(
+      keys.map(({ key, version, ifMatch, ifSize, ifModifiedMs }) =>
+        this.delete(bucketId, key, { ifMatch, ifSize, ifModifiedMs }, version, origin).catch((error: unknown) => ({
+          error,
+        })),
+      ),
+    )
+  }
+
+  /**
+   * Submits the mutation for a bucket with or without versions, whichever it is.
+   * @param mutation null: nothing to do in such a bucket
+   */
+  async #submit(
+    bucketId: BucketId,
+    mutation: (hasVersions: boolean) => Mutation | null,
+    mustHaveVersions = false,
+  ): Promise<MutationResult & { hasVersions: boolean }> {
+    let hasVersions = mustHaveVersions || this.#versioned.has(bucketId)
+    for (;;) {
+      const wanted = mutation(hasVersions)
+      if (wanted === null) return { modifiedMs: 0, code: OUTCOME.ABSENT, hasVersions }
+      const result = await this.#commits.submit(wanted)
+      if (result.code !== OUTCOME.OTHER_PROGRAM) return { ...result, hasVersions }
+      hasVersions = !hasVersions
+      if (hasVersions) this.#versioned.add(bucketId)
+      // A database that was restored may not know of the versions any more.
+      else this.#versioned.delete(bucketId)
+    }
+  }
+}
+
+/** How often a delete looks again, because its object was written meanwhile. */
+const MAX_LOOKS = 10
+
+/** The deletion of a row, if it is still as somebody has judged it. */
+function judged(
+  hasVersions: boolean,
+  { key, revision, versionId }: ExpiringObject,
+  event: Mutation['event'],
+  bucketId: BucketId,
+  markerId: VersionId,
+): Mutation {
+  const program = !hasVersions ? 'expire' : versionId === undefined ? 'markExpired' : 'removeExpired'
+  return {
+    program,
+    condition: revision,
+    event,
+    bucketId,
+    key,
+    record: null,
+    versionId: versionId === undefined ? markerId : versionId,
+    missing: null,
+  }
+}
+
+const deleted = (hasVersions: boolean, code: number, markerId: VersionId): DeleteOutcome =>
+  hasVersions
+    ? { existed: true, version: { id: code === OUTCOME.NULL_VERSION ? null : markerId, isDeleteMarker: true } }
+    : { existed: true }
+
+/** @throws AnvilError InvalidArgument for text that Postgres cannot hold */
+export function checkRecord(record: ObjectRecord): void {
+  checkKey(record.key)
+  checkText('etag', record.etag)
+  checkText('storageClass', record.storageClass)
+  if (record.checksum !== null) checkText('checksum', record.checksum.value)
+}
+
+type Program = Pick<Mutation, 'program' | 'condition'>
+
+function programOf({ ifNoneMatch, ifMatch }: WriteCondition): Program {
+  if (ifNoneMatch !== undefined) return { program: 'create', condition: null }
+  if (ifMatch !== undefined) return { program: 'replace', condition: ifMatch }
+  return { program: 'put', condition: null }
+}
+
+function versionProgramOf({ ifNoneMatch, ifMatch }: WriteCondition, program: 'putVersion' | 'markDeleted'): Program {
+  const condition = ifNoneMatch === undefined ? (ifMatch ?? null) : MUST_BE_ABSENT
+  return { program: condition === null ? program : (`${program}If` satisfies ProgramName), condition }
+}
+
+/** The error of a row that its batch left out. */
+export function refusal(code: number, condition: WriteCondition): AnvilError {
+  switch (code) {
+    case OUTCOME.NO_SUCH_BUCKET:
+      return new AnvilError('NoSuchBucket', 'the bucket does not exist or is being deleted')
+    case OUTCOME.GROUP_CLOSED:
+      return new AnvilError('MetadataUnavailable', 'the placement group was closed during the upload', {
+        details: { reason: 'placement-group-closed' },
+      })
+    case OUTCOME.CONDEMNED:
+      return new AnvilError('MetadataUnavailable', 'the upload took so long that its shards were given up', {
+        details: { reason: 'condemned' },
+      })
+    case OUTCOME.PRECONDITION_FAILED:
+      return new AnvilError('PreconditionFailed', 'a condition of the request does not hold', {
+        details: { condition: condition.ifNoneMatch === undefined ? 'If-Match' : 'If-None-Match' },
+      })
+    case OUTCOME.LOCKED:
+      return new AnvilError('ObjectLocked', 'Access Denied because object protected by object lock.')
+    case OUTCOME.MOVED:
+      return bucketMoved()
+    case OUTCOME.ABSENT:
+      return new AnvilError('NoSuchKey', 'the key does not exist')
+    default:
+      return new AnvilError('Internal', `unknown outcome ${code}`)
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * Which database this is (rule `lesser-database`). Data is removed only if the database is the same as when the work
+ * began, takes writes, and has standbys that know everything that the removal is based on.
+ */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { AnvilError } from '../../../shared/errors.ts'
+import { databaseOf, type DeploymentId } from '../../../shared/ids.ts'
+import type { Logger } from '../../../shared/logger.ts'
+import type { DatabaseGuard, DatabaseIdentity } from '../contract.ts'
+import { unavailable, type Pool } from '../../postgres/pool.ts'
+import type { Session } from '../../postgres/session.ts'
+
+/**
+ * The timeline in generations: that of the server, plus a base that an import raises above all earlier servers. A
+ * primary is asked for the name of its WAL file, because its control file shows a promotion only after the next
+ * checkpoint.
+ */
+export const TIMELINE = `(CASE WHEN pg_is_in_recovery() THEN (SELECT timeline_id FROM pg_control_checkpoint())
+  ELSE ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int4 END + (SELECT timeline_base FROM regional_marker))`
+const IDENTITY = `SELECT (SELECT system_identifier::text FROM pg_control_system()), ${TIMELINE},
+  NOT pg_is_in_recovery() AND current_setting('transaction_read_only') = 'off'`
+
+type IdentityRow = [systemId: string, timeline: number, readWrite: boolean]
+const identityOf = ([systemId, timeline, readWrite]: IdentityRow): DatabaseIdentity => ({
+  systemId,
+  timeline,
+  readWrite,
+})
+
+const STANDBY_POLL_MS = 50
+
+export class Identity implements DatabaseGuard {
+  readonly #pool: Pool
+  readonly #logger: Logger
+  readonly #standbyWaitMs: number
+
+  constructor(pool: Pool, logger: Logger, standbyWaitMs: number) {
+    this.#pool = pool
+    this.#logger = logger
+    this.#standbyWaitMs = standbyWaitMs
+  }
+
+  async claim(deploymentId: DeploymentId, region: string, number = 0): Promise<void> {
+    await this.#pool.query('UPDATE regional_marker SET deployment_id = $1, region = $2 WHERE deployment_id IS NULL', [
+      deploymentId,
+      region,
+    ])
+    const [row] = await this.#pool.query<[string, string, number]>(
+      'SELECT deployment_id, region, (SELECT last_value FROM placement_group_id) FROM regional_marker',
+    )
+    if (row?.[0] !== deploymentId || row[1] !== region || databaseOf(row[2]) !== number) {
+      const name = number === 0 ? 'REGIONAL_DATABASE_URL' : `database ${number}`
+      throw new AnvilError(
+        'InvalidRequest',
+        `${name}: this database belongs to deployment ${row?.[0]}, region ${row?.[1]}, as its database ${databaseOf(row?.[2] ?? 0)}`,
+      )
+    }
+    // pg_upgrade begins at timeline 1 again. Drives refuse generations that are lower than before.
+    await this.#pool.query(
+      `UPDATE regional_marker SET timeline_base = timeline_base + timeline - ${TIMELINE} WHERE timeline > ${TIMELINE}`,
+    )
+  }
+
+  async bytes(): Promise<number> {
+    const [row] = await this.#pool.query<[number]>('SELECT pg_database_size(current_database())')
+    return row![0]
+  }
+
+  async identity(): Promise<DatabaseIdentity> {
+    const [row] = await this.#pool.query<IdentityRow>(IDENTITY)
+    return identityOf(row!)
+  }
+
+  /**
+   * Whether the database is still that one and takes writes, and its standbys have everything committed before the
+   * call.
+   */
+  async mayRemove(under: DatabaseIdentity): Promise<boolean> {
+    const now = await this.identity()
+    return (
+      now.readWrite &&
+      now.systemId === under.systemId &&
+      now.timeline === under.timeline &&
+      (await this.flushedOnStandbys())
+    )
+  }
+
+  /**
+   * Resolves with true once everything committed before the call is flushed on every standby, false when one of them
+   * does not get there in time. Standbys are those that stream now and those that own a physical replication slot: one
+   * that is away counts until its slot is dropped.
+   */
+  async flushedOnStandbys(): Promise<boolean> {
+    const [row] = await this.#pool.query<[string]>('SELECT pg_current_wal_insert_lsn()::text')
+    const lsn = row![0]
+    const deadlineMs = Date.now() + this.#standbyWaitMs
+    for (;;) {
+      // Without pg_read_all_stats other users' flush_lsn is null: not known to be flushed.
+      const [behind] = await this.#pool.query<[number, number]>(
+        `SELECT (SELECT count(*) FROM pg_stat_replication WHERE flush_lsn IS NULL OR flush_lsn < $1::pg_lsn),
+                (SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT active AND NOT temporary)`,
+        [lsn],
+      )
+      const [streaming, away] = behind!
+      if (streaming === 0 && away === 0) return true
+      if (Date.now() >= deadlineMs) {
+        this.#logger.warn({ streaming, away }, 'standbys are behind: nothing is removed until they have caught up')
+        return false
+      }
+      await sleep(STANDBY_POLL_MS)
+    }
+  }
+}
+
+/**
+ * @throws AnvilError MetadataUnavailable when the session's database is not the one that work began under, or takes no
+ *   writes
+ */
+export async function requireIdentity(session: Session, under: DatabaseIdentity | undefined): Promise<void> {
+  const [row] = await session.query<IdentityRow>(IDENTITY, [], 'identity')
+  const { systemId, timeline, readWrite } = identityOf(row!)
+  if (!readWrite) throw unavailable(null, 'the metadata database does not take writes')
+  if (under !== undefined && (under.systemId !== systemId || under.timeline !== timeline)) {
+    throw unavailable(null, 'the metadata database is another one since this work began')
+  }
+}

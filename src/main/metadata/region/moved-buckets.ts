@@ -1,0 +1,167 @@
+/**
+ * Sends requests to the database that has the bucket (rule `one-home`, docs/internals/bucket-moves.md). While a bucket
+ * moves and no database takes its writes, requests wait. The cache of a node may name the old database of a bucket.
+ * This does no harm:
+ * - The old database refuses writes.
+ * - The old database may still answer reads from rows that the move has left there. But each connection begins with a
+ *   list of the moved buckets. So after each answer, we check whether the bucket is on the list. If it is, we ask the
+ *   other database.
+ */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { AnvilError } from '../../../shared/errors.ts'
+import { databaseOf, type BucketId } from '../../../shared/ids.ts'
+import { METADATA_WAIT_MS } from '../../../shared/limits.ts'
+import { withMethods } from '../../../shared/with-methods.ts'
+import type { ObjectMetadata } from '../contract.ts'
+import { bucketMoved } from '../../postgres/session.ts'
+
+/** Requests about a single bucket. The first parameter is the id of the bucket, or an object with a `bucketId`. */
+const REQUESTS = {
+  // A write that succeeds needs no check of the list: it has held the lock of the bucket, so the database had the
+  // bucket.
+  writes: {
+    objects: ['put', 'replicate', 'putReference', 'copyOntoItself', 'delete', 'rename', 'append'],
+    versions: ['setTags', 'setAcl', 'setReplication', 'setRetention', 'setLegalHold'],
+    uploads: ['create', 'putPart', 'complete', 'abort'],
+    buckets: ['setVersioning', 'setObjectLock', 'beginDelete'],
+  },
+  // These requests may be repeated, so their answers are checked.
+  others: {
+    objects: ['get', 'head', 'getMany', 'list'],
+    versions: ['get', 'head', 'marker', 'list'],
+    uploads: ['get', 'listParts', 'list'],
+    parts: ['inRange', 'get', 'list'],
+    buckets: ['versions', 'finishDelete'],
+    events: ['listen', 'ignore', 'listeners', 'test'],
+    blobs: ['get'],
+  },
+} as const satisfies Record<
+  'writes' | 'others',
+  { [Family in keyof ObjectMetadata]?: readonly (keyof ObjectMetadata[Family])[] }
+>
+
+const PAUSE_MS = 50
+
+export interface OtherDatabases {
+  /** The number of the database of `metadata`. */
+  number: number
+  /** The metadata in another database. Its requests do not follow moves. */
+  metadataIn(database: number): Promise<ObjectMetadata>
+  /** How long a request waits while the bucket moves. @default METADATA_WAIT_MS */
+  waitMs?: number
+}
+
+/** The same metadata, but requests for moved buckets go to the database that has the bucket. */
+export function followingMoves(
+  metadata: ObjectMetadata,
+  { number, metadataIn, waitMs = METADATA_WAIT_MS }: OtherDatabases,
+): ObjectMetadata {
+  /** @throws AnvilError MetadataUnavailable if no database has the bucket in time */
+  const whereIs = async (bucketId: BucketId, deadlineMs: number): Promise<{ at: ObjectMetadata; database: number }> => {
+    let [at, database] = [metadata, number]
+    for (let steps = 1; ; steps++) {
+      const heard = at.moved.get(bucketId)
+      const next = await at.buckets.movedTo(bucketId)
+      if (next === null || next === undefined) {
+        // The bucket is in this database again, unless a connection has told us of another move meanwhile.
+        if (at.moved.get(bucketId) === heard) at.moved.delete(bucketId)
+        return { at, database }
+      }
+      if (Date.now() >= deadlineMs) throw bucketMoved()
+      // While the bucket moves, each of the two databases names the other one.
+      if (steps > 1) await sleep(PAUSE_MS)
+      at = next === number ? metadata : await metadataIn(next)
+      database = next
+    }
+  }
+
+  const ask = async <Answer>(
+    bucketId: BucketId,
+    isWrite: boolean,
+    request: (at: ObjectMetadata) => Promise<Answer>,
+  ): Promise<Answer> => {
+    const deadlineMs = Date.now() + waitMs
+    let { at, database } = { at: metadata, database: number }
+    for (;;) {
+      if (at.moved.has(bucketId)) ({ at, database } = await whereIs(bucketId, deadlineMs))
+      try {
+        const answer = await request(at)
+        if (isWrite || !at.moved.has(bucketId)) return answer
+      } catch (error) {
+        if (isMoved(error)) at.moved.set(bucketId, Symbol())
+        // A body must be written into a group of the database that has the bucket. `database` tells commit-sealed.ts
+        // which database that is.
+        else if (AnvilError.is(error, 'MetadataUnavailable'))
+          throw at === metadata
+            ? error
+            : new AnvilError(error.kind, error.message, { cause: error, details: { ...error.details, database } })
+        else if (!at.moved.has(bucketId)) throw error
+      }
+      if (Date.now() >= deadlineMs) throw bucketMoved()
+    }
+  }
+
+  type Family = keyof typeof REQUESTS.writes | keyof typeof REQUESTS.others
+  type Methods = Record<string, (...parameters: unknown[]) => Promise<unknown>>
+  const family = <Name extends Family>(name: Name, more: Partial<ObjectMetadata[Name]> = {}): ObjectMetadata[Name] => {
+    const methods: Methods = {}
+    for (const [kind, families] of Object.entries(REQUESTS)) {
+      for (const method of (families as Partial<Record<Family, readonly string[]>>)[name] ?? []) {
+        const here = (metadata[name] as unknown as Methods)[method]!.bind(metadata[name])
+        const isWrite = kind === 'writes'
+        methods[method] = (...parameters) => {
+          const first = parameters[0] as BucketId | { bucketId: BucketId }
+          const bucketId = typeof first === 'object' ? first.bucketId : first
+          const followed = (): Promise<unknown> =>
+            ask(bucketId, isWrite, (at) => (at[name] as unknown as Methods)[method]!(...parameters))
+          if (metadata.moved.has(bucketId)) return followed()
+          // Nearly all requests take this path. `ask` would cost each request three more promises.
+          return here(...parameters).then(
+            (answer) => (isWrite || !metadata.moved.has(bucketId) ? answer : followed()),
+            (error: unknown) => {
+              if (isMoved(error)) metadata.moved.set(bucketId, Symbol())
+              else if (AnvilError.is(error, 'MetadataUnavailable') || !metadata.moved.has(bucketId)) throw error
+              return followed()
+            },
+          )
+        }
+      }
+    }
+    return withMethods(metadata[name], { ...methods, ...more } as Partial<ObjectMetadata[Name]>)
+  }
+
+  const objects: ObjectMetadata['objects'] = family('objects', {
+    /** Each key has its own outcome. Only keys that this database has refused are deleted in the other database. */
+    async deleteMany(bucketId, keys, origin) {
+      const outcomes = await metadata.objects.deleteMany(bucketId, keys, origin)
+      return Promise.all(
+        outcomes.map(async (outcome, i) => {
+          const isElsewhere =
+            'error' in outcome &&
+            (isMoved(outcome.error) ||
+              (metadata.moved.has(bucketId) && !AnvilError.is(outcome.error, 'MetadataUnavailable')))
+          if (!isElsewhere) return outcome
+          const { key, version, ...condition } = keys[i]!
+          return objects.delete(bucketId, key, condition, version, origin).catch((error: unknown) => ({ error }))
+        }),
+      )
+    },
+  })
+  return {
+    ...metadata,
+    objects,
+    versions: family('versions'),
+    uploads: family('uploads'),
+    parts: family('parts'),
+    buckets: family('buckets'),
+    events: family('events'),
+    blobs: family('blobs'),
+    groups: withMethods(metadata.groups, {
+      // An object in another database has its bytes in a group of that database.
+      get: async (id) => (databaseOf(id) === number ? metadata : await metadataIn(databaseOf(id))).groups.get(id),
+    }),
+  }
+}
+
+const isMoved = (error: unknown): boolean =>
+  AnvilError.is(error, 'MetadataUnavailable') && error.details['reason'] === 'bucket-moved'

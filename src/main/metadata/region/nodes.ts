@@ -1,0 +1,156 @@
+/** Nodes with their leases. */
+import { performance } from 'node:perf_hooks'
+import { AnvilError } from '../../../shared/errors.ts'
+import type { NodeId } from '../../../shared/ids.ts'
+import type { NodeRecord, NodeRegistration, NodeReport, NodeTable } from '../contract.ts'
+import type { Pool } from '../../postgres/pool.ts'
+import { CLOCK_MS } from '../commit/references.ts'
+
+const NO_REPORT: NodeReport = { askedMs: null, inUse: [], wanted: null }
+
+export class Nodes implements NodeTable {
+  readonly #pool: Pool
+  /** A reading of the database's clock, and when it arrived by this process's monotonic clock. */
+  #clock: { databaseMs: number; arrivedMs: number } | null = null
+
+  constructor(pool: Pool) {
+    this.#pool = pool
+  }
+
+  async register({ nodeId, addrs, grpcAddr, zone, version }: NodeRegistration, leaseMs: number): Promise<boolean> {
+    const rows = await this.#pool.query(
+      `INSERT INTO nodes (node_id, addrs, grpc_addr, zone, version, lease_until_ms, oldest_read_ms)
+       VALUES ($1, $2, $3, $4, $5, ${CLOCK_MS} + $6, ${CLOCK_MS})
+       ON CONFLICT (node_id) DO UPDATE SET addrs = excluded.addrs, grpc_addr = excluded.grpc_addr, zone = excluded.zone, version = excluded.version
+       WHERE nodes.removed_ms IS NULL RETURNING node_id`,
+      [nodeId, addrs, grpcAddr, zone, version, leaseMs],
+    )
+    return rows.length === 1
+  }
+
+  /** @param oldestReadMs when the oldest running read looked its object up, by this host's clock; null without one */
+  async renewLease(
+    nodeId: NodeId,
+    processId: string,
+    leaseMs: number,
+    oldestReadMs: number | null,
+    { askedMs, inUse, wanted }: NodeReport = NO_REPORT,
+  ): Promise<boolean> {
+    const nowMs = performance.now()
+    const reportMs = askedMs === null ? nowMs : Math.min(nowMs, nowMs - (Date.now() - askedMs))
+    const readMs = oldestReadMs === null ? nowMs : Math.min(nowMs, nowMs - (Date.now() - oldestReadMs))
+    const [row] = await this.#pool.query<[number, boolean]>(
+      `WITH renewed AS (
+         UPDATE nodes SET process_id = $2, lease_until_ms = ${CLOCK_MS} + $3, oldest_read_ms = greatest(oldest_read_ms, $4),
+           in_use = $5::int8[], reported_ms = $6, wanted = coalesce($7::int8[], wanted)
+         WHERE node_id = $1 AND removed_ms IS NULL AND (process_id IS NULL OR process_id = $2 OR lease_until_ms < ${CLOCK_MS}) RETURNING node_id
+       ) SELECT ${CLOCK_MS}, EXISTS (SELECT FROM renewed)`,
+      [nodeId, processId, leaseMs, await this.#databaseMs(readMs), inUse, await this.#databaseMs(reportMs), wanted],
+    )
+    const [databaseMs, renewed] = row!
+    this.#clock = { databaseMs, arrivedMs: performance.now() }
+    return renewed
+  }
+
+  async wantedGroups(): Promise<{ reportedMs: number; wanted: ReadonlySet<number> }[]> {
+    const rows = await this.#pool.query<[number, number[]]>(
+      `SELECT reported_ms, wanted FROM nodes WHERE process_id IS NOT NULL AND lease_until_ms >= ${CLOCK_MS}`,
+    )
+    return rows.map(([reportedMs, wanted]) => ({ reportedMs, wanted: new Set(wanted) }))
+  }
+
+  async takeOverLease(nodeId: NodeId, deadProcessIds: string[], processId: string): Promise<void> {
+    await this.#pool.query('UPDATE nodes SET process_id = $3 WHERE node_id = $1 AND process_id = ANY ($2::text[])', [
+      nodeId,
+      deadProcessIds,
+      processId,
+    ])
+  }
+
+  async releaseLease(nodeId: NodeId, processId: string): Promise<void> {
+    await this.#pool.query(
+      `UPDATE nodes SET process_id = NULL, lease_until_ms = ${CLOCK_MS} WHERE node_id = $1 AND process_id = $2`,
+      [nodeId, processId],
+    )
+  }
+
+  async list(): Promise<NodeRecord[]> {
+    const rows = await this.#pool.query<
+      [NodeId, string[], string, string, string, number, number, NodeRecord['lease']]
+    >(
+      `SELECT node_id, addrs, grpc_addr, zone, version, lease_until_ms, greatest(0, ${CLOCK_MS} - lease_until_ms),
+         CASE WHEN process_id IS NULL THEN 'released' WHEN lease_until_ms < ${CLOCK_MS} THEN 'expired' ELSE 'held' END
+       FROM nodes WHERE removed_ms IS NULL ORDER BY node_id`,
+    )
+    return rows.map(([nodeId, addrs, grpcAddr, zone, version, leaseUntilMs, awayMs, lease]) => ({
+      nodeId,
+      addrs,
+      grpcAddr,
+      zone,
+      version,
+      leaseUntilMs,
+      awayMs,
+      lease,
+    }))
+  }
+
+  async registrations(
+    nodeIds: readonly NodeId[],
+    removedWithinMs: number,
+  ): Promise<{ registered: NodeId[]; removed: NodeId[] }> {
+    const rows = await this.#pool.query<[NodeId, removed: boolean]>(
+      `SELECT node_id, removed_ms IS NOT NULL FROM nodes WHERE node_id = ANY ($1::text[]) OR removed_ms >= ${CLOCK_MS} - $2`,
+      [nodeIds, removedWithinMs],
+    )
+    const those = (removed: boolean): NodeId[] => rows.filter((row) => row[1] === removed).map(([nodeId]) => nodeId)
+    return { registered: those(false), removed: those(true) }
+  }
+
+  async repairWithoutDelay(): Promise<NodeId[]> {
+    const rows = await this.#pool.query<[NodeId]>(
+      `UPDATE nodes SET lease_until_ms = 0 WHERE removed_ms IS NULL AND (process_id IS NULL OR lease_until_ms < ${CLOCK_MS}) RETURNING node_id`,
+    )
+    return rows.map(([nodeId]) => nodeId)
+  }
+
+  async remove(nodeId: NodeId, evenRunning = false): Promise<boolean> {
+    // One statement, so that a node which comes back takes its lease before or after it, never in between.
+    const [row] = await this.#pool.query<[found: boolean, removed: boolean]>(
+      `WITH removed AS (
+         UPDATE nodes SET removed_ms = ${CLOCK_MS}, process_id = NULL, lease_until_ms = least(lease_until_ms, ${CLOCK_MS})
+         WHERE node_id = $1 AND removed_ms IS NULL AND ($2 OR process_id IS NULL OR lease_until_ms < ${CLOCK_MS}) RETURNING node_id
+       ), lost AS (
+         UPDATE drives SET state = 1, lost_with_node = true WHERE state = 0 AND node_id IN (SELECT node_id FROM removed)
+       ) SELECT EXISTS (SELECT FROM nodes WHERE node_id = $1 AND removed_ms IS NULL), EXISTS (SELECT FROM removed)`,
+      [nodeId, evenRunning],
+    )
+    const [found, removed] = row!
+    if (found && !removed)
+      throw new AnvilError('InvalidRequest', `node ${nodeId} runs: stop it first, or use --force if you cannot`)
+    return removed
+  }
+
+  async readmit(nodeId: NodeId): Promise<boolean> {
+    const rows = await this.#pool.query(
+      `WITH back AS (
+         UPDATE nodes SET removed_ms = NULL WHERE node_id = $1 AND removed_ms IS NOT NULL RETURNING node_id
+       ), found AS (
+         UPDATE drives SET state = 0, lost_with_node = false WHERE lost_with_node AND node_id IN (SELECT node_id FROM back)
+       ) SELECT node_id FROM back`,
+      [nodeId],
+    )
+    return rows.length > 0
+  }
+
+  /**
+   * The database's clock at a moment of this process. It may be a little behind and is never ahead, so a running read
+   * never seems younger than it is.
+   */
+  async #databaseMs(momentMs: number): Promise<number> {
+    if (this.#clock === null) {
+      const [row] = await this.#pool.query<[number]>(`SELECT ${CLOCK_MS}`)
+      this.#clock = { databaseMs: row![0], arrivedMs: performance.now() }
+    }
+    return Math.floor(this.#clock.databaseMs + (momentMs - this.#clock.arrivedMs))
+  }
+}

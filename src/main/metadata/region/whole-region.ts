@@ -1,0 +1,249 @@
+/**
+ * All databases of a region as one, for those who look at its nodes, drives and placement groups, or change them. Each
+ * database has rows of all nodes and drives, because it decides by itself what may be removed. What is asked of nodes
+ * comes from the first one.
+ */
+import { AnvilError } from '../../../shared/errors.ts'
+import { databaseOf, type DriveId } from '../../../shared/ids.ts'
+import type {
+  DriveRecord,
+  LossCost,
+  MetadataPart,
+  ObjectMetadata,
+  Rebalancing,
+  RegionCheck,
+  RepairProgress,
+} from '../contract.ts'
+
+export type RegionMetadata = MetadataPart<{
+  nodes: 'list' | 'remove' | 'readmit' | 'repairWithoutDelay'
+  drives: 'list' | 'setState' | 'drain' | 'cancelDrain' | 'repairWithoutDelay'
+  dataMoves: 'rate' | 'rates' | 'setRate' | 'setWindow' | 'removeWindow' | 'rebalancing' | 'endRebalancing' | 'repair'
+  groups: 'ofShare' | 'onDrives' | 'bytesOnDrives' | 'belowFull' | 'withoutDrives'
+  shareReports: 'exchange'
+  blobs: 'ofGroup'
+  repairs: 'backlog'
+  buckets: 'usage'
+  journal: 'add'
+  checks: 'begin' | 'current' | 'progress' | 'cancel' | 'findings'
+}> &
+  Pick<ObjectMetadata, 'health' | 'counts'>
+
+export interface WholeRegionOptions {
+  /**
+   * If a database is away, its last answer is used, and no drive is reported as empty. @default the call fails
+   */
+  tolerant?: boolean
+}
+
+/** @param databases by their numbers, the first one first. Others may be added later */
+export function wholeRegion(
+  databases: ReadonlyMap<number, { metadata: ObjectMetadata }>,
+  { tolerant = false }: WholeRegionOptions = {},
+): RegionMetadata {
+  const first = databases.get(0)!.metadata
+  const answers = new Map<string, unknown>()
+
+  /** The answers of all. null: the database is away, and has never answered. */
+  const each = <T>(
+    name: string,
+    ask: (metadata: ObjectMetadata) => Promise<T>,
+  ): Promise<{ number: number; isAway: boolean; answer: T | null }[]> =>
+    Promise.all(
+      [...databases].map(async ([number, { metadata }]) => {
+        const key = `${name} ${number}`
+        const away = { number, isAway: true, answer: (answers.get(key) as T | undefined) ?? null }
+        const mayBeAway = tolerant && metadata !== first
+        if (mayBeAway && metadata.health().state === 'away') return away
+        try {
+          const answer = await ask(metadata)
+          if (mayBeAway) answers.set(key, answer)
+          return { number, isAway: false, answer }
+        } catch (error) {
+          if (mayBeAway && AnvilError.is(error, 'MetadataUnavailable')) return away
+          throw error
+        }
+      }),
+    )
+  const known = async <T>(name: string, ask: (metadata: ObjectMetadata) => Promise<T>): Promise<NonNullable<T>[]> =>
+    (await each(name, ask)).map(({ answer }) => answer).filter((answer) => answer !== null && answer !== undefined)
+  /**
+   * Changes the first database last. Callers ask the first database what is left to change, so they can repeat a change
+   * that failed half way.
+   */
+  const change = async <T>(make: (metadata: ObjectMetadata) => Promise<T>): Promise<T> => {
+    for (const { metadata } of databases.values()) if (metadata !== first) await make(metadata)
+    return make(first)
+  }
+
+  return {
+    nodes: {
+      list: () => first.nodes.list(),
+      remove: (...request) => change((metadata) => metadata.nodes.remove(...request)),
+      readmit: (nodeId) => change((metadata) => metadata.nodes.readmit(nodeId)),
+      repairWithoutDelay: () => change((metadata) => metadata.nodes.repairWithoutDelay()),
+    },
+    drives: {
+      async list() {
+        const [own, ...others] = await each('drives', (metadata) => metadata.drives.list())
+        return own!.answer!.map((drive) =>
+          others.reduce((all, { number, isAway, answer }) => withDrainIn(all, isAway ? null : answer, number), drive),
+        )
+      },
+      setState: (...request) => change((metadata) => metadata.drives.setState(...request)),
+      repairWithoutDelay: (only) => change((metadata) => metadata.drives.repairWithoutDelay(only)),
+      drain: (...request) => change((metadata) => metadata.drives.drain(...request)),
+      cancelDrain: (...request) => change((metadata) => metadata.drives.cancelDrain(...request)),
+    },
+    dataMoves: {
+      rate: () => first.dataMoves.rate(),
+      rates: () => first.dataMoves.rates(),
+      setRate: (rate) => change((metadata) => metadata.dataMoves.setRate(rate)),
+      setWindow: (window) => change((metadata) => metadata.dataMoves.setWindow(window)),
+      removeWindow: (window) => change((metadata) => metadata.dataMoves.removeWindow(window)),
+      endRebalancing: () => change((metadata) => metadata.dataMoves.endRebalancing()),
+      rebalancing: async () =>
+        (await known('rebalancing', (metadata) => metadata.dataMoves.rebalancing())).reduce<Rebalancing | null>(
+          (all, one) =>
+            all === null
+              ? one
+              : {
+                  elapsedMs: Math.max(all.elapsedMs, one.elapsedMs),
+                  leastBytes: all.leastBytes + one.leastBytes,
+                  movedBytes: all.movedBytes + one.movedBytes,
+                  waitsFor: all.waitsFor || one.waitsFor,
+                },
+          null,
+        ),
+      repair: async () =>
+        (await known('repair', (metadata) => metadata.dataMoves.repair())).reduce<RepairProgress | null>(
+          (all, one) =>
+            all === null
+              ? one
+              : {
+                  sinceMs: Math.min(all.sinceMs, one.sinceMs),
+                  elapsedMs: Math.max(all.elapsedMs, one.elapsedMs),
+                  doneBytes: all.doneBytes + one.doneBytes,
+                  leftBytes: all.leftBytes + one.leftBytes,
+                  waitsFor: all.waitsFor || one.waitsFor,
+                },
+          null,
+        ),
+    },
+    groups: {
+      ofShare: async (share, filter) =>
+        (await known(`groups ${JSON.stringify(filter)}`, (metadata) => metadata.groups.ofShare(share, filter))).flat(),
+      // The last answer would be about other drives. So this call fails if a database is away.
+      onDrives: async (driveIds, page) =>
+        (await Promise.all([...databases.values()].map(({ metadata }) => metadata.groups.onDrives(driveIds, page))))
+          .flat()
+          .sort((a, b) => a.id - b.id)
+          .slice(0, page?.limit),
+      async bytesOnDrives() {
+        const sums = new Map<DriveId, number>()
+        for (const one of await known('bytes', (metadata) => metadata.groups.bytesOnDrives()))
+          for (const [driveId, bytes] of one) sums.set(driveId, (sums.get(driveId) ?? 0) + bytes)
+        return sums
+      },
+      belowFull: async (code, absent) =>
+        (await known('weak groups', (metadata) => metadata.groups.belowFull(code, absent))).reduce((all, one) => ({
+          ...sumOfCosts(all, one),
+          blobs: all.blobs + one.blobs,
+          incomplete: all.incomplete + one.incomplete,
+          withoutSpare: all.withoutSpare + one.withoutSpare,
+          unreadable: all.unreadable + one.unreadable,
+          lostDrives: [...all.lostDrives, ...one.lostDrives],
+        })),
+      withoutDrives: async (...request) =>
+        (
+          await Promise.all([...databases.values()].map(({ metadata }) => metadata.groups.withoutDrives(...request)))
+        ).reduce(sumOfCosts),
+    },
+    shareReports: first.shareReports,
+    blobs: {
+      async ofGroup(pgId, after, limit) {
+        const { metadata } = databases.get(databaseOf(pgId))!
+        // Its groups may be known from before.
+        if (tolerant && metadata !== first && metadata.health().state === 'away')
+          throw new AnvilError('MetadataUnavailable', `database ${databaseOf(pgId)} is away`)
+        return metadata.blobs.ofGroup(pgId, after, limit)
+      },
+    },
+    repairs: {
+      backlog: async () =>
+        (await known('backlog', (metadata) => metadata.repairs.backlog())).reduce((all, one) => ({
+          shards: all.shards + one.shards,
+        })),
+    },
+    buckets: {
+      usage: async () =>
+        new Map((await known('usage', (metadata) => metadata.buckets.usage())).flatMap((usage) => [...usage])),
+    },
+    journal: { add: (...request) => first.journal.add(...request) },
+    checks: {
+      begin: (options) => change((metadata) => metadata.checks.begin(options)),
+      current: () => first.checks.current(),
+      cancel: () => change((metadata) => metadata.checks.cancel()),
+      progress: async () =>
+        (await known('check', (metadata) => metadata.checks.progress())).reduce<RegionCheck | null>(
+          (all, one) =>
+            all === null
+              ? one
+              : {
+                  ...all,
+                  ended: all.ended && one.ended,
+                  cancelled: all.cancelled || one.cancelled,
+                  elapsedMs: Math.max(all.elapsedMs, one.elapsedMs),
+                  done: all.done + one.done,
+                  whole: all.whole + one.whole,
+                  found: all.found + one.found,
+                },
+          null,
+        ),
+      findings: async (limit) =>
+        (await known('findings', (metadata) => metadata.checks.findings(limit))).flat().slice(0, limit),
+    },
+    counts: async () =>
+      (await known('counts', (metadata) => metadata.counts())).reduce((all, one) => ({
+        objects: all.objects + one.objects,
+        blobs: all.blobs + one.blobs,
+        garbage: all.garbage + one.garbage,
+        repairs: all.repairs + one.repairs,
+        uploads: all.uploads + one.uploads,
+        condemned: all.condemned + one.condemned,
+      })),
+    health: () => first.health(),
+  }
+}
+
+/** A drive is empty when all databases say so. @param drives those that the other database knows; null: it is away */
+function withDrainIn(drive: DriveRecord, drives: readonly DriveRecord[] | null, number: number): DriveRecord {
+  if (drive.drain === null) return drive
+  const there = drives?.find(({ driveId }) => driveId === drive.driveId)?.drain ?? {
+    state: 'emptying' as const,
+    elapsedMs: 0,
+    bytes: 0,
+    leftBytes: 0,
+    waitsFor: `database ${number}`,
+  }
+  return {
+    ...drive,
+    drain: {
+      ...drive.drain,
+      state: drive.drain.state === 'empty' ? there.state : 'emptying',
+      elapsedMs: Math.max(drive.drain.elapsedMs, there.elapsedMs),
+      bytes: drive.drain.bytes + there.bytes,
+      leftBytes: drive.drain.leftBytes + there.leftBytes,
+      waitsFor: drive.drain.waitsFor || there.waitsFor,
+    },
+  }
+}
+
+function sumOfCosts(a: LossCost, b: LossCost): LossCost {
+  const spares = [a.leastSpare, b.leastSpare].filter((spare) => spare !== null)
+  return {
+    groups: a.groups + b.groups,
+    bytes: a.bytes + b.bytes,
+    leastSpare: spares.length === 0 ? null : Math.min(...spares),
+  }
+}

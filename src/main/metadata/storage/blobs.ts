@@ -1,0 +1,159 @@
+/** The rows of blobs, for repair and re-encoding. */
+import { AnvilError } from '../../../shared/errors.ts'
+import type { BlobId, BucketId, PgId } from '../../../shared/ids.ts'
+import type { BlobLayout, BlobRow, BlobTable, DatabaseIdentity, MissingShard } from '../contract.ts'
+import { requireIdentity } from '../region/identity.ts'
+import { lockGroupFor, type PlacementGroups } from './placement-groups.ts'
+import type { Pool } from '../../postgres/pool.ts'
+import { BODY_BLOB } from '../objects/records.ts'
+import { DROP_LISTED_REFERENCES, missingMask, reportMissing } from '../commit/references.ts'
+import { RolledBack, type Lane, type Transactions } from '../commit/transaction.ts'
+
+const COLUMNS = 'bucket_id, blob_id, pg_id, size, stripe_bytes, encrypted, refs'
+type Row = [
+  bucketId: BucketId,
+  blobId: BlobId,
+  pgId: PgId,
+  size: number,
+  stripeBytes: number,
+  encrypted: boolean,
+  refs: number,
+]
+
+const blobOf = ([bucketId, blobId, pgId, size, stripeBytes, encrypted, references]: Row): BlobRow => ({
+  bucketId,
+  blobId,
+  pgId,
+  size,
+  stripeBytes,
+  encrypted,
+  references,
+})
+
+export class Blobs implements BlobTable {
+  readonly #pool: Pool
+  readonly #background: Pool
+  readonly #transactions: Transactions
+  readonly #groups: PlacementGroups
+
+  constructor(requests: Lane, background: Lane, groups: PlacementGroups) {
+    this.#pool = requests.pool
+    this.#background = background.pool
+    this.#transactions = background.transactions
+    this.#groups = groups
+  }
+
+  async get(bucketId: BucketId, blobId: BlobId): Promise<BlobRow | null> {
+    const [row] = await this.#pool.query<Row>(
+      `SELECT ${COLUMNS} FROM blobs WHERE bucket_id = $1 AND blob_id = $2`,
+      [bucketId, blobId],
+      'blob',
+    )
+    return row === undefined ? null : blobOf(row)
+  }
+
+  async getMany(bucketId: BucketId, blobIds: BlobId[]): Promise<(BlobRow | null)[]> {
+    const rows = await this.#background.query<Row>(
+      `SELECT ${COLUMNS} FROM blobs WHERE bucket_id = $1 AND blob_id = ANY($2::uuid[])`,
+      [bucketId, blobIds],
+      'blobs',
+    )
+    const byId = new Map(rows.map((row) => [row[1], blobOf(row)]))
+    return blobIds.map((id) => byId.get(id) ?? null)
+  }
+
+  /** A commit like any other (rules `orphans` and `group-lock`). */
+  keep(bucketId: BucketId, { blobId, pgId, size, stripeBytes }: BlobLayout, missing: MissingShard[]): Promise<void> {
+    return this.#transactions.run(async (session) => {
+      await lockGroupFor(session, bucketId, blobId, pgId)
+      await session.query(
+        'INSERT INTO blobs (bucket_id, blob_id, pg_id, size, stripe_bytes, refs, encrypted) VALUES ($1, $2, $3, $4, $5, 1, false)',
+        [bucketId, blobId, pgId, size, stripeBytes],
+      )
+      if (missing.length > 0) {
+        await session.query(
+          reportMissing('SELECT $1::int8 AS bucket_id, $2::uuid AS content_id, $3::int8 AS pg_id, $4::int8 AS missing'),
+          [bucketId, blobId, pgId, missingMask(missing)],
+        )
+      }
+      this.#groups.addBytes(pgId, size)
+    })
+  }
+
+  drop(bucketId: BucketId, blobId: BlobId): Promise<void> {
+    return this.#transactions.run(async (session) => {
+      const [row] = await session.query<[number]>(
+        'SELECT refs FROM blobs WHERE bucket_id = $1 AND blob_id = $2 FOR UPDATE',
+        [bucketId, blobId],
+      )
+      if (row !== undefined && row[0] > 0)
+        await session.query(DROP_LISTED_REFERENCES, [[bucketId], [blobId], [BODY_BLOB]])
+    })
+  }
+
+  async kept(bucketId: BucketId): Promise<BlobRow[]> {
+    const rows = await this.#background.query<Row>(
+      `SELECT ${COLUMNS} FROM blobs WHERE bucket_id = $1 AND refs > 0 ORDER BY blob_id`,
+      [bucketId],
+    )
+    return rows.map(blobOf)
+  }
+
+  async ofGroup(pgId: PgId, after: { bucketId: BucketId; blobId: BlobId } | null, limit: number): Promise<BlobRow[]> {
+    // The index begins with the bucket. In its order, Postgres can skip from one bucket to the next.
+    const rows =
+      after === null
+        ? await this.#background.query<Row>(
+            `SELECT ${COLUMNS} FROM blobs WHERE pg_id = $1 ORDER BY bucket_id, blob_id LIMIT $2`,
+            [pgId, limit],
+          )
+        : await this.#background.query<Row>(
+            `SELECT * FROM (
+               (SELECT ${COLUMNS} FROM blobs WHERE pg_id = $1 AND bucket_id = $2 AND blob_id > $3 ORDER BY blob_id LIMIT $4)
+               UNION ALL
+               (SELECT ${COLUMNS} FROM blobs WHERE pg_id = $1 AND bucket_id > $2 ORDER BY bucket_id, blob_id LIMIT $4)
+             ) AS page ORDER BY bucket_id, blob_id LIMIT $4`,
+            [pgId, after.bucketId, after.blobId, limit],
+          )
+    return rows.map(blobOf)
+  }
+
+  /** Re-encoding is a commit into `to` like any other (rules `orphans` and `group-lock`). */
+  move(
+    bucketId: BucketId,
+    blobId: BlobId,
+    from: PgId,
+    to: PgId,
+    missing: MissingShard[],
+    under?: DatabaseIdentity,
+  ): Promise<boolean> {
+    return this.#transactions.run(async (session) => {
+      await requireIdentity(session, under)
+      try {
+        await lockGroupFor(session, bucketId, blobId, to)
+      } catch (error) {
+        if (AnvilError.is(error, 'MetadataUnavailable') && 'reason' in error.details) throw new RolledBack(false)
+        throw error
+      }
+      const [moved] = await session.query<[number]>(
+        'UPDATE blobs SET pg_id = $4 WHERE bucket_id = $1 AND blob_id = $2 AND pg_id = $3 AND refs > 0 RETURNING size',
+        [bucketId, blobId, from, to],
+      )
+      if (moved === undefined) throw new RolledBack(false)
+      await session.query('DELETE FROM repair_queue WHERE bucket_id = $1 AND blob_id = $2 AND pg_id = $3', [
+        bucketId,
+        blobId,
+        from,
+      ])
+      if (missing.length > 0) {
+        await session.query(
+          reportMissing('SELECT $1::int8 AS bucket_id, $2::uuid AS content_id, $3::int8 AS pg_id, $4::int8 AS missing'),
+          [bucketId, blobId, to, missingMask(missing)],
+        )
+      }
+      this.#groups.addBytes(to, moved[0])
+      this.#groups.addBytes(from, -moved[0])
+      return true
+    })
+  }
+}

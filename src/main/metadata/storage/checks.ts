@@ -1,0 +1,212 @@
+/** The check of a whole region: which pieces are left, where each goes on, and what was found. */
+import { randomUUID } from 'node:crypto'
+import type { BlobId, BucketId, DriveId } from '../../../shared/ids.ts'
+import { bucketAccounts } from '../objects/accounts.ts'
+import type {
+  BucketAccounts,
+  CheckOptions,
+  CheckPiece,
+  CheckTable,
+  Finding,
+  FindingKind,
+  NamedFinding,
+  RegionCheck,
+} from '../contract.ts'
+import type { Pool } from '../../postgres/pool.ts'
+import { CLOCK_MS } from '../commit/references.ts'
+import type { Transactions } from '../commit/transaction.ts'
+
+/** Beyond this, findings are only counted. */
+const FINDINGS_KEPT = 100_000
+
+const PIECE = 'name, drive_id, bucket_id, place, done, whole, found, ended'
+type PieceRow = [
+  name: string,
+  driveId: DriveId | null,
+  bucketId: BucketId | null,
+  place: string,
+  done: number,
+  whole: number,
+  found: number,
+  ended: boolean,
+]
+const pieceOf = ([name, driveId, bucketId, place, done, whole, found, ended]: PieceRow): CheckPiece => ({
+  name,
+  driveId,
+  bucketId,
+  place,
+  done,
+  whole,
+  found,
+  ended,
+})
+
+/** The piece that ends last. */
+export const REST = 'groups'
+
+export class Checks implements CheckTable {
+  readonly #pool: Pool
+  readonly #transactions: Transactions
+  /** For statements that read whole tables. */
+  readonly #long: Pool
+
+  constructor(pool: Pool, transactions: Transactions, long: Pool) {
+    this.#pool = pool
+    this.#transactions = transactions
+    this.#long = long
+  }
+
+  begin({ repairs, deep, bucketId }: CheckOptions): Promise<boolean> {
+    return this.#transactions.run(async (session) => {
+      const begun = await session.query(
+        `INSERT INTO checks AS c (check_id, begun_ms, repairs, deep, bucket_id) VALUES ($1, ${CLOCK_MS}, $2, $3, $4)
+         ON CONFLICT (singleton) DO UPDATE SET check_id = excluded.check_id, begun_ms = excluded.begun_ms, ended_ms = NULL,
+           repairs = excluded.repairs, deep = excluded.deep, bucket_id = excluded.bucket_id
+         WHERE c.ended_ms IS NOT NULL RETURNING check_id`,
+        [randomUUID(), repairs, deep, bucketId],
+      )
+      if (begun.length === 0) return false
+      await session.query('DELETE FROM check_pieces')
+      await session.query('DELETE FROM check_findings')
+      await session.query(
+        `INSERT INTO check_pieces (name, drive_id, bucket_id, whole)
+         SELECT 'drive ' || drive_id, drive_id, NULL, 0 FROM drives WHERE state = 0
+         UNION ALL SELECT 'bucket ' || b.bucket_id, NULL, b.bucket_id, u.objects FROM bucket_state AS b JOIN bucket_usage AS u USING (bucket_id)
+           WHERE NOT b.deleted AND ($1::int8 IS NULL OR b.bucket_id = $1)
+         UNION ALL SELECT '${REST}', NULL, NULL, 0`,
+        [bucketId],
+      )
+      return true
+    })
+  }
+
+  async current(): Promise<RegionCheck | null> {
+    const [row] = await this.#pool.query<[string, boolean, boolean, number, boolean, boolean, BucketId | null]>(
+      `SELECT check_id, ended_ms IS NOT NULL, EXISTS (SELECT FROM check_pieces WHERE name = '${REST}' AND NOT ended),
+         coalesce(ended_ms, ${CLOCK_MS}) - begun_ms, repairs, deep, bucket_id FROM checks`,
+    )
+    if (row === undefined) return null
+    const [id, ended, piecesLeft, elapsedMs, repairs, deep, bucketId] = row
+    return {
+      id,
+      ended,
+      cancelled: ended && piecesLeft,
+      elapsedMs,
+      repairs,
+      deep,
+      bucketId,
+      done: 0,
+      whole: 0,
+      found: 0,
+    }
+  }
+
+  async progress(): Promise<RegionCheck | null> {
+    const check = await this.current()
+    const [row] = await this.#pool.query<[number, number, number]>(
+      'SELECT coalesce(sum(done), 0)::int8, coalesce(sum(CASE WHEN ended THEN done ELSE greatest(done, whole) END), 0)::int8, coalesce(sum(found), 0)::int8 FROM check_pieces',
+    )
+    const [done, whole, found] = row!
+    return check === null ? null : { ...check, done, whole, found }
+  }
+
+  async cancel(): Promise<void> {
+    await this.#pool.query(`UPDATE checks SET ended_ms = ${CLOCK_MS} WHERE ended_ms IS NULL`)
+  }
+
+  async ofDrives(driveIds: readonly DriveId[]): Promise<CheckPiece[]> {
+    return (
+      await this.#pool.query<PieceRow>(`SELECT ${PIECE} FROM check_pieces WHERE NOT ended AND name = ANY($1::text[])`, [
+        driveIds.map(pieceName),
+      ])
+    ).map(pieceOf)
+  }
+
+  async openDrives(): Promise<CheckPiece[]> {
+    return (
+      await this.#pool.query<PieceRow>(`SELECT ${PIECE} FROM check_pieces WHERE NOT ended AND drive_id IS NOT NULL`)
+    ).map(pieceOf)
+  }
+
+  async take(leaseMs: number): Promise<CheckPiece | null> {
+    const [row] = await this.#pool.query<PieceRow>(
+      `UPDATE check_pieces SET taken_until_ms = ${CLOCK_MS} + $1 WHERE name = (
+         SELECT name FROM check_pieces WHERE NOT ended AND drive_id IS NULL AND taken_until_ms < ${CLOCK_MS} ORDER BY name LIMIT 1 FOR UPDATE SKIP LOCKED
+       ) RETURNING ${PIECE}`,
+      [leaseMs],
+    )
+    return row === undefined ? null : pieceOf(row)
+  }
+
+  async keep(name: string, leaseMs: number): Promise<void> {
+    await this.#pool.query(`UPDATE check_pieces SET taken_until_ms = ${CLOCK_MS} + $2 WHERE name = $1`, [name, leaseMs])
+  }
+
+  async note(
+    checkId: string,
+    { name, place, done, whole, found, ended }: CheckPiece,
+    findings: readonly Finding[],
+  ): Promise<void> {
+    await this.#pool.query(
+      `WITH piece AS (
+         UPDATE check_pieces SET place = $3, done = $4, whole = $5, found = $6, ended = $7
+         WHERE name = $2 AND EXISTS (SELECT FROM checks WHERE check_id = $1) RETURNING name
+       )
+       INSERT INTO check_findings (kind, name, bucket_id, blob_id, text)
+       SELECT f.* FROM piece, unnest($8::text[], $9::text[], $10::int8[], $11::uuid[], $12::text[]) AS f (kind, name, bucket_id, blob_id, text)
+       WHERE (SELECT sum(found) FROM check_pieces) < ${FINDINGS_KEPT} ON CONFLICT DO NOTHING`,
+      [
+        checkId,
+        name,
+        place,
+        done,
+        whole,
+        found,
+        ended,
+        findings.map((one) => one.kind),
+        findings.map((one) => one.name),
+        findings.map((one) => one.bucketId),
+        findings.map((one) => one.blobId),
+        findings.map((one) => one.text),
+      ],
+    )
+  }
+
+  async finish(checkId: string): Promise<boolean> {
+    const rows = await this.#pool.query(
+      `WITH rest AS (
+         UPDATE check_pieces SET ended = true WHERE name = '${REST}' AND NOT EXISTS (SELECT FROM check_pieces WHERE NOT ended AND name <> '${REST}') RETURNING name
+       )
+       UPDATE checks SET ended_ms = ${CLOCK_MS} FROM rest WHERE check_id = $1 AND ended_ms IS NULL RETURNING check_id`,
+      [checkId],
+    )
+    return rows.length === 1
+  }
+
+  accounts(bucketId: BucketId, repairs: boolean): Promise<BucketAccounts> {
+    return bucketAccounts(this.#long, bucketId, repairs)
+  }
+
+  /** Rows lead from an object to its blobs only, so this reads all objects of the buckets concerned. */
+  async findings(limit: number): Promise<NamedFinding[]> {
+    const rows = await this.#long.query<[FindingKind, string, BucketId | null, BlobId | null, string, string | null]>(
+      `WITH contents AS MATERIALIZED (
+         SELECT bucket_id, blob_id, blob_id AS content_id FROM check_findings WHERE blob_id IS NOT NULL
+         UNION
+         SELECT p.bucket_id, p.blob_id, p.upload_id FROM check_findings AS f JOIN parts AS p USING (bucket_id, blob_id)
+       ), keys AS (
+         SELECT bucket_id, blob_id, min(key) AS key FROM (
+           SELECT c.bucket_id, c.blob_id, o.key FROM contents AS c JOIN objects AS o USING (bucket_id, content_id)
+           UNION ALL SELECT c.bucket_id, c.blob_id, o.key FROM contents AS c JOIN object_versions AS o USING (bucket_id, content_id)
+         ) AS named GROUP BY 1, 2
+       )
+       SELECT f.kind, f.name, f.bucket_id, f.blob_id, f.text, k.key FROM check_findings AS f LEFT JOIN keys AS k USING (bucket_id, blob_id)
+       ORDER BY f.bucket_id NULLS FIRST, k.key NULLS LAST, f.blob_id, f.kind, f.name LIMIT $1`,
+      [limit],
+    )
+    return rows.map(([kind, name, bucketId, blobId, text, key]) => ({ kind, name, bucketId, blobId, text, key }))
+  }
+}
+
+export const pieceName = (driveId: DriveId): string =>
+  `drive ${driveId.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')}`

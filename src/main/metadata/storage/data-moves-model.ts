@@ -1,0 +1,61 @@
+/** How far the work is that writes data again. */
+import type { DriveId } from '../../../shared/ids.ts'
+
+/** Data moves until all drives are about equally full. */
+export interface Rebalancing {
+  /** Since it began, by the database's clock. */
+  elapsedMs: number
+  /** What had to move at least for all drives to be equally full, when it began. */
+  leastBytes: number
+  movedBytes: number
+  /** For people; '' while it goes on. */
+  waitsFor: string
+}
+
+/** Data that is protected less than it could be is written again. */
+export interface RepairProgress {
+  /** When it began, and how long ago, by the database's clock. */
+  sinceMs: number
+  elapsedMs: number
+  doneBytes: number
+  /** Approximately. */
+  leftBytes: number
+  /** For people; '' while it goes on. */
+  waitsFor: string
+}
+
+/**
+ * The placement groups that a node works on: those whose numbers are at least `from` and below `to`
+ * (tasks/partitions.ts).
+ */
+export interface GroupShare {
+  from: number
+  to: number
+}
+
+/** Groups with data that protect less than new groups, or lack a member. */
+export interface WeakGroups {
+  groups: number
+  bytes: number
+  /** The blobs in them, and those of other groups that wait for the repair of a shard. Large numbers are estimates. */
+  blobs: number
+  /** Those that lack a member. Of these, some can spare no further one, and some cannot be read. */
+  incomplete: number
+  withoutSpare: number
+  unreadable: number
+  /** The fewest members that one of the incomplete groups can spare, of those that can be read. null: there is none. */
+  leastSpare: number | null
+  /** Drives that were declared lost, and that such a group still names. */
+  lostDrives: DriveId[]
+}
+
+/** What the loss of some drives costs. */
+export interface LossCost {
+  /** Groups with data on these drives, and the bytes of their objects (approximate). */
+  groups: number
+  bytes: number
+  /**
+   * The fewest further shards that a blob in them can lose. Negative: it cannot be read. null: there is no such group.
+   */
+  leastSpare: number | null
+}

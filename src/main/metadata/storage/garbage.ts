@@ -1,0 +1,110 @@
+/**
+ * Blobs without references. Their shards may be removed when no running read can need them (rule `running-reads`).
+ *
+ * Every node publishes when its oldest read began. A blob is free if the transaction that dropped its last reference
+ * had ended before that. To know this, snapshots are taken from time to time: when one is taken, all transactions below
+ * its `xmin` have ended.
+ */
+import type { DatabaseIdentity, Garbage, GarbageTable } from '../contract.ts'
+import { requireIdentity, type Identity } from '../region/identity.ts'
+import type { Pool } from '../../postgres/pool.ts'
+import type { BlobId, BucketId, PgId } from '../../../shared/ids.ts'
+import { CLOCK_MS } from '../commit/references.ts'
+import type { Transactions } from '../commit/transaction.ts'
+
+const MAX_SAMPLES = 1000
+const ZERO_ID = '00000000000000000000000000000000'
+
+export interface GarbageOptions {
+  /**
+   * Nodes whose lease ended longer ago do not hold garbage back. Nodes that have released their lease or were removed
+   * never do.
+   */
+  deadNodeGraceMs: number
+  /** Told of blobs whose rows were deleted, by their placement group. */
+  onForgotten(pgId: PgId, bytes: number): void
+}
+
+interface Sample {
+  takenMs: number
+  /** Transactions below this had ended. */
+  xmin: string
+}
+
+export class GarbageQueue implements GarbageTable {
+  readonly #pool: Pool
+  readonly #transactions: Transactions
+  readonly #identity: Identity
+  readonly #options: GarbageOptions
+  /** Oldest first. */
+  #samples: Sample[] = []
+
+  constructor(pool: Pool, transactions: Transactions, identity: Identity, options: GarbageOptions) {
+    this.#pool = pool
+    this.#transactions = transactions
+    this.#identity = identity
+    this.#options = options
+  }
+
+  async list(limit: number, after?: Garbage, deletedBeforeMs?: number): Promise<Garbage[]> {
+    const horizon = await this.horizon()
+    if (horizon === null) return []
+    const rows = await this.#pool.query<[BucketId, BlobId, PgId, number]>(
+      `SELECT g.bucket_id, g.blob_id, b.pg_id, g.deleted_ms FROM gc_queue AS g JOIN blobs AS b USING (bucket_id, blob_id)
+       WHERE b.refs = 0 AND g.dropped_by < $1::xid8 AND g.deleted_ms < $6 AND (g.deleted_ms, g.bucket_id, g.blob_id) > ($3, $4, $5)
+       ORDER BY g.deleted_ms, g.bucket_id, g.blob_id LIMIT $2`,
+      [
+        horizon,
+        limit,
+        after?.deletedMs ?? -1,
+        after?.bucketId ?? -1,
+        after?.blobId ?? ZERO_ID,
+        deletedBeforeMs ?? Number.MAX_SAFE_INTEGER,
+      ],
+    )
+    if (rows.length === 0 || !(await this.#identity.flushedOnStandbys())) return []
+    return rows.map(([bucketId, blobId, pgId, deletedMs]) => ({ bucketId, blobId, pgId, deletedMs }))
+  }
+
+  /** After the shards are removed: deletes the rows, and repairs that were still to be done. */
+  async forget(items: Garbage[], under?: DatabaseIdentity): Promise<void> {
+    if (items.length === 0) return
+    const forgotten = await this.#transactions.run(async (session) => {
+      await requireIdentity(session, under)
+      return session.query<[PgId, number]>(
+        `WITH gone AS (
+           DELETE FROM blobs AS b USING unnest($1::int8[], $2::uuid[]) AS i (bucket_id, blob_id)
+           WHERE b.bucket_id = i.bucket_id AND b.blob_id = i.blob_id AND b.refs = 0 RETURNING b.bucket_id, b.blob_id, b.pg_id, b.size
+         ), repairs AS (
+           DELETE FROM repair_queue AS r USING gone AS g WHERE r.bucket_id = g.bucket_id AND r.blob_id = g.blob_id
+         ), queue AS (
+           DELETE FROM gc_queue AS q USING gone AS g WHERE q.bucket_id = g.bucket_id AND q.blob_id = g.blob_id
+         )
+         SELECT pg_id, sum(size)::int8 FROM gone GROUP BY pg_id`,
+        [items.map((item) => item.bucketId), items.map((item) => item.blobId)],
+      )
+    })
+    for (const [pgId, bytes] of forgotten) this.#options.onForgotten(pgId, bytes)
+  }
+
+  /** No running read can need what was dropped by transactions below this one. Null: not known yet. */
+  async horizon(): Promise<string | null> {
+    const [row] = await this.#pool.query<[number, string, number | null, boolean]>(
+      `SELECT ${CLOCK_MS}, pg_snapshot_xmin(pg_current_snapshot())::text,
+         (SELECT min(oldest_read_ms) FROM nodes WHERE process_id IS NOT NULL AND lease_until_ms >= ${CLOCK_MS} - $1),
+         NOT pg_is_in_recovery() AND current_setting('transaction_read_only') = 'off'`,
+      [this.#options.deadNodeGraceMs],
+    )
+    const [nowMs, xmin, oldestReadMs, readWrite] = row!
+    if (!readWrite) return null
+    this.#samples.push({ takenMs: nowMs, xmin })
+    // Within the same millisecond it is not known which came first. Without any node, nobody reads.
+    const readMs = oldestReadMs ?? Infinity
+    const known = this.#samples.findLastIndex(({ takenMs }) => takenMs < readMs)
+    if (known > 0) this.#samples = this.#samples.slice(known)
+    // A read may run for a day: keep fewer samples, the first and the newest among them.
+    if (this.#samples.length > MAX_SAMPLES)
+      this.#samples = this.#samples.filter((_, at, all) => at % 2 === 0 || at === all.length - 1)
+    return known < 0 ? null : this.#samples[0]!.xmin
+  }
+}

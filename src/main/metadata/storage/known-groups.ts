@@ -1,0 +1,123 @@
+/**
+ * This node's share of the placement groups, kept in memory. The first look reads the share page by page. Each later
+ * one reads the groups that were changed or deleted since the look before, so it costs the database nothing when
+ * nothing has changed. When nodes come or go, the share changes, and is read again.
+ */
+import type { PgId } from '../../../shared/ids.ts'
+import type { GroupShare, PgState, PlacementGroup } from '../contract.ts'
+
+export interface GroupChanges {
+  rows: PlacementGroup[]
+  deleted: PgId[]
+  /** Changes that this answer may lack: those of this transaction and of later ones. */
+  until: string
+  /** The timeline of the server. When the timeline changes, all generations change, and transaction ids may repeat. */
+  timeline: number
+  /** By the database's clock. */
+  nowMs: number
+}
+
+export interface GroupRows {
+  /** Changes by this transaction and by later ones. null: none, only the present state of the server. */
+  changes(share: GroupShare, since: string | null): Promise<GroupChanges>
+  /** The next groups of the share. */
+  page(share: GroupShare, after: PgId | 0, limit: number): Promise<PlacementGroup[]>
+  /** The sizes of the next groups of the share. */
+  sizes(share: GroupShare, after: PgId | 0, limit: number): Promise<[id: PgId, bytes: number][]>
+}
+
+/** For so long, the database remembers which groups were deleted. */
+export const DELETED_KEPT_MS = 6 * 3_600_000
+/** After a longer pause, the whole share is read again. */
+const LONGEST_PAUSE_MS = DELETED_KEPT_MS / 2
+/** How many groups one statement reads. With more, the garbage of their rows would take more memory for a while. */
+export const PAGE = 1000
+/** How many sizes one look reads. */
+const SIZES = 5000
+
+export class KnownGroups {
+  readonly #database: GroupRows
+  readonly #known = new Map<PgId, PlacementGroup>()
+  /** The last answers, by the states that were asked for. They are right until a group changes. */
+  readonly #answers = new Map<string, readonly PlacementGroup[]>()
+  #share: GroupShare = { from: 0, to: 0 }
+  /** The state of the server at the last look. null: the share is not known yet. */
+  #seen: Pick<GroupChanges, 'until' | 'timeline' | 'nowMs'> | null = null
+  /** The sizes are known up to this group. 0: those of the first groups come next. */
+  #weighed: PgId | 0 = 0
+  /** One look after the other. */
+  #turn: Promise<unknown> = Promise.resolve()
+
+  constructor(database: GroupRows) {
+    this.#database = database
+  }
+
+  /**
+   * As of the call, in the order of their ids.
+   * @param sizes false: `bytes` may be as old as the last change of the group. true: each call reads the sizes of the
+   *   next 5000 groups, so in a larger share some are still older.
+   */
+  look(share: GroupShare, states: readonly PgState[], sizes: boolean): Promise<readonly PlacementGroup[]> {
+    const mine = this.#turn.then(async () => {
+      if (share.from !== this.#share.from || share.to !== this.#share.to) this.#seen = null
+      this.#share = share
+      await this.#look()
+      if (sizes) await this.#weigh()
+      return this.#inStates(states)
+    })
+    this.#turn = mine.catch(() => {}) // its caller hears of it; the next one looks all the same
+    return mine
+  }
+
+  async #look(): Promise<void> {
+    const before = this.#seen
+    if (before === null) return this.#readAll()
+    const { rows, deleted, ...now } = await this.#database.changes(this.#share, before.until)
+    if (now.timeline !== before.timeline || now.nowMs - before.nowMs > LONGEST_PAUSE_MS) return this.#readAll()
+    this.#add(rows)
+    for (const id of deleted) if (this.#known.delete(id)) this.#answers.clear()
+    this.#seen = now
+  }
+
+  async #readAll(): Promise<void> {
+    this.#seen = null
+    // The next look reads what changes from now on.
+    const { until, timeline, nowMs } = await this.#database.changes(this.#share, null)
+    this.#known.clear()
+    this.#answers.clear()
+    this.#weighed = 0
+    for (let after: PgId | 0 = 0; ;) {
+      const rows: PlacementGroup[] = await this.#database.page(this.#share, after, PAGE)
+      this.#add(rows)
+      if (rows.length < PAGE) break
+      after = rows.at(-1)!.id
+    }
+    this.#seen = { until, timeline, nowMs }
+  }
+
+  #add(rows: readonly PlacementGroup[]): void {
+    for (const row of rows) this.#known.set(row.id, row)
+    if (rows.length > 0) this.#answers.clear()
+  }
+
+  async #weigh(): Promise<void> {
+    const sizes = await this.#database.sizes(this.#share, this.#weighed, SIZES)
+    this.#weighed = sizes.length < SIZES ? 0 : sizes.at(-1)![0]
+    for (const [id, bytes] of sizes) {
+      const group = this.#known.get(id)
+      if (group === undefined || group.bytes === bytes) continue
+      this.#known.set(id, { ...group, bytes })
+      this.#answers.clear()
+    }
+  }
+
+  #inStates(states: readonly PgState[]): readonly PlacementGroup[] {
+    const name = states.join()
+    let answer = this.#answers.get(name)
+    if (answer === undefined) {
+      answer = [...this.#known.values()].filter(({ state }) => states.includes(state)).sort((a, b) => a.id - b.id)
+      this.#answers.set(name, answer)
+    }
+    return answer
+  }
+}

@@ -1,0 +1,398 @@
+/**
+ * Placement groups: open, sealed, closed; and the compare-and-sets that move their members (rules `group-lock`,
+ * `generations` and `moves`).
+ */
+import { AnvilError } from '../../../shared/errors.ts'
+import type { BlobId, BucketId, DriveId, PgId } from '../../../shared/ids.ts'
+import type {
+  DatabaseIdentity,
+  GroupShare,
+  GroupTable,
+  LossCost,
+  PgState,
+  PlacementGroup,
+  WeakGroups,
+} from '../contract.ts'
+import { EMPTY } from '../region/drives.ts'
+import { requireIdentity, TIMELINE } from '../region/identity.ts'
+import { DELETED_KEPT_MS, KnownGroups, PAGE } from './known-groups.ts'
+import type { Logger } from '../../../shared/logger.ts'
+import { CLOCK_MS, NOW_MS } from '../commit/references.ts'
+import type { Session } from '../../postgres/session.ts'
+import type { Lane } from '../commit/transaction.ts'
+import { belowFull, withoutDrives } from './weak-groups.ts'
+
+const STATES: PgState[] = ['open', 'sealed', 'closed']
+const CLOSED = 2
+/**
+ * Nodes and drives see timeline * GENERATION_SPAN + generation. So the generations of a promoted standby are all
+ * higher.
+ */
+export const GENERATION_SPAN = 2 ** 32
+/** Ids that an old primary may have given and a promoted standby does not know of. */
+const FAILOVER_ID_GAP = 1_000_000
+
+/** The number of a group, as in tasks/partitions.ts. There are indexes on it. */
+export const numberOf = (pgId: string): string => `((${pgId} & 65535) * 40503 & 65535)`
+/**
+ * At most $4 groups of the share from $1 to $2, after the group $3. A separate `>= $1` would make Postgres scan from
+ * the start of the share for each page.
+ */
+const PAGE_OF_SHARE = `FROM placement_groups WHERE (${numberOf('id')}, id) > (greatest($1::int8, ${numberOf('$3::int8')}), $3::int8) AND ${numberOf('id')} < $2
+  ORDER BY ${numberOf('id')}, id LIMIT $4`
+
+/** As nodes and drives see it. The subquery runs once for all rows. */
+const GENERATION = `generation + (SELECT ${TIMELINE})::int8 * ${GENERATION_SPAN}`
+const BYTES = 'coalesce((SELECT bytes FROM placement_group_sizes WHERE pg_id = placement_groups.id), 0)'
+/** The table has 1 for an empty group that has held something. */
+const HELD_BYTES = `coalesce(nullif(${BYTES}, 1), 0)`
+const COLUMNS = `id, k, m, members, state, ${GENERATION}, ${BYTES}, opened_ms, incoming_index, incoming_drive`
+/** For lists, where an empty group has no bytes. */
+const LISTED = COLUMNS.replace(BYTES, HELD_BYTES)
+type Row = [
+  id: PgId,
+  k: number,
+  m: number,
+  members: DriveId[],
+  state: number,
+  generation: number,
+  bytes: number,
+  openedMs: number,
+  incomingIndex: number | null,
+  incomingDrive: DriveId | null,
+]
+
+function groupOf([id, k, m, members, state, generation, bytes, openedMs, index, drive]: Row): PlacementGroup {
+  const incoming = index === null || drive === null ? null : { index, drive }
+  return { id, k, m, members, state: STATES[state]!, generation, bytes, openedMs, incoming }
+}
+
+export class PlacementGroups implements GroupTable {
+  readonly #requests: Lane
+  readonly #background: Lane
+  readonly #logger: Logger
+  readonly #known: KnownGroups
+  /** Bytes that this node has committed and removed, and not yet noted in the database. */
+  #bytes = new Map<number, { added: number; removed: number }>()
+
+  /** @param background for work that no request waits for */
+  constructor(requests: Lane, background: Lane, logger: Logger) {
+    this.#requests = requests
+    this.#background = background
+    this.#logger = logger
+    this.#known = new KnownGroups({
+      changes: async ({ from, to }, since) => {
+        // Transactions below `until` have ended, so all that they changed is in this answer or in an earlier one.
+        // With `+ 0`, Postgres finds the rows by their changes, and does not read the whole share.
+        const rows = await background.pool.query<
+          [until: string, timeline: number, nowMs: number, deleted: PgId[], ...Row]
+        >(
+          `SELECT pg_snapshot_xmin(pg_current_snapshot())::text, ${TIMELINE}, ${NOW_MS}, ARRAY(SELECT id FROM missing_groups WHERE changed_by >= $1::xid8), g.*
+           FROM (VALUES (1)) AS one LEFT JOIN (
+             SELECT ${LISTED} FROM placement_groups WHERE changed_by >= $1::xid8 AND ${numberOf('id')} + 0 >= $2 AND ${numberOf('id')} + 0 < $3
+           ) AS g ON true ORDER BY g.id`,
+          [since, from, to],
+        )
+        const [until, timeline, nowMs, deleted] = rows[0]!
+        return {
+          until,
+          timeline,
+          nowMs,
+          deleted,
+          rows: rows.flatMap(([, , , , ...row]) => ((row[0] as PgId | null) === null ? [] : groupOf(row))),
+        }
+      },
+      page: ({ from, to }, after, limit) => this.#select(PAGE_OF_SHARE, [from, to, after, limit]),
+      sizes: ({ from, to }, after, limit) =>
+        background.pool.query<[PgId, number]>(`SELECT id, ${HELD_BYTES} ${PAGE_OF_SHARE}`, [from, to, after, limit]),
+    })
+  }
+
+  async get(id: PgId): Promise<PlacementGroup | null> {
+    const [row] = await this.#requests.pool.query<Row>(`SELECT ${COLUMNS} FROM placement_groups WHERE id = $1`, [id])
+    return row === undefined ? null : groupOf(row)
+  }
+
+  async getMany(ids: readonly PgId[]): Promise<Map<PgId, PlacementGroup>> {
+    const groups =
+      ids.length === 0
+        ? []
+        : await this.#select('FROM placement_groups WHERE id = ANY($1::int8[])', [[...new Set(ids)]])
+    return new Map(groups.map((group) => [group.id, group]))
+  }
+
+  async list({ states = STATES }: { states?: PgState[] } = {}): Promise<PlacementGroup[]> {
+    const all: PlacementGroup[] = []
+    for (;;) {
+      const page = await this.#select(
+        'FROM placement_groups WHERE state = ANY($1::int2[]) AND id > $2 ORDER BY id LIMIT $3',
+        [states.map((state) => STATES.indexOf(state)), all.at(-1)?.id ?? 0, PAGE],
+      )
+      all.push(...page)
+      if (page.length < PAGE) return all
+    }
+  }
+
+  ofShare(
+    share: GroupShare,
+    { states = STATES, sizes }: { states?: PgState[]; sizes?: true } = {},
+  ): Promise<readonly PlacementGroup[]> {
+    return this.#known.look(share, states, sizes ?? false)
+  }
+
+  onDrives(driveIds: readonly DriveId[], page?: { after: PgId | 0; limit: number }): Promise<PlacementGroup[]> {
+    // With `+ 0`, Postgres finds the rows by their drives, and does not go through all ids.
+    return this.#select('FROM placement_groups WHERE members && $1::uuid[] AND id + 0 > $2 ORDER BY id + 0 LIMIT $3', [
+      driveIds,
+      page?.after ?? 0,
+      page?.limit ?? null,
+    ])
+  }
+
+  moving(): Promise<PlacementGroup[]> {
+    return this.#select('FROM placement_groups WHERE incoming_drive IS NOT NULL ORDER BY id + 0', [])
+  }
+
+  async bytesOnDrives(): Promise<Map<DriveId, number>> {
+    return new Map(
+      await this.#background.pool.query<[DriveId, number]>(
+        `WITH sized AS MATERIALIZED (
+         SELECT CASE WHEN incoming_drive IS NULL THEN members ELSE array_replace(members, members[incoming_index + 1], incoming_drive) END AS members, ${HELD_BYTES}::float8 / k AS bytes
+         FROM placement_groups
+       ) SELECT drive_id, sum(bytes) FROM (SELECT unnest(members) AS drive_id, bytes FROM sized) AS shards GROUP BY drive_id`,
+      ),
+    )
+  }
+
+  belowFull(code: { k: number; m: number } | null, absent: readonly DriveId[]): Promise<WeakGroups> {
+    return belowFull(this.#background.pool, code, absent)
+  }
+
+  withoutDrives(driveIds: readonly DriveId[], absent: readonly DriveId[]): Promise<LossCost> {
+    return withoutDrives(this.#background.pool, driveIds, absent)
+  }
+
+  async open(k: number, m: number, members: DriveId[]): Promise<PlacementGroup> {
+    const find = async (on: Pick<Session, 'query'>): Promise<PlacementGroup | null> => {
+      const [row] = await on.query<Row>(
+        `SELECT ${COLUMNS} FROM placement_groups WHERE state = 0 AND k = $1 AND m = $2 AND members = $3::uuid[]`,
+        [k, m, members],
+      )
+      return row === undefined ? null : groupOf(row)
+    }
+    const open = await find(this.#requests.pool)
+    if (open !== null) return open
+    return this.#requests.transactions.run(async (session) => {
+      await this.#skipIdsAfterFailover(session)
+      // One at a time. Otherwise those that lose the race would use up ids, and leave holes in the ranges of deleted
+      // ids.
+      await session.query('SELECT pg_advisory_xact_lock(hashtextextended($1, 0))', [
+        `placement group ${k}+${m} ${members.join()}`,
+      ])
+      const other = await find(session)
+      if (other !== null) return other
+      // A node that is removed while it runs sees only its own drives until it ends. Data that it wrote there would be
+      // lost.
+      const drives = await session.query<[state: number, drain: number]>(
+        'SELECT state, drain FROM drives WHERE drive_id = ANY($1::uuid[]) ORDER BY drive_id FOR SHARE',
+        [members],
+      )
+      if (drives.filter(([state]) => state === 1).length > m)
+        throw new AnvilError('InsufficientRedundancy', 'these drives were declared lost')
+      // Somebody was told that it may be removed.
+      if (drives.some(([, drain]) => drain === EMPTY))
+        throw new AnvilError('InsufficientRedundancy', 'one of these drives was drained and is out of use')
+      for (;;) {
+        // A node of an earlier version takes no such lock: a conflict with its row waits for it; then it is found.
+        await session.query(
+          `WITH made AS (
+             INSERT INTO placement_groups (k, m, members, opened_ms) VALUES ($1, $2, $3::uuid[], ${NOW_MS})
+             ON CONFLICT (k, m, members) WHERE state = 0 DO NOTHING RETURNING id
+           ) INSERT INTO placement_group_sizes SELECT id, 0 FROM made`,
+          [k, m, members],
+        )
+        const made = await find(session)
+        if (made !== null) return made
+      }
+    })
+  }
+
+  async seal(id: PgId): Promise<void> {
+    await this.#requests.pool.query(
+      `UPDATE placement_groups SET state = 1, sealed_ms = ${CLOCK_MS} WHERE id = $1 AND state = 0`,
+      [id],
+    )
+  }
+
+  /** Waits for the commits that hold the shared lock. */
+  async close(id: PgId): Promise<void> {
+    await this.#background.pool.query('UPDATE placement_groups SET state = 2 WHERE id = $1 AND state < 2', [id])
+  }
+
+  async closed(after: PgId | null, limit: number): Promise<{ id: PgId; bytes: number }[]> {
+    const rows = await this.#background.pool.query<[PgId, number]>(
+      `SELECT id, ${BYTES} FROM placement_groups WHERE state = ${CLOSED} AND id > $1 ORDER BY id LIMIT $2`,
+      [after ?? 0, limit],
+    )
+    return rows.map(([id, bytes]) => ({ id, bytes }))
+  }
+
+  async sealed(): Promise<{ ids: PgId[]; turns: number }> {
+    const [row] = await this.#background.pool.query<[PgId[], number]>(
+      'SELECT ARRAY(SELECT id FROM placement_groups WHERE state = 1 ORDER BY id), placement_turns FROM regional_marker',
+    )
+    const [ids, turns] = row!
+    return { ids, turns }
+  }
+
+  async takeTurns(turns: number): Promise<void> {
+    await this.#background.pool.query('UPDATE regional_marker SET placement_turns = placement_turns + $1', [turns])
+  }
+
+  /** Forgets which groups were deleted long ago. */
+  async tidy(): Promise<void> {
+    await this.#background.pool.query(`DELETE FROM missing_groups WHERE deleted_ms < ${NOW_MS} - $1`, [DELETED_KEPT_MS])
+  }
+
+  async closable(): Promise<PgId[]> {
+    const rows = await this.#background.pool.query<[PgId]>(
+      `SELECT g.id FROM placement_groups g WHERE g.state = 1 AND NOT EXISTS (
+         SELECT FROM nodes n WHERE n.process_id IS NOT NULL AND n.lease_until_ms >= ${CLOCK_MS} AND (n.reported_ms <= g.sealed_ms OR g.id = ANY (n.in_use))
+       ) ORDER BY g.id`,
+    )
+    return rows.map(([id]) => id)
+  }
+
+  beginMove(id: PgId, index: number, to: DriveId, generation: number): Promise<PlacementGroup | null> {
+    return this.#background.transactions.run(async (session) => {
+      const [drive] = await session.query<[state: number, drain: number]>(
+        'SELECT state, drain FROM drives WHERE drive_id = $1 FOR SHARE',
+        [to],
+      )
+      if (drive !== undefined && drive.some((mark) => mark > 0)) return null
+      const [row] = await session.query<Row>(
+        `UPDATE placement_groups SET incoming_index = $2::int2, incoming_drive = $3::uuid, generation = generation + 1
+         WHERE id = $1 AND state = ${CLOSED} AND $2::int2 BETWEEN 0 AND k + m - 1 AND NOT members @> ARRAY[$3::uuid] AND ${sameGeneration('$4')}
+         RETURNING ${COLUMNS}`,
+        [id, index, to, generation],
+      )
+      return row === undefined ? null : groupOf(row)
+    })
+  }
+
+  async giveUpMove(id: PgId, generation: number): Promise<boolean> {
+    const rows = await this.#background.pool.query(
+      `UPDATE placement_groups SET incoming_index = NULL, incoming_drive = NULL, generation = generation + 1
+       WHERE id = $1 AND incoming_drive IS NOT NULL AND ${sameGeneration('$2')} RETURNING id`,
+      [id, generation],
+    )
+    return rows.length === 1
+  }
+
+  replaceMember(
+    id: PgId,
+    index: number,
+    from: DriveId,
+    to: DriveId,
+    generation: number,
+    under?: DatabaseIdentity,
+  ): Promise<boolean> {
+    return this.#background.transactions.run(async (session) => {
+      await requireIdentity(session, under)
+      const rows = await session.query(
+        `UPDATE placement_groups SET members[$2::int4 + 1] = $4::uuid, generation = generation + 1, incoming_index = NULL, incoming_drive = NULL
+         WHERE id = $1 AND state = ${CLOSED} AND members[$2::int4 + 1] = $3::uuid AND ${sameGeneration('$5')}
+           AND (incoming_index IS NULL OR (incoming_index = $2::int4 AND incoming_drive = $4::uuid))
+         RETURNING id`,
+        [id, index, from, to, generation],
+      )
+      return rows.length === 1
+    })
+  }
+
+  /**
+   * Notes committed bytes, or removed ones as a negative number; they reach the database with the next `flushBytes`.
+   */
+  addBytes(pgId: number, bytes: number): void {
+    const noted = this.#bytes.get(pgId) ?? { added: 0, removed: 0 }
+    noted[bytes < 0 ? 'removed' : 'added'] += Math.abs(bytes)
+    this.#bytes.set(pgId, noted)
+  }
+
+  /** An approximate count: what a node had not flushed when it died is missing. */
+  async flushBytes(): Promise<void> {
+    if (this.#bytes.size === 0) return
+    const bytes = this.#bytes
+    this.#bytes = new Map()
+    const ids = [...bytes.keys()].sort((a, b) => a - b)
+    try {
+      await this.#requests.pool.query(
+        // An update only: a group that was deleted meanwhile leaves nothing behind. Only groups that never held
+        // anything have 0.
+        `UPDATE placement_group_sizes AS s SET bytes = greatest(least(s.bytes + n.added, 1), s.bytes + n.added - n.removed)
+         FROM (SELECT * FROM unnest($1::int8[], $2::int8[], $3::int8[]) AS new (id, added, removed) ORDER BY id) AS n WHERE s.pg_id = n.id`,
+        [ids, ids.map((id) => bytes.get(id)!.added), ids.map((id) => bytes.get(id)!.removed)],
+      )
+    } catch (error) {
+      for (const [id, { added, removed }] of bytes) {
+        this.addBytes(id, added)
+        this.addBytes(id, -removed)
+      }
+      this.#logger.warn({ err: error }, 'cannot note the sizes of placement groups')
+    }
+  }
+
+  async #select(from: string, values: unknown[]): Promise<PlacementGroup[]> {
+    return (await this.#background.pool.query<Row>(`SELECT ${LISTED} ${from}`, values)).map(groupOf)
+  }
+
+  /** Ids that the old primary gave and lost in a failover must not come again. */
+  async #skipIdsAfterFailover(session: Session): Promise<void> {
+    const [marker] = await session.query<[known: number, now: number]>(
+      `SELECT timeline, ${TIMELINE} FROM regional_marker`,
+    )
+    if (marker === undefined || marker[0] === marker[1]) return
+    const [locked] = await session.query<[known: number]>('SELECT timeline FROM regional_marker FOR UPDATE')
+    if (locked![0] === marker[1]) return
+    if (locked![0] !== 0) {
+      for (const sequence of ['placement_group_id', 'repair_entry_id', 'event_id']) {
+        await session.query(`SELECT setval('${sequence}', nextval('${sequence}') + ${FAILOVER_ID_GAP})`)
+      }
+    }
+    await session.query('UPDATE regional_marker SET timeline = $1', [marker[1]])
+  }
+}
+
+/** Whether `parameter`, a generation as nodes see it, is the one of this row. */
+const sameGeneration = (parameter: string): string =>
+  `generation = ${parameter}::int8 % ${GENERATION_SPAN} AND ${TIMELINE} = ${parameter}::int8 / ${GENERATION_SPAN}`
+
+/**
+ * What every commit that names a group does: takes the shared lock and judges the locked row (rule `group-lock`),
+ * refuses condemned pairs (rule `orphans`). The transaction has its id already. @throws AnvilError MetadataUnavailable
+ */
+export async function lockGroupFor(session: Session, bucketId: BucketId, blobId: BlobId, pgId: PgId): Promise<void> {
+  const [group] = await session.query<[number]>(
+    'SELECT state FROM placement_groups WHERE id = $1 FOR SHARE',
+    [pgId],
+    'lock-pg',
+  )
+  if (group === undefined || group[0] === CLOSED) {
+    throw new AnvilError('MetadataUnavailable', 'the placement group is closed', {
+      details: { reason: 'placement-group-closed' },
+    })
+  }
+  await refuseCondemned(session, bucketId, blobId, pgId)
+}
+
+/** @throws AnvilError MetadataUnavailable */
+export async function refuseCondemned(session: Session, bucketId: BucketId, blobId: BlobId, pgId: PgId): Promise<void> {
+  const [condemned] = await session.query(
+    'SELECT 1 FROM condemned WHERE bucket_id = $1 AND blob_id = $2 AND pg_id = $3',
+    [bucketId, blobId, pgId],
+    'condemned',
+  )
+  if (condemned !== undefined) {
+    throw new AnvilError('MetadataUnavailable', 'the shards were given up', { details: { reason: 'condemned' } })
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * The repair queue (rule `repair-ids`): each report of a shard's damage gives its entry a new id, removal names that
+ * id.
+ */
+import type { BlobId, BucketId, PgId } from '../../../shared/ids.ts'
+import type { DatabaseIdentity, GroupShare, RepairEntry, RepairTable } from '../contract.ts'
+import { requireIdentity } from '../region/identity.ts'
+import { numberOf } from './placement-groups.ts'
+import type { Pool } from '../../postgres/pool.ts'
+import { NOW_MS } from '../commit/references.ts'
+import type { Transactions } from '../commit/transaction.ts'
+
+/** In the order of their numbers in the rows. */
+const REASONS: RepairEntry['reason'][] = ['left-out', 'crc', 'missing', 'io', 'drive-lost']
+
+/**
+ * A later report never makes damage look harmless. If a shard was reported with bad bytes and then as missing, a repair
+ * would find it there and take it for good.
+ */
+const WORSE_REASON = `CASE WHEN repair_queue.reason IN (${['crc', 'io'].map((reason) => REASONS.indexOf(reason as RepairEntry['reason'])).join()}) THEN repair_queue.reason ELSE excluded.reason END`
+
+const ALL_GROUPS: GroupShare = { from: 0, to: 65536 }
+
+export class Repairs implements RepairTable {
+  readonly #pool: Pool
+  readonly #transactions: Transactions
+
+  constructor(pool: Pool, transactions: Transactions) {
+    this.#pool = pool
+    this.#transactions = transactions
+  }
+
+  async list(
+    limit: number,
+    after: Pick<RepairEntry, 'pgId' | 'entryId'> | null,
+    { from, to }: GroupShare = ALL_GROUPS,
+  ): Promise<RepairEntry[]> {
+    const number = numberOf('pg_id')
+    // With a second lower bound, Postgres would read the index from the lower one of the two.
+    const rows = await this.#pool.query<[number, BucketId, BlobId, PgId, number, number, number]>(
+      `SELECT entry_id, bucket_id, blob_id, pg_id, shard_index, reason, reported_ms FROM repair_queue
+       WHERE (${number}, entry_id) > (greatest($2::int8, ${numberOf('$4::int8')}), $5::int8) AND ${number} < $3 ORDER BY ${number}, entry_id LIMIT $1`,
+      [limit, from, to, after?.pgId ?? 0, after?.entryId ?? 0],
+    )
+    return rows.map(([entryId, bucketId, blobId, pgId, index, reason, reportedMs]) => ({
+      entryId,
+      bucketId,
+      blobId,
+      pgId,
+      index,
+      reason: REASONS[reason]!,
+      reportedMs,
+    }))
+  }
+
+  async report(entries: Omit<RepairEntry, 'entryId' | 'reportedMs'>[]): Promise<void> {
+    if (entries.length === 0) return
+    await this.#pool.query(
+      `INSERT INTO repair_queue (bucket_id, blob_id, pg_id, shard_index, reason, reported_ms)
+       SELECT bucket_id, blob_id, pg_id, shard_index, max(reason), ${NOW_MS}
+       FROM unnest($1::int8[], $2::uuid[], $3::int8[], $4::int2[], $5::int2[]) AS e (bucket_id, blob_id, pg_id, shard_index, reason)
+       GROUP BY 1, 2, 3, 4 ORDER BY 1, 2, 3, 4
+       ON CONFLICT (bucket_id, blob_id, pg_id, shard_index)
+       DO UPDATE SET entry_id = nextval('repair_entry_id'), reason = ${WORSE_REASON}, reported_ms = excluded.reported_ms`,
+      [
+        entries.map((entry) => entry.bucketId),
+        entries.map((entry) => entry.blobId),
+        entries.map((entry) => entry.pgId),
+        entries.map((entry) => entry.index),
+        entries.map((entry) => REASONS.indexOf(entry.reason)),
+      ],
+    )
+  }
+
+  async forget(entryIds: number[], under?: DatabaseIdentity): Promise<void> {
+    if (entryIds.length === 0) return
+    await this.#transactions.run(async (session) => {
+      await requireIdentity(session, under)
+      await session.query('DELETE FROM repair_queue WHERE entry_id = ANY($1::int8[])', [entryIds])
+    })
+  }
+
+  async backlog(): Promise<{ shards: number }> {
+    const [row] = await this.#pool.query<[number]>('SELECT count(*) FROM repair_queue')
+    return { shards: row![0] }
+  }
+
+  async bytesLeft(): Promise<number> {
+    const [row] = await this.#pool.query<[number]>(
+      `SELECT ((SELECT count(*) FROM repair_queue) * coalesce(avg(b.size / g.k), 0))::int8
+       FROM (SELECT bucket_id, blob_id, pg_id FROM repair_queue ORDER BY entry_id LIMIT 1000) AS oldest
+       JOIN blobs AS b USING (bucket_id, blob_id, pg_id) JOIN placement_groups AS g ON g.id = b.pg_id WHERE b.refs > 0`,
+    )
+    return row![0]
+  }
+}

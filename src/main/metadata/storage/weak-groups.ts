@@ -1,0 +1,89 @@
+/** Counts the placement groups and blobs that lack shards because drives are away. */
+import type { DriveId } from '../../../shared/ids.ts'
+import { MIB } from '../../../shared/limits.ts'
+import type { LossCost, WeakGroups } from '../contract.ts'
+import type { Pool } from '../../postgres/pool.ts'
+
+/** Sizes of groups are approximate. A group of this size surely holds data; in a smaller one, a blob is looked for. */
+const SURELY_HELD_BYTES = 64 * MIB
+/** Blobs are counted up to these limits. The rest is estimated from their bytes. */
+const COUNTED_GROUPS = 200
+const COUNTED_BLOBS = 10_000
+
+/** The index begins with the bucket. In its order, Postgres can skip from one bucket to the next. */
+const blobsOf = (group: string, limit: number): string =>
+  `SELECT size FROM blobs WHERE pg_id = ${group}.id AND refs > 0 ORDER BY bucket_id, blob_id LIMIT ${limit}`
+
+/**
+ * Groups with data that fulfil the condition. `spare`: how many more members each can lose, without the drives in $1.
+ */
+const groupsWithData = (condition: string): string => `
+  SELECT * FROM (
+    SELECT id, m, members, coalesce((SELECT bytes FROM placement_group_sizes WHERE pg_id = id), 0) AS bytes,
+      m - (SELECT count(*) FROM unnest(members) AS member WHERE member = ANY($1::uuid[])) AS spare
+    FROM placement_groups WHERE ${condition} OFFSET 0
+  ) AS found WHERE CASE WHEN bytes >= ${SURELY_HELD_BYTES} THEN true ELSE (${blobsOf('found', 1)}) IS NOT NULL END`
+
+const BELOW_FULL = `
+  WITH weak AS MATERIALIZED (${groupsWithData('(m, k) < ($2::int2, $3::int2) OR members && $1::uuid[]')}),
+  counted AS (
+    SELECT count(*) AS blobs, coalesce(sum(size), 0)::int8 AS bytes FROM (
+      SELECT size FROM (SELECT id FROM weak LIMIT ${COUNTED_GROUPS}) AS few, LATERAL (${blobsOf('few', COUNTED_BLOBS)}) AS blobs
+      LIMIT ${COUNTED_BLOBS}
+    ) AS sample
+  ), queued AS (
+    SELECT count(*) AS shards, count(DISTINCT (bucket_id, blob_id)) FILTER (WHERE pg_id NOT IN (SELECT id FROM weak)) AS blobs
+    FROM (SELECT * FROM repair_queue ORDER BY entry_id LIMIT ${COUNTED_BLOBS}) AS sample
+  )
+  SELECT count(*), coalesce(sum(bytes), 0)::int8, count(*) FILTER (WHERE spare < m),
+    count(*) FILTER (WHERE spare = 0 AND m > 0), count(*) FILTER (WHERE spare < 0), min(spare) FILTER (WHERE spare >= 0 AND spare < m),
+    ARRAY(SELECT drive_id FROM drives WHERE drive_id = ANY($1::uuid[]) AND state = 1 AND drive_id IN (SELECT unnest(members) FROM weak)),
+    (SELECT ARRAY[blobs, bytes] FROM counted),
+    (SELECT CASE WHEN shards < ${COUNTED_BLOBS} THEN blobs ELSE blobs * (SELECT count(*) FROM repair_queue) / shards END FROM queued)
+  FROM weak`
+
+type Row = [
+  groups: number,
+  bytes: number,
+  incomplete: number,
+  withoutSpare: number,
+  unreadable: number,
+  leastSpare: number | null,
+  lostDrives: DriveId[],
+  counted: [blobs: number, bytes: number],
+  queued: number,
+]
+
+export async function belowFull(
+  pool: Pool,
+  code: { k: number; m: number } | null,
+  absent: readonly DriveId[],
+): Promise<WeakGroups> {
+  const [row] = await pool.query<Row>(BELOW_FULL, [absent, code?.m ?? 0, code?.k ?? 0])
+  const [groups, bytes, incomplete, withoutSpare, unreadable, leastSpare, lostDrives, [counted, countedBytes], queued] =
+    row!
+  const isExact = groups <= COUNTED_GROUPS && counted < COUNTED_BLOBS
+  const blobs = isExact ? counted : Math.max(counted, groups, Math.round((counted * bytes) / Math.max(1, countedBytes)))
+  return { groups, bytes, blobs: blobs + queued, incomplete, withoutSpare, unreadable, leastSpare, lostDrives }
+}
+
+/** A blob may lack further shards, on drives that are there. These are in the repair queue. */
+const WITHOUT_DRIVES = `
+  WITH hit AS MATERIALIZED (${groupsWithData('members && $2::uuid[]')}),
+  damaged AS (
+    SELECT min(hit.spare) - count(*) AS spare FROM repair_queue AS q JOIN hit ON hit.id = q.pg_id
+    WHERE hit.members[q.shard_index + 1] <> ALL($1::uuid[])
+      AND EXISTS (SELECT FROM blobs AS b WHERE (b.bucket_id, b.blob_id, b.pg_id) = (q.bucket_id, q.blob_id, q.pg_id) AND b.refs > 0)
+    GROUP BY q.bucket_id, q.blob_id
+  )
+  SELECT count(*), coalesce(sum(bytes), 0)::int8, least(min(spare), (SELECT min(spare) FROM damaged)) FROM hit`
+
+export async function withoutDrives(
+  pool: Pool,
+  driveIds: readonly DriveId[],
+  absent: readonly DriveId[],
+): Promise<LossCost> {
+  const [row] = await pool.query<[number, number, number | null]>(WITHOUT_DRIVES, [[...driveIds, ...absent], driveIds])
+  const [groups, bytes, leastSpare] = row!
+  return { groups, bytes, leastSpare }
+}

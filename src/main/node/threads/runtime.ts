@@ -1,0 +1,364 @@
+/**
+ * Everything that one gateway thread needs: connections to both databases, placement, the object store, the S3 server.
+ * It runs on the main thread (ANVIL_GATEWAY_THREADS=0), or in any number of threads that share the port. Each has its
+ * own connections and caches. Drives, workers and background work belong to the node.
+ */
+import type { ClientConfig } from 'pg'
+import { AnvilError } from '../../../shared/errors.ts'
+import { databaseOf, type PgId } from '../../../shared/ids.ts'
+import { DIRECTORY_CONNECTIONS, MAX_ACCESS_LOG_BYTES, MAX_UNSENT_BYTES } from '../../../shared/limits.ts'
+import type { Logger } from '../../../shared/logger.ts'
+import type { Native } from '../../../shared/native.ts'
+import { regionForClients } from '../../../shared/s3/region.ts'
+import { withMethods } from '../../../shared/with-methods.ts'
+import type { Config } from '../../config/contract.ts'
+import type { Bucket, DatabaseLink } from '../../directory/contract.ts'
+import { connectionOf, openDirectory, type CachedDirectory } from '../../directory/index.ts'
+import { createGateway, type GatewayHealth, type GatewayOptions } from '../../gateway/index.ts'
+import { followingMoves } from '../../metadata/region/moved-buckets.ts'
+import { objectMetadata, openObjectMetadata, type MetadataOptions } from '../../metadata/index.ts'
+import type { ObjectMetadata } from '../../metadata/contract.ts'
+import {
+  createThreadMetrics,
+  isTraffic,
+  type MetricValues,
+  type ThreadMetrics,
+} from '../../observability/thread-metrics.ts'
+import type { Tracer } from '../../observability/tracing.ts'
+import type { TrafficCounts } from '../../observability/traffic.ts'
+import type { ClusterEvent } from '../../cluster/membership/contract.ts'
+import { RunningReads } from '../../objects/running-reads.ts'
+import type { ObjectStore } from '../../objects/contract.ts'
+import type { Importer } from '../../features/imports/contract.ts'
+import { ImportCopier } from '../../features/imports/copy.ts'
+import { importedStore } from '../../features/imports/imported-store.ts'
+import { AnvilObjectStore } from '../../objects/store.ts'
+import { PlacementGroups, type DriveView } from '../../placement/groups.ts'
+import { describe } from '../../postgres/connection.ts'
+import { whileAway } from '../../postgres/while-away.ts'
+import { importSources } from '../../features/imports/import-source.ts'
+import type { ReplicaTargets } from '../../features/replication/contract.ts'
+import { replicaTargets } from '../../features/replication/replica-target.ts'
+import { createKeyring, type Keyring } from '../../secrets/keyring.ts'
+
+/** If the directory answers within this time, the answer came from its cache. Traces leave such calls out. */
+const CACHED_MS = 0.5
+/**
+ * How often a gateway thread looks for changes in the global database, in case it has missed one. The main thread tells
+ * it about each change at once.
+ */
+const THREAD_POLL_MS = 300_000
+
+export interface GatewayInput {
+  config: Config
+  global: ClientConfig
+  regional: ClientConfig
+}
+
+/** What the process tells its gateways. */
+export interface GatewayHost {
+  /** Name of the thread, for its metrics. */
+  thread: string
+  native: Native
+  logger: Logger
+  /** null: requests are not traced. */
+  tracer: Tracer | null
+  /** Shared by all gateways of the process, to limit the rates of access keys. */
+  rates: SharedArrayBuffer
+  view(): DriveView
+  health(): GatewayHealth
+  ready(): GatewayHealth
+  /** This thread changed something that other threads and nodes may have cached. */
+  changed(event: ClusterEvent): void
+}
+
+/** What one thread knows of the objects in one regional database. */
+export interface RegionalStorage {
+  metadata: ObjectMetadata
+  groups: PlacementGroups
+}
+
+/** What one thread needs to read and write objects. `metadata` and `groups` are those of REGIONAL_DATABASE_URL. */
+export interface StorageRuntime extends RegionalStorage {
+  directory: CachedDirectory
+  /**
+   * The storage of a bucket. That of a further database is made when it is first needed, and connects when it is first
+   * asked.
+   */
+  of(bucket: Pick<Bucket, 'database'>): RegionalStorage
+  /** By the numbers of the databases: those that this thread has needed so far. */
+  readonly databases: ReadonlyMap<number, RegionalStorage>
+  keys: Keyring
+  metrics: ThreadMetrics
+  /** Something was changed elsewhere: drops it from the caches, or reads it again. */
+  hear(event: ClusterEvent): Promise<void>
+  close(): Promise<void>
+}
+
+export interface GatewayRuntime {
+  inUse(): PgId[]
+  oldestReadMs(): number | null
+  metrics(): Promise<MetricValues>
+  traffic(): TrafficCounts
+  listen(): Promise<{ port: number }>
+  /** Takes no new requests; resolves when the running ones have ended or the time is over. */
+  drain(ms: number): Promise<void>
+}
+
+/** If the regional database is away, waits for it until `signal`. The global one may stay away. */
+export async function openStorageRuntime(
+  input: GatewayInput,
+  host: Pick<GatewayHost, 'native' | 'logger' | 'tracer' | 'view' | 'thread' | 'changed'> & {
+    databaseAdded?(): void
+    pollPauseMs?(): number
+    nodes?(): number
+  },
+  signal?: AbortSignal,
+): Promise<StorageRuntime> {
+  const { config } = input
+  const { native, logger } = host
+  const keys = createKeyring(config.encryptionKeys)
+  const metrics = createThreadMetrics(host.thread)
+  const common: Omit<MetadataOptions, 'connection'> = {
+    logger,
+    requestsOnly: host.thread !== 'main',
+    onBatch: metrics.batch,
+    nodes: () => host.nodes?.() ?? 1,
+    connections:
+      (host.thread === 'main' ? config.databaseConnections.main : config.databaseConnections.gateway) -
+      DIRECTORY_CONNECTIONS,
+  }
+  const metadata = await whileMetadataAway(input.regional, logger, signal, () =>
+    openObjectMetadata({ ...common, connection: input.regional }),
+  )
+  const directory = await openDirectory({
+    database: input.global,
+    keyring: keys,
+    cacheTtlMs: config.metadataCacheTtlMs,
+    logger,
+    region: regionForClients(config.region),
+    oidcIssuers: config.oidcIssuers,
+    onOwnChange: (change) => host.changed(change),
+    onDatabase: () => host.databaseAdded?.(),
+    pollPauseMs: host.pollPauseMs ?? (() => THREAD_POLL_MS),
+  }).catch(async (error: unknown) => {
+    await metadata.close()
+    throw error
+  })
+  const own = new Map([[0, metadata]])
+  const metadataIn = async (number: number): Promise<ObjectMetadata> => {
+    if (!own.has(number)) {
+      const listed = (await directory.databases(config.region)).find((one) => one.number === number)
+      if (listed?.link == null) throw new AnvilError('MetadataUnavailable', `the region has no database ${number}`)
+      further(listed.link)
+    }
+    return own.get(number)!
+  }
+  const storageIn = (of: ObjectMetadata, number: number): RegionalStorage => {
+    const following = tracedMetadata(followingMoves(of, { number, metadataIn }), host.tracer)
+    return {
+      metadata: following,
+      groups: new PlacementGroups({
+        metadata: following,
+        native,
+        view: () => host.view(),
+        erasureCode: config.erasureCode,
+        allowUnprotectedWrites: config.allowUnprotectedWrites,
+        sealed: (pgId) => host.changed({ kind: 'group', pgId }),
+      }),
+    }
+  }
+  const first = storageIn(metadata, 0)
+  const databases = new Map([[0, first]])
+  const further = (link: DatabaseLink): RegionalStorage => {
+    const known = databases.get(link.number)
+    if (known !== undefined) return known
+    const opened = objectMetadata({
+      ...common,
+      logger: loggerOf(logger, link.number),
+      connection: connectionOf(keys, config.region, link),
+    })
+    own.set(link.number, opened)
+    const storage = storageIn(opened, link.number)
+    databases.set(link.number, storage)
+    return storage
+  }
+  return {
+    ...first,
+    databases,
+    of: ({ database }) => (database === undefined ? first : further(database)),
+    directory,
+    keys,
+    metrics,
+    async hear(event) {
+      if (event.kind === 'region') return
+      if (event.kind !== 'group') return directory.invalidate(event)
+      try {
+        await databases.get(databaseOf(event.pgId))?.groups.changed(event.pgId)
+      } catch (error) {
+        // The drives refuse requests with the old definition; then it is read again.
+        logger.debug({ err: error, pg: event.pgId }, 'a placement group that has changed could not be read again')
+      }
+    },
+    async close() {
+      await directory.close()
+      await Promise.all([...databases.values()].map((each) => each.metadata.close()))
+    },
+  }
+}
+
+/** Returns the same metadata, but traces the calls to the tables that requests for objects use. */
+function tracedMetadata(metadata: ObjectMetadata, tracer: Tracer | null): ObjectMetadata {
+  if (tracer === null) return metadata
+  const { objects, versions, uploads, parts, blobs } = metadata
+  return {
+    ...metadata,
+    objects: tracer.traced('objects', objects),
+    versions: tracer.traced('versions', versions),
+    uploads: tracer.traced('uploads', uploads),
+    parts: tracer.traced('parts', parts),
+    blobs: tracer.traced('blobs', blobs),
+  }
+}
+
+/** Says in each line which database it is about. */
+export function loggerOf(logger: Logger, database: number): Logger {
+  const at =
+    (level: keyof Logger) =>
+    (fields: object, message: string): void =>
+      logger[level]({ ...fields, database }, `database ${database}: ${message}`)
+  return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }
+}
+
+/**
+ * How many requests wait for a connection to the busiest database. One that is away does not count, because requests
+ * for it do not slow down the others.
+ */
+function waiting({ databases, metadata }: StorageRuntime): number {
+  if (databases.size === 1) return metadata.waiting()
+  return Math.max(
+    ...[...databases.values()].map((each) => (each.metadata.health().state === 'ok' ? each.metadata.waiting() : 0)),
+  )
+}
+
+/** Runs a step of the start, again and again while the regional database is away. */
+export const whileMetadataAway = <T>(
+  regional: ClientConfig,
+  logger: Logger,
+  signal: AbortSignal | undefined,
+  step: () => Promise<T>,
+): Promise<T> =>
+  whileAway(
+    { what: describe(regional), isAway: (error) => AnvilError.is(error, 'MetadataUnavailable'), logger, signal },
+    step,
+  )
+
+export function openStore(
+  { etag }: Config,
+  storage: StorageRuntime,
+  native: Native,
+  runningReads: RunningReads,
+): { store: ObjectStore; importer: Importer; replicaTargets: ReplicaTargets } {
+  const { metadata, directory, groups, keys } = storage
+  const shared = { native, etag, keys, groupsIn: (database: number) => storage.databases.get(database)!.groups }
+  const importer = new ImportCopier(importSources(keys), (bucket) => ({ ...shared, ...storage.of(bucket) }))
+  const own = new AnvilObjectStore({
+    ...shared,
+    metadata,
+    directory,
+    groups,
+    runningReads,
+    storageOf: (bucket) => storage.of(bucket),
+    bringSource: async ({ bucket, key }) => {
+      if (await importer.isThere(bucket, key)) await importer.bring(bucket, key)
+    },
+  })
+  const imported = new WeakMap<Bucket, ObjectStore>()
+  const store = withMethods<ObjectStore>(own, {
+    of(bucket) {
+      const inner = own.of(bucket)
+      if (bucket.configuration.import === undefined) return inner
+      let known = imported.get(bucket)
+      if (known === undefined)
+        imported.set(bucket, (known = importedStore(inner, bucket, storage.of(bucket).metadata, importer)))
+      return known
+    },
+  })
+  return { store, importer, replicaTargets: replicaTargets(keys) }
+}
+
+/** By default, this is the gateway of the S3 port. */
+export function createGatewayRuntime(
+  config: Config,
+  storage: StorageRuntime,
+  host: GatewayHost,
+  {
+    front,
+    answers = config.iam === null ? 'S3, IAM and STS' : 'S3 and STS',
+  }: Pick<GatewayOptions, 'front' | 'answers'> = {},
+): GatewayRuntime {
+  const { directory } = storage
+  const { native, logger, tracer } = host
+  const runningReads = new RunningReads()
+  const { store } = openStore(config, storage, native, runningReads)
+  const gateway = createGateway({
+    front,
+    answers,
+    store,
+    logger,
+    tracer,
+    region: config.region,
+    directory:
+      tracer === null
+        ? directory
+        : tracer.traced('directory', directory, { methods: ['app', 'session', 'bucket'], leastMs: CACHED_MS }),
+    listen: config.http,
+    tls: config.tls,
+    s3Domain: config.s3Domain,
+    websiteDomain: config.websiteDomain,
+    defaultObjectOwnership: config.defaultObjectOwnership,
+    lifecycleDayMs: config.lifecycleDayMs,
+    notificationTargets: config.notificationTargets,
+    accessLog: {
+      intervalMs: config.accessLogIntervalMs,
+      maxBytes: Math.floor(MAX_ACCESS_LOG_BYTES / Math.max(1, config.gatewayThreads)),
+    },
+    onLogLines: storage.metrics.logLines,
+    health: () => host.health(),
+    ready: () => host.ready(),
+    onRequest: (figures) => {
+      if (isTraffic(figures.operation)) native.clientAsked()
+      storage.metrics.request(figures)
+    },
+    onLimited: storage.metrics.limited,
+    onConnection: storage.metrics.connection,
+    onListening: (port) => {
+      native.limitUnsent(port, MAX_UNSENT_BYTES)
+    },
+    limits: {
+      // the kernel spreads connections evenly over the threads that share a port
+      connections: Math.ceil(config.maxConnections / Math.max(1, config.gatewayThreads)),
+      minBodyBytesPerSec: config.minBodyBytesPerSec,
+      trustedProxies: config.trustedProxies,
+    },
+    waiting: () => waiting(storage),
+    rates: host.rates,
+    intake: {
+      pressure: () => native.memoryPressure(),
+      take: (bytes) => native.takeMemory(bytes),
+      free: (bytes) => {
+        native.giveMemory(bytes)
+      },
+    },
+  })
+  // The gateway has loaded uWebSockets.js (rule `exact-pause`).
+  native.limitSocketReads()
+  return {
+    inUse: () => [...storage.databases.values()].flatMap(({ groups }) => groups.inUse),
+    oldestReadMs: () => runningReads.oldestMs(),
+    metrics: () => storage.metrics.values(),
+    traffic: () => storage.metrics.traffic(),
+    listen: () => gateway.listen(),
+    drain: (ms) => gateway.drain(ms),
+  }
+}

@@ -1,0 +1,107 @@
+/**
+ * A base backup of the embedded Postgres: all of its files as a tar stream, made while the server runs. Together with
+ * the WAL since its start they give the database back. https://www.postgresql.org/docs/18/protocol-replication.html
+ * (BASE_BACKUP)
+ */
+import { Readable } from 'node:stream'
+import type { ClientConfig, Connection } from 'pg'
+import type { WalPlace } from '../../../shared/native-wal.ts'
+import { DatabaseClient } from '../client.ts'
+
+export interface BaseBackup {
+  /** The backup needs the WAL from here on. */
+  start: WalPlace
+  tar: AsyncIterable<Buffer>
+  /** The WAL must reach at least this place. Resolves when `tar` has been read. */
+  end: Promise<WalPlace>
+}
+
+/** First byte of a message that carries a part of the tar file. */
+const TAR_DATA = 0x64
+
+/**
+ * @param maxRateKbps how fast the backup may read, to leave the disk to requests
+ * @throws what `work` throws, and errors of the server
+ */
+export async function withBaseBackup<T>(
+  config: ClientConfig,
+  maxRateKbps: number,
+  work: (backup: BaseBackup) => Promise<T>,
+): Promise<T> {
+  const client = new DatabaseClient({ ...config, replication: 'true' } as ClientConfig)
+  await client.connect()
+  try {
+    const query = client.query(
+      new BaseBackupQuery(
+        `BASE_BACKUP (LABEL 'anvil', CHECKPOINT 'fast', WAL false, MANIFEST 'no', MAX_RATE ${maxRateKbps})`,
+      ),
+    )
+    return await work({ start: await query.start, tar: query.tar, end: query.end })
+  } finally {
+    await client.end()
+  }
+}
+
+/** A Submittable of pg: its client calls the methods as the answer comes in. */
+class BaseBackupQuery {
+  readonly start: Promise<WalPlace>
+  readonly end: Promise<WalPlace>
+  readonly tar: Readable
+  readonly #text: string
+  /** The first row is the start of the backup, the last one its end; between them there is one for each tablespace. */
+  readonly #rows: (string | null)[][] = []
+  #begun!: (start: WalPlace) => void
+  #ended!: (end: WalPlace) => void
+  #fail!: (error: Error) => void
+  #connection: Connection | null = null
+
+  constructor(text: string) {
+    this.#text = text
+    this.tar = new Readable({ read: () => this.#connection?.stream.resume() })
+    this.start = new Promise((resolve, reject) => {
+      this.#begun = resolve
+      this.#fail = reject
+    })
+    this.end = new Promise((resolve, reject) => {
+      this.#ended = resolve
+      this.tar.once('error', reject)
+    })
+    this.end.catch(() => {}) // the stream reports the same error
+    this.tar.on('error', () => {}) // so does `start`, if nobody reads the stream yet
+  }
+
+  submit(connection: Connection): void {
+    this.#connection = connection
+    connection.query(this.#text)
+  }
+
+  handleRowDescription(): void {}
+  handleDataRow({ fields }: { fields: (string | null)[] }): void {
+    this.#rows.push(fields)
+    if (this.#rows.length === 1) this.#begun(placeOf(fields))
+  }
+
+  handleCopyData({ chunk }: { chunk: Buffer }): void {
+    // copied, because the parser reuses its buffer
+    if (chunk[0] === TAR_DATA && !this.tar.push(Buffer.from(chunk.subarray(1)))) this.#connection!.stream.pause()
+  }
+
+  handleCommandComplete(): void {}
+  handleEmptyQuery(): void {}
+  handlePortalSuspended(): void {}
+  handleError(error: Error): void {
+    this.#fail(error)
+    this.tar.destroy(error)
+  }
+
+  handleReadyForQuery(): void {
+    this.#ended(placeOf(this.#rows.at(-1)!))
+    this.tar.push(null)
+  }
+}
+
+/** A place as Postgres writes it, `16/B374D848`, and its timeline. */
+function placeOf([position, timeline]: (string | null)[]): WalPlace {
+  const [high, low] = position!.split('/').map((word) => Number.parseInt(word, 16))
+  return { timeline: Number(timeline), position: high! * 2 ** 32 + low! }
+}

@@ -1,0 +1,163 @@
+/** The files of the embedded Postgres. initdb creates them once, and each start writes their settings. */
+import { spawn } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import {
+  closeSync,
+  constants,
+  existsSync,
+  fchownSync,
+  openSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeSync,
+} from 'node:fs'
+import { totalmem } from 'node:os'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { syncFolder } from '../../secrets/private-file.ts'
+import { canReach, clientNames, type Account } from './account.ts'
+import type { Installation } from './installation.ts'
+import type { Layout } from './layout.ts'
+import type { Logger } from '../../../shared/logger.ts'
+import {
+  DATABASE_USER,
+  pgHbaConf,
+  pgIdentConf,
+  postgresqlConf,
+  RECOVERY_CONF,
+  recoveryConf,
+  STANDBY_CONF,
+  standbyConf,
+} from './settings.ts'
+
+/** The name of an unfinished data folder begins with this. The next start removes it. */
+export const UNFINISHED = 'data.new-'
+
+/** Creates the database files unless they exist. The folder gets its name last, so an interrupted call does no harm. */
+export async function ensureClusterFiles(
+  layout: Layout,
+  account: Account,
+  install: Installation,
+  logger: Logger,
+  connections: number,
+): Promise<void> {
+  for (const name of readdirSync(layout.home)) {
+    if (name.startsWith(UNFINISHED))
+      rmSync(join(layout.home, name), { recursive: true, force: true, maxRetries: 5, retryDelay: 100 })
+  }
+  if (existsSync(layout.data)) return
+  logger.info(
+    { folder: layout.data, account: account.name, version: install.version },
+    'creating the database of the embedded Postgres',
+  )
+  const name = `${UNFINISHED}${randomBytes(4).toString('hex')}`
+  await initdb(layout, name, account, install)
+  writeConfiguration(join(layout.home, name), account, connections)
+  renameSync(join(layout.home, name), layout.data)
+  syncFolder(layout.home)
+}
+
+/** Writes the settings of this version of Anvil. */
+export function writeConfiguration(data: string, account: Account, connections: number): void {
+  const files = {
+    'postgresql.conf': postgresqlConf(totalmem(), connections),
+    'pg_hba.conf': pgHbaConf(),
+    'pg_ident.conf': pgIdentConf(clientNames()),
+  }
+  for (const [name, content] of Object.entries(files)) writeSetting(data, name, content, account)
+}
+
+/** Takes effect when the server starts or reads its settings again. */
+export const writeStandbySetting = (data: string, waits: boolean, account: Account): void =>
+  writeSetting(data, STANDBY_CONF, standbyConf(waits), account)
+
+/** Tells Postgres how far to recover a restored database; see restored-files.ts. */
+export const writeRecoverySetting = (data: string, until: Date | null, account: Account): void =>
+  writeSetting(data, RECOVERY_CONF, recoveryConf(until), account)
+
+const writeSetting = (data: string, name: string, content: string, { uid, gid }: Account): void =>
+  replaceFile(join(data, name), content, { uid, gid, mode: 0o600 })
+
+/**
+ * Replaces a file in a folder that another account can write to. It follows no link that the other account may have
+ * created.
+ */
+export function replaceFile(
+  path: string,
+  content: string,
+  { uid, gid, mode }: { uid: number; gid: number; mode: number },
+): void {
+  const temporary = `${path}.new`
+  rmSync(temporary, { force: true })
+  const fd = openSync(temporary, 'wx', mode)
+  try {
+    writeSync(fd, content)
+    if (process.getuid!() === 0) fchownSync(fd, uid, gid)
+  } finally {
+    closeSync(fd)
+  }
+  renameSync(temporary, path)
+}
+
+/**
+ * The path by which a child under `account` reaches the home folder. If it may not pass through the folders above (a
+ * state folder below /root), it inherits an open descriptor of the home and uses /proc/self/fd/N, which works without
+ * access to the parent folders.
+ */
+export function homeForChild(
+  layout: Layout,
+  account: Account,
+): { path: string; descriptor: number | null; close(): void } {
+  if (canReach(account, layout.home)) return { path: layout.home, descriptor: null, close() {} }
+  const descriptor = openSync(layout.home, constants.O_RDONLY | constants.O_DIRECTORY)
+  return { path: `/proc/self/fd/${CHILD_DESCRIPTOR}`, descriptor, close: () => closeSync(descriptor) }
+}
+
+/** The first descriptor after standard input, output and error. */
+const CHILD_DESCRIPTOR = 3
+
+/** Options for a child under `account`. It inherits no settings, and only its log and the home are open. */
+export const childOptions = (account: Account) => ({
+  cwd: '/',
+  env: { PATH: '/usr/bin:/bin', LC_ALL: 'C', TZ: 'UTC', ...accountNames() },
+  ...(account.foreign ? { uid: account.uid, gid: account.gid } : {}),
+})
+
+/** In a container whose user has no name, docker/entrypoint gives it one with nss_wrapper. */
+const accountNames = (): NodeJS.ProcessEnv => {
+  const { LD_PRELOAD, NSS_WRAPPER_PASSWD, NSS_WRAPPER_GROUP } = process.env
+  return NSS_WRAPPER_PASSWD === undefined ? {} : { LD_PRELOAD, NSS_WRAPPER_PASSWD, NSS_WRAPPER_GROUP }
+}
+
+async function initdb(layout: Layout, name: string, account: Account, install: Installation): Promise<void> {
+  const home = homeForChild(layout, account)
+  try {
+    const child = spawn(
+      install.initdb,
+      [
+        '-D',
+        join(home.path, name),
+        '-U',
+        DATABASE_USER,
+        '--auth-local=peer',
+        '--auth-host=reject',
+        '--encoding=UTF8',
+        '--locale-provider=builtin',
+        '--builtin-locale=C.UTF-8',
+        '--locale=C',
+        '--data-checksums',
+        '--no-instructions',
+      ],
+      {
+        ...childOptions(account),
+        stdio: ['ignore', 'pipe', 'pipe', ...(home.descriptor === null ? [] : [home.descriptor])],
+      },
+    )
+    const exited = new Promise<number | null>((resolve, reject) => child.once('error', reject).once('exit', resolve))
+    const [code, output, errors] = await Promise.all([exited, text(child.stdout!), text(child.stderr!)])
+    if (code !== 0) throw new Error(`initdb failed: ${(errors || output).trim()}`)
+  } finally {
+    home.close()
+  }
+}

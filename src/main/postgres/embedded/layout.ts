@@ -1,0 +1,85 @@
+/**
+ * The paths of the embedded Postgres. All are below ANVIL_STATE_DIR, except for a socket whose path would be too long.
+ */
+import { createHash } from 'node:crypto'
+import { lstatSync, mkdirSync, realpathSync, rmdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { hasCode } from '../../secrets/private-file.ts'
+import { giveTo, type Account } from './account.ts'
+
+export interface Layout {
+  /** This folder and everything below belong to the account of Postgres, with mode 0700. */
+  home: string
+  data: string
+  log: string
+  /** The folder of the Unix socket. */
+  socketDir: string
+  /** Whether `socketDir` is `home`/run. Otherwise, it is a short path elsewhere. */
+  socketAtHome: boolean
+}
+
+export const SOCKET_PORT = 5432
+/** sockaddr_un has 108 bytes with the NUL. */
+const MAX_SOCKET_PATH_BYTES = 106
+const SOCKET_NAME = `.s.PGSQL.${SOCKET_PORT}`
+
+export const socketPath = (socketDir: string): string => join(socketDir, SOCKET_NAME)
+
+/** The paths for an existing state folder. They are the same for every name of that folder. */
+export function postgresLayout(stateDir: string): Layout {
+  const home = join(realpathSync(stateDir), 'postgres')
+  const atHome = join(home, 'run')
+  const socketAtHome = Buffer.byteLength(socketPath(atHome)) <= MAX_SOCKET_PATH_BYTES
+  return {
+    home,
+    data: join(home, 'data'),
+    log: join(home, 'postgres.log'),
+    socketDir: socketAtHome ? atHome : shortSocketDir(home),
+    socketAtHome,
+  }
+}
+
+export function makeFolders(layout: Layout, account: Account): void {
+  makeFolder(layout.home, account)
+  makeFolder(layout.socketDir, account)
+}
+
+/** Removes the socket folder if it is outside the state folder. */
+export function removeShortSocketDir(layout: Layout): void {
+  if (layout.socketAtHome) return
+  try {
+    rmdirSync(layout.socketDir)
+  } catch (error) {
+    if (!hasCode(error, 'ENOENT') && !hasCode(error, 'ENOTEMPTY')) throw error
+  }
+}
+
+function shortSocketDir(home: string): string {
+  const digest = createHash('sha256').update(home).digest('hex').slice(0, 16)
+  return join(process.getuid!() === 0 ? '/run' : '/tmp', `anvil-postgres-${digest}`)
+}
+
+/** @throws Error if the folder exists and belongs to another user, who could replace the socket */
+function makeFolder(path: string, account: Account): void {
+  if (makeNew(path)) {
+    giveTo(account, path)
+    return
+  }
+  const found = lstatSync(path)
+  // Root has copied the folder here, or a crash came before its owner was changed.
+  if (found.isDirectory() && account.foreign && found.uid === 0) giveTo(account, path)
+  else if (!found.isDirectory() || found.uid !== account.uid || (found.mode & 0o022) !== 0) {
+    throw new Error(`${path} must be a folder that belongs to user ${account.name} alone`)
+  }
+}
+
+/** Creates the folder. false: the name exists already. */
+function makeNew(path: string): boolean {
+  try {
+    mkdirSync(path, { mode: 0o700 })
+    return true
+  } catch (error) {
+    if (hasCode(error, 'EEXIST')) return false
+    throw error
+  }
+}

@@ -1,0 +1,307 @@
+/**
+ * Postgres: what Anvil needs of it, whatever is stored there.
+ *
+ * - The embedded server: its binaries and account (installation.ts, account.ts), its files (cluster-files.ts,
+ *   settings.ts, layout.ts), and this supervisor, which starts, watches and stops it.
+ * - Connections to the embedded server and to the operator's own (connection.ts, client.ts), and waiting for one that
+ *   is away (while-away.ts).
+ * - Migrations (migrate.ts), which bring a database to the schema of this version.
+ * - Base backups and files made from them (base-backup.ts, restored-files.ts).
+ *
+ * Rules, tested in test/integration/postgres:
+ * - What was committed is there after a crash of the server, the node or the host (supervisor.test.ts).
+ * - One process at a time uses a state folder (state-lock.ts, supervisor.test.ts). So there is one supervisor, although
+ *   the postmaster may be one that an earlier process left running.
+ * - With `channel_binding=require`, a false server gets neither the password nor a query (channel-binding.test.ts).
+ * - A migration that was released is never changed; a change of the schema is a new file in migrations/
+ *   (migrate.test.ts).
+ */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Client, type ClientConfig } from 'pg'
+import { postgresAccount, type Account } from './account.ts'
+import { ensureClusterFiles, writeConfiguration, writeStandbySetting } from './cluster-files.ts'
+import { installation, type Installation } from './installation.ts'
+import { makeFolders, postgresLayout, removeShortSocketDir, SOCKET_PORT, socketPath, type Layout } from './layout.ts'
+import type { Logger } from '../../../shared/logger.ts'
+import { withClient } from '../connection.ts'
+import { findPostmaster, logTail, processesIn, startPostmaster, type Postmaster } from './postmaster.ts'
+import { DATABASE_USER } from './settings.ts'
+
+export interface EmbeddedPostgres {
+  /** Path of its Unix socket. */
+  socket: string
+  /** How to connect to one of its databases. Remains valid when the server restarts. */
+  clientConfig(database: string): ClientConfig
+  /** Pid of the postmaster, or null while none runs. */
+  pid(): number | null
+  /** Sets whether commits wait until the standby has them. After a start, they do not. */
+  commitsWait(waits: boolean): Promise<void>
+  /** Fast shutdown; resolves when the postmaster is gone. Idempotent. */
+  stop(): Promise<void>
+}
+
+export interface SupervisorOptions {
+  stateDir: string
+  logger: Logger
+  /** Most connections of the node; the server accepts some more. @default 100 */
+  connections?: number
+  signal?: AbortSignal
+}
+
+/** The databases that the embedded Postgres has. */
+export const EMBEDDED_DATABASES = { global: 'anvil_global', regional: 'anvil_regional' } as const
+
+const POLL_FIRST_MS = 15
+const POLL_MOST_MS = 250
+/** The first start is tried for this long before it fails. */
+const FIRST_START_MS = 30_000
+const BACK_OFF_FIRST_MS = 100
+const BACK_OFF_MOST_MS = 5000
+/**
+ * A fast shutdown writes a checkpoint. If it takes longer than this, the server is killed, and the next start recovers.
+ */
+const STOP_MS = 60_000
+
+/**
+ * Attaches to a running postmaster, or starts one. Creates the database files if there are none. Resolves
+ * when it accepts connections and has its databases. From then on it is started again whenever it ends.
+ * @throws Error with the last lines of its log when it cannot be started
+ */
+export async function startEmbeddedPostgres({
+  stateDir,
+  logger,
+  connections = 100,
+  signal,
+}: SupervisorOptions): Promise<EmbeddedPostgres> {
+  const layout = postgresLayout(stateDir)
+  const account = postgresAccount(layout.data)
+  const install = installation(account)
+  makeFolders(layout, account)
+  await ensureClusterFiles(layout, account, install, logger, connections)
+  const supervisor = new Supervisor(layout, account, install, logger, connections)
+  const config = embeddedClientConfig(stateDir, 'postgres')
+  const commitsWait = async (waits: boolean): Promise<void> => {
+    writeStandbySetting(layout.data, waits, account)
+    await withClient(config, (client) => client.query('SELECT pg_reload_conf()'))
+  }
+  // Before the server runs: if the last process was killed while this was on, nobody would confirm the first commits.
+  writeStandbySetting(layout.data, false, account)
+  await supervisor.start(signal)
+  try {
+    await commitsWait(false)
+    await createDatabases(config)
+  } catch (error) {
+    await supervisor.stop()
+    throw error
+  }
+  return {
+    socket: socketPath(layout.socketDir),
+    clientConfig: (database) => embeddedClientConfig(stateDir, database),
+    pid: () => supervisor.pid,
+    commitsWait,
+    stop: () => supervisor.stop(),
+  }
+}
+
+/** How to reach a database of the embedded Postgres of a state folder, whoever supervises it. */
+export function embeddedClientConfig(stateDir: string, database: string): ClientConfig {
+  return {
+    host: postgresLayout(stateDir).socketDir,
+    port: SOCKET_PORT,
+    user: DATABASE_USER,
+    database,
+    application_name: 'anvil',
+  }
+}
+
+class Supervisor {
+  readonly #layout: Layout
+  readonly #account: Account
+  readonly #install: Installation
+  readonly #logger: Logger
+  readonly #connections: number
+  readonly #stopping = new AbortController()
+  #postmaster: Postmaster | null = null
+  #watching: Promise<void> = Promise.resolve()
+  #stopped: Promise<void> | null = null
+  /** The process ends without `stop`. Postgres then ends at once, and recovers at its next start. */
+  readonly #onExit = (): void => this.#postmaster?.signal('SIGQUIT')
+
+  constructor(layout: Layout, account: Account, install: Installation, logger: Logger, connections: number) {
+    this.#connections = connections
+    this.#layout = layout
+    this.#account = account
+    this.#install = install
+    this.#logger = logger
+  }
+
+  get pid(): number | null {
+    return this.#postmaster?.pid ?? null
+  }
+
+  async start(signal?: AbortSignal): Promise<void> {
+    const either = signal ? AbortSignal.any([signal, this.#stopping.signal]) : this.#stopping.signal
+    process.on('exit', this.#onExit)
+    try {
+      await this.#bringUp(either, FIRST_START_MS)
+    } catch (error) {
+      await this.stop() // an aborted start may have left a postmaster
+      throw error
+    }
+    this.#watching = this.#watch()
+  }
+
+  stop(): Promise<void> {
+    return (this.#stopped ??= this.#stopAll())
+  }
+
+  async #stopAll(): Promise<void> {
+    this.#stopping.abort(new Error('the embedded Postgres is being stopped'))
+    await this.#watching
+    await this.#stopPostmaster()
+    process.off('exit', this.#onExit)
+    removeShortSocketDir(this.#layout)
+  }
+
+  /** Starts the postmaster again whenever it ends, until this supervisor stops. */
+  async #watch(): Promise<void> {
+    const stopping = this.#stopping.signal
+    const stop = new Promise<null>((resolve) => stopping.addEventListener('abort', () => resolve(null), { once: true }))
+    while (!stopping.aborted) {
+      if (this.#postmaster) {
+        const end = await Promise.race([this.#postmaster.gone, stop])
+        if (end === null) return
+        this.#postmaster = null
+        this.#logger.error(
+          { end, log: this.#layout.log },
+          'the embedded Postgres ended unexpectedly, starting it again',
+        )
+      }
+      try {
+        await this.#bringUp(stopping, Infinity)
+        this.#logger.info({ pid: this.pid }, 'the embedded Postgres runs again')
+      } catch (error) {
+        if (stopping.aborted) return
+        this.#logger.error({ err: error }, 'the embedded Postgres could not be started again, trying once more')
+        await Promise.race([sleep(BACK_OFF_MOST_MS, undefined, { ref: false }), stop])
+      }
+    }
+  }
+
+  /** Attaches or starts, with growing pauses, until the database answers or `forMs` is over. */
+  async #bringUp(signal: AbortSignal, forMs: number): Promise<void> {
+    const began = Date.now()
+    let backOffMs = BACK_OFF_FIRST_MS
+    for (;;) {
+      signal.throwIfAborted()
+      const postmaster = this.#attachOrStart()
+      this.#postmaster = postmaster
+      const failure = await this.#untilReady(postmaster, signal)
+      if (failure === null) {
+        this.#logger.debug(
+          { pid: postmaster.pid, attached: postmaster.attached, ms: Date.now() - began },
+          'the embedded Postgres accepts connections',
+        )
+        return
+      }
+      this.#postmaster = null
+      if (Date.now() - began > forMs)
+        throw new Error(
+          `the embedded Postgres does not start: ${failure}\n${logTail(this.#layout.log)}\n(log: ${this.#layout.log})`,
+        )
+      this.#logger.warn({ failure, retryMs: backOffMs, log: this.#layout.log }, 'the embedded Postgres did not start')
+      await sleep(backOffMs, undefined, { signal })
+      backOffMs = Math.min(backOffMs * 2, BACK_OFF_MOST_MS)
+    }
+  }
+
+  #attachOrStart(): Postmaster {
+    const running = findPostmaster(this.#layout)
+    if (running) return running
+    this.#killLeftovers()
+    writeConfiguration(this.#layout.data, this.#account, this.#connections)
+    return startPostmaster(this.#layout, this.#account, this.#install)
+  }
+
+  /**
+   * Waits until the server accepts connections, also during a long recovery. Returns null, or why the server has ended.
+   */
+  async #untilReady(postmaster: Postmaster, signal: AbortSignal): Promise<string | null> {
+    let end: string | null = null
+    void postmaster.gone.then((how) => (end = how))
+    const config = { host: this.#layout.socketDir, port: SOCKET_PORT, user: DATABASE_USER, database: 'postgres' }
+    let saidMs = Date.now()
+    let pollMs = POLL_FIRST_MS
+    for (;;) {
+      signal.throwIfAborted()
+      if (await accepts(config)) return null
+      if (end !== null) return end
+      if (Date.now() - saidMs > 5000) {
+        saidMs = Date.now()
+        this.#logger.info(
+          { pid: postmaster.pid, log: this.#layout.log },
+          'waiting for the embedded Postgres, which recovers from a crash or shuts down',
+        )
+      }
+      await sleep(pollMs, undefined, { signal })
+      pollMs = Math.min(pollMs * 1.2, POLL_MOST_MS) // each refused connection is a line in Postgres' log
+    }
+  }
+
+  /**
+   * Ends children of a killed postmaster. They would end by themselves at some time, but no new server can start
+   * before.
+   */
+  #killLeftovers(): void {
+    for (const pid of processesIn(this.#layout.data)) {
+      this.#logger.debug({ pid }, 'ending a process that a killed postmaster left behind')
+      try {
+        process.kill(pid, 'SIGQUIT')
+      } catch (error) {
+        this.#logger.debug({ pid, error }, 'it was gone already')
+      }
+    }
+  }
+
+  async #stopPostmaster(): Promise<void> {
+    const postmaster = this.#postmaster ?? findPostmaster(this.#layout)
+    if (!postmaster) return
+    postmaster.signal('SIGINT')
+    const cut = setTimeout(() => {
+      this.#logger.warn({ pid: postmaster.pid }, 'the embedded Postgres takes too long to stop, so it is killed')
+      postmaster.signal('SIGQUIT')
+    }, STOP_MS)
+    const keepAlive = setInterval(() => {}, 1000) // keeps the process alive, because the awaited promises do not
+    await postmaster.gone
+    clearTimeout(cut)
+    clearInterval(keepAlive)
+    this.#postmaster = null
+  }
+}
+
+async function accepts(config: ClientConfig): Promise<boolean> {
+  const client = new Client({ ...config, connectionTimeoutMillis: 2000 })
+  client.on('error', () => {}) // a broken connection means the same as a refused one
+  try {
+    await client.connect()
+    return true
+  } catch {
+    return false // the server is not there yet, recovers, or shuts down
+  } finally {
+    await client.end().catch(() => {}) // the connection never opened, or is closed already
+  }
+}
+
+async function createDatabases(config: ClientConfig): Promise<void> {
+  const client = new Client(config)
+  await client.connect()
+  try {
+    const { rows } = await client.query<{ datname: string }>('SELECT datname FROM pg_database')
+    const have = new Set(rows.map((row) => row.datname))
+    for (const name of Object.values(EMBEDDED_DATABASES)) {
+      if (!have.has(name)) await client.query(`CREATE DATABASE ${name}`)
+    }
+  } finally {
+    await client.end()
+  }
+}

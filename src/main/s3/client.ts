@@ -1,0 +1,344 @@
+/**
+ * A small S3 client, for the commands and for imports: Node's http, and signatures of version 4. The AWS SDK takes 0.1
+ * s of CPU to load, and only the tests depend on it.
+ */
+import { createHmac, hash } from 'node:crypto'
+import type { Agent, IncomingHttpHeaders, IncomingMessage } from 'node:http'
+import https from 'node:https'
+import { pipeline } from 'node:stream/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { MIB } from '../../shared/limits.ts'
+import { canonicalQuery, presignedUrl } from './presigned-url.ts'
+import { SigningKeys } from './signing-key.ts'
+import { uriEncodePath } from './percent.ts'
+import { http } from './light-http.ts'
+
+export interface Connection {
+  endpoint: string
+  region: string
+  accessKey: string
+  secretKey: string
+  sessionToken?: string | undefined
+  /** The bucket is named in the host, as in `photos.s3.example.org`. @default false: in the path */
+  virtualHost?: boolean | undefined
+  /** Certificates to trust instead of the system's. */
+  ca?: string | undefined
+  /** Sent with each request. */
+  headers?: Record<string, string>
+}
+
+export interface S3Request {
+  method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE'
+  bucket?: string
+  key?: string
+  query?: Record<string, string>
+  /** The values are sent as UTF-8. */
+  headers?: Record<string, string>
+  body?: Uint8Array | string
+  /**
+   * A body that is sent as it comes. `chunks` is called for each attempt. The header `x-amz-trailer` says that it has
+   * the form `aws-chunked`.
+   */
+  stream?: { bytes: number; chunks(): AsyncIterable<Uint8Array> }
+}
+
+export interface S3Answer {
+  status: number
+  headers: IncomingHttpHeaders
+  body: IncomingMessage
+}
+
+/** An answer of S3 that is an error. */
+export class S3Failure extends Error {
+  override readonly name = 'S3Failure'
+  readonly status: number
+  readonly code: string
+  readonly headers: IncomingHttpHeaders
+
+  constructor(status: number, code: string, message: string, headers: IncomingHttpHeaders = {}) {
+    super(message)
+    this.headers = headers
+    this.status = status
+    this.code = code
+  }
+}
+
+export interface Patience {
+  attempts: number
+  /** A connection that is silent for this long is given up. */
+  silentMs: number
+}
+
+const COMMANDS: Patience = { attempts: 6, silentMs: 60_000 }
+const UNSIGNED = 'UNSIGNED-PAYLOAD'
+/** For a body that is followed by its checksum. */
+const UNSIGNED_STREAM = 'STREAMING-UNSIGNED-PAYLOAD-TRAILER'
+
+export class S3Client {
+  readonly connection: Connection
+  readonly #url: URL
+  readonly #agent: Agent
+  readonly #keys = new SigningKeys()
+  readonly signal: AbortSignal | undefined
+  readonly #patience: Patience
+
+  constructor(connection: Connection, signal?: AbortSignal, patience = COMMANDS) {
+    this.#patience = patience
+    this.connection = connection
+    this.#url = new URL(connection.endpoint)
+    const options = { keepAlive: true, noDelay: true }
+    this.#agent = this.isEncrypted ? new https.Agent({ ...options, ca: connection.ca }) : new http.Agent(options)
+    this.signal = signal
+    // Ends all requests at once, and costs each of them nothing.
+    signal?.addEventListener('abort', () => this.#agent.destroy(), { once: true })
+  }
+
+  close(): void {
+    this.#agent.destroy()
+  }
+
+  /** The answer with its whole body as text. Repeats the request after errors that may pass. @throws S3Failure */
+  text(request: S3Request): Promise<{ headers: IncomingHttpHeaders; text: string }> {
+    return this.retrying(async () => {
+      const { headers, body, status } = await this.send(request)
+      const text = await textOf(body)
+      // CompleteMultipartUpload and CopyObject may fail after they have answered 200.
+      if (/^(<\?xml[^>]*>)?\s*<Error>/.test(text)) throw failureOf(status, text, headers)
+      return { headers, text }
+    })
+  }
+
+  /** Runs `work` again after a lost connection or an answer that says to, with growing pauses. */
+  async retrying<T>(work: () => Promise<T>): Promise<T> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await work()
+      } catch (error) {
+        if (attempt >= this.#patience.attempts || this.signal?.aborted || !mayPass(error)) throw error
+      }
+      await sleep(100 * 2 ** attempt * (0.5 + Math.random() / 2), undefined, { signal: this.signal })
+    }
+  }
+
+  /** One attempt. The caller reads the body. @throws S3Failure */
+  async send(request: S3Request): Promise<S3Answer> {
+    this.signal?.throwIfAborted()
+    const path = this.#pathOf(request)
+    const query = canonicalQuery(request.query ?? {})
+    // Node changes the bytes of Content-Disposition if it knows the body's length by then. It writes a list at once.
+    const headers = Object.entries(this.#signed(request, path, query)).flatMap(([name, value]) => [
+      name,
+      asBytes(value),
+    ])
+    // Names below `localhost` are the loopback address (RFC 6761), but not every resolver knows that.
+    const host = this.#subdomainOf(request) + this.address.host
+    const address = { ...this.address, host: host.endsWith('.localhost') ? 'localhost' : host }
+    return new Promise((resolve, reject) => {
+      const call = (this.isEncrypted ? https : http).request(
+        {
+          agent: this.#agent,
+          ...address,
+          method: request.method,
+          path: query === '' ? path : `${path}?${query}`,
+          headers,
+        },
+        (body) => {
+          const status = body.statusCode ?? 0
+          if (status < 300) return resolve({ status, headers: body.headers, body })
+          textOf(body).then((text) => reject(failureOf(status, text, body.headers)), reject)
+        },
+      )
+      const { silentMs } = this.#patience
+      call.setTimeout(silentMs, () => call.destroy(new Error(`no answer for ${silentMs / 1000} s`)))
+      call.on('error', reject)
+      if (request.stream === undefined)
+        call.end(typeof request.body === 'string' ? Buffer.from(request.body) : request.body)
+      else pipeline(request.stream.chunks(), call).catch(reject)
+    })
+  }
+
+  get address(): { host: string; port: number } {
+    return {
+      host: this.#url.hostname.replace(/^\[|\]$/g, ''),
+      port: Number(this.#url.port || (this.isEncrypted ? 443 : 80)),
+    }
+  }
+
+  get isEncrypted(): boolean {
+    return this.#url.protocol === 'https:'
+  }
+
+  /** The head of a request without a body, as it is sent. */
+  head(request: S3Request): string {
+    this.signal?.throwIfAborted()
+    const path = this.#pathOf(request)
+    const query = canonicalQuery(request.query ?? {})
+    const lines = Object.entries(this.#signed(request, path, query)).map(([name, value]) => `${name}: ${value}\r\n`)
+    return `${request.method} ${query === '' ? path : `${path}?${query}`} HTTP/1.1\r\n${lines.join('')}\r\n`
+  }
+
+  /** A link that works without keys. */
+  presigned(method: string, bucket: string, key: string, seconds: number): string {
+    return presignedUrl(this.connection, { method, bucket, key, seconds }, this.#keys)
+  }
+
+  /**
+   * https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html. The body has a checksum of its own.
+   */
+  #signed(request: S3Request, path: string, query: string): Record<string, string> {
+    const { method, headers = {}, body, stream } = request
+    const { accessKey, sessionToken } = this.connection
+    const { amzDate, scope } = this.#scope()
+    const payload = headers['x-amz-trailer'] === undefined ? UNSIGNED : UNSIGNED_STREAM
+    const all: Record<string, string> = {
+      ...this.connection.headers,
+      ...headers,
+      host: this.#subdomainOf(request) + this.#url.host,
+      'x-amz-content-sha256': payload,
+      'x-amz-date': amzDate,
+    }
+    if (sessionToken !== undefined) all['x-amz-security-token'] = sessionToken
+    // Stores differ in how they sign bytes that are not ASCII. Only the headers of S3 itself must be signed.
+    const names = Object.keys(all)
+      .filter((name) => name.startsWith('x-') || isAscii(all[name]!))
+      .toSorted()
+    const signed = names.join(';')
+    const lines = names.map((name) => `${name}:${all[name]!.replace(/[ \t]+/g, ' ').replace(/^ | $/g, '')}\n`).join('')
+    const signature = this.#signature(`${method}\n${path}\n${query}\n${lines}\n${signed}\n${payload}`, amzDate, scope)
+    all['authorization'] =
+      `AWS4-HMAC-SHA256 Credential=${accessKey}/${scope}, SignedHeaders=${signed}, Signature=${signature}`
+    if (stream !== undefined) all['content-length'] = String(stream.bytes)
+    else if (body !== undefined || method === 'PUT' || method === 'POST')
+      all['content-length'] = String(body === undefined ? 0 : Buffer.byteLength(body))
+    return all
+  }
+
+  #subdomainOf({ bucket }: S3Request): string {
+    return this.connection.virtualHost === true && bucket !== undefined ? `${bucket}.` : ''
+  }
+
+  #pathOf(request: S3Request): string {
+    const { bucket, key } = request
+    if (this.#subdomainOf(request) !== '') return `/${uriEncodePath(key ?? '')}`
+    return bucket === undefined ? '/' : key === undefined ? `/${bucket}` : `/${bucket}/${uriEncodePath(key)}`
+  }
+
+  #scope(): { amzDate: string; scope: string } {
+    const amzDate = new Date().toISOString().replace(/[-:]|\.\d+/g, '')
+    return { amzDate, scope: `${amzDate.slice(0, 8)}/${this.connection.region}/s3/aws4_request` }
+  }
+
+  #signature(canonical: string, amzDate: string, scope: string): string {
+    const key = this.#keys.key(this.connection.secretKey, amzDate.slice(0, 8), this.connection.region)
+    const text = `AWS4-HMAC-SHA256\n${amzDate}\n${scope}\n${hash('sha256', canonical)}`
+    return createHmac('sha256', key).update(text).digest('hex')
+  }
+}
+
+const isAscii = (text: string): boolean => Buffer.byteLength(text) === text.length
+
+/** Node writes each character of a header as one byte. */
+const asBytes = (text: string): string => (isAscii(text) ? text : Buffer.from(text).toString('latin1'))
+
+/** More than any list of S3 has. */
+const MAX_TEXT_BYTES = 16 * MIB
+
+async function textOf(body: IncomingMessage): Promise<string> {
+  const chunks: Buffer[] = []
+  let bytes = 0
+  await readBody(body, (chunk) => {
+    bytes += chunk.length
+    if (bytes > MAX_TEXT_BYTES) throw new Error(`more than ${MAX_TEXT_BYTES} bytes`)
+    chunks.push(chunk)
+  })
+  return Buffer.concat(chunks).toString()
+}
+
+/** Takes half the CPU of an async iterator. @throws Error if the connection ends before the body does */
+export function readBody(body: IncomingMessage, take: (chunk: Buffer) => void): Promise<void> {
+  return new Promise((resolve, reject) => {
+    body.on('data', (chunk: Buffer) => {
+      try {
+        take(chunk)
+      } catch (error) {
+        body.destroy(error as Error)
+      }
+    })
+    body.on('end', resolve)
+    body.on('error', reject)
+    body.on('close', () => {
+      if (!body.readableEnded) reject(new Error('aborted'))
+    })
+  })
+}
+
+/** The error codes for answers to HEAD, which have no document. */
+const CODES: Record<number, string> = {
+  301: 'PermanentRedirect',
+  400: 'BadRequest',
+  403: 'AccessDenied',
+  404: 'NotFound',
+  412: 'PreconditionFailed',
+}
+
+function failureOf(status: number, text: string, headers: IncomingHttpHeaders): S3Failure {
+  const code = elementText(text, 'Code') ?? CODES[status] ?? `status ${status}`
+  return new S3Failure(status, code, elementText(text, 'Message') ?? code, headers)
+}
+
+/** The MD5 of an object in hexadecimal, from the headers of an answer. null: its ETag is something else */
+export function md5Of(headers: IncomingHttpHeaders): string | null {
+  return hidesMd5(headers)
+    ? null
+    : (/^(?:W\/)?"?([0-9a-f]{32})"?$/i.exec(headers.etag ?? '')?.[1]!.toLowerCase() ?? null)
+}
+
+/** With SSE-KMS and SSE-C, ETags are not made of MD5s, whatever they look like. */
+export const hidesMd5 = (headers: IncomingHttpHeaders): boolean =>
+  /kms/.test(String(headers['x-amz-server-side-encryption'])) ||
+  headers['x-amz-server-side-encryption-customer-algorithm'] !== undefined
+
+const PASSING = new Set([
+  'ECONNRESET',
+  'ECONNREFUSED',
+  'EPIPE',
+  'ETIMEDOUT',
+  'EAI_AGAIN',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
+])
+
+/** Whether the same request may succeed later. */
+export function mayPass(error: unknown): boolean {
+  if (error instanceof S3Failure)
+    return (error.status >= 500 && error.status !== 501) || error.status === 429 || error.code === 'RequestTimeout'
+  if (!(error instanceof Error)) return false
+  return (
+    ('code' in error && PASSING.has(String(error.code))) || /socket hang up|no answer for|aborted/.test(error.message)
+  )
+}
+
+/** The text of the first element of this name. S3's answers have no attributes and no CDATA where the commands look. */
+export function elementText(xml: string, name: string): string | undefined {
+  const begin = xml.indexOf(`<${name}>`)
+  if (begin < 0) return undefined
+  return unescapeText(xml.slice(begin + name.length + 2, xml.indexOf(`</${name}>`, begin)))
+}
+
+/** What lies inside each element of this name. */
+export const elements = (xml: string, name: string): string[] =>
+  xml
+    .split(`<${name}>`)
+    .slice(1)
+    .map((part) => part.slice(0, part.indexOf(`</${name}>`)))
+
+const ENTITIES: Record<string, string> = { lt: '<', gt: '>', amp: '&', quot: '"', apos: "'" }
+
+const unescapeText = (text: string): string =>
+  text.includes('&')
+    ? text.replace(/&(?:#x([0-9a-f]+)|#(\d+)|(\w+));/gi, (whole, hex?: string, decimal?: string, name?: string) =>
+        name === undefined
+          ? String.fromCodePoint(hex === undefined ? Number(decimal) : Number.parseInt(hex, 16))
+          : (ENTITIES[name] ?? whole),
+      )
+    : text

@@ -1,0 +1,34 @@
+/**
+ * Dates in answers. `Date` prints a date through printf, which took a sixth of the time of a listing. So the text of
+ * the last day is kept, and the time of day is computed.
+ */
+import { DAY_MS } from '../../shared/s3/lifecycle.ts'
+
+const TWO_DIGITS = Array.from({ length: 60 }, (_, number) => String(number).padStart(2, '0'))
+
+/** ISO 8601 with milliseconds, which S3 sends as zero. For XML. */
+export const isoSeconds = (ms: number): string => `${isoDay(ms)}${timeOf(ms)}.000Z`
+
+/** HTTP's date form (RFC 9110 §5.6.7). */
+export const httpDate = (ms: number): string => `${httpDay(ms)}${timeOf(ms)} GMT`
+
+const isoDay = textOfDay((date) => date.toISOString().slice(0, -'00:00:00.000Z'.length))
+const httpDay = textOfDay((date) => date.toUTCString().slice(0, -'00:00:00 GMT'.length))
+
+function textOfDay(text: (midnight: Date) => string): (ms: number) => string {
+  let last = Number.NaN
+  let lastText = ''
+  return (ms) => {
+    const day = Math.floor(ms / DAY_MS)
+    if (day !== last) {
+      lastText = text(new Date(day * DAY_MS))
+      last = day
+    }
+    return lastText
+  }
+}
+
+function timeOf(ms: number): string {
+  const seconds = Math.floor(ms / 1000) - Math.floor(ms / DAY_MS) * 86_400
+  return `${TWO_DIGITS[Math.floor(seconds / 3600)]}:${TWO_DIGITS[Math.floor(seconds / 60) % 60]}:${TWO_DIGITS[seconds % 60]}`
+}
