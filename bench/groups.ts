@@ -38,8 +38,8 @@ try {
     rows.push([name, `${Math.round(performance.now() - beganMs)} ms`, String(found ?? '')])
   }
   const [{ driveId }] = (await rig.metadata.drives.list()) as unknown as [{ driveId: never }]
-  await measure('a node reads its share', async () => (await groups.ofShare(work.share())).length)
-  await measure('it looks again', async () => (await groups.ofShare(work.share())).length)
+  await measure('a node reads its share', async () => (await groups.ofPartition(work.share())).length)
+  await measure('it looks again', async () => (await groups.ofPartition(work.share())).length)
   await measure('it reads the groups of a drive', async () => (await groups.onDrives([driveId])).length)
   await measure('for comparison: it reads all groups', async () => (await groups.list()).length)
   await measure('Postgres adds up the bytes of all drives', async () => void (await groups.bytesOnDrives()))

@@ -106,8 +106,8 @@ async function withTarget(start: Promise<Target>, into: Measurement[]): Promise<
 // an interrupted run leaves no server behind: what was started is ended on `exit`
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(1))
 
-const DOCUMENT = join(ROOT, 'docs', 'benchmark.md')
-const PERFORMANCE = join(ROOT, 'docs', 'performance.md')
+const DOCUMENT = join(ROOT, 'docs/operate/benchmark.md')
+const PERFORMANCE = join(ROOT, 'docs/operate/performance.md')
 /** Each a couple of seconds for each case. */
 const COPIES_ROUNDS = 9
 

@@ -8,7 +8,7 @@ import { commandsPage } from './reference/commands.ts'
 import { metricsPage } from './reference/metrics.ts'
 import { settingsPage } from './reference/settings.ts'
 
-/** The pages by their names in docs/. */
+/** The pages by their names in docs/reference. */
 export const REFERENCE: Record<string, () => string | Promise<string>> = {
   'settings.md': settingsPage,
   'commands.md': commandsPage,
@@ -17,4 +17,4 @@ export const REFERENCE: Record<string, () => string | Promise<string>> = {
 
 if (import.meta.main)
   for (const [name, page] of Object.entries(REFERENCE))
-    writeFileSync(join(import.meta.dirname, '../docs', name), await page())
+    writeFileSync(join(import.meta.dirname, '../docs/reference', name), await page())

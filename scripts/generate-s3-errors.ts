@@ -47,6 +47,6 @@ ${errorTable.flatMap(([name, errors]) => errors.map((error, at) => ofOperation(a
 
 const row = (...cells: (string | number)[]): string => `| ${cells.join(' | ')} |\n`
 const ofOperation = (name: string, [code, status, cause]: ErrorCase): string => row(name, code, status, cause)
-const link = (file: string): string => `[${path.basename(file)}](../${file})`
+const link = (file: string): string => `[${path.basename(file)}](../../${file})`
 
 if (import.meta.main) fs.writeFileSync(PAGE, errorsPage())

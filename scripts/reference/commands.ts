@@ -4,7 +4,7 @@ import { allCommands } from '../../src/main/cli/program.ts'
 
 const HEAD = `# Commands
 
-All commands of \`anvil\`, with their options. \`anvil COMMAND --help\` shows the same in a terminal. In a checkout, write \`npx anvil\`. To learn how to work with your files, begin with [the command line](command-line.md). The [index](README.md) leads to the pages for operators.
+All commands of \`anvil\`, with their options. \`anvil COMMAND --help\` shows the same in a terminal. In a checkout, write \`npx anvil\`. To learn how to work with your files, begin with [the command line](../use/command-line.md). The [index](../README.md) leads to the pages for operators.
 
 In the tables, the options of a command stand below it.
 

@@ -5,7 +5,7 @@ import { createThreadMetrics } from '../../src/main/observability/thread-metrics
 
 const HEAD = `# Metrics
 
-Each node serves these metrics for Prometheus at \`/metrics\` on ANVIL_METRICS_BIND_ADDR. [Monitoring](monitoring.md#prometheus-and-grafana) says how to collect them, and has alerts and a dashboard.
+Each node serves these metrics for Prometheus at \`/metrics\` on ANVIL_METRICS_BIND_ADDR. [Monitoring](../operate/monitoring.md#prometheus-and-grafana) says how to collect them, and has alerts and a dashboard.
 
 - A **counter** only grows, and begins at 0 when the node starts. Use \`rate()\` and \`increase()\`.
 - A **gauge** is the value of this moment.

@@ -74,7 +74,7 @@ after(async () => {
  * without their delay of minutes.
  */
 async function startPrometheus(targets: string[]): Promise<void> {
-  const [, example] = /^```yaml\n(.*?)^```/ms.exec(read('docs', 'monitoring.md'))!
+  const [, example] = /^```yaml\n(.*?)^```/ms.exec(read('docs', 'operate', 'monitoring.md'))!
   const config = parse(example!) as { global: object; scrape_configs: [{ static_configs: object[] }] }
   config.global = { scrape_interval: '2s', evaluation_interval: '1s' }
   config.scrape_configs[0].static_configs = [{ targets }]

@@ -86,9 +86,9 @@ async function statements(t: TestContext, count: number): Promise<Record<Kind, n
     drives: { list: () => Promise.resolve([]), outOfUse: counting('drives', { drained: [], lost: [] }) },
   } as unknown as ObjectMetadata
   const ofRedundancy = {
-    groups: { ofShare: counting('redundancy', []) },
+    groups: { ofPartition: counting('redundancy', []) },
     blobs: metadata.blobs,
-    shareReports: { exchange: counting('redundancy', []) },
+    partitionReports: { exchange: counting('redundancy', []) },
   }
   const ofOrphans = {
     groups: { getMany: () => Promise.resolve(new Map()) },

@@ -6,7 +6,7 @@ import { Redundancy } from '../../src/main/cluster/redundancy.ts'
 import type { ClusterView } from '../../src/main/tasks/cluster-view.ts'
 import { rebalancing } from '../../src/main/maintenance/moves/rebalancing.ts'
 import { repairProgress } from '../../src/main/maintenance/repair/repair-progress.ts'
-import { ownShare } from '../../src/main/tasks/partitions.ts'
+import { ownPartition } from '../../src/main/tasks/partitions.ts'
 import type { ObjectMetadata } from '../../src/main/metadata/contract.ts'
 import type { PlacementDrive } from '../../src/main/placement/erasure-code.ts'
 import { PlacementGroups } from '../../src/main/placement/groups.ts'
@@ -101,7 +101,7 @@ export class LargeRegion {
     })
     const common = { metadata, groups, cluster, logger, delayMs: 0 }
     return {
-      share: () => ownShare(cluster),
+      share: () => ownPartition(cluster),
       /** Starts the check as a node does, and stops it after its first look. */
       risk: async () => {
         const redundancy = new Redundancy({
@@ -110,7 +110,7 @@ export class LargeRegion {
           self,
           nodes: () => this.#nodes,
           readable: () => this.#drives,
-          share: () => ownShare(cluster),
+          share: () => ownPartition(cluster),
         })
         redundancy.start()
         await redundancy.stop()

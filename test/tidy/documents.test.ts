@@ -8,9 +8,9 @@ import { REFERENCE } from '../../scripts/generate-reference.ts'
 import { files, handWritten, root } from './sources.ts'
 
 for (const [name, page] of Object.entries(REFERENCE)) {
-  test(`docs/${name} is up to date, and explains everything in it (npm run generate:reference)`, async () => {
+  test(`docs/reference/${name} is up to date, and explains everything in it (npm run generate:reference)`, async () => {
     const text = await page()
-    assert.equal(fs.readFileSync(path.join(root, 'docs', name), 'utf8'), text)
+    assert.equal(fs.readFileSync(path.join(root, 'docs/reference', name), 'utf8'), text)
     assert.doesNotMatch(text, /\| +\|$/m, 'a line without an explanation')
   })
 }
@@ -19,16 +19,16 @@ test('docs/reference/openapi.json is up to date (npm run generate:api)', () => {
   assert.equal(fs.readFileSync(path.join(root, 'docs/reference/openapi.json'), 'utf8'), apiText())
 })
 
-test('every page is in the index of its folder', () => {
-  for (const folder of ['docs', 'docs/internals']) {
-    const index = fs.readFileSync(path.join(root, folder, 'README.md'), 'utf8')
-    const pages = fs.readdirSync(path.join(root, folder)).filter((name) => name.endsWith('.md') && name !== 'README.md')
-    assert.deepEqual(
-      pages.filter((name) => !index.includes(`](${name})`)),
-      [],
-      folder,
-    )
-  }
+test('every page is in an index', () => {
+  const linked = ['docs', 'docs/internals'].flatMap((folder) =>
+    [...fs.readFileSync(path.join(root, folder, 'README.md'), 'utf8').matchAll(/\]\(([^)#]+)/g)].map(([, target]) =>
+      path.join(folder, target!),
+    ),
+  )
+  assert.deepEqual(
+    files(['docs']).filter((file) => file.endsWith('.md') && file !== 'docs/README.md' && !linked.includes(file)),
+    [],
+  )
 })
 
 test('links between pages lead to a file, and to a heading in it', () => {

@@ -13,6 +13,7 @@ import { handWritten, type Source } from './sources.ts'
 type Room = string
 
 const every = '*'
+const contracts = ['objects/contract', 'metadata/contract', 'directory/contract']
 
 /** Who may import whom, besides itself. The room of a file is the innermost folder that is in the table. */
 const allowed: Record<Room, Room[]> = {
@@ -27,6 +28,7 @@ const allowed: Record<Room, Room[]> = {
   observability: ['shared'],
   config: ['shared', 'secrets'],
   postgres: ['shared', 'secrets', 'config/contract'],
+  s3: ['shared'],
   metadata: ['shared', 'postgres'],
   directory: ['shared', 'access', 'postgres', 'secrets', 'config/contract'],
   'cluster/drives': ['shared', 'placement', 'secrets', 'metadata/contract'],
@@ -41,54 +43,29 @@ const allowed: Record<Room, Room[]> = {
     'metadata/contract',
   ],
   objects: ['shared', 'placement', 'secrets', 'metadata/contract', 'directory/contract'],
-  's3-client': ['shared', 'secrets', 'directory', 'gateway', 'objects/contract', 'metadata/contract'],
+  tasks: ['shared', 'placement', 'metadata/contract'],
   // protocols and background work
-  gateway: [
+  gateway: ['shared', 's3', 'access', 'observability', 'config/contract', ...contracts],
+  grpc: ['shared', 'access', ...contracts],
+  maintenance: ['shared', 'tasks', 'placement', 'cluster/drives', ...contracts],
+  admin: ['shared', 'access', 'secrets', 'placement', 'postgres', 'metadata', 'directory', 'maintenance', 'grpc'],
+  // on top of the store: only the rooms below this line import them
+  features: ['shared', 's3', 'access', 'secrets', 'tasks', 'directory', 'objects', 'gateway', 'metadata/contract'],
+  api: [
     'shared',
-    'access',
-    'observability',
-    'config/contract',
-    'objects/contract',
-    'metadata/contract',
-    'directory/contract',
-  ],
-  grpc: ['shared', 'access', 'objects/contract', 'metadata/contract', 'directory/contract'],
-  operators: ['shared', 'placement', 'metadata', 'directory', 'maintenance', 'grpc'],
-  console: [
-    'shared',
+    's3',
     'access',
     'secrets',
     'observability',
     'directory',
     'gateway',
+    'tasks',
     'maintenance',
-    'operators',
+    'admin',
+    'features',
     'metadata/contract',
   ],
-  maintenance: [
-    'shared',
-    'access',
-    'placement',
-    'cluster/drives',
-    'objects/contract',
-    'metadata/contract',
-    'directory/contract',
-  ],
-  // composition: a gateway's runtime (also inside a thread), the node, the commands
-  'gateway/threads': [
-    'shared',
-    'placement',
-    'secrets',
-    'observability',
-    'config/contract',
-    'postgres',
-    'metadata',
-    'directory',
-    'objects',
-    'gateway',
-    's3-client',
-    'cluster/membership/contract',
-  ],
+  // composition: the node with its threads, and the commands
   node: [every],
   cli: [every],
 }
@@ -97,7 +74,14 @@ const allowed: Record<Room, Room[]> = {
 const homes: Record<string, string[]> = {
   'uWebSockets.js': ['src/main/gateway/http/'],
   piscina: ['src/main/node/worker-pool.ts', 'src/workers/'],
-  pg: ['src/main/postgres/', 'src/main/metadata/', 'src/main/directory/', 'src/main/node/threads/', 'src/main/cli/'],
+  pg: [
+    'src/main/admin/',
+    'src/main/postgres/',
+    'src/main/metadata/',
+    'src/main/directory/',
+    'src/main/node/threads/',
+    'src/main/cli/',
+  ],
   'hyparquet-writer': ['src/workers/'],
   'pg-copy-streams': ['src/main/metadata/'],
   commander: ['src/main/cli/'],

@@ -13,10 +13,12 @@ const rules = handWritten(['docs/internals'], ['.md'])
 const names = rules.map(({ name }) => name)
 /** One rule or several: `orphans`, `group-lock` and `moves`. */
 const CITATION = /\brules?((?:(?:,| and)? `[a-z-]+`)+)/gi
+/** A citation may go on in the next line of a comment. */
+const unwrapped = (text: string): string => text.replace(/\n\s*(\*|\/\/)? /g, ' ')
 
 test('every cited rule is in the pages, once, and the code cites every rule', () => {
   const cited = handWritten(['src', 'native', 'test', 'docs'], ['.ts', '.rs', '.md']).flatMap(({ file, text }) =>
-    [...text.matchAll(CITATION)].flatMap(([, list]) =>
+    [...unwrapped(text).matchAll(CITATION)].flatMap(([, list]) =>
       [...list!.matchAll(/`(.+?)`/g)].map(([, name]) => ({ file, name: name! })),
     ),
   )

@@ -6,19 +6,19 @@ import { eachInSlices } from '../../shared/time-slices.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import type { NodeId, PgId } from '../../shared/ids.ts'
 import { randomPauseMs } from '../../shared/random-pause.ts'
-import type { GroupShare, MetadataPart, PlacementGroup } from '../metadata/contract.ts'
+import type { Partition, MetadataPart, PlacementGroup } from '../metadata/contract.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { placesOf, riskOf, sumOfRisks, type LossRisk, type ReadableDrive } from '../placement/loss-risk.ts'
 
 export interface RedundancyOptions {
-  metadata: MetadataPart<{ groups: 'ofShare'; blobs: 'ofGroup'; shareReports: 'exchange' }>
+  metadata: MetadataPart<{ groups: 'ofPartition'; blobs: 'ofGroup'; partitionReports: 'exchange' }>
   /** Drives that can be read now. */
   readable(): readonly ReadableDrive[]
   logger: Logger
   self: NodeId
   /** Nodes that answer, this one among them. */
   nodes(): readonly NodeId[]
-  share(): GroupShare
+  share(): Partition
   /**
    * Brings the figure of the whole region up to date (redundancy-figure.ts). true: groups lack members, so it may
    * change soon.
@@ -106,18 +106,18 @@ export class Redundancy {
     const isDue = this.#looksLeft > 0 || performance.now() - this.#lookedMs >= LOOK_AGAIN_MS
     if (isDue || this.#isIncomplete) this.#isIncomplete = (await this.#options.refresh?.()) ?? false
     if (!isDue) return
-    const risks = await this.#risksOfShare()
+    const risks = await this.#risksOfPartition()
     this.#risk = sumOfRisks(
-      await metadata.shareReports.exchange('risk', this.#options, risks.length === 0 ? null : sumOfRisks(risks)),
+      await metadata.partitionReports.exchange('risk', this.#options, risks.length === 0 ? null : sumOfRisks(risks)),
     )
     this.#looksLeft = Math.max(0, this.#looksLeft - 1)
     this.#lookedMs = performance.now()
   }
 
   /** One for each group in danger. */
-  async #risksOfShare(): Promise<Partial<LossRisk>[]> {
+  async #risksOfPartition(): Promise<Partial<LossRisk>[]> {
     const { metadata, readable, share } = this.#options
-    const groups = await metadata.groups.ofShare(share())
+    const groups = await metadata.groups.ofPartition(share())
     const places = placesOf(readable())
     const before = this.#empty
     this.#empty = new Set()

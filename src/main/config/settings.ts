@@ -152,7 +152,7 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
   const collector = setting<string | null>('OTEL_EXPORTER_OTLP_ENDPOINT', {
     group: 'Traces',
     meaning:
-      'The OpenTelemetry collector that gets [traces](monitoring.md#traces) of requests, such as `http://collector:4318`.',
+      'The OpenTelemetry collector that gets [traces](../operate/monitoring.md#traces) of requests, such as `http://collector:4318`.',
     shown: 'no traces',
     read: form.collectorUrl,
     unset: null,
@@ -296,7 +296,7 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
     }),
     console: setting<{ host: string; port: number } | null>('ANVIL_CONSOLE_BIND_ADDR', {
       group: 'Network',
-      meaning: 'Where the [console](console.md) listens. With `none`, there is no console on this node.',
+      meaning: 'Where the [console](../use/console.md) listens. With `none`, there is no console on this node.',
       shown: '127.0.0.1:9001',
       read: (text) => (text === 'none' ? { value: null } : form.hostPort(text)),
       unset: { host: '127.0.0.1', port: 9001 },
@@ -320,7 +320,7 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
     websiteDomain: setting<string | null>('ANVIL_WEBSITE_DOMAIN', {
       group: 'Network',
       meaning:
-        'The domain for buckets that are websites: with `web.example.org`, visitors find them at `BUCKET.web.example.org` ([websites](websites.md)).',
+        'The domain for buckets that are websites: with `web.example.org`, visitors find them at `BUCKET.web.example.org` ([websites](../use/websites.md)).',
       shown: 'no websites',
       read: form.domain,
       unset: null,
@@ -328,7 +328,7 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
     defaultObjectOwnership: setting<ObjectOwnership>('ANVIL_DEFAULT_OBJECT_OWNERSHIP', {
       group: 'Security',
       meaning:
-        'The ownership of new buckets. With `ObjectWriter` or `BucketOwnerPreferred`, they have ACLs ([access](access.md)). Set it if your clients send ACLs.',
+        'The ownership of new buckets. With `ObjectWriter` or `BucketOwnerPreferred`, they have ACLs ([access](../use/access.md)). Set it if your clients send ACLs.',
       shown: 'BucketOwnerEnforced',
       read: (text) => form.oneOf(text, OBJECT_OWNERSHIPS),
       unset: 'BucketOwnerEnforced',
@@ -336,7 +336,7 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
     trustedProxies: setting('ANVIL_TRUSTED_PROXIES', {
       group: 'Network',
       meaning:
-        'Addresses and networks of the proxies in front of the S3 endpoint, separated by commas ([proxies](proxies.md)).',
+        'Addresses and networks of the proxies in front of the S3 endpoint, separated by commas ([proxies](../operate/proxies.md)).',
       shown: 'none',
       read: (text) => form.listOf(text, form.network),
       unset: [],
@@ -501,7 +501,7 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
     /** For all gateway threads together. */
     maxConnections: setting('ANVIL_MAX_CONNECTIONS', {
       group: 'Limits',
-      meaning: 'Most connections of S3 clients ([limits](limits.md)).',
+      meaning: 'Most connections of S3 clients ([limits](../operate/limits.md)).',
       shown: '10000, or half of the files that the process may open if that is less',
       read: (text) => form.integer(text, 1, mostConnections),
       unset: Math.min(DEFAULT_CLIENT_CONNECTIONS, mostConnections),
@@ -517,7 +517,7 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
     notificationsKept: setting('ANVIL_NOTIFY_LIMIT', {
       group: 'Limits',
       meaning:
-        'Most notifications that wait for one target. After that, the oldest are given up ([notifications](notifications.md)).',
+        'Most notifications that wait for one target. After that, the oldest are given up ([notifications](../use/notifications.md)).',
       shown: '10000000',
       read: (text) => form.integer(text, 1, 1_000_000_000),
       unset: 10_000_000,
@@ -526,7 +526,7 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
     gatewayThreads,
     workers: setting('ANVIL_WORKERS', {
       group: 'Tuning',
-      meaning: 'Threads that hash, encrypt and erasure-code ([benchmark](benchmark.md)).',
+      meaning: 'Threads that hash, encrypt and erasure-code ([benchmark](../operate/benchmark.md)).',
       shown: 'three quarters of the cores',
       read: (text) => form.integer(text, 1, MAX_THREADS),
       unset: defaults.workers,
@@ -557,7 +557,7 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
     rebalanceAt: setting('ANVIL_REBALANCE_PERCENT', {
       group: 'Background work',
       meaning:
-        'When the fullest and the emptiest drive are further apart than this share of their size, data moves until all are equally full ([drives](drives.md)). 0: only when you run `anvil admin rebalance`.',
+        'When the fullest and the emptiest drive are further apart than this share of their size, data moves until all are equally full ([drives](../operate/drives.md)). 0: only when you run `anvil admin rebalance`.',
       shown: '20',
       read: form.percent,
       unset: 0.2,
@@ -565,14 +565,14 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
     lifecycleDayMs: setting('ANVIL_LIFECYCLE_DAY_SECS', {
       group: 'Background work',
       meaning:
-        'How long a day of lifecycle rules ([lifecycle](lifecycle.md)) and [inventories](inventories.md) is. Shorten it only to test rules: data is deleted that much earlier.',
+        'How long a day of lifecycle rules ([lifecycle](../use/lifecycle.md)) and [inventories](../use/inventories.md) is. Shorten it only to test rules: data is deleted that much earlier.',
       shown: '86400 (1 day)',
       read: (text) => form.seconds(text, 1, DAY_SECS),
       unset: DAY_SECS * 1000,
     }),
     accessLogIntervalMs: setting('ANVIL_ACCESS_LOG_SECS', {
       group: 'Background work',
-      meaning: 'How often each node writes the access logs of buckets ([access logs](access-logs.md)).',
+      meaning: 'How often each node writes the access logs of buckets ([access logs](../use/access-logs.md)).',
       shown: '300 (5 minutes)',
       read: (text) => form.seconds(text, 1, DAY_SECS),
       unset: 300_000,
@@ -610,7 +610,7 @@ function notificationTargets(setting: ReadSetting): NotificationTarget[] {
   const targets = setting<NotificationTarget[]>('ANVIL_NOTIFY_TARGETS', {
     group: 'Network',
     meaning:
-      'Where buckets can send notifications: names with URLs, separated by commas, such as `orders=https://SECRET@hooks.example.org/orders` ([notifications](notifications.md)). The same on every node of a region.',
+      'Where buckets can send notifications: names with URLs, separated by commas, such as `orders=https://SECRET@hooks.example.org/orders` ([notifications](../use/notifications.md)). The same on every node of a region.',
     shown: 'none',
     read: form.notificationTargets,
     unset: [],
@@ -619,7 +619,7 @@ function notificationTargets(setting: ReadSetting): NotificationTarget[] {
   const allowed = setting<{ target: string; tenant: string }[]>('ANVIL_NOTIFY_TENANTS', {
     group: 'Network',
     meaning:
-      'Which tenants may use which notification target, such as `orders=shop,orders=default,audit=*` ([notifications](notifications.md#whose-a-target-is)). The same on every node of a region.',
+      'Which tenants may use which notification target, such as `orders=shop,orders=default,audit=*` ([notifications](../use/notifications.md#whose-a-target-is)). The same on every node of a region.',
     shown: 'each target is for the tenant `default`',
     read: (text) => form.listOf(text, (item) => form.targetTenant(item, targets)),
     unset: [],

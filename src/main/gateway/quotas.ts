@@ -9,7 +9,7 @@ import type { Held, Quota } from '../../shared/quota.ts'
 import type { Bucket, Directory } from '../directory/contract.ts'
 
 /** How long the sizes from the database are used before they are read again. */
-const FIGURES_GOOD_MS = 2000
+const FIGURES_TTL_MS = 2000
 
 type LimitedBucket = Pick<Bucket, 'id' | 'tenantId' | 'region' | 'tenantQuota' | 'configuration'>
 
@@ -82,7 +82,7 @@ export class Quotas {
   #figures(bucket: LimitedBucket): Promise<Figures> {
     const last = this.#known.get(bucket.id)
     const askedMs = monotonicMs()
-    if (last !== undefined && askedMs - last.askedMs < FIGURES_GOOD_MS) return last.figures
+    if (last !== undefined && askedMs - last.askedMs < FIGURES_TTL_MS) return last.figures
     const figures = this.#directory.held(bucket).then(
       ({ agoMs, ...held }) => {
         const measured = { held, atMs: askedMs - agoMs }

@@ -74,12 +74,12 @@ import { remembered } from '../tasks/remembered.ts'
 import { remoteOwners } from '../features/other-stores/remote-owners.ts'
 import { replication, type ReplicationLag } from '../features/replication/task.ts'
 import { strayQueues } from '../features/replication/stray-queues.ts'
-import { ownShare } from '../tasks/partitions.ts'
+import { ownPartition } from '../tasks/partitions.ts'
 
 /** Within this time, orphan collection has usually checked all drives. */
 const ORPHANS_FOUND_MS = 300_000
 
-const STATES_GOOD_MS = 4000
+const STATES_TTL_MS = 4000
 
 export interface MaintenanceOptions {
   native: Native
@@ -240,17 +240,17 @@ export function createMaintenance(options: MaintenanceOptions): Maintenance {
     groups,
     logger,
     drives: reachable,
-    share: () => ownShare(cluster),
+    share: () => ownPartition(cluster),
     pace,
   })
   // Moves, re-encoding and their progress read the same rows every few seconds. An old identity is safe: if the
   // database has changed since, the work fails.
-  const goodMs = (): number => pauseAmong(nodes(), STATES_GOOD_MS)
+  const ttlMs = (): number => pauseAmong(nodes(), STATES_TTL_MS)
   const withStates = {
     ...metadata,
-    database: { identity: remembered(goodMs, () => metadata.database.identity()) },
-    nodes: { list: remembered(goodMs, () => metadata.nodes.list()) },
-    drives: { list: remembered(goodMs, () => metadata.drives.list()) },
+    database: { identity: remembered(ttlMs, () => metadata.database.identity()) },
+    nodes: { list: remembered(ttlMs, () => metadata.nodes.list()) },
+    drives: { list: remembered(ttlMs, () => metadata.drives.list()) },
   }
   const reencode = reencoding({ native, metadata: withStates, groups, cluster, logger, delayMs, pace })
   const moving: MoveOptions = {

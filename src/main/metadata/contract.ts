@@ -9,7 +9,7 @@ import type { ObjectAcl } from '../../shared/s3/acl.ts'
 import type { BlobId, BucketId, DeploymentId, DriveId, NodeId, PgId, UploadId, VersionId } from '../../shared/ids.ts'
 import type { CheckTable } from './storage/check-model.ts'
 import type { BucketMoveTable } from './region/bucket-move-model.ts'
-import type { GroupShare, LossCost, Rebalancing, RepairProgress, WeakGroups } from './storage/data-moves-model.ts'
+import type { Partition, LossCost, Rebalancing, RepairProgress, WeakGroups } from './storage/data-moves-model.ts'
 import type { RateWindow } from '../../shared/rate-window.ts'
 import type { EventOrigin, EventTable } from './features/event-model.ts'
 import type { AdoptedName, ImportTable } from './features/import-model.ts'
@@ -323,7 +323,7 @@ export interface GroupTable {
    * has changed. Then `bytes` may be as old as the last change of the group. With `sizes`, each call also reads the
    * sizes of the next 5000 groups of the share.
    */
-  ofShare(share: GroupShare, filter?: { states?: PgState[]; sizes?: true }): Promise<readonly PlacementGroup[]>
+  ofPartition(share: Partition, filter?: { states?: PgState[]; sizes?: true }): Promise<readonly PlacementGroup[]>
   /** Groups with a member on one of the drives, in the order of their ids. @default all of them */
   onDrives(driveIds: readonly DriveId[], page?: { after: PgId | 0; limit: number }): Promise<PlacementGroup[]>
   /** Groups with the intent of a move. */
@@ -375,7 +375,7 @@ export interface GroupTable {
 }
 
 /** What the nodes have found in their shares of the placement groups. */
-export interface ShareReportTable {
+export interface PartitionReportTable {
   /** Saves this node's report, and returns those of all `nodes`. @param own null: there is nothing to report */
   exchange<Report>(
     topic: 'risk' | 'repair',
@@ -590,7 +590,7 @@ export interface RepairTable {
    * @param share
    * @default all groups
    */
-  list(limit: number, after: Pick<RepairEntry, 'pgId' | 'entryId'> | null, share?: GroupShare): Promise<RepairEntry[]>
+  list(limit: number, after: Pick<RepairEntry, 'pgId' | 'entryId'> | null, share?: Partition): Promise<RepairEntry[]>
   report(entries: Omit<RepairEntry, 'entryId' | 'reportedMs'>[]): Promise<void>
   forget(entryIds: number[], under?: DatabaseIdentity): Promise<void>
   /** How many bytes must be written for the queue, by its oldest entries. */
@@ -665,7 +665,7 @@ export interface ObjectMetadata {
   condemned: CondemnedTable
   checks: CheckTable
   workState: WorkStateTable
-  shareReports: ShareReportTable
+  partitionReports: PartitionReportTable
   bucketMoves: BucketMoveTable
 
   /**

@@ -79,7 +79,7 @@ import { Reader, readerSetup } from './objects/reader.ts'
 import { divideConnections } from './region/purposes.ts'
 import { Renames } from './objects/renames.ts'
 import { Repairs } from './storage/repairs.ts'
-import { ShareReports } from './region/partition-reports.ts'
+import { PartitionReports } from './region/partition-reports.ts'
 import { counts, Health } from './region/status.ts'
 import { Transactions } from './commit/transaction.ts'
 import { Uploads } from './objects/uploads.ts'
@@ -262,7 +262,7 @@ export function objectMetadata(options: MetadataOptions): ObjectMetadata & { con
   const repairs = new Repairs(background, backgroundTransactions)
   const condemned = new Condemned(background, backgroundTransactions, identity, logger, HORIZON_WAIT_MS)
   const checks = new Checks(background, backgroundTransactions, wholeTables)
-  const shareReports = new ShareReports(background)
+  const partitionReports = new PartitionReports(background)
   const workState = new WorkState(leasePool)
   const bucketMoves = new BucketMoves(forBackground, groups)
 
@@ -274,7 +274,7 @@ export function objectMetadata(options: MetadataOptions): ObjectMetadata & { con
     await ledger.tidyForAll(background, LEDGER_KEPT_MS)
     await foldUsage(background)
     await groups.tidy()
-    await shareReports.tidy()
+    await partitionReports.tidy()
     await uploads.tidyAnswers()
     await renames.tidy()
     await manifests.tidy()
@@ -346,7 +346,7 @@ export function objectMetadata(options: MetadataOptions): ObjectMetadata & { con
     condemned,
     checks,
     workState,
-    shareReports,
+    partitionReports,
     bucketMoves,
     moved,
     database: identity,

@@ -61,7 +61,7 @@ import { fileSystemWarnings } from '../../shared/file-systems.ts'
 import type { ClusterEvent, Membership } from '../cluster/membership/contract.ts'
 import { FurtherDatabases, statusOfAll } from './further-databases.ts'
 import { createMaintenance, type Maintenance, type MaintenanceOptions } from '../maintenance/maintenance.ts'
-import { ownShare } from '../tasks/partitions.ts'
+import { ownPartition } from '../tasks/partitions.ts'
 import { wholeRegion, type RegionMetadata } from '../metadata/region/whole-region.ts'
 import { metadataCopies, type MetadataCopies, storeBackup } from './metadata-copies.ts'
 import { loadIdentity } from './node-id.ts'
@@ -311,7 +311,7 @@ async function start(
       readable,
       self: nodeId,
       nodes,
-      share: () => ownShare({ self: nodeId, nodes }),
+      share: () => ownPartition({ self: nodeId, nodes }),
       logger,
       refresh: async () => (await redundancy.refresh()).incomplete > 0,
     }),

@@ -99,7 +99,7 @@ async function intoAnotherGroup(
       const error = nativeError(cause)
       if (
         performance.now() > tryUntil ||
-        !(await mayPass(
+        !(await isRetryable(
           native,
           error,
           { ...blob, bucketId },
@@ -120,7 +120,7 @@ async function intoAnotherGroup(
  * Whether it may succeed a moment later. Memory becomes free again, and a busy host answers again after a second.
  * Shards that are gone from their drives do not come back.
  */
-async function mayPass(
+async function isRetryable(
   native: Storage['native'],
   error: AnvilError,
   blob: BlobLayout & { bucketId: BucketId },

@@ -114,7 +114,7 @@ export class S3Client {
       try {
         return await work()
       } catch (error) {
-        if (attempt >= this.#patience.attempts || this.signal?.aborted || !mayPass(error)) throw error
+        if (attempt >= this.#patience.attempts || this.signal?.aborted || !isRetryable(error)) throw error
       }
       await sleep(100 * 2 ** attempt * (0.5 + Math.random() / 2), undefined, { signal: this.signal })
     }
@@ -309,7 +309,7 @@ const PASSING = new Set([
 ])
 
 /** Whether the same request may succeed later. */
-export function mayPass(error: unknown): boolean {
+export function isRetryable(error: unknown): boolean {
   if (error instanceof S3Failure)
     return (error.status >= 500 && error.status !== 501) || error.status === 429 || error.code === 'RequestTimeout'
   if (!(error instanceof Error)) return false

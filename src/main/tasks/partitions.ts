@@ -4,7 +4,7 @@
  * (metadata/storage/repairs.ts), and no node reads those of the others.
  */
 import type { PgId } from '../../shared/ids.ts'
-import type { GroupShare } from '../metadata/contract.ts'
+import type { Partition } from '../metadata/contract.ts'
 import { seedsOf } from '../placement/id-hash.ts'
 import type { ClusterView } from './cluster-view.ts'
 
@@ -16,7 +16,7 @@ const STEP = 40503
  * The placement groups that this node works on. If two nodes have different views, both may work on a group, or none
  * for a moment. Doing the same work twice is safe.
  */
-export function ownShare({ self, nodes }: Pick<ClusterView, 'self' | 'nodes'>): GroupShare {
+export function ownPartition({ self, nodes }: Pick<ClusterView, 'self' | 'nodes'>): Partition {
   const all = nodes()
   const position = all.indexOf(self)
   if (position < 0) return { from: 0, to: 0 }
@@ -25,7 +25,7 @@ export function ownShare({ self, nodes }: Pick<ClusterView, 'self' | 'nodes'>): 
 
 /** @param piece a placement group, or any other work that has a name */
 export function isMine(cluster: Pick<ClusterView, 'self' | 'nodes'>, piece: PgId | string): boolean {
-  const { from, to } = ownShare(cluster)
+  const { from, to } = ownPartition(cluster)
   const number = Math.imul(typeof piece === 'string' ? seedsOf(piece).one : piece, STEP) & (NUMBERS - 1)
   return from <= number && number < to
 }

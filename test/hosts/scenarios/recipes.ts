@@ -104,7 +104,7 @@ export const testcontainersRecipe: Scenario = {
 const blocks = (language: string): string[] =>
   [
     ...fs
-      .readFileSync(path.join(checkout, 'docs', 'container.md'), 'utf8')
+      .readFileSync(path.join(checkout, 'docs/install/container.md'), 'utf8')
       .matchAll(new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms')),
   ].map(([, text]) => text!)
 

@@ -148,7 +148,7 @@ test('the move of a drained member stops when a drive is lost', { timeout: 120_0
     shardMoves({
       ...options(),
       moved: () => {},
-      planGoodMs: 1,
+      planTtlMs: 1,
       // With pages of one blob, no group is done before the mover looks whether it must stop.
       batch: 1,
       native: {

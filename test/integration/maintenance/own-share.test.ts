@@ -63,7 +63,7 @@ test('all nodes together read each group once', async () => {
     for (const self of region.nodes) {
       const work = region.work(self, metadata)
       assert.deepEqual(await work.risk(), NO_RISK)
-      for (const { id } of await metadata.groups.ofShare(work.share())) {
+      for (const { id } of await metadata.groups.ofPartition(work.share())) {
         assert.ok(isMine({ self, nodes: () => region.nodes }, id))
         seen.add(id)
       }
@@ -157,7 +157,7 @@ test('a repair does not seem to end when the node that has the rest of it is gon
   // No other node has looked at its new share yet.
   await rig.sql('DELETE FROM share_reports')
   await rig.sql('UPDATE placement_group_sizes SET bytes = 0 WHERE pg_id = ANY($1)', [
-    (await rig.metadata.groups.ofShare(leader.share())).map(({ id }) => id),
+    (await rig.metadata.groups.ofPartition(leader.share())).map(({ id }) => id),
   ])
   await run(task)
   assert.notEqual(await rig.metadata.dataMoves.repair(), null)

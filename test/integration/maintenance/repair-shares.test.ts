@@ -1,7 +1,7 @@
 /** However many nodes repair, the database reads each entry of the repair queue once in a pass of all of them. */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { isMine, ownShare } from '../../../src/main/tasks/partitions.ts'
+import { isMine, ownPartition } from '../../../src/main/tasks/partitions.ts'
 import type { RepairEntry } from '../../../src/main/metadata/contract.ts'
 import type { NodeId } from '../../../src/shared/ids.ts'
 import { startMetadata, type TestMetadata } from '../../support/metadata.ts'
@@ -39,7 +39,7 @@ for (const count of [1, 4, 40]) {
       const cluster = { self, nodes: () => nodes }
       let page: RepairEntry[] = []
       do {
-        page = await metadata.repairs.list(PAGE, page.at(-1) ?? null, ownShare(cluster))
+        page = await metadata.repairs.list(PAGE, page.at(-1) ?? null, ownPartition(cluster))
         for (const { entryId, pgId } of page) {
           assert.ok(isMine(cluster, pgId), `group ${pgId} is work of ${self}`)
           seen.add(entryId)

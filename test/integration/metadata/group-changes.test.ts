@@ -12,7 +12,7 @@ before(async () => (t = await startMetadata()))
 after(() => t.stop())
 
 const seen = async (): Promise<Record<string, string>> =>
-  Object.fromEntries((await t.metadata.groups.ofShare(ALL)).map(({ id, state }) => [id, state]))
+  Object.fromEntries((await t.metadata.groups.ofPartition(ALL)).map(({ id, state }) => [id, state]))
 
 test('a change that is committed after a later one is seen; so is a group that was deleted', async () => {
   const [slow, quick, gone] = [(await t.group()).id, (await t.group()).id, (await t.group()).id]
@@ -32,7 +32,7 @@ test('a change that is committed after a later one is seen; so is a group that w
 
 test('a look after which nothing has changed reads no row', async () => {
   for (let i = 0; i < 20; i++) await t.group()
-  await t.metadata.groups.ofShare(ALL)
+  await t.metadata.groups.ofPartition(ALL)
   const read = async (): Promise<number> => {
     await t.sql('SELECT pg_stat_force_next_flush()')
     const [[rows]] = (await t.sql<[number]>(
@@ -41,7 +41,7 @@ test('a look after which nothing has changed reads no row', async () => {
     return rows
   }
   const before = await read()
-  for (let i = 0; i < 5; i++) await t.metadata.groups.ofShare(ALL)
+  for (let i = 0; i < 5; i++) await t.metadata.groups.ofPartition(ALL)
   assert.ok((await read()) - before < 5, `${(await read()) - before} rows`)
 })
 
@@ -49,7 +49,7 @@ test('a group whose data has all gone has no bytes, so nobody is told that it pr
   const bucketId = await t.bucket()
   const { id } = await t.group()
   const bytes = async (): Promise<number | undefined> =>
-    (await t.metadata.groups.ofShare(ALL, { sizes: true })).find((group) => group.id === id)?.bytes
+    (await t.metadata.groups.ofPartition(ALL, { sizes: true })).find((group) => group.id === id)?.bytes
   const record = blobRecord(bucketId, 'k', id, { size: 12_345 })
   await t.metadata.objects.put(record, {}, [])
   await t.metadata.tidy()

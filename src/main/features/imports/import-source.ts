@@ -12,7 +12,15 @@ import type { Keyring } from '../../secrets/keyring.ts'
 import { expectingOwner, ownerOfBucket } from '../other-stores/bucket-owner.ts'
 import { foldedKey, isProbe, mayFold } from '../other-stores/folding.ts'
 import { objectOf, readableClass, unquoted, versionIdOf } from '../other-stores/remote-object.ts'
-import { elements, elementText, mayPass, S3Client, S3Failure, type Connection, type S3Answer } from '../../s3/client.ts'
+import {
+  elements,
+  elementText,
+  isRetryable,
+  S3Client,
+  S3Failure,
+  type Connection,
+  type S3Answer,
+} from '../../s3/client.ts'
 
 /** Clients of Anvil wait for these answers. */
 const PATIENCE = { attempts: 3, silentMs: 15_000 }
@@ -62,7 +70,7 @@ export function importSource(
   const unlessMissing = <T>(work: () => Promise<T>, missing: readonly string[], isPart = false): Promise<T | null> =>
     asking(() =>
       client.retrying(work).catch((error: unknown) => {
-        if (error instanceof S3Failure && (missing.includes(error.code) || (isPart && !mayPass(error)))) return null
+        if (error instanceof S3Failure && (missing.includes(error.code) || (isPart && !isRetryable(error)))) return null
         throw error
       }),
     )
@@ -302,7 +310,7 @@ export async function sourceVersions(connection: Connection, bucket: string): Pr
         })
       ).text
     } catch (error) {
-      if (!(error instanceof S3Failure) || mayPass(error)) {
+      if (!(error instanceof S3Failure) || isRetryable(error)) {
         throw new AnvilError(
           'SourceUnavailable',
           `${connection.endpoint} does not say whether its bucket has versions: ${error instanceof Error ? error.message : String(error)}`,

@@ -1,5 +1,5 @@
 /** The owner of a bucket in another store, for the header x-amz-expected-bucket-owner. */
-import { elementText, mayPass, type S3Client, S3Failure } from '../../s3/client.ts'
+import { elementText, isRetryable, type S3Client, S3Failure } from '../../s3/client.ts'
 
 const HEADER = 'x-amz-expected-bucket-owner'
 
@@ -17,7 +17,7 @@ export async function ownerOfBucket(client: S3Client, bucket: string): Promise<s
     try {
       return (await client.text({ method: 'GET', bucket, query: { acl: '' }, headers: expectingOwner(expected) })).text
     } catch (error) {
-      if (!(error instanceof S3Failure) || mayPass(error) || error.code === 'NoSuchBucket') throw error
+      if (!(error instanceof S3Failure) || isRetryable(error) || error.code === 'NoSuchBucket') throw error
       return null
     }
   }

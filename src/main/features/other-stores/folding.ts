@@ -3,7 +3,7 @@
  * A PUT or DELETE of such a key would destroy that object.
  */
 import { hash, randomBytes } from 'node:crypto'
-import { mayPass, type S3Client, S3Failure } from '../../s3/client.ts'
+import { isRetryable, type S3Client, S3Failure } from '../../s3/client.ts'
 
 /** The objects with which Anvil tries a store begin with this. They exist for a moment. */
 const PROBE_PREFIX = 'anvil-checks-its-keys-'
@@ -101,7 +101,7 @@ async function probe(client: S3Client, bucket: string, fold: Fold): Promise<bool
   }
 }
 
-const isRefusal = (error: S3Failure): boolean => !mayPass(error)
+const isRefusal = (error: S3Failure): boolean => !isRetryable(error)
 
 const nullIf =
   (isExpected: (error: S3Failure) => boolean) =>

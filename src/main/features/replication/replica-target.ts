@@ -17,7 +17,7 @@ import { type Body, sendPlain, type SentBody, sendWithTrailer, WrongAnswer } fro
 import { expectingOwner, ownerOfBucket } from '../other-stores/bucket-owner.ts'
 import { keyKeeping, mayFold } from '../other-stores/folding.ts'
 import { objectOf } from '../other-stores/remote-object.ts'
-import { elementText, mayPass, S3Client, S3Failure, type Connection, type S3Request } from '../../s3/client.ts'
+import { elementText, isRetryable, S3Client, S3Failure, type Connection, type S3Request } from '../../s3/client.ts'
 
 /** Two attempts are enough, because the queue sends a failed change again later. */
 const PATIENCE = { attempts: 2, silentMs: 30_000 }
@@ -174,7 +174,7 @@ class S3Target implements ReplicaTarget {
   /** A refusal counts as an answer: the access key may only be allowed to write. */
   async #headBucket(): Promise<IncomingHttpHeaders> {
     const { headers } = await this.#ask({ method: 'HEAD' }).catch((error: unknown) => {
-      if (error instanceof S3Failure && !mayPass(error)) return error
+      if (error instanceof S3Failure && !isRetryable(error)) return error
       throw error
     })
     return headers
@@ -303,7 +303,7 @@ class S3Target implements ReplicaTarget {
       if (AnvilError.is(error)) throw error
       if (error instanceof WrongAnswer) throw new Error(`${store} ${error.message}`, { cause: error })
       const text = `${store} answers ${error instanceof S3Failure ? `${error.code}: ` : ''}${error instanceof Error ? error.message : String(error)}`
-      throw error instanceof S3Failure && !mayPass(error)
+      throw error instanceof S3Failure && !isRetryable(error)
         ? new Error(text, { cause: error })
         : new AnvilError('SourceUnavailable', text, { cause: error })
     })

@@ -12,7 +12,7 @@ export interface MovingData {
 }
 
 /** Older figures are not shown, because another node may have taken over the work. */
-const GOOD_MS = 30_000
+const TTL_MS = 30_000
 
 export class MoveFigures {
   readonly #known = new Map<MovingData['work'], { figures: Omit<MovingData, 'work'>; seenMs: number }>()
@@ -25,7 +25,7 @@ export class MoveFigures {
 
   get all(): MovingData[] {
     return [...this.#known]
-      .filter(([, { seenMs }]) => monotonicMs() - seenMs < GOOD_MS)
+      .filter(([, { seenMs }]) => monotonicMs() - seenMs < TTL_MS)
       .map(
         ([
           work,

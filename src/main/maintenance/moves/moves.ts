@@ -28,7 +28,7 @@ import { moveLease, storedBytes } from '../repair/repair.ts'
 import type { Pace } from '../../tasks/pace.ts'
 import { balanceWaits } from './rebalancing.ts'
 import { Room } from './room.ts'
-import { isMine, ownShare } from '../../tasks/partitions.ts'
+import { isMine, ownPartition } from '../../tasks/partitions.ts'
 import { tellGeneration } from '../collection/shard-removal.ts'
 
 export interface MoveOptions {
@@ -37,7 +37,7 @@ export interface MoveOptions {
     database: 'identity'
     nodes: 'list'
     drives: 'list'
-    groups: 'ofShare' | 'onDrives' | 'beginMove' | 'giveUpMove' | 'replaceMember'
+    groups: 'ofPartition' | 'onDrives' | 'beginMove' | 'giveUpMove' | 'replaceMember'
     blobs: 'ofGroup'
     leases: 'take'
     repairs: 'report' | 'list'
@@ -59,7 +59,7 @@ export interface MoveOptions {
   /** How long a node may work on a group alone. Renewed while it works. @default 30 s */
   leaseMs?: number
   /** How often planned moves look at the state of the drives again. In a large cluster, less often. @default 5 s */
-  planGoodMs?: number
+  planTtlMs?: number
 }
 
 const IDLE_MS = 5000
@@ -68,7 +68,7 @@ const CONCURRENCY = 4
 /** The shards of a group are on a few drives. Several groups keep more drives busy. */
 const GROUPS_AT_ONCE = 4
 const LEASE_MS = 30_000
-const PLAN_GOOD_MS = 5000
+const PLAN_TTL_MS = 5000
 
 /** A member of a group that must be replaced. */
 export interface Move {
@@ -87,7 +87,7 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
   const situations = new DriveSituations(options)
   const emptied = new EmptyClosedGroups(metadata)
   const lostData = new LostData(metadata)
-  const planGoodMs = (): number => pauseAmong(cluster.nodes().length, options.planGoodMs ?? PLAN_GOOD_MS)
+  const planTtlMs = (): number => pauseAmong(cluster.nodes().length, options.planTtlMs ?? PLAN_TTL_MS)
   /** Moves one shard. A failure is only noted, and the next round tries again. */
   const tryMove = async (
     move: Move,
@@ -123,7 +123,7 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
       if ([...gone, ...lost].some((driveId) => !isDead(driveId, situation))) loss.abort()
     }
     // If the database is away, the moves fail by themselves.
-    const looking = setInterval(() => void look().catch(() => {}), planGoodMs())
+    const looking = setInterval(() => void look().catch(() => {}), planTtlMs())
     try {
       return (await work(AbortSignal.any([signal, loss.signal]))) || loss.signal.aborted
     } finally {
@@ -180,7 +180,7 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
     progress: Progress,
     signal: AbortSignal,
   ): Promise<boolean> => {
-    const endMs = monotonicMs() + planGoodMs()
+    const endMs = monotonicMs() + planTtlMs()
     let moved = false
     for (const group of await filterInSlices(closed, ({ members }) =>
       members.some((driveId) => situation.drained.has(driveId)),
@@ -201,11 +201,11 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
   ): Promise<boolean> => {
     if ((await metadata.dataMoves.rebalancing()) === null) return false
     const takes = new Set(situation.placeable.map(({ driveId }) => driveId))
-    const begun = (await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'], sizes: true })).filter(
-      ({ incoming }) => incoming !== null && takes.has(incoming.drive),
-    )
+    const begun = (
+      await metadata.groups.ofPartition(ownPartition(cluster), { states: ['closed'], sizes: true })
+    ).filter(({ incoming }) => incoming !== null && takes.has(incoming.drive))
     if (begun.length === 0 || (await balanceWaits(situation, metadata, lostData)) !== '') return false
-    const endMs = monotonicMs() + planGoodMs()
+    const endMs = monotonicMs() + planTtlMs()
     let moved = false
     for (const group of begun) {
       if (signal.aborted || monotonicMs() > endMs) return moved
@@ -236,7 +236,7 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
       const { gone, lost, drained } = situation
       if (gone.size === 0 && lost.size === 0 && drained.size === 0) emptied.clear()
       else {
-        const closed = await metadata.groups.ofShare(ownShare(cluster), {
+        const closed = await metadata.groups.ofPartition(ownPartition(cluster), {
           states: ['closed'],
           ...(drained.size > 0 ? { sizes: true } : {}),
         })
@@ -258,7 +258,7 @@ async function withdrawNeedlessMoves(
   emptied: EmptyClosedGroups,
   progress: Progress,
 ): Promise<void> {
-  const begun = (await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'] })).filter(
+  const begun = (await metadata.groups.ofPartition(ownPartition(cluster), { states: ['closed'] })).filter(
     ({ incoming }) => incoming !== null,
   )
   if (begun.length === 0) return

@@ -16,7 +16,7 @@ import { DriveSituations, type Situation } from '../repair/drive-situation.ts'
 import type { Pace } from '../../tasks/pace.ts'
 import { storedBytes } from '../repair/repair.ts'
 import { Room } from './room.ts'
-import { ownShare } from '../../tasks/partitions.ts'
+import { ownPartition } from '../../tasks/partitions.ts'
 
 export interface ReencodingOptions {
   native: Pick<Native, 'reencodeBlob'>
@@ -24,7 +24,7 @@ export interface ReencodingOptions {
     database: 'identity'
     nodes: 'list'
     drives: 'list'
-    groups: 'ofShare'
+    groups: 'ofPartition'
     blobs: 'ofGroup' | 'get' | 'move'
   }>
   groups: PlacementGroups
@@ -74,7 +74,7 @@ export function reencoding(options: ReencodingOptions): Reencoding {
 
   const needy = async (situation: Situation): Promise<PlacementGroup[]> => {
     const reachable = new Set(cluster.reachable())
-    const closed = await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'] })
+    const closed = await metadata.groups.ofPartition(ownPartition(cluster), { states: ['closed'] })
     const before = emptied
     emptied = new Set()
     const found = await filterInSlices(closed, (group) => {

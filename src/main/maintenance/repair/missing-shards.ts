@@ -36,7 +36,7 @@ const cursorMark = (database = 0): string => (database === 0 ? 'inventory-cursor
 /**
  * How long the list of a drive's groups is used to find the next one. Missing shards are judged by the present rows.
  */
-const GROUPS_GOOD_MS = 60_000
+const GROUPS_TTL_MS = 60_000
 /** How often the position is saved. */
 const MARK_EVERY_MS = 60_000
 
@@ -106,7 +106,7 @@ const newPlace = ({ metadata }: InventoryOptions, driveId: DriveId, done: PgId):
   after: null,
   dueMs: 0,
   markedMs: Date.now(),
-  groups: remembered(GROUPS_GOOD_MS, () => metadata.groups.onDrives([driveId])),
+  groups: remembered(GROUPS_TTL_MS, () => metadata.groups.onDrives([driveId])),
 })
 
 /** One batch of the group's blobs; true when it was the last. */

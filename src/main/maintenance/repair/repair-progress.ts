@@ -12,7 +12,7 @@ import type { MetadataPart, PlacementGroup, RepairProgress } from '../../metadat
 import { isDead, remedyFor } from '../../placement/remedy.ts'
 import { pauseAmong, type BackgroundTask } from '../../tasks/background.ts'
 import { oneAtATime } from '../../tasks/one-at-a-time.ts'
-import { ownShare } from '../../tasks/partitions.ts'
+import { ownPartition } from '../../tasks/partitions.ts'
 import { DriveSituations, type Situation, type SituationOptions } from './drive-situation.ts'
 import type { MoveFigures } from '../moves/move-figures.ts'
 import { roomWarnings } from '../moves/room.ts'
@@ -20,11 +20,11 @@ import { roomWarnings } from '../moves/room.ts'
 export interface RepairProgressOptions extends SituationOptions {
   metadata: SituationOptions['metadata'] &
     MetadataPart<{
-      groups: 'ofShare'
+      groups: 'ofPartition'
       blobs: 'ofGroup'
       repairs: 'bytesLeft'
       dataMoves: 'repair' | 'noteRepair'
-      shareReports: 'exchange'
+      partitionReports: 'exchange'
       leases: 'take'
     }>
   /** Groups of this node's share whose data could not be re-encoded because a drive had no room. */
@@ -99,7 +99,7 @@ export function repairProgress(options: RepairProgressOptions): RepairProgressTa
     const situation = await situations.now()
     const found = await withData(
       await needs(
-        await metadata.groups.ofShare(ownShare(cluster), { states: ['closed'], sizes: true }),
+        await metadata.groups.ofPartition(ownPartition(cluster), { states: ['closed'], sizes: true }),
         situation,
         options.noRoom,
       ),
@@ -113,7 +113,7 @@ export function repairProgress(options: RepairProgressOptions): RepairProgressTa
             groupsWithoutRoom: options.noRoom.size,
             noRoom: [...options.noRoom].sort(([a], [b]) => a - b).slice(0, NAMED),
           }
-    reports = await metadata.shareReports.exchange('repair', cluster, own)
+    reports = await metadata.partitionReports.exchange('repair', cluster, own)
     isWhole = situation.whole
     const nodes = cluster.nodes().join()
     if (nodes !== sharing.nodes) sharing = { nodes, sinceMs: monotonicMs() }

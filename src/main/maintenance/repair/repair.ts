@@ -8,7 +8,7 @@ import type { Logger } from '../../../shared/logger.ts'
 import type { Damage, Native } from '../../../shared/native.ts'
 import type {
   BlobRow,
-  GroupShare,
+  Partition,
   MetadataPart,
   ObjectMetadata,
   PlacementGroup,
@@ -27,7 +27,7 @@ export interface RepairOptions {
   /** Drives that can be written now, on all nodes. */
   drives(): DriveId[]
   /** The groups that this node works on. @default all */
-  share?(): GroupShare
+  share?(): Partition
   /** How fast this host may write. @default without a limit */
   pace?: Pick<Pace, 'take'>
   /** Entries of one round. @default 200 */

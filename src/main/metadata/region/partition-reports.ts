@@ -3,11 +3,11 @@
  * what they have found.
  */
 import type { NodeId } from '../../../shared/ids.ts'
-import type { ShareReportTable } from '../contract.ts'
+import type { PartitionReportTable } from '../contract.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { CLOCK_MS } from '../commit/references.ts'
 
-export class ShareReports implements ShareReportTable {
+export class PartitionReports implements PartitionReportTable {
   readonly #pool: Pool
 
   constructor(pool: Pool) {

@@ -19,8 +19,8 @@ export type RegionMetadata = MetadataPart<{
   nodes: 'list' | 'remove' | 'readmit' | 'repairWithoutDelay'
   drives: 'list' | 'setState' | 'drain' | 'cancelDrain' | 'repairWithoutDelay'
   dataMoves: 'rate' | 'rates' | 'setRate' | 'setWindow' | 'removeWindow' | 'rebalancing' | 'endRebalancing' | 'repair'
-  groups: 'ofShare' | 'onDrives' | 'bytesOnDrives' | 'belowFull' | 'withoutDrives'
-  shareReports: 'exchange'
+  groups: 'ofPartition' | 'onDrives' | 'bytesOnDrives' | 'belowFull' | 'withoutDrives'
+  partitionReports: 'exchange'
   blobs: 'ofGroup'
   repairs: 'backlog'
   buckets: 'usage'
@@ -131,8 +131,10 @@ export function wholeRegion(
         ),
     },
     groups: {
-      ofShare: async (share, filter) =>
-        (await known(`groups ${JSON.stringify(filter)}`, (metadata) => metadata.groups.ofShare(share, filter))).flat(),
+      ofPartition: async (share, filter) =>
+        (
+          await known(`groups ${JSON.stringify(filter)}`, (metadata) => metadata.groups.ofPartition(share, filter))
+        ).flat(),
       // The last answer would be about other drives. So this call fails if a database is away.
       onDrives: async (driveIds, page) =>
         (await Promise.all([...databases.values()].map(({ metadata }) => metadata.groups.onDrives(driveIds, page))))
@@ -159,7 +161,7 @@ export function wholeRegion(
           await Promise.all([...databases.values()].map(({ metadata }) => metadata.groups.withoutDrives(...request)))
         ).reduce(sumOfCosts),
     },
-    shareReports: first.shareReports,
+    partitionReports: first.partitionReports,
     blobs: {
       async ofGroup(pgId, after, limit) {
         const { metadata } = databases.get(databaseOf(pgId))!

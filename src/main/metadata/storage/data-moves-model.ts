@@ -28,7 +28,7 @@ export interface RepairProgress {
  * The placement groups that a node works on: those whose numbers are at least `from` and below `to`
  * (tasks/partitions.ts).
  */
-export interface GroupShare {
+export interface Partition {
   from: number
   to: number
 }

@@ -4,7 +4,7 @@
  * nothing has changed. When nodes come or go, the share changes, and is read again.
  */
 import type { PgId } from '../../../shared/ids.ts'
-import type { GroupShare, PgState, PlacementGroup } from '../contract.ts'
+import type { Partition, PgState, PlacementGroup } from '../contract.ts'
 
 export interface GroupChanges {
   rows: PlacementGroup[]
@@ -19,11 +19,11 @@ export interface GroupChanges {
 
 export interface GroupRows {
   /** Changes by this transaction and by later ones. null: none, only the present state of the server. */
-  changes(share: GroupShare, since: string | null): Promise<GroupChanges>
+  changes(share: Partition, since: string | null): Promise<GroupChanges>
   /** The next groups of the share. */
-  page(share: GroupShare, after: PgId | 0, limit: number): Promise<PlacementGroup[]>
+  page(share: Partition, after: PgId | 0, limit: number): Promise<PlacementGroup[]>
   /** The sizes of the next groups of the share. */
-  sizes(share: GroupShare, after: PgId | 0, limit: number): Promise<[id: PgId, bytes: number][]>
+  sizes(share: Partition, after: PgId | 0, limit: number): Promise<[id: PgId, bytes: number][]>
 }
 
 /** For so long, the database remembers which groups were deleted. */
@@ -40,7 +40,7 @@ export class KnownGroups {
   readonly #known = new Map<PgId, PlacementGroup>()
   /** The last answers, by the states that were asked for. They are right until a group changes. */
   readonly #answers = new Map<string, readonly PlacementGroup[]>()
-  #share: GroupShare = { from: 0, to: 0 }
+  #share: Partition = { from: 0, to: 0 }
   /** The state of the server at the last look. null: the share is not known yet. */
   #seen: Pick<GroupChanges, 'until' | 'timeline' | 'nowMs'> | null = null
   /** The sizes are known up to this group. 0: those of the first groups come next. */
@@ -57,7 +57,7 @@ export class KnownGroups {
    * @param sizes false: `bytes` may be as old as the last change of the group. true: each call reads the sizes of the
    *   next 5000 groups, so in a larger share some are still older.
    */
-  look(share: GroupShare, states: readonly PgState[], sizes: boolean): Promise<readonly PlacementGroup[]> {
+  look(share: Partition, states: readonly PgState[], sizes: boolean): Promise<readonly PlacementGroup[]> {
     const mine = this.#turn.then(async () => {
       if (share.from !== this.#share.from || share.to !== this.#share.to) this.#seen = null
       this.#share = share

@@ -6,7 +6,7 @@ import { AnvilError } from '../../../shared/errors.ts'
 import type { BlobId, BucketId, DriveId, PgId } from '../../../shared/ids.ts'
 import type {
   DatabaseIdentity,
-  GroupShare,
+  Partition,
   GroupTable,
   LossCost,
   PgState,
@@ -133,8 +133,8 @@ export class PlacementGroups implements GroupTable {
     }
   }
 
-  ofShare(
-    share: GroupShare,
+  ofPartition(
+    share: Partition,
     { states = STATES, sizes }: { states?: PgState[]; sizes?: true } = {},
   ): Promise<readonly PlacementGroup[]> {
     return this.#known.look(share, states, sizes ?? false)

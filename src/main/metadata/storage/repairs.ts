@@ -3,7 +3,7 @@
  * id.
  */
 import type { BlobId, BucketId, PgId } from '../../../shared/ids.ts'
-import type { DatabaseIdentity, GroupShare, RepairEntry, RepairTable } from '../contract.ts'
+import type { DatabaseIdentity, Partition, RepairEntry, RepairTable } from '../contract.ts'
 import { requireIdentity } from '../region/identity.ts'
 import { numberOf } from './placement-groups.ts'
 import type { Pool } from '../../postgres/pool.ts'
@@ -19,7 +19,7 @@ const REASONS: RepairEntry['reason'][] = ['left-out', 'crc', 'missing', 'io', 'd
  */
 const WORSE_REASON = `CASE WHEN repair_queue.reason IN (${['crc', 'io'].map((reason) => REASONS.indexOf(reason as RepairEntry['reason'])).join()}) THEN repair_queue.reason ELSE excluded.reason END`
 
-const ALL_GROUPS: GroupShare = { from: 0, to: 65536 }
+const ALL_GROUPS: Partition = { from: 0, to: 65536 }
 
 export class Repairs implements RepairTable {
   readonly #pool: Pool
@@ -33,7 +33,7 @@ export class Repairs implements RepairTable {
   async list(
     limit: number,
     after: Pick<RepairEntry, 'pgId' | 'entryId'> | null,
-    { from, to }: GroupShare = ALL_GROUPS,
+    { from, to }: Partition = ALL_GROUPS,
   ): Promise<RepairEntry[]> {
     const number = numberOf('pg_id')
     // With a second lower bound, Postgres would read the index from the lower one of the two.
