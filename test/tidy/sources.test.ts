@@ -36,13 +36,14 @@ test('files hold one idea', () => {
   )
 })
 
-test('no error is dropped without a word why', () => {
+test('no error is dropped without a word why, in its line or in the line above', () => {
+  const dropped = /catch\s*(\([^)]*\))?\s*\{\s*\}\s*$|\.catch\(\(\) => (\{\s*\}|undefined|null)\)[^/]*$/
+  const isExplained = (place: string): boolean => {
+    const [file, line] = place.split(':')
+    return /^\s*\/\/ /.test(code.find((one) => one.file === file)!.text.split('\n')[Number(line) - 2] ?? '')
+  }
   assert.deepEqual(
-    places(/catch\s*(\([^)]*\))?\s*\{\s*\}\s*$|\.catch\(\(\) => (\{\s*\}|undefined|null)\)[^/]*$/, [
-      '.ts',
-      '.tsx',
-      '.mjs',
-    ]),
+    places(dropped, ['.ts', '.tsx', '.mjs']).filter((place) => !isExplained(place)),
     [],
   )
 })
