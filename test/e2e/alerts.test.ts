@@ -29,7 +29,7 @@ import { flipBytes } from './corruption.ts'
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const read = (...path: string[]): string => readFileSync(join(root, ...path), 'utf8')
 const program = join(root, '.cache', 'prometheus', 'bin', 'prometheus')
-const skip = existsSync(program) ? false : 'Prometheus is not installed: docs/internals/development.md has the command'
+const skip = existsSync(program) ? false : 'Prometheus is not installed: npm run test:install'
 /** Only root may mount the small file system that the test fills. */
 const mayMount = process.getuid!() === 0
 const DISK_BYTES = 1024 ** 3

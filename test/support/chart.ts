@@ -6,14 +6,14 @@ import { parseAllDocuments } from 'yaml'
 
 const checkout = path.resolve(import.meta.dirname, '../..')
 export const chart = path.join(checkout, 'charts', 'anvil')
-/** The folder with Helm, kubeconform and its schemas. docs/internals/development.md explains how to install them. */
+/** The folder with Helm, kubeconform and its schemas. `npm run test:install` brings them. */
 export const kubernetesTools = path.join(checkout, '.cache', 'kubernetes')
 const own = path.join(kubernetesTools, 'bin', 'helm')
 const program = fs.existsSync(own) ? own : 'helm'
 
 /** What a test lacks to run Helm; null if Helm is installed. */
 export const lacksHelm = (): string | null =>
-  spawnSync(program, ['version']).status === 0 ? null : 'Helm (docs/internals/development.md)'
+  spawnSync(program, ['version']).status === 0 ? null : 'Helm (npm run test:install)'
 
 export interface Rendered {
   apiVersion: string
@@ -27,9 +27,7 @@ const schemas = path.join(kubernetesTools, 'schemas')
 
 /** What a test lacks to check objects against the API of Kubernetes; null if everything is installed. */
 export const lacksSchemas = (): string | null =>
-  fs.existsSync(kubeconform) && fs.existsSync(schemas)
-    ? null
-    : 'kubeconform and its schemas (docs/internals/development.md)'
+  fs.existsSync(kubeconform) && fs.existsSync(schemas) ? null : 'kubeconform and its schemas (npm run test:install)'
 
 /** The errors that the API of Kubernetes would find in these objects, one line each. */
 export function refused(objects: readonly Rendered[]): string[] {

@@ -1,4 +1,4 @@
-// How tests get Dex, version 2.44: docs/internals/development.md has the command. The commit is named because Dex's tags are not valid versions of a Go module.
+// How tests get Dex, version 2.44: `npm run test:install` gets it. The commit is named because Dex's tags are not valid versions of a Go module.
 module anvil-test-dex
 
 go 1.24.0

@@ -14,7 +14,7 @@ import { until } from './until.ts'
 const PROGRAM = fileURLToPath(new URL('../../.cache/dex/dex', import.meta.url))
 
 /** Why Dex cannot run here; false: it can. For the option `skip` of a test. */
-export const withoutDex = existsSync(PROGRAM) ? false : `there is no ${PROGRAM} (docs/internals/development.md)`
+export const withoutDex = existsSync(PROGRAM) ? false : `there is no ${PROGRAM} (npm run test:install)`
 
 /** bcrypt of `password`. */
 const HASH = '$2a$10$2b2cU8CPhOTaGrs1HRQuAueS7JTT5ZHsHSzYiFPm1leZck7Mc8T4W'

@@ -1,4 +1,4 @@
-/** Real message brokers for tests. docs/internals/development.md says how to get them. */
+/** Real message brokers for tests. `npm run test:install` brings them. */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, writeFileSync } from 'node:fs'
@@ -12,8 +12,8 @@ const NATS = join(CACHE, 'nats', 'nats-server')
 const KAFKA = join(CACHE, 'kafka', 'libs')
 
 /** Why the broker cannot run here; false: it can. For the option `skip` of a test. */
-export const withoutNats = existsSync(NATS) ? false : `there is no ${NATS} (docs/internals/development.md)`
-export const withoutKafka = existsSync(KAFKA) ? false : `there is no ${KAFKA} (docs/internals/development.md)`
+export const withoutNats = existsSync(NATS) ? false : `there is no ${NATS} (npm run test:install)`
+export const withoutKafka = existsSync(KAFKA) ? false : `there is no ${KAFKA} (npm run test:install)`
 
 /** Both brokers ask for it. */
 export const LOGIN = { username: 'anvil', password: 'p@ss/word' }

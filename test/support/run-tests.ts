@@ -1,15 +1,12 @@
-/**
- * The whole of `npm test`. Arguments: names of stages, and parts of file names that narrow the stages of node:test
- * files (`npm test -- unit`, `npm test -- listing.test`). The last line is `N passed, N failed, N skipped`.
- */
-import { stopEverything } from './runner/process.ts'
-import { stages } from './runner/stages.ts'
+/** The whole of `npm test` (docs/internals/development.md). The last line is `N passed, N failed, N skipped`. */
 import { type Counts, noCounts, plus } from './runner/counts.ts'
+import { stopEverything } from './runner/process.ts'
+import { noteProgress, say } from './runner/progress.ts'
+import { type Selection, selectionOf, USAGE } from './runner/selection.ts'
+import { type Stage, steps } from './runner/stages.ts'
 
-const args = process.argv.slice(2)
-const named = stages.filter(({ name }) => args.includes(name))
-const fileParts = args.filter((arg) => !stages.some(({ name }) => name === arg))
-const chosen = named.length > 0 ? named : stages.filter(({ takesFiles }) => fileParts.length === 0 || takesFiles)
+const selection = readArguments()
+const isNarrowed = selection.fileParts.length > 0 || selection.name !== null
 
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.once(signal, () => {
@@ -19,25 +16,46 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
 }
 
 let total: Counts = { ...noCounts }
-for (const stage of chosen) {
-  const startedMs = performance.now()
-  const counts = await stage.run(fileParts)
-  if (isEmpty(counts)) {
-    if (fileParts.length > 0) continue
-    console.log(`✖ ${stage.name}: no test ran`)
-    counts.failed++
-  }
-  console.log(
-    `${counts.failed > 0 ? '✖' : '✔'} ${stage.name}: ${summary(counts)} (${((performance.now() - startedMs) / 1000).toFixed(1)} s)`,
-  )
-  total = plus(total, counts)
-}
+for (const step of steps) total = (await Promise.all(step.filter(isChosen).map(runStage))).reduce(plus, total)
 if (isEmpty(total)) {
-  console.log(`no test matches ${args.join(' ')}`)
+  say(`no test matches ${process.argv.slice(2).join(' ')}`)
   total.failed++
 }
-console.log(summary(total))
+say(summary(total))
 process.exit(total.failed > 0 ? 1 : 0)
+
+function readArguments(): Selection {
+  try {
+    return selectionOf(
+      process.argv.slice(2),
+      steps.flat().map(({ name }) => name),
+    )
+  } catch (error) {
+    console.error(`${(error as Error).message}\n${USAGE}`)
+    return process.exit(2)
+  }
+}
+
+function isChosen({ name, narrowsBy }: Stage): boolean {
+  if (selection.stages.length > 0) return selection.stages.includes(name)
+  if (selection.fileParts.length > 0) return narrowsBy.includes('file')
+  return selection.name === null || narrowsBy.includes('name')
+}
+
+async function runStage(stage: Stage): Promise<Counts> {
+  const startedMs = performance.now()
+  noteProgress(stage.name, '')
+  const counts = await stage.run(selection, (text) => noteProgress(stage.name, text))
+  noteProgress(stage.name, null)
+  if (isEmpty(counts)) {
+    if (isNarrowed) return counts
+    say(`✖ ${stage.name}: no test ran`)
+    counts.failed++
+  }
+  const seconds = ((performance.now() - startedMs) / 1000).toFixed(1)
+  say(`${counts.failed > 0 ? '✖' : '✔'} ${stage.name}: ${summary(counts)} (${seconds} s)`)
+  return counts
+}
 
 function isEmpty({ passed, failed, skipped }: Counts): boolean {
   return passed + failed + skipped === 0

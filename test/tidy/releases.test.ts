@@ -24,7 +24,7 @@ function outputOf(program: string, ...args: string[]): string {
 
 test(
   'actionlint finds no mistake in the workflow for GitHub',
-  { skip: hasActionlint ? false : 'actionlint is not installed: docs/internals/development.md has the command' },
+  { skip: hasActionlint ? false : 'actionlint is not installed: npm run test:install' },
   () => {
     assert.equal(outputOf('actionlint', ...files(['.github/workflows'])), '')
   },

@@ -1,13 +1,16 @@
 /** Stages that are one command of another tool. */
+import os from 'node:os'
 import path from 'node:path'
 import { type Counts, noCounts, plus } from './counts.ts'
 import { root, run } from './process.ts'
+import { say } from './progress.ts'
+import type { Selection } from './selection.ts'
 
 /** A tool that passes or fails as one. */
 export async function runTool(title: string, command: string, args: string[]): Promise<Counts> {
   const { code, output } = await run(command, args)
   if (code === 0) return { ...noCounts, passed: 1 }
-  console.log(`✖ ${title}\n${output.trimEnd()}`)
+  say(`✖ ${title}\n${output.trimEnd()}`)
   return { ...noCounts, failed: 1 }
 }
 
@@ -15,32 +18,56 @@ export function installed(name: string): string {
   return path.join(root, 'node_modules', '.bin', name)
 }
 
-const cargoWorkspace = [
+const nativeDir = path.join(root, 'native')
+const OWN_CRATES = ['codec', 'fuzz', 'body', 'store', 'engine', 'plane', 'addon']
+const CHECKED = ['opt-level=1', 'debug-assertions=true', 'overflow-checks=true']
+
+/**
+ * The profile and the target are those of the addon, so its compiled dependencies are used again. Only Anvil's own
+ * crates are compiled a second time, with assertions and overflow checks.
+ */
+const cargoOptions = [
   '--manifest-path',
-  path.join(root, 'native', 'Cargo.toml'),
+  path.join(nativeDir, 'Cargo.toml'),
   '--workspace',
+  '--release',
+  '--target',
+  `${os.machine()}-unknown-linux-gnu`,
+  ...OWN_CRATES.flatMap((crate) =>
+    CHECKED.flatMap((setting) => ['--config', `profile.release.package.anvil-${crate}.${setting}`]),
+  ),
   ...(process.env['CI'] === 'true' ? ['--locked'] : []),
 ]
 
-/**
- * In the test profile: assertions and overflow checks are on, and linking is quick. The addon's release profile would
- * share its compiled dependencies, but link-time optimization of each test binary costs more than compiling them twice.
- */
-export async function runRust(): Promise<Counts> {
-  const tests = await run('cargo', ['test', '--no-fail-fast', ...cargoWorkspace])
+/** Passes on what cargo says that it compiles or runs. */
+const following =
+  (progress: (text: string) => void) =>
+  (output: string): void => {
+    const last = [...output.matchAll(/^ +((?:Compiling|Checking) \S+|Running [^(\n]+)/gm)].at(-1)
+    if (last !== undefined) progress(last[1]!.trim().toLowerCase())
+  }
+
+export async function runRust({ name }: Selection, progress: (text: string) => void): Promise<Counts> {
+  // Names of Rust tests have underscores between their words.
+  const filter = name === null ? [] : ['--', name.replaceAll(' ', '_')]
+  const tests = await run('cargo', ['test', '--no-fail-fast', ...cargoOptions, ...filter], {
+    onOutput: following(progress),
+  })
   let counts = countCargo(tests.output)
   if (tests.code !== 0) {
-    console.log(tests.output.trimEnd())
+    say(tests.output.trimEnd())
     // Did not compile, or a test process died before its summary.
     if (counts.failed === 0) counts = plus(counts, { ...noCounts, failed: 1 })
   }
+  if (name !== null) return counts
+  progress('clippy')
   return plus(counts, await runClippy())
 }
 
 /** The model of the data protocol (test/model), each check up to a number of states. */
 export async function runModel(): Promise<Counts> {
   const manifest = path.join(root, 'test', 'model', 'Cargo.toml')
-  const targetDir = process.env['CARGO_TARGET_DIR'] ?? path.join(root, 'native', 'target')
+  const targetDir = process.env['CARGO_TARGET_DIR'] ?? path.join(nativeDir, 'target')
   const { output } = await run('cargo', [
     'run',
     '--release',
@@ -53,7 +80,7 @@ export async function runModel(): Promise<Counts> {
     '--quick',
   ])
   const said = /^(\d+) as expected, (\d+) not as expected, (\d+) undecided$/m.exec(output)
-  if (said === null || said[2] !== '0') console.log(output.trimEnd())
+  if (said === null || said[2] !== '0') say(output.trimEnd())
   if (said === null) return { ...noCounts, failed: 1 }
   return { ...noCounts, passed: Number(said[1]), failed: Number(said[2]) }
 }
@@ -61,17 +88,8 @@ export async function runModel(): Promise<Counts> {
 async function runClippy(): Promise<Counts> {
   const { code } = await run('cargo', ['clippy', '--version'])
   if (code === 0)
-    return runTool('clippy', 'cargo', [
-      'clippy',
-      '--profile',
-      'test',
-      '--all-targets',
-      ...cargoWorkspace,
-      '--',
-      '-D',
-      'warnings',
-    ])
-  console.log('- clippy is not installed (rustup component add clippy)')
+    return runTool('clippy', 'cargo', ['clippy', '--all-targets', ...cargoOptions, '--', '-D', 'warnings'])
+  say('- clippy is not installed (rustup component add clippy)')
   return { ...noCounts, skipped: 1 }
 }
 

@@ -4,7 +4,10 @@ import fs from 'node:fs'
 import path from 'node:path'
 import { type Counts, noCounts, plus } from './counts.ts'
 import { killGroup, root, run } from './process.ts'
+import { say } from './progress.ts'
 import type { TestOutcome } from './reporter.ts'
+import type { Selection } from './selection.ts'
+import { SLOW_FILES } from './slow-files.ts'
 
 export interface NodeTestOptions {
   /** Patterns as of fs.glob, relative to the repository. */
@@ -23,44 +26,52 @@ export interface NodeTestOptions {
 }
 
 const SHOWN_OUTPUT_CHARS = 20_000
-const SLOW_SECONDS = 20
-const SHOWN_SLOW = 12
+/** Files that take this long are named at the end of their stage. */
+const LONG_SECONDS = 8
 
 export async function runNodeTests(
-  { patterns, concurrency, timeoutMs, idleMs, alone = [], longest = [] }: NodeTestOptions,
-  fileParts: string[],
+  options: NodeTestOptions,
+  selection: Selection,
+  progress: (text: string) => void,
 ): Promise<Counts> {
-  const files = fs
+  const { patterns, concurrency, alone = [], longest = [] } = options
+  const { fileParts, all } = selection
+  const matching = fs
     .globSync(patterns, { cwd: root })
     .filter((file) => fileParts.length === 0 || fileParts.some((part) => file.includes(part)))
     .sort()
+  const files = matching.filter((file) => all || fileParts.length > 0 || !SLOW_FILES.includes(file))
   const first = files.filter((file) => alone.includes(file))
   const others = files
     .filter((file) => !alone.includes(file))
     .sort((a, b) => Number(longest.includes(b)) - Number(longest.includes(a)))
   let total: Counts = { ...noCounts }
   const took: { file: string; seconds: number }[] = []
+  const running = new Set<string>()
   const take = async (waiting: string[]): Promise<void> => {
     for (let file = waiting.shift(); file !== undefined; file = waiting.shift()) {
       const beganMs = performance.now()
-      total = plus(await runFile(file, timeoutMs, idleMs), total)
+      running.add(file)
+      progress(`${took.length} of ${files.length} files, now ${[...running].map(shortName).join(', ')}`)
+      total = plus(await runFile(file, options, selection.name), total)
+      running.delete(file)
       took.push({ file, seconds: Math.round((performance.now() - beganMs) / 1000) })
     }
   }
   await take(first)
   await Promise.all(Array.from({ length: concurrency }, () => take(others)))
-  const slow = took
-    .filter(({ seconds }) => seconds >= SLOW_SECONDS)
-    .sort((a, b) => b.seconds - a.seconds)
-    .slice(0, SHOWN_SLOW)
-  if (fileParts.length === 0 && slow.length > 0)
-    console.log(
-      `  longest: ${slow.map(({ file, seconds }) => `${path.basename(file, '.test.ts')} ${seconds} s`).join(', ')}`,
-    )
+  const long = took.filter(({ seconds }) => seconds >= LONG_SECONDS).sort((a, b) => b.seconds - a.seconds)
+  if (fileParts.length === 0 && long.length > 0)
+    say(`  longest: ${long.map(({ file, seconds }) => `${shortName(file)} ${seconds} s`).join(', ')}`)
+  if (files.length < matching.length)
+    say(`  ${matching.length - files.length} slow files are left to \`npm test -- --all\``)
   return total
 }
 
-async function runFile(file: string, timeoutMs: number, idleMs: number): Promise<Counts> {
+const shortName = (file: string): string => path.basename(file, '.test.ts')
+
+/** @param name only tests whose name has this text; null: all */
+async function runFile(file: string, { timeoutMs, idleMs }: NodeTestOptions, name: string | null): Promise<Counts> {
   const outcomes: TestOutcome[] = []
   let fileProcess: ChildProcess | undefined
   let stalled = false
@@ -69,42 +80,48 @@ async function runFile(file: string, timeoutMs: number, idleMs: number): Promise
     if (fileProcess?.pid !== undefined) killGroup(fileProcess.pid)
   }, idleMs)
   const reporter = path.join(import.meta.dirname, 'reporter.ts')
-  const finished = await run(process.execPath, [`--test-timeout=${timeoutMs}`, `--test-reporter=${reporter}`, file], {
-    onStart: (child) => (fileProcess = child),
-    onEvent: (line) => {
-      outcomes.push(JSON.parse(line) as TestOutcome)
-      watchdog.refresh()
+  const named = name === null ? [] : [`--test-name-pattern=${name.replace(/[^\w ]/g, '\\$&')}`]
+  const finished = await run(
+    process.execPath,
+    [`--test-timeout=${timeoutMs}`, `--test-reporter=${reporter}`, ...named, file],
+    {
+      onStart: (child) => (fileProcess = child),
+      onEvent: (line) => {
+        outcomes.push(JSON.parse(line) as TestOutcome)
+        watchdog.refresh()
+      },
     },
-  })
+  )
   clearTimeout(watchdog)
 
   const counts = countLeaves(outcomes)
   const failures = outcomes.filter((test) => test.outcome === 'failed' && !test.onlyByChild)
   for (const test of failures)
-    console.log(`✖ ${file}: ${pathOf(test, outcomes)} (${Math.round(test.durationMs)} ms)\n${indent(test.error)}`)
+    say(`✖ ${file}: ${pathOf(test, outcomes)} (${Math.round(test.durationMs)} ms)\n${indent(test.error)}`)
   for (const reason of new Set(outcomes.map((test) => test.reason).filter((reason) => reason !== '')))
-    console.log(`- ${file}: skipped, ${reason}`)
-  const ownFault = faultOfFile(outcomes, failures.length, stalled ? idleMs : 0, finished)
+    say(`- ${file}: skipped, ${reason}`)
+  const isEmpty = outcomes.length === 0 && name === null
+  const ownFault = faultOfFile(isEmpty, failures.length, stalled ? idleMs : 0, finished)
   if (ownFault !== '') {
-    console.log(`✖ ${file}: ${ownFault}`)
+    say(`✖ ${file}: ${ownFault}`)
     counts.failed++
   }
   if (counts.failed > 0 && finished.output.trim() !== '')
-    console.log(`  output of ${file}:\n${indent(finished.output.slice(-SHOWN_OUTPUT_CHARS).trimEnd())}`)
-  if (finished.leftOver) console.log(`! ${file}: left processes running; they were stopped`)
+    say(`  output of ${file}:\n${indent(finished.output.slice(-SHOWN_OUTPUT_CHARS).trimEnd())}`)
+  if (finished.leftOver) say(`! ${file}: left processes running; they were stopped`)
   return counts
 }
 
 /** What is wrong with the file as a whole, beyond its failed tests. */
 function faultOfFile(
-  outcomes: TestOutcome[],
+  isEmpty: boolean,
   failures: number,
   stalledMs: number,
   { code, signal }: { code: number | null; signal: string | null },
 ): string {
   if (stalledMs > 0) return `nothing happened for ${stalledMs / 1000} s: a test hangs or a handle was left open`
   if (code !== 0 && failures === 0) return `ended with ${signal ?? `exit code ${code}`} although no test failed`
-  return outcomes.length === 0 ? 'holds no test' : ''
+  return isEmpty ? 'holds no test' : ''
 }
 
 /** A test with tests inside counts through these, and itself only if it failed on its own. */

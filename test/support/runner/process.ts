@@ -18,6 +18,7 @@ interface Options {
   env?: NodeJS.ProcessEnv
   /** Lines the child writes to its descriptor 3. */
   onEvent?: (line: string) => void
+  onOutput?: (text: string) => void
   onStart?: (child: ChildProcess) => void
 }
 
@@ -26,7 +27,7 @@ const leaders = new Set<number>()
 export async function run(
   command: string,
   args: string[],
-  { env = environment(), onEvent, onStart }: Options = {},
+  { env = environment(), onEvent, onStart, onOutput }: Options = {},
 ): Promise<Finished> {
   const child = spawn(command, args, {
     cwd: root,
@@ -35,8 +36,12 @@ export async function run(
     stdio: ['ignore', 'pipe', 'pipe', onEvent ? 'pipe' : 'ignore'],
   })
   const chunks: Buffer[] = []
-  child.stdout?.on('data', (chunk: Buffer) => chunks.push(chunk))
-  child.stderr?.on('data', (chunk: Buffer) => chunks.push(chunk))
+  const take = (chunk: Buffer): void => {
+    chunks.push(chunk)
+    onOutput?.(chunk.toString())
+  }
+  child.stdout?.on('data', take)
+  child.stderr?.on('data', take)
   if (onEvent) byLine(child.stdio[3] as NodeJS.ReadableStream, onEvent)
   const { pid } = child
   if (pid !== undefined) leaders.add(pid)
@@ -68,10 +73,11 @@ export function stopEverything(): void {
   for (const leader of leaders) killGroup(leader)
 }
 
-/** With a fresh rustup's cargo on PATH, as the setup does. */
+/** PATH also has a fresh rustup's cargo, as in the setup, and the commands that `npm run test:install` brings. */
 function environment(): NodeJS.ProcessEnv {
   const cargoBin = path.join(process.env['CARGO_HOME'] ?? path.join(os.homedir(), '.cargo'), 'bin')
-  return { ...process.env, PATH: `${process.env['PATH'] ?? ''}${path.delimiter}${cargoBin}` }
+  const installed = ['tools', 'aws'].map((name) => path.join(root, '.cache', name, 'bin'))
+  return { ...process.env, PATH: [process.env['PATH'] ?? '', cargoBin, ...installed].join(path.delimiter) }
 }
 
 function byLine(stream: NodeJS.ReadableStream, onLine: (line: string) => void): void {

@@ -2,12 +2,14 @@
 import { installed, runModel, runRust, runTool } from './commands.ts'
 import { type Counts, plus } from './counts.ts'
 import { type NodeTestOptions, runNodeTests } from './node-tests.ts'
+import type { Selection } from './selection.ts'
 
 export interface Stage {
   name: string
-  /** Whether it consists of node:test files, which can be chosen by name. */
-  takesFiles: boolean
-  run(fileParts: string[]): Promise<Counts>
+  /** What its tests can be chosen by. */
+  narrowsBy: readonly ('file' | 'name')[]
+  /** @param progress says what the stage does now */
+  run(selection: Selection, progress: (text: string) => void): Promise<Counts>
 }
 
 const nodeStages: Record<'tidy' | 'unit' | 'integration' | 'hostile' | 'e2e', NodeTestOptions> = {
@@ -46,31 +48,38 @@ const nodeStages: Record<'tidy' | 'unit' | 'integration' | 'hostile' | 'e2e', No
 /** What the tidy test checks every test file against. */
 export const testPatterns = Object.values(nodeStages).flatMap(({ patterns }) => patterns)
 
-export const stages: Stage[] = [
-  {
-    name: 'types',
-    takesFiles: false,
-    run: async () =>
-      plus(
-        await runTool('tsc --noEmit', installed('tsc'), ['--noEmit']),
-        await runTool('tsc of the browser app', installed('tsc'), ['--noEmit', '--project', 'src/console']),
-      ),
-  },
-  {
-    name: 'lint',
-    takesFiles: false,
-    run: () => runTool('oxlint', installed('oxlint'), ['--type-aware', '--deny-warnings']),
-  },
-  { name: 'format', takesFiles: false, run: () => runTool('oxfmt (npm run format)', installed('oxfmt'), ['--check']) },
-  nodeStage('tidy'),
-  nodeStage('unit'),
-  { name: 'rust', takesFiles: false, run: runRust },
-  { name: 'model', takesFiles: false, run: runModel },
-  nodeStage('integration'),
-  nodeStage('hostile'),
-  nodeStage('e2e'),
+/**
+ * The stages of a step run side by side. Those with tests that wait for real processes have the cores to themselves.
+ */
+export const steps: Stage[][] = [
+  [
+    { name: 'types', narrowsBy: [], run: runTypes },
+    {
+      name: 'lint',
+      narrowsBy: [],
+      run: () => runTool('oxlint', installed('oxlint'), ['--type-aware', '--deny-warnings']),
+    },
+    { name: 'format', narrowsBy: [], run: () => runTool('oxfmt (npm run format)', installed('oxfmt'), ['--check']) },
+    nodeStage('tidy'),
+  ],
+  [nodeStage('unit'), { name: 'model', narrowsBy: [], run: runModel }],
+  [{ name: 'rust', narrowsBy: ['name'], run: runRust }],
+  [nodeStage('integration')],
+  [nodeStage('hostile')],
+  [nodeStage('e2e')],
 ]
 
+async function runTypes(): Promise<Counts> {
+  return plus(
+    await runTool('tsc --noEmit', installed('tsc'), ['--noEmit']),
+    await runTool('tsc of the browser app', installed('tsc'), ['--noEmit', '--project', 'src/console']),
+  )
+}
+
 function nodeStage(name: keyof typeof nodeStages): Stage {
-  return { name, takesFiles: true, run: (fileParts) => runNodeTests(nodeStages[name], fileParts) }
+  return {
+    name,
+    narrowsBy: ['file', 'name'],
+    run: (selection, progress) => runNodeTests(nodeStages[name], selection, progress),
+  }
 }
