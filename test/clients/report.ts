@@ -14,14 +14,18 @@ export interface Result {
 }
 
 export function printTable(results: Result[]): void {
-  for (const line of table(results)) console.log(line)
+  const timed = ({ outcome, seconds }: Result): string => `${outcome} (${seconds.toFixed(1)} s)`
+  for (const line of table(results, timed)) console.log(line)
 }
 
 const FILE = path.resolve(import.meta.dirname, '../../docs/use/clients.md')
+const INTRODUCTION =
+  '`npm run test:clients` writes this page. It installs the clients, starts Anvil with one and with six drives, and ' +
+  'checks every byte. `npm run test:clients -- rclone` runs one client. With ENDPOINT, AWS_ACCESS_KEY_ID and ' +
+  'AWS_SECRET_ACCESS_KEY, it tests a server that runs already, and leaves this page as it is.'
 
 /** Puts the results into docs/use/clients.md. Clients that did not run keep theirs: a run of all takes long. */
 export function writeReport(results: Result[], versions: Record<string, string>): void {
-  const date = new Date().toISOString().slice(0, 10)
   const failures = results
     .filter(({ outcome }) => outcome !== 'pass')
     .map(
@@ -35,22 +39,22 @@ export function writeReport(results: Result[], versions: Record<string, string>)
     .map((section) => rows(section).filter((row) => !ran.has(clientOf(row))))
   const inOrder = (lines: string[]): string[] =>
     lines.toSorted((a, b) => clientOf(a).localeCompare(clientOf(b), 'en', { sensitivity: 'base' }))
-  const [head, line, ...fresh] = table(results)
+  const [head, line, ...fresh] = table(results, ({ outcome }) => outcome)
   const allFailures = [...oldFailures, ...failures]
   fs.writeFileSync(
     FILE,
     [
       '# Clients that work with Anvil',
       '',
-      'Written by `npm run test:clients`, which installs the clients, starts Anvil with one and with six drives, and checks every byte. `npm run test:clients -- rclone` runs one client; ENDPOINT, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY point it at a server that runs already (and then leave this file alone).',
+      INTRODUCTION,
       '',
       '## Versions',
       '',
-      '| client | version | last run |',
-      '|---|---|---|',
+      '| client | version |',
+      '|---|---|',
       ...inOrder([
         ...oldVersions,
-        ...Object.entries(versions).map(([client, version]) => `| ${client} | ${version} | ${date} |`),
+        ...Object.entries(versions).map(([client, version]) => `| ${client} | ${version} |`),
       ]),
       '',
       '## Results',
@@ -66,7 +70,7 @@ export function writeReport(results: Result[], versions: Record<string, string>)
   )
 }
 
-/** Of the table of a section, without its head. */
+/** The rows of a section's table, without its head. */
 const rows = (section: string): string[] =>
   section
     .split('\n')
@@ -74,7 +78,7 @@ const rows = (section: string): string[] =>
     .slice(1)
 const clientOf = (row: string): string => row.split('|')[1]!.trim()
 
-function table(results: Result[]): string[] {
+function table(results: Result[], textOf: (result: Result) => string): string[] {
   const servers = [...new Set(results.map(({ server }) => server))]
   const rows = [
     ...new Map(results.map(({ client, scenario }) => [`${client}\0${scenario}`, { client, scenario }])).values(),
@@ -83,7 +87,7 @@ function table(results: Result[]): string[] {
     const found = results.find(
       (result) => result.client === client && result.scenario === scenario && result.server === server,
     )
-    return found === undefined ? '' : `${found.outcome} (${found.seconds.toFixed(1)} s)`
+    return found === undefined ? '' : textOf(found)
   }
   return [
     `| client | scenario | ${servers.join(' | ')} |`,
