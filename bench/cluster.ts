@@ -2,12 +2,13 @@
  * `npm run bench:cluster`: what it costs to carry bytes from host to host. Six nodes on hosts of their own, which are
  * network namespaces of this machine, with one drive each. Needs root.
  *
- *   npm run bench:cluster                        packets of 1500 bytes npm run bench:cluster -- --mtu 9000          of
- *   other sizes npm run bench:cluster -- --old FOLDER        two clusters that take each load in turns: of this
- *   checkout, and of another one npm run bench:cluster -- --against seaweedfs also measures another server, which runs
- *   on one host npm run bench:cluster -- --loads 'GET 64'    only loads whose name contains this npm run bench:cluster
- *   -- --rounds 5          instead of 3 npm run bench:cluster -- --threads           also prints what each kind of
- *   thread needs
+ *   npm run bench:cluster                          packets of 1500 bytes
+ *   npm run bench:cluster -- --mtu 9000            packets of another size
+ *   npm run bench:cluster -- --old FOLDER          also a cluster of another checkout, in turns with this one
+ *   npm run bench:cluster -- --against seaweedfs   also another server, which runs on one host
+ *   npm run bench:cluster -- --loads 'GET 64'      only loads whose name contains this
+ *   npm run bench:cluster -- --rounds 5            instead of 3
+ *   npm run bench:cluster -- --threads             also prints what each kind of thread needs
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
@@ -118,7 +119,7 @@ async function measureHere(networkOwner: number): Promise<void> {
 MTU ${options.mtu}, medians of ${options.rounds} rounds.
 new/this: the CPU time of the new cluster, divided by the CPU time of the server in the same row.
 CPU: seconds of all nodes and Postgres, for 1000 requests up to 64 KiB, for a gigabyte of larger ones. Not counted is what they take
-when idle, which is ${idle.map((share, i) => `${(share * 100).toFixed(0)} % of a core (${targets[i]!.name})`).join(' and ')}.
+when idle, which is ${idle.map((fraction, i) => `${(fraction * 100).toFixed(0)} % of a core (${targets[i]!.name})`).join(' and ')}.
 sent: bytes between the nodes for each byte of a body. dropped: datagrams that found a receive buffer full, for each gigabyte.
 
 ${aligned(rows)}

@@ -1,6 +1,8 @@
 /**
  * Measures how long `anvil` commands take while a node runs. The goal is 0.3 s for each. Prints medians, and the least
- * and most CPU. node scripts/node24.mjs bench/commands.ts [ROUNDS]
+ * and most CPU.
+ *
+ *   node scripts/node24.mjs bench/commands.ts [ROUNDS]
  */
 import { loadavg } from 'node:os'
 import { resolve } from 'node:path'

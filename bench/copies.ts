@@ -1,6 +1,6 @@
 /**
- * What the copies of the metadata on the drives cost a small PUT. Two nodes with six drives each, one with the copies
- * (the default) and one without, take the load in turns: whatever else slows the machine down slows both.
+ * What the metadata mirror costs a small PUT. Two nodes with six drives each, one with the mirror (the default) and one
+ * without, take the load in turns: whatever else slows the machine down slows both.
  */
 import { startAnvil } from './anvil-target.ts'
 import { KIB, type Case } from './cases.ts'

@@ -20,7 +20,7 @@ const CORES = [2, 4, 8, 16]
 const OBJECTS = 100
 
 /** Milliseconds of CPU for one request. */
-interface Shares {
+interface Fractions {
   /** Always a single thread. */
   main: number
   /** Shared by ANVIL_GATEWAY_THREADS. */
@@ -32,16 +32,16 @@ interface Shares {
   postgres: number
 }
 
-const total = (shares: Shares): number => Object.values(shares).reduce((sum, share) => sum + share, 0)
+const total = (fractions: Fractions): number => Object.values(fractions).reduce((sum, fraction) => sum + fraction, 0)
 
 /** How many cores the load keeps busy with the default settings, if only the CPU limits it. */
-function usedCores(shares: Shares, cores: number): number {
+function usedCores(fractions: Fractions, cores: number): number {
   const { gatewayThreads, workers } = threadDefaults(cores)
   const limits =
     gatewayThreads === 0
-      ? [1 / (shares.main + shares.gateways), workers / shares.workers]
-      : [1 / shares.main, gatewayThreads / shares.gateways, workers / shares.workers]
-  return Math.min(cores, ...limits.map((limit) => limit * total(shares)))
+      ? [1 / (fractions.main + fractions.gateways), workers / fractions.workers]
+      : [1 / fractions.main, gatewayThreads / fractions.gateways, workers / fractions.workers]
+  return Math.min(cores, ...limits.map((limit) => limit * total(fractions)))
 }
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
@@ -65,7 +65,7 @@ try {
   ]
   for (const load of LOADS) {
     if (load.operation === 'GET') await fill(target, load.sizeBytes, load.connections)
-    const rounds: Shares[] = []
+    const rounds: Fractions[] = []
     for (let round = 0; round < ROUNDS; round++) {
       const one = await measure(target, load, load.operation === 'GET' ? load.connections : OBJECTS, TIMES)
       if (failuresOf(one) !== '0') throw new Error(`${loadName(load)}: ${failuresOf(one)}`)
@@ -84,8 +84,8 @@ try {
         postgres: (one.databaseCpuSeconds / one.requests) * 1000,
       })
     }
-    const middle = (share: keyof Shares): number => median(rounds.map((shares) => shares[share]))
-    const shares: Shares = {
+    const middle = (fraction: keyof Fractions): number => median(rounds.map((fractions) => fractions[fraction]))
+    const fractions: Fractions = {
       main: middle('main'),
       gateways: middle('gateways'),
       workers: middle('workers'),
@@ -94,14 +94,14 @@ try {
     }
     rows.push([
       loadName(load),
-      total(shares).toFixed(2),
-      ...Object.values(shares).map((share: number) => `${Math.round((share / total(shares)) * 100)} %`),
-      ...CORES.map((cores) => usedCores(shares, cores).toFixed(1)),
+      total(fractions).toFixed(2),
+      ...Object.values(fractions).map((fraction: number) => `${Math.round((fraction / total(fractions)) * 100)} %`),
+      ...CORES.map((cores) => usedCores(fractions, cores).toFixed(1)),
     ])
     process.stdout.write(`${rows.at(-1)!.join('  ')}\n`)
   }
   process.stdout.write(
-    `\nCPU for one request and its shares: medians of ${ROUNDS} rounds with one gateway thread and one worker. The last columns are computed from them: how many cores the load can use with the default settings.\n\n${aligned(rows)}\n`,
+    `\nCPU for one request, by kind of thread: medians of ${ROUNDS} rounds with one gateway thread and one worker. The last columns are computed from them: how many cores the load can use with the default settings.\n\n${aligned(rows)}\n`,
   )
 } finally {
   await anvil.stop()

@@ -38,7 +38,7 @@ try {
     rows.push([name, `${Math.round(performance.now() - beganMs)} ms`, String(found ?? '')])
   }
   const [{ driveId }] = (await rig.metadata.drives.list()) as unknown as [{ driveId: never }]
-  await measure('a node reads its share', async () => (await groups.ofPartition(work.share())).length)
+  await measure('a node reads its partition', async () => (await groups.ofPartition(work.share())).length)
   await measure('it looks again', async () => (await groups.ofPartition(work.share())).length)
   await measure('it reads the groups of a drive', async () => (await groups.onDrives([driveId])).length)
   await measure('for comparison: it reads all groups', async () => (await groups.list()).length)
@@ -53,8 +53,8 @@ try {
     'a host is lost: the status counts its groups',
     async () => (await groups.belowFull({ k: K, m: M }, lost)).groups,
   )
-  await measure('a node checks the risk of its share', async () => void (await work.risk()))
-  await measure('a node measures the repair of its share', async () => void (await round(work.repairProgress())))
+  await measure('a node checks the risk of its partition', async () => void (await work.risk()))
+  await measure('a node measures the repair of its partition', async () => void (await round(work.repairProgress())))
   process.stdout.write(`${aligned(rows)}\n`)
 } finally {
   await rig.stop()

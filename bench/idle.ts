@@ -3,11 +3,11 @@
  * regional and the global database. The nodes run on loopback and share one Postgres. Each has one drive and one
  * worker.
  *
- *   node scripts/node24.mjs bench/idle.ts                      clusters of 3 and of 10 nodes, one after the other node
- *   scripts/node24.mjs bench/idle.ts --nodes 1,3,20       clusters of other sizes. 1 is a single node with its embedded
- *   Postgres node scripts/node24.mjs bench/idle.ts --seconds 120        instead of 60 node scripts/node24.mjs
- *   bench/idle.ts --old FOLDER         also measures another checkout, in turns with this one node scripts/node24.mjs
- *   bench/idle.ts --details            also prints the threads and the statements
+ *   node scripts/node24.mjs bench/idle.ts                  clusters of 3 and of 10 nodes, one after the other
+ *   node scripts/node24.mjs bench/idle.ts --nodes 1,3,20   other sizes; 1 is a single node with its embedded Postgres
+ *   node scripts/node24.mjs bench/idle.ts --seconds 120    instead of 60
+ *   node scripts/node24.mjs bench/idle.ts --old FOLDER     also another checkout, in turns with this one
+ *   node scripts/node24.mjs bench/idle.ts --details        also prints the threads and the statements
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'

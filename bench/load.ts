@@ -179,7 +179,8 @@ function figures(
   cpu: NodeJS.CpuUsage,
 ): LoadResult {
   const sorted = Float64Array.from(latencies).sort()
-  const at = (share: number): number => sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? NaN
+  const at = (fraction: number): number =>
+    sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * fraction))] ?? NaN
   return {
     elapsedMs,
     requests: sorted.length,

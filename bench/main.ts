@@ -2,15 +2,17 @@
  * `npm run bench`: signed PUT and GET against one node on the embedded default, over a matrix of worker counts, sizes
  * and connections. Prints every figure, says which counts to use here, and writes JSON and docs/operate/benchmark.md.
  *
- *   npm run bench                          the whole matrix npm run bench -- --quick               one short case of
- *   each kind, writes nothing npm run bench -- --copies              only what the copies of the metadata cost; writes
- *   that section npm run bench -- --versioned           only what versions cost a PUT; writes nothing npm run bench --
- *   --against seaweedfs   Anvil and another server in turns, load by load; writes that table of
- *   docs/operate/performance.md npm run bench -- --peer versitygw      another server in the same run (also: minio,
- *   seaweedfs); may be given more than once npm run bench -- --workers 1,2,4       instead of 1, 2, 4 … up to the
- *   number of cores npm run bench -- --drives 6            drives of the node npm run bench -- --sizes 4096,65536
- *   only these sizes npm run bench -- --seconds 2          measured time of each case npm run bench -- --json FILE
- *   where the JSON goes (default: out/bench.json)
+ *   npm run bench                          the whole matrix
+ *   npm run bench -- --quick               one short case of each kind; writes no page
+ *   npm run bench -- --copies              only what the metadata mirror costs; writes that section
+ *   npm run bench -- --versioned           only what versions cost a PUT; writes nothing
+ *   npm run bench -- --against seaweedfs   Anvil and another server in turns; writes that table of performance.md
+ *   npm run bench -- --peer versitygw      another server in the same run (also: minio, seaweedfs); may be repeated
+ *   npm run bench -- --workers 1,2,4       instead of 1, 2, 4 … up to the number of cores
+ *   npm run bench -- --drives 6            drives of the node
+ *   npm run bench -- --sizes 4096,65536    only these sizes
+ *   npm run bench -- --seconds 2           measured time of each case
+ *   npm run bench -- --json FILE           where the JSON goes (default: out/bench.json)
  */
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -85,9 +87,8 @@ async function runTarget(target: Target, into: Measurement[]): Promise<void> {
       filled.add(one.sizeBytes)
     }
     const measured = await measure(target, one, one.objects, chosen)
-    process.stdout.write(
-      `  ${one.operation} ${sizeName(one.sizeBytes)} x ${one.connections}: ${throughput(measured).toFixed(1)} MB/s, failed ${failuresOf(measured)}\n`,
-    )
+    const name = `${one.operation} ${sizeName(one.sizeBytes)} x ${one.connections}`
+    process.stdout.write(`  ${name}: ${throughput(measured).toFixed(1)} MB/s, failed ${failuresOf(measured)}\n`)
     mine.push(measured)
   }
   process.stdout.write(`${textTable(mine)}\n`)
@@ -108,7 +109,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(sign
 
 const DOCUMENT = join(ROOT, 'docs/operate/benchmark.md')
 const PERFORMANCE = join(ROOT, 'docs/operate/performance.md')
-/** Each a couple of seconds for each case. */
+/** A round takes a few seconds for each case. */
 const COPIES_ROUNDS = 9
 
 const made = {
@@ -117,13 +118,13 @@ const made = {
 }
 
 async function runCopies(rounds: number): Promise<CopiesRound[]> {
-  process.stdout.write('\nPUT of 4 KiB on six drives, with the copies of the metadata and without\n')
+  process.stdout.write('\nPUT of 4 KiB on six drives, with the metadata mirror and without it\n')
   const copies = await measureCopies(rounds)
   process.stdout.write(`${copiesText(copies)}\n`)
   return copies
 }
 
-/** Everything; answers what was measured. */
+/** Runs all cases, and returns what was measured. */
 async function runAll(): Promise<Measurement[]> {
   const startedMs = Date.now()
   const host = machine()
@@ -170,8 +171,8 @@ const measurementsOf = (copies: readonly CopiesRound[]): Measurement[] =>
   copies.flatMap((round) => [round.with, round.without])
 
 async function runVersions(): Promise<Measurement[]> {
-  const share = await measureVersions(options.quick ? 3 : COPIES_ROUNDS)
-  process.stdout.write(`PUT of 4 KiB into a bucket with versions: ${share.toFixed(2)} of those without\n`)
+  const fraction = await measureVersions(options.quick ? 3 : COPIES_ROUNDS)
+  process.stdout.write(`PUT of 4 KiB into a bucket with versions: ${fraction.toFixed(2)} of those without\n`)
   return []
 }
 

@@ -4,8 +4,9 @@
  * moves, divided by the p99 without moves. At the end, the node does both again without clients, and the benchmark
  * prints the speed and the CPU time.
  *
- *   node scripts/node24.mjs bench/moves.ts [GiB of objects, default 4] [turns, default 10] [MB/s that may be moved,
- *   default no limit]
+ *   node scripts/node24.mjs bench/moves.ts [GIB] [TURNS] [RATE]
+ *
+ * GIB of objects (default 4), TURNS (default 10), and the RATE in MB/s at which data may move (default: none is set).
  *
  * All drives lie on one disk here, so moves can take its whole speed for one drive. A limit shows what happens with
  * drives that have disks of their own.

@@ -3,8 +3,9 @@
  * file system on a loop device, and the kernel limits how fast the device reads and writes. Prints how fast each
  * surviving drive was read.
  *
- *   node scripts/node24.mjs bench/repair-speed.ts [MB/s of each drive, default 20] [GiB of objects, default 3] [MiB of
- *   each object, default 1]
+ *   node scripts/node24.mjs bench/repair-speed.ts [SPEED] [GIB] [MIB]
+ *
+ * The SPEED of each drive in MB/s (default 20), GIB of objects (default 3), and the MIB of each object (default 1).
  *
  * Needs root, and the blkio controller of cgroup v1.
  */

@@ -104,7 +104,7 @@ const COPIES_COLUMNS = [
   'without',
 ] as const
 
-/** Medians over all rounds; `cost` is the median of what each pair of neighbours says. */
+/** Medians over all rounds; `cost` is the median of the costs of the single rounds. */
 function copiesCells(rounds: readonly CopiesRound[]): string[][] {
   return [...Map.groupBy(rounds, ({ connections }) => connections)].map(([connections, list]) => {
     const both = (figure: (one: Measurement) => number): string[] =>
@@ -129,13 +129,13 @@ export const median = (values: readonly number[]): number => values.toSorted((a,
 export const copiesText = (rounds: readonly CopiesRound[]): string =>
   aligned([[...COPIES_COLUMNS], ...copiesCells(rounds)])
 
-const COPIES_HEADING = '## What the copies of the metadata cost'
+const COPIES_HEADING = '## What the metadata mirror costs'
 
 function copiesMarkdown({ copies, date, commit }: Pick<Report, 'copies' | 'date' | 'commit'>): string {
   const cells = copiesCells(copies)
   return `${COPIES_HEADING}
 
-PUT of 4 KiB on six drives: with the log of the metadata on three of them (the default), and without (ANVIL_METADATA_COPIES=0). Medians of ${copies.length / cells.length} short rounds in turns, made by \`npm run bench -- --copies\` on ${date} at commit ${commit}. The drives and the embedded Postgres share one disk here. The cost is the median of that of each round, so it can differ from that of the two medians.
+PUT of 4 KiB on six drives: with the metadata mirror on three of them (the default), and without it (ANVIL_METADATA_COPIES=0). Medians of ${copies.length / cells.length} short rounds in turns, made by \`npm run bench -- --copies\` on ${date} at commit ${commit}. The drives and the embedded Postgres share one disk here. The cost is the median of the rounds' costs, so it need not match the two medians beside it.
 
 ${markdownRows([COPIES_COLUMNS, ...cells])}
 `
@@ -146,6 +146,12 @@ export const withCopies = (document: string, report: Pick<Report, 'copies' | 'da
   `${document.split(COPIES_HEADING)[0]!.trimEnd()}\n\n${copiesMarkdown(report)}`
 
 const COMPARISON = /(<!-- comparison -->\n)[^]*?(\n<!-- end of the comparison -->)/
+
+/** Latencies stand only in benchmark.md, so that each has one value in the manual. */
+function withoutLatencies(rows: readonly string[][]): string[][] {
+  const [head = []] = rows
+  return rows.map((row) => row.filter((_, column) => !head[column]?.endsWith('p50 ms')))
+}
 
 /** docs/operate/performance.md with its table made anew. */
 export function withComparison(
@@ -164,7 +170,7 @@ export function withComparison(
     (_, begin: string, end: string) => `${begin}
 Against ${note}. ${date}, commit ${commit}; ${host.cores} cores (${host.cpu}), load average before the run ${host.loadBefore.toFixed(1)}.
 
-${markdownRows(rows)}
+${markdownRows(withoutLatencies(rows))}
 ${end}`,
   )
 }
@@ -215,11 +221,18 @@ export function markdown(report: Report): string {
   const targets = [...new Set(measurements.map((one) => one.target))]
   return `# Benchmark
 
-Made by \`${report.command}\` on ${report.date} at commit ${report.commit}; rewritten by each full run. The figures as they are, losers too.
+Made by \`${report.command}\` on ${report.date} at commit ${report.commit}. Each full run writes this page anew. [performance.md](performance.md) compares Anvil with another server, also with six drives.
 
-Machine: ${host.cpu}, ${host.cores} cores (${host.features}), ${host.memoryGib} GiB, Linux ${host.kernel}, Node ${host.node}. Server, its Postgres and the load (autocannon in a process of its own) share these cores. Load average before the run: ${host.loadBefore.toFixed(1)}${host.loadBefore > 1 ? ', so others were at work on this machine, and these figures are lower bounds: CPU per GB and per 1000 requests tell more than throughput' : ''}.
+Machine: ${host.cpu}, ${host.cores} cores (${host.features}), ${host.memoryGib} GiB, Linux ${host.kernel}, Node ${host.node}. Server, its Postgres and the load (autocannon in a process of its own) share these cores. Load average before the run: ${host.loadBefore.toFixed(1)}${host.loadBefore > 1 ? '. The machine was busy, so throughput is lower and latency higher than on a quiet one. CPU per GB and per 1000 requests depend less on that' : ''}.
 
-MB are 10^6 bytes. CPU is that of the server and of its Postgres (\`of it db\`: Postgres alone, seconds per 1000 requests), user and system, per 10^9 bytes of bodies and per 1000 requests. \`load CPU\` is the load process's own, of one core: near 100 % it is the limit, not the server. \`failed\` counts every answer that is not 2xx and every broken connection.
+| column | meaning |
+|---|---|
+| conn | connections |
+| MB/s | 10^6 bytes of bodies a second |
+| CPU s/GB, CPU s/1000 | user and system time of the server and its Postgres, for 10^9 bytes of bodies and for 1000 requests |
+| of it db | Postgres alone, in seconds for 1000 requests |
+| load CPU | what the load process takes of one core. Near 100 %, it is the limit, not the server. |
+| failed | answers that are not 2xx, and broken connections |
 
 ## What to use on this host
 

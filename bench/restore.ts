@@ -114,7 +114,7 @@ async function underLoad(node: NodeProcess, work: () => Promise<unknown>): Promi
 
 function describe({ latencies, peakBytes }: Period): string {
   const sorted = latencies.toSorted((a, b) => a - b)
-  const at = (share: number): string => sorted[Math.floor((sorted.length - 1) * share)]!.toFixed(1)
+  const at = (fraction: number): string => sorted[Math.floor((sorted.length - 1) * fraction)]!.toFixed(1)
   return `PUT 4 KiB x ${WRITERS}: p50 ${at(0.5)}, p99 ${at(0.99)}, longest ${at(1)} ms (${sorted.length} of them); the node has ${mib(peakBytes)} of memory`
 }
 

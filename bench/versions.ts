@@ -12,7 +12,7 @@ import { throughput } from './report.ts'
 const VERSIONED = 'bench-versioned'
 const TIMES = { warmUpMs: 500, measureMs: 1500 }
 
-/** PUTs with versions, as a share of those without: the median of all rounds. */
+/** PUTs with versions, as a fraction of those without: the median of all rounds. */
 export async function measureVersions(rounds: number): Promise<number> {
   const target = await startAnvil({ workers: null, gatewayThreads: null, drives: 1 })
   try {
@@ -35,14 +35,14 @@ export async function measureVersions(rounds: number): Promise<number> {
           bucket,
         ),
       )
-    const shares: number[] = []
+    const fractions: number[] = []
     for (let round = 0; round < rounds; round++) {
       // Each of them goes first as often as the other.
       const first = round % 2 === 0 ? await run(VERSIONED) : null
       const without = await run(BUCKET)
-      shares.push((first ?? (await run(VERSIONED))) / without)
+      fractions.push((first ?? (await run(VERSIONED))) / without)
     }
-    return shares.toSorted((a, b) => a - b)[Math.floor(shares.length / 2)]!
+    return fractions.toSorted((a, b) => a - b)[Math.floor(fractions.length / 2)]!
   } finally {
     await target.stop()
   }
