@@ -7,7 +7,7 @@ import { randomUUID } from 'node:crypto'
 import type { Pool } from '../../postgres/pool.ts'
 import type { Backend } from '../../postgres/session.ts'
 
-/** What became of the exceptional rows of a batch; see programs.ts. */
+/** The time of a batch, and the outcomes of those rows that have one (outcome.ts). */
 export interface BatchOutcome {
   modifiedMs: number
   ords: number[]

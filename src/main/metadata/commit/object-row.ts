@@ -86,20 +86,22 @@ export type ObjectColumn = keyof ObjectRow
 const NAMES = Object.keys(CONTENT) as (keyof Content)[]
 const COLUMNS = Object.values(CONTENT)
 
-/** `INSERT INTO objects (INSERTED) SELECT STAGED FROM …` */
+/** `INSERT INTO objects (INSERTED)` */
 export const INSERTED = ['bucket_id', 'key', ...NAMES, 'modified_ms'].join(', ')
-export const STAGED = stagedWith({})
-/** STAGED with other expressions for some columns. */
-export function stagedWith(expressions: Partial<Record<keyof Content, string>>, modifiedMs = NOW_MS): string {
-  return ['bucket_id', 'key', ...NAMES.map((name) => expressions[name] ?? name), modifiedMs].join(', ')
-}
+
+/** The columns of CONTENT for a SELECT, with expressions in place of some. */
+export const contentWith = (expressions: Partial<Record<keyof Content, string>>): string =>
+  NAMES.map((name) => expressions[name] ?? name).join(', ')
 
 /** What a row takes along when it moves between `objects` and `object_versions`, besides bucket and key. */
 export const MOVED_COLUMNS: readonly string[] = [...NAMES, 'modified_ms']
 
-/** SET for a row `o` of `objects` that is overwritten by one of `from`. */
-export const overwrittenBy = (from: string, modifiedMs = `greatest(o.modified_ms, ${NOW_MS})`): string =>
-  [...NAMES.map((name) => `${name} = ${from}.${name}`), `modified_ms = ${modifiedMs}`].join(', ')
+/** SET of the columns of CONTENT, to those of the row `from`. */
+export const contentFrom = (from: string): string => NAMES.map((name) => `${name} = ${from}.${name}`).join(', ')
+
+/** SET for a row `o` of `objects` that is overwritten by one of `from`. The time of a key never goes back. */
+export const overwrittenBy = (from: string): string =>
+  `${contentFrom(from)}, modified_ms = greatest(o.modified_ms, ${NOW_MS})`
 
 /** Columns of rows on their way to `objects`. */
 export const STAGE_COLUMNS = [

@@ -1,4 +1,4 @@
-/** What became of a row of a batch that is out of the ordinary. */
+/** What became of a row of a batch. A row that was committed at the time of its batch has no outcome. */
 export const OUTCOME = {
   NO_SUCH_BUCKET: 1,
   GROUP_CLOSED: 2,

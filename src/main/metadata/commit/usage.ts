@@ -6,12 +6,13 @@ import type { BucketId } from '../../../shared/ids.ts'
 import type { BucketUsage } from '../contract.ts'
 import type { Pool } from '../../postgres/pool.ts'
 
-/**
- * @param source rows of a bucket_id and two sizes: `size` (null: deleted) and `old_size` (null: there was no object)
- */
-export const noteUsage = (source: string): string => `
+/** Needs `FROM … GROUP BY bucket_id`, with the rows that `noteUsage` takes. */
+export const NOTE_USAGE = `
   INSERT INTO usage_changes (bucket_id, objects, bytes)
-  SELECT bucket_id, count(size) - count(old_size), coalesce(sum(size), 0) - coalesce(sum(old_size), 0) FROM ${source} GROUP BY bucket_id`
+  SELECT bucket_id, count(size) - count(old_size), coalesce(sum(size), 0) - coalesce(sum(old_size), 0)`
+
+/** @param source rows of a bucket_id and two sizes: `size` (null: deleted) and `old_size` (null: it is new) */
+export const noteUsage = (source: string): string => `${NOTE_USAGE} FROM ${source} GROUP BY bucket_id`
 
 /** Exact: a change that was not folded yet is counted from its own row. */
 export async function usage(pool: Pool): Promise<Map<BucketId, BucketUsage>> {

@@ -66,12 +66,18 @@ const originAt = (versionId: string): string =>
  * @param source rows that were written: bucket_id, key, modified_ms, size, etag, version_id
  * @param buckets a condition for their ids, such as `= ANY($1)`: one look for each bucket, not for each row
  */
-export const appendEvents = (source: string, buckets: string, kind: string): string => `
+export const appendEvents = (source: string, buckets: string, kind: string): string =>
+  `${appendEventsOfListeners(buckets, kind)} JOIN ${source} AS s USING (bucket_id)`
+
+/** `appendEvents` up to the listeners `l`. Needs `JOIN … AS s USING (bucket_id)`. */
+export const appendEventsOfListeners = (buckets: string, kind: string): string => `
   INSERT INTO events (listener, bucket_id, time_ms, size, version_id, kind, key, etag, origin)
   SELECT l.listener, s.bucket_id, s.modified_ms, s.size, s.version_id, ${kind}::int2, s.key, s.etag,
     coalesce(${originAt("''")}, ${originAt("coalesce(replace(s.version_id::text, '-', ''), 'null')")})
-  FROM (SELECT bucket_id, unnest(listeners) AS listener FROM bucket_state WHERE bucket_id ${buckets} AND listeners IS NOT NULL) AS l
-  JOIN ${source} AS s USING (bucket_id)`
+  FROM (
+    SELECT bucket_id, unnest(listeners) AS listener FROM bucket_state
+    WHERE bucket_id ${buckets} AND listeners IS NOT NULL
+  ) AS l`
 
 type Row = [
   eventId: number,

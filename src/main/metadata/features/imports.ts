@@ -19,7 +19,7 @@ import type {
 } from '../contract.ts'
 import { appendEvents, eventKind } from './events.ts'
 import { differences, forgetCompared, keepFailures, noteDifferences } from './import-differences.ts'
-import { IMPORT_PHASES, RUNNING } from '../commit/import-programs.ts'
+import { IMPORT_PHASES, RUNNING } from './import-phases.ts'
 import { isStorable } from '../objects/keys.ts'
 import { Listing } from '../objects/listing.ts'
 import type { Objects } from '../objects/objects.ts'

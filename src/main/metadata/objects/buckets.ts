@@ -2,14 +2,14 @@
 import { AnvilError } from '../../../shared/errors.ts'
 import type { BucketId } from '../../../shared/ids.ts'
 import type { BucketTable, BucketUsage, BucketVersions, DefaultRetention } from '../contract.ts'
-import { IMPORT_PHASES } from '../commit/import-programs.ts'
+import { IMPORT_PHASES } from '../features/import-phases.ts'
 import { RETENTION_MODES } from '../commit/object-row.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { NOW_MS } from '../commit/references.ts'
 import type { Lane, Transactions } from '../commit/transaction.ts'
 import { bucketMoved, type Session } from '../../postgres/session.ts'
 import { stored, usage } from '../commit/usage.ts'
-import { VERSIONING } from '../commit/version-programs.ts'
+import { VERSIONING } from '../commit/versioning.ts'
 
 export class Buckets implements BucketTable {
   readonly #pool: Pool

@@ -12,7 +12,7 @@ import { BODY_BLOB, BODY_PARTS } from './records.ts'
 import { DROP_LISTED_REFERENCES } from '../commit/references.ts'
 import type { Session } from '../../postgres/session.ts'
 import { RolledBack, type Transactions } from '../commit/transaction.ts'
-import { LOCK_KEY } from '../commit/version-programs.ts'
+import { LOCK_KEY } from '../commit/versioning.ts'
 
 export class Copies {
   readonly #transactions: Transactions

@@ -15,7 +15,10 @@ import { BODY_INLINE } from './records.ts'
 import { refusal } from './objects.ts'
 import type { Session } from '../../postgres/session.ts'
 import { noteUsage } from '../commit/usage.ts'
-import { LOCK_KEY, writeVersions } from '../commit/version-programs.ts'
+import { writeVersions } from '../commit/programs.ts'
+import { LOCK_KEY } from '../commit/versioning.ts'
+
+const WRITE_VERSIONS = writeVersions('input')
 
 /** What a row held before. */
 export interface Replaced {
@@ -71,7 +74,7 @@ async function writeVersion(
   kind: ObjectEvent['kind'] | null,
 ): Promise<Written> {
   const [row] = await session.query<[number, VersionId | null, string | null, number | null]>(
-    `WITH input AS (SELECT ${INSERTED_ROW}), ${writeVersions('input')}, event AS (${event})
+    `WITH input AS (SELECT ${INSERTED_ROW}), ${WRITE_VERSIONS}, event AS (${event})
      SELECT w.modified_ms, w.version_id, d.content_id, d.body FROM written AS w LEFT JOIN dropped_content AS d ON true`,
     [...insertedValues({ ...record, versionId: newVersionId() }), kind === null ? null : eventKind(kind)],
     'write-version',

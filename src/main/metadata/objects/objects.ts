@@ -22,7 +22,7 @@ import type { ProgramName } from '../commit/programs.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { missingMask } from '../commit/references.ts'
 import { bucketMoved } from '../../postgres/session.ts'
-import { MUST_BE_ABSENT } from '../commit/version-programs.ts'
+import { MUST_BE_ABSENT } from '../commit/versioning.ts'
 
 export class Objects {
   readonly #commits: GroupCommit

@@ -29,7 +29,7 @@ import { NOW_MS } from '../commit/references.ts'
 import type { Session } from '../../postgres/session.ts'
 import type { Lane, Transactions } from '../commit/transaction.ts'
 import { listVersions } from './version-listing.ts'
-import { LOCK_KEY, LOCK_KEYS } from '../commit/version-programs.ts'
+import { LOCK_KEY, LOCK_KEYS } from '../commit/versioning.ts'
 
 type Name = [bucketId: BucketId, key: string, versionId: VersionId | null]
 

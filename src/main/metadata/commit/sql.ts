@@ -1,0 +1,93 @@
+/**
+ * Reads the SQL of the group commit from sql/. Begin with sql/commit-batch.sql.
+ *
+ * A line `-- name: put` begins a piece, and `{{put}}` stands for that piece in any of the files. A placeholder in
+ * capitals stands for one of the VALUES below, which other code needs too. Placeholders have no arguments and no logic.
+ * A comment has a line of its own, and is not sent to Postgres.
+ */
+import { readFileSync } from 'node:fs'
+import { replicationListener } from '../../../shared/s3/replication.ts'
+import { appendEventsOfListeners, ORIGINS } from '../features/events.ts'
+import { RUNNING } from '../features/import-phases.ts'
+import { BODY_BLOB, BODY_INLINE } from '../objects/records.ts'
+import { contentFrom, contentWith, INSERTED, MOVED_COLUMNS, STAGE_COLUMNS } from './object-row.ts'
+import { OUTCOME } from './outcome.ts'
+import { dropReferences, NOW_MS, reportMissing } from './references.ts'
+import { NOTE_USAGE } from './usage.ts'
+import { MUST_BE_ABSENT, VERSIONING } from './versioning.ts'
+
+type Values = Readonly<Record<string, string | number>>
+
+/**
+ * The piece of this name, with all its placeholders replaced.
+ * @param given further values, or others in place of those in VALUES
+ */
+export function sql(name: string, given: Values = {}): string {
+  const text = given[name] ?? VALUES[name] ?? PIECES.get(name)
+  if (text === undefined) throw new Error(`the SQL of the group commit has no piece or value ${name}`)
+  return String(text).replace(/\{\{(.*?)\}\}/g, (_, inner: string) => sql(inner, given))
+}
+
+const VALUES: Values = {
+  // Constants.
+  ...prefixed('OUTCOME', OUTCOME),
+  ...prefixed('VERSIONING', VERSIONING),
+  BODY_BLOB,
+  BODY_INLINE,
+  MUST_BE_ABSENT,
+  ORIGINS,
+  NOW_MS,
+  IMPORT_IS_RUNNING: RUNNING,
+  REPLICATION_LISTENERS: replicationListener('%'),
+  /** The rows that `add_versions` writes. */
+  INPUT: 'unnest(stage)',
+
+  // Lists of the columns of an object (object-row.ts). The SQL adds `modified_ms` where a list lacks it.
+  STAGE_COLUMNS,
+  INSERTED,
+  STAGED: `bucket_id, key, ${contentWith({})}`,
+  NEW_VERSION: `bucket_id, key, ${contentWith({
+    version_id: '{{new_version_id}}',
+    retention_mode: '{{new_retention_mode}}',
+    retain_until_ms: '{{new_retain_until_ms}}',
+  })}`,
+  /** These columns are null in a staged delete marker, but cannot be null in the table. */
+  VERSION_OR_MARKER: contentWith({
+    size: 'coalesce(size, 0)',
+    body: 'coalesce(body, {{BODY_INLINE}})',
+    encrypted: 'coalesce(encrypted, false)',
+    etag: "coalesce(etag, '')",
+  }),
+  SET_FROM_EXCLUDED: contentFrom('excluded'),
+  SET_FROM_S: contentFrom('s'),
+  MOVED_COLUMNS: MOVED_COLUMNS.join(', '),
+  OLD_COLUMNS: MOVED_COLUMNS.map((name) => `old.${name} AS old_${name}`).join(', '),
+  OLD_VALUES: MOVED_COLUMNS.map((name) => `r.old_${name}`).join(', '),
+
+  // Statements that other transactions run, too.
+  NOTE_USAGE,
+  APPEND_EVENTS: appendEventsOfListeners('= ANY (buckets)', 'event'),
+  DROP_LOST_REFERENCES: dropReferences('SELECT * FROM unnest(lost)'),
+  REPORT_MISSING_SHARDS: reportMissing(
+    'SELECT bucket_id, content_id, pg_id, missing FROM unnest(stage) WHERE body = {{BODY_BLOB}}',
+  ),
+}
+
+const PIECES = readPieces(['commit-batch', 'objects', 'versions', 'imports', 'replicas', 'events'])
+
+function readPieces(files: readonly string[]): Map<string, string> {
+  const pieces = new Map<string, string>()
+  for (const file of files) {
+    const text = readFileSync(new URL(`sql/${file}.sql`, import.meta.url), 'utf8')
+    for (const piece of text.split(/^-- name: /m).slice(1)) {
+      const [name, ...lines] = piece.trim().split(/\r?\n/) as [string, ...string[]]
+      if (pieces.has(name)) throw new Error(`the SQL of the group commit has two pieces ${name}`)
+      pieces.set(name, lines.filter((line) => !line.trimStart().startsWith('--')).join('\n'))
+    }
+  }
+  return pieces
+}
+
+function prefixed(prefix: string, values: Values): Values {
+  return Object.fromEntries(Object.entries(values).map(([name, value]) => [`${prefix}.${name}`, value]))
+}

@@ -1,0 +1,53 @@
+-- The steps of commit-batch.sql that give each listener of a bucket an event for each row that is still in the batch.
+-- They run while the keys are locked (rule `events-in-order`).
+
+-- name: events_of_writes
+IF has_listeners THEN
+  {{APPEND_EVENTS}}
+  JOIN (
+    SELECT o.bucket_id, o.key, o.modified_ms, o.size, o.etag, o.version_id
+    FROM unnest(stage) AS s JOIN objects AS o USING (bucket_id, key)
+  ) AS s USING (bucket_id);
+END IF;
+
+-- name: events_of_deleted_keys
+IF has_listeners THEN
+  {{APPEND_EVENTS}}
+  JOIN (
+    SELECT *, NULL::int8 AS size, NULL::text AS etag
+    FROM (SELECT bucket_id, key, NULL::uuid AS version_id, {{NOW_MS}} AS modified_ms FROM unnest(stage)) AS gone
+  ) AS s USING (bucket_id);
+END IF;
+
+-- name: events_of_removed_versions
+IF has_listeners THEN
+  {{APPEND_EVENTS}}
+  JOIN (
+    SELECT *, NULL::int8 AS size, NULL::text AS etag
+    FROM (SELECT bucket_id, key, version_id AS version_id, {{NOW_MS}} AS modified_ms FROM unnest(stage)) AS gone
+  ) AS s USING (bucket_id);
+END IF;
+
+-- name: events_of_markers
+-- The new delete marker is the newest row of its key in `object_versions`.
+IF has_listeners THEN
+  {{APPEND_EVENTS}}
+  JOIN (
+    SELECT *, NULL::int8 AS size, NULL::text AS etag FROM (
+      SELECT s.bucket_id, s.key, v.version_id, v.modified_ms FROM unnest(stage) AS s CROSS JOIN LATERAL (
+        SELECT version_id, modified_ms FROM object_versions AS o
+        WHERE o.bucket_id = s.bucket_id AND o.key = s.key ORDER BY sequence LIMIT 1
+      ) AS v
+    ) AS gone
+  ) AS s USING (bucket_id);
+END IF;
+
+-- name: events_of_replicas
+-- Replicas are not replicated again. So all listeners get events, except the queues of replication.
+IF has_listeners THEN
+  {{APPEND_EVENTS}}
+  JOIN (
+    SELECT bucket_id, key, version_id, size, etag, {{NOW_MS}} AS modified_ms FROM unnest(stage)
+  ) AS s USING (bucket_id)
+  WHERE l.listener NOT LIKE '{{REPLICATION_LISTENERS}}';
+END IF;

@@ -1,0 +1,66 @@
+-- The steps of commit-batch.sql that take over objects of another store (docs/internals/bucket-imports.md).
+-- An object keeps the time at which it was written to that store. Its staged row has this time in `condition`.
+
+-- name: claim_keys
+-- Settles the keys (rule `newer-wins`), and refuses those that were settled before. A request that deletes a key
+-- settles it first, and so waits for the row that is locked here. So either the copy is refused, or the request finds
+-- the copy and deletes it.
+WITH claimed AS (
+  INSERT INTO import_keys AS i (bucket_id, key, settled)
+  SELECT bucket_id, key, true FROM unnest(stage) JOIN bucket_imports USING (bucket_id)
+  WHERE {{IMPORT_IS_RUNNING}} ORDER BY bucket_id, key
+  ON CONFLICT (bucket_id, key) DO UPDATE SET settled = true, failure = NULL WHERE NOT i.settled
+  RETURNING bucket_id, key
+)
+SELECT ARRAY(
+  SELECT ROW(ord, {{OUTCOME.PRECONDITION_FAILED}}, NULL)::pg_temp.outcome
+  FROM unnest(stage) WHERE (bucket_id, key) NOT IN (SELECT bucket_id, key FROM claimed)
+) INTO refused;
+{{take_out_refused}}
+
+-- name: adopt
+-- Like `create` in objects.sql, but with the time from the other store.
+WITH created AS (
+  INSERT INTO objects ({{INSERTED}})
+  SELECT {{STAGED}}, condition::int8 FROM unnest(stage) ORDER BY bucket_id, key
+  ON CONFLICT (bucket_id, key) DO NOTHING
+  RETURNING bucket_id, key, size, NULL::int8 AS old_size
+),
+usage AS ({{NOTE_USAGE}} FROM created GROUP BY bucket_id)
+SELECT ARRAY(
+  SELECT ROW(ord, {{OUTCOME.PRECONDITION_FAILED}}, NULL)::pg_temp.outcome
+  FROM unnest(stage) WHERE (bucket_id, key) NOT IN (SELECT bucket_id, key FROM created)
+) INTO refused;
+{{take_out_refused}}
+
+-- name: adopt_versions
+-- Adds each staged row as the oldest version of its key. The key is settled later, when all its versions are copied.
+-- An interrupted attempt is repeated, so versions that are here already are refused.
+refused := ARRAY(
+  SELECT ROW(ord, {{OUTCOME.PRECONDITION_FAILED}}, NULL)::pg_temp.outcome FROM unnest(stage) AS s
+  WHERE NOT EXISTS (SELECT FROM bucket_imports AS b WHERE b.bucket_id = s.bucket_id AND {{IMPORT_IS_RUNNING}})
+    OR EXISTS (SELECT FROM import_keys AS i WHERE i.bucket_id = s.bucket_id AND i.key = s.key AND i.settled)
+    OR EXISTS (SELECT FROM objects AS v WHERE {{same_version}})
+    OR EXISTS (SELECT FROM object_versions AS v WHERE {{same_version}})
+);
+{{take_out_refused}}
+WITH placed AS MATERIALIZED (
+  SELECT s.*,
+    (SELECT max(v.sequence) FROM object_versions AS v WHERE v.bucket_id = s.bucket_id AND v.key = s.key) AS oldest,
+    EXISTS (SELECT FROM objects AS o WHERE o.bucket_id = s.bucket_id AND o.key = s.key) AS has_current
+  FROM unnest(stage) AS s
+),
+-- A row without a content is a delete marker.
+current_ones AS (
+  INSERT INTO objects ({{INSERTED}})
+  SELECT {{STAGED}}, condition::int8 FROM placed
+  WHERE oldest IS NULL AND NOT has_current AND content_id IS NOT NULL ORDER BY bucket_id, key
+),
+older_ones AS (
+  INSERT INTO object_versions (bucket_id, key, sequence, delete_marker, {{MOVED_COLUMNS}})
+  SELECT bucket_id, key, coalesce(oldest, -1) + 1, content_id IS NULL, {{VERSION_OR_MARKER}}, condition::int8
+  FROM placed WHERE oldest IS NOT NULL OR has_current OR content_id IS NULL
+)
+{{NOTE_USAGE}}
+FROM (SELECT bucket_id, size, NULL::int8 AS old_size FROM placed WHERE content_id IS NOT NULL) AS added
+GROUP BY bucket_id;

@@ -1,0 +1,108 @@
+-- The steps of commit-batch.sql for buckets without versions. The row of an object is the lock of its key.
+
+-- name: put
+-- Writes every row.
+WITH put AS (
+  INSERT INTO objects AS o ({{INSERTED}})
+  SELECT {{STAGED}}, {{NOW_MS}} FROM unnest(stage) ORDER BY bucket_id, key
+  ON CONFLICT (bucket_id, key) DO UPDATE SET {{SET_FROM_EXCLUDED}}, modified_ms = greatest(o.modified_ms, {{NOW_MS}})
+  RETURNING new.bucket_id, new.key, new.size, new.modified_ms, new.content_id,
+    old.content_id AS old_content, old.body AS old_body, old.size AS old_size
+),
+usage AS ({{NOTE_USAGE}} FROM put GROUP BY bucket_id)
+SELECT
+  ARRAY(
+    SELECT ROW(bucket_id, old_content, old_body)::pg_temp.lost
+    FROM put WHERE old_body <> {{BODY_INLINE}} AND old_content <> content_id
+  ),
+  -- The time of a key never goes back, so a row can have a later time than its batch.
+  ARRAY(
+    SELECT ROW(ord, {{OUTCOME.MODIFIED}}, w.modified_ms)::pg_temp.outcome
+    FROM (SELECT * FROM put WHERE modified_ms <> {{NOW_MS}}) AS w JOIN unnest(stage) AS s USING (bucket_id, key)
+  )
+INTO lost, told;
+
+-- name: create
+-- Writes the rows whose keys are absent (If-None-Match: *).
+WITH created AS (
+  INSERT INTO objects ({{INSERTED}})
+  SELECT {{STAGED}}, {{NOW_MS}} FROM unnest(stage) ORDER BY bucket_id, key
+  ON CONFLICT (bucket_id, key) DO NOTHING
+  RETURNING bucket_id, key, size, NULL::int8 AS old_size
+),
+usage AS ({{NOTE_USAGE}} FROM created GROUP BY bucket_id)
+SELECT ARRAY(
+  SELECT ROW(ord, {{OUTCOME.PRECONDITION_FAILED}}, NULL)::pg_temp.outcome
+  FROM unnest(stage) WHERE (bucket_id, key) NOT IN (SELECT bucket_id, key FROM created)
+) INTO refused;
+{{take_out_refused}}
+
+-- name: lock_objects
+-- Locks the keys that exist, in order, and refuses the others.
+refused := ARRAY(
+  WITH locked AS MATERIALIZED (
+    SELECT s.ord FROM unnest(stage) AS s JOIN objects AS o USING (bucket_id, key)
+    ORDER BY o.bucket_id, o.key FOR UPDATE OF o
+  )
+  SELECT ROW(ord, {{OUTCOME.ABSENT}}, NULL)::pg_temp.outcome
+  FROM unnest(stage) WHERE ord NOT IN (SELECT ord FROM locked)
+);
+{{take_out_refused}}
+
+-- name: replace
+-- Writes the rows whose locked object has the ETag asked for (If-Match).
+WITH won AS (
+  UPDATE objects AS o SET {{SET_FROM_S}}, modified_ms = greatest(o.modified_ms, {{NOW_MS}})
+  FROM unnest(stage) AS s WHERE {{object_matches}}
+  RETURNING s.ord, new.bucket_id, new.size, new.modified_ms, new.content_id,
+    old.content_id AS old_content, old.body AS old_body, old.size AS old_size
+),
+usage AS ({{NOTE_USAGE}} FROM won GROUP BY bucket_id)
+SELECT
+  ARRAY(
+    SELECT ROW(bucket_id, old_content, old_body)::pg_temp.lost
+    FROM won WHERE old_body <> {{BODY_INLINE}} AND old_content <> content_id
+  ),
+  ARRAY(SELECT ROW(ord, {{OUTCOME.MODIFIED}}, modified_ms)::pg_temp.outcome FROM won WHERE modified_ms <> {{NOW_MS}}),
+  ARRAY(
+    SELECT ROW(ord, {{OUTCOME.PRECONDITION_FAILED}}, NULL)::pg_temp.outcome
+    FROM unnest(stage) WHERE ord NOT IN (SELECT ord FROM won)
+  )
+INTO lost, told, refused;
+{{take_out_refused}}
+
+-- name: delete
+-- Deletes the locked objects whose condition holds.
+WITH won AS (
+  DELETE FROM objects AS o USING unnest(stage) AS s WHERE {{object_matches}}
+  RETURNING s.ord, o.bucket_id, o.content_id, o.body, o.size AS old_size, NULL::int8 AS size
+),
+usage AS ({{NOTE_USAGE}} FROM won GROUP BY bucket_id)
+SELECT
+  ARRAY(SELECT ROW(bucket_id, content_id, body)::pg_temp.lost FROM won WHERE body <> {{BODY_INLINE}}),
+  ARRAY(
+    SELECT ROW(ord, {{OUTCOME.PRECONDITION_FAILED}}, NULL)::pg_temp.outcome
+    FROM unnest(stage) WHERE ord NOT IN (SELECT ord FROM won)
+  )
+INTO lost, refused;
+{{take_out_refused}}
+
+-- name: object_matches
+-- The object `o` has the key of the staged row `s`, and meets its condition.
+o.bucket_id = s.bucket_id AND o.key = s.key AND (s.condition IS NULL OR s.condition = '*' OR s.condition = o.etag)
+
+-- name: refuse_changed_objects
+-- For lifecycle rules. `condition` is the xmin that the rule has read; a row that was written since has another one.
+refused := ARRAY(
+  SELECT ROW(ord, {{OUTCOME.PRECONDITION_FAILED}}, NULL)::pg_temp.outcome FROM unnest(stage) AS s
+  WHERE (SELECT o.xmin::text FROM objects AS o WHERE o.bucket_id = s.bucket_id AND o.key = s.key)
+    IS DISTINCT FROM s.condition
+);
+{{take_out_refused}}
+{{clear_conditions}}
+
+-- name: clear_conditions
+-- Later steps would take an xmin in `condition` for an ETag.
+FOR i IN 1 .. cardinality(stage) LOOP
+  stage[i].condition := NULL;
+END LOOP;
