@@ -1,0 +1,190 @@
+/** The part of ../contract.ts for blobs, placement groups, and the queues of background work. */
+import type { BlobId, BucketId, DriveId, PgId } from '../../../shared/ids.ts'
+import type { RateWindow } from '../../../shared/rate-window.ts'
+import type { BlobLayout, BlobRow, DatabaseIdentity, Garbage, MissingShard, PgState, PlacementGroup, RepairEntry } from '../model.ts'
+import type { LossCost, Partition, Rebalancing, RepairProgress, WeakGroups } from './data-moves-model.ts'
+
+/** Where the bytes of objects and parts lie. */
+export interface BlobTable {
+  get(bucketId: BucketId, blobId: BlobId): Promise<BlobRow | null>
+  getMany(bucketId: BucketId, blobIds: BlobId[]): Promise<(BlobRow | null)[]>
+  /**
+   * Commits a blob that no object names, with one reference; it is repaired, moved and re-encoded like any other.
+   * @throws AnvilError MetadataUnavailable, also when its group is closed or the pair condemned (`details.reason`)
+   */
+  keep(bucketId: BucketId, blob: BlobLayout, missing: MissingShard[]): Promise<void>
+  /** Takes that reference away; no error if the blob has none. */
+  drop(bucketId: BucketId, blobId: BlobId): Promise<void>
+  /** Blobs of a bucket that have a reference. */
+  kept(bucketId: BucketId): Promise<BlobRow[]>
+  /**
+   * Compare-and-set of a blob's group (re-encoding). False if the blob lost its references or was moved meanwhile, or
+   * if `to` is closed or the pair condemned (then take another group).
+   */
+  move(
+    bucketId: BucketId,
+    blobId: BlobId,
+    from: PgId,
+    to: PgId,
+    missing: MissingShard[],
+    under?: DatabaseIdentity,
+  ): Promise<boolean>
+  /** Blobs of a group in id order, for repair and moves, with what a rebuild needs. */
+  ofGroup(pgId: PgId, after: { bucketId: BucketId; blobId: BlobId } | null, limit: number): Promise<BlobRow[]>
+}
+
+/** Placement groups. */
+export interface GroupTable {
+  get(id: PgId): Promise<PlacementGroup | null>
+  /** Leaves out ids that have no row. */
+  getMany(ids: readonly PgId[]): Promise<Map<PgId, PlacementGroup>>
+  /** Reads all groups in these states. Background work must not read all closed ones (rule `own-share`). */
+  list(filter?: { states?: PgState[] }): Promise<PlacementGroup[]>
+  /**
+   * The groups that a node works on, in the order of their ids. While the partition stays the same, a call reads only what
+   * has changed. Then `bytes` may be as old as the last change of the group. With `sizes`, each call also reads the
+   * sizes of the next 5000 groups of the partition.
+   */
+  ofPartition(partition: Partition, filter?: { states?: PgState[]; sizes?: true }): Promise<readonly PlacementGroup[]>
+  /** Groups with a member on one of the drives, in the order of their ids. @default all of them */
+  onDrives(driveIds: readonly DriveId[], page?: { after: PgId | 0; limit: number }): Promise<PlacementGroup[]>
+  /** Groups with the intent of a move. */
+  moving(): Promise<PlacementGroup[]>
+  /**
+   * The bytes of the shards on each drive that is a member of a group. A move that has begun counts as done. Postgres
+   * reads all groups for it.
+   */
+  bytesOnDrives(): Promise<Map<DriveId, number>>
+  /** Counts the groups with data that have a narrower code than `code`, or a member on one of the `absent` drives. */
+  belowFull(code: { k: number; m: number } | null, absent: readonly DriveId[]): Promise<WeakGroups>
+  /** What the groups with data on these drives can still spare without them and without the `absent` ones. */
+  withoutDrives(driveIds: readonly DriveId[], absent: readonly DriveId[]): Promise<LossCost>
+  /** The open group of exactly this code and these members; made if there is none. */
+  open(k: number, m: number, members: DriveId[]): Promise<PlacementGroup>
+  seal(id: PgId): Promise<void>
+  close(id: PgId): Promise<void>
+  /** All sealed groups, and how far the slots have taken turns. */
+  sealed(): Promise<{ ids: PgId[]; turns: number }>
+  /** Lets the slots of a large cluster go on with their turns. */
+  takeTurns(turns: number): Promise<void>
+  /** Sealed groups of which every node with a lease has said, since the seal, that it has no upload in them. */
+  closable(): Promise<PgId[]>
+  /** Ids of closed groups above `after`, in order. */
+  closed(after: PgId | null, limit: number): Promise<{ id: PgId; bytes: number }[]>
+  /**
+   * The intent of a move (rule `moves`), before its first byte: `incoming` is set, generation + 1. Closed groups only;
+   * an earlier intent is replaced. Null if the group is not closed, was changed meanwhile, or has `to` as a member
+   * already, or if `to` is drained or lost.
+   */
+  beginMove(id: PgId, index: number, to: DriveId, generation: number): Promise<PlacementGroup | null>
+  /**
+   * Ends the intent without a new member (generation + 1: its mover fails). False if there is none, or the group was
+   * changed meanwhile.
+   */
+  giveUpMove(id: PgId, generation: number): Promise<boolean>
+  /**
+   * Compare-and-set of one member of a closed group (moves; generation + 1; ends the intent). `generation` is that of
+   * `beginMove`'s answer. False if it was changed meanwhile, or the intent is another one.
+   */
+  replaceMember(
+    id: PgId,
+    index: number,
+    from: DriveId,
+    to: DriveId,
+    generation: number,
+    under?: DatabaseIdentity,
+  ): Promise<boolean>
+}
+
+/** Groups that were deleted because they held nothing. */
+export interface DeletedGroupTable {
+  /**
+   * Deletes those of them that are closed, without the intent of a move, and that no blob, condemned pair, repair entry
+   * and upload names; answers their ids, which are remembered.
+   */
+  deleteEmpty(ids: readonly PgId[], under: DatabaseIdentity): Promise<PgId[]>
+  /**
+   * The generation under which a drive may remove what it still holds of a deleted group: above all that the group ever
+   * had. Null for a group that still exists, and for one that this database has never heard of.
+   */
+  generation(id: PgId): Promise<number | null>
+  /** Deletes the condemned rows of deleted groups when they are a day old. */
+  forgetCondemned(): Promise<void>
+}
+
+/** How fast data may move between drives, and the rebalancing that goes on. */
+export interface DataMoveTable {
+  /** Bytes a second that each node may write now for repair, drains and rebalancing. null: no limit. */
+  rate(): Promise<number | null>
+  /** The rate outside of all windows, and the windows. */
+  rates(): Promise<{ general: number | null; windows: RateWindow[] }>
+  setRate(bytesPerSecond: number | null): Promise<void>
+  /** Replaces the window of the same hours and time zone. */
+  setWindow(window: RateWindow): Promise<void>
+  /** false: there is none of these hours and this time zone. */
+  removeWindow(window: Omit<RateWindow, 'rate'>): Promise<boolean>
+  rebalancing(): Promise<Rebalancing | null>
+  /** false: one goes on already. */
+  beginRebalancing(leastBytes: number): Promise<boolean>
+  endRebalancing(): Promise<void>
+  noteMoved(bytes: number): Promise<void>
+  noteBalanceWaits(waitsFor: string): Promise<void>
+  /** null: there is nothing to repair. */
+  repair(): Promise<RepairProgress | null>
+  /** Begins a repair if none goes on. With nothing left, it ends. */
+  noteRepair(leftBytes: number, waitsFor: string): Promise<void>
+  /** Adds the bytes that this node has written for the repair. */
+  noteRepaired(bytes: number): Promise<void>
+}
+
+/** Blobs without a reference. */
+export interface GarbageTable {
+  /**
+   * Garbage old enough for every node's reads, oldest first, after `after`. Its rows stay until `forget`. With
+   * `deletedBeforeMs`, only what was deleted before that time, by the database's clock.
+   */
+  list(limit: number, after?: Garbage, deletedBeforeMs?: number): Promise<Garbage[]>
+  forget(items: Garbage[], under?: DatabaseIdentity): Promise<void>
+}
+
+/** Shards that are damaged or missing. */
+export interface RepairTable {
+  /**
+   * In the order of the groups' numbers.
+   * @param after the last entry of the page before
+   * @param partition only the groups of this partition. @default all groups
+   */
+  list(limit: number, after: Pick<RepairEntry, 'pgId' | 'entryId'> | null, partition?: Partition): Promise<RepairEntry[]>
+  report(entries: Omit<RepairEntry, 'entryId' | 'reportedMs'>[]): Promise<void>
+  forget(entryIds: number[], under?: DatabaseIdentity): Promise<void>
+  /** How many bytes must be written for the queue, by its oldest entries. */
+  bytesLeft(): Promise<number>
+  /** What the repair queue holds. */
+  backlog(): Promise<{ shards: number }>
+}
+
+/** Suspected orphans (rule `orphans`). */
+export interface CondemnedTable {
+  /** Condemns the suspects and commits that: the first step of rule `orphans`. `judge` does the other two. */
+  add(suspects: { bucketId: BucketId; blobId: BlobId; pgId: PgId }[]): Promise<void>
+  /** Those of the suspects that are condemned. */
+  among(
+    suspects: { bucketId: BucketId; blobId: BlobId; pgId: PgId }[],
+  ): Promise<{ bucketId: BucketId; blobId: BlobId; pgId: PgId }[]>
+  /** In the order of their ids, after `after`. */
+  list(
+    limit: number,
+    after?: { bucketId: BucketId; blobId: BlobId; pgId: PgId },
+  ): Promise<{ bucketId: BucketId; blobId: BlobId; pgId: PgId }[]>
+  /**
+   * Waits for the horizon, then splits the condemned pairs into those that may be removed and those found referenced
+   * (which leave `condemned`). With `condemnedBeforeMs` only those that were condemned before.
+   */
+  judge(
+    suspects: { bucketId: BucketId; blobId: BlobId; pgId: PgId }[],
+    under?: DatabaseIdentity,
+    condemnedBeforeMs?: number,
+  ): Promise<{ bucketId: BucketId; blobId: BlobId; pgId: PgId }[]>
+  /** Deletes condemned rows. Their group must be closed, and their shards must be gone. */
+  forget(items: { blobId: BlobId; pgId: PgId }[]): Promise<void>
+}
