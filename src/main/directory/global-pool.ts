@@ -1,10 +1,14 @@
-/** A node's connections to the global database. They are few, and every wait has a limit. */
+/**
+ * A node's connections to the global database. They are few, and every wait has a limit (rule `postgres-away`).
+ * postgres/README.md says why they are not in the pool of the regional database.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Pool, type ClientConfig, type PoolClient } from 'pg'
 import { AnvilError } from '../../shared/errors.ts'
 import { DIRECTORY_CONNECTIONS, METADATA_WAIT_MS } from '../../shared/limits.ts'
 import { DatabaseClient } from '../postgres/client.ts'
 import { isUnavailable, sqlState } from '../postgres/connection.ts'
+import { DatabaseHealth, type HealthAnswer } from '../postgres/health.ts'
 import type { Logger } from '../../shared/logger.ts'
 
 export interface ReadOptions {
@@ -25,7 +29,7 @@ export interface GlobalPool {
    * tries again.
    */
   write<T>(work: (client: PoolClient) => Promise<T>): Promise<T>
-  health(): { state: 'ok' | 'away'; reason: string }
+  health(): HealthAnswer
   close(): Promise<void>
 }
 
@@ -40,45 +44,21 @@ export function openGlobalPool(
   config: ClientConfig,
   { logger, waitMs = METADATA_WAIT_MS }: { logger: Logger; waitMs?: number },
 ): GlobalPool {
-  const lane = (max: number): Pool => {
-    const pool = new Pool({
-      ...config,
-      Client: DatabaseClient,
-      max,
-      connectionTimeoutMillis: Math.min(CONNECT_TIMEOUT_MS, waitMs),
-      statement_timeout: STATEMENT_TIMEOUT_MS,
-      query_timeout: Math.min(ANSWER_TIMEOUT_MS, waitMs),
-      allowExitOnIdle: true,
-    })
-    // The pool replaces an idle connection that was lost. The next query tells whether the database is away.
-    pool.on('error', (error) => logger.debug({ err: error }, 'an idle connection to the global database was lost'))
-    // If a connection is lost while it is in use, its query fails, and pg emits the error here, too.
-    pool.on('connect', (client) =>
-      client.on('error', (error) => logger.debug({ err: error }, 'a connection to the global database was lost')),
-    )
-    return pool
-  }
+  const lane = (max: number): Pool => openLane(config, max, logger, waitMs)
   // Clients can invent any number of names, so their lookups have a lane of their own. So has the feed of changes: no
   // request may delay a revocation. It shares its connection with the short reads of background work, so an idle node
   // needs only this one.
   const lanes = { requests: lane(DIRECTORY_CONNECTIONS - 2), 'unknown names': lane(1), background: lane(1) }
-  let away: string | null = null
-
-  const succeeded = (): void => {
-    if (away !== null) logger.info({}, 'the global database answers again')
-    away = null
-  }
-  const failed = (error: unknown): void => {
-    const reason = error instanceof Error ? error.message : String(error)
-    if (away === null) logger.warn({ reason }, 'the global database is away; cached entries go on serving')
-    away = reason
-  }
+  const { noteAnswer, noteAway, health } = new DatabaseHealth(logger, {
+    away: 'the global database is away; cached entries go on serving',
+    back: 'the global database answers again',
+  })
 
   const connect = async (pool: Pool): Promise<PoolClient> => {
     try {
       return await pool.connect()
     } catch (cause) {
-      if (!isBusy(cause)) failed(cause)
+      if (!isBusy(cause)) noteAway(cause)
       throw unavailable(cause)
     }
   }
@@ -88,12 +68,12 @@ export function openGlobalPool(
     let broken = false
     try {
       const result = await work(client)
-      succeeded()
+      noteAnswer()
       return result
     } catch (error) {
       if (AnvilError.is(error) || !isUnavailable(error)) throw error
       broken = true
-      failed(error)
+      noteAway(error)
       throw unavailable(error)
     } finally {
       client.release(broken)
@@ -119,12 +99,31 @@ export function openGlobalPool(
       await retried(() => once(lanes.requests, (client) => client.query('SELECT')))
       return once(lanes.requests, work)
     },
-    health: () => (away === null ? { state: 'ok', reason: '' } : { state: 'away', reason: away }),
+    health,
     async close() {
       await Promise.all(Object.values(lanes).map((pool) => pool.end()))
     },
   }
 }
+
+  function openLane(config: ClientConfig, max: number, logger: Logger, waitMs: number): Pool {
+    const pool = new Pool({
+      ...config,
+      Client: DatabaseClient,
+      max,
+      connectionTimeoutMillis: Math.min(CONNECT_TIMEOUT_MS, waitMs),
+      statement_timeout: STATEMENT_TIMEOUT_MS,
+      query_timeout: Math.min(ANSWER_TIMEOUT_MS, waitMs),
+      allowExitOnIdle: true,
+    })
+    // The pool replaces an idle connection that was lost. The next query tells whether the database is away.
+    pool.on('error', (error) => logger.debug({ err: error }, 'an idle connection to the global database was lost'))
+    // If a connection is lost while it is in use, its query fails, and pg emits the error here, too.
+    pool.on('connect', (client) =>
+      client.on('error', (error) => logger.debug({ err: error }, 'a connection to the global database was lost')),
+    )
+    return pool
+  }
 
 /**
  * Whether the pool or the server has no free connection. The database is not away then: open connections still work.

@@ -3,6 +3,7 @@ import pg from 'pg'
 import { AnvilError } from '../../shared/errors.ts'
 import { fromUuid, type BucketId } from '../../shared/ids.ts'
 import { DatabaseClient } from './client.ts'
+import { MIN_SERVER_VERSION } from './connection.ts'
 import { BinaryQuery, keepRowsBinary, localSocket, type DataRow } from './wire/binary-rows.ts'
 import { PreparedCall, type Results } from './wire/prepared-call.ts'
 import type { Logger } from '../../shared/logger.ts'
@@ -74,9 +75,9 @@ export class Session {
     } catch (error) {
       destroy(client)
       if (error instanceof AnvilError) throw error
-      const never = error instanceof pg.DatabaseError ? neverOf(error) : null
-      if (never !== null)
-        throw new AnvilError('Internal', `REGIONAL_DATABASE_URL: ${never}: ${(error as Error).message}`, {
+      const refusal = error instanceof pg.DatabaseError ? lastingRefusal(error) : null
+      if (refusal !== null)
+        throw new AnvilError('Internal', `REGIONAL_DATABASE_URL: ${refusal}: ${(error as Error).message}`, {
           cause: error,
         })
       throw new ConnectionLost(`cannot connect to Postgres: ${(error as Error).message}`, { cause: error })
@@ -195,14 +196,12 @@ function destroy(client: pg.Client): void {
 }
 
 /** Refusals that waiting does not change. */
-function neverOf({ code }: pg.DatabaseError): string | null {
+function lastingRefusal({ code }: pg.DatabaseError): string | null {
   if (code?.startsWith('28')) return 'the server refuses this user'
   if (code === '3D000') return 'there is no such database'
   if (code?.startsWith('42')) return 'the database has not been migrated'
   return null
 }
-
-const MIN_SERVER_VERSION = 180000
 
 async function prepare(client: pg.Client, options: SessionOptions): Promise<Backend> {
   const result = await client.query<unknown[]>({
@@ -219,7 +218,7 @@ async function prepare(client: pg.Client, options: SessionOptions): Promise<Back
     number,
     number,
   ]
-  if (version < MIN_SERVER_VERSION) {
+  if (version < MIN_SERVER_VERSION * 10_000) {
     throw new AnvilError(
       'Internal',
       `REGIONAL_DATABASE_URL: Postgres ${versionText} is too old, it must be 18 or newer`,

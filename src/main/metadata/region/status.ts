@@ -1,6 +1,7 @@
 /** Whether the database answers, and how much it holds. */
 import type { ObjectMetadata } from '../contract.ts'
 import type { Logger } from '../../../shared/logger.ts'
+import { DatabaseHealth } from '../../postgres/health.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { isFull } from '../../postgres/session.ts'
 
@@ -14,13 +15,13 @@ const TABLES = {
 } as const
 const COUNT_UP_TO = 1_000_000
 
-/** What the last attempts to connect and the last answers say. */
-export class Health {
-  #failure: string | null = null
+/** The health of a regional database. It also warns when the server takes no more connections. */
+export class Health extends DatabaseHealth {
   #isFull = false
   readonly #logger: Logger
 
   constructor(logger: Logger) {
+    super(logger, { away: 'the regional metadata database is away', back: 'the regional metadata database is back' })
     this.#logger = logger
   }
 
@@ -36,22 +37,9 @@ export class Health {
       return
     }
     this.#isFull = false
-    if (failure === null) return this.noteAnswer()
-    if (this.#failure === null) this.#logger.warn({ reason: failure.message }, 'the regional metadata database is away')
-    this.#failure = failure.message
+    if (failure === null) this.noteAnswer()
+    else this.noteAway(failure)
   }
-
-  /**
-   * One attempt to connect may fail while open connections work. A node without requests may need no other connection
-   * for hours.
-   */
-  noteAnswer = (): void => {
-    if (this.#failure !== null) this.#logger.info({}, 'the regional metadata database is back')
-    this.#failure = null
-  }
-
-  health = (): { state: 'ok' | 'away'; reason: string } =>
-    this.#failure === null ? { state: 'ok', reason: '' } : { state: 'away', reason: this.#failure }
 }
 
 export async function counts(pool: Pool): Promise<Awaited<ReturnType<ObjectMetadata['counts']>>> {
