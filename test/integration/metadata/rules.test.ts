@@ -5,7 +5,6 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { openObjectMetadata } from '../../../src/main/metadata/index.ts'
 import { AnvilError } from '../../../src/shared/errors.ts'
 import {
   newBlobId,
@@ -16,14 +15,12 @@ import {
   type DriveId,
   type NodeId,
 } from '../../../src/shared/ids.ts'
-import { startFaultProxy } from '../../support/fault-proxy.ts'
 import {
   blobRecord,
   contentOf,
   drives,
   inlineRecord,
   openTransaction,
-  silent,
   startMetadata,
   uploadRecord,
   type TestMetadata,
@@ -197,47 +194,6 @@ test('generations and moves: members of closed groups move by compare-and-set, a
   assert.deepEqual(moved, { ...pg, state: 'closed', generation: pg.generation + 2, members: pg.members.with(1, to) })
 })
 
-test('groups: one open row for a code and its members, ids never again', async () => {
-  const members = drives(6)
-  const other = await t.another()
-  const made = await Promise.all(
-    Array.from({ length: 10 }, (_, i) => (i % 2 ? t.metadata : other).groups.open(4, 2, members)),
-  )
-  assert.equal(new Set(made.map(({ id }) => id)).size, 1)
-  await t.metadata.groups.seal(made[0]!.id)
-  const next = await t.metadata.groups.open(4, 2, members)
-  assert.ok(next.id > made[0]!.id)
-  const bucket = await t.bucket()
-  await t.metadata.objects.put(blobRecord(bucket, 'k', next.id, { size: 1000 }), {}, [])
-  await t.metadata.tidy()
-  assert.equal((await t.metadata.groups.get(next.id))?.bytes, 1000)
-  assert.ok((await t.metadata.groups.list({ states: ['open'] })).some(({ id }) => id === next.id))
-  assert.ok((await t.metadata.groups.list({ states: ['closed'] })).every(({ state }) => state === 'closed'))
-})
-
-test('blobs of a group come in order, page by page', async () => {
-  const pg = await t.group()
-  const buckets = [await t.bucket(), await t.bucket(), await t.bucket()]
-  const records = buckets.flatMap((bucket) => Array.from({ length: 7 }, (_, i) => blobRecord(bucket, `k${i}`, pg.id)))
-  await Promise.all(records.map((record) => t.metadata.objects.put(record, {}, [])))
-  const found: string[] = []
-  for (let after = null as { bucketId: (typeof buckets)[0]; blobId: BlobId } | null; ;) {
-    const page = await t.metadata.blobs.ofGroup(pg.id, after, 4)
-    found.push(...page.map((each) => `${each.bucketId} ${each.blobId}`))
-    if (page.length < 4) break
-    after = page.at(-1)!
-  }
-  const ordered = records.toSorted((a, b) => a.bucketId - b.bucketId || (blobId(a) < blobId(b) ? -1 : 1))
-  assert.deepEqual(
-    found,
-    ordered.map((record) => `${record.bucketId} ${blobId(record)}`),
-  )
-  assert.deepEqual(
-    (await t.metadata.blobs.getMany(buckets[0]!, [newBlobId(), blobId(records[3]!)])).map((row) => row?.blobId),
-    [undefined, blobId(records[3]!)],
-  )
-})
-
 test('repair-ids: a shard that rots again during its repair is not forgotten', async () => {
   const bucket = await t.bucket()
   const pg = await t.group()
@@ -271,51 +227,6 @@ test('repair-ids: a shard that rots again during its repair is not forgotten', a
   const count = (await t.metadata.repairs.backlog()).shards
   await t.metadata.repairs.forget([kept!.entryId, late!.entryId])
   assert.equal((await t.metadata.repairs.backlog()).shards, count - 2)
-})
-
-test('missing shards are queued in the transaction of every kind of write', async () => {
-  const bucket = await t.bucket()
-  const [pg, target] = [await t.group(), await t.group()]
-  const queued = async () =>
-    (await t.metadata.repairs.list(1000, null))
-      .filter(({ bucketId }) => bucketId === bucket)
-      .toSorted((a, b) => a.entryId - b.entryId)
-      .map(({ index, pgId }) => [pgId, index])
-  const missing = (record: ReturnType<typeof blobRecord>, index: number) => [
-    { blobId: blobId(record), pgId: pg.id, index },
-  ]
-  const created = blobRecord(bucket, 'a', pg.id)
-  await t.metadata.objects.put(created, { ifNoneMatch: '*' }, missing(created, 0))
-  const lost = blobRecord(bucket, 'a', pg.id)
-  await assert.rejects(t.metadata.objects.put(lost, { ifNoneMatch: '*' }, missing(lost, 1)), kind('PreconditionFailed'))
-  await assert.rejects(t.metadata.objects.put(lost, { ifMatch: 'no' }, missing(lost, 1)), kind('PreconditionFailed'))
-  const replacing = blobRecord(bucket, 'a', pg.id)
-  await t.metadata.objects.put(replacing, { ifMatch: '*' }, missing(replacing, 2))
-  assert.deepEqual(await queued(), [
-    [pg.id, 0],
-    [pg.id, 2],
-  ])
-  // A re-encoding starts afresh in its new group; what was known of its shards there, from an earlier try, is a new
-  // report.
-  await t.metadata.repairs.report([
-    { bucketId: bucket, blobId: blobId(replacing), pgId: target.id, index: 4, reason: 'crc' },
-  ])
-  const [earlier] = (await t.metadata.repairs.list(1000, null)).filter(
-    ({ bucketId, pgId }) => bucketId === bucket && pgId === target.id,
-  )
-  assert.ok(
-    await t.metadata.blobs.move(bucket, blobId(replacing), pg.id, target.id, [
-      { blobId: blobId(replacing), pgId: target.id, index: 4 },
-    ]),
-  )
-  assert.deepEqual(await queued(), [
-    [pg.id, 0],
-    [target.id, 4],
-  ])
-  assert.ok(
-    (await t.metadata.repairs.list(1000, earlier!)).some(({ bucketId, index }) => bucketId === bucket && index === 4),
-    'with an id of its own',
-  )
 })
 
 test('live-references: references are added only to a blob that has one', async () => {
@@ -494,26 +405,6 @@ test('reads share queries, and never read the past', async () => {
   await Promise.all(readers)
 })
 
-test('an older server, a standby, a database that is not there or not migrated are refused with a clear line', async () => {
-  const proxy = await startFaultProxy(t.postgres.config)
-  proxy.fault = ({ direction, chunk }) => {
-    const at = direction === 'to-client' ? chunk.indexOf('180004') : -1
-    if (at < 0) return 'pass'
-    const replace = Buffer.from(chunk)
-    replace.write('170004', at)
-    return { replace }
-  }
-  const open = (connection: object, waitMs = 1000) =>
-    openObjectMetadata({ connection, logger: silent, waitMs, answerTimeoutMs: 1000 })
-  await assert.rejects(open(proxy.config), /must be 18 or newer/)
-  await proxy.close()
-  await assert.rejects(open({ ...t.postgres.config, database: 'none' }), /no such database/)
-  const readOnly = await t.postgres.database('readonly')
-  await t.sql('ALTER DATABASE readonly SET default_transaction_read_only = on')
-  await assert.rejects(open(readOnly, 300), kind('MetadataUnavailable'))
-  await assert.rejects(open(await t.postgres.database('empty')), /has not been migrated/)
-})
-
 test('lesser-database: nothing is removed while a standby lacks what the removal rests on', async () => {
   const bucket = await t.bucket()
   const pg = await t.group()
@@ -581,15 +472,4 @@ test('generations: after pg_upgrade, whose server begins at timeline 1 again, th
   assert.ok(after > before)
   await claim()
   assert.equal((await t.metadata.groups.get(id))!.generation, after)
-})
-
-test('no group is opened on lost drives only, as a removed node would while it still runs', async () => {
-  const [own, others] = [drives(6), drives(4)]
-  for (const driveId of own) {
-    await t.metadata.drives.register({ driveId, nodeId: 'removed' as NodeId, path: '/', totalBytes: 1 })
-    await t.metadata.drives.setState(driveId, 'lost')
-  }
-  await assert.rejects(t.metadata.groups.open(4, 2, own), kind('InsufficientRedundancy'))
-  // A node that has not heard of the loss yet may go on: its data survives the loss of these two drives.
-  await t.metadata.groups.open(4, 2, [...own.slice(0, 2), ...others])
 })

@@ -1,0 +1,162 @@
+/** Rule `unknown-outcome`, step by step: batches are sent and settled by hand, in orders that faults seldom give. */
+import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
+import { after, before, test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { ObjectRecord } from '../../../src/main/metadata/contract.ts'
+import { Ledger } from '../../../src/main/metadata/commit/ledger.ts'
+import { encodeMutation } from '../../../src/main/metadata/commit/mutation.ts'
+import { Pool } from '../../../src/main/postgres/pool.ts'
+import { asText } from '../../../src/main/postgres/wire/prepared-call.ts'
+import { batchValues, COMMIT_BATCH, WRITER_SETUP } from '../../../src/main/metadata/commit/programs.ts'
+import { RowArray } from '../../../src/main/postgres/wire/row-array.ts'
+import { Session } from '../../../src/main/postgres/session.ts'
+import { blobRecord, silent, startMetadata, type TestMetadata } from '../../support/metadata.ts'
+
+let t: TestMetadata
+before(async () => (t = await startMetadata()))
+after(() => t.stop())
+
+/** One batch of one put, by hand. */
+async function writerSession(): Promise<{
+  session: Session
+  send(batchId: string, record: ObjectRecord): Promise<unknown>
+}> {
+  const session = await Session.open({
+    config: t.postgres.config,
+    logger: silent,
+    statementTimeoutMs: 5000,
+    lockTimeoutMs: 5000,
+    answerTimeoutMs: 5000,
+    connectTimeoutMs: 5000,
+    pipeline: false,
+    setup: WRITER_SETUP,
+  })
+  return {
+    session,
+    send(batchId, record) {
+      const rows = new RowArray()
+      encodeMutation(rows, 0, {
+        program: 'put',
+        event: 'put',
+        bucketId: record.bucketId,
+        key: record.key,
+        record,
+        versionId: null,
+        condition: null,
+        missing: null,
+      })
+      const groups = record.body.kind === 'blob' ? [record.body.blob.pgId] : []
+      return session.call(
+        COMMIT_BATCH,
+        batchValues({
+          program: 'put',
+          event: 'put',
+          buckets: [record.bucketId],
+          groups,
+          isIncomplete: false,
+          origins: [],
+          batchId,
+          acknowledged: [],
+          backend: session.backend,
+        }),
+        rows.end(),
+        asText,
+      )
+    },
+  }
+}
+
+/** @param afterInsert done whenever the ledger has inserted an aborted row */
+async function ledger(
+  afterInsert?: () => Promise<void>,
+): Promise<{ settle: Ledger['settle']; tidy: (keepMs: number) => Promise<void>; close(): Promise<void> }> {
+  class Interrupted extends Pool {
+    override async query<Row extends unknown[]>(text: string, ...rest: unknown[]): Promise<Row[]> {
+      const rows = await super.query<Row>(text, ...(rest as [unknown[]]))
+      if (text.includes('INSERT INTO commit_batches')) await afterInsert?.()
+      return rows
+    }
+  }
+  const pool = new Interrupted({
+    config: t.postgres.config,
+    logger: silent,
+    statementTimeoutMs: 5000,
+    lockTimeoutMs: 5000,
+    answerTimeoutMs: 5000,
+    connectTimeoutMs: 5000,
+    pipeline: false,
+    setup: '',
+    size: 2,
+    waitMs: 5000,
+    idleMs: 30_000,
+    onConnect() {},
+  })
+  const made = new Ledger(pool)
+  return {
+    settle: (id, backend) => made.settle(id, backend),
+    tidy: (ms) => made.tidyForAll(pool, ms),
+    close: () => pool.close(),
+  }
+}
+
+test('a batch that arrives after it was settled as aborted has no effect; its row stays as long as it could arrive', async () => {
+  const bucket = await t.bucket()
+  const pg = await t.group()
+  const { session, send } = await writerSession()
+  const { settle, tidy, close } = await ledger()
+  const id = randomUUID()
+  // A server process that the settlement cannot end: another one is named to it.
+  assert.deepEqual(await settle(id, { pid: session.backend.pid, startUs: session.backend.startUs + 1 }), {
+    committed: false,
+  })
+  await assert.rejects(send(id, blobRecord(bucket, 'late', pg.id)), { code: '23505' })
+  assert.equal(await t.metadata.objects.get(bucket, 'late'), null)
+  assert.deepEqual(await t.sql('SELECT 1 FROM blobs WHERE bucket_id = $1', [bucket]), [])
+  await t.sql('UPDATE commit_batches SET backend_start_us = $2 WHERE batch_id = $1', [id, session.backend.startUs])
+  await tidy(0)
+  const rows = async () => (await t.sql('SELECT 1 FROM commit_batches WHERE batch_id = $1', [id])).length
+  assert.equal(await rows(), 1)
+  await session.end()
+  for (let i = 0; i < 100 && (await rows()) > 0; i++) {
+    await tidy(0)
+    await sleep(10)
+  }
+  assert.equal(await rows(), 0)
+  await close()
+})
+
+test('another node tidies the row of a batch just when it is settled as aborted: its server process is gone, as after a crash of Postgres', async () => {
+  const tidier = await ledger()
+  const { settle, close } = await ledger(() => tidier.tidy(0))
+  const { session } = await writerSession()
+  const { backend } = session
+  await session.end()
+  for (
+    let i = 0;
+    i < 100 && (await t.sql('SELECT 1 FROM pg_stat_activity WHERE pid = $1', [backend.pid])).length > 0;
+    i++
+  )
+    await sleep(10)
+  assert.deepEqual(await settle(randomUUID(), backend), { committed: false })
+  await close()
+  await tidier.close()
+})
+
+test('a batch that waits for a lock when it is settled ends without effect', async () => {
+  const bucket = await t.bucket()
+  const pg = await t.group()
+  const { session, send } = await writerSession()
+  const { settle, close } = await ledger()
+  const holder = await writerSession()
+  await holder.session.query(`BEGIN; SELECT 1 FROM bucket_state WHERE bucket_id = ${bucket} FOR UPDATE`)
+  const id = randomUUID()
+  const sent = send(id, blobRecord(bucket, 'k', pg.id)).catch((error: unknown) => error)
+  await sleep(50)
+  assert.deepEqual(await settle(id, session.backend), { committed: false })
+  await holder.session.query('ROLLBACK')
+  assert.ok((await sent) instanceof Error)
+  assert.equal(await t.metadata.objects.get(bucket, 'k'), null)
+  await holder.session.end()
+  await close()
+})
