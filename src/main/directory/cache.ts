@@ -3,7 +3,7 @@
  *
  * - A value is served for `ttlMs`; absence for `absentTtlMs`, which is short, since what is missing now may be made
  *   elsewhere.
- * - Loads of one key at a time are one load.
+ * - Concurrent lookups of one key wait for the same load.
  * - A value that is too old is loaded again. While the database is away, the old value is served.
  * - An invalidated key is loaded again before it is served, and a load that began before the invalidation is not kept.
  */
@@ -35,7 +35,7 @@ export interface Cache<V> {
 interface Entry<V> {
   /** null: invalidated. */
   value: V | null
-  /** Of the value, made once for all requests. */
+  /** The value as a promise, made once for all requests. */
   answer: Promise<V | null>
   expiresMs: number
   weight: number
@@ -60,7 +60,7 @@ export function createCache<V>({
   const values = new Map<string, Entry<V>>()
   const absences = new Map<string, number>()
   const loads = new Map<string, Promise<V | null>>()
-  /** Of all values. */
+  /** The weight of all values together. */
   let weight = 0
   /** The keys of each group, the oldest first. */
   const groups = new Map<number, { keys: Set<string>; weight: number }>()

@@ -235,7 +235,7 @@ export interface Directory {
   app(accessKeyId: string): Promise<App | null>
   /** The bucket of a name, or null. Names are global to the deployment. */
   bucket(name: string): Promise<Bucket | null>
-  /** As it is now, past the cache: for background work. */
+  /** Not from the cache: for background work. */
   bucketWithId(id: BucketId): Promise<Bucket | null>
   /** By name, all buckets of the tenant. */
   listBuckets(

@@ -1,7 +1,7 @@
 /**
- * ANVIL_STATE_DIR/database-servers.json: this node's metadata is on servers of its own. Started once more without
- * GLOBAL_DATABASE_URL and REGIONAL_DATABASE_URL, it would find its embedded Postgres as it was before the move, or make
- * a new deployment on an empty one; two truths about the same drives. So it refuses.
+ * ANVIL_STATE_DIR/database-servers.json: this node's metadata is on servers of its own. The node then refuses to start
+ * without GLOBAL_DATABASE_URL and REGIONAL_DATABASE_URL. Otherwise it would use its outdated embedded Postgres, or make
+ * a new deployment in an empty one, and two databases would describe the same drives.
  */
 import { join } from 'node:path'
 import type { ClientConfig } from 'pg'
@@ -11,7 +11,7 @@ import { DeploymentError } from './deployment.ts'
 
 const fileOf = (stateDir: string): string => join(stateDir, 'database-servers.json')
 
-/** Durably; without users and passwords. */
+/** Writes the file durably. It has no users and no passwords. */
 export function rememberExternalDatabases(
   stateDir: string,
   servers: { global: ClientConfig; regional: ClientConfig },
@@ -29,7 +29,7 @@ export function refuseEmbeddedAfterMove(stateDir: string): void {
     const { global, regional } = JSON.parse(text) as { global: string; regional: string }
     where = `${global} and ${regional}`
   } catch {
-    // damaged: that it is there says enough
+    // The file is damaged. It is enough that it exists.
   }
   throw new DeploymentError(
     `the metadata of this node is on ${where}: set GLOBAL_DATABASE_URL and REGIONAL_DATABASE_URL. The embedded Postgres in ${stateDir} (ANVIL_STATE_DIR) is not used any more; ` +

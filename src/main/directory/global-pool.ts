@@ -106,24 +106,24 @@ export function openGlobalPool(
   }
 }
 
-  function openLane(config: ClientConfig, max: number, logger: Logger, waitMs: number): Pool {
-    const pool = new Pool({
-      ...config,
-      Client: DatabaseClient,
-      max,
-      connectionTimeoutMillis: Math.min(CONNECT_TIMEOUT_MS, waitMs),
-      statement_timeout: STATEMENT_TIMEOUT_MS,
-      query_timeout: Math.min(ANSWER_TIMEOUT_MS, waitMs),
-      allowExitOnIdle: true,
-    })
-    // The pool replaces an idle connection that was lost. The next query tells whether the database is away.
-    pool.on('error', (error) => logger.debug({ err: error }, 'an idle connection to the global database was lost'))
-    // If a connection is lost while it is in use, its query fails, and pg emits the error here, too.
-    pool.on('connect', (client) =>
-      client.on('error', (error) => logger.debug({ err: error }, 'a connection to the global database was lost')),
-    )
-    return pool
-  }
+function openLane(config: ClientConfig, max: number, logger: Logger, waitMs: number): Pool {
+  const pool = new Pool({
+    ...config,
+    Client: DatabaseClient,
+    max,
+    connectionTimeoutMillis: Math.min(CONNECT_TIMEOUT_MS, waitMs),
+    statement_timeout: STATEMENT_TIMEOUT_MS,
+    query_timeout: Math.min(ANSWER_TIMEOUT_MS, waitMs),
+    allowExitOnIdle: true,
+  })
+  // The pool replaces an idle connection that was lost. The next query tells whether the database is away.
+  pool.on('error', (error) => logger.debug({ err: error }, 'an idle connection to the global database was lost'))
+  // If a connection is lost while it is in use, its query fails, and pg emits the error here, too.
+  pool.on('connect', (client) =>
+    client.on('error', (error) => logger.debug({ err: error }, 'a connection to the global database was lost')),
+  )
+  return pool
+}
 
 /**
  * Whether the pool or the server has no free connection. The database is not away then: open connections still work.

@@ -1,7 +1,7 @@
 /**
  * Collects lookups of names and runs one query at a time for all of them. So any number of names costs one connection
  * and a few queries a second. A lookup never joins a query that is already running: its answer could be older than the
- * lookup.
+ * lookup. See rule `unknown-names`.
  */
 import { TimeSlices } from '../../shared/time-slices.ts'
 import { AnvilError } from '../../shared/errors.ts'

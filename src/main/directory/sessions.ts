@@ -44,7 +44,7 @@ export function makeSession(
 const COOKIE_KEY = 'COOKIE'
 
 /**
- * Makes the cookie of a session. A token of STS must not work as a cookie: shared links contain such tokens, and the
+ * Makes the cookie of a session. A token of STS must not work as a cookie: share links contain such tokens, and the
  * tokens are useless without their secret key. So the access key of a cookie has a prefix, and a token works only with
  * the access key that it was made for.
  */

@@ -8,11 +8,34 @@ import type { BucketId } from '../../shared/ids.ts'
 import type { EventTable } from './features/event-model.ts'
 import type { ImportTable } from './features/import-model.ts'
 import type { InventoryTable, LifecycleTable } from './features/interfaces.ts'
-import type { BucketTable, ManifestTable, ObjectTable, PartTable, UploadTable, VersionTable } from './objects/interfaces.ts'
+import type {
+  BucketTable,
+  ManifestTable,
+  ObjectTable,
+  PartTable,
+  UploadTable,
+  VersionTable,
+} from './objects/interfaces.ts'
 import type { BucketMoveTable } from './region/bucket-move-model.ts'
-import type { DatabaseGuard, DriveTable, JournalTable, LeaseTable, NodeTable, PartitionReportTable, WorkStateTable } from './region/interfaces.ts'
+import type {
+  DatabaseGuard,
+  DriveTable,
+  JournalTable,
+  LeaseTable,
+  NodeTable,
+  PartitionReportTable,
+  WorkStateTable,
+} from './region/interfaces.ts'
 import type { CheckTable } from './storage/check-model.ts'
-import type { BlobTable, CondemnedTable, DataMoveTable, DeletedGroupTable, GarbageTable, GroupTable, RepairTable } from './storage/interfaces.ts'
+import type {
+  BlobTable,
+  CondemnedTable,
+  DataMoveTable,
+  DeletedGroupTable,
+  GarbageTable,
+  GroupTable,
+  RepairTable,
+} from './storage/interfaces.ts'
 
 export type * from './features/event-model.ts'
 export type * from './features/import-model.ts'

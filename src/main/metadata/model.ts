@@ -1,6 +1,6 @@
 /**
  * What the regional metadata knows of objects, uploads, placement groups and pending work, in Anvil's terms. Types
- * only; other rooms import them from contract.ts.
+ * only; other folders import them from contract.ts.
  */
 import type { BlobId, BucketId, DriveId, NodeId, PgId, UploadId, VersionId } from '../../shared/ids.ts'
 import type { ObjectAcl } from '../../shared/s3/acl.ts'
@@ -189,7 +189,7 @@ export interface RenameRequest {
   to: string
   /** Called inside the transaction with the locked objects. What it throws refuses the rename. */
   check(source: ObjectHead, destination: ObjectHead | null): void
-  /** Of the client: a rename with the token of one that was done does nothing. */
+  /** The client's idempotency token. A rename that repeats a token does nothing. */
   token?: string
   /** What the client asked for. The same token must come with the same parameters. */
   parameters: string
@@ -419,7 +419,7 @@ export interface NodeRecord {
   leaseUntilMs: number
   /** For how long it has had no lease, by the database's clock; 0 while it has one. */
   awayMs: number
-  /** What its lease is now, by the database's clock; given back at a stop in order. */
+  /** The state of its lease, by the database's clock. A node releases its lease when it stops in order. */
   lease: 'held' | 'expired' | 'released'
 }
 

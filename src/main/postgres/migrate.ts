@@ -52,7 +52,7 @@ export const migrationNames = (folder: string): string[] => readMigrations(folde
 
 /**
  * Applies the missing migrations, and returns their names.
- * @param upTo apply only this many migrations of the set, to import what an earlier version exported
+ * @param upTo apply only this many migrations of the set, to load what an earlier version exported
  * @throws SchemaError when the server is older than Postgres 18, is a standby, is ahead of the code, or was migrated by
  *   other files
  */
@@ -123,7 +123,7 @@ async function pendingOf(
   migrations: Migration[],
   config: ClientConfig,
 ): Promise<Migration[]> {
-  // The column `breaking` may be missing: a look changes nothing.
+  // The column `breaking` may be missing. `migrate` adds it, but `schemaState` changes nothing.
   const { rows } = await client.query<{ version: number; name: string; checksum: string; breaking: string | null }>(
     `SELECT version, name, checksum, to_jsonb(m) ->> 'breaking' AS breaking FROM anvil_migrations m WHERE set = $1 ORDER BY version`,
     [set],

@@ -126,7 +126,7 @@ export class Pool {
     this.#closed = true
     clearInterval(this.#shrinking)
     for (const waiter of this.#waiters.splice(0)) waiter.wake()
-    // Gone already, then.
+    // If that fails, the connection is closed already.
     await Promise.all(this.#idle.splice(0).map(({ session }) => session.end().catch(() => undefined)))
   }
 
@@ -180,7 +180,7 @@ export class Pool {
       void this.#idle
         .shift()!
         .session.end()
-        .catch(() => undefined) // Gone already, then.
+        .catch(() => undefined) // If that fails, the connection is closed already.
     }
   }
 

@@ -21,7 +21,7 @@ const SETTINGS: Record<string, string> = {
 /** Migrations and exports take long. Connections that need a limit have their own. */
 const TIMEOUTS = ['statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout']
 
-/** Every other value waits for the local disk, and the operator's choice about standbys stays. */
+/** Only `off` is changed. Every other value waits for the local disk, and is the operator's choice about standbys. */
 const DURABLE =
   "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'"
 

@@ -49,7 +49,7 @@ export class Session {
     this.#answerTimeoutMs = answerTimeoutMs
   }
 
-  /** @throws ConnectionLost, or AnvilError Internal when this server can never do */
+  /** @throws ConnectionLost, or AnvilError Internal if the server is unsuitable */
   static async open(options: SessionOptions): Promise<Session> {
     const client = new DatabaseClient({
       ...options.config,
@@ -164,8 +164,8 @@ export const bucketMoved = (cause?: unknown): AnvilError =>
   })
 
 /**
- * Whether the server ends the connection with this error. By its code, since `severity` comes in the server's language
- * (lc_messages): shutdown, timeouts of idle sessions and of transactions, protocol errors. An end that is not told so
+ * Whether the server ends the connection with this error: shutdown, timeouts of idle sessions and of transactions,
+ * protocol errors. The code is checked too, because `severity` is in the server's language (lc_messages). Any other end
  * is noticed when the connection closes.
  */
 const endsConnection = ({ severity, code }: pg.DatabaseError): boolean =>

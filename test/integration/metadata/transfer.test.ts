@@ -10,7 +10,7 @@ import type { ObjectMetadata, PlacementGroup } from '../../../src/main/metadata/
 import type { Databases } from '../../../src/main/metadata/transfer/connections.ts'
 import { withExport } from '../../../src/main/metadata/transfer/export.ts'
 import { TransferError } from '../../../src/main/metadata/transfer/format.ts'
-import { importMetadata } from '../../../src/main/metadata/transfer/load.ts'
+import { loadMetadata } from '../../../src/main/metadata/transfer/load.ts'
 import { LEFT_OUT, SIDES, TABLES } from '../../../src/main/metadata/transfer/tables.ts'
 import { migrate, MIGRATIONS } from '../../../src/main/postgres/migrate.ts'
 import { newVersionId, randomId, type BucketId, type DeploymentId } from '../../../src/shared/ids.ts'
@@ -78,7 +78,7 @@ const tenants = (databases: Databases) =>
   sql<{ id: number; name: string }>(databases.global, 'SELECT id, name FROM tenants ORDER BY id')
 const refuses = (databases: Databases, from: Buffer, message: RegExp, length = from.length): Promise<void> =>
   assert.rejects(
-    importMetadata(databases, pieces(from, length), fine),
+    loadMetadata(databases, pieces(from, length), fine),
     (error: unknown) => error instanceof TransferError && message.test(error.message),
   )
 
@@ -139,7 +139,7 @@ test('every table of both schemas is either exported or left out on purpose', as
 for (const migrated of [false, true]) {
   test(`an export fills two ${migrated ? 'migrated' : 'empty'} databases with everything, once`, async () => {
     const databases = await target(migrated)
-    const { head, rows } = await importMetadata(databases, pieces(bytes), fine)
+    const { head, rows } = await loadMetadata(databases, pieces(bytes), fine)
     assert.ok(rows > 600)
     assert.equal(head.anvil, '1.2.3')
     await refuses(databases, bytes, /global database .* is not empty \(deployment\)/)
@@ -172,7 +172,7 @@ test('ids that were given once never come again, and generations rise, also over
   let generation = group.generation
   for (let move = 0; move < 2; move++) {
     const databases = await target(true)
-    await importMetadata(databases, pieces(await exported(from)), fine)
+    await loadMetadata(databases, pieces(await exported(from)), fine)
     const moved = await open(databases)
     const same = (await moved.groups.get(group.id))!
     assert.ok(same.generation > generation, 'drives refuse lower generations than they know')
@@ -205,7 +205,7 @@ test('ids of groups that were deleted are remembered over a move', async () => {
   await metadata.groups.close(gone.id)
   assert.deepEqual(await metadata.deletedGroups.deleteEmpty([gone.id], await metadata.database.identity()), [gone.id])
   const databases = await target(true)
-  await importMetadata(databases, pieces(await exported(source)), fine)
+  await loadMetadata(databases, pieces(await exported(source)), fine)
   const moved = await open(databases)
   const [before, after] = [
     await metadata.deletedGroups.generation(gone.id),
@@ -235,7 +235,7 @@ test('an export of an earlier schema is imported as it is, and migrated then', a
     INSERT INTO buckets (name, tenant_id, region, default_encryption) VALUES ('secret', 1, 'local', true)`,
   )
   const databases = await target(false)
-  await importMetadata(databases, pieces(await exported(older)), fine)
+  await loadMetadata(databases, pieces(await exported(older)), fine)
   const moved = await open(databases)
   const [closed] = await moved.groups.list()
   assert.deepEqual(await moved.deletedGroups.deleteEmpty([closed!.id], await moved.database.identity()), [closed!.id])
@@ -290,20 +290,20 @@ describe('nothing of an import stays when', () => {
   }
   test('the check of the caller refuses it', async () => {
     await assert.rejects(
-      importMetadata(databases, pieces(bytes), { check: () => Promise.reject(new Error('another key')) }),
+      loadMetadata(databases, pieces(bytes), { check: () => Promise.reject(new Error('another key')) }),
       /another key/,
     )
     assert.deepEqual(await tenants(databases), [])
   })
   test('and it can be imported then', async () => {
-    await importMetadata(databases, pieces(bytes), fine)
+    await loadMetadata(databases, pieces(bytes), fine)
   })
 })
 
 test('one of the two databases is not empty', async () => {
   const databases = await target(true)
   const other = await target(true)
-  await importMetadata(other, pieces(bytes), fine)
+  await loadMetadata(other, pieces(bytes), fine)
   const second = await exported(source)
   await refuses({ regional: other.regional, global: databases.global }, second, /regional database .* is not empty/)
   await refuses({ regional: databases.regional, global: other.global }, second, /global database .* is not empty/)
@@ -311,8 +311,8 @@ test('one of the two databases is not empty', async () => {
 
 test('an import that ended between its two commits is completed by the same one', async () => {
   const [databases, other] = [await target(true), await target(true)]
-  await importMetadata({ regional: databases.regional, global: other.global }, pieces(bytes), fine)
-  await importMetadata(databases, pieces(bytes), fine)
+  await loadMetadata({ regional: databases.regional, global: other.global }, pieces(bytes), fine)
+  await loadMetadata(databases, pieces(bytes), fine)
   assert.equal((await tenants(databases)).length, 1)
 })
 
@@ -326,9 +326,9 @@ test('a server that goes away is named, and the same command can be run again', 
       await server.kill9()
       yield bytes.subarray(bytes.length >> 1)
     }
-    await assert.rejects(importMetadata(databases, interrupted(), fine), { name: 'TransferError', message: lost })
+    await assert.rejects(loadMetadata(databases, interrupted(), fine), { name: 'TransferError', message: lost })
     await server.restart()
-    await importMetadata(databases, pieces(bytes), fine)
+    await loadMetadata(databases, pieces(bytes), fine)
     const reading = withExport(databases, '1.2.3', async (_, stream, progress) => {
       for await (const _chunk of stream) if (progress.rows === 0) await server.kill9()
     })

@@ -1,4 +1,4 @@
-/** CORS rules, as a JSON array. The gateway has checked them (operations/bucket-cors.ts). */
+/** CORS rules, as a JSON array. The S3 operation has checked them. */
 import type { ConfigurationKind } from './kind.ts'
 
 /**

@@ -1,4 +1,4 @@
-/** Inventories of the bucket, as a JSON array. The gateway has checked them (operations/bucket-inventory.ts). */
+/** Inventories of the bucket, as a JSON array. The S3 operation has checked them. */
 import type { InventoryConfiguration } from '../../../shared/s3/inventory.ts'
 import type { ConfigurationKind } from './kind.ts'
 

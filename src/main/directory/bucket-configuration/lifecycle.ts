@@ -1,4 +1,4 @@
-/** Lifecycle rules, as a JSON array. The gateway has checked them (operations/bucket-lifecycle.ts). */
+/** Lifecycle rules, as a JSON array. The S3 operation has checked them. */
 import type { LifecycleRule } from '../../../shared/s3/lifecycle.ts'
 import type { ConfigurationKind } from './kind.ts'
 

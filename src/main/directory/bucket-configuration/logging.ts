@@ -1,5 +1,5 @@
 /**
- * Where the access log of a bucket goes, as a JSON object. The gateway has checked it (operations/bucket-logging.ts).
+ * Where the access log of a bucket goes, as a JSON object. The S3 operation has checked it.
  */
 import type { ConfigurationKind } from './kind.ts'
 

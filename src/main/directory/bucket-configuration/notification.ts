@@ -1,6 +1,5 @@
 /**
- * Which events are sent to which targets, as a JSON array. The gateway has checked it
- * (operations/bucket-notification.ts).
+ * Which events are sent to which targets, as a JSON array. The S3 operation has checked it.
  */
 import type { ConfigurationKind } from './kind.ts'
 

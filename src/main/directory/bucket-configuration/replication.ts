@@ -1,6 +1,5 @@
 /**
- * Which objects are copied to which destinations, as a JSON object. The gateway has checked it
- * (operations/bucket-replication.ts).
+ * Which objects are copied to which destinations, as a JSON object. The S3 operation has checked it.
  */
 import type { ReplicationRule } from '../../../shared/s3/replication.ts'
 import type { ConfigurationKind } from './kind.ts'

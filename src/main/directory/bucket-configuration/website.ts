@@ -1,4 +1,4 @@
-/** A bucket as a website, as a JSON object. The gateway has checked it (operations/bucket-website.ts). */
+/** A bucket as a website, as a JSON object. The S3 operation has checked it. */
 import type { ConfigurationKind } from './kind.ts'
 
 /** Where a request is sent. What is absent stays as it was. */

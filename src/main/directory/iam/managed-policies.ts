@@ -44,7 +44,7 @@ const POLICIES = `(
   SELECT id, 'arn:aws:iam::' || lpad(tenant_id::text, 12, '0') || ':policy' || path || name AS arn, path, description, default_version, tags, created_at, changed_at FROM managed_policies WHERE tenant_id = $1
   UNION ALL SELECT arn, arn, '/', '', 1, '{}', 'epoch', 'epoch' FROM unnest($2::text[]) AS arn
 )`
-/** Each account counts its own. */
+/** SQL: the uses of a policy. Only those in the caller's account count. */
 const USES = `(SELECT count(*)::integer FROM attached_policies a JOIN identities i ON i.id = a.identity_id WHERE a.policy_id = p.id AND i.tenant_id = $1) AS attachments,
   (SELECT count(*)::integer FROM identities i WHERE i.boundary_id = p.id AND i.tenant_id = $1) AS boundaries`
 
@@ -255,7 +255,7 @@ export function policy(call: IamCall): Promise<PolicyRow> {
   return findPolicy(call)
 }
 
-/** To change it. @throws IamError */
+/** Like `policy`, for a change: it must be a policy of the account. @throws IamError */
 async function ownPolicy(call: IamCall): Promise<PolicyRow> {
   const found = await policy(call)
   if (found.id === found.arn) throw validationError('Policies of AWS cannot be changed.')
@@ -272,7 +272,7 @@ async function versionsOf(call: IamCall, { id, arn, created_at }: PolicyRow): Pr
   ).rows
 }
 
-/** Of the default version. */
+/** The document of the default version. */
 export const policyDocument = async (call: IamCall, of: PolicyRow): Promise<string> =>
   (await versionsOf(call, of)).find(({ version }) => version === of.default_version)!.document
 

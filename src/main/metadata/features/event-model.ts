@@ -1,4 +1,4 @@
-/** What listeners of buckets are told. Types only; other rooms import them from contract.ts. */
+/** What listeners of buckets are told. Types only; other folders import them from contract.ts. */
 import type { BucketId, VersionId } from '../../../shared/ids.ts'
 
 /** Whose request changed an object. */

@@ -1,6 +1,14 @@
 /** The part of ../contract.ts for lifecycle rules and inventories. See also event-model.ts and import-model.ts. */
 import type { BucketId, UploadId } from '../../../shared/ids.ts'
-import type { ExpiringObject, ExpiringVersion, InventoryPlace, InventoryRow, LifecyclePass, OldRows, Page } from '../model.ts'
+import type {
+  ExpiringObject,
+  ExpiringVersion,
+  InventoryPlace,
+  InventoryRow,
+  LifecyclePass,
+  OldRows,
+  Page,
+} from '../model.ts'
 
 /** What lifecycle rules read of a bucket, in the order of its keys. */
 export interface LifecycleTable {

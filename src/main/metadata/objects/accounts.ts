@@ -9,7 +9,7 @@ import type { Pool } from '../../postgres/pool.ts'
 import { BODY_BLOB, BODY_PARTS } from './records.ts'
 import type { Session } from '../../postgres/session.ts'
 
-/** Of one kind, for one bucket. */
+/** The most findings of one kind in one bucket. */
 const FINDINGS = 1000
 
 const HELD = `(

@@ -3,7 +3,37 @@ import type { BucketId, UploadId, VersionId } from '../../../shared/ids.ts'
 import type { ObjectAcl } from '../../../shared/s3/acl.ts'
 import type { EventOrigin } from '../features/event-model.ts'
 import type { AdoptedName } from '../features/import-model.ts'
-import type { AppendOutcome, AppendRequest, BucketUsage, BucketVersions, CompleteOutcome, CompleteRequest, DefaultRetention, DeleteCondition, DeleteMarker, DeleteOutcome, DeleteRequest, ExpiringObject, ListPage, ListRequest, MissingShard, ObjectHead, ObjectPart, ObjectRecord, PartRecord, PutOutcome, RenameRequest, Retention, SelfCopyRequest, UploadRecord, VersionListRequest, VersionName, VersionPage, VersionToRemove, WriteCondition } from '../model.ts'
+import type {
+  AppendOutcome,
+  AppendRequest,
+  BucketUsage,
+  BucketVersions,
+  CompleteOutcome,
+  CompleteRequest,
+  DefaultRetention,
+  DeleteCondition,
+  DeleteMarker,
+  DeleteOutcome,
+  DeleteRequest,
+  ExpiringObject,
+  ListPage,
+  ListRequest,
+  MissingShard,
+  ObjectHead,
+  ObjectPart,
+  ObjectRecord,
+  PartRecord,
+  PutOutcome,
+  RenameRequest,
+  Retention,
+  SelfCopyRequest,
+  UploadRecord,
+  VersionListRequest,
+  VersionName,
+  VersionPage,
+  VersionToRemove,
+  WriteCondition,
+} from '../model.ts'
 
 /** Live objects. */
 export interface ObjectTable {

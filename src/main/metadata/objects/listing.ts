@@ -17,7 +17,10 @@ const FIRST_CHUNK_ROWS = 64
 const MAX_CHUNK_ROWS = 1024
 /** Entries of one skip scan. */
 const SKIP_ENTRIES = 256
-/** Fewer entries than this share of the rows: skip. More objects than this share of a skip scan: go back to ranges. */
+/**
+ * If a range scan gives fewer entries than this fraction of its rows, a skip scan follows. If more than this fraction
+ * of a skip scan are objects, range scans go on.
+ */
 const SKIP_BELOW = 0.25
 
 const LISTED = selection('key', 'size', 'etag', 'modified_ms', 'storage_class', 'checksum')

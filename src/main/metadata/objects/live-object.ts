@@ -1,4 +1,4 @@
-/** Writing one object row within a transaction that decides: copies by reference and completed uploads. */
+/** Writes one object row outside the group commit: for copies by reference and completed uploads. */
 import type { ObjectEvent, ObjectRecord, WriteCondition } from '../contract.ts'
 import { newVersionId, type VersionId } from '../../../shared/ids.ts'
 import { appendEvents, eventKind } from '../features/events.ts'
@@ -37,7 +37,7 @@ export interface Written {
  * Writes the row if the condition holds for the locked live row. The caller drops the reference of what it replaced, in
  * a later statement.
  * @param event the kind of the event for listeners; null if they get no event
- * @param hasVersions of the locked bucket
+ * @param hasVersions whether the locked bucket has versions
  * @throws AnvilError PreconditionFailed, NoSuchKey
  */
 export async function writeLiveObject(

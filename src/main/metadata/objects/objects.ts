@@ -28,8 +28,8 @@ export class Objects {
   readonly #commits: GroupCommit
   readonly #pool: Pool
   /**
-   * Buckets that have versions, as far as this process knows. The commit judges, and a bucket that has had versions
-   * always has them.
+   * Buckets that have versions, as far as this process knows. The commit checks it again. A bucket that has had
+   * versions always has them.
    */
   readonly #versioned = new Set<BucketId>()
 
@@ -132,7 +132,7 @@ export class Objects {
     if (condition.ifNoneMatch !== undefined)
       throw new AnvilError('NotImplemented', 'If-None-Match on a delete', { details: { feature: 'If-None-Match' } })
     if (condition.ifSize !== undefined || condition.ifModifiedMs !== undefined)
-      return this.#deleteJudged(bucketId, key, condition, version, origin)
+      return this.#deleteIfUnchanged(bucketId, key, condition, version, origin)
     const markerId = newVersionId()
     // In a bucket without versions, there is no version but `null`.
     const namesVersion = version !== undefined && version.id !== null
@@ -172,14 +172,14 @@ export class Objects {
   }
 
   /** Looks at the object, and deletes exactly the row that it has seen. */
-  async #deleteJudged(
+  async #deleteIfUnchanged(
     bucketId: BucketId,
     key: string,
     { ifMatch, ifSize, ifModifiedMs }: DeleteCondition,
     version?: VersionToRemove,
     origin?: EventOrigin,
   ): Promise<DeleteOutcome> {
-    for (let attempt = 0; attempt < MAX_LOOKS; attempt++) {
+    for (let attempt = 0; attempt < MAX_DELETE_ATTEMPTS; attempt++) {
       const [row] = await this.#pool.query<[string, string, number, number]>(
         'SELECT xmin::text, etag, size, modified_ms FROM objects WHERE bucket_id = $1 AND key = $2',
         [bucketId, key],
@@ -266,9 +266,9 @@ export class Objects {
 }
 
 /** How often a delete looks again, because its object was written meanwhile. */
-const MAX_LOOKS = 10
+const MAX_DELETE_ATTEMPTS = 10
 
-/** The deletion of a row, if it is still as somebody has judged it. */
+/** A mutation that deletes a row only if the row is unchanged since it was read. */
 function judged(
   hasVersions: boolean,
   { key, revision, versionId }: ExpiringObject,

@@ -7,6 +7,11 @@ import type { DataRow } from '../../postgres/wire/binary-rows.ts'
 import { isStorable } from './keys.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { asBinary, type Results } from '../../postgres/wire/prepared-call.ts'
+import { HEAD, headOf, objectOf, WHOLE } from '../commit/object-row.ts'
+
+/** What the two readers read: objects without the bytes of inline bodies, and with them. */
+export const HEADS = { name: 'head', selection: HEAD, of: headOf }
+export const BODIES = { name: 'get', selection: WHOLE, of: objectOf }
 
 const MAX_KEYS = 500
 

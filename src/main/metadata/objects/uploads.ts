@@ -250,11 +250,11 @@ export class Uploads implements UploadTable {
 const noSuchUpload = (): AnvilError =>
   new AnvilError('NoSuchUpload', 'the upload does not exist; it may have been completed or aborted')
 
-/** Whether nothing of an upload `u` has come for so long, by the database's clock. */
+/** SQL: the upload `u` has been idle for this long, by the database's clock. */
 const idleFor = (idleMs: string): string => `u.started_ms < ${CLOCK_MS} - ${idleMs}::int8
   AND NOT EXISTS (SELECT FROM parts AS p WHERE p.bucket_id = u.bucket_id AND p.upload_id = u.upload_id AND p.modified_ms >= ${CLOCK_MS} - ${idleMs}::int8)`
 
-/** Of a locked upload. */
+/** Removes an upload. The caller has locked its row. */
 async function removeUpload(session: Session, bucketId: BucketId, uploadId: UploadId): Promise<void> {
   await drop(session, bucketId, await removeUnplacedParts(session, bucketId, uploadId))
   await session.query('DELETE FROM uploads WHERE bucket_id = $1 AND upload_id = $2', [bucketId, uploadId])

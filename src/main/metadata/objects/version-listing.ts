@@ -14,9 +14,9 @@ const FIRST_CHUNK_ROWS = 64
 const MAX_CHUNK_ROWS = 1024
 /** Common prefixes of one skip scan. */
 const SKIP_ENTRIES = 256
-/** Fewer entries than this share of the rows: skip. */
+/** If a range scan gives fewer entries than this fraction of its rows, a skip scan follows. */
 const SKIP_BELOW = 0.25
-/** Before all that `object_versions` has. */
+/** The sequence of current versions: lower than any in `object_versions`. */
 const CURRENT = -(2 ** 53)
 
 type Row = [

@@ -9,7 +9,7 @@ export interface PartPlace {
   bucketId: BucketId
   uploadId: UploadId
   encrypted: boolean
-  /** Of its first byte in the object; null: it is in none yet. */
+  /** The position of its first byte in the object. null: the upload is not completed yet. */
   start: number | null
 }
 

@@ -11,7 +11,7 @@ import { SEQUENCES } from '../transfer/tables.ts'
 export interface FurtherDatabase {
   /** The database of REGIONAL_DATABASE_URL. */
   first: Client
-  /** Migrated. */
+  /** The new database. It has been migrated. */
   client: Client
   number: number
   /** Numbers that the region's databases have. */

@@ -11,8 +11,8 @@ import { unavailable, type Pool } from '../../postgres/pool.ts'
 import type { Session } from '../../postgres/session.ts'
 
 /**
- * The timeline in generations: that of the server, plus a base that an import raises above all earlier servers. A
- * primary is asked for the name of its WAL file, because its control file shows a promotion only after the next
+ * The timeline in generations: that of the server, plus a base that loading an export raises above all earlier servers.
+ * A primary is asked for the name of its WAL file, because its control file shows a promotion only after the next
  * checkpoint.
  */
 export const TIMELINE = `(CASE WHEN pg_is_in_recovery() THEN (SELECT timeline_id FROM pg_control_checkpoint())

@@ -1,6 +1,14 @@
 /** The part of ../contract.ts for nodes, drives, leases, the journal, and the database itself. */
 import type { DeploymentId, DriveId, NodeId, PgId } from '../../../shared/ids.ts'
-import type { DatabaseIdentity, DriveRecord, DriveRegistration, NodeRecord, NodeRegistration, NodeReport, PgState } from '../model.ts'
+import type {
+  DatabaseIdentity,
+  DriveRecord,
+  DriveRegistration,
+  NodeRecord,
+  NodeRegistration,
+  NodeReport,
+  PgState,
+} from '../model.ts'
 import type { JournalEntry, NewJournalEntry } from './journal-model.ts'
 
 /** Nodes and the lease that each keeps while it runs. */

@@ -52,54 +52,9 @@ export interface OtherDatabases {
 }
 
 /** The same metadata, but requests for moved buckets go to the database that has the bucket. */
-export function followingMoves(
-  metadata: ObjectMetadata,
-  { number, metadataIn, waitMs = METADATA_WAIT_MS }: OtherDatabases,
-): ObjectMetadata {
-  /** @throws AnvilError MetadataUnavailable if no database has the bucket in time */
-  const whereIs = async (bucketId: BucketId, deadlineMs: number): Promise<{ at: ObjectMetadata; database: number }> => {
-    let [at, database] = [metadata, number]
-    for (let steps = 1; ; steps++) {
-      const heard = at.moved.get(bucketId)
-      const next = await at.buckets.movedTo(bucketId)
-      if (next === null || next === undefined) {
-        // The bucket is in this database again, unless a connection has told us of another move meanwhile.
-        if (at.moved.get(bucketId) === heard) at.moved.delete(bucketId)
-        return { at, database }
-      }
-      if (Date.now() >= deadlineMs) throw bucketMoved()
-      // While the bucket moves, each of the two databases names the other one.
-      if (steps > 1) await sleep(PAUSE_MS)
-      at = next === number ? metadata : await metadataIn(next)
-      database = next
-    }
-  }
-
-  const ask = async <Answer>(
-    bucketId: BucketId,
-    isWrite: boolean,
-    request: (at: ObjectMetadata) => Promise<Answer>,
-  ): Promise<Answer> => {
-    const deadlineMs = Date.now() + waitMs
-    let { at, database } = { at: metadata, database: number }
-    for (;;) {
-      if (at.moved.has(bucketId)) ({ at, database } = await whereIs(bucketId, deadlineMs))
-      try {
-        const answer = await request(at)
-        if (isWrite || !at.moved.has(bucketId)) return answer
-      } catch (error) {
-        if (isMoved(error)) at.moved.set(bucketId, Symbol())
-        // A body must be written into a group of the database that has the bucket. `database` tells commit-sealed.ts
-        // which database that is.
-        else if (AnvilError.is(error, 'MetadataUnavailable'))
-          throw at === metadata
-            ? error
-            : new AnvilError(error.kind, error.message, { cause: error, details: { ...error.details, database } })
-        else if (!at.moved.has(bucketId)) throw error
-      }
-      if (Date.now() >= deadlineMs) throw bucketMoved()
-    }
-  }
+export function followingMoves(metadata: ObjectMetadata, others: OtherDatabases): ObjectMetadata {
+  const { number, metadataIn } = others
+  const ask = requestFollower(metadata, others)
 
   type Family = keyof typeof REQUESTS.writes | keyof typeof REQUESTS.others
   type Methods = Record<string, (...parameters: unknown[]) => Promise<unknown>>
@@ -160,6 +115,59 @@ export function followingMoves(
       // An object in another database has its bytes in a group of that database.
       get: async (id) => (databaseOf(id) === number ? metadata : await metadataIn(databaseOf(id))).groups.get(id),
     }),
+  }
+}
+
+/** Sends a request to the database that has the bucket, and again if the bucket moves meanwhile. */
+type Ask = <Answer>(
+  bucketId: BucketId,
+  isWrite: boolean,
+  request: (at: ObjectMetadata) => Promise<Answer>,
+) => Promise<Answer>
+
+function requestFollower(
+  metadata: ObjectMetadata,
+  { number, metadataIn, waitMs = METADATA_WAIT_MS }: OtherDatabases,
+): Ask {
+  /** @throws AnvilError MetadataUnavailable if no database has the bucket in time */
+  const whereIs = async (bucketId: BucketId, deadlineMs: number): Promise<{ at: ObjectMetadata; database: number }> => {
+    let [at, database] = [metadata, number]
+    for (let steps = 1; ; steps++) {
+      const heard = at.moved.get(bucketId)
+      const next = await at.buckets.movedTo(bucketId)
+      if (next === null || next === undefined) {
+        // The bucket is in this database again, unless a connection has told us of another move meanwhile.
+        if (at.moved.get(bucketId) === heard) at.moved.delete(bucketId)
+        return { at, database }
+      }
+      if (Date.now() >= deadlineMs) throw bucketMoved()
+      // While the bucket moves, each of the two databases names the other one.
+      if (steps > 1) await sleep(PAUSE_MS)
+      at = next === number ? metadata : await metadataIn(next)
+      database = next
+    }
+  }
+
+  return async (bucketId, isWrite, request) => {
+    const deadlineMs = Date.now() + waitMs
+    let { at, database } = { at: metadata, database: number }
+    for (;;) {
+      if (at.moved.has(bucketId)) ({ at, database } = await whereIs(bucketId, deadlineMs))
+      try {
+        const answer = await request(at)
+        if (isWrite || !at.moved.has(bucketId)) return answer
+      } catch (error) {
+        if (isMoved(error)) at.moved.set(bucketId, Symbol())
+        // A body must be written into a group of the database that has the bucket. `database` tells commit-sealed.ts
+        // which database that is.
+        else if (AnvilError.is(error, 'MetadataUnavailable'))
+          throw at === metadata
+            ? error
+            : new AnvilError(error.kind, error.message, { cause: error, details: { ...error.details, database } })
+        else if (!at.moved.has(bucketId)) throw error
+      }
+      if (Date.now() >= deadlineMs) throw bucketMoved()
+    }
   }
 }
 

@@ -41,6 +41,69 @@ export function wholeRegion(
   databases: ReadonlyMap<number, { metadata: ObjectMetadata }>,
   { tolerant = false }: WholeRegionOptions = {},
 ): RegionMetadata {
+  const region = allDatabases(databases, tolerant)
+  const { first, each, known, change } = region
+
+  return {
+    nodes: {
+      list: () => first.nodes.list(),
+      remove: (...request) => change((metadata) => metadata.nodes.remove(...request)),
+      readmit: (nodeId) => change((metadata) => metadata.nodes.readmit(nodeId)),
+      repairWithoutDelay: () => change((metadata) => metadata.nodes.repairWithoutDelay()),
+    },
+    drives: {
+      async list() {
+        const [own, ...others] = await each('drives', (metadata) => metadata.drives.list())
+        return own!.answer!.map((drive) =>
+          others.reduce((all, { number, isAway, answer }) => withDrainIn(all, isAway ? null : answer, number), drive),
+        )
+      },
+      setState: (...request) => change((metadata) => metadata.drives.setState(...request)),
+      repairWithoutDelay: (only) => change((metadata) => metadata.drives.repairWithoutDelay(only)),
+      drain: (...request) => change((metadata) => metadata.drives.drain(...request)),
+      cancelDrain: (...request) => change((metadata) => metadata.drives.cancelDrain(...request)),
+    },
+    dataMoves: dataMovesOf(region),
+    groups: groupsOf(region),
+    partitionReports: first.partitionReports,
+    blobs: {
+      async ofGroup(pgId, after, limit) {
+        const { metadata } = databases.get(databaseOf(pgId))!
+        // Its groups may be known from before.
+        if (tolerant && metadata !== first && metadata.health().state === 'away')
+          throw new AnvilError('MetadataUnavailable', `database ${databaseOf(pgId)} is away`)
+        return metadata.blobs.ofGroup(pgId, after, limit)
+      },
+    },
+    repairs: {
+      backlog: async () =>
+        (await known('backlog', (metadata) => metadata.repairs.backlog())).reduce((all, one) => ({
+          shards: all.shards + one.shards,
+        })),
+    },
+    buckets: {
+      usage: async () =>
+        new Map((await known('usage', (metadata) => metadata.buckets.usage())).flatMap((usage) => [...usage])),
+    },
+    journal: { add: (...request) => first.journal.add(...request) },
+    checks: checksOf(region),
+    counts: async () =>
+      (await known('counts', (metadata) => metadata.counts())).reduce((all, one) => ({
+        objects: all.objects + one.objects,
+        blobs: all.blobs + one.blobs,
+        garbage: all.garbage + one.garbage,
+        repairs: all.repairs + one.repairs,
+        uploads: all.uploads + one.uploads,
+        condemned: all.condemned + one.condemned,
+      })),
+    health: () => first.health(),
+  }
+}
+
+type AllDatabases = ReturnType<typeof allDatabases>
+
+/** The ways to ask all databases, and to change them. */
+function allDatabases(databases: ReadonlyMap<number, { metadata: ObjectMetadata }>, tolerant: boolean) {
   const first = databases.get(0)!.metadata
   const answers = new Map<string, unknown>()
 
@@ -75,146 +138,104 @@ export function wholeRegion(
     for (const { metadata } of databases.values()) if (metadata !== first) await make(metadata)
     return make(first)
   }
+  return { databases, first, each, known, change }
+}
 
+function dataMovesOf({ first, known, change }: AllDatabases): RegionMetadata['dataMoves'] {
   return {
-    nodes: {
-      list: () => first.nodes.list(),
-      remove: (...request) => change((metadata) => metadata.nodes.remove(...request)),
-      readmit: (nodeId) => change((metadata) => metadata.nodes.readmit(nodeId)),
-      repairWithoutDelay: () => change((metadata) => metadata.nodes.repairWithoutDelay()),
+    rate: () => first.dataMoves.rate(),
+    rates: () => first.dataMoves.rates(),
+    setRate: (rate) => change((metadata) => metadata.dataMoves.setRate(rate)),
+    setWindow: (window) => change((metadata) => metadata.dataMoves.setWindow(window)),
+    removeWindow: (window) => change((metadata) => metadata.dataMoves.removeWindow(window)),
+    endRebalancing: () => change((metadata) => metadata.dataMoves.endRebalancing()),
+    rebalancing: async () =>
+      (await known('rebalancing', (metadata) => metadata.dataMoves.rebalancing())).reduce<Rebalancing | null>(
+        (all, one) =>
+          all === null
+            ? one
+            : {
+                elapsedMs: Math.max(all.elapsedMs, one.elapsedMs),
+                leastBytes: all.leastBytes + one.leastBytes,
+                movedBytes: all.movedBytes + one.movedBytes,
+                waitsFor: all.waitsFor || one.waitsFor,
+              },
+        null,
+      ),
+    repair: async () =>
+      (await known('repair', (metadata) => metadata.dataMoves.repair())).reduce<RepairProgress | null>(
+        (all, one) =>
+          all === null
+            ? one
+            : {
+                sinceMs: Math.min(all.sinceMs, one.sinceMs),
+                elapsedMs: Math.max(all.elapsedMs, one.elapsedMs),
+                doneBytes: all.doneBytes + one.doneBytes,
+                leftBytes: all.leftBytes + one.leftBytes,
+                waitsFor: all.waitsFor || one.waitsFor,
+              },
+        null,
+      ),
+  }
+}
+
+function groupsOf({ databases, known }: AllDatabases): RegionMetadata['groups'] {
+  return {
+    ofPartition: async (partition, filter) =>
+      (
+        await known(`groups ${JSON.stringify(filter)}`, (metadata) => metadata.groups.ofPartition(partition, filter))
+      ).flat(),
+    // The last answer would be about other drives. So this call fails if a database is away.
+    onDrives: async (driveIds, page) =>
+      (await Promise.all([...databases.values()].map(({ metadata }) => metadata.groups.onDrives(driveIds, page))))
+        .flat()
+        .sort((a, b) => a.id - b.id)
+        .slice(0, page?.limit),
+    async bytesOnDrives() {
+      const sums = new Map<DriveId, number>()
+      for (const one of await known('bytes', (metadata) => metadata.groups.bytesOnDrives()))
+        for (const [driveId, bytes] of one) sums.set(driveId, (sums.get(driveId) ?? 0) + bytes)
+      return sums
     },
-    drives: {
-      async list() {
-        const [own, ...others] = await each('drives', (metadata) => metadata.drives.list())
-        return own!.answer!.map((drive) =>
-          others.reduce((all, { number, isAway, answer }) => withDrainIn(all, isAway ? null : answer, number), drive),
-        )
-      },
-      setState: (...request) => change((metadata) => metadata.drives.setState(...request)),
-      repairWithoutDelay: (only) => change((metadata) => metadata.drives.repairWithoutDelay(only)),
-      drain: (...request) => change((metadata) => metadata.drives.drain(...request)),
-      cancelDrain: (...request) => change((metadata) => metadata.drives.cancelDrain(...request)),
-    },
-    dataMoves: {
-      rate: () => first.dataMoves.rate(),
-      rates: () => first.dataMoves.rates(),
-      setRate: (rate) => change((metadata) => metadata.dataMoves.setRate(rate)),
-      setWindow: (window) => change((metadata) => metadata.dataMoves.setWindow(window)),
-      removeWindow: (window) => change((metadata) => metadata.dataMoves.removeWindow(window)),
-      endRebalancing: () => change((metadata) => metadata.dataMoves.endRebalancing()),
-      rebalancing: async () =>
-        (await known('rebalancing', (metadata) => metadata.dataMoves.rebalancing())).reduce<Rebalancing | null>(
-          (all, one) =>
-            all === null
-              ? one
-              : {
-                  elapsedMs: Math.max(all.elapsedMs, one.elapsedMs),
-                  leastBytes: all.leastBytes + one.leastBytes,
-                  movedBytes: all.movedBytes + one.movedBytes,
-                  waitsFor: all.waitsFor || one.waitsFor,
-                },
-          null,
-        ),
-      repair: async () =>
-        (await known('repair', (metadata) => metadata.dataMoves.repair())).reduce<RepairProgress | null>(
-          (all, one) =>
-            all === null
-              ? one
-              : {
-                  sinceMs: Math.min(all.sinceMs, one.sinceMs),
-                  elapsedMs: Math.max(all.elapsedMs, one.elapsedMs),
-                  doneBytes: all.doneBytes + one.doneBytes,
-                  leftBytes: all.leftBytes + one.leftBytes,
-                  waitsFor: all.waitsFor || one.waitsFor,
-                },
-          null,
-        ),
-    },
-    groups: {
-      ofPartition: async (share, filter) =>
-        (
-          await known(`groups ${JSON.stringify(filter)}`, (metadata) => metadata.groups.ofPartition(share, filter))
-        ).flat(),
-      // The last answer would be about other drives. So this call fails if a database is away.
-      onDrives: async (driveIds, page) =>
-        (await Promise.all([...databases.values()].map(({ metadata }) => metadata.groups.onDrives(driveIds, page))))
-          .flat()
-          .sort((a, b) => a.id - b.id)
-          .slice(0, page?.limit),
-      async bytesOnDrives() {
-        const sums = new Map<DriveId, number>()
-        for (const one of await known('bytes', (metadata) => metadata.groups.bytesOnDrives()))
-          for (const [driveId, bytes] of one) sums.set(driveId, (sums.get(driveId) ?? 0) + bytes)
-        return sums
-      },
-      belowFull: async (code, absent) =>
-        (await known('weak groups', (metadata) => metadata.groups.belowFull(code, absent))).reduce((all, one) => ({
-          ...sumOfCosts(all, one),
-          blobs: all.blobs + one.blobs,
-          incomplete: all.incomplete + one.incomplete,
-          withoutSpare: all.withoutSpare + one.withoutSpare,
-          unreadable: all.unreadable + one.unreadable,
-          lostDrives: [...all.lostDrives, ...one.lostDrives],
-        })),
-      withoutDrives: async (...request) =>
-        (
-          await Promise.all([...databases.values()].map(({ metadata }) => metadata.groups.withoutDrives(...request)))
-        ).reduce(sumOfCosts),
-    },
-    partitionReports: first.partitionReports,
-    blobs: {
-      async ofGroup(pgId, after, limit) {
-        const { metadata } = databases.get(databaseOf(pgId))!
-        // Its groups may be known from before.
-        if (tolerant && metadata !== first && metadata.health().state === 'away')
-          throw new AnvilError('MetadataUnavailable', `database ${databaseOf(pgId)} is away`)
-        return metadata.blobs.ofGroup(pgId, after, limit)
-      },
-    },
-    repairs: {
-      backlog: async () =>
-        (await known('backlog', (metadata) => metadata.repairs.backlog())).reduce((all, one) => ({
-          shards: all.shards + one.shards,
-        })),
-    },
-    buckets: {
-      usage: async () =>
-        new Map((await known('usage', (metadata) => metadata.buckets.usage())).flatMap((usage) => [...usage])),
-    },
-    journal: { add: (...request) => first.journal.add(...request) },
-    checks: {
-      begin: (options) => change((metadata) => metadata.checks.begin(options)),
-      current: () => first.checks.current(),
-      cancel: () => change((metadata) => metadata.checks.cancel()),
-      progress: async () =>
-        (await known('check', (metadata) => metadata.checks.progress())).reduce<RegionCheck | null>(
-          (all, one) =>
-            all === null
-              ? one
-              : {
-                  ...all,
-                  ended: all.ended && one.ended,
-                  cancelled: all.cancelled || one.cancelled,
-                  elapsedMs: Math.max(all.elapsedMs, one.elapsedMs),
-                  done: all.done + one.done,
-                  whole: all.whole + one.whole,
-                  found: all.found + one.found,
-                },
-          null,
-        ),
-      findings: async (limit) =>
-        (await known('findings', (metadata) => metadata.checks.findings(limit))).flat().slice(0, limit),
-    },
-    counts: async () =>
-      (await known('counts', (metadata) => metadata.counts())).reduce((all, one) => ({
-        objects: all.objects + one.objects,
+    belowFull: async (code, absent) =>
+      (await known('weak groups', (metadata) => metadata.groups.belowFull(code, absent))).reduce((all, one) => ({
+        ...sumOfCosts(all, one),
         blobs: all.blobs + one.blobs,
-        garbage: all.garbage + one.garbage,
-        repairs: all.repairs + one.repairs,
-        uploads: all.uploads + one.uploads,
-        condemned: all.condemned + one.condemned,
+        incomplete: all.incomplete + one.incomplete,
+        withoutSpare: all.withoutSpare + one.withoutSpare,
+        unreadable: all.unreadable + one.unreadable,
+        lostDrives: [...all.lostDrives, ...one.lostDrives],
       })),
-    health: () => first.health(),
+    withoutDrives: async (...request) =>
+      (
+        await Promise.all([...databases.values()].map(({ metadata }) => metadata.groups.withoutDrives(...request)))
+      ).reduce(sumOfCosts),
+  }
+}
+
+function checksOf({ first, known, change }: AllDatabases): RegionMetadata['checks'] {
+  return {
+    begin: (options) => change((metadata) => metadata.checks.begin(options)),
+    current: () => first.checks.current(),
+    cancel: () => change((metadata) => metadata.checks.cancel()),
+    progress: async () =>
+      (await known('check', (metadata) => metadata.checks.progress())).reduce<RegionCheck | null>(
+        (all, one) =>
+          all === null
+            ? one
+            : {
+                ...all,
+                ended: all.ended && one.ended,
+                cancelled: all.cancelled || one.cancelled,
+                elapsedMs: Math.max(all.elapsedMs, one.elapsedMs),
+                done: all.done + one.done,
+                whole: all.whole + one.whole,
+                found: all.found + one.found,
+              },
+        null,
+      ),
+    findings: async (limit) =>
+      (await known('findings', (metadata) => metadata.checks.findings(limit))).flat().slice(0, limit),
   }
 }
 

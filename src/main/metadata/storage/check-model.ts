@@ -78,9 +78,9 @@ export interface BucketAccounts {
 
 /** The check of the whole region that an operator has begun, and what it has found. */
 export interface CheckTable {
-  /** Forgets the last one. false: one goes on. */
+  /** Begins a check, and forgets the last one. false: a check is running. */
   begin(options: CheckOptions): Promise<boolean>
-  /** The last one. Without its figures, which `progress` adds up. */
+  /** The latest check, without its figures, which `progress` adds up. */
   current(): Promise<RegionCheck | null>
   progress(): Promise<RegionCheck | null>
   cancel(): Promise<void>
@@ -90,7 +90,7 @@ export interface CheckTable {
   /** An open piece that is about no drive. Nobody else takes it for this time. */
   take(leaseMs: number): Promise<CheckPiece | null>
   keep(name: string, leaseMs: number): Promise<void>
-  /** How far a piece is, with what was found since it was noted last. */
+  /** Saves the progress of a piece, and its findings since the last call. */
   note(checkId: string, piece: CheckPiece, findings: readonly Finding[]): Promise<void>
   /** Ends the last piece and the check. false: other pieces are open, or it has ended. */
   finish(checkId: string): Promise<boolean>

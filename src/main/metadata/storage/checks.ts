@@ -48,12 +48,12 @@ export class Checks implements CheckTable {
   readonly #pool: Pool
   readonly #transactions: Transactions
   /** For statements that read whole tables. */
-  readonly #long: Pool
+  readonly #wholeTables: Pool
 
   constructor(pool: Pool, transactions: Transactions, long: Pool) {
     this.#pool = pool
     this.#transactions = transactions
-    this.#long = long
+    this.#wholeTables = long
   }
 
   begin({ repairs, deep, bucketId }: CheckOptions): Promise<boolean> {
@@ -184,12 +184,14 @@ export class Checks implements CheckTable {
   }
 
   accounts(bucketId: BucketId, repairs: boolean): Promise<BucketAccounts> {
-    return bucketAccounts(this.#long, bucketId, repairs)
+    return bucketAccounts(this.#wholeTables, bucketId, repairs)
   }
 
   /** Rows lead from an object to its blobs only, so this reads all objects of the buckets concerned. */
   async findings(limit: number): Promise<NamedFinding[]> {
-    const rows = await this.#long.query<[FindingKind, string, BucketId | null, BlobId | null, string, string | null]>(
+    const rows = await this.#wholeTables.query<
+      [FindingKind, string, BucketId | null, BlobId | null, string, string | null]
+    >(
       `WITH contents AS MATERIALIZED (
          SELECT bucket_id, blob_id, blob_id AS content_id FROM check_findings WHERE blob_id IS NOT NULL
          UNION

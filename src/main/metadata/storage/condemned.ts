@@ -34,7 +34,7 @@ export class Condemned implements CondemnedTable {
   readonly #logger: Logger
   readonly #horizonWaitMs: number
 
-  /** @param horizonWaitMs how long `judgeCondemned` waits for older transactions */
+  /** @param horizonWaitMs how long `judge` waits for older transactions */
   constructor(pool: Pool, transactions: Transactions, identity: Identity, logger: Logger, horizonWaitMs: number) {
     this.#pool = pool
     this.#transactions = transactions
@@ -84,8 +84,8 @@ export class Condemned implements CondemnedTable {
     if (pairs.length === 0 || !(await this.#pastHorizon())) return []
     const orphans = await this.#transactions.run(async (session) => {
       await requireIdentity(session, under)
-      // Judged by the blobs' rows and not by what this statement could delete: another node that judges the same pairs
-      // may have taken a known one out of `condemned` after this snapshot, which still shows it there.
+      // Decide by the rows in `blobs`, not by what this statement deletes. Another node may have taken a referenced
+      // pair out of `condemned` since this snapshot, which still shows the pair there.
       const rows = await session.query<[BucketId, BlobId, PgId]>(
         `WITH known AS (
            DELETE FROM condemned AS c USING (SELECT b.bucket_id, b.blob_id, b.pg_id FROM ${GIVEN} JOIN blobs AS b USING (bucket_id, blob_id, pg_id)) AS b

@@ -1,4 +1,4 @@
-/** How far the work is that writes data again. */
+/** Types for the progress of repair and rebalancing. */
 import type { DriveId } from '../../../shared/ids.ts'
 
 /** Data moves until all drives are about equally full. */
@@ -8,11 +8,11 @@ export interface Rebalancing {
   /** What had to move at least for all drives to be equally full, when it began. */
   leastBytes: number
   movedBytes: number
-  /** For people; '' while it goes on. */
+  /** What it waits for, as a text for operators; '' while it runs. */
   waitsFor: string
 }
 
-/** Data that is protected less than it could be is written again. */
+/** The progress of a repair, which rewrites data that lacks its full protection. */
 export interface RepairProgress {
   /** When it began, and how long ago, by the database's clock. */
   sinceMs: number
@@ -20,7 +20,7 @@ export interface RepairProgress {
   doneBytes: number
   /** Approximately. */
   leftBytes: number
-  /** For people; '' while it goes on. */
+  /** What it waits for, as a text for operators; '' while it runs. */
   waitsFor: string
 }
 

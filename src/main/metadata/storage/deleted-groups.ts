@@ -31,7 +31,7 @@ export class DeletedGroups implements DeletedGroupTable {
         'SELECT id FROM placement_groups WHERE id = ANY($1::int8[]) AND state = 2 AND incoming_drive IS NULL ORDER BY id FOR UPDATE',
         [ids],
       )
-      const empty = await withoutNames(
+      const empty = await unreferenced(
         session,
         locked.map(([id]) => id),
       )
@@ -63,7 +63,7 @@ export class DeletedGroups implements DeletedGroupTable {
 }
 
 /** Locked groups that no row names. The hints in rows of objects and parts do not count, only the blob's row does. */
-async function withoutNames(session: Session, ids: readonly PgId[]): Promise<PgId[]> {
+async function unreferenced(session: Session, ids: readonly PgId[]): Promise<PgId[]> {
   const named = new Set(
     (
       await session.query<[PgId]>(

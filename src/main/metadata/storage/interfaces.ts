@@ -1,7 +1,16 @@
 /** The part of ../contract.ts for blobs, placement groups, and the queues of background work. */
 import type { BlobId, BucketId, DriveId, PgId } from '../../../shared/ids.ts'
 import type { RateWindow } from '../../../shared/rate-window.ts'
-import type { BlobLayout, BlobRow, DatabaseIdentity, Garbage, MissingShard, PgState, PlacementGroup, RepairEntry } from '../model.ts'
+import type {
+  BlobLayout,
+  BlobRow,
+  DatabaseIdentity,
+  Garbage,
+  MissingShard,
+  PgState,
+  PlacementGroup,
+  RepairEntry,
+} from '../model.ts'
 import type { LossCost, Partition, Rebalancing, RepairProgress, WeakGroups } from './data-moves-model.ts'
 
 /** Where the bytes of objects and parts lie. */
@@ -41,9 +50,9 @@ export interface GroupTable {
   /** Reads all groups in these states. Background work must not read all closed ones (rule `own-share`). */
   list(filter?: { states?: PgState[] }): Promise<PlacementGroup[]>
   /**
-   * The groups that a node works on, in the order of their ids. While the partition stays the same, a call reads only what
-   * has changed. Then `bytes` may be as old as the last change of the group. With `sizes`, each call also reads the
-   * sizes of the next 5000 groups of the partition.
+   * The groups that a node works on, in the order of their ids. While the partition stays the same, a call reads only
+   * what has changed. Then `bytes` may be as old as the last change of the group. With `sizes`, each call also reads
+   * the sizes of the next 5000 groups of the partition.
    */
   ofPartition(partition: Partition, filter?: { states?: PgState[]; sizes?: true }): Promise<readonly PlacementGroup[]>
   /** Groups with a member on one of the drives, in the order of their ids. @default all of them */
@@ -154,7 +163,11 @@ export interface RepairTable {
    * @param after the last entry of the page before
    * @param partition only the groups of this partition. @default all groups
    */
-  list(limit: number, after: Pick<RepairEntry, 'pgId' | 'entryId'> | null, partition?: Partition): Promise<RepairEntry[]>
+  list(
+    limit: number,
+    after: Pick<RepairEntry, 'pgId' | 'entryId'> | null,
+    partition?: Partition,
+  ): Promise<RepairEntry[]>
   report(entries: Omit<RepairEntry, 'entryId' | 'reportedMs'>[]): Promise<void>
   forget(entryIds: number[], under?: DatabaseIdentity): Promise<void>
   /** How many bytes must be written for the queue, by its oldest entries. */

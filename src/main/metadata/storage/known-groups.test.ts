@@ -6,7 +6,7 @@ import type { PgState, PlacementGroup } from '../contract.ts'
 import { KnownGroups } from './known-groups.ts'
 
 const STATES: PgState[] = ['open', 'sealed', 'closed']
-const SHARE = { from: 0, to: 65_536 }
+const PARTITION = { from: 0, to: 65_536 }
 
 /**
  * A table of groups that notes which rows are read. Each change is a transaction. `between` happens after the table was
@@ -77,41 +77,41 @@ function table() {
 test('a look reads the rows of those groups that have changed since the one before', async () => {
   const { rows, seen, groups, open, change, remove } = table()
   const [a, b, c] = [open(), open(), open()]
-  await groups.look(SHARE, STATES, true)
+  await groups.look(PARTITION, STATES, true)
   seen.read.length = 0
-  assert.deepEqual(await groups.look(SHARE, STATES, true), [...rows.values()])
+  assert.deepEqual(await groups.look(PARTITION, STATES, true), [...rows.values()])
   assert.deepEqual(seen.read, [])
   change(a, { bytes: 7 })
   change(b, { state: 'sealed' })
   change(c, { generation: 1, members: ['e' as DriveId] })
   const d = open()
-  assert.deepEqual(await groups.look(SHARE, STATES, true), [...rows.values()])
+  assert.deepEqual(await groups.look(PARTITION, STATES, true), [...rows.values()])
   assert.deepEqual(seen.read, [b, c, d])
   remove(b)
   assert.deepEqual(
-    (await groups.look(SHARE, ['open'], true)).map(({ id }) => id),
+    (await groups.look(PARTITION, ['open'], true)).map(({ id }) => id),
     [a, c, d],
   )
-  assert.deepEqual(await groups.look(SHARE, ['sealed', 'closed'], true), [])
+  assert.deepEqual(await groups.look(PARTITION, ['sealed', 'closed'], true), [])
 })
 
 test('everything is read again from a server that was promoted or restored', async () => {
   const { rows, seen, groups, open } = table()
   const a = open()
-  await groups.look(SHARE, STATES, true)
+  await groups.look(PARTITION, STATES, true)
   // Generations contain the timeline, so all of them are new.
   rows.set(a, { ...rows.get(a)!, generation: 1000 })
   seen.timeline = 2
-  assert.deepEqual(await groups.look(SHARE, STATES, true), [...rows.values()])
+  assert.deepEqual(await groups.look(PARTITION, STATES, true), [...rows.values()])
 })
 
-test('everything is read again when the node has another share', async () => {
+test('everything is read again when the node has another partition', async () => {
   const { seen, groups, open } = table()
   const a = open()
-  await groups.look(SHARE, STATES, false)
-  await groups.look({ ...SHARE }, STATES, false)
+  await groups.look(PARTITION, STATES, false)
+  await groups.look({ ...PARTITION }, STATES, false)
   assert.deepEqual(seen.read, [a])
-  await groups.look({ ...SHARE, to: 100 }, STATES, false)
+  await groups.look({ ...PARTITION, to: 100 }, STATES, false)
   assert.deepEqual(seen.read, [a, a])
 })
 
@@ -119,17 +119,17 @@ test('everything is read again only after a pause in which the database may have
   const HOUR_MS = 3_600_000
   const { rows, seen, groups, open, remove, forgetRemoved } = table()
   const [a] = [open(), open()]
-  await groups.look(SHARE, STATES, false)
+  await groups.look(PARTITION, STATES, false)
   seen.read.length = 0
   for (let looks = 0; looks < 20; looks++) {
     seen.nowMs += HOUR_MS
-    await groups.look(SHARE, STATES, false)
+    await groups.look(PARTITION, STATES, false)
   }
   assert.deepEqual(seen.read, [])
   remove(a)
   forgetRemoved()
   seen.nowMs += 7 * HOUR_MS
-  assert.deepEqual(await groups.look(SHARE, STATES, false), [...rows.values()])
+  assert.deepEqual(await groups.look(PARTITION, STATES, false), [...rows.values()])
 })
 
 test('many groups are read page by page, and their sizes in turns', async () => {
@@ -140,14 +140,14 @@ test('many groups are read page by page, and their sizes in turns', async () => 
     most = Math.max(most, seen.read.length)
     seen.read.length = 0
   }
-  assert.deepEqual(await groups.look(SHARE, STATES, false), [...rows.values()])
+  assert.deepEqual(await groups.look(PARTITION, STATES, false), [...rows.values()])
   assert.equal(most, 1000)
   for (const id of ids) change(id, { bytes: 2 + id })
   const isKnown = async (): Promise<number> =>
-    (await groups.look(SHARE, STATES, true)).filter(({ id, bytes }) => bytes === 2 + id).length
+    (await groups.look(PARTITION, STATES, true)).filter(({ id, bytes }) => bytes === 2 + id).length
   assert.deepEqual([await isKnown(), await isKnown(), await isKnown()], [5000, 10_000, 12_000])
   change(ids[0]!, { bytes: 7 })
-  assert.equal((await groups.look(SHARE, STATES, true))[0]!.bytes, 7)
+  assert.equal((await groups.look(PARTITION, STATES, true))[0]!.bytes, 7)
 })
 
 test('whatever happens between two looks, and in the middle of one, the next one has it', async () => {
@@ -177,11 +177,11 @@ test('whatever happens between two looks, and in the middle of one, the next one
         }
         if (middle) {
           seen.between = act
-          await groups.look(SHARE, STATES, true)
+          await groups.look(PARTITION, STATES, true)
         } else act()
-        if (look) assert.deepEqual(await groups.look(SHARE, STATES, true), [...rows.values()])
+        if (look) assert.deepEqual(await groups.look(PARTITION, STATES, true), [...rows.values()])
       }
-      assert.deepEqual(await groups.look(SHARE, STATES, true), [...rows.values()])
+      assert.deepEqual(await groups.look(PARTITION, STATES, true), [...rows.values()])
     }),
   )
 })
@@ -193,7 +193,10 @@ test('a look that fails hinders no other', async () => {
     seen.between = () => {}
     throw new Error('away')
   }
-  const [first, second] = await Promise.allSettled([groups.look(SHARE, STATES, true), groups.look(SHARE, STATES, true)])
+  const [first, second] = await Promise.allSettled([
+    groups.look(PARTITION, STATES, true),
+    groups.look(PARTITION, STATES, true),
+  ])
   assert.equal(first.status, 'rejected')
   assert.ok(second.status === 'fulfilled' && second.value.length === 1)
 })

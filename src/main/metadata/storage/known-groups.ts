@@ -1,7 +1,7 @@
 /**
- * This node's share of the placement groups, kept in memory. The first look reads the share page by page. Each later
- * one reads the groups that were changed or deleted since the look before, so it costs the database nothing when
- * nothing has changed. When nodes come or go, the share changes, and is read again.
+ * This node's partition of the placement groups, kept in memory. The first look reads the partition page by page. Each
+ * later one reads the groups that were changed or deleted since the look before, so it costs the database nothing when
+ * nothing has changed. When nodes come or go, the partition changes, and is read again.
  */
 import type { PgId } from '../../../shared/ids.ts'
 import type { Partition, PgState, PlacementGroup } from '../contract.ts'
@@ -19,16 +19,16 @@ export interface GroupChanges {
 
 export interface GroupRows {
   /** Changes by this transaction and by later ones. null: none, only the present state of the server. */
-  changes(share: Partition, since: string | null): Promise<GroupChanges>
-  /** The next groups of the share. */
-  page(share: Partition, after: PgId | 0, limit: number): Promise<PlacementGroup[]>
-  /** The sizes of the next groups of the share. */
-  sizes(share: Partition, after: PgId | 0, limit: number): Promise<[id: PgId, bytes: number][]>
+  changes(partition: Partition, since: string | null): Promise<GroupChanges>
+  /** The next groups of the partition. */
+  page(partition: Partition, after: PgId | 0, limit: number): Promise<PlacementGroup[]>
+  /** The sizes of the next groups of the partition. */
+  sizes(partition: Partition, after: PgId | 0, limit: number): Promise<[id: PgId, bytes: number][]>
 }
 
 /** For so long, the database remembers which groups were deleted. */
 export const DELETED_KEPT_MS = 6 * 3_600_000
-/** After a longer pause, the whole share is read again. */
+/** After a longer pause, the whole partition is read again. */
 const LONGEST_PAUSE_MS = DELETED_KEPT_MS / 2
 /** How many groups one statement reads. With more, the garbage of their rows would take more memory for a while. */
 export const PAGE = 1000
@@ -40,11 +40,11 @@ export class KnownGroups {
   readonly #known = new Map<PgId, PlacementGroup>()
   /** The last answers, by the states that were asked for. They are right until a group changes. */
   readonly #answers = new Map<string, readonly PlacementGroup[]>()
-  #share: Partition = { from: 0, to: 0 }
-  /** The state of the server at the last look. null: the share is not known yet. */
+  #partition: Partition = { from: 0, to: 0 }
+  /** The state of the server at the last look. null: the partition is not known yet. */
   #seen: Pick<GroupChanges, 'until' | 'timeline' | 'nowMs'> | null = null
   /** The sizes are known up to this group. 0: those of the first groups come next. */
-  #weighed: PgId | 0 = 0
+  #sizesReadUpTo: PgId | 0 = 0
   /** One look after the other. */
   #turn: Promise<unknown> = Promise.resolve()
 
@@ -55,24 +55,24 @@ export class KnownGroups {
   /**
    * As of the call, in the order of their ids.
    * @param sizes false: `bytes` may be as old as the last change of the group. true: each call reads the sizes of the
-   *   next 5000 groups, so in a larger share some are still older.
+   *   next 5000 groups, so in a larger partition some are still older.
    */
-  look(share: Partition, states: readonly PgState[], sizes: boolean): Promise<readonly PlacementGroup[]> {
+  look(partition: Partition, states: readonly PgState[], sizes: boolean): Promise<readonly PlacementGroup[]> {
     const mine = this.#turn.then(async () => {
-      if (share.from !== this.#share.from || share.to !== this.#share.to) this.#seen = null
-      this.#share = share
+      if (partition.from !== this.#partition.from || partition.to !== this.#partition.to) this.#seen = null
+      this.#partition = partition
       await this.#look()
-      if (sizes) await this.#weigh()
+      if (sizes) await this.#readSizes()
       return this.#inStates(states)
     })
-    this.#turn = mine.catch(() => {}) // its caller hears of it; the next one looks all the same
+    this.#turn = mine.catch(() => {}) // The caller gets the error. The next call must still run.
     return mine
   }
 
   async #look(): Promise<void> {
     const before = this.#seen
     if (before === null) return this.#readAll()
-    const { rows, deleted, ...now } = await this.#database.changes(this.#share, before.until)
+    const { rows, deleted, ...now } = await this.#database.changes(this.#partition, before.until)
     if (now.timeline !== before.timeline || now.nowMs - before.nowMs > LONGEST_PAUSE_MS) return this.#readAll()
     this.#add(rows)
     for (const id of deleted) if (this.#known.delete(id)) this.#answers.clear()
@@ -82,12 +82,12 @@ export class KnownGroups {
   async #readAll(): Promise<void> {
     this.#seen = null
     // The next look reads what changes from now on.
-    const { until, timeline, nowMs } = await this.#database.changes(this.#share, null)
+    const { until, timeline, nowMs } = await this.#database.changes(this.#partition, null)
     this.#known.clear()
     this.#answers.clear()
-    this.#weighed = 0
+    this.#sizesReadUpTo = 0
     for (let after: PgId | 0 = 0; ;) {
-      const rows: PlacementGroup[] = await this.#database.page(this.#share, after, PAGE)
+      const rows: PlacementGroup[] = await this.#database.page(this.#partition, after, PAGE)
       this.#add(rows)
       if (rows.length < PAGE) break
       after = rows.at(-1)!.id
@@ -100,9 +100,9 @@ export class KnownGroups {
     if (rows.length > 0) this.#answers.clear()
   }
 
-  async #weigh(): Promise<void> {
-    const sizes = await this.#database.sizes(this.#share, this.#weighed, SIZES)
-    this.#weighed = sizes.length < SIZES ? 0 : sizes.at(-1)![0]
+  async #readSizes(): Promise<void> {
+    const sizes = await this.#database.sizes(this.#partition, this.#sizesReadUpTo, SIZES)
+    this.#sizesReadUpTo = sizes.length < SIZES ? 0 : sizes.at(-1)![0]
     for (const [id, bytes] of sizes) {
       const group = this.#known.get(id)
       if (group === undefined || group.bytes === bytes) continue

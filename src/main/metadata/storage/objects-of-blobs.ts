@@ -1,6 +1,6 @@
 /**
- * Which objects need certain blobs. Rows lead from an object to its blobs only, so this reads all of them: for after a
- * restore.
+ * Finds the objects that need certain blobs, after a restore. No index leads from a blob to its objects, so this reads
+ * all objects.
  */
 import type pg from 'pg'
 import type { BucketId } from '../../../shared/ids.ts'

@@ -35,10 +35,10 @@ const FAILOVER_ID_GAP = 1_000_000
 /** The number of a group, as in tasks/partitions.ts. There are indexes on it. */
 export const numberOf = (pgId: string): string => `((${pgId} & 65535) * 40503 & 65535)`
 /**
- * At most $4 groups of the share from $1 to $2, after the group $3. A separate `>= $1` would make Postgres scan from
- * the start of the share for each page.
+ * At most $4 groups of the partition from $1 to $2, after the group $3. A separate `>= $1` would make Postgres scan
+ * from the start of the partition for each page.
  */
-const PAGE_OF_SHARE = `FROM placement_groups WHERE (${numberOf('id')}, id) > (greatest($1::int8, ${numberOf('$3::int8')}), $3::int8) AND ${numberOf('id')} < $2
+const PAGE_OF_PARTITION = `FROM placement_groups WHERE (${numberOf('id')}, id) > (greatest($1::int8, ${numberOf('$3::int8')}), $3::int8) AND ${numberOf('id')} < $2
   ORDER BY ${numberOf('id')}, id LIMIT $4`
 
 /** As nodes and drives see it. The subquery runs once for all rows. */
@@ -83,7 +83,7 @@ export class PlacementGroups implements GroupTable {
     this.#known = new KnownGroups({
       changes: async ({ from, to }, since) => {
         // Transactions below `until` have ended, so all that they changed is in this answer or in an earlier one.
-        // With `+ 0`, Postgres finds the rows by their changes, and does not read the whole share.
+        // With `+ 0`, Postgres finds the rows by their changes, and does not read the whole partition.
         const rows = await background.pool.query<
           [until: string, timeline: number, nowMs: number, deleted: PgId[], ...Row]
         >(
@@ -102,9 +102,14 @@ export class PlacementGroups implements GroupTable {
           rows: rows.flatMap(([, , , , ...row]) => ((row[0] as PgId | null) === null ? [] : groupOf(row))),
         }
       },
-      page: ({ from, to }, after, limit) => this.#select(PAGE_OF_SHARE, [from, to, after, limit]),
+      page: ({ from, to }, after, limit) => this.#select(PAGE_OF_PARTITION, [from, to, after, limit]),
       sizes: ({ from, to }, after, limit) =>
-        background.pool.query<[PgId, number]>(`SELECT id, ${HELD_BYTES} ${PAGE_OF_SHARE}`, [from, to, after, limit]),
+        background.pool.query<[PgId, number]>(`SELECT id, ${HELD_BYTES} ${PAGE_OF_PARTITION}`, [
+          from,
+          to,
+          after,
+          limit,
+        ]),
     })
   }
 
@@ -134,10 +139,10 @@ export class PlacementGroups implements GroupTable {
   }
 
   ofPartition(
-    share: Partition,
+    partition: Partition,
     { states = STATES, sizes }: { states?: PgState[]; sizes?: true } = {},
   ): Promise<readonly PlacementGroup[]> {
-    return this.#known.look(share, states, sizes ?? false)
+    return this.#known.look(partition, states, sizes ?? false)
   }
 
   onDrives(driveIds: readonly DriveId[], page?: { after: PgId | 0; limit: number }): Promise<PlacementGroup[]> {
@@ -199,11 +204,12 @@ export class PlacementGroups implements GroupTable {
       )
       if (drives.filter(([state]) => state === 1).length > m)
         throw new AnvilError('InsufficientRedundancy', 'these drives were declared lost')
-      // Somebody was told that it may be removed.
+      // A drive whose drain has ended may be pulled out at any time.
       if (drives.some(([, drain]) => drain === EMPTY))
         throw new AnvilError('InsufficientRedundancy', 'one of these drives was drained and is out of use')
       for (;;) {
-        // A node of an earlier version takes no such lock: a conflict with its row waits for it; then it is found.
+        // A node of an earlier version does not take that lock. If it inserts the same group, this statement waits for
+        // its commit, and its row is found afterwards.
         await session.query(
           `WITH made AS (
              INSERT INTO placement_groups (k, m, members, opened_ms) VALUES ($1, $2, $3::uuid[], ${NOW_MS})

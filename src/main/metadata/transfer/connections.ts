@@ -1,4 +1,4 @@
-/** The connections of an export or import. */
+/** The connections for exporting and loading the metadata. */
 import type pg from 'pg'
 import { DatabaseClient } from '../../postgres/client.ts'
 import { describe } from '../../postgres/connection.ts'

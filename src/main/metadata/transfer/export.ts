@@ -14,11 +14,11 @@ export type ExportFacts = Omit<ExportHead, 'format' | 'version'>
 
 export interface ExportProgress {
   rows: number
-  /** About so many rows there are, by the server's statistics; 0: it has none yet. */
+  /** The estimated number of rows, by the server's statistics; 0: the server has no statistics yet. */
   expected: number
 }
 
-/** A frame holds at least so many bytes, but the last of a table. */
+/** The least size of a frame, except for the last frame of a table. */
 const FRAME_BYTES = 256 * 1024
 const SNAPSHOT = 'BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY'
 
@@ -131,7 +131,7 @@ async function migrationsOf(client: pg.Client, side: Side): Promise<string[]> {
 /** Sequences are outside of transactions. Read after the snapshot, they are never below the ids in its rows. */
 export async function lastValues(client: pg.Client, side: Side): Promise<Record<string, number>> {
   const values: Record<string, number> = {}
-  // A database of an earlier schema has not all of them.
+  // A database with an earlier schema lacks some sequences.
   const known = await client.query<{ name: string }>(
     `SELECT relname::text AS name FROM pg_class WHERE relkind = 'S' AND relnamespace = current_schema()::regnamespace AND relname = ANY($1)`,
     [Object.keys(SEQUENCES[side])],

@@ -1,14 +1,14 @@
 /**
  * The format of a metadata export. A line of JSON (the head), then for each table a line of JSON (whose it is, its
  * columns) and its rows in COPY's text format, cut into frames: 4 bytes of length, big-endian, then that many bytes; a
- * frame of length 0 ends the table. Last a line of JSON with `end`, the number of rows, and the SHA-256 of every byte
- * before that line: what was cut off or changed is never taken for whole.
+ * frame of length 0 ends the table. The last line is JSON with `end`, the number of rows, and the SHA-256 of every byte
+ * before that line. So a truncated or changed export is detected.
  */
 import { createHash, type Hash } from 'node:crypto'
 import { SIDES, type Side, type TableColumns } from './tables.ts'
 
 const FORMAT = 'anvil-metadata'
-/** Of the stream. The schema of the rows is told by the names of the migrations in the head. */
+/** The version of the stream's format. The migrations that the head names give the schema of the rows. */
 export const FORMAT_VERSION = 1
 const MAX_LINE_BYTES = 256 * 1024
 
@@ -48,7 +48,7 @@ export class TransferError extends Error {
   override readonly name = 'TransferError'
 }
 
-/** The bytes are not those that an export once had; another copy may be whole. */
+/** The export is truncated or changed. Another copy of the file may be whole. */
 export class DamagedExport extends TransferError {}
 
 /** Makes the bytes of an export, with the digest of what it made. */
@@ -95,7 +95,7 @@ export class ExportReader {
     this.#source = source[Symbol.asyncIterator]()
   }
 
-  /** @throws TransferError when it is none, or one of another version */
+  /** @throws TransferError when the stream is no export, or has another format version */
   async head(): Promise<ExportHead> {
     const head = await this.#line()
     if (head['format'] !== FORMAT) throw new DamagedExport('this is no export of metadata')

@@ -1,6 +1,6 @@
 /**
- * Fills two empty databases from an export. Each in one transaction, committed one after the other once the whole
- * export was read and found unchanged; an import that was ended between the two commits is completed by doing it again.
+ * Loads an export into two empty databases, each in one transaction. They commit one after the other, once the whole
+ * export has been read and verified. If a load is interrupted between the two commits, running it again completes it.
  */
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
@@ -13,33 +13,33 @@ import { withConnections, type Clients, type Databases } from './connections.ts'
 import { DamagedExport, ExportReader, rowsIn, TransferError, type ExportHead, type TableHead } from './format.ts'
 import { quoted, SEQUENCES, SIDES, tableColumns, type Side, type TableColumns } from './tables.ts'
 
-export interface Imported {
+export interface Loaded {
   head: ExportHead
   rows: number
 }
 
 /**
- * @returns why this export is not for this node, before anything is committed; the client is in the global database's
- *   transaction
+ * Throws if this export is not for this node. It runs before anything is committed, and its client is in the
+ * transaction of the global database.
  */
-export type ImportCheck = (head: ExportHead, global: pg.Client) => Promise<void>
+export type LoadCheck = (head: ExportHead, global: pg.Client) => Promise<void>
 
-/** So many numbers are left out, that a node which polled the old database's changes sees a gap and forgets all. */
+/** Numbers of changes that are skipped. A node that polled the old database sees the gap, and expires its caches. */
 const CHANGES_GAP = 1_000_000
 
-/** Timelines of imports begin at the number of hours since then: 20 bits last for 119 years. */
+/** The timeline of a loaded database is at least the number of hours since this time. 20 bits last for 119 years. */
 const TIMELINE_EPOCH_MS = Date.UTC(2026, 0, 1)
 const HOUR_MS = 3_600_000
 
 /**
- * @param check throws what keeps the import from being committed
+ * @param check if it throws, nothing is committed
  * @throws TransferError when the source is no whole export of a version that can be read, or a database is not empty
  */
-export async function importMetadata(
+export async function loadMetadata(
   databases: Databases,
   source: AsyncIterable<Buffer>,
-  { check }: { check: ImportCheck },
-): Promise<Imported> {
+  { check }: { check: LoadCheck },
+): Promise<Loaded> {
   const reader = new ExportReader(source)
   const head = await reader.head()
   for (const side of SIDES) await prepareSchema(databases[side], side, head)
@@ -58,7 +58,10 @@ export async function importMetadata(
   return { head, rows }
 }
 
-/** The database at exactly the schema that the rows have; later migrations are applied to the rows afterwards. */
+/** The names under which cli/admin/metadata.ts imports them. */
+export { loadMetadata as importMetadata, type LoadCheck as ImportCheck }
+
+/** Migrates the database to exactly the schema of the export. Later migrations run after the rows are loaded. */
 async function prepareSchema(config: pg.ClientConfig, side: Side, head: ExportHead): Promise<void> {
   const known = migrationNames(MIGRATIONS[side])
   const exported = head.schema[side]
@@ -78,12 +81,12 @@ async function prepareSchema(config: pg.ClientConfig, side: Side, head: ExportHe
 }
 
 /**
- * Whether the regional database was filled by an import of this very export that did not get to its end.
+ * Whether the regional database was filled by an interrupted load of this export.
  * @throws TransferError when there is anything else in one of them
  */
 async function requireEmpty(clients: Clients, databases: Databases, head: ExportHead): Promise<boolean> {
   const used = async (side: Side): Promise<string | null> => {
-    // those of the schema that the export has
+    // Only the tables of the export's schema exist.
     const tables = (await tableColumns(clients[side], side)).map(({ table }) => table)
     for (const table of tables.filter((name) => name !== 'change_head')) {
       const { rowCount } = await clients[side].query(`SELECT FROM ${pg.escapeIdentifier(table)} LIMIT 1`)
@@ -101,13 +104,13 @@ async function requireEmpty(clients: Clients, databases: Databases, head: Export
   const { rows } = await clients.regional.query<{ mark: string | null }>(
     `SELECT obj_description('regional_marker'::regclass) AS mark`,
   )
-  if (rows[0]!.mark === importMark(head)) return true
+  if (rows[0]!.mark === loadMark(head)) return true
   const inRegional = await used('regional')
   if (inRegional !== null) refuse('regional', inRegional)
   return false
 }
 
-/** Rows read, also those that are in the database already. */
+/** Returns the number of rows read, including those that are in the database already. */
 async function fill(clients: Clients, reader: ExportReader, regionalDone: boolean): Promise<number> {
   const known = {
     regional: await knownTables(clients.regional, 'regional'),
@@ -167,7 +170,7 @@ async function settleRegional(client: pg.Client, head: ExportHead): Promise<void
   // No process runs on this database yet.
   await client.query('UPDATE nodes SET process_id = NULL, lease_until_ms = 0')
   await raiseSequences(client, 'regional', head.sequences.regional)
-  // Generations are above all that the old server gave, and above those of an earlier import of the same export; ids of
+  // Generations are above all that the old server gave, and above those of an earlier load of the same export; ids of
   // placement groups are already (rules `orphans` and `generations`).
   const timeline = Math.max(head.timeline + 1, Math.floor((Date.now() - TIMELINE_EPOCH_MS) / HOUR_MS))
   await client.query(
@@ -175,7 +178,7 @@ async function settleRegional(client: pg.Client, head: ExportHead): Promise<void
     [head.deploymentId, head.region, timeline],
   )
   await client.query(`UPDATE regional_marker SET timeline = ${TIMELINE}`)
-  await client.query(`COMMENT ON TABLE regional_marker IS ${pg.escapeLiteral(importMark(head))}`)
+  await client.query(`COMMENT ON TABLE regional_marker IS ${pg.escapeLiteral(loadMark(head))}`)
 }
 
 async function settleGlobal(client: pg.Client, head: ExportHead): Promise<void> {
@@ -193,7 +196,7 @@ export async function raiseSequences(
   given: Readonly<Record<string, number>>,
 ): Promise<void> {
   for (const [name, { gap, byTime }] of Object.entries(SEQUENCES[side])) {
-    // By the time, since the same export may be imported once more after ids were given.
+    // By the time, since the same export may be loaded again after ids were given.
     const least = byTime ? Math.floor(Date.now() / 1000) * 1000 : 0
     await client.query('SELECT setval(name, $2) FROM to_regclass($1) AS name WHERE name IS NOT NULL', [
       name,
@@ -202,4 +205,5 @@ export async function raiseSequences(
   }
 }
 
-const importMark = ({ id }: ExportHead): string => `imported from export ${id}`
+/** Stored in the database, so its text must stay. */
+const loadMark = ({ id }: ExportHead): string => `imported from export ${id}`

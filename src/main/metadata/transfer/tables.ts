@@ -1,4 +1,4 @@
-/** What of both databases goes into an export, and what does not. A test holds the lists against the schemas. */
+/** Which tables of both databases go into an export. A test compares the lists with the schemas. */
 import pg from 'pg'
 
 export const SIDES = ['regional', 'global'] as const
@@ -70,7 +70,7 @@ export const TABLES: Record<Side, readonly string[]> = {
  * - Wrong attempts to sign in: they are forgotten soon.
  * - Moves of buckets: a region with several databases cannot be exported.
  * - Missing groups and changes: only the caches of running nodes need them.
- * - Reports of shares: running nodes write them again.
+ * - Reports of partitions (`share_reports`): running nodes write them again.
  * - Pending imports: a view.
  */
 export const LEFT_OUT: Record<Side, readonly string[]> = {

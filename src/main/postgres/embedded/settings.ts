@@ -32,7 +32,7 @@ export function postgresqlConf(memoryBytes: number, nodeConnections: number): st
     checkpoint_timeout: '15min',
     checkpoint_completion_target: 0.9,
     wal_compression: 'off',
-    // For the WAL and the base backups on the drives (docs/internals/metadata-copies.md).
+    // For the metadata mirror (docs/internals/metadata-copies.md).
     wal_level: 'replica',
     max_wal_senders: 4,
     max_replication_slots: 2,
@@ -72,7 +72,9 @@ export function postgresqlConf(memoryBytes: number, nodeConnections: number): st
   ].join('\n')
 }
 
-/** This file says whether commits wait for the copies of the WAL. It changes while the server runs. */
+/**
+ * This file says whether commits wait for the metadata mirror, the WAL on the drives. It changes while the server runs.
+ */
 export const STANDBY_CONF = 'anvil-standby.conf'
 /** Anvil is a standby of its own Postgres. This is its name there, and that of its replication slot. */
 export const STANDBY = 'anvil'

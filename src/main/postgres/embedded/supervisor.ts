@@ -1,21 +1,4 @@
-/**
- * Postgres: what Anvil needs of it, whatever is stored there.
- *
- * - The embedded server: its binaries and account (installation.ts, account.ts), its files (cluster-files.ts,
- *   settings.ts, layout.ts), and this supervisor, which starts, watches and stops it.
- * - Connections to the embedded server and to the operator's own (connection.ts, client.ts), and waiting for one that
- *   is away (while-away.ts).
- * - Migrations (migrate.ts), which bring a database to the schema of this version.
- * - Base backups and files made from them (base-backup.ts, restored-files.ts).
- *
- * Rules, tested in test/integration/postgres:
- * - What was committed is there after a crash of the server, the node or the host (supervisor.test.ts).
- * - One process at a time uses a state folder (state-lock.ts, supervisor.test.ts). So there is one supervisor, although
- *   the postmaster may be one that an earlier process left running.
- * - With `channel_binding=require`, a false server gets neither the password nor a query (channel-binding.test.ts).
- * - A migration that was released is never changed; a change of the schema is a new file in migrations/
- *   (migrate.test.ts).
- */
+/** Starts, watches and stops the embedded Postgres. ../README.md has the overview. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client, type ClientConfig } from 'pg'
 import { postgresAccount, type Account } from './account.ts'

@@ -1,0 +1,143 @@
+/** The caches of apps and buckets, and how they are loaded and kept up to date. */
+import type { ClientBase } from 'pg'
+import { AnvilError } from '../../shared/errors.ts'
+import { MAX_CACHED_NAMES } from '../../shared/limits.ts'
+import type { Logger } from '../../shared/logger.ts'
+import type { Keyring } from '../secrets/keyring.ts'
+import { selectApps } from './apps.ts'
+import { BucketLoader } from './bucket-loader.ts'
+import { createCache, type Cache } from './cache.ts'
+import { followChanges, type Change, type ChangeFeed } from './change-feed.ts'
+import type { App, Bucket } from './contract.ts'
+import type { GlobalPool } from './global-pool.ts'
+import { gatherLookups, type FoundRows } from './lookups.ts'
+
+/** How long the absence of a name is cached. It is short, because another node may create the name at any time. */
+const ABSENT_TTL_MS = 500
+
+const MAX_TOLD_CHANGES = 50
+/** Sent instead of very many changes. The other nodes then ask the database for the changes. */
+const MANY: Change = { kind: 'app', key: '' }
+/** Changes beyond this number may be sent to the other nodes twice, which does no harm. */
+const MAX_HEARD_CHANGES = 10_000
+
+export interface Caches {
+  apps: Cache<App>
+  buckets: Cache<Bucket>
+  bucketLoader: BucketLoader
+}
+
+export function createCaches(pool: GlobalPool, keyring: Keyring, cacheTtlMs: number): Caches {
+  const shared = {
+    isAway: (error: unknown) => AnvilError.is(error, 'MetadataUnavailable'),
+    ttlMs: cacheTtlMs,
+    absentTtlMs: Math.min(ABSENT_TTL_MS, cacheTtlMs),
+    maxEntries: MAX_CACHED_NAMES,
+    groupOf: ({ tenantId }: App | Bucket) => tenantId,
+  }
+  const loader = <V>(select: (client: ClientBase, names: string[]) => Promise<FoundRows<V | Promise<V | null>>>) => {
+    const known = gatherLookups<V>((names, sinceMs) => pool.read((client) => select(client, names), { sinceMs }))
+    const others = gatherLookups<V>((names, sinceMs) =>
+      pool.read((client) => select(client, names), { sinceMs, lane: 'unknown names' }),
+    )
+    return (name: string, isKnown: boolean): Promise<V | null> => (isKnown ? known : others)(name)
+  }
+  const apps = createCache<App>({
+    ...shared,
+    load: loader<App>((client, clientIds) => selectApps(client, keyring, clientIds)),
+    weightOf: weightOfApp,
+  })
+  const bucketLoader = new BucketLoader(pool)
+  const buckets = createCache<Bucket>({
+    ...shared,
+    load: loader<Bucket>((client, names) => bucketLoader.named(client, names)),
+    weightOf,
+  })
+  return { apps, buckets, bucketLoader }
+}
+
+export interface RefreshOptions {
+  pool: GlobalPool
+  logger: Logger
+  /** Called with each change that this node has made or was the first to see. It must tell the other nodes. */
+  onOwnChange?: (change: Change) => void
+  /** Called when a region has got a further database, or may have. */
+  onDatabase?: () => void
+  /** The time until the database is asked for changes again. @default 2 s */
+  pollPauseMs?: () => number
+}
+
+export interface Refresher {
+  feed: ChangeFeed
+  /** Another node has reported this change. */
+  hear(change: Change): void
+  /** This node has changed the bucket. */
+  bucketChanged(name: string): void
+}
+
+/** Drops what has changed from the caches, and tells the other nodes (rule `lost-events`). */
+export async function keepFresh(
+  { apps, buckets }: Caches,
+  { pool, logger, onOwnChange = () => {}, onDatabase = () => {}, pollPauseMs }: RefreshOptions,
+): Promise<Refresher> {
+  const invalidate = ({ kind, key }: Change): void => (kind === 'app' ? apps : buckets).invalidate(key)
+  const onGap = (): void => {
+    apps.expireAll()
+    buckets.expireAll()
+    onDatabase()
+  }
+  /**
+   * Changes that this node has made or heard of since the last poll, and how often. The next poll finds the same
+   * changes. They must not be sent to the other nodes again.
+   */
+  const heard = new Map<string, number>()
+  const nameOf = ({ kind, key }: Change): string => `${kind} ${key}`
+  let isAsked = false
+  const hear = (change: Change): void => {
+    if (change.key === MANY.key) {
+      isAsked = true
+      return void feed.now()
+    }
+    invalidate(change)
+    const name = nameOf(change)
+    if (heard.size < MAX_HEARD_CHANGES) heard.set(name, (heard.get(name) ?? 0) + 1)
+  }
+  const bucketChanged = (name: string): void => {
+    hear({ kind: 'bucket', key: name })
+    onOwnChange({ kind: 'bucket', key: name })
+  }
+  const onPolled = (changes: readonly Change[], more: boolean): void => {
+    const news = new Map<string, Change>()
+    for (const change of changes) {
+      const name = nameOf(change)
+      const times = heard.get(name) ?? 0
+      if (times > 0) heard.set(name, times - 1)
+      else news.set(name, change)
+    }
+    if (isAsked) isAsked = false
+    else if (more || news.size > MAX_TOLD_CHANGES) onOwnChange(MANY)
+    else for (const change of news.values()) onOwnChange(change)
+    // This node may have received its own messages. They must not hide later changes.
+    heard.clear()
+  }
+  const feed = await followChanges({
+    pool,
+    logger,
+    pauseMs: pollPauseMs,
+    onChange: invalidate,
+    onDatabase,
+    onGap,
+    onPolled,
+  })
+  return { feed, hear, bucketChanged }
+}
+
+/**
+ * A compiled policy takes up to 70 times the memory of its text. A bucket without one takes about a kilobyte, as 256
+ * bytes of other documents do.
+ */
+const weightOf = ({ configuration: { policy }, documentBytes = 0 }: Bucket): number =>
+  1 + Math.ceil((policy?.document.length ?? 0) / 32) + Math.floor(documentBytes / 256)
+
+const weightOfApp = ({ policies = [], boundary = '' }: App): number =>
+  1 + Math.ceil(policies.reduce((sum, { length }) => sum + length, boundary.length) / 32)
