@@ -59,15 +59,28 @@ export async function insertApp(
 export async function selectApps(client: ClientBase, keyring: Keyring, clientIds: string[]): Promise<FoundRows<App>> {
   const { rows } = await client.query<AppRow>({
     name: 'apps',
-    text: `SELECT a.client_id, i.tenant_id, t.name AS tenant, i.name, a.secret_key_id, a.secret, a.old_secret_key_id, a.old_secret, a.disabled, a.secret_dropped,
+    text: `SELECT a.client_id, i.tenant_id, t.name AS tenant, i.name, a.secret_key_id, a.secret, a.old_secret_key_id,
+        a.old_secret, a.disabled, a.secret_dropped,
              ${RATE_LIMIT} AS rate_limit,
              i.id AS user_id, i.path, i.root, ARRAY(SELECT policies_of(i.id)) AS policies,
              boundary_document(i.boundary_id) AS boundary,
-             coalesce((SELECT json_agg(DISTINCT jsonb_build_object('action', g.action, 'resource', g.resource)) FROM grants g WHERE g.user_id = i.id), '[]') AS grants, a.password
+             coalesce(
+               (
+                 SELECT json_agg(DISTINCT jsonb_build_object('action', g.action, 'resource', g.resource))
+                 FROM grants g WHERE g.user_id = i.id
+               ),
+                 '[]'
+             ) AS grants,
+               a.password
            FROM (
-             SELECT client_id, user_id, secret_key_id, secret, old_secret_key_id, old_secret, disabled, secret_dropped, requests_per_second, bytes_per_second, NULL AS password FROM apps WHERE client_id = ANY($1)
-             UNION ALL SELECT id, id, NULL, NULL, NULL, NULL, false, false, NULL, NULL, NULL FROM identities WHERE id = ANY($1) AND kind = 'role'
-             UNION ALL SELECT user_id, user_id, NULL, NULL, NULL, NULL, ${PASSWORD_IS_LOCKED}, false, NULL, NULL, password FROM login_profiles p WHERE user_id = ANY($1)
+             SELECT client_id, user_id, secret_key_id, secret, old_secret_key_id, old_secret, disabled, secret_dropped,
+               requests_per_second, bytes_per_second, NULL AS password
+             FROM apps WHERE client_id = ANY($1)
+             UNION ALL SELECT id, id, NULL, NULL, NULL, NULL, false, false, NULL, NULL, NULL
+             FROM identities WHERE id = ANY($1) AND kind = 'role'
+             UNION ALL SELECT user_id, user_id, NULL, NULL, NULL, NULL, ${PASSWORD_IS_LOCKED}, false, NULL, NULL,
+               password
+             FROM login_profiles p WHERE user_id = ANY($1)
            ) AS a JOIN identities i ON i.id = a.user_id JOIN tenants t ON t.id = i.tenant_id`,
     values: [clientIds],
   })

@@ -67,7 +67,9 @@ export async function selectAudit(
 ): Promise<AuditRecord[]> {
   const { rows } = await client.query<Omit<AuditRecord, 'id'> & { id: string }>(
     `SELECT id, changed_at AS time, tenant_id AS "tenantId", actor, address, action, resource, details FROM audit_log
-     WHERE ($1::integer IS NULL OR tenant_id = $1) AND changed_at >= to_timestamp($2 / 1000.0) AND ($3::bigint IS NULL OR id < $3) ORDER BY id DESC LIMIT $4`,
+     WHERE ($1::integer IS NULL OR tenant_id = $1) AND changed_at >= to_timestamp($2 / 1000.0)
+       AND ($3::bigint IS NULL OR id < $3)
+     ORDER BY id DESC LIMIT $4`,
     [tenantId, sinceMs, before, limit],
   )
   return rows.map((row) => ({ ...row, id: Number(row.id) }))

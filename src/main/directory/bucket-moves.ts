@@ -7,7 +7,8 @@ import { inTransaction } from '../postgres/connection.ts'
 
 export async function selectBucketMoves(client: ClientBase, region: string): Promise<WantedMove[]> {
   const { rows } = await client.query<{ id: number; from: number; to: number }>(
-    `SELECT b.id, b.database_number AS from, m.database_number AS to FROM bucket_moves AS m JOIN buckets AS b ON b.id = m.bucket_id WHERE b.region = $1 ORDER BY m.begun_at`,
+    `SELECT b.id, b.database_number AS from, m.database_number AS to FROM bucket_moves AS m
+     JOIN buckets AS b ON b.id = m.bucket_id WHERE b.region = $1 ORDER BY m.begun_at`,
     [region],
   )
   return rows.map(({ id, from, to }) => ({ bucketId: id as BucketId, from, to }))
@@ -44,7 +45,8 @@ export async function wantBucketMove(
     if (!rowCount)
       throw new AnvilError(
         'InvalidRequest',
-        `the region has no database ${to}, or not all nodes use it yet: \`anvil admin metadata databases\` shows the databases`,
+        `the region has no database ${to}, or not all nodes use it yet: ` +
+          `\`anvil admin metadata databases\` shows the databases`,
       )
     const { rowCount: imports } = await client.query(
       `SELECT FROM bucket_configurations WHERE bucket_id = $1 AND kind = 'import'`,
@@ -53,13 +55,15 @@ export async function wantBucketMove(
     if (imports)
       throw new AnvilError(
         'InvalidRequest',
-        `the bucket ${name} still takes over the objects of another store: it can move when \`anvil admin bucket imports\` shows that the import has ended`,
+        `the bucket ${name} still takes over the objects of another store: ` +
+          `it can move when \`anvil admin bucket imports\` shows that the import has ended`,
       )
     if (bucket.database_number === to)
       await client.query('UPDATE bucket_moves SET database_number = $2 WHERE bucket_id = $1', [bucket.id, to])
     else {
       await client.query(
-        `INSERT INTO bucket_moves (bucket_id, database_number) VALUES ($1, $2) ON CONFLICT (bucket_id) DO UPDATE SET database_number = excluded.database_number`,
+        `INSERT INTO bucket_moves (bucket_id, database_number) VALUES ($1, $2) ON CONFLICT (bucket_id)
+         DO UPDATE SET database_number = excluded.database_number`,
         [bucket.id, to],
       )
     }

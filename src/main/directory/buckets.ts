@@ -32,9 +32,11 @@ export interface BucketRow extends ListedRow {
   document_bytes: number
 }
 
-const LISTED_COLUMNS =
-  'id, name, tenant_id, region, created_at, (SELECT r.endpoint FROM regions r WHERE r.name = buckets.region) AS region_endpoint'
-const LINKED_COLUMNS = `(SELECT json_agg(k) FROM kms_keys k WHERE k.tenant_id = buckets.tenant_id) AS kms_keys, ${LINK_OF_BUCKET} AS database, (SELECT ${TENANT_QUOTA} FROM tenants t WHERE t.id = buckets.tenant_id) AS tenant_quota`
+const LISTED_COLUMNS = `id, name, tenant_id, region, created_at,
+     (SELECT r.endpoint FROM regions r WHERE r.name = buckets.region) AS region_endpoint`
+const LINKED_COLUMNS = `
+  (SELECT json_agg(k) FROM kms_keys k WHERE k.tenant_id = buckets.tenant_id) AS kms_keys, ${LINK_OF_BUCKET} AS database,
+    (SELECT ${TENANT_QUOTA} FROM tenants t WHERE t.id = buckets.tenant_id) AS tenant_quota`
 const OF_BUCKET = 'FROM bucket_configurations c WHERE c.bucket_id = buckets.id'
 export const DOCUMENTS = `(SELECT json_object_agg(c.kind, c.document) ${OF_BUCKET})`
 export const DOCUMENT_BYTES = `(SELECT coalesce(sum(octet_length(c.document)), 0)::float8 ${OF_BUCKET})`
@@ -63,7 +65,8 @@ export async function selectConfiguredBuckets(
   kind: ConfigurationName,
 ): Promise<Bucket[]> {
   const { rows } = await client.query<BucketRow>(
-    `SELECT ${COLUMNS} FROM buckets WHERE region = $1 AND id IN (SELECT c.bucket_id FROM bucket_configurations AS c WHERE c.kind = $2) ORDER BY id`,
+    `SELECT ${COLUMNS} FROM buckets
+     WHERE region = $1 AND id IN (SELECT c.bucket_id FROM bucket_configurations AS c WHERE c.kind = $2) ORDER BY id`,
     [region, kind],
   )
   return rows.map(bucketOf)
@@ -83,7 +86,8 @@ export async function selectBuckets(
   { prefix = '', after = '', limit = 10_000 }: { prefix?: string; after?: string; limit?: number } = {},
 ): Promise<ListedBucket[]> {
   const { rows } = await client.query<ListedRow>(
-    `SELECT ${LISTED_COLUMNS} FROM buckets WHERE ($1::integer IS NULL OR tenant_id = $1) AND name > $2 AND starts_with(name, $3) ORDER BY name LIMIT $4`,
+    `SELECT ${LISTED_COLUMNS} FROM buckets
+     WHERE ($1::integer IS NULL OR tenant_id = $1) AND name > $2 AND starts_with(name, $3) ORDER BY name LIMIT $4`,
     [tenantId, after, prefix, limit],
   )
   return rows.map(listedOf)
@@ -101,9 +105,11 @@ export async function insertBucket(
   for (let tries = 0; tries < 5; tries++) {
     const { rows } = await client.query<Omit<BucketRow, 'documents'>>(
       `WITH made AS (
-         INSERT INTO buckets (name, tenant_id, region, database_number) SELECT $1, $2, r.name, ${LEAST_USED} FROM regions r WHERE r.name = $3 ON CONFLICT (name) DO NOTHING RETURNING *
+         INSERT INTO buckets (name, tenant_id, region, database_number) SELECT $1, $2, r.name, ${LEAST_USED}
+         FROM regions r WHERE r.name = $3 ON CONFLICT (name) DO NOTHING RETURNING *
        ), configured AS (
-         INSERT INTO bucket_configurations (bucket_id, kind, document) SELECT made.id, c.key, c.value FROM made, json_each_text($4) AS c
+         INSERT INTO bucket_configurations (bucket_id, kind, document) SELECT made.id, c.key, c.value
+         FROM made, json_each_text($4) AS c
        )
        SELECT ${UNCONFIGURED_COLUMNS} FROM made AS buckets`,
       [name, tenantId, region, JSON.stringify(configuration)],
@@ -118,7 +124,8 @@ export async function insertBucket(
           )
         : new AnvilError(
             'BucketAlreadyExists',
-            'The requested bucket name is not available. The bucket namespace is shared by all users of the system. Select a different name and try again.',
+            'The requested bucket name is not available. ' +
+              'The bucket namespace is shared by all users of the system. Select a different name and try again.',
           )
     }
     const known = await client.query('SELECT FROM regions WHERE name = $1', [region])
@@ -180,7 +187,9 @@ async function unknownPrincipal(client: ClientBase, principals: readonly string[
   const apps = named.flatMap(([, , app]) => (app === undefined || app.includes('\0') ? [] : [app]))
   const canonicalIds = principals.filter((name) => /^[\da-f]{64}$/.test(name))
   const { rows } = await client.query<{ id: number; app: string | null }>(
-    `SELECT t.id, a.name AS app FROM tenants t LEFT JOIN (SELECT tenant_id, kind || path || name AS name FROM identities WHERE kind <> 'group') a ON a.tenant_id = t.id AND a.name = ANY($2)
+    `SELECT t.id, a.name AS app FROM tenants t
+     LEFT JOIN (SELECT tenant_id, kind || path || name AS name FROM identities WHERE kind <> 'group') a
+       ON a.tenant_id = t.id AND a.name = ANY($2)
      WHERE t.id = ANY($1::bigint[]) OR encode(sha256(convert_to('anvil tenant ' || t.id, 'UTF8')), 'hex') = ANY($3)`,
     [named.map(([, account]) => account), apps, canonicalIds],
   )

@@ -68,7 +68,8 @@ export async function followChanges({
       async (client) => {
         const result = await client.query<FeedRow>({
           name: 'changes',
-          text: 'SELECT h.number AS head, c.kind, c.key FROM change_head h LEFT JOIN changes c ON c.number > $1 ORDER BY c.number',
+          text: `SELECT h.number AS head, c.kind, c.key FROM change_head h LEFT JOIN changes c ON c.number > $1
+            ORDER BY c.number`,
           values: [position ?? Number.MAX_SAFE_INTEGER],
         })
         return result.rows

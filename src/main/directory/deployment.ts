@@ -73,7 +73,9 @@ export async function checkKeys(client: Client, id: DeploymentId, keys: readonly
     if (!key || !verifierMatches(key.key, id, row.verifier)) {
       const have = keys.map((one) => one.id).join(', ')
       throw new DeploymentError(
-        `ANVIL_SECRET_ENCRYPTION_KEY lacks key ${row.key_id} of this deployment (it lists ${have}): what that key wraps could not be read. Set the key that the deployment was made with; while keys rotate, list both`,
+        `ANVIL_SECRET_ENCRYPTION_KEY lacks key ${row.key_id} of this deployment (it lists ${have}): ` +
+          'what that key wraps could not be read. Set the key that the deployment was made with; ' +
+          'while keys rotate, list both',
       )
     }
   }
@@ -124,7 +126,8 @@ async function createFirstApp(
       throw new DeploymentError('ANVIL_BOOTSTRAP_USER_ACCESS_KEY must differ from the access key of the first app')
     await insertApp(client, createKeyring(encryptionKeys), { ...user, tenantId: tenant.rows[0]!.id, name: 'app' })
     await client.query(
-      `INSERT INTO inline_policies (identity_id, name, document) SELECT user_id, 'bootstrap', $2 FROM apps WHERE client_id = $1`,
+      `INSERT INTO inline_policies (identity_id, name, document) SELECT user_id, 'bootstrap', $2 FROM apps
+       WHERE client_id = $1`,
       [user.accessKey, user.policy],
     )
   }

@@ -32,7 +32,8 @@ export function refuseEmbeddedAfterMove(stateDir: string): void {
     // The file is damaged. It is enough that it exists.
   }
   throw new DeploymentError(
-    `the metadata of this node is on ${where}: set GLOBAL_DATABASE_URL and REGIONAL_DATABASE_URL. The embedded Postgres in ${stateDir} (ANVIL_STATE_DIR) is not used any more; ` +
+    `the metadata of this node is on ${where}: set GLOBAL_DATABASE_URL and REGIONAL_DATABASE_URL. ` +
+      `The embedded Postgres in ${stateDir} (ANVIL_STATE_DIR) is not used any more; ` +
       `to go back to it in spite of everything written since, remove ${fileOf(stateDir)}`,
   )
 }

@@ -62,7 +62,8 @@ export async function signInWithPassword(
       `SELECT i.id, i.tenant_id AS "tenantId", i.name, i.path, p.password, p.reset_required,
        coalesce((SELECT json_agg(d) FROM mfa_devices d WHERE d.user_id = i.id), '[]') AS devices
      FROM identities i JOIN login_profiles p ON p.user_id = i.id JOIN tenants t ON t.id = i.tenant_id
-     WHERE i.kind = 'user' AND i.name = $2 AND (t.name = $1 OR lpad(t.id::text, 12, '0') = $1) AND NOT ${PASSWORD_IS_LOCKED}
+     WHERE i.kind = 'user' AND i.name = $2 AND (t.name = $1 OR lpad(t.id::text, 12, '0') = $1)
+       AND NOT ${PASSWORD_IS_LOCKED}
      ORDER BY t.name = $1 DESC LIMIT 1`,
       [account, userName],
     ),

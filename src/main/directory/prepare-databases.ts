@@ -140,7 +140,8 @@ async function join(config: Config, servers: Servers, { logger, signal }: Prepar
       if (await isRegionRegistered(client, config.region))
         return setDefaultEndpoint(client, config.region, s3Endpoint(config))
       throw new DeploymentError(
-        `region ${config.region} (REGION) is not registered: run \`anvil admin regions create --name ${config.region}\`, or correct REGION`,
+        `region ${config.region} (REGION) is not registered: ` +
+          `run \`anvil admin regions create --name ${config.region}\`, or correct REGION`,
       )
     }),
   )

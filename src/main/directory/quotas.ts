@@ -13,8 +13,14 @@ export async function selectLimitedBuckets(client: ClientBase, region: string): 
   const {
     rows: [row],
   } = await client.query<{ at: string; buckets: LimitedBuckets['buckets'] }>(
-    `SELECT now()::text AS at, coalesce(json_agg(json_build_object('id', b.id, 'database', b.database_number)), '[]') AS buckets FROM buckets b JOIN tenants t ON t.id = b.tenant_id
-     WHERE b.region = $1 AND (coalesce(t.quota_bytes, t.quota_objects) IS NOT NULL OR EXISTS (SELECT FROM bucket_configurations c WHERE c.bucket_id = b.id AND c.kind = 'quota'))`,
+    `SELECT now()::text AS at,
+       coalesce(json_agg(json_build_object('id', b.id, 'database', b.database_number)), '[]') AS buckets
+     FROM buckets b JOIN tenants t ON t.id = b.tenant_id
+     WHERE b.region = $1
+       AND (
+         coalesce(t.quota_bytes, t.quota_objects) IS NOT NULL
+           OR EXISTS (SELECT FROM bucket_configurations c WHERE c.bucket_id = b.id AND c.kind = 'quota')
+       )`,
     [region],
   )
   return row!
@@ -29,11 +35,14 @@ export async function noteBucketSizes(
   await client.query(
     `WITH measured AS (
        INSERT INTO bucket_size_times AS t (region, database_number, measured_at) VALUES ($1, $2, $3)
-       ON CONFLICT (region, database_number) DO UPDATE SET measured_at = excluded.measured_at WHERE t.measured_at < excluded.measured_at RETURNING region
+       ON CONFLICT (region, database_number) DO UPDATE SET measured_at = excluded.measured_at
+       WHERE t.measured_at < excluded.measured_at RETURNING region
      )
      INSERT INTO bucket_sizes AS old (bucket_id, objects, bytes)
-     SELECT s.id, s.objects, s.bytes FROM json_to_recordset($4) AS s (id bigint, objects bigint, bytes bigint) JOIN buckets b ON b.id = s.id WHERE EXISTS (SELECT FROM measured)
-     ON CONFLICT (bucket_id) DO UPDATE SET objects = excluded.objects, bytes = excluded.bytes WHERE (old.objects, old.bytes) <> (excluded.objects, excluded.bytes)`,
+     SELECT s.id, s.objects, s.bytes FROM json_to_recordset($4) AS s (id bigint, objects bigint, bytes bigint)
+     JOIN buckets b ON b.id = s.id WHERE EXISTS (SELECT FROM measured)
+     ON CONFLICT (bucket_id) DO UPDATE SET objects = excluded.objects, bytes = excluded.bytes
+     WHERE (old.objects, old.bytes) <> (excluded.objects, excluded.bytes)`,
     [region, database, at, JSON.stringify(rows)],
   )
 }
@@ -45,10 +54,13 @@ export async function selectHeld(
   const {
     rows: [row],
   } = await client.query<{ bucket: Held | null; tenant: Held; ago_ms: number | null }>(
-    `SELECT (SELECT json_build_object('objects', objects, 'bytes', bytes) FROM bucket_sizes WHERE bucket_id = $1) AS bucket,
+    `SELECT (
+       SELECT json_build_object('objects', objects, 'bytes', bytes) FROM bucket_sizes WHERE bucket_id = $1
+     ) AS bucket,
        json_build_object('objects', coalesce(sum(s.objects), 0), 'bytes', coalesce(sum(s.bytes), 0)) AS tenant,
        (extract(epoch FROM now() - min(t.measured_at) FILTER (WHERE b.region = $3)) * 1000)::float8 AS ago_ms
-     FROM buckets b JOIN bucket_sizes s ON s.bucket_id = b.id LEFT JOIN bucket_size_times t ON t.region = b.region AND t.database_number = b.database_number
+     FROM buckets b JOIN bucket_sizes s ON s.bucket_id = b.id
+     LEFT JOIN bucket_size_times t ON t.region = b.region AND t.database_number = b.database_number
      WHERE b.tenant_id = $2`,
     [id, tenantId, region],
   )

@@ -25,7 +25,8 @@ export const LINK_OF_BUCKET = `CASE WHEN buckets.database_number > 0 THEN (
  * SQL: the number of the database that a new bucket of region `r.name` goes to. Databases whose size was not measured
  * lately are probably away, so they come last.
  */
-export const LEAST_USED = `coalesce((SELECT d.number FROM regional_databases d WHERE d.region = r.name AND d.bytes IS NOT NULL
+export const LEAST_USED = `coalesce((SELECT d.number
+  FROM regional_databases d WHERE d.region = r.name AND d.bytes IS NOT NULL
   ORDER BY d.measured_at > now() - interval '1 minute' DESC, d.bytes, d.number LIMIT 1), 0)`
 
 /** Binds the wrapped URL to its row. */
@@ -47,7 +48,8 @@ export async function selectDatabases(client: ClientBase, region: string): Promi
     bytes: string | null
     buckets: number
   }>(
-    `SELECT number, url_key_id, url, bytes, (SELECT count(*)::integer FROM buckets b WHERE b.region = d.region AND b.database_number = d.number) AS buckets
+    `SELECT number, url_key_id, url, bytes,
+       (SELECT count(*)::integer FROM buckets b WHERE b.region = d.region AND b.database_number = d.number) AS buckets
      FROM regional_databases d WHERE region = $1 ORDER BY number`,
     [region],
   )

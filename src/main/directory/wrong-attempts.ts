@@ -50,10 +50,12 @@ const slotOf = (name: string): number => hash('sha256', name, 'buffer').readUInt
 const TAKE = `
   WITH taken AS (
     INSERT INTO wrong_attempts AS w (slot, ends_at) VALUES ($1, now() + make_interval(secs => $2))
-    ON CONFLICT (slot) DO UPDATE SET ends_at = greatest(w.ends_at, now()) + make_interval(secs => $2) WHERE w.ends_at <= now() + make_interval(secs => $3)
+    ON CONFLICT (slot) DO UPDATE SET ends_at = greatest(w.ends_at, now()) + make_interval(secs => $2)
+    WHERE w.ends_at <= now() + make_interval(secs => $3)
     RETURNING 1
   )
-  SELECT EXISTS (SELECT FROM taken) AS taken, (SELECT extract(epoch FROM ends_at - now())::float8 FROM wrong_attempts WHERE slot = $1) AS counted`
+  SELECT EXISTS (SELECT FROM taken) AS taken,
+    (SELECT extract(epoch FROM ends_at - now())::float8 FROM wrong_attempts WHERE slot = $1) AS counted`
 
 export const attemptsInDatabase = (pool: GlobalPool): AttemptCounter => ({
   async take(name, { free, everyMs }) {

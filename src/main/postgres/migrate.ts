@@ -69,7 +69,8 @@ export async function migrate(
     await lock(client, logger)
     await client.query(`CREATE TABLE IF NOT EXISTS anvil_migrations (
       set text NOT NULL, version integer NOT NULL, name text NOT NULL, checksum text NOT NULL,
-      applied_at timestamptz NOT NULL DEFAULT now(), breaking boolean NOT NULL DEFAULT false, PRIMARY KEY (set, version))`)
+      applied_at timestamptz NOT NULL DEFAULT now(), breaking boolean NOT NULL DEFAULT false,
+        PRIMARY KEY (set, version))`)
     await client.query('ALTER TABLE anvil_migrations ADD COLUMN IF NOT EXISTS breaking boolean NOT NULL DEFAULT false')
     const pending = (await pendingOf(client, set, migrations, config)).filter(({ version }) => version <= upTo)
     for (const migration of pending) await apply(client, set, migration, logger)
@@ -125,7 +126,8 @@ async function pendingOf(
 ): Promise<Migration[]> {
   // The column `breaking` may be missing. `migrate` adds it, but `schemaState` changes nothing.
   const { rows } = await client.query<{ version: number; name: string; checksum: string; breaking: string | null }>(
-    `SELECT version, name, checksum, to_jsonb(m) ->> 'breaking' AS breaking FROM anvil_migrations m WHERE set = $1 ORDER BY version`,
+    `SELECT version, name, checksum, to_jsonb(m) ->> 'breaking' AS breaking FROM anvil_migrations m WHERE set = $1
+     ORDER BY version`,
     [set],
   )
   for (const [i, row] of rows.entries()) {
@@ -133,11 +135,13 @@ async function pendingOf(
     if (!migration && row.breaking !== 'true') continue
     if (!migration)
       throw new SchemaError(
-        `the ${set} database ${describe(config)} is ahead of this version of anvil (it has ${row.name}): start a version at least as new as the one that migrated it`,
+        `the ${set} database ${describe(config)} is ahead of this version of anvil (it has ${row.name}): ` +
+          'start a version at least as new as the one that migrated it',
       )
     if (migration.version !== row.version || migration.checksum !== row.checksum) {
       throw new SchemaError(
-        `the ${set} database ${describe(config)} was migrated with another ${row.name} than this version of anvil has: start the version that migrated it`,
+        `the ${set} database ${describe(config)} was migrated with another ${row.name} than this version of anvil ` +
+          'has: start the version that migrated it',
       )
     }
   }
@@ -146,7 +150,8 @@ async function pendingOf(
 
 async function checkServer(client: Client, config: ClientConfig): Promise<void> {
   const { rows } = await client.query<{ version: string; number: string; standby: boolean; pid: number }>(
-    `SELECT current_setting('server_version') AS version, current_setting('server_version_num') AS number, pg_is_in_recovery() AS standby, pg_backend_pid() AS pid`,
+    `SELECT current_setting('server_version') AS version, current_setting('server_version_num') AS number,
+       pg_is_in_recovery() AS standby, pg_backend_pid() AS pid`,
   )
   const server = rows[0]!
   if (Math.floor(Number(server.number) / 10_000) < MIN_SERVER_VERSION) {
@@ -172,7 +177,8 @@ async function refuseSharedConnections(client: Client, config: ClientConfig): Pr
     for (let tries = 0; tries < POOLER_TRIES; tries++) {
       if ((await pidOf(client)) !== (await pidOf(other))) continue
       throw new SchemaError(
-        `${describe(config)} is a connection pooler that shares connections between transactions. Set pool_mode=session (PgBouncer), or name the Postgres server itself`,
+        `${describe(config)} is a connection pooler that shares connections between transactions. ` +
+          'Set pool_mode=session (PgBouncer), or name the Postgres server itself',
       )
     }
   })

@@ -117,7 +117,8 @@ async function search(servers: readonly Server[], leastTimeline: number, ask: As
     // Each promotion raises the timeline. What is written to an old primary that has come back would be lost.
     if (timeline < leastTimeline)
       throw new NoPrimaryError(
-        `is an earlier primary, on timeline ${timeline} instead of ${leastTimeline}. If you have restored it on purpose, restart this node`,
+        `is an earlier primary, on timeline ${timeline} instead of ${leastTimeline}. ` +
+          'If you have restored it on purpose, restart this node',
       )
     return { server, timeline }
   }

@@ -206,9 +206,13 @@ function lastingRefusal({ code }: pg.DatabaseError): string | null {
 async function prepare(client: pg.Client, options: SessionOptions): Promise<Backend> {
   const result = await client.query<unknown[]>({
     rowMode: 'array',
-    text: `SELECT current_setting('server_version_num')::int4, current_setting('server_version'), current_setting('server_encoding'),
+    text: `SELECT current_setting('server_version_num')::int4, current_setting('server_version'),
+        current_setting('server_encoding'),
              pg_is_in_recovery() OR current_setting('transaction_read_only') = 'on', pg_backend_pid(),
-             (SELECT (extract(epoch FROM backend_start) * 1000000)::int8 FROM pg_stat_activity WHERE pid = pg_backend_pid())`,
+             (
+               SELECT (extract(epoch FROM backend_start) * 1000000)::int8
+               FROM pg_stat_activity WHERE pid = pg_backend_pid()
+             )`,
   })
   const [version, versionText, encoding, readOnly, pid, startUs] = result.rows[0] as [
     number,

@@ -25,7 +25,8 @@ test('public access and default encryption of earlier versions are carried over'
     await client.query("INSERT INTO regions (name) VALUES ('local')")
     await client.query("INSERT INTO tenants (name) VALUES ('default')")
     await client.query(
-      `INSERT INTO buckets (name, tenant_id, region, public_access, default_encryption) VALUES ('plain', 1, 'local', false, false), ('both', 1, 'local', true, true)`,
+      `INSERT INTO buckets (name, tenant_id, region, public_access, default_encryption)
+       VALUES ('plain', 1, 'local', false, false), ('both', 1, 'local', true, true)`,
     )
   })
   await migrate(database, MIGRATIONS.global)

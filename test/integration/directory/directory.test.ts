@@ -116,7 +116,8 @@ describe('the directory', () => {
       await client.query('DELETE FROM changes')
       await client.query('ALTER TABLE bucket_configurations DISABLE TRIGGER ALL')
       await client.query(
-        `INSERT INTO bucket_configurations (bucket_id, kind, document) VALUES ($1, 'encryption', '{"algorithm":"AES256"}')`,
+        `INSERT INTO bucket_configurations (bucket_id, kind, document)
+         VALUES ($1, 'encryption', '{"algorithm":"AES256"}')`,
         [bucket.id],
       )
       await client.query('ALTER TABLE bucket_configurations ENABLE TRIGGER ALL')

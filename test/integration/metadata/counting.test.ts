@@ -97,7 +97,8 @@ test('every blob is referenced or garbage, and every object is counted', async (
   assert.deepEqual([empty.blobs, empty.garbage, empty.objects], [0, 0, 0])
   assert.deepEqual(
     await t.sql(
-      'SELECT 1 FROM parts UNION ALL SELECT 1 FROM manifests UNION ALL SELECT 1 FROM bucket_usage UNION ALL SELECT 1 FROM usage_changes',
+      `SELECT 1 FROM parts UNION ALL SELECT 1 FROM manifests UNION ALL SELECT 1 FROM bucket_usage UNION ALL SELECT 1
+       FROM usage_changes`,
     ),
     [],
   )

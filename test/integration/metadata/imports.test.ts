@@ -267,7 +267,8 @@ test('the keys of an import are deleted even if its bucket is deleted right afte
   await t.metadata.tidy()
   assert.deepEqual(
     await t.sql(
-      'SELECT bucket_id FROM import_keys WHERE bucket_id = $1 UNION ALL SELECT bucket_id FROM bucket_imports WHERE bucket_id = $1',
+      `SELECT bucket_id FROM import_keys WHERE bucket_id = $1 UNION ALL SELECT bucket_id FROM bucket_imports
+       WHERE bucket_id = $1`,
       [bucket],
     ),
     [],

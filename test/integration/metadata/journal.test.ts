@@ -26,7 +26,9 @@ test('an event is shown for 30 days, and removed after that', async () => {
 
 test('beyond 100,000 events, the oldest are removed', async () => {
   await t.sql(
-    `INSERT INTO journal (time_ms, entry_key, node_id, kind, text, details) SELECT extract(epoch FROM now()) * 1000, i, '', 'leader', i, '' FROM generate_series(1, 100000) AS i`,
+    `INSERT INTO journal (time_ms, entry_key, node_id, kind, text, details)
+     SELECT extract(epoch FROM now()) * 1000, i, '', 'leader', i, ''
+     FROM generate_series(1, 100000) AS i`,
   )
   await add('last')
   assert.deepEqual(await t.sql('SELECT text FROM journal ORDER BY entry_id LIMIT 1'), [['1']])

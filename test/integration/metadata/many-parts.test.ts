@@ -24,11 +24,14 @@ async function multipartObjects(bucket: BucketId, pgId: PgId): Promise<void> {
     [bucket],
   )
   await t.sql(
-    `INSERT INTO manifests (bucket_id, upload_id, size, part_count, refs) SELECT $1, ${uploadOf}, 1, ${PARTS}, 1 FROM ${objects}`,
+    `INSERT INTO manifests (bucket_id, upload_id, size, part_count, refs) SELECT $1, ${uploadOf}, 1, ${PARTS}, 1
+     FROM ${objects}`,
     [bucket],
   )
   await t.sql(
-    `INSERT INTO parts (bucket_id, upload_id, part_number, size, modified_ms, start, body, blob_id, pg_id, stripe_bytes, encrypted, etag)
+    `INSERT INTO parts (
+       bucket_id, upload_id, part_number, size, modified_ms, start, body, blob_id, pg_id, stripe_bytes, encrypted, etag
+     )
     SELECT $1, ${uploadOf}, p, 1, 0, p, 1, ${blobOf}, $2, 65536, false, 'e' FROM ${parts}`,
     [bucket, pgId],
   )

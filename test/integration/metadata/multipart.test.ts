@@ -322,7 +322,8 @@ test('multipart: parts, completes and aborts of one upload at the same time', as
     // Whoever came through: each committed blob is either referenced or queued.
     for (const [blobId, refs] of Object.entries(await references(bucket))) {
       const [counted] = await t.sql<[number, number]>(
-        `SELECT (SELECT count(*)::int4 FROM parts p WHERE p.bucket_id = $1 AND p.blob_id = $2), (SELECT count(*)::int4 FROM gc_queue g WHERE g.bucket_id = $1 AND g.blob_id = $2)`,
+        `SELECT (SELECT count(*)::int4 FROM parts p WHERE p.bucket_id = $1 AND p.blob_id = $2),
+           (SELECT count(*)::int4 FROM gc_queue g WHERE g.bucket_id = $1 AND g.blob_id = $2)`,
         [bucket, blobId],
       )
       assert.deepEqual(counted, refs === 1 ? [1, 0] : [0, 1])
@@ -376,10 +377,17 @@ test('an object of 10,000 parts: completed, read by range, copied and overwritte
   const upload = uploadRecord(bucket, 'large')
   await t.metadata.uploads.create(upload)
   await t.sql(
-    `WITH made AS (SELECT n, ('01900000-0000-7000-8000-' || lpad(to_hex(n), 12, '0'))::uuid AS blob_id FROM generate_series(1, 10000) AS n),
-      part AS (INSERT INTO parts (bucket_id, upload_id, part_number, size, modified_ms, body, blob_id, pg_id, stripe_bytes, encrypted, etag)
+    `WITH made AS (
+       SELECT n, ('01900000-0000-7000-8000-' || lpad(to_hex(n), 12, '0'))::uuid AS blob_id
+       FROM generate_series(1, 10000) AS n
+     ),
+      part AS (INSERT INTO parts (
+        bucket_id, upload_id, part_number, size, modified_ms, body, blob_id, pg_id, stripe_bytes, encrypted, etag
+      )
         SELECT $1, $2, n, 5242880, 0, 1, blob_id, $3, 65536, false, 'e' || n FROM made)
-     INSERT INTO blobs (bucket_id, blob_id, pg_id, size, stripe_bytes, encrypted, refs) SELECT $1, blob_id, $3, 5242880, 65536, false, 1 FROM made`,
+     INSERT INTO blobs (bucket_id, blob_id, pg_id, size, stripe_bytes, encrypted, refs)
+     SELECT $1, blob_id, $3, 5242880, 65536, false, 1
+     FROM made`,
     [bucket, upload.uploadId, pg.id],
   )
   const parts = Array.from({ length: 10_000 }, (_, i) => ({ partNumber: i + 1, etag: `e${i + 1}` }))

@@ -35,7 +35,8 @@ test('a lock that arrives during a delete keeps the version', async () => {
       async () => (await t.sql(`SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND NOT granted`)).length > 0,
     )
     await t.sql(
-      `UPDATE ${isCurrent ? 'objects' : 'object_versions'} SET legal_hold = true WHERE bucket_id = $1 AND version_id = $2`,
+      `UPDATE ${isCurrent ? 'objects' : 'object_versions'} SET legal_hold = true
+       WHERE bucket_id = $1 AND version_id = $2`,
       [bucket, id],
     )
     await holder.end('COMMIT')

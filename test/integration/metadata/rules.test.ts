@@ -59,7 +59,8 @@ test('orphans: no commit may name a condemned pair', async () => {
   // As when a commit came through before it could see the condemnation: not judged yet, and nothing more is to rest on
   // it.
   await t.sql(
-    `INSERT INTO condemned (bucket_id, blob_id, pg_id, condemned_ms) VALUES (${bucket}, '${blobId(live)}', ${third.id}, 0)`,
+    `INSERT INTO condemned (bucket_id, blob_id, pg_id, condemned_ms)
+     VALUES (${bucket}, '${blobId(live)}', ${third.id}, 0)`,
   )
   await assert.rejects(t.metadata.objects.putReference({ ...live, key: 'copy' }, {}), refusedFor('condemned'))
 })
@@ -71,7 +72,8 @@ test('orphans: judging waits for every transaction that may not have seen the co
   // A commit under way: it has its id, and looked before the pair was condemned.
   const commit = await openTransaction(
     t,
-    `INSERT INTO blobs (bucket_id, blob_id, pg_id, size, stripe_bytes, encrypted, refs) VALUES (${bucket}, '${committed}', ${pg.id}, 1, 1, false, 1)`,
+    `INSERT INTO blobs (bucket_id, blob_id, pg_id, size, stripe_bytes, encrypted, refs)
+     VALUES (${bucket}, '${committed}', ${pg.id}, 1, 1, false, 1)`,
   )
   const suspects = [orphan, committed].map((id) => ({ bucketId: bucket, blobId: id, pgId: pg.id }))
   await t.metadata.condemned.add(suspects)

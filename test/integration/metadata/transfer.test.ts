@@ -111,7 +111,8 @@ before(async () => {
     source.global,
     `
     INSERT INTO deployment (id) VALUES ('${deploymentId}'); INSERT INTO regions (name) VALUES ('local');
-    INSERT INTO encryption_keys (key_id, verifier) VALUES ('key', 'x'); INSERT INTO tenants (name) VALUES ('one'), ('two'); DELETE FROM tenants WHERE name = 'two';
+    INSERT INTO encryption_keys (key_id, verifier) VALUES ('key', 'x'); INSERT INTO tenants (name)
+    VALUES ('one'), ('two'); DELETE FROM tenants WHERE name = 'two';
     INSERT INTO apps (client_id, tenant_id, name, secret_key_id, secret) VALUES ('app', 1, 'app', 'key', 'wrapped');
     INSERT INTO grants (client_id, action, resource) VALUES ('app', '*', '*');
     INSERT INTO buckets (name, tenant_id, region) VALUES ('photos', 1, 'local')`,
@@ -186,7 +187,8 @@ test('ids that were given once never come again, and generations rise, also over
     )
     await sql(
       databases.global,
-      `INSERT INTO tenants (name) VALUES ('new${move}'); INSERT INTO buckets (name, tenant_id, region) VALUES ('new${move}', 1, 'local')`,
+      `INSERT INTO tenants (name) VALUES ('new${move}'); INSERT INTO buckets (name, tenant_id, region)
+       VALUES ('new${move}', 1, 'local')`,
     )
     assert.ok((await tenants(databases)).at(-1)!.id > 1000, 'also not that of a tenant that is gone')
     const changes = await sql<{ n: string }>(databases.global, 'SELECT number::text AS n FROM change_head')
@@ -231,7 +233,8 @@ test('an export of an earlier schema is imported as it is, and migrated then', a
   )
   await sql(
     older.global,
-    `INSERT INTO deployment (id) VALUES ('${deploymentId}'); INSERT INTO regions (name) VALUES ('local'); INSERT INTO tenants (name) VALUES ('t');
+    `INSERT INTO deployment (id) VALUES ('${deploymentId}'); INSERT INTO regions (name) VALUES ('local');
+     INSERT INTO tenants (name) VALUES ('t');
     INSERT INTO buckets (name, tenant_id, region, default_encryption) VALUES ('secret', 1, 'local', true)`,
   )
   const databases = await target(false)

@@ -43,7 +43,8 @@ test('orphans: of two that judge at once, neither takes for an orphan what the o
   // Both wait for the commit that names the pair.
   const commit = await openTransaction(
     t,
-    `INSERT INTO blobs (bucket_id, blob_id, pg_id, size, stripe_bytes, encrypted, refs) VALUES (${bucket}, '${suspect.blobId}', ${pg.id}, 1, 1, false, 1)`,
+    `INSERT INTO blobs (bucket_id, blob_id, pg_id, size, stripe_bytes, encrypted, refs)
+     VALUES (${bucket}, '${suspect.blobId}', ${pg.id}, 1, 1, false, 1)`,
   )
   await t.metadata.condemned.add([suspect])
   const judging = t.metadata.condemned.judge([suspect])
@@ -90,7 +91,8 @@ test('who deletes a bucket sees an upload that was being created, and can abort 
   const uploadId = newUploadId()
   const holder = await openTransaction(
     t,
-    `INSERT INTO uploads (bucket_id, upload_id, started_ms, key, initiator) VALUES (${bucket}, '${uploadId}', 0, 'k', 'a')`,
+    `INSERT INTO uploads (bucket_id, upload_id, started_ms, key, initiator)
+     VALUES (${bucket}, '${uploadId}', 0, 'k', 'a')`,
   )
   const creating = startUpload(bucket, uploadId)
   await until('the upload waits', waiting)

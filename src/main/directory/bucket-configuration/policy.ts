@@ -16,7 +16,8 @@ export const policy: ConfigurationKind<BucketPolicy> = {
     if (isPublic && present.publicAccessBlock?.blockPublicPolicy === true) {
       throw new AnvilError(
         'AccessDenied',
-        "The policy allows public access, and the bucket's public access block (BlockPublicPolicy) forbids such policies.",
+        'The policy allows public access, ' +
+          "and the bucket's public access block (BlockPublicPolicy) forbids such policies.",
       )
     }
     const kept = present.policy === undefined ? [] : invalidDates(present.policy.document)

@@ -39,7 +39,8 @@ export const accessKeyOperations: Record<string, IamOperation> = {
       'AccessKeyMetadata',
       async (after, limit) => {
         const { rows } = await call.client.query<KeyRow>(
-          'SELECT client_id, disabled, created_at FROM apps WHERE user_id = $1 AND client_id > $2 ORDER BY client_id LIMIT $3',
+          `SELECT client_id, disabled, created_at FROM apps WHERE user_id = $1 AND client_id > $2
+           ORDER BY client_id LIMIT $3`,
           [user.id, after, limit],
         )
         return rows
@@ -85,7 +86,8 @@ export const accessKeyOperations: Record<string, IamOperation> = {
     const {
       rows: [found],
     } = await call.client.query<{ name: string; used_at: Date | null; service: string | null; region: string | null }>(
-      'SELECT a.name, u.used_at, u.service, u.region FROM apps a LEFT JOIN key_uses u USING (client_id) WHERE a.tenant_id = $1 AND a.client_id = $2',
+      `SELECT a.name, u.used_at, u.service, u.region FROM apps a LEFT JOIN key_uses u USING (client_id)
+       WHERE a.tenant_id = $1 AND a.client_id = $2`,
       [call.tenantId, id],
     )
     if (found === undefined) {

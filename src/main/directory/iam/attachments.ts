@@ -85,7 +85,9 @@ function operationsOf(kind: IdentityKind): Record<string, IamOperation> {
         async (after, limit) => {
           const { rows } = await call.client.query<{ arn: string }>(
             `SELECT arn FROM (
-             SELECT coalesce('arn:aws:iam::' || lpad(m.tenant_id::text, 12, '0') || ':policy' || m.path || m.name, a.policy_id) COLLATE "C" AS arn
+             SELECT coalesce(
+               'arn:aws:iam::' || lpad(m.tenant_id::text, 12, '0') || ':policy' || m.path || m.name, a.policy_id
+             ) COLLATE "C" AS arn
              FROM attached_policies a LEFT JOIN managed_policies m ON m.id = a.policy_id
              WHERE a.identity_id = $1 AND starts_with(coalesce(m.path, '/'), $4)
            ) AS attached WHERE arn > $2 ORDER BY arn LIMIT $3`,

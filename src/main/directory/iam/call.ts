@@ -211,7 +211,9 @@ export class IamCall {
    */
   async checkSize(identities: readonly string[]): Promise<void> {
     const { rowCount } = await this.client.query(
-      `WITH changed AS (SELECT unnest($1::text[]) AS id UNION SELECT user_id FROM group_members WHERE group_id = ANY($1))
+      `WITH changed AS (
+         SELECT unnest($1::text[]) AS id UNION SELECT user_id FROM group_members WHERE group_id = ANY($1)
+       )
        SELECT FROM changed JOIN identities USING (id)
        WHERE (
          SELECT sum(octet_length(document))
@@ -221,7 +223,8 @@ export class IamCall {
     )
     if (rowCount)
       throw limitExceeded(
-        `The policies of a user, those of its groups and its boundary among them, can have at most ${MAX_IDENTITY_POLICY_BYTES} bytes together.`,
+        'The policies of a user, those of its groups and its boundary among them, ' +
+          `can have at most ${MAX_IDENTITY_POLICY_BYTES} bytes together.`,
       )
   }
 

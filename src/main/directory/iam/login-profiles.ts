@@ -89,7 +89,8 @@ export const loginProfileOperations: Record<string, IamOperation> = {
     const {
       rows: [made],
     } = await call.client.query<ProfileRow>(
-      'INSERT INTO login_profiles (user_id, password, reset_required) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING RETURNING reset_required, created_at',
+      `INSERT INTO login_profiles (user_id, password, reset_required) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING
+       RETURNING reset_required, created_at`,
       [user.id, call.newPassword!.hash, resetRequired(call) ?? false],
     )
     if (made === undefined) throw entityExists(`Login Profile for user ${user.name} already exists.`)
@@ -108,7 +109,8 @@ export const loginProfileOperations: Record<string, IamOperation> = {
   async UpdateLoginProfile(call) {
     const user = await call.changed('user')
     const { rowCount } = await call.client.query(
-      'UPDATE login_profiles SET password = coalesce($2, password), reset_required = coalesce($3, reset_required) WHERE user_id = $1',
+      `UPDATE login_profiles SET password = coalesce($2, password), reset_required = coalesce($3, reset_required)
+       WHERE user_id = $1`,
       [user.id, call.newPassword?.hash ?? null, resetRequired(call) ?? null],
     )
     return rowCount ? {} : missing(user)

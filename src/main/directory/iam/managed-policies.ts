@@ -41,11 +41,16 @@ interface VersionRow {
 
 /** Of the account $1, and those of AWS, whose ARNs are $2. */
 const POLICIES = `(
-  SELECT id, 'arn:aws:iam::' || lpad(tenant_id::text, 12, '0') || ':policy' || path || name AS arn, path, description, default_version, tags, created_at, changed_at FROM managed_policies WHERE tenant_id = $1
+  SELECT id, 'arn:aws:iam::' || lpad(tenant_id::text, 12, '0') || ':policy' || path || name AS arn, path, description,
+    default_version, tags, created_at, changed_at
+  FROM managed_policies WHERE tenant_id = $1
   UNION ALL SELECT arn, arn, '/', '', 1, '{}', 'epoch', 'epoch' FROM unnest($2::text[]) AS arn
 )`
 /** SQL: the uses of a policy. Only those in the caller's account count. */
-const USES = `(SELECT count(*)::integer FROM attached_policies a JOIN identities i ON i.id = a.identity_id WHERE a.policy_id = p.id AND i.tenant_id = $1) AS attachments,
+const USES = `(
+    SELECT count(*)::integer FROM attached_policies a JOIN identities i ON i.id = a.identity_id
+    WHERE a.policy_id = p.id AND i.tenant_id = $1
+  ) AS attachments,
   (SELECT count(*)::integer FROM identities i WHERE i.boundary_id = p.id AND i.tenant_id = $1) AS boundaries`
 
 const ofAccount = (tenantId: number): [number, string[]] => [tenantId, [...AWS_POLICIES.keys()]]
@@ -84,7 +89,8 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
     const {
       rows: [made],
     } = await call.client.query<{ id: string }>(
-      `INSERT INTO managed_policies (id, tenant_id, name, path, description, tags) VALUES (new_identity_id('ANPA'), $1, $2, $3, $4, $5) ON CONFLICT DO NOTHING RETURNING id`,
+      `INSERT INTO managed_policies (id, tenant_id, name, path, description, tags)
+       VALUES (new_identity_id('ANPA'), $1, $2, $3, $4, $5) ON CONFLICT DO NOTHING RETURNING id`,
       [call.tenantId, name, path, call.optional('Description', /^.{0,1000}$/s) ?? '', tags],
     )
     if (made === undefined)
@@ -129,7 +135,8 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
     const { rowCount } = await call.client.query('SELECT FROM managed_policy_versions WHERE policy_id = $1', [id])
     if ((rowCount ?? 0) > 1)
       throw deleteConflict(
-        "This policy has more than one version. Before you delete a policy, you must delete the policy's versions. The default version is deleted with the policy.",
+        "This policy has more than one version. Before you delete a policy, you must delete the policy's versions. " +
+          'The default version is deleted with the policy.',
       )
     await call.client.query('DELETE FROM managed_policies WHERE id = $1', [id])
     return {}
@@ -140,14 +147,21 @@ export const managedPolicyOperations: Record<string, IamOperation> = {
     const { rowCount } = await call.client.query('SELECT FROM managed_policy_versions WHERE policy_id = $1', [id])
     if ((rowCount ?? 0) >= MAX_VERSIONS)
       throw limitExceeded(
-        `A managed policy can have up to ${MAX_VERSIONS} versions. Before you create a new version, you must delete an existing version.`,
+        `A managed policy can have up to ${MAX_VERSIONS} versions. ` +
+          'Before you create a new version, you must delete an existing version.',
       )
     const isDefault = call.optional('SetAsDefault', /^(true|false)$/) === 'true'
     const {
       rows: [made],
     } = await call.client.query<VersionRow>(
-      `WITH p AS (UPDATE managed_policies SET last_version = last_version + 1, default_version = CASE WHEN $3 THEN last_version + 1 ELSE default_version END, changed_at = now() WHERE id = $1 RETURNING last_version)
-       INSERT INTO managed_policy_versions (policy_id, version, document) SELECT $1, last_version, $2 FROM p RETURNING version, document, created_at`,
+      `WITH p AS (
+         UPDATE managed_policies
+         SET last_version = last_version + 1,
+           default_version = CASE WHEN $3 THEN last_version + 1 ELSE default_version END, changed_at = now()
+         WHERE id = $1 RETURNING last_version
+       )
+       INSERT INTO managed_policy_versions (policy_id, version, document) SELECT $1, last_version, $2 FROM p
+       RETURNING version, document, created_at`,
       [id, document, isDefault],
     )
     if (isDefault) await checkHolders(call, id)

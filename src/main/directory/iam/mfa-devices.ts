@@ -85,7 +85,8 @@ export const mfaDeviceOperations: Record<string, IamOperation> = {
     const secret = randomBytes(SECRET_BYTES)
     const { keyId, wrapped } = call.keyring.wrap(secret, purpose(call.tenantId, name))
     const { rowCount: made } = await call.client.query(
-      'INSERT INTO mfa_devices (tenant_id, name, path, secret_key_id, secret) VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING',
+      `INSERT INTO mfa_devices (tenant_id, name, path, secret_key_id, secret) VALUES ($1, $2, $3, $4, $5) ON CONFLICT
+       DO NOTHING`,
       [call.tenantId, name, path, keyId, wrapped],
     )
     if (!made) throw entityExists('MFADevice entity at the same path and name already exists.')
@@ -148,8 +149,10 @@ export const mfaDeviceOperations: Record<string, IamOperation> = {
       'VirtualMFADevices',
       async (after, limit) => {
         const { rows } = await call.client.query<DeviceRow & { user_name: string | null; user_path: string }>(
-          `SELECT d.*, i.name AS user_name, i.path AS user_path FROM mfa_devices d LEFT JOIN identities i ON i.id = d.user_id
-         WHERE d.tenant_id = $1 AND d.name > $2 AND ($3::boolean IS NULL OR (d.user_id IS NOT NULL) = $3) ORDER BY d.name LIMIT $4`,
+          `SELECT d.*, i.name AS user_name, i.path AS user_path
+           FROM mfa_devices d LEFT JOIN identities i ON i.id = d.user_id
+         WHERE d.tenant_id = $1 AND d.name > $2 AND ($3::boolean IS NULL OR (d.user_id IS NOT NULL) = $3)
+         ORDER BY d.name LIMIT $4`,
           [call.tenantId, after, assigned, limit],
         )
         return rows

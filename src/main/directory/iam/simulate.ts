@@ -38,7 +38,13 @@ export const simulationOperations: Record<string, IamOperation> = {
       rows: [held],
     } = await call.client.query<{ policies: string[]; grants: Grant[]; boundary: string | null }>(
       `SELECT ARRAY(SELECT policies_of($1)) AS policies, boundary_document(boundary_id) AS boundary,
-         coalesce((SELECT json_agg(DISTINCT jsonb_build_object('action', action, 'resource', resource)) FROM grants WHERE user_id = $1), '[]') AS grants
+         coalesce(
+           (
+             SELECT json_agg(DISTINCT jsonb_build_object('action', action, 'resource', resource))
+             FROM grants WHERE user_id = $1
+           ),
+             '[]'
+         ) AS grants
        FROM identities WHERE id = $1`,
       [found.id],
     )

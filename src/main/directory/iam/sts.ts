@@ -96,7 +96,8 @@ export async function namedRole(
   const {
     rows: [role],
   } = await call.client.query<IdentityRow>(
-    `SELECT ${IDENTITY_COLUMNS} FROM identities WHERE tenant_id = $1::bigint AND kind = 'role' AND path = $2 AND name = $3`,
+    `SELECT ${IDENTITY_COLUMNS}
+     FROM identities WHERE tenant_id = $1::bigint AND kind = 'role' AND path = $2 AND name = $3`,
     [account, path, name],
   )
   return { role, account, roleArn }

@@ -99,7 +99,8 @@ export async function createIdentity(
   const {
     rows: [made],
   } = await call.client.query<IdentityRow>(
-    `INSERT INTO identities (id, tenant_id, kind, name, path, settings, tags) VALUES (new_identity_id($1), $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING RETURNING ${IDENTITY_COLUMNS}`,
+    `INSERT INTO identities (id, tenant_id, kind, name, path, settings, tags)
+     VALUES (new_identity_id($1), $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING RETURNING ${IDENTITY_COLUMNS}`,
     [ID_PREFIX[kind], call.tenantId, kind, name, path, settings, tags],
   )
   if (made === undefined) throw entityExists(`${titleOf(kind)} with name ${name} already exists.`)

@@ -82,7 +82,8 @@ export class Ledger {
       // Waits for a transaction that has inserted the same id and not yet ended.
       const inserted = await this.#pool.query(
         `INSERT INTO commit_batches (batch_id, created_ms, pid, backend_start_us, committed)
-         VALUES ($1, floor(extract(epoch FROM now()) * 1000)::int8, $2, $3, false) ON CONFLICT (batch_id) DO NOTHING RETURNING committed`,
+         VALUES ($1, floor(extract(epoch FROM now()) * 1000)::int8, $2, $3, false) ON CONFLICT (batch_id) DO NOTHING
+         RETURNING committed`,
         [id, backend.pid, backend.startUs],
       )
       if (inserted.length > 0) return null
@@ -106,9 +107,12 @@ export class Ledger {
   /** Deletes the rows of all nodes that nobody can need, because their server process is gone. */
   async tidyForAll(background: Pool, keepMs: number): Promise<void> {
     await background.query(
-      `DELETE FROM commit_batches b WHERE (NOT committed OR created_ms < floor(extract(epoch FROM now()) * 1000)::int8 - $1)
+      `DELETE FROM commit_batches b
+       WHERE (NOT committed OR created_ms < floor(extract(epoch FROM now()) * 1000)::int8 - $1)
          AND NOT EXISTS (SELECT FROM pg_stat_activity a WHERE a.pid = b.pid
-           AND (a.backend_start IS NULL OR (extract(epoch FROM a.backend_start) * 1000000)::int8 = b.backend_start_us))`,
+           AND (
+             a.backend_start IS NULL OR (extract(epoch FROM a.backend_start) * 1000000)::int8 = b.backend_start_us
+           ))`,
       [keepMs],
     )
   }

@@ -20,12 +20,16 @@ export const dropReferences = (source: string): string => `
   WITH lost AS MATERIALIZED (${source}),
   manifest AS (
     UPDATE manifests AS m SET refs = m.refs - l.n, dropped_ms = CASE WHEN m.refs = l.n THEN ${CLOCK_MS} END
-    FROM (SELECT bucket_id, content_id, count(*)::int4 AS n FROM lost WHERE body = ${BODY_PARTS} GROUP BY 1, 2 ORDER BY 1, 2) AS l
+    FROM (
+      SELECT bucket_id, content_id, count(*)::int4 AS n FROM lost WHERE body = ${BODY_PARTS} GROUP BY 1, 2 ORDER BY 1, 2
+    ) AS l
     WHERE m.bucket_id = l.bucket_id AND m.upload_id = l.content_id
   ),
   blob AS (
     UPDATE blobs AS b SET refs = b.refs - l.n
-    FROM (SELECT bucket_id, content_id, count(*)::int4 AS n FROM lost WHERE body = ${BODY_BLOB} GROUP BY 1, 2 ORDER BY 1, 2) AS l
+    FROM (
+      SELECT bucket_id, content_id, count(*)::int4 AS n FROM lost WHERE body = ${BODY_BLOB} GROUP BY 1, 2 ORDER BY 1, 2
+    ) AS l
     WHERE b.bucket_id = l.bucket_id AND b.blob_id = l.content_id
     RETURNING b.bucket_id, b.blob_id, b.refs
   )

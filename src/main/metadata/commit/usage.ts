@@ -17,7 +17,8 @@ export const noteUsage = (source: string): string => `${NOTE_USAGE} FROM ${sourc
 /** Exact: a change that was not folded yet is counted from its own row. */
 export async function usage(pool: Pool): Promise<Map<BucketId, BucketUsage>> {
   const rows = await pool.query<[BucketId, number, number]>(
-    `SELECT bucket_id, sum(objects)::int8, sum(bytes)::int8 FROM (TABLE bucket_usage UNION ALL TABLE usage_changes) AS counted
+    `SELECT bucket_id, sum(objects)::int8, sum(bytes)::int8
+     FROM (TABLE bucket_usage UNION ALL TABLE usage_changes) AS counted
      WHERE bucket_id IN (SELECT bucket_id FROM bucket_usage) GROUP BY bucket_id`,
   )
   return new Map(rows.map(([bucketId, objects, bytes]) => [bucketId, { objects, bytes }]))
@@ -28,7 +29,8 @@ export async function stored(pool: Pool, buckets: readonly BucketId[]): Promise<
   const rows = await pool.query<[BucketId, number, number]>(
     `SELECT bucket_id, sum(objects)::int8, sum(bytes)::int8 FROM (
        SELECT bucket_id, objects, bytes FROM bucket_usage UNION ALL SELECT bucket_id, objects, bytes FROM usage_changes
-       UNION ALL SELECT bucket_id, 0, p.size FROM uploads JOIN parts AS p USING (bucket_id, upload_id) WHERE bucket_id = ANY ($1)
+       UNION ALL SELECT bucket_id, 0, p.size FROM uploads JOIN parts AS p USING (bucket_id, upload_id)
+       WHERE bucket_id = ANY ($1)
      ) AS counted WHERE bucket_id = ANY ($1) GROUP BY bucket_id`,
     [buckets],
   )
@@ -43,7 +45,9 @@ export async function foldUsage(pool: Pool): Promise<void> {
   await pool.query(
     `WITH changes AS (DELETE FROM usage_changes RETURNING *)
      UPDATE bucket_usage AS u SET objects = u.objects + c.objects, bytes = u.bytes + c.bytes
-     FROM (SELECT bucket_id, sum(objects) AS objects, sum(bytes) AS bytes FROM changes GROUP BY bucket_id ORDER BY bucket_id) AS c
+     FROM (
+       SELECT bucket_id, sum(objects) AS objects, sum(bytes) AS bytes FROM changes GROUP BY bucket_id ORDER BY bucket_id
+     ) AS c
      WHERE u.bucket_id = c.bucket_id`,
   )
 }

@@ -59,7 +59,9 @@ export async function noteOrigin(
 
 /** Postgres runs the subquery once for all rows, and only if there is an event. */
 const originAt = (versionId: string): string =>
-  `(SELECT nullif(current_setting('${ORIGINS}', true), '')::jsonb) ->> concat(s.bucket_id, '/', ${versionId}, '/', s.key)`
+  `(
+     SELECT nullif(current_setting('${ORIGINS}', true), '')::jsonb
+   ) ->> concat(s.bucket_id, '/', ${versionId}, '/', s.key)`
 
 /**
  * Run after the transaction has locked the buckets: nobody begins or ends listening meanwhile.
@@ -130,21 +132,24 @@ export class Events implements EventTable {
 
   async allListeners(): Promise<{ bucketId: BucketId; listener: string }[]> {
     const rows = await this.#lane.pool.query<[BucketId, string]>(
-      'SELECT bucket_id, unnest(listeners) FROM bucket_state WHERE listeners IS NOT NULL AND NOT deleted AND moved_to IS NULL',
+      `SELECT bucket_id, unnest(listeners)
+       FROM bucket_state WHERE listeners IS NOT NULL AND NOT deleted AND moved_to IS NULL`,
     )
     return rows.map(([bucketId, listener]) => ({ bucketId, listener }))
   }
 
   async test(bucketId: BucketId, listeners: string[], origin: EventOrigin): Promise<void> {
     await this.#lane.pool.query(
-      `INSERT INTO events (listener, bucket_id, time_ms, kind, key, origin) SELECT listener, $1, ${CLOCK_MS}, $3, '', $4 FROM unnest($2::text[]) AS listener`,
+      `INSERT INTO events (listener, bucket_id, time_ms, kind, key, origin) SELECT listener, $1, ${CLOCK_MS}, $3, '', $4
+       FROM unnest($2::text[]) AS listener`,
       [bucketId, listeners, eventKind('test'), JSON.stringify(origin)],
     )
   }
 
   async waiting(most: number): Promise<Map<string, number>> {
     const rows = await this.#lane.pool.query<[string, number]>(
-      `SELECT l.listener, (SELECT count(*) FROM (SELECT FROM events AS e WHERE e.listener = l.listener LIMIT $1) AS counted)
+      `SELECT l.listener,
+         (SELECT count(*) FROM (SELECT FROM events AS e WHERE e.listener = l.listener LIMIT $1) AS counted)
        FROM (SELECT DISTINCT unnest(listeners) AS listener FROM bucket_state WHERE listeners IS NOT NULL) AS l`,
       [most],
     )
@@ -154,7 +159,10 @@ export class Events implements EventTable {
   async backlog(bucketId: BucketId, listener: string, most: number): Promise<{ events: number; oldestMs: number }> {
     const [row] = await this.#lane.pool.query<[number, number | null]>(
       `SELECT (SELECT count(*) FROM (SELECT FROM events WHERE listener = $1 AND bucket_id = $2 LIMIT $3) AS counted),
-         (SELECT greatest(0, ${CLOCK_MS} - time_ms) FROM events WHERE listener = $1 AND bucket_id = $2 ORDER BY event_id LIMIT 1)`,
+         (
+           SELECT greatest(0, ${CLOCK_MS} - time_ms) FROM events WHERE listener = $1 AND bucket_id = $2
+           ORDER BY event_id LIMIT 1
+         )`,
       [listener, bucketId, most],
     )
     return { events: row![0], oldestMs: row![1] ?? 0 }
@@ -162,7 +170,8 @@ export class Events implements EventTable {
 
   async waitingKeys(bucketId: BucketId, listener: string, among?: readonly string[]): Promise<string[]> {
     const rows = await this.#lane.pool.query<[string]>(
-      'SELECT DISTINCT key COLLATE "C" FROM events WHERE listener = $1 AND bucket_id = $2 AND ($3::text[] IS NULL OR key = ANY ($3)) ORDER BY 1',
+      `SELECT DISTINCT key COLLATE "C" FROM events
+       WHERE listener = $1 AND bucket_id = $2 AND ($3::text[] IS NULL OR key = ANY ($3)) ORDER BY 1`,
       [listener, bucketId, among ?? null],
     )
     return rows.map(([key]) => key)
@@ -208,9 +217,14 @@ export class Events implements EventTable {
   async ready(listener: string, holder: string): Promise<BucketId[]> {
     const rows = await this.#lane.pool.query<[BucketId]>(
       `SELECT b.bucket_id FROM bucket_state AS b
-       CROSS JOIN LATERAL (SELECT event_id FROM events WHERE listener = $1 AND bucket_id = b.bucket_id ORDER BY event_id LIMIT 1) AS oldest
+       CROSS JOIN LATERAL (
+         SELECT event_id FROM events WHERE listener = $1 AND bucket_id = b.bucket_id ORDER BY event_id LIMIT 1
+       ) AS oldest
        WHERE b.listeners IS NOT NULL AND b.moved_to IS NULL AND $1 = ANY (b.listeners)
-         AND NOT EXISTS (SELECT FROM leases WHERE name = 'events/' || $1::text || '/' || b.bucket_id AND holder <> $2 AND until_ms >= ${CLOCK_MS})
+         AND NOT EXISTS (
+           SELECT FROM leases
+           WHERE name = 'events/' || $1::text || '/' || b.bucket_id AND holder <> $2 AND until_ms >= ${CLOCK_MS}
+         )
        ORDER BY oldest.event_id`,
       [listener, holder],
     )
@@ -228,7 +242,8 @@ export class Events implements EventTable {
     if (!(await this.#leases.take(leaseName(listener, bucketId), holder, leaseMs))) return null
     // Read under the lease: whoever had it before has deleted what it delivered.
     const rows = await this.#lane.pool.query<Row>(
-      `SELECT event_id, time_ms, size, version_id, kind, key, etag, origin FROM events WHERE listener = $1 AND bucket_id = $2 AND key <> ALL ($4::text[]) ORDER BY event_id LIMIT $3`,
+      `SELECT event_id, time_ms, size, version_id, kind, key, etag, origin FROM events
+       WHERE listener = $1 AND bucket_id = $2 AND key <> ALL ($4::text[]) ORDER BY event_id LIMIT $3`,
       [listener, bucketId, limit, without],
     )
     return rows.length === 0 ? null : { listener, holder, bucketId, events: rows.map(eventOf) }

@@ -43,9 +43,11 @@ export async function keepFailures(pool: Pool, bucketId: BucketId): Promise<void
 
 export async function* differences(pool: Pool, bucketId: BucketId): AsyncGenerator<ImportDifference[]> {
   const queries = [
-    `SELECT name_hash::text AS place, key, kind, reason FROM import_differences WHERE bucket_id = $1 AND ($2::text IS NULL OR name_hash > $2::uuid) ORDER BY name_hash`,
+    `SELECT name_hash::text AS place, key, kind, reason FROM import_differences
+     WHERE bucket_id = $1 AND ($2::text IS NULL OR name_hash > $2::uuid) ORDER BY name_hash`,
     `SELECT key, key AS name, 'refused', failure ${FAILED} AND ($2::text IS NULL OR key > $2)
-       AND NOT EXISTS (SELECT FROM import_differences WHERE bucket_id = $1 AND name_hash = md5(import_keys.key)::uuid) ORDER BY 1`,
+       AND NOT EXISTS (SELECT FROM import_differences WHERE bucket_id = $1 AND name_hash = md5(import_keys.key)::uuid)
+       ORDER BY 1`,
   ]
   for (const query of queries) {
     for (let after: string | null = null; ;) {

@@ -62,7 +62,9 @@ export class Imports implements ImportTable {
       await lockBucket(session, bucketId)
       const [begun] = await session.query(
         `INSERT INTO bucket_imports AS b (bucket_id, import_id) VALUES ($1, $2)
-         ON CONFLICT (bucket_id) DO UPDATE SET import_id = excluded.import_id, phase = 0, place = '', ended_ms = NULL, state = '{}' WHERE b.import_id <> excluded.import_id RETURNING 1`,
+         ON CONFLICT (bucket_id)
+         DO UPDATE SET import_id = excluded.import_id, phase = 0, place = '', ended_ms = NULL, state = '{}'
+         WHERE b.import_id <> excluded.import_id RETURNING 1`,
         [bucketId, importId],
       )
       for (const table of begun === undefined ? [] : ['import_keys', 'import_differences'])
@@ -86,7 +88,10 @@ export class Imports implements ImportTable {
     // `noteUnsent` may run at the same time, on another node.
     const state = "($5::jsonb || jsonb_strip_nulls(jsonb_build_object('unsent', state::jsonb -> 'unsent')))::text"
     await this.#background.pool.query(
-      `UPDATE bucket_imports SET phase = $3, place = $4, state = ${state}, ended_ms = CASE WHEN $3::int2 = ${IMPORT_PHASES.indexOf('ended')} THEN ${CLOCK_MS} END WHERE bucket_id = $1 AND import_id = $2 AND ${RUNNING}`,
+      `UPDATE bucket_imports
+       SET phase = $3, place = $4, state = ${state},
+         ended_ms = CASE WHEN $3::int2 = ${IMPORT_PHASES.indexOf('ended')} THEN ${CLOCK_MS} END
+       WHERE bucket_id = $1 AND import_id = $2 AND ${RUNNING}`,
       [bucketId, importId, IMPORT_PHASES.indexOf(phase), place, JSON.stringify(report)],
     )
   }
@@ -100,8 +105,12 @@ export class Imports implements ImportTable {
     await this.#background.pool.query(
       `INSERT INTO import_keys (bucket_id, key, settled, size, etag, modified_ms, storage_class)
        SELECT DISTINCT ON (e.key COLLATE "C") $1::int8, e.key, false, e.size, e.etag, e.modified_ms, e.storage_class
-       FROM unnest($2::text[], $3::int8[], $4::text[], $5::int8[], $6::text[]) AS e (key, size, etag, modified_ms, storage_class) ORDER BY e.key COLLATE "C"
-       ON CONFLICT (bucket_id, key) DO UPDATE SET size = excluded.size, etag = excluded.etag, modified_ms = excluded.modified_ms WHERE ${replaces}`,
+       FROM unnest(
+         $2::text[], $3::int8[], $4::text[], $5::int8[], $6::text[]
+       ) AS e (key, size, etag, modified_ms, storage_class)
+       ORDER BY e.key COLLATE "C"
+       ON CONFLICT (bucket_id, key)
+       DO UPDATE SET size = excluded.size, etag = excluded.etag, modified_ms = excluded.modified_ms WHERE ${replaces}`,
       [
         bucketId,
         keys.map(({ key }) => key),
@@ -163,7 +172,9 @@ export class Imports implements ImportTable {
 
   async pending(bucketId: BucketId, after: string, limit: number): Promise<PendingKey[]> {
     const rows = await this.#background.pool.query<[string, string | null, number, boolean, boolean]>(
-      `SELECT key, etag, coalesce(size, 0), failure IS NOT NULL, EXISTS (SELECT FROM objects AS o WHERE o.bucket_id = i.bucket_id AND o.key = i.key) FROM import_keys AS i
+      `SELECT key, etag, coalesce(size, 0), failure IS NOT NULL,
+         EXISTS (SELECT FROM objects AS o WHERE o.bucket_id = i.bucket_id AND o.key = i.key)
+       FROM import_keys AS i
        WHERE bucket_id = $1 AND key > $2 AND NOT settled ORDER BY key LIMIT $3`,
       [bucketId, after, limit],
       'pending-imports',
@@ -224,7 +235,8 @@ export class Imports implements ImportTable {
 
   async failures(bucketId: BucketId): Promise<{ objects: number; first: { key: string; failure: string } | null }> {
     const [row] = await this.#background.pool.query<[number, string, string]>(
-      'SELECT count(*) OVER (), key, failure FROM import_keys WHERE bucket_id = $1 AND failure IS NOT NULL AND NOT settled ORDER BY key LIMIT 1',
+      `SELECT count(*) OVER (), key, failure FROM import_keys
+       WHERE bucket_id = $1 AND failure IS NOT NULL AND NOT settled ORDER BY key LIMIT 1`,
       [bucketId],
     )
     return row === undefined
@@ -242,8 +254,11 @@ export class Imports implements ImportTable {
     const rows = await this.#background.pool.query<
       [string, string | null, boolean | null, string | null, string | null, number | null, number, boolean | null]
     >(
-      `SELECT k, i.etag, i.settled, i.failure, o.etag, o.size, coalesce(o.modified_ms, 0), o.etag = i.etag AND o.modified_ms / 1000 = i.modified_ms / 1000 FROM unnest($2::text[]) AS k
-       LEFT JOIN import_keys AS i ON i.bucket_id = $1 AND i.key = k LEFT JOIN objects AS o ON o.bucket_id = $1 AND o.key = k`,
+      `SELECT k, i.etag, i.settled, i.failure, o.etag, o.size, coalesce(o.modified_ms, 0),
+         o.etag = i.etag AND o.modified_ms / 1000 = i.modified_ms / 1000
+       FROM unnest($2::text[]) AS k
+       LEFT JOIN import_keys AS i ON i.bucket_id = $1 AND i.key = k
+       LEFT JOIN objects AS o ON o.bucket_id = $1 AND o.key = k`,
       [bucketId, keys],
       'compare-import',
     )
@@ -265,13 +280,16 @@ export class Imports implements ImportTable {
   async tidy(): Promise<void> {
     await this.#background.pool.query(
       `DELETE FROM import_keys WHERE ctid = ANY (ARRAY(
-         SELECT i.ctid FROM bucket_imports AS b JOIN import_keys AS i USING (bucket_id) WHERE b.ended_ms < ${CLOCK_MS} - $1::int8 LIMIT $2))`,
+         SELECT i.ctid FROM bucket_imports AS b JOIN import_keys AS i USING (bucket_id)
+         WHERE b.ended_ms < ${CLOCK_MS} - $1::int8 LIMIT $2))`,
       [FORGET_AFTER_MS, FORGOTTEN_AT_ONCE],
     )
     await this.#background.pool.query(
       `WITH gone AS (
          DELETE FROM bucket_imports AS b USING bucket_state AS s
-         WHERE s.bucket_id = b.bucket_id AND s.deleted AND NOT EXISTS (SELECT FROM import_keys AS i WHERE i.bucket_id = b.bucket_id) RETURNING b.bucket_id
+         WHERE s.bucket_id = b.bucket_id AND s.deleted
+           AND NOT EXISTS (SELECT FROM import_keys AS i WHERE i.bucket_id = b.bucket_id)
+         RETURNING b.bucket_id
        ) DELETE FROM import_differences WHERE bucket_id = ANY (ARRAY(SELECT bucket_id FROM gone))`,
     )
   }
@@ -279,7 +297,8 @@ export class Imports implements ImportTable {
 
 /** $1 bucket, $2 keys */
 const SETTLE = `
-  INSERT INTO import_keys (bucket_id, key, settled) SELECT DISTINCT $1::int8, k COLLATE "C", true FROM unnest($2::text[]) AS k ORDER BY 2
+  INSERT INTO import_keys (bucket_id, key, settled) SELECT DISTINCT $1::int8, k COLLATE "C", true
+  FROM unnest($2::text[]) AS k ORDER BY 2
   ON CONFLICT (bucket_id, key) DO UPDATE SET settled = true, failure = NULL`
 
 /** $3 kind of the events. They are needed because the delete itself adds no event if the object was never copied. */
@@ -287,7 +306,8 @@ const SETTLE_DELETED = `
   WITH changed AS (${SETTLE} RETURNING new.bucket_id, new.key, old.settled IS TRUE AND old.failure IS NULL AS was_settled)
   ${appendEvents(
     `(
-    SELECT bucket_id, key, ${NOW_MS} AS modified_ms, NULL::int8 AS size, NULL::text AS etag, NULL::uuid AS version_id FROM changed WHERE NOT was_settled
+    SELECT bucket_id, key, ${NOW_MS} AS modified_ms, NULL::int8 AS size, NULL::text AS etag, NULL::uuid AS version_id
+    FROM changed WHERE NOT was_settled
   )`,
     '= $1',
     '$3',

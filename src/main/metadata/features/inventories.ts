@@ -32,7 +32,8 @@ export class Inventories implements InventoryTable {
     bucketIds: readonly BucketId[],
   ): Promise<{ nowMs: number; written: { bucketId: BucketId; id: string; name: string }[] }> {
     const rows = await this.#pool.query<[number, BucketId | null, string, string]>(
-      `SELECT ${CLOCK_MS}, i.bucket_id, i.id, i.name FROM (SELECT) AS clock LEFT JOIN inventories AS i ON i.bucket_id = ANY($1::int8[])`,
+      `SELECT ${CLOCK_MS}, i.bucket_id, i.id, i.name
+       FROM (SELECT) AS clock LEFT JOIN inventories AS i ON i.bucket_id = ANY($1::int8[])`,
       [bucketIds],
     )
     return {
@@ -44,7 +45,8 @@ export class Inventories implements InventoryTable {
   async noteWritten(bucketId: BucketId, id: string, name: string, present: readonly string[]): Promise<void> {
     await this.#pool.query(
       `WITH forgotten AS (DELETE FROM inventories WHERE bucket_id = $1 AND id <> $2 AND id <> ALL($4::text[]))
-       INSERT INTO inventories (bucket_id, id, name) VALUES ($1, $2, $3) ON CONFLICT (bucket_id, id) DO UPDATE SET name = excluded.name`,
+       INSERT INTO inventories (bucket_id, id, name) VALUES ($1, $2, $3) ON CONFLICT (bucket_id, id)
+       DO UPDATE SET name = excluded.name`,
       [bucketId, id, name, present],
     )
   }
@@ -60,7 +62,11 @@ export class Inventories implements InventoryTable {
     const within = upper === null ? '' : 'AND key < $5'
     const current = `(SELECT ${CURRENT}::int8 AS ${ROW.columns} FROM objects
       WHERE bucket_id = $1 AND key >= $2 AND (key > $2 OR $3::int8 <= ${CURRENT}) ${within} ORDER BY key LIMIT $4)`
-    const others = `(SELECT ${ROW.columns} FROM object_versions WHERE bucket_id = $1 AND (key, sequence) >= ($2, $3::int8) ${within} ORDER BY key, sequence LIMIT $4)`
+    const others = `
+      (
+        SELECT ${ROW.columns} FROM object_versions WHERE bucket_id = $1 AND (key, sequence) >= ($2, $3::int8) ${within}
+        ORDER BY key, sequence LIMIT $4
+      )`
     const found = await this.#pool.objects(
       ROW,
       versions ? `${current} UNION ALL ${others} ORDER BY key, sequence LIMIT $4` : current,

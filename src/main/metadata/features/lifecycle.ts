@@ -30,7 +30,8 @@ export class Lifecycle implements LifecycleTable {
 
   async passes(bucketIds: readonly BucketId[]): Promise<{ nowMs: number; passes: Map<BucketId, LifecyclePass> }> {
     const rows = await this.#pool.query<[number, BucketId | null, string, string | null]>(
-      `SELECT ${CLOCK_MS}, p.bucket_id, p.name, p.place FROM (SELECT) AS clock LEFT JOIN lifecycle_passes AS p ON p.bucket_id = ANY($1::int8[])`,
+      `SELECT ${CLOCK_MS}, p.bucket_id, p.name, p.place
+       FROM (SELECT) AS clock LEFT JOIN lifecycle_passes AS p ON p.bucket_id = ANY($1::int8[])`,
       [bucketIds],
     )
     const passes = rows.flatMap(([, bucketId, name, place]): [BucketId, LifecyclePass][] =>
@@ -43,7 +44,8 @@ export class Lifecycle implements LifecycleTable {
 
   async notePass(bucketId: BucketId, { name, place }: LifecyclePass): Promise<void> {
     await this.#pool.query(
-      'INSERT INTO lifecycle_passes (bucket_id, name, place) VALUES ($1, $2, $3) ON CONFLICT (bucket_id) DO UPDATE SET name = excluded.name, place = excluded.place',
+      `INSERT INTO lifecycle_passes (bucket_id, name, place) VALUES ($1, $2, $3) ON CONFLICT (bucket_id)
+       DO UPDATE SET name = excluded.name, place = excluded.place`,
       [bucketId, name, place === null ? null : JSON.stringify(place)],
     )
   }
@@ -110,20 +112,30 @@ export class Lifecycle implements LifecycleTable {
         boolean,
       ]
     >(
-      `SELECT key, sequence, n = $3, old AND (since_ms IS NULL OR since_ms <= ${newestMs}), revision::text, version_id, size, tags, modified_ms, since_ms,
-         (SELECT count(*)::int4 FROM (SELECT ${others('object_versions', 'AND o.sequence < page.sequence')} LIMIT ${NEWER_COUNTED}) AS newer)
+      `SELECT key, sequence, n = $3, old AND (since_ms IS NULL OR since_ms <= ${newestMs}), revision::text, version_id,
+         size, tags, modified_ms, since_ms,
+         (
+           SELECT count(*)::int4
+           FROM (SELECT ${others('object_versions', 'AND o.sequence < page.sequence')} LIMIT ${NEWER_COUNTED}) AS newer
+         )
            - (NOT EXISTS (SELECT ${others('objects')}))::int4,
          since_ms IS NULL AND NOT EXISTS (SELECT ${others('object_versions', 'AND o.sequence > page.sequence')})
        FROM (
          SELECT *, CASE WHEN old THEN coalesce(
-           CASE WHEN n = 1 THEN (SELECT o.modified_ms ${others('object_versions', 'AND o.sequence < page.sequence ORDER BY o.sequence DESC LIMIT 1')})
+           CASE WHEN n = 1 THEN (
+             SELECT o.modified_ms
+               ${others('object_versions', 'AND o.sequence < page.sequence ORDER BY o.sequence DESC LIMIT 1')}
+           )
                 WHEN key_before = key THEN modified_before END,
            (SELECT o.modified_ms ${others('objects')})) END AS since_ms
          FROM (
            SELECT *, ${old} AS old FROM (
              SELECT key, sequence, size, modified_ms, tags, version_id, delete_marker, xmin AS revision,
                row_number() OVER w AS n, lag(key) OVER w AS key_before, lag(modified_ms) OVER w AS modified_before
-             FROM object_versions WHERE bucket_id = $1 AND (key, sequence) >= ($2, $4) ${sql.below(range.upper)} WINDOW w AS (ORDER BY key, sequence) ORDER BY key, sequence LIMIT $3
+             FROM object_versions
+             WHERE bucket_id = $1
+               AND (key, sequence) >= ($2, $4) ${sql.below(range.upper)} WINDOW w AS (ORDER BY key, sequence)
+             ORDER BY key, sequence LIMIT $3
            ) AS page OFFSET 0
          ) AS page WHERE n = $3 OR old OFFSET 0
        ) AS page WHERE n = $3 OR since_ms IS NULL OR since_ms <= ${newestMs}`,

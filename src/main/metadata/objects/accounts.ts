@@ -40,7 +40,10 @@ async function wrongUsage(session: Session, bucketId: BucketId, repairs: boolean
   const [row] = await session.query<[number, number, number, number]>(
     `SELECT held.*, said.* FROM
        (SELECT count(*)::int8, coalesce(sum(size), 0)::int8 FROM ${HELD} AS rows) AS held,
-       (SELECT coalesce(sum(objects), 0)::int8, coalesce(sum(bytes), 0)::int8 FROM (TABLE bucket_usage UNION ALL TABLE usage_changes) AS u WHERE bucket_id = $1) AS said`,
+       (
+         SELECT coalesce(sum(objects), 0)::int8, coalesce(sum(bytes), 0)::int8
+         FROM (TABLE bucket_usage UNION ALL TABLE usage_changes) AS u WHERE bucket_id = $1
+       ) AS said`,
     [bucketId],
   )
   const [objects, bytes, saidObjects, saidBytes] = row!
@@ -61,7 +64,8 @@ async function wrongReferences(session: Session, bucketId: BucketId): Promise<Fi
     `WITH held AS (
        SELECT content_id AS blob_id FROM ${HELD} AS rows WHERE body = ${BODY_BLOB}
        UNION ALL
-       SELECT p.blob_id FROM parts AS p LEFT JOIN manifests AS m USING (bucket_id, upload_id) WHERE p.bucket_id = $1 AND p.body = ${BODY_BLOB} AND m.dropped_by IS NULL
+       SELECT p.blob_id FROM parts AS p LEFT JOIN manifests AS m USING (bucket_id, upload_id)
+       WHERE p.bucket_id = $1 AND p.body = ${BODY_BLOB} AND m.dropped_by IS NULL
      )
      SELECT blob_id, b.refs, coalesce(c.n, 0)::int8 FROM (SELECT blob_id, refs FROM blobs WHERE bucket_id = $1) AS b
      FULL JOIN (SELECT blob_id, count(*) AS n FROM held GROUP BY 1) AS c USING (blob_id)
@@ -83,7 +87,8 @@ async function wrongReferences(session: Session, bucketId: BucketId): Promise<Fi
 async function wrongManifests(session: Session, bucketId: BucketId): Promise<Finding[]> {
   const rows = await session.query<[BlobId, number, number]>(
     `SELECT m.upload_id, m.refs, coalesce(c.n, 0)::int8 FROM manifests AS m
-     LEFT JOIN (SELECT content_id, count(*) AS n FROM ${HELD} AS rows WHERE body = ${BODY_PARTS} GROUP BY 1) AS c ON c.content_id = m.upload_id
+     LEFT JOIN (SELECT content_id, count(*) AS n FROM ${HELD} AS rows WHERE body = ${BODY_PARTS} GROUP BY 1) AS c
+       ON c.content_id = m.upload_id
      WHERE m.bucket_id = $1 AND m.refs <> coalesce(c.n, 0) ORDER BY 1 LIMIT ${FINDINGS}`,
     [bucketId],
   )
@@ -103,14 +108,17 @@ async function wrongManifests(session: Session, bucketId: BucketId): Promise<Fin
 async function wrongParts(session: Session, bucketId: BucketId): Promise<Finding[]> {
   const rows = await session.query<[BlobId, number, number, number | null]>(
     `WITH placed AS (
-       SELECT upload_id, size, start, coalesce(sum(size) OVER earlier, 0) AS expected FROM parts WHERE bucket_id = $1 AND start IS NOT NULL
+       SELECT upload_id, size, start, coalesce(sum(size) OVER earlier, 0) AS expected
+       FROM parts WHERE bucket_id = $1 AND start IS NOT NULL
        WINDOW earlier AS (PARTITION BY upload_id ORDER BY part_number ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING)
      ), summed AS (
-       SELECT upload_id, sum(size) AS size, min(least(start, expected)) FILTER (WHERE start <> expected) AS wrong_from FROM placed GROUP BY 1
+       SELECT upload_id, sum(size) AS size, min(least(start, expected)) FILTER (WHERE start <> expected) AS wrong_from
+       FROM placed GROUP BY 1
      )
      SELECT DISTINCT ON (o.content_id) o.content_id, o.size, coalesce(p.size, 0)::int8, p.wrong_from::int8
      FROM ${HELD} AS o LEFT JOIN summed AS p ON p.upload_id = o.content_id
-     WHERE o.body = ${BODY_PARTS} AND (p.size IS DISTINCT FROM o.size OR p.wrong_from IS NOT NULL) ORDER BY 1 LIMIT ${FINDINGS}`,
+     WHERE o.body = ${BODY_PARTS} AND (p.size IS DISTINCT FROM o.size OR p.wrong_from IS NOT NULL)
+     ORDER BY 1 LIMIT ${FINDINGS}`,
     [bucketId],
   )
   return rows.map(([uploadId, size, partsSize, wrongFrom]) => ({

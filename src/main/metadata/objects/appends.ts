@@ -62,7 +62,8 @@ export class Appends {
         )
       if (part.body.kind === 'blob') await lockGroupFor(session, bucketId, part.body.blob.blobId, part.body.blob.pgId)
       const [row] = await session.query<Row>(
-        'SELECT size, etag, checksum, attributes, content_id, body, part_count FROM objects WHERE bucket_id = $1 AND key = $2 FOR UPDATE',
+        `SELECT size, etag, checksum, attributes, content_id, body, part_count FROM objects
+         WHERE bucket_id = $1 AND key = $2 FOR UPDATE`,
         [bucketId, key],
         'lock-appended',
       )
@@ -119,7 +120,9 @@ export class Appends {
 
 const WRITE = `
   WITH written AS (
-    UPDATE objects AS o SET size = $3, etag = $4, checksum = $5, content_id = $6, part_count = $7, body = ${BODY_PARTS}, pg_id = NULL, stripe_bytes = NULL, data = NULL,
+    UPDATE objects AS o
+    SET size = $3, etag = $4, checksum = $5, content_id = $6, part_count = $7, body = ${BODY_PARTS}, pg_id = NULL,
+      stripe_bytes = NULL, data = NULL,
       modified_ms = greatest(o.modified_ms, ${NOW_MS})
     WHERE bucket_id = $1 AND key = $2
     RETURNING new.bucket_id, new.key, new.size, new.modified_ms, new.etag, new.version_id, old.size AS old_size
@@ -138,11 +141,16 @@ async function firstManifest(
   const uploadId = newUploadId()
   await session.query(
     `WITH part AS (
-       INSERT INTO parts (bucket_id, upload_id, part_number, start, size, modified_ms, body, blob_id, pg_id, stripe_bytes, encrypted, etag, checksum, data)
-       SELECT bucket_id, $3, 1, 0, size, modified_ms, body, content_id, pg_id, stripe_bytes, encrypted, etag, $4, data FROM objects WHERE bucket_id = $1 AND key = $2
+       INSERT INTO parts (
+         bucket_id, upload_id, part_number, start, size, modified_ms, body, blob_id, pg_id, stripe_bytes, encrypted,
+           etag, checksum, data
+       )
+       SELECT bucket_id, $3, 1, 0, size, modified_ms, body, content_id, pg_id, stripe_bytes, encrypted, etag, $4, data
+       FROM objects WHERE bucket_id = $1 AND key = $2
        RETURNING bucket_id, upload_id, size
      )
-     INSERT INTO manifests (bucket_id, upload_id, size, part_count, refs) SELECT bucket_id, upload_id, size, 1, 1 FROM part`,
+     INSERT INTO manifests (bucket_id, upload_id, size, part_count, refs) SELECT bucket_id, upload_id, size, 1, 1
+     FROM part`,
     [bucketId, key, uploadId, partChecksumColumn(checksum)],
     'first-manifest',
   )
@@ -165,18 +173,25 @@ async function ownManifest(session: Session, bucketId: BucketId, shared: UploadI
   if (manifest[0] === 1) return shared
   const uploadId = newUploadId()
   await session.query(
-    `INSERT INTO manifests (bucket_id, upload_id, size, part_count, refs) SELECT bucket_id, $3, size, part_count, 1 FROM manifests WHERE bucket_id = $1 AND upload_id = $2`,
+    `INSERT INTO manifests (bucket_id, upload_id, size, part_count, refs) SELECT bucket_id, $3, size, part_count, 1
+     FROM manifests WHERE bucket_id = $1 AND upload_id = $2`,
     [bucketId, shared, uploadId],
   )
   await session.query(
     `WITH copied AS (
-       INSERT INTO parts (bucket_id, upload_id, part_number, start, size, modified_ms, body, blob_id, pg_id, stripe_bytes, encrypted, etag, checksum, data)
-       SELECT bucket_id, $3, part_number, start, size, modified_ms, body, blob_id, pg_id, stripe_bytes, encrypted, etag, checksum, data
+       INSERT INTO parts (
+         bucket_id, upload_id, part_number, start, size, modified_ms, body, blob_id, pg_id, stripe_bytes, encrypted,
+           etag, checksum, data
+       )
+       SELECT bucket_id, $3, part_number, start, size, modified_ms, body, blob_id, pg_id, stripe_bytes, encrypted, etag,
+         checksum, data
        FROM parts WHERE bucket_id = $1 AND upload_id = $2 AND start IS NOT NULL
        RETURNING bucket_id, blob_id, body
      )
      UPDATE blobs AS b SET refs = b.refs + c.n
-     FROM (SELECT bucket_id, blob_id, count(*)::int4 AS n FROM copied WHERE body = ${BODY_BLOB} GROUP BY 1, 2 ORDER BY 1, 2) AS c
+     FROM (
+       SELECT bucket_id, blob_id, count(*)::int4 AS n FROM copied WHERE body = ${BODY_BLOB} GROUP BY 1, 2 ORDER BY 1, 2
+     ) AS c
      WHERE b.bucket_id = c.bucket_id AND b.blob_id = c.blob_id`,
     [bucketId, shared, uploadId],
   )

@@ -26,7 +26,8 @@ export class Buckets implements BucketTable {
   async create(bucketId: BucketId, { objectLock = false } = {}): Promise<void> {
     await this.#pool.query(
       `WITH made AS (
-         INSERT INTO bucket_state (bucket_id, created_ms, versioning, object_lock) VALUES ($1, ${NOW_MS}, $2, $3) ON CONFLICT (bucket_id) DO NOTHING RETURNING bucket_id
+         INSERT INTO bucket_state (bucket_id, created_ms, versioning, object_lock) VALUES ($1, ${NOW_MS}, $2, $3)
+         ON CONFLICT (bucket_id) DO NOTHING RETURNING bucket_id
        ) INSERT INTO bucket_usage SELECT bucket_id, 0, 0 FROM made`,
       [bucketId, objectLock ? VERSIONING.ENABLED : VERSIONING.NEVER, objectLock],
     )
@@ -65,7 +66,9 @@ export class Buckets implements BucketTable {
           "Versioning must be 'Enabled' on the bucket to apply a Object Lock configuration",
         )
       await session.query(
-        'UPDATE bucket_state SET object_lock = true, default_retention_mode = $2, default_retention_days = $3, default_retention_years = $4 WHERE bucket_id = $1',
+        `UPDATE bucket_state
+         SET object_lock = true, default_retention_mode = $2, default_retention_days = $3, default_retention_years = $4
+         WHERE bucket_id = $1`,
         [
           bucketId,
           retention === null ? null : RETENTION_MODES.indexOf(retention.mode),
@@ -98,7 +101,8 @@ export class Buckets implements BucketTable {
       if (state === undefined || state[0]) throw new AnvilError('NoSuchBucket', 'the bucket does not exist')
       // A new statement, so that it sees every commit that held the lock before.
       const [found] = await session.query<[boolean]>(
-        `SELECT EXISTS (SELECT FROM objects WHERE bucket_id = $1) OR EXISTS (SELECT FROM object_versions WHERE bucket_id = $1)
+        `SELECT EXISTS (SELECT FROM objects WHERE bucket_id = $1)
+           OR EXISTS (SELECT FROM object_versions WHERE bucket_id = $1)
            OR EXISTS (SELECT FROM bucket_imports WHERE bucket_id = $1 AND phase < ${IMPORT_PHASES.indexOf('ended')})`,
         [bucketId],
       )
@@ -121,8 +125,12 @@ export class Buckets implements BucketTable {
   /** The row stays, so that a late `create` does not bring the bucket back. */
   async finishDelete(bucketId: BucketId): Promise<void> {
     await this.#pool.query(
-      `WITH gone AS (UPDATE bucket_state SET deleted = true WHERE bucket_id = $1 AND deleting RETURNING bucket_id, listeners),
-       untold AS (DELETE FROM events AS e USING gone AS g WHERE e.bucket_id = g.bucket_id AND e.listener = ANY (g.listeners)),
+      `WITH gone AS (
+         UPDATE bucket_state SET deleted = true WHERE bucket_id = $1 AND deleting RETURNING bucket_id, listeners
+       ),
+       untold AS (
+         DELETE FROM events AS e USING gone AS g WHERE e.bucket_id = g.bucket_id AND e.listener = ANY (g.listeners)
+       ),
        forgotten AS (DELETE FROM lifecycle_passes WHERE bucket_id IN (SELECT bucket_id FROM gone)),
        unlisted AS (DELETE FROM inventories WHERE bucket_id IN (SELECT bucket_id FROM gone))
        DELETE FROM bucket_usage WHERE bucket_id IN (SELECT bucket_id FROM gone)`,
@@ -179,7 +187,8 @@ async function lockedState(
   bucketId: BucketId,
 ): Promise<[deleting: boolean, versioning: number, objectLock: boolean, hasListeners: boolean] | null> {
   const [state] = await session.query<[boolean, number, boolean, boolean, boolean]>(
-    'SELECT deleting, versioning, object_lock, listeners IS NOT NULL, moved_to IS NOT NULL FROM bucket_state WHERE bucket_id = $1 FOR SHARE',
+    `SELECT deleting, versioning, object_lock, listeners IS NOT NULL, moved_to IS NOT NULL FROM bucket_state
+     WHERE bucket_id = $1 FOR SHARE`,
     [bucketId],
     'lock-bucket',
   )

@@ -91,10 +91,13 @@ export class Listing {
       ]
     >(
       `WITH page AS MATERIALIZED (
-         SELECT ${LISTED.columns}, coalesce(tags::jsonb @> $3::jsonb, false) AS found, row_number() OVER (ORDER BY key) AS n
-         FROM objects WHERE bucket_id = $1 AND key >= $2 ${upper === null ? '' : 'AND key < $4'} ORDER BY key LIMIT ${MAX_SEARCHED_KEYS}
+         SELECT ${LISTED.columns}, coalesce(tags::jsonb @> $3::jsonb, false) AS found,
+           row_number() OVER (ORDER BY key) AS n
+         FROM objects WHERE bucket_id = $1 AND key >= $2 ${upper === null ? '' : 'AND key < $4'}
+         ORDER BY key LIMIT ${MAX_SEARCHED_KEYS}
        )
-       SELECT key, size, etag, modified_ms, storage_class, checksum, n, found FROM page WHERE found OR n = (SELECT count(*) FROM page) ORDER BY n`,
+       SELECT key, size, etag, modified_ms, storage_class, checksum, n, found FROM page
+       WHERE found OR n = (SELECT count(*) FROM page) ORDER BY n`,
       [bucketId, from, JSON.stringify(tags), ...(upper === null ? [] : [upper])],
     )
     const found = rows.filter((row) => row[7])
@@ -123,7 +126,8 @@ export class Listing {
           'list',
         )
       : this.#rows(
-          `SELECT ${LISTED.columns} FROM ${this.#table} WHERE bucket_id = $1 AND key >= $2 AND key < $3 ORDER BY key LIMIT $4`,
+          `SELECT ${LISTED.columns} FROM ${this.#table} WHERE bucket_id = $1 AND key >= $2 AND key < $3
+           ORDER BY key LIMIT $4`,
           [bucketId, from, upper, rows],
           'list-within',
         )
@@ -145,7 +149,10 @@ export class Listing {
     if (upper !== null) values.push(upper)
     return this.#rows(
       `WITH RECURSIVE walk AS (
-         (SELECT 1 AS n, ${columnsOf('o')}, ${at} FROM ${this.#table} AS o WHERE o.bucket_id = $1 AND o.key >= $2 ${within} ORDER BY o.key LIMIT 1)
+         (
+           SELECT 1 AS n, ${columnsOf('o')}, ${at} FROM ${this.#table} AS o
+           WHERE o.bucket_id = $1 AND o.key >= $2 ${within} ORDER BY o.key LIMIT 1
+         )
          UNION ALL
          SELECT w.n + 1, next.* FROM walk AS w CROSS JOIN LATERAL (
            SELECT ${columnsOf('o')}, ${at} FROM ${this.#table} AS o

@@ -18,8 +18,8 @@ import type { Transactions } from '../commit/transaction.ts'
 /** Parts of one transaction. It may have more, because a manifest is never split. */
 const PARTS_AT_ONCE = MAX_PARTS
 
-const RELEASED =
-  'SELECT p.bucket_id, p.blob_id AS content_id, p.body FROM unnest($1::int8[], $2::uuid[]) AS m (bucket_id, upload_id) JOIN parts AS p USING (bucket_id, upload_id)'
+const RELEASED = `SELECT p.bucket_id, p.blob_id AS content_id, p.body
+   FROM unnest($1::int8[], $2::uuid[]) AS m (bucket_id, upload_id) JOIN parts AS p USING (bucket_id, upload_id)`
 
 export class Manifests implements ManifestTable {
   readonly #pool: Pool
@@ -38,8 +38,10 @@ export class Manifests implements ManifestTable {
     await this.#transactions.run(async (session) => {
       // Another node may do the same now. The second one finds `dropped_by` set, so references are dropped only once.
       const mine = await session.query<[BucketId, UploadId]>(
-        `UPDATE manifests AS m SET dropped_by = pg_current_xact_id() FROM unnest($1::int8[], $2::uuid[]) AS d (bucket_id, upload_id)
-         WHERE m.bucket_id = d.bucket_id AND m.upload_id = d.upload_id AND m.refs = 0 AND m.dropped_by IS NULL RETURNING m.bucket_id, m.upload_id`,
+        `UPDATE manifests AS m SET dropped_by = pg_current_xact_id()
+         FROM unnest($1::int8[], $2::uuid[]) AS d (bucket_id, upload_id)
+         WHERE m.bucket_id = d.bucket_id AND m.upload_id = d.upload_id AND m.refs = 0 AND m.dropped_by IS NULL
+         RETURNING m.bucket_id, m.upload_id`,
         columns(dropped),
       )
       await session.query(dropReferences(RELEASED), columns(mine))
@@ -56,7 +58,8 @@ export class Manifests implements ManifestTable {
       await this.#pool.query(
         `WITH gone AS (
            DELETE FROM manifests AS m USING unnest($1::int8[], $2::uuid[]) AS o (bucket_id, upload_id)
-           WHERE m.bucket_id = o.bucket_id AND m.upload_id = o.upload_id AND m.refs = 0 RETURNING m.bucket_id, m.upload_id
+           WHERE m.bucket_id = o.bucket_id AND m.upload_id = o.upload_id AND m.refs = 0
+           RETURNING m.bucket_id, m.upload_id
          )
          DELETE FROM parts AS p USING gone AS g WHERE p.bucket_id = g.bucket_id AND p.upload_id = g.upload_id`,
         columns(old),
@@ -68,8 +71,11 @@ export class Manifests implements ManifestTable {
   #oldest(condition: string, values: unknown[] = []): Promise<[BucketId, UploadId][]> {
     return this.#pool.query(
       `SELECT bucket_id, upload_id FROM (
-         SELECT bucket_id, upload_id, sum(part_count) OVER (ORDER BY dropped_ms, bucket_id, upload_id) - part_count AS before FROM (
-           SELECT * FROM manifests WHERE dropped_ms IS NOT NULL AND ${condition} AND bucket_id <> ALL (${MOVED_BUCKETS}) ORDER BY dropped_ms LIMIT ${PARTS_AT_ONCE}
+         SELECT bucket_id, upload_id,
+           sum(part_count) OVER (ORDER BY dropped_ms, bucket_id, upload_id) - part_count AS before
+         FROM (
+           SELECT * FROM manifests WHERE dropped_ms IS NOT NULL AND ${condition} AND bucket_id <> ALL (${MOVED_BUCKETS})
+           ORDER BY dropped_ms LIMIT ${PARTS_AT_ONCE}
          ) AS oldest
        ) AS counted WHERE before < ${PARTS_AT_ONCE} ORDER BY bucket_id, upload_id`,
       values,

@@ -125,7 +125,8 @@ export const readerSetup = (wanted: readonly Pick<Wanted<unknown, unknown>, 'nam
   wanted
     .map(
       ({ name, selection }) =>
-        `PREPARE "${name}" (int8, text[]) AS SELECT ${selection.columns} FROM objects WHERE bucket_id = $1 AND key = ANY($2)`,
+        `PREPARE "${name}" (int8, text[]) AS SELECT ${selection.columns} FROM objects
+         WHERE bucket_id = $1 AND key = ANY($2)`,
     )
     .join('; ')
 

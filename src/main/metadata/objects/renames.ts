@@ -88,7 +88,8 @@ type Replaced = [contentId: string | null, body: number | null]
  */
 async function wasDone(session: Session, bucketId: BucketId, token: string, parameters: string): Promise<boolean> {
   const noted = await session.query(
-    `INSERT INTO renames (bucket_id, renamed_ms, token, parameters) VALUES ($1, ${NOW_MS}, $2, $3) ON CONFLICT DO NOTHING RETURNING 1`,
+    `INSERT INTO renames (bucket_id, renamed_ms, token, parameters) VALUES ($1, ${NOW_MS}, $2, $3) ON CONFLICT
+     DO NOTHING RETURNING 1`,
     [bucketId, token, parameters],
     'note-rename',
   )
@@ -110,11 +111,21 @@ const now = (more: string): string => `bucket_id, ${NOW_MS} AS modified_ms, ${mo
 const renamed = (onConflict: string): string => `
   WITH source AS (DELETE FROM objects WHERE bucket_id = $1 AND key = $2 RETURNING *),
   renamed AS (
-    INSERT INTO objects (bucket_id, key, ${MOVED_COLUMNS.join()}) SELECT bucket_id, $3::text, ${MOVED_COLUMNS.join()} FROM source
+    INSERT INTO objects (bucket_id, key, ${MOVED_COLUMNS.join()}) SELECT bucket_id, $3::text, ${MOVED_COLUMNS.join()}
+    FROM source
     ON CONFLICT (bucket_id, key) DO ${onConflict}
-    RETURNING new.bucket_id, new.key, new.size, new.etag, new.version_id, old.content_id AS old_content, old.body AS old_body, old.size AS old_size
+    RETURNING new.bucket_id, new.key, new.size, new.etag, new.version_id, old.content_id AS old_content,
+      old.body AS old_body, old.size AS old_size
   ),
   usage AS (${noteUsage('(SELECT bucket_id, NULL::int8 AS size, old_size FROM renamed) AS changed')}),
   created AS (${appendEvents(`(SELECT ${now('key, size, etag, version_id')} FROM renamed)`, '= $1', '$4')}),
-  removed AS (${appendEvents(`(SELECT ${now('key, NULL::int8 AS size, NULL::text AS etag, version_id')} FROM source)`, '= $1', '$5')})
+  removed AS (
+    ${appendEvents(
+      `(
+        SELECT ${now('key, NULL::int8 AS size, NULL::text AS etag, version_id')} FROM source
+      )`,
+      '= $1',
+      '$5',
+    )}
+  )
   SELECT old_content, old_body FROM renamed`

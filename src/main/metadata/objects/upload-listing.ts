@@ -36,7 +36,8 @@ export async function listUploads(
   }
   while (from !== null) {
     const rows: UploadRow[] = await pool.query<UploadRow>(
-      `SELECT ${UPLOAD_COLUMNS} FROM uploads WHERE bucket_id = $1 AND (key, upload_id) > ($2, $3::uuid) ${bounds.upper === null ? '' : 'AND key < $5'}
+      `SELECT ${UPLOAD_COLUMNS} FROM uploads
+       WHERE bucket_id = $1 AND (key, upload_id) > ($2, $3::uuid) ${bounds.upper === null ? '' : 'AND key < $5'}
        ORDER BY key, upload_id LIMIT $4`,
       bounds.upper === null
         ? [bucketId, from, idAfter, CHUNK_ROWS]

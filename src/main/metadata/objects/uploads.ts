@@ -65,7 +65,8 @@ export class Uploads implements UploadTable {
     await this.#transactions.run(async (session) => {
       await lockBucket(session, upload.bucketId)
       await session.query(
-        `INSERT INTO uploads (bucket_id, upload_id, started_ms, key, initiator, storage_class, attributes) VALUES ($1, $2, ${NOW_MS}, $3, $4, $5, $6)`,
+        `INSERT INTO uploads (bucket_id, upload_id, started_ms, key, initiator, storage_class, attributes)
+         VALUES ($1, $2, ${NOW_MS}, $3, $4, $5, $6)`,
         [
           upload.bucketId,
           upload.uploadId,
@@ -113,7 +114,8 @@ export class Uploads implements UploadTable {
     limit: number,
   ): Promise<{ parts: PartRecord[]; truncated: boolean }> {
     const rows = await this.#pool.query<PartRow>(
-      `SELECT ${PART_COLUMNS} FROM parts WHERE bucket_id = $1 AND upload_id = $2 AND part_number > $3 ORDER BY part_number LIMIT $4`,
+      `SELECT ${PART_COLUMNS} FROM parts WHERE bucket_id = $1 AND upload_id = $2 AND part_number > $3
+       ORDER BY part_number LIMIT $4`,
       [bucketId, uploadId, after, limit + 1],
       'list-parts',
     )
@@ -150,7 +152,8 @@ export class Uploads implements UploadTable {
       const { size, etag, checksum } = request.assemble(upload, listed)
       // An array subscript, because the planner does not know how many parts there are and would choose a slow join.
       await session.query(
-        'UPDATE parts SET start = ($3::int8[])[part_number] WHERE bucket_id = $1 AND upload_id = $2 AND ($3::int8[])[part_number] >= 0',
+        `UPDATE parts SET start = ($3::int8[])[part_number]
+         WHERE bucket_id = $1 AND upload_id = $2 AND ($3::int8[])[part_number] >= 0`,
         [bucketId, uploadId, startsOf(listed)],
       )
       await session.query(
@@ -193,7 +196,9 @@ export class Uploads implements UploadTable {
       await drop(session, bucketId, [...unlisted, ...(replaced === null ? [] : [replaced])])
       await session.query('DELETE FROM uploads WHERE bucket_id = $1 AND upload_id = $2', [bucketId, uploadId])
       await session.query(
-        `INSERT INTO completed_uploads (bucket_id, upload_id, completed_ms, size, key, etag, checksum, encryption, version_id)
+        `INSERT INTO completed_uploads (
+           bucket_id, upload_id, completed_ms, size, key, etag, checksum, encryption, version_id
+         )
          VALUES ($1, $2, ${NOW_MS}, $3, $4, $5, $6, $7, $8)`,
         [bucketId, uploadId, size, key, etag, checksumColumn(checksum), encryptionColumn(upload.encryption), versionId],
       )
@@ -215,7 +220,8 @@ export class Uploads implements UploadTable {
 
   async expire(idleMs: number, limit: number): Promise<number> {
     const idle = await this.#background.pool.query<[BucketId, UploadId]>(
-      `SELECT bucket_id, upload_id FROM uploads AS u WHERE ${idleFor('$1')} AND bucket_id <> ALL (${MOVED_BUCKETS}) ORDER BY started_ms LIMIT $2`,
+      `SELECT bucket_id, upload_id FROM uploads AS u WHERE ${idleFor('$1')} AND bucket_id <> ALL (${MOVED_BUCKETS})
+       ORDER BY started_ms LIMIT $2`,
       [idleMs, limit],
     )
     let expired = 0
@@ -252,7 +258,10 @@ const noSuchUpload = (): AnvilError =>
 
 /** SQL: the upload `u` has been idle for this long, by the database's clock. */
 const idleFor = (idleMs: string): string => `u.started_ms < ${CLOCK_MS} - ${idleMs}::int8
-  AND NOT EXISTS (SELECT FROM parts AS p WHERE p.bucket_id = u.bucket_id AND p.upload_id = u.upload_id AND p.modified_ms >= ${CLOCK_MS} - ${idleMs}::int8)`
+  AND NOT EXISTS (
+    SELECT FROM parts AS p
+    WHERE p.bucket_id = u.bucket_id AND p.upload_id = u.upload_id AND p.modified_ms >= ${CLOCK_MS} - ${idleMs}::int8
+  )`
 
 /** Removes an upload. The caller has locked its row. */
 async function removeUpload(session: Session, bucketId: BucketId, uploadId: UploadId): Promise<void> {
@@ -263,7 +272,8 @@ async function removeUpload(session: Session, bucketId: BucketId, uploadId: Uplo
 /** @throws AnvilError NoSuchUpload */
 async function keptAnswer(session: Session, { bucketId, uploadId, key }: CompleteRequest): Promise<CompleteOutcome> {
   const [row] = await session.query<[string, string, string | null, number, string | null, VersionId | null]>(
-    'SELECT key, etag, checksum, size, encryption, version_id FROM completed_uploads WHERE bucket_id = $1 AND upload_id = $2',
+    `SELECT key, etag, checksum, size, encryption, version_id
+     FROM completed_uploads WHERE bucket_id = $1 AND upload_id = $2`,
     [bucketId, uploadId],
   )
   if (row === undefined || row[0] !== key) throw noSuchUpload()

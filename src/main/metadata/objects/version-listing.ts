@@ -135,7 +135,10 @@ async function skip(
 ): Promise<Place | null> {
   const least = (start: string): string => {
     const first = (table: string): string =>
-      `(SELECT t.key FROM ${table} AS t WHERE t.bucket_id = $1 AND t.key >= ${start} ${upper === null ? '' : 'AND t.key < $7'} ORDER BY t.key LIMIT 1)`
+      `(
+         SELECT t.key FROM ${table} AS t
+         WHERE t.bucket_id = $1 AND t.key >= ${start} ${upper === null ? '' : 'AND t.key < $7'} ORDER BY t.key LIMIT 1
+       )`
     return `least(${first('objects')}, ${first('object_versions')})`
   }
   const asked = Math.min(wanted - entries.length, SKIP_ENTRIES)

@@ -72,7 +72,8 @@ export class Versions implements VersionTable {
     if (!isStorable(key)) return null
     const [newest] = await this.#pool.query<[VersionId | null, number, boolean]>(
       `SELECT version_id, modified_ms, delete_marker FROM object_versions
-       WHERE bucket_id = $1 AND key = $2 AND NOT EXISTS (SELECT FROM objects WHERE bucket_id = $1 AND key = $2) ORDER BY sequence LIMIT 1`,
+       WHERE bucket_id = $1 AND key = $2 AND NOT EXISTS (SELECT FROM objects WHERE bucket_id = $1 AND key = $2)
+       ORDER BY sequence LIMIT 1`,
       [bucketId, key],
       'newest-marker',
     )
@@ -190,7 +191,8 @@ export class Versions implements VersionTable {
         place.sequence === null ? ['objects', ''] : ['object_versions', `AND v.sequence = ${place.sequence}`]
       const changed = await session.query<[boolean]>(
         `UPDATE ${table} AS v SET ${assignments} FROM (SELECT ${wanted}) AS wanted
-         WHERE v.bucket_id = $${values.length + 1} AND v.key = $${values.length + 2} ${ofSequence} AND ${lock ?? 'true'} RETURNING old.tags IS DISTINCT FROM new.tags`,
+         WHERE v.bucket_id = $${values.length + 1} AND v.key = $${values.length + 2} ${ofSequence} AND ${lock ?? 'true'}
+         RETURNING old.tags IS DISTINCT FROM new.tags`,
         [...values, bucketId, key],
       )
       if (changed.length === 0) throw refusal(lock === undefined ? OUTCOME.ABSENT : OUTCOME.LOCKED, {})
@@ -219,22 +221,29 @@ interface Change {
 /** $1 bucket, $2 keys, $3 version ids, $4 destination, $5 outcome */
 const noteOutcome = (table: string): string => `
   UPDATE ${table} SET attributes = (coalesce(attributes, '{}')::jsonb
-    || jsonb_build_object('p', coalesce(attributes::jsonb -> 'p', '{}') || jsonb_build_object($4::text, $5::text)))::text
+    || jsonb_build_object(
+      'p', coalesce(attributes::jsonb -> 'p', '{}') || jsonb_build_object($4::text, $5::text)
+    ))::text
   WHERE ctid = ANY (ARRAY(
-    SELECT CASE WHEN n.version_id IS NULL THEN ${placeIn(table, 'IS NULL')} ELSE ${placeIn(table, '= n.version_id')} END FROM unnest($2::text[], $3::uuid[]) AS n (key, version_id)
+    SELECT CASE WHEN n.version_id IS NULL THEN ${placeIn(table, 'IS NULL')} ELSE ${placeIn(table, '= n.version_id')} END
+    FROM unnest($2::text[], $3::uuid[]) AS n (key, version_id)
   ))`
 const placeIn = (table: string, version: string): string =>
   `(SELECT v.ctid FROM ${table} AS v WHERE v.bucket_id = $1 AND v.version_id ${version} AND v.key = n.key)`
 
 const TELL = appendEvents(
-  `(SELECT $1::int8 AS bucket_id, $2::text AS key, $3::uuid AS version_id, ${NOW_MS} AS modified_ms, NULL::int8 AS size, NULL::text AS etag)`,
+  `(
+     SELECT $1::int8 AS bucket_id, $2::text AS key, $3::uuid AS version_id, ${NOW_MS} AS modified_ms,
+       NULL::int8 AS size, NULL::text AS etag
+   )`,
   '= $1',
   '$4',
 )
 
 /** An active retention can be extended by everybody, and changed otherwise only by those who may bypass governance. */
 const MAY_RETAIN = `(
-  v.retention_mode IS NULL OR v.retain_until_ms <= ${NOW_MS} OR v.retention_mode = mode AND v.retain_until_ms <= until_ms OR v.retention_mode = 0 AND bypass
+  v.retention_mode IS NULL OR v.retain_until_ms <= ${NOW_MS} OR v.retention_mode = mode
+    AND v.retain_until_ms <= until_ms OR v.retention_mode = 0 AND bypass
 )`
 
 const markerOf = (versionId: VersionId | null, modifiedMs: number): DeleteMarker => ({
@@ -246,7 +255,8 @@ const markerOf = (versionId: VersionId | null, modifiedMs: number): DeleteMarker
 /** $1 bucket, $2 key, $3 version id unless that is null. */
 function fromBoth(columns: (table: string) => string, versionId: VersionId | null): string {
   const named = `bucket_id = $1 AND key = $2 AND version_id ${versionId === null ? 'IS NULL' : '= $3'}`
-  return `SELECT ${columns('objects')} FROM objects WHERE ${named} UNION ALL SELECT ${columns('object_versions')} FROM object_versions WHERE ${named}`
+  return `SELECT ${columns('objects')} FROM objects WHERE ${named} UNION ALL SELECT ${columns('object_versions')}
+    FROM object_versions WHERE ${named}`
 }
 
 /**

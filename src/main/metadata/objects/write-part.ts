@@ -22,9 +22,13 @@ export async function writePart(
 ): Promise<void> {
   const [content, pgId] = [contentId(part.body), groupHint(part.body)]
   const [row] = await session.query<[string | null, number | null]>(
-    `INSERT INTO parts (bucket_id, upload_id, part_number, size, modified_ms, body, blob_id, pg_id, stripe_bytes, encrypted, etag, checksum, data, start)
+    `INSERT INTO parts (
+       bucket_id, upload_id, part_number, size, modified_ms, body, blob_id, pg_id, stripe_bytes, encrypted, etag,
+         checksum, data, start
+     )
      VALUES ($1, $2, $3, $4, ${NOW_MS}, $5, $6, $7, $8, $9, $10, $11, $12, $13)
-     ON CONFLICT (bucket_id, upload_id, part_number) DO UPDATE SET size = excluded.size, modified_ms = excluded.modified_ms,
+     ON CONFLICT (bucket_id, upload_id, part_number)
+     DO UPDATE SET size = excluded.size, modified_ms = excluded.modified_ms,
        body = excluded.body, blob_id = excluded.blob_id, pg_id = excluded.pg_id, stripe_bytes = excluded.stripe_bytes,
        encrypted = excluded.encrypted, etag = excluded.etag, checksum = excluded.checksum, data = excluded.data
      RETURNING old.blob_id, old.body`,
@@ -50,7 +54,8 @@ export async function writePart(
   if (oldBlob === content) return
   if (part.body.kind === 'blob') {
     await session.query(
-      'INSERT INTO blobs (bucket_id, blob_id, pg_id, size, stripe_bytes, encrypted, refs) VALUES ($1, $2, $3, $4, $5, $6, 1)',
+      `INSERT INTO blobs (bucket_id, blob_id, pg_id, size, stripe_bytes, encrypted, refs)
+       VALUES ($1, $2, $3, $4, $5, $6, 1)`,
       [bucketId, content, pgId, part.size, stripeBytes(part.body), encrypted],
       'new-blob',
     )

@@ -118,7 +118,8 @@ export class BucketMoves implements BucketMoveTable {
 
   async takeOver(bucketId: BucketId, moveId: string, stoppedFor: number | null): Promise<boolean> {
     const rows = await this.#pool.query(
-      'UPDATE bucket_state SET moved_to = NULL, move_id = $2 WHERE bucket_id = $1 AND moved_to IS NOT DISTINCT FROM $3::int2 RETURNING 1',
+      `UPDATE bucket_state SET moved_to = NULL, move_id = $2
+       WHERE bucket_id = $1 AND moved_to IS NOT DISTINCT FROM $3::int2 RETURNING 1`,
       [bucketId, moveId, stoppedFor],
     )
     return rows.length === 1
@@ -133,12 +134,14 @@ export class BucketMoves implements BucketMoveTable {
         .map((name) => `'${name}'`)
         .join(', ')})`
       const triggers = [
-        `CREATE OR REPLACE TRIGGER ${triggerOf(bucketId)} AFTER INSERT OR UPDATE ${table === 'blobs' ? 'OF refs' : ''} ON ${table} ${call.replace('ROW.', 'NEW.')}`,
+        `CREATE OR REPLACE TRIGGER ${triggerOf(bucketId)} AFTER INSERT OR UPDATE ${table === 'blobs' ? 'OF refs' : ''}
+           ON ${table} ${call.replace('ROW.', 'NEW.')}`,
       ]
       // Deleted blobs need no trigger: a blob loses its last reference before its row is deleted.
       if (table !== 'blobs')
         triggers.push(
-          `CREATE OR REPLACE TRIGGER ${triggerOf(bucketId)}_delete AFTER DELETE ON ${table} ${call.replace('ROW.', 'OLD.')}`,
+          `CREATE OR REPLACE TRIGGER ${triggerOf(bucketId)}_delete AFTER DELETE
+             ON ${table} ${call.replace('ROW.', 'OLD.')}`,
         )
       if (!(await this.#alter(bucketId, moveId, triggers.join('; ')))) return false
     }
@@ -161,7 +164,12 @@ export class BucketMoves implements BucketMoveTable {
     while (
       (
         await this.#pool.query(
-          `DELETE FROM bucket_changes WHERE bucket_id = $1 AND ${isOwn} AND change_id IN (SELECT change_id FROM bucket_changes WHERE bucket_id = $1 ORDER BY change_id LIMIT ${ROWS}) RETURNING 1`,
+          `DELETE FROM bucket_changes
+           WHERE bucket_id = $1 AND ${isOwn}
+             AND change_id IN (
+               SELECT change_id FROM bucket_changes WHERE bucket_id = $1 ORDER BY change_id LIMIT ${ROWS}
+             )
+           RETURNING 1`,
           [bucketId, moveId],
         )
       ).length > 0
@@ -185,7 +193,8 @@ export class BucketMoves implements BucketMoveTable {
   async lastKey(bucketId: BucketId, table: MovedTable | 'blobs'): Promise<string[] | null> {
     const names = Object.keys(table === 'blobs' ? BLOBS : TABLES[table])
     const [row] = await this.#pool.query<string[]>(
-      `SELECT ${names.map((name) => `${name}::text`).join(', ')} FROM ${table} WHERE bucket_id = $1 ORDER BY ${names.map((name) => `${name} DESC`).join(', ')} LIMIT 1`,
+      `SELECT ${names.map((name) => `${name}::text`).join(', ')} FROM ${table} WHERE bucket_id = $1
+       ORDER BY ${names.map((name) => `${name} DESC`).join(', ')} LIMIT 1`,
       [bucketId],
     )
     return row ?? null
@@ -202,8 +211,14 @@ export class BucketMoves implements BucketMoveTable {
     const key = `(${names.join(', ')})`
     const beyond = `AND ${key} <= (${placeholders(columns, 2)}) ${after === null ? '' : `AND ${key} > (${placeholders(columns, 2 + names.length)})`}`
     const [row] = await this.#pool.query<[rows: string | null, last: string[] | null]>(
-      `WITH page AS MATERIALIZED (SELECT * FROM ${table} WHERE bucket_id = $1 ${beyond} ORDER BY ${names.join(', ')} LIMIT ${ROWS})
-       SELECT (SELECT json_agg(page)::text FROM page), (SELECT ARRAY[${names.map((name) => `${name}::text`).join(', ')}] FROM page ORDER BY ${names.map((name) => `${name} DESC`).join(', ')} LIMIT 1)`,
+      `WITH page AS MATERIALIZED (
+         SELECT * FROM ${table} WHERE bucket_id = $1 ${beyond} ORDER BY ${names.join(', ')} LIMIT ${ROWS}
+       )
+       SELECT (SELECT json_agg(page)::text FROM page),
+         (
+           SELECT ARRAY[${names.map((name) => `${name}::text`).join(', ')}]
+           FROM page ORDER BY ${names.map((name) => `${name} DESC`).join(', ')} LIMIT 1
+         )`,
       [bucketId, ...upTo, ...(after ?? [])],
     )
     const [rows, last] = row!
@@ -212,7 +227,9 @@ export class BucketMoves implements BucketMoveTable {
 
   async blobs(bucketId: BucketId, after: BlobId | null, upTo: string = LAST_ID): Promise<BlobRow[]> {
     const rows = await this.#pool.query<[BlobId, PgId, number, number, boolean, number]>(
-      `SELECT blob_id, pg_id, size, stripe_bytes, encrypted, refs FROM blobs WHERE bucket_id = $1 AND refs > 0 AND blob_id <= $2 ${after === null ? '' : 'AND blob_id > $3'} ORDER BY blob_id LIMIT ${BLOBS_AT_ONCE}`,
+      `SELECT blob_id, pg_id, size, stripe_bytes, encrypted, refs FROM blobs
+       WHERE bucket_id = $1 AND refs > 0 AND blob_id <= $2 ${after === null ? '' : 'AND blob_id > $3'}
+       ORDER BY blob_id LIMIT ${BLOBS_AT_ONCE}`,
       after === null ? [bucketId, upTo] : [bucketId, upTo, after],
     )
     return rows.map(([blobId, pgId, size, stripeBytes, encrypted, references]) => ({
@@ -228,8 +245,10 @@ export class BucketMoves implements BucketMoveTable {
 
   async changes(bucketId: BucketId): Promise<BucketChanges> {
     const found = await this.#pool.query<[table: MovedTable | 'blobs', ids: number[], keys: string]>(
-      `SELECT table_name, array_agg(change_id), jsonb_agg(DISTINCT row_key || jsonb_build_object('bucket_id', bucket_id))::text
-       FROM (SELECT * FROM bucket_changes WHERE bucket_id = $1 ORDER BY change_id LIMIT ${ROWS}) AS oldest GROUP BY table_name`,
+      `SELECT table_name, array_agg(change_id),
+         jsonb_agg(DISTINCT row_key || jsonb_build_object('bucket_id', bucket_id))::text
+       FROM (SELECT * FROM bucket_changes WHERE bucket_id = $1 ORDER BY change_id LIMIT ${ROWS}) AS oldest
+       GROUP BY table_name`,
       [bucketId],
     )
     const pages: BucketPage[] = []
@@ -241,7 +260,8 @@ export class BucketMoves implements BucketMoveTable {
       }
       // The rows as they are now. If a row changes again, that is recorded as another change.
       const [row] = await this.#pool.query<[string | null]>(
-        `SELECT json_agg(t)::text FROM jsonb_populate_recordset(NULL::${table}, $1::jsonb) AS k JOIN ${table} AS t ON ${joined(TABLES[table], 't', 'k')}`,
+        `SELECT json_agg(t)::text FROM jsonb_populate_recordset(NULL::${table}, $1::jsonb) AS k
+         JOIN ${table} AS t ON ${joined(TABLES[table], 't', 'k')}`,
         [keys],
       )
       pages.push({ table, rows: row![0] ?? '[]', keys, last: [] })
@@ -259,14 +279,17 @@ export class BucketMoves implements BucketMoveTable {
   receive(bucketId: BucketId, moveId: string, { table, rows, keys }: BucketPage): Promise<boolean> {
     return this.#under(bucketId, moveId, async (session) => {
       await session.query(
-        `DELETE FROM ${table} AS t USING json_populate_recordset(NULL::${table}, $1) AS k WHERE ${joined(TABLES[table], 't', 'k')}`,
+        `DELETE FROM ${table} AS t USING json_populate_recordset(NULL::${table}, $1) AS k
+         WHERE ${joined(TABLES[table], 't', 'k')}`,
         [keys],
       )
       await session.query(`INSERT INTO ${table} SELECT * FROM json_populate_recordset(NULL::${table}, $1)`, [rows])
       // Transaction ids of the old database mean nothing in this one.
       if (table === 'manifests') {
         await session.query(
-          `UPDATE manifests AS t SET dropped_by = pg_current_xact_id() FROM json_populate_recordset(NULL::manifests, $1) AS k WHERE ${joined(TABLES.manifests, 't', 'k')} AND t.dropped_by IS NOT NULL`,
+          `UPDATE manifests AS t SET dropped_by = pg_current_xact_id()
+           FROM json_populate_recordset(NULL::manifests, $1) AS k
+           WHERE ${joined(TABLES.manifests, 't', 'k')} AND t.dropped_by IS NOT NULL`,
           [rows],
         )
       }
@@ -274,7 +297,8 @@ export class BucketMoves implements BucketMoveTable {
         table === 'parts' ? 'blob_id' : table === 'objects' || table === 'object_versions' ? 'content_id' : null
       if (content === null) return
       await session.query(
-        `UPDATE ${table} AS t SET pg_id = b.pg_id FROM json_populate_recordset(NULL::${table}, $1) AS k JOIN blobs AS b ON b.bucket_id = k.bucket_id AND b.blob_id = k.${content}
+        `UPDATE ${table} AS t SET pg_id = b.pg_id FROM json_populate_recordset(NULL::${table}, $1) AS k
+         JOIN blobs AS b ON b.bucket_id = k.bucket_id AND b.blob_id = k.${content}
          WHERE ${joined(TABLES[table], 't', 'k')} AND t.body = ${BODY_BLOB}`,
         [rows],
       )
@@ -304,7 +328,8 @@ export class BucketMoves implements BucketMoveTable {
         [bucketId, ids],
       )
       const known = await session.query<[BlobId, PgId, number]>(
-        'SELECT blob_id, pg_id, refs FROM blobs WHERE bucket_id = $1 AND blob_id = ANY ($2::uuid[]) ORDER BY blob_id FOR UPDATE',
+        `SELECT blob_id, pg_id, refs FROM blobs WHERE bucket_id = $1 AND blob_id = ANY ($2::uuid[]) ORDER BY blob_id
+         FOR UPDATE`,
         [bucketId, ids],
       )
       // An earlier move may have left the same blob as garbage in this group. Its shards may be removed at any moment,
@@ -323,7 +348,9 @@ export class BucketMoves implements BucketMoveTable {
       ])
       await session.query(
         `INSERT INTO blobs (bucket_id, blob_id, pg_id, size, stripe_bytes, refs, encrypted)
-         SELECT $1::int8, * FROM unnest($2::uuid[], $3::int8[], $4::int8[], $5::int4[], $6::int4[], $7::bool[]) AS new (blob_id) ORDER BY blob_id
+         SELECT $1::int8, *
+         FROM unnest($2::uuid[], $3::int8[], $4::int8[], $5::int4[], $6::int4[], $7::bool[]) AS new (blob_id)
+         ORDER BY blob_id
          ON CONFLICT (bucket_id, blob_id) DO UPDATE SET pg_id = excluded.pg_id, refs = excluded.refs`,
         [
           bucketId,
@@ -353,10 +380,13 @@ export class BucketMoves implements BucketMoveTable {
       // A blob that has had no references never gets new ones (rule `live-references`).
       await session.query(
         `WITH changed AS (
-           UPDATE blobs AS b SET refs = n.refs FROM (SELECT * FROM unnest($2::uuid[], $3::int4[]) AS n (blob_id, refs) ORDER BY blob_id) AS n
-           WHERE b.bucket_id = $1 AND b.blob_id = n.blob_id AND b.refs > 0 AND b.refs <> n.refs RETURNING b.blob_id, b.refs
+           UPDATE blobs AS b SET refs = n.refs
+           FROM (SELECT * FROM unnest($2::uuid[], $3::int4[]) AS n (blob_id, refs) ORDER BY blob_id) AS n
+           WHERE b.bucket_id = $1 AND b.blob_id = n.blob_id AND b.refs > 0 AND b.refs <> n.refs
+           RETURNING b.blob_id, b.refs
          )
-         INSERT INTO gc_queue (bucket_id, blob_id, deleted_ms, dropped_by) SELECT $1, blob_id, ${CLOCK_MS}, pg_current_xact_id() FROM changed WHERE refs = 0`,
+         INSERT INTO gc_queue (bucket_id, blob_id, deleted_ms, dropped_by)
+         SELECT $1, blob_id, ${CLOCK_MS}, pg_current_xact_id() FROM changed WHERE refs = 0`,
         [bucketId, [...references.keys()], [...references.values()]],
       )
     })
@@ -376,7 +406,8 @@ export class BucketMoves implements BucketMoveTable {
           left =
             (
               await session.query(
-                `DELETE FROM ${table} WHERE ctid = ANY (ARRAY(SELECT ctid FROM ${table} WHERE bucket_id = $1 LIMIT ${ROWS})) RETURNING 1`,
+                `DELETE FROM ${table}
+                 WHERE ctid = ANY (ARRAY(SELECT ctid FROM ${table} WHERE bucket_id = $1 LIMIT ${ROWS})) RETURNING 1`,
                 [bucketId],
               )
             ).length > 0
@@ -389,8 +420,12 @@ export class BucketMoves implements BucketMoveTable {
 
   async stop(bucketId: BucketId, moveId: string, to: number): Promise<boolean> {
     const rows = await this.#pool.query(
-      `UPDATE bucket_state SET moved_to = $3 WHERE bucket_id = $1 AND move_id = $2 AND NOT deleting AND (moved_to IS NULL OR moved_to = $3)
-         AND (SELECT count(*) FROM (SELECT FROM events WHERE bucket_id = $1 LIMIT ${MAX_EVENTS + 1}) AS e) <= ${MAX_EVENTS} RETURNING 1`,
+      `UPDATE bucket_state SET moved_to = $3
+       WHERE bucket_id = $1 AND move_id = $2 AND NOT deleting AND (moved_to IS NULL OR moved_to = $3)
+         AND (
+           SELECT count(*) FROM (SELECT FROM events WHERE bucket_id = $1 LIMIT ${MAX_EVENTS + 1}) AS e
+         ) <= ${MAX_EVENTS}
+         RETURNING 1`,
       [bucketId, moveId, to],
     )
     return rows.length === 1 && (await pastHorizon(this.#pool, HORIZON_WAIT_MS))
@@ -400,8 +435,11 @@ export class BucketMoves implements BucketMoveTable {
     const all = (table: string): string =>
       `(SELECT coalesce(json_agg(t), '[]') FROM ${table} AS t WHERE bucket_id = $1)`
     const [row] = await this.#pool.query<[string]>(
-      `SELECT json_build_object(${[...WHOLE_TABLES, 'bucket_state'].map((table) => `'${table}', ${all(table)}`).join(', ')}, 'usage', (
-         SELECT json_build_object('objects', coalesce(sum(objects), 0), 'bytes', coalesce(sum(bytes), 0)) FROM (TABLE bucket_usage UNION ALL TABLE usage_changes) AS u WHERE bucket_id = $1
+      `SELECT
+         json_build_object(${[...WHOLE_TABLES, 'bucket_state'].map((table) => `'${table}', ${all(table)}`).join(', ')},
+         'usage', (
+         SELECT json_build_object('objects', coalesce(sum(objects), 0), 'bytes', coalesce(sum(bytes), 0))
+         FROM (TABLE bucket_usage UNION ALL TABLE usage_changes) AS u WHERE bucket_id = $1
        ), 'event_id', (SELECT last_value FROM event_id))::text`,
       [bucketId],
     )
@@ -413,14 +451,17 @@ export class BucketMoves implements BucketMoveTable {
     try {
       const others = await session.query<[pid: number, startUs: number]>(
         `SELECT pid, (extract(epoch FROM backend_start) * 1000000)::int8 FROM pg_stat_activity
-         WHERE datname = current_database() AND usename = current_user AND backend_type = 'client backend' AND pid <> pg_backend_pid()`,
+         WHERE datname = current_database() AND usename = current_user AND backend_type = 'client backend'
+           AND pid <> pg_backend_pid()`,
       )
       const [pids, starts] = [others.map(([pid]) => pid), others.map(([, startUs]) => startUs)]
       for (const begunMs = performance.now(); ;) {
         const waitedMs = performance.now() - begunMs
         const [row] = await session.query<[number]>(
           `SELECT count(*)::int4, count(CASE WHEN a.state = 'idle' OR $3 THEN pg_terminate_backend(a.pid) END)
-           FROM pg_stat_activity AS a JOIN unnest($1::int4[], $2::int8[]) AS o (pid, start_us) ON o.pid = a.pid AND o.start_us = (extract(epoch FROM a.backend_start) * 1000000)::int8`,
+           FROM pg_stat_activity AS a
+           JOIN unnest($1::int4[], $2::int8[]) AS o (pid, start_us) ON o.pid = a.pid
+             AND o.start_us = (extract(epoch FROM a.backend_start) * 1000000)::int8`,
           [pids, starts, waitedMs > BUSY_MS],
         )
         if (row![0] === 0) return true
@@ -453,7 +494,8 @@ export class BucketMoves implements BucketMoveTable {
       )
       await session.query('DELETE FROM bucket_usage WHERE bucket_id = $1', [bucketId])
       await session.query(
-        `INSERT INTO bucket_usage SELECT $1::int8, (u ->> 'objects')::int8, (u ->> 'bytes')::int8 FROM (SELECT $2::json -> 'usage' AS u) AS usage`,
+        `INSERT INTO bucket_usage SELECT $1::int8, (u ->> 'objects')::int8, (u ->> 'bytes')::int8
+         FROM (SELECT $2::json -> 'usage' AS u) AS usage`,
         [bucketId, rows],
       )
       await session.query(

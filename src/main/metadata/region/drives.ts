@@ -68,10 +68,13 @@ function driveOf([
 
 /** Placement groups that need drive $1. Not a closed group that holds no blob: it never gets one again. */
 const GROUPS_ON = `
-  SELECT g.id, g.state, coalesce(s.bytes, 0) / g.k FROM placement_groups AS g LEFT JOIN placement_group_sizes AS s ON s.pg_id = g.id
+  SELECT g.id, g.state, coalesce(s.bytes, 0) / g.k
+  FROM placement_groups AS g LEFT JOIN placement_group_sizes AS s ON s.pg_id = g.id
   WHERE (g.members @> ARRAY[$1::uuid] OR g.incoming_drive = $1::uuid) AND (
     g.state < 2 OR g.incoming_drive = $1::uuid
-    OR (SELECT 1 FROM blobs AS b WHERE b.pg_id = g.id AND b.refs > 0 ORDER BY b.bucket_id, b.blob_id LIMIT 1) IS NOT NULL)
+    OR (
+      SELECT 1 FROM blobs AS b WHERE b.pg_id = g.id AND b.refs > 0 ORDER BY b.bucket_id, b.blob_id LIMIT 1
+    ) IS NOT NULL)
   ORDER BY g.id`
 
 export class Drives implements DriveTable {
@@ -90,7 +93,8 @@ export class Drives implements DriveTable {
     await this.#pool.query(
       `INSERT INTO drives (drive_id, node_id, path, total_bytes, file_system, drain, drain_since_ms)
        VALUES ($1, $2, $3, $4, $5, coalesce((SELECT drain FROM nodes WHERE node_id = $2), 0), ${CLOCK_MS})
-       ON CONFLICT (drive_id) DO UPDATE SET node_id = excluded.node_id, path = excluded.path, total_bytes = excluded.total_bytes,
+       ON CONFLICT (drive_id)
+       DO UPDATE SET node_id = excluded.node_id, path = excluded.path, total_bytes = excluded.total_bytes,
          file_system = excluded.file_system, away_since_ms = NULL`,
       [driveId, nodeId, path, totalBytes, fileSystem],
     )
@@ -109,7 +113,8 @@ export class Drives implements DriveTable {
 
   async repairWithoutDelay(only?: readonly DriveId[]): Promise<DriveId[]> {
     const rows = await this.#pool.query<[DriveId]>(
-      `UPDATE drives SET away_since_ms = 0 WHERE state = 0 AND away_since_ms IS NOT NULL AND ($1 OR drive_id = ANY($2::uuid[]))
+      `UPDATE drives SET away_since_ms = 0
+       WHERE state = 0 AND away_since_ms IS NOT NULL AND ($1 OR drive_id = ANY($2::uuid[]))
        RETURNING drive_id`,
       [only === undefined, only ?? []],
     )
@@ -125,7 +130,8 @@ export class Drives implements DriveTable {
 
   async list(): Promise<DriveRecord[]> {
     const rows = await this.#pool.query<Row>(
-      `SELECT drive_id, node_id, path, total_bytes, state, drain, ${CLOCK_MS} - drain_since_ms, drain_bytes, drain_left, drain_waits,
+      `SELECT drive_id, node_id, path, total_bytes, state, drain, ${CLOCK_MS} - drain_since_ms, drain_bytes, drain_left,
+         drain_waits,
          ${CLOCK_MS} - away_since_ms, file_system
        FROM drives ORDER BY drive_id`,
     )
@@ -137,7 +143,8 @@ export class Drives implements DriveTable {
     return this.#ofNodeToo(what, async (session, condition, id) => {
       if (typeof what !== 'string') await session.query('UPDATE nodes SET drain = $2 WHERE node_id = $1', [id, drain])
       await session.query(
-        `UPDATE drives SET drain = $2, drain_since_ms = CASE drain WHEN ${NOT_DRAINED} THEN ${CLOCK_MS} ELSE drain_since_ms END
+        `UPDATE drives
+         SET drain = $2, drain_since_ms = CASE drain WHEN ${NOT_DRAINED} THEN ${CLOCK_MS} ELSE drain_since_ms END
          WHERE ${condition} AND state = 0 AND drain <> ${EMPTY}`,
         [id, drain],
       )
@@ -149,7 +156,8 @@ export class Drives implements DriveTable {
       if (typeof what !== 'string')
         await session.query(`UPDATE nodes SET drain = ${NOT_DRAINED} WHERE node_id = $1`, [id])
       await session.query(
-        `UPDATE drives SET drain = ${NOT_DRAINED}, drain_bytes = 0, drain_left = 0, drain_waits = '' WHERE ${condition}`,
+        `UPDATE drives SET drain = ${NOT_DRAINED}, drain_bytes = 0, drain_left = 0, drain_waits = ''
+         WHERE ${condition}`,
         [id],
       )
     })
@@ -172,7 +180,8 @@ export class Drives implements DriveTable {
 
   async noteDrain(driveId: DriveId, leftBytes: number, waitsFor: string): Promise<void> {
     await this.#pool.query(
-      `UPDATE drives SET drain_bytes = greatest(drain_bytes, $2), drain_left = $2, drain_waits = $3 WHERE drive_id = $1 AND drain IN (${EMPTYING}, ${EMPTYING_WEAKER})`,
+      `UPDATE drives SET drain_bytes = greatest(drain_bytes, $2), drain_left = $2, drain_waits = $3
+       WHERE drive_id = $1 AND drain IN (${EMPTYING}, ${EMPTYING_WEAKER})`,
       [driveId, leftBytes, waitsFor],
     )
   }

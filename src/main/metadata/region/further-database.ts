@@ -59,7 +59,9 @@ export async function prepareFurtherDatabase({
     const {
       rows: [marker],
     } = await client.query<{ owner: string | null; last: string; used: boolean }>(
-      `SELECT replace(deployment_id::text, '-', '') AS owner, (SELECT last_value FROM placement_group_id) AS last, EXISTS (SELECT FROM bucket_state) OR EXISTS (SELECT FROM placement_groups) OR EXISTS (SELECT FROM blobs) AS used
+      `SELECT replace(deployment_id::text, '-', '') AS owner, (SELECT last_value FROM placement_group_id) AS last,
+         EXISTS (SELECT FROM bucket_state) OR EXISTS (SELECT FROM placement_groups)
+           OR EXISTS (SELECT FROM blobs) AS used
        FROM regional_marker FOR UPDATE`,
     )
     const { owner, last, used } = marker!

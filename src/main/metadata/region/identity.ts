@@ -16,7 +16,9 @@ import type { Session } from '../../postgres/session.ts'
  * checkpoint.
  */
 export const TIMELINE = `(CASE WHEN pg_is_in_recovery() THEN (SELECT timeline_id FROM pg_control_checkpoint())
-  ELSE ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int4 END + (SELECT timeline_base FROM regional_marker))`
+  ELSE (
+    'x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)
+  )::bit(32)::int4 END + (SELECT timeline_base FROM regional_marker))`
 const IDENTITY = `SELECT (SELECT system_identifier::text FROM pg_control_system()), ${TIMELINE},
   NOT pg_is_in_recovery() AND current_setting('transaction_read_only') = 'off'`
 
@@ -52,7 +54,8 @@ export class Identity implements DatabaseGuard {
       const name = number === 0 ? 'REGIONAL_DATABASE_URL' : `database ${number}`
       throw new AnvilError(
         'InvalidRequest',
-        `${name}: this database belongs to deployment ${row?.[0]}, region ${row?.[1]}, as its database ${databaseOf(row?.[2] ?? 0)}`,
+        `${name}: this database belongs to deployment ${row?.[0]}, region ${row?.[1]}, ` +
+          `as its database ${databaseOf(row?.[2] ?? 0)}`,
       )
     }
     // pg_upgrade begins at timeline 1 again. Drives refuse generations that are lower than before.
@@ -98,7 +101,10 @@ export class Identity implements DatabaseGuard {
       // Without pg_read_all_stats other users' flush_lsn is null: not known to be flushed.
       const [behind] = await this.#pool.query<[number, number]>(
         `SELECT (SELECT count(*) FROM pg_stat_replication WHERE flush_lsn IS NULL OR flush_lsn < $1::pg_lsn),
-                (SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT active AND NOT temporary)`,
+                (
+                  SELECT count(*)
+                  FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT active AND NOT temporary
+                )`,
         [lsn],
       )
       const [streaming, away] = behind!

@@ -24,11 +24,15 @@ export class Journals implements JournalTable {
       `WITH oldest AS (SELECT entry_id, time_ms FROM journal ORDER BY entry_id LIMIT ${REMOVED_AT_ONCE}),
        removed AS (
          DELETE FROM journal WHERE entry_id IN (
-           SELECT entry_id FROM oldest WHERE time_ms < ${CLOCK_MS} - ${KEPT_MS} OR entry_id <= (SELECT max(entry_id) FROM journal) - ${MOST_KEPT})
+           SELECT entry_id FROM oldest
+           WHERE time_ms < ${CLOCK_MS} - ${KEPT_MS} OR entry_id <= (SELECT max(entry_id) FROM journal) - ${MOST_KEPT})
        )
        INSERT INTO journal (time_ms, entry_key, node_id, kind, text, details)
        SELECT ${CLOCK_MS} - age, key, $1, kind, text, details
-       FROM unnest($2::int8[], $3::text[], $4::text[], $5::text[], $6::text[]) WITH ORDINALITY AS new (age, key, kind, text, details, n) ORDER BY n
+       FROM unnest(
+         $2::int8[], $3::text[], $4::text[], $5::text[], $6::text[]
+       ) WITH ORDINALITY AS new (age, key, kind, text, details, n)
+       ORDER BY n
        ON CONFLICT (entry_key) DO NOTHING`,
       [
         nodeId,

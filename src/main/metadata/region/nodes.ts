@@ -21,7 +21,9 @@ export class Nodes implements NodeTable {
     const rows = await this.#pool.query(
       `INSERT INTO nodes (node_id, addrs, grpc_addr, zone, version, lease_until_ms, oldest_read_ms)
        VALUES ($1, $2, $3, $4, $5, ${CLOCK_MS} + $6, ${CLOCK_MS})
-       ON CONFLICT (node_id) DO UPDATE SET addrs = excluded.addrs, grpc_addr = excluded.grpc_addr, zone = excluded.zone, version = excluded.version
+       ON CONFLICT (node_id)
+       DO UPDATE SET addrs = excluded.addrs, grpc_addr = excluded.grpc_addr, zone = excluded.zone,
+         version = excluded.version
        WHERE nodes.removed_ms IS NULL RETURNING node_id`,
       [nodeId, addrs, grpcAddr, zone, version, leaseMs],
     )
@@ -41,9 +43,12 @@ export class Nodes implements NodeTable {
     const readMs = oldestReadMs === null ? nowMs : Math.min(nowMs, nowMs - (Date.now() - oldestReadMs))
     const [row] = await this.#pool.query<[number, boolean]>(
       `WITH renewed AS (
-         UPDATE nodes SET process_id = $2, lease_until_ms = ${CLOCK_MS} + $3, oldest_read_ms = greatest(oldest_read_ms, $4),
+         UPDATE nodes
+         SET process_id = $2, lease_until_ms = ${CLOCK_MS} + $3, oldest_read_ms = greatest(oldest_read_ms, $4),
            in_use = $5::int8[], reported_ms = $6, wanted = coalesce($7::int8[], wanted)
-         WHERE node_id = $1 AND removed_ms IS NULL AND (process_id IS NULL OR process_id = $2 OR lease_until_ms < ${CLOCK_MS}) RETURNING node_id
+         WHERE node_id = $1 AND removed_ms IS NULL
+           AND (process_id IS NULL OR process_id = $2 OR lease_until_ms < ${CLOCK_MS})
+         RETURNING node_id
        ) SELECT ${CLOCK_MS}, EXISTS (SELECT FROM renewed)`,
       [nodeId, processId, leaseMs, await this.#databaseMs(readMs), inUse, await this.#databaseMs(reportMs), wanted],
     )
@@ -99,7 +104,8 @@ export class Nodes implements NodeTable {
     removedWithinMs: number,
   ): Promise<{ registered: NodeId[]; removed: NodeId[] }> {
     const rows = await this.#pool.query<[NodeId, removed: boolean]>(
-      `SELECT node_id, removed_ms IS NOT NULL FROM nodes WHERE node_id = ANY ($1::text[]) OR removed_ms >= ${CLOCK_MS} - $2`,
+      `SELECT node_id, removed_ms IS NOT NULL
+       FROM nodes WHERE node_id = ANY ($1::text[]) OR removed_ms >= ${CLOCK_MS} - $2`,
       [nodeIds, removedWithinMs],
     )
     const those = (removed: boolean): NodeId[] => rows.filter((row) => row[1] === removed).map(([nodeId]) => nodeId)
@@ -108,7 +114,8 @@ export class Nodes implements NodeTable {
 
   async repairWithoutDelay(): Promise<NodeId[]> {
     const rows = await this.#pool.query<[NodeId]>(
-      `UPDATE nodes SET lease_until_ms = 0 WHERE removed_ms IS NULL AND (process_id IS NULL OR lease_until_ms < ${CLOCK_MS}) RETURNING node_id`,
+      `UPDATE nodes SET lease_until_ms = 0
+       WHERE removed_ms IS NULL AND (process_id IS NULL OR lease_until_ms < ${CLOCK_MS}) RETURNING node_id`,
     )
     return rows.map(([nodeId]) => nodeId)
   }
@@ -117,8 +124,10 @@ export class Nodes implements NodeTable {
     // One statement, so that a node which comes back takes its lease before or after it, never in between.
     const [row] = await this.#pool.query<[found: boolean, removed: boolean]>(
       `WITH removed AS (
-         UPDATE nodes SET removed_ms = ${CLOCK_MS}, process_id = NULL, lease_until_ms = least(lease_until_ms, ${CLOCK_MS})
-         WHERE node_id = $1 AND removed_ms IS NULL AND ($2 OR process_id IS NULL OR lease_until_ms < ${CLOCK_MS}) RETURNING node_id
+         UPDATE nodes
+         SET removed_ms = ${CLOCK_MS}, process_id = NULL, lease_until_ms = least(lease_until_ms, ${CLOCK_MS})
+         WHERE node_id = $1 AND removed_ms IS NULL AND ($2 OR process_id IS NULL OR lease_until_ms < ${CLOCK_MS})
+         RETURNING node_id
        ), lost AS (
          UPDATE drives SET state = 1, lost_with_node = true WHERE state = 0 AND node_id IN (SELECT node_id FROM removed)
        ) SELECT EXISTS (SELECT FROM nodes WHERE node_id = $1 AND removed_ms IS NULL), EXISTS (SELECT FROM removed)`,
@@ -135,7 +144,8 @@ export class Nodes implements NodeTable {
       `WITH back AS (
          UPDATE nodes SET removed_ms = NULL WHERE node_id = $1 AND removed_ms IS NOT NULL RETURNING node_id
        ), found AS (
-         UPDATE drives SET state = 0, lost_with_node = false WHERE lost_with_node AND node_id IN (SELECT node_id FROM back)
+         UPDATE drives SET state = 0, lost_with_node = false
+         WHERE lost_with_node AND node_id IN (SELECT node_id FROM back)
        ) SELECT node_id FROM back`,
       [nodeId],
     )

@@ -34,7 +34,10 @@ export class PartitionReports implements PartitionReportTable {
   /** Deletes the reports of nodes that do not run. */
   async tidy(): Promise<void> {
     await this.#pool.query(
-      `DELETE FROM share_reports AS r WHERE NOT EXISTS (SELECT FROM nodes WHERE node_id = r.node_id AND process_id IS NOT NULL AND lease_until_ms >= ${CLOCK_MS})`,
+      `DELETE FROM share_reports AS r
+       WHERE NOT EXISTS (
+         SELECT FROM nodes WHERE node_id = r.node_id AND process_id IS NOT NULL AND lease_until_ms >= ${CLOCK_MS}
+       )`,
     )
   }
 
@@ -43,7 +46,8 @@ export class PartitionReports implements PartitionReportTable {
       await this.#pool.query('DELETE FROM share_reports WHERE topic = $1 AND node_id = $2', [topic, nodeId])
     else
       await this.#pool.query(
-        'INSERT INTO share_reports VALUES ($1, $2, $3) ON CONFLICT (topic, node_id) DO UPDATE SET report = excluded.report',
+        `INSERT INTO share_reports VALUES ($1, $2, $3) ON CONFLICT (topic, node_id)
+         DO UPDATE SET report = excluded.report`,
         [topic, nodeId, report],
       )
   }

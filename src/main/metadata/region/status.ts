@@ -31,7 +31,8 @@ export class Health extends DatabaseHealth {
       if (!this.#isFull)
         this.#logger.warn(
           { reason: failure!.message },
-          'the regional metadata database takes no more connections: raise its max_connections, or lower ANVIL_DATABASE_CONNECTIONS',
+          'the regional metadata database takes no more connections: ' +
+            'raise its max_connections, or lower ANVIL_DATABASE_CONNECTIONS',
         )
       this.#isFull = true
       return
@@ -45,10 +46,14 @@ export class Health extends DatabaseHealth {
 export async function counts(pool: Pool): Promise<Awaited<ReturnType<ObjectMetadata['counts']>>> {
   const columns = Object.values(TABLES).map(
     (table) =>
-      `(SELECT CASE WHEN reltuples > ${COUNT_UP_TO} THEN reltuples::int8 ELSE (SELECT count(*) FROM ${table}) END FROM pg_class WHERE oid = '${table}'::regclass)`,
+      `(
+         SELECT CASE WHEN reltuples > ${COUNT_UP_TO} THEN reltuples::int8 ELSE (SELECT count(*) FROM ${table}) END
+         FROM pg_class WHERE oid = '${table}'::regclass
+       )`,
   )
   const [row] = await pool.query<number[]>(
-    `SELECT ${columns.join(', ')}, (SELECT coalesce(sum(part_count), 0) FROM manifests WHERE dropped_ms IS NOT NULL AND dropped_by IS NULL)`,
+    `SELECT ${columns.join(', ')},
+       (SELECT coalesce(sum(part_count), 0) FROM manifests WHERE dropped_ms IS NOT NULL AND dropped_by IS NULL)`,
   )
   const found = Object.fromEntries(Object.keys(TABLES).map((name, at) => [name, row![at]!])) as Awaited<
     ReturnType<ObjectMetadata['counts']>

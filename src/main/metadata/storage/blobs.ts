@@ -67,7 +67,8 @@ export class Blobs implements BlobTable {
     return this.#transactions.run(async (session) => {
       await lockGroupFor(session, bucketId, blobId, pgId)
       await session.query(
-        'INSERT INTO blobs (bucket_id, blob_id, pg_id, size, stripe_bytes, refs, encrypted) VALUES ($1, $2, $3, $4, $5, 1, false)',
+        `INSERT INTO blobs (bucket_id, blob_id, pg_id, size, stripe_bytes, refs, encrypted)
+         VALUES ($1, $2, $3, $4, $5, 1, false)`,
         [bucketId, blobId, pgId, size, stripeBytes],
       )
       if (missing.length > 0) {
@@ -109,7 +110,10 @@ export class Blobs implements BlobTable {
           )
         : await this.#background.query<Row>(
             `SELECT * FROM (
-               (SELECT ${COLUMNS} FROM blobs WHERE pg_id = $1 AND bucket_id = $2 AND blob_id > $3 ORDER BY blob_id LIMIT $4)
+               (
+                 SELECT ${COLUMNS} FROM blobs WHERE pg_id = $1 AND bucket_id = $2 AND blob_id > $3
+                 ORDER BY blob_id LIMIT $4
+               )
                UNION ALL
                (SELECT ${COLUMNS} FROM blobs WHERE pg_id = $1 AND bucket_id > $2 ORDER BY bucket_id, blob_id LIMIT $4)
              ) AS page ORDER BY bucket_id, blob_id LIMIT $4`,

@@ -60,7 +60,8 @@ export class Checks implements CheckTable {
     return this.#transactions.run(async (session) => {
       const begun = await session.query(
         `INSERT INTO checks AS c (check_id, begun_ms, repairs, deep, bucket_id) VALUES ($1, ${CLOCK_MS}, $2, $3, $4)
-         ON CONFLICT (singleton) DO UPDATE SET check_id = excluded.check_id, begun_ms = excluded.begun_ms, ended_ms = NULL,
+         ON CONFLICT (singleton)
+         DO UPDATE SET check_id = excluded.check_id, begun_ms = excluded.begun_ms, ended_ms = NULL,
            repairs = excluded.repairs, deep = excluded.deep, bucket_id = excluded.bucket_id
          WHERE c.ended_ms IS NOT NULL RETURNING check_id`,
         [randomUUID(), repairs, deep, bucketId],
@@ -71,7 +72,8 @@ export class Checks implements CheckTable {
       await session.query(
         `INSERT INTO check_pieces (name, drive_id, bucket_id, whole)
          SELECT 'drive ' || drive_id, drive_id, NULL, 0 FROM drives WHERE state = 0
-         UNION ALL SELECT 'bucket ' || b.bucket_id, NULL, b.bucket_id, u.objects FROM bucket_state AS b JOIN bucket_usage AS u USING (bucket_id)
+         UNION ALL SELECT 'bucket ' || b.bucket_id, NULL, b.bucket_id, u.objects
+         FROM bucket_state AS b JOIN bucket_usage AS u USING (bucket_id)
            WHERE NOT b.deleted AND ($1::int8 IS NULL OR b.bucket_id = $1)
          UNION ALL SELECT '${REST}', NULL, NULL, 0`,
         [bucketId],
@@ -104,7 +106,9 @@ export class Checks implements CheckTable {
   async progress(): Promise<RegionCheck | null> {
     const check = await this.current()
     const [row] = await this.#pool.query<[number, number, number]>(
-      'SELECT coalesce(sum(done), 0)::int8, coalesce(sum(CASE WHEN ended THEN done ELSE greatest(done, whole) END), 0)::int8, coalesce(sum(found), 0)::int8 FROM check_pieces',
+      `SELECT coalesce(sum(done), 0)::int8,
+         coalesce(sum(CASE WHEN ended THEN done ELSE greatest(done, whole) END), 0)::int8, coalesce(sum(found), 0)::int8
+       FROM check_pieces`,
     )
     const [done, whole, found] = row!
     return check === null ? null : { ...check, done, whole, found }
@@ -131,7 +135,8 @@ export class Checks implements CheckTable {
   async take(leaseMs: number): Promise<CheckPiece | null> {
     const [row] = await this.#pool.query<PieceRow>(
       `UPDATE check_pieces SET taken_until_ms = ${CLOCK_MS} + $1 WHERE name = (
-         SELECT name FROM check_pieces WHERE NOT ended AND drive_id IS NULL AND taken_until_ms < ${CLOCK_MS} ORDER BY name LIMIT 1 FOR UPDATE SKIP LOCKED
+         SELECT name FROM check_pieces WHERE NOT ended AND drive_id IS NULL AND taken_until_ms < ${CLOCK_MS}
+         ORDER BY name LIMIT 1 FOR UPDATE SKIP LOCKED
        ) RETURNING ${PIECE}`,
       [leaseMs],
     )
@@ -153,7 +158,11 @@ export class Checks implements CheckTable {
          WHERE name = $2 AND EXISTS (SELECT FROM checks WHERE check_id = $1) RETURNING name
        )
        INSERT INTO check_findings (kind, name, bucket_id, blob_id, text)
-       SELECT f.* FROM piece, unnest($8::text[], $9::text[], $10::int8[], $11::uuid[], $12::text[]) AS f (kind, name, bucket_id, blob_id, text)
+       SELECT f.*
+       FROM piece,
+         unnest(
+           $8::text[], $9::text[], $10::int8[], $11::uuid[], $12::text[]
+         ) AS f (kind, name, bucket_id, blob_id, text)
        WHERE (SELECT sum(found) FROM check_pieces) < ${FINDINGS_KEPT} ON CONFLICT DO NOTHING`,
       [
         checkId,
@@ -175,7 +184,9 @@ export class Checks implements CheckTable {
   async finish(checkId: string): Promise<boolean> {
     const rows = await this.#pool.query(
       `WITH rest AS (
-         UPDATE check_pieces SET ended = true WHERE name = '${REST}' AND NOT EXISTS (SELECT FROM check_pieces WHERE NOT ended AND name <> '${REST}') RETURNING name
+         UPDATE check_pieces SET ended = true
+         WHERE name = '${REST}' AND NOT EXISTS (SELECT FROM check_pieces WHERE NOT ended AND name <> '${REST}')
+         RETURNING name
        )
        UPDATE checks SET ended_ms = ${CLOCK_MS} FROM rest WHERE check_id = $1 AND ended_ms IS NULL RETURNING check_id`,
       [checkId],
@@ -199,10 +210,12 @@ export class Checks implements CheckTable {
        ), keys AS (
          SELECT bucket_id, blob_id, min(key) AS key FROM (
            SELECT c.bucket_id, c.blob_id, o.key FROM contents AS c JOIN objects AS o USING (bucket_id, content_id)
-           UNION ALL SELECT c.bucket_id, c.blob_id, o.key FROM contents AS c JOIN object_versions AS o USING (bucket_id, content_id)
+           UNION ALL SELECT c.bucket_id, c.blob_id, o.key
+           FROM contents AS c JOIN object_versions AS o USING (bucket_id, content_id)
          ) AS named GROUP BY 1, 2
        )
-       SELECT f.kind, f.name, f.bucket_id, f.blob_id, f.text, k.key FROM check_findings AS f LEFT JOIN keys AS k USING (bucket_id, blob_id)
+       SELECT f.kind, f.name, f.bucket_id, f.blob_id, f.text, k.key
+       FROM check_findings AS f LEFT JOIN keys AS k USING (bucket_id, blob_id)
        ORDER BY f.bucket_id NULLS FIRST, k.key NULLS LAST, f.blob_id, f.kind, f.name LIMIT $1`,
       [limit],
     )

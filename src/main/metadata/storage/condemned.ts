@@ -49,7 +49,9 @@ export class Condemned implements CondemnedTable {
     await this.#pool.query(
       `INSERT INTO condemned (bucket_id, blob_id, pg_id, condemned_ms)
        SELECT DISTINCT s.bucket_id, s.blob_id, s.pg_id, ${NOW_MS} FROM ${GIVEN}
-       WHERE NOT EXISTS (SELECT FROM blobs AS b WHERE b.bucket_id = s.bucket_id AND b.blob_id = s.blob_id AND b.pg_id = s.pg_id)
+       WHERE NOT EXISTS (
+         SELECT FROM blobs AS b WHERE b.bucket_id = s.bucket_id AND b.blob_id = s.blob_id AND b.pg_id = s.pg_id
+       )
        ORDER BY 1, 2, 3 ON CONFLICT DO NOTHING`,
       columns(suspects),
     )
@@ -88,11 +90,16 @@ export class Condemned implements CondemnedTable {
       // pair out of `condemned` since this snapshot, which still shows the pair there.
       const rows = await session.query<[BucketId, BlobId, PgId]>(
         `WITH known AS (
-           DELETE FROM condemned AS c USING (SELECT b.bucket_id, b.blob_id, b.pg_id FROM ${GIVEN} JOIN blobs AS b USING (bucket_id, blob_id, pg_id)) AS b
-           WHERE c.bucket_id = b.bucket_id AND c.blob_id = b.blob_id AND c.pg_id = b.pg_id RETURNING c.bucket_id, c.blob_id, c.pg_id
+           DELETE FROM condemned AS c USING (
+             SELECT b.bucket_id, b.blob_id, b.pg_id FROM ${GIVEN} JOIN blobs AS b USING (bucket_id, blob_id, pg_id)
+           ) AS b
+           WHERE c.bucket_id = b.bucket_id AND c.blob_id = b.blob_id AND c.pg_id = b.pg_id
+           RETURNING c.bucket_id, c.blob_id, c.pg_id
          )
          SELECT c.bucket_id, c.blob_id, c.pg_id FROM ${GIVEN} JOIN condemned AS c USING (bucket_id, blob_id, pg_id)
-         WHERE NOT EXISTS (SELECT FROM blobs AS b WHERE b.bucket_id = c.bucket_id AND b.blob_id = c.blob_id AND b.pg_id = c.pg_id)`,
+         WHERE NOT EXISTS (
+           SELECT FROM blobs AS b WHERE b.bucket_id = c.bucket_id AND b.blob_id = c.blob_id AND b.pg_id = c.pg_id
+         )`,
         columns(pairs),
       )
       return rows.map(([bucketId, blobId, pgId]) => ({ bucketId, blobId, pgId }))

@@ -45,7 +45,8 @@ export class DataMoves implements DataMoveTable {
       const before = (await this.rates()).windows
       const changed = await this.#pool.query(
         `INSERT INTO data_moves AS d (rate_windows) VALUES ($1)
-         ON CONFLICT (singleton) DO UPDATE SET rate_windows = excluded.rate_windows WHERE d.rate_windows = $2 RETURNING singleton`,
+         ON CONFLICT (singleton) DO UPDATE SET rate_windows = excluded.rate_windows WHERE d.rate_windows = $2
+         RETURNING singleton`,
         [JSON.stringify(change(before)), JSON.stringify(before)],
       )
       if (changed.length > 0) return
@@ -71,7 +72,9 @@ export class DataMoves implements DataMoveTable {
   async beginRebalancing(leastBytes: number): Promise<boolean> {
     const rows = await this.#pool.query(
       `INSERT INTO data_moves AS d (rebalances, since_ms, least_bytes) VALUES (true, ${CLOCK_MS}, $1)
-       ON CONFLICT (singleton) DO UPDATE SET rebalances = true, since_ms = excluded.since_ms, least_bytes = excluded.least_bytes, moved_bytes = 0, balance_waits = ''
+       ON CONFLICT (singleton)
+       DO UPDATE SET rebalances = true, since_ms = excluded.since_ms, least_bytes = excluded.least_bytes,
+         moved_bytes = 0, balance_waits = ''
        WHERE NOT d.rebalances RETURNING singleton`,
       [Math.ceil(leastBytes)],
     )
@@ -92,7 +95,8 @@ export class DataMoves implements DataMoveTable {
 
   async repair(): Promise<RepairProgress | null> {
     const [row] = await this.#pool.query<[boolean, number, number, number, number, string]>(
-      `SELECT repairs, repair_since_ms, ${CLOCK_MS} - repair_since_ms, repair_bytes, repair_left, repair_waits FROM data_moves`,
+      `SELECT repairs, repair_since_ms, ${CLOCK_MS} - repair_since_ms, repair_bytes, repair_left, repair_waits
+       FROM data_moves`,
     )
     if (row === undefined || !row[0]) return null
     const [, sinceMs, elapsedMs, doneBytes, leftBytes, waitsFor] = row
@@ -102,9 +106,12 @@ export class DataMoves implements DataMoveTable {
   async noteRepair(leftBytes: number, waitsFor: string): Promise<void> {
     if (leftBytes === 0) return void (await this.#pool.query('UPDATE data_moves SET repairs = false WHERE repairs'))
     await this.#pool.query(
-      `INSERT INTO data_moves AS d (repairs, repair_since_ms, repair_left, repair_waits) VALUES (true, ${CLOCK_MS}, $1, $2)
-       ON CONFLICT (singleton) DO UPDATE SET repairs = true, repair_left = excluded.repair_left, repair_waits = excluded.repair_waits,
-         repair_since_ms = CASE WHEN d.repairs THEN d.repair_since_ms ELSE excluded.repair_since_ms END, repair_bytes = CASE WHEN d.repairs THEN d.repair_bytes ELSE 0 END`,
+      `INSERT INTO data_moves AS d (repairs, repair_since_ms, repair_left, repair_waits)
+       VALUES (true, ${CLOCK_MS}, $1, $2)
+       ON CONFLICT (singleton)
+       DO UPDATE SET repairs = true, repair_left = excluded.repair_left, repair_waits = excluded.repair_waits,
+         repair_since_ms = CASE WHEN d.repairs THEN d.repair_since_ms ELSE excluded.repair_since_ms END,
+           repair_bytes = CASE WHEN d.repairs THEN d.repair_bytes ELSE 0 END`,
       [Math.ceil(leftBytes), waitsFor],
     )
   }

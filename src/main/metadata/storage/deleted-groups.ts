@@ -28,7 +28,8 @@ export class DeletedGroups implements DeletedGroupTable {
       await requireIdentity(session, under)
       // A commit that waits for this lock finds the group closed, or gone.
       const locked = await session.query<[PgId]>(
-        'SELECT id FROM placement_groups WHERE id = ANY($1::int8[]) AND state = 2 AND incoming_drive IS NULL ORDER BY id FOR UPDATE',
+        `SELECT id FROM placement_groups WHERE id = ANY($1::int8[]) AND state = 2 AND incoming_drive IS NULL ORDER BY id
+         FOR UPDATE`,
         [ids],
       )
       const empty = await unreferenced(
@@ -46,7 +47,8 @@ export class DeletedGroups implements DeletedGroupTable {
   async generation(id: PgId): Promise<number | null> {
     // The highest generation of this timeline: above every one that a drive may know of the group.
     const [row] = await this.#pool.query<[number]>(
-      `SELECT (${TIMELINE} + 1)::int8 * ${GENERATION_SPAN} - 1 FROM deleted_groups WHERE $1::int8 BETWEEN first_id AND last_id`,
+      `SELECT (${TIMELINE} + 1)::int8 * ${GENERATION_SPAN} - 1
+       FROM deleted_groups WHERE $1::int8 BETWEEN first_id AND last_id`,
       [id],
     )
     return row?.[0] ?? null
@@ -69,7 +71,8 @@ async function unreferenced(session: Session, ids: readonly PgId[]): Promise<PgI
       await session.query<[PgId]>(
         `SELECT pg_id FROM condemned WHERE pg_id = ANY($1::int8[])
      UNION SELECT pg_id FROM repair_queue WHERE pg_id = ANY($1::int8[])
-     UNION SELECT g.id FROM nodes AS n, unnest(n.in_use) AS g (id) WHERE g.id = ANY($1::int8[]) AND n.process_id IS NOT NULL AND n.lease_until_ms >= ${CLOCK_MS}`,
+     UNION SELECT g.id FROM nodes AS n, unnest(n.in_use) AS g (id)
+     WHERE g.id = ANY($1::int8[]) AND n.process_id IS NOT NULL AND n.lease_until_ms >= ${CLOCK_MS}`,
         [ids],
       )
     ).map(([id]) => id),
@@ -99,7 +102,8 @@ async function remember(session: Session, ids: readonly PgId[]): Promise<void> {
   await session.query(
     `INSERT INTO deleted_groups (first_id, last_id)
      SELECT lower(r), upper(r) - 1 FROM unnest((
-       SELECT range_agg(int8range(first_id, last_id, '[]')) FROM unnest($1::int8[], $2::int8[]) AS given (first_id, last_id)
+       SELECT range_agg(int8range(first_id, last_id, '[]'))
+       FROM unnest($1::int8[], $2::int8[]) AS given (first_id, last_id)
      )) AS r`,
     [
       [...ids, ...touched.map(([first]) => first)],

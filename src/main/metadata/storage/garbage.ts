@@ -50,8 +50,10 @@ export class GarbageQueue implements GarbageTable {
     const horizon = await this.horizon()
     if (horizon === null) return []
     const rows = await this.#pool.query<[BucketId, BlobId, PgId, number]>(
-      `SELECT g.bucket_id, g.blob_id, b.pg_id, g.deleted_ms FROM gc_queue AS g JOIN blobs AS b USING (bucket_id, blob_id)
-       WHERE b.refs = 0 AND g.dropped_by < $1::xid8 AND g.deleted_ms < $6 AND (g.deleted_ms, g.bucket_id, g.blob_id) > ($3, $4, $5)
+      `SELECT g.bucket_id, g.blob_id, b.pg_id, g.deleted_ms
+       FROM gc_queue AS g JOIN blobs AS b USING (bucket_id, blob_id)
+       WHERE b.refs = 0 AND g.dropped_by < $1::xid8 AND g.deleted_ms < $6
+         AND (g.deleted_ms, g.bucket_id, g.blob_id) > ($3, $4, $5)
        ORDER BY g.deleted_ms, g.bucket_id, g.blob_id LIMIT $2`,
       [
         horizon,
@@ -74,7 +76,8 @@ export class GarbageQueue implements GarbageTable {
       return session.query<[PgId, number]>(
         `WITH gone AS (
            DELETE FROM blobs AS b USING unnest($1::int8[], $2::uuid[]) AS i (bucket_id, blob_id)
-           WHERE b.bucket_id = i.bucket_id AND b.blob_id = i.blob_id AND b.refs = 0 RETURNING b.bucket_id, b.blob_id, b.pg_id, b.size
+           WHERE b.bucket_id = i.bucket_id AND b.blob_id = i.blob_id AND b.refs = 0
+           RETURNING b.bucket_id, b.blob_id, b.pg_id, b.size
          ), repairs AS (
            DELETE FROM repair_queue AS r USING gone AS g WHERE r.bucket_id = g.bucket_id AND r.blob_id = g.blob_id
          ), queue AS (

@@ -37,11 +37,14 @@ export async function* objectsOfBlobs(
      WITH contents AS MATERIALIZED (
        SELECT bucket_id, content_id FROM wanted
        UNION
-       SELECT p.bucket_id, p.upload_id FROM parts p JOIN wanted w ON w.bucket_id = p.bucket_id AND w.content_id = p.blob_id WHERE p.start IS NOT NULL
+       SELECT p.bucket_id, p.upload_id FROM parts p
+       JOIN wanted w ON w.bucket_id = p.bucket_id AND w.content_id = p.blob_id WHERE p.start IS NOT NULL
      )
-     SELECT bucket_id::int4 AS "bucketId", key, NULL::text AS version FROM objects JOIN contents USING (bucket_id, content_id)
+     SELECT bucket_id::int4 AS "bucketId", key, NULL::text AS version
+     FROM objects JOIN contents USING (bucket_id, content_id)
      UNION ALL
-     SELECT bucket_id::int4, key, coalesce(replace(version_id::text, '-', ''), 'null') FROM object_versions JOIN contents USING (bucket_id, content_id)
+     SELECT bucket_id::int4, key, coalesce(replace(version_id::text, '-', ''), 'null')
+     FROM object_versions JOIN contents USING (bucket_id, content_id)
      ORDER BY 1, 2, 3 NULLS FIRST`,
   )
   for (;;) {

@@ -38,7 +38,8 @@ export const numberOf = (pgId: string): string => `((${pgId} & 65535) * 40503 & 
  * At most $4 groups of the partition from $1 to $2, after the group $3. A separate `>= $1` would make Postgres scan
  * from the start of the partition for each page.
  */
-const PAGE_OF_PARTITION = `FROM placement_groups WHERE (${numberOf('id')}, id) > (greatest($1::int8, ${numberOf('$3::int8')}), $3::int8) AND ${numberOf('id')} < $2
+const PAGE_OF_PARTITION = `FROM placement_groups
+  WHERE (${numberOf('id')}, id) > (greatest($1::int8, ${numberOf('$3::int8')}), $3::int8) AND ${numberOf('id')} < $2
   ORDER BY ${numberOf('id')}, id LIMIT $4`
 
 /** As nodes and drives see it. The subquery runs once for all rows. */
@@ -87,9 +88,11 @@ export class PlacementGroups implements GroupTable {
         const rows = await background.pool.query<
           [until: string, timeline: number, nowMs: number, deleted: PgId[], ...Row]
         >(
-          `SELECT pg_snapshot_xmin(pg_current_snapshot())::text, ${TIMELINE}, ${NOW_MS}, ARRAY(SELECT id FROM missing_groups WHERE changed_by >= $1::xid8), g.*
+          `SELECT pg_snapshot_xmin(pg_current_snapshot())::text, ${TIMELINE}, ${NOW_MS},
+             ARRAY(SELECT id FROM missing_groups WHERE changed_by >= $1::xid8), g.*
            FROM (VALUES (1)) AS one LEFT JOIN (
-             SELECT ${LISTED} FROM placement_groups WHERE changed_by >= $1::xid8 AND ${numberOf('id')} + 0 >= $2 AND ${numberOf('id')} + 0 < $3
+             SELECT ${LISTED} FROM placement_groups
+             WHERE changed_by >= $1::xid8 AND ${numberOf('id')} + 0 >= $2 AND ${numberOf('id')} + 0 < $3
            ) AS g ON true ORDER BY g.id`,
           [since, from, to],
         )
@@ -162,9 +165,12 @@ export class PlacementGroups implements GroupTable {
     return new Map(
       await this.#background.pool.query<[DriveId, number]>(
         `WITH sized AS MATERIALIZED (
-         SELECT CASE WHEN incoming_drive IS NULL THEN members ELSE array_replace(members, members[incoming_index + 1], incoming_drive) END AS members, ${HELD_BYTES}::float8 / k AS bytes
+         SELECT CASE WHEN incoming_drive IS NULL THEN members
+           ELSE array_replace(members, members[incoming_index + 1], incoming_drive) END AS members,
+           ${HELD_BYTES}::float8 / k AS bytes
          FROM placement_groups
-       ) SELECT drive_id, sum(bytes) FROM (SELECT unnest(members) AS drive_id, bytes FROM sized) AS shards GROUP BY drive_id`,
+       ) SELECT drive_id, sum(bytes) FROM (SELECT unnest(members) AS drive_id, bytes FROM sized) AS shards
+       GROUP BY drive_id`,
       ),
     )
   }
@@ -263,7 +269,9 @@ export class PlacementGroups implements GroupTable {
   async closable(): Promise<PgId[]> {
     const rows = await this.#background.pool.query<[PgId]>(
       `SELECT g.id FROM placement_groups g WHERE g.state = 1 AND NOT EXISTS (
-         SELECT FROM nodes n WHERE n.process_id IS NOT NULL AND n.lease_until_ms >= ${CLOCK_MS} AND (n.reported_ms <= g.sealed_ms OR g.id = ANY (n.in_use))
+         SELECT FROM nodes n
+         WHERE n.process_id IS NOT NULL AND n.lease_until_ms >= ${CLOCK_MS}
+           AND (n.reported_ms <= g.sealed_ms OR g.id = ANY (n.in_use))
        ) ORDER BY g.id`,
     )
     return rows.map(([id]) => id)
@@ -278,7 +286,8 @@ export class PlacementGroups implements GroupTable {
       if (drive !== undefined && drive.some((mark) => mark > 0)) return null
       const [row] = await session.query<Row>(
         `UPDATE placement_groups SET incoming_index = $2::int2, incoming_drive = $3::uuid, generation = generation + 1
-         WHERE id = $1 AND state = ${CLOSED} AND $2::int2 BETWEEN 0 AND k + m - 1 AND NOT members @> ARRAY[$3::uuid] AND ${sameGeneration('$4')}
+         WHERE id = $1 AND state = ${CLOSED} AND $2::int2 BETWEEN 0 AND k + m - 1 AND NOT members @> ARRAY[$3::uuid]
+           AND ${sameGeneration('$4')}
          RETURNING ${COLUMNS}`,
         [id, index, to, generation],
       )
@@ -306,7 +315,8 @@ export class PlacementGroups implements GroupTable {
     return this.#background.transactions.run(async (session) => {
       await requireIdentity(session, under)
       const rows = await session.query(
-        `UPDATE placement_groups SET members[$2::int4 + 1] = $4::uuid, generation = generation + 1, incoming_index = NULL, incoming_drive = NULL
+        `UPDATE placement_groups
+         SET members[$2::int4 + 1] = $4::uuid, generation = generation + 1, incoming_index = NULL, incoming_drive = NULL
          WHERE id = $1 AND state = ${CLOSED} AND members[$2::int4 + 1] = $3::uuid AND ${sameGeneration('$5')}
            AND (incoming_index IS NULL OR (incoming_index = $2::int4 AND incoming_drive = $4::uuid))
          RETURNING id`,
@@ -335,8 +345,10 @@ export class PlacementGroups implements GroupTable {
       await this.#requests.pool.query(
         // An update only: a group that was deleted meanwhile leaves nothing behind. Only groups that never held
         // anything have 0.
-        `UPDATE placement_group_sizes AS s SET bytes = greatest(least(s.bytes + n.added, 1), s.bytes + n.added - n.removed)
-         FROM (SELECT * FROM unnest($1::int8[], $2::int8[], $3::int8[]) AS new (id, added, removed) ORDER BY id) AS n WHERE s.pg_id = n.id`,
+        `UPDATE placement_group_sizes AS s
+         SET bytes = greatest(least(s.bytes + n.added, 1), s.bytes + n.added - n.removed)
+         FROM (SELECT * FROM unnest($1::int8[], $2::int8[], $3::int8[]) AS new (id, added, removed) ORDER BY id) AS n
+         WHERE s.pg_id = n.id`,
         [ids, ids.map((id) => bytes.get(id)!.added), ids.map((id) => bytes.get(id)!.removed)],
       )
     } catch (error) {

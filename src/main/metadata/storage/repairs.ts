@@ -17,7 +17,11 @@ const REASONS: RepairEntry['reason'][] = ['left-out', 'crc', 'missing', 'io', 'd
  * A later report never makes damage look harmless. If a shard was reported with bad bytes and then as missing, a repair
  * would find it there and take it for good.
  */
-const WORSE_REASON = `CASE WHEN repair_queue.reason IN (${['crc', 'io'].map((reason) => REASONS.indexOf(reason as RepairEntry['reason'])).join()}) THEN repair_queue.reason ELSE excluded.reason END`
+const WORSE_REASON = `
+  CASE WHEN repair_queue.reason IN (
+    ${['crc', 'io'].map((reason) => REASONS.indexOf(reason as RepairEntry['reason'])).join()}
+  ) THEN repair_queue.reason
+    ELSE excluded.reason END`
 
 const ALL_GROUPS: Partition = { from: 0, to: 65536 }
 
@@ -39,7 +43,8 @@ export class Repairs implements RepairTable {
     // With a second lower bound, Postgres would read the index from the lower one of the two.
     const rows = await this.#pool.query<[number, BucketId, BlobId, PgId, number, number, number]>(
       `SELECT entry_id, bucket_id, blob_id, pg_id, shard_index, reason, reported_ms FROM repair_queue
-       WHERE (${number}, entry_id) > (greatest($2::int8, ${numberOf('$4::int8')}), $5::int8) AND ${number} < $3 ORDER BY ${number}, entry_id LIMIT $1`,
+       WHERE (${number}, entry_id) > (greatest($2::int8, ${numberOf('$4::int8')}), $5::int8) AND ${number} < $3
+       ORDER BY ${number}, entry_id LIMIT $1`,
       [limit, from, to, after?.pgId ?? 0, after?.entryId ?? 0],
     )
     return rows.map(([entryId, bucketId, blobId, pgId, index, reason, reportedMs]) => ({
@@ -58,10 +63,13 @@ export class Repairs implements RepairTable {
     await this.#pool.query(
       `INSERT INTO repair_queue (bucket_id, blob_id, pg_id, shard_index, reason, reported_ms)
        SELECT bucket_id, blob_id, pg_id, shard_index, max(reason), ${NOW_MS}
-       FROM unnest($1::int8[], $2::uuid[], $3::int8[], $4::int2[], $5::int2[]) AS e (bucket_id, blob_id, pg_id, shard_index, reason)
+       FROM unnest(
+         $1::int8[], $2::uuid[], $3::int8[], $4::int2[], $5::int2[]
+       ) AS e (bucket_id, blob_id, pg_id, shard_index, reason)
        GROUP BY 1, 2, 3, 4 ORDER BY 1, 2, 3, 4
        ON CONFLICT (bucket_id, blob_id, pg_id, shard_index)
-       DO UPDATE SET entry_id = nextval('repair_entry_id'), reason = ${WORSE_REASON}, reported_ms = excluded.reported_ms`,
+       DO UPDATE SET entry_id = nextval('repair_entry_id'), reason = ${WORSE_REASON},
+         reported_ms = excluded.reported_ms`,
       [
         entries.map((entry) => entry.bucketId),
         entries.map((entry) => entry.blobId),

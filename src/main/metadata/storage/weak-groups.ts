@@ -28,18 +28,28 @@ const BELOW_FULL = `
   WITH weak AS MATERIALIZED (${groupsWithData('(m, k) < ($2::int2, $3::int2) OR members && $1::uuid[]')}),
   counted AS (
     SELECT count(*) AS blobs, coalesce(sum(size), 0)::int8 AS bytes FROM (
-      SELECT size FROM (SELECT id FROM weak LIMIT ${COUNTED_GROUPS}) AS few, LATERAL (${blobsOf('few', COUNTED_BLOBS)}) AS blobs
+      SELECT size
+      FROM (SELECT id FROM weak LIMIT ${COUNTED_GROUPS}) AS few, LATERAL (${blobsOf('few', COUNTED_BLOBS)}) AS blobs
       LIMIT ${COUNTED_BLOBS}
     ) AS sample
   ), queued AS (
-    SELECT count(*) AS shards, count(DISTINCT (bucket_id, blob_id)) FILTER (WHERE pg_id NOT IN (SELECT id FROM weak)) AS blobs
+    SELECT count(*) AS shards,
+      count(DISTINCT (bucket_id, blob_id)) FILTER (WHERE pg_id NOT IN (SELECT id FROM weak)) AS blobs
     FROM (SELECT * FROM repair_queue ORDER BY entry_id LIMIT ${COUNTED_BLOBS}) AS sample
   )
   SELECT count(*), coalesce(sum(bytes), 0)::int8, count(*) FILTER (WHERE spare < m),
-    count(*) FILTER (WHERE spare = 0 AND m > 0), count(*) FILTER (WHERE spare < 0), min(spare) FILTER (WHERE spare >= 0 AND spare < m),
-    ARRAY(SELECT drive_id FROM drives WHERE drive_id = ANY($1::uuid[]) AND state = 1 AND drive_id IN (SELECT unnest(members) FROM weak)),
+    count(*) FILTER (WHERE spare = 0 AND m > 0), count(*) FILTER (WHERE spare < 0),
+      min(spare) FILTER (WHERE spare >= 0 AND spare < m),
+    ARRAY(
+      SELECT drive_id
+      FROM drives WHERE drive_id = ANY($1::uuid[]) AND state = 1 AND drive_id IN (SELECT unnest(members) FROM weak)
+    ),
     (SELECT ARRAY[blobs, bytes] FROM counted),
-    (SELECT CASE WHEN shards < ${COUNTED_BLOBS} THEN blobs ELSE blobs * (SELECT count(*) FROM repair_queue) / shards END FROM queued)
+    (
+      SELECT CASE WHEN shards < ${COUNTED_BLOBS} THEN blobs
+        ELSE blobs * (SELECT count(*) FROM repair_queue) / shards END
+      FROM queued
+    )
   FROM weak`
 
 type Row = [
@@ -73,7 +83,10 @@ const WITHOUT_DRIVES = `
   damaged AS (
     SELECT min(hit.spare) - count(*) AS spare FROM repair_queue AS q JOIN hit ON hit.id = q.pg_id
     WHERE hit.members[q.shard_index + 1] <> ALL($1::uuid[])
-      AND EXISTS (SELECT FROM blobs AS b WHERE (b.bucket_id, b.blob_id, b.pg_id) = (q.bucket_id, q.blob_id, q.pg_id) AND b.refs > 0)
+      AND EXISTS (
+        SELECT FROM blobs AS b
+        WHERE (b.bucket_id, b.blob_id, b.pg_id) = (q.bucket_id, q.blob_id, q.pg_id) AND b.refs > 0
+      )
     GROUP BY q.bucket_id, q.blob_id
   )
   SELECT count(*), coalesce(sum(bytes), 0)::int8, least(min(spare), (SELECT min(spare) FROM damaged)) FROM hit`

@@ -72,7 +72,8 @@ async function* stream(clients: Clients, facts: ExportFacts, progress: ExportPro
 
 async function aboutRows(client: pg.Client): Promise<number> {
   const { rows } = await client.query<{ rows: string }>(
-    `SELECT coalesce(sum(greatest(reltuples, 0)), 0)::int8 AS rows FROM pg_class WHERE relkind = 'r' AND relnamespace = current_schema()::regnamespace`,
+    `SELECT coalesce(sum(greatest(reltuples, 0)), 0)::int8 AS rows
+     FROM pg_class WHERE relkind = 'r' AND relnamespace = current_schema()::regnamespace`,
   )
   return Number(rows[0]!.rows)
 }
@@ -133,7 +134,8 @@ export async function lastValues(client: pg.Client, side: Side): Promise<Record<
   const values: Record<string, number> = {}
   // A database with an earlier schema lacks some sequences.
   const known = await client.query<{ name: string }>(
-    `SELECT relname::text AS name FROM pg_class WHERE relkind = 'S' AND relnamespace = current_schema()::regnamespace AND relname = ANY($1)`,
+    `SELECT relname::text AS name
+     FROM pg_class WHERE relkind = 'S' AND relnamespace = current_schema()::regnamespace AND relname = ANY($1)`,
     [Object.keys(SEQUENCES[side])],
   )
   for (const { name } of known.rows) {

@@ -101,7 +101,8 @@ export class ExportReader {
     if (head['format'] !== FORMAT) throw new DamagedExport('this is no export of metadata')
     if (head['version'] !== FORMAT_VERSION) {
       throw new TransferError(
-        `the export has format version ${String(head['version'])}, this version of anvil reads ${FORMAT_VERSION}: import it with the version that made it (${String(head['anvil'])})`,
+        `the export has format version ${String(head['version'])}, this version of anvil reads ${FORMAT_VERSION}: ` +
+          `import it with the version that made it (${String(head['anvil'])})`,
       )
     }
     if (!isHead(head)) throw new DamagedExport('the export is damaged: its head is not whole')

@@ -74,7 +74,8 @@ async function prepareSchema(config: pg.ClientConfig, side: Side, head: ExportHe
   const applied = known.length - pending.length
   if (!empty && applied > exported.length) {
     throw new TransferError(
-      `the ${side} database ${describe(config)} was migrated to ${known[applied - 1]}, the export to ${exported.at(-1)}: give an empty database, which is then brought to both`,
+      `the ${side} database ${describe(config)} was migrated to ${known[applied - 1]}, ` +
+        `the export to ${exported.at(-1)}: give an empty database, which is then brought to both`,
     )
   }
   await migrate(config, MIGRATIONS[side], undefined, exported.length)
@@ -174,7 +175,8 @@ async function settleRegional(client: pg.Client, head: ExportHead): Promise<void
   // placement groups are already (rules `orphans` and `generations`).
   const timeline = Math.max(head.timeline + 1, Math.floor((Date.now() - TIMELINE_EPOCH_MS) / HOUR_MS))
   await client.query(
-    `UPDATE regional_marker SET deployment_id = $1, region = $2, timeline_base = greatest(0, $3 - (${TIMELINE} - timeline_base))`,
+    `UPDATE regional_marker
+     SET deployment_id = $1, region = $2, timeline_base = greatest(0, $3 - (${TIMELINE} - timeline_base))`,
     [head.deploymentId, head.region, timeline],
   )
   await client.query(`UPDATE regional_marker SET timeline = ${TIMELINE}`)

@@ -25,7 +25,8 @@ export function postgresAccount(dataDir: string): Account {
   if (own !== 0) {
     if (owner && owner.uid !== own) {
       throw new Error(
-        `${dataDir} belongs to user ${owner.uid}, and this process runs as user ${own}: run anvil as the user who created it`,
+        `${dataDir} belongs to user ${owner.uid}, and this process runs as user ${own}: ` +
+          'run anvil as the user who created it',
       )
     }
     return { uid: own, gid: process.getgid!(), name: ownName(), foreign: false }
@@ -42,7 +43,8 @@ export function postgresAccount(dataDir: string): Account {
   const chosen = known.find((one) => one.name === 'postgres') ?? known.find((one) => one.name === 'nobody')
   if (!chosen)
     throw new Error(
-      'the embedded Postgres does not run as root, and this system has neither a user postgres nor nobody: run anvil as an ordinary user',
+      'the embedded Postgres does not run as root, and this system has neither a user postgres nor nobody: ' +
+        'run anvil as an ordinary user',
     )
   return { ...chosen, foreign: true }
 }
@@ -81,7 +83,8 @@ function ownName(): string {
     return userInfo().username
   } catch (cause) {
     throw new Error(
-      `user ${process.getuid!()} has no name on this system, and the embedded Postgres needs one: add it to /etc/passwd, or set GLOBAL_DATABASE_URL and REGIONAL_DATABASE_URL`,
+      `user ${process.getuid!()} has no name on this system, and the embedded Postgres needs one: ` +
+        'add it to /etc/passwd, or set GLOBAL_DATABASE_URL and REGIONAL_DATABASE_URL',
       { cause },
     )
   }

@@ -44,7 +44,8 @@ function locate(): { native: string; version: string } {
     return { native: join(root, 'native'), version }
   } catch (cause) {
     throw new Error(
-      `the embedded Postgres (${name}) is not installed: run npm ci, or set GLOBAL_DATABASE_URL and REGIONAL_DATABASE_URL`,
+      `the embedded Postgres (${name}) is not installed: ` +
+        'run npm ci, or set GLOBAL_DATABASE_URL and REGIONAL_DATABASE_URL',
       { cause },
     )
   }
@@ -79,7 +80,8 @@ function reachableCopy(native: string, version: string, account: Account): strin
     if (uid === 0 && (mode & 0o022) === 0 && canReach(account, join(copy, 'bin', 'postgres'))) return copy
   }
   throw new Error(
-    `user ${account.name}, who runs the embedded Postgres, cannot reach ${native}: put the checkout into a folder that every user may enter, or run anvil as an ordinary user`,
+    `user ${account.name}, who runs the embedded Postgres, cannot reach ${native}: ` +
+      'put the checkout into a folder that every user may enter, or run anvil as an ordinary user',
   )
 }
 
