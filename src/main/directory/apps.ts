@@ -59,8 +59,8 @@ export async function insertApp(
 export async function selectApps(client: ClientBase, keyring: Keyring, clientIds: string[]): Promise<FoundRows<App>> {
   const { rows } = await client.query<AppRow>({
     name: 'apps',
-    text: `SELECT a.client_id, i.tenant_id, t.name AS tenant, i.name, a.secret_key_id, a.secret, a.old_secret_key_id,
-        a.old_secret, a.disabled, a.secret_dropped,
+    text: `SELECT a.client_id, i.tenant_id, t.name AS tenant, i.name, a.secret_key_id, a.secret,
+             a.old_secret_key_id, a.old_secret, a.disabled, a.secret_dropped,
              ${RATE_LIMIT} AS rate_limit,
              i.id AS user_id, i.path, i.root, ARRAY(SELECT policies_of(i.id)) AS policies,
              boundary_document(i.boundary_id) AS boundary,
@@ -69,7 +69,7 @@ export async function selectApps(client: ClientBase, keyring: Keyring, clientIds
                  SELECT json_agg(DISTINCT jsonb_build_object('action', g.action, 'resource', g.resource))
                  FROM grants g WHERE g.user_id = i.id
                ),
-                 '[]'
+               '[]'
              ) AS grants,
                a.password
            FROM (

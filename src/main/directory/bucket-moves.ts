@@ -62,8 +62,8 @@ export async function wantBucketMove(
       await client.query('UPDATE bucket_moves SET database_number = $2 WHERE bucket_id = $1', [bucket.id, to])
     else {
       await client.query(
-        `INSERT INTO bucket_moves (bucket_id, database_number) VALUES ($1, $2) ON CONFLICT (bucket_id)
-         DO UPDATE SET database_number = excluded.database_number`,
+        `INSERT INTO bucket_moves (bucket_id, database_number) VALUES ($1, $2)
+         ON CONFLICT (bucket_id) DO UPDATE SET database_number = excluded.database_number`,
         [bucket.id, to],
       )
     }

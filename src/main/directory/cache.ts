@@ -57,13 +57,9 @@ export function createCache<V>({
   groupOf = () => 0,
   nowMs = Date.now,
 }: CacheOptions<V>): Cache<V> {
-  const values = new Map<string, Entry<V>>()
+  const { values, put, drop } = weighedEntries<V>(maxEntries)
   const absences = new Map<string, number>()
   const loads = new Map<string, Promise<V | null>>()
-  /** The weight of all values together. */
-  let weight = 0
-  /** The keys of each group, the oldest first. */
-  const groups = new Map<number, { keys: Set<string>; weight: number }>()
 
   const start = (key: string, known: boolean): Promise<V | null> => {
     const loading = loads.get(key)
@@ -83,31 +79,6 @@ export function createCache<V>({
     )
     loads.set(key, promise)
     return promise
-  }
-
-  const drop = (key: string): void => {
-    const entry = values.get(key)
-    if (entry === undefined) return
-    const group = groups.get(entry.group)!
-    weight -= entry.weight
-    group.weight -= entry.weight
-    group.keys.delete(key)
-    if (group.keys.size === 0) groups.delete(entry.group)
-    values.delete(key)
-  }
-
-  const put = (key: string, entry: Entry<V>): void => {
-    drop(key)
-    const group = groups.get(entry.group) ?? { keys: new Set(), weight: 0 }
-    groups.set(entry.group, group)
-    weight += entry.weight
-    group.weight += entry.weight
-    group.keys.add(key)
-    values.set(key, entry)
-    while (weight > maxEntries) {
-      const heaviest = groups.values().reduce((most, one) => (one.weight > most.weight ? one : most))
-      drop(heaviest.keys.values().next().value!)
-    }
   }
 
   const keep = (key: string, value: V | null): void => {
@@ -169,6 +140,48 @@ export function createCache<V>({
       loads.clear()
     },
   }
+}
+
+interface WeighedEntries<V> {
+  values: ReadonlyMap<string, Entry<V>>
+  /** While the entries weigh too much, the oldest entry of the heaviest group is dropped. */
+  put(key: string, entry: Entry<V>): void
+  drop(key: string): void
+}
+
+function weighedEntries<V>(maxEntries: number): WeighedEntries<V> {
+  const values = new Map<string, Entry<V>>()
+  /** The weight of all values together. */
+  let weight = 0
+  /** The keys of each group, the oldest first. */
+  const groups = new Map<number, { keys: Set<string>; weight: number }>()
+
+  const drop = (key: string): void => {
+    const entry = values.get(key)
+    if (entry === undefined) return
+    const group = groups.get(entry.group)!
+    weight -= entry.weight
+    group.weight -= entry.weight
+    group.keys.delete(key)
+    if (group.keys.size === 0) groups.delete(entry.group)
+    values.delete(key)
+  }
+
+  const put = (key: string, entry: Entry<V>): void => {
+    drop(key)
+    const group = groups.get(entry.group) ?? { keys: new Set(), weight: 0 }
+    groups.set(entry.group, group)
+    weight += entry.weight
+    group.weight += entry.weight
+    group.keys.add(key)
+    values.set(key, entry)
+    while (weight > maxEntries) {
+      const heaviest = groups.values().reduce((most, one) => (one.weight > most.weight ? one : most))
+      drop(heaviest.keys.values().next().value!)
+    }
+  }
+
+  return { values, put, drop }
 }
 
 const NOTHING = Promise.resolve(null)

@@ -174,8 +174,10 @@ async function waitForDeployment(
       loggedMs = performance.now()
       const what =
         embedded !== null
-          ? `there is no deployment in ${config.stateDir} (ANVIL_STATE_DIR) yet; stop this process and start it with --init-cluster to make one`
-          : `the global database ${describe(global)} holds no deployment yet; waiting until its first node was started with --init-cluster`
+          ? `there is no deployment in ${config.stateDir} (ANVIL_STATE_DIR) yet; ` +
+            `stop this process and start it with --init-cluster to make one`
+          : `the global database ${describe(global)} holds no deployment yet; ` +
+            `waiting until its first node was started with --init-cluster`
       logger.warn({}, what)
     }
     await sleep(RETRY_MS, undefined, { signal })

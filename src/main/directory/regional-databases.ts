@@ -25,8 +25,8 @@ export const LINK_OF_BUCKET = `CASE WHEN buckets.database_number > 0 THEN (
  * SQL: the number of the database that a new bucket of region `r.name` goes to. Databases whose size was not measured
  * lately are probably away, so they come last.
  */
-export const LEAST_USED = `coalesce((SELECT d.number
-  FROM regional_databases d WHERE d.region = r.name AND d.bytes IS NOT NULL
+export const LEAST_USED = `coalesce((
+  SELECT d.number FROM regional_databases d WHERE d.region = r.name AND d.bytes IS NOT NULL
   ORDER BY d.measured_at > now() - interval '1 minute' DESC, d.bytes, d.number LIMIT 1), 0)`
 
 /** Binds the wrapped URL to its row. */

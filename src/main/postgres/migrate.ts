@@ -70,7 +70,7 @@ export async function migrate(
     await client.query(`CREATE TABLE IF NOT EXISTS anvil_migrations (
       set text NOT NULL, version integer NOT NULL, name text NOT NULL, checksum text NOT NULL,
       applied_at timestamptz NOT NULL DEFAULT now(), breaking boolean NOT NULL DEFAULT false,
-        PRIMARY KEY (set, version))`)
+      PRIMARY KEY (set, version))`)
     await client.query('ALTER TABLE anvil_migrations ADD COLUMN IF NOT EXISTS breaking boolean NOT NULL DEFAULT false')
     const pending = (await pendingOf(client, set, migrations, config)).filter(({ version }) => version <= upTo)
     for (const migration of pending) await apply(client, set, migration, logger)

@@ -207,7 +207,7 @@ async function prepare(client: pg.Client, options: SessionOptions): Promise<Back
   const result = await client.query<unknown[]>({
     rowMode: 'array',
     text: `SELECT current_setting('server_version_num')::int4, current_setting('server_version'),
-        current_setting('server_encoding'),
+             current_setting('server_encoding'),
              pg_is_in_recovery() OR current_setting('transaction_read_only') = 'on', pg_backend_pid(),
              (
                SELECT (extract(epoch FROM backend_start) * 1000000)::int8

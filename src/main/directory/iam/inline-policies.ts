@@ -22,8 +22,8 @@ function operationsOf(kind: IdentityKind): Record<string, IamOperation> {
       const { id } = await call.changed(kind)
       const document = call.document('PolicyDocument', 'identity', MAX_INLINE_CHARS[kind])
       await call.client.query(
-        `INSERT INTO inline_policies (identity_id, name, document) VALUES ($1, $2, $3) ON CONFLICT (identity_id, name)
-         DO UPDATE SET document = excluded.document`,
+        `INSERT INTO inline_policies (identity_id, name, document) VALUES ($1, $2, $3)
+         ON CONFLICT (identity_id, name) DO UPDATE SET document = excluded.document`,
         [id, name, document],
       )
       const {

@@ -89,8 +89,8 @@ export const loginProfileOperations: Record<string, IamOperation> = {
     const {
       rows: [made],
     } = await call.client.query<ProfileRow>(
-      `INSERT INTO login_profiles (user_id, password, reset_required) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING
-       RETURNING reset_required, created_at`,
+      `INSERT INTO login_profiles (user_id, password, reset_required) VALUES ($1, $2, $3)
+       ON CONFLICT DO NOTHING RETURNING reset_required, created_at`,
       [user.id, call.newPassword!.hash, resetRequired(call) ?? false],
     )
     if (made === undefined) throw entityExists(`Login Profile for user ${user.name} already exists.`)

@@ -85,8 +85,8 @@ export const mfaDeviceOperations: Record<string, IamOperation> = {
     const secret = randomBytes(SECRET_BYTES)
     const { keyId, wrapped } = call.keyring.wrap(secret, purpose(call.tenantId, name))
     const { rowCount: made } = await call.client.query(
-      `INSERT INTO mfa_devices (tenant_id, name, path, secret_key_id, secret) VALUES ($1, $2, $3, $4, $5) ON CONFLICT
-       DO NOTHING`,
+      `INSERT INTO mfa_devices (tenant_id, name, path, secret_key_id, secret) VALUES ($1, $2, $3, $4, $5)
+       ON CONFLICT DO NOTHING`,
       [call.tenantId, name, path, keyId, wrapped],
     )
     if (!made) throw entityExists('MFADevice entity at the same path and name already exists.')

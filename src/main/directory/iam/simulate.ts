@@ -43,7 +43,7 @@ export const simulationOperations: Record<string, IamOperation> = {
              SELECT json_agg(DISTINCT jsonb_build_object('action', action, 'resource', resource))
              FROM grants WHERE user_id = $1
            ),
-             '[]'
+           '[]'
          ) AS grants
        FROM identities WHERE id = $1`,
       [found.id],

@@ -82,8 +82,8 @@ export class Ledger {
       // Waits for a transaction that has inserted the same id and not yet ended.
       const inserted = await this.#pool.query(
         `INSERT INTO commit_batches (batch_id, created_ms, pid, backend_start_us, committed)
-         VALUES ($1, floor(extract(epoch FROM now()) * 1000)::int8, $2, $3, false) ON CONFLICT (batch_id) DO NOTHING
-         RETURNING committed`,
+         VALUES ($1, floor(extract(epoch FROM now()) * 1000)::int8, $2, $3, false)
+         ON CONFLICT (batch_id) DO NOTHING RETURNING committed`,
         [id, backend.pid, backend.startUs],
       )
       if (inserted.length > 0) return null

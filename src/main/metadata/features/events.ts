@@ -59,9 +59,8 @@ export async function noteOrigin(
 
 /** Postgres runs the subquery once for all rows, and only if there is an event. */
 const originAt = (versionId: string): string =>
-  `(
-     SELECT nullif(current_setting('${ORIGINS}', true), '')::jsonb
-   ) ->> concat(s.bucket_id, '/', ${versionId}, '/', s.key)`
+  `(SELECT nullif(current_setting('${ORIGINS}', true), '')::jsonb)
+     ->> concat(s.bucket_id, '/', ${versionId}, '/', s.key)`
 
 /**
  * Run after the transaction has locked the buckets: nobody begins or ends listening meanwhile.

@@ -303,7 +303,10 @@ const SETTLE = `
 
 /** $3 kind of the events. They are needed because the delete itself adds no event if the object was never copied. */
 const SETTLE_DELETED = `
-  WITH changed AS (${SETTLE} RETURNING new.bucket_id, new.key, old.settled IS TRUE AND old.failure IS NULL AS was_settled)
+  WITH changed AS (
+    ${SETTLE}
+    RETURNING new.bucket_id, new.key, old.settled IS TRUE AND old.failure IS NULL AS was_settled
+  )
   ${appendEvents(
     `(
     SELECT bucket_id, key, ${NOW_MS} AS modified_ms, NULL::int8 AS size, NULL::text AS etag, NULL::uuid AS version_id

@@ -45,8 +45,8 @@ export class Inventories implements InventoryTable {
   async noteWritten(bucketId: BucketId, id: string, name: string, present: readonly string[]): Promise<void> {
     await this.#pool.query(
       `WITH forgotten AS (DELETE FROM inventories WHERE bucket_id = $1 AND id <> $2 AND id <> ALL($4::text[]))
-       INSERT INTO inventories (bucket_id, id, name) VALUES ($1, $2, $3) ON CONFLICT (bucket_id, id)
-       DO UPDATE SET name = excluded.name`,
+       INSERT INTO inventories (bucket_id, id, name) VALUES ($1, $2, $3)
+       ON CONFLICT (bucket_id, id) DO UPDATE SET name = excluded.name`,
       [bucketId, id, name, present],
     )
   }

@@ -44,8 +44,8 @@ export class Lifecycle implements LifecycleTable {
 
   async notePass(bucketId: BucketId, { name, place }: LifecyclePass): Promise<void> {
     await this.#pool.query(
-      `INSERT INTO lifecycle_passes (bucket_id, name, place) VALUES ($1, $2, $3) ON CONFLICT (bucket_id)
-       DO UPDATE SET name = excluded.name, place = excluded.place`,
+      `INSERT INTO lifecycle_passes (bucket_id, name, place) VALUES ($1, $2, $3)
+       ON CONFLICT (bucket_id) DO UPDATE SET name = excluded.name, place = excluded.place`,
       [bucketId, name, place === null ? null : JSON.stringify(place)],
     )
   }
@@ -96,29 +96,13 @@ export class Lifecycle implements LifecycleTable {
       `FROM ${table} AS o WHERE o.bucket_id = $1 AND o.key = page.key ${condition}`
     // Each step looks up more, for fewer rows. OFFSET 0 keeps the planner from joining them. The row before a version
     // is the next newer one of its key.
-    const rows = await this.#pool.query<
-      [
-        string,
-        number,
-        boolean,
-        boolean,
-        string,
-        VersionId | null,
-        number,
-        string | null,
-        number,
-        number | null,
-        number,
-        boolean,
-      ]
-    >(
+    const rows = await this.#pool.query<VersionRow>(
       `SELECT key, sequence, n = $3, old AND (since_ms IS NULL OR since_ms <= ${newestMs}), revision::text, version_id,
          size, tags, modified_ms, since_ms,
          (
            SELECT count(*)::int4
            FROM (SELECT ${others('object_versions', 'AND o.sequence < page.sequence')} LIMIT ${NEWER_COUNTED}) AS newer
-         )
-           - (NOT EXISTS (SELECT ${others('objects')}))::int4,
+         ) - (NOT EXISTS (SELECT ${others('objects')}))::int4,
          since_ms IS NULL AND NOT EXISTS (SELECT ${others('object_versions', 'AND o.sequence > page.sequence')})
        FROM (
          SELECT *, CASE WHEN old THEN coalesce(
@@ -126,15 +110,15 @@ export class Lifecycle implements LifecycleTable {
              SELECT o.modified_ms
                ${others('object_versions', 'AND o.sequence < page.sequence ORDER BY o.sequence DESC LIMIT 1')}
            )
-                WHEN key_before = key THEN modified_before END,
+           WHEN key_before = key THEN modified_before END,
            (SELECT o.modified_ms ${others('objects')})) END AS since_ms
          FROM (
            SELECT *, ${old} AS old FROM (
              SELECT key, sequence, size, modified_ms, tags, version_id, delete_marker, xmin AS revision,
                row_number() OVER w AS n, lag(key) OVER w AS key_before, lag(modified_ms) OVER w AS modified_before
              FROM object_versions
-             WHERE bucket_id = $1
-               AND (key, sequence) >= ($2, $4) ${sql.below(range.upper)} WINDOW w AS (ORDER BY key, sequence)
+             WHERE bucket_id = $1 AND (key, sequence) >= ($2, $4) ${sql.below(range.upper)}
+             WINDOW w AS (ORDER BY key, sequence)
              ORDER BY key, sequence LIMIT $3
            ) AS page OFFSET 0
          ) AS page WHERE n = $3 OR old OFFSET 0
@@ -143,34 +127,7 @@ export class Lifecycle implements LifecycleTable {
     )
     const last = rows.at(-1)
     return {
-      rows: rows
-        .filter(([, , , isOld]) => isOld)
-        .map(
-          ([
-            key,
-            ,
-            ,
-            ,
-            revision,
-            versionId,
-            size,
-            tags,
-            modifiedMs,
-            noncurrentSinceMs,
-            newerNoncurrent,
-            isOnlyVersion,
-          ]) => ({
-            key,
-            revision,
-            versionId,
-            size,
-            tags: tagsOf(tags),
-            modifiedMs,
-            noncurrentSinceMs,
-            newerNoncurrent,
-            isOnlyVersion,
-          }),
-        ),
+      rows: rows.filter(([, , , isOld]) => isOld).map(expiringVersionOf),
       next: last?.[2] === true ? { key: last[0], sequence: last[1] + 1 } : placeAt(range.upper),
     }
   }
@@ -187,6 +144,37 @@ export class Lifecycle implements LifecycleTable {
       sql.values,
     )
     return rows.map(([key, uploadId]) => ({ key, uploadId }))
+  }
+}
+
+type VersionRow = [
+  key: string,
+  sequence: number,
+  endsPage: boolean,
+  isOld: boolean,
+  revision: string,
+  versionId: VersionId | null,
+  size: number,
+  tags: string | null,
+  modifiedMs: number,
+  noncurrentSinceMs: number | null,
+  newerNoncurrent: number,
+  isOnlyVersion: boolean,
+]
+
+function expiringVersionOf(row: VersionRow): ExpiringVersion {
+  const [key, , , , revision, versionId, size, tags, modifiedMs, noncurrentSinceMs, newerNoncurrent, isOnlyVersion] =
+    row
+  return {
+    key,
+    revision,
+    versionId,
+    size,
+    tags: tagsOf(tags),
+    modifiedMs,
+    noncurrentSinceMs,
+    newerNoncurrent,
+    isOnlyVersion,
   }
 }
 

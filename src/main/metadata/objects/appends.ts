@@ -143,7 +143,7 @@ async function firstManifest(
     `WITH part AS (
        INSERT INTO parts (
          bucket_id, upload_id, part_number, start, size, modified_ms, body, blob_id, pg_id, stripe_bytes, encrypted,
-           etag, checksum, data
+         etag, checksum, data
        )
        SELECT bucket_id, $3, 1, 0, size, modified_ms, body, content_id, pg_id, stripe_bytes, encrypted, etag, $4, data
        FROM objects WHERE bucket_id = $1 AND key = $2
@@ -181,7 +181,7 @@ async function ownManifest(session: Session, bucketId: BucketId, shared: UploadI
     `WITH copied AS (
        INSERT INTO parts (
          bucket_id, upload_id, part_number, start, size, modified_ms, body, blob_id, pg_id, stripe_bytes, encrypted,
-           etag, checksum, data
+         etag, checksum, data
        )
        SELECT bucket_id, $3, part_number, start, size, modified_ms, body, blob_id, pg_id, stripe_bytes, encrypted, etag,
          checksum, data

@@ -90,8 +90,8 @@ async function addToBlob(
   // Lock all blobs that this transaction changes, in the order of their ids.
   const ids = replaced?.body === BODY_BLOB ? [blobId, replaced.contentId] : [blobId]
   const rows = await session.query<[string, PgId, number]>(
-    `SELECT blob_id, pg_id, refs FROM blobs WHERE bucket_id = $1 AND blob_id = ANY($2::uuid[]) ORDER BY blob_id
-     FOR UPDATE`,
+    `SELECT blob_id, pg_id, refs FROM blobs WHERE bucket_id = $1 AND blob_id = ANY($2::uuid[])
+     ORDER BY blob_id FOR UPDATE`,
     [bucketId, ids],
     'lock-blobs',
   )
@@ -121,8 +121,8 @@ async function addToManifest(
 ): Promise<boolean> {
   const ids = replaced?.body === BODY_PARTS ? [uploadId, replaced.contentId] : [uploadId]
   const rows = await session.query<[string, number, number]>(
-    `SELECT upload_id, refs, size FROM manifests WHERE bucket_id = $1 AND upload_id = ANY($2::uuid[]) ORDER BY upload_id
-     FOR UPDATE`,
+    `SELECT upload_id, refs, size FROM manifests WHERE bucket_id = $1 AND upload_id = ANY($2::uuid[])
+     ORDER BY upload_id FOR UPDATE`,
     [bucketId, ids],
     'lock-manifests',
   )

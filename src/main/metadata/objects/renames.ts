@@ -88,8 +88,8 @@ type Replaced = [contentId: string | null, body: number | null]
  */
 async function wasDone(session: Session, bucketId: BucketId, token: string, parameters: string): Promise<boolean> {
   const noted = await session.query(
-    `INSERT INTO renames (bucket_id, renamed_ms, token, parameters) VALUES ($1, ${NOW_MS}, $2, $3) ON CONFLICT
-     DO NOTHING RETURNING 1`,
+    `INSERT INTO renames (bucket_id, renamed_ms, token, parameters) VALUES ($1, ${NOW_MS}, $2, $3)
+     ON CONFLICT DO NOTHING RETURNING 1`,
     [bucketId, token, parameters],
     'note-rename',
   )
@@ -121,9 +121,7 @@ const renamed = (onConflict: string): string => `
   created AS (${appendEvents(`(SELECT ${now('key, size, etag, version_id')} FROM renamed)`, '= $1', '$4')}),
   removed AS (
     ${appendEvents(
-      `(
-        SELECT ${now('key, NULL::int8 AS size, NULL::text AS etag, version_id')} FROM source
-      )`,
+      `(SELECT ${now('key, NULL::int8 AS size, NULL::text AS etag, version_id')} FROM source)`,
       '= $1',
       '$5',
     )}

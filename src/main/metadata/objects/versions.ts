@@ -242,8 +242,9 @@ const TELL = appendEvents(
 
 /** An active retention can be extended by everybody, and changed otherwise only by those who may bypass governance. */
 const MAY_RETAIN = `(
-  v.retention_mode IS NULL OR v.retain_until_ms <= ${NOW_MS} OR v.retention_mode = mode
-    AND v.retain_until_ms <= until_ms OR v.retention_mode = 0 AND bypass
+  v.retention_mode IS NULL OR v.retain_until_ms <= ${NOW_MS}
+  OR v.retention_mode = mode AND v.retain_until_ms <= until_ms
+  OR v.retention_mode = 0 AND bypass
 )`
 
 const markerOf = (versionId: VersionId | null, modifiedMs: number): DeleteMarker => ({
@@ -255,8 +256,8 @@ const markerOf = (versionId: VersionId | null, modifiedMs: number): DeleteMarker
 /** $1 bucket, $2 key, $3 version id unless that is null. */
 function fromBoth(columns: (table: string) => string, versionId: VersionId | null): string {
   const named = `bucket_id = $1 AND key = $2 AND version_id ${versionId === null ? 'IS NULL' : '= $3'}`
-  return `SELECT ${columns('objects')} FROM objects WHERE ${named} UNION ALL SELECT ${columns('object_versions')}
-    FROM object_versions WHERE ${named}`
+  return `SELECT ${columns('objects')} FROM objects WHERE ${named}
+    UNION ALL SELECT ${columns('object_versions')} FROM object_versions WHERE ${named}`
 }
 
 /**

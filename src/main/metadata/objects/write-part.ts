@@ -24,7 +24,7 @@ export async function writePart(
   const [row] = await session.query<[string | null, number | null]>(
     `INSERT INTO parts (
        bucket_id, upload_id, part_number, size, modified_ms, body, blob_id, pg_id, stripe_bytes, encrypted, etag,
-         checksum, data, start
+       checksum, data, start
      )
      VALUES ($1, $2, $3, $4, ${NOW_MS}, $5, $6, $7, $8, $9, $10, $11, $12, $13)
      ON CONFLICT (bucket_id, upload_id, part_number)

@@ -1,6 +1,6 @@
 /**
- * The SQL that moves a bucket from one database to another (docs/internals/bucket-moves.md). Rows are copied as JSON,
- * so a new column needs no change here. A new table with rows of buckets needs a line in TABLES or WHOLE_TABLES.
+ * The SQL that moves a bucket from one database to another (docs/internals/bucket-moves.md). moved-tables.ts says which
+ * rows move.
  *
  * Each change names the attempt that makes it. After a later attempt has taken over, the database refuses changes by
  * earlier attempts.
@@ -21,44 +21,14 @@ import type { Pool } from '../../postgres/pool.ts'
 import { BODY_BLOB } from '../objects/records.ts'
 import { CLOCK_MS, missingMask, reportMissing } from '../commit/references.ts'
 import type { Session } from '../../postgres/session.ts'
+import { BLOBS, joined, placeholders, STATE, TABLES, WHOLE_TABLES } from './moved-tables.ts'
 import { pastHorizon } from '../storage/horizon.ts'
 import { RolledBack, type Lane, type Transactions } from '../commit/transaction.ts'
 
-/** Tables that are copied while clients write, with the columns that name a row within its bucket. */
-const TABLES: Readonly<Record<MovedTable, Readonly<Record<string, string>>>> = {
-  manifests: { upload_id: 'uuid' },
-  parts: { upload_id: 'uuid', part_number: 'int4' },
-  objects: { key: 'text' },
-  object_versions: { key: 'text', sequence: 'int8' },
-  uploads: { upload_id: 'uuid' },
-  completed_uploads: { upload_id: 'uuid' },
-  renames: { token: 'text' },
-}
-/**
- * The key of a blob. Blobs are copied with their bytes, and of an existing blob only the number of references matters.
- */
-const BLOBS = { blob_id: 'uuid' }
-/**
- * Tables with few rows for each bucket. They are copied while the writers wait. A bucket moves only after its import
- * has ended, so `import_keys` is not copied. Neither is `import_differences`, which has no limit.
- */
-const WHOLE_TABLES = ['events', 'lifecycle_passes', 'inventories', 'bucket_imports'] as const
 /** A bucket with more undelivered events than this does not move. */
 const MAX_EVENTS = 100_000
 /** Other buckets take ids while a move raises the sequence. With this gap, it is never set below one of theirs. */
 const EVENT_ID_GAP = 1_000_000
-/** Columns of `bucket_state` that move with the bucket. */
-const STATE = [
-  'created_ms',
-  'versioning',
-  'object_lock',
-  'deleting',
-  'deleted',
-  'listeners',
-  'default_retention_mode',
-  'default_retention_days',
-  'default_retention_years',
-]
 
 /**
  * How long CREATE TRIGGER waits for its table. All writers of the table wait behind it. So it gives up after this time,
@@ -78,13 +48,6 @@ const LOOK_AGAIN_MS = 20
 const ROWS = 2000
 const BLOBS_AT_ONCE = 200
 const LAST_ID = 'f'.repeat(32)
-
-const placeholders = (columns: Readonly<Record<string, string>>, from: number): string =>
-  Object.values(columns)
-    .map((type, i) => `$${from + i}::${type}`)
-    .join(', ')
-const joined = (columns: Readonly<Record<string, string>>, a: string, b: string): string =>
-  ['bucket_id', ...Object.keys(columns)].map((name) => `${a}.${name} = ${b}.${name}`).join(' AND ')
 
 export class BucketMoves implements BucketMoveTable {
   readonly tables = Object.keys(TABLES) as MovedTable[]
@@ -128,11 +91,9 @@ export class BucketMoves implements BucketMoveTable {
   /** Creating a trigger waits for all transactions that have written to the table. So the triggers miss no change. */
   async track(bucketId: BucketId, moveId: string): Promise<boolean> {
     for (const [table, columns] of [['blobs', BLOBS], ...Object.entries(TABLES)] as const) {
-      const call = `FOR EACH ROW WHEN (ROW.bucket_id = ${Number(bucketId)}) EXECUTE FUNCTION note_bucket_change(${Object.keys(
-        columns,
-      )
-        .map((name) => `'${name}'`)
-        .join(', ')})`
+      const names = Object.keys(columns).map((name) => `'${name}'`)
+      const call = `FOR EACH ROW WHEN (ROW.bucket_id = ${Number(bucketId)})
+        EXECUTE FUNCTION note_bucket_change(${names.join(', ')})`
       const triggers = [
         `CREATE OR REPLACE TRIGGER ${triggerOf(bucketId)} AFTER INSERT OR UPDATE ${table === 'blobs' ? 'OF refs' : ''}
            ON ${table} ${call.replace('ROW.', 'NEW.')}`,
@@ -209,7 +170,8 @@ export class BucketMoves implements BucketMoveTable {
     const columns = TABLES[table]
     const names = Object.keys(columns)
     const key = `(${names.join(', ')})`
-    const beyond = `AND ${key} <= (${placeholders(columns, 2)}) ${after === null ? '' : `AND ${key} > (${placeholders(columns, 2 + names.length)})`}`
+    const lowerBound = after === null ? '' : `AND ${key} > (${placeholders(columns, 2 + names.length)})`
+    const beyond = `AND ${key} <= (${placeholders(columns, 2)}) ${lowerBound}`
     const [row] = await this.#pool.query<[rows: string | null, last: string[] | null]>(
       `WITH page AS MATERIALIZED (
          SELECT * FROM ${table} WHERE bucket_id = $1 ${beyond} ORDER BY ${names.join(', ')} LIMIT ${ROWS}
@@ -328,8 +290,8 @@ export class BucketMoves implements BucketMoveTable {
         [bucketId, ids],
       )
       const known = await session.query<[BlobId, PgId, number]>(
-        `SELECT blob_id, pg_id, refs FROM blobs WHERE bucket_id = $1 AND blob_id = ANY ($2::uuid[]) ORDER BY blob_id
-         FOR UPDATE`,
+        `SELECT blob_id, pg_id, refs FROM blobs WHERE bucket_id = $1 AND blob_id = ANY ($2::uuid[])
+         ORDER BY blob_id FOR UPDATE`,
         [bucketId, ids],
       )
       // An earlier move may have left the same blob as garbage in this group. Its shards may be removed at any moment,

@@ -16,9 +16,8 @@ import type { Session } from '../../postgres/session.ts'
  * checkpoint.
  */
 export const TIMELINE = `(CASE WHEN pg_is_in_recovery() THEN (SELECT timeline_id FROM pg_control_checkpoint())
-  ELSE (
-    'x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)
-  )::bit(32)::int4 END + (SELECT timeline_base FROM regional_marker))`
+  ELSE ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int4 END
+  + (SELECT timeline_base FROM regional_marker))`
 const IDENTITY = `SELECT (SELECT system_identifier::text FROM pg_control_system()), ${TIMELINE},
   NOT pg_is_in_recovery() AND current_setting('transaction_read_only') = 'off'`
 

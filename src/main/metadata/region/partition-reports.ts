@@ -46,8 +46,8 @@ export class PartitionReports implements PartitionReportTable {
       await this.#pool.query('DELETE FROM share_reports WHERE topic = $1 AND node_id = $2', [topic, nodeId])
     else
       await this.#pool.query(
-        `INSERT INTO share_reports VALUES ($1, $2, $3) ON CONFLICT (topic, node_id)
-         DO UPDATE SET report = excluded.report`,
+        `INSERT INTO share_reports VALUES ($1, $2, $3)
+         ON CONFLICT (topic, node_id) DO UPDATE SET report = excluded.report`,
         [topic, nodeId, report],
       )
   }

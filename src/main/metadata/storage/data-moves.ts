@@ -111,7 +111,7 @@ export class DataMoves implements DataMoveTable {
        ON CONFLICT (singleton)
        DO UPDATE SET repairs = true, repair_left = excluded.repair_left, repair_waits = excluded.repair_waits,
          repair_since_ms = CASE WHEN d.repairs THEN d.repair_since_ms ELSE excluded.repair_since_ms END,
-           repair_bytes = CASE WHEN d.repairs THEN d.repair_bytes ELSE 0 END`,
+         repair_bytes = CASE WHEN d.repairs THEN d.repair_bytes ELSE 0 END`,
       [Math.ceil(leftBytes), waitsFor],
     )
   }

@@ -28,8 +28,8 @@ export class DeletedGroups implements DeletedGroupTable {
       await requireIdentity(session, under)
       // A commit that waits for this lock finds the group closed, or gone.
       const locked = await session.query<[PgId]>(
-        `SELECT id FROM placement_groups WHERE id = ANY($1::int8[]) AND state = 2 AND incoming_drive IS NULL ORDER BY id
-         FOR UPDATE`,
+        `SELECT id FROM placement_groups WHERE id = ANY($1::int8[]) AND state = 2 AND incoming_drive IS NULL
+         ORDER BY id FOR UPDATE`,
         [ids],
       )
       const empty = await unreferenced(

@@ -18,10 +18,8 @@ const REASONS: RepairEntry['reason'][] = ['left-out', 'crc', 'missing', 'io', 'd
  * would find it there and take it for good.
  */
 const WORSE_REASON = `
-  CASE WHEN repair_queue.reason IN (
-    ${['crc', 'io'].map((reason) => REASONS.indexOf(reason as RepairEntry['reason'])).join()}
-  ) THEN repair_queue.reason
-    ELSE excluded.reason END`
+  CASE WHEN repair_queue.reason IN (${REASONS.indexOf('crc')},${REASONS.indexOf('io')}) THEN repair_queue.reason
+  ELSE excluded.reason END`
 
 const ALL_GROUPS: Partition = { from: 0, to: 65536 }
 
