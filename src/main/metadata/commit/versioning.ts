@@ -1,4 +1,7 @@
-/** What the group commit and other transactions must agree on in buckets with versions. See sql/versions.sql. */
+/**
+ * What the group commit and other transactions must agree on in buckets with versions. The statements are in
+ * sql/versions.sql, which keeps the rules `version-order`, `version-references` and `locked-versions`.
+ */
 
 /** `bucket_state.versioning`. */
 export const VERSIONING = { NEVER: 0, ENABLED: 1, SUSPENDED: 2 } as const
