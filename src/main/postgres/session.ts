@@ -3,6 +3,7 @@ import pg from 'pg'
 import { AnvilError } from '../../shared/errors.ts'
 import { fromUuid, type BucketId } from '../../shared/ids.ts'
 import { DatabaseClient } from './client.ts'
+import { MIN_SERVER_VERSION } from './connection.ts'
 import { BinaryQuery, keepRowsBinary, localSocket, type DataRow } from './wire/binary-rows.ts'
 import { PreparedCall, type Results } from './wire/prepared-call.ts'
 import type { Logger } from '../../shared/logger.ts'
@@ -48,7 +49,7 @@ export class Session {
     this.#answerTimeoutMs = answerTimeoutMs
   }
 
-  /** @throws ConnectionLost, or AnvilError Internal when this server can never do */
+  /** @throws ConnectionLost, or AnvilError Internal if the server is unsuitable */
   static async open(options: SessionOptions): Promise<Session> {
     const client = new DatabaseClient({
       ...options.config,
@@ -74,9 +75,9 @@ export class Session {
     } catch (error) {
       destroy(client)
       if (error instanceof AnvilError) throw error
-      const never = error instanceof pg.DatabaseError ? neverOf(error) : null
-      if (never !== null)
-        throw new AnvilError('Internal', `REGIONAL_DATABASE_URL: ${never}: ${(error as Error).message}`, {
+      const refusal = error instanceof pg.DatabaseError ? lastingRefusal(error) : null
+      if (refusal !== null)
+        throw new AnvilError('Internal', `REGIONAL_DATABASE_URL: ${refusal}: ${(error as Error).message}`, {
           cause: error,
         })
       throw new ConnectionLost(`cannot connect to Postgres: ${(error as Error).message}`, { cause: error })
@@ -163,8 +164,8 @@ export const bucketMoved = (cause?: unknown): AnvilError =>
   })
 
 /**
- * Whether the server ends the connection with this error. By its code, since `severity` comes in the server's language
- * (lc_messages): shutdown, timeouts of idle sessions and of transactions, protocol errors. An end that is not told so
+ * Whether the server ends the connection with this error: shutdown, timeouts of idle sessions and of transactions,
+ * protocol errors. The code is checked too, because `severity` is in the server's language (lc_messages). Any other end
  * is noticed when the connection closes.
  */
 const endsConnection = ({ severity, code }: pg.DatabaseError): boolean =>
@@ -195,21 +196,23 @@ function destroy(client: pg.Client): void {
 }
 
 /** Refusals that waiting does not change. */
-function neverOf({ code }: pg.DatabaseError): string | null {
+function lastingRefusal({ code }: pg.DatabaseError): string | null {
   if (code?.startsWith('28')) return 'the server refuses this user'
   if (code === '3D000') return 'there is no such database'
   if (code?.startsWith('42')) return 'the database has not been migrated'
   return null
 }
 
-const MIN_SERVER_VERSION = 180000
-
 async function prepare(client: pg.Client, options: SessionOptions): Promise<Backend> {
   const result = await client.query<unknown[]>({
     rowMode: 'array',
-    text: `SELECT current_setting('server_version_num')::int4, current_setting('server_version'), current_setting('server_encoding'),
+    text: `SELECT current_setting('server_version_num')::int4, current_setting('server_version'),
+             current_setting('server_encoding'),
              pg_is_in_recovery() OR current_setting('transaction_read_only') = 'on', pg_backend_pid(),
-             (SELECT (extract(epoch FROM backend_start) * 1000000)::int8 FROM pg_stat_activity WHERE pid = pg_backend_pid())`,
+             (
+               SELECT (extract(epoch FROM backend_start) * 1000000)::int8
+               FROM pg_stat_activity WHERE pid = pg_backend_pid()
+             )`,
   })
   const [version, versionText, encoding, readOnly, pid, startUs] = result.rows[0] as [
     number,
@@ -219,7 +222,7 @@ async function prepare(client: pg.Client, options: SessionOptions): Promise<Back
     number,
     number,
   ]
-  if (version < MIN_SERVER_VERSION) {
+  if (version < MIN_SERVER_VERSION * 10_000) {
     throw new AnvilError(
       'Internal',
       `REGIONAL_DATABASE_URL: Postgres ${versionText} is too old, it must be 18 or newer`,

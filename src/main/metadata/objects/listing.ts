@@ -17,7 +17,10 @@ const FIRST_CHUNK_ROWS = 64
 const MAX_CHUNK_ROWS = 1024
 /** Entries of one skip scan. */
 const SKIP_ENTRIES = 256
-/** Fewer entries than this share of the rows: skip. More objects than this share of a skip scan: go back to ranges. */
+/**
+ * If a range scan gives fewer entries than this fraction of its rows, a skip scan follows. If more than this fraction
+ * of a skip scan are objects, range scans go on.
+ */
 const SKIP_BELOW = 0.25
 
 const LISTED = selection('key', 'size', 'etag', 'modified_ms', 'storage_class', 'checksum')
@@ -88,10 +91,13 @@ export class Listing {
       ]
     >(
       `WITH page AS MATERIALIZED (
-         SELECT ${LISTED.columns}, coalesce(tags::jsonb @> $3::jsonb, false) AS found, row_number() OVER (ORDER BY key) AS n
-         FROM objects WHERE bucket_id = $1 AND key >= $2 ${upper === null ? '' : 'AND key < $4'} ORDER BY key LIMIT ${MAX_SEARCHED_KEYS}
+         SELECT ${LISTED.columns}, coalesce(tags::jsonb @> $3::jsonb, false) AS found,
+           row_number() OVER (ORDER BY key) AS n
+         FROM objects WHERE bucket_id = $1 AND key >= $2 ${upper === null ? '' : 'AND key < $4'}
+         ORDER BY key LIMIT ${MAX_SEARCHED_KEYS}
        )
-       SELECT key, size, etag, modified_ms, storage_class, checksum, n, found FROM page WHERE found OR n = (SELECT count(*) FROM page) ORDER BY n`,
+       SELECT key, size, etag, modified_ms, storage_class, checksum, n, found FROM page
+       WHERE found OR n = (SELECT count(*) FROM page) ORDER BY n`,
       [bucketId, from, JSON.stringify(tags), ...(upper === null ? [] : [upper])],
     )
     const found = rows.filter((row) => row[7])
@@ -120,7 +126,8 @@ export class Listing {
           'list',
         )
       : this.#rows(
-          `SELECT ${LISTED.columns} FROM ${this.#table} WHERE bucket_id = $1 AND key >= $2 AND key < $3 ORDER BY key LIMIT $4`,
+          `SELECT ${LISTED.columns} FROM ${this.#table} WHERE bucket_id = $1 AND key >= $2 AND key < $3
+           ORDER BY key LIMIT $4`,
           [bucketId, from, upper, rows],
           'list-within',
         )
@@ -142,7 +149,10 @@ export class Listing {
     if (upper !== null) values.push(upper)
     return this.#rows(
       `WITH RECURSIVE walk AS (
-         (SELECT 1 AS n, ${columnsOf('o')}, ${at} FROM ${this.#table} AS o WHERE o.bucket_id = $1 AND o.key >= $2 ${within} ORDER BY o.key LIMIT 1)
+         (
+           SELECT 1 AS n, ${columnsOf('o')}, ${at} FROM ${this.#table} AS o
+           WHERE o.bucket_id = $1 AND o.key >= $2 ${within} ORDER BY o.key LIMIT 1
+         )
          UNION ALL
          SELECT w.n + 1, next.* FROM walk AS w CROSS JOIN LATERAL (
            SELECT ${columnsOf('o')}, ${at} FROM ${this.#table} AS o

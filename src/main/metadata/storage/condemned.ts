@@ -34,7 +34,7 @@ export class Condemned implements CondemnedTable {
   readonly #logger: Logger
   readonly #horizonWaitMs: number
 
-  /** @param horizonWaitMs how long `judgeCondemned` waits for older transactions */
+  /** @param horizonWaitMs how long `judge` waits for older transactions */
   constructor(pool: Pool, transactions: Transactions, identity: Identity, logger: Logger, horizonWaitMs: number) {
     this.#pool = pool
     this.#transactions = transactions
@@ -49,7 +49,9 @@ export class Condemned implements CondemnedTable {
     await this.#pool.query(
       `INSERT INTO condemned (bucket_id, blob_id, pg_id, condemned_ms)
        SELECT DISTINCT s.bucket_id, s.blob_id, s.pg_id, ${NOW_MS} FROM ${GIVEN}
-       WHERE NOT EXISTS (SELECT FROM blobs AS b WHERE b.bucket_id = s.bucket_id AND b.blob_id = s.blob_id AND b.pg_id = s.pg_id)
+       WHERE NOT EXISTS (
+         SELECT FROM blobs AS b WHERE b.bucket_id = s.bucket_id AND b.blob_id = s.blob_id AND b.pg_id = s.pg_id
+       )
        ORDER BY 1, 2, 3 ON CONFLICT DO NOTHING`,
       columns(suspects),
     )
@@ -84,15 +86,20 @@ export class Condemned implements CondemnedTable {
     if (pairs.length === 0 || !(await this.#pastHorizon())) return []
     const orphans = await this.#transactions.run(async (session) => {
       await requireIdentity(session, under)
-      // Judged by the blobs' rows and not by what this statement could delete: another node that judges the same pairs
-      // may have taken a known one out of `condemned` after this snapshot, which still shows it there.
+      // Decide by the rows in `blobs`, not by what this statement deletes. Another node may have taken a referenced
+      // pair out of `condemned` since this snapshot, which still shows the pair there.
       const rows = await session.query<[BucketId, BlobId, PgId]>(
         `WITH known AS (
-           DELETE FROM condemned AS c USING (SELECT b.bucket_id, b.blob_id, b.pg_id FROM ${GIVEN} JOIN blobs AS b USING (bucket_id, blob_id, pg_id)) AS b
-           WHERE c.bucket_id = b.bucket_id AND c.blob_id = b.blob_id AND c.pg_id = b.pg_id RETURNING c.bucket_id, c.blob_id, c.pg_id
+           DELETE FROM condemned AS c USING (
+             SELECT b.bucket_id, b.blob_id, b.pg_id FROM ${GIVEN} JOIN blobs AS b USING (bucket_id, blob_id, pg_id)
+           ) AS b
+           WHERE c.bucket_id = b.bucket_id AND c.blob_id = b.blob_id AND c.pg_id = b.pg_id
+           RETURNING c.bucket_id, c.blob_id, c.pg_id
          )
          SELECT c.bucket_id, c.blob_id, c.pg_id FROM ${GIVEN} JOIN condemned AS c USING (bucket_id, blob_id, pg_id)
-         WHERE NOT EXISTS (SELECT FROM blobs AS b WHERE b.bucket_id = c.bucket_id AND b.blob_id = c.blob_id AND b.pg_id = c.pg_id)`,
+         WHERE NOT EXISTS (
+           SELECT FROM blobs AS b WHERE b.bucket_id = c.bucket_id AND b.blob_id = c.blob_id AND b.pg_id = c.pg_id
+         )`,
         columns(pairs),
       )
       return rows.map(([bucketId, blobId, pgId]) => ({ bucketId, blobId, pgId }))
