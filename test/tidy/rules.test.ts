@@ -17,7 +17,7 @@ const CITATION = /\brules?((?:(?:,| and)? `[a-z-]+`)+)/gi
 const unwrapped = (text: string): string => text.replace(/\n\s*(\*|\/\/)? /g, ' ')
 
 test('every cited rule is in the pages, once, and the code cites every rule', () => {
-  const cited = handWritten(['src', 'native', 'test', 'docs'], ['.ts', '.rs', '.md']).flatMap(({ file, text }) =>
+  const cited = handWritten(['src', 'native', 'test', 'docs'], ['.ts', '.rs', '.md', '.sql']).flatMap(({ file, text }) =>
     [...unwrapped(text).matchAll(CITATION)].flatMap(([, list]) =>
       [...list!.matchAll(/`(.+?)`/g)].map(([, name]) => ({ file, name: name! })),
     ),
