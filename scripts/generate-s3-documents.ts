@@ -1,7 +1,7 @@
 /** `npm run generate:s3-documents` writes the schemas of the documents in requests, from the model in the AWS SDK. */
 import fs from 'node:fs'
 import path from 'node:path'
-import { operations } from '../src/main/gateway/operations/index.ts'
+import { operations } from '../src/main/features/gateway-features.ts'
 import { documentOf } from '../test/e2e/permissions/model.ts'
 
 const FILE = path.resolve(import.meta.dirname, '../src/main/s3/xml/generated/s3-documents.ts')

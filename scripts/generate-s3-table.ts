@@ -6,7 +6,7 @@ import fs from 'node:fs'
 import path from 'node:path'
 import { OWN_ACTIONS, type S3Action } from '../src/main/access/actions.ts'
 import { S3_OPERATIONS } from '../src/main/gateway/catalogue.ts'
-import { operations } from '../src/main/gateway/operations/index.ts'
+import { operations } from '../src/main/features/gateway-features.ts'
 
 const PAGE = path.resolve(import.meta.dirname, '../docs/reference/s3-compatibility.md')
 const BEGIN = '<!-- npm run generate:s3-table writes this table -->\n'

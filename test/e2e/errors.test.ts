@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { S3_OPERATIONS, type S3OperationName } from '../../src/main/gateway/catalogue.ts'
-import { operations } from '../../src/main/gateway/operations/index.ts'
+import { operations } from '../../src/main/features/gateway-features.ts'
 import { rawRequest, signedRequest, type RawAnswer } from '../support/raw-http.ts'
 import { queryString } from '../support/sigv4.ts'
 import { sharedErrors } from './errors/shared-errors.ts'

@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict'
 import { after, before, it } from 'node:test'
 import { S3_OPERATIONS, type S3OperationName } from '../../src/main/gateway/catalogue.ts'
-import { operations } from '../../src/main/gateway/operations/index.ts'
+import { operations } from '../../src/main/features/gateway-features.ts'
 import type { RawAnswer } from '../support/raw-http.ts'
 import { uploadOf } from './errors/world.ts'
 import { DOCUMENTS, type Tree, X, xmlOf } from './permissions/documents.ts'

@@ -6,7 +6,7 @@ import { currentSchemas, freshSchemas } from '../../scripts/generate-s3-document
 import { currentPage as currentErrors, errorsPage } from '../../scripts/generate-s3-errors.ts'
 import { currentPage, freshPage } from '../../scripts/generate-s3-table.ts'
 import { S3_OPERATIONS } from '../../src/main/gateway/catalogue.ts'
-import { operations } from '../../src/main/gateway/operations/index.ts'
+import { operations } from '../../src/main/features/gateway-features.ts'
 import { shownElsewhere } from '../e2e/errors/shared-errors.ts'
 import { errorTable } from '../e2e/errors/index.ts'
 import { root } from './sources.ts'

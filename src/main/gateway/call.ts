@@ -13,7 +13,7 @@ import type { App, Bucket, Directory } from '../directory/contract.ts'
 import type { ObjectHead } from '../metadata/contract.ts'
 import type { BodySink, ObjectStore } from '../objects/contract.ts'
 import type { Tracer } from '../observability/tracing.ts'
-import type { LoggedAccess } from '../features/access-logs/record.ts'
+import type { LoggedAccess } from './features.ts'
 import type { AuthenticateContext, Authentication } from './auth/authenticate.ts'
 import { type ErrorContext, errorElement } from './error-answer.ts'
 import {

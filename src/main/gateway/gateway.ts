@@ -3,26 +3,18 @@
  * threads that share the port. A thread must drain its gateway before it ends: if sockets are still open then, libuv
  * aborts the process.
  */
-import {
-  MANY_REQUESTS_WAITING,
-  MAX_ACCESS_LOG_BYTES,
-  MEMORY_SCARCE_ABOVE,
-  MEMORY_WAIT_MS,
-} from '../../shared/limits.ts'
+import { MANY_REQUESTS_WAITING, MEMORY_SCARCE_ABOVE, MEMORY_WAIT_MS } from '../../shared/limits.ts'
 import { DAY_MS } from '../../shared/s3/lifecycle.ts'
 import type { Logger } from '../../shared/logger.ts'
-import type { Config } from '../config/contract.ts'
-import type { App, Directory } from '../directory/contract.ts'
-import type { ObjectStore } from '../objects/contract.ts'
-import { AccessLog } from '../features/access-logs/access-log.ts'
-import { operationText } from '../features/access-logs/record.ts'
+import type { App } from '../directory/contract.ts'
 import { ANONYMOUS } from './auth/authenticate.ts'
 import { SigningKeys } from '../s3/signing-key.ts'
 import type { RequestFigures } from '../observability/thread-metrics.ts'
 import type { Tracer } from '../observability/tracing.ts'
 import { DocumentMemory } from './document-memory.ts'
-import type { Front } from './front.ts'
-import { type Answered, type GatewayHealth, type Outcome, RequestHandler } from './handler.ts'
+import type { AccessLog } from './features.ts'
+import type { Front, FrontContext } from './front.ts'
+import { type Outcome, RequestHandler } from './handler.ts'
 import { addressHolder, type Holder, userHolder } from './holder.ts'
 import { callerOf } from './iam/index.ts'
 import { Connections } from './http/connections.ts'
@@ -31,87 +23,14 @@ import { IntakeGate, type IntakeMemory } from './http/intake-gate.ts'
 import { loadUws, type HttpRequest, type HttpResponse } from './http/load-uws.ts'
 import { Listener } from './http/listener.ts'
 import { Proxies } from './http/proxies.ts'
+import { coreOperations } from './operations/index.ts'
+import type { GatewayLimits, GatewayOptions, Limit } from './options.ts'
 import { Quotas } from './quotas.ts'
 import { RateLimits, rateLimitMemory } from './rate-limits.ts'
 import { newHostId, newRequestId } from './request-id.ts'
 import { RequestShares } from './request-shares.ts'
 import { endRequestSpan } from './request-span.ts'
-
-export type { Answered, GatewayHealth } from './handler.ts'
-
-export interface GatewayOptions {
-  /** Gets all requests first. @default S3 answers all requests */
-  front?: Front
-  store: ObjectStore
-  directory: Directory
-  logger: Logger
-  region: Config['region']
-  /** Where to listen; port 0: the system chooses. */
-  listen: Config['http']
-  tls: Config['tls']
-  s3Domain: Config['s3Domain']
-  /** @default 'S3, IAM and STS' */
-  answers?: Answered
-  /** @default no websites */
-  websiteDomain?: Config['websiteDomain']
-  /** @default BucketOwnerEnforced */
-  defaultObjectOwnership?: Config['defaultObjectOwnership']
-  /** @default a day */
-  lifecycleDayMs?: Config['lifecycleDayMs']
-  /** @default none */
-  notificationTargets?: Config['notificationTargets']
-  /** How often access logs are written, and how much of them may wait in memory. @default every five minutes */
-  accessLog?: { intervalMs: number; maxBytes: number }
-  /** Told what became of so many lines of access logs. */
-  onLogLines?: (outcome: 'delivered' | 'dropped', lines: number) => void
-  /** For /-/healthz: whether the process works at all. */
-  health?: () => GatewayHealth | Promise<GatewayHealth>
-  /** For /-/readyz: whether requests can be served now. */
-  ready?: () => GatewayHealth | Promise<GatewayHealth>
-  /** The memory that bodies under way share with everything else of the process. @default without bound */
-  intake?: IntakeMemory
-  /** How long a client that is alone waits for memory beyond its share. Milliseconds. @default MEMORY_WAIT_MS */
-  memoryWaitMs?: number
-  /** @default no limits */
-  limits?: GatewayLimits
-  /** How many requests of this thread wait for the metadata database. @default none */
-  waiting?: () => number
-  /**
-   * Shared by all gateways of the process, to limit the rates of access keys.
-   * @default this gateway shares its limits with no other
-   */
-  rates?: SharedArrayBuffer
-  /** Milliseconds since the epoch. @default Date.now */
-  clock?: () => number
-  /** How often the certificate's files are checked. Milliseconds. @default 10000 */
-  tlsPollMs?: number
-  /** How often slow clients are looked for. Milliseconds; must be well below uWS's timeout of 30 s. @default 5000 */
-  tickMs?: number
-  /** Told of each request when it has ended. */
-  onRequest?: (figures: RequestFigures) => void
-  /** Called whenever a limit refuses or cuts off a client. */
-  onLimited?: (limit: Limit) => void
-  /** Called with 1 when a connection opens and with -1 when it closes. */
-  onConnection?: (change: number) => void
-  /** Called whenever a socket begins to listen on the port. */
-  onListening?: (port: number) => void
-  /** @default requests are not traced */
-  tracer?: Tracer | null
-  /**
-   * After this time, copies and CompleteMultipartUpload send their 200 before the result is known. Milliseconds.
-   * @default 10000
-   */
-  patienceMs?: number
-}
-
-export interface GatewayLimits {
-  /** Most connections of this gateway. */
-  connections: number
-  /** Least rate of an upload or download, on average over BODY_WINDOW_MS. */
-  minBodyBytesPerSec: number
-  /** Addresses and networks of proxies: each brings the requests of many clients. */
-  trustedProxies: readonly string[]
-}
+import { Router } from './router.ts'
 
 export interface Gateway {
   /**
@@ -127,15 +46,9 @@ export interface Gateway {
   readonly active: number
 }
 
-/** Limits that refuse or cut off a client. docs/operate/limits.md explains them. */
-export type Limit = 'connections' | 'requests' | 'documents' | 'slow upload' | 'slow download'
-
 /** For tests that run a gateway alone. */
 const UNBOUNDED: IntakeMemory = { pressure: () => 0, take: () => true, free: () => {} }
 const UNLIMITED: GatewayLimits = { connections: Number.POSITIVE_INFINITY, minBodyBytesPerSec: 0, trustedProxies: [] }
-/** Their bodies are objects or parts. */
-const WRITES: ReadonlySet<string> = new Set(['PutObject', 'UploadPart'])
-const ACCESS_LOG_MS = 300_000
 const TICK_MS = 5_000
 /** Shorter than the read timeouts of clients and proxies, and longer than nearly every operation. */
 const PATIENCE_MS = 10_000
@@ -171,39 +84,10 @@ class S3Gateway implements Gateway {
   #draining: Promise<void> | null = null
   #idle: (() => void) | null = null
 
-  constructor({
-    front,
-    store,
-    directory,
-    logger,
-    region,
-    listen,
-    tls,
-    s3Domain,
-    websiteDomain = null,
-    answers = 'S3, IAM and STS',
-    defaultObjectOwnership = 'BucketOwnerEnforced',
-    lifecycleDayMs = DAY_MS,
-    notificationTargets = [],
-    accessLog = { intervalMs: ACCESS_LOG_MS, maxBytes: MAX_ACCESS_LOG_BYTES },
-    onLogLines = () => {},
-    health,
-    ready,
-    clock,
-    tlsPollMs,
-    tickMs,
-    patienceMs,
-    intake = UNBOUNDED,
-    limits = UNLIMITED,
-    waiting = () => 0,
-    rates = rateLimitMemory(),
-    onRequest = () => {},
-    onLimited = () => {},
-    onConnection = () => {},
-    onListening = () => {},
-    tracer = null,
-    memoryWaitMs = MEMORY_WAIT_MS,
-  }: GatewayOptions) {
+  constructor(options: GatewayOptions) {
+    const { front, features, store, directory, logger, region, clock, tickMs, tracer = null } = options
+    const { intake = UNBOUNDED, limits = UNLIMITED, waiting = () => 0, rates = rateLimitMemory() } = options
+    const { onRequest = () => {}, onLimited = () => {}, memoryWaitMs = MEMORY_WAIT_MS } = options
     this.#front = front ?? null
     this.#region = region
     this.#onRequest = onRequest
@@ -233,16 +117,38 @@ class S3Gateway implements Gateway {
     this.#logger = logger
     this.#tickMs = tickMs ?? TICK_MS
     this.#now = clock ?? Date.now
-    this.#accessLog = new AccessLog({ ...accessLog, store, directory, logger, now: this.#now, onLines: onLogLines })
+    this.#accessLog = features.openAccessLog({ store, directory, logger, now: this.#now })
     this.#documentMemory = new DocumentMemory(() => {
       this.#onLimited('documents')
     })
     this.#rateLimits = new RateLimits(rates)
-    this.#handler = new RequestHandler({
+    this.#handler = this.#createHandler(options)
+    this.#listener = this.#createListener(options)
+  }
+
+  #createHandler({
+    features,
+    store,
+    directory,
+    logger,
+    region,
+    s3Domain,
+    websiteDomain = null,
+    answers = 'S3, IAM and STS',
+    defaultObjectOwnership = 'BucketOwnerEnforced',
+    lifecycleDayMs = DAY_MS,
+    notificationTargets = [],
+    health,
+    ready,
+    patienceMs,
+  }: GatewayOptions): RequestHandler {
+    return new RequestHandler({
       store,
       directory,
+      router: new Router([...coreOperations, ...features.operations]),
+      websites: features.websites,
       logger,
-      tracer,
+      tracer: this.#tracer,
       quotas: new Quotas(directory),
       rateLimits: this.#rateLimits,
       keys: new SigningKeys(),
@@ -269,7 +175,17 @@ class S3Gateway implements Gateway {
         ready ??
         (() => ({ ok: this.#draining === null, body: { status: this.#draining === null ? 'ok' : 'unavailable' } })),
     })
-    this.#listener = new Listener(loadUws(), {
+  }
+
+  #createListener({
+    listen,
+    tls,
+    tlsPollMs,
+    logger,
+    onListening = () => {},
+    onConnection = () => {},
+  }: GatewayOptions): Listener {
+    return new Listener(loadUws(), {
       ...listen,
       tls,
       tlsPollMs,
@@ -369,34 +285,36 @@ class S3Gateway implements Gateway {
     const handle = (): Promise<void> =>
       this.#front === null
         ? this.#handler.handle(exchange, requestId, outcome)
-        : this.#front(exchange, {
-            requestId,
-            clientAddress: this.#clientAddress(exchange.head),
-            name: (operation) => {
-              outcome.operation = operation
-            },
-            admit: (caller) => {
-              const holder = (outcome.holder = this.#countFor(caller, exchange.head))
-              this.#shares.check(holder)
-              if (caller !== null) outcome.spend = this.#rateLimits.admit(caller)
-              return this.#documentMemory.of(holder)
-            },
-            permissions: (caller) =>
-              callerOf(
-                caller,
-                caller === null
-                  ? ANONYMOUS
-                  : { ...ANONYMOUS, app: caller, authType: 'REST-HEADER', signedMs: startedMs },
-                {
-                  head: exchange.head,
-                  region: this.#region,
-                  signatures: { nowMs: startedMs },
-                  clientAddress: () => this.#clientAddress(exchange.head),
-                },
-              ),
-            serve: (request, caller) => this.#handler.handle(request, requestId, outcome, caller),
-          })
+        : this.#front(exchange, this.#frontContext(exchange, requestId, outcome, startedMs))
     const handled = span === null ? handle() : this.#tracer!.run(span, handle)
+  }
+
+  #frontContext(exchange: Exchange, requestId: string, outcome: Outcome, startedMs: number): FrontContext {
+    return {
+      requestId,
+      clientAddress: this.#clientAddress(exchange.head),
+      name: (operation) => {
+        outcome.operation = operation
+      },
+      admit: (caller) => {
+        const holder = (outcome.holder = this.#countFor(caller, exchange.head))
+        this.#shares.check(holder)
+        if (caller !== null) outcome.spend = this.#rateLimits.admit(caller)
+        return this.#documentMemory.of(holder)
+      },
+      permissions: (caller) =>
+        callerOf(
+          caller,
+          caller === null ? ANONYMOUS : { ...ANONYMOUS, app: caller, authType: 'REST-HEADER', signedMs: startedMs },
+          {
+            head: exchange.head,
+            region: this.#region,
+            signatures: { nowMs: startedMs },
+            clientAddress: () => this.#clientAddress(exchange.head),
+          },
+        ),
+      serve: (request, caller) => this.#handler.handle(request, requestId, outcome, caller),
+    }
   }
 
   #countFor(app: App | null, head: RequestHead): Holder {
@@ -405,7 +323,7 @@ class S3Gateway implements Gateway {
     return holder
   }
 
-  /** Of the client behind trusted proxies. */
+  /** The address of the client behind trusted proxies. */
   #clientAddress({ remoteAddress, headers }: RequestHead): string {
     return this.#proxies.client(remoteAddress, headers.get('x-forwarded-for'))
   }
@@ -448,32 +366,21 @@ class S3Gateway implements Gateway {
     { operation, error, logged, answered }: Outcome,
     startedMs: number,
   ): void {
-    const endedMs = this.#now()
     const request = {
+      operation,
       head,
-      requestId,
-      startedMs,
-      endedMs,
-      hostId: this.#hostId,
       clientAddress: this.#clientAddress(head),
+      requestId,
+      hostId: this.#hostId,
+      startedMs,
+      endedMs: this.#now(),
       turnAroundMs: answered === undefined || receivedMs === 0 ? null : Math.max(0, answered.atMs - receivedMs),
+      status,
+      error,
+      receivedBytes: body.received,
+      sentBytes,
+      answeredObjectBytes: answered?.objectBytes ?? null,
     }
-    for (const access of logged) {
-      const isItself = access.operation === undefined
-      const { error: failure = error } = access
-      this.#accessLog.add({
-        ...access,
-        ...request,
-        operation: access.operation ?? operationText(operation, head.method, access.key),
-        status: access.error === undefined ? status : (failure?.status ?? 204),
-        error: failure?.code ?? '',
-        sentBytes: isItself ? sentBytes : 0,
-        objectBytes: isItself
-          ? WRITES.has(operation)
-            ? Number(head.headers.get('x-amz-decoded-content-length') ?? body.received)
-            : (answered?.objectBytes ?? null)
-          : null,
-      })
-    }
+    this.#accessLog.add(request, logged)
   }
 }

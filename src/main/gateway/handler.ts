@@ -1,4 +1,4 @@
-/** Takes one request from its head to its answer. index.ts lists the steps. */
+/** Takes one request from its head to its answer. README.md lists the steps. */
 import type { ObjectOwnership } from '../../shared/s3/acl.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import type { TenantId } from '../../shared/ids.ts'
@@ -8,32 +8,30 @@ import { identityOf } from '../access/index.ts'
 import type { App, Directory } from '../directory/contract.ts'
 import type { ObjectStore } from '../objects/contract.ts'
 import type { Tracer } from '../observability/tracing.ts'
-import { type LoggedAccess, objectBytesOf } from '../features/access-logs/record.ts'
-import { ANONYMOUS, authenticate, type AuthenticateContext, isPresigned } from './auth/authenticate.ts'
-import { isSignedV2 } from './auth/signature-v2.ts'
+import { ANONYMOUS, authenticate, type AuthenticateContext } from './auth/authenticate.ts'
 import type { SigningKeys } from '../s3/signing-key.ts'
 import { auditedParameters } from './audited-parameters.ts'
 import { type CallInput, OperationCall } from './call.ts'
 import { corsHeaders } from './cors.ts'
 import type { DocumentMemory } from './document-memory.ts'
 import { type ErrorContext, errorAnswer } from './error-answer.ts'
-import { invalidRequest, noSuchBucket, S3Error, toS3Error } from '../s3/errors.ts'
-import { type Answer, jsonAnswer } from './http/answer.ts'
+import { noSuchBucket, S3Error, toS3Error } from '../s3/errors.ts'
+import { type Answer, jsonAnswer, objectBytesOf } from './http/answer.ts'
 import { answerIam, isIamRequest } from './iam/index.ts'
+import type { LoggedAccess, Websites } from './features.ts'
 import type { Request } from './front.ts'
 import { ClientGone, type RequestHead } from './http/exchange.ts'
 import { checkFraming } from './http/framing.ts'
-import { isHeaderName, isHeaderValue, RequestHeaders } from './http/headers.ts'
+import { RequestHeaders } from './http/headers.ts'
 import { findControl, isControlRequest } from './operations/control-tags.ts'
 import { getObject, headObject } from './operations/get-object.ts'
-import { operations } from './operations/index.ts'
 import type { Quotas } from './quotas.ts'
 import type { Operation } from './operations/operation.ts'
 import { type Address, parseAddress } from './request/address.ts'
+import { effectiveHeaders } from './request/effective-headers.ts'
 import { Query } from './request/query.ts'
 import type { RateLimits } from './rate-limits.ts'
-import { Router } from './router.ts'
-import { errorPage, visitWebsite } from '../features/websites/visit.ts'
+import type { Router } from './router.ts'
 
 /** What a probe is answered: 200 when `ok`, else 503, with the body as JSON. */
 export interface GatewayHealth {
@@ -44,6 +42,8 @@ export interface GatewayHealth {
 export interface HandlerComponents {
   store: ObjectStore
   directory: Directory
+  router: Router
+  websites: Websites
   quotas: Quotas
   rateLimits: RateLimits
   logger: Logger
@@ -111,8 +111,6 @@ const WARN_EVERY_MS = 1000
 /** Methods that change a bucket itself. A POST to a bucket only changes its objects. */
 const CHANGES_BUCKET: ReadonlySet<string> = new Set(['PUT', 'DELETE'])
 
-const router = new Router(operations)
-
 export class RequestHandler {
   readonly #components: HandlerComponents
   #warnedMs = Number.NEGATIVE_INFINITY
@@ -145,7 +143,9 @@ export class RequestHandler {
       outcome.error = toS3Error(error)
       this.#report(outcome.error, head, context, outcome)
       if (outcome.error.status === 403) await this.#logRefusal(context, outcome)
-      answer = context.isVisit ? errorPage(outcome.error) : errorAnswer(outcome.error, context)
+      answer = context.isVisit
+        ? this.#components.websites.errorPage(outcome.error)
+        : errorAnswer(outcome.error, context)
     }
     // Every answer passes here, errors too. Headers that all answers need are added here.
     answer.headers.push(['x-amz-request-id', requestId], ['x-amz-id-2', context.hostId])
@@ -167,7 +167,7 @@ export class RequestHandler {
     }
   }
 
-  /** For answers to a page of another site. A preflight has its own. */
+  /** The CORS headers of an answer to a page of another site. A preflight request sets its own. */
   async #corsHeaders({ method, headers }: RequestHead, { bucketName }: RequestContext): Promise<[string, string][]> {
     if (bucketName === '' || method === 'OPTIONS') return []
     try {
@@ -211,7 +211,7 @@ export class RequestHandler {
       ...(address.virtualHost ? { hostedBucket: address.bucket } : {}),
       ...(context.caller === undefined ? {} : { caller: context.caller }),
     }
-    const operation = control?.operation ?? router.find(head.method, address, query, headers)
+    const operation = control?.operation ?? this.#components.router.find(head.method, address, query, headers)
     if (operation instanceof S3Error) {
       await authenticate(head, query, signatures)
       throw operation
@@ -304,7 +304,7 @@ export class RequestHandler {
     })
   }
 
-  /** The outcome's holder is known. */
+  /** `outcome.holder` must be set before. */
   #call(
     exchange: Request,
     context: RequestContext,
@@ -362,7 +362,7 @@ export class RequestHandler {
       nowMs: now(),
       bucketRegion: async () => bucket.region,
     }
-    return visitWebsite({
+    return this.#components.websites.visit({
       bucket,
       key,
       secure: head.secure,
@@ -420,7 +420,7 @@ const probes: Record<string, 'health' | 'ready'> = {
 const isProbe = ({ rawPath, rawQuery, headers }: RequestHead): boolean =>
   rawPath.startsWith('/-/') || (!headers.has('authorization') && rawPath in probes && rawQuery === '')
 
-/** The host. @throws S3Error */
+/** Checks the framing and the Host header, and returns the host. @throws S3Error */
 function checkHead({ headers }: RequestHead): string {
   checkFraming(headers)
   const host = headers.all('host')
@@ -431,40 +431,3 @@ function checkHead({ headers }: RequestHead): string {
 
 const resourceOf = ({ bucket, key }: Address): string =>
   bucket === '' ? '/' : `/${bucket}${key === '' ? '' : `/${key}`}`
-
-/**
- * Presigned URLs have x-amz-* headers in the query, where the signature covers them. They count as headers, except for
- * checksums: an SDK that signs a URL has no body yet, and signs the checksum of an empty one. S3 ignores that, too.
- */
-function effectiveHeaders(sent: RequestHeaders, query: Query): RequestHeaders {
-  if (sent.has('authorization') || !(isPresigned(query) || isSignedV2(query))) return sent
-  const hoisted = query.entries.filter(([name]) => {
-    const lower = name.toLowerCase()
-    return lower.startsWith('x-amz-') && !ofSignature.has(lower) && !/^x-amz-(sdk-)?checksum-/.test(lower)
-  })
-  if (hoisted.length === 0) return sent
-  const headers = RequestHeaders.of(
-    [...sent.names()].flatMap((name) => sent.all(name).map((value) => [name, value] as const)),
-  )
-  for (const [name, value] of hoisted) {
-    if (!isHeaderName(name) || !isHeaderValue(value))
-      throw invalidRequest(
-        'Query parameters that begin with x-amz- count as headers, and this one has characters that no header can have.',
-      )
-    if (headers.has(name.toLowerCase())) throw invalidRequest(`${name} is given as a header and in the query`)
-    headers.add(name, value)
-  }
-  return headers
-}
-
-const ofSignature = new Set([
-  'x-amz-algorithm',
-  'x-amz-credential',
-  'x-amz-signature',
-  'x-amz-date',
-  'x-amz-signedheaders',
-  'x-amz-expires',
-  'x-amz-content-sha256',
-  'x-amz-security-token',
-  'x-amz-user-agent',
-])

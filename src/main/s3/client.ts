@@ -1,15 +1,15 @@
 /**
- * A small S3 client, for the commands and for imports: Node's http, and signatures of version 4. The AWS SDK takes 0.1
- * s of CPU to load, and only the tests depend on it.
+ * A small S3 client for the commands, imports and replication: Node's http, and SigV4. The AWS SDK takes 0.1 s of CPU
+ * to load, so only the tests depend on it.
  */
-import { createHmac, hash } from 'node:crypto'
 import type { Agent, IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import https from 'node:https'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { MIB } from '../../shared/limits.ts'
 import { canonicalQuery, presignedUrl } from './presigned-url.ts'
-import { SigningKeys } from './signing-key.ts'
+import { formatAmzDate } from './credential.ts'
+import { ALGORITHM, signatureOf, SigningKeys } from './signing-key.ts'
 import { uriEncodePath } from './percent.ts'
 import { http } from './light-http.ts'
 
@@ -69,7 +69,7 @@ export interface Patience {
   silentMs: number
 }
 
-const COMMANDS: Patience = { attempts: 6, silentMs: 60_000 }
+const PATIENCE_OF_COMMANDS: Patience = { attempts: 6, silentMs: 60_000 }
 const UNSIGNED = 'UNSIGNED-PAYLOAD'
 /** For a body that is followed by its checksum. */
 const UNSIGNED_STREAM = 'STREAMING-UNSIGNED-PAYLOAD-TRAILER'
@@ -82,7 +82,7 @@ export class S3Client {
   readonly signal: AbortSignal | undefined
   readonly #patience: Patience
 
-  constructor(connection: Connection, signal?: AbortSignal, patience = COMMANDS) {
+  constructor(connection: Connection, signal?: AbortSignal, patience = PATIENCE_OF_COMMANDS) {
     this.#patience = patience
     this.connection = connection
     this.#url = new URL(connection.endpoint)
@@ -97,7 +97,7 @@ export class S3Client {
     this.#agent.destroy()
   }
 
-  /** The answer with its whole body as text. Repeats the request after errors that may pass. @throws S3Failure */
+  /** The answer with its whole body as text. Retries after retryable errors. @throws S3Failure */
   text(request: S3Request): Promise<{ headers: IncomingHttpHeaders; text: string }> {
     return this.retrying(async () => {
       const { headers, body, status } = await this.send(request)
@@ -108,7 +108,7 @@ export class S3Client {
     })
   }
 
-  /** Runs `work` again after a lost connection or an answer that says to, with growing pauses. */
+  /** Retries `work` after a lost connection or a retryable answer, with exponential back-off. */
   async retrying<T>(work: () => Promise<T>): Promise<T> {
     for (let attempt = 1; ; attempt++) {
       try {
@@ -125,7 +125,7 @@ export class S3Client {
     this.signal?.throwIfAborted()
     const path = this.#pathOf(request)
     const query = canonicalQuery(request.query ?? {})
-    // Node changes the bytes of Content-Disposition if it knows the body's length by then. It writes a list at once.
+    // Pass the headers as a list, which Node writes at once. Given an object, it may re-encode Content-Disposition.
     const headers = Object.entries(this.#signed(request, path, query)).flatMap(([name, value]) => [
       name,
       asBytes(value),
@@ -187,8 +187,10 @@ export class S3Client {
    */
   #signed(request: S3Request, path: string, query: string): Record<string, string> {
     const { method, headers = {}, body, stream } = request
-    const { accessKey, sessionToken } = this.connection
-    const { amzDate, scope } = this.#scope()
+    const { accessKey, secretKey, sessionToken, region } = this.connection
+    const amzDate = formatAmzDate(Date.now())
+    const date = amzDate.slice(0, 8)
+    const scope = `${date}/${region}/s3/aws4_request`
     const payload = headers['x-amz-trailer'] === undefined ? UNSIGNED : UNSIGNED_STREAM
     const all: Record<string, string> = {
       ...this.connection.headers,
@@ -204,9 +206,10 @@ export class S3Client {
       .toSorted()
     const signed = names.join(';')
     const lines = names.map((name) => `${name}:${all[name]!.replace(/[ \t]+/g, ' ').replace(/^ | $/g, '')}\n`).join('')
-    const signature = this.#signature(`${method}\n${path}\n${query}\n${lines}\n${signed}\n${payload}`, amzDate, scope)
+    const canonical = `${method}\n${path}\n${query}\n${lines}\n${signed}\n${payload}`
+    const signature = signatureOf(this.#keys.key(secretKey, date, region), amzDate, scope, canonical)
     all['authorization'] =
-      `AWS4-HMAC-SHA256 Credential=${accessKey}/${scope}, SignedHeaders=${signed}, Signature=${signature}`
+      `${ALGORITHM} Credential=${accessKey}/${scope}, SignedHeaders=${signed}, Signature=${signature}`
     if (stream !== undefined) all['content-length'] = String(stream.bytes)
     else if (body !== undefined || method === 'PUT' || method === 'POST')
       all['content-length'] = String(body === undefined ? 0 : Buffer.byteLength(body))
@@ -222,17 +225,6 @@ export class S3Client {
     if (this.#subdomainOf(request) !== '') return `/${uriEncodePath(key ?? '')}`
     return bucket === undefined ? '/' : key === undefined ? `/${bucket}` : `/${bucket}/${uriEncodePath(key)}`
   }
-
-  #scope(): { amzDate: string; scope: string } {
-    const amzDate = new Date().toISOString().replace(/[-:]|\.\d+/g, '')
-    return { amzDate, scope: `${amzDate.slice(0, 8)}/${this.connection.region}/s3/aws4_request` }
-  }
-
-  #signature(canonical: string, amzDate: string, scope: string): string {
-    const key = this.#keys.key(this.connection.secretKey, amzDate.slice(0, 8), this.connection.region)
-    const text = `AWS4-HMAC-SHA256\n${amzDate}\n${scope}\n${hash('sha256', canonical)}`
-    return createHmac('sha256', key).update(text).digest('hex')
-  }
 }
 
 const isAscii = (text: string): boolean => Buffer.byteLength(text) === text.length
@@ -240,7 +232,7 @@ const isAscii = (text: string): boolean => Buffer.byteLength(text) === text.leng
 /** Node writes each character of a header as one byte. */
 const asBytes = (text: string): string => (isAscii(text) ? text : Buffer.from(text).toString('latin1'))
 
-/** More than any list of S3 has. */
+/** No list of S3 is that long. */
 const MAX_TEXT_BYTES = 16 * MIB
 
 async function textOf(body: IncomingMessage): Promise<string> {
@@ -298,7 +290,7 @@ export const hidesMd5 = (headers: IncomingHttpHeaders): boolean =>
   /kms/.test(String(headers['x-amz-server-side-encryption'])) ||
   headers['x-amz-server-side-encryption-customer-algorithm'] !== undefined
 
-const PASSING = new Set([
+const RETRYABLE_CODES = new Set([
   'ECONNRESET',
   'ECONNREFUSED',
   'EPIPE',
@@ -314,11 +306,15 @@ export function isRetryable(error: unknown): boolean {
     return (error.status >= 500 && error.status !== 501) || error.status === 429 || error.code === 'RequestTimeout'
   if (!(error instanceof Error)) return false
   return (
-    ('code' in error && PASSING.has(String(error.code))) || /socket hang up|no answer for|aborted/.test(error.message)
+    ('code' in error && RETRYABLE_CODES.has(String(error.code))) ||
+    /socket hang up|no answer for|aborted/.test(error.message)
   )
 }
 
-/** The text of the first element of this name. S3's answers have no attributes and no CDATA where the commands look. */
+/**
+ * The text of the first element of this name, by a plain search that knows no attributes and no CDATA. It is for the
+ * commands, which must start fast, and for error pages, which need not be XML. A node uses answer-document.ts.
+ */
 export function elementText(xml: string, name: string): string | undefined {
   const begin = xml.indexOf(`<${name}>`)
   if (begin < 0) return undefined
@@ -334,7 +330,8 @@ export const elements = (xml: string, name: string): string[] =>
 
 const ENTITIES: Record<string, string> = { lt: '<', gt: '>', amp: '&', quot: '"', apos: "'" }
 
-const unescapeText = (text: string): string =>
+/** Decodes references, and leaves unknown ones as they are. */
+export const unescapeText = (text: string): string =>
   text.includes('&')
     ? text.replace(/&(?:#x([0-9a-f]+)|#(\d+)|(\w+));/gi, (whole, hex?: string, decimal?: string, name?: string) =>
         name === undefined

@@ -1,8 +1,7 @@
 /** Makes links that work without keys. https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-query-string-auth.html */
-import { createHmac, hash } from 'node:crypto'
 import { uriEncode, uriEncodePath } from './percent.ts'
 import { formatAmzDate } from './credential.ts'
-import { SigningKeys } from './signing-key.ts'
+import { ALGORITHM, signatureOf, SigningKeys } from './signing-key.ts'
 
 export interface Signer {
   /** Origin of the S3 endpoint. */
@@ -33,7 +32,7 @@ export function presignedUrl(
   const scope = `${date}/${region}/s3/aws4_request`
   const path = `/${bucket}/${uriEncodePath(key)}`
   const query = canonicalQuery({
-    'X-Amz-Algorithm': 'AWS4-HMAC-SHA256',
+    'X-Amz-Algorithm': ALGORITHM,
     'X-Amz-Credential': `${accessKey}/${scope}`,
     'X-Amz-Date': amzDate,
     'X-Amz-Expires': String(seconds),
@@ -41,10 +40,9 @@ export function presignedUrl(
     ...(sessionToken === undefined ? {} : { 'X-Amz-Security-Token': sessionToken }),
     ...(versionId === undefined ? {} : { versionId }),
   })
-  const text = `AWS4-HMAC-SHA256\n${amzDate}\n${scope}\n${hash('sha256', `${method}\n${path}\n${query}\nhost:${host}\n\nhost\nUNSIGNED-PAYLOAD`)}`
-  return `${origin}${path}?${query}&X-Amz-Signature=${createHmac('sha256', keys.key(secretKey, date, region))
-    .update(text)
-    .digest('hex')}`
+  const canonical = `${method}\n${path}\n${query}\nhost:${host}\n\nhost\nUNSIGNED-PAYLOAD`
+  const signature = signatureOf(keys.key(secretKey, date, region), amzDate, scope, canonical)
+  return `${origin}${path}?${query}&X-Amz-Signature=${signature}`
 }
 
 /** Sorts and encodes the parameters as the signature needs them. */

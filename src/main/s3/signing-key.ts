@@ -1,11 +1,14 @@
-/** Signing keys of SigV4. Each takes four HMACs and is valid for a day, so they are cached. */
-import { createHmac, timingSafeEqual } from 'node:crypto'
+/** SigV4 for both sides: the signing keys, the string to sign, and the signature. */
+import { createHmac, hash, timingSafeEqual } from 'node:crypto'
 
-/** Keys of this many secrets, days and regions. */
+export const ALGORITHM = 'AWS4-HMAC-SHA256'
+
+/** Most keys in the cache. There is one for each secret, day, region and service. */
 const MAX_KEYS = 2048
 
 const hmac = (key: string | Uint8Array, text: string): Buffer => createHmac('sha256', key).update(text).digest()
 
+/** A key takes four HMACs and is valid for a day, so keys are cached. */
 export class SigningKeys {
   readonly #keys = new Map<string, Buffer>()
 
@@ -15,12 +18,24 @@ export class SigningKeys {
     const known = this.#keys.get(name)
     if (known !== undefined) return known
     const key = hmac(hmac(hmac(hmac(`AWS4${secret}`, date), region), service), 'aws4_request')
-    // The oldest first. So yesterday's keys go when today's have filled the map.
+    // Evict the oldest key, so that yesterday's keys go first.
     if (this.#keys.size >= MAX_KEYS) this.#keys.delete(this.#keys.keys().next().value!)
     this.#keys.set(name, key)
     return key
   }
 }
+
+/**
+ * The string to sign is this prefix and the SHA-256 of the canonical request. The gateway leaves the hashing to the
+ * addon. https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html
+ */
+export const stringToSignPrefix = (amzDate: string, scope: string): string => `${ALGORITHM}\n${amzDate}\n${scope}\n`
+
+/** The signature of a canonical request, in hexadecimal. */
+export const signatureOf = (key: Buffer, amzDate: string, scope: string, canonicalRequest: string): string =>
+  createHmac('sha256', key)
+    .update(stringToSignPrefix(amzDate, scope) + hash('sha256', canonicalRequest))
+    .digest('hex')
 
 /** Whether `signature` (hex) is that of the text. Takes the same time however much of it is right. */
 export function signatureMatches(key: Buffer, text: string, signature: string): boolean {

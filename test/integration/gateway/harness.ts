@@ -1,6 +1,7 @@
 /** A gateway over the in-memory store on a port of its own, with clients. */
 import assert from 'node:assert/strict'
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3'
+import { type FeatureOptions, gatewayFeatures } from '../../../src/main/features/gateway-features.ts'
 import { createGateway, type Gateway, type GatewayOptions } from '../../../src/main/gateway/index.ts'
 import { MemoryDirectory } from './memory-directory.ts'
 import { MemoryStore } from './memory-store.ts'
@@ -36,7 +37,7 @@ export interface Counters {
   limited: Record<string, number>
 }
 
-export async function startHarness(options: Partial<GatewayOptions> = {}): Promise<Harness> {
+export async function startHarness(options: Partial<GatewayOptions> & FeatureOptions = {}): Promise<Harness> {
   const directory = new MemoryDirectory()
   directory.addApp(ACCESS_KEY, ['a newer secret', SECRET_KEY])
   const store = new MemoryStore(directory)
@@ -61,6 +62,7 @@ export async function startHarness(options: Partial<GatewayOptions> = {}): Promi
     limited: {} as Counters['limited'],
   }
   const gateway = createGateway({
+    features: gatewayFeatures(options),
     store,
     directory,
     region: 'local',

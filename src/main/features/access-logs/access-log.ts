@@ -1,32 +1,21 @@
-/**
- * Access logs of buckets. Lines are kept in memory and written as objects from time to time, as on AWS without a
- * promise: a node that is killed loses its last ones.
- *
- * A delivery is no request, so it is never logged itself. That is why a bucket can log into itself, or two into each
- * other.
- */
+/** Keeps the lines of access logs in memory, and writes them as objects from time to time. See README.md. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { TimeSlices } from '../../../shared/time-slices.ts'
 import type { TenantId } from '../../../shared/ids.ts'
 import { DAY_MS } from '../../../shared/s3/lifecycle.ts'
 import { BACKGROUND_END_MS } from '../../../shared/limits.ts'
-import type { Logger } from '../../../shared/logger.ts'
 import { regionForClients } from '../../../shared/s3/region.ts'
 import { accountOf, mayDeliver } from '../../access/index.ts'
-import type { Bucket, Directory } from '../../directory/contract.ts'
-import type { ObjectStore } from '../../objects/contract.ts'
-import { type LoggedRequest, recordLine } from './record.ts'
+import type { Bucket } from '../../directory/contract.ts'
+import type { AccessLog, AccessLogComponents, EndedRequest, LoggedAccess } from '../../gateway/features.ts'
+import { loggedRequest, recordLine } from './record.ts'
 import { type Batch, type Logging, WaitingLines } from './waiting-lines.ts'
 
-export interface AccessLogOptions {
-  store: Pick<ObjectStore, 'writeObject'>
-  directory: Pick<Directory, 'bucket'>
-  logger: Logger
+export interface AccessLogOptions extends AccessLogComponents {
   /** How often lines are written. */
   intervalMs: number
-  /** Of lines in memory. When half of it has been added, they are written at once. Above it, lines are dropped. */
+  /** Most bytes of lines in memory; more are dropped. When half as many have been added, they are written at once. */
   maxBytes: number
-  now: () => number
   /** Called with what became of a number of lines. */
   onLines(outcome: 'delivered' | 'dropped', lines: number): void
 }
@@ -36,7 +25,7 @@ const LANES = 4
 /** Lines that are encoded at once. */
 const LINES_TOGETHER = 500
 
-export class AccessLog {
+export class BufferedAccessLog implements AccessLog {
   readonly #options: AccessLogOptions
   readonly #timer: NodeJS.Timeout
   readonly #waiting: WaitingLines
@@ -54,13 +43,14 @@ export class AccessLog {
     }, options.intervalMs).unref()
   }
 
-  /** Its bucket has an access log. */
-  add(request: LoggedRequest): void {
-    this.#waiting.add(request.bucket, request.startedMs, recordLine(request))
-    if (this.#waiting.addedBytes > this.#options.maxBytes / 2) this.#deliver(false)
+  add(request: EndedRequest, accesses: readonly LoggedAccess[]): void {
+    for (const access of accesses) {
+      this.#waiting.add(access.bucket, request.startedMs, recordLine(loggedRequest(request, access)))
+      if (this.#waiting.addedBytes > this.#options.maxBytes / 2) this.#deliver(false)
+    }
   }
 
-  /** Writes what is there. What cannot be written soon is lost. */
+  /** Lines that cannot be written soon are lost. */
   async close(): Promise<void> {
     clearInterval(this.#timer)
     this.#deliver(true)
@@ -69,7 +59,7 @@ export class AccessLog {
     if (lost > 0) this.#options.logger.warn({ lines: lost }, 'the last lines of access logs could not be written')
   }
 
-  /** @param retry also what could not be written before */
+  /** @param retry also write the batches that failed before */
   #deliver(retry: boolean): void {
     this.#waiting.close(retry)
     while (this.#lanes.size < LANES) {
@@ -105,7 +95,7 @@ export class AccessLog {
     )
   }
 
-  /** False: the target is gone, or does not allow it. */
+  /** Returns false if the target bucket is gone, or does not allow the delivery. */
   async #write({ source, logging, eventMs, id, lines }: Batch): Promise<boolean> {
     const key = logKey(
       logging,

@@ -2,30 +2,12 @@
 import { MAX_LOGGED_HEADER_CHARS, MAX_LOGGED_URI_CHARS } from '../../../shared/limits.ts'
 import { withoutUrlSecrets } from '../../../shared/s3/url-secrets.ts'
 import { canonicalIdOf, principalOf } from '../../access/index.ts'
-import type { Bucket } from '../../directory/contract.ts'
-import type { Authentication } from '../../gateway/auth/authenticate.ts'
 import { S3_OPERATIONS, type S3OperationName } from '../../gateway/catalogue.ts'
-import type { S3Error } from '../../s3/errors.ts'
-import type { Answer } from '../../gateway/http/answer.ts'
+import type { EndedRequest, LoggedAccess } from '../../gateway/features.ts'
 import type { RequestHead } from '../../gateway/http/exchange.ts'
 import { uriEncodePath } from '../../s3/percent.ts'
 
-/** What a request does to a bucket with an access log. */
-export interface LoggedAccess {
-  bucket: Bucket
-  /** '' for none. */
-  key: string
-  /** As the client wrote it; '' for none. */
-  versionId: string
-  /** null: the caller is not known. */
-  authentication: Authentication | null
-  /** Set for what the request does besides its main work: the name in the log, such as BATCH.DELETE.OBJECT. */
-  operation?: string
-  /** What became of it; null: it was done. @default what the request is answered */
-  error?: S3Error | null
-}
-
-/** Of a line. */
+/** The fields of one log line. */
 export interface LoggedRequest extends Omit<LoggedAccess, 'error'> {
   operation: string
   head: RequestHead
@@ -45,6 +27,29 @@ export interface LoggedRequest extends Omit<LoggedAccess, 'error'> {
 }
 
 const NONE = '-'
+/** The operations whose bodies are objects or parts. */
+const WRITES: ReadonlySet<string> = new Set(['PutObject', 'UploadPart'])
+
+/** The fields of the line for one thing that a request did. */
+export function loggedRequest(request: EndedRequest, access: LoggedAccess): LoggedRequest {
+  const { operation, head, status } = request
+  const isItself = access.operation === undefined
+  const { error = request.error } = access
+  return {
+    ...request,
+    ...access,
+    operation: access.operation ?? operationText(operation, head.method, access.key),
+    status: access.error === undefined ? status : (error?.status ?? 204),
+    error: error?.code ?? '',
+    sentBytes: isItself ? request.sentBytes : 0,
+    objectBytes: isItself ? objectBytesOf(request) : null,
+  }
+}
+
+const objectBytesOf = ({ operation, head, receivedBytes, answeredObjectBytes }: EndedRequest): number | null =>
+  WRITES.has(operation)
+    ? Number(head.headers.get('x-amz-decoded-content-length') ?? receivedBytes)
+    : answeredObjectBytes
 
 export function recordLine(request: LoggedRequest): string {
   const { bucket, head, authentication, status, sentBytes, startedMs, endedMs } = request
@@ -152,10 +157,10 @@ const RESOURCES: Readonly<Record<string, string>> = {
 }
 
 /**
- * `REST.GET.OBJECT`.
- * @param name of the operation; that of the catalogue, `WebsiteVisit`, or anything for an unknown one
+ * The log's name for an operation, such as `REST.GET.OBJECT`.
+ * @param name the name in the catalogue, `WebsiteVisit`, or any other text for an unknown operation
  */
-export function operationText(name: string, method: string, key: string): string {
+function operationText(name: string, method: string, key: string): string {
   if (name === 'WebsiteVisit') return `WEBSITE.${method}.OBJECT`
   const request = S3_OPERATIONS[name as S3OperationName] as string | undefined
   const ofKey = key !== '' || name === 'PostObject'
@@ -168,12 +173,4 @@ export function operationText(name: string, method: string, key: string): string
       : (RESOURCES[subResource] ?? subResource.toUpperCase().replaceAll('-', '_'))
   const isCopy = request?.endsWith(' x-amz-copy-source') === true
   return `REST.${isCopy ? 'COPY' : plain(method)}.${ofKey && resource === 'TAGGING' ? 'OBJECT_TAGGING' : resource}`
-}
-
-/** The size of the whole object that an answer is about. */
-export function objectBytesOf({ status, headers, body }: Answer): number | null {
-  if (body.kind !== 'source' && body.kind !== 'head') return null
-  const total =
-    status === 206 ? headers.find(([name]) => name.toLowerCase() === 'content-range')?.[1].split('/')[1] : undefined
-  return total === undefined ? body.length : Number(total)
 }

@@ -1,5 +1,5 @@
 /**
- * The old store of an import: one bucket of another S3 store (docs/internals/bucket-imports.md). src/main/s3-client
+ * The old store of an import: one bucket of another S3 store (docs/internals/bucket-imports.md). import-source.ts
  * implements it.
  */
 import type { VersionId } from '../../../shared/ids.ts'

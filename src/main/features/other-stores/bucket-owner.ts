@@ -1,5 +1,6 @@
 /** The owner of a bucket in another store, for the header x-amz-expected-bucket-owner. */
-import { elementText, isRetryable, type S3Client, S3Failure } from '../../s3/client.ts'
+import { findElement, findText, parseAnswer } from '../../s3/answer-document.ts'
+import { isRetryable, type S3Client, S3Failure } from '../../s3/client.ts'
 
 const HEADER = 'x-amz-expected-bucket-owner'
 
@@ -21,7 +22,8 @@ export async function ownerOfBucket(client: S3Client, bucket: string): Promise<s
       return null
     }
   }
-  const owner = elementText(/<Owner>.*?<\/Owner>/s.exec((await acl('')) ?? '')?.[0] ?? '', 'ID') ?? ''
+  const named = findElement(await parseAnswer((await acl('')) ?? ''), 'Owner')
+  const owner = named === undefined ? '' : (findText(named, 'ID') ?? '')
   if (!/^[\w$.-]{1,128}$/.test(owner)) return ''
   return (await acl(owner)) !== null && (await acl('0'.repeat(64))) === null ? owner : ''
 }

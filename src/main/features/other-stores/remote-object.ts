@@ -9,6 +9,7 @@ import { isId128, type VersionId } from '../../../shared/ids.ts'
 import type { Checksum, Retention, StoredHeaders } from '../../metadata/contract.ts'
 import type { SourceObject } from '../imports/contract.ts'
 import { hidesMd5, md5Of } from '../../s3/client.ts'
+import { LEGAL_HOLD, LOCK_MODE, LOCK_UNTIL, META_PREFIX } from '../../s3/object-headers.ts'
 
 export const unquoted = (etag = ''): string => etag.replace(/^W\//, '').replaceAll('"', '')
 /**
@@ -26,7 +27,6 @@ const STORED: readonly (keyof StoredHeaders)[] = [
   'expires',
   'x-amz-website-redirect-location',
 ]
-const META = 'x-amz-meta-'
 
 /** Node decodes headers as Latin-1. Most clients have sent UTF-8; bytes that are no UTF-8 stay Latin-1. */
 function textOf(header: string | string[] | undefined): string | undefined {
@@ -59,20 +59,20 @@ export function objectOf(headers: IncomingHttpHeaders): SourceObject {
     ),
     userMetadata: Object.fromEntries(
       Object.entries(headers).flatMap(([name, value]) =>
-        name.startsWith(META) ? [[name.slice(META.length), textOf(value) ?? '']] : [],
+        name.startsWith(META_PREFIX) ? [[name.slice(META_PREFIX.length), textOf(value) ?? '']] : [],
       ),
     ),
     isTagged: Number(headers['x-amz-tagging-count'] ?? 0) > 0,
     retention: retentionOf(headers),
-    legalHold: headers['x-amz-object-lock-legal-hold'] === 'ON',
+    legalHold: headers[LEGAL_HOLD] === 'ON',
     checksum: checksumOf(headers),
   }
 }
 
 function retentionOf(headers: IncomingHttpHeaders): Retention | null {
-  const mode = headers['x-amz-object-lock-mode']
+  const mode = headers[LOCK_MODE]
   if (mode !== 'GOVERNANCE' && mode !== 'COMPLIANCE') return null
-  const until = String(headers['x-amz-object-lock-retain-until-date'])
+  const until = String(headers[LOCK_UNTIL])
   const untilMs = parseIsoDate(until) ?? parseHttpDate(until)
   if (untilMs === null)
     throw new AnvilError(

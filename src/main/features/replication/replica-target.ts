@@ -7,26 +7,27 @@ import { GIB, MAX_BLOB_BYTES, MAX_PARTS } from '../../../shared/limits.ts'
 import { REPLICA_HEADER } from '../../../shared/s3/names.ts'
 import { destinationPurpose } from '../../directory/bucket-configuration/destinations.ts'
 import { unwrapAccess } from '../../directory/bucket-configuration/remote-bucket.ts'
-import { userMetadataHeaders } from '../../gateway/request/attributes.ts'
-import { lockHeaders } from '../../gateway/request/object-lock.ts'
+import { findText, parseAnswer } from '../../s3/answer-document.ts'
+import { lockHeaders, userMetadataHeaders } from '../../s3/object-headers.ts'
 import { element, parent } from '../../s3/xml/writer.ts'
 import type { ObjectHead } from '../../metadata/contract.ts'
 import type { OutgoingReplica, ReplicaTarget, ReplicaTargets } from './contract.ts'
 import type { Keyring } from '../../secrets/keyring.ts'
 import { type Body, sendPlain, type SentBody, sendWithTrailer, WrongAnswer } from './body-sender.ts'
 import { expectingOwner, ownerOfBucket } from '../other-stores/bucket-owner.ts'
+import { failureText, messageOf } from '../other-stores/failure-text.ts'
 import { keyKeeping, mayFold } from '../other-stores/folding.ts'
 import { objectOf } from '../other-stores/remote-object.ts'
-import { elementText, isRetryable, S3Client, S3Failure, type Connection, type S3Request } from '../../s3/client.ts'
+import { isRetryable, S3Client, S3Failure, type Connection, type S3Request } from '../../s3/client.ts'
 
 /** Two attempts are enough, because the queue sends a failed change again later. */
 const PATIENCE = { attempts: 2, silentMs: 30_000 }
 
 /**
- * Errors that come again for the same object. Other errors may go away, such as those for a wrong access key, a missing
+ * Errors that a retry of the same object cannot cure. Other errors may go away, such as those for a wrong access key, a missing
  * bucket or a full store.
  */
-const FINAL = new Set([
+const PERMANENT_ERRORS = new Set([
   'EntityTooLarge',
   'InvalidArgument',
   'InvalidHeaderValue',
@@ -104,9 +105,9 @@ class S3Target implements ReplicaTarget {
     } = replica
     if (!(await this.#canHave(key)))
       return `${this.#client.connection.endpoint} refuses keys like ${JSON.stringify(key)}, or takes them for other keys`
-    return this.#changing(async () => {
+    return this.#sendChange(async () => {
       if (size > this.#options.largestPut) return this.#putParts(replica)
-      const headers = { ...headersOf(replica), ...this.#named(replica.object) }
+      const headers = { ...headersOf(replica), ...this.#replicaHeader(replica.object) }
       const { isConfirmed } = await this.#send(
         { method: 'PUT', key, headers },
         { size, read: () => read(0, size) },
@@ -128,7 +129,7 @@ class S3Target implements ReplicaTarget {
       ),
     )
     const query = { tagging: '', ...(versionId === null ? {} : { versionId }) }
-    return this.#changing(() =>
+    return this.#sendChange(() =>
       this.#ask({ method: 'PUT', key, query, headers: { 'content-md5': hash('md5', body, 'base64') }, body }).catch(
         (error: unknown) => {
           if (!(error instanceof S3Failure) || !UNKNOWN_VERSION.has(error.code)) throw error
@@ -138,7 +139,7 @@ class S3Target implements ReplicaTarget {
   }
 
   async has({ key, etag, headers, userMetadata }: ObjectHead): Promise<boolean> {
-    const answer = (await this.#canHave(key)) ? await this.#asking(() => this.#head(key)) : null
+    const answer = (await this.#canHave(key)) ? await this.#withStoreErrors(() => this.#head(key)) : null
     if (answer === null) return false
     const there = objectOf(answer)
     // Stores give an object without a type a type of their own.
@@ -152,12 +153,12 @@ class S3Target implements ReplicaTarget {
 
   async markDeleted(key: string, marker: Pick<ObjectHead, 'versionId' | 'modifiedMs'>): Promise<string | null> {
     return (await this.#canHave(key))
-      ? this.#changing(() => this.#ask({ method: 'DELETE', key, headers: this.#named(marker) }))
+      ? this.#sendChange(() => this.#ask({ method: 'DELETE', key, headers: this.#replicaHeader(marker) }))
       : null
   }
 
   owner(): Promise<string> {
-    return this.#asking(() => ownerOfBucket(this.#client, this.#bucket))
+    return this.#withStoreErrors(() => ownerOfBucket(this.#client, this.#bucket))
   }
 
   answers(): Promise<boolean> {
@@ -199,7 +200,7 @@ class S3Target implements ReplicaTarget {
   async #canHave(key: string): Promise<boolean> {
     return (
       !mayFold(key) ||
-      this.#asking(
+      this.#withStoreErrors(
         async () => (await this.#isExactStore()) || this.#keeps(key),
         `, when Anvil tries whether it keeps keys like ${JSON.stringify(key)},`,
       )
@@ -214,13 +215,13 @@ class S3Target implements ReplicaTarget {
         throw error
       })
       if (sent !== null) return sent
-      // It only has the name of an exact store.
+      // The store only claims to be one of EXACT_STORES.
       this.#isExact = false
     }
     return sendPlain(this.#client, inBucket, body, ownEtag)
   }
 
-  /** For objects whose ETag cannot be compared. An access key that may only write cannot do even this. */
+  /** For objects whose ETag cannot be compared. Skipped if the access key may only write. */
   async #checkSize({ key, size }: ObjectHead): Promise<void> {
     const there = await this.#head(key).catch((error: unknown) => {
       if (error instanceof S3Failure && error.status === 403) return undefined
@@ -239,10 +240,7 @@ class S3Target implements ReplicaTarget {
       ...headersOf(replica),
       ...((await this.#isExactStore()) ? { 'x-amz-checksum-algorithm': 'CRC32' } : {}),
     }
-    const uploadId = elementText(
-      (await this.#ask({ method: 'POST', key, query: { uploads: '' }, headers })).text,
-      'UploadId',
-    )
+    const uploadId = await beginUpload(this.#client, { bucket: this.#bucket, key, headers })
     if (uploadId === undefined) throw new WrongAnswer(`has not begun an upload of ${key}`)
     const bytes = Math.max(this.#options.partBytes, Math.ceil(size / MAX_PARTS))
     const parts: string[] = []
@@ -267,7 +265,7 @@ class S3Target implements ReplicaTarget {
         method: 'POST',
         key,
         query: { uploadId },
-        headers: this.#named(replica.object),
+        headers: this.#replicaHeader(replica.object),
         body: parent('CompleteMultipartUpload', parts.join('')),
       })
     } catch (error) {
@@ -278,8 +276,8 @@ class S3Target implements ReplicaTarget {
     await this.#checkSize(replica.object)
   }
 
-  /** Only Anvil reads this header. */
-  #named({
+  /** Tells another Anvil the version id and time of the replica. Other stores ignore the header. */
+  #replicaHeader({
     versionId,
     modifiedMs,
     etag = '',
@@ -295,14 +293,17 @@ class S3Target implements ReplicaTarget {
     }
   }
 
-  /** @param when is added to the store's name in messages */
-  #asking<T>(work: () => Promise<T>, when = ''): Promise<T> {
+  /**
+   * Runs `work`, and names the store in its errors. Retryable ones become SourceUnavailable.
+   * @param when is added to the store's name in messages
+   */
+  #withStoreErrors<T>(work: () => Promise<T>, when = ''): Promise<T> {
     const store = this.#client.connection.endpoint + when
     return work().catch((error: unknown) => {
       // The object could not be read from Anvil.
       if (AnvilError.is(error)) throw error
       if (error instanceof WrongAnswer) throw new Error(`${store} ${error.message}`, { cause: error })
-      const text = `${store} answers ${error instanceof S3Failure ? `${error.code}: ` : ''}${error instanceof Error ? error.message : String(error)}`
+      const text = `${store} answers ${failureText(error)}`
       throw error instanceof S3Failure && !isRetryable(error)
         ? new Error(text, { cause: error })
         : new AnvilError('SourceUnavailable', text, { cause: error })
@@ -310,13 +311,13 @@ class S3Target implements ReplicaTarget {
   }
 
   /** @returns why the store will never accept the change, or null if it has accepted it */
-  async #changing(work: () => Promise<unknown>): Promise<string | null> {
+  async #sendChange(work: () => Promise<unknown>): Promise<string | null> {
     try {
-      await this.#asking(work)
+      await this.#withStoreErrors(work)
       return null
     } catch (error) {
       const { cause, message } = error as Error
-      if (cause instanceof S3Failure && FINAL.has(cause.code)) return message
+      if (cause instanceof S3Failure && PERMANENT_ERRORS.has(cause.code)) return message
       throw error
     }
   }
@@ -331,17 +332,26 @@ export async function checkWriteAccess(connection: Connection, bucket: string): 
   const client = new S3Client(connection, undefined, PATIENCE)
   const key = 'anvil-checks-its-access-key'
   try {
-    const begun = await client.text({ method: 'POST', bucket, key, query: { uploads: '' } })
-    await client.text({ method: 'DELETE', bucket, key, query: { uploadId: elementText(begun.text, 'UploadId') ?? '' } })
+    const uploadId = (await beginUpload(client, { bucket, key })) ?? ''
+    await client.text({ method: 'DELETE', bucket, key, query: { uploadId } })
   } catch (error) {
     throw new AnvilError(
       'SourceUnavailable',
-      `${connection.endpoint} does not let this access key write to the bucket ${bucket}: ${error instanceof Error ? error.message : String(error)}`,
+      `${connection.endpoint} does not let this access key write to the bucket ${bucket}: ${messageOf(error)}`,
       { cause: error },
     )
   } finally {
     client.close()
   }
+}
+
+/** Begins a multipart upload. Returns its id, or undefined if the answer has none. */
+async function beginUpload(
+  client: S3Client,
+  request: Pick<S3Request, 'bucket' | 'key' | 'headers'>,
+): Promise<string | undefined> {
+  const { text } = await client.text({ ...request, method: 'POST', query: { uploads: '' } })
+  return findText(await parseAnswer(text), 'UploadId')
 }
 
 function headersOf({

@@ -5,6 +5,7 @@
  */
 import type { Bucket } from '../../directory/contract.ts'
 import { S3Error, toS3Error } from '../../s3/errors.ts'
+import type { WebsiteVisit } from '../../gateway/features.ts'
 import { type Answer, emptyAnswer } from '../../gateway/http/answer.ts'
 import { noWebsite } from './operations.ts'
 import { uriEncodePath } from '../../s3/percent.ts'
@@ -13,21 +14,7 @@ import { escapeText } from '../../s3/xml/writer.ts'
 type Website = NonNullable<Bucket['configuration']['website']>
 type Redirect = Extract<Website, { index: string }>['rules'][number]['redirect']
 
-export interface WebsiteVisit {
-  bucket: Bucket
-  /** The path without its first slash. */
-  key: string
-  secure: boolean
-  host: string
-  /**
-   * The object as an anonymous GET or HEAD is answered.
-   * @param asAsked with the visitor's range and conditions.
-   * @throws S3Error
-   */
-  open(key: string, asAsked: boolean): Promise<Answer>
-}
-
-/** @throws S3Error of the page, if the bucket has no page for errors */
+/** @throws S3Error the error of the requested page, if the bucket has no error page */
 export async function visitWebsite(visit: WebsiteVisit): Promise<Answer> {
   const { bucket, key, open } = visit
   const { website } = bucket.configuration
@@ -89,7 +76,7 @@ function redirected(
 /** A path that began with two slashes would be another host to browsers. */
 const pathOf = (key: string): string => `/${uriEncodePath(key).replace(/^\//, '%2F')}`
 
-/** Errors are for people here. */
+/** An error as HTML, because visitors are people with browsers. */
 export const errorPage = ({ status, code, message, headers }: S3Error): Answer => ({
   status,
   headers: headers.map(([name, value]) => [name, value]),

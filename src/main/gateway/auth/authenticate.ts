@@ -14,12 +14,12 @@ import type { RequestHead } from '../http/exchange.ts'
 import type { Query } from '../request/query.ts'
 import { regionForClients } from '../../../shared/s3/region.ts'
 import { parseSignedHeaders, readAuthorization, type SignedHeaders } from './authorization-header.ts'
-import { canonicalRequest, signedHead } from './canonical.ts'
+import { canonicalRequest } from './canonical.ts'
 import { type Credential, formatAmzDate, parseCredential, scopeOf } from '../../s3/credential.ts'
 import { signatureMismatch } from './mismatch.ts'
 import { parsePayload, type Payload, UNSIGNED_PAYLOAD } from './payload.ts'
 import { isSignedV2, matchesV2, parseSignatureV2 } from './signature-v2.ts'
-import type { SigningKeys } from '../../s3/signing-key.ts'
+import { ALGORITHM, type SigningKeys, stringToSignPrefix } from '../../s3/signing-key.ts'
 
 export interface Authentication {
   /** null: anonymous. */
@@ -75,8 +75,6 @@ interface Claim extends SignatureClaim {
   dateMs: number
   contentSha256: string
 }
-
-export const ALGORITHM = 'AWS4-HMAC-SHA256'
 
 /** Whether the query has a signature, as in a presigned URL. */
 export const isPresigned = (query: Query): boolean =>
@@ -166,11 +164,11 @@ async function verify(
     payloadHash: claim.contentSha256,
   }
   const canonical = canonicalRequest(request)
-  const textHead = signedHead(claim.amzDate, scope)
+  const prefixToSign = stringToSignPrefix(claim.amzDate, scope)
   const signer = signingKeyOf(app, claim, context, (key) =>
-    loadNative().matchesRequest(key, textHead, canonical, claim.signature),
+    loadNative().matchesRequest(key, prefixToSign, canonical, claim.signature),
   )
-  if (signer === null) throw signatureMismatch(claim.credential.accessKeyId, claim.signature, textHead, request)
+  if (signer === null) throw signatureMismatch(claim.credential.accessKeyId, claim.signature, prefixToSign, request)
   const { secret, signingKey } = signer
   checkSignedHeaders(head, claim)
   const payload = parsePayload(claim.contentSha256, headers, {

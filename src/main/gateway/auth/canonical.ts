@@ -29,7 +29,8 @@ export function canonicalRequest({
 }: CanonicalInput): string {
   let lines = ''
   for (const name of signedHeaders.names) lines += `${name}:${valueOf(headers, name)}\n`
-  return `${method}\n${uriEncodePath(decodePath(rawPath))}\n${canonicalQuery(query)}\n${lines}\n${signedHeaders.text}\n${payloadHash}`
+  const path = uriEncodePath(decodePath(rawPath))
+  return `${method}\n${path}\n${canonicalQuery(query)}\n${lines}\n${signedHeaders.text}\n${payloadHash}`
 }
 
 /** If a header is repeated, each value is folded separately. */
@@ -52,6 +53,3 @@ export function canonicalQuery(query: Query): string {
 const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0)
 
 const foldWhiteSpace = (value: string): string => value.trim().replace(/\s+/g, ' ')
-
-/** The string to sign is this and the SHA-256 of the canonical request. */
-export const signedHead = (amzDate: string, scope: string): string => `AWS4-HMAC-SHA256\n${amzDate}\n${scope}\n`

@@ -5,7 +5,6 @@
 import { parseAmzDate } from '../../../shared/dates.ts'
 import { invalidArgument, invalidRequest, S3Error } from '../../s3/errors.ts'
 import {
-  ALGORITHM,
   ANONYMOUS,
   type AuthenticateContext,
   type Authentication,
@@ -16,7 +15,7 @@ import {
 } from './authenticate.ts'
 import { parseCredential } from '../../s3/credential.ts'
 import { matchesV2 } from './signature-v2.ts'
-import { signatureMatches } from '../../s3/signing-key.ts'
+import { ALGORITHM, signatureMatches } from '../../s3/signing-key.ts'
 
 /** A form with any of them is signed, and needs them all. */
 const SIGNATURE_FIELDS = ['policy', 'x-amz-algorithm', 'x-amz-credential', 'x-amz-date', 'x-amz-signature'] as const

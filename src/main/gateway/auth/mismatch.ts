@@ -29,11 +29,11 @@ const HIDDEN = '…'
 const isShown = (name: string): boolean =>
   SHOWN_NAMES.has(name) || SHOWN_PREFIXES.some((prefix) => name.startsWith(prefix))
 
-/** @param textHead the string to sign, without the hash at its end */
+/** @param prefixToSign the string to sign, without the hash at its end */
 export function signatureMismatch(
   accessKeyId: string,
   signature: string,
-  textHead: string,
+  prefixToSign: string,
   request: CanonicalInput,
 ): S3Error {
   const names = [...request.signedHeaders.names]
@@ -44,7 +44,7 @@ export function signatureMismatch(
   )
   const whole = canonicalRequest({ ...request, headers })
   // With the true hash, anybody could test guesses of a hidden value.
-  const text = textHead + (names.every(isShown) ? hash('sha256', whole, 'hex') : HIDDEN)
+  const text = prefixToSign + (names.every(isShown) ? hash('sha256', whole, 'hex') : HIDDEN)
   // Proxies and clients log answers, so this one must not have the client's encryption key (SSE-C).
   const canonical = whole.replace(/(customer-key[:=])[^\n&]*/gi, `$1${HIDDEN}`)
   return new S3Error(

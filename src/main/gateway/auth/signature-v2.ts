@@ -10,7 +10,8 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 import { MAX_PRESIGN_SECONDS } from '../../../shared/limits.ts'
 import { accessDenied, invalidRequest, type S3Error } from '../../s3/errors.ts'
 import type { RequestHead } from '../http/exchange.ts'
-import { isHeaderName, isHeaderValue } from '../http/headers.ts'
+import { isHeaderValue } from '../http/headers.ts'
+import { isHeaderName } from '../../s3/object-headers.ts'
 import type { Query } from '../request/query.ts'
 
 export interface SignatureV2 {

@@ -79,3 +79,11 @@ const reasons: Record<number, string> = {
 }
 
 export const statusLine = (status: number): string => `${status} ${reasons[status] ?? 'Unknown'}`
+
+/** The size of the whole object that an answer is about. */
+export function objectBytesOf({ status, headers, body }: Answer): number | null {
+  if (body.kind !== 'source' && body.kind !== 'head') return null
+  const total =
+    status === 206 ? headers.find(([name]) => name.toLowerCase() === 'content-range')?.[1].split('/')[1] : undefined
+  return total === undefined ? body.length : Number(total)
+}

@@ -1,5 +1,4 @@
-/** RFC 9110 §5.6.2 and §5.5. For text from a query, a form or a database; uWS has checked the headers of a request. */
-export const isHeaderName = (text: string): boolean => /^[\w!#$%&'*+.^`|~-]+$/.test(text)
+/** RFC 9110 §5.5. For text from a query, a form or a database; uWS has checked the headers of a request. */
 // oxlint-disable-next-line no-control-regex
 export const isHeaderValue = (text: string): boolean => !/[\x00-\x08\x0a-\x1f\x7f]/.test(text)
 

@@ -1,23 +1,8 @@
-/** The operations that Anvil has. One that is not in this list is answered 501 NotImplemented. */
+/** The gateway's own operations. Features add theirs (../features.ts). Any other is answered 501 NotImplemented. */
 import { getBucketAcl, getObjectAcl, putBucketAcl, putObjectAcl } from './acl.ts'
 import { deleteBucketCors, getBucketCors, putBucketCors } from './bucket-cors.ts'
 import { deleteBucketEncryption, getBucketEncryption, putBucketEncryption } from './bucket-encryption.ts'
-import {
-  deleteBucketInventory,
-  getBucketInventory,
-  listBucketInventories,
-  putBucketInventory,
-} from '../../features/inventories/operations.ts'
-import { deleteBucketLifecycle, getBucketLifecycle, putBucketLifecycle } from '../../features/lifecycle/operations.ts'
-import { getBucketLogging, putBucketLogging } from '../../features/access-logs/operations.ts'
-import { getBucketNotification, putBucketNotification } from '../../features/notifications/operations.ts'
 import { deleteBucketPolicy, getBucketPolicy, getBucketPolicyStatus, putBucketPolicy } from './bucket-policy.ts'
-import {
-  deleteBucketReplication,
-  getBucketReplication,
-  putBucketReplication,
-} from '../../features/replication/operations.ts'
-import { deleteBucketWebsite, getBucketWebsite, putBucketWebsite } from '../../features/websites/operations.ts'
 import { deleteBucketTagging, getBucketTagging, putBucketTagging } from './bucket-tagging.ts'
 import { createBucket, deleteBucket, getBucketLocation, headBucket } from './buckets.ts'
 import { completeUpload } from './complete-upload.ts'
@@ -57,7 +42,7 @@ import { getBucketRequestPayment, putBucketRequestPayment } from './request-paym
 import { uploadPart, uploadPartCopy } from './upload-part.ts'
 import { getBucketVersioning, putBucketVersioning } from './versioning.ts'
 
-export const operations: readonly Operation[] = [
+export const coreOperations: readonly Operation[] = [
   listBuckets,
   createBucket,
   headBucket,
@@ -83,25 +68,8 @@ export const operations: readonly Operation[] = [
   getBucketCors,
   putBucketCors,
   deleteBucketCors,
-  getBucketWebsite,
-  putBucketWebsite,
-  deleteBucketWebsite,
   getBucketRequestPayment,
   putBucketRequestPayment,
-  getBucketLogging,
-  putBucketLogging,
-  getBucketNotification,
-  putBucketNotification,
-  getBucketLifecycle,
-  putBucketLifecycle,
-  deleteBucketLifecycle,
-  getBucketInventory,
-  putBucketInventory,
-  listBucketInventories,
-  deleteBucketInventory,
-  getBucketReplication,
-  putBucketReplication,
-  deleteBucketReplication,
   ...absentConfigurations,
   listObjects,
   listObjectsV2,

@@ -3,10 +3,10 @@ import type { StoredHeaders } from '../../metadata/contract.ts'
 import type { ObjectAttributes } from '../../objects/contract.ts'
 import { MAX_USER_METADATA_BYTES } from '../../../shared/limits.ts'
 import { S3Error } from '../../s3/errors.ts'
-import { isHeaderName, type RequestHeaders } from '../http/headers.ts'
+import type { RequestHeaders } from '../http/headers.ts'
+import { META_PREFIX } from '../../s3/object-headers.ts'
 
 export const DEFAULT_CONTENT_TYPE = 'binary/octet-stream'
-const META_PREFIX = 'x-amz-meta-'
 
 const storedHeaderNames = [
   'content-type',
@@ -97,20 +97,3 @@ export function parseStorageClass(headers: RequestHeaders): string | null {
   }
   return text
 }
-
-/**
- * User metadata as headers of an answer. What is not printable ASCII goes as an encoded word (RFC 2047), as S3 does:
- * clients decode it, and a raw byte would not survive every HTTP library. Earlier versions stored names that no header
- * can have. Those are left out; as on S3, the answer says how many there are.
- */
-export function userMetadataHeaders(metadata: Record<string, string>): [string, string][] {
-  const entries = Object.entries(metadata)
-  const headers = entries
-    .filter(([name]) => isHeaderName(name))
-    .map(([name, value]): [string, string] => [`${META_PREFIX}${name}`, encodedWord(value)])
-  if (headers.length < entries.length) headers.push(['x-amz-missing-meta', String(entries.length - headers.length)])
-  return headers
-}
-
-const encodedWord = (value: string): string =>
-  /^[\x20-\x7e\t]*$/.test(value) ? value : `=?UTF-8?B?${Buffer.from(value).toString('base64')}?=`

@@ -3,12 +3,10 @@ import { parseIsoDate } from '../../../shared/dates.ts'
 import type { Retention } from '../../metadata/contract.ts'
 import type { BodySpec, VersionLock } from '../../objects/contract.ts'
 import { invalidArgument, invalidRequest, notImplemented } from '../../s3/errors.ts'
+import { LEGAL_HOLD, LOCK_MODE, LOCK_UNTIL } from '../../s3/object-headers.ts'
 import type { RequestHeaders } from '../http/headers.ts'
 import type { Settings } from '../permissions/intent.ts'
 
-const MODE = 'x-amz-object-lock-mode'
-const UNTIL = 'x-amz-object-lock-retain-until-date'
-const HOLD = 'x-amz-object-lock-legal-hold'
 const EVENT_HOLD = 'x-amz-object-lock-event-hold'
 
 /** The lock for a new version; undefined: none is given. @throws S3Error InvalidArgument, NotImplemented */
@@ -17,17 +15,21 @@ export function parseVersionLock(headers: RequestHeaders, nowMs: number): Versio
     headers.get(EVENT_HOLD),
     headers.has(`${EVENT_HOLD}-duration-days`) || headers.has(`${EVENT_HOLD}-duration-years`),
   )
-  const [mode, until, hold] = [headers.get(MODE), headers.get(UNTIL), headers.get(HOLD)]
+  const [mode, until, hold] = [headers.get(LOCK_MODE), headers.get(LOCK_UNTIL), headers.get(LEGAL_HOLD)]
   if (hold !== undefined && hold !== 'ON' && hold !== 'OFF')
-    throw invalidArgument("Legal Hold must be either of 'ON' or 'OFF'", HOLD, hold)
+    throw invalidArgument("Legal Hold must be either of 'ON' or 'OFF'", LEGAL_HOLD, hold)
   if ((mode === undefined) !== (until === undefined)) {
-    throw invalidArgument(`${UNTIL} and ${MODE} must both be supplied`, mode === undefined ? MODE : UNTIL, '')
+    throw invalidArgument(
+      `${LOCK_UNTIL} and ${LOCK_MODE} must both be supplied`,
+      mode === undefined ? LOCK_MODE : LOCK_UNTIL,
+      '',
+    )
   }
   if (hold === undefined && mode === undefined) return undefined
   const retention =
     mode === undefined || until === undefined
       ? null
-      : { mode: retentionMode(mode), untilMs: retainUntil(until, UNTIL, nowMs) }
+      : { mode: retentionMode(mode), untilMs: retainUntil(until, LOCK_UNTIL, nowMs) }
   return { retention, legalHold: hold === 'ON' }
 }
 
@@ -37,7 +39,7 @@ export const lockSettings = (
   lock: VersionLock | undefined,
 ): Pick<Settings, 'retention' | 'legalHold'> => ({
   retention: lock?.retention ?? undefined,
-  legalHold: headers.has(HOLD) ? lock?.legalHold : undefined,
+  legalHold: headers.has(LEGAL_HOLD) ? lock?.legalHold : undefined,
 })
 
 /**
@@ -50,7 +52,8 @@ export function refuseEventHold(status: string | undefined, hasDuration: boolean
 
 /** @throws S3Error InvalidArgument */
 function retentionMode(text: string): Retention['mode'] {
-  if (text !== 'GOVERNANCE' && text !== 'COMPLIANCE') throw invalidArgument('Unknown wormMode directive.', MODE, text)
+  if (text !== 'GOVERNANCE' && text !== 'COMPLIANCE')
+    throw invalidArgument('Unknown wormMode directive.', LOCK_MODE, text)
   return text
 }
 
@@ -74,13 +77,3 @@ export function checkDigestOfLocked({ expectMd5, checksum }: BodySpec): void {
     'Content-MD5 OR x-amz-checksum- HTTP header is required for Put Object requests with Object Lock parameters',
   )
 }
-
-export const lockHeaders = ({ retention, legalHold }: VersionLock): [string, string][] => [
-  ...(retention === null
-    ? []
-    : ([
-        [MODE, retention.mode],
-        [UNTIL, new Date(retention.untilMs).toISOString()],
-      ] as [string, string][])),
-  ...(legalHold ? ([[HOLD, 'ON']] as [string, string][]) : []),
-]

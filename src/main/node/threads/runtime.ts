@@ -29,6 +29,7 @@ import type { TrafficCounts } from '../../observability/traffic.ts'
 import type { ClusterEvent } from '../../cluster/membership/contract.ts'
 import { RunningReads } from '../../objects/running-reads.ts'
 import type { ObjectStore } from '../../objects/contract.ts'
+import { gatewayFeatures } from '../../features/gateway-features.ts'
 import type { Importer } from '../../features/imports/contract.ts'
 import { ImportCopier } from '../../features/imports/copy.ts'
 import { importedStore } from '../../features/imports/imported-store.ts'
@@ -319,11 +320,13 @@ export function createGatewayRuntime(
     defaultObjectOwnership: config.defaultObjectOwnership,
     lifecycleDayMs: config.lifecycleDayMs,
     notificationTargets: config.notificationTargets,
-    accessLog: {
-      intervalMs: config.accessLogIntervalMs,
-      maxBytes: Math.floor(MAX_ACCESS_LOG_BYTES / Math.max(1, config.gatewayThreads)),
-    },
-    onLogLines: storage.metrics.logLines,
+    features: gatewayFeatures({
+      accessLog: {
+        intervalMs: config.accessLogIntervalMs,
+        maxBytes: Math.floor(MAX_ACCESS_LOG_BYTES / Math.max(1, config.gatewayThreads)),
+      },
+      onLogLines: storage.metrics.logLines,
+    }),
     health: () => host.health(),
     ready: () => host.ready(),
     onRequest: (figures) => {

@@ -1,7 +1,8 @@
 /**
  * A small strict reader for the XML that S3 requests carry: elements, attributes, text, CDATA and comments. No DOCTYPE,
  * no entities but the five of XML and numeric ones, no processing instruction but the declaration: nothing that can
- * expand or reach outside. Namespaces are read and dropped, as S3 takes requests with and without its own.
+ * expand or reach outside. Namespaces are read and dropped, as S3 takes requests with and without its own. The answers
+ * of other stores are read by the same reader, with a more lenient `Dialect` (../answer-document.ts).
  */
 import { MAX_XML_ATTRIBUTES, MAX_XML_BODY_BYTES, MAX_XML_DEPTH, MAX_XML_ELEMENTS } from '../../../shared/limits.ts'
 import { TimeSlices } from '../../../shared/time-slices.ts'
@@ -16,6 +17,19 @@ export interface XmlElement {
   /** The name of its first attribute that has nothing to do with namespaces. */
   attribute?: string
 }
+
+/** What differs between the XML of requests and that of other stores' answers. */
+export interface Dialect {
+  maxElements: number
+  /** Decodes the text between tags. */
+  text(raw: string): string
+  /** Checks the content of a CDATA section, and returns it. */
+  cdata(raw: string): string
+  /** Whether `<a/>` becomes an element. */
+  keepsEmptyTags: boolean
+}
+
+const STRICT: Dialect = { maxElements: MAX_XML_ELEMENTS, text: unescapeText, cdata: checked, keepsEmptyTags: true }
 
 const utf8 = new TextDecoder('utf-8', { fatal: true })
 const nameForm = /[A-Za-z_][A-Za-z0-9_.-]*(?::[A-Za-z_][A-Za-z0-9_.-]*)?/y
@@ -38,8 +52,16 @@ export function parseXml(bytes: Uint8Array): XmlElement {
 }
 
 /** The same for a document of any size. Other requests get the thread in between. @throws S3Error MalformedXML */
-export async function parseLargeXml(bytes: Uint8Array): Promise<XmlElement> {
-  const reading = read(bytes)
+export const parseLargeXml = (bytes: Uint8Array): Promise<XmlElement> => inSlices(read(bytes))
+
+/**
+ * Reads the root element into the children of `document`. Other requests get the thread in between.
+ * @throws S3Error MalformedXML; `document` then has what was read before the mistake
+ */
+export const readXmlInto = (document: XmlElement, text: string, dialect: Dialect): Promise<void> =>
+  inSlices(new Reader(text, dialect).document(document))
+
+async function inSlices<Result>(reading: Reading<Result>): Promise<Result> {
   for (const slices = new TimeSlices(); ; await slices.pause()) {
     const { done, value } = reading.next()
     if (done === true) return value
@@ -57,7 +79,9 @@ function* read(bytes: Uint8Array): Reading<XmlElement> {
   } catch {
     throw malformedXml()
   }
-  return yield* new Reader(text.includes('\r') ? yield* withLineFeeds(text) : text).document()
+  const document: XmlElement = { name: '', children: [], text: '' }
+  yield* new Reader(text.includes('\r') ? yield* withLineFeeds(text) : text, STRICT).document(document)
+  return document.children[0]!
 }
 
 /** XML 1.0 §2.11: line ends are one line feed. */
@@ -81,18 +105,21 @@ interface Open {
 
 class Reader {
   readonly #text: string
+  readonly #dialect: Dialect
   readonly #open: Open[] = []
   #at = 0
   #elements = 0
 
-  constructor(text: string) {
+  constructor(text: string, dialect: Dialect) {
+    this.#dialect = dialect
     this.#text = text
   }
 
-  *document(): Reading<XmlElement> {
+  /** Adds the root element to the children of `document`. */
+  *document(document: XmlElement): Reading<void> {
     if (this.#text.startsWith('<?xml') && /\s/.test(this.#text[5] ?? '')) this.#skipPast('?>')
     yield* this.#misc()
-    const root = this.#startTag()
+    this.#startTag(document)
     while (this.#open.length > 0) {
       const end = this.#at + PIECE_CHARS
       while (this.#open.length > 0 && this.#at < end) this.#content(this.#open.at(-1)!)
@@ -100,7 +127,6 @@ class Reader {
     }
     yield* this.#misc()
     if (this.#at !== this.#text.length) throw malformedXml()
-    return root
   }
 
   /** White space and comments outside the root. */
@@ -112,8 +138,8 @@ class Reader {
     }
   }
 
-  #startTag(): XmlElement {
-    if (this.#open.length >= MAX_XML_DEPTH || ++this.#elements > MAX_XML_ELEMENTS) throw malformedXml()
+  #startTag(parent: XmlElement): void {
+    if (this.#open.length >= MAX_XML_DEPTH || ++this.#elements > this.#dialect.maxElements) throw malformedXml()
     this.#expect('<')
     const qualified = this.#match(nameForm) ?? fail()
     const seen = new Set<string>()
@@ -128,16 +154,19 @@ class Reader {
     this.#match(spaceForm)
     const element: XmlElement = { name: qualified.slice(qualified.indexOf(':') + 1), children: [], text: '' }
     for (const name of seen) if (name !== 'xmlns' && !name.includes(':')) element.attribute ??= name
-    if (this.#accept('/>')) return element
+    if (this.#accept('/>')) {
+      if (this.#dialect.keepsEmptyTags) parent.children.push(element)
+      return
+    }
     this.#expect('>')
     this.#open.push({ element, qualified })
-    return element
+    parent.children.push(element)
   }
 
   /** Reads the next thing in the element: some text, a comment, a CDATA section, or a tag. */
   #content({ element, qualified }: Open): void {
     if (this.#text[this.#at] !== '<') {
-      element.text += unescapeText(this.#someText())
+      element.text += this.#dialect.text(this.#someText())
     } else if (this.#accept('</')) {
       if (this.#match(nameForm) !== qualified) throw malformedXml()
       this.#match(spaceForm)
@@ -148,9 +177,9 @@ class Reader {
     } else if (this.#accept('<![CDATA[')) {
       const start = this.#at
       this.#skipPast(']]>')
-      element.text += checked(this.#text.slice(start, this.#at - 3))
+      element.text += this.#dialect.cdata(this.#text.slice(start, this.#at - 3))
     } else {
-      element.children.push(this.#startTag())
+      this.#startTag(element)
     }
   }
 
@@ -233,7 +262,7 @@ function characterOf([, name, decimal, hex]: RegExpExecArray): string {
   return String.fromCodePoint(code)
 }
 
-/** Text may not hold raw control characters (XML 1.0 §2.2) nor the end of a CDATA section. */
+/** Text may not hold raw control characters (XML 1.0 §2.2). */
 function checked(raw: string): string {
   // oxlint-disable-next-line no-control-regex
   if (/[\x00-\x08\x0b\x0c\x0e-\x1f]/.test(raw)) throw malformedXml()

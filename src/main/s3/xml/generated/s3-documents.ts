@@ -89,6 +89,77 @@ export const S3_DOCUMENTS = {
       }
     ]
   },
+  "RequestPaymentConfiguration": {
+    "Payer": "text"
+  },
+  "Delete": {
+    "Object": [
+      {
+        "Key": "text",
+        "VersionId": "text",
+        "ETag": "text",
+        "LastModifiedTime": "text",
+        "Size": "text"
+      }
+    ],
+    "Quiet": "boolean"
+  },
+  "CompleteMultipartUpload": {
+    "Part": [
+      {
+        "ETag": "text",
+        "ChecksumCRC32": "text",
+        "ChecksumCRC32C": "text",
+        "ChecksumCRC64NVME": "text",
+        "ChecksumSHA1": "text",
+        "ChecksumSHA256": "text",
+        "ChecksumSHA512": "text",
+        "ChecksumMD5": "text",
+        "ChecksumXXHASH64": "text",
+        "ChecksumXXHASH3": "text",
+        "ChecksumXXHASH128": "text",
+        "PartNumber": "text"
+      }
+    ]
+  },
+  "Retention": {
+    "Mode": "text",
+    "RetainUntilDate": "text",
+    "EventHold": "text",
+    "EventHoldDuration": {
+      "Days": "text",
+      "Years": "text"
+    }
+  },
+  "LegalHold": {
+    "Status": "text"
+  },
+  "AccessControlPolicy": {
+    "AccessControlList": {
+      "Grant": [
+        {
+          "Grantee": {
+            "DisplayName": "text",
+            "EmailAddress": "text",
+            "ID": "text",
+            "URI": "text"
+          },
+          "Permission": "text"
+        }
+      ]
+    },
+    "Owner": {
+      "DisplayName": "text",
+      "ID": "text"
+    }
+  },
+  "OwnershipControls": {
+    "Rule": [
+      {
+        "ObjectOwnership": "text"
+      }
+    ]
+  },
   "WebsiteConfiguration": {
     "ErrorDocument": {
       "Key": "text"
@@ -117,9 +188,6 @@ export const S3_DOCUMENTS = {
         }
       ]
     }
-  },
-  "RequestPaymentConfiguration": {
-    "Payer": "text"
   },
   "BucketLoggingStatus": {
     "LoggingEnabled": {
@@ -352,74 +420,6 @@ export const S3_DOCUMENTS = {
         "DeleteMarkerReplication": {
           "Status": "text"
         }
-      }
-    ]
-  },
-  "Delete": {
-    "Object": [
-      {
-        "Key": "text",
-        "VersionId": "text",
-        "ETag": "text",
-        "LastModifiedTime": "text",
-        "Size": "text"
-      }
-    ],
-    "Quiet": "boolean"
-  },
-  "CompleteMultipartUpload": {
-    "Part": [
-      {
-        "ETag": "text",
-        "ChecksumCRC32": "text",
-        "ChecksumCRC32C": "text",
-        "ChecksumCRC64NVME": "text",
-        "ChecksumSHA1": "text",
-        "ChecksumSHA256": "text",
-        "ChecksumSHA512": "text",
-        "ChecksumMD5": "text",
-        "ChecksumXXHASH64": "text",
-        "ChecksumXXHASH3": "text",
-        "ChecksumXXHASH128": "text",
-        "PartNumber": "text"
-      }
-    ]
-  },
-  "Retention": {
-    "Mode": "text",
-    "RetainUntilDate": "text",
-    "EventHold": "text",
-    "EventHoldDuration": {
-      "Days": "text",
-      "Years": "text"
-    }
-  },
-  "LegalHold": {
-    "Status": "text"
-  },
-  "AccessControlPolicy": {
-    "AccessControlList": {
-      "Grant": [
-        {
-          "Grantee": {
-            "DisplayName": "text",
-            "EmailAddress": "text",
-            "ID": "text",
-            "URI": "text"
-          },
-          "Permission": "text"
-        }
-      ]
-    },
-    "Owner": {
-      "DisplayName": "text",
-      "ID": "text"
-    }
-  },
-  "OwnershipControls": {
-    "Rule": [
-      {
-        "ObjectOwnership": "text"
       }
     ]
   }

@@ -1,0 +1,61 @@
+/** The one list of what the features add to the gateway: S3 operations, websites and access logs. */
+import { MAX_ACCESS_LOG_BYTES } from '../../shared/limits.ts'
+import type { GatewayFeatures } from '../gateway/features.ts'
+import { coreOperations } from '../gateway/operations/index.ts'
+import type { Operation } from '../gateway/operations/operation.ts'
+import { type AccessLogOptions, BufferedAccessLog } from './access-logs/access-log.ts'
+import {
+  deleteBucketInventory,
+  getBucketInventory,
+  listBucketInventories,
+  putBucketInventory,
+} from './inventories/operations.ts'
+import { deleteBucketLifecycle, getBucketLifecycle, putBucketLifecycle } from './lifecycle/operations.ts'
+import { getBucketLogging, putBucketLogging } from './access-logs/operations.ts'
+import { getBucketNotification, putBucketNotification } from './notifications/operations.ts'
+import { deleteBucketReplication, getBucketReplication, putBucketReplication } from './replication/operations.ts'
+import { deleteBucketWebsite, getBucketWebsite, putBucketWebsite } from './websites/operations.ts'
+import { errorPage, visitWebsite } from './websites/visit.ts'
+
+const featureOperations: readonly Operation[] = [
+  getBucketWebsite,
+  putBucketWebsite,
+  deleteBucketWebsite,
+  getBucketLogging,
+  putBucketLogging,
+  getBucketNotification,
+  putBucketNotification,
+  getBucketLifecycle,
+  putBucketLifecycle,
+  deleteBucketLifecycle,
+  getBucketInventory,
+  putBucketInventory,
+  listBucketInventories,
+  deleteBucketInventory,
+  getBucketReplication,
+  putBucketReplication,
+  deleteBucketReplication,
+]
+
+/** Every operation that a node answers. For the generators of the reference, and for tests. */
+export const operations: readonly Operation[] = [...coreOperations, ...featureOperations]
+
+export interface FeatureOptions {
+  /** How often access logs are written, and how much of them may wait in memory. @default every five minutes */
+  accessLog?: Pick<AccessLogOptions, 'intervalMs' | 'maxBytes'>
+  /** Called with the number of lines of access logs that were delivered or dropped. */
+  onLogLines?: AccessLogOptions['onLines']
+}
+
+const ACCESS_LOG_MS = 300_000
+
+export function gatewayFeatures({
+  accessLog = { intervalMs: ACCESS_LOG_MS, maxBytes: MAX_ACCESS_LOG_BYTES },
+  onLogLines = () => {},
+}: FeatureOptions = {}): GatewayFeatures {
+  return {
+    operations: featureOperations,
+    websites: { visit: visitWebsite, errorPage },
+    openAccessLog: (components) => new BufferedAccessLog({ ...accessLog, ...components, onLines: onLogLines }),
+  }
+}

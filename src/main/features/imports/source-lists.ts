@@ -1,0 +1,198 @@
+/** Reads the lists of the old store. contract.ts says what each function promises (`ImportSource`). */
+import { parseIsoDate } from '../../../shared/dates.ts'
+import { MAX_LIST_KEYS } from '../../../shared/limits.ts'
+import type { ImportedKey, ListEntry, ListPage } from '../../metadata/contract.ts'
+import { findElements, findText, parseAnswer } from '../../s3/answer-document.ts'
+import type { XmlElement } from '../../s3/xml/reader.ts'
+import { isProbe } from '../other-stores/folding.ts'
+import { readableClass, unquoted, versionIdOf } from '../other-stores/remote-object.ts'
+import type { ImportSource, SourceVersion } from './contract.ts'
+import { asking, type OldBucket, unusable } from './old-bucket.ts'
+
+/** A store may send empty pages while it skips delete markers. A client of Anvil waits for at most so many. */
+const MOST_EMPTY_PAGES = 1000
+
+/** MinIO appends this to the key at which its list goes on. */
+const MINIO_CACHE = /\[minio_cache:[^[\]]*\]$/
+
+/** One answer to a request for a list. */
+interface Page {
+  root: XmlElement
+  isTruncated: boolean
+  /** The keys and prefixes in it are percent-encoded. */
+  isEncoded: boolean
+}
+
+interface ListedVersion extends ImportedKey {
+  name: string
+  isDeleteMarker: boolean
+  isLatest: boolean
+  modifiedMs: number
+}
+
+export async function listObjects(
+  old: OldBucket,
+  { prefix, delimiter, after, limit }: Parameters<ImportSource['list']>[0],
+): Promise<ListPage> {
+  const query = {
+    'list-type': '2',
+    prefix,
+    delimiter: delimiter || undefined,
+    'start-after': after || undefined,
+    'max-keys': String(limit),
+  }
+  let page = await list(old, query)
+  for (let pages = 1, token = ''; limit > 0 && isEmpty(page) && pages < MOST_EMPTY_PAGES; pages++) {
+    const next = placeAfter(old, page, token, findText(page.root, 'NextContinuationToken') ?? '')
+    if (next === null) break
+    page = await list(old, { ...query, 'continuation-token': (token = next) })
+  }
+  const entries: ListEntry[] = objectsIn(page).map(({ key, current }) => ({
+    kind: 'object',
+    key,
+    checksum: null,
+    ...current,
+  }))
+  for (const one of findElements(page.root, 'CommonPrefixes'))
+    entries.push({ kind: 'prefix', prefix: nameIn(page, one, 'Prefix') })
+  return { entries, truncated: page.isTruncated }
+}
+
+export async function listKeys(old: OldBucket, place: string, versions: boolean): ReturnType<ImportSource['keys']> {
+  if (versions) {
+    const { found, next } = await versionPage(old, '', place)
+    const keys = new Map<string, ImportedKey>()
+    for (const [key, ofKey] of Map.groupBy(found, (one) => one.key))
+      keys.set(key, { key, current: newestFirst(ofKey)[0]!.current })
+    // The page before has listed this key already, if only older versions of it are left.
+    const last = new URLSearchParams(place).get('key-marker')?.replace(MINIO_CACHE, '')
+    if (last !== undefined && !found.some(({ key, isLatest }) => key === last && isLatest)) keys.delete(last)
+    return { keys: withoutProbes([...keys.values()]), next }
+  }
+  const page = await list(old, { 'list-type': '2', 'continuation-token': place || undefined })
+  return {
+    keys: withoutProbes(objectsIn(page)),
+    next: placeAfter(old, page, place, findText(page.root, 'NextContinuationToken') ?? ''),
+  }
+}
+
+export async function listVersions(old: OldBucket, key: string): Promise<SourceVersion[]> {
+  const all: ListedVersion[] = []
+  let next: string | null = ''
+  while (next !== null) {
+    const page = await versionPage(old, key, next)
+    all.push(...page.found.filter((one) => one.key === key))
+    // Other keys may begin with this one. They come later.
+    next = page.found.every((one) => one.key === key) ? page.next : null
+  }
+  return newestFirst(all).map(({ name, isDeleteMarker, modifiedMs, current }) => ({
+    name,
+    id: versionIdOf(name),
+    isDeleteMarker,
+    modifiedMs,
+    current,
+  }))
+}
+
+/** Leaves out the parameters that are undefined. */
+async function list(old: OldBucket, query: Record<string, string | undefined>): Promise<Page> {
+  const { client, bucket } = old
+  const given = Object.entries(query).filter((pair): pair is [string, string] => pair[1] !== undefined)
+  const { text } = await asking(old, () =>
+    client.text({
+      method: 'GET',
+      bucket,
+      query: { 'encoding-type': 'url', 'max-keys': String(MAX_LIST_KEYS), ...Object.fromEntries(given) },
+    }),
+  )
+  const { isWhole, children } = await parseAnswer(text)
+  const [root] = children
+  // A page that says "closed for repairs" must not look like an empty bucket.
+  if (!isWhole || root === undefined || !/^List\w+Result$/.test(root.name))
+    throw unusable(old, 'does not answer with a whole list')
+  return {
+    root,
+    isTruncated: findText(root, 'IsTruncated') === 'true',
+    isEncoded: findText(root, 'EncodingType') === 'url',
+  }
+}
+
+/**
+ * Where the list goes on after this page; null at its end.
+ * @param next the place that the page names; '' for none. That is an error, because the import would miss the rest of
+ *   the objects.
+ */
+function placeAfter(old: OldBucket, page: Page, place: string, next: string): string | null {
+  if (!page.isTruncated) return null
+  if (next === '' || next === place) throw unusable(old, 'does not say where its list goes on')
+  return next
+}
+
+async function versionPage(
+  old: OldBucket,
+  prefix: string,
+  place: string,
+): Promise<{ found: ListedVersion[]; next: string | null }> {
+  const page = await list(old, { prefix, ...Object.fromEntries(new URLSearchParams(place)), versions: '' })
+  const version = findText(page.root, 'NextVersionIdMarker') ?? ''
+  const found = versionsIn(page)
+  // Ceph encodes all keys but this one.
+  const plain = findText(page.root, 'NextKeyMarker') ?? ''
+  const key = found.some((one) => one.key === plain) ? plain : nameIn(page, page.root, 'NextKeyMarker')
+  const next =
+    key === ''
+      ? ''
+      : new URLSearchParams({
+          'key-marker': key,
+          ...(version === '' ? {} : { 'version-id-marker': version }),
+        }).toString()
+  return { found, next: placeAfter(old, page, place, next) }
+}
+
+const isEmpty = ({ root }: Page): boolean => findElements(root, 'Contents', 'CommonPrefixes').length === 0
+
+const withoutProbes = (keys: ImportedKey[]): ImportedKey[] => keys.filter(({ key }) => !isProbe(key))
+
+/** A name in a list. Names that are no UTF-8 get a NUL, which no key here can have. */
+function nameIn(page: Page, one: XmlElement, element: string): string {
+  const name = findText(one, element) ?? ''
+  if (!page.isEncoded) return name
+  try {
+    return decodeURIComponent(name.replaceAll('+', ' '))
+  } catch {
+    return `\0${name}`
+  }
+}
+
+/** 0 if the entry has no date. It must not keep the other keys of its page from being copied. */
+const listedMs = (one: XmlElement): number => parseIsoDate(findText(one, 'LastModified') ?? '') ?? 0
+
+const currentOf = (one: XmlElement): NonNullable<ImportedKey['current']> => ({
+  size: Number(findText(one, 'Size')) || 0,
+  etag: unquoted(findText(one, 'ETag')),
+  modifiedMs: listedMs(one),
+  storageClass: readableClass(findText(one, 'StorageClass')),
+})
+
+const objectsIn = (page: Page): (ImportedKey & { current: NonNullable<ImportedKey['current']> })[] =>
+  findElements(page.root, 'Contents').map((one) => ({ key: nameIn(page, one, 'Key'), current: currentOf(one) }))
+
+const versionsIn = (page: Page): ListedVersion[] =>
+  findElements(page.root, 'Version', 'DeleteMarker').map((one) => {
+    const isLatest = findText(one, 'IsLatest') === 'true'
+    return {
+      key: nameIn(page, one, 'Key'),
+      name: findText(one, 'VersionId') ?? 'null',
+      isDeleteMarker: one.name === 'DeleteMarker',
+      isLatest,
+      modifiedMs: listedMs(one),
+      current: one.name === 'Version' && isLatest ? currentOf(one) : null,
+    }
+  })
+
+/**
+ * The versions of one key, the newest first. Some stores list delete markers behind the versions, so the order of
+ * the list only decides between equal times.
+ */
+const newestFirst = (versions: readonly ListedVersion[]): ListedVersion[] =>
+  versions.toSorted((a, b) => Number(b.isLatest) - Number(a.isLatest) || b.modifiedMs - a.modifiedMs)

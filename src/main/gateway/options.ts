@@ -1,0 +1,85 @@
+/** What a gateway is made with. */
+import type { Logger } from '../../shared/logger.ts'
+import type { Config } from '../config/contract.ts'
+import type { Directory } from '../directory/contract.ts'
+import type { ObjectStore } from '../objects/contract.ts'
+import type { RequestFigures } from '../observability/thread-metrics.ts'
+import type { Tracer } from '../observability/tracing.ts'
+import type { GatewayFeatures } from './features.ts'
+import type { Front } from './front.ts'
+import type { Answered, GatewayHealth } from './handler.ts'
+import type { IntakeMemory } from './http/intake-gate.ts'
+
+export interface GatewayOptions {
+  /** Gets all requests first. @default S3 answers all requests */
+  front?: Front
+  features: GatewayFeatures
+  store: ObjectStore
+  directory: Directory
+  logger: Logger
+  region: Config['region']
+  /** Where to listen; port 0: the system chooses. */
+  listen: Config['http']
+  tls: Config['tls']
+  s3Domain: Config['s3Domain']
+  /** @default 'S3, IAM and STS' */
+  answers?: Answered
+  /** @default no websites */
+  websiteDomain?: Config['websiteDomain']
+  /** @default BucketOwnerEnforced */
+  defaultObjectOwnership?: Config['defaultObjectOwnership']
+  /** @default a day */
+  lifecycleDayMs?: Config['lifecycleDayMs']
+  /** @default none */
+  notificationTargets?: Config['notificationTargets']
+  /** For /-/healthz: whether the process works at all. */
+  health?: () => GatewayHealth | Promise<GatewayHealth>
+  /** For /-/readyz: whether requests can be served now. */
+  ready?: () => GatewayHealth | Promise<GatewayHealth>
+  /** The memory that bodies under way share with everything else of the process. @default without bound */
+  intake?: IntakeMemory
+  /** How long a client that is alone waits for memory beyond its share. Milliseconds. @default MEMORY_WAIT_MS */
+  memoryWaitMs?: number
+  /** @default no limits */
+  limits?: GatewayLimits
+  /** How many requests of this thread wait for the metadata database. @default none */
+  waiting?: () => number
+  /**
+   * Shared by all gateways of the process, to limit the rates of access keys.
+   * @default this gateway shares its limits with no other
+   */
+  rates?: SharedArrayBuffer
+  /** Milliseconds since the epoch. @default Date.now */
+  clock?: () => number
+  /** How often the certificate's files are checked. Milliseconds. @default 10000 */
+  tlsPollMs?: number
+  /** How often slow clients are looked for. Milliseconds; must be well below uWS's timeout of 30 s. @default 5000 */
+  tickMs?: number
+  /** Called when a request has ended. */
+  onRequest?: (figures: RequestFigures) => void
+  /** Called whenever a limit refuses or cuts off a client. */
+  onLimited?: (limit: Limit) => void
+  /** Called with 1 when a connection opens and with -1 when it closes. */
+  onConnection?: (change: number) => void
+  /** Called whenever a socket begins to listen on the port. */
+  onListening?: (port: number) => void
+  /** @default requests are not traced */
+  tracer?: Tracer | null
+  /**
+   * After this time, copies and CompleteMultipartUpload send their 200 before the result is known. Milliseconds.
+   * @default 10000
+   */
+  patienceMs?: number
+}
+
+export interface GatewayLimits {
+  /** Most connections of this gateway. */
+  connections: number
+  /** Least rate of an upload or download, on average over BODY_WINDOW_MS. */
+  minBodyBytesPerSec: number
+  /** Addresses and networks of proxies: each brings the requests of many clients. */
+  trustedProxies: readonly string[]
+}
+
+/** Limits that refuse or cut off a client. docs/operate/limits.md explains them. */
+export type Limit = 'connections' | 'requests' | 'documents' | 'slow upload' | 'slow download'

@@ -1,0 +1,39 @@
+/** The headers that describe an object. The gateway answers with them, and replication sends them to other stores. */
+
+export const META_PREFIX = 'x-amz-meta-'
+export const LOCK_MODE = 'x-amz-object-lock-mode'
+export const LOCK_UNTIL = 'x-amz-object-lock-retain-until-date'
+export const LEGAL_HOLD = 'x-amz-object-lock-legal-hold'
+
+/** RFC 9110 §5.6.2. For text from a query, a form or a database; uWS has checked the headers of a request. */
+export const isHeaderName = (text: string): boolean => /^[\w!#$%&'*+.^`|~-]+$/.test(text)
+
+/**
+ * User metadata as headers. What is not printable ASCII goes as an encoded word (RFC 2047), as S3 does:
+ * clients decode it, and a raw byte would not survive every HTTP library. Earlier versions stored names that no header
+ * can have. Those are left out; as on S3, the answer says how many there are.
+ */
+export function userMetadataHeaders(metadata: Record<string, string>): [string, string][] {
+  const entries = Object.entries(metadata)
+  const headers = entries
+    .filter(([name]) => isHeaderName(name))
+    .map(([name, value]): [string, string] => [`${META_PREFIX}${name}`, encodedWord(value)])
+  if (headers.length < entries.length) headers.push(['x-amz-missing-meta', String(entries.length - headers.length)])
+  return headers
+}
+
+const encodedWord = (value: string): string =>
+  /^[\x20-\x7e\t]*$/.test(value) ? value : `=?UTF-8?B?${Buffer.from(value).toString('base64')}?=`
+
+interface Lock {
+  retention: { mode: string; untilMs: number } | null
+  legalHold: boolean
+}
+
+export function lockHeaders({ retention, legalHold }: Lock): [string, string][] {
+  const headers: [string, string][] = []
+  if (retention !== null)
+    headers.push([LOCK_MODE, retention.mode], [LOCK_UNTIL, new Date(retention.untilMs).toISOString()])
+  if (legalHold) headers.push([LEGAL_HOLD, 'ON'])
+  return headers
+}
