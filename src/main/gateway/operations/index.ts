@@ -1,21 +1,21 @@
 /** The gateway's own operations. Features add theirs (../features.ts). Any other is answered 501 NotImplemented. */
 import { getBucketAcl, getObjectAcl, putBucketAcl, putObjectAcl } from './acl.ts'
-import { deleteBucketCors, getBucketCors, putBucketCors } from './bucket-cors.ts'
-import { deleteBucketEncryption, getBucketEncryption, putBucketEncryption } from './bucket-encryption.ts'
-import { deleteBucketPolicy, getBucketPolicy, getBucketPolicyStatus, putBucketPolicy } from './bucket-policy.ts'
-import { deleteBucketTagging, getBucketTagging, putBucketTagging } from './bucket-tagging.ts'
-import { createBucket, deleteBucket, getBucketLocation, headBucket } from './buckets.ts'
-import { completeUpload } from './complete-upload.ts'
-import { absentConfigurations } from './configurations.ts'
+import { deleteBucketCors, getBucketCors, putBucketCors } from './buckets/bucket-cors.ts'
+import { deleteBucketEncryption, getBucketEncryption, putBucketEncryption } from './buckets/bucket-encryption.ts'
+import { deleteBucketPolicy, getBucketPolicy, getBucketPolicyStatus, putBucketPolicy } from './buckets/bucket-policy.ts'
+import { deleteBucketTagging, getBucketTagging, putBucketTagging } from './buckets/bucket-tagging.ts'
+import { createBucket, deleteBucket, getBucketLocation, headBucket } from './buckets/buckets.ts'
+import { completeUpload } from './uploads/complete-upload.ts'
+import { absentConfigurations } from './buckets/configurations.ts'
 import { copyObject } from './copy-object.ts'
-import { abortUpload, createUpload } from './create-upload.ts'
+import { abortUpload, createUpload } from './uploads/create-upload.ts'
 import { deleteObject } from './delete-object.ts'
 import { deleteObjects } from './delete-objects.ts'
 import { getObject, headObject } from './get-object.ts'
-import { listBuckets } from './list-buckets.ts'
+import { listBuckets } from './buckets/list-buckets.ts'
 import { listObjects, listObjectsV2 } from './list-objects.ts'
-import { listParts } from './list-parts.ts'
-import { listUploads } from './list-uploads.ts'
+import { listParts } from './uploads/list-parts.ts'
+import { listUploads } from './uploads/list-uploads.ts'
 import { listObjectVersions } from './list-versions.ts'
 import { getObjectAttributes } from './object-attributes.ts'
 import {
@@ -32,15 +32,15 @@ import {
   deleteBucketOwnershipControls,
   getBucketOwnershipControls,
   putBucketOwnershipControls,
-} from './ownership-controls.ts'
+} from './buckets/ownership-controls.ts'
 import { postObject } from './post-object.ts'
 import { preflightRequest } from './preflight-request.ts'
-import { deletePublicAccessBlock, getPublicAccessBlock, putPublicAccessBlock } from './public-access-block.ts'
+import { deletePublicAccessBlock, getPublicAccessBlock, putPublicAccessBlock } from './buckets/public-access-block.ts'
 import { putObject } from './put-object.ts'
 import { renameObject } from './rename-object.ts'
-import { getBucketRequestPayment, putBucketRequestPayment } from './request-payment.ts'
-import { uploadPart, uploadPartCopy } from './upload-part.ts'
-import { getBucketVersioning, putBucketVersioning } from './versioning.ts'
+import { getBucketRequestPayment, putBucketRequestPayment } from './buckets/request-payment.ts'
+import { uploadPart, uploadPartCopy } from './uploads/upload-part.ts'
+import { getBucketVersioning, putBucketVersioning } from './buckets/versioning.ts'
 
 export const coreOperations: readonly Operation[] = [
   listBuckets,

@@ -1,7 +1,7 @@
 import { corsHeaders } from '../cors.ts'
 import { S3Error } from '../../s3/errors.ts'
 import { emptyAnswer } from '../http/answer.ts'
-import { CORS_METHODS } from './bucket-cors.ts'
+import { CORS_METHODS } from './buckets/bucket-cors.ts'
 import type { Operation } from './operation.ts'
 
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/RESTOPTIONSobject.html. Browsers send no credentials with it. */

@@ -1,16 +1,16 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListMultipartUploads.html */
-import { isId128 } from '../../../shared/ids.ts'
-import { MAX_LIST_KEYS } from '../../../shared/limits.ts'
-import type { UploadRecord } from '../../metadata/contract.ts'
-import { mapInSlices } from '../../../shared/time-slices.ts'
-import { isoSeconds } from '../../s3/dates.ts'
-import { invalidArgument } from '../../s3/errors.ts'
-import { xmlAnswer } from '../http/answer.ts'
-import { algorithmName } from '../request/checksum.ts'
-import { element, parent, s3Document } from '../../s3/xml/writer.ts'
-import { listEncoding } from './list-encoding.ts'
-import { ownerXml, planListing } from './list-objects.ts'
-import type { Call, Operation } from './operation.ts'
+import { isId128 } from '../../../../shared/ids.ts'
+import { MAX_LIST_KEYS } from '../../../../shared/limits.ts'
+import type { UploadRecord } from '../../../metadata/contract.ts'
+import { mapInSlices } from '../../../../shared/time-slices.ts'
+import { isoSeconds } from '../../../s3/dates.ts'
+import { invalidArgument } from '../../../s3/errors.ts'
+import { xmlAnswer } from '../../http/answer.ts'
+import { algorithmName } from '../../request/checksum.ts'
+import { element, parent, s3Document } from '../../../s3/xml/writer.ts'
+import { listEncoding } from '../list-encoding.ts'
+import { ownerXml, planListing } from '../list-objects.ts'
+import type { Call, Operation } from '../operation.ts'
 
 export const listUploads: Operation = {
   name: 'ListMultipartUploads',

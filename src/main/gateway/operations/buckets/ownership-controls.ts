@@ -1,9 +1,9 @@
 /** PutBucketOwnershipControls, GetBucketOwnershipControls, DeleteBucketOwnershipControls. */
-import { malformedXml } from '../../s3/errors.ts'
-import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { child, childText } from '../../s3/xml/reader.ts'
-import { element, parent, s3Document } from '../../s3/xml/writer.ts'
-import type { Operation } from './operation.ts'
+import { malformedXml } from '../../../s3/errors.ts'
+import { emptyAnswer, xmlAnswer } from '../../http/answer.ts'
+import { child, childText } from '../../../s3/xml/reader.ts'
+import { element, parent, s3Document } from '../../../s3/xml/writer.ts'
+import type { Operation } from '../operation.ts'
 
 export const putBucketOwnershipControls: Operation = {
   name: 'PutBucketOwnershipControls',

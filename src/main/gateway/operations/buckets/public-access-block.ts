@@ -1,9 +1,9 @@
 /** PutPublicAccessBlock, GetPublicAccessBlock, DeletePublicAccessBlock. */
-import { malformedXml, S3Error } from '../../s3/errors.ts'
-import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { childText, type XmlElement } from '../../s3/xml/reader.ts'
-import { element, s3Document } from '../../s3/xml/writer.ts'
-import type { Operation } from './operation.ts'
+import { malformedXml, S3Error } from '../../../s3/errors.ts'
+import { emptyAnswer, xmlAnswer } from '../../http/answer.ts'
+import { childText, type XmlElement } from '../../../s3/xml/reader.ts'
+import { element, s3Document } from '../../../s3/xml/writer.ts'
+import type { Operation } from '../operation.ts'
 
 export const putPublicAccessBlock: Operation = {
   name: 'PutPublicAccessBlock',

@@ -2,11 +2,11 @@
  * PutBucketRequestPayment and GetBucketRequestPayment. call.ts refuses requests without the consent that the bucket
  * asks for.
  */
-import { malformedXml } from '../../s3/errors.ts'
-import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { childText } from '../../s3/xml/reader.ts'
-import { element, s3Document } from '../../s3/xml/writer.ts'
-import type { Operation } from './operation.ts'
+import { malformedXml } from '../../../s3/errors.ts'
+import { emptyAnswer, xmlAnswer } from '../../http/answer.ts'
+import { childText } from '../../../s3/xml/reader.ts'
+import { element, s3Document } from '../../../s3/xml/writer.ts'
+import type { Operation } from '../operation.ts'
 
 export const putBucketRequestPayment: Operation = {
   name: 'PutBucketRequestPayment',

@@ -1,8 +1,8 @@
 /** PutBucketTagging, GetBucketTagging, DeleteBucketTagging. */
-import { S3Error } from '../../s3/errors.ts'
-import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { parseTagging, taggingDocument } from '../request/tags.ts'
-import type { Operation } from './operation.ts'
+import { S3Error } from '../../../s3/errors.ts'
+import { emptyAnswer, xmlAnswer } from '../../http/answer.ts'
+import { parseTagging, taggingDocument } from '../../request/tags.ts'
+import type { Operation } from '../operation.ts'
 
 export const putBucketTagging: Operation = {
   name: 'PutBucketTagging',

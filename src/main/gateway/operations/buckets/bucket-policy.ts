@@ -2,11 +2,11 @@
  * PutBucketPolicy, GetBucketPolicy, DeleteBucketPolicy, GetBucketPolicyStatus. What a policy may say:
  * directory/bucket-configuration/policy.ts.
  */
-import type { BucketPolicy } from '../../access/index.ts'
-import { S3Error } from '../../s3/errors.ts'
-import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { element, s3Document } from '../../s3/xml/writer.ts'
-import type { Call, Operation } from './operation.ts'
+import type { BucketPolicy } from '../../../access/index.ts'
+import { S3Error } from '../../../s3/errors.ts'
+import { emptyAnswer, xmlAnswer } from '../../http/answer.ts'
+import { element, s3Document } from '../../../s3/xml/writer.ts'
+import type { Call, Operation } from '../operation.ts'
 
 export const putBucketPolicy: Operation = {
   name: 'PutBucketPolicy',

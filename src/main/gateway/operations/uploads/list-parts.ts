@@ -1,13 +1,13 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListParts.html */
-import { MAX_LIST_KEYS } from '../../../shared/limits.ts'
-import { isoSeconds } from '../../s3/dates.ts'
-import { xmlAnswer } from '../http/answer.ts'
-import { algorithmName, checksumElement } from '../request/checksum.ts'
-import { element, parent, s3Document } from '../../s3/xml/writer.ts'
+import { MAX_LIST_KEYS } from '../../../../shared/limits.ts'
+import { isoSeconds } from '../../../s3/dates.ts'
+import { xmlAnswer } from '../../http/answer.ts'
+import { algorithmName, checksumElement } from '../../request/checksum.ts'
+import { element, parent, s3Document } from '../../../s3/xml/writer.ts'
 import { uploadIdOf } from './create-upload.ts'
-import { ownerXml } from './list-objects.ts'
-import { quoted } from './object-answer.ts'
-import type { Operation } from './operation.ts'
+import { ownerXml } from '../list-objects.ts'
+import { quoted } from '../object-answer.ts'
+import type { Operation } from '../operation.ts'
 
 const MAX_MARKER = 0x7fffffff
 

@@ -1,12 +1,12 @@
 /**
  * Configurations that Anvil does not support yet. Some clients read them anyway, so they get S3's answer for "none".
  */
-import type { S3Action } from '../../access/index.ts'
-import type { S3OperationName } from '../catalogue.ts'
-import { S3Error } from '../../s3/errors.ts'
-import { xmlAnswer } from '../http/answer.ts'
-import { element, s3Document } from '../../s3/xml/writer.ts'
-import type { Operation } from './operation.ts'
+import type { S3Action } from '../../../access/index.ts'
+import type { S3OperationName } from '../../catalogue.ts'
+import { S3Error } from '../../../s3/errors.ts'
+import { xmlAnswer } from '../../http/answer.ts'
+import { element, s3Document } from '../../../s3/xml/writer.ts'
+import type { Operation } from '../operation.ts'
 
 const partly = 'always the answer for "none", since it cannot be set yet'
 

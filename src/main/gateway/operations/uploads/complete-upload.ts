@@ -1,20 +1,26 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_CompleteMultipartUpload.html */
-import { CHECKSUM_ALGORITHMS, CHECKSUMS } from '../../../shared/s3/checksums.ts'
-import { MAX_PARTS } from '../../../shared/limits.ts'
-import { mapInSlices } from '../../../shared/time-slices.ts'
-import type { CompleteUploadRequest, PutObjectResult } from '../../objects/contract.ts'
-import { invalidArgument, invalidRequest, malformedXml } from '../../s3/errors.ts'
-import { checkDigestForm, checksumElement, headerChecksum, isBase64Of, parseChecksumType } from '../request/checksum.ts'
-import { parseWriteCondition, unquote } from '../request/conditions.ts'
-import { encryptionHeaders } from '../request/encryption.ts'
-import { childText, type XmlElement } from '../../s3/xml/reader.ts'
-import { element, s3Document } from '../../s3/xml/writer.ts'
+import { CHECKSUM_ALGORITHMS, CHECKSUMS } from '../../../../shared/s3/checksums.ts'
+import { MAX_PARTS } from '../../../../shared/limits.ts'
+import { mapInSlices } from '../../../../shared/time-slices.ts'
+import type { CompleteUploadRequest, PutObjectResult } from '../../../objects/contract.ts'
+import { invalidArgument, invalidRequest, malformedXml } from '../../../s3/errors.ts'
+import {
+  checkDigestForm,
+  checksumElement,
+  headerChecksum,
+  isBase64Of,
+  parseChecksumType,
+} from '../../request/checksum.ts'
+import { parseWriteCondition, unquote } from '../../request/conditions.ts'
+import { encryptionHeaders } from '../../request/encryption.ts'
+import { childText, type XmlElement } from '../../../s3/xml/reader.ts'
+import { element, s3Document } from '../../../s3/xml/writer.ts'
 import { settingsOfUpload, uploadIdOf } from './create-upload.ts'
-import { changeOrigin, replicaOrigin } from './event-origin.ts'
-import { answerWhenDone, type LateResult } from './late-answer.ts'
-import { newExpirationHeader, newVersionHeader, quoted, urlOf } from './object-answer.ts'
-import type { Call, Operation } from './operation.ts'
-import { replicaOf } from './replica.ts'
+import { changeOrigin, replicaOrigin } from '../event-origin.ts'
+import { answerWhenDone, type LateResult } from '../late-answer.ts'
+import { newExpirationHeader, newVersionHeader, quoted, urlOf } from '../object-answer.ts'
+import type { Call, Operation } from '../operation.ts'
+import { replicaOf } from '../replica.ts'
 
 export const completeUpload: Operation = {
   name: 'CompleteMultipartUpload',

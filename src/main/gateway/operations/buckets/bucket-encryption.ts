@@ -1,11 +1,11 @@
 /**
  * GetBucketEncryption, PutBucketEncryption, DeleteBucketEncryption: SSE-S3 or SSE-KMS as the bucket's default, or none.
  */
-import { invalidArgument, malformedXml, notImplemented, S3Error } from '../../s3/errors.ts'
-import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { child, childText, childTexts, type XmlElement } from '../../s3/xml/reader.ts'
-import { element, parent, s3Document } from '../../s3/xml/writer.ts'
-import type { Operation } from './operation.ts'
+import { invalidArgument, malformedXml, notImplemented, S3Error } from '../../../s3/errors.ts'
+import { emptyAnswer, xmlAnswer } from '../../http/answer.ts'
+import { child, childText, childTexts, type XmlElement } from '../../../s3/xml/reader.ts'
+import { element, parent, s3Document } from '../../../s3/xml/writer.ts'
+import type { Operation } from '../operation.ts'
 
 export const getBucketEncryption: Operation = {
   name: 'GetBucketEncryption',

@@ -1,13 +1,13 @@
 /** PutBucketCors, GetBucketCors, DeleteBucketCors. */
-import { MAX_CORS_BYTES, MAX_CORS_RULES, MAX_RULE_ID_CHARS } from '../../../shared/limits.ts'
-import type { Bucket } from '../../directory/contract.ts'
-import { invalidRequest, malformedXml, S3Error } from '../../s3/errors.ts'
-import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { isHeaderName } from '../../s3/object-headers.ts'
-import { childText, childTexts, type XmlElement } from '../../s3/xml/reader.ts'
-import { parseDocument } from '../../s3/xml/schema.ts'
-import { element, parent, s3Document } from '../../s3/xml/writer.ts'
-import type { Operation } from './operation.ts'
+import { MAX_CORS_BYTES, MAX_CORS_RULES, MAX_RULE_ID_CHARS } from '../../../../shared/limits.ts'
+import type { Bucket } from '../../../directory/contract.ts'
+import { invalidRequest, malformedXml, S3Error } from '../../../s3/errors.ts'
+import { emptyAnswer, xmlAnswer } from '../../http/answer.ts'
+import { isHeaderName } from '../../../s3/object-headers.ts'
+import { childText, childTexts, type XmlElement } from '../../../s3/xml/reader.ts'
+import { parseDocument } from '../../../s3/xml/schema.ts'
+import { element, parent, s3Document } from '../../../s3/xml/writer.ts'
+import type { Operation } from '../operation.ts'
 
 type CorsRule = NonNullable<Bucket['configuration']['cors']>[number]
 

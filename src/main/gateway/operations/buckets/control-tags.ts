@@ -3,16 +3,16 @@
  * and may have the account in front of the host name.
  * https://docs.aws.amazon.com/AmazonS3/latest/API/API_control_ListTagsForResource.html
  */
-import { MAX_TAGS_OF_BUCKET } from '../../../shared/limits.ts'
-import { malformedXml, notImplemented, S3Error } from '../../s3/errors.ts'
-import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import type { RequestHead } from '../http/exchange.ts'
-import type { Address } from '../request/address.ts'
-import { decodePath } from '../../s3/percent.ts'
-import { parseTagSet, tagElements } from '../request/tags.ts'
-import { child } from '../../s3/xml/reader.ts'
-import { parent, XML_DECLARATION } from '../../s3/xml/writer.ts'
-import type { Operation } from './operation.ts'
+import { MAX_TAGS_OF_BUCKET } from '../../../../shared/limits.ts'
+import { malformedXml, notImplemented, S3Error } from '../../../s3/errors.ts'
+import { emptyAnswer, xmlAnswer } from '../../http/answer.ts'
+import type { RequestHead } from '../../http/exchange.ts'
+import type { Address } from '../../request/address.ts'
+import { decodePath } from '../../../s3/percent.ts'
+import { parseTagSet, tagElements } from '../../request/tags.ts'
+import { child } from '../../../s3/xml/reader.ts'
+import { parent, XML_DECLARATION } from '../../../s3/xml/writer.ts'
+import type { Operation } from '../operation.ts'
 
 const ROOT = '/v20180820/'
 

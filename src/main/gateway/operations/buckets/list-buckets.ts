@@ -1,14 +1,14 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListBuckets.html */
-import { TimeSlices } from '../../../shared/time-slices.ts'
-import type { App, ListedBucket } from '../../directory/contract.ts'
-import { canonicalIdOf } from '../../access/index.ts'
-import { isoSeconds } from '../../s3/dates.ts'
-import { accessDenied, invalidArgument } from '../../s3/errors.ts'
-import { xmlAnswer } from '../http/answer.ts'
-import { regionForClients } from '../../../shared/s3/region.ts'
-import { element, parent, s3Document } from '../../s3/xml/writer.ts'
-import { decodeToken, encodeToken } from './continuation-token.ts'
-import type { Call, Operation } from './operation.ts'
+import { TimeSlices } from '../../../../shared/time-slices.ts'
+import type { App, ListedBucket } from '../../../directory/contract.ts'
+import { canonicalIdOf } from '../../../access/index.ts'
+import { isoSeconds } from '../../../s3/dates.ts'
+import { accessDenied, invalidArgument } from '../../../s3/errors.ts'
+import { xmlAnswer } from '../../http/answer.ts'
+import { regionForClients } from '../../../../shared/s3/region.ts'
+import { element, parent, s3Document } from '../../../s3/xml/writer.ts'
+import { decodeToken, encodeToken } from '../continuation-token.ts'
+import type { Call, Operation } from '../operation.ts'
 
 const MAX_BUCKETS = 10_000
 /** Rows asked of the directory at a time. */
