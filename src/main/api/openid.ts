@@ -93,7 +93,8 @@ export async function tokenOf(
     ...(clientSecret === '' ? { client_id: clientId } : {}),
   })
   // RFC 6749 §2.3.1: both are encoded before they are joined.
-  const authorization = `Basic ${Buffer.from(`${encodeURIComponent(clientId)}:${encodeURIComponent(clientSecret)}`).toString('base64')}`
+  const login = `${encodeURIComponent(clientId)}:${encodeURIComponent(clientSecret)}`
+  const authorization = `Basic ${Buffer.from(login).toString('base64')}`
   const response = await fetch(tokenEndpoint, {
     method: 'POST',
     body,

@@ -1,24 +1,4 @@
-/**
- * The console: the browser app and what it needs, on a port of its own (ANVIL_CONSOLE_BIND_ADDR). docs/use/console.md
- * explains how to use it.
- *
- * | path | what answers |
- * |---|---|
- * | /s3/… | the S3 API, path style, by the handler of the S3 port |
- * | /iam | IAM and STS, also by the handler of the S3 port |
- * | /api/v1/… | JSON, described by /api/v1/openapi.json (api/) |
- * | the rest | the files of the browser app (files.ts) |
- *
- * A cookie holds the session of the person, sealed (directory/sessions.ts). So every node can read the session, and no
- * table is needed.
- *
- * Rules (test/e2e/console.test.ts):
- * - A page of another origin can neither change nor read anything (origin.ts).
- * - The cookie of a browser is no session without a secret that only the console's origin has (proof.ts,
- *   test/e2e/stored-page.test.ts).
- * - What people have stored never runs as a page of the console, whatever its type is (objects.ts).
- * - The console uses the permission checks of the S3 port. It has only one check of its own: who is an operator.
- */
+/** Answers the console's port: the browser app, the JSON API, and S3 and IAM with a cookie. README.md explains it. */
 import { errorAnswer } from '../gateway/error-answer.ts'
 import { S3Error } from '../s3/errors.ts'
 import type { Answer } from '../gateway/http/answer.ts'

@@ -339,7 +339,8 @@ export class OperationCall implements Call, AskingRequest {
     if (host === null && regionEndpoint !== '') {
       this.#components.logger.warn(
         { requestId: this.requestId, region, endpoint: regionEndpoint },
-        `the endpoint of region ${region} is no URL: clients are told the region alone until \`anvil admin regions set-endpoint\` gives it one`,
+        `the endpoint of region ${region} is no URL: clients are told the region alone until ` +
+          `\`anvil admin regions set-endpoint\` gives it one`,
       )
     }
     return permanentRedirect(bucket, host)
@@ -349,7 +350,7 @@ export class OperationCall implements Call, AskingRequest {
 /** Only a bucket from the directory has a configuration. */
 const isWhole = (bucket: AccessedBucket): bucket is Bucket => bucket.configuration !== undefined
 
-/** Of an http or https URL; null for anything else. */
+/** The host of an http or https URL; null for anything else. */
 function hostOf(endpoint: string): string | null {
   const url = URL.parse(endpoint)
   return url !== null && (url.protocol === 'http:' || url.protocol === 'https:') ? url.host : null
@@ -364,7 +365,8 @@ function permanentRedirect(bucket: Bucket, host: string | null): S3Error {
   return new S3Error(
     'PermanentRedirect',
     301,
-    'The bucket you are attempting to access must be addressed using the specified endpoint. Please send all future requests to this endpoint.',
+    'The bucket you are attempting to access must be addressed using the specified endpoint. ' +
+      'Please send all future requests to this endpoint.',
     {
       elements: [...endpoint, ['Bucket', bucket.name], ['Region', region]],
       headers: [['x-amz-bucket-region', region]],

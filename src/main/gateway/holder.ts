@@ -1,4 +1,4 @@
-/** Whom a request counts for when something is shared. */
+/** The holder of a request: whose fair share of a limit the request counts against. */
 import { clientNetwork } from '../../shared/client-network.ts'
 import type { App } from '../directory/contract.ts'
 

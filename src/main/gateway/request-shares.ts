@@ -15,9 +15,9 @@ import { Shares } from './shares.ts'
 
 /** Each scarcity is what is in use, divided by the amount above which shares count. */
 export interface RequestSharesOptions {
-  /** Of what all requests need: connections, and the database. */
+  /** The scarcity of what all requests need: connections, and the database. */
   scarcity: () => number
-  /** Of the memory for the bytes of objects. */
+  /** The scarcity of the memory for the bytes of objects. */
   memoryScarcity: () => number
   /** False while all uploads are paused: then the memory that waiting requests hold is needed. */
   mayWait: () => boolean

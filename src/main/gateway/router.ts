@@ -19,7 +19,7 @@ interface Route {
 
 /** The routes of one method on one target. */
 interface Routes {
-  /** A number for each, from 1 on. */
+  /** A number for each sub-resource, from 1 on. */
   subresources: Map<string, number>
   /** By the sub-resources that the query names (`combined`); 0 for none. Routes that ask for more stand first. */
   bySubresources: Map<number, Route[]>
@@ -35,7 +35,7 @@ type Target = 'SERVICE' | 'BUCKET' | 'OBJECT'
 
 export class Router {
   readonly #routes: Record<Target, Map<string, Routes>> = { SERVICE: new Map(), BUCKET: new Map(), OBJECT: new Map() }
-  /** Of all methods and targets. */
+  /** The sub-resources of all methods and targets. */
   readonly #subresources = new Set<string>()
 
   /** @throws Error when a request could be two operations */

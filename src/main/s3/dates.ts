@@ -30,5 +30,6 @@ function textOfDay(text: (midnight: Date) => string): (ms: number) => string {
 
 function timeOf(ms: number): string {
   const seconds = Math.floor(ms / 1000) - Math.floor(ms / DAY_MS) * 86_400
-  return `${TWO_DIGITS[Math.floor(seconds / 3600)]}:${TWO_DIGITS[Math.floor(seconds / 60) % 60]}:${TWO_DIGITS[seconds % 60]}`
+  const minutes = Math.floor(seconds / 60)
+  return `${TWO_DIGITS[Math.floor(minutes / 60)]}:${TWO_DIGITS[minutes % 60]}:${TWO_DIGITS[seconds % 60]}`
 }

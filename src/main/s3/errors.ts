@@ -88,7 +88,8 @@ function fromAnvil(error: AnvilError): S3Error {
     case 'InvalidPart':
       return as('InvalidPart', 400, {
         message:
-          "One or more of the specified parts could not be found. The part may not have been uploaded, or the specified entity tag may not match the part's entity tag.",
+          'One or more of the specified parts could not be found. The part may not have been uploaded, ' +
+          "or the specified entity tag may not match the part's entity tag.",
         elements: elements({ uploadId: 'UploadId', partNumber: 'PartNumber', etag: 'ETag' }),
       })
     case 'InvalidPartOrder':
@@ -153,7 +154,8 @@ function fromAnvil(error: AnvilError): S3Error {
     case 'SignatureDoesNotMatch':
       return as('SignatureDoesNotMatch', 403, {
         message:
-          'The request signature we calculated does not match the signature you provided. Check your key and signing method.',
+          'The request signature we calculated does not match the signature you provided. ' +
+          'Check your key and signing method.',
       })
     case 'WrongEncryptionKey':
       return as('AccessDenied', 403, { message: 'Access Denied' })
@@ -186,13 +188,15 @@ function fromAnvil(error: AnvilError): S3Error {
     case 'NoSuchUpload':
       return as('NoSuchUpload', 404, {
         message:
-          'The specified upload does not exist. The upload ID may be invalid, or the upload may have been aborted or completed.',
+          'The specified upload does not exist. The upload ID may be invalid, ' +
+          'or the upload may have been aborted or completed.',
         elements: elements({ uploadId: 'UploadId' }),
       })
     case 'BucketAlreadyExists':
       return as('BucketAlreadyExists', 409, {
         message:
-          'The requested bucket name is not available. The bucket namespace is shared by all users of the system. Please select a different name and try again.',
+          'The requested bucket name is not available. The bucket namespace is shared by all users of the ' +
+          'system. Please select a different name and try again.',
       })
     case 'BucketAlreadyOwnedByYou':
       return as('BucketAlreadyOwnedByYou', 409, {

@@ -1,16 +1,13 @@
 /**
  * An ObjectStore in memory with the semantics of its contract, for tests of the gateway alone. Its buckets cannot have
- * versions. It counts sinks and sources, so that a test can tell that each was finished or aborted, and closed.
+ * versions.
  */
-import { createHash } from 'node:crypto'
 import { digestBase64 } from '../../../src/main/gateway/request/checksum.ts'
 import type { Bucket, NewBucket } from '../../../src/main/directory/contract.ts'
 import type {
   BucketVersions,
   Checksum,
   DeleteCondition,
-  Encryption,
-  ListEntry,
   ListPage,
   ListRequest,
   ObjectHead,
@@ -24,8 +21,6 @@ import type {
 import { checkCopyConditions, checkReadConditions } from '../../../src/main/objects/conditions.ts'
 import type {
   BodySink,
-  BodySource,
-  BodySpec,
   CompleteUploadRequest,
   CopyObjectRequest,
   CopyResult,
@@ -40,8 +35,6 @@ import type {
   PartsPage,
   PutObjectRequest,
   PutObjectResult,
-  ReadKey,
-  RequestedEncryption,
   Tags,
   UploadPartCopyRequest,
   UploadPartRequest,
@@ -53,8 +46,10 @@ import { AnvilError } from '../../../src/shared/errors.ts'
 import { type BucketId, newUploadId, type UploadId } from '../../../src/shared/ids.ts'
 import { MIN_PART_BYTES } from '../../../src/shared/limits.ts'
 import type { ChecksumAlgorithm } from '../../../src/shared/s3/checksums.ts'
-import { decodeAwsChunked } from './aws-chunked.ts'
+import { md5, MemoryBodies } from './memory-bodies.ts'
 import type { MemoryDirectory } from './memory-directory.ts'
+import { checkKey, encryptionOf } from './memory-encryption.ts'
+import { listObjects, listUploads, type UploadListRequest, type UploadPage } from './memory-listings.ts'
 
 interface Stored {
   record: ObjectRecord
@@ -69,31 +64,17 @@ interface Upload {
 
 const unlocked = { versionId: null, retention: null, legalHold: false }
 const withoutVersions = (): Promise<never> => Promise.reject(new AnvilError('NotImplemented', 'versions in memory'))
-const md5 = (data: Uint8Array): string => createHash('md5').update(data).digest('hex')
 
-export class MemoryStore implements ObjectStore {
+export class MemoryStore extends MemoryBodies implements ObjectStore {
   readonly #directory: MemoryDirectory
   readonly objects = new Map<BucketId, Map<string, Stored>>()
   readonly uploads = new Map<UploadId, Upload>()
-  /** Opened and not yet finished or aborted; not yet closed. */
-  openSinks = 0
-  openSources = 0
-  /** How often `release` was called, because a reader had stopped. */
-  releases = 0
-  aborted = 0
-  /** How a test makes the store slow or broken. */
-  openDelayMs = 1
-  writeDelayMs = 0
-  readDelayMs = 0
-  failReadAfter = Number.POSITIVE_INFINITY
+  /** How a test makes copies slow or broken. */
   copyDelayMs = 0
-  openError: Error | null = null
   copyError: Error | null = null
-  /** Bytes that a sink holds before it asks for a pause. */
-  highWater = 256 * 1024
-  peakBuffered = 0
 
   constructor(directory: MemoryDirectory) {
+    super()
     this.#directory = directory
   }
 
@@ -104,7 +85,7 @@ export class MemoryStore implements ObjectStore {
   putObject(request: PutObjectRequest): Promise<BodySink<PutObjectResult>> {
     const { bucket, key, condition } = request
     const encryption = encryptionOf(bucket, request.encryption)
-    return this.#sink(request.body, (data, checksum) => {
+    return this.sink(request.body, (data, checksum) => {
       this.#checkWrite(bucket.id, key, condition)
       const record: ObjectRecord = {
         bucketId: bucket.id,
@@ -148,7 +129,7 @@ export class MemoryStore implements ObjectStore {
   async uploadPart(request: UploadPartRequest): Promise<BodySink<UploadPartResult>> {
     const upload = this.#upload(request.uploadId, request.key)
     checkKey(upload.record.encryption, request.readKey)
-    return this.#sink(request.body, (data, checksum) => this.#putPart(upload, request.partNumber, data, checksum))
+    return this.sink(request.body, (data, checksum) => this.#putPart(upload, request.partNumber, data, checksum))
   }
 
   async headObject({ bucket, key, conditions, range, readKey }: HeadRequest): Promise<HeadResult> {
@@ -171,7 +152,7 @@ export class MemoryStore implements ObjectStore {
   async getObject(request: HeadRequest): Promise<GetResult> {
     const head = await this.headObject(request)
     const { data } = this.#stored(request.bucket.id, request.key)
-    return { ...head, body: this.#source(data.subarray(head.start, head.end)) }
+    return { ...head, body: this.source(data.subarray(head.start, head.end)) }
   }
 
   async objectParts(record: ObjectRecord, after: number, limit: number): ReturnType<ObjectStore['objectParts']> {
@@ -201,7 +182,7 @@ export class MemoryStore implements ObjectStore {
   }
 
   async copyObject(request: CopyObjectRequest): Promise<CopyResult> {
-    const { data, record } = this.#source_(request.source)
+    const { data, record } = this.#copySource(request.source)
     if (this.copyDelayMs > 0) await new Promise((done) => setTimeout(done, this.copyDelayMs))
     if (this.copyError !== null) throw this.copyError
     const { bucket, key, replace } = request
@@ -258,30 +239,8 @@ export class MemoryStore implements ObjectStore {
     return null
   }
 
-  async listObjects({ bucketId, prefix, delimiter, after, limit }: ListRequest): Promise<ListPage> {
-    const entries: ListEntry[] = []
-    const seen = new Set<string>()
-    const order = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b))
-    for (const key of [...this.#of(bucketId).keys()].sort(order)) {
-      if (!key.startsWith(prefix)) continue
-      const cut = delimiter === '' ? -1 : key.indexOf(delimiter, prefix.length)
-      const folded = cut === -1 ? null : key.slice(0, cut + delimiter.length)
-      if (
-        folded === null
-          ? order(key, after) <= 0
-          : seen.has(folded) || order(folded, after) <= 0 || after.startsWith(folded)
-      )
-        continue
-      if (entries.length === limit) return { entries, truncated: true }
-      if (folded === null) {
-        const { size, etag, modifiedMs, storageClass, checksum } = this.#stored(bucketId, key).record
-        entries.push({ kind: 'object', key, size, etag, modifiedMs, storageClass, checksum })
-      } else {
-        seen.add(folded)
-        entries.push({ kind: 'prefix', prefix: folded })
-      }
-    }
-    return { entries, truncated: false }
+  async listObjects(request: ListRequest): Promise<ListPage> {
+    return listObjects(this.#of(request.bucketId), request)
   }
 
   async listVersions({ keyAfter, ...request }: VersionListRequest): Promise<VersionPage> {
@@ -339,7 +298,7 @@ export class MemoryStore implements ObjectStore {
 
   async uploadPartCopy(request: UploadPartCopyRequest): Promise<UploadPartResult & { modifiedMs: number }> {
     const upload = this.#upload(request.uploadId, request.key)
-    const { data } = this.#source_(request.source)
+    const { data } = this.#copySource(request.source)
     if (request.range.kind === 'part') throw new Error('not a range of a copy')
     const { start, end } = resolveRange(request.range, data.length)
     return { ...this.#putPart(upload, request.partNumber, data.subarray(start, end), null), modifiedMs: Date.now() }
@@ -437,33 +396,8 @@ export class MemoryStore implements ObjectStore {
     return { upload: upload.record, parts: parts.slice(0, limit), truncated: parts.length > limit }
   }
 
-  async listUploads({
-    bucketId,
-    prefix,
-    delimiter,
-    keyAfter,
-    uploadIdAfter,
-    limit,
-  }: Parameters<ObjectStore['listUploads']>[0]): ReturnType<ObjectStore['listUploads']> {
-    const found = [...this.uploads.values()]
-      .map((upload) => upload.record)
-      .filter((upload) => upload.bucketId === bucketId && upload.key.startsWith(prefix))
-      .filter(
-        (upload) =>
-          upload.key > keyAfter || (upload.key === keyAfter && uploadIdAfter !== '' && upload.uploadId > uploadIdAfter),
-      )
-      .sort((a, b) => (a.key === b.key ? (a.uploadId < b.uploadId ? -1 : 1) : a.key < b.key ? -1 : 1))
-    const prefixes = new Set<string>()
-    const uploads: UploadRecord[] = []
-    for (const upload of found) {
-      const cut = delimiter === '' ? -1 : upload.key.indexOf(delimiter, prefix.length)
-      const folded = cut === -1 ? null : upload.key.slice(0, cut + delimiter.length)
-      if (folded !== null && (prefixes.has(folded) || keyAfter.startsWith(folded))) continue
-      if (uploads.length + prefixes.size === limit) return { uploads, prefixes: [...prefixes], truncated: true }
-      if (folded === null) uploads.push(upload)
-      else prefixes.add(folded)
-    }
-    return { uploads, prefixes: [...prefixes], truncated: false }
+  async listUploads(request: UploadListRequest): Promise<UploadPage> {
+    return listUploads(this.uploads, request)
   }
 
   replicateMarker(): Promise<never> {
@@ -507,7 +441,7 @@ export class MemoryStore implements ObjectStore {
     return upload
   }
 
-  #source_({ bucket, key, conditions, readKey }: CopySource): Stored {
+  #copySource({ bucket, key, conditions, readKey }: CopySource): Stored {
     const stored = this.#stored(bucket.id, key)
     checkCopyConditions(conditions, stored.record.etag, stored.record.modifiedMs)
     checkKey(stored.record.encryption, readKey)
@@ -540,118 +474,4 @@ export class MemoryStore implements ObjectStore {
     upload.parts.set(partNumber, { record, data })
     return { etag: record.etag, checksum, encryption: upload.record.encryption }
   }
-
-  #source(data: Buffer): BodySource {
-    this.openSources++
-    let at = 0
-    let waiting = 0
-    let open = true
-    return {
-      ready: async () => {
-        if (this.readDelayMs > 0) await new Promise((done) => setTimeout(done, this.readDelayMs))
-        if (at >= this.failReadAfter) throw new AnvilError('ShardsUnavailable', 'a shard went away')
-        return (waiting = Math.min(data.length - at, 100_000))
-      },
-      copy: (target) => data.copy(target, 0, at, at + waiting),
-      consume: (bytes) => {
-        at += bytes
-        waiting = Math.max(0, waiting - bytes)
-      },
-      release: () => {
-        this.releases++
-        waiting = 0
-      },
-      close: () => {
-        if (open) this.openSources--
-        open = false
-      },
-    }
-  }
-
-  async #sink<Result>(
-    body: BodySpec,
-    commit: (data: Buffer, checksum: Checksum | null) => Result,
-  ): Promise<BodySink<Result>> {
-    // As the real one, which asks the database and the drives before it takes a byte.
-    await new Promise((done) => setTimeout(done, this.openDelayMs))
-    if (this.openError !== null) throw this.openError
-    this.openSinks++
-    let open = true
-    let buffered = 0
-    const chunks: Buffer[] = []
-    const end = (): void => {
-      if (open) this.openSinks--
-      open = false
-    }
-    return {
-      write: (chunk) => {
-        chunks.push(Buffer.from(chunk))
-        buffered += chunk.length
-        this.peakBuffered = Math.max(this.peakBuffered, buffered)
-        return buffered < this.highWater
-      },
-      drained: async () => {
-        await new Promise((done) => setTimeout(done, this.writeDelayMs))
-        buffered = 0
-      },
-      finish: async () => {
-        try {
-          return await Promise.resolve(finishBody(Buffer.concat(chunks), body)).then(({ data, checksum }) =>
-            commit(data, checksum),
-          )
-        } finally {
-          end()
-        }
-      },
-      abort: () => {
-        if (open) this.aborted++
-        end()
-      },
-    }
-  }
-}
-
-function finishBody(raw: Buffer, body: BodySpec): { data: Buffer; checksum: Checksum | null } {
-  const decoded =
-    body.awsChunked === null
-      ? { body: raw, trailers: new Map<string, string>() }
-      : decodeAwsChunked(raw, body.awsChunked)
-  const data = decoded.body
-  if (body.contentLength !== -1 && data.length !== body.contentLength) throw new AnvilError('IncompleteBody', 'length')
-  if (body.expectSha256 !== '' && createHash('sha256').update(data).digest('hex') !== body.expectSha256)
-    throw new AnvilError('ContentSha256Mismatch', 'sha256')
-  if (body.expectMd5 !== '' && md5(data) !== body.expectMd5)
-    throw new AnvilError('BadDigest', 'The Content-MD5 you specified did not match what we received.')
-  if (body.checksum === null) return { data, checksum: null }
-  const { algorithm, trailer } = body.checksum
-  const value = digestBase64(algorithm, data)
-  const expected = trailer ? (decoded.trailers.get(`x-amz-checksum-${algorithm}`) ?? 'none') : body.checksum.expected
-  if (expected !== '' && expected !== value)
-    throw new AnvilError(
-      'BadDigest',
-      `The ${algorithm.toUpperCase()} you specified did not match the calculated checksum.`,
-    )
-  return { data, checksum: { algorithm, type: 'FULL_OBJECT', value } }
-}
-
-function encryptionOf(bucket: Bucket, asked: RequestedEncryption): Encryption {
-  if (asked.kind === 'c') return { kind: 'c', keyMd5: asked.keyMd5, wrappedKey: '' }
-  if (asked.kind === 'kms')
-    return { kind: 'kms', key: asked.key ?? 'aws/s3', keyId: '0', wrappedKey: '', bucketKey: asked.bucketKey }
-  return asked.kind === 's3' || bucket.configuration.encryption !== undefined
-    ? { kind: 's3', keyId: 'k', wrappedKey: '' }
-    : { kind: 'none' }
-}
-
-function checkKey(encryption: Encryption, readKey: ReadKey): void {
-  if (encryption.kind === 'c' && readKey === null) {
-    throw new AnvilError(
-      'InvalidRequest',
-      'The object was stored using a form of Server Side Encryption. The correct parameters must be provided to retrieve the object.',
-    )
-  }
-  if (encryption.kind !== 'c' && readKey !== null)
-    throw new AnvilError('InvalidRequest', 'The encryption parameters are not applicable to this object.')
-  if (encryption.kind === 'c' && readKey?.keyMd5 !== encryption.keyMd5)
-    throw new AnvilError('WrongEncryptionKey', 'wrong key')
 }

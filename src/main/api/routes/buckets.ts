@@ -27,7 +27,8 @@ export const bucketRoutes: Routes = {
   GetBucketUsage: route({
     at: 'GET /buckets/usage',
     summary:
-      'The number of objects and bytes in some buckets of this region, by bucket name. Old versions and unfinished uploads are included',
+      'The number of objects and bytes in some buckets of this region, by bucket name. ' +
+      'Old versions and unfinished uploads are included',
     access: 'people who are signed in',
     query: object({
       buckets: text({ max: 64 * MOST_MEASURED, about: `At most ${MOST_MEASURED} names, separated by commas.` }),

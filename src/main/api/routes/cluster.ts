@@ -22,7 +22,8 @@ const drive = object({
   drain: optional(nullable(drain)),
   fileSystem: text({
     about:
-      'Drives of one node with the same value share a file system, and their space counts once. Empty if it is not known.',
+      'Drives of one node with the same value share a file system, and their space counts once. ' +
+      'Empty if it is not known.',
   }),
 })
 const node = object({

@@ -1,8 +1,4 @@
-/**
- * /api/v1: the JSON API for the browser app and for scripts. openapi.ts makes its OpenAPI document.
- *
- * To add an operation, add an entry to a table of routes, and run `npm run generate:api`.
- */
+/** /api/v1: the JSON API for the browser app and for scripts. openapi.ts makes its OpenAPI document. */
 import { MAX_IAM_BODY_BYTES } from '../../../shared/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { OidcClient } from '../../../shared/oidc-client.ts'

@@ -23,7 +23,9 @@ export function openApiDocument(routes: Routes): object {
       title: 'Anvil',
       version: '1',
       description:
-        'Sign in with POST /session. Requests that change something need the header `x-anvil-console: 1`. S3 is at /s3 and IAM at /iam, with the same cookie. A session that began with the header `x-anvil-proof` needs the same header in each request.',
+        'Sign in with POST /session. Requests that change something need the header `x-anvil-console: 1`. ' +
+        'S3 is at /s3 and IAM at /iam, with the same cookie. ' +
+        'A session that began with the header `x-anvil-proof` needs the same header in each request.',
     },
     servers: [{ url: '/api/v1' }],
     paths,

@@ -1,4 +1,4 @@
-/** The operations that change a region. They use the functions in operators/, as the command line does. */
+/** The operations that change a region. They use the functions in admin/, as the command line does. */
 import type { DriveId } from '../../../shared/ids.ts'
 import type { OperatedRegion } from '../../admin/region.ts'
 import { beginCheck } from '../../admin/checks.ts'
@@ -38,7 +38,8 @@ const drainRoutes = (
       body: object({
         force: optional(
           flag(
-            'Drain even if data is protected less afterwards. Without this flag, the answer is the error NeedsForce in that case.',
+            'Drain even if data is protected less afterwards. Without this flag, ' +
+              'the answer is the error NeedsForce in that case.',
           ),
         ),
       }),

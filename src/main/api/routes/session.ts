@@ -68,7 +68,8 @@ export const sessionRoutes: Routes = {
       } catch (error) {
         if (!AnvilError.is(error, 'MetadataUnavailable')) throw error
         const message =
-          'The database of the users cannot be reached now. Until it is back, you can only sign in with an access key that this node has used lately.'
+          'The database of the users cannot be reached now. Until it is back, ' +
+          'you can only sign in with an access key that this node has used lately.'
         throw new Problem(503, 'DatabaseAway', message, { retrySeconds: RETRY_SECONDS, cause: error })
       }
     },

@@ -1,4 +1,4 @@
-/** Links to objects, for people without keys. */
+/** Share links: links to objects, for people without access keys. */
 import { literal } from '../../access/pattern.ts'
 import { MAX_PRESIGN_SECONDS } from '../../../shared/limits.ts'
 import { regionForClients } from '../../../shared/s3/region.ts'

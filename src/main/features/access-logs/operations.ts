@@ -1,4 +1,4 @@
-/** PutBucketLogging and GetBucketLogging. access-log/ writes the logs. */
+/** PutBucketLogging and GetBucketLogging. access-log.ts writes the logs. */
 import { MAX_LOG_PREFIX_BYTES } from '../../../shared/limits.ts'
 import { deliveryVerdict } from '../../access/index.ts'
 import { logKey } from './access-log.ts'
@@ -65,7 +65,8 @@ async function withCheckedTarget(call: Call, logging: Logging): Promise<Logging>
   const mayWrite = call.permissions.allows({ action: 's3:PutObject', bucket: target, key })
   if (verdict === 'deny' || (verdict !== 'allow' && !mayWrite)) {
     throw invalidTarget(
-      'You must be allowed to write to the target bucket with this prefix, or its policy must allow logging.s3.amazonaws.com to do it',
+      'You must be allowed to write to the target bucket with this prefix, ' +
+        'or its policy must allow logging.s3.amazonaws.com to do it',
       logging,
     )
   }

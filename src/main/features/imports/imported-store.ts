@@ -31,47 +31,46 @@ type Metadata = MetadataPart<{ imports: 'settle' | 'settleDeleted' | 'known' | '
  */
 const COPY_FIRST_BYTES = 8 * MIB
 
-export function importedStore(inner: ObjectStore, bucket: Bucket, metadata: Metadata, importer: Importer): ObjectStore {
-  const { imports } = metadata
+/** What the reads and the writes of one bucket both need. */
+interface ImportingBucket {
+  inner: ObjectStore
+  bucket: Bucket
+  importer: Importer
   /**
    * Call this only if the old store is needed. So objects that are here can be read even if the secret key of the old
    * store cannot be decrypted.
    */
-  const source = (): ImportSource => importer.sourceOf(bucket)
-  const hasVersions = bucket.configuration.versioning !== undefined
+  source: () => ImportSource
+  /** Whether an object that is not here may be in the old store. */
+  isThere: (key: string) => Promise<boolean>
+  /** Copies the object, if the old store may have it. */
+  bring: (key: string) => Promise<void>
+  /** Runs `work`. If the object is not here yet, copies it and runs `work` again. */
+  withObject: <Answer>(key: string, work: () => Promise<Answer>) => Promise<Answer>
+}
 
+export function importedStore(inner: ObjectStore, bucket: Bucket, metadata: Metadata, importer: Importer): ObjectStore {
+  const source = (): ImportSource => importer.sourceOf(bucket)
   const isThere = (key: string): Promise<boolean> => importer.isThere(bucket, key)
   const bring = async (key: string): Promise<void> => {
     if (await isThere(key)) await importer.bring(bucket, key)
   }
-  const bringAll = async (keys: readonly string[]): Promise<void> => void (await Promise.all(keys.map(bring)))
-  /** Runs `work`. If the object is not here yet, copies it and runs `work` again. */
   const withObject = <Answer>(key: string, work: () => Promise<Answer>): Promise<Answer> =>
     work().catch(async (error: unknown) => {
       if (!isMissing(error)) throw error
       await bring(key)
       return work()
     })
-  /**
-   * Whether only the old store has the object. False for a key that a client has deleted here, even if its old versions
-   * are still to be copied.
-   */
-  const isOnlyThere = async (key: string): Promise<boolean> => {
-    const isHere = await inner.describeObject({ bucket, key }).then(
-      () => true,
-      (error: unknown) => {
-        if (AnvilError.is(error, 'NoSuchKey')) return !isMissing(error)
-        throw error
-      },
-    )
-    return !isHere && isThere(key)
-  }
-  const checkWrite = async (key: string, { ifMatch, ifNoneMatch }: WriteCondition): Promise<void> => {
-    if (ifMatch !== undefined) await bring(key)
-    else if (ifNoneMatch !== undefined && (await isOnlyThere(key)) && (await source().head(key)) !== null)
-      throw preconditionFailed('If-None-Match')
-  }
+  const importing = { inner, bucket, importer, source, isThere, bring, withObject }
+  return withMethods(inner, {
+    ...reads(importing),
+    ...writes(importing, metadata),
+    listObjects: (request) => mergedListing(metadata, source, request, () => inner.listObjects(request)),
+    listVersions: (request) => listVersions(metadata, inner, request),
+  })
+}
 
+function reads({ inner, bucket, importer, source, isThere, withObject }: ImportingBucket): Partial<ObjectStore> {
   /**
    * Answers a request with `work`, or from the old store if the object is not here yet.
    * @param copies whether a small object is copied first
@@ -109,7 +108,7 @@ export function importedStore(inner: ObjectStore, bucket: Bucket, metadata: Meta
     return { record: recordOf(bucket, request.key, object, {}), ...resolveRange(range, object.size), partCount: null }
   }
 
-  return withMethods(inner, {
+  return {
     headObject: (request) =>
       orRemote(
         request,
@@ -144,6 +143,36 @@ export function importedStore(inner: ObjectStore, bucket: Bucket, metadata: Meta
               object.isTagged && bucket.configuration.import?.withoutTags !== true ? await source().tags(name.key) : {},
             )
       }),
+  }
+}
+
+function writes(
+  { inner, bucket, source, isThere, bring, withObject }: ImportingBucket,
+  { imports }: Metadata,
+): Partial<ObjectStore> {
+  const hasVersions = bucket.configuration.versioning !== undefined
+  const bringAll = async (keys: readonly string[]): Promise<void> => void (await Promise.all(keys.map(bring)))
+  /**
+   * Whether only the old store has the object. False for a key that a client has deleted here, even if its old versions
+   * are still to be copied.
+   */
+  const isOnlyThere = async (key: string): Promise<boolean> => {
+    const isHere = await inner.describeObject({ bucket, key }).then(
+      () => true,
+      (error: unknown) => {
+        if (AnvilError.is(error, 'NoSuchKey')) return !isMissing(error)
+        throw error
+      },
+    )
+    return !isHere && isThere(key)
+  }
+  const checkWrite = async (key: string, { ifMatch, ifNoneMatch }: WriteCondition): Promise<void> => {
+    if (ifMatch !== undefined) await bring(key)
+    else if (ifNoneMatch !== undefined && (await isOnlyThere(key)) && (await source().head(key)) !== null)
+      throw preconditionFailed('If-None-Match')
+  }
+
+  return {
     async putObject(request) {
       if (request.writeOffset !== undefined) await bring(request.key)
       else await checkWrite(request.key, request.condition)
@@ -182,9 +211,7 @@ export function importedStore(inner: ObjectStore, bucket: Bucket, metadata: Meta
     setObjectAcl: (name, acl) => withObject(name.key, () => inner.setObjectAcl(name, acl)),
     setRetention: (name, retention, bypass) => withObject(name.key, () => inner.setRetention(name, retention, bypass)),
     setLegalHold: (name, legalHold) => withObject(name.key, () => inner.setLegalHold(name, legalHold)),
-    listObjects: (request) => mergedListing(metadata, source, request, () => inner.listObjects(request)),
-    listVersions: (request) => listVersions(metadata, inner, request),
-  })
+  }
 }
 
 /** A key that is hidden by a delete marker is not missing: a client has deleted it here. */

@@ -1,4 +1,4 @@
-/** Configurations of inventories: put, get, list and delete. src/main/features/inventories writes them. */
+/** Configurations of inventories: put, get, list and delete. task.ts writes the inventories. */
 import { randomUUID } from 'node:crypto'
 import {
   INVENTORY_FIELDS,
@@ -43,7 +43,8 @@ export const putBucketInventory: Operation = {
         throw new S3Error(
           'TooManyConfigurations',
           400,
-          `You are attempting to create a new configuration but have already reached the ${MAX_INVENTORIES}-configuration limit.`,
+          `You are attempting to create a new configuration but have already reached the ` +
+            `${MAX_INVENTORIES}-configuration limit.`,
         )
       return JSON.stringify([...others, inventory])
     })
@@ -212,7 +213,8 @@ async function withCheckedTarget(call: Call, inventory: InventoryConfiguration):
     keys.every((key) => call.permissions.allows({ action: 's3:PutObject', bucket: target, key }))
   if (!verdicts.every((verdict) => verdict === 'allow' || (verdict !== 'deny' && mayWrite))) {
     throw invalidDestination(
-      'You must be allowed to write to the destination bucket with this prefix, or its policy must allow s3.amazonaws.com to do it.',
+      'You must be allowed to write to the destination bucket with this prefix, ' +
+        'or its policy must allow s3.amazonaws.com to do it.',
     )
   }
   return { ...inventory, target: mayWrite ? chosen : { ...chosen, byPolicy: true } }

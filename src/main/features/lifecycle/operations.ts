@@ -14,8 +14,8 @@ import { element, parent, s3Document } from '../../s3/xml/writer.ts'
 import type { Operation } from '../../gateway/operations/operation.ts'
 
 /**
- * Of objects that move to another storage class, which Anvil does not do. Terraform waits until it reads the header
- * that it has set.
+ * The least size of objects that move to another storage class. Anvil moves none, but Terraform waits until it reads
+ * the header that it has set.
  */
 const TRANSITION_HEADER = 'x-amz-transition-default-minimum-object-size'
 const TRANSITION_DEFAULT = 'all_storage_classes_128K'

@@ -1,6 +1,5 @@
 /**
- * PutBucketNotificationConfiguration, GetBucketNotificationConfiguration. src/main/features/notifications delivers
- * the events.
+ * PutBucketNotificationConfiguration, GetBucketNotificationConfiguration. task.ts delivers the events.
  */
 import { randomUUID } from 'node:crypto'
 import { MAX_ARN_CHARS, MAX_KEY_BYTES, MAX_NOTIFICATION_RULES, MAX_RULE_ID_CHARS } from '../../../shared/limits.ts'
@@ -62,7 +61,7 @@ export const putBucketNotification: Operation = {
       )
     }
     // AWS refuses a destination that the test does not reach. Here the test waits like any event, so a target that is
-    // away stops nobody.
+    // down blocks no request.
     const skipped = call.headers.get('x-amz-skip-destination-validation')?.toLowerCase() === 'true'
     await call.store.setNotifications(call.bucket.id, rules, skipped ? undefined : originOf(call))
     return emptyAnswer(200)

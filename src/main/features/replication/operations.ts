@@ -1,5 +1,5 @@
 /**
- * PutBucketReplication, GetBucketReplication, DeleteBucketReplication. src/main/features/replication does the work.
+ * PutBucketReplication, GetBucketReplication, DeleteBucketReplication. task.ts sends the replicas.
  */
 import { randomUUID } from 'node:crypto'
 import { mapInSlices, TimeSlices } from '../../../shared/time-slices.ts'
@@ -25,7 +25,8 @@ export const putBucketReplication: Operation = {
   name: 'PutBucketReplication',
   access: 's3:PutReplicationConfiguration',
   partly:
-    'an operator must add each destination; existing objects, changes of replicas, other owners and replication time control are not supported',
+    'an operator must add each destination; existing objects, changes of replicas, ' +
+    'other owners and replication time control are not supported',
   async run(call) {
     const root = await call.readXml('ReplicationConfiguration')
     const ruleElements = root.children.filter(({ name }) => name === 'Rule')
@@ -137,7 +138,8 @@ function parseRule(rule: XmlElement, { bucket, now }: Call): ReplicationRule {
   const deleteMarkers = withoutFilter || isEnabled(rule, 'DeleteMarkerReplication')
   if (deleteMarkers && filter.tags !== undefined)
     throw invalidRequest(
-      'Delete marker replication is not supported if any Tag filter is specified. Please refer to S3 Developer Guide for more information.',
+      'Delete marker replication is not supported if any Tag filter is specified. ' +
+        'Please refer to S3 Developer Guide for more information.',
     )
   const priority = childText(rule, 'Priority') ?? '0'
   if (!/^\d{1,9}$/.test(priority)) throw malformedXml()

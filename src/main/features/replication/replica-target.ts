@@ -24,8 +24,8 @@ import { isRetryable, S3Client, S3Failure, type Connection, type S3Request } fro
 const PATIENCE = { attempts: 2, silentMs: 30_000 }
 
 /**
- * Errors that a retry of the same object cannot cure. Other errors may go away, such as those for a wrong access key, a missing
- * bucket or a full store.
+ * Errors that a retry of the object cannot cure. Other errors may go away, such as those for a wrong access key,
+ * a missing bucket or a full store.
  */
 const PERMANENT_ERRORS = new Set([
   'EntityTooLarge',
@@ -104,7 +104,10 @@ class S3Target implements ReplicaTarget {
       read,
     } = replica
     if (!(await this.#canHave(key)))
-      return `${this.#client.connection.endpoint} refuses keys like ${JSON.stringify(key)}, or takes them for other keys`
+      return (
+        `${this.#client.connection.endpoint} refuses keys like ${JSON.stringify(key)}, ` +
+        `or takes them for other keys`
+      )
     return this.#sendChange(async () => {
       if (size > this.#options.largestPut) return this.#putParts(replica)
       const headers = { ...headersOf(replica), ...this.#replicaHeader(replica.object) }

@@ -1,4 +1,4 @@
-/** PutBucketWebsite, GetBucketWebsite, DeleteBucketWebsite. website.ts serves the pages. */
+/** PutBucketWebsite, GetBucketWebsite, DeleteBucketWebsite. visit.ts serves the pages. */
 import { MAX_ROUTING_RULES } from '../../../shared/limits.ts'
 import type { Bucket } from '../../directory/contract.ts'
 import { invalidArgument, invalidRequest, malformedXml, S3Error } from '../../s3/errors.ts'
@@ -82,7 +82,8 @@ function parseRule(rule: XmlElement): RoutingRule {
   const ifStatus = condition === undefined ? undefined : statusOf(condition, 'HttpErrorCodeReturnedEquals', 400, 599)
   if (condition !== undefined && ifPrefix === undefined && ifStatus === undefined)
     throw invalidRequest(
-      "Condition cannot be empty. To redirect all requests without a condition, the condition element shouldn't be present.",
+      'Condition cannot be empty. To redirect all requests without a condition, ' +
+        "the condition element shouldn't be present.",
     )
   return { ifPrefix, ifStatus, redirect }
 }

@@ -1,8 +1,4 @@
-/**
- * Buckets as websites: what a browser gets at `BUCKET.` and the domain of ANVIL_WEBSITE_DOMAIN. Visitors are anonymous,
- * so the bucket's policy must let everybody read.
- * https://docs.aws.amazon.com/AmazonS3/latest/userguide/WebsiteHosting.html
- */
+/** What a browser gets from a bucket that is a website. See README.md. */
 import type { Bucket } from '../../directory/contract.ts'
 import { S3Error, toS3Error } from '../../s3/errors.ts'
 import type { WebsiteVisit } from '../../gateway/features.ts'
@@ -86,6 +82,8 @@ export const errorPage = ({ status, code, message, headers }: S3Error): Answer =
       : {
           kind: 'text',
           contentType: 'text/html; charset=utf-8',
-          text: `<!doctype html>\n<title>${status} ${escapeText(code)}</title>\n<h1>${status} ${escapeText(code)}</h1>\n<p>${escapeText(message)}</p>\n`,
+          text:
+            `<!doctype html>\n<title>${status} ${escapeText(code)}</title>\n` +
+            `<h1>${status} ${escapeText(code)}</h1>\n<p>${escapeText(message)}</p>\n`,
         },
 })

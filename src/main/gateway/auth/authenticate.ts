@@ -32,9 +32,9 @@ export interface Authentication {
    * counts as very old.
    */
   signedMs: number | null
-  /** By a URL or form of Signature Version 2. */
+  /** Set if a URL or form was signed with Signature Version 2. */
   version2?: true
-  /** Which secret of the app has signed the head of the request with Version 4. */
+  /** Which secret of the access key has signed the head of the request with Version 4. */
   secret?: string
 }
 
@@ -48,7 +48,7 @@ export interface AuthenticateContext {
   /** Region of the bucket that is addressed; null where there is none. Asked only of signatures for another region. */
   bucketRegion(): Promise<string | null>
   /**
-   * Of requests to IAM and STS: they are signed for that service, and the hash of the body need not be in a header.
+   * For requests to IAM and STS: they are signed for that service, and the hash of the body need not be in a header.
    * @default S3
    */
   service?: { name: 'iam' | 'sts'; bodySha256: string }
@@ -66,7 +66,7 @@ export interface SignatureClaim {
   signature: string
   amzDate: string
   presigned: boolean
-  /** Of temporary credentials. */
+  /** The session token of temporary credentials. */
   token: string | undefined
 }
 
@@ -90,7 +90,8 @@ export async function authenticate(
   const inQuery = isPresigned(query)
   if (authorization !== undefined && (inQuery || query.has('Signature'))) {
     throw invalidArgument(
-      'Only one auth mechanism allowed; only the X-Amz-Algorithm query parameter, Signature query string parameter or the Authorization header should be specified',
+      'Only one auth mechanism allowed; only the X-Amz-Algorithm query parameter, ' +
+        'Signature query string parameter or the Authorization header should be specified',
       'Authorization',
       '',
     )
@@ -151,7 +152,7 @@ async function verify(
   context: AuthenticateContext,
 ): Promise<Authentication> {
   const { headers } = head
-  // The token must stand where the signature covers the token.
+  // The token must be where the signature covers it: in the query of a presigned URL, or else in a header.
   if (claim.presigned ? headers.has('x-amz-security-token') : query.has('X-Amz-Security-Token')) throw invalidToken()
   const app = await claimedApp(claim, context)
   const scope = scopeOf(claim.credential)
@@ -187,8 +188,8 @@ async function verify(
 }
 
 /**
- * The app that a signature says it is from.
- * @throws S3Error for a wrong region, date or service, and when there is no such app
+ * The user whose access key a signature names.
+ * @throws S3Error for a wrong region, date or service, and when there is no such access key
  */
 export async function claimedApp(claim: SignatureClaim, context: AuthenticateContext): Promise<App> {
   checkScope(claim, context.service?.name ?? 's3')
@@ -196,7 +197,7 @@ export async function claimedApp(claim: SignatureClaim, context: AuthenticateCon
   return await appOf(claim.credential.accessKeyId, claim.token, context)
 }
 
-/** @param token of temporary credentials. @throws S3Error InvalidAccessKeyId, InvalidToken, ExpiredToken */
+/** @param token the session token, if any. @throws S3Error InvalidAccessKeyId, InvalidToken, ExpiredToken */
 export async function appOf(
   accessKeyId: string,
   token: string | undefined,
@@ -216,7 +217,7 @@ export async function appOf(
   })
 }
 
-/** The secret of the app whose key `matches` the signature, and that key; null when there is no such secret. */
+/** The secret whose signing key `matches` the signature, and that key; null when there is no such secret. */
 export function signingKeyOf(
   app: App,
   { credential }: SignatureClaim,
@@ -318,14 +319,16 @@ function claimOfQuery(head: AuthenticatedHead, query: Query, context: Authentica
     expires === undefined
   ) {
     throw queryParameters(
-      'Query-string authentication version 4 requires the X-Amz-Algorithm, X-Amz-Credential, X-Amz-Signature, X-Amz-Date, X-Amz-SignedHeaders, and X-Amz-Expires parameters.',
+      'Query-string authentication version 4 requires the X-Amz-Algorithm, X-Amz-Credential, X-Amz-Signature, ' +
+        'X-Amz-Date, X-Amz-SignedHeaders, and X-Amz-Expires parameters.',
     )
   }
   if (algorithm !== ALGORITHM) throw queryParameters(`X-Amz-Algorithm only supports "${ALGORITHM}"`)
   const credential = parseCredential(credentialText)
   if (credential === null) {
     throw queryParameters(
-      'Error parsing the X-Amz-Credential parameter; the Credential is mal-formed; expecting "<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request".',
+      'Error parsing the X-Amz-Credential parameter; the Credential is mal-formed; ' +
+        'expecting "<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request".',
     )
   }
   const dateMs = parseAmzDate(amzDate)
@@ -355,7 +358,8 @@ function checkExpiry(expires: string, dateMs: number, nowMs: number): void {
   if (seconds < 0) throw queryParameters('X-Amz-Expires must be non-negative')
   if (seconds > MAX_PRESIGN_SECONDS) {
     throw queryParameters(
-      `X-Amz-Expires must be less than a week (in seconds); that is, the given X-Amz-Expires must be less than ${MAX_PRESIGN_SECONDS} seconds`,
+      `X-Amz-Expires must be less than a week (in seconds); that is, ` +
+        `the given X-Amz-Expires must be less than ${MAX_PRESIGN_SECONDS} seconds`,
     )
   }
   const endMs = dateMs + seconds * 1000

@@ -37,7 +37,9 @@ export function parsePayload(contentSha256: string, headers: RequestHeaders, see
     default:
       if (!/^[0-9a-f]{64}$/i.test(contentSha256)) {
         throw invalidArgument(
-          'x-amz-content-sha256 must be UNSIGNED-PAYLOAD, STREAMING-AWS4-HMAC-SHA256-PAYLOAD, STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER, STREAMING-UNSIGNED-PAYLOAD-TRAILER or a valid sha256 value.',
+          'x-amz-content-sha256 must be UNSIGNED-PAYLOAD, STREAMING-AWS4-HMAC-SHA256-PAYLOAD, ' +
+            'STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER, STREAMING-UNSIGNED-PAYLOAD-TRAILER or ' +
+            'a valid sha256 value.',
           'x-amz-content-sha256',
           contentSha256,
         )

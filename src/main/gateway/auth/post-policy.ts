@@ -41,7 +41,8 @@ export function checkPolicy(text: string, fields: ReadonlyMap<string, string>, n
     if (!holds(condition, fields.get(field) ?? '')) {
       // The client's encryption key (SSE-C) must not be in an answer.
       throw accessDenied(
-        `Invalid according to Policy: Policy Condition failed: ["${operator}", "$${field}", "${field.endsWith('customer-key') ? '…' : value}"]`,
+        `Invalid according to Policy: Policy Condition failed: ["${operator}", "$${field}", ` +
+          `"${field.endsWith('customer-key') ? '…' : value}"]`,
       )
     }
   }

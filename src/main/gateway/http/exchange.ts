@@ -32,7 +32,7 @@ export interface RequestHead {
   /** Without the `?`; '' when there is none. */
   rawQuery: string
   headers: RequestHeaders
-  /** Text form, IPv4 in IPv6 form included. */
+  /** The peer's address as text. An IPv4 address may be in its IPv6 form. */
   remoteAddress: string
   /** Over TLS. */
   secure: boolean
@@ -65,7 +65,7 @@ export interface ExchangeOptions {
 export class Exchange {
   readonly head: RequestHead
   readonly body: RequestBody
-  /** Status that was answered; 0 before. */
+  /** The status of the answer; 0 until there is one. */
   status = 0
   sentBytes = 0
   /** When the last byte of the request had come, by `now`; 0 before. */
@@ -286,7 +286,8 @@ export class Exchange {
       this.body.fail(
         new AnvilError(
           'RequestTimeout',
-          'Your socket connection to the server was not read from or written to within the timeout period. Idle connections will be closed.',
+          'Your socket connection to the server was not read from or written to within the timeout period. ' +
+            'Idle connections will be closed.',
         ),
       )
       return

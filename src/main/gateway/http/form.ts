@@ -17,9 +17,9 @@ interface Part {
 }
 
 export class FormReader {
-  /** Those before the file, by their names in lower case. */
+  /** The fields before the file, by their names in lower case. */
   readonly fields = new Map<string, string>()
-  /** Of the file; null until it begins. */
+  /** The name of the file; null until the file begins. */
   fileName: string | null = null
   /** The whole file has been read. */
   fileEnded = false
@@ -133,7 +133,7 @@ export class FormReader {
   }
 }
 
-/** How many bytes at the end of `data` may be the beginning of the delimiter. That has its only CR in front. */
+/** How many bytes at the end of `data` may be the beginning of the delimiter. Its only CR is its first byte. */
 function beginningAtEnd(data: Buffer, delimiter: Buffer): number {
   const at = data.lastIndexOf(CR)
   return at !== -1 &&

@@ -17,8 +17,8 @@ export interface IntakeMemory extends KeptBytes {
 }
 
 /**
- * Above three quarters nothing is admitted, and what is used there are chunks that came when their upload's stripe was
- * full: it becomes less by itself. The two marks are apart, so that sockets are not paused and resumed all the time.
+ * No request is admitted above three quarters. Memory beyond that holds chunks that arrived while their upload's stripe
+ * was full, so it is freed soon. The two marks are apart, so that sockets are not paused and resumed all the time.
  */
 const CLOSE_ABOVE = 0.85
 const OPEN_BELOW = 0.8

@@ -5,7 +5,7 @@
 import { BODY_WINDOW_MS } from '../../../shared/limits.ts'
 
 /**
- * If more time than this has passed between two looks, this process did not run. The rest of the time does not count.
+ * A longer gap between two checks means that this process has stalled. The excess does not count against the client.
  */
 const LONGEST_STEP_MS = 10_000
 

@@ -52,7 +52,7 @@ export class RequestBody {
     return this.#complete
   }
 
-  /** Whether it is the client whom we wait for. */
+  /** Whether this node is waiting for the client to send more. */
   get waitsForClient(): boolean {
     return !this.#complete && !this.#paused && this.#failure === null
   }

@@ -2,7 +2,7 @@
  * IAM and STS on the S3 port: AWS's query protocol. A request is a form with `Action`, and the answer is XML.
  * https://docs.aws.amazon.com/IAM/latest/APIReference/
  *
- * This room reads the form, checks the signature and writes the answer. What the operations do is in directory/iam.
+ * This folder reads the form, checks the signature and writes the answer. The operations are in directory/iam.
  */
 import { createHash } from 'node:crypto'
 import {
@@ -51,7 +51,7 @@ export interface IamRequest {
   refused: (error: S3Error) => void
 }
 
-/** Its caller has a token of an OpenID Connect provider, and no key. */
+/** The caller of this action has a token of an OpenID Connect provider, and no access key. */
 const WITH_TOKEN = 'AssumeRoleWithWebIdentity'
 const STS = new Set(['GetCallerIdentity', 'GetSessionToken', 'AssumeRole', WITH_TOKEN])
 
@@ -129,7 +129,7 @@ export function callerOf(
     boundary: identity?.boundary ?? null,
   }
   const asking = { head, headers: head.headers, authentication, region, now: () => signatures.nowMs, clientAddress }
-  /** What names no account, such as `*`, belongs to that of the caller. */
+  /** A resource that names no account, such as `*`, belongs to the caller's account. */
   const ownerOf = (resource: string): number =>
     Number(/^arn:aws:iam::(\d{12}):/.exec(resource)?.[1] ?? app?.tenantId ?? NO_TENANT)
   const asked = (

@@ -104,7 +104,8 @@ function copy(call: Call, request: CopyObjectRequest): Promise<Answer> {
     encryption.kind === 'bucket-default'
   ) {
     throw invalidRequest(
-      "This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.",
+      'This copy request is illegal because it is trying to copy an object to itself without changing the ' +
+        "object's metadata, storage class, website redirect location or encryption attributes.",
     )
   }
   const work = call.store.copyObject(request).catch(hidingMissing(call, source.bucket, source.key))

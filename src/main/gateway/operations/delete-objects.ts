@@ -17,7 +17,7 @@ import type { Call, Operation } from './operation.ts'
 interface Wanted extends DeleteRequest {
   /** As the client wrote it; '' for none. */
   versionId: string
-  /** Why it is not deleted; null: it is. */
+  /** Why the key is not deleted; null if it is. */
   refusal: S3Error | null
 }
 
@@ -126,7 +126,7 @@ function parseObject(object: XmlElement): Wanted {
 }
 
 /**
- * Here, unlike in other requests, an id that no version can have is one of a version that does not exist.
+ * Unlike other requests, DeleteObjects treats a malformed version id as that of a missing version.
  * @throws S3Error NoSuchVersion
  */
 function versionNamed(text: string): VersionId | null {

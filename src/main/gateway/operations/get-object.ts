@@ -108,7 +108,7 @@ const overridable: Record<string, string> = {
 }
 
 /**
- * Anonymous callers may not use them, or a link could make a public object look like something else.
+ * Anonymous callers may not override headers, or a link could make a public object look like something else.
  * @throws S3Error InvalidRequest
  */
 function responseOverrides(call: Call): [string, string][] {

@@ -18,7 +18,7 @@ import type { Call } from './operation.ts'
 
 export const quoted = (etag: string): string => `"${etag}"`
 
-/** Of a path on this host, as the client addressed it. */
+/** The URL of a path on this host, as the client addressed it. */
 export const urlOf = ({ secure, headers }: RequestHead, rawPath: string): string =>
   `${secure ? 'https' : 'http'}://${headers.get('host') ?? ''}${rawPath}`
 
@@ -31,13 +31,13 @@ export async function existingObject(call: Call): Promise<ObjectHead> {
 
 const MISSING = ['NoSuchKey', 'NoSuchVersion', 'IsDeleteMarker', 'NoSuchUpload'] as const
 
-/** For `catch`. */
+/** For `catch`: returns null if the key or version is missing, and rethrows other errors. */
 export function nullIfMissing(error: unknown): null {
   if (MISSING.some((kind) => AnvilError.is(error, kind))) return null
   throw error
 }
 
-/** Of a version that is read. In a bucket that never had versions, no answer names one. */
+/** The version header of a read. In a bucket that never had versions, no answer names one. */
 export const versionHeader = (
   bucket: Bucket,
   versionId: VersionId | null,
@@ -45,7 +45,7 @@ export const versionHeader = (
 ): [string, string][] =>
   versionId === null && bucket.configuration.versioning === undefined ? [] : [[name, versionText(versionId)]]
 
-/** Of a version that was written. S3 does not name a new `null` version. */
+/** The version header of a write. S3 does not name a new `null` version. */
 export const newVersionHeader = (versionId: VersionId | null): [string, string][] =>
   versionId === null ? [] : [['x-amz-version-id', versionId]]
 

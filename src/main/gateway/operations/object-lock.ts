@@ -124,7 +124,7 @@ export const bypassesGovernance = (
   headers.get('x-amz-bypass-governance-retention')?.toLowerCase() === 'true' &&
   permissions.allows({ action: 's3:BypassGovernanceRetention', bucket, key, versionId, retention })
 
-/** null: none any more. @throws S3Error MalformedXML, InvalidArgument */
+/** null: the retention is removed. @throws S3Error MalformedXML, InvalidArgument */
 function retentionOf(root: XmlElement, nowMs: number): Retention | null {
   refuseEventHold(childText(root, 'EventHold'), child(root, 'EventHoldDuration') !== undefined)
   const [mode, until] = [childText(root, 'Mode'), childText(root, 'RetainUntilDate')]

@@ -94,14 +94,14 @@ export interface Call {
   /** As addressed; '' for none. */
   bucketName: string
   key: string
-  /** That the query names; null: the `null` version. */
+  /** The version that the query names; null: the `null` version. */
   versionId: VersionId | null | undefined
   /** The bucket that is addressed. Not to be touched by operations `withoutBucket`. */
   bucket: Bucket
   region: string
-  /** Of new buckets. */
+  /** The object ownership of new buckets. */
   defaultObjectOwnership: ObjectOwnership
-  /** A day of lifecycle rules. */
+  /** How long a day of lifecycle rules is. */
   lifecycleDayMs: number
   notificationTargets: readonly NotificationTarget[]
   requestId: string

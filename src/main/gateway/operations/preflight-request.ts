@@ -18,13 +18,15 @@ export const preflightRequest: Operation = {
     const rules = (await directory.bucket(bucketName))?.configuration.cors
     const allowed = corsHeaders(rules, method, headers)
     if (allowed !== null) return emptyAnswer(200, allowed)
-    // S3's words with S3's slip: a test of minio-go compares them.
+    // S3's message, with its typo: a test of minio-go compares the text.
     throw new S3Error(
       'AccessForbidden',
       403,
       rules === undefined
         ? 'CORSResponse: CORS is not enabled for this bucket.'
-        : "CORSResponse: This CORS request is not allowed. This is usually because the evalution of Origin, request method / Access-Control-Request-Method or Access-Control-Request-Headers are not whitelisted by the resource's CORS spec.",
+        : 'CORSResponse: This CORS request is not allowed. This is usually because the evalution of Origin, ' +
+            'request method / Access-Control-Request-Method or Access-Control-Request-Headers are not whitelisted ' +
+            "by the resource's CORS spec.",
       {
         elements: [
           ['Method', method],

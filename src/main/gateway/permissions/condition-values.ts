@@ -20,9 +20,9 @@ export interface Asked {
   /** The tenant that the resource belongs to. */
   owner: number
   request: AskingRequest
-  /** Of S3's requests. */
+  /** Only S3 requests have this. */
   intent?: Intent
-  /** Those of the object that is there. Called only when a statement asks for them. */
+  /** The tags of the existing object. Called only when a statement asks for them. */
   existingTags?: () => Tags | undefined
 }
 

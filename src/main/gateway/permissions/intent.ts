@@ -17,7 +17,7 @@ export type AccessedBucket = Pick<Bucket, 'name' | 'tenantId'> & Partial<Bucket>
 export interface Intent extends Details {
   action: S3Action
   bucket: AccessedBucket
-  /** Of actions on objects. */
+  /** Only for actions on objects. */
   key?: string
   /** Absent: none is named. null: the `null` version. */
   versionId?: VersionId | null
@@ -26,7 +26,7 @@ export interface Intent extends Details {
 export interface Details extends Settings {
   listing?: { prefix?: string; delimiter?: string; maxKeys?: number }
   condition?: WriteCondition
-  /** Of writes. True if the object appears with this request; false for the beginning and the parts of an upload. */
+  /** Only for writes. True if this request creates the object; false for the beginning and the parts of an upload. */
   createsObject?: boolean
   copy?: { source: string; metadataDirective?: string }
   isReplica?: boolean

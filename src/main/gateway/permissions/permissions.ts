@@ -81,7 +81,7 @@ export class Permissions {
       throw new AnvilError('AccessDenied', 'the object has been replaced by one that the caller may not use')
   }
 
-  /** Whether a statement denies it, and not only nothing allows it. */
+  /** Whether a statement denies the intent explicitly. */
   denies(intent: Intent): boolean {
     return !this.#isMet({ intent, unlessDenied: true }, () => null)
   }
@@ -150,7 +150,7 @@ export class Permissions {
     )
   }
 
-  /** Whether the caller has agreed to pay for the request. Who is anonymous cannot. */
+  /** Whether the caller has agreed to pay for the request. Anonymous callers cannot. */
   #pays({ tenantId }: AccessedBucket): boolean {
     const {
       authentication: { app },

@@ -14,7 +14,7 @@ const PERMISSIONS: readonly AclPermission[] = ['FULL_CONTROL', 'READ', 'WRITE', 
 
 /** Canonical ids. */
 export interface Owners {
-  /** Of what has the ACL. */
+  /** The owner of the bucket or object that has the ACL. */
   owner: string
   bucketOwner: string
 }
@@ -108,7 +108,7 @@ function granteesOf(headers: RequestHeaders, name: string): string[] {
     })
 }
 
-/** Of an AccessControlPolicy. @throws S3Error MalformedACLError, InvalidArgument */
+/** The grants of an AccessControlPolicy. @throws S3Error MalformedACLError, InvalidArgument */
 export function parseAcl(root: XmlElement): ObjectAcl {
   checkSchema(root)
   const [named, list] = [child(root, 'Owner'), child(root, 'AccessControlList')]

@@ -28,7 +28,8 @@ export function parseAlgorithm(text: string, header: string): ChecksumAlgorithm 
   if (!isAlgorithm(algorithm)) {
     const valid = CHECKSUM_ALGORITHMS.map(algorithmName).join(', ')
     throw invalidRequest(
-      `Value for ${header} header is invalid. Checksum algorithm provided is unsupported. Please try again with any of the valid types: [${valid}]`,
+      `Value for ${header} header is invalid. Checksum algorithm provided is unsupported. ` +
+        `Please try again with any of the valid types: [${valid}]`,
     )
   }
   return algorithm
@@ -71,7 +72,8 @@ export function parseBodyChecksum(headers: RequestHeaders, trailerNames: readonl
   const named = given?.algorithm ?? trailing[0] ?? null
   if (algorithm !== null && named !== null && algorithm !== named) {
     throw invalidRequest(
-      'x-amz-sdk-checksum-algorithm specified, but no corresponding x-amz-checksum-* or x-amz-trailer headers were found.',
+      'x-amz-sdk-checksum-algorithm specified, but no corresponding x-amz-checksum-* or ' +
+        'x-amz-trailer headers were found.',
     )
   }
   if (given !== null) {

@@ -23,7 +23,8 @@ export function effectiveHeaders(sent: RequestHeaders, query: Query): RequestHea
   for (const [name, value] of hoisted) {
     if (!isHeaderName(name) || !isHeaderValue(value))
       throw invalidRequest(
-        'Query parameters that begin with x-amz- count as headers, and this one has characters that no header can have.',
+        'Query parameters that begin with x-amz- count as headers, ' +
+          'and this one has characters that no header can have.',
       )
     if (headers.has(name.toLowerCase())) throw invalidRequest(`${name} is given as a header and in the query`)
     headers.add(name, value)

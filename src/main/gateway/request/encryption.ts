@@ -44,7 +44,8 @@ function parseKmsHeaders(headers: SecureHead['headers']): { key?: string; contex
   const context = headers.get(`${SSE}-context`)
   if (context !== undefined && !isContext(context)) {
     throw invalidArgument(
-      'The header x-amz-server-side-encryption-context shall be Base64-encoded UTF-8 string holding JSON which represents a string-string map',
+      'The header x-amz-server-side-encryption-context shall be Base64-encoded UTF-8 string holding JSON which ' +
+        'represents a string-string map',
       `${SSE}-context`,
       context,
     )
@@ -87,7 +88,8 @@ export function parseCustomerKey({ headers, secure, remoteAddress }: SecureHead,
   }
   if (algorithm === undefined) {
     throw invalidArgument(
-      'Requests specifying Server Side Encryption with Customer provided keys must provide a valid encryption algorithm.',
+      'Requests specifying Server Side Encryption with Customer provided keys must provide a valid ' +
+        'encryption algorithm.',
       `${prefix}algorithm`,
       'null',
     )
@@ -114,7 +116,8 @@ export function parseCustomerKey({ headers, secure, remoteAddress }: SecureHead,
   }
   if (keyMd5 === undefined) {
     throw invalidArgument(
-      'Requests specifying Server Side Encryption with Customer provided keys must provide the client calculated MD5 of the secret key.',
+      'Requests specifying Server Side Encryption with Customer provided keys must provide the client calculated ' +
+        'MD5 of the secret key.',
       `${prefix}key-md5`,
       'null',
     )

@@ -28,7 +28,8 @@ export function parseCopyRange(header: string | undefined): ReadRange {
   const match = /^bytes=(\d+)-(\d+)$/.exec(header)
   if (match === null || bounded(match[2]!) < bounded(match[1]!)) {
     throw invalidArgument(
-      'The x-amz-copy-source-range value must be of the form bytes=first-last where first and last are the zero-based offsets of the first and last bytes to copy',
+      'The x-amz-copy-source-range value must be of the form bytes=first-last where first and last are the ' +
+        'zero-based offsets of the first and last bytes to copy',
       'x-amz-copy-source-range',
       header,
     )

@@ -32,7 +32,8 @@ export function parseTags(text: string, name: string): Tags {
   const tags = [...new URLSearchParams(text)]
   if (hasDuplicates(tags)) {
     throw invalidArgument(
-      `The header '${name}' shall be encoded as UTF-8 then URLEncoded URL query parameters without tag name duplicates.`,
+      `The header '${name}' shall be encoded as UTF-8 then URLEncoded URL query parameters without ` +
+        `tag name duplicates.`,
       name,
       text,
     )
@@ -42,14 +43,14 @@ export function parseTags(text: string, name: string): Tags {
 
 export const taggingHeader = (tags: Tags): string => new URLSearchParams(tags).toString()
 
-/** Those of a `<Tagging>`. @throws S3Error MalformedXML, InvalidTag */
+/** The tags of a `<Tagging>`. @throws S3Error MalformedXML, InvalidTag */
 export function parseTagging(root: XmlElement, of: 'bucket' | 'object'): Tags {
   const set = child(root, 'TagSet')
   if (set === undefined) throw malformedXml()
   return parseTagSet(set, of)
 }
 
-/** Those of an element whose children are `<Tag>`s. @throws S3Error MalformedXML, InvalidTag */
+/** The tags of an element whose children are `<Tag>`s. @throws S3Error MalformedXML, InvalidTag */
 export function parseTagSet(set: XmlElement, of: 'bucket' | 'object' | 'filter'): Tags {
   const most = of === 'bucket' ? MAX_TAGS_OF_BUCKET : MAX_TAGS_OF_OBJECT
   // One more than allowed is enough to refuse them.

@@ -78,7 +78,7 @@ export interface ThreadListeners {
 }
 
 /**
- * @param data its config has the port that the threads share; not 0
+ * @param data its config must name the port of all threads, and not 0
  * @param signal ends the waiting for a database that is away
  */
 export async function threadGateways(

@@ -1,7 +1,6 @@
 /**
  * Everything that one gateway thread needs: connections to both databases, placement, the object store, the S3 server.
- * It runs on the main thread (ANVIL_GATEWAY_THREADS=0), or in any number of threads that share the port. Each has its
- * own connections and caches. Drives, workers and background work belong to the node.
+ * README.md says on which threads it runs.
  */
 import type { ClientConfig } from 'pg'
 import { AnvilError } from '../../../shared/errors.ts'
@@ -87,7 +86,7 @@ export interface StorageRuntime extends RegionalStorage {
    * asked.
    */
   of(bucket: Pick<Bucket, 'database'>): RegionalStorage
-  /** By the numbers of the databases: those that this thread has needed so far. */
+  /** The databases that this thread has needed so far, by number. */
   readonly databases: ReadonlyMap<number, RegionalStorage>
   keys: Keyring
   metrics: ThreadMetrics
@@ -106,18 +105,20 @@ export interface GatewayRuntime {
   drain(ms: number): Promise<void>
 }
 
+type StorageHost = Pick<GatewayHost, 'native' | 'logger' | 'tracer' | 'view' | 'thread' | 'changed'> & {
+  databaseAdded?(): void
+  pollPauseMs?(): number
+  nodes?(): number
+}
+
 /** If the regional database is away, waits for it until `signal`. The global one may stay away. */
 export async function openStorageRuntime(
   input: GatewayInput,
-  host: Pick<GatewayHost, 'native' | 'logger' | 'tracer' | 'view' | 'thread' | 'changed'> & {
-    databaseAdded?(): void
-    pollPauseMs?(): number
-    nodes?(): number
-  },
+  host: StorageHost,
   signal?: AbortSignal,
 ): Promise<StorageRuntime> {
   const { config } = input
-  const { native, logger } = host
+  const { logger } = host
   const keys = createKeyring(config.encryptionKeys)
   const metrics = createThreadMetrics(host.thread)
   const common: Omit<MetadataOptions, 'connection'> = {
@@ -146,44 +147,8 @@ export async function openStorageRuntime(
     await metadata.close()
     throw error
   })
-  const own = new Map([[0, metadata]])
-  const metadataIn = async (number: number): Promise<ObjectMetadata> => {
-    if (!own.has(number)) {
-      const listed = (await directory.databases(config.region)).find((one) => one.number === number)
-      if (listed?.link == null) throw new AnvilError('MetadataUnavailable', `the region has no database ${number}`)
-      further(listed.link)
-    }
-    return own.get(number)!
-  }
-  const storageIn = (of: ObjectMetadata, number: number): RegionalStorage => {
-    const following = tracedMetadata(followingMoves(of, { number, metadataIn }), host.tracer)
-    return {
-      metadata: following,
-      groups: new PlacementGroups({
-        metadata: following,
-        native,
-        view: () => host.view(),
-        erasureCode: config.erasureCode,
-        allowUnprotectedWrites: config.allowUnprotectedWrites,
-        sealed: (pgId) => host.changed({ kind: 'group', pgId }),
-      }),
-    }
-  }
-  const first = storageIn(metadata, 0)
-  const databases = new Map([[0, first]])
-  const further = (link: DatabaseLink): RegionalStorage => {
-    const known = databases.get(link.number)
-    if (known !== undefined) return known
-    const opened = objectMetadata({
-      ...common,
-      logger: loggerOf(logger, link.number),
-      connection: connectionOf(keys, config.region, link),
-    })
-    own.set(link.number, opened)
-    const storage = storageIn(opened, link.number)
-    databases.set(link.number, storage)
-    return storage
-  }
+  const { databases, further } = regionalStorages({ config, host, directory, keys, metadata, common })
+  const first = databases.get(0)!
   return {
     ...first,
     databases,
@@ -208,6 +173,63 @@ export async function openStorageRuntime(
   }
 }
 
+interface RegionalComponents {
+  config: Config
+  host: StorageHost
+  directory: CachedDirectory
+  keys: Keyring
+  /** The first database of the region. */
+  metadata: ObjectMetadata
+  /** The options that all databases of the region are opened with. */
+  common: Omit<MetadataOptions, 'connection'>
+}
+
+/** The storage of each regional database, by its number. `further` adds a database when it is first needed. */
+function regionalStorages({ config, host, directory, keys, metadata, common }: RegionalComponents): {
+  databases: Map<number, RegionalStorage>
+  further: (link: DatabaseLink) => RegionalStorage
+} {
+  const { native, logger } = host
+  const own = new Map([[0, metadata]])
+  const metadataIn = async (number: number): Promise<ObjectMetadata> => {
+    if (!own.has(number)) {
+      const listed = (await directory.databases(config.region)).find((one) => one.number === number)
+      if (listed?.link == null) throw new AnvilError('MetadataUnavailable', `the region has no database ${number}`)
+      further(listed.link)
+    }
+    return own.get(number)!
+  }
+  const storageIn = (of: ObjectMetadata, number: number): RegionalStorage => {
+    const following = tracedMetadata(followingMoves(of, { number, metadataIn }), host.tracer)
+    return {
+      metadata: following,
+      groups: new PlacementGroups({
+        metadata: following,
+        native,
+        view: () => host.view(),
+        erasureCode: config.erasureCode,
+        allowUnprotectedWrites: config.allowUnprotectedWrites,
+        sealed: (pgId) => host.changed({ kind: 'group', pgId }),
+      }),
+    }
+  }
+  const databases = new Map([[0, storageIn(metadata, 0)]])
+  const further = (link: DatabaseLink): RegionalStorage => {
+    const known = databases.get(link.number)
+    if (known !== undefined) return known
+    const opened = objectMetadata({
+      ...common,
+      logger: loggerOf(logger, link.number),
+      connection: connectionOf(keys, config.region, link),
+    })
+    own.set(link.number, opened)
+    const storage = storageIn(opened, link.number)
+    databases.set(link.number, storage)
+    return storage
+  }
+  return { databases, further }
+}
+
 /** Returns the same metadata, but traces the calls to the tables that requests for objects use. */
 function tracedMetadata(metadata: ObjectMetadata, tracer: Tracer | null): ObjectMetadata {
   if (tracer === null) return metadata
@@ -222,7 +244,7 @@ function tracedMetadata(metadata: ObjectMetadata, tracer: Tracer | null): Object
   }
 }
 
-/** Says in each line which database it is about. */
+/** A logger that adds the number of the database to each line. */
 export function loggerOf(logger: Logger, database: number): Logger {
   const at =
     (level: keyof Logger) =>
@@ -242,7 +264,7 @@ function waiting({ databases, metadata }: StorageRuntime): number {
   )
 }
 
-/** Runs a step of the start, again and again while the regional database is away. */
+/** Runs a step of the start, and retries it while the regional database is away. */
 export const whileMetadataAway = <T>(
   regional: ClientConfig,
   logger: Logger,
@@ -339,7 +361,7 @@ export function createGatewayRuntime(
       native.limitUnsent(port, MAX_UNSENT_BYTES)
     },
     limits: {
-      // the kernel spreads connections evenly over the threads that share a port
+      // The kernel spreads connections evenly over the threads that share a port.
       connections: Math.ceil(config.maxConnections / Math.max(1, config.gatewayThreads)),
       minBodyBytesPerSec: config.minBodyBytesPerSec,
       trustedProxies: config.trustedProxies,

@@ -38,7 +38,8 @@ const operations: Readonly<Record<string, Operation>> = {
     run: ({ bucket }) =>
       Promise.resolve(
         xmlAnswer(
-          `${XML_DECLARATION}<ListTagsForResourceResult xmlns="http://awss3control.amazonaws.com/doc/2018-08-20/">${parent('Tags', tagElements(bucket.configuration.tagging ?? {}))}</ListTagsForResourceResult>`,
+          `${XML_DECLARATION}<ListTagsForResourceResult xmlns="http://awss3control.amazonaws.com/doc/2018-08-20/">` +
+            `${parent('Tags', tagElements(bucket.configuration.tagging ?? {}))}</ListTagsForResourceResult>`,
         ),
       ),
   },

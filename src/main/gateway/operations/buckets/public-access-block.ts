@@ -55,7 +55,7 @@ export const deletePublicAccessBlock: Operation = {
   },
 }
 
-/** One that is left out is off. @throws S3Error MalformedXML */
+/** A setting that is left out is off. @throws S3Error MalformedXML */
 function flag(root: XmlElement, name: string): boolean {
   const text = childText(root, name)?.toLowerCase() ?? 'false'
   if (text !== 'true' && text !== 'false') throw malformedXml()

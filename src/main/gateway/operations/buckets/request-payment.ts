@@ -1,6 +1,6 @@
 /**
- * PutBucketRequestPayment and GetBucketRequestPayment. call.ts refuses requests without the consent that the bucket
- * asks for.
+ * PutBucketRequestPayment and GetBucketRequestPayment. If the requester pays, gateway/permissions refuses requests
+ * without `x-amz-request-payer`.
  */
 import { malformedXml } from '../../../s3/errors.ts'
 import { emptyAnswer, xmlAnswer } from '../../http/answer.ts'

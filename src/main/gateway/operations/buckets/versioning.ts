@@ -30,7 +30,8 @@ export const putBucketVersioning: Operation = {
       throw new S3Error(
         'InvalidBucketState',
         409,
-        'A replication configuration is present on this bucket, so you cannot change the versioning state. To change the versioning state, first delete the replication configuration.',
+        'A replication configuration is present on this bucket, so you cannot change the versioning state. ' +
+          'To change the versioning state, first delete the replication configuration.',
       )
     }
     await call.store.setVersioning(call.bucket, status)

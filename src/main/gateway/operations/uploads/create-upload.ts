@@ -91,7 +91,7 @@ export const abortUpload: Operation = {
   },
 }
 
-/** @throws AnvilError NoSuchUpload for anything that cannot be one */
+/** @throws AnvilError NoSuchUpload if the text cannot be an upload id */
 export function uploadIdOf(call: Call): UploadId {
   const text = call.query.get('uploadId') ?? ''
   if (!isId128(text)) throw new AnvilError('NoSuchUpload', 'no such upload', { details: { uploadId: text } })
