@@ -1,10 +1,7 @@
-/**
- * Buckets as websites: what a browser gets at `BUCKET.` and the domain of ANVIL_WEBSITE_DOMAIN. Visitors are anonymous,
- * so the bucket's policy must let everybody read.
- * https://docs.aws.amazon.com/AmazonS3/latest/userguide/WebsiteHosting.html
- */
+/** What a browser gets from a bucket that is a website. See README.md. */
 import type { Bucket } from '../../directory/contract.ts'
 import { S3Error, toS3Error } from '../../s3/errors.ts'
+import type { WebsiteVisit } from '../../gateway/features.ts'
 import { type Answer, emptyAnswer } from '../../gateway/http/answer.ts'
 import { noWebsite } from './operations.ts'
 import { uriEncodePath } from '../../s3/percent.ts'
@@ -13,21 +10,7 @@ import { escapeText } from '../../s3/xml/writer.ts'
 type Website = NonNullable<Bucket['configuration']['website']>
 type Redirect = Extract<Website, { index: string }>['rules'][number]['redirect']
 
-export interface WebsiteVisit {
-  bucket: Bucket
-  /** The path without its first slash. */
-  key: string
-  secure: boolean
-  host: string
-  /**
-   * The object as an anonymous GET or HEAD is answered.
-   * @param asAsked with the visitor's range and conditions.
-   * @throws S3Error
-   */
-  open(key: string, asAsked: boolean): Promise<Answer>
-}
-
-/** @throws S3Error of the page, if the bucket has no page for errors */
+/** @throws S3Error the error of the requested page, if the bucket has no error page */
 export async function visitWebsite(visit: WebsiteVisit): Promise<Answer> {
   const { bucket, key, open } = visit
   const { website } = bucket.configuration
@@ -89,7 +72,7 @@ function redirected(
 /** A path that began with two slashes would be another host to browsers. */
 const pathOf = (key: string): string => `/${uriEncodePath(key).replace(/^\//, '%2F')}`
 
-/** Errors are for people here. */
+/** An error as HTML, because visitors are people with browsers. */
 export const errorPage = ({ status, code, message, headers }: S3Error): Answer => ({
   status,
   headers: headers.map(([name, value]) => [name, value]),
@@ -99,6 +82,8 @@ export const errorPage = ({ status, code, message, headers }: S3Error): Answer =
       : {
           kind: 'text',
           contentType: 'text/html; charset=utf-8',
-          text: `<!doctype html>\n<title>${status} ${escapeText(code)}</title>\n<h1>${status} ${escapeText(code)}</h1>\n<p>${escapeText(message)}</p>\n`,
+          text:
+            `<!doctype html>\n<title>${status} ${escapeText(code)}</title>\n` +
+            `<h1>${status} ${escapeText(code)}</h1>\n<p>${escapeText(message)}</p>\n`,
         },
 })

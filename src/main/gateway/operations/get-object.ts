@@ -7,7 +7,7 @@ import { actionOn } from '../permissions/intent.ts'
 import { checksumHeaders } from '../request/checksum.ts'
 import { parseReadConditions } from '../request/conditions.ts'
 import { parseCustomerKey } from '../request/encryption.ts'
-import { lockHeaders } from '../request/object-lock.ts'
+import { lockHeaders } from '../../s3/object-headers.ts'
 import { parsePartNumber, parseRange } from '../request/range.ts'
 import { expirationHeader, hidingMissing, recordHeaders, replicationHeader, versionHeader } from './object-answer.ts'
 import type { Call, Operation } from './operation.ts'
@@ -108,7 +108,7 @@ const overridable: Record<string, string> = {
 }
 
 /**
- * Anonymous callers may not use them, or a link could make a public object look like something else.
+ * Anonymous callers may not override headers, or a link could make a public object look like something else.
  * @throws S3Error InvalidRequest
  */
 function responseOverrides(call: Call): [string, string][] {

@@ -1,36 +1,21 @@
-/** The operations that Anvil has. One that is not in this list is answered 501 NotImplemented. */
+/** The gateway's own operations. Features add theirs (../features.ts). Any other is answered 501 NotImplemented. */
 import { getBucketAcl, getObjectAcl, putBucketAcl, putObjectAcl } from './acl.ts'
-import { deleteBucketCors, getBucketCors, putBucketCors } from './bucket-cors.ts'
-import { deleteBucketEncryption, getBucketEncryption, putBucketEncryption } from './bucket-encryption.ts'
-import {
-  deleteBucketInventory,
-  getBucketInventory,
-  listBucketInventories,
-  putBucketInventory,
-} from '../../features/inventories/operations.ts'
-import { deleteBucketLifecycle, getBucketLifecycle, putBucketLifecycle } from '../../features/lifecycle/operations.ts'
-import { getBucketLogging, putBucketLogging } from '../../features/access-logs/operations.ts'
-import { getBucketNotification, putBucketNotification } from '../../features/notifications/operations.ts'
-import { deleteBucketPolicy, getBucketPolicy, getBucketPolicyStatus, putBucketPolicy } from './bucket-policy.ts'
-import {
-  deleteBucketReplication,
-  getBucketReplication,
-  putBucketReplication,
-} from '../../features/replication/operations.ts'
-import { deleteBucketWebsite, getBucketWebsite, putBucketWebsite } from '../../features/websites/operations.ts'
-import { deleteBucketTagging, getBucketTagging, putBucketTagging } from './bucket-tagging.ts'
-import { createBucket, deleteBucket, getBucketLocation, headBucket } from './buckets.ts'
-import { completeUpload } from './complete-upload.ts'
-import { absentConfigurations } from './configurations.ts'
+import { deleteBucketCors, getBucketCors, putBucketCors } from './buckets/bucket-cors.ts'
+import { deleteBucketEncryption, getBucketEncryption, putBucketEncryption } from './buckets/bucket-encryption.ts'
+import { deleteBucketPolicy, getBucketPolicy, getBucketPolicyStatus, putBucketPolicy } from './buckets/bucket-policy.ts'
+import { deleteBucketTagging, getBucketTagging, putBucketTagging } from './buckets/bucket-tagging.ts'
+import { createBucket, deleteBucket, getBucketLocation, headBucket } from './buckets/buckets.ts'
+import { completeUpload } from './uploads/complete-upload.ts'
+import { absentConfigurations } from './buckets/configurations.ts'
 import { copyObject } from './copy-object.ts'
-import { abortUpload, createUpload } from './create-upload.ts'
+import { abortUpload, createUpload } from './uploads/create-upload.ts'
 import { deleteObject } from './delete-object.ts'
 import { deleteObjects } from './delete-objects.ts'
 import { getObject, headObject } from './get-object.ts'
-import { listBuckets } from './list-buckets.ts'
+import { listBuckets } from './buckets/list-buckets.ts'
 import { listObjects, listObjectsV2 } from './list-objects.ts'
-import { listParts } from './list-parts.ts'
-import { listUploads } from './list-uploads.ts'
+import { listParts } from './uploads/list-parts.ts'
+import { listUploads } from './uploads/list-uploads.ts'
 import { listObjectVersions } from './list-versions.ts'
 import { getObjectAttributes } from './object-attributes.ts'
 import {
@@ -47,17 +32,17 @@ import {
   deleteBucketOwnershipControls,
   getBucketOwnershipControls,
   putBucketOwnershipControls,
-} from './ownership-controls.ts'
+} from './buckets/ownership-controls.ts'
 import { postObject } from './post-object.ts'
 import { preflightRequest } from './preflight-request.ts'
-import { deletePublicAccessBlock, getPublicAccessBlock, putPublicAccessBlock } from './public-access-block.ts'
+import { deletePublicAccessBlock, getPublicAccessBlock, putPublicAccessBlock } from './buckets/public-access-block.ts'
 import { putObject } from './put-object.ts'
 import { renameObject } from './rename-object.ts'
-import { getBucketRequestPayment, putBucketRequestPayment } from './request-payment.ts'
-import { uploadPart, uploadPartCopy } from './upload-part.ts'
-import { getBucketVersioning, putBucketVersioning } from './versioning.ts'
+import { getBucketRequestPayment, putBucketRequestPayment } from './buckets/request-payment.ts'
+import { uploadPart, uploadPartCopy } from './uploads/upload-part.ts'
+import { getBucketVersioning, putBucketVersioning } from './buckets/versioning.ts'
 
-export const operations: readonly Operation[] = [
+export const coreOperations: readonly Operation[] = [
   listBuckets,
   createBucket,
   headBucket,
@@ -83,25 +68,8 @@ export const operations: readonly Operation[] = [
   getBucketCors,
   putBucketCors,
   deleteBucketCors,
-  getBucketWebsite,
-  putBucketWebsite,
-  deleteBucketWebsite,
   getBucketRequestPayment,
   putBucketRequestPayment,
-  getBucketLogging,
-  putBucketLogging,
-  getBucketNotification,
-  putBucketNotification,
-  getBucketLifecycle,
-  putBucketLifecycle,
-  deleteBucketLifecycle,
-  getBucketInventory,
-  putBucketInventory,
-  listBucketInventories,
-  deleteBucketInventory,
-  getBucketReplication,
-  putBucketReplication,
-  deleteBucketReplication,
   ...absentConfigurations,
   listObjects,
   listObjectsV2,

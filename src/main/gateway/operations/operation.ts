@@ -5,7 +5,7 @@ import type { VersionId } from '../../../shared/ids.ts'
 import type { NotificationTarget } from '../../../shared/s3/notification-target.ts'
 import type { App, Bucket, Directory } from '../../directory/contract.ts'
 import type { BodySink, ObjectStore } from '../../objects/contract.ts'
-import type { LoggedAccess } from '../../features/access-logs/record.ts'
+import type { LoggedAccess } from '../features.ts'
 import type { AuthenticateContext, Authentication } from '../auth/authenticate.ts'
 import type { S3OperationName } from '../catalogue.ts'
 import type { S3Error } from '../../s3/errors.ts'
@@ -94,14 +94,14 @@ export interface Call {
   /** As addressed; '' for none. */
   bucketName: string
   key: string
-  /** That the query names; null: the `null` version. */
+  /** The version that the query names; null: the `null` version. */
   versionId: VersionId | null | undefined
   /** The bucket that is addressed. Not to be touched by operations `withoutBucket`. */
   bucket: Bucket
   region: string
-  /** Of new buckets. */
+  /** The object ownership of new buckets. */
   defaultObjectOwnership: ObjectOwnership
-  /** A day of lifecycle rules. */
+  /** How long a day of lifecycle rules is. */
   lifecycleDayMs: number
   notificationTargets: readonly NotificationTarget[]
   requestId: string

@@ -1,23 +1,23 @@
 /** CreateMultipartUpload and AbortMultipartUpload. */
-import { type ChecksumAlgorithm, CHECKSUMS, type ChecksumType } from '../../../shared/s3/checksums.ts'
-import type { UploadId } from '../../../shared/ids.ts'
-import { isId128 } from '../../../shared/ids.ts'
-import { AnvilError } from '../../../shared/errors.ts'
-import type { UploadRecord } from '../../metadata/contract.ts'
-import { isoSeconds } from '../../s3/dates.ts'
-import { invalidRequest } from '../../s3/errors.ts'
-import { type Answer, emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import type { Settings } from '../permissions/intent.ts'
-import { storedSettings } from '../permissions/stored-settings.ts'
-import { algorithmName, parseAlgorithm, parseChecksumType } from '../request/checksum.ts'
-import { parseTime } from '../request/conditions.ts'
-import { encryptionHeaders } from '../request/encryption.ts'
-import { parseTaggingHeader } from '../request/tags.ts'
-import { refuseUnsupported } from '../request/unsupported.ts'
-import { element, s3Document } from '../../s3/xml/writer.ts'
-import { parseNewObject } from './new-object.ts'
-import { nullIfMissing } from './object-answer.ts'
-import type { Call, Operation } from './operation.ts'
+import { type ChecksumAlgorithm, CHECKSUMS, type ChecksumType } from '../../../../shared/s3/checksums.ts'
+import type { UploadId } from '../../../../shared/ids.ts'
+import { isId128 } from '../../../../shared/ids.ts'
+import { AnvilError } from '../../../../shared/errors.ts'
+import type { UploadRecord } from '../../../metadata/contract.ts'
+import { isoSeconds } from '../../../s3/dates.ts'
+import { invalidRequest } from '../../../s3/errors.ts'
+import { type Answer, emptyAnswer, xmlAnswer } from '../../http/answer.ts'
+import type { Settings } from '../../permissions/intent.ts'
+import { storedSettings } from '../../permissions/stored-settings.ts'
+import { algorithmName, parseAlgorithm, parseChecksumType } from '../../request/checksum.ts'
+import { parseTime } from '../../request/conditions.ts'
+import { encryptionHeaders } from '../../request/encryption.ts'
+import { parseTaggingHeader } from '../../request/tags.ts'
+import { refuseUnsupported } from '../../request/unsupported.ts'
+import { element, s3Document } from '../../../s3/xml/writer.ts'
+import { parseNewObject } from '../new-object.ts'
+import { nullIfMissing } from '../object-answer.ts'
+import type { Call, Operation } from '../operation.ts'
 
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateMultipartUpload.html */
 export const createUpload: Operation = {
@@ -91,7 +91,7 @@ export const abortUpload: Operation = {
   },
 }
 
-/** @throws AnvilError NoSuchUpload for anything that cannot be one */
+/** @throws AnvilError NoSuchUpload if the text cannot be an upload id */
 export function uploadIdOf(call: Call): UploadId {
   const text = call.query.get('uploadId') ?? ''
   if (!isId128(text)) throw new AnvilError('NoSuchUpload', 'no such upload', { details: { uploadId: text } })

@@ -1,9 +1,9 @@
 /** GetBucketVersioning and PutBucketVersioning. Versioning can be suspended, but never ended. */
-import { malformedXml, notImplemented, S3Error } from '../../s3/errors.ts'
-import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { childText } from '../../s3/xml/reader.ts'
-import { element, s3Document } from '../../s3/xml/writer.ts'
-import type { Operation } from './operation.ts'
+import { malformedXml, notImplemented, S3Error } from '../../../s3/errors.ts'
+import { emptyAnswer, xmlAnswer } from '../../http/answer.ts'
+import { childText } from '../../../s3/xml/reader.ts'
+import { element, s3Document } from '../../../s3/xml/writer.ts'
+import type { Operation } from '../operation.ts'
 
 export const getBucketVersioning: Operation = {
   name: 'GetBucketVersioning',
@@ -30,7 +30,8 @@ export const putBucketVersioning: Operation = {
       throw new S3Error(
         'InvalidBucketState',
         409,
-        'A replication configuration is present on this bucket, so you cannot change the versioning state. To change the versioning state, first delete the replication configuration.',
+        'A replication configuration is present on this bucket, so you cannot change the versioning state. ' +
+          'To change the versioning state, first delete the replication configuration.',
       )
     }
     await call.store.setVersioning(call.bucket, status)

@@ -1,9 +1,9 @@
 /** PutPublicAccessBlock, GetPublicAccessBlock, DeletePublicAccessBlock. */
-import { malformedXml, S3Error } from '../../s3/errors.ts'
-import { emptyAnswer, xmlAnswer } from '../http/answer.ts'
-import { childText, type XmlElement } from '../../s3/xml/reader.ts'
-import { element, s3Document } from '../../s3/xml/writer.ts'
-import type { Operation } from './operation.ts'
+import { malformedXml, S3Error } from '../../../s3/errors.ts'
+import { emptyAnswer, xmlAnswer } from '../../http/answer.ts'
+import { childText, type XmlElement } from '../../../s3/xml/reader.ts'
+import { element, s3Document } from '../../../s3/xml/writer.ts'
+import type { Operation } from '../operation.ts'
 
 export const putPublicAccessBlock: Operation = {
   name: 'PutPublicAccessBlock',
@@ -55,7 +55,7 @@ export const deletePublicAccessBlock: Operation = {
   },
 }
 
-/** One that is left out is off. @throws S3Error MalformedXML */
+/** A setting that is left out is off. @throws S3Error MalformedXML */
 function flag(root: XmlElement, name: string): boolean {
   const text = childText(root, name)?.toLowerCase() ?? 'false'
   if (text !== 'true' && text !== 'false') throw malformedXml()
