@@ -11,12 +11,11 @@ import type { LocalDrives } from '../cluster/drives/local-drives.ts'
 import type { DatabaseLink } from '../directory/contract.ts'
 import { connectionOf, type ListedDatabase } from '../directory/index.ts'
 import { loggerOf, type RegionalStorage, type StorageRuntime } from './threads/runtime.ts'
-import type { Maintenance } from '../maintenance/maintenance.ts'
-import type { MovingData } from '../maintenance/moves/move-figures.ts'
 import type { ObjectMetadata } from '../metadata/contract.ts'
 import { describe } from '../postgres/connection.ts'
 import { MIGRATIONS, SchemaError, schemaState } from '../postgres/migrate.ts'
 import { whileAway } from '../postgres/while-away.ts'
+import type { DatabaseWork } from './background-work.ts'
 import type { NodeLease, NodeLeaseOptions } from './lease.ts'
 
 export interface FurtherDatabasesOptions {
@@ -28,11 +27,11 @@ export interface FurtherDatabasesOptions {
   drives: Pick<LocalDrives, 'all'>
   logger: Logger
   lease(database: number, storage: RegionalStorage, report: NodeLeaseOptions['report'], logger: Logger): NodeLease
-  maintenance(database: number, storage: RegionalStorage, lease: NodeLease, logger: Logger): Maintenance
+  work(database: number, storage: RegionalStorage, lease: NodeLease, logger: Logger): DatabaseWork
   /** What the node reports with its leases. */
   report: NodeLeaseOptions['report']
-  /** That of the first database. */
-  first: Maintenance
+  /** The background work of the first database. */
+  first: DatabaseWork
 }
 
 /** How often the databases are measured. Those that were measured a minute ago get no new buckets. */
@@ -42,10 +41,10 @@ const BEGIN_WITHIN_MS = 3000
 
 interface Part {
   storage: RegionalStorage
-  /** Ends when the database is used, or with the node. */
+  /** Resolves when this node uses the database, or stops. */
   begun: Promise<void>
   lease: NodeLease
-  maintenance: Maintenance | null
+  work: DatabaseWork | null
 }
 
 export class FurtherDatabases {
@@ -79,32 +78,30 @@ export class FurtherDatabases {
           { err: error },
           'the list of the databases of the region could not be read, trying again',
         )
-        this.#again()
+        this.#lookLater()
       })
     return this.#looking
   }
 
-  /** By the number of its database. */
-  get maintenance(): ReadonlyMap<number, Maintenance> {
-    const others = [...this.#parts].flatMap(([number, { maintenance }]) =>
-      maintenance === null ? [] : [[number, maintenance] as const],
-    )
+  /** The background work of each database that is in use, by its number. */
+  get work(): ReadonlyMap<number, DatabaseWork> {
+    const others = [...this.#parts].flatMap(([number, { work }]) => (work === null ? [] : [[number, work] as const]))
     return new Map([[0, this.#options.first], ...others])
   }
 
   /**
-   * Passes damage on to the maintenance of its database. If that has not begun yet, the damage is dropped, and found
+   * Passes damage on to the background work of its database. If that has not begun yet, the damage is dropped, and found
    * again later.
    */
   damaged(one: Damage): void {
     const database = databaseOf(one.pgId)
-    ;(database === 0 ? this.#options.first : this.#parts.get(database)?.maintenance)?.damaged(one)
+    ;(database === 0 ? this.#options.first : this.#parts.get(database)?.work)?.damaged(one)
   }
 
   /** A drive of this node has come online. It is registered with the next renewal of each lease. */
   driveOnline(): void {
     for (const { lease } of this.#parts.values()) lease.renewNow()
-    for (const maintenance of this.maintenance.values()) maintenance.driveOnline()
+    for (const work of this.work.values()) work.driveOnline()
   }
 
   async stop(): Promise<void> {
@@ -115,8 +112,8 @@ export class FurtherDatabases {
       [...this.#parts].map(async ([database, part]) => {
         await part.begun
         try {
-          await part.maintenance?.stop()
-          if (part.maintenance !== null && part.storage.metadata.health().state === 'ok') await part.lease.stop()
+          await part.work?.stop()
+          if (part.work !== null && part.storage.metadata.health().state === 'ok') await part.lease.stop()
         } catch (error) {
           this.#options.logger.warn(
             { err: error, database },
@@ -129,7 +126,7 @@ export class FurtherDatabases {
     )
   }
 
-  #again(): void {
+  #lookLater(): void {
     if (this.#ending.signal.aborted) return
     if (this.#timer !== null) clearTimeout(this.#timer)
     this.#timer = setTimeout(() => void this.look(), MEASURE_MS)
@@ -141,11 +138,12 @@ export class FurtherDatabases {
     const listed = await storage.directory.databases(region)
     for (const { link } of listed) if (link !== null && !this.#parts.has(link.number)) this.#begin(link)
     await Promise.all(listed.map((one) => this.#measure(one)))
-    if (listed.length > 0) this.#again()
+    if (listed.length > 0) this.#lookLater()
   }
 
   #begin(link: DatabaseLink): void {
-    const { options, signal } = { options: this.#options, signal: this.#ending.signal }
+    const options = this.#options
+    const { signal } = this.#ending
     const { number } = link
     const logger = loggerOf(options.logger, number)
     const storage = options.storage.of({ database: link })
@@ -159,7 +157,7 @@ export class FurtherDatabases {
       },
       logger,
     )
-    const part: Part = { storage, begun: Promise.resolve(), lease, maintenance: null }
+    const part: Part = { storage, begun: Promise.resolve(), lease, work: null }
     this.#parts.set(number, part)
     const connection = connectionOf(options.storage.keys, options.region, link)
     const begin = async (): Promise<void> => {
@@ -171,8 +169,8 @@ export class FurtherDatabases {
     // Other buckets do not wait for this database, whatever is wrong with it.
     part.begun = whileAway({ what: describe(connection), isAway: () => !signal.aborted, logger, signal }, begin).then(
       () => {
-        part.maintenance = options.maintenance(number, storage, lease, logger)
-        part.maintenance.start()
+        part.work = options.work(number, storage, lease, logger)
+        part.work.start()
         logger.info({}, 'this node uses it')
         void this.look()
       },
@@ -198,7 +196,7 @@ export class FurtherDatabases {
     if (
       metadata === undefined ||
       metadata.health().state === 'away' ||
-      (number > 0 && this.#parts.get(number)?.maintenance === null)
+      (number > 0 && this.#parts.get(number)?.work === null)
     )
       return
     try {
@@ -222,41 +220,4 @@ async function isUsedByAll(first: ObjectMetadata, other: ObjectMetadata): Promis
     ),
   )
   return running!.every((nodeId) => there!.includes(nodeId))
-}
-
-/** The background work of all databases. */
-export function statusOfAll(all: ReadonlyMap<number, Maintenance>): ReturnType<Maintenance['status']> {
-  const each = [...all].map(([number, maintenance]) => ({ number, ...maintenance.status() }))
-  const damage: Record<string, number> = {}
-  for (const one of each)
-    for (const [reason, count] of Object.entries(one.damage)) damage[reason] = (damage[reason] ?? 0) + count
-  const moving = new Map<MovingData['work'], MovingData>()
-  for (const one of each.flatMap((status) => status.moving)) {
-    const other = moving.get(one.work)
-    moving.set(
-      one.work,
-      other === undefined
-        ? one
-        : {
-            work: one.work,
-            doneBytes: one.doneBytes + other.doneBytes,
-            leftBytes: one.leftBytes + other.leftBytes,
-            elapsedMs: Math.max(one.elapsedMs, other.elapsedMs),
-            waitsFor: other.waitsFor || one.waitsFor,
-          },
-    )
-  }
-  return {
-    tasks: each.flatMap(({ number, tasks }) =>
-      number === 0 ? tasks : tasks.map((task) => ({ ...task, name: `${task.name} (database ${number})` })),
-    ),
-    damage,
-    removalPaused: each
-      .flatMap(({ number, removalPaused }) =>
-        removalPaused === '' ? [] : [number === 0 ? removalPaused : `database ${number}: ${removalPaused}`],
-      )
-      .join('; '),
-    moving: [...moving.values()],
-    replicating: each.flatMap((one) => one.replicating),
-  }
 }

@@ -22,7 +22,7 @@ import { DATABASE_USER, STANDBY } from '../postgres/embedded/settings.ts'
 import type { EmbeddedPostgres } from '../postgres/embedded/supervisor.ts'
 import { recoveryKey, storeRecoveryKit } from '../secrets/recovery-kit.ts'
 
-export interface MetadataCopiesOptions {
+export interface MetadataMirrorOptions {
   native: Native
   postgres: EmbeddedPostgres
   storage: StorageRuntime
@@ -47,7 +47,7 @@ export interface CopiesStatus {
   backupMs: number | null
 }
 
-export interface MetadataCopies {
+export interface MetadataMirror {
   /** The recovery key, if this start made it. It is shown once. */
   readonly newRecoveryKey: string | null
   backups: MetadataBackups
@@ -57,7 +57,7 @@ export interface MetadataCopies {
   /** Why the loss of the state folder's disk could lose metadata; '' if it could not. */
   warning(): string
   /** Whether the drives that are not drained hold the WAL as often as wanted, or all of them do. */
-  isCopied(): boolean
+  isMirrored(): boolean
   /** Any moment after this can be restored. What was deleted later stays on the drives. */
   restorableSinceMs(): number
   /** Why a commit that a removal rests on may still be lost; '' if it may not. */
@@ -77,7 +77,7 @@ const LOOK_MS = 250
 const AWAY_MS = 1000
 const START_MS = 60_000
 
-export function metadataCopies(options: MetadataCopiesOptions): MetadataCopies {
+export function metadataMirror(options: MetadataMirrorOptions): MetadataMirror {
   const { native, postgres, storage, stateDir, logger } = options
   const { metadata, groups } = storage
   const stateDisk = statSync(stateDir).dev
@@ -266,7 +266,7 @@ export function metadataCopies(options: MetadataCopiesOptions): MetadataCopies {
       backupMs: backups.stored[0]?.storedMs ?? null,
     }),
     warning,
-    isCopied: () => started && held().length >= Math.min(wanted(), lasting().length),
+    isMirrored: () => started && held().length >= Math.min(wanted(), lasting().length),
     restorableSinceMs,
     removalRisk() {
       if (!started) return 'the node is starting, and the drives do not hold the metadata yet'
@@ -284,7 +284,7 @@ export function metadataCopies(options: MetadataCopiesOptions): MetadataCopies {
 }
 
 /** For `anvil admin metadata store-export`. @param copies null if the Postgres is not the embedded one */
-export async function storeBackup(copies: MetadataCopies | null): Promise<{ exportedMs: number; bytes: number }> {
+export async function storeBackup(copies: MetadataMirror | null): Promise<{ exportedMs: number; bytes: number }> {
   if (copies === null)
     throw new AdminError(
       'this node uses a Postgres of your own: back that up with its own tools, or use `anvil admin metadata export`',

@@ -383,7 +383,7 @@ test("a shard whose drive is away does not stand before others, and what is anot
   await rig.metadata.repairs.report([{ bucketId: bucket.id, ...one, index: 0, reason: 'crc' }])
   await rig.metadata.repairs.report([{ bucketId: bucket.id, ...two, index, reason: 'crc' }])
   await rig.closeDrive(away)
-  assert.deepEqual(await run(shardRepair({ ...common(), batch: 1, share: () => ({ from: 0, to: 0 }) })), {})
+  assert.deepEqual(await run(shardRepair({ ...common(), batch: 1, partition: () => ({ from: 0, to: 0 }) })), {})
   assert.equal((await rig.metadata.repairs.backlog()).shards, 2)
   assert.deepEqual(await run(shardRepair({ ...common(), batch: 1 })), { 'shards rebuilt': 1 })
   assert.equal((await rig.metadata.repairs.backlog()).shards, 1)

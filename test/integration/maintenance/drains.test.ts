@@ -40,7 +40,7 @@ const options = () => ({
 })
 const moves = (native = rig.native) => shardMoves({ ...options(), native, moved: () => {} })
 const follow = async (more: Partial<DrainOptions> = {}): Promise<DriveDrain | null> => {
-  await run(drains({ ...options(), noRoom: new Map(), metadataIsCopied: () => true, ...more }))
+  await run(drains({ ...options(), noRoom: new Map(), metadataIsMirrored: () => true, ...more }))
   return (await rig.metadata.drives.list()).find(({ driveId }) => driveId === leaving)!.drain
 }
 const members = async (): Promise<DriveId[]> => (await rig.metadata.groups.list()).flatMap((group) => group.members)

@@ -46,7 +46,7 @@ test('nodes of a quiet region do not read the repair queue, and all do once it h
         metadata,
         logger: silent,
         drives: () => [],
-        share: () => ({ from: 0, to: 0 }),
+        partition: () => ({ from: 0, to: 0 }),
       }),
       idleMs: 50,
     })

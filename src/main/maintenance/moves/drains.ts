@@ -23,7 +23,7 @@ export interface DrainOptions extends SituationOptions {
   /** Groups whose data could not be re-encoded because a drive had no room. */
   noRoom: ReadonlyMap<PgId, DriveId>
   /** Whether enough other drives hold copies of the embedded Postgres. */
-  metadataIsCopied(): boolean
+  metadataIsMirrored(): boolean
 }
 
 const LOOK_MS = 2000
@@ -83,7 +83,7 @@ type Left = Awaited<ReturnType<DrainOptions['metadata']['drives']['groupsOn']>>
 
 /** What a drain waits for, for people; '' while it goes on. */
 async function reason(
-  { metadata, cluster, noRoom, metadataIsCopied }: DrainOptions,
+  { metadata, cluster, noRoom, metadataIsMirrored }: DrainOptions,
   driveId: DriveId,
   left: Left,
   situation: Situation,
@@ -102,5 +102,5 @@ async function reason(
       : `other drives: those that are there cannot protect ${closed.length === 1 ? '1 placement group' : `${closed.length} placement groups`} as well`
   }
   if (left.length > 0) return 'uploads that had begun'
-  return metadataIsCopied() ? '' : 'a copy of the metadata on another drive'
+  return metadataIsMirrored() ? '' : 'a copy of the metadata on another drive'
 }

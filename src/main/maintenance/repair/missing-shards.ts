@@ -1,7 +1,8 @@
 /**
- * Asks this node's drives for every shard that a row wants there. Scrubbing reads only shards that a drive knows. If a
- * damaged header hides a record, or a file is lost, the drive no longer knows the shard. A read misses it if it needs
- * that data, but nobody would miss a parity shard until others are lost. Repair rebuilds what is missing.
+ * Searches this node's drives for missing shards: it asks each drive for every shard that the database places there.
+ * Scrubbing reads only shards that a drive knows. If a damaged header hides a record, or a file is lost, the drive no
+ * longer knows the shard. Reads notice a missing data shard, but a missing parity shard would go unnoticed until other
+ * shards are lost. Repair rebuilds what the search finds.
  */
 import type { BlobId, BucketId, DriveId, PgId } from '../../../shared/ids.ts'
 import type { Damage, Native } from '../../../shared/native.ts'
@@ -10,7 +11,7 @@ import { count, type BackgroundTask, type Progress } from '../../tasks/backgroun
 import { eachDrive } from '../each-drive.ts'
 import { remembered, type Remembered } from '../../tasks/remembered.ts'
 
-export interface InventoryOptions {
+export interface SearchOptions {
   /** Which of the region's databases this is. @default 0 */
   database?: number
   native: Pick<Native, 'driveMark' | 'setDriveMark' | 'driveStats' | 'hasShards'>
@@ -24,14 +25,14 @@ export interface InventoryOptions {
   batch?: number
 }
 
-export interface Inventory extends BackgroundTask {
+export interface MissingShardSearch extends BackgroundTask {
   /** Asks for everything once, without pauses. */
   hurry(): void
 }
 
 const BATCH = 500
 const LOOK_MS = 1000
-/** The position, for the database with this number. */
+/** The name of the mark on a drive that stores the position of the search. Drives have it, so it must not change. */
 const cursorMark = (database = 0): string => (database === 0 ? 'inventory-cursor' : `inventory-cursor-${database}`)
 /**
  * How long the list of a drive's groups is used to find the next one. Missing shards are judged by the present rows.
@@ -52,11 +53,12 @@ interface Place {
   groups: Remembered<PlacementGroup[]>
 }
 
-export function inventory(options: InventoryOptions): Inventory {
+export function missingShardSearch(options: SearchOptions): MissingShardSearch {
   const { native, drives, periodMs, batch = BATCH } = options
   const places = new Map<DriveId, Place>()
   let hurried = new Set<DriveId>()
   return {
+    // Operators and metrics know the task by this name. It has nothing to do with the inventories of buckets.
     name: 'inventory',
     idleMs: LOOK_MS,
     hurry() {
@@ -92,7 +94,7 @@ export function inventory(options: InventoryOptions): Inventory {
   }
 }
 
-function placeOf(places: Map<DriveId, Place>, driveId: DriveId, options: InventoryOptions): Place {
+function placeOf(places: Map<DriveId, Place>, driveId: DriveId, options: SearchOptions): Place {
   let place = places.get(driveId)
   if (place === undefined) {
     const done = Number(options.native.driveMark(driveId, cursorMark(options.database)) ?? 0) as PgId
@@ -101,7 +103,7 @@ function placeOf(places: Map<DriveId, Place>, driveId: DriveId, options: Invento
   return place
 }
 
-const newPlace = ({ metadata }: InventoryOptions, driveId: DriveId, done: PgId): Place => ({
+const newPlace = ({ metadata }: SearchOptions, driveId: DriveId, done: PgId): Place => ({
   done,
   after: null,
   dueMs: 0,
@@ -111,7 +113,7 @@ const newPlace = ({ metadata }: InventoryOptions, driveId: DriveId, done: PgId):
 
 /** One batch of the group's blobs; true when it was the last. */
 async function checkGroup(
-  { native, metadata, report, batch = BATCH }: InventoryOptions,
+  { native, metadata, report, batch = BATCH }: SearchOptions,
   group: PlacementGroup,
   driveId: DriveId,
   place: Place,

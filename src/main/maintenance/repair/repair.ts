@@ -27,7 +27,7 @@ export interface RepairOptions {
   /** Drives that can be written now, on all nodes. */
   drives(): DriveId[]
   /** The groups that this node works on. @default all */
-  share?(): Partition
+  partition?(): Partition
   /** How fast this host may write. @default without a limit */
   pace?: Pick<Pace, 'take'>
   /** Entries of one round. @default 200 */
@@ -71,7 +71,7 @@ export function shardRepair(options: RepairOptions): ShardRepair {
     idleMs: IDLE_MS,
     waitsForNews: () => true,
     async round(progress, signal) {
-      const entries = await options.metadata.repairs.list(batch, after, options.share?.())
+      const entries = await options.metadata.repairs.list(batch, after, options.partition?.())
       if (entries.length === 0) {
         after = null
         return false

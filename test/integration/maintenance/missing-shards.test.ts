@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { inventory } from '../../../src/main/maintenance/repair/missing-shards.ts'
+import { missingShardSearch } from '../../../src/main/maintenance/repair/missing-shards.ts'
 import { DamageReports, shardRepair } from '../../../src/main/maintenance/repair/repair.ts'
 import type { BlobRow } from '../../../src/main/metadata/contract.ts'
 import type { DriveId } from '../../../src/shared/ids.ts'
@@ -22,7 +22,7 @@ before(async () => {
 after(() => rig.stop())
 
 const compare = (report: (missing: Damage) => void, drives: readonly DriveId[] = rig.online()) => {
-  const task = inventory({
+  const task = missingShardSearch({
     native: rig.native,
     metadata: rig.metadata,
     drives: () => [...drives],
@@ -111,7 +111,7 @@ test('what is deleted meanwhile, or lies on another member since, is not missing
       get: async () => ({ ...group, members: [other, ...group.members.slice(1)] }),
     },
   }
-  const task = inventory({
+  const task = missingShardSearch({
     native: rig.native,
     metadata: moved,
     drives: () => [driveId],

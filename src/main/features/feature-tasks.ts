@@ -1,0 +1,110 @@
+/** The background tasks of all features, for one database of the region. node/background-work.ts runs them. */
+import type { NotificationTarget } from '../../shared/s3/notification-target.ts'
+import type { Directory } from '../directory/contract.ts'
+import type { ObjectStore } from '../objects/contract.ts'
+import type { BackgroundTask } from '../tasks/background.ts'
+import { underLease, type TaskContext } from '../tasks/context.ts'
+import type { Importer } from './imports/contract.ts'
+import { bucketImports } from './imports/task.ts'
+import { inventories } from './inventories/task.ts'
+import { lifecycle } from './lifecycle/task.ts'
+import { senderTo } from './notifications/sender.ts'
+import { delivery } from './notifications/task.ts'
+import { waitingNotifications } from './notifications/waiting.ts'
+import { remoteOwners } from './other-stores/remote-owners.ts'
+import type { ReplicaTargets } from './replication/contract.ts'
+import { strayQueues } from './replication/stray-queues.ts'
+import { replication, type ReplicationLag } from './replication/task.ts'
+
+/** What the features read and write through. */
+export interface FeatureStores {
+  directory: Directory
+  store: ObjectStore
+  importer: Importer
+  replicaTargets: ReplicaTargets
+}
+
+export interface FeatureSettings {
+  notificationTargets: readonly NotificationTarget[]
+  /** How many notifications may wait for one target. */
+  notificationsKept: number
+  /** The length of a day for lifecycle rules and inventories. */
+  lifecycleDayMs: number
+}
+
+export interface FeatureTasks {
+  tasks: {
+    /** Tasks that visit each bucket on a schedule. */
+    scheduled: BackgroundTask[]
+    /** Tasks that look after the links between buckets and other stores. */
+    otherStores: BackgroundTask[]
+    /** Tasks that consume the events of objects. */
+    events: BackgroundTask[]
+  }
+  replicationLags(): readonly ReplicationLag[]
+  /** Problems that an operator should look at, a line each. */
+  warnings(): string[]
+}
+
+export function featureTasks(context: TaskContext, stores: FeatureStores, settings: FeatureSettings): FeatureTasks {
+  const { region, database, metadata, cluster, logger, journal } = context
+  const { directory, store, importer, replicaTargets } = stores
+  const { notificationTargets: targets, notificationsKept: limit, lifecycleDayMs: dayMs } = settings
+  const holder = cluster.processId
+  const ownBuckets = bucketsIn(database, directory)
+  const waiting = waitingNotifications({ metadata, directory, region, targets, limit, logger })
+  const replicating = replication({
+    metadata,
+    directory: {
+      configuredBuckets: (...asked) => ownBuckets.configuredBuckets(...asked),
+      bucketWithId: (id) => directory.bucketWithId(id),
+    },
+    region,
+    store,
+    importer,
+    replicaTargets,
+    holder,
+    logger,
+  })
+  return {
+    tasks: {
+      scheduled: [
+        underLease(context, lifecycle({ metadata, directory: ownBuckets, region, logger, dayMs })),
+        underLease(context, inventories({ metadata, directory: ownBuckets, store, region, logger, dayMs })),
+      ],
+      otherStores: [
+        underLease(context, strayQueues({ metadata, directory })),
+        bucketImports({ metadata, directory: ownBuckets, region, importer, cluster, logger, journal }),
+        ...(database === 0
+          ? [underLease(context, remoteOwners({ directory, region, importer, replicaTargets, logger }))]
+          : []),
+      ],
+      events: [
+        ...targets.map((target) =>
+          delivery({ metadata, directory, region, target, logger, holder, sender: senderTo(target) }),
+        ),
+        waiting,
+        replicating,
+      ],
+    },
+    replicationLags: () => replicating.lags(),
+    warnings: () => [...waiting.warnings(), ...replicating.warnings()],
+  }
+}
+
+/** A directory that lists, and finds by id, only the buckets of one database. By name, it finds every bucket. */
+function bucketsIn(
+  database: number,
+  directory: Directory,
+): Pick<Directory, 'configuredBuckets' | 'bucket' | 'bucketWithId' | 'configureBucket'> {
+  return {
+    configuredBuckets: async (...asked) =>
+      (await directory.configuredBuckets(...asked)).filter(({ databaseNumber }) => databaseNumber === database),
+    bucket: (name) => directory.bucket(name),
+    async bucketWithId(id) {
+      const bucket = await directory.bucketWithId(id)
+      return (bucket?.database?.number ?? 0) === database ? bucket : null
+    },
+    configureBucket: (...change) => directory.configureBucket(...change),
+  }
+}

@@ -1,0 +1,143 @@
+/**
+ * Step 6 of the start: makes the metadata mirror, and the background work for each database of the region. They begin
+ * to run only in the last step.
+ */
+import type { Logger } from '../../../shared/logger.ts'
+import type { MirrorLimits } from '../../maintenance/maintenance.ts'
+import type { ObjectStore } from '../../objects/contract.ts'
+import { RunningReads } from '../../objects/running-reads.ts'
+import type { ClusterView } from '../../tasks/cluster-view.ts'
+import { databaseWork, type DatabaseWork } from '../background-work.ts'
+import { FurtherDatabases } from '../further-databases.ts'
+import type { NodeLease } from '../lease.ts'
+import { metadataMirror, type MetadataMirror } from '../metadata-copies.ts'
+import { openStore, type RegionalStorage } from '../threads/runtime.ts'
+import type { NodeCluster } from './cluster.ts'
+import type { NodeGateways } from './gateways.ts'
+import type { NodeProcess } from './process.ts'
+import type { NodeStorage } from './storage.ts'
+
+export interface NodeBackground {
+  /** null if the operator runs the Postgres servers. */
+  mirror: MetadataMirror | null
+  /** The background work of the first database. */
+  first: DatabaseWork
+  further: FurtherDatabases
+  /** For what the node itself writes into buckets. The gateways have stores of their own. */
+  store: ObjectStore
+}
+
+export function createBackground(
+  node: NodeProcess,
+  stored: NodeStorage,
+  joined: NodeCluster,
+  { gateways }: NodeGateways,
+): NodeBackground {
+  const { config, logger, parts, nodeId, processId, native, state } = node
+  const { databases, storage, journal, changed } = stored
+  const { directory } = storage
+  const { watch, drives, peers, report, leaseIn } = joined
+  const mirror = createMirror(node, stored, joined)
+  state.mirror = mirror
+
+  const stores = { directory, ...openStore(config, storage, native, new RunningReads()) }
+  const cluster = clusterView(node, joined)
+  const common = { native, directory, region: config.region, cluster, journal, written: { bytes: 0, sinceMs: 0 } }
+  // Full groups of every database advance the turns of the slots.
+  const turns = new Map<number, number>()
+  const workIn = (database: number, { metadata, groups }: RegionalStorage, lease: NodeLease, log: Logger) => {
+    const isFirst = database === 0
+    return databaseWork({
+      context: {
+        ...common,
+        database,
+        metadata,
+        groups,
+        logger: log,
+        bucketMoves: isFirst ? { directory, databases: storage.databases } : null,
+        mirror: isFirst ? mirrorLimits(mirror) : null,
+      },
+      hooks: {
+        inUse: async () => (await gateways.report()).inUse,
+        sealed: (ids) => gateways.sealed(ids),
+        changed: (pgId) => changed({ kind: 'group', pgId }),
+        turned: (now) => {
+          turns.set(database, now)
+          peers.drives.setTurns([...turns.values()].reduce((sum, one) => sum + one))
+        },
+      },
+      stores,
+      settings: config,
+      news: watch,
+      backups: isFirst ? (mirror?.backups.task ?? null) : null,
+      publishNow: () => lease.renewNow(),
+    })
+  }
+  const first = parts.add('background work', workIn(0, storage, joined.lease, logger), (part) => part.stop())
+  const further = parts.add(
+    'further databases',
+    new FurtherDatabases({
+      storage,
+      region: config.region,
+      deploymentId: databases.deploymentId,
+      nodeId,
+      processId,
+      drives,
+      logger,
+      report,
+      first,
+      lease: leaseIn,
+      work: workIn,
+    }),
+    (part) => part.stop(),
+  )
+  state.further = further
+  native.setDamageListener((one) => further.damaged(one))
+  drives.on('online', () => further.driveOnline())
+  return { mirror, first, further, store: stores.store }
+}
+
+function createMirror(
+  { config, logger, parts, native }: NodeProcess,
+  { databases: { embedded }, storage }: NodeStorage,
+  { drives, peers }: NodeCluster,
+): MetadataMirror | null {
+  if (embedded === null) return null
+  return parts.add(
+    'copies of the metadata',
+    metadataMirror({
+      native,
+      postgres: embedded,
+      storage,
+      stateDir: config.stateDir,
+      drives: () => drives.all,
+      placeable: () => peers.drives.reachable.filter(({ state }) => state !== 'drained'),
+      copies: config.metadataCopies,
+      undeleteMs: config.undeleteMs,
+      logger,
+    }),
+    (part) => part.stop(),
+  )
+}
+
+/** Without a mirror, nothing is held back. */
+const mirrorLimits = (mirror: MetadataMirror | null): MirrorLimits => ({
+  deletedBeforeMs: () => mirror?.restorableSinceMs() ?? Number.MAX_SAFE_INTEGER,
+  atRisk: () => mirror?.removalRisk() ?? '',
+  isMirrored: () => mirror?.isMirrored() ?? true,
+})
+
+function clusterView({ nodeId, processId, nodes, view }: NodeProcess, { drives, peers }: NodeCluster): ClusterView {
+  const { membership, drives: cluster } = peers
+  return {
+    processId,
+    self: nodeId,
+    local: () => drives.readable,
+    reachable: () => cluster.reachable.map((drive) => drive.driveId),
+    placeable: () => view().drives,
+    freeBytes: (driveId) => cluster.reachable.find((drive) => drive.driveId === driveId)?.freeBytes ?? 0,
+    nodes,
+    isGone: (id) =>
+      ['dead', 'left', undefined].includes(membership.members.find((member) => member.nodeId === id)?.state),
+  }
+}

@@ -1,0 +1,136 @@
+/** Step 3 of the start: opens the drives and the port for peers, takes the node's lease, and joins the cluster. */
+import { databaseOf } from '../../../shared/ids.ts'
+import type { Logger } from '../../../shared/logger.ts'
+import { LocalDrives } from '../../cluster/drives/local-drives.ts'
+import { RegionWatch } from '../../cluster/region-watch.ts'
+import { noteDrives, noteMembers } from '../happenings.ts'
+import { NodeLease, type NodeLeaseOptions } from '../lease.ts'
+import { joinPeers, openPeerPort, type PeerPort, type Peers } from '../peers.ts'
+import type { RegionalStorage } from '../threads/runtime.ts'
+import { VERSION } from '../version.ts'
+import type { NodeProcess } from './process.ts'
+import type { NodeStorage } from './storage.ts'
+
+export interface NodeCluster {
+  /** The node's id and address, for people. */
+  name: string
+  watch: RegionWatch
+  /** The drives of this node. */
+  drives: LocalDrives
+  peers: Peers
+  /** The node's lease in the first database. */
+  lease: NodeLease
+  /** What the node publishes with its leases. */
+  report: NodeLeaseOptions['report']
+  leaseIn: LeaseFactory
+}
+
+/** Makes the node's lease in a database of the region. The caller starts it. */
+type LeaseFactory = (
+  database: number,
+  storage: RegionalStorage,
+  report: NodeLeaseOptions['report'],
+  logger: Logger,
+) => NodeLease
+
+export async function joinCluster(node: NodeProcess, stored: NodeStorage): Promise<NodeCluster> {
+  const { config, logger, parts, identity, nodeId, processId, native, state } = node
+  const { databases, storage, journal, hear, retrying } = stored
+  const watch = watchRegion(node, stored)
+  const drives = parts.add(
+    'drives',
+    new LocalDrives({
+      news: watch,
+      native,
+      metadata: storage.metadata,
+      logger,
+      stateDir: config.stateDir,
+      paths: config.dataDirs,
+      deploymentId: databases.deploymentId,
+      nodeId,
+    }),
+    (part) => part.stop(),
+  )
+  noteDrives(drives, journal)
+  await retrying(() => drives.start())
+
+  const peerOptions = { config, identity, processId, deploymentId: databases.deploymentId, plane: native, logger }
+  const peerPort = parts.add('peer port', await openPeerPort(peerOptions), (part) => part.close())
+  const report: NodeLeaseOptions['report'] = async () =>
+    state.gateways?.report() ?? { oldestReadMs: null, inUse: new Set() }
+  const leaseIn = leaseFactory(node, stored, peerPort, watch)
+  const lease = parts.add('lease', leaseIn(0, storage, report, logger), (part) => part.stop())
+  const isKnown = (await retrying(() => storage.metadata.nodes.registrations([nodeId], 0))).registered.length > 0
+  await retrying(() => lease.start())
+  const name = `node ${nodeId} (${peerPort.publicAddrs[0]})`
+  const inZone = config.zone === '' ? '' : ` in zone ${config.zone}`
+  journal.note({
+    kind: isKnown ? 'node-started' : 'node-joined',
+    details: { version: VERSION, zone: config.zone },
+    text: `${name} ${isKnown ? 'has started' : 'is new in the region'}, with version ${VERSION}${inZone}`,
+  })
+
+  const peers = parts.add(
+    'peers',
+    await joinPeers({ ...peerOptions, port: peerPort, local: drives, metadata: storage.metadata, news: watch }),
+    (part) => part.close(),
+  )
+  state.peers = peers
+  const { membership } = peers
+  membership.on('event', (event) => (event.kind === 'region' ? watch.hear(event.key) : hear(event)))
+  // The node that is gone may have led background work.
+  membership.on('state', (member) => {
+    if (member.state === 'dead' || member.state === 'left') watch.changed()
+  })
+  peers.drives.on('change', () => watch.changed())
+  noteMembers(membership, journal)
+  return { name, watch, drives, peers, lease, report, leaseIn }
+}
+
+function watchRegion({ logger, parts, nodeId, state, nodes }: NodeProcess, { storage }: NodeStorage): RegionWatch {
+  return parts.add(
+    'region watch',
+    new RegionWatch({
+      databases: () => [...storage.databases.values()].map(({ metadata: own }) => own),
+      self: nodeId,
+      nodes,
+      drives: () => state.peers?.drives.reachable.length ?? 0,
+      tell: (key) => state.peers?.membership.broadcast({ kind: 'region', key }),
+      logger,
+    }),
+    (part) => Promise.resolve(part.stop()),
+  )
+}
+
+function leaseFactory(
+  { config, nodeId, processId, nodes, fail }: NodeProcess,
+  { journal }: NodeStorage,
+  peerPort: PeerPort,
+  watch: RegionWatch,
+): LeaseFactory {
+  return (database, { metadata, groups }, report, logger) =>
+    new NodeLease({
+      metadata,
+      logger,
+      stateDir: config.stateDir,
+      node: {
+        nodeId,
+        addrs: peerPort.publicAddrs,
+        grpcAddr: config.publicGrpcAddr,
+        zone: config.zone,
+        version: VERSION,
+      },
+      processId,
+      report: async () => {
+        const { oldestReadMs, inUse } = await report()
+        return { oldestReadMs, inUse: new Set([...inUse].filter((pgId) => databaseOf(pgId) === database)) }
+      },
+      wanted: () => groups.wanted(),
+      nodes: () => nodes().length,
+      quiet: () => watch.quiet,
+      onLost: (why) => {
+        journal.note({ kind: 'node-stopped', text: `node ${nodeId} has lost its lease: ${why.message}` })
+        fail(why)
+      },
+    })
+}

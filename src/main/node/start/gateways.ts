@@ -1,0 +1,129 @@
+/** Step 5 of the start: makes the gateways for S3, the console and IAM. Their ports open only in the last step. */
+import { DRAIN_MS } from '../../../shared/limits.ts'
+import type { ClusterDrives } from '../../cluster/cluster-drives.ts'
+import type { LocalDrives } from '../../cluster/drives/local-drives.ts'
+import type { Config } from '../../config/contract.ts'
+import type { PreparedDatabases } from '../../directory/index.ts'
+import { anyPort, rateLimitMemory } from '../../gateway/index.ts'
+import { ConsoleSite } from '../console-site.ts'
+import {
+  mainThreadGateways,
+  threadGateways,
+  withOtherPorts,
+  type Gateways,
+  type ThreadListeners,
+} from '../threads/gateways.ts'
+import type { NodeView } from '../threads/messages.ts'
+import { createGatewayRuntime, type GatewayHost, type GatewayRuntime, type StorageRuntime } from '../threads/runtime.ts'
+import type { NodeCluster } from './cluster.ts'
+import type { NodeCondition } from './health.ts'
+import type { NodeProcess } from './process.ts'
+import type { NodeStorage } from './storage.ts'
+
+/** How often the node's health is checked: for gateways in other threads, and for new warnings. */
+const VIEW_MS = 500
+
+export interface NodeGateways {
+  /** All gateways of the node as one. Its `listen` opens only the S3 port. */
+  gateways: Gateways
+  /** The address of the S3 port. */
+  http: Config['http']
+  consoleSite: ConsoleSite | null
+  /** null if IAM has no port of its own. */
+  iam: GatewayRuntime | null
+}
+
+export async function createGateways(
+  { config, logger, signal, parts, native, state, view, fail }: NodeProcess,
+  { databases, tracer, storage, changed }: NodeStorage,
+  { drives, peers }: NodeCluster,
+  { health }: NodeCondition,
+): Promise<NodeGateways> {
+  const host: GatewayHost = {
+    thread: 'main',
+    native,
+    logger,
+    tracer,
+    rates: rateLimitMemory(),
+    view,
+    changed,
+    health: () => health.live(),
+    ready: () => health.readiness(),
+  }
+  const http =
+    config.gatewayThreads > 0 && config.http.port === 0
+      ? { ...config.http, port: await anyPort(config.http.host) }
+      : config.http
+  const s3 = await openGateways(
+    { ...config, http },
+    databases,
+    storage,
+    host,
+    { onFailure: fail, onChange: changed },
+    signal,
+  )
+  const consoleSite = config.console === null ? null : new ConsoleSite(config, config.console, storage, host)
+  const iam =
+    config.iam === null
+      ? null
+      : createGatewayRuntime({ ...config, http: config.iam, s3Domain: null, websiteDomain: null }, storage, host, {
+          answers: 'IAM and STS',
+        })
+  const gateways = parts.add(
+    'gateways',
+    withOtherPorts(
+      s3,
+      [consoleSite?.runtime, iam].filter((one) => one != null),
+    ),
+    async (part) => {
+      state.draining = true
+      await part.drain(DRAIN_MS)
+      await part.close()
+    },
+  )
+  state.gateways = gateways
+  parts.add(
+    'gateway view',
+    watchView(gateways, [drives, peers.drives], () => ({ drives: view(), ...health.look() })),
+    (part) => part.stop(),
+  )
+  return { gateways, http, consoleSite, iam }
+}
+
+async function openGateways(
+  config: Config,
+  databases: PreparedDatabases,
+  storage: StorageRuntime,
+  host: GatewayHost,
+  listeners: ThreadListeners,
+  signal: AbortSignal | undefined,
+): Promise<Gateways> {
+  if (config.gatewayThreads === 0) return mainThreadGateways(createGatewayRuntime(config, storage, host))
+  const view: NodeView = { drives: host.view(), health: host.health(), ready: host.ready() }
+  return threadGateways(
+    config.gatewayThreads,
+    { config, global: databases.global, regional: databases.regional, view, rates: host.rates },
+    listeners,
+    signal,
+  )
+}
+
+/** Keeps the gateways' view of drives and health up to date. */
+function watchView(
+  gateways: Gateways,
+  sources: readonly (LocalDrives | ClusterDrives)[],
+  view: () => NodeView,
+): { stop(): Promise<void> } {
+  const update = (): void => gateways.update(view())
+  // The view may have changed while the threads started.
+  update()
+  for (const source of sources) source.on('change', update)
+  const timer = setInterval(update, VIEW_MS)
+  return {
+    stop: () => {
+      clearInterval(timer)
+      for (const source of sources) source.off('change', update)
+      return Promise.resolve()
+    },
+  }
+}

@@ -1,0 +1,109 @@
+/** Step 4 of the start: what measures how well the data is protected, and what judges the health of the node. */
+import { fileSystemWarnings } from '../../../shared/file-systems.ts'
+import type { Membership } from '../../cluster/membership/contract.ts'
+import { RegionRedundancy } from '../../cluster/redundancy-figure.ts'
+import { Redundancy } from '../../cluster/redundancy.ts'
+import { lossWarnings } from '../../placement/loss-risk.ts'
+import { ownPartition } from '../../tasks/partitions.ts'
+import { NodeHealth, type HealthInput } from '../health.ts'
+import type { Peers } from '../peers.ts'
+import type { StorageRuntime } from '../threads/runtime.ts'
+import { VERSION } from '../version.ts'
+import type { NodeCluster } from './cluster.ts'
+import type { NodeProcess } from './process.ts'
+import type { NodeStorage } from './storage.ts'
+
+export interface NodeCondition {
+  health: NodeHealth
+  redundancy: RegionRedundancy
+  /** Looks for placement groups in danger. It is started when the node has found its peers. */
+  risks: Redundancy
+}
+
+export function watchHealth(
+  { config, logger, parts, nodeId, state, nodes, view }: NodeProcess,
+  { storage, region }: NodeStorage,
+  { drives, peers }: NodeCluster,
+): NodeCondition {
+  const { membership, drives: cluster } = peers
+  const readable = () => cluster.reachable
+  const redundancy: RegionRedundancy = new RegionRedundancy({
+    metadata: region,
+    readable,
+    code: () => storage.groups.code,
+    risk: () => risks.risk,
+  })
+  const risks = parts.add(
+    'redundancy',
+    new Redundancy({
+      metadata: region,
+      readable,
+      self: nodeId,
+      nodes,
+      share: () => ownPartition({ self: nodeId, nodes }),
+      logger,
+      refresh: async () => (await redundancy.refresh()).incomplete > 0,
+    }),
+    (part) => part.stop(),
+  )
+  const health = new NodeHealth(
+    () => ({
+      version: VERSION,
+      draining: state.draining,
+      ...databaseHealth(storage),
+      code: storage.groups.code,
+      drives: drives.all,
+      readable: cluster.reachable.length > 0,
+      absentMembers: absentMembers(peers),
+      redundancy: redundancy.last,
+      lossWarnings: [
+        ...lossWarnings({
+          plan: storage.groups.code,
+          placeable: view().drives,
+          risk: redundancy.risk,
+          nameOf: nodeName(membership),
+          refusesUnprotected: view().everTwoDrives && !config.allowUnprotectedWrites,
+        }),
+        ...fileSystemWarnings(drives.all.filter(({ state }) => state !== 'offline')),
+        ...new Set([...(state.further?.work.values() ?? [])].flatMap((part) => part.warnings())),
+        ...(state.mirror === null || state.mirror.warning() === '' ? [] : [state.mirror.warning()]),
+      ],
+    }),
+    logger,
+  )
+  return { health, redundancy, risks }
+}
+
+/** If one of several databases is away, only its buckets are unavailable. */
+function databaseHealth({ databases }: StorageRuntime): Pick<HealthInput, 'metadata' | 'databasesAway'> {
+  const all = [...databases].map(([number, { metadata }]) => ({ number, health: metadata.health() }))
+  const away = all.filter(({ health }) => health.state === 'away')
+  if (away.length === all.length) return { metadata: all[0]!.health, databasesAway: [] }
+  return {
+    metadata: { state: 'ok', reason: '' },
+    databasesAway: away.map(
+      ({ number, health }) => `database ${number} of the region is away, and its buckets with it: ${health.reason}`,
+    ),
+  }
+}
+
+/** Members that should be there and do not answer. A node that said goodbye or was removed is not missed. */
+function absentMembers({ membership, drives, isRegistered }: Peers): string[] {
+  const name = nodeName(membership)
+  return membership.members.flatMap(({ nodeId, state }) => {
+    if (state === 'dead' && !isRegistered(nodeId)) return []
+    if (state === 'dead') return [`${name(nodeId)} is dead`]
+    if (state === 'suspect') return [`${name(nodeId)} is suspected to be dead`]
+    return state === 'alive' && !drives.answers(nodeId)
+      ? [`${name(nodeId)} is alive, but its shard plane does not answer`]
+      : []
+  })
+}
+
+/** A node's id and address, for people. */
+const nodeName =
+  (membership: Membership) =>
+  (nodeId: string): string => {
+    const [, , host] = membership.members.find((member) => member.nodeId === nodeId)?.addrs[0]?.split('/') ?? []
+    return host === undefined ? `node ${nodeId}` : `node ${nodeId} (${host})`
+  }

@@ -1,0 +1,147 @@
+/** Step 7 of the start: opens what operators ask about the node: gRPC, the metrics and the admin socket. */
+import { nextEvents } from '../../grpc/cluster-service.ts'
+import { openGrpc, openMetrics } from '../addresses.ts'
+import { openAdminSocket } from '../admin-socket.ts'
+import { statusOfAll, type DatabaseWork } from '../background-work.ts'
+import { clusterStatusSource } from '../cluster-status.ts'
+import { storeBackup } from '../metadata-copies.ts'
+import { nodeMetrics } from '../metrics.ts'
+import { RegionTraffic } from '../region-traffic.ts'
+import { VERSION } from '../version.ts'
+import type { NodeBackground } from './background.ts'
+import type { NodeCluster } from './cluster.ts'
+import type { NodeGateways } from './gateways.ts'
+import type { NodeCondition } from './health.ts'
+import type { NodeProcess } from './process.ts'
+import type { NodeStorage } from './storage.ts'
+
+/** What the earlier steps have made. Operators can ask about all of it. */
+export type NodeParts = NodeProcess & NodeStorage & NodeCluster & NodeCondition & NodeGateways & NodeBackground
+
+export interface OperatorPorts {
+  traffic: RegionTraffic
+  status: ReturnType<typeof clusterStatusSource>
+  grpc: Awaited<ReturnType<typeof openGrpc>>
+}
+
+export async function openOperatorPorts(node: NodeParts): Promise<OperatorPorts> {
+  const { config, logger, parts, storage, peers, gateways } = node
+  const { membership, transport } = peers
+  const traffic = parts.add(
+    'traffic',
+    new RegionTraffic({
+      transport,
+      logger,
+      others: () =>
+        membership.members.filter(({ self, state }) => !self && state === 'alive').map(({ nodeId: other }) => other),
+      // Without gateway threads, the main thread's counts are already in `gateways`.
+      counts: async () => [
+        ...(await gateways.traffic()),
+        ...(config.gatewayThreads === 0 ? [] : [storage.metrics.traffic()]),
+      ],
+    }),
+    (part) => part.stop(),
+  )
+  await traffic.start()
+  const status = statusSource(node)
+  const grpc = parts.add('gRPC', await openGrpc(config, storage, status, logger), async (part) => {
+    part.setServing(false)
+    await part.close()
+  })
+  parts.add('metrics', await openMetrics(config, metricsSource(node), logger), (part) => part.close())
+  const adminSocket = await openAdminSocket(config.stateDir, adminRoutes(node, status), logger)
+  parts.add('admin socket', adminSocket, (part) => part.close())
+  return { traffic, status, grpc }
+}
+
+function statusSource(node: NodeParts): OperatorPorts['status'] {
+  const { config, nodeId, view, databases, storage, region, peers, health, redundancy } = node
+  const { membership } = peers
+  return clusterStatusSource({
+    deploymentId: databases.deploymentId,
+    region: config.region,
+    nodeId,
+    embedded: config.globalDatabaseUrl === null,
+    metadata: region,
+    globalHealth: () => storage.directory.health(),
+    members: () => membership.members,
+    problems: () => membership.problems,
+    placeable: () => view().drives,
+    code: () => storage.groups.code,
+    redundancy,
+    repairDelayMs: config.repairDelayMs,
+    warnings: () => health.report.warnings,
+  })
+}
+
+function metricsSource(node: NodeParts): () => Promise<string> {
+  const { config, native, storage, workers, drives, peers, redundancy, gateways, further } = node
+  const { membership, transport } = peers
+  return nodeMetrics({
+    version: VERSION,
+    engine: () => native.stats(),
+    drives: () => native.driveStats(),
+    paths: () => drives.all,
+    peers: () => native.planeStats(),
+    // Gossip remembers a removed node for a day. The metrics leave it out, because it is not missing.
+    members: () => membership.members.filter((member) => member.self || peers.isRegistered(member.nodeId)),
+    control: () => ({ transport: transport.stats(), health: membership.health }),
+    // Without gateway threads, the main thread's metrics are already in `gateways`.
+    threads: async () =>
+      config.gatewayThreads === 0
+        ? gateways.metrics()
+        : [...(await gateways.metrics()), await storage.metrics.values()],
+    risk: () => redundancy.risk,
+    redundancy: () => redundancy.last,
+    background: () => statusOfAll(further.work),
+    poolQueue: () => workers.pool.queueSize,
+    databases: () => ({
+      global: storage.directory.health().state === 'ok',
+      ...Object.fromEntries(
+        [...storage.databases].map(([number, { metadata: own }]) => [
+          number === 0 ? 'regional' : `regional-${number}`,
+          own.health().state === 'ok',
+        ]),
+      ),
+    }),
+  })
+}
+
+function adminRoutes(node: NodeParts, status: OperatorPorts['status']) {
+  const { native, storage, region, drives, peers, health, mirror, further } = node
+  const { membership, drives: cluster } = peers
+  /** Does the work for every database, also if it fails for one of them. */
+  const all = async (work: (part: DatabaseWork) => Promise<void> | void): Promise<void> => {
+    const done = await Promise.allSettled([...further.work.values()].map(async (part) => work(part)))
+    for (const one of done) if (one.status === 'rejected') throw one.reason
+  }
+  return {
+    'GET /status': async () => ({
+      health: health.report,
+      drives: drives.all,
+      cluster: {
+        code: health.report.code,
+        placeable: cluster.view().drives.length,
+        members: membership.members.map(({ nodeId, state, addrs, processId }) => ({ nodeId, state, addrs, processId })),
+        problems: membership.problems,
+      },
+      driveStats: native.driveStats(),
+      engine: native.stats(),
+      metadata: await region.counts(),
+      background: statusOfAll(further.work),
+      metadataCopies: mirror?.status() ?? null,
+    }),
+    // A command on this host has changed users or buckets. Tells all nodes of the region.
+    'POST /directory-changed': async () => void (await storage.directory.refresh()),
+    'POST /metadata/export': () => storeBackup(mirror),
+    'POST /scrub': () => all((part) => part.scrubNow()),
+    'POST /run-now': () => all((part) => part.runNow()),
+    'POST /removal/confirm': () => all((part) => part.confirmRemoval()),
+    'GET /cluster': status,
+    'GET /events': (query: URLSearchParams) =>
+      nextEvents(storage.metadata, {
+        youngerThanMs: Number(query.get('younger')),
+        afterId: Number(query.get('after')),
+      }),
+  }
+}

@@ -1,0 +1,108 @@
+/** Step 1 of the start: checks the host, and loads the node's identity and the addon. Nothing needs stopping yet. */
+import { randomUUID } from 'node:crypto'
+import { mkdirSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
+import type { NodeId } from '../../../shared/ids.ts'
+import { loadNative } from '../../../shared/load-native.ts'
+import type { Logger } from '../../../shared/logger.ts'
+import type { Native } from '../../../shared/native.ts'
+import type { Config } from '../../config/contract.ts'
+import type { FurtherDatabases } from '../further-databases.ts'
+import { checkHost } from '../host-checks.ts'
+import type { MetadataMirror } from '../metadata-copies.ts'
+import { loadIdentity } from '../node-id.ts'
+import type { Peers } from '../peers.ts'
+import { StartError } from '../start-error.ts'
+import type { Gateways } from '../threads/gateways.ts'
+import type { GatewayHost } from '../threads/runtime.ts'
+import type { StartedParts } from './started-parts.ts'
+
+/** What every step of the start gets. */
+export interface NodeProcess {
+  config: Config
+  logger: Logger
+  /** Ends the waiting for databases during the start. */
+  signal: AbortSignal | undefined
+  parts: StartedParts
+  identity: Awaited<ReturnType<typeof loadIdentity>>
+  nodeId: NodeId
+  /** New with each start. Leases are held under this id. */
+  processId: string
+  native: Native
+  state: NodeState
+  /** Nodes that answer, in the order of their ids. Only this node, until it has joined its peers. */
+  nodes(): NodeId[]
+  /** The drives that take new shards. None, until the node has joined its peers. */
+  view: GatewayHost['view']
+  /** Ends the node, because it cannot go on. */
+  fail(error: Error): void
+  /** Resolves when `fail` is called. */
+  failed: Promise<Error>
+}
+
+/** What later steps set, and the callbacks of earlier steps read. A part is null until its step has made it. */
+export interface NodeState {
+  peers: Peers | null
+  gateways: Gateways | null
+  /** Stays null if the operator runs the Postgres servers. */
+  mirror: MetadataMirror | null
+  further: FurtherDatabases | null
+  /** The node is stopping, and takes no new requests. */
+  draining: boolean
+}
+
+/** @throws StartError if the host is unsuitable */
+export async function prepareProcess(
+  config: Config,
+  { logger, signal }: { logger: Logger; signal?: AbortSignal },
+  parts: StartedParts,
+): Promise<NodeProcess> {
+  mkdirSync(config.stateDir, { recursive: true })
+  const findings = checkHost(config.stateDir)
+  for (const warning of findings.warnings) logger.warn({}, warning)
+  if (findings.mistakes.length > 0) throw new StartError(findings.mistakes)
+
+  const identity = await loadIdentity(config.stateDir)
+  const { nodeId } = identity
+  const processId = randomUUID()
+  let fail: (error: Error) => void = () => {}
+  const failed = new Promise<Error>((resolve) => {
+    fail = resolve
+  })
+  const native = openNative(config, logger)
+  const state: NodeState = { peers: null, gateways: null, mirror: null, further: null, draining: false }
+  return {
+    config,
+    logger,
+    signal,
+    parts,
+    identity,
+    nodeId,
+    processId,
+    native,
+    state,
+    nodes: () => (state.peers === null ? [nodeId] : answeringNodes(state.peers)),
+    view: () => state.peers?.drives.view() ?? { version: 0, drives: [], everTwoDrives: false },
+    fail,
+    failed,
+  }
+}
+
+function openNative(config: Config, logger: Logger): Native {
+  const native = loadNative()
+  native.init({
+    memoryLimitBytes: config.memoryLimitBytes,
+    logFilter: config.rustLog,
+    runtimeThreads: Math.max(2, availableParallelism()),
+  })
+  native.setLogger(({ level, target, message, requestId }) =>
+    logger[level === 'trace' ? 'debug' : level]({ target, requestId }, message),
+  )
+  logger.debug({ features: native.features() }, 'addon loaded')
+  return native
+}
+
+const answeringNodes = ({ membership, drives }: Peers): NodeId[] =>
+  membership.members
+    .filter((member) => member.state === 'alive' && drives.answers(member.nodeId))
+    .map((member) => member.nodeId)

@@ -1,0 +1,84 @@
+/** Step 2 of the start: the databases, traces, the main thread's access to the metadata, the journal, the workers. */
+import type { ClusterEvent } from '../../cluster/membership/contract.ts'
+import { untilTurn } from '../../cluster/turns.ts'
+import { prepareDatabases, type PreparedDatabases } from '../../directory/index.ts'
+import { wholeRegion, type RegionMetadata } from '../../metadata/region/whole-region.ts'
+import { startSpanExporter } from '../../observability/span-exporter.ts'
+import { createTracer } from '../../observability/tracing.ts'
+import { RegionJournal } from '../journal.ts'
+import { requireNotRemoved } from '../removed-node.ts'
+import { openStorageRuntime, whileMetadataAway, type GatewayHost, type StorageRuntime } from '../threads/runtime.ts'
+import { VERSION } from '../version.ts'
+import { startWorkerPool } from '../worker-pool.ts'
+import type { NodeProcess } from './process.ts'
+
+/** How often one of the nodes looks for changes in the global database. */
+const DIRECTORY_POLL_MS = 1000
+
+export interface NodeStorage {
+  databases: PreparedDatabases
+  tracer: GatewayHost['tracer']
+  storage: StorageRuntime
+  /** All databases of the region as one. */
+  region: RegionMetadata
+  journal: RegionJournal
+  workers: ReturnType<typeof startWorkerPool>
+  /** Tells the caches of all threads of this node about a change. */
+  hear(event: ClusterEvent): void
+  /** Tells this node and all others about a change that was made here. */
+  changed(event: ClusterEvent): void
+  /** Runs a part of the start that needs the regional database. While that is away, waits and retries. */
+  retrying<T>(step: () => Promise<T>): Promise<T>
+}
+
+/** @param options as the node got them */
+export async function openStorage(
+  { config, logger, signal, parts, nodeId, native, state, nodes, view }: NodeProcess,
+  options: Parameters<typeof prepareDatabases>[1],
+): Promise<NodeStorage> {
+  const databases = parts.add('databases', await prepareDatabases(config, options), (part) => part.stop())
+  const tracer = createTracer(config.tracing, native)
+  if (tracer !== null)
+    parts.add('traces', startSpanExporter({ nodeId, version: VERSION, logFilter: config.rustLog }, logger), (part) =>
+      part.stop(),
+    )
+  const hear = (event: ClusterEvent): void => {
+    void storage.hear(event)
+    state.gateways?.hear(event)
+  }
+  const changed = (event: ClusterEvent): void => {
+    state.peers?.membership.broadcast(event)
+    hear(event)
+  }
+  const databaseAdded = (): void => void state.further?.look()
+  const storageInput = { config, global: databases.global, regional: databases.regional }
+  const storage = parts.add(
+    'storage',
+    await openStorageRuntime(
+      storageInput,
+      {
+        thread: 'main',
+        native,
+        logger,
+        tracer,
+        view,
+        changed,
+        databaseAdded,
+        nodes: () => nodes().length,
+        pollPauseMs: () => untilTurn({ self: nodeId, nodes: nodes() }, DIRECTORY_POLL_MS),
+      },
+      signal,
+    ),
+    (part) => part.close(),
+  )
+  const region = wholeRegion(storage.databases, { tolerant: true })
+  const retrying = <T>(step: () => Promise<T>): Promise<T> =>
+    whileMetadataAway(databases.regional, logger, signal, step)
+  await retrying(() => storage.metadata.database.claim(databases.deploymentId, config.region))
+  await retrying(() => requireNotRemoved(storage.metadata, nodeId, config.stateDir))
+  const journal = parts.add('journal', new RegionJournal({ metadata: storage.metadata, nodeId, logger }), (part) =>
+    part.stop(),
+  )
+  const workers = parts.add('worker pool', startWorkerPool(native, config.workers, logger), (part) => part.close())
+  return { databases, tracer, storage, region, journal, workers, hear, changed, retrying }
+}
