@@ -28,3 +28,16 @@ test('what is done begins anew, and a reset makes all due', () => {
   assert.equal(backoff.isDue('a', 1), true)
   assert.equal(backoff.failed('a', 1), 2, 'a reset forgets no failure')
 })
+
+test('with pauses of its own, a back-off names the keys that pause, and forgets those that nobody retries', () => {
+  const backoff = new Backoff<string>({ firstMs: 1000, longestMs: 3000 })
+  backoff.failed('once', 0)
+  for (let i = 0; i < 3; i++) backoff.failed('thrice', 0)
+  assert.deepEqual(
+    [999, 1000, 2999, 3000].map((nowMs) => backoff.pausing(nowMs)),
+    [['once', 'thrice'], ['thrice'], ['thrice'], []],
+  )
+  backoff.forgetDue(1000)
+  assert.deepEqual(backoff.keys(), ['thrice'])
+  assert.equal(backoff.has('once'), false)
+})

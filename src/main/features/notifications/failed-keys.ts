@@ -7,27 +7,24 @@
 import type { BucketId } from '../../../shared/ids.ts'
 import { MAX_FAILED_KEYS } from '../../../shared/limits.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
+import { pauseAfter } from '../../tasks/backoff.ts'
+import { RECEIVER_PAUSES } from '../../tasks/event-consumers.ts'
 
-const FIRST_PAUSE_MS = 2000
-const LONGEST_PAUSE_MS = 60_000
 /** A bucket that has had no events for this long is forgotten. */
-const KEPT_MS = 10 * LONGEST_PAUSE_MS
+const KEPT_MS = 10 * RECEIVER_PAUSES.longestMs
 
-/** Each failure doubles it. */
-export const pauseAfter = (failures: number): number => Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** (failures - 1))
-
-interface OfBucket {
-  /** The one that has waited longest comes first. */
+interface BucketKeys {
+  /** The keys that are left out. The one that has waited longest comes first. */
   waiting: Set<string>
-  /** Those that are being tried again. */
+  /** The keys that are being retried. */
   retried: Set<string>
-  /** Attempts since one of them was delivered. */
+  /** How often keys were retried since one of them was delivered. */
   attempts: number
   retryMs: number
 }
 
 export class FailedKeys {
-  readonly #buckets = new Map<BucketId, OfBucket>()
+  readonly #buckets = new Map<BucketId, BucketKeys>()
   readonly #retriedAtOnce: number
 
   constructor(retriedAtOnce: number) {
@@ -41,18 +38,18 @@ export class FailedKeys {
     if (bucket.retryMs <= monotonicMs()) {
       bucket.retried = new Set(bucket.waiting.values().take(this.#retriedAtOnce))
       for (const key of bucket.retried) bucket.waiting.delete(key)
-      bucket.retryMs = monotonicMs() + pauseAfter(++bucket.attempts)
+      bucket.retryMs = monotonicMs() + pauseAfter(++bucket.attempts, RECEIVER_PAUSES)
       if (bucket.retried.size === 0) this.#buckets.delete(bucketId)
     }
     return [...bucket.waiting]
   }
 
-  /** @returns `full`: the key cannot be left out, because too many are */
+  /** @returns `full`: the key cannot be left out, because too many keys are left out already */
   add(bucketId: BucketId, key: string): 'new' | 'again' | 'full' {
     let bucket = this.#buckets.get(bucketId)
     if (bucket === undefined) {
       for (const [id, { retryMs }] of this.#buckets) if (retryMs + KEPT_MS < monotonicMs()) this.#buckets.delete(id)
-      bucket = { waiting: new Set(), retried: new Set(), attempts: 1, retryMs: monotonicMs() + pauseAfter(1) }
+      bucket = { waiting: new Set(), retried: new Set(), attempts: 1, retryMs: monotonicMs() + RECEIVER_PAUSES.firstMs }
       this.#buckets.set(bucketId, bucket)
     }
     if (bucket.waiting.size >= MAX_FAILED_KEYS) return 'full'

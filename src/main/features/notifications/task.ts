@@ -9,15 +9,16 @@
 import type { BucketId, TenantId } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
-import { listenerOf, mayNotify, type NotificationTarget } from '../../../shared/s3/notification-target.ts'
-import type { Bucket, Directory } from '../../directory/contract.ts'
-import type { EventBatch, MetadataPart, ObjectEvent } from '../../metadata/contract.ts'
-import { count, type BackgroundTask, type Progress } from '../../tasks/background.ts'
+import { listenerOf, type NotificationTarget } from '../../../shared/s3/notification-target.ts'
+import type { Directory } from '../../directory/contract.ts'
+import type { EventBatch, MetadataPart } from '../../metadata/contract.ts'
+import type { BackgroundTask, Progress } from '../../tasks/background.ts'
+import { pauseAfter } from '../../tasks/backoff.ts'
+import { RECEIVER_PAUSES } from '../../tasks/event-consumers.ts'
 import { remembered } from '../../tasks/remembered.ts'
 import { type TenantBucket, TenantTurns } from '../../tasks/tenant-turns.ts'
-import { FailedKeys, pauseAfter } from './failed-keys.ts'
-import { notificationOf } from './notification.ts'
-import { Refusal } from './refusal.ts'
+import { FailedKeys } from './failed-keys.ts'
+import { BATCH_MS, SEND_MS, sendBatch } from './send-batch.ts'
 import type { Sender } from './sender.ts'
 
 export interface DeliveryOptions {
@@ -33,12 +34,6 @@ export interface DeliveryOptions {
 
 const IDLE_MS = 1000
 const BATCH_EVENTS = 200
-/** Notifications that are sent at once. */
-const LANES = 16
-/** How long a target may take to accept one notification. */
-const SEND_MS = 10_000
-/** After this time no further event of a batch is sent, because the lease must outlast the last one. */
-const BATCH_MS = 30_000
 const LEASE_MS = 2 * (BATCH_MS + SEND_MS)
 /** The pause of a bucket after a failure, unless the target seems to be away. */
 const REST_MS = 1000
@@ -48,7 +43,7 @@ const REST_AFTER_SEARCH = 20
 const TENANTS_KNOWN_MS = 5000
 
 export function delivery(options: DeliveryOptions): BackgroundTask {
-  const { metadata, directory, region, target, sender, holder, logger } = options
+  const { metadata, directory, region, target, holder, logger } = options
   const listener = listenerOf(target.name)
   const turns = new TenantTurns()
   const tenants = remembered(
@@ -114,7 +109,7 @@ export function delivery(options: DeliveryOptions): BackgroundTask {
   async function send(batch: EventBatch, isAlone: boolean, progress: Progress, signal: AbortSignal): Promise<void> {
     const { bucketId } = batch
     progress.now = `${batch.events.length} events of bucket ${bucketId}`
-    const { delivered, failure, cause } = await attempt(batch, progress, signal)
+    const { delivered, failure, cause } = await sendBatch(options, failedKeys, batch, progress, signal)
     if (failure === null || signal.aborted) {
       failures.delete(bucketId)
       return metadata.events.done({ ...batch, events: delivered })
@@ -123,7 +118,11 @@ export function delivery(options: DeliveryOptions): BackgroundTask {
     const mustWait = tookNone && cause !== 'keys'
     if (mustWait) failures.set(bucketId, (failures.get(bucketId) ?? 0) + 1)
     else if (!tookNone) failures.delete(bucketId)
-    const pauseMs = mustWait ? pauseAfter(failures.get(bucketId)!) : tookNone || cause !== 'keys' ? REST_MS : 0
+    const pauseMs = mustWait
+      ? pauseAfter(failures.get(bucketId)!, RECEIVER_PAUSES)
+      : tookNone || cause !== 'keys'
+        ? REST_MS
+        : 0
     const nextMs = Math.max(monotonicMs() + pauseMs, failedKeys.retryMs(bucketId))
     problem = { text: failure.message, endMs: nextMs + 2 * IDLE_MS }
     await metadata.events.done({ ...batch, events: delivered }, pauseMs)
@@ -132,59 +131,4 @@ export function delivery(options: DeliveryOptions): BackgroundTask {
     if (cause !== 'bucket') unreported = failure
     logger.warn({ target: target.name, bucketId }, `notifications wait: ${problem.text}`)
   }
-
-  async function attempt(batch: EventBatch, progress: Progress, signal: AbortSignal): Promise<Outcome> {
-    const outcome: Outcome = { delivered: [], failure: null, cause: 'keys' }
-    let bucket: Bucket | null
-    try {
-      bucket = await directory.bucketWithId(batch.bucketId)
-    } catch (error) {
-      return { ...outcome, failure: error as Error, cause: 'target' }
-    }
-    // Rules may be older than the setting. Their events wait, so that nothing is lost until an operator has decided.
-    if (bucket !== null && !mayNotify(target, bucket)) {
-      const who = `the tenant ${bucket.tenant?.name} of bucket ${bucket.name}`
-      const failure = new Error(`${who} may not use this target: see ANVIL_NOTIFY_TENANTS`)
-      return { ...outcome, failure, cause: 'bucket' }
-    }
-    const keys = [...Map.groupBy(batch.events, ({ key }) => key)]
-    const endMs = monotonicMs() + BATCH_MS
-    const sendAll = async (events: ObjectEvent[]): Promise<void> => {
-      for (const event of events) {
-        if (signal.aborted || monotonicMs() > endMs) return
-        const notification = bucket === null ? null : notificationOf(event, bucket, target.name)
-        if (notification !== null) {
-          await sender.send(notification, AbortSignal.any([signal, AbortSignal.timeout(SEND_MS)]))
-          count(progress, 'sent')
-        }
-        outcome.delivered.push(event)
-        failedKeys.delivered(batch.bucketId, event.key)
-      }
-    }
-    /** Ends when the target does not answer. So a dead target costs one wait. */
-    const lane = async (): Promise<void> => {
-      for (let next = keys.shift(); next !== undefined; next = keys.shift()) {
-        try {
-          await sendAll(next[1])
-        } catch (error) {
-          outcome.failure ??= error as Error
-          const added = failedKeys.add(batch.bucketId, next[0])
-          if (error instanceof Refusal && added !== 'full') continue
-          // A key that fails again tells nothing new about the target.
-          if (added !== 'again') outcome.cause = 'target'
-          return
-        }
-      }
-    }
-    await Promise.all(Array.from({ length: LANES }, lane))
-    return outcome
-  }
-}
-
-interface Outcome {
-  delivered: ObjectEvent[]
-  /** The first one. */
-  failure: Error | null
-  /** What the failures are about: some keys, the whole bucket, or everything that goes to the target. */
-  cause: 'keys' | 'bucket' | 'target'
 }

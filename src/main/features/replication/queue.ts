@@ -16,8 +16,9 @@ import type { ObjectStore } from '../../objects/contract.ts'
 import type { Importer } from '../imports/contract.ts'
 import type { ReplicaTargets } from './contract.ts'
 import { count, type Progress } from '../../tasks/background.ts'
+import { Backoff, pauseAfter, type Pauses } from '../../tasks/backoff.ts'
+import { eventsByKey, KEYS_AT_ONCE, RECEIVER_PAUSES } from '../../tasks/event-consumers.ts'
 import { reading, unlessGone } from './read-object.ts'
-import { RefusedKeys } from './refused-keys.ts'
 import { writeBack } from './write-back.ts'
 
 export interface QueueOptions {
@@ -44,8 +45,6 @@ export interface QueueDestination {
 type Destination = NonNullable<Bucket['configuration']['destinations']>[number]
 
 const BATCH_EVENTS = 500
-/** Keys that are sent at once. */
-const LANES = 16
 const LEASE_MS = 20_000
 /**
  * After this time, the queue is read again. That also renews the lease, because a large object may take longer than the
@@ -59,11 +58,12 @@ const READ_AGAIN_MS = 5000
 const STALE_MS = LEASE_MS / 2
 /** New changes are noticed within this time while others are under way. */
 const LOOK_MS = 250
-/** The pause after the destination was away. Each time that this happens again, the pause doubles. */
-const FIRST_PAUSE_MS = 2000
-const LONGEST_PAUSE_MS = 60_000
+/** A key whose change has failed has a back-off of its own, so that the other keys do not wait. */
+const KEY_PAUSES: Pauses = { firstMs: 1000, longestMs: 60_000 }
+/** Each read of the queue names all keys that pause. If more keys fail, the whole queue pauses. */
+const MOST_REFUSED = 20_000
 /** While new changes wait, each batch has at most so many keys that have failed before. */
-const RETRIED_KEYS = LANES / 2
+const RETRIED_KEYS = KEYS_AT_ONCE / 2
 
 const CLIENT_KEY = 'only the client has its encryption key'
 
@@ -81,7 +81,8 @@ export class ReplicationQueue {
   readonly #bucketId: BucketId
   readonly #to: QueueDestination
   #failedRounds = 0
-  readonly #refused = new RefusedKeys()
+  /** The keys whose changes have failed. */
+  readonly #refused = new Backoff<string>(KEY_PAUSES)
   /** Changes that are done, but are still in the queue. */
   readonly #sent: { event: ObjectEvent; outcome: Outcome | null }[] = []
   /** Why the destination has not accepted all changes; '' if it has. */
@@ -99,8 +100,8 @@ export class ReplicationQueue {
     const busy = new Map<string, Promise<void>>()
     const refused = this.#refused
     let held: EventBatch | null = null
-    /** Failures that a destination would cause if it were away, since the last success. */
-    let doubts = 0
+    /** How many failures since the last success suggest that the destination is away. */
+    let suspectFailures = 0
     let isAway = false
     let failure: Error | null = null
     let readMs = -Infinity
@@ -117,13 +118,15 @@ export class ReplicationQueue {
           if (signal.aborted || this.#nowMs() > staleMs) return
           const outcome = await this.#send(from, event, progress, signal)
           this.#sent.push({ event, outcome })
-          refused.forget(key)
-          this.#failedRounds = doubts = 0
+          refused.done(key)
+          this.#failedRounds = suspectFailures = 0
         }
       } catch (error) {
         failure = error as Error
-        if (AnvilError.is(error, 'SourceUnavailable')) doubts++
-        if (!refused.failed(key, this.#nowMs()) || AnvilError.is(error, 'MetadataUnavailable')) isAway = true
+        if (AnvilError.is(error, 'SourceUnavailable')) suspectFailures++
+        const hasRoom = refused.has(key) || refused.size < MOST_REFUSED
+        if (hasRoom) refused.failed(key, this.#nowMs())
+        if (!hasRoom || AnvilError.is(error, 'MetadataUnavailable')) isAway = true
       } finally {
         busy.delete(key)
       }
@@ -131,8 +134,8 @@ export class ReplicationQueue {
 
     try {
       while (!signal.aborted && !isAway) {
-        if (doubts >= LANES) {
-          doubts = 0
+        if (suspectFailures >= KEYS_AT_ONCE) {
+          suspectFailures = 0
           if (!(await this.#answers(bucket))) isAway = true
           continue
         }
@@ -145,13 +148,10 @@ export class ReplicationQueue {
           held = batch ?? held
           // Read the bucket after the events, so that its rules are never older than the changes.
           bucket = batch === null ? null : await this.#options.directory.bucketWithId(this.#bucketId)
-          waiting =
-            bucket === null || this.#destinationOf(bucket) === undefined
-              ? []
-              : [...Map.groupBy(batch!.events, ({ key }) => key)]
+          waiting = bucket === null || this.#destinationOf(bucket) === undefined ? [] : eventsByKey(batch!)
           if (waiting.length === 0 && busy.size === 0) break
         }
-        while (waiting.length > 0 && busy.size < LANES) {
+        while (waiting.length > 0 && busy.size < KEYS_AT_ONCE) {
           const [key, changes] = waiting.shift()!
           busy.set(key, send(bucket!, key, changes, takenMs + STALE_MS))
         }
@@ -161,10 +161,7 @@ export class ReplicationQueue {
       await Promise.all(busy.values())
       if (held !== null) await this.#save(held)
       if (held !== null)
-        await events.done(
-          { ...held, events: [] },
-          isAway ? Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** this.#failedRounds++) : 0,
-        )
+        await events.done({ ...held, events: [] }, isAway ? pauseAfter(++this.#failedRounds, RECEIVER_PAUSES) : 0)
       if (!signal.aborted && (failure !== null || refused.size === 0)) this.#note(failure)
     }
   }
@@ -179,11 +176,12 @@ export class ReplicationQueue {
     const underWay = [...busy, ...this.#sent.map(({ event }) => event.key)]
     const take = (without: string[]): Promise<EventBatch | null> =>
       events.take(this.#to.listener, holder, BATCH_EVENTS, LEASE_MS, [...underWay, ...without])
-    const fresh = await take(refused.all())
+    const fresh = await take(refused.keys())
     const pausing = refused.pausing(nowMs)
     if (pausing.length === refused.size) return fresh
     const mixed = await take(pausing)
-    if (mixed === null && busy.length === 0) refused.forgetDue(nowMs - LONGEST_PAUSE_MS)
+    // No change of the keys that are due is left, so another node has sent them.
+    if (mixed === null && busy.length === 0) refused.forgetDue(nowMs - KEY_PAUSES.longestMs)
     const due = (mixed?.events ?? []).filter(({ key }) => refused.has(key))
     const keys = new Set([...new Set(due.map(({ key }) => key))].slice(0, fresh === null ? undefined : RETRIED_KEYS))
     const batch = fresh ?? mixed

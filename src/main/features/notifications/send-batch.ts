@@ -1,0 +1,83 @@
+/** Sends one batch of a bucket's events to a target, and tells what was delivered and why the rest was not. */
+import { monotonicMs } from '../../../shared/monotonic.ts'
+import { mayNotify, type NotificationTarget } from '../../../shared/s3/notification-target.ts'
+import type { Bucket, Directory } from '../../directory/contract.ts'
+import type { EventBatch, ObjectEvent } from '../../metadata/contract.ts'
+import { count, type Progress } from '../../tasks/background.ts'
+import { eventsByKey, KEYS_AT_ONCE } from '../../tasks/event-consumers.ts'
+import type { FailedKeys } from './failed-keys.ts'
+import { notificationOf } from './notification.ts'
+import { Refusal } from './refusal.ts'
+import type { Sender } from './sender.ts'
+
+/** How long a target may take to accept one notification. */
+export const SEND_MS = 10_000
+/** After this time no further event of a batch is sent, because the lease must outlast the last one. */
+export const BATCH_MS = 30_000
+
+interface BatchOptions {
+  directory: Pick<Directory, 'bucketWithId'>
+  target: NotificationTarget
+  sender: Sender
+}
+
+interface Outcome {
+  delivered: ObjectEvent[]
+  /** The first failure. */
+  failure: Error | null
+  /** What the failures are about: some keys, the whole bucket, or everything that goes to the target. */
+  cause: 'keys' | 'bucket' | 'target'
+}
+
+export async function sendBatch(
+  { directory, target, sender }: BatchOptions,
+  failedKeys: FailedKeys,
+  batch: EventBatch,
+  progress: Progress,
+  signal: AbortSignal,
+): Promise<Outcome> {
+  const outcome: Outcome = { delivered: [], failure: null, cause: 'keys' }
+  let bucket: Bucket | null
+  try {
+    bucket = await directory.bucketWithId(batch.bucketId)
+  } catch (error) {
+    return { ...outcome, failure: error as Error, cause: 'target' }
+  }
+  // Rules may be older than the setting. Their events wait, so that nothing is lost until an operator has decided.
+  if (bucket !== null && !mayNotify(target, bucket)) {
+    const who = `the tenant ${bucket.tenant?.name} of bucket ${bucket.name}`
+    const failure = new Error(`${who} may not use this target: see ANVIL_NOTIFY_TENANTS`)
+    return { ...outcome, failure, cause: 'bucket' }
+  }
+  const keys = eventsByKey(batch)
+  const endMs = monotonicMs() + BATCH_MS
+  const sendAll = async (events: ObjectEvent[]): Promise<void> => {
+    for (const event of events) {
+      if (signal.aborted || monotonicMs() > endMs) return
+      const notification = bucket === null ? null : notificationOf(event, bucket, target.name)
+      if (notification !== null) {
+        await sender.send(notification, AbortSignal.any([signal, AbortSignal.timeout(SEND_MS)]))
+        count(progress, 'sent')
+      }
+      outcome.delivered.push(event)
+      failedKeys.delivered(batch.bucketId, event.key)
+    }
+  }
+  /** Ends when the target does not answer. So a dead target costs one wait. */
+  const lane = async (): Promise<void> => {
+    for (let next = keys.shift(); next !== undefined; next = keys.shift()) {
+      try {
+        await sendAll(next[1])
+      } catch (error) {
+        outcome.failure ??= error as Error
+        const added = failedKeys.add(batch.bucketId, next[0])
+        if (error instanceof Refusal && added !== 'full') continue
+        // A key that fails again tells nothing new about the target.
+        if (added !== 'again') outcome.cause = 'target'
+        return
+      }
+    }
+  }
+  await Promise.all(Array.from({ length: KEYS_AT_ONCE }, lane))
+  return outcome
+}
