@@ -17,7 +17,8 @@ export async function requireFreePort(variable: string, address: Config['http'])
     await assertPortFree(address)
   } catch (error) {
     throw new StartError([
-      `${variable} is ${address.host}:${address.port}, must be an address that this node can listen on alone: ${(error as Error).message}`,
+      `${variable} is ${address.host}:${address.port}, ` +
+        `must be an address that this node can listen on alone: ${(error as Error).message}`,
     ])
   }
 }
@@ -42,7 +43,8 @@ export async function openGrpc(
     })
   } catch (error) {
     throw new StartError([
-      `GRPC_BIND_ADDR is ${listen.host}:${listen.port}, must be an address that this node can listen on alone: ${(error as Error).message}`,
+      `GRPC_BIND_ADDR is ${listen.host}:${listen.port}, ` +
+        `must be an address that this node can listen on alone: ${(error as Error).message}`,
     ])
   }
 }
@@ -57,7 +59,8 @@ export async function openMetrics(
     return await startMetricsServer(listen, text, logger)
   } catch (error) {
     throw new StartError([
-      `ANVIL_METRICS_BIND_ADDR is ${listen.host}:${listen.port}, must be an address that this node can listen on: ${(error as Error).message}`,
+      `ANVIL_METRICS_BIND_ADDR is ${listen.host}:${listen.port}, ` +
+        `must be an address that this node can listen on: ${(error as Error).message}`,
     ])
   }
 }

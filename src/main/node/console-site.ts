@@ -54,7 +54,8 @@ export class ConsoleSite {
     } catch (error) {
       this.#logger.warn(
         { err: error },
-        `there is no console on this node: ANVIL_CONSOLE_BIND_ADDR is ${host}:${port}, and this node cannot listen there alone. Choose another address, or \`none\``,
+        `there is no console on this node: ANVIL_CONSOLE_BIND_ADDR is ${host}:${port}, ` +
+          `and this node cannot listen there alone. Choose another address, or \`none\``,
       )
       return null
     }

@@ -29,7 +29,7 @@ export interface RestoreOptions {
   native: Native
   /** Open drives, all of one deployment. */
   drives: readonly DriveId[]
-  /** It must not have a database. */
+  /** The state folder. It must not have a database. */
   stateDir: string
   /** Changes after this moment are left out. Null: everything is brought back. */
   until: Date | null
@@ -38,7 +38,7 @@ export interface RestoreOptions {
   warn(line: string): void
   /** Called with objects, as `bucket/key`, whose data has been removed since that moment or is on missing drives. */
   unreadable(names: readonly string[]): void
-  /** Kept up to date. */
+  /** The restore writes its progress into this object. */
   progress: { now: string }
 }
 
@@ -84,7 +84,9 @@ export async function restoreEmbedded(options: RestoreOptions): Promise<Restored
       let read = 0
       for await (const chunk of readStoredBackup(native, backup)) {
         read += chunk.length
-        progress.now = `unpacked ${Math.floor((read / backup.bytes) * 100)} % of the backup of ${new Date(backup.storedMs).toISOString()}`
+        progress.now =
+          `unpacked ${Math.floor((read / backup.bytes) * 100)} % ` +
+          `of the backup of ${new Date(backup.storedMs).toISOString()}`
         yield chunk
       }
     }

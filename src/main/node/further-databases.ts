@@ -90,8 +90,8 @@ export class FurtherDatabases {
   }
 
   /**
-   * Passes damage on to the background work of its database. If that has not begun yet, the damage is dropped, and found
-   * again later.
+   * Passes damage on to the background work of its database. If that has not begun yet, the damage is dropped, and
+   * found again later.
    */
   damaged(one: Damage): void {
     const database = databaseOf(one.pgId)

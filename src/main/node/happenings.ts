@@ -1,4 +1,4 @@
-/** What the journal says of members and drives. */
+/** Writes changes of members and drives into the journal. */
 import type { LocalDrive, LocalDrives } from '../cluster/drives/local-drives.ts'
 import type { Member, Membership } from '../cluster/membership/contract.ts'
 import type { NodeId } from '../../shared/ids.ts'
@@ -29,7 +29,7 @@ export function noteMembers(membership: Membership, journal: Journal): void {
   })
 }
 
-/** Whether this node is one of the next few live ones after the other, in the order of ids. */
+/** Whether this node is among the first few live nodes after the given node, in the order of ids. */
 export function isWitness(members: readonly Pick<Member, 'nodeId' | 'state' | 'self'>[], nodeId: NodeId): boolean {
   const others = members.filter((member) => member.nodeId !== nodeId && (member.self || member.state === 'alive'))
   const first = Math.max(
@@ -53,7 +53,7 @@ export function noteDrives(drives: LocalDrives, journal: Journal): void {
     if (state === before) return
     const details = { path, ...(driveId === null ? {} : { drive: driveId }) }
     if (state === 'online') {
-      // A start that finds its drives is no news, and neither is one that has room again.
+      // Do not record a drive that is found at the start, or a full drive that has room again.
       if (before !== undefined && before !== 'full')
         journal.note({ kind: 'drive-online', text: `drive ${path} is back: it was ${before}`, details })
       said.delete(path)

@@ -24,11 +24,13 @@ export function checkHost(stateDir: string, openFiles = openFilesLimit()): HostF
   const findings: HostFindings = { mistakes: [], warnings: [] }
   if (openFiles < LEAST_OPEN_FILES) {
     findings.mistakes.push(
-      `the limit of open files is ${openFiles}, Anvil needs at least ${LEAST_OPEN_FILES}: raise it (ulimit -n ${WANTED_OPEN_FILES})`,
+      `the limit of open files is ${openFiles}, Anvil needs at least ${LEAST_OPEN_FILES}: ` +
+        `raise it (ulimit -n ${WANTED_OPEN_FILES})`,
     )
   } else if (openFiles < WANTED_OPEN_FILES) {
     findings.warnings.push(
-      `the limit of open files is ${openFiles}: each connection and each segment takes one, ${WANTED_OPEN_FILES} or more is advised (ulimit -n ${WANTED_OPEN_FILES})`,
+      `the limit of open files is ${openFiles}: each connection and each segment takes one, ` +
+        `${WANTED_OPEN_FILES} or more is advised (ulimit -n ${WANTED_OPEN_FILES})`,
     )
   }
   const { bavail, bsize } = statfsSync(stateDir)

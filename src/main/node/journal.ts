@@ -1,5 +1,5 @@
 /**
- * Writes down what happens in the region, for `anvil cluster events`. Who calls `note` never waits. While the database
+ * Writes down what happens in the region, for `anvil cluster events`. `note` returns at once. While the database
  * is away, entries wait in memory. They keep their time.
  */
 import { randomUUID } from 'node:crypto'
@@ -19,7 +19,7 @@ export interface JournalOptions {
   retryMs?: number
 }
 
-/** So that what happens together is written together. */
+/** Entries wait this long, so that those which happen together are written in one batch. */
 const TOGETHER_MS = 200
 /** Names of entries that this process has written. */
 const REMEMBERED = 1000

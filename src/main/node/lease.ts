@@ -62,7 +62,7 @@ export class NodeLease {
   }
 
   /**
-   * May be tried again.
+   * If this fails, it may be called again.
    * @throws Error when another live process holds the lease of this node, StartError when it was removed
    */
   async start(): Promise<void> {
@@ -79,7 +79,7 @@ export class NodeLease {
   }
 
   /**
-   * Notes this process in a file of the state folder and answers the earlier ones. Noted before the lease is taken, so
+   * Notes this process in a file of the state folder and returns the earlier ones. Noted before the lease is taken, so
    * that a crash in between leaves no lease of a process that the file does not know.
    */
   #rememberProcess(file: string): string[] {

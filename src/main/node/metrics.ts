@@ -147,7 +147,8 @@ const ENGINE_COUNTERS: readonly Field<EngineStats>[] = [
   ['anvil_hashed_bytes_total', 'Bytes hashed', (stats) => stats.hashedBytes],
   [
     'anvil_moves_rested_seconds_total',
-    'How long repair, drains and rebalancing have rested because clients were active. Data that moves at the same time is added up',
+    'How long repair, drains and rebalancing have rested because clients were active. ' +
+      'Data that moves at the same time is added up',
     (stats) => stats.restedMs / 1000,
   ],
   [
@@ -398,7 +399,8 @@ function redundancy(registry: Registry, { risk, redundancy: figure }: NodeMetric
   const groups = measured(
     registry,
     'anvil_groups_at_risk',
-    'Placement groups in danger. unreadable: their data cannot be read now. next-drive: they can spare no further drive. unprotected: they have no parity',
+    'Placement groups in danger. unreadable: their data cannot be read now. ' +
+      'next-drive: they can spare no further drive. unprotected: they have no parity',
     ['risk'],
   )
   const incomplete = measured(

@@ -64,7 +64,8 @@ export async function openPeerPort(options: PeerPortOptions): Promise<PeerPort> 
     })
   } catch (error) {
     throw new StartError([
-      `QUIC_BIND_ADDR is ${config.quicBindAddr}, must be an address that this node can listen on alone: ${(error as Error).message}`,
+      `QUIC_BIND_ADDR is ${config.quicBindAddr}, ` +
+        `must be an address that this node can listen on alone: ${(error as Error).message}`,
     ])
   }
   return { bound, publicAddrs: publicAddresses(config, bound.port), close: () => plane.stopPlane() }
@@ -167,7 +168,7 @@ export async function joinPeers(options: PeersOptions): Promise<Peers> {
   }
 }
 
-/** Of `/ip4/HOST/udp/PORT/quic-v1`. */
+/** The host and port in `/ip4/HOST/udp/PORT/quic-v1`. */
 function hostAndPort(bindAddr: string): [host: string, port: number] {
   const [, , host = '', , port] = bindAddr.split('/')
   return [host, Number(port)]

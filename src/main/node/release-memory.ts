@@ -6,8 +6,8 @@ import { Session } from 'node:inspector/promises'
 import type { Logger } from '../../shared/logger.ts'
 
 const LOOK_MS = 30_000
-/** A process is idle if it has used less than this share of a core since the last look. */
-const IDLE_SHARE = 0.05
+/** A process is idle if it has used less than this fraction of a core since the last look. */
+const IDLE_FRACTION = 0.05
 const MICROSECONDS_PER_MS = 1000
 
 /** Collects the garbage of this thread once in each idle time. */
@@ -17,7 +17,7 @@ export function releaseMemoryWhenIdle(logger: Logger): { stop(): void } {
   const look = async (): Promise<void> => {
     const { user, system } = process.cpuUsage(before)
     before = process.cpuUsage()
-    const isIdle = user + system < LOOK_MS * IDLE_SHARE * MICROSECONDS_PER_MS
+    const isIdle = user + system < LOOK_MS * IDLE_FRACTION * MICROSECONDS_PER_MS
     if (isIdle && !isReleased) await collectGarbage()
     isReleased = isIdle
   }

@@ -15,5 +15,8 @@ export async function requireNotRemoved(
 
 export const removedNode = (nodeId: NodeId, stateDir: string): StartError =>
   new StartError([
-    `node ${nodeId} was removed from the cluster. If that was a mistake, run "anvil admin node remove --undo ${nodeId}". To use this host as a new node, delete ${join(stateDir, 'node.key')} and ${join(stateDir, 'drives.json')} and empty its data folders, then start it`,
+    `node ${nodeId} was removed from the cluster. If that was a mistake, ` +
+      `run "anvil admin node remove --undo ${nodeId}". To use this host as a new node, ` +
+      `delete ${join(stateDir, 'node.key')} and ${join(stateDir, 'drives.json')} ` +
+      'and empty its data folders, then start it',
   ])

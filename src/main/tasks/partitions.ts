@@ -1,5 +1,5 @@
 /**
- * Shares out the work on placement groups among the nodes that answer. Each group has a number below NUMBERS, and each
+ * Divides the work on placement groups among the nodes that answer. Each group has a number below NUMBERS, and each
  * node works on a range of numbers. So the database finds the repairs of a node by an index
  * (metadata/storage/repairs.ts), and no node reads those of the others.
  */

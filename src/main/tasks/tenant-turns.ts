@@ -1,5 +1,5 @@
 /**
- * Shares the time of one background task among tenants. The tenant that has used the least time goes next, and its
+ * Gives each tenant a fair share of the time of a task. The tenant that has used the least time goes next, and its
  * buckets take turns. So many buckets, large ones, and work that keeps failing delay only their own tenant.
  */
 import type { BucketId, TenantId } from '../../shared/ids.ts'
@@ -11,7 +11,7 @@ export interface TenantBucket {
 }
 
 export class TenantTurns {
-  /** Of the tenants that have work. */
+  /** For each tenant that has work: the time that it has used, and its bucket that had the last turn. */
   #tenants = new Map<TenantId, { usedMs: number; lastId: number }>()
   /** Until when each bucket is left out. */
   readonly #resting = new Map<BucketId, number>()

@@ -109,7 +109,8 @@ test('deletes exactly the objects that a plain reading of the rules names', asyn
       ),
     )
     await t.sql(
-      'UPDATE objects AS o SET modified_ms = ms FROM unnest($2::text[], $3::int8[]) AS old (key, ms) WHERE bucket_id = $1 AND o.key = old.key',
+      `UPDATE objects AS o SET modified_ms = ms FROM unnest($2::text[], $3::int8[]) AS old (key, ms)
+       WHERE bucket_id = $1 AND o.key = old.key`,
       [id, objects.map(({ key }) => key), objects.map(({ modifiedMs }) => modifiedMs)],
     )
     await pass(taskFor(bucketWith(id, rules)))
@@ -174,7 +175,9 @@ test('deletes exactly the versions and delete markers that a plain reading of th
         versions[0]!.modifiedMs,
       ])
       await t.sql(
-        `UPDATE object_versions AS v SET modified_ms = ($3::int8[])[n] FROM (SELECT sequence, row_number() OVER (ORDER BY sequence) AS n FROM object_versions WHERE bucket_id = $1 AND key = $2) AS s
+        `UPDATE object_versions AS v SET modified_ms = ($3::int8[])[n]
+         FROM (SELECT sequence, row_number() OVER (ORDER BY sequence) AS n
+               FROM object_versions WHERE bucket_id = $1 AND key = $2) AS s
          WHERE v.bucket_id = $1 AND v.key = $2 AND v.sequence = s.sequence`,
         [id, key, older.map(({ modifiedMs }) => modifiedMs)],
       )

@@ -32,10 +32,12 @@ async function look(beginAt = 0.2, gone: readonly NodeId[] = []): Promise<Rebala
   return metadata.dataMoves.rebalancing()
 }
 
-/** Changes the counts in the database, so that each of the first three drives seems to hold this share of its size. */
-async function fill(share: number): Promise<void> {
+/** Changes the counts in the database, so that each of the first three drives seems full to this fraction. */
+async function fill(fraction: number): Promise<void> {
   await rig.metadata.tidy()
-  await rig.database.sql(`UPDATE placement_group_sizes SET bytes = ${Math.floor((share * GIB) / stage.groups.length)}`)
+  await rig.database.sql(
+    `UPDATE placement_group_sizes SET bytes = ${Math.floor((fraction * GIB) / stage.groups.length)}`,
+  )
 }
 
 const movedMembers = async (gone: readonly NodeId[] = []): Promise<number> =>

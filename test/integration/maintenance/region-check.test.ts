@@ -100,12 +100,14 @@ test('each fault is found, and what can be mended is mended', async () => {
   ]
   const sorted = (list: readonly unknown[]): string[] => list.map((one) => JSON.stringify(one)).toSorted()
   const before = await database.sql(
-    'SELECT (SELECT count(*)::int4 FROM repair_queue), (SELECT count(*)::int4 FROM condemned), (SELECT count(*)::int4 FROM usage_changes)',
+    `SELECT (SELECT count(*)::int4 FROM repair_queue), (SELECT count(*)::int4 FROM condemned),
+       (SELECT count(*)::int4 FROM usage_changes)`,
   )
   assert.deepEqual(sorted(short(await check())), sorted(wanted))
   assert.deepEqual(
     await database.sql(
-      'SELECT (SELECT count(*)::int4 FROM repair_queue), (SELECT count(*)::int4 FROM condemned), (SELECT count(*)::int4 FROM usage_changes)',
+      `SELECT (SELECT count(*)::int4 FROM repair_queue), (SELECT count(*)::int4 FROM condemned),
+       (SELECT count(*)::int4 FROM usage_changes)`,
     ),
     before,
     'it only looks',

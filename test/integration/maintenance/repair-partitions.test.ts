@@ -15,7 +15,8 @@ let rig: TestMetadata
 before(async () => {
   rig = await startMetadata()
   await rig.sql(
-    `INSERT INTO repair_queue (bucket_id, pg_id, reported_ms, blob_id, shard_index, reason) SELECT 1, 1 + i % ${GROUPS}, 0, gen_random_uuid(), 0, 0 FROM generate_series(1, ${ENTRIES}) AS i`,
+    `INSERT INTO repair_queue (bucket_id, pg_id, reported_ms, blob_id, shard_index, reason)
+     SELECT 1, 1 + i % ${GROUPS}, 0, gen_random_uuid(), 0, 0 FROM generate_series(1, ${ENTRIES}) AS i`,
   )
   await rig.sql('ANALYZE repair_queue')
 })

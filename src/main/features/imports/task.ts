@@ -1,6 +1,6 @@
 /**
  * Copies objects into buckets that take over another S3 store (docs/internals/bucket-imports.md). One node reads the
- * list of the old store, and compares both stores at the end. All nodes copy objects, each node its share of the keys.
+ * list of the old store, and compares both stores at the end. All nodes copy objects, each the keys of its partition.
  * After a restart, the work goes on where it was.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -42,7 +42,7 @@ export interface BucketImportOptions {
 /** The command that begins an import wakes the node on its host. The others notice it within this time. */
 const IDLE_MS = 15_000
 /** The pause before the next attempt if the old store is away or refuses objects. */
-const AGAIN_MS = 5000
+const RETRY_MS = 5000
 /**
  * If the node that leads dies, another one takes over within this time. A round with a large object may take longer
  * than the lease. Then two nodes lead for a moment, which does no harm.
@@ -58,8 +58,8 @@ const KEYS = 1000
 const COPIES_AT_ONCE = 16
 /** The shortest time between two counts of what is left to copy. */
 const NOTE_MS = 2000
-/** Counting takes at most this share of the time. */
-const COUNT_SHARE = 0.2
+/** Counting takes at most this fraction of the time. */
+const COUNT_FRACTION = 0.2
 /** After this many failures in a row, the old store is probably away. */
 const MANY_FAILURES = 2 * COPIES_AT_ONCE
 
@@ -90,7 +90,8 @@ export function bucketImports(options: BucketImportOptions): BackgroundTask {
       if (!signal.aborted)
         logger.warn(
           { err: error, bucket: name },
-          `the import of bucket ${name} was interrupted, trying again: ${error instanceof Error ? error.message : String(error)}`,
+          `the import of bucket ${name} was interrupted, trying again: ` +
+            (error instanceof Error ? error.message : String(error)),
         )
     }
   }
@@ -98,7 +99,7 @@ export function bucketImports(options: BucketImportOptions): BackgroundTask {
   return {
     name: 'imports of buckets',
     get idleMs() {
-      return listed === 0 ? IDLE_MS : AGAIN_MS
+      return listed === 0 ? IDLE_MS : RETRY_MS
     },
     async round(progress, signal) {
       const buckets = await directory.configuredBuckets(region, 'import')
@@ -112,7 +113,7 @@ export function bucketImports(options: BucketImportOptions): BackgroundTask {
         )
       }
       const runs = Promise.all(running.values())
-      if (running.size > 0) await Promise.race([runs, sleep(AGAIN_MS, undefined, { ref: false })])
+      if (running.size > 0) await Promise.race([runs, sleep(RETRY_MS, undefined, { ref: false })])
       // When the node stops, it waits for this round. So the round must wait for the copies that are under way.
       if (signal.aborted) await runs
       return running.size > 0
@@ -299,7 +300,7 @@ class BucketImport {
   ): Promise<{ objects: number; bytes: number } | null> {
     const { imports } = this.#options.metadata
     const beganMs = monotonicMs()
-    if (!now && beganMs - this.#notedMs < Math.max(NOTE_MS, this.#countMs / COUNT_SHARE)) return null
+    if (!now && beganMs - this.#notedMs < Math.max(NOTE_MS, this.#countMs / COUNT_FRACTION)) return null
     this.#notedMs = beganMs
     const [left, failures] = [await imports.left(bucket.id), await imports.failures(bucket.id)]
     this.#countMs = monotonicMs() - beganMs
@@ -310,7 +311,8 @@ class BucketImport {
     const failed =
       failures.first === null
         ? ''
-        : `; ${failures.objects} could not be copied yet, the first is ${JSON.stringify(failures.first.key)}: ${failures.first.failure}`
+        : `; ${failures.objects} could not be copied yet, ` +
+          `the first is ${JSON.stringify(failures.first.key)}: ${failures.first.failure}`
     await this.#note(bucket, { phase, place, report: { ...report, now: `copies${failed}`, left, bytesPerSecond } })
     return left
   }
@@ -366,7 +368,10 @@ class BucketImport {
         changedThere: compared.changedThere,
         missing,
       },
-      text: `bucket ${bucket.name} has ${outcome} (${formatBytes(listed?.bytes ?? 0)}): ${compared.equal} are equal, ${compared.changedHere} were changed here, ${compared.changedThere} in the old store after they were copied`,
+      text:
+        `bucket ${bucket.name} has ${outcome} (${formatBytes(listed?.bytes ?? 0)}): ` +
+        `${compared.equal} are equal, ${compared.changedHere} were changed here, ` +
+        `${compared.changedThere} in the old store after they were copied`,
     })
     return true
   }

@@ -37,64 +37,75 @@ interface Begun {
 }
 
 export function inventories(options: InventoriesOptions): BackgroundTask {
-  const { metadata, directory, region, dayMs, logger } = options
-  const idleMs = Math.min(IDLE_MS, dayMs / 2)
-  const configured = remembered(CONFIGURATIONS_KNOWN_MS, () => directory.configuredBuckets(region, 'inventory'))
-  const turns = new TenantTurns()
-  const begun = new Map<TenantId, Begun>()
-  /** Buckets whose inventories are all written, with the time of the configuration that this holds for. */
-  const complete = new Map<BucketId, number>()
-  let completeOnDay = 0
-  /** When each inventory that has failed is tried again. The others of its bucket go on. */
-  const retryMs = new Map<string, number>()
+  const idleMs = Math.min(IDLE_MS, options.dayMs / 2)
+  const schedule = new InventorySchedule(options, idleMs)
+  return { name: 'inventories of buckets', idleMs, round: (progress, signal) => schedule.round(progress, signal) }
+}
 
-  return {
-    name: 'inventories of buckets',
-    idleMs,
-    /** Ends when no inventory is under way, because only this node can go on with one. */
-    async round(progress, signal) {
-      try {
-        do {
-          const bucket = await nextBucket()
-          if (bucket === undefined) return false
-          if ((await turns.run(bucket, () => turn(bucket, progress, signal))) && begun.size === 0) return true
-        } while (!signal.aborted)
-        return false
-      } finally {
-        await Promise.all(begun.values().map(({ writer }) => writer.discard()))
-        begun.clear()
-      }
-    },
+/** Decides which inventory is written next, and keeps those that are under way. */
+class InventorySchedule {
+  readonly #options: InventoriesOptions
+  readonly #idleMs: number
+  readonly #configured: () => Promise<readonly ConfiguredBucket[]>
+  readonly #turns = new TenantTurns()
+  readonly #begun = new Map<TenantId, Begun>()
+  /** Buckets whose inventories are all written, each with the time of the configuration that they were written for. */
+  readonly #complete = new Map<BucketId, number>()
+  #completeOnDay = 0
+  /** When each inventory that has failed is tried again. The others of its bucket go on. */
+  readonly #retryMs = new Map<string, number>()
+
+  constructor(options: InventoriesOptions, idleMs: number) {
+    const { directory, region } = options
+    this.#options = options
+    this.#idleMs = idleMs
+    this.#configured = remembered(CONFIGURATIONS_KNOWN_MS, () => directory.configuredBuckets(region, 'inventory'))
   }
 
-  async function nextBucket(): Promise<ConfiguredBucket | undefined> {
-    const buckets = await configured()
-    if (buckets.length === 0 && begun.size === 0) return undefined
-    const day = Math.floor((await metadata.inventories.written([])).nowMs / dayMs)
-    if (day !== completeOnDay) complete.clear()
-    completeOnDay = day
-    for (const [name, atMs] of retryMs) if (atMs <= monotonicMs()) retryMs.delete(name)
+  /** Ends when no inventory is under way, because only this node can go on with one. */
+  async round(progress: Progress, signal: AbortSignal): Promise<boolean> {
+    try {
+      do {
+        const bucket = await this.#nextBucket()
+        if (bucket === undefined) return false
+        if ((await this.#turns.run(bucket, () => this.#turn(bucket, progress, signal))) && this.#begun.size === 0)
+          return true
+      } while (!signal.aborted)
+      return false
+    } finally {
+      await Promise.all(this.#begun.values().map(({ writer }) => writer.discard()))
+      this.#begun.clear()
+    }
+  }
+
+  async #nextBucket(): Promise<ConfiguredBucket | undefined> {
+    const buckets = await this.#configured()
+    if (buckets.length === 0 && this.#begun.size === 0) return undefined
+    const day = Math.floor((await this.#options.metadata.inventories.written([])).nowMs / this.#options.dayMs)
+    if (day !== this.#completeOnDay) this.#complete.clear()
+    this.#completeOnDay = day
+    for (const [name, atMs] of this.#retryMs) if (atMs <= monotonicMs()) this.#retryMs.delete(name)
     const others = buckets.filter(
-      ({ id, tenantId, changedMs }) => !begun.has(tenantId) && complete.get(id) !== changedMs,
+      ({ id, tenantId, changedMs }) => !this.#begun.has(tenantId) && this.#complete.get(id) !== changedMs,
     )
-    return turns.next([...begun.values().map(({ bucket }) => bucket), ...others])
+    return this.#turns.next([...this.#begun.values().map(({ bucket }) => bucket), ...others])
   }
 
   /** @returns false if the bucket had nothing to write */
-  async function turn(bucket: ConfiguredBucket, progress: Progress, signal: AbortSignal): Promise<boolean> {
+  async #turn(bucket: ConfiguredBucket, progress: Progress, signal: AbortSignal): Promise<boolean> {
     try {
-      const source = await directory.bucketWithId(bucket.id)
-      const one = begun.get(bucket.tenantId) ?? (await begin(bucket, source))
+      const source = await this.#options.directory.bucketWithId(bucket.id)
+      const one = this.#begun.get(bucket.tenantId) ?? (await this.#begin(bucket, source))
       if (one === null) return false
-      await goOn(one, source, progress, signal)
+      await this.#writeNext(one, source, progress, signal)
     } catch (error) {
       if (signal.aborted) throw error
-      const one = await giveUp(bucket)
-      if (one === undefined) turns.rest(bucket, idleMs)
-      else retryMs.set(`${bucket.id} ${one.writer.inventory.id}`, monotonicMs() + idleMs)
+      const one = await this.#giveUp(bucket)
+      if (one === undefined) this.#turns.rest(bucket, this.#idleMs)
+      else this.#retryMs.set(`${bucket.id} ${one.writer.inventory.id}`, monotonicMs() + this.#idleMs)
       count(progress, 'failed')
       const why = error instanceof Error ? error.message : String(error)
-      logger.warn(
+      this.#options.logger.warn(
         { err: error, bucket: bucket.name, tenantId: bucket.tenantId },
         `an inventory failed, trying again later: ${why}`,
       )
@@ -102,25 +113,30 @@ export function inventories(options: InventoriesOptions): BackgroundTask {
     return true
   }
 
-  async function begin(bucket: ConfiguredBucket, source: Bucket | null): Promise<Begun | null> {
-    const { nowMs, written } = await metadata.inventories.written([bucket.id])
+  async #begin(bucket: ConfiguredBucket, source: Bucket | null): Promise<Begun | null> {
+    const { nowMs, written } = await this.#options.metadata.inventories.written([bucket.id])
     const names = new Map(written.map(({ id, name }) => [id, name]))
     const due: InventoryConfiguration[] = []
     await eachInSlices(source?.configuration.inventory ?? [], (inventory) => {
-      if (inventory.enabled && names.get(inventory.id) !== nameOf(inventory, nowMs)) due.push(inventory)
+      if (inventory.enabled && names.get(inventory.id) !== nameOf(inventory, nowMs, this.#options.dayMs))
+        due.push(inventory)
     })
-    const ready = due.filter(({ id }) => !retryMs.has(`${bucket.id} ${id}`))
-    if (due.length === 0) complete.set(bucket.id, bucket.changedMs)
-    else if (ready.length === 0) turns.rest(bucket, idleMs)
+    const ready = due.filter(({ id }) => !this.#retryMs.has(`${bucket.id} ${id}`))
+    if (due.length === 0) this.#complete.set(bucket.id, bucket.changedMs)
+    else if (ready.length === 0) this.#turns.rest(bucket, this.#idleMs)
     if (ready.length === 0) return null
     // Any of them, so that one that fails after a long time does not always come first.
     const inventory = ready[Math.floor(Math.random() * ready.length)]!
-    const one = { bucket, writer: new InventoryWriter(options, inventory, nowMs), name: nameOf(inventory, nowMs) }
-    begun.set(bucket.tenantId, one)
+    const one = {
+      bucket,
+      writer: new InventoryWriter(this.#options, inventory, nowMs),
+      name: nameOf(inventory, nowMs, this.#options.dayMs),
+    }
+    this.#begun.set(bucket.tenantId, one)
     return one
   }
 
-  async function goOn(
+  async #writeNext(
     { bucket, writer, name }: Begun,
     source: Bucket | null,
     progress: Progress,
@@ -129,17 +145,17 @@ export function inventories(options: InventoriesOptions): BackgroundTask {
     const present = source?.configuration.inventory ?? []
     const { id } = writer.inventory
     const isWanted = JSON.stringify(present.find((one) => one.id === id)) === JSON.stringify(writer.inventory)
-    if (source === null || !isWanted) return void (await giveUp(bucket))
+    if (source === null || !isWanted) return void (await this.#giveUp(bucket))
     try {
       if (!(await writer.writeNext(source, progress, signal))) return
-      begun.delete(bucket.tenantId)
+      this.#begun.delete(bucket.tenantId)
       count(progress, 'written')
     } catch (error) {
       if (!(error instanceof DeliveryRefused)) throw error
-      await giveUp(bucket)
+      await this.#giveUp(bucket)
       count(progress, 'refused')
     }
-    await metadata.inventories.noteWritten(
+    await this.#options.metadata.inventories.noteWritten(
       bucket.id,
       id,
       name,
@@ -147,18 +163,18 @@ export function inventories(options: InventoriesOptions): BackgroundTask {
     )
   }
 
-  async function giveUp({ tenantId }: ConfiguredBucket): Promise<Begun | undefined> {
-    const one = begun.get(tenantId)
-    begun.delete(tenantId)
+  async #giveUp({ tenantId }: ConfiguredBucket): Promise<Begun | undefined> {
+    const one = this.#begun.get(tenantId)
+    this.#begun.delete(tenantId)
     await one?.writer.discard()
     return one
   }
+}
 
-  /** Names the day or week, and the configuration: after a change, the next inventory is written at once. */
-  function nameOf(inventory: InventoryConfiguration, nowMs: number): string {
-    const day = Math.floor(nowMs / dayMs)
-    // Day 3 of the epoch was a Sunday.
-    const time = inventory.frequency === 'Daily' ? day : Math.floor((day - 3) / 7)
-    return `${time} ${createHash('sha256').update(JSON.stringify(inventory)).digest('hex').slice(0, 16)}`
-  }
+/** Names the day or week, and the configuration: after a change, the next inventory is written at once. */
+function nameOf(inventory: InventoryConfiguration, nowMs: number, dayMs: number): string {
+  const day = Math.floor(nowMs / dayMs)
+  // Day 3 of the epoch was a Sunday.
+  const time = inventory.frequency === 'Daily' ? day : Math.floor((day - 3) / 7)
+  return `${time} ${createHash('sha256').update(JSON.stringify(inventory)).digest('hex').slice(0, 16)}`
 }

@@ -1,8 +1,9 @@
 /**
  * Deletes what the lifecycle rules of buckets name. Each day, and whenever the rules of a bucket change, a pass goes
- * through its objects, versions and uploads. A round is one page, and the next round of any node goes on behind it.
+ * through its objects, versions and uploads. A round is one page, and the next round of any node continues after it.
  *
- * Deletions take the way of a client's, with one more condition: the row must still be the one that was judged.
+ * Deletions are committed like those of clients, with one more condition: the row must not have changed since the
+ * rules were applied to it.
  */
 import { TimeSlices } from '../../../shared/time-slices.ts'
 import { AnvilError } from '../../../shared/errors.ts'

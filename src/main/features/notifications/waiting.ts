@@ -74,13 +74,15 @@ export function waitingNotifications({
       warnings = waiting.flatMap(({ target, events }) => {
         if (events > 0 && !targets.some(({ name }) => name === target)) {
           return [
-            `${shown(events)} notifications wait for the target ${target}, which is not in ANVIL_NOTIFY_TARGETS: add it, or remove it from the notifications of the buckets`,
+            `${shown(events)} notifications wait for the target ${target}, ` +
+              'which is not in ANVIL_NOTIFY_TARGETS: add it, or remove it from the notifications of the buckets',
           ]
         }
         return events < MANY
           ? []
           : [
-              `${shown(events)} notifications wait for the target ${target} and take space in the database: \`anvil admin background\` shows why`,
+              `${shown(events)} notifications wait for the target ${target} and take space in the database: ` +
+                '`anvil admin background` shows why',
             ]
       })
       return false

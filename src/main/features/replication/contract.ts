@@ -1,5 +1,5 @@
 /**
- * Where a bucket is replicated to: one bucket of another S3 store (docs/internals/replication.md). src/main/s3-client
+ * Where a bucket is replicated to: one bucket of another S3 store (docs/internals/replication.md). replica-target.ts
  * implements it.
  */
 import type { VersionId } from '../../../shared/ids.ts'

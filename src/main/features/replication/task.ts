@@ -48,20 +48,6 @@ export function replication(
   let lags = new Map<string, ReplicationLag>()
   let measuredMs = -Infinity
 
-  const begin = (one: Running, progress: Progress, signal: AbortSignal): void => {
-    one.isRunning = true
-    one.run = one.queue
-      .run(progress, signal)
-      .catch((error: unknown) => {
-        if (!signal.aborted)
-          logger.warn(
-            { err: error },
-            `replication was interrupted, and goes on: ${error instanceof Error ? error.message : String(error)}`,
-          )
-      })
-      .finally(() => (one.isRunning = false))
-  }
-
   const destinationsOf = async ({ id: bucketId, name: bucket }: ConfiguredBucket) =>
     usedDestinations((await directory.bucketWithId(bucketId))?.configuration ?? {}).map((to) => ({
       id: to.id,
@@ -77,14 +63,7 @@ export function replication(
       return queues.size === 0 ? IDLE_MS : LOOK_MS
     },
     lags: () => [...lags.values()],
-    warnings: () =>
-      [...lags.values()].flatMap(({ bucket, destination, waiting }) =>
-        waiting < MOST_COUNTED
-          ? []
-          : [
-              `${MOST_COUNTED} or more changes of bucket ${bucket} wait for the destination ${destination} and take space in the database: \`anvil admin background\` shows why`,
-            ],
-      ),
+    warnings: () => [...lags.values()].filter(({ waiting }) => waiting >= MOST_COUNTED).map(backlogWarning),
     async round(progress, signal) {
       const wanted: Awaited<ReturnType<typeof destinationsOf>> = []
       for (const bucket of await directory.configuredBuckets(region, 'destinations'))
@@ -96,7 +75,7 @@ export function replication(
             to.id,
             (one = { queue: new ReplicationQueue(options, to.bucketId, to), run: Promise.resolve(), isRunning: false }),
           )
-        if (!one.isRunning) begin(one, progress, signal)
+        if (!one.isRunning) beginRun(one, logger, progress, signal)
       }
       for (const [id, { isRunning }] of queues)
         if (!isRunning && !wanted.some((one) => one.id === id)) queues.delete(id)
@@ -114,14 +93,8 @@ export function replication(
         )
       }
       progress.now = [...lags]
-        .flatMap(([id, { bucket, destination, waiting, lagMs }]) => {
-          const problem = queues.get(id)?.queue.problem ?? ''
-          return waiting === 0
-            ? []
-            : [
-                `${bucket} to ${destination}: ${waiting} changes wait, the oldest for ${formatAge(lagMs)}${problem === '' ? '' : ` (${problem})`}`,
-              ]
-        })
+        .filter(([, { waiting }]) => waiting !== 0)
+        .map(([id, lag]) => describeLag(lag, queues.get(id)?.queue.problem ?? ''))
         .join('; ')
       // When the node stops, it waits for this round. So the round must wait for the changes that are being sent.
       if (signal.aborted) await runs
@@ -129,3 +102,22 @@ export function replication(
     },
   }
 }
+
+function beginRun(one: Running, logger: QueueOptions['logger'], progress: Progress, signal: AbortSignal): void {
+  one.isRunning = true
+  one.run = one.queue
+    .run(progress, signal)
+    .catch((error: unknown) => {
+      const why = error instanceof Error ? error.message : String(error)
+      if (!signal.aborted) logger.warn({ err: error }, `replication was interrupted, and goes on: ${why}`)
+    })
+    .finally(() => (one.isRunning = false))
+}
+
+const describeLag = ({ bucket, destination, waiting, lagMs }: ReplicationLag, problem: string): string =>
+  `${bucket} to ${destination}: ${waiting} changes wait, the oldest for ${formatAge(lagMs)}` +
+  (problem === '' ? '' : ` (${problem})`)
+
+const backlogWarning = ({ bucket, destination }: ReplicationLag): string =>
+  `${MOST_COUNTED} or more changes of bucket ${bucket} wait for the destination ${destination} ` +
+  'and take space in the database: `anvil admin background` shows why'

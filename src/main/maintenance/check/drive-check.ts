@@ -22,7 +22,7 @@ export interface DriveCheckOptions {
   uncommittedMs: number
 }
 
-/** Where a piece goes on. */
+/** The position at which the check of a drive continues. */
 type Place =
   | { step: 'shards'; cursor: string | null }
   | { step: 'rows'; done: PgId; after: { bucketId: BucketId; blobId: BlobId } | null }

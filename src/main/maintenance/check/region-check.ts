@@ -1,7 +1,7 @@
 /**
- * The check of the whole region that `anvil admin fsck` begins. Each node checks its own drives, and the nodes share
- * out the buckets. The database knows how far each piece is, so the check goes on after a restart. It removes nothing:
- * with --repair, what is found goes to the repair queue, to orphan collection and into the counters of buckets.
+ * The check of the whole region that `anvil admin fsck` begins. Each node checks its own drives, and each bucket is
+ * checked by one node. The database knows how far each piece is, so the check goes on after a restart. It removes
+ * nothing: with --repair, findings go to the repair queue, to orphan collection and into the counters of buckets.
  */
 import type { Journal } from '../../../shared/journal.ts'
 import { formatAge } from '../../../shared/amounts.ts'

@@ -67,7 +67,9 @@ export function garbageCollection(options: GarbageOptions): BackgroundTask {
         for (const item of list) removal.add(item, group, lost)
       }
       if (unknown.size > 0)
-        progress.now = `removing ${items.length - unknown.size} blobs; ${unknown.size} are in unknown placement groups and are kept`
+        progress.now =
+          `removing ${items.length - unknown.size} blobs; ` +
+          `${unknown.size} are in unknown placement groups and are kept`
       const failed = await removal.run()
       for (const error of removal.errors)
         logger.warn({ err: error }, 'a drive could not remove garbage, trying again later')

@@ -48,7 +48,7 @@ export function groupUpkeep(options: UpkeepOptions): BackgroundTask {
   const { metadata, groups, cluster } = options
   const expected = new ExpectedDrives(options)
   const empty = new EmptyGroups(options)
-  /** Sealed groups that this process has already left. */
+  /** Sealed groups that this process no longer writes to. */
   let heard: ReadonlySet<PgId> = new Set()
   let leads = false
   return {

@@ -8,7 +8,7 @@ import type { Journal } from '../../../shared/journal.ts'
 import type { Native } from '../../../shared/native.ts'
 import type { DatabaseIdentity, MetadataPart } from '../../metadata/contract.ts'
 
-/** Of the database with this number. */
+/** The name of the mark on a drive that remembers the database with this number. */
 const markName = (database: number): string => (database === 0 ? 'database' : `database-${database}`)
 
 export interface RemovalGuardOptions {
@@ -52,7 +52,9 @@ export class RemovalGuard {
           kind: 'database-changed',
           once: `database ${seen} ${markOf(identity)}`,
           details: { before: seen, now: markOf(identity) },
-          text: 'the regional database was restored, or a standby was promoted: no unused data is removed until an operator has checked it',
+          text:
+            'the regional database was restored, or a standby was promoted: ' +
+            'no unused data is removed until an operator has checked it',
         })
         return this.#pause(
           `drive ${driveId} knew database ${seen}, this is ${markOf(identity)}: was it restored or promoted? ` +

@@ -181,7 +181,8 @@ class BucketMove {
       if (await this.#switch(from)) break
       await this.#note(
         () =>
-          'writes could not be stopped: a transaction, a connection or the last changes took too long, or very many notifications wait. Trying again',
+          'writes could not be stopped: a transaction, a connection or the last changes took too long, ' +
+          'or very many notifications wait. Trying again',
         true,
       )
       await sleep(Math.min(attempt * AGAIN_MS, MOST_AGAIN_MS), undefined, { signal: this.#signal })

@@ -22,7 +22,7 @@ export interface DrainOptions extends SituationOptions {
   figures?: MoveFigures
   /** Groups whose data could not be re-encoded because a drive had no room. */
   noRoom: ReadonlyMap<PgId, DriveId>
-  /** Whether enough other drives hold copies of the embedded Postgres. */
+  /** Whether enough other drives hold the metadata mirror. */
   metadataIsMirrored(): boolean
 }
 
@@ -61,7 +61,9 @@ export function drains(options: DrainOptions): BackgroundTask {
           logger.info({ drive: driveId, path }, 'drive is empty and may be removed')
           journal?.note({
             kind: 'drain-ended',
-            text: `drive ${driveId} (${path}) is empty and may be removed: ${formatBytes(drain!.bytes)} moved in ${formatAge(drain!.elapsedMs)}`,
+            text:
+              `drive ${driveId} (${path}) is empty and may be removed: ` +
+              `${formatBytes(drain!.bytes)} moved in ${formatAge(drain!.elapsedMs)}`,
             details: { drive: driveId, bytes: drain!.bytes, ms: drain!.elapsedMs },
           })
           continue
@@ -94,12 +96,13 @@ async function reason(
   const closed = left.filter(({ state }) => state === 'closed')
   if (closed.length > 0 && (await lostData.isLeft(situation))) return 'the repair of what lay on drives that are gone'
   if (closed.length > 0) {
-    // Only one group is asked: each look considers all drives.
+    // Check only one group, because `remedyFor` scans every drive.
     const group = await metadata.groups.get((closed.find(({ id }) => noRoom.has(id)) ?? closed[0]!).id)
     if (group === null || remedyFor(group, situation, noRoom.has(group.id)).kind !== 'wait') return ''
     return noRoom.has(group.id)
       ? `free space on other drives, such as ${noRoom.get(group.id)}`
-      : `other drives: those that are there cannot protect ${closed.length === 1 ? '1 placement group' : `${closed.length} placement groups`} as well`
+      : `other drives: those that are there cannot protect ` +
+          `${closed.length === 1 ? '1 placement group' : `${closed.length} placement groups`} as well`
   }
   if (left.length > 0) return 'uploads that had begun'
   return metadataIsMirrored() ? '' : 'a copy of the metadata on another drive'

@@ -5,9 +5,9 @@ export interface MovingData {
   work: 'repair' | 'drain' | 'rebalancing'
   doneBytes: number
   leftBytes: number
-  /** Since it began. */
+  /** The time since the work began. */
   elapsedMs: number
-  /** '' while it goes on. */
+  /** What the work waits for; '' while it goes on. */
   waitsFor: string
 }
 
@@ -17,7 +17,7 @@ const TTL_MS = 30_000
 export class MoveFigures {
   readonly #known = new Map<MovingData['work'], { figures: Omit<MovingData, 'work'>; seenMs: number }>()
 
-  /** null: nothing moves for this. */
+  /** null: this work moves no data now. */
   set(work: MovingData['work'], figures: Omit<MovingData, 'work'> | null): void {
     if (figures === null) this.#known.delete(work)
     else this.#known.set(work, { figures, seenMs: monotonicMs() })

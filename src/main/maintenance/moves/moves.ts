@@ -83,148 +83,10 @@ export interface Move {
 }
 
 export function shardMoves(options: MoveOptions): BackgroundTask {
-  const { metadata, cluster, logger } = options
+  const { metadata, cluster } = options
   const situations = new DriveSituations(options)
   const emptied = new EmptyClosedGroups(metadata)
   const lostData = new LostData(metadata)
-  const planTtlMs = (): number => pauseAmong(cluster.nodes().length, options.planTtlMs ?? PLAN_TTL_MS)
-  /** Moves one shard. A failure is only noted, and the next round tries again. */
-  const tryMove = async (
-    move: Move,
-    why: string,
-    database: DatabaseIdentity,
-    progress: Progress,
-    signal: AbortSignal,
-  ): Promise<boolean> => {
-    progress.now = `group ${move.group.id}, shard ${move.index}: ${why}`
-    try {
-      return await moveShards(options, move, database, progress, signal)
-    } catch (error) {
-      count(progress, 'failures')
-      logger.warn(
-        { err: error, pg: move.group.id, index: move.index },
-        'a shard could not be moved, trying again later',
-      )
-      return false
-    }
-  }
-  /**
-   * Stops planned moves when a further drive is lost, because the shard of a large group may take an hour. Returns
-   * whether there is more to do.
-   */
-  const untilLoss = async (
-    situation: Situation,
-    signal: AbortSignal,
-    work: (signal: AbortSignal) => Promise<boolean>,
-  ): Promise<boolean> => {
-    const loss = new AbortController()
-    const look = async (): Promise<void> => {
-      const { gone, lost } = await situations.now()
-      if ([...gone, ...lost].some((driveId) => !isDead(driveId, situation))) loss.abort()
-    }
-    // If the database is away, the moves fail by themselves.
-    const looking = setInterval(() => void look().catch(() => {}), planTtlMs())
-    try {
-      return (await work(AbortSignal.any([signal, loss.signal]))) || loss.signal.aborted
-    } finally {
-      clearInterval(looking)
-    }
-  }
-  const replaceDead = async (
-    first: Situation,
-    closed: readonly PlacementGroup[],
-    database: DatabaseIdentity,
-    progress: Progress,
-    signal: AbortSignal,
-  ): Promise<boolean> => {
-    const waiting = (
-      await filterInSlices(closed, (group) => group.members.some((driveId) => isDead(driveId, first)))
-    ).sort((a, b) => membersToSpare(a, first) - membersToSpare(b, first))
-    let moved = false
-    let left = 0
-    const queue = waiting.values()
-    const worker = async (): Promise<void> => {
-      for (const group of queue) {
-        if (signal.aborted) return
-        if (planMove(options, group, first) === null) {
-          if (remedyFor(group, first, options.noRoom?.(group.id)).kind === 'none') left++
-          continue
-        }
-        // The share may have changed since the round began.
-        if (!isMine(cluster, group.id) || (await emptied.has(group.id))) continue
-        // Decide again for each group: the earlier ones may have taken hours, and a node that is back keeps its data.
-        const move = planMove(options, group, await situations.now())
-        if (move === null) continue
-        const urgent = membersToSpare(group, first) <= 0
-        if (
-          await tryMove(
-            { ...move, urgent },
-            `${waiting.length} groups of this node have members on drives that are gone`,
-            database,
-            progress,
-            signal,
-          )
-        )
-          moved = true
-      }
-    }
-    await Promise.all(Array.from({ length: GROUPS_AT_ONCE }, worker))
-    if (left > 0)
-      progress.now = `${left} groups of this node have a member on a drive that is gone, and the drives that are left can do no better`
-    return moved
-  }
-  const emptyDrained = async (
-    situation: Situation,
-    closed: readonly PlacementGroup[],
-    database: DatabaseIdentity,
-    progress: Progress,
-    signal: AbortSignal,
-  ): Promise<boolean> => {
-    const endMs = monotonicMs() + planTtlMs()
-    let moved = false
-    for (const group of await filterInSlices(closed, ({ members }) =>
-      members.some((driveId) => situation.drained.has(driveId)),
-    )) {
-      if (signal.aborted || monotonicMs() > endMs) return moved
-      const move = planMove(options, group, situation)
-      if (move?.planned !== true || (await emptied.has(group.id))) continue
-      moved = (await tryMove(move, `its drive ${move.from} is drained`, database, progress, signal)) || moved
-    }
-    return moved
-  }
-  /** rebalancing.ts has written the intents of these moves. */
-  const rebalance = async (
-    situation: Situation,
-    database: DatabaseIdentity,
-    progress: Progress,
-    signal: AbortSignal,
-  ): Promise<boolean> => {
-    if ((await metadata.dataMoves.rebalancing()) === null) return false
-    const takes = new Set(situation.placeable.map(({ driveId }) => driveId))
-    const begun = (
-      await metadata.groups.ofPartition(ownPartition(cluster), { states: ['closed'], sizes: true })
-    ).filter(({ incoming }) => incoming !== null && takes.has(incoming.drive))
-    if (begun.length === 0 || (await balanceWaits(situation, metadata, lostData)) !== '') return false
-    const endMs = monotonicMs() + planTtlMs()
-    let moved = false
-    for (const group of begun) {
-      if (signal.aborted || monotonicMs() > endMs) return moved
-      const { index, drive } = group.incoming!
-      if (
-        !(await tryMove(
-          { group, index, from: group.members[index]!, to: drive, planned: true },
-          'the drives are evened out',
-          database,
-          progress,
-          signal,
-        ))
-      )
-        continue
-      await metadata.dataMoves.noteMoved(group.bytes / group.k)
-      moved = true
-    }
-    return moved
-  }
   return {
     name: 'moves',
     idleMs: IDLE_MS,
@@ -232,6 +94,7 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
     async round(progress, signal) {
       const database = await metadata.database.identity()
       const situation = await situations.now()
+      const round: Round = { options, situations, emptied, lostData, database, situation, progress }
       await withdrawNeedlessMoves(options, situation, emptied, progress)
       const { gone, lost, drained } = situation
       if (gone.size === 0 && lost.size === 0 && drained.size === 0) emptied.clear()
@@ -240,15 +103,143 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
           states: ['closed'],
           ...(drained.size > 0 ? { sizes: true } : {}),
         })
-        if (await replaceDead(situation, closed, database, progress, signal)) return true
-        if (
-          await untilLoss(situation, signal, (running) => emptyDrained(situation, closed, database, progress, running))
-        )
-          return true
+        if (await replaceDead(round, closed, signal)) return true
+        if (await untilLoss(round, signal, (running) => emptyDrained(round, closed, running))) return true
       }
-      return untilLoss(situation, signal, (running) => rebalance(situation, database, progress, running))
+      return untilLoss(round, signal, (running) => rebalance(round, running))
     },
   }
+}
+
+/** What the steps of one round work with. */
+interface Round {
+  options: MoveOptions
+  situations: DriveSituations
+  emptied: EmptyClosedGroups
+  lostData: LostData
+  database: DatabaseIdentity
+  /** The state of the drives when the round began. */
+  situation: Situation
+  progress: Progress
+}
+
+const planTtlMs = (options: MoveOptions): number =>
+  pauseAmong(options.cluster.nodes().length, options.planTtlMs ?? PLAN_TTL_MS)
+
+/** Moves one shard. A failure is only logged, and the next round tries again. */
+async function tryMove(
+  { options, database, progress }: Round,
+  move: Move,
+  why: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  progress.now = `group ${move.group.id}, shard ${move.index}: ${why}`
+  try {
+    return await moveShards(options, move, database, progress, signal)
+  } catch (error) {
+    count(progress, 'failures')
+    options.logger.warn(
+      { err: error, pg: move.group.id, index: move.index },
+      'a shard could not be moved, trying again later',
+    )
+    return false
+  }
+}
+
+/**
+ * Stops planned moves when a further drive is lost, because the shard of a large group may take an hour. Returns
+ * whether there is more to do.
+ */
+async function untilLoss(
+  { options, situations, situation }: Round,
+  signal: AbortSignal,
+  work: (signal: AbortSignal) => Promise<boolean>,
+): Promise<boolean> {
+  const loss = new AbortController()
+  const look = async (): Promise<void> => {
+    const { gone, lost } = await situations.now()
+    if ([...gone, ...lost].some((driveId) => !isDead(driveId, situation))) loss.abort()
+  }
+  // If the database is away, the moves fail by themselves.
+  const looking = setInterval(() => void look().catch(() => {}), planTtlMs(options))
+  try {
+    return (await work(AbortSignal.any([signal, loss.signal]))) || loss.signal.aborted
+  } finally {
+    clearInterval(looking)
+  }
+}
+
+/** Replaces dead members, first in the groups that can spare the fewest. Returns whether it has replaced any. */
+async function replaceDead(round: Round, closed: readonly PlacementGroup[], signal: AbortSignal): Promise<boolean> {
+  const { options, situations, emptied, situation: first, progress } = round
+  const waiting = (
+    await filterInSlices(closed, (group) => group.members.some((driveId) => isDead(driveId, first)))
+  ).sort((a, b) => membersToSpare(a, first) - membersToSpare(b, first))
+  let moved = false
+  let left = 0
+  const queue = waiting.values()
+  const worker = async (): Promise<void> => {
+    for (const group of queue) {
+      if (signal.aborted) return
+      if (planMove(options, group, first) === null) {
+        if (remedyFor(group, first, options.noRoom?.(group.id)).kind === 'none') left++
+        continue
+      }
+      // The partition may have changed since the round began.
+      if (!isMine(options.cluster, group.id) || (await emptied.has(group.id))) continue
+      // Decide again for each group: the earlier ones may have taken hours, and a node that is back keeps its data.
+      const move = planMove(options, group, await situations.now())
+      if (move === null) continue
+      const urgent = membersToSpare(group, first) <= 0
+      const why = `${waiting.length} groups of this node have members on drives that are gone`
+      if (await tryMove(round, { ...move, urgent }, why, signal)) moved = true
+    }
+  }
+  await Promise.all(Array.from({ length: GROUPS_AT_ONCE }, worker))
+  if (left > 0)
+    progress.now =
+      `${left} groups of this node have a member on a drive that is gone, ` +
+      `and the drives that are left can do no better`
+  return moved
+}
+
+/** Moves shards off drained drives. Returns whether it has moved any. */
+async function emptyDrained(round: Round, closed: readonly PlacementGroup[], signal: AbortSignal): Promise<boolean> {
+  const { options, emptied, situation } = round
+  const endMs = monotonicMs() + planTtlMs(options)
+  let moved = false
+  for (const group of await filterInSlices(closed, ({ members }) =>
+    members.some((driveId) => situation.drained.has(driveId)),
+  )) {
+    if (signal.aborted || monotonicMs() > endMs) return moved
+    const move = planMove(options, group, situation)
+    if (move?.planned !== true || (await emptied.has(group.id))) continue
+    moved = (await tryMove(round, move, `its drive ${move.from} is drained`, signal)) || moved
+  }
+  return moved
+}
+
+/** Carries out the moves whose intents rebalancing.ts has written. Returns whether it has moved any shard. */
+async function rebalance(round: Round, signal: AbortSignal): Promise<boolean> {
+  const { options, lostData, situation } = round
+  const { metadata, cluster } = options
+  if ((await metadata.dataMoves.rebalancing()) === null) return false
+  const takes = new Set(situation.placeable.map(({ driveId }) => driveId))
+  const begun = (await metadata.groups.ofPartition(ownPartition(cluster), { states: ['closed'], sizes: true })).filter(
+    ({ incoming }) => incoming !== null && takes.has(incoming.drive),
+  )
+  if (begun.length === 0 || (await balanceWaits(situation, metadata, lostData)) !== '') return false
+  const endMs = monotonicMs() + planTtlMs(options)
+  let moved = false
+  for (const group of begun) {
+    if (signal.aborted || monotonicMs() > endMs) return moved
+    const { index, drive } = group.incoming!
+    const move = { group, index, from: group.members[index]!, to: drive, planned: true }
+    if (!(await tryMove(round, move, 'the drives are evened out', signal))) continue
+    await metadata.dataMoves.noteMoved(group.bytes / group.k)
+    moved = true
+  }
+  return moved
 }
 
 /** Withdraws intents that are not needed any more. Orphan collection removes what the new drive has got. */

@@ -1,7 +1,7 @@
 /**
  * Moves data until all drives are about equally full. One node decides when to begin, which shards to move next, and
  * when to end. It writes the intents of these moves into the rows of the groups, and each node moves the shards of its
- * own share (moves.ts). It waits while there is something to repair, or a drive is away (rule `repair-first`).
+ * own partition (moves.ts). It waits while there is something to repair, or a drive is away (rule `repair-first`).
  */
 import { formatAge, formatBytes } from '../../../shared/amounts.ts'
 import type { DriveId, PgId } from '../../../shared/ids.ts'
@@ -22,7 +22,7 @@ import { DriveSituations, type Situation, type SituationOptions } from '../repai
  */
 const MOST_MOVED = 1.1
 const LOOK_MS = 10_000
-/** While a rebalancing runs in a small cluster. */
+/** The pause between rounds while a rebalancing runs in a small cluster. */
 const RUNNING_LOOK_MS = 2000
 /** Postgres adds up all groups for each plan. So the next plan waits this many times as long as the last one took. */
 const REST = 19
@@ -54,11 +54,11 @@ export interface RebalancingOptions extends SituationOptions {
   logger: Logger
   journal?: Journal
   figures?: MoveFigures
-  /** It begins by itself when drives are further apart than this share of their size. 0: never. */
+  /** Rebalancing begins by itself when drives differ by more than this fraction of their size. 0: never. */
   beginAt: number
 }
 
-const percent = (share: number): string => `${Math.round(share * 100)} %`
+const percent = (fraction: number): string => `${Math.round(fraction * 100)} %`
 
 export function rebalancing(options: RebalancingOptions): BackgroundTask {
   const { metadata, cluster, logger, journal, figures, beginAt } = options

@@ -39,7 +39,7 @@ export interface ReencodingOptions {
 }
 
 export interface Reencoding extends BackgroundTask {
-  /** Groups of this node's share that could not be protected better because a drive had no room, with that drive. */
+  /** Groups of this node's partition that could not be re-encoded, each with the drive that had no room. */
   readonly noRoom: ReadonlyMap<PgId, DriveId>
 }
 
@@ -69,10 +69,10 @@ export function reencoding(options: ReencodingOptions): Reencoding {
   /** Closed groups without data. They are deleted, not re-encoded. */
   let emptied = new Set<PgId>()
   /** How many groups this node must re-encode. */
-  let needing = 0
+  let groupsLeft = 0
   let pass = new Pass(cluster)
 
-  const needy = async (situation: Situation): Promise<PlacementGroup[]> => {
+  const groupsToReencode = async (situation: Situation): Promise<PlacementGroup[]> => {
     const reachable = new Set(cluster.reachable())
     const closed = await metadata.groups.ofPartition(ownPartition(cluster), { states: ['closed'] })
     const before = emptied
@@ -101,14 +101,14 @@ export function reencoding(options: ReencodingOptions): Reencoding {
     idleMs: IDLE_MS,
     // While there are such groups, the task does not rest, because it must try again to move blobs that it could not
     // move.
-    waitsForNews: () => needing === 0,
+    waitsForNews: () => groupsLeft === 0,
     noRoom,
     async round(progress, signal) {
       if (groups.code === null) return false
       const database = await metadata.database.identity()
       const situation = await situations.now()
-      const candidates = await needy(situation)
-      needing = candidates.length
+      const candidates = await groupsToReencode(situation)
+      groupsLeft = candidates.length
       const ids = new Set(candidates.map(({ id }) => id))
       for (const id of [...roomSeenMs.keys()].filter((one) => !ids.has(one))) {
         roomSeenMs.delete(id)
@@ -129,7 +129,9 @@ export function reencoding(options: ReencodingOptions): Reencoding {
         const wanted = rows.filter((row) => row.references > 0)
         more ||= !pass.done.has(group.id)
         if (wanted.length === 0) continue
-        progress.now = `group ${group.id} (${group.k}+${group.m}) into ${situation.code!.k}+${situation.code!.m}: this node has ${candidates.length} groups to re-encode`
+        progress.now =
+          `group ${group.id} (${group.k}+${group.m}) into ${situation.code!.k}+${situation.code!.m}: ` +
+          `this node has ${candidates.length} groups to re-encode`
         const full = await new Batch({
           options,
           room: pass.room,

@@ -15,7 +15,7 @@ function roomOf(freeGib: Record<string, number>) {
   return { room, free }
 }
 
-test('the reserve and a share above it are left to new writes', () => {
+test('the reserve and a fraction above it are left to new writes', () => {
   // of 100 GiB five are the reserve and two are kept
   assert.equal(roomOf({ a: 50, b: 7.5 }).room.take([a, b], GIB), b)
   assert.equal(roomOf({ a: 50, b: 8 }).room.take([a, b], GIB), null)

@@ -1,13 +1,13 @@
 /**
- * Checks whether drives have room for re-encoding. It makes copies, and the old shards are removed only some time
- * later. Enough space must be left for new writes.
+ * Checks whether drives have room for re-encoding. It writes new shards, and the old ones are removed only some
+ * time later. Enough space must be left for new writes.
  */
 import type { DriveId, PgId } from '../../../shared/ids.ts'
 import { reserveBytes } from '../../cluster/drives/local-drives.ts'
 import type { ClusterView } from '../../tasks/cluster-view.ts'
 
-/** The share of a drive that stays free for new writes, above the reserve that no shard may use. */
-const KEPT_FREE_SHARE = 0.02
+/** The fraction of a drive that stays free for new writes, above the reserve that no shard may use. */
+const KEPT_FREE_FRACTION = 0.02
 
 export class Room {
   readonly #cluster: Pick<ClusterView, 'placeable' | 'freeBytes'>
@@ -40,7 +40,7 @@ export class Room {
   }
 }
 
-export const keptFreeBytes = (totalBytes: number): number => reserveBytes(totalBytes) + totalBytes * KEPT_FREE_SHARE
+export const keptFreeBytes = (totalBytes: number): number => reserveBytes(totalBytes) + totalBytes * KEPT_FREE_FRACTION
 
 /**
  * @param noRoom groups that could not be re-encoded, each with a drive that had no room
@@ -50,7 +50,9 @@ export function roomWarnings(noRoom: ReadonlyMap<PgId, DriveId>, groups = noRoom
   if (noRoom.size === 0) return []
   const drives = [...new Set(noRoom.values())].sort()
   return [
-    `what lies in ${groups === 1 ? '1 placement group' : `${groups} placement groups`} would be protected better if it were re-encoded, ` +
-      `and there is no room for that on ${drives.length === 1 ? 'drive' : 'drives'} ${drives.join(', ')}: free some space, or add drives`,
+    `what lies in ${groups === 1 ? '1 placement group' : `${groups} placement groups`} ` +
+      `would be protected better if it were re-encoded, ` +
+      `and there is no room for that on ${drives.length === 1 ? 'drive' : 'drives'} ${drives.join(', ')}: ` +
+      `free some space, or add drives`,
   ]
 }

@@ -1,6 +1,6 @@
 /**
  * Follows the repair of the whole region: how much must still be written so that everything is protected as well as the
- * drives allow, and what that waits for. Each node measures its own share of the placement groups, and one of them
+ * drives allow, and what that waits for. Each node measures its own partition of the placement groups, and one of them
  * notes the sum (rule `own-share`). repair.ts, moves.ts and reencoding.ts do the work.
  */
 import { eachInSlices } from '../../../shared/time-slices.ts'
@@ -27,7 +27,7 @@ export interface RepairProgressOptions extends SituationOptions {
       partitionReports: 'exchange'
       leases: 'take'
     }>
-  /** Groups of this node's share whose data could not be re-encoded because a drive had no room. */
+  /** Groups of this node's partition whose data could not be re-encoded because a drive had no room. */
   noRoom: ReadonlyMap<PgId, DriveId>
   journal?: Journal
   figures?: MoveFigures
@@ -35,14 +35,14 @@ export interface RepairProgressOptions extends SituationOptions {
 
 export interface RepairProgressTask extends BackgroundTask {
   /**
-   * Groups whose data could not be re-encoded, each with a drive that had no room. Of the other nodes' shares, only
+   * Groups whose data could not be re-encoded, each with a drive that had no room. Of the other nodes' partitions, only
    * some are named.
    */
   readonly noRoom: ReadonlyMap<PgId, DriveId>
   warnings(): string[]
 }
 
-/** What a node has found in its share. */
+/** What a node has found in its partition. */
 interface Report {
   leftBytes: number
   /** Whether a group waits for drives that are away. */
@@ -56,7 +56,7 @@ const NAME = 'repair progress'
 const LOOK_MS = 5000
 /** How many groups without room a report names. */
 const NAMED = 10
-/** The repair of a few shards that a write left out takes less, and is no event. */
+/** A shorter repair gets no entry in the journal. It is usually of a few shards that a write left out. */
 const EVENT_AFTER_MS = 30_000
 /** In each round, this many groups are checked for remaining blobs. The smallest groups come first. */
 const ASKED_AT_ONCE = 20
@@ -67,34 +67,12 @@ export function repairProgress(options: RepairProgressOptions): RepairProgressTa
   /** What had been written at the last look. */
   let lastBytes = -1
   /** The nodes at the last look, and when that list last changed. */
-  let sharing = { nodes: cluster.nodes().join(), sinceMs: -Infinity }
+  let partitioning = { nodes: cluster.nodes().join(), sinceMs: -Infinity }
   /** Results of the last look. */
   let reports: Report[] = []
   let isWhole = true
   const noRoom = new Map<PgId, DriveId>()
-  /** Closed groups whose blobs have all gone. Their sizes are approximate, and seldom 0 then. */
-  let emptied = new Set<PgId>()
-  const withData = async (found: readonly Need[]): Promise<Need[]> => {
-    emptied = new Set(found.map(({ pgId }) => pgId).filter((pgId) => emptied.has(pgId)))
-    for (const { pgId } of found
-      .filter((need) => !emptied.has(need.pgId))
-      .toSorted((a, b) => a.bytes - b.bytes)
-      .slice(0, ASKED_AT_ONCE)) {
-      if ((await metadata.blobs.ofGroup(pgId, null, 1)).length === 0) emptied.add(pgId)
-    }
-    return found.filter(({ pgId }) => !emptied.has(pgId))
-  }
-  const note = (
-    kind: 'repair-begun' | 'repair-ended',
-    { sinceMs, elapsedMs, doneBytes, leftBytes, waitsFor }: RepairProgress,
-  ): void => {
-    if (elapsedMs < EVENT_AFTER_MS) return
-    const text =
-      kind === 'repair-begun'
-        ? `data is repaired: about ${formatBytes(leftBytes)} are left${waitsFor === '' ? '' : `; it waits for ${waitsFor}`}`
-        : `repair has ended: ${formatBytes(doneBytes)} written in ${formatAge(elapsedMs)}`
-    journal?.note({ kind, text, details: { bytes: doneBytes, ms: elapsedMs }, once: `${kind} ${sinceMs}` })
-  }
+  const withData = dataFilter(metadata)
   const look = async (): Promise<void> => {
     const situation = await situations.now()
     const found = await withData(
@@ -104,19 +82,10 @@ export function repairProgress(options: RepairProgressOptions): RepairProgressTa
         options.noRoom,
       ),
     )
-    const own: Report | null =
-      found.length === 0 && options.noRoom.size === 0
-        ? null
-        : {
-            leftBytes: found.reduce((sum, { bytes }) => sum + bytes, 0),
-            waits: found.some(({ waits }) => waits),
-            groupsWithoutRoom: options.noRoom.size,
-            noRoom: [...options.noRoom].sort(([a], [b]) => a - b).slice(0, NAMED),
-          }
-    reports = await metadata.partitionReports.exchange('repair', cluster, own)
+    reports = await metadata.partitionReports.exchange('repair', cluster, reportOf(found, options.noRoom))
     isWhole = situation.whole
     const nodes = cluster.nodes().join()
-    if (nodes !== sharing.nodes) sharing = { nodes, sinceMs: monotonicMs() }
+    if (nodes !== partitioning.nodes) partitioning = { nodes, sinceMs: monotonicMs() }
     noRoom.clear()
     for (const [pgId, driveId] of [...options.noRoom, ...reports.flatMap((report) => report.noRoom)])
       noRoom.set(pgId, driveId)
@@ -128,7 +97,7 @@ export function repairProgress(options: RepairProgressOptions): RepairProgressTa
     if (
       leftBytes === 0 &&
       before !== null &&
-      monotonicMs() - sharing.sinceMs < 2 * pauseAmong(cluster.nodes().length, LOOK_MS)
+      monotonicMs() - partitioning.sinceMs < 2 * pauseAmong(cluster.nodes().length, LOOK_MS)
     )
       return false
     let waitsFor = ''
@@ -143,7 +112,8 @@ export function repairProgress(options: RepairProgressOptions): RepairProgressTa
     }
     lastBytes = before?.doneBytes ?? -1
     if (before !== null || leftBytes > 0) await metadata.dataMoves.noteRepair(leftBytes, waitsFor)
-    if (before !== null) note(leftBytes > 0 ? 'repair-begun' : 'repair-ended', { ...before, leftBytes, waitsFor })
+    if (before !== null)
+      noteInJournal(journal, leftBytes > 0 ? 'repair-begun' : 'repair-ended', { ...before, leftBytes, waitsFor })
     figures?.set(
       'repair',
       leftBytes === 0
@@ -175,6 +145,47 @@ export function repairProgress(options: RepairProgressOptions): RepairProgressTa
       return noting.round(progress, signal)
     },
   }
+}
+
+/** null: the partition needs no repair. */
+function reportOf(found: readonly Need[], noRoom: ReadonlyMap<PgId, DriveId>): Report | null {
+  if (found.length === 0 && noRoom.size === 0) return null
+  return {
+    leftBytes: found.reduce((sum, { bytes }) => sum + bytes, 0),
+    waits: found.some(({ waits }) => waits),
+    groupsWithoutRoom: noRoom.size,
+    noRoom: [...noRoom].sort(([a], [b]) => a - b).slice(0, NAMED),
+  }
+}
+
+/** Makes a filter that drops groups without blobs. It remembers them from one call to the next. */
+function dataFilter(metadata: MetadataPart<{ blobs: 'ofGroup' }>): (found: readonly Need[]) => Promise<Need[]> {
+  /** Closed groups whose blobs have all gone. Their sizes are approximate, and seldom 0 then. */
+  let emptied = new Set<PgId>()
+  return async (found: readonly Need[]): Promise<Need[]> => {
+    emptied = new Set(found.map(({ pgId }) => pgId).filter((pgId) => emptied.has(pgId)))
+    for (const { pgId } of found
+      .filter((need) => !emptied.has(need.pgId))
+      .toSorted((a, b) => a.bytes - b.bytes)
+      .slice(0, ASKED_AT_ONCE)) {
+      if ((await metadata.blobs.ofGroup(pgId, null, 1)).length === 0) emptied.add(pgId)
+    }
+    return found.filter(({ pgId }) => !emptied.has(pgId))
+  }
+}
+
+function noteInJournal(
+  journal: Journal | undefined,
+  kind: 'repair-begun' | 'repair-ended',
+  { sinceMs, elapsedMs, doneBytes, leftBytes, waitsFor }: RepairProgress,
+): void {
+  if (elapsedMs < EVENT_AFTER_MS) return
+  const waits = waitsFor === '' ? '' : `; it waits for ${waitsFor}`
+  const text =
+    kind === 'repair-begun'
+      ? `data is repaired: about ${formatBytes(leftBytes)} are left${waits}`
+      : `repair has ended: ${formatBytes(doneBytes)} written in ${formatAge(elapsedMs)}`
+  journal?.note({ kind, text, details: { bytes: doneBytes, ms: elapsedMs }, once: `${kind} ${sinceMs}` })
 }
 
 interface Need {

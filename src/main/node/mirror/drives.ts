@@ -1,0 +1,81 @@
+/** Which drives hold the metadata mirror, how many should, and how long deleted data is kept on them. */
+import { statSync } from 'node:fs'
+import type { DriveId } from '../../../shared/ids.ts'
+import { MIB } from '../../../shared/limits.ts'
+import { reserveBytes, type LocalDrive } from '../../cluster/drives/local-drives.ts'
+import type { PlacementDrive } from '../../placement/erasure-code.ts'
+import type { PlacementGroups } from '../../placement/groups.ts'
+
+export interface MirrorDriveOptions {
+  stateDir: string
+  drives(): readonly LocalDrive[]
+  /** Drives that backups may be written to: online or full, and not drained. */
+  placeable(): readonly PlacementDrive[]
+  /** How many drives hold the WAL. null: one more than may be lost, if there are at least two drives. */
+  copies: number | null
+  undeleteMs: number
+}
+
+export interface MirrorDrives {
+  /** The drives of this node that are online or full. */
+  open(): LocalDrive[]
+  /** The ids of the open drives. Those on the disk of the state folder come last. */
+  readable(): DriveId[]
+  /** Drives for the WAL and the list of backups: the drained ones only while there is no other. */
+  lasting(): DriveId[]
+  isOnStateDisk(drive: LocalDrive): boolean
+  /** How many drives should hold the WAL. */
+  wanted(): number
+  /** Any moment after this can be restored. */
+  restorableSinceMs(): number
+}
+
+/** More than a new segment of a drive's log. */
+const LARGE_SHARD_BYTES = 128 * MIB
+
+export function mirrorDrives(options: MirrorDriveOptions, groups: Pick<PlacementGroups, 'codeOf'>): MirrorDrives {
+  const stateDisk = statSync(options.stateDir).dev
+  /** Looked up once for each drive, because a disk that hangs later would not answer. */
+  const disks = new Map<string, boolean>()
+  const isOnStateDisk = ({ path }: LocalDrive): boolean => {
+    if (!disks.has(path)) disks.set(path, statSync(path, { throwIfNoEntry: false })?.dev === stateDisk)
+    return disks.get(path)!
+  }
+  const open = (): LocalDrive[] => options.drives().filter(({ state }) => state === 'online' || state === 'full')
+  const readable = (): DriveId[] =>
+    open()
+      .toSorted((a, b) => Number(isOnStateDisk(a)) - Number(isOnStateDisk(b)))
+      .map(({ driveId }) => driveId!)
+  const lasting = (): DriveId[] => {
+    const drained = new Set(
+      open()
+        .filter((drive) => drive.drained)
+        .map(({ driveId }) => driveId!),
+    )
+    const all = readable()
+    return drained.size === all.length ? all : all.filter((driveId) => !drained.has(driveId))
+  }
+  /** Before a drive is full, it refuses shards that are larger than what is left above its reserve. */
+  const isSpaceShort = (): boolean =>
+    open().some(
+      ({ state, freeBytes, totalBytes }) =>
+        state === 'full' || freeBytes < 1.25 * reserveBytes(totalBytes) + LARGE_SHARD_BYTES,
+    )
+  const wanted = (): number => {
+    if (options.copies !== null) return options.copies
+    // A mirror on the same disk as the database protects against nothing. Full drives count, because they take the WAL.
+    return options.drives().length < 2 && open().every(isOnStateDisk)
+      ? 0
+      : (groups.codeOf(options.placeable())?.m ?? 0) + 1
+  }
+  let lastShortMs = 0
+  /**
+   * When space is short, everything that was deleted until then may be removed: free space is worth more than a way
+   * back.
+   */
+  const restorableSinceMs = (): number => {
+    if (isSpaceShort()) lastShortMs = Date.now()
+    return wanted() === 0 ? Date.now() : Math.max(lastShortMs, Date.now() - options.undeleteMs)
+  }
+  return { open, readable, lasting, isOnStateDisk, wanted, restorableSinceMs }
+}
