@@ -102,10 +102,11 @@ interface TextProps {
 export function TextField({ label, hint, onInput, type = 'text', ...input }: TextProps): VNode {
   return (
     <Field label={label} hint={hint}>
-      {/* oxlint-disable-next-line typescript/no-unnecessary-type-assertion -- Preact has one type for each kind of input, and `type` may be any of these kinds */}
       {(names) => (
         <input
           class="input"
+          // Preact has one type for each kind of input, and `type` may be any of these kinds.
+          // oxlint-disable-next-line typescript/no-unnecessary-type-assertion
           type={type as 'text'}
           spellcheck={false}
           autocapitalize="off"

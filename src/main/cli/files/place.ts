@@ -46,8 +46,8 @@ export function placeText(place: Place): string {
 }
 
 /** For a terminal: names may hold line feeds and control sequences. */
-// oxlint-disable-next-line no-control-regex
 export const shown = (name: string): string =>
+  // oxlint-disable-next-line no-control-regex
   name.replace(/[\0-\x1f\x7f-\x9f]/g, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`)
 
 /** The prefix of what lies in a folder: `photos` is `photos/`. */

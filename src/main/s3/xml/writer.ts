@@ -25,8 +25,8 @@ export function escapeText(text: string): string {
   return /[&<>"\x00-\x1f\x7f-\x9f\ufffe\uffff\ud800-\udfff]/.test(text) ? text.replace(special, reference) : text
 }
 
-// oxlint-disable-next-line no-control-regex
 const special =
+  // oxlint-disable-next-line no-control-regex
   /[&<>"\x00-\x09\x0b-\x1f\x7f-\x9f\ufffe\uffff]|[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/g
 
 function reference(character: string): string {
