@@ -1,8 +1,10 @@
 /**
- * The limits of Anvil, in one place, with the defaults of those that operators can set. Units stand last in the names.
- * Two lists stand apart, next to the code that they protect: src/main/cluster/transport/limits.ts and
- * native/plane/src/limits.rs, for messages between nodes. docs/operate/limits.md explains to operators what clients
- * notice.
+ * The limits that clients see, the defaults of those that operators can set, and limits that several folders need.
+ * Units stand last in the names. docs/operate/limits.md explains to operators what clients notice.
+ *
+ * An internal limit, such as the size of a batch or a cache, stands beside the code that it protects. So do the limits
+ * of a single format, such as the number of rules in a configuration of a bucket. Those for messages between nodes are
+ * in src/main/cluster/transport/limits.ts and native/plane/src/limits.rs.
  */
 
 export const KIB = 1024
