@@ -3,13 +3,26 @@
  * small records and errors. A handle is valid on all threads of the process. Ids are hex strings (see ids.ts), sizes
  * are numbers.
  *
- * The message of an error is `[Kind] text`, with one of {@link NativeErrorKind}. `nativeError` turns it into an
+ * The message of an error is `[Kind] text`, with one of `NativeErrorKind`. `nativeError` turns it into an
  * AnvilError. Every function may throw, and every promise may reject.
  */
 import type { ChecksumAlgorithm, CrcAlgorithm } from './s3/checksums.ts'
-import { AnvilError, type AnvilErrorKind } from './errors.ts'
+import type {
+  CompactStep,
+  Damage,
+  DriveInfo,
+  DriveOpen,
+  DriveProbe,
+  DriveStats,
+  ScrubStep,
+  ShardName,
+  ShardPage,
+} from './native-drives.ts'
 import type { NativePlane } from './native-plane.ts'
 import type { NativeWal } from './native-wal.ts'
+
+export type * from './native-drives.ts'
+export { nativeError, nativeErrorKind, type NativeErrorKind } from './native-errors.ts'
 
 /** A handle is a positive integer that is never used again in this process. */
 export type UploadHandle = number
@@ -31,114 +44,6 @@ export interface NativeLogLine {
   message: string
   /** The client's request that the line belongs to. Another node may be serving it. */
   requestId?: string
-}
-
-// ----------------------------------------------------------------------------------------------------------------
-// drives
-
-export interface DriveOpen {
-  path: string
-  deploymentId: string
-  /** The expected drive at `path`. Null accepts any drive of this deployment. */
-  driveId: string | null
-  /** Free space in bytes that shards must leave in the file system. */
-  reserveBytes: number
-}
-
-export interface DriveInfo {
-  driveId: string
-  path: string
-  formatVersion: number
-  /** `io_uring` or `pwrite`. */
-  io: string
-  /** Number of records read again from the log, and how long that took. */
-  recoveredRecords: number
-  recoveryMs: number
-}
-
-/** What lies at a path. */
-export type DriveProbe =
-  | { state: 'missing' } // the folder does not exist
-  | { state: 'empty' }
-  | { state: 'foreign'; found: string } // the folder contains something else
-  | { state: 'drive'; driveId: string; deploymentId: string; formatVersion: number }
-
-export interface DriveStats {
-  driveId: string
-  path: string
-  /**
-   * - `online`
-   * - `full`: takes no new shards.
-   * - `hung`: a system call does not return. The drive is out of use until it does.
-   * - `failed`: a write or fsync failed, and the drive is out of use until an operator has checked it. Or its index is
-   *   damaged; then it is rebuilt automatically.
-   * - `gone`: its folder does not exist any more.
-   */
-  state: 'online' | 'full' | 'hung' | 'failed' | 'gone'
-  /** Why it is `hung`, `failed` or `gone`. */
-  reason: string
-  totalBytes: number
-  freeBytes: number
-  /** Bytes of live shards, and bytes that compaction will free. */
-  liveBytes: number
-  deadBytes: number
-  shards: number
-  writes: number
-  writtenBytes: number
-  reads: number
-  readBytes: number
-  fsyncs: number
-  /** Milliseconds. */
-  fsyncP50Ms: number
-  fsyncP99Ms: number
-  ioErrors: number
-  crcErrors: number
-  queueDepth: number
-}
-
-/** Identifies a shard. Calls also pass the generation of its placement group (rule `generations`). */
-export interface ShardName {
-  bucketId: number
-  blobId: string
-  pgId: number
-  index: number
-}
-
-export interface ShardRecord extends ShardName {
-  /** Bytes on the drive. */
-  bytes: number
-  /** Time of the seal, or of the start if the shard is not sealed, by this host's clock. Milliseconds since 1970. */
-  writtenMs: number
-  sealed: boolean
-}
-
-export interface ShardPage {
-  shards: ShardRecord[]
-  /** Continues the listing. Null at the end. */
-  cursor: string | null
-}
-
-export interface ScrubStep {
-  bytes: number
-  shards: number
-  /** Damaged shards. They are also reported to the damage listener. */
-  damaged: ShardName[]
-  /** Continues the pass. Null at its end. */
-  cursor: string | null
-}
-
-export interface CompactStep {
-  /** Bytes of moved records, and of segments that were freed. */
-  movedBytes: number
-  freedBytes: number
-  /** False when nothing is worth compacting now. */
-  more: boolean
-}
-
-/** A shard that could not be read, or whose checksum did not match. Found by a read, a repair or scrubbing. */
-export interface Damage extends ShardName {
-  driveId: string
-  reason: 'crc' | 'missing' | 'io'
 }
 
 // --------------------------------------------------------------------------------------------------- placement groups
@@ -308,27 +213,6 @@ export interface EngineStats {
   restedMs: number
 }
 
-export type NativeErrorKind =
-  | 'BadDigest'
-  | 'ContentSha256Mismatch'
-  | 'IncompleteBody'
-  | 'EntityTooLarge'
-  | 'MalformedChunk'
-  | 'MalformedTrailer'
-  | 'SignatureDoesNotMatch'
-  | 'SlowDown'
-  | 'InsufficientRedundancy'
-  | 'InsufficientStorage'
-  | 'ShardsUnavailable'
-  | 'Moved' // a drive knows a higher generation of the group: read its row again
-  | 'StaleGeneration' // the generation of a removal or write is too low
-  | 'WrongEncryptionKey'
-  | 'DriveMismatch' // the folder holds another drive, or a drive of another deployment
-  | 'DriveLocked'
-  | 'DriveFailed'
-  | 'Aborted'
-  | 'Internal'
-
 export interface Native extends NativePlane, NativeWal {
   /** Must be called once per process, before all other functions. */
   init(options: NativeInit): void
@@ -467,37 +351,4 @@ export interface Native extends NativePlane, NativeWal {
   matchesRequest(signingKey: Uint8Array, head: string, canonicalRequest: string, signature: string): boolean
   /** Decrypts an inline body that an upload encrypted. */
   openInline(dataKey: Uint8Array, blobId: string, data: Uint8Array): Buffer
-}
-
-const passedOn = new Set<AnvilErrorKind>([
-  'BadDigest',
-  'ContentSha256Mismatch',
-  'IncompleteBody',
-  'EntityTooLarge',
-  'MalformedChunk',
-  'MalformedTrailer',
-  'SignatureDoesNotMatch',
-  'SlowDown',
-  'InsufficientRedundancy',
-  'InsufficientStorage',
-  'ShardsUnavailable',
-  'WrongEncryptionKey',
-])
-
-/** The kind of an error that the addon threw, or null if it came from elsewhere. */
-export function nativeErrorKind(error: unknown): NativeErrorKind | null {
-  if (!(error instanceof Error)) return null
-  const match = /^\[(\w+)\]/.exec(error.message)
-  return match === null ? null : (match[1] as NativeErrorKind)
-}
-
-/** Turns an error of the addon into an AnvilError. Any other error becomes Internal, with its cause. */
-export function nativeError(error: unknown): AnvilError {
-  if (error instanceof AnvilError) return error
-  const kind = nativeErrorKind(error)
-  const text = error instanceof Error ? error.message.replace(/^\[\w+\]\s*/, '') : String(error)
-  if (kind !== null && passedOn.has(kind as AnvilErrorKind))
-    return new AnvilError(kind as AnvilErrorKind, text, { cause: error })
-  if (kind === 'Moved' || kind === 'StaleGeneration') return new AnvilError('ShardsUnavailable', text, { cause: error })
-  return new AnvilError('Internal', text, { cause: error })
 }

@@ -7,7 +7,8 @@ import { presign, queryString, sign, UNSIGNED } from '../support/sigv4.ts'
 import { until } from '../support/until.ts'
 import { md5, uploadOf } from './errors/world.ts'
 import { DOCUMENTS, FAR, X, xmlOf, type Tree } from './permissions/documents.ts'
-import { ACCOUNT, isRefused, OTHER_ACCOUNT, policyOf, Stage, type Sent, type Statement } from './permissions/stage.ts'
+import { ACCOUNT, OTHER_ACCOUNT, policyOf, Stage, type Sent, type Statement } from './permissions/stage.ts'
+import { LOCK, ACLS, SSE, allow, deny, refused, allowed, copyOf, renameOf } from './permissions/requests.ts'
 
 let stage: Stage
 
@@ -16,43 +17,11 @@ before(async () => {
 })
 after(() => stage?.node.dispose())
 
-const LOCK = { 'x-amz-bucket-object-lock-enabled': 'true' }
-const ACLS = { 'x-amz-object-ownership': 'ObjectWriter' }
-const SSE = 'x-amz-server-side-encryption'
-const allow = (Action: string | string[], more: Statement = {}): Statement => ({
-  Effect: 'Allow',
-  Action,
-  Resource: '*',
-  ...more,
-})
-const deny = (Action: string | string[], Condition: object): Statement => ({
-  Effect: 'Deny',
-  Action,
-  Resource: '*',
-  Condition,
-})
 /** May do everything but this. */
 const allBut = (...denied: Parameters<typeof deny>) => stage.user(allow('*'), deny(...denied))
 
-async function refused(request: Promise<RawAnswer>): Promise<void> {
-  const answer = await request
-  assert.ok(isRefused(answer), `not refused: ${answer.status} ${answer.text}`)
-}
-
-async function allowed(request: Promise<RawAnswer>): Promise<RawAnswer> {
-  const answer = await request
-  assert.ok(answer.status < 300 && !isRefused(answer), `${answer.status} ${answer.text}`)
-  return answer
-}
-
 const put = async (bucket: string, key: string, headers: Record<string, string> = {}): Promise<string> =>
   String((await stage.must('PutObject', bucket, { key, headers, body: 'x' })).headers['x-amz-version-id'])
-const copyOf = (source: string, headers: Record<string, string> = {}): Sent => ({
-  headers: { 'x-amz-copy-source': source, ...headers },
-})
-const renameOf = (source: string, headers: Record<string, string> = {}): Sent => ({
-  headers: { 'x-amz-rename-source': source, ...headers },
-})
 const setPolicy = (bucket: string, ...statements: Statement[]) =>
   stage.send(stage.owner, 'PutBucketPolicy', bucket, {
     body: policyOf(...statements.map((statement) => ({ ...statement, Resource: `arn:aws:s3:::${bucket}/*` }))),

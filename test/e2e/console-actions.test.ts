@@ -14,7 +14,7 @@ import {
   PutObjectCommand,
 } from '@aws-sdk/client-s3'
 import { parquetWriteBuffer } from 'hyparquet-writer'
-import type { Browser, Locator, Page } from 'playwright-core'
+import type { Browser, Page } from 'playwright-core'
 import { bytes as sizeText } from '../../src/console/ui/format.ts'
 import type { clusterStatus } from '../../src/main/api/routes/cluster.ts'
 import type { TypeOf } from '../../src/main/api/routes/schema.ts'
@@ -33,12 +33,11 @@ import { iamClient, type IamClient } from '../support/iam-client.ts'
 import { NodeProcess } from '../support/node-process.ts'
 import { signedRequest } from '../support/raw-http.ts'
 import { until } from '../support/until.ts'
+import { consoleActions, NARROW, WIDE } from './console-actions.ts'
 import { runNow, whileAwake } from './status.ts'
 
 const options = { skip: withoutBrowser }
 const MIB = 1024 * 1024
-const WIDE = { width: 1600, height: 900 }
-const NARROW = { width: 400, height: 900 }
 
 let node: NodeProcess
 let browser: Browser
@@ -74,56 +73,7 @@ after(async () => {
   await node?.dispose()
 })
 
-const click = (name: string, within: Page | Locator = page): Promise<void> =>
-  within.getByRole('button', { name, exact: true }).first().click()
-const card = (name: string): Locator => page.getByRole('region', { name, exact: true })
-
-/** Opens a menu and chooses an entry, with the keyboard alone. */
-async function choose(menu: string | Locator, entry: string): Promise<void> {
-  await (typeof menu === 'string' ? page.getByRole('button', { name: menu, exact: true }) : menu).press('Enter')
-  await page.getByRole('menuitem', { name: entry, exact: true }).press('Enter')
-}
-
-/** Checks the open dialog, wide and narrow. */
-async function look(title: string): Promise<Locator> {
-  const dialog = page.getByRole('dialog', { name: title, exact: true })
-  await dialog.waitFor()
-  for (const [size, colorScheme] of [
-    [WIDE, 'light'],
-    [NARROW, 'dark'],
-  ] as const) {
-    await page.setViewportSize(size)
-    await page.emulateMedia({ colorScheme })
-    assert.deepEqual(await accessibilityFaults(page, 'dialog[open]'), [], title)
-    assert.equal(
-      await page.evaluate(
-        `[...document.querySelectorAll('dialog[open], .dialog-body')].some(({ scrollWidth, clientWidth }) => scrollWidth > clientWidth)`,
-      ),
-      false,
-      `${title} scrolls sideways`,
-    )
-  }
-  return dialog
-}
-
-/** Checks the open dialog, fills in its fields by their labels, and sends it. */
-async function complete(title: string, fields: Readonly<Record<string, string | true>>, send: string): Promise<void> {
-  const dialog = await look(title)
-  for (const [label, value] of Object.entries(fields)) {
-    if (value === true) await dialog.getByLabel(label).check()
-    else {
-      const field = dialog.getByLabel(label, { exact: true })
-      const isList = await field.evaluate(
-        (element) => (element as unknown as { localName: string }).localName === 'select',
-      )
-      await (isList ? field.selectOption({ label: value }) : field.fill(value))
-    }
-  }
-  await click(send, dialog)
-  await until(`the dialog has closed: ${title}`, async () => (await dialog.count()) === 0, {
-    detail: async () => (await dialog.getByRole('alert').allInnerTexts()).join(),
-  })
-}
+const { click, card, choose, look, complete } = consoleActions(() => page)
 
 /** What S3 answers, such as a setting of a bucket. */
 const read = async (at: string, part?: string): Promise<string> =>

@@ -18,13 +18,11 @@ import {
   GetObjectTaggingCommand,
   HeadObjectCommand,
   PutBucketPolicyCommand,
-  PutBucketReplicationCommand,
   PutBucketVersioningCommand,
   PutObjectCommand,
   PutObjectTaggingCommand,
   S3Client,
   UploadPartCommand,
-  type ReplicationRule,
 } from '@aws-sdk/client-s3'
 import { binaryOf, startPeer } from '../../bench/peers.ts'
 import type { ObjectHead } from '../../src/main/metadata/contract.ts'
@@ -38,6 +36,7 @@ import { NodeProcess } from '../support/node-process.ts'
 import { untilImported } from '../support/other-stores.ts'
 import { until } from '../support/until.ts'
 import { fails, read, sameBytes, versions } from './objects/context.ts'
+import { createVersioned, replicate, rule, settled, statusOf } from './replicated-buckets.ts'
 import { runNow } from './status.ts'
 
 let here: NodeProcess
@@ -53,68 +52,6 @@ after(async () => {
   await here?.dispose()
   await there?.dispose()
 })
-
-async function createVersioned(client: S3Client, Bucket: string): Promise<void> {
-  await client.send(new CreateBucketCommand({ Bucket }))
-  await client.send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration: { Status: 'Enabled' } }))
-}
-
-const rule = (name: string, more: Partial<ReplicationRule> = {}): ReplicationRule => ({
-  ID: name,
-  Priority: 1,
-  Filter: { Prefix: '' },
-  Status: 'Enabled',
-  DeleteMarkerReplication: { Status: 'Enabled' },
-  Destination: { Bucket: `arn:aws:s3:::${name}` },
-  ...more,
-})
-
-async function replicate(
-  from: NodeProcess,
-  Bucket: string,
-  to: { endpoint: string; credentials: NodeProcess['credentials'] },
-  ...Rules: ReplicationRule[]
-): Promise<void> {
-  const { accessKeyId, secretAccessKey } = to.credentials
-  await from.admin(
-    'bucket',
-    'add-destination',
-    Bucket,
-    '--to',
-    to.endpoint,
-    '--access-key',
-    accessKeyId,
-    '--secret-key',
-    secretAccessKey,
-  )
-  await until('the node knows the destination', () =>
-    from
-      .s3()
-      .send(new PutBucketReplicationCommand({ Bucket, ReplicationConfiguration: { Role: '', Rules } }))
-      .then(
-        () => true,
-        (error: Error) => {
-          if (error.message.includes('Destination bucket must exist')) return false
-          throw error
-        },
-      ),
-  )
-}
-
-/** Waits until the node has replicated all changes. */
-const settled = (node: NodeProcess): Promise<unknown> =>
-  until(
-    'everything is replicated',
-    async () => {
-      await runNow(node)
-      const rows = JSON.parse(await node.admin('bucket', 'replication', '--json')) as { waiting: number }[]
-      return rows.every(({ waiting }) => waiting === 0)
-    },
-    { timeoutMs: 60_000, everyMs: 300, detail: () => node.logTail() },
-  )
-
-const statusOf = async (client: S3Client, Bucket: string, Key: string): Promise<string | undefined> =>
-  (await client.send(new HeadObjectCommand({ Bucket, Key }))).ReplicationStatus
 
 describe('a bucket that two nodes replicate to each other', () => {
   const Bucket = 'both'

@@ -2,9 +2,10 @@
  * Errors of S3 operations, as data. errors.test.ts sends each request to a real node, and scripts/generate-s3-errors.ts
  * writes docs/reference/s3-errors.md from the same tables, so the page says only what was tried.
  *
- * A new operation needs an entry in bucket-errors.ts or object-errors.ts. A row is the code, the status, the cause in a
- * few words, and how the request differs from the plain one that catalogue.ts describes. NoSuchBucket and AccessDenied
- * need no rows: errors.test.ts asks every operation for them. Then run `npm run generate:s3-errors`.
+ * A new operation needs an entry in bucket-errors.ts, object-errors.ts or upload-errors.ts. A row is the code, the
+ * status, the cause in a few words, and how the request differs from the plain one that catalogue.ts describes.
+ * NoSuchBucket and AccessDenied need no rows: errors.test.ts asks every operation for them. Then run
+ * `npm run generate:s3-errors`.
  */
 import type { S3OperationName } from '../../../src/main/gateway/catalogue.ts'
 import type { World } from './world.ts'

@@ -1,4 +1,4 @@
-/** Errors of operations on objects and uploads. error-case.ts says how to add one. */
+/** Errors of operations on objects. error-case.ts says how to add one. */
 import { signedRequest } from '../../support/raw-http.ts'
 import { formOf, signedFields } from '../../support/upload-form.ts'
 import { aclErrors } from './bucket-errors.ts'
@@ -12,29 +12,20 @@ import {
   type Sent,
   VERSIONED,
 } from './error-case.ts'
-import { md5, REGION } from './world.ts'
+import { REGION } from './world.ts'
+import {
+  bodyErrors,
+  CRC32,
+  customerKey,
+  newObjectErrors,
+  otherXml,
+  type PlainCase,
+  sourceErrors,
+  SSE,
+  UNKNOWN_ID,
+} from './write-errors.ts'
 
-const otherXml: ErrorCase = ['MalformedXML', 400, 'the document is not the one of this operation', { body: '<Other/>' }]
 const noKey = (sent: Sent = {}): ErrorCase => ['NoSuchKey', 404, 'the object does not exist', { ...sent, key: 'none' }]
-const noUpload = (sent: Sent = {}): ErrorCase => [
-  'NoSuchUpload',
-  404,
-  'the upload does not exist, was completed or aborted, or is of another key',
-  { ...sent, query: { uploadId: UNKNOWN_ID } },
-]
-
-/** With a request that needs nothing of the world. */
-type PlainCase = readonly [code: string, status: number, cause: string, sent: Sent]
-
-/** Of an upload or a version. */
-const UNKNOWN_ID = '0'.repeat(32)
-const CRC32 = 'x-amz-checksum-crc32'
-const SSE = 'x-amz-server-side-encryption'
-const customerKey = {
-  [`${SSE}-customer-algorithm`]: 'AES256',
-  [`${SSE}-customer-key`]: Buffer.alloc(32).toString('base64'),
-  [`${SSE}-customer-key-md5`]: md5(Buffer.alloc(32)),
-}
 const isMarker = (sent: Sent = {}): ErrorCase => [
   'MethodNotAllowed',
   405,
@@ -85,104 +76,6 @@ const readErrors: readonly ErrorCase[] = [
   ['InvalidRequest', 400, 'a key is given (SSE-C), and the object has none', { headers: customerKey }],
 ]
 
-/** What the headers of a new object can have wrong. */
-const newObjectErrors: readonly PlainCase[] = [
-  ['MetadataTooLarge', 400, 'the user metadata has more than 2 KiB', { headers: { 'x-amz-meta-a': 'x'.repeat(2048) } }],
-  [
-    'InvalidStorageClass',
-    400,
-    'the storage class does not exist, or is an archive',
-    { headers: { 'x-amz-storage-class': 'GLACIER' } },
-  ],
-  [
-    'InvalidTag',
-    400,
-    'a tag is too long, or has characters that tags cannot have',
-    { headers: { 'x-amz-tagging': 'a=%3C' } },
-  ],
-  [
-    'BadRequest',
-    400,
-    'there are more than 10 tags',
-    { headers: { 'x-amz-tagging': Array.from({ length: 11 }, (_, at) => `a${at}=`).join('&') } },
-  ],
-  ['InvalidArgument', 400, 'two tags have the same key', { headers: { 'x-amz-tagging': 'a=1&a=2' } }],
-  [
-    'InvalidRedirectLocation',
-    400,
-    'the redirect leads neither to a path nor to http',
-    { headers: { 'x-amz-website-redirect-location': 'ftp://a' } },
-  ],
-  [
-    'AccessControlListNotSupported',
-    400,
-    'an ACL is given, and the ownership of the bucket allows none',
-    { headers: { 'x-amz-acl': 'public-read' } },
-  ],
-  [
-    'InvalidRequest',
-    400,
-    'a lock is given, and the bucket has no Object Lock',
-    { headers: { 'x-amz-object-lock-legal-hold': 'ON' } },
-  ],
-  [
-    'InvalidArgument',
-    400,
-    'the mode of the lock is given without its date',
-    { headers: { 'x-amz-object-lock-mode': 'GOVERNANCE' } },
-  ],
-  [
-    'InvalidArgument',
-    400,
-    'the date of the lock has passed',
-    {
-      headers: {
-        'x-amz-object-lock-mode': 'GOVERNANCE',
-        'x-amz-object-lock-retain-until-date': '2000-01-01T00:00:00Z',
-      },
-    },
-  ],
-  ['InvalidArgument', 400, 'there is no such encryption', { headers: { [SSE]: 'DES' } }],
-  [
-    'InvalidArgument',
-    400,
-    'the key for SSE-C is not the one that its MD5 is of',
-    { headers: { ...customerKey, [`${SSE}-customer-key-md5`]: md5('') } },
-  ],
-  [
-    'InvalidArgument',
-    400,
-    'the key for SSE-C has not 32 bytes',
-    { headers: { ...customerKey, [`${SSE}-customer-key`]: 'YQ==' } },
-  ],
-  ['InvalidArgument', 400, 'SSE-C and another encryption are given', { headers: { ...customerKey, [SSE]: 'AES256' } }],
-  [
-    'InvalidEncryptionAlgorithmError',
-    400,
-    'the algorithm of SSE-C is not AES256',
-    { headers: { ...customerKey, [`${SSE}-customer-algorithm`]: 'DES' } },
-  ],
-  ['NotImplemented', 501, 'the encryption is `aws:kms:dsse`', { headers: { [SSE]: 'aws:kms:dsse' } }],
-  [
-    'KMS.NotFoundException',
-    400,
-    'there is no such KMS key',
-    { headers: { [SSE]: 'aws:kms', [`${SSE}-aws-kms-key-id`]: 'none' } },
-  ],
-]
-
-const bodyErrors: readonly ErrorCase[] = [
-  [
-    'BadDigest',
-    400,
-    'the body does not match Content-MD5 or its checksum',
-    { headers: { [CRC32]: 'AAAAAA==' }, body: 'x' },
-  ],
-  ['InvalidDigest', 400, 'Content-MD5 is not the base64 of an MD5', { headers: { 'content-md5': 'a' }, body: 'x' }],
-  ['InvalidRequest', 400, 'a checksum has not the form of one', { headers: { [CRC32]: 'a' }, body: 'x' }],
-  ['EntityTooLarge', 400, 'the body has more than 5 GiB', { headers: { 'content-length': String(5 * 1024 ** 3 + 1) } }],
-]
-
 const writeConditionErrors: readonly ErrorCase[] = [
   [
     'PreconditionFailed',
@@ -197,27 +90,6 @@ const writeConditionErrors: readonly ErrorCase[] = [
     { key: 'none', headers: { 'if-match': '"a"' } },
   ],
   ['NotImplemented', 501, 'If-None-Match names an ETag', { headers: { 'if-none-match': '"a"' } }],
-]
-
-const from = (source: string, more: Record<string, string> = {}) => ({
-  headers: { 'x-amz-copy-source': source, ...more },
-})
-const sourceErrors: readonly PlainCase[] = [
-  ['NoSuchKey', 404, 'the source does not exist', from(`/${BUCKET}/none`)],
-  ['NoSuchBucket', 404, 'the bucket of the source does not exist', from('/errors-none/a')],
-  [
-    'NoSuchVersion',
-    404,
-    'the version of the source does not exist',
-    from(`/${VERSIONED}/${KEY}?versionId=${UNKNOWN_ID}`),
-  ],
-  ['InvalidArgument', 400, 'the source has no key, or is not percent-encoded UTF-8', from(`/${BUCKET}/%ff`)],
-  [
-    'PreconditionFailed',
-    412,
-    'a condition on the source does not hold',
-    from(`/${BUCKET}/${KEY}`, { 'x-amz-copy-source-if-match': '"other"' }),
-  ],
 ]
 
 const offset = (bytes: string, more: Record<string, string> = {}): Sent => ({
@@ -273,15 +145,6 @@ const tagTwice = '<Tagging><TagSet><Tag><Key>a</Key><Value/></Tag><Tag><Key>a</K
 const retention = (mode: string, year: number): string =>
   `<Retention><Mode>${mode}</Mode><RetainUntilDate>${year}-01-01T00:00:00Z</RetainUntilDate></Retention>`
 const HOLD = '<LegalHold><Status>ON</Status></LegalHold>'
-
-const complete = (...parts: readonly (readonly [number: number, etag: string])[]): string =>
-  `<CompleteMultipartUpload>${parts.map(([number, etag]) => `<Part><PartNumber>${number}</PartNumber><ETag>${etag}</ETag></Part>`).join('')}</CompleteMultipartUpload>`
-const wrongPart: ErrorCase = [
-  'InvalidArgument',
-  400,
-  '`partNumber` is not between 1 and 10,000',
-  { query: { partNumber: '10001' } },
-]
 
 export const objectErrors: ErrorTable = {
   GetObject: readErrors,
@@ -493,75 +356,6 @@ export const objectErrors: ErrorTable = {
       400,
       'neither Content-MD5 nor a checksum is given',
       { bucket: LOCKED, digest: false, body: HOLD },
-    ],
-  ],
-
-  CreateMultipartUpload: [
-    ...newObjectErrors,
-    ['InvalidRequest', 400, 'there is no such checksum algorithm', { headers: { 'x-amz-checksum-algorithm': 'CRC8' } }],
-    [
-      'InvalidRequest',
-      400,
-      'the checksum algorithm does not have the checksum type',
-      { headers: { 'x-amz-checksum-algorithm': 'SHA256', 'x-amz-checksum-type': 'FULL_OBJECT' } },
-    ],
-  ],
-  UploadPart: [noUpload({ body: 'x' }), wrongPart, ...bodyErrors],
-  UploadPartCopy: [
-    noUpload(),
-    wrongPart,
-    ...sourceErrors,
-    [
-      'InvalidArgument',
-      400,
-      'the range is not `bytes=first-last`, or ends after the source',
-      from(`/${BUCKET}/${KEY}`, { 'x-amz-copy-source-range': 'bytes=0-9' }),
-    ],
-  ],
-  ListParts: [noUpload(), ['InvalidArgument', 400, '`max-parts` is no number', { query: { 'max-parts': 'many' } }]],
-  CompleteMultipartUpload: [
-    noUpload({ body: complete([1, 'a']) }),
-    otherXml,
-    ['MalformedXML', 400, 'no part is named', { body: complete() }],
-    [
-      'InvalidArgument',
-      400,
-      'a part has several checksums, or one that has not the form of one',
-      { body: complete([1, 'a']).replace('</Part>', '<ChecksumCRC32>a</ChecksumCRC32></Part>') },
-    ],
-    ['InvalidPart', 400, 'a part does not exist, or has another ETag', { body: complete([1, 'other']) }],
-    [
-      'InvalidPartOrder',
-      400,
-      'the parts are not in ascending order',
-      ({ partEtag }) => ({ body: complete([2, partEtag], [1, partEtag]) }),
-    ],
-    [
-      'EntityTooSmall',
-      400,
-      'a part before the last one has less than 5 MiB',
-      ({ partEtag }) => ({ body: complete([1, partEtag], [2, partEtag]) }),
-    ],
-    [
-      'InvalidRequest',
-      400,
-      '`x-amz-mp-object-size` is not the size of the parts',
-      ({ partEtag }) => ({ body: complete([1, partEtag]), headers: { 'x-amz-mp-object-size': '2' } }),
-    ],
-    [
-      'PreconditionFailed',
-      412,
-      'If-None-Match is `*` and the key exists, or the object has not the ETag of If-Match',
-      ({ partEtag }) => ({ body: complete([1, partEtag]), headers: { 'if-none-match': '*' } }),
-    ],
-  ],
-  AbortMultipartUpload: [
-    noUpload(),
-    [
-      'PreconditionFailed',
-      412,
-      'the upload was not initiated at the time that is asked for',
-      { headers: { 'x-amz-if-match-initiated-time': 'Sat, 01 Jan 2000 00:00:00 GMT' } },
     ],
   ],
 }

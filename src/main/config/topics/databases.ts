@@ -1,0 +1,76 @@
+/** Settings for the two databases, embedded or on servers of the operator. */
+import { MAX_DRIVES_PER_NODE } from '../../../shared/limits.ts'
+import { connectionShares, defaultConnections, leastConnections } from '../connections.ts'
+import * as form from '../values.ts'
+import type { ReadSetting } from '../setting.ts'
+
+/** More than any Postgres works well with. */
+const MAX_DATABASE_CONNECTIONS = 10_000
+const DAY_SECS = 86_400
+
+export function databaseSettings(setting: ReadSetting, gatewayThreads: number) {
+  return {
+    globalDatabaseUrl: setting<string | null>('GLOBAL_DATABASE_URL', {
+      group: 'Databases',
+      meaning:
+        'Your own Postgres 18 for tenants, apps and buckets. Add `?sslmode=require&channel_binding=require` if it is on another host.',
+      shown: 'the embedded Postgres',
+      read: form.databaseUrl,
+      unset: null,
+      secret: true,
+      requiredWithServers: 'a Postgres URL, since REGIONAL_DATABASE_URL is set (or neither, for the embedded Postgres)',
+    }),
+    regionalDatabaseUrl: setting<string | null>('REGIONAL_DATABASE_URL', {
+      group: 'Databases',
+      meaning:
+        'Your own Postgres 18 for the objects of this region. Both URLs may name several servers, separated by commas: Anvil finds the primary.',
+      shown: 'the embedded Postgres',
+      read: form.databaseUrl,
+      unset: null,
+      secret: true,
+      requiredWithServers: 'a Postgres URL, since GLOBAL_DATABASE_URL is set (or neither, for the embedded Postgres)',
+    }),
+    region: setting('REGION', {
+      group: 'Databases',
+      meaning: 'The name of this region. Clients sign their requests for it.',
+      shown: 'local',
+      read: form.regionName,
+      unset: 'local',
+      requiredWithServers: "the name of this node's region, such as eu-west-1",
+    }),
+    databaseConnections: connectionShares(
+      setting('ANVIL_DATABASE_CONNECTIONS', {
+        group: 'Databases',
+        meaning:
+          'Most connections of this node to both databases together. Idle ones are closed. Your own Postgres must accept those of all nodes (`max_connections`), and some more for you.',
+        shown: 'depends on ANVIL_GATEWAY_THREADS: 25, 34, 55 …',
+        read: (text) => form.integer(text, leastConnections(gatewayThreads), MAX_DATABASE_CONNECTIONS),
+        unset: defaultConnections(gatewayThreads),
+      }),
+      gatewayThreads,
+    ),
+    metadataCacheTtlMs: setting('METADATA_CACHE_TTL_SECS', {
+      group: 'Databases',
+      meaning:
+        'How long a node uses what it knows of an app or a bucket before it asks the database again. Changes are usually known within two seconds.',
+      shown: '300',
+      read: (text) => form.seconds(text, 0, DAY_SECS),
+      unset: 300_000,
+    }),
+    /** How many drives hold the log of the embedded Postgres. null: one more than may be lost. */
+    metadataCopies: setting<number | null>('ANVIL_METADATA_COPIES', {
+      group: 'Databases',
+      meaning: "How many drives hold a copy of the embedded Postgres's log. With 0, there are no copies.",
+      shown: 'one more than the drives that may be lost',
+      read: (text) => (text === 'auto' ? { value: null } : form.integer(text, 0, MAX_DRIVES_PER_NODE)),
+      unset: null,
+    }),
+    undeleteMs: setting('ANVIL_UNDELETE_SECS', {
+      group: 'Databases',
+      meaning: 'How far back the embedded Postgres can be restored. Deleted data stays on the drives for this time.',
+      shown: '3600 (1 hour)',
+      read: (text) => form.seconds(text, 0, 30 * DAY_SECS),
+      unset: 3_600_000,
+    }),
+  }
+}

@@ -1,0 +1,44 @@
+/** Settings for drives and the erasure code. */
+import { join } from 'node:path'
+import * as folders from '../folders.ts'
+import type { PlatformFacts } from '../platform.ts'
+import * as form from '../values.ts'
+import type { ReadSetting } from '../setting.ts'
+
+export function driveSettings(setting: ReadSetting, facts: PlatformFacts, stateDir: string) {
+  return {
+    dataDirs: setting('ANVIL_DATA_DIRS', {
+      group: 'Drives',
+      meaning:
+        'Folders for the data, separated by commas, each on a drive of its own. ' +
+        '`~/` and ranges such as `/mnt/d{1...4}` are expanded. ' +
+        'With `none`, the node keeps no data and serves what lies on the other nodes.',
+      shown: '`drive1` in ANVIL_STATE_DIR',
+      read: (text) => folders.dataDirs(text, stateDir, facts),
+      unset: [join(stateDir, 'drive1')],
+    }),
+    zone: setting('ANVIL_ZONE', {
+      group: 'Drives',
+      meaning:
+        'The rack or room of this host. Anvil spreads each object over several zones, so that a whole zone may fail if there are enough of them.',
+      shown: 'none',
+      read: form.zone,
+      unset: '',
+    }),
+    erasureCode: setting('ANVIL_ERASURE_CODE', {
+      group: 'Drives',
+      meaning:
+        'The erasure code as `K+M`: K data shards and M parity shards. `auto` chooses it by the number of drives.',
+      shown: 'auto',
+      read: form.erasureCode,
+      unset: 'auto',
+    }),
+    allowUnprotectedWrites: setting('ANVIL_ALLOW_UNPROTECTED_WRITES', {
+      group: 'Drives',
+      meaning: 'Accept writes even when so few drives answer that losing one more would lose the object.',
+      shown: 'false',
+      read: form.boolean,
+      unset: false,
+    }),
+  }
+}

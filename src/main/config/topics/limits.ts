@@ -1,0 +1,46 @@
+/** Settings for the limits of memory, connections and queues. */
+import { DEFAULT_CLIENT_CONNECTIONS, DEFAULT_MIN_BODY_BYTES_PER_SEC, MIB } from '../../../shared/limits.ts'
+import type { PlatformFacts } from '../platform.ts'
+import * as form from '../values.ts'
+import type { ReadSetting } from '../setting.ts'
+
+const MIN_MEMORY_BYTES = 64 * MIB
+
+export function limitSettings(setting: ReadSetting, facts: PlatformFacts) {
+  // The other half is for the node itself: each upload and each read may have a file open.
+  const mostConnections = Math.max(1, Math.floor(facts.openFiles / 2))
+  return {
+    memoryLimitBytes: setting('ANVIL_MEMORY_LIMIT', {
+      group: 'Limits',
+      meaning:
+        'Memory for uploads and downloads that are under way, such as `2GiB`. The process needs up to 320 MiB beside it, 350 MiB in a cluster.',
+      shown: 'a quarter of the memory',
+      read: (text) => form.bytes(text, MIN_MEMORY_BYTES),
+      unset: Math.max(MIN_MEMORY_BYTES, Math.floor(facts.memoryBytes / 4)),
+    }),
+    /** For all gateway threads together. */
+    maxConnections: setting('ANVIL_MAX_CONNECTIONS', {
+      group: 'Limits',
+      meaning: 'Most connections of S3 clients ([limits](../operate/limits.md)).',
+      shown: '10000, or half of the files that the process may open if that is less',
+      read: (text) => form.integer(text, 1, mostConnections),
+      unset: Math.min(DEFAULT_CLIENT_CONNECTIONS, mostConnections),
+    }),
+    minBodyBytesPerSec: setting('ANVIL_MIN_BODY_RATE', {
+      group: 'Limits',
+      meaning:
+        'Least speed of an upload or download in bytes per second, on average over three minutes. With 0, one byte in three minutes is enough.',
+      shown: '512',
+      read: (text) => form.integer(text, 0, MIB),
+      unset: DEFAULT_MIN_BODY_BYTES_PER_SEC,
+    }),
+    notificationsKept: setting('ANVIL_NOTIFY_LIMIT', {
+      group: 'Limits',
+      meaning:
+        'Most notifications that wait for one target. After that, the oldest are given up ([notifications](../use/notifications.md)).',
+      shown: '10000000',
+      read: (text) => form.integer(text, 1, 1_000_000_000),
+      unset: 10_000_000,
+    }),
+  }
+}

@@ -1,0 +1,94 @@
+/** Settings for TLS, sign-in providers, ACLs and the secrets of the deployment. */
+import { resolve } from 'node:path'
+import { OBJECT_OWNERSHIPS, type ObjectOwnership } from '../../../shared/s3/acl.ts'
+import type { OidcClient } from '../../../shared/oidc-client.ts'
+import type { GeneratedSecrets } from '../../secrets/generated.ts'
+import type { PlatformFacts } from '../platform.ts'
+import * as form from '../values.ts'
+import type { Read } from '../values.ts'
+import type { ReadSetting } from '../setting.ts'
+
+/** @returns null: the node serves without TLS */
+export function tlsFiles(setting: ReadSetting, facts: PlatformFacts): { certFile: string; keyFile: string } | null {
+  const path = (text: string): string => resolve(facts.workingDir, text)
+  const readableFile = (text: string): Read<string | null> =>
+    facts.readable(path(text)) ? { value: path(text) } : { must: 'a PEM file that this process can read' }
+  const certFile = setting('ANVIL_TLS_CERT_FILE', {
+    group: 'Security',
+    meaning: 'The certificate for S3, the console and gRPC, a PEM file. Anvil notices a new file without a restart.',
+    shown: 'no TLS',
+    read: readableFile,
+    unset: null,
+    together: 'ANVIL_TLS_KEY_FILE',
+  })
+  const keyFile = setting('ANVIL_TLS_KEY_FILE', {
+    group: 'Security',
+    meaning: 'The private key of the certificate, a PEM file.',
+    shown: 'no TLS',
+    read: readableFile,
+    unset: null,
+    together: 'ANVIL_TLS_CERT_FILE',
+  })
+  return certFile !== null && keyFile !== null ? { certFile, keyFile } : null
+}
+
+export function accessSettings(setting: ReadSetting, oidcClients: readonly OidcClient[]) {
+  return {
+    defaultObjectOwnership: setting<ObjectOwnership>('ANVIL_DEFAULT_OBJECT_OWNERSHIP', {
+      group: 'Security',
+      meaning:
+        'The ownership of new buckets. With `ObjectWriter` or `BucketOwnerPreferred`, they have ACLs ([access](../use/access.md)). Set it if your clients send ACLs.',
+      shown: 'BucketOwnerEnforced',
+      read: (text) => form.oneOf(text, OBJECT_OWNERSHIPS),
+      unset: 'BucketOwnerEnforced',
+    }),
+    oidcIssuers: [
+      ...new Set([
+        ...setting('ANVIL_OIDC_ISSUERS', {
+          group: 'Security',
+          meaning:
+            'OpenID Connect providers whose tokens tenants may accept for roles: their issuer URLs, separated by commas, such as `https://id.example.org/realms/main` ([iam](iam.md)). The same on every node.',
+          shown: 'none',
+          read: (text) => form.listOf(text, form.issuerUrl),
+          unset: [],
+        }),
+        ...oidcClients.map(({ issuer }) => issuer),
+      ]),
+    ],
+  }
+}
+
+export function secretSettings(setting: ReadSetting, generated: GeneratedSecrets) {
+  return {
+    jwtSecret: setting('JWT_SECRET', {
+      group: 'Security',
+      meaning: 'Signs the access tokens of gRPC. The same on every node of the deployment.',
+      shown: 'generated',
+      read: form.longSecret,
+      unset: generated.jwtSecret,
+      secret: true,
+      requiredWithServers: `a secret of at least ${form.MIN_SECRET_CHARACTERS} characters, the same on every node`,
+    }),
+    /** First the key that new data is wrapped with, then older ones. 32 bytes each, with their ids. */
+    encryptionKeys: setting('ANVIL_SECRET_ENCRYPTION_KEY', {
+      group: 'Security',
+      meaning:
+        'Encrypts the secrets of apps, the keys for other stores and the keys of encrypted objects: 64 hex digits, the same on every node. To change it, list the new key and then the old one, separated by a comma.',
+      shown: 'generated',
+      read: form.encryptionKeys,
+      unset: [form.encryptionKey(generated.encryptionKey)],
+      secret: true,
+      requiredWithServers: '64 hex digits, the same on every node (openssl rand -hex 32)',
+    }),
+    clusterSecrets: setting('ANVIL_CLUSTER_SECRET', {
+      group: 'Security',
+      meaning:
+        'Nodes prove with it that they belong to the cluster. The same on every node of a region; several, separated by commas, while it is changed.',
+      shown: 'generated',
+      read: form.clusterSecrets,
+      unset: [generated.clusterSecret],
+      secret: true,
+      requiredWithServers: `a secret of at least ${form.MIN_SECRET_CHARACTERS} characters, the same on every node`,
+    }),
+  }
+}

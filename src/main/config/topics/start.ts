@@ -1,0 +1,70 @@
+/** Settings for the start of a node: the first users and buckets, and the log. */
+import * as form from '../values.ts'
+import type { ReadSetting } from '../setting.ts'
+
+export function startSettings(setting: ReadSetting) {
+  return {
+    // An access key is not secret. But people often keep it in a file beside its secret key, and `secret` allows that.
+    bootstrapAccessKey: setting<string | null>('ANVIL_BOOTSTRAP_ACCESS_KEY', {
+      group: 'Start',
+      meaning: 'The access key of the first app, which may do everything.',
+      shown: 'generated',
+      read: form.accessKey,
+      unset: null,
+      secret: true,
+      together: 'ANVIL_BOOTSTRAP_SECRET_KEY',
+    }),
+    bootstrapSecretKey: setting<string | null>('ANVIL_BOOTSTRAP_SECRET_KEY', {
+      group: 'Start',
+      meaning: 'The secret key of the first app.',
+      shown: 'generated, printed once',
+      read: form.secretKey,
+      unset: null,
+      secret: true,
+      together: 'ANVIL_BOOTSTRAP_ACCESS_KEY',
+    }),
+    bootstrapUserAccessKey: setting<string | null>('ANVIL_BOOTSTRAP_USER_ACCESS_KEY', {
+      group: 'Start',
+      meaning:
+        'The access key of a second user, named `app`, for your programs. It is created once, together with the first app.',
+      shown: 'no such user',
+      read: form.accessKey,
+      unset: null,
+      secret: true,
+      together: 'ANVIL_BOOTSTRAP_USER_SECRET_KEY',
+    }),
+    bootstrapUserSecretKey: setting<string | null>('ANVIL_BOOTSTRAP_USER_SECRET_KEY', {
+      group: 'Start',
+      meaning: 'The secret key of that user.',
+      shown: 'no such user',
+      read: form.secretKey,
+      unset: null,
+      secret: true,
+      together: 'ANVIL_BOOTSTRAP_USER_POLICY',
+    }),
+    bootstrapUserPolicy: setting<string | null>('ANVIL_BOOTSTRAP_USER_POLICY', {
+      group: 'Start',
+      meaning: 'What that user may do: an [IAM policy](iam.md), as JSON.',
+      shown: 'no such user',
+      read: (text) => ({ value: text }),
+      unset: null,
+      secret: true,
+      together: 'ANVIL_BOOTSTRAP_USER_ACCESS_KEY',
+    }),
+    bootstrapBuckets: setting('ANVIL_BOOTSTRAP_BUCKETS', {
+      group: 'Start',
+      meaning:
+        'Buckets that the node creates if they are missing when it starts, separated by commas. With `photos:download`, anybody may read and list the new bucket `photos` without keys.',
+      shown: 'none',
+      read: (text) => form.listOf(text, form.firstBucket),
+      unset: [],
+    }),
+    rustLog: setting('RUST_LOG', {
+      group: 'Start',
+      meaning: 'The level of the log: error, warn, info, debug or trace.',
+      shown: 'info',
+      read: (text) => ({ value: text }),
+      unset: 'info',
+    }),
+  }
+}

@@ -1,0 +1,51 @@
+/** Settings for the use of the CPU. */
+import type { PlatformFacts } from '../platform.ts'
+import * as form from '../values.ts'
+import type { ReadSetting } from '../setting.ts'
+
+const MAX_THREADS = 256
+/**
+ * The highest default. More gateway threads need more memory and database connections, and one Postgres cannot keep up
+ * with them.
+ */
+const MOST_GATEWAY_THREADS = 16
+
+export const gatewayThreadCount = (setting: ReadSetting, facts: PlatformFacts): number =>
+  setting('ANVIL_GATEWAY_THREADS', {
+    group: 'Tuning',
+    meaning: 'Threads that serve S3 requests. With 0, the main thread does it.',
+    shown: 'half of the cores, at most 16; 0 on one or two cores',
+    read: (text) => form.integer(text, 0, MAX_THREADS),
+    unset: threadDefaults(facts.cores).gatewayThreads,
+  })
+
+export function tuningSettings(setting: ReadSetting, facts: PlatformFacts) {
+  return {
+    workers: setting('ANVIL_WORKERS', {
+      group: 'Tuning',
+      meaning: 'Threads that hash, encrypt and erasure-code ([benchmark](../operate/benchmark.md)).',
+      shown: 'three quarters of the cores',
+      read: (text) => form.integer(text, 1, MAX_THREADS),
+      unset: threadDefaults(facts.cores).workers,
+    }),
+    etag: setting<'md5' | 'fast'>('ANVIL_ETAG', {
+      group: 'Tuning',
+      meaning:
+        'With `fast`, ETags are not MD5. That takes less CPU, but some clients compare ETags with the MD5 of their files.',
+      shown: 'md5',
+      read: (text) => form.oneOf(text, ['md5', 'fast']),
+      unset: 'md5',
+    }),
+  }
+}
+
+/**
+ * The default numbers of threads. On one or two cores, the gateway runs on the main thread, since a thread of its own
+ * would only take turns with it. On more cores, there are more threads than cores, because each load keeps other
+ * threads busy: small requests need two thirds of their CPU time in the gateway threads, and large uploads need more
+ * than half in the workers (docs/operate/performance.md).
+ */
+export function threadDefaults(cores: number): { gatewayThreads: number; workers: number } {
+  const gatewayThreads = cores <= 2 ? 0 : Math.min(MOST_GATEWAY_THREADS, Math.floor(cores / 2))
+  return { gatewayThreads, workers: cores - Math.floor(cores / 4) }
+}
