@@ -48,7 +48,18 @@ const allowed: Record<Room, Room[]> = {
   gateway: ['shared', 's3', 'access', 'observability', 'config/contract', ...contracts],
   grpc: ['shared', 'access', ...contracts],
   maintenance: ['shared', 'tasks', 'placement', 'cluster/drives', ...contracts],
-  admin: ['shared', 'access', 'secrets', 'placement', 'postgres', 'metadata', 'directory', 'maintenance', 'grpc'],
+  admin: [
+    'shared',
+    'access',
+    'secrets',
+    'placement',
+    'cluster/drives',
+    'postgres',
+    'metadata',
+    'directory',
+    'maintenance',
+    'grpc',
+  ],
   // on top of the store: only the rooms below this line import them
   features: ['shared', 's3', 'access', 'secrets', 'tasks', 'directory', 'objects', 'gateway', 'metadata/contract'],
   api: [
@@ -70,12 +81,16 @@ const allowed: Record<Room, Room[]> = {
   cli: [every],
 }
 
+/** The functions for operators that a feature has. Only these files of features may import admin/. */
+const featureAdmins = ['src/main/features/imports/admin.ts', 'src/main/features/replication/admin.ts']
+
 /** Packages that are known in few places. */
 const homes: Record<string, string[]> = {
   'uWebSockets.js': ['src/main/gateway/http/'],
   piscina: ['src/main/node/worker-pool.ts', 'src/workers/'],
   pg: [
     'src/main/admin/',
+    ...featureAdmins,
     'src/main/postgres/',
     'src/main/metadata/',
     'src/main/directory/',
@@ -122,6 +137,7 @@ test('rooms import only what the table allows', () => {
     const from = roomOf(source.file)
     return localImports(source)
       .filter((target) => target !== ADDON_TYPES && !mayImport(from, target))
+      .filter((target) => !(featureAdmins.includes(source.file) && roomOf(target) === 'admin'))
       .map((target) => `${source.file} imports ${target}`)
   })
   assert.deepEqual(wrong, [])

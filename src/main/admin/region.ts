@@ -1,24 +1,38 @@
-/**
- * Operators: what people change in a region. `anvil admin` and the console call the same functions. Each function first
- * checks whether the change is possible, and afterwards records the change in the events. The callers check who may
- * make the change.
- */
+/** What the functions of this folder work on: a region, or the directory with its region. */
+import type { Client } from 'pg'
 import type { ClusterStatus__Output } from '../grpc/generated/anvil/v1/ClusterStatus.ts'
 import type { ObjectMetadata } from '../metadata/contract.ts'
 import type { RegionMetadata } from '../metadata/region/whole-region.ts'
 import type { ErasureCode } from '../placement/erasure-code.ts'
 import type { PlacementDrive } from '../placement/failure-domains.ts'
+import type { Keyring } from '../secrets/keyring.ts'
+
+/** The databases of a region by their numbers. */
+export type EachDatabase = ReadonlyMap<number, { metadata: ObjectMetadata }>
 
 export interface OperatedRegion {
   /** All databases of the region as one. */
   metadata: RegionMetadata
   /** Each of them by its number. */
-  each: ReadonlyMap<number, { metadata: ObjectMetadata }>
+  each: EachDatabase
   erasureCode: 'auto' | ErasureCode
   /** The name of the person who makes a change, as events show it. */
   by: string
   /** The region as one of its nodes sees it. */
   status(): Promise<ClusterStatus__Output>
+}
+
+/** For a change in the global database that may need the databases of the region as well. */
+export interface OperatedDirectory {
+  /** A connection to the global database. */
+  client: Client
+  keyring: Keyring
+  /** The name of the region in which the change is made. */
+  region: string
+  /** The name of the person who makes a change, as events show it. */
+  by: string
+  /** Opens the databases of the region for as long as `work` takes. */
+  withRegion: <T>(work: (metadata: RegionMetadata, each: EachDatabase) => Promise<T>) => Promise<T>
 }
 
 /** All drives but lost ones, as placement sees them. */

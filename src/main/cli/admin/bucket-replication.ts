@@ -5,14 +5,11 @@
 import type { Command } from 'commander'
 import { formatAge } from '../../../shared/amounts.ts'
 import { hasBucketNameForm } from '../../../shared/s3/names.ts'
-import { destinationListener } from '../../../shared/s3/replication.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
-import { tenantId } from '../../admin/tenants.ts'
-import { type ReplicationDestination, withDestination } from '../../directory/bucket-configuration/destinations.ts'
-import { configureBucket, selectBucket, selectConfiguredBuckets } from '../../directory/buckets.ts'
+import { askOtherStore } from '../../features/imports/admin.ts'
+import { addDestination, listDestinations, removeDestination } from '../../features/replication/admin.ts'
 import { withClient } from '../../postgres/connection.ts'
-import type { Keyring } from '../../secrets/keyring.ts'
-import { accessTo, addStoreOptions, changing, type StoreOptions, versionsThere } from './bucket-import.ts'
+import { accessTo, addStoreOptions, changeAndWake, type StoreOptions } from './other-store.ts'
 import { withDatabases } from './databases.ts'
 import { printJson, printLine, printRows } from '../output.ts'
 import { withRegion } from './region-metadata.ts'
@@ -54,11 +51,10 @@ async function add(bucketName: string, options: DestinationOptions): Promise<voi
   if (!hasBucketNameForm(name)) throw new AdminError(`--name is ${name}, must have the form of a bucket's name`)
   const access = await accessTo(to, '--to', bucket, options)
   // This checks the keys and the name of the bucket before anything is changed.
-  const { versioning } = await versionsThere(access, bucket)
+  const { versioning } = await askOtherStore(access, bucket)
   let writesBack = false
-  await change(bucketName, (present, keyring) => {
-    writesBack = present.some((one) => one.name === name && one.writeBack)
-    return withDestination(present, keyring, { ...access, name })
+  await changeAndWake(async (directory) => {
+    writesBack = await addDestination(directory, bucketName, name, access)
   })
   printLine(
     writesBack
@@ -72,40 +68,9 @@ async function add(bucketName: string, options: DestinationOptions): Promise<voi
 }
 
 async function remove(bucketName: string, { name }: { name: string }): Promise<void> {
-  await change(bucketName, (present, _, isUsed) => {
-    if (!present.some((one) => one.name === name))
-      throw new AdminError(`bucket ${bucketName} has no destination ${name}`)
-    if (isUsed(name))
-      throw new AdminError(`a replication rule of bucket ${bucketName} names ${name}: delete the rule first`)
-    return present.filter((one) => one.name !== name)
-  })
+  await changeAndWake((directory) => removeDestination(directory, bucketName, name))
   printLine(`bucket ${bucketName} has forgotten the destination ${name}`)
 }
-
-/**
- * The queue of a removed destination is in the regional database. Background work ends it
- * (features/replication/stray-queues.ts).
- */
-const change = (
-  bucketName: string,
-  next: (
-    present: readonly ReplicationDestination[],
-    keyring: Keyring,
-    isUsed: (name: string) => boolean,
-  ) => readonly ReplicationDestination[],
-): Promise<void> =>
-  changing(async (client, keyring) => {
-    const found = await selectBucket(client, bucketName)
-    if (found === null) throw new AdminError(`there is no bucket ${bucketName}`)
-    await configureBucket(client, found.id, 'destinations', ({ configuration: { destinations = [], replication } }) => {
-      const all = next(
-        destinations,
-        keyring,
-        (name) => replication?.rules.some(({ destination }) => destination === name) === true,
-      )
-      return all.length === 0 ? null : JSON.stringify(all)
-    })
-  })
 
 async function list({
   tenant,
@@ -116,42 +81,12 @@ async function list({
   keys?: boolean
   json?: boolean
 }): Promise<void> {
-  const { MOST_COUNTED } = await import('../../features/replication/task.ts')
   const rows = await withDatabases((databases) =>
-    withRegion(databases, async (_, each) => {
-      const buckets = await withClient(databases.global, async (client) => {
-        const owner = tenant === undefined ? null : await tenantId(client, tenant)
-        return (await selectConfiguredBuckets(client, databases.config.region, 'destinations')).filter(
-          (bucket) => owner === null || bucket.tenantId === owner,
-        )
-      })
-      return Promise.all(
-        buckets.flatMap(({ id, name: bucket, database, configuration: { destinations = [], replication } }) =>
-          destinations.map(async (to) => {
-            const { events, imports } = each.get(database?.number ?? 0)!.metadata
-            const { events: waiting, oldestMs: lagMs } = await events.backlog(id, destinationListener(to), MOST_COUNTED)
-            const writeBack = to.writeBack === true
-            const unsent = (writeBack && (await imports.progress()).get(id)?.report.unsent) || {
-              changes: 0,
-              examples: [],
-            }
-            const rules = replication?.rules.filter(({ destination }) => destination === to.name).length ?? 0
-            const named = keys ? { keys: await events.waitingKeys(id, destinationListener(to)) } : {}
-            return {
-              bucket,
-              destination: to.name,
-              to: `${to.endpoint}/${to.bucket}`,
-              writeBack,
-              rules,
-              waiting,
-              lagMs,
-              unsent,
-              ...named,
-            }
-          }),
-        ),
-      )
-    }),
+    withRegion(databases, (_, each) =>
+      withClient(databases.global, (client) =>
+        listDestinations(client, each, { region: databases.config.region, tenant, keys }),
+      ),
+    ),
   )
   if (json) return printJson(rows)
   printRows(

@@ -1,13 +1,13 @@
 /** anvil admin bucket … */
 import type { Command } from 'commander'
-import type { Client } from 'pg'
-import type { TenantId } from '../../../shared/ids.ts'
-import { AdminError, tellOperator } from '../../../shared/admin-error.ts'
-import { tenantId } from '../../admin/tenants.ts'
-import { withPublicAccess } from '../../access/index.ts'
-import { configureBucket, selectBucket, selectBuckets, selectNamedBuckets } from '../../directory/buckets.ts'
-import type { ConfigurationName } from '../../directory/bucket-configuration/index.ts'
-import type { Bucket } from '../../directory/contract.ts'
+import { AdminError } from '../../../shared/admin-error.ts'
+import {
+  deleteBucketPolicy,
+  listBuckets,
+  setBucketQuota,
+  setDefaultEncryption,
+  setPublicAccess,
+} from '../../admin/buckets.ts'
 import { addImportCommands } from './bucket-import.ts'
 import { addReplicationCommands } from './bucket-replication.ts'
 import { withDirectory } from './databases.ts'
@@ -56,9 +56,7 @@ export function addBucketCommands(admin: Command): void {
     .option('--deny', 'only apps that have a grant for it')
     .action(async ({ bucket: name, allow, deny }: Switch) => {
       const allowed = requireEither('--allow', allow, '--deny', deny)
-      await configure(name, 'policy', ({ configuration }) =>
-        withPublicAccess(configuration.policy?.document ?? null, name, allowed),
-      )
+      await withDirectory((client) => setPublicAccess(client, name, allowed))
       printLine(
         allowed
           ? `anyone may read and list bucket ${name}`
@@ -70,7 +68,7 @@ export function addBucketCommands(admin: Command): void {
     .description('remove the policy of a bucket, for example one that denies its owner the access to it')
     .requiredOption('--bucket <name>')
     .action(async ({ bucket: name }: Switch) => {
-      await configure(name, 'policy', () => null)
+      await withDirectory((client) => deleteBucketPolicy(client, name))
       printLine(`bucket ${name} has no policy`)
     })
   bucket
@@ -81,11 +79,7 @@ export function addBucketCommands(admin: Command): void {
     .option('--off', 'encrypt only if the request asks for it')
     .action(async ({ bucket: name, on, off }: Switch) => {
       const defaultEncryption = requireEither('--on', on, '--off', off)
-      await configure(name, 'encryption', ({ configuration: { encryption } }) =>
-        defaultEncryption
-          ? JSON.stringify({ algorithm: 'AES256', blocksCustomerKeys: encryption?.blocksCustomerKeys })
-          : null,
-      )
+      await withDirectory((client) => setDefaultEncryption(client, name, defaultEncryption))
       printLine(
         `new objects in bucket ${name} are ${defaultEncryption ? 'encrypted' : 'not encrypted unless asked for'}`,
       )
@@ -94,55 +88,14 @@ export function addBucketCommands(admin: Command): void {
     bucket.command('set-quota').description('limit what a bucket may hold').requiredOption('--bucket <name>'),
   ).action(async ({ bucket: name, ...options }: QuotaOptions & { bucket: string }) => {
     const quota = quotaOf(options)
-    await configure(name, 'quota', () => (options.none === true ? null : JSON.stringify(quota)))
+    await withDirectory((client) => setBucketQuota(client, name, options.none === true ? null : quota))
     printLine(`bucket ${name} may hold ${quotaText(quota)}`)
   })
   addImportCommands(bucket)
   addReplicationCommands(bucket)
 }
 
-async function listBuckets(client: Client, tenant: string | null) {
-  const of = tenant === null ? null : ((await tenantId(client, tenant)) as TenantId)
-  const { rows } = await client.query<{ id: number; name: string }>('SELECT id, name FROM tenants')
-  const names = new Map(rows.map((row) => [row.id, row.name]))
-  const buckets: Bucket[] = []
-  for (let after = ''; ;) {
-    const page = await selectBuckets(client, of, { after })
-    const found = await selectNamedBuckets(
-      client,
-      page.map(({ name }) => name),
-    )
-    buckets.push(...page.flatMap(({ name }) => found.get(name)?.() ?? []))
-    const last = page.at(-1)
-    if (!last) break
-    after = last.name
-  }
-  return buckets.map(
-    ({ createdMs, tenantId: id, configuration: { policy, encryption, quota }, database, ...rest }) => ({
-      ...rest,
-      database: database?.number ?? 0,
-      tenant: names.get(id) ?? String(id),
-      publicAccess: policy?.isPublic === true,
-      defaultEncryption: encryption !== undefined,
-      quota: quota ?? null,
-      createdAt: new Date(createdMs),
-    }),
-  )
-}
-
 function requireEither(yes: string, saidYes: boolean | undefined, no: string, saidNo: boolean | undefined): boolean {
   if (saidYes === saidNo) throw new AdminError(`give either ${yes} or ${no}`)
   return saidYes === true
-}
-
-async function configure(
-  name: string,
-  kind: ConfigurationName,
-  change: (bucket: Bucket) => string | null,
-): Promise<void> {
-  await withDirectory(async (client) => {
-    const found = await selectBucket(client, name)
-    if (!found) throw new AdminError(`there is no bucket ${name}`)
-    await configureBucket(client, found.id, kind, change).catch(tellOperator)
-  })
 }

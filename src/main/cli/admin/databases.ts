@@ -5,11 +5,10 @@ import type { Config } from '../../config/contract.ts'
 import { mistakeLine, namesServers } from '../../config/load.ts'
 import { loadNodeConfig } from '../../config/load-node-config.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
-import { checkKeys, deploymentId } from '../../directory/deployment.ts'
+import { requireCurrentSchema, requireDeployment } from '../../admin/deployment.ts'
 import { refuseEmbeddedAfterMove } from '../../directory/external-databases.ts'
 import { clientConfigOfUrl, isUnavailable, withClient } from '../../postgres/connection.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import { MIGRATIONS, schemaState } from '../../postgres/migrate.ts'
 import { lockState, StateInUseError } from '../../postgres/embedded/state-lock.ts'
 import { embeddedClientConfig, EMBEDDED_DATABASES, startEmbeddedPostgres } from '../../postgres/embedded/supervisor.ts'
 import { createKeyring, type Keyring } from '../../secrets/keyring.ts'
@@ -107,20 +106,9 @@ export async function withDirectory<T>(
 ): Promise<T> {
   return withDatabases(async (databases) => {
     const { config, global } = databases
-    const { empty, pending } = await schemaState(global, MIGRATIONS.global)
-    if (empty)
-      throw new AdminError(
-        'the global database holds no deployment yet: start its first node with `anvil --init-cluster`',
-      )
-    if (pending.length > 0)
-      throw new AdminError(`the global database lacks ${pending.join(', ')}: run \`anvil admin migrate\``)
+    await requireCurrentSchema(global)
     return withClient(global, async (client) => {
-      const id = await deploymentId(client)
-      if (id === null)
-        throw new AdminError(
-          'the global database holds no deployment yet: start its first node with `anvil --init-cluster`',
-        )
-      await checkKeys(client, id, config.encryptionKeys)
+      await requireDeployment(client, config.encryptionKeys)
       const result = await work(client, createKeyring(config.encryptionKeys), databases)
       await noteCommand(client)
       if (mayChange()) await tellNode(config.stateDir)

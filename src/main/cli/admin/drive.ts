@@ -3,9 +3,8 @@ import { resolve } from 'node:path'
 import type { Command } from 'commander'
 import { AdminError } from '../../../shared/admin-error.ts'
 import { type DriveId, isId128 } from '../../../shared/ids.ts'
-import { KnownDrives } from '../../cluster/drives/known-drives.ts'
 import { replaceDrive, takeDriveBack } from '../../admin/losses.ts'
-import { driveIn, drivesOfHost } from './host-drives.ts'
+import { driveIn, drivesOfHost, knownDriveAt } from '../../admin/host-drives.ts'
 import { operatorName } from '../operator.ts'
 import { withMetadata } from './region-metadata.ts'
 import { printLine, printRows } from '../output.ts'
@@ -34,13 +33,7 @@ export function addDriveCommands(admin: Command): void {
 
 async function replace(name: string, force: boolean): Promise<void> {
   await withMetadata(async (metadata, stateDir) => {
-    const known = KnownDrives.load(stateDir)
-    const driveId = isId128(name) ? (name as DriveId) : known.at(resolve(name))?.driveId
-    if (driveId === undefined) {
-      throw new AdminError(
-        `this host has no drive at ${resolve(name)}; it has ${known.all.map((one) => one.path).join(', ') || 'none'}`,
-      )
-    }
+    const driveId = isId128(name) ? (name as DriveId) : knownDriveAt(stateDir, resolve(name))
     const cost = await replaceDrive({ metadata, by: operatorName() }, driveId, {
       force,
       isThere: await drivesOfHost(metadata, stateDir),

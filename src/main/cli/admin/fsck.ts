@@ -4,11 +4,11 @@ import type { Command } from 'commander'
 import type { BucketId } from '../../../shared/ids.ts'
 import { formatAge } from '../../../shared/amounts.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
-import { selectBucket } from '../../directory/buckets.ts'
 import type { NamedFinding, RegionCheck } from '../../metadata/contract.ts'
 import type { RegionMetadata } from '../../metadata/region/whole-region.ts'
 import { withDirectory } from './databases.ts'
 import { EXIT_FAILURE, ExitError } from '../failure.ts'
+import { bucketNames, requireBucketInRegion } from '../../admin/buckets.ts'
 import { beginCheck } from '../../admin/checks.ts'
 import { operatorName } from '../operator.ts'
 import { printJson, printLine, tableLines } from '../output.ts'
@@ -25,8 +25,8 @@ interface FsckOptions {
   cancel?: boolean
 }
 
-const LOOK_MS = 1000
-const SHOWN = 1000
+const POLL_MS = 1000
+const MAX_FINDINGS_SHOWN = 1000
 
 export function addFsckCommand(admin: Command): void {
   admin
@@ -54,9 +54,8 @@ async function fsck(options: FsckOptions): Promise<void> {
         return false
       }
       if (options.report !== true) {
-        const bucket = options.bucket === undefined ? null : await selectBucket(client, options.bucket)
-        if (options.bucket !== undefined && bucket?.region !== config.region)
-          throw new AdminError(`there is no bucket ${options.bucket} in region ${config.region}`)
+        const bucket =
+          options.bucket === undefined ? null : await requireBucketInRegion(client, options.bucket, config.region)
         await beginCheck(
           { metadata, by: operatorName() },
           { repairs: options.repair === true, deep: options.deep === true, bucket },
@@ -69,8 +68,7 @@ async function fsck(options: FsckOptions): Promise<void> {
         }
       }
       const check = await untilEnded(metadata, options.report === true)
-      const { rows } = await client.query<{ id: number; name: string }>('SELECT id, name FROM buckets')
-      await report(metadata, check, new Map(rows.map(({ id, name }) => [id as BucketId, name])), options.json === true)
+      await report(metadata, check, await bucketNames(client), options.json === true)
       return check.found > 0 || check.cancelled
     }),
   )
@@ -78,7 +76,7 @@ async function fsck(options: FsckOptions): Promise<void> {
 }
 
 /** Shows the progress. The check goes on if this command is ended. */
-async function untilEnded(metadata: RegionMetadata, isOver: boolean): Promise<RegionCheck> {
+async function untilEnded(metadata: RegionMetadata, withoutWaiting: boolean): Promise<RegionCheck> {
   let text = 'the check goes on if you stop this command; the same command shows it again'
   return withProgress(
     () => text,
@@ -86,9 +84,9 @@ async function untilEnded(metadata: RegionMetadata, isOver: boolean): Promise<Re
       for (;;) {
         const check = await metadata.checks.progress()
         if (check === null) throw new AdminError('there was no check yet')
-        if (check.ended || isOver) return check
+        if (check.ended || withoutWaiting) return check
         if (check.done > 0) text = progressText(check)
-        await sleep(LOOK_MS)
+        await sleep(POLL_MS)
       }
     },
   )
@@ -131,7 +129,7 @@ async function report(
   const result = found > 0 ? `${found} findings` : unfinished === '' ? 'everything is right' : 'no findings so far'
   printLine(`checked ${done} shards and rows in ${formatAge(elapsedMs)}${unfinished}: ${result}`)
   if (found === 0) return
-  const findings = await metadata.checks.findings(SHOWN)
+  const findings = await metadata.checks.findings(MAX_FINDINGS_SHOWN)
   for (const line of tableLines(
     findings.map((one) => ({ bucket: bucketOf(one), key: one.key, finding: one.text })),
     ['bucket', 'key', 'finding'],

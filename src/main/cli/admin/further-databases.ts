@@ -1,26 +1,21 @@
 /** anvil admin metadata add-database, databases: a region with more than one Postgres. */
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { databaseUrl } from '../../config/values.ts'
 import { AdminError, tellOperator } from '../../../shared/admin-error.ts'
-import { deploymentId } from '../../directory/deployment.ts'
-import { stateOfBucketMove, wantBucketMove } from '../../directory/bucket-moves.ts'
-import { connectionOf, insertDatabase, selectDatabases, setDatabaseUrl } from '../../directory/regional-databases.ts'
-import { prepareFurtherDatabase } from '../../metadata/region/further-database.ts'
+import {
+  addDatabase,
+  changeDatabaseUrl,
+  listDatabases,
+  MAX_DATABASES,
+  untilBucketMoved,
+} from '../../admin/databases.ts'
+import { wantBucketMove } from '../../directory/bucket-moves.ts'
 import { formatBytes } from '../../../shared/amounts.ts'
-import { AnvilError } from '../../../shared/errors.ts'
-import { databaseOf } from '../../../shared/ids.ts'
-import { clientConfigOfUrl, describe, inTransaction, withClient } from '../../postgres/connection.ts'
-import { migrate, MIGRATIONS } from '../../postgres/migrate.ts'
-import { type AdminDatabases, withDirectory } from './databases.ts'
+import { clientConfigOfUrl, describe } from '../../postgres/connection.ts'
+import { withDirectory } from './databases.ts'
 import { noteCommand } from './audited.ts'
-import { noteOperator } from '../../admin/journal.ts'
-import { operatorName } from '../operator.ts'
 import { printJson, printLine, printRows } from '../output.ts'
-import { withRegion } from './region-metadata.ts'
-
-const MOST_DATABASES = 512
-const LOOK_AGAIN_MS = 200
+import { operatedDirectory } from './region-metadata.ts'
 
 export function addFurtherDatabaseCommands(metadata: Command): void {
   metadata
@@ -28,7 +23,7 @@ export function addFurtherDatabaseCommands(metadata: Command): void {
     .description(
       'give this region a further Postgres database, which must be empty: new buckets go to the smallest one',
     )
-    .action(addDatabase)
+    .action(add)
   metadata
     .command('set-database-url <number> <url>')
     .description(
@@ -49,43 +44,14 @@ export function addFurtherDatabaseCommands(metadata: Command): void {
     .action(list)
 }
 
-async function addDatabase(url: string): Promise<void> {
+async function add(url: string): Promise<void> {
   const config = connectionTo(url)
   const number = await withDirectory(async (client, keyring, databases) => {
-    const {
-      config: { region },
-      regional,
-      embedded,
-    } = databases
-    if (embedded)
+    if (databases.embedded)
       throw new AdminError(
         'the metadata of this node is in its embedded Postgres: move it to servers of your own first (docs/operate/postgres.md)',
       )
-    await migrate(config, MIGRATIONS.regional)
-    const added = await inTransaction(client, async () => {
-      // One at a time, since each takes the next number.
-      await client.query('SELECT FROM regions WHERE name = $1 FOR NO KEY UPDATE', [region])
-      const taken = (await selectDatabases(client, region)).map((one) => one.number)
-      const next = Math.max(0, ...taken) + 1
-      if (next >= MOST_DATABASES) throw new AdminError(`a region has at most ${MOST_DATABASES} databases`)
-      const id = (await deploymentId(client))!
-      await withClient(regional, (first) =>
-        withClient(config, (further) =>
-          prepareFurtherDatabase({ first, client: further, number: next, taken, deploymentId: id, region }),
-        ),
-      ).catch((error: unknown) => {
-        throw AnvilError.is(error, 'InvalidRequest') ? new AdminError(error.message) : error
-      })
-      await insertDatabase(client, keyring, region, next, url)
-      return next
-    })
-    await withRegion(databases, (metadata) =>
-      noteOperator(
-        { metadata, by: operatorName() },
-        { kind: 'database-added', text: `database ${added} (${describe(config)}) was added to the region` },
-      ),
-    )
-    return added
+    return addDatabase(operatedDirectory(client, keyring, databases), databases.regional, url)
   })
   printLine(
     `${describe(config)} is database ${number} of the region. It gets buckets as soon as all running nodes use it: \`anvil admin metadata databases\` shows that`,
@@ -94,26 +60,15 @@ async function addDatabase(url: string): Promise<void> {
 
 async function setUrl(text: string, url: string): Promise<void> {
   const config = connectionTo(url)
-  await withDirectory(async (client, keyring, { config: { region } }) => {
-    const number = Number(text)
-    const known = (await selectDatabases(client, region)).find((one) => one.number === number)
-    if (known?.link == null)
-      throw new AdminError(`there is no further database ${text}: \`anvil admin metadata databases\` shows them`)
-    const {
-      rows: [there],
-    } = await withClient(config, (further) =>
-      further.query<{ last: string }>('SELECT last_value AS last FROM placement_group_id'),
-    )
-    if (databaseOf(Number(there!.last)) !== number)
-      throw new AdminError(`${describe(config)} is not database ${number} of the region`)
-    await setDatabaseUrl(client, keyring, region, number, url)
-  })
+  await withDirectory((client, keyring, databases) =>
+    changeDatabaseUrl(operatedDirectory(client, keyring, databases), text, url),
+  )
   printLine(`database ${text} is at ${describe(config)} for each node that starts from now on`)
 }
 
 async function moveBucket(name: string, options: { to: string }): Promise<void> {
   const to = Number(options.to)
-  if (!Number.isInteger(to) || to < 0 || to >= MOST_DATABASES)
+  if (!Number.isInteger(to) || to < 0 || to >= MAX_DATABASES)
     throw new AdminError(
       `--to is ${options.to}, must be the number of a database: \`anvil admin metadata databases\` shows them`,
     )
@@ -121,48 +76,15 @@ async function moveBucket(name: string, options: { to: string }): Promise<void> 
     const { id, from } = await wantBucketMove(client, region, name, to).catch(tellOperator)
     // From now on, the nodes move the bucket even if this command is stopped. So write the audit log now.
     await noteCommand(client)
-    let last = ''
-    for (let state = await stateOfBucketMove(client, id); state !== null; state = await stateOfBucketMove(client, id)) {
-      if (state !== '' && state !== last) printLine(state)
-      last = state
-      await sleep(LOOK_AGAIN_MS)
-    }
-    if (from === to) return
-    const {
-      rows: [bucket],
-    } = await client.query<{ number: number }>('SELECT database_number AS number FROM buckets WHERE id = $1', [id])
-    if (bucket?.number !== to)
-      throw new AdminError(
-        bucket === undefined
-          ? `the bucket ${name} was deleted meanwhile`
-          : `another command has stopped the move: the bucket ${name} is in database ${bucket.number}`,
-      )
+    await untilBucketMoved(client, { id, name, from, to }, printLine)
   })
   printLine(`the bucket ${name} is in database ${to}`)
 }
 
 async function list(options: { json?: boolean }): Promise<void> {
-  const rows = await withDirectory(async (client, keyring, { config: { region }, regional }: AdminDatabases) => {
-    const listed = await selectDatabases(client, region)
-    const {
-      rows: [all],
-    } = await client.query<{ buckets: number }>('SELECT count(*)::integer AS buckets FROM buckets WHERE region = $1', [
-      region,
-    ])
-    const known = listed.length > 0 ? listed : [{ number: 0, link: null, bytes: 0, buckets: all!.buckets }]
-    return Promise.all(
-      known.map(async ({ number, link, bytes, buckets }) => {
-        const connection = link === null ? regional : connectionOf(keyring, region, link)
-        const now = await withClient(connection, (one) =>
-          one.query<{ bytes: string }>('SELECT pg_database_size(current_database()) AS bytes'),
-        ).then(
-          ({ rows: [row] }) => ({ bytes: Number(row!.bytes), state: bytes === null ? 'waits for nodes' : 'ok' }),
-          (error: Error) => ({ bytes, state: `away: ${error.message}` }),
-        )
-        return { number, server: describe(connection), buckets, ...now }
-      }),
-    )
-  })
+  const rows = await withDirectory((client, keyring, databases) =>
+    listDatabases(operatedDirectory(client, keyring, databases), databases.regional),
+  )
   if (options.json) return printJson(rows)
   printRows(
     rows.map((row) => ({ ...row, size: row.bytes === null ? null : formatBytes(row.bytes) })),

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { formatAge, formatBytes } from '../../../shared/amounts.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
-import { tenantId } from '../../admin/tenants.ts'
-import { selectBucket, selectBucketWithId } from '../../directory/buckets.ts'
+import { requireBucket } from '../../admin/buckets.ts'
+import { CANCELLED, importReport, isComplete, type ListedImport, listImports } from '../../features/imports/admin.ts'
 import type { ImportProgress } from '../../metadata/contract.ts'
 import { withClient } from '../../postgres/connection.ts'
 import { withDatabases } from './databases.ts'
@@ -11,43 +11,15 @@ import { printJson, printLine, printRows } from '../output.ts'
 import { withProgress } from '../progress.ts'
 import { withRegion } from './region-metadata.ts'
 
-const LOOK_MS = 1000
-/** `ImportReport.now` of an import that an operator has ended. */
-export const CANCELLED = 'was cancelled'
+const POLL_MS = 1000
 
-interface ListedImport extends ImportProgress {
-  bucket: string
-  /** The address and the bucket of the other store; '' after the end of the import. */
-  from: string
-}
-
-/** Returns the imports of this region, including those that have ended. `tenant` undefined: those of all tenants. */
-const look = (tenant?: string): Promise<ListedImport[]> =>
+const readImports = (tenant?: string): Promise<ListedImport[]> =>
   withDatabases((databases) =>
-    withRegion(databases, async (_, each) => {
-      const progress = (
-        await Promise.all([...each.values()].map(({ metadata }) => metadata.imports.progress()))
-      ).flatMap((some) => [...some])
-      return withClient(databases.global, async (client) => {
-        const owner = tenant === undefined ? null : await tenantId(client, tenant)
-        const listed: ListedImport[] = []
-        for (const [id, one] of progress) {
-          const bucket = await selectBucketWithId(client, id)
-          const from = bucket?.configuration.import
-          if (bucket !== null && (owner === null || bucket.tenantId === owner))
-            listed.push({
-              bucket: bucket.name,
-              from: from === undefined ? '' : `${from.endpoint}/${from.bucket}`,
-              ...one,
-            })
-        }
-        return listed
-      })
-    }),
+    withRegion(databases, (_, each) => withClient(databases.global, (client) => listImports(client, each, tenant))),
   )
 
-export async function listImports({ tenant, json = false }: { tenant?: string; json?: boolean }): Promise<void> {
-  const imports = await look(tenant)
+export async function printImports({ tenant, json = false }: { tenant?: string; json?: boolean }): Promise<void> {
+  const imports = await readImports(tenant)
   if (json) return printJson(imports)
   printRows(
     imports.map((one) => ({ ...one, state: stateText(one) })),
@@ -87,11 +59,11 @@ export async function untilEnded(name: string): Promise<void> {
     () => text,
     async () => {
       for (;;) {
-        const one = (await look()).find(({ bucket }) => bucket === name)
+        const one = (await readImports()).find(({ bucket }) => bucket === name)
         if (one === undefined) throw new AdminError(`bucket ${name} was deleted, or is in another region`)
         text = stateText(one)
         if (one.phase === 'ended' && one.from === '') return one
-        await sleep(LOOK_MS)
+        await sleep(POLL_MS)
       }
     },
   )
@@ -100,27 +72,17 @@ export async function untilEnded(name: string): Promise<void> {
     throw new AdminError(`keep the old store: \`anvil admin bucket import-report ${name}\` names what is not here`)
 }
 
-/** Whether the old store has nothing that is not here, apart from what clients have changed here. */
-function isComplete({ phase, report: { now, compared, refused } }: ImportProgress): boolean {
-  if (phase !== 'ended' || now === CANCELLED || compared === undefined) return false
-  // Imports of earlier releases have counted impossible keys only in `refused`.
-  return compared.changedThere === 0 && (compared.missing ?? 0) === 0 && refused === undefined
-}
-
 /** Prints each difference on a line of its own, so that the list may have any length. */
 export async function printReport(name: string, { json = false }: { json?: boolean }): Promise<void> {
   const progress = await withDatabases((databases) =>
     withRegion(databases, async (_, each) => {
-      const bucket = await withClient(databases.global, (client) => selectBucket(client, name))
-      if (bucket === null) throw new AdminError(`there is no bucket ${name}`)
-      const imports = each.get(bucket.database?.number ?? 0)?.metadata.imports
-      const found = (await imports?.progress())?.get(bucket.id)
-      if (found === undefined) throw new AdminError(`bucket ${name} has had no import in this region`)
-      for await (const page of imports!.differences(bucket.id)) {
+      const bucket = await withClient(databases.global, (client) => requireBucket(client, name))
+      const report = await importReport(each, bucket)
+      for await (const page of report.differences) {
         for (const one of page)
           printLine(json ? JSON.stringify(one) : `${one.kind}  ${JSON.stringify(one.key)}: ${one.reason}`)
       }
-      return found
+      return report.progress
     }),
   )
   if (!isComplete(progress))

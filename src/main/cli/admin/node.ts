@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { readmitNode, removeNode, repairNow } from '../../admin/losses.ts'
 import { changeRate, readTime } from './rebalance.ts'
-import { drivesOfHost } from './host-drives.ts'
+import { drivesOfHost } from '../../admin/host-drives.ts'
 import { operatorName } from '../operator.ts'
 import { withMetadata } from './region-metadata.ts'
 import { printJson, printLine, printRows } from '../output.ts'

@@ -1,11 +1,11 @@
 /** The metadata of this region for one `anvil admin` command. */
-import type { ClientConfig } from 'pg'
-import { connectionOf, selectDatabases } from '../../directory/regional-databases.ts'
+import type { Client, ClientConfig } from 'pg'
 import type { ObjectMetadata } from '../../metadata/contract.ts'
 import { wholeRegion, type RegionMetadata } from '../../metadata/region/whole-region.ts'
 import { withClient } from '../../postgres/connection.ts'
-import { createKeyring } from '../../secrets/keyring.ts'
-import type { OperatedRegion } from '../../admin/region.ts'
+import { createKeyring, type Keyring } from '../../secrets/keyring.ts'
+import { furtherConnections } from '../../admin/connections.ts'
+import type { EachDatabase, OperatedDirectory, OperatedRegion } from '../../admin/region.ts'
 import { type AdminDatabases, withDatabases } from './databases.ts'
 import type { ClusterClient } from '../cluster/grpc-client.ts'
 import { operatorName } from '../operator.ts'
@@ -54,10 +54,10 @@ export const withOperatedRegion = <T>(
     }),
   )
 
-/** @param work also gets each of them by its number */
+/** Opens the databases of the region. `work` gets them as one, and each of them by its number. */
 export async function withRegion<T>(
   databases: AdminDatabases,
-  work: (metadata: RegionMetadata, each: ReadonlyMap<number, { metadata: ObjectMetadata }>) => Promise<T>,
+  work: (metadata: RegionMetadata, each: EachDatabase) => Promise<T>,
 ): Promise<T> {
   // This module takes long to load. `anvil admin --help` and the completion do not need it.
   const { openObjectMetadata } = await import('../../metadata/index.ts')
@@ -79,16 +79,22 @@ export async function connectionsOf({
   regional,
   embedded,
 }: AdminDatabases): Promise<Map<number, ClientConfig>> {
-  const all = new Map([[0, regional]])
-  if (embedded) return all
-  const listed = await withClient(global, async (client) => {
-    // Before the first start, and before `anvil admin migrate` of this version, there is none.
-    const {
-      rows: [found],
-    } = await client.query<{ known: boolean }>("SELECT to_regclass('regional_databases') IS NOT NULL AS known")
-    return found!.known ? selectDatabases(client, config.region) : []
-  })
-  for (const { number, link } of listed)
-    if (link !== null) all.set(number, connectionOf(createKeyring(config.encryptionKeys), config.region, link))
-  return all
+  if (embedded) return new Map([[0, regional]])
+  const further = await withClient(global, (client) =>
+    furtherConnections(client, createKeyring(config.encryptionKeys), config.region),
+  )
+  return new Map([[0, regional], ...further])
 }
+
+/** Puts the arguments of `withDirectory` together for the functions of admin/. */
+export const operatedDirectory = (
+  client: Client,
+  keyring: Keyring,
+  databases: AdminDatabases,
+): OperatedDirectory => ({
+  client,
+  keyring,
+  region: databases.config.region,
+  by: operatorName(),
+  withRegion: (work) => withRegion(databases, work),
+})

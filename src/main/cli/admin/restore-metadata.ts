@@ -8,6 +8,7 @@ import { parseIsoDate } from '../../../shared/dates.ts'
 import type { Config } from '../../config/contract.ts'
 import { NoDeploymentError } from '../../config/load-node-config.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
+import { openDrives } from '../../admin/host-drives.ts'
 import { restoreEmbedded, type Restored } from '../../node/embedded-restore.ts'
 import type { DriveId } from '../../../shared/ids.ts'
 import { loadNative } from '../../../shared/load-native.ts'
@@ -50,7 +51,7 @@ export async function restoreMetadata({ to, key }: RestoreArguments): Promise<vo
     }
     const native = loadNative()
     native.init({ memoryLimitBytes: config.memoryLimitBytes, logFilter: 'error', runtimeThreads: 2 })
-    const drives = await openDrives(native, config)
+    const drives = await openDrives(native, config.dataDirs, warn)
     const workers = startWorkerPool(native, 1, createLogger('error'))
     try {
       await requireSecrets(native, config, drives, key)
@@ -101,31 +102,6 @@ function moment(text: string): Date {
   }
   if (ms > Date.now()) throw new AdminError('--to must lie in the past')
   return new Date(ms)
-}
-
-/** Opens the drives that are there. They must belong to one deployment. */
-async function openDrives(native: Native, { dataDirs }: Config): Promise<DriveId[]> {
-  const found = await Promise.all(dataDirs.map(async (path) => ({ path, probe: await native.probeDrive(path) })))
-  const drives = found.flatMap(({ path, probe }) => (probe.state === 'drive' ? [{ path, ...probe }] : []))
-  for (const { path, probe } of found) if (probe.state !== 'drive') warn(`${path} holds no drive (${probe.state})`)
-  const [first] = drives
-  if (first === undefined) throw new AdminError('no drive was found: set ANVIL_DATA_DIRS as the node has it')
-  const other = drives.find(({ deploymentId }) => deploymentId !== first.deploymentId)
-  if (other !== undefined) {
-    throw new AdminError(
-      `the drives at ${first.path} and ${other.path} belong to different deployments (${first.deploymentId}, ${other.deploymentId}): set ANVIL_DATA_DIRS to the drives of one`,
-    )
-  }
-  const ids: DriveId[] = []
-  for (const { path, deploymentId, driveId } of drives) {
-    try {
-      await native.openDrive({ path, deploymentId, driveId, reserveBytes: 0 })
-      ids.push(driveId as DriveId)
-    } catch (error) {
-      warn(`the drive at ${path} cannot be opened: ${(error as Error).message}`)
-    }
-  }
-  return ids
 }
 
 /** If the state folder has lost its secrets, brings them back with the recovery key. */

@@ -1,0 +1,90 @@
+/** Buckets, as an operator sees and configures them. No policy of a bucket applies here. */
+import type { ClientBase } from 'pg'
+import type { BucketId, TenantId } from '../../shared/ids.ts'
+import { AdminError, tellOperator } from '../../shared/admin-error.ts'
+import { tenantId } from './tenants.ts'
+import { withPublicAccess } from '../access/index.ts'
+import { configureBucket, selectBucket, selectBuckets, selectNamedBuckets } from '../directory/buckets.ts'
+import type { ConfigurationName } from '../directory/bucket-configuration/index.ts'
+import type { Bucket } from '../directory/contract.ts'
+import type { Quota } from '../../shared/quota.ts'
+
+/** The buckets of all regions. `tenant` null: those of all tenants. */
+export async function listBuckets(client: ClientBase, tenant: string | null) {
+  const owner = tenant === null ? null : ((await tenantId(client, tenant)) as TenantId)
+  const { rows } = await client.query<{ id: number; name: string }>('SELECT id, name FROM tenants')
+  const names = new Map(rows.map((row) => [row.id, row.name]))
+  const buckets: Bucket[] = []
+  for (let after = ''; ;) {
+    const page = await selectBuckets(client, owner, { after })
+    const found = await selectNamedBuckets(
+      client,
+      page.map(({ name }) => name),
+    )
+    buckets.push(...page.flatMap(({ name }) => found.get(name)?.() ?? []))
+    const last = page.at(-1)
+    if (!last) break
+    after = last.name
+  }
+  return buckets.map(
+    ({ createdMs, tenantId: id, configuration: { policy, encryption, quota }, database, ...rest }) => ({
+      ...rest,
+      database: database?.number ?? 0,
+      tenant: names.get(id) ?? String(id),
+      publicAccess: policy?.isPublic === true,
+      defaultEncryption: encryption !== undefined,
+      quota: quota ?? null,
+      createdAt: new Date(createdMs),
+    }),
+  )
+}
+
+/** The names of all buckets by their ids. */
+export async function bucketNames(client: ClientBase): Promise<Map<BucketId, string>> {
+  const { rows } = await client.query<{ id: BucketId; name: string }>('SELECT id, name FROM buckets')
+  return new Map(rows.map(({ id, name }) => [id, name]))
+}
+
+/** @throws AdminError if there is no such bucket */
+export async function requireBucket(client: ClientBase, name: string): Promise<Bucket> {
+  const found = await selectBucket(client, name)
+  if (found === null) throw new AdminError(`there is no bucket ${name}`)
+  return found
+}
+
+/** @throws AdminError if the region has no such bucket */
+export async function requireBucketInRegion(client: ClientBase, name: string, region: string): Promise<Bucket> {
+  const found = await selectBucket(client, name)
+  if (found?.region !== region) throw new AdminError(`there is no bucket ${name} in region ${region}`)
+  return found
+}
+
+/** Adds the statements that let anybody read and list to the policy of the bucket, or removes them. */
+export const setPublicAccess = (client: ClientBase, name: string, allowed: boolean): Promise<void> =>
+  configure(client, name, 'policy', ({ configuration }) =>
+    withPublicAccess(configuration.policy?.document ?? null, name, allowed),
+  )
+
+export const deleteBucketPolicy = (client: ClientBase, name: string): Promise<void> =>
+  configure(client, name, 'policy', () => null)
+
+/** Turns SSE-S3 for new objects on or off. Turning it on keeps a block of SSE-C. */
+export const setDefaultEncryption = (client: ClientBase, name: string, encrypts: boolean): Promise<void> =>
+  configure(client, name, 'encryption', ({ configuration: { encryption } }) =>
+    encrypts ? JSON.stringify({ algorithm: 'AES256', blocksCustomerKeys: encryption?.blocksCustomerKeys }) : null,
+  )
+
+/** `quota` null: no limit. */
+export const setBucketQuota = (client: ClientBase, name: string, quota: Quota | null): Promise<void> =>
+  configure(client, name, 'quota', () => (quota === null ? null : JSON.stringify(quota)))
+
+/** @throws AdminError */
+async function configure(
+  client: ClientBase,
+  name: string,
+  kind: ConfigurationName,
+  change: (bucket: Bucket) => string | null,
+): Promise<void> {
+  const { id } = await requireBucket(client, name)
+  await configureBucket(client, id, kind, change).catch(tellOperator)
+}

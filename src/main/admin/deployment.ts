@@ -1,0 +1,22 @@
+/** Checks that come before every command that uses the global database. */
+import type { Client, ClientConfig } from 'pg'
+import { AdminError } from '../../shared/admin-error.ts'
+import { checkKeys, deploymentId } from '../directory/deployment.ts'
+import { MIGRATIONS, schemaState } from '../postgres/migrate.ts'
+
+const NO_DEPLOYMENT = 'the global database holds no deployment yet: start its first node with `anvil --init-cluster`'
+
+/** @throws AdminError if the global database is empty or lacks migrations */
+export async function requireCurrentSchema(global: ClientConfig): Promise<void> {
+  const { empty, pending } = await schemaState(global, MIGRATIONS.global)
+  if (empty) throw new AdminError(NO_DEPLOYMENT)
+  if (pending.length > 0)
+    throw new AdminError(`the global database lacks ${pending.join(', ')}: run \`anvil admin migrate\``)
+}
+
+/** @throws AdminError if there is no deployment, DeploymentError if it has other encryption keys */
+export async function requireDeployment(client: Client, keys: Parameters<typeof checkKeys>[2]): Promise<void> {
+  const id = await deploymentId(client)
+  if (id === null) throw new AdminError(NO_DEPLOYMENT)
+  await checkKeys(client, id, keys)
+}

@@ -1,0 +1,69 @@
+/** What a command can see of the drives of its own host, also while the node is stopped. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { DriveId } from '../../shared/ids.ts'
+import { DRIVE_FILE } from '../cluster/drives/drive-file.ts'
+import { KnownDrives } from '../cluster/drives/known-drives.ts'
+import type { RegionMetadata } from '../metadata/region/whole-region.ts'
+import { AdminError } from '../../shared/admin-error.ts'
+import type { Native } from '../../shared/native.ts'
+
+/**
+ * Whether each drive of this host is in its folder. It leaves out those that a running node cannot use, because their
+ * disks may hang.
+ */
+export async function drivesOfHost(metadata: RegionMetadata, stateDir: string): Promise<Map<DriveId, boolean>> {
+  const away = new Set(
+    (await metadata.drives.list()).filter(({ awayMs }) => awayMs !== null).map(({ driveId }) => driveId),
+  )
+  const looked = KnownDrives.load(stateDir).all.filter(({ driveId }) => !away.has(driveId))
+  return new Map(looked.map(({ path, driveId }) => [driveId, driveIn(path) === driveId]))
+}
+
+/** The id of the drive in a folder. null: there is none that can be read. */
+export function driveIn(folder: string): DriveId | null {
+  try {
+    return (JSON.parse(readFileSync(join(folder, DRIVE_FILE), 'utf8')) as { driveId?: DriveId }).driveId ?? null
+  } catch (error) {
+    if (error instanceof SyntaxError || 'syscall' in (error as Error)) return null
+    throw error
+  }
+}
+
+/** The id of the drive that this host knows at a path, also if the drive is gone. @throws AdminError */
+export function knownDriveAt(stateDir: string, path: string): DriveId {
+  const known = KnownDrives.load(stateDir)
+  const driveId = known.at(path)?.driveId
+  if (driveId !== undefined) return driveId
+  const paths = known.all.map((one) => one.path).join(', ') || 'none'
+  throw new AdminError(`this host has no drive at ${path}; it has ${paths}`)
+}
+
+/** Opens the drives that are there. They must belong to one deployment. @throws AdminError */
+export async function openDrives(
+  native: Native,
+  dataDirs: readonly string[],
+  warn: (line: string) => void,
+): Promise<DriveId[]> {
+  const found = await Promise.all(dataDirs.map(async (path) => ({ path, probe: await native.probeDrive(path) })))
+  const drives = found.flatMap(({ path, probe }) => (probe.state === 'drive' ? [{ path, ...probe }] : []))
+  for (const { path, probe } of found) if (probe.state !== 'drive') warn(`${path} holds no drive (${probe.state})`)
+  const [first] = drives
+  if (first === undefined) throw new AdminError('no drive was found: set ANVIL_DATA_DIRS as the node has it')
+  const other = drives.find(({ deploymentId }) => deploymentId !== first.deploymentId)
+  if (other !== undefined) {
+    throw new AdminError(
+      `the drives at ${first.path} and ${other.path} belong to different deployments (${first.deploymentId}, ${other.deploymentId}): set ANVIL_DATA_DIRS to the drives of one`,
+    )
+  }
+  const ids: DriveId[] = []
+  for (const { path, deploymentId, driveId } of drives) {
+    try {
+      await native.openDrive({ path, deploymentId, driveId, reserveBytes: 0 })
+      ids.push(driveId as DriveId)
+    } catch (error) {
+      warn(`the drive at ${path} cannot be opened: ${(error as Error).message}`)
+    }
+  }
+  return ids
+}

@@ -1,0 +1,87 @@
+/** What the commands for imports and for destinations have in common. */
+import { readFileSync } from 'node:fs'
+import { isIP } from 'node:net'
+import type { Command } from 'commander'
+import { AdminError, tellOperator } from '../../../shared/admin-error.ts'
+import type { OperatedDirectory } from '../../admin/region.ts'
+import type { RemoteAccess } from '../../directory/bucket-configuration/remote-bucket.ts'
+import { withDirectory } from './databases.ts'
+import { askNode } from '../node-status.ts'
+import { answer } from '../question.ts'
+import { operatedDirectory } from './region-metadata.ts'
+
+/** The options that describe the access to another store. */
+export interface StoreOptions {
+  region: string
+  accessKey?: string
+  secretKey?: string
+  secretKeyFile?: string
+  sessionToken?: string
+  virtualHost?: boolean
+}
+
+export const addStoreOptions = (command: Command): Command =>
+  command
+    .option('--region <name>', 'region of the other store', 'us-east-1')
+    .option('--access-key <key>', 'access key for the other store (default: AWS_ACCESS_KEY_ID)')
+    .option('--secret-key-file <file>', 'file with the secret key (default: AWS_SECRET_ACCESS_KEY, or a question)')
+    .option('--secret-key <key>', 'the secret key; other users of this host may see it in the list of processes')
+    .option(
+      '--session-token <token>',
+      'session token of temporary keys (default: AWS_SESSION_TOKEN, if the access key is AWS_ACCESS_KEY_ID)',
+    )
+    .option(
+      '--virtual-host',
+      'name the bucket in the host, as in BUCKET.s3.example.org, for stores that do not take it in the path',
+    )
+
+/**
+ * Reads the keys from the options, the environment or the terminal.
+ * @param option the option that gave `url`, for messages
+ * @throws AdminError
+ */
+export async function accessTo(
+  url: string,
+  option: string,
+  bucket: string,
+  options: StoreOptions,
+): Promise<RemoteAccess> {
+  const { region, accessKey, secretKey, secretKeyFile, virtualHost = false } = options
+  if (!/^https?:\/\/[^/@]+\/?$/.test(url) || !URL.canParse(url))
+    throw new AdminError(`${option} is ${url}, must be the address of an S3 store, such as https://s3.example.org`)
+  if (virtualHost && isIP(new URL(url).hostname.replace(/^\[|\]$/g, '')) !== 0)
+    throw new AdminError(`--virtual-host needs the name of a host in ${option}, not an IP address`)
+  const key = accessKey ?? process.env['AWS_ACCESS_KEY_ID']
+  if (key === undefined) throw new AdminError('give --access-key')
+  const secret =
+    secretKeyFile !== undefined
+      ? readFileSync(secretKeyFile, 'utf8').trim()
+      : (secretKey ?? process.env['AWS_SECRET_ACCESS_KEY'] ?? (await answer('secret key of the other store: ', true)))
+  const sessionToken =
+    (
+      options.sessionToken ?? (key === process.env['AWS_ACCESS_KEY_ID'] ? process.env['AWS_SESSION_TOKEN'] : undefined)
+    )?.trim() || undefined
+  if (/[\r\n]/.test(secret + (sessionToken ?? '')))
+    throw new AdminError('the secret key and the session token must be one line each')
+  return {
+    endpoint: url.replace(/\/$/, ''),
+    region,
+    bucket,
+    accessKey: key,
+    secretKey: secret,
+    sessionToken,
+    virtualHost,
+  }
+}
+
+/** Changes the directory, and wakes the background work of the node on this host. */
+export async function changeAndWake(work: (directory: OperatedDirectory) => Promise<void>): Promise<void> {
+  const stateDir = await withDirectory(async (client, keyring, databases) => {
+    await work(operatedDirectory(client, keyring, databases)).catch(tellOperator)
+    return databases.config.stateDir
+  })
+  await askNode(stateDir, 'POST', '/run-now').catch((error: unknown) => {
+    // No node runs on this host. The nodes on other hosts find the change by themselves.
+    if (!(error instanceof AdminError)) throw error
+  })
+}
