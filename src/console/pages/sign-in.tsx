@@ -1,3 +1,4 @@
+/** The sign-in: with an access key, a password, or a provider of OpenID Connect. */
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { ApiError, messageOf } from '../api/http.ts'
@@ -27,23 +28,29 @@ const REFUSALS: Readonly<Record<string, string>> = {
 const refusal = (code: string | null): string =>
   code === null ? '' : (REFUSALS[code] ?? 'The sign-in did not work. Try again, or sign in another way.')
 
+const FIRST_FIELDS = {
+  accessKeyId: '',
+  secretAccessKey: '',
+  account: 'default',
+  userName: '',
+  password: '',
+  code: '',
+  newPassword: '',
+}
+
+type Fields = typeof FIRST_FIELDS
+/** Gives the props that tie a text field to the state of the form. */
+type FieldProps = (name: keyof Fields) => { name: string; value: string; onInput: (value: string) => void }
+
 export function SignInPage(): VNode {
   const [way, setWay] = useState<Way>((localStorage.getItem('sign-in') as Way | null) ?? 'keys')
-  const [fields, setFields] = useState({
-    accessKeyId: '',
-    secretAccessKey: '',
-    account: 'default',
-    userName: '',
-    password: '',
-    code: '',
-    newPassword: '',
-  })
+  const [fields, setFields] = useState(FIRST_FIELDS)
   /** What the node has asked for besides the password. */
   const [asked, setAsked] = useState({ code: false, newPassword: false })
   const [error, setError] = useState(() => refusal(route.value.query.get('refused')))
   const providers = useLoad('providers', (signal) => api<Provider[]>('GET', '/session/providers', { signal }))
   const [busy, setBusy] = useState(false)
-  const field = (name: keyof typeof fields) => ({
+  const field: FieldProps = (name) => ({
     name,
     value: fields[name],
     onInput: (value: string) => setFields({ ...fields, [name]: value }),
@@ -56,19 +63,8 @@ export function SignInPage(): VNode {
     event.preventDefault()
     setBusy(true)
     setError('')
-    const { accessKeyId, secretAccessKey, account, userName, password, code, newPassword } = fields
     try {
-      await signIn(
-        way === 'keys'
-          ? { accessKeyId: accessKeyId.trim(), secretAccessKey: secretAccessKey.trim() }
-          : {
-              account: account.trim(),
-              userName,
-              password,
-              ...(code === '' ? {} : { code }),
-              ...(newPassword === '' ? {} : { newPassword }),
-            },
-      )
+      await signIn(credentialsOf(way, fields))
       localStorage.setItem('sign-in', way)
     } catch (problem) {
       const refused = problem instanceof ApiError ? problem.code : ''
@@ -95,67 +91,7 @@ export function SignInPage(): VNode {
               ['password', 'Password'],
             ]}
           />
-          {way === 'keys' ? (
-            <>
-              <TextField
-                key="id"
-                label="Access key"
-                required
-                autocomplete="username"
-                placeholder="AKIA…"
-                {...field('accessKeyId')}
-              />
-              <TextField
-                key="secret"
-                label="Secret key"
-                required
-                type="password"
-                autocomplete="current-password"
-                {...field('secretAccessKey')}
-              />
-            </>
-          ) : (
-            <>
-              <TextField
-                key="account"
-                label="Account"
-                required
-                hint="The name of your tenant, or its twelve digits."
-                {...field('account')}
-              />
-              <TextField key="user" label="User name" required autocomplete="username" {...field('userName')} />
-              <TextField
-                key="password"
-                label="Password"
-                required
-                type="password"
-                autocomplete="current-password"
-                {...field('password')}
-              />
-              {asked.code && (
-                <TextField
-                  key="code"
-                  label="Code"
-                  required
-                  autocomplete="one-time-code"
-                  pattern="\d{6}"
-                  hint="Six digits from your authenticator app."
-                  {...field('code')}
-                />
-              )}
-              {asked.newPassword && (
-                <TextField
-                  key="new"
-                  label="New password"
-                  required
-                  type="password"
-                  autocomplete="new-password"
-                  hint="You must choose a password of your own: 10 characters or more."
-                  {...field('newPassword')}
-                />
-              )}
-            </>
-          )}
+          {way === 'keys' ? <KeyFields field={field} /> : <PasswordFields field={field} asked={asked} />}
           {error !== '' && <Note kind="bad">{error}</Note>}
           <Button type="submit" kind="primary" class="large" busy={busy}>
             Sign in
@@ -169,6 +105,93 @@ export function SignInPage(): VNode {
         )}
       </form>
     </main>
+  )
+}
+
+function credentialsOf(way: Way, fields: Fields): Parameters<typeof signIn>[0] {
+  const { accessKeyId, secretAccessKey, account, userName, password, code, newPassword } = fields
+  return way === 'keys'
+    ? { accessKeyId: accessKeyId.trim(), secretAccessKey: secretAccessKey.trim() }
+    : {
+        account: account.trim(),
+        userName,
+        password,
+        ...(code === '' ? {} : { code }),
+        ...(newPassword === '' ? {} : { newPassword }),
+      }
+}
+
+function KeyFields({ field }: { field: FieldProps }): VNode {
+  return (
+    <>
+      <TextField
+        key="id"
+        label="Access key"
+        required
+        autocomplete="username"
+        placeholder="AKIA…"
+        {...field('accessKeyId')}
+      />
+      <TextField
+        key="secret"
+        label="Secret key"
+        required
+        type="password"
+        autocomplete="current-password"
+        {...field('secretAccessKey')}
+      />
+    </>
+  )
+}
+
+function PasswordFields({
+  field,
+  asked,
+}: {
+  field: FieldProps
+  asked: { code: boolean; newPassword: boolean }
+}): VNode {
+  return (
+    <>
+      <TextField
+        key="account"
+        label="Account"
+        required
+        hint="The name of your tenant, or its twelve digits."
+        {...field('account')}
+      />
+      <TextField key="user" label="User name" required autocomplete="username" {...field('userName')} />
+      <TextField
+        key="password"
+        label="Password"
+        required
+        type="password"
+        autocomplete="current-password"
+        {...field('password')}
+      />
+      {asked.code && (
+        <TextField
+          key="code"
+          label="Code"
+          required
+          autocomplete="one-time-code"
+          pattern="\d{6}"
+          hint="Six digits from your authenticator app."
+          {...field('code')}
+        />
+      )}
+      {asked.newPassword && (
+        <TextField
+          key="new"
+          label="New password"
+          required
+          type="password"
+          autocomplete="new-password"
+          hint="You must choose a password of your own: 10 characters or more."
+          {...field('newPassword')}
+        />
+      )}
+    </>
   )
 }
 

@@ -11,6 +11,9 @@ import type { Order, Row, Selection } from './listing.ts'
 const ROW_PX = 36
 const SPARE_ROWS = 10
 
+/** The element that scrolls. */
+type Box = { readonly current: HTMLDivElement | null }
+
 interface RowsProps {
   /** Further rows are added to the same array. */
   rows: readonly Row[]
@@ -30,40 +33,92 @@ interface RowsProps {
   onOrder: (by: Order) => void
 }
 
-export function Rows({
-  rows,
-  complete,
-  error,
-  onEnd,
-  selected,
-  onSelect,
-  open,
-  onOpen,
-  onDelete,
-  menuOf,
-  order,
-  onOrder,
-}: RowsProps): VNode {
+export function Rows(props: RowsProps): VNode {
+  const { rows, complete, error, onEnd, selected, open, onOpen, menuOf } = props
   const box = useRef<HTMLDivElement>(null)
-  const [seen, setSeen] = useState({ first: 0, last: 60 })
-  const [active, setActive] = useState(0)
-  const anchor = useRef(0)
+  const [seen, measure] = useVisibleRows(box)
+  const { active, setActive, toggle, selectAll, press } = useSelection(box, props)
 
-  const look = useCallback(() => {
+  useEffect(() => {
+    if (!complete && seen.last >= rows.length) onEnd()
+  }, [seen.last, rows, rows.length, complete, onEnd])
+
+  return (
+    <div
+      class="rows"
+      ref={box}
+      role="grid"
+      aria-label="Objects"
+      aria-rowcount={complete ? rows.length + 1 : -1}
+      aria-multiselectable="true"
+      tabIndex={0}
+      aria-activedescendant={
+        rows.length > 0 && active >= seen.first && active < seen.last ? `row-${active}` : undefined
+      }
+      onScroll={measure}
+      onKeyDown={press}
+    >
+      <Head {...props} selectAll={selectAll} />
+      <div role="rowgroup" class="rows-all" style={{ height: `${rows.length * ROW_PX}px` }}>
+        {rows.slice(seen.first, seen.last).map((row, i) => {
+          const index = seen.first + i
+          const isSelected = selected.has(row.key)
+          return (
+            <div
+              key={row.key}
+              id={`row-${index}`}
+              role="row"
+              aria-rowindex={index + 2}
+              aria-selected={isSelected}
+              class={`item ${row.kind} ${index === active ? 'active' : ''} ${row.key === open ? 'open' : ''}`}
+              style={{ top: `${index * ROW_PX}px` }}
+              onClick={(event) => {
+                if ((event.target as Element).closest('input, .menu, [popovertarget]') !== null) return
+                setActive(index)
+                if (event.shiftKey || event.ctrlKey || event.metaKey) toggle(index, event.shiftKey)
+                else onOpen(row)
+              }}
+            >
+              <span role="gridcell">
+                <input
+                  type="checkbox"
+                  tabIndex={-1}
+                  aria-label={`Select ${row.name}`}
+                  checked={isSelected}
+                  onClick={(event) => toggle(index, event.shiftKey)}
+                />
+              </span>
+              <Cells row={row} menu={menuOf(row)} />
+            </div>
+          )
+        })}
+      </div>
+      {!complete && rows.length > 0 && <More error={error} onRetry={onEnd} />}
+    </div>
+  )
+}
+
+/** @returns the range of rows to draw, and a function to call after scrolling */
+function useVisibleRows(box: Box): [{ first: number; last: number }, () => void] {
+  const [seen, setSeen] = useState({ first: 0, last: 60 })
+  const measure = useCallback(() => {
     const { scrollTop, clientHeight } = box.current!
     const first = Math.max(0, Math.floor(scrollTop / ROW_PX) - SPARE_ROWS)
     const last = Math.ceil((scrollTop + clientHeight) / ROW_PX) + SPARE_ROWS
     setSeen((old) => (old.first === first && old.last === last ? old : { first, last }))
   }, [])
   useEffect(() => {
-    const watcher = new ResizeObserver(look)
+    const watcher = new ResizeObserver(measure)
     watcher.observe(box.current!)
     return () => watcher.disconnect()
-  }, [look])
-  useEffect(() => {
-    if (!complete && seen.last >= rows.length) onEnd()
-  }, [seen.last, rows, rows.length, complete, onEnd])
+  }, [measure])
+  return [seen, measure]
+}
 
+/** The active row and the selection, by mouse and keyboard. */
+function useSelection(box: Box, { rows, selected, onSelect, onOpen, onDelete }: RowsProps) {
+  const [active, setActive] = useState(0)
+  const anchor = useRef(0)
   const toggle = (index: number, toHere: boolean): void => {
     const next = new Map(selected)
     const adds = !selected.has(rows[index]!.key)
@@ -105,6 +160,18 @@ export function Rows({
     event.preventDefault()
     run()
   }
+  return { active, setActive, toggle, selectAll, press }
+}
+
+function Head({
+  rows,
+  complete,
+  selected,
+  onSelect,
+  order,
+  onOrder,
+  selectAll,
+}: RowsProps & { selectAll: () => void }): VNode {
   const isAll = rows.length > 0 && selected.size === rows.length
   const heading = (by: Order, text: string, className: string): VNode => (
     <span
@@ -125,102 +192,64 @@ export function Rows({
     </span>
   )
   return (
-    <div
-      class="rows"
-      ref={box}
-      role="grid"
-      aria-label="Objects"
-      aria-rowcount={complete ? rows.length + 1 : -1}
-      aria-multiselectable="true"
-      tabIndex={0}
-      aria-activedescendant={
-        rows.length > 0 && active >= seen.first && active < seen.last ? `row-${active}` : undefined
-      }
-      onScroll={look}
-      onKeyDown={press}
-    >
-      <div class="rows-head" role="row" aria-rowindex={1}>
-        <span role="columnheader">
-          <input
-            type="checkbox"
-            aria-label="Select all"
-            checked={isAll}
-            indeterminate={!isAll && selected.size > 0}
-            onChange={() => (isAll ? onSelect(new Map()) : selectAll())}
-          />
+    <div class="rows-head" role="row" aria-rowindex={1}>
+      <span role="columnheader">
+        <input
+          type="checkbox"
+          aria-label="Select all"
+          checked={isAll}
+          indeterminate={!isAll && selected.size > 0}
+          onChange={() => (isAll ? onSelect(new Map()) : selectAll())}
+        />
+      </span>
+      {heading('name', 'Name', '')}
+      {heading('size', 'Size', 'end')}
+      {heading('modified', 'Modified', 'date')}
+      <span role="columnheader">
+        <span class="hidden-text">Actions</span>
+      </span>
+    </div>
+  )
+}
+
+/** The cells of a row after its checkbox. */
+function Cells({ row, menu }: { row: Row; menu: readonly MenuItem[] }): VNode {
+  return (
+    <>
+      <span role="gridcell" class="item-name">
+        <Icon name={iconOf(row)} />
+        <span class="cut" title={row.name}>
+          {row.name}
         </span>
-        {heading('name', 'Name', '')}
-        {heading('size', 'Size', 'end')}
-        {heading('modified', 'Modified', 'date')}
-        <span role="columnheader">
-          <span class="hidden-text">Actions</span>
-        </span>
-      </div>
-      <div role="rowgroup" class="rows-all" style={{ height: `${rows.length * ROW_PX}px` }}>
-        {rows.slice(seen.first, seen.last).map((row, i) => {
-          const index = seen.first + i
-          const isSelected = selected.has(row.key)
-          return (
-            <div
-              key={row.key}
-              id={`row-${index}`}
-              role="row"
-              aria-rowindex={index + 2}
-              aria-selected={isSelected}
-              class={`item ${row.kind} ${index === active ? 'active' : ''} ${row.key === open ? 'open' : ''}`}
-              style={{ top: `${index * ROW_PX}px` }}
-              onClick={(event) => {
-                if ((event.target as Element).closest('input, .menu, [popovertarget]') !== null) return
-                setActive(index)
-                if (event.shiftKey || event.ctrlKey || event.metaKey) toggle(index, event.shiftKey)
-                else onOpen(row)
-              }}
-            >
-              <span role="gridcell">
-                <input
-                  type="checkbox"
-                  tabIndex={-1}
-                  aria-label={`Select ${row.name}`}
-                  checked={isSelected}
-                  onClick={(event) => toggle(index, event.shiftKey)}
-                />
-              </span>
-              <span role="gridcell" class="item-name">
-                <Icon name={iconOf(row)} />
-                <span class="cut" title={row.name}>
-                  {row.name}
-                </span>
-                {row.kind === 'deleted' && <span class="badge">deleted</span>}
-              </span>
-              <span role="gridcell" class="end muted">
-                {row.kind === 'object' ? bytes(row.size) : ''}
-              </span>
-              <span role="gridcell" class="muted date" title={row.modified === '' ? '' : exactly(row.modified)}>
-                {row.modified === '' ? '' : when(row.modified)}
-              </span>
-              <span role="gridcell">
-                <Menu label={`Actions for ${row.name}`} items={menuOf(row)} />
-              </span>
-            </div>
-          )
-        })}
-      </div>
-      {!complete &&
-        rows.length > 0 &&
-        (error === null ? (
-          <div class="rows-more muted" role="presentation">
-            <Icon name="spinner" /> More …
-          </div>
-        ) : (
-          <div class="rows-more" role="row">
-            <span role="gridcell">
-              {messageOf(error)}{' '}
-              <Button icon="refresh" onClick={onEnd}>
-                Try again
-              </Button>
-            </span>
-          </div>
-        ))}
+        {row.kind === 'deleted' && <span class="badge">deleted</span>}
+      </span>
+      <span role="gridcell" class="end muted">
+        {row.kind === 'object' ? bytes(row.size) : ''}
+      </span>
+      <span role="gridcell" class="muted date" title={row.modified === '' ? '' : exactly(row.modified)}>
+        {row.modified === '' ? '' : when(row.modified)}
+      </span>
+      <span role="gridcell">
+        <Menu label={`Actions for ${row.name}`} items={menu} />
+      </span>
+    </>
+  )
+}
+
+/** The last line while further rows are being loaded, or could not be loaded. */
+function More({ error, onRetry }: { error: unknown; onRetry: () => void }): VNode {
+  return error === null ? (
+    <div class="rows-more muted" role="presentation">
+      <Icon name="spinner" /> More …
+    </div>
+  ) : (
+    <div class="rows-more" role="row">
+      <span role="gridcell">
+        {messageOf(error)}{' '}
+        <Button icon="refresh" onClick={onRetry}>
+          Try again
+        </Button>
+      </span>
     </div>
   )
 }

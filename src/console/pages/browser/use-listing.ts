@@ -1,0 +1,41 @@
+/** Keeps the listing of a folder for a page, and loads it again when uploads have ended. */
+import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
+import { FolderListing, type View } from './listing.ts'
+import { uploadsEnded } from './uploads.ts'
+
+export interface ShownListing extends Pick<
+  FolderListing,
+  'rows' | 'complete' | 'began' | 'error' | 'searched' | 'loading'
+> {
+  more: () => void
+}
+
+const NO_LISTING = { rows: [], complete: false, began: false, error: null, searched: 0, loading: true }
+
+/** @returns the listing, and a function that loads it again */
+export function useListing({ bucket, folder, search, deleted, tags }: View): [ShownListing, () => void] {
+  const [, redraw] = useState(0)
+  /** The listing whose rows are shown. The old rows stay until the new ones are here, so that nothing flickers. */
+  const current = useRef<FolderListing | null>(null)
+  const newest = useRef<FolderListing | null>(null)
+  const begin = useCallback(() => {
+    newest.current?.stop()
+    const listing = new FolderListing({ bucket, folder, search, deleted, tags }, () => {
+      current.current = listing
+      redraw((drawn) => drawn + 1)
+    })
+    newest.current = listing
+    void listing.more()
+  }, [bucket, folder, search, deleted, tags])
+  useEffect(() => {
+    begin()
+    return () => newest.current?.stop()
+  }, [begin])
+  const ended = uploadsEnded.value
+  useEffect(() => {
+    if (ended > 0) begin()
+  }, [ended])
+  const more = useCallback(() => void current.current?.more(), [])
+  const { rows, complete, began, error, searched, loading } = current.current ?? NO_LISTING
+  return [{ rows, complete, began, error, searched, loading, more }, begin]
+}
