@@ -191,12 +191,12 @@ export const MAX_CACHED_NAMES = 100_000
 /** Connections of S3 clients, unless an operator sets it. An idle one over TLS takes 4 KiB of the process. */
 export const DEFAULT_CLIENT_CONNECTIONS = 10_000
 /**
- * Above this part of the connections, an address with more than its share gets no further ones. The rest is for
+ * Above this fraction of the connections, an address with more than its share gets no further ones. The rest is for
  * everybody else.
  */
 export const CONNECTIONS_SCARCE_ABOVE = 0.75
 /**
- * Above this part of ANVIL_MEMORY_LIMIT, a client with more requests than its share may not begin another upload or
+ * Above this fraction of ANVIL_MEMORY_LIMIT, a client with more requests than its share may not begin another upload or
  * download. Above 0.75 nobody may (native/engine/src/memory.rs), so the part between the two is for everybody else.
  */
 export const MEMORY_SCARCE_ABOVE = 0.7
@@ -227,7 +227,7 @@ export const MAX_LOGGED_HEADER_CHARS = 2 * KIB
 export const LOG_BURST_LINES = 60
 export const LOG_REPEAT_MS = 1000
 /**
- * So many requests or connections are never more than a client's share: who does a few things at a time is not the
+ * This many requests or connections never exceed a client's share. A client with only a few at a time is not the
  * greedy one.
  */
 export const ALWAYS_IN_SHARE = 8

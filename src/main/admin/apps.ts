@@ -33,7 +33,8 @@ export async function createApp(
   const credentials = makeCredentials()
   return inTransaction(client, async () => {
     const { rowCount } = await client.query(
-      `INSERT INTO identities (id, tenant_id, kind, name, root) VALUES (new_identity_id('AIDA'), $1, 'user', $2, $3) ON CONFLICT DO NOTHING`,
+      `INSERT INTO identities (id, tenant_id, kind, name, root)
+       VALUES (new_identity_id('AIDA'), $1, 'user', $2, $3) ON CONFLICT DO NOTHING`,
       [app.tenantId, app.name, root],
     )
     if (!rowCount) throw new AdminError(`the tenant has an app ${app.name} already`)
@@ -46,8 +47,10 @@ export async function createApp(
 /** By tenant and name. `tenant` null: of all. */
 export async function listApps(client: ClientBase, tenant: string | null): Promise<AppSummary[]> {
   const { rows } = await client.query<AppSummary>(
-    `SELECT a.client_id AS "clientId", t.name AS tenant, a.name, a.disabled, CASE WHEN a.old_secret IS NULL THEN 1 ELSE 2 END AS secrets,
-       (SELECT count(*)::integer FROM grants g WHERE g.user_id = a.user_id) AS grants, ${RATE_LIMIT} AS "rateLimit", a.created_at AS "createdAt"
+    `SELECT a.client_id AS "clientId", t.name AS tenant, a.name, a.disabled,
+       CASE WHEN a.old_secret IS NULL THEN 1 ELSE 2 END AS secrets,
+       (SELECT count(*)::integer FROM grants g WHERE g.user_id = a.user_id) AS grants,
+       ${RATE_LIMIT} AS "rateLimit", a.created_at AS "createdAt"
      FROM apps a JOIN tenants t ON t.id = a.tenant_id WHERE $1::text IS NULL OR t.name = $1 ORDER BY t.name, a.name`,
     [tenant],
   )
@@ -89,7 +92,8 @@ export async function findApp(
   { anyKey = false } = {},
 ): Promise<string> {
   const { rows } = await client.query<{ client_id: string; user_id: string; tenant: string; exact: boolean }>(
-    `SELECT a.client_id, a.user_id, t.name AS tenant, a.client_id = $1 AS exact FROM apps a JOIN tenants t ON t.id = a.tenant_id
+    `SELECT a.client_id, a.user_id, t.name AS tenant, a.client_id = $1 AS exact
+     FROM apps a JOIN tenants t ON t.id = a.tenant_id
      WHERE (a.client_id = $1 OR a.name = $1 OR t.name || '/' || a.name = $1) AND ($2::text IS NULL OR t.name = $2) ORDER BY exact DESC, t.name`,
     [app, tenant],
   )
@@ -115,7 +119,8 @@ export async function rotateSecret(client: ClientBase, keyring: Keyring, clientI
   const secretKey = makeSecretKey()
   const { keyId, wrapped } = wrapAppSecret(keyring, clientId, secretKey)
   const { rowCount } = await client.query(
-    `UPDATE apps SET old_secret_key_id = secret_key_id, old_secret = secret, secret_key_id = $2, secret = $3 WHERE client_id = $1 AND old_secret IS NULL`,
+    `UPDATE apps SET old_secret_key_id = secret_key_id, old_secret = secret, secret_key_id = $2, secret = $3
+     WHERE client_id = $1 AND old_secret IS NULL`,
     [clientId, keyId, wrapped],
   )
   if (!rowCount)

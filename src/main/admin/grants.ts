@@ -24,7 +24,8 @@ export async function grant(client: ClientBase, clientId: string, { action, reso
 /** @throws AdminError when exactly this was not granted */
 export async function revoke(client: ClientBase, clientId: string, { action, resource }: Grant): Promise<void> {
   const { rowCount } = await client.query(
-    'DELETE FROM grants WHERE user_id = (SELECT user_id FROM apps WHERE client_id = $1) AND action = $2 AND resource = $3',
+    `DELETE FROM grants
+     WHERE user_id = (SELECT user_id FROM apps WHERE client_id = $1) AND action = $2 AND resource = $3`,
     [clientId, action, resource],
   )
   if (!rowCount) throw new AdminError(`app ${clientId} was not granted ${action} on ${resource}`)
@@ -32,7 +33,9 @@ export async function revoke(client: ClientBase, clientId: string, { action, res
 
 export async function listGrants(client: ClientBase, clientId: string): Promise<Grant[]> {
   const { rows } = await client.query<Grant>(
-    'SELECT DISTINCT action, resource FROM grants WHERE user_id = (SELECT user_id FROM apps WHERE client_id = $1) ORDER BY resource, action',
+    `SELECT DISTINCT action, resource FROM grants
+     WHERE user_id = (SELECT user_id FROM apps WHERE client_id = $1)
+     ORDER BY resource, action`,
     [clientId],
   )
   return rows

@@ -27,7 +27,8 @@ export async function createKmsKey(
   name: string,
 ): Promise<void> {
   const { rowCount } = await client.query(
-    'INSERT INTO kms_keys (tenant_id, name, secret_key_ids, secrets) VALUES ($1, $2, ARRAY[$3::text], ARRAY[$4::text]) ON CONFLICT DO NOTHING',
+    `INSERT INTO kms_keys (tenant_id, name, secret_key_ids, secrets)
+     VALUES ($1, $2, ARRAY[$3::text], ARRAY[$4::text]) ON CONFLICT DO NOTHING`,
     [tenantId, name, ...newSecret(keyring, tenantId, name)],
   )
   if (!rowCount) throw new AdminError(`the tenant has a key ${name} already`)
@@ -41,7 +42,8 @@ export async function rotateKmsKey(
   name: string,
 ): Promise<void> {
   const { rowCount } = await client.query(
-    'UPDATE kms_keys SET secret_key_ids = array_append(secret_key_ids, $3), secrets = array_append(secrets, $4) WHERE tenant_id = $1 AND name = $2',
+    `UPDATE kms_keys SET secret_key_ids = array_append(secret_key_ids, $3), secrets = array_append(secrets, $4)
+     WHERE tenant_id = $1 AND name = $2`,
     [tenantId, name, ...newSecret(keyring, tenantId, name)],
   )
   if (!rowCount) throw noSuchKey(name)

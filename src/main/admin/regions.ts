@@ -26,7 +26,9 @@ export async function setRegionEndpoint(client: ClientBase, name: string, endpoi
 
 export async function listRegions(client: ClientBase): Promise<Region[]> {
   const { rows } = await client.query<Region>(
-    `SELECT name, endpoint, (SELECT count(*)::integer FROM buckets b WHERE b.region = r.name) AS buckets, created_at AS "createdAt" FROM regions r ORDER BY name`,
+    `SELECT name, endpoint, (SELECT count(*)::integer FROM buckets b WHERE b.region = r.name) AS buckets,
+     created_at AS "createdAt"
+     FROM regions r ORDER BY name`,
   )
   return rows
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { share, withProgress } from './progress.ts'
+import { percentText, withProgress } from './progress.ts'
 
 async function written(isTTY: boolean, ms: number): Promise<string> {
   let text = ''
@@ -22,5 +22,5 @@ test('a terminal has one line that is written over, anything else a line now and
 })
 
 test('a share is told where the whole is known, and never all before the end', () => {
-  assert.deepEqual([share(5, 0), share(5, 50), share(60, 50)], ['', ' (10 %)', ' (99 %)'])
+  assert.deepEqual([percentText(5, 0), percentText(5, 50), percentText(60, 50)], ['', ' (10 %)', ' (99 %)'])
 })

@@ -24,5 +24,5 @@ export async function withProgress<T>(
 }
 
 /** ` (12 %)`, or '' if the total is not known. */
-export const share = (done: number, whole: number): string =>
+export const percentText = (done: number, whole: number): string =>
   whole > 0 ? ` (${Math.min(Math.floor((done / whole) * 100), 99)} %)` : ''

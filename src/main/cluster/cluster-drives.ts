@@ -1,20 +1,6 @@
 /**
- * Cluster: the other nodes of the region, and the drives of all of them. docs/internals/cluster.md explains the
- * protocols.
- *
- *     transport/    authenticated connections between nodes
- *     gossip/       who is alive: a state machine without sockets or clocks
- *     membership/   runs gossip over the transport, for everybody else in the process
- *     drives/       the drives of this host
- *
- * This file joins them into one view of the region's drives. It tells placement which drives take new shards, the shard
- * plane where each drive is, and membership what this node has.
- *
- * Rules:
- * - New shards go only to members that are registered, alive, and answer on the shard plane (rule `new-shards`,
- *   cluster-drives.test.ts).
- * - Suspect members, and drives that are full or drained, are still read (the same test).
- * - The database is the truth about data. Nothing here decides that data may be removed or moved.
+ * One view of the drives of the region. It tells placement which drives take new shards (rule `new-shards`), the shard
+ * plane where each drive is, and membership what this node has. README.md has the overview of this folder.
  */
 import { EventEmitter } from 'node:events'
 import type { DriveId, NodeId } from '../../shared/ids.ts'
@@ -52,7 +38,7 @@ export interface ReachableDrive extends MemberDrive {
   placeable: boolean
 }
 
-/** How often free space is checked, and by what share of the drive it must change to be announced again. */
+/** How often free space is checked, and by what fraction of the drive it must change to be announced again. */
 const SPACE_EVERY_MS = 10_000
 const SPACE_SHARE = 0.01
 

@@ -19,7 +19,7 @@ export interface RedundancyFigureOptions {
   readable(): readonly { driveId: string }[]
   /** The code of new objects. */
   code(): ErasureCode | null
-  /** What each node has found in its share of the groups about nodes and zones (redundancy.ts). */
+  /** What each node has found in its partition of the groups about nodes and zones (redundancy.ts). */
   risk(): LossRisk
 }
 

@@ -1,6 +1,6 @@
 /**
  * Checks now and then which placement groups with data would be in danger if one more drive, node or zone were lost.
- * Each node checks its own share of the groups, and adds what the others have found in theirs (rule `own-share`).
+ * Each node checks its own partition of the groups, and adds what the others have found in theirs (rule `own-share`).
  */
 import { eachInSlices } from '../../shared/time-slices.ts'
 import { AnvilError } from '../../shared/errors.ts'

@@ -58,15 +58,15 @@ export function bytes(text: string, least: number): Read<number> {
   return { must: `a size such as 512MiB or 2GiB, at least ${least / MIB}MiB` }
 }
 
-/** `20`, as a share. */
+/** Reads a percentage, such as `20`, as a fraction. */
 export function percent(text: string): Read<number> {
   return /^\d{1,3}$/.test(text) && Number(text) <= 100
     ? { value: Number(text) / 100 }
     : { must: 'a number from 0 to 100' }
 }
 
-/** Reads a share from 0 to 1, such as `0.1`. */
-export function share(text: string): Read<number> {
+/** Reads a fraction from 0 to 1, such as `0.1`. */
+export function fraction(text: string): Read<number> {
   const value = /^\d*\.?\d+$/.test(text) ? Number(text) : Number.NaN
   return value <= 1 ? { value } : { must: 'a number from 0 to 1, such as 0.1' }
 }

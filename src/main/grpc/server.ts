@@ -1,20 +1,4 @@
-/**
- * gRPC: the services of proto/anvil/v1 on GRPC_BIND_ADDR. Health and reflection are for everybody, AuthService gives
- * tokens to apps, ClusterService shows the state of the cluster to administrators. docs/reference/grpc.md is for
- * clients.
- *
- * It keeps no data but the challenges that were used in the last minute.
- *
- * Rules:
- * - Without TLS, no client of another host sends a secret, and nothing that it sends can be used for a second call
- *   (challenges.test.ts, server.test.ts).
- * - The evaluator of `access` decides who may call what (caller.ts, server.test.ts).
- * - Strangers take a bounded number of connections, because all calls share the main thread with gossip
- *   (server.test.ts).
- *
- * To add a call: its .proto file, `npm run generate:grpc`, and a method in the file of its service, which calls
- * `authorize` first.
- */
+/** The gRPC server on GRPC_BIND_ADDR. README.md has the overview and the rules. */
 import { experimental, Server, ServerCredentials } from '@grpc/grpc-js'
 import { ReflectionService } from '@grpc/reflection'
 import { loadSync } from '@grpc/proto-loader'

@@ -1,26 +1,4 @@
-/**
- * The object store: what S3 means by objects, uploads and copies, without HTTP and without permissions. It joins three
- * others: `metadata` has the rows, `placement` chooses the drives, and the addon moves the bytes.
- *
- * It keeps no data but the reads that run now (running-reads.ts). Its operations are in contract.ts:
- * - Writes: body-writer.ts takes a body through the addon, commit-sealed.ts commits it. PutObject, UploadPart and
- *   copies share both.
- * - Reads: reader.ts finds the row and the range, body-source.ts gives the bytes.
- * - Uploads of several parts: multipart.ts; assemble.ts makes size, ETag and checksum of the whole.
- * - Copies: copier.ts. Within a bucket a copy refers to the same bytes if it can.
- * - system-blobs.ts stores bytes of the deployment itself, such as exports of the metadata.
- *
- * Rules, besides those of docs/internals/durability.md:
- * - A body that was sent whole is committed if enough drives hold it, even if its placement group is closed meanwhile
- *   (closed-group.test.ts) or drives are lost on the way (below-quorum.test.ts).
- * - A read returns the newest bytes or fails. It never returns older ones (half-of-the-drives.test.ts).
- * - A read finds its bytes although they were moved to another placement group (store.test.ts).
- * - Bytes are not removed while somebody reads them (running-reads.test.ts).
- * - A copy has the encryption that was asked for (store.test.ts).
- *
- * Mind: a read is registered before its row is looked up, and ends in every case. Whoever opens a body finishes or
- * aborts it. Conditions of writes are looked at early only to save the client the upload; the database decides.
- */
+/** The object store, with the operations of contract.ts. README.md has the overview and the rules. */
 import { randomUUID } from 'node:crypto'
 import type { ObjectAcl } from '../../shared/s3/acl.ts'
 import { AnvilError, invalidWriteOffset } from '../../shared/errors.ts'

@@ -35,17 +35,74 @@ export interface ThreadMetrics {
 }
 
 const SECONDS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60]
-/** How often the loop is looked at; part of what Node measures as its delay. Each look wakes the thread. */
+/** How often the event loop is sampled. Node counts this time as part of the delay. Each sample wakes the thread. */
 const RESOLUTION_MS = 100
 const ROWS = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096]
 
 /** Operations that are not counted as traffic of users: probes, and requests of the console. */
-const OWN = new Set(['Probe', 'Console'])
-export const isTraffic = (operation: string): boolean => !OWN.has(operation)
+const INTERNAL_OPERATIONS = new Set(['Probe', 'Console'])
+export const isTraffic = (operation: string): boolean => !INTERNAL_OPERATIONS.has(operation)
 
 /** @param thread name of the thread in labels: `main`, `gateway-1` … */
 export function createThreadMetrics(thread: string, registry = new Registry()): ThreadMetrics {
   const registers = [registry]
+  const { requests, aborted, latency, received, sent } = requestMetrics(registers)
+  const connections = new Gauge({ name: 'anvil_s3_connections', help: 'Open connections of S3 clients', registers })
+  const limited = new Counter({
+    name: 'anvil_s3_limited_total',
+    help: 'How often each limit refused or cut off a client (docs/operate/limits.md)',
+    labelNames: ['limit'],
+    registers,
+  })
+  const logLines = new Counter({
+    name: 'anvil_access_log_lines_total',
+    help: 'Lines of access logs that were delivered or dropped',
+    labelNames: ['outcome'],
+    registers,
+  })
+  const batchRows = new Histogram({
+    name: 'anvil_metadata_batch_rows',
+    help: 'Rows that one batch writes to the regional database',
+    buckets: ROWS,
+    registers,
+  })
+  const batchSeconds = new Histogram({
+    name: 'anvil_metadata_batch_duration_seconds',
+    help: 'From sending a batch to its outcome',
+    buckets: SECONDS,
+    registers,
+  })
+  watchEventLoop(thread, registers)
+  const traffic = noTraffic()
+  return {
+    request(figures) {
+      const { operation, status, durationMs, receivedBytes, sentBytes, aborted: gone } = figures
+      if (isTraffic(operation)) countRequest(traffic, figures)
+      if (receivedBytes > 0) received.inc(receivedBytes)
+      if (sentBytes > 0) sent.inc(sentBytes)
+      if (gone) return aborted.inc({ operation })
+      requests.inc({ operation, status: String(status) })
+      latency.observe({ operation }, durationMs / 1000)
+    },
+    limited(limit) {
+      limited.inc({ limit })
+    },
+    logLines(outcome, lines) {
+      logLines.inc({ outcome }, lines)
+    },
+    connection(change) {
+      connections.inc(change)
+    },
+    batch(rows, durationMs) {
+      batchRows.observe(rows)
+      batchSeconds.observe(durationMs / 1000)
+    },
+    traffic: () => traffic,
+    values: () => registry.getMetricsAsJSON(),
+  }
+}
+
+function requestMetrics(registers: Registry[]) {
   const requests = new Counter({
     name: 'anvil_s3_requests_total',
     help: 'Answered S3 requests',
@@ -75,31 +132,10 @@ export function createThreadMetrics(thread: string, registry = new Registry()): 
     help: 'Bytes sent in the bodies of answers',
     registers,
   })
-  const connections = new Gauge({ name: 'anvil_s3_connections', help: 'Open connections of S3 clients', registers })
-  const limited = new Counter({
-    name: 'anvil_s3_limited_total',
-    help: 'How often each limit refused or cut off a client (docs/operate/limits.md)',
-    labelNames: ['limit'],
-    registers,
-  })
-  const logLines = new Counter({
-    name: 'anvil_access_log_lines_total',
-    help: 'Lines of access logs that were delivered or dropped',
-    labelNames: ['outcome'],
-    registers,
-  })
-  const batchRows = new Histogram({
-    name: 'anvil_metadata_batch_rows',
-    help: 'Rows that one batch writes to the regional database',
-    buckets: ROWS,
-    registers,
-  })
-  const batchSeconds = new Histogram({
-    name: 'anvil_metadata_batch_duration_seconds',
-    help: 'From sending a batch to its outcome',
-    buckets: SECONDS,
-    registers,
-  })
+  return { requests, aborted, latency, received, sent }
+}
+
+function watchEventLoop(thread: string, registers: Registry[]): void {
   const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS })
   delay.enable()
   void new Gauge({
@@ -117,31 +153,4 @@ export function createThreadMetrics(thread: string, registry = new Registry()): 
       delay.reset()
     },
   })
-  const traffic = noTraffic()
-  return {
-    request(figures) {
-      const { operation, status, durationMs, receivedBytes, sentBytes, aborted: gone } = figures
-      if (isTraffic(operation)) countRequest(traffic, figures)
-      if (receivedBytes > 0) received.inc(receivedBytes)
-      if (sentBytes > 0) sent.inc(sentBytes)
-      if (gone) return aborted.inc({ operation })
-      requests.inc({ operation, status: String(status) })
-      latency.observe({ operation }, durationMs / 1000)
-    },
-    limited(limit) {
-      limited.inc({ limit })
-    },
-    logLines(outcome, lines) {
-      logLines.inc({ outcome }, lines)
-    },
-    connection(change) {
-      connections.inc(change)
-    },
-    batch(rows, durationMs) {
-      batchRows.observe(rows)
-      batchSeconds.observe(durationMs / 1000)
-    },
-    traffic: () => traffic,
-    values: () => registry.getMetricsAsJSON(),
-  }
 }

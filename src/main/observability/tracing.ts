@@ -12,7 +12,7 @@ import { withMethods } from '../../shared/with-methods.ts'
 
 /** Which requests are traced. */
 export interface Sampling {
-  /** From 0 to 1. */
+  /** The fraction of requests that are traced, from 0 to 1. */
   share: number
   /** If the client traces its request, the client decides. */
   followsClient: boolean

@@ -70,11 +70,11 @@ const combined = (a: TrafficCounts, b: TrafficCounts, sign: 1 | -1): TrafficCoun
 })
 
 /**
- * The duration that this share of the requests did not exceed, in milliseconds: 0.99 gives the 99th percentile. 0
+ * The duration that this fraction of the requests did not exceed, in milliseconds: 0.99 gives the 99th percentile. 0
  * without requests.
  */
-export function durationAt(durations: readonly number[], share: number): number {
-  const wanted = durations.reduce((sum, count) => sum + count, 0) * share
+export function durationAt(durations: readonly number[], fraction: number): number {
+  const wanted = durations.reduce((sum, count) => sum + count, 0) * fraction
   let sum = 0
   const bucket = durations.findIndex((count) => (sum += count) >= wanted && count > 0)
   return bucket < 0 ? 0 : FIRST_MS * Math.exp(bucket * GROWTH)

@@ -24,7 +24,7 @@ export interface GroupSource {
 }
 
 export interface BalanceLimits {
-  /** Nothing moves if the drives are no further apart than this share of their size. @default 0 */
+  /** Nothing moves if the drives are no further apart than this fraction of their size. @default 0 */
   tolerated?: number
   /** Only the first moves are planned. @default all */
   mostMoves?: number
@@ -44,16 +44,16 @@ export interface BalancePlan {
   leastBytes: number
   movedBytes: number
   /**
-   * The difference between the fullest and the emptiest drive before and after the moves, as a share of what a drive
+   * The difference between the fullest and the emptiest drive before and after the moves, as a fraction of what a drive
    * holds on average.
    */
   apart: number
   apartAfter: number
-  /** The same difference now, as a share of a drive's size. */
+  /** The same difference now, as a fraction of a drive's size. */
   apartOfSize: number
 }
 
-/** Drives count as equally full when they are no further apart than this share of what they hold on average. */
+/** Drives count as equally full when they are no further apart than this fraction of what they hold on average. */
 export const EVEN = 0.05
 
 interface Shard {
@@ -65,7 +65,7 @@ interface Shard {
 interface Load {
   drive: PlacementDrive
   bytes: number
-  /** Its share of all bytes, by its size. */
+  /** Its fair share of all bytes, by its size. */
   aim: number
 }
 

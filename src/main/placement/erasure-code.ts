@@ -33,7 +33,7 @@ const AUTO: readonly ErasureCode[] = [
 ]
 
 /**
- * A code that keeps a domain is chosen only if it can use at least this share of what the drives could hold without
+ * A code that keeps a domain is chosen only if it can use at least this fraction of what the drives could hold without
  * regard to that domain. So a new host with one drive beside a host of six does not reduce the code to mirrors.
  */
 const LEAST_SHARE_OF_CAPACITY = 0.5

@@ -59,7 +59,7 @@ function grow(drives: readonly PlacementDrive[]): PlacementDrive[][][] {
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0)
 
 /**
- * The share of the drives' space that groups of this code can fill if each has at most m shards in one instance of
+ * The fraction of the drives' space that groups of this code can fill if each has at most m shards in one instance of
  * `domain` and of the domains below it. With n groups of one byte for each shard, a drive takes min(its size, n), and a
  * node or a zone at most m·n bytes. A binary search finds the largest n for which every group finds k + m places.
  */

@@ -1,19 +1,8 @@
 /**
- * Placement: which drives take which shards. docs/internals/placement.md explains it.
+ * The placement groups of this process: which open group a new blob goes to, and what the addon must know of a group
+ * before it reads or writes there. The regional database owns the groups.
  *
- * Everything here but this file is pure: erasure-code.ts chooses the code, slots.ts the drives of each slot,
- * replacement.ts and remedy.ts what happens when drives are lost, loss-risk.ts what the next loss could cost.
- *
- * This file knows the placement groups of this process: which open one a new blob goes to, and what the addon must know
- * of a group before it reads or writes there. The regional database owns the groups.
- *
- * Rules:
- * - No group has more than m shards on one drive, node or zone, as far as the plan says so (rule `kept-domains`,
- *   placement.test.ts).
- * - A drive that joins or leaves changes at most one member of a slot (rule `small-changes`, placement.test.ts).
- * - What was re-encoded is not re-encoded back (rule `one-direction`, remedy.test.ts).
- *
- * The hash of slots and drives is part of the stored state: another hash would make new groups for every slot.
+ * README.md has the overview of this folder, which keeps the rules `kept-domains`, `small-changes` and `one-direction`.
  */
 import { createHash } from 'node:crypto'
 import { AnvilError } from '../../shared/errors.ts'

@@ -59,7 +59,7 @@ function indispensable(instances: readonly string[], spare: number): Record<stri
   return found.length === 0 ? null : Object.fromEntries(found.map((one) => [one, 1]))
 }
 
-/** The risk of several groups, or of several shares of the groups. */
+/** The risk of several groups, or of several partitions of the groups. */
 export function sumOfRisks(risks: readonly Partial<LossRisk>[]): LossRisk {
   const total = (reason: 'unreadable' | 'unprotected' | 'nextDrive'): number =>
     risks.reduce((sum, risk) => sum + (risk[reason] ?? 0), 0)

@@ -1,14 +1,6 @@
 /**
- * Secrets: keys, and the small files that hold them. keyring.ts encrypts ("wraps") the secrets that are stored in
- * databases; generated.ts has the secrets that a node on the embedded Postgres makes for itself; recovery-kit.ts keeps
- * a copy on the drives; private-file.ts writes files that only their owner can read.
- *
- * Rules:
- * - What was wrapped for one purpose does not unwrap for another: an app's secret is no data key (keyring.test.ts).
- * - While keys rotate, the first key wraps and all of them unwrap (rule `encryption-keys`, keyring.test.ts).
- * - A damaged file of secrets is an error and never replaced by new secrets, which could not read the old data
- *   (generated.test.ts).
- * - No error message contains a secret.
+ * Encrypts ("wraps") the secrets that are stored in databases. While keys rotate, the first key wraps and all of them
+ * unwrap (rule `encryption-keys`). README.md has the overview of this folder.
  *
  * A wrapped secret, version 1: `01 | 24 random bytes | ciphertext | 16-byte tag`, with AES-256-GCM. As in XAES-256-GCM,
  * the first 12 random bytes derive a key for this one message (HMAC-SHA256), and the last 12 are the nonce. A random

@@ -12,7 +12,7 @@ import { bucketNames, requireBucketInRegion } from '../../admin/buckets.ts'
 import { beginCheck } from '../../admin/checks.ts'
 import { operatorName } from '../operator.ts'
 import { printJson, printLine, tableLines } from '../output.ts'
-import { share, withProgress } from '../progress.ts'
+import { percentText, withProgress } from '../progress.ts'
 import { withRegion } from './region-metadata.ts'
 
 interface FsckOptions {
@@ -95,7 +95,7 @@ async function untilEnded(metadata: RegionMetadata, withoutWaiting: boolean): Pr
 function progressText({ done, whole, found, elapsedMs }: RegionCheck): string {
   const perSecond = Math.max(1, Math.round((done * 1000) / Math.max(elapsedMs, 1)))
   const left = whole > done ? `, about ${formatAge(((whole - done) / perSecond) * 1000)} left` : ''
-  return `checked ${done} of about ${Math.max(whole, done)} shards and rows${share(done, whole)}, ${perSecond}/s${left}; ${found} findings`
+  return `checked ${done} of about ${Math.max(whole, done)} shards and rows${percentText(done, whole)}, ${perSecond}/s${left}; ${found} findings`
 }
 
 async function report(

@@ -1,4 +1,4 @@
-/** anvil admin metadata …: export, import, and restore from the copies on the drives. */
+/** anvil admin metadata …: exports the metadata, loads an export, and restores from the metadata mirror. */
 import type { Command } from 'commander'
 import type { Config } from '../../config/contract.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
@@ -15,7 +15,7 @@ import { newFilePath, readExport, STANDARD, writeNewFile, writeStandardOutput } 
 import type { RestoreArguments } from './restore-metadata.ts'
 import { formatBytes } from '../../../shared/amounts.ts'
 import { printLine } from '../output.ts'
-import { share, withProgress } from '../progress.ts'
+import { percentText, withProgress } from '../progress.ts'
 import { connectionsOf } from './region-metadata.ts'
 
 export function addMetadataCommands(admin: Command): void {
@@ -35,7 +35,7 @@ export function addMetadataCommands(admin: Command): void {
       'fill two empty databases (GLOBAL_DATABASE_URL, REGIONAL_DATABASE_URL) from an export: all of it or nothing',
     )
     .requiredOption('--from <path>', 'a file, or - for standard input')
-    .action(async ({ from }: { from: string }) => importFrom(from))
+    .action(async ({ from }: { from: string }) => loadFrom(from))
   metadata
     .command('store-export')
     .description(
@@ -83,7 +83,7 @@ async function exportTo(to: string): Promise<void> {
     }
     await withExport({ global, regional }, VERSION, async (facts, bytes, progress) => {
       const moment = new Date(facts.exportedMs).toISOString()
-      const describe = (): string => `exported ${progress.rows} rows${share(progress.rows, progress.expected)}`
+      const describe = (): string => `exported ${progress.rows} rows${percentText(progress.rows, progress.expected)}`
       if (to === STANDARD) await withProgress(describe, () => writeStandardOutput(bytes))
       else {
         const path = newFilePath(to, `anvil-metadata-${facts.region}-${moment.replaceAll(':', '')}.export`)
@@ -100,7 +100,7 @@ async function exportTo(to: string): Promise<void> {
   })
 }
 
-async function importFrom(from: string): Promise<void> {
+async function loadFrom(from: string): Promise<void> {
   await withDatabases(async ({ config, global, regional, nodeRuns }) => {
     if (nodeRuns) throw new AdminError('a node is running on these databases: stop it first')
     const { source, wholeBytes } = readExport(from)
@@ -112,8 +112,8 @@ async function importFrom(from: string): Promise<void> {
       }
     }
     const { head, rows } = await withProgress(
-      () => `imported ${formatBytes(bytes)}${share(bytes, wholeBytes)}`,
-      () => importMetadata({ global, regional }, counted(), { check: importCheck(config) }),
+      () => `imported ${formatBytes(bytes)}${percentText(bytes, wholeBytes)}`,
+      () => importMetadata({ global, regional }, counted(), { check: exportCheck(config) }),
     )
     printLine(
       `imported ${rows} rows of deployment ${head.deploymentId}, region ${head.region}, as of ${new Date(head.exportedMs).toISOString()}`,
@@ -128,7 +128,7 @@ async function importFrom(from: string): Promise<void> {
 }
 
 /** The export must be of this node's region, and this node must have its keys. @throws AdminError, DeploymentError */
-const importCheck =
+const exportCheck =
   (config: Config): ImportCheck =>
   async (head, global) => {
     if (head.region !== config.region)

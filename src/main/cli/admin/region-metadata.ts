@@ -87,11 +87,7 @@ export async function connectionsOf({
 }
 
 /** Puts the arguments of `withDirectory` together for the functions of admin/. */
-export const operatedDirectory = (
-  client: Client,
-  keyring: Keyring,
-  databases: AdminDatabases,
-): OperatedDirectory => ({
+export const operatedDirectory = (client: Client, keyring: Keyring, databases: AdminDatabases): OperatedDirectory => ({
   client,
   keyring,
   region: databases.config.region,

@@ -21,8 +21,11 @@ const connecting = (command: Command): Command =>
 
 const json = (command: Command): Command => command.option('--json', 'print JSON')
 
+/** Adds a command with the options that all have. `lines` are its examples. */
+type AddCommand = (usage: string, description: string, ...lines: string[]) => Command
+
 export function addFileCommands(program: Command): void {
-  const add = (usage: string, description: string, ...lines: string[]): Command =>
+  const add: AddCommand = (usage, description, ...lines) =>
     json(
       connecting(
         program
@@ -53,6 +56,35 @@ export function addFileCommands(program: Command): void {
   )
     .option('-r, --recursive', 'also what is in folders')
     .action(async (place, options) => (await import('./show.ts')).list(place, options))
+  addCopyCommands(add)
+  filtering(add('rm <places...>', 'delete objects', 'rm anvil://photos/a.jpg', 'rm -r anvil://photos/old --dry-run'))
+    .option('-r, --recursive', 'all that is in a folder')
+    .action(async (places, options) => (await import('./change.ts')).remove(places, options))
+  add('cat <place>', 'print an object', 'cat anvil://photos/README.md').action(async (place, options) =>
+    (await import('./copy.ts')).copy('cp', [place, '-'], { ...options, jobs: 1 }),
+  )
+  add('stat <place>', 'size, type, checksums and metadata of an object', 'stat anvil://photos/a.jpg').action(
+    async (place, options) => (await import('./show.ts')).stat(place, options),
+  )
+  add('mb <bucket>', 'make a bucket', 'mb anvil://photos').action(async (bucket, options) =>
+    (await import('./change.ts')).makeBucket(bucket, options),
+  )
+  add('rb <bucket>', 'remove a bucket', 'rb anvil://photos', 'rb --force anvil://photos')
+    .option('--force', 'with everything in it, old versions too')
+    .action(async (bucket, options) => (await import('./change.ts')).removeBucket(bucket, options))
+  addQueryCommands(add)
+  program
+    .command('completion <shell>')
+    .description('print the completion of these commands for bash, zsh or fish')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  source <(anvil completion bash)\n  source <(anvil completion zsh)\n  anvil completion fish | source',
+    )
+    .action(async (shell: string) => (await import('./completion.ts')).printCompletion(shell))
+}
+
+/** cp, mv and sync */
+function addCopyCommands(add: AddCommand): void {
   copying(
     add(
       'cp <places...>',
@@ -84,21 +116,10 @@ export function addFileCommands(program: Command): void {
   )
     .option('--delete', 'delete what the source does not have')
     .option('--size-only', 'compare sizes alone')
-  filtering(add('rm <places...>', 'delete objects', 'rm anvil://photos/a.jpg', 'rm -r anvil://photos/old --dry-run'))
-    .option('-r, --recursive', 'all that is in a folder')
-    .action(async (places, options) => (await import('./change.ts')).remove(places, options))
-  add('cat <place>', 'print an object', 'cat anvil://photos/README.md').action(async (place, options) =>
-    (await import('./copy.ts')).copy('cp', [place, '-'], { ...options, jobs: 1 }),
-  )
-  add('stat <place>', 'size, type, checksums and metadata of an object', 'stat anvil://photos/a.jpg').action(
-    async (place, options) => (await import('./show.ts')).stat(place, options),
-  )
-  add('mb <bucket>', 'make a bucket', 'mb anvil://photos').action(async (bucket, options) =>
-    (await import('./change.ts')).makeBucket(bucket, options),
-  )
-  add('rb <bucket>', 'remove a bucket', 'rb anvil://photos', 'rb --force anvil://photos')
-    .option('--force', 'with everything in it, old versions too')
-    .action(async (bucket, options) => (await import('./change.ts')).removeBucket(bucket, options))
+}
+
+/** share, du and find */
+function addQueryCommands(add: AddCommand): void {
   add(
     'share <place>',
     'print a link that works without keys',
@@ -129,14 +150,6 @@ export function addFileCommands(program: Command): void {
     .option('--newer-than <time>', 'objects that were stored since, such as 12h or 30d', age)
     .option('--tag <name=value>', 'objects with this tag; repeat the option for several tags', tag)
     .action(async (place, options) => (await import('./show.ts')).find(place, options))
-  program
-    .command('completion <shell>')
-    .description('print the completion of these commands for bash, zsh or fish')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  source <(anvil completion bash)\n  source <(anvil completion zsh)\n  anvil completion fish | source',
-    )
-    .action(async (shell: string) => (await import('./completion.ts')).printCompletion(shell))
 }
 
 /** How many files are copied at the same time. Small ones mostly wait for the disks of the nodes. */

@@ -33,7 +33,7 @@ export function tracingSettings(setting: ReadSetting): { share: number; followsC
     group: 'Traces',
     meaning: 'The share of requests that `traceidratio` takes, from 0 to 1.',
     shown: '1',
-    read: form.share,
+    read: form.fraction,
     unset: 1,
   })
   const noTracing = setting('OTEL_SDK_DISABLED', {
