@@ -29,5 +29,6 @@ export const fileSystemWarnings = (drives: readonly (OnFileSystem & { path: stri
     .filter(({ length }) => length > 1)
     .map(
       (sharing) =>
-        `drives ${sharing.map(({ path }) => path).join(', ')}${host && ` of ${host}`} are on one file system: they fail together, and their space counts once`,
+        `drives ${sharing.map(({ path }) => path).join(', ')}${host && ` of ${host}`} are on one file system: ` +
+        'they fail together, and their space counts once',
     )

@@ -8,7 +8,18 @@ import { until } from '../support/until.ts'
 import { md5, uploadOf } from './errors/world.ts'
 import { DOCUMENTS, FAR, X, xmlOf, type Tree } from './permissions/documents.ts'
 import { ACCOUNT, OTHER_ACCOUNT, policyOf, Stage, type Sent, type Statement } from './permissions/stage.ts'
-import { LOCK, ACLS, SSE, allow, deny, refused, allowed, copyOf, renameOf } from './permissions/requests.ts'
+import {
+  ACLS,
+  allow,
+  allowed,
+  copyOf,
+  deny,
+  LOCK,
+  objectPolicy,
+  refused,
+  renameOf,
+  SSE,
+} from './permissions/requests.ts'
 
 let stage: Stage
 
@@ -23,9 +34,7 @@ const allBut = (...denied: Parameters<typeof deny>) => stage.user(allow('*'), de
 const put = async (bucket: string, key: string, headers: Record<string, string> = {}): Promise<string> =>
   String((await stage.must('PutObject', bucket, { key, headers, body: 'x' })).headers['x-amz-version-id'])
 const setPolicy = (bucket: string, ...statements: Statement[]) =>
-  stage.send(stage.owner, 'PutBucketPolicy', bucket, {
-    body: policyOf(...statements.map((statement) => ({ ...statement, Resource: `arn:aws:s3:::${bucket}/*` }))),
-  })
+  stage.send(stage.owner, 'PutBucketPolicy', bucket, objectPolicy(bucket, statements))
 
 describe('headers that do the work of another action', () => {
   it('the grant object:write cannot lock, and so cannot shorten the default retention', async () => {

@@ -18,22 +18,12 @@ import type { Browser, Page } from 'playwright-core'
 import { bytes as sizeText } from '../../src/console/ui/format.ts'
 import type { clusterStatus } from '../../src/main/api/routes/cluster.ts'
 import type { TypeOf } from '../../src/main/api/routes/schema.ts'
-import {
-  accessibilityFaults,
-  drop,
-  getAs,
-  launch,
-  openConsole,
-  recordVideo,
-  signIn,
-  withoutBrowser,
-} from '../support/browser.ts'
+import { accessibilityFaults, drop, getAs, launch, recordVideo, signIn, withoutBrowser } from '../support/browser.ts'
 import { ConsoleClient } from '../support/console-client.ts'
 import { iamClient, type IamClient } from '../support/iam-client.ts'
 import { NodeProcess } from '../support/node-process.ts'
-import { signedRequest } from '../support/raw-http.ts'
 import { until } from '../support/until.ts'
-import { consoleActions, NARROW, WIDE } from './console-actions.ts'
+import { consoleActions, preparedConsole, readS3, WIDE } from './console-actions.ts'
 import { runNow, whileAwake } from './status.ts'
 
 const options = { skip: withoutBrowser }
@@ -59,14 +49,7 @@ before(async () => {
   iam = iamClient(node.endpoint, node.credentials)
   root = new ConsoleClient(node)
   await root.signIn()
-  await iam('CreateUser', { UserName: 'anna' })
-  for (const Bucket of ['box', 'files']) await node.s3().send(new CreateBucketCommand({ Bucket }))
-  await node
-    .s3()
-    .send(new PutBucketVersioningCommand({ Bucket: 'files', VersioningConfiguration: { Status: 'Enabled' } }))
-  page = await openConsole(browser, node)
-  await signIn(page, node.credentials)
-  await page.setViewportSize(NARROW)
+  page = await preparedConsole(node, browser, iam)
 })
 after(async () => {
   await browser?.close()
@@ -75,15 +58,7 @@ after(async () => {
 
 const { click, card, choose, look, complete } = consoleActions(() => page)
 
-/** What S3 answers, such as a setting of a bucket. */
-const read = async (at: string, part?: string): Promise<string> =>
-  (
-    await signedRequest(node.port, node.credentials, {
-      method: 'GET',
-      path: at,
-      query: part === undefined ? {} : { [part]: '' },
-    })
-  ).text
+const read = (at: string, part?: string): Promise<string> => readS3(node, at, part)
 
 test('drives are emptied and used again', options, async () => {
   const [first, second] = node.drives as [string, string]

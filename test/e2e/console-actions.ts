@@ -1,7 +1,11 @@
 /** What a person does in the console: press buttons, choose from menus, and fill in dialogs. */
 import assert from 'node:assert/strict'
-import type { Locator, Page } from 'playwright-core'
-import { accessibilityFaults } from '../support/browser.ts'
+import { CreateBucketCommand, PutBucketVersioningCommand } from '@aws-sdk/client-s3'
+import type { Browser, Locator, Page } from 'playwright-core'
+import { accessibilityFaults, openConsole, signIn } from '../support/browser.ts'
+import type { IamClient } from '../support/iam-client.ts'
+import { NodeProcess } from '../support/node-process.ts'
+import { signedRequest } from '../support/raw-http.ts'
 import { until } from '../support/until.ts'
 
 export const WIDE = { width: 1600, height: 900 }
@@ -62,3 +66,26 @@ export function consoleActions(current: () => Page) {
 
   return { click, card, choose, look, complete }
 }
+
+/** Creates the user anna and the buckets box and files. Then signs in, on a narrow screen. */
+export async function preparedConsole(node: NodeProcess, browser: Browser, iam: IamClient): Promise<Page> {
+  await iam('CreateUser', { UserName: 'anna' })
+  for (const Bucket of ['box', 'files']) await node.s3().send(new CreateBucketCommand({ Bucket }))
+  await node
+    .s3()
+    .send(new PutBucketVersioningCommand({ Bucket: 'files', VersioningConfiguration: { Status: 'Enabled' } }))
+  const page = await openConsole(browser, node)
+  await signIn(page, node.credentials)
+  await page.setViewportSize(NARROW)
+  return page
+}
+
+/** What S3 answers, such as a setting of a bucket. */
+export const readS3 = async (node: NodeProcess, at: string, part?: string): Promise<string> =>
+  (
+    await signedRequest(node.port, node.credentials, {
+      method: 'GET',
+      path: at,
+      query: part === undefined ? {} : { [part]: '' },
+    })
+  ).text

@@ -13,10 +13,10 @@ export interface AppSummary {
   tenant: string
   name: string
   disabled: boolean
-  /** 2 while its secret rotates. */
+  /** The number of valid secrets: 1, or 2 while the secret rotates. */
   secrets: number
   grants: number
-  /** For each second on each node. null: no limit */
+  /** The limit per second on each node. null: no limit */
   rateLimit: { requests?: number; bytes?: number } | null
   createdAt: Date
 }
@@ -44,7 +44,7 @@ export async function createApp(
   })
 }
 
-/** By tenant and name. `tenant` null: of all. */
+/** Sorted by tenant and name. `tenant` null: the apps of all tenants. */
 export async function listApps(client: ClientBase, tenant: string | null): Promise<AppSummary[]> {
   const { rows } = await client.query<AppSummary>(
     `SELECT a.client_id AS "clientId", t.name AS tenant, a.name, a.disabled,
@@ -94,7 +94,8 @@ export async function findApp(
   const { rows } = await client.query<{ client_id: string; user_id: string; tenant: string; exact: boolean }>(
     `SELECT a.client_id, a.user_id, t.name AS tenant, a.client_id = $1 AS exact
      FROM apps a JOIN tenants t ON t.id = a.tenant_id
-     WHERE (a.client_id = $1 OR a.name = $1 OR t.name || '/' || a.name = $1) AND ($2::text IS NULL OR t.name = $2) ORDER BY exact DESC, t.name`,
+     WHERE (a.client_id = $1 OR a.name = $1 OR t.name || '/' || a.name = $1) AND ($2::text IS NULL OR t.name = $2)
+     ORDER BY exact DESC, t.name`,
     [app, tenant],
   )
   const [first, second] = rows
@@ -106,7 +107,8 @@ export async function findApp(
     )
   if (second && !first.exact && !isOneUser)
     throw new AdminError(
-      `several tenants have an app ${app}; name one of them with --tenant: ${[...new Set(rows.map((row) => row.tenant))].join(', ')}`,
+      `several tenants have an app ${app}; name one of them with --tenant: ` +
+        [...new Set(rows.map((row) => row.tenant))].join(', '),
     )
   return first.client_id
 }
@@ -125,7 +127,8 @@ export async function rotateSecret(client: ClientBase, keyring: Keyring, clientI
   )
   if (!rowCount)
     throw new AdminError(
-      `app ${clientId} has two live secrets already; drop the old one first: anvil admin app drop-old-secret --app ${clientId}`,
+      `app ${clientId} has two live secrets already; drop the old one first: ` +
+        `anvil admin app drop-old-secret --app ${clientId}`,
     )
   return { accessKey: clientId, secretKey }
 }

@@ -28,7 +28,9 @@ export async function beginCheck(
   if (await checks.begin({ repairs, deep, bucketId })) {
     return noteOperator(region, {
       kind: 'check-begun',
-      text: `${bucket === null ? 'the region' : `bucket ${bucket.name}`} is checked${repairs ? ', and what is found is repaired' : ''}`,
+      text:
+        `${bucket === null ? 'the region' : `bucket ${bucket.name}`} is ` +
+        `checked${repairs ? ', and what is found is repaired' : ''}`,
     })
   }
   const now = (await checks.current())!

@@ -39,7 +39,7 @@ export async function addDatabase(
   const config = clientConfigOfUrl(url)
   await migrate(config, MIGRATIONS.regional)
   const added = await inTransaction(client, async () => {
-    // One at a time, since each takes the next number.
+    // Lock the region, so that two new databases do not get the same number.
     await client.query('SELECT FROM regions WHERE name = $1 FOR NO KEY UPDATE', [region])
     const taken = (await selectDatabases(client, region)).map((one) => one.number)
     const next = Math.max(0, ...taken) + 1

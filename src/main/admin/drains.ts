@@ -102,9 +102,15 @@ function obstacleText(obstacle: DrainObstacle): string {
     case 'alone':
       return 'at least two other drives must take new data'
     case 'space':
-      return `the other drives lack space: about ${formatBytes(obstacle.neededBytes)} must be written, and they have room for ${formatBytes(obstacle.roomBytes)}`
+      return (
+        `the other drives lack space: about ${formatBytes(obstacle.neededBytes)} must be written, ` +
+        `and they have room for ${formatBytes(obstacle.roomBytes)}`
+      )
     case 'weaker':
-      return `data would be protected less: it would survive the loss of ${lossText(obstacle.afterwards)}, and survives ${lossText(obstacle.now)} now. You can force the drain if you accept that`
+      return (
+        `data would be protected less: it would survive the loss of ${lossText(obstacle.afterwards)}, ` +
+        `and survives ${lossText(obstacle.now)} now. You can force the drain if you accept that`
+      )
   }
 }
 

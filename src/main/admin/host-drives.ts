@@ -53,7 +53,8 @@ export async function openDrives(
   const other = drives.find(({ deploymentId }) => deploymentId !== first.deploymentId)
   if (other !== undefined) {
     throw new AdminError(
-      `the drives at ${first.path} and ${other.path} belong to different deployments (${first.deploymentId}, ${other.deploymentId}): set ANVIL_DATA_DIRS to the drives of one`,
+      `the drives at ${first.path} and ${other.path} belong to different deployments (${first.deploymentId}, ` +
+        `${other.deploymentId}): set ANVIL_DATA_DIRS to the drives of one`,
     )
   }
   const ids: DriveId[] = []

@@ -67,12 +67,13 @@ export async function setKmsKeyDisabled(
   if (!rowCount) throw noSuchKey(name)
 }
 
-/** By tenant and name. */
+/** Sorted by tenant and name. */
 /** @param tenant null for all */
 export async function listKmsKeys(client: ClientBase, tenant: string | null): Promise<KmsKeySummary[]> {
   const { rows } = await client.query<KmsKeySummary>(
     `SELECT t.name AS tenant, k.name, k.disabled, cardinality(k.secrets) AS versions, k.created_at AS "createdAt"
-     FROM kms_keys k JOIN tenants t ON t.id = k.tenant_id WHERE $1::text IS NULL OR t.name = $1 ORDER BY t.name, k.name`,
+     FROM kms_keys k JOIN tenants t ON t.id = k.tenant_id
+     WHERE $1::text IS NULL OR t.name = $1 ORDER BY t.name, k.name`,
     [tenant],
   )
   return rows

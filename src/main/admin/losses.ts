@@ -9,7 +9,7 @@ import type { OperatedRegion } from './region.ts'
 type Region = Pick<OperatedRegion, 'metadata' | 'by'>
 
 export interface GiveUp {
-  /** Give it up, whatever that costs. */
+  /** Gives the drive or node up even if data is lost. */
   force: boolean
   /** Whether a drive can be read, for drives of which the caller knows more than the database. */
   isThere?: ReadonlyMap<DriveId, boolean>
@@ -141,5 +141,8 @@ function costText({ groups, leastSpare }: LossCost): string {
   if (leastSpare === null) return 'no data needs it'
   if (leastSpare < 0) return 'objects cannot be read unless other drives come back'
   const spare = ['no further drive', 'one more drive'][leastSpare] ?? `${leastSpare} more drives`
-  return `${groups === 1 ? '1 placement group is' : `${groups} placement groups are`} rebuilt, and until then ${spare} may fail`
+  return (
+    `${groups === 1 ? '1 placement group is' : `${groups} placement groups are`} rebuilt, ` +
+    `and until then ${spare} may fail`
+  )
 }

@@ -39,7 +39,8 @@ const EXAMPLES: Record<string, string[]> = {
   'admin bucket imports': ['', '--json'],
   'admin bucket add-destination': [
     'photos --to https://s3.berlin.example.org --access-key AKIA…',
-    'photos --name archive --bucket old-photos --to https://s3.eu-central-1.amazonaws.com --region eu-central-1 --access-key AKIA…',
+    'photos --name archive --bucket old-photos --to https://s3.eu-central-1.amazonaws.com --region ' +
+      'eu-central-1 --access-key AKIA…',
   ],
   'admin bucket remove-destination': ['photos --name archive'],
   'admin bucket replication': ['', '--json'],

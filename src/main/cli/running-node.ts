@@ -60,7 +60,8 @@ export function runningNode(env: Environment): FoundNode | null {
   const others = notesOfCheckout().flatMap((file) => find(file) ?? [])
   if (others.length > 1)
     throw new AdminError(
-      `several nodes run on this host: name the folder of one in ANVIL_STATE_DIR (${others.map(({ stateDir }) => stateDir).join(', ')})`,
+      'several nodes run on this host: name the folder of one in ANVIL_STATE_DIR ' +
+        `(${others.map(({ stateDir }) => stateDir).join(', ')})`,
     )
   return others[0] ?? null
 }

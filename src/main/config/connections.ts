@@ -5,21 +5,21 @@ export interface DatabaseConnections {
   /** Most connections of the process, to both databases together. */
   total: number
   main: number
-  /** Of each gateway thread. */
+  /** The connections of each gateway thread. */
   gateway: number
 }
 
 const { background, lease, ...ofRequests } = DATABASE_CONNECTIONS
 const purposes = Object.values(ofRequests)
 
-/** All that a gateway thread can use. */
+/** The most connections that a gateway thread can use. */
 const GATEWAY = DIRECTORY_CONNECTIONS + purposes.reduce((sum, one) => sum + one)
 /**
  * The least for a gateway thread: one for each purpose and a second one for writes, so that one that waits for a lock
  * stops no others.
  */
 const LEAST_GATEWAY = DIRECTORY_CONNECTIONS + purposes.length + 1
-/** All that a main thread can use that serves requests as well. */
+/** The most connections that the main thread can use if it also serves requests. */
 const ALONE = GATEWAY + background + lease
 /**
  * For a main thread that leaves requests to others: one for each purpose, and a second one for writes, requests and

@@ -31,6 +31,7 @@ function requireSecrets(stateDir: string): GeneratedSecrets {
   const kept = readSecrets(stateDir)
   if (kept) return kept
   throw new NoDeploymentError(
-    `there is no deployment in ${stateDir} (ANVIL_STATE_DIR): start a node with \`anvil --init-cluster\`, or set GLOBAL_DATABASE_URL and REGIONAL_DATABASE_URL`,
+    `there is no deployment in ${stateDir} (ANVIL_STATE_DIR): start a node with \`anvil --init-cluster\`, ` +
+      'or set GLOBAL_DATABASE_URL and REGIONAL_DATABASE_URL',
   )
 }

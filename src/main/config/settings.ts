@@ -43,7 +43,8 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
   const quicBindAddr = setting('QUIC_BIND_ADDR', {
     group: 'Network',
     meaning:
-      'The UDP port for the other nodes of the cluster, as a multiaddr. `/ip6/::/udp/7443/quic-v1` listens on IPv4 and IPv6.',
+      'The UDP port for the other nodes of the cluster, as a multiaddr. ' +
+      '`/ip6/::/udp/7443/quic-v1` listens on IPv4 and IPv6.',
     shown: '/ip4/0.0.0.0/udp/7443/quic-v1',
     read: (text) => form.multiaddr(text, 'bind'),
     unset: '/ip4/0.0.0.0/udp/7443/quic-v1',
@@ -52,7 +53,9 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
   const oidcClients = setting<OidcClient[]>('ANVIL_OIDC_CLIENTS', {
     group: 'Security',
     meaning:
-      'Sign-in to the console with OpenID Connect: the issuer URLs of the providers with your client and its secret, separated by commas, such as `https://CLIENT:SECRET@id.example.org/realms/main` ([iam](iam.md)). The same on every node.',
+      'Sign-in to the console with OpenID Connect: the issuer URLs of the providers with your client and its ' +
+      'secret, separated by commas, such as `https://CLIENT:SECRET@id.example.org/realms/main` ([iam](iam.md)). ' +
+      'The same on every node.',
     shown: 'none',
     read: (text) => form.listOf(text, form.oidcClient),
     unset: [],

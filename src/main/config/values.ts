@@ -99,7 +99,9 @@ export function multiaddr(text: string, use: 'bind' | 'dial'): Read<string> {
   return use === 'bind'
     ? { must: 'a multiaddr of this host, such as /ip4/0.0.0.0/udp/7443/quic-v1' }
     : {
-        must: 'multiaddrs that peers can reach, separated by commas, such as /ip4/192.0.2.1/udp/7443/quic-v1 or /dns/host/udp/7443/quic-v1/p2p/ID',
+        must:
+          'multiaddrs that peers can reach, separated by commas, ' +
+          'such as /ip4/192.0.2.1/udp/7443/quic-v1 or /dns/host/udp/7443/quic-v1/p2p/ID',
       }
 }
 
@@ -140,7 +142,9 @@ export function databaseUrl(text: string): Read<string> {
   return parseDatabaseUrl(text)
     ? { value: text }
     : {
-        must: 'a URL such as postgresql://user:password@host:5432/database, special characters of the password percent-encoded',
+        must:
+          'a URL such as postgresql://user:password@host:5432/database, ' +
+          'special characters of the password percent-encoded',
       }
 }
 
@@ -151,7 +155,7 @@ export function webUrl(text: string): Read<string> {
   return fits ? { value: url.origin } : { must: 'a URL such as http://host:50051 or https://host:50051' }
 }
 
-/** As the provider writes it in its tokens, so it stays as it is. */
+/** The URL is not normalized, because it must equal the issuer in the tokens of the provider. */
 export function issuerUrl(text: string): Read<string> {
   const url = URL.parse(text)
   const fits =
@@ -176,7 +180,9 @@ export function collectorUrl(text: string): Read<string> {
 export function oidcClient(text: string): Read<OidcClient> {
   const url = URL.parse(text)
   const must = {
-    must: 'issuer URLs with the client in front of the host, special characters percent-encoded, separated by commas, such as https://CLIENT:SECRET@id.example.org/realms/main',
+    must:
+      'issuer URLs with the client in front of the host, special characters percent-encoded, separated by commas, ' +
+      'such as https://CLIENT:SECRET@id.example.org/realms/main',
   }
   const read = issuerUrl(text.replace(/\/\/[^/]*@/, '//'))
   if (url === null || url.username === '' || !('value' in read)) return must
@@ -221,7 +227,9 @@ export function targetTenant(
   if (target !== undefined && tenant !== undefined && targets.some(({ name }) => name === target))
     return { value: { target, tenant } }
   return {
-    must: 'names of ANVIL_NOTIFY_TARGETS, each with a tenant or *, separated by commas, such as orders=shop,orders=default,audit=*',
+    must:
+      'names of ANVIL_NOTIFY_TARGETS, each with a tenant or *, separated by commas, ' +
+      'such as orders=shop,orders=default,audit=*',
   }
 }
 
@@ -300,7 +308,9 @@ export function firstBucket(text: string): Read<FirstBucket> {
   return isBucketName(name)
     ? { value: { name, isPublic: name !== text } }
     : {
-        must: 'names of buckets separated by commas: 3 to 63 lower-case letters, digits, dots and dashes; each may end with :download',
+        must:
+          'names of buckets separated by commas: 3 to 63 lower-case letters, digits, dots and dashes; ' +
+          'each may end with :download',
       }
 }
 

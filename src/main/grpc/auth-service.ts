@@ -29,7 +29,8 @@ export function authService({
     if (hasSecret && !isConfidential(call, { hasTls })) {
       throw new RpcError(
         status.INVALID_ARGUMENT,
-        'client_secret must not be sent from another host without TLS: others on the network may have read it. Rotate this secret, and send a proof instead, as docs/reference/grpc.md shows',
+        'client_secret must not be sent from another host without TLS: others on the network may have read it. ' +
+          'Rotate this secret, and send a proof instead, as docs/reference/grpc.md shows',
       )
     }
     if (clientId === '' || (!hasSecret && (challenge === '' || proof === ''))) {

@@ -12,7 +12,7 @@ import { unary } from './unary.ts'
 /** Puts the state together. It may ask the database. */
 export type StatusSource = () => Promise<ClusterStatus>
 
-/** More in one answer would hold up the main thread. */
+/** A larger answer would block the main thread for too long. */
 const EVENTS_AT_ONCE = 1000
 
 export interface ClusterServiceOptions extends Authority {

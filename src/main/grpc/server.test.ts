@@ -228,7 +228,9 @@ const examples = [
   {
     tool: 'python3',
     program: 'python3',
-    lines: `${example('python', 'def proof(')}\nimport os\nprint(proof(os.environ["AWS_ACCESS_KEY_ID"], os.environ["AWS_SECRET_ACCESS_KEY"], os.environ["challenge"]))`,
+    lines:
+      `${example('python', 'def proof(')}\nimport os\nprint(proof(os.environ["AWS_ACCESS_KEY_ID"], ` +
+      'os.environ["AWS_SECRET_ACCESS_KEY"], os.environ["challenge"]))',
   },
   {
     tool: 'openssl',

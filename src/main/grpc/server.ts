@@ -26,9 +26,9 @@ export interface GrpcServerOptions {
 
 export interface GrpcServer {
   port: number
-  /** What health checks are answered, for all services. */
+  /** The answer to health checks, for all services. */
   setServing(serving: boolean): void
-  /** Running calls end up to a limit; watches are cut. */
+  /** Running calls get a limited time to end. Watches are cut off. */
   close(): Promise<void>
 }
 

@@ -11,14 +11,14 @@ export const ADMIN_TOKEN_SECONDS = 600
 
 const ISSUER = 'anvil'
 const ALGORITHM = 'HS256'
-/** For clocks of hosts that differ. */
+/** Tolerance for clocks that differ between hosts. */
 const CLOCK_TOLERANCE_SECONDS = 60
 
 export type Role = 'app' | 'admin'
 
 export interface TokenClaims {
   role: Role
-  /** The app's client id; of an administrator, who minted it. */
+  /** The app's access key. For an administrator's token: who made the token. */
   subject: string
   /** The one call that an administrator's token is good for. */
   call?: Call | undefined

@@ -80,7 +80,8 @@ function checksumFor(present: Checksum | null, given: BodySpec['checksum']): Bod
   if (given !== null && given.algorithm !== present.algorithm) {
     throw new AnvilError(
       'InvalidRequest',
-      `Checksum Type mismatch occurred, expected checksum Type: ${present.algorithm}, actual checksum Type: ${given.algorithm}`,
+      `Checksum Type mismatch occurred, expected checksum Type: ${present.algorithm}, actual checksum Type: ` +
+        given.algorithm,
     )
   }
   return given ?? { algorithm: present.algorithm, expected: '', trailer: false }

@@ -60,7 +60,8 @@ function checkPartChecksum(listed: CompleteUploadRequest['parts'][number], part:
   if (part.checksum?.algorithm !== listed.checksum.algorithm || part.checksum.value !== listed.checksum.value) {
     throw new AnvilError(
       'InvalidPart',
-      'One or more of the specified parts could not be found. The part may not have been uploaded, or the specified checksum may not match the part.',
+      'One or more of the specified parts could not be found. The part may not have been uploaded, ' +
+        'or the specified checksum may not match the part.',
       { details: { partNumber: listed.partNumber, etag: listed.etag } },
     )
   }

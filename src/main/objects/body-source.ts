@@ -248,7 +248,8 @@ export class PartsSource implements BodySource {
   }
 
   /**
-   * The source of what the range needs from the next part, or null at the end. For server-side copies, which skip `copy`.
+   * The source of what the range needs from the next part, or null at the end. For server-side copies, which skip
+   * `copy`.
    */
   async nextRange(): Promise<BufferSource | BlobRangeSource | null> {
     if (this.#offset >= this.#end) return null

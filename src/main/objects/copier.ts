@@ -320,7 +320,8 @@ function checkCopyable(request: CopyObjectRequest, record: ObjectRecord): void {
   if (request.encryption.kind !== 'bucket-default') return
   throw new AnvilError(
     'InvalidRequest',
-    "This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.",
+    "This copy request is illegal because it is trying to copy an object to itself without changing the object's " +
+      'metadata, storage class, website redirect location or encryption attributes.',
   )
 }
 

@@ -139,7 +139,8 @@ export function openDataKey(bucket: Bucket, encryption: Encryption, readKey: Rea
       if (readKey === null) {
         throw new AnvilError(
           'InvalidRequest',
-          'The object was stored using a form of Server Side Encryption. The correct parameters must be provided to retrieve the object.',
+          'The object was stored using a form of Server Side Encryption. ' +
+            'The correct parameters must be provided to retrieve the object.',
         )
       }
       return unwrapForClient(encryption.wrappedKey, readKey.key)

@@ -149,7 +149,8 @@ function withChecksumOf(upload: UploadRecord, spec: BodySpec): BodySpec {
   if (spec.checksum.algorithm !== algorithm) {
     throw new AnvilError(
       'InvalidRequest',
-      `Checksum Type mismatch occurred, expected checksum Type: ${algorithm}, actual checksum Type: ${spec.checksum.algorithm}`,
+      `Checksum Type mismatch occurred, expected checksum Type: ${algorithm}, actual checksum Type: ` +
+        spec.checksum.algorithm,
     )
   }
   return spec

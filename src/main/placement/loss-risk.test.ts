@@ -35,7 +35,8 @@ test('what is kept once is said to be that, and not to wait for a repair', () =>
   const once = group(1, 0, 'n0d0')
   assert.deepEqual(lossRisk([once], hosts(1)), { unreadable: 0, nextDrive: 0, unprotected: 1, nodes: {}, zones: {} })
   assert.deepEqual(warnings(hosts(1), [once]), [
-    'new objects are kept once, without redundancy: the loss of a drive loses data (give ANVIL_DATA_DIRS more drives, or join more nodes)',
+    'new objects are kept once, without redundancy: ' +
+      'the loss of a drive loses data (give ANVIL_DATA_DIRS more drives, or join more nodes)',
   ])
   assert.deepEqual(warnings(hosts(1, 1), [once]), [
     'the loss of a drive loses data: what lies in 1 placement group was written once, and is not re-encoded yet',

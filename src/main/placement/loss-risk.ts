@@ -100,11 +100,13 @@ export function lossWarnings({ plan, placeable, risk, nameOf, refusesUnprotected
   if (plan === null) warnings.push('no drive takes new shards: writes are refused')
   else if (plan.m === 0 && refusesUnprotected)
     warnings.push(
-      'only one drive takes new shards: writes are refused, since nothing is written without redundancy where there was some',
+      'only one drive takes new shards: writes are refused, ' +
+        'since nothing is written without redundancy where there was some',
     )
   else if (plan.m === 0)
     warnings.push(
-      'new objects are kept once, without redundancy: the loss of a drive loses data (give ANVIL_DATA_DIRS more drives, or join more nodes)',
+      'new objects are kept once, without redundancy: ' +
+        'the loss of a drive loses data (give ANVIL_DATA_DIRS more drives, or join more nodes)',
     )
   if (risk.nextDrive > 0)
     warnings.push(
@@ -113,7 +115,8 @@ export function lossWarnings({ plan, placeable, risk, nameOf, refusesUnprotected
   // If new objects have no redundancy either, the line above has said so.
   if (plan?.m !== 0 && risk.unprotected > 0)
     warnings.push(
-      `the loss of a drive loses data: what lies in ${groupCount(risk.unprotected)} was written once, and is not re-encoded yet`,
+      `the loss of a drive loses data: what lies in ${groupCount(risk.unprotected)} was written once, ` +
+        'and is not re-encoded yet',
     )
   const { nodes, zones } = beyondBounds(plan, placeable)
   if (plan !== null && plan.m > 0 && nodes.all.size === 1) {
@@ -122,7 +125,8 @@ export function lossWarnings({ plan, placeable, risk, nameOf, refusesUnprotected
   }
   for (const [nodeId, shards] of nodes.beyond) {
     warnings.push(
-      `${nameOf(nodeId)} is not yet expendable: it holds up to ${shards} of ${plan!.k}+${plan!.m} shards of new objects, the loss of it loses data (more drives on other hosts change that)`,
+      `${nameOf(nodeId)} is not yet expendable: it holds up to ${shards} of ${plan!.k}+${plan!.m} shards of new ` +
+        'objects, the loss of it loses data (more drives on other hosts change that)',
     )
   }
   for (const [nodeId, groups] of Object.entries(risk.nodes)) {
@@ -133,7 +137,8 @@ export function lossWarnings({ plan, placeable, risk, nameOf, refusesUnprotected
     warnings.push(
       zones.all.size === 1
         ? `all drives are in zone ${zone}: the loss of the zone loses data`
-        : `zone ${zone} is not yet expendable: it holds up to ${shards} of ${plan!.k}+${plan!.m} shards of new objects, the loss of it loses data (more drives in other zones change that)`,
+        : `zone ${zone} is not yet expendable: it holds up to ${shards} of ${plan!.k}+${plan!.m} shards of new ` +
+            'objects, the loss of it loses data (more drives in other zones change that)',
     )
   }
   for (const [zone, groups] of Object.entries(risk.zones)) {

@@ -110,7 +110,8 @@ export class Slots {
           (within(rankedFor(lane, turn, this.#cell(slot))) ?? within(rankedFor(lane, turn, this.#drives)))
     assert(
       winners !== null,
-      `slot ${slot}: ${this.#drives.length} drives cannot keep each ${this.#plan.keeps} with ${this.#plan.k}+${this.#plan.m}`,
+      `slot ${slot}: ${this.#drives.length} drives cannot keep each ${this.#plan.keeps} with ` +
+        `${this.#plan.k}+${this.#plan.m}`,
     )
     return winners
   }

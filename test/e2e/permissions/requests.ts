@@ -1,7 +1,7 @@
 /** Short forms for the statements and requests of the tests of access rules, and checks of the answers. */
 import assert from 'node:assert/strict'
 import type { RawAnswer } from '../../support/raw-http.ts'
-import { isRefused, type Sent, type Statement } from './stage.ts'
+import { isRefused, policyOf, type Sent, type Statement } from './stage.ts'
 
 export const LOCK = { 'x-amz-bucket-object-lock-enabled': 'true' }
 export const ACLS = { 'x-amz-object-ownership': 'ObjectWriter' }
@@ -35,4 +35,9 @@ export const copyOf = (source: string, headers: Record<string, string> = {}): Se
 })
 export const renameOf = (source: string, headers: Record<string, string> = {}): Sent => ({
   headers: { 'x-amz-rename-source': source, ...headers },
+})
+
+/** A bucket policy whose statements are about all objects of the bucket. */
+export const objectPolicy = (bucket: string, statements: Statement[]): Sent => ({
+  body: policyOf(...statements.map((statement) => ({ ...statement, Resource: `arn:aws:s3:::${bucket}/*` }))),
 })

@@ -52,7 +52,9 @@ async function readParquet(size: number, read: Read): Promise<Schema> {
       .toLowerCase(),
   ])
   return {
-    summary: `${count(Number(metadata.num_rows), 'row')} in ${count(metadata.row_groups.length, 'group')}, ${count(columns.length, 'column')}, ${bytes(size)}`,
+    summary:
+      `${count(Number(metadata.num_rows), 'row')} in ${count(metadata.row_groups.length, 'group')}, ` +
+      `${count(columns.length, 'column')}, ${bytes(size)}`,
     columns,
   }
 }

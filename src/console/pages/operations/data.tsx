@@ -112,7 +112,8 @@ function Rebalancing({ state: { rebalancing }, reload }: { state: ClusterStatus;
       about={
         plan.value === undefined
           ? undefined
-          : `The fullest and the emptiest drive are ${percent(plan.value.apart)} apart.${plan.value.movedBytes === 0 ? ' Nothing needs to move.' : ''}`
+          : `The fullest and the emptiest drive are ${percent(plan.value.apart)} ` +
+            `apart.${plan.value.movedBytes === 0 ? ' Nothing needs to move.' : ''}`
       }
       actions={
         session.value!.mayOperate &&

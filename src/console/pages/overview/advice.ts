@@ -5,11 +5,13 @@
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [
     /^all drives are on one host/,
-    'Start a node on a second host and let it join: objects then spread over both. Until then, keep a backup elsewhere.',
+    'Start a node on a second host and let it join: objects then spread over both. Until then, ' +
+      'keep a backup elsewhere.',
   ],
   [
     /are on one file system/,
-    'Give each drive a disk of its own. Folders on one disk protect against damaged files, but not against the loss of the disk.',
+    'Give each drive a disk of its own. Folders on one disk protect against damaged files, ' +
+      'but not against the loss of the disk.',
   ],
   [/^all drives are in zone/, 'Add nodes in another zone, with ANVIL_ZONE set to its name.'],
   [

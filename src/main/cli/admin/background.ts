@@ -144,5 +144,8 @@ function copiesText({ wanted, drives, onOtherDisks, restorableSinceMs }: CopiesS
   const disks = onOtherDisks
     ? ''
     : '; but all of them are on the disk of ANVIL_STATE_DIR: if it is lost, everything is lost'
-  return `in the embedded Postgres and on ${drives.length} drives; can be restored as of any moment since ${since}${disks}`
+  return (
+    `in the embedded Postgres and on ${drives.length} drives; ` +
+    `can be restored as of any moment since ${since}${disks}`
+  )
 }

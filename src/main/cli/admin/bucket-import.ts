@@ -22,7 +22,8 @@ interface ImportOptions extends StoreOptions {
 export function addImportCommands(bucket: Command): void {
   addStoreOptions(bucket.command('import <name>'))
     .description(
-      'take over a bucket of another S3 store: clients can use the new bucket at once, and the objects are copied in the background',
+      'take over a bucket of another S3 store: clients can use the new bucket at once, ' +
+        'and the objects are copied in the background',
     )
     .option('--from <url>', 'address of the other store; with that of a running import, this renews its keys')
     .option('--bucket <name>', 'bucket in the other store (default: the same name)')
@@ -34,7 +35,8 @@ export function addImportCommands(bucket: Command): void {
     )
     .option(
       '--write-back',
-      'also send everything that clients change in the new bucket to the old store, so that they can go back to it; `anvil admin bucket remove-destination` ends this',
+      'also send everything that clients change in the new bucket to the old store, ' +
+        'so that they can go back to it; `anvil admin bucket remove-destination` ends this',
     )
     .option('--without-tags', 'leave the tags of the objects behind, if the access key may not read them')
     .option(
@@ -52,7 +54,8 @@ export function addImportCommands(bucket: Command): void {
   bucket
     .command('import-report <name>')
     .description(
-      'name every object of the other store that is missing here or differs; the exit code is 0 only if the import has ended and is complete',
+      'name every object of the other store that is missing here or differs; ' +
+        'the exit code is 0 only if the import has ended and is complete',
     )
     .option('--json', 'print a JSON object on each line')
     .action(printReport)
@@ -76,7 +79,8 @@ async function run(name: string, options: ImportOptions): Promise<void> {
     await changeAndWake((directory) => beginImport(directory, name, wanted, source, has))
     if (writeBack)
       printLine(
-        `what clients change in bucket ${name} is also sent to the old store; \`anvil admin bucket replication\` shows what waits`,
+        `what clients change in bucket ${name} is also sent to the old store; ` +
+          '`anvil admin bucket replication` shows what waits',
       )
   }
   if (!wait) return printLine(`bucket ${name} can be used; \`anvil admin bucket imports\` shows how far the copy is`)
@@ -91,6 +95,7 @@ async function stop(name: string): Promise<void> {
   printLine(
     writesBackTo === undefined
       ? `bucket ${name} has forgotten the other store`
-      : `bucket ${name} takes nothing more from the other store, but sends its changes there until you run \`anvil admin bucket remove-destination ${name} --name ${writesBackTo}\``,
+      : `bucket ${name} takes nothing more from the other store, but sends its changes there until you run ` +
+          `\`anvil admin bucket remove-destination ${name} --name ${writesBackTo}\``,
   )
 }

@@ -23,7 +23,8 @@ interface DestinationOptions extends StoreOptions {
 export function addReplicationCommands(bucket: Command): void {
   addStoreOptions(bucket.command('add-destination <bucket>'))
     .description(
-      'add a bucket of another S3 store as a destination for the replication rules of a bucket. Run this command again to change the address or the keys',
+      'add a bucket of another S3 store as a destination for the replication rules of a bucket. ' +
+        'Run this command again to change the address or the keys',
     )
     .requiredOption('--to <url>', 'address of the other store')
     .option('--bucket <name>', 'bucket in the other store, which must exist (default: the same name)')
@@ -63,7 +64,8 @@ async function add(bucketName: string, options: DestinationOptions): Promise<voi
   )
   if (versioning !== 'Enabled')
     printLine(
-      `the bucket ${bucket} in the other store keeps no versions, so it will have only the newest version of each object`,
+      `the bucket ${bucket} in the other store keeps no versions, ` +
+        'so it will have only the newest version of each object',
     )
 }
 
@@ -95,16 +97,12 @@ async function list({
   )
   for (const { bucket, destination, keys: named = [] } of rows)
     for (const key of named) printLine(`${bucket} to ${destination}: ${JSON.stringify(key)}`)
-  for (const {
-    bucket,
-    unsent: { changes, examples },
-  } of rows) {
-    if (changes > 0)
-      printLine(
-        `${changes} changes of bucket ${bucket} are not in the old store, because only clients have the encryption keys of the objects (SSE-C), for example ${examples
-          .slice(0, 3)
-          .map((key) => JSON.stringify(key))
-          .join(', ')}`,
-      )
+  for (const { bucket, unsent } of rows) {
+    if (unsent.changes <= 0) continue
+    const examples = unsent.examples.slice(0, 3).map((key) => JSON.stringify(key))
+    printLine(
+      `${unsent.changes} changes of bucket ${bucket} are not in the old store, ` +
+        `because only clients have the encryption keys of the objects (SSE-C), for example ${examples.join(', ')}`,
+    )
   }
 }

@@ -77,7 +77,7 @@ export async function withDatabases<T>(work: (databases: AdminDatabases) => Prom
     regional: embeddedClientConfig(config.stateDir, EMBEDDED_DATABASES.regional),
     embedded: true,
   }
-  // The lock would tell as well, but that takes a tenth of a second.
+  // Trying the lock would also show that a node runs, but takes a tenth of a second.
   const lock = nodeRuns ? null : await lockUnlessNodeRuns(config.stateDir)
   if (lock === null) {
     await untilReachable(databases.global)

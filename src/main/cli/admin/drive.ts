@@ -22,7 +22,8 @@ export function addDriveCommands(admin: Command): void {
   drive
     .command('replace <path|id>')
     .description(
-      'give up a drive that is gone or drained: its data is rebuilt on the other drives, and its path may take a new drive',
+      'give up a drive that is gone or drained: its data is rebuilt on the other drives, ' +
+        'and its path may take a new drive',
     )
     .option('--force', 'also if the drive works, or if objects cannot be read without it')
     .option('--undo', 'use a drive again that was given up, with the shards that it still has')

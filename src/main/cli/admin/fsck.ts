@@ -32,7 +32,8 @@ export function addFsckCommand(admin: Command): void {
   admin
     .command('fsck')
     .description(
-      'check the whole region: rows against shards, shards against rows, and the counters of buckets; ends with 1 if it finds something',
+      'check the whole region: rows against shards, shards against rows, and the counters of buckets; ' +
+        'ends with 1 if it finds something',
     )
     .option('--repair', 'have the nodes rebuild missing shards, collect orphans and correct the counters of buckets')
     .option('--bucket <name>', 'only this bucket')
@@ -62,7 +63,8 @@ async function fsck(options: FsckOptions): Promise<void> {
         )
         if (!options.wait) {
           printLine(
-            'the nodes check the region: `anvil admin fsck` shows how far they are, `anvil admin fsck --report` what they have found',
+            'the nodes check the region: `anvil admin fsck` shows how far they are, ' +
+              '`anvil admin fsck --report` what they have found',
           )
           return false
         }
@@ -95,7 +97,10 @@ async function untilEnded(metadata: RegionMetadata, withoutWaiting: boolean): Pr
 function progressText({ done, whole, found, elapsedMs }: RegionCheck): string {
   const perSecond = Math.max(1, Math.round((done * 1000) / Math.max(elapsedMs, 1)))
   const left = whole > done ? `, about ${formatAge(((whole - done) / perSecond) * 1000)} left` : ''
-  return `checked ${done} of about ${Math.max(whole, done)} shards and rows${percentText(done, whole)}, ${perSecond}/s${left}; ${found} findings`
+  return (
+    `checked ${done} of about ${Math.max(whole, done)} shards and rows${percentText(done, whole)}, ` +
+    `${perSecond}/s${left}; ${found} findings`
+  )
 }
 
 async function report(
@@ -140,7 +145,8 @@ async function report(
     printLine('Lost drives are being repaired: `anvil cluster status` shows how far that is.')
   printLine(
     repairs
-      ? 'Missing shards are rebuilt, orphans are collected, and counters are right now. Wrong references are left to people.'
+      ? 'Missing shards are rebuilt, orphans are collected, and counters are right now. ' +
+          'Wrong references are left to people.'
       : '--repair has the nodes mend missing shards, orphans and counters.',
   )
 }

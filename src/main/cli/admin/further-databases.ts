@@ -27,13 +27,15 @@ export function addFurtherDatabaseCommands(metadata: Command): void {
   metadata
     .command('set-database-url <number> <url>')
     .description(
-      'say where a further database is reached from now on, for example with another password; each node uses it after its next start',
+      'say where a further database is reached from now on, for example with another password; ' +
+        'each node uses it after its next start',
     )
     .action(setUrl)
   metadata
     .command('move-bucket <name>')
     .description(
-      'move a bucket to another database of this region while it is used; to undo an unfinished move, name the database that the bucket is in',
+      'move a bucket to another database of this region while it is used; to undo an unfinished move, ' +
+        'name the database that the bucket is in',
     )
     .requiredOption('--to <number>', 'the database, as `anvil admin metadata databases` shows it')
     .action(moveBucket)
@@ -49,12 +51,14 @@ async function add(url: string): Promise<void> {
   const number = await withDirectory(async (client, keyring, databases) => {
     if (databases.embedded)
       throw new AdminError(
-        'the metadata of this node is in its embedded Postgres: move it to servers of your own first (docs/operate/postgres.md)',
+        'the metadata of this node is in its embedded Postgres: ' +
+          'move it to servers of your own first (docs/operate/postgres.md)',
       )
     return addDatabase(operatedDirectory(client, keyring, databases), databases.regional, url)
   })
   printLine(
-    `${describe(config)} is database ${number} of the region. It gets buckets as soon as all running nodes use it: \`anvil admin metadata databases\` shows that`,
+    `${describe(config)} is database ${number} of the region. ` +
+      'It gets buckets as soon as all running nodes use it: `anvil admin metadata databases` shows that',
   )
 }
 

@@ -42,14 +42,21 @@ function stateText({
             .slice(0, 3)
             .map((key) => JSON.stringify(key))
             .join(', ')}`
-    return `has ended: ${equal} objects are equal, ${changedHere} were changed here, ${changedThere} in the old store after they were copied${differing}${missing === 0 ? '' : `; ${missing} are missing here`}`
+    return (
+      `has ended: ${equal} objects are equal, ${changedHere} were changed here, ` +
+      `${changedThere} in the old store after they were ` +
+      `copied${differing}${missing === 0 ? '' : `; ${missing} are missing here`}`
+    )
   }
   if (left === undefined || listed === undefined) return now
   const time =
     bytesPerSecond > 0
       ? `, ${formatBytes(bytesPerSecond)}/s, about ${formatAge((left.bytes / bytesPerSecond) * 1000)} left`
       : ''
-  return `${now}: ${left.objects} of ${listed.objects} objects are left, ${formatBytes(left.bytes)} of ${formatBytes(listed.bytes)}${time}`
+  return (
+    `${now}: ${left.objects} of ${listed.objects} objects are left, ` +
+    `${formatBytes(left.bytes)} of ${formatBytes(listed.bytes)}${time}`
+  )
 }
 
 /** Shows the progress until the import has ended. If the user stops this command, the import continues. */

@@ -25,7 +25,8 @@ export function addMetadataCommands(admin: Command): void {
   metadata
     .command('export')
     .description(
-      'write both databases to a file, each as of one moment; secrets in it stay encrypted with ANVIL_SECRET_ENCRYPTION_KEY',
+      'write both databases to a file, each as of one moment; ' +
+        'secrets in it stay encrypted with ANVIL_SECRET_ENCRYPTION_KEY',
     )
     .requiredOption('--to <path>', 'a new file, a folder, or - for standard output')
     .action(async ({ to }: { to: string }) => exportTo(to))
@@ -78,7 +79,8 @@ async function exportTo(to: string): Promise<void> {
     const { global, regional, nodeRuns } = databases
     if ((await connectionsOf(databases)).size > 1) {
       throw new AdminError(
-        'an export holds one regional database, and this region has several: back each up with the tools of Postgres (docs/operate/postgres.md)',
+        'an export holds one regional database, and this region has several: ' +
+          'back each up with the tools of Postgres (docs/operate/postgres.md)',
       )
     }
     await withExport({ global, regional }, VERSION, async (facts, bytes, progress) => {
@@ -89,12 +91,14 @@ async function exportTo(to: string): Promise<void> {
         const path = newFilePath(to, `anvil-metadata-${facts.region}-${moment.replaceAll(':', '')}.export`)
         const size = await withProgress(describe, () => writeNewFile(path, bytes))
         printLine(
-          `${path}: the metadata of deployment ${facts.deploymentId}, region ${facts.region}, as of ${moment}; ${formatBytes(size)}`,
+          `${path}: the metadata of deployment ${facts.deploymentId}, region ${facts.region}, as of ${moment}; ` +
+            formatBytes(size),
         )
       }
       if (nodeRuns)
         process.stderr.write(
-          'anvil: a node is running on these databases, and the export lacks what it writes from now on. To move the deployment, stop the node first\n',
+          'anvil: a node is running on these databases, and the export lacks what it writes from now on. ' +
+            'To move the deployment, stop the node first\n',
         )
     })
   })
@@ -116,13 +120,16 @@ async function loadFrom(from: string): Promise<void> {
       () => importMetadata({ global, regional }, counted(), { check: exportCheck(config) }),
     )
     printLine(
-      `imported ${rows} rows of deployment ${head.deploymentId}, region ${head.region}, as of ${new Date(head.exportedMs).toISOString()}`,
+      `imported ${rows} rows of deployment ${head.deploymentId}, region ${head.region}, ` +
+        `as of ${new Date(head.exportedMs).toISOString()}`,
     )
     printLine(
-      'The drives know another database, so nodes delete nothing from them until you run `anvil admin removal confirm` on each host.',
+      'The drives know another database, so nodes delete nothing from them until you run ' +
+        '`anvil admin removal confirm` on each host.',
     )
     printLine(
-      'Check first that the objects are there and can be read. Objects that were written after the export are missing, and their data may be deleted once you confirm.',
+      'Check first that the objects are there and can be read. ' +
+        'Objects that were written after the export are missing, and their data may be deleted once you confirm.',
     )
   })
 }

@@ -23,7 +23,8 @@ export function addNodeCommands(admin: Command): void {
   node
     .command('remove <id>')
     .description(
-      'shut out a node that is gone for good or no longer trusted: it cannot join any more, and its drives count as lost',
+      'shut out a node that is gone for good or no longer trusted: it cannot join any more, ' +
+        'and its drives count as lost',
     )
     .option(
       '--force',
@@ -47,7 +48,9 @@ export function addNodeCommands(admin: Command): void {
   repair
     .command('rate <rate>')
     .description(
-      'what each node may write for repair, drains and rebalancing, such as 200MB/s, or unlimited to give way to clients (the default); holds at once, and until it is changed. With "normal" instead of a rate, the hours of --from and --to have no rate of their own any more',
+      'what each node may write for repair, drains and rebalancing, such as 200MB/s, ' +
+        'or unlimited to give way to clients (the default); holds at once, and until it is changed. ' +
+        'With "normal" instead of a rate, the hours of --from and --to have no rate of their own any more',
     )
     .option('--from <time>', 'only at some hours of each day, from this time, such as 22:00', readTime)
     .option('--to <time>', 'until this time, such as 06:00', readTime)

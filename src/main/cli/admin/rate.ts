@@ -20,6 +20,7 @@ export const givenRate = (text: string): GivenRate => ({ bytes: readRate(text) }
 
 export const RATE_OPTION = [
   '--rate <rate>',
-  'what each node may write for repair, drains and rebalancing, such as 200MB/s, or unlimited to give way to clients (the default); it stays until it is changed',
+  'what each node may write for repair, drains and rebalancing, such as 200MB/s, ' +
+    'or unlimited to give way to clients (the default); it stays until it is changed',
   givenRate,
 ] as const

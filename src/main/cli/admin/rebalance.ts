@@ -81,7 +81,8 @@ async function rebalance({ cancel = false, wait, rate, ...where }: RebalanceOpti
     if (before.moves.length === 0) return printLine(`nothing to move: drives are ${percent(before.apart)} apart`)
     const least = `at least ${formatBytes(before.leastBytes)} would have to move for all to be equally full`
     printLine(
-      `drives are ${percent(before.apart)} apart; about ${formatBytes(before.movedBytes)} move, and they are ${percent(before.apartAfter)} apart then (${least})`,
+      `drives are ${percent(before.apart)} apart; about ${formatBytes(before.movedBytes)} move, ` +
+        `and they are ${percent(before.apartAfter)} apart then (${least})`,
     )
     if (!wait) return
     const { dataMoves } = region.metadata

@@ -46,7 +46,8 @@ export async function restoreMetadata({ to, key }: RestoreArguments): Promise<vo
   try {
     if (hasDatabase(config.stateDir)) {
       throw new AdminError(
-        `there is a database in ${config.stateDir}/postgres: move that folder away first, and keep it until you have seen that everything is there`,
+        `there is a database in ${config.stateDir}/postgres: move that folder away first, ` +
+          'and keep it until you have seen that everything is there',
       )
     }
     const native = loadNative()
@@ -79,7 +80,9 @@ export async function restoreMetadata({ to, key }: RestoreArguments): Promise<vo
       report(restored, until)
       if (restored.unreadable > 0) {
         printLine(
-          `${restored.unreadable} of the objects cannot be read: their data was removed since${restored.missing.length > 0 ? ', or lies on the missing drives' : ''}. They are listed in ${list}`,
+          `${restored.unreadable} of the objects cannot be read: their data was removed ` +
+            `since${restored.missing.length > 0 ? ', or lies on the missing drives' : ''}. ` +
+            `They are listed in ${list}`,
         )
       }
     } finally {
@@ -146,6 +149,7 @@ function report({ missing, isWhole, adopted, objects }: Restored, until: Date | 
   }
   printLine('Start the node and check that the objects you need are there.')
   printLine(
-    'Nothing is removed from the drives until you run `anvil admin removal confirm`. After that, data that belongs to no object is deleted.',
+    'Nothing is removed from the drives until you run `anvil admin removal confirm`. After that, ' +
+      'data that belongs to no object is deleted.',
   )
 }

@@ -121,7 +121,7 @@ function eventLine({ timeMs, nodeId, text }: Event__Output): string {
   return `${time}  ${(nodeId === '' ? 'operator' : nodeId.slice(-8)).padEnd(8)}  ${text}`
 }
 
-/** Looks again and again, also while the node does not answer. */
+/** Polls, also while the node does not answer. */
 async function keepLooking(look: () => Promise<void>): Promise<never> {
   for (;;) {
     try {

@@ -41,7 +41,9 @@ export function clusterTable(status: ClusterStatus__Output, nowMs: number): stri
     ...drainLines(status),
     '',
     `redundancy  new objects ${redundancy?.code || 'none: writes are refused'}; ${riskText(status)}`,
-    `            ${redundancy?.objectsBelowFull ?? 0} objects below full redundancy (${redundancy?.shardsToRepair ?? 0} shards to repair), ${redundancy?.groupsBelowFull ?? 0} placement groups with ${formatBytes(redundancy?.bytesBelowFull ?? 0)}`,
+    `            ${redundancy?.objectsBelowFull ?? 0} objects below full redundancy ` +
+      `(${redundancy?.shardsToRepair ?? 0} shards to repair), ` +
+      `${redundancy?.groupsBelowFull ?? 0} placement groups with ${formatBytes(redundancy?.bytesBelowFull ?? 0)}`,
     ...(redundancy?.repairWaitsFor && redundancy.repairWaitsFor !== status.repair?.waitsFor
       ? [`            the repair waits for ${redundancy.repairWaitsFor}`]
       : []),
@@ -67,17 +69,22 @@ export function olderNodes(
   return older.length === 0
     ? []
     : [
-        `${older.length} of ${running.length} nodes run an older version than ${newest}: ${older.map(({ id }) => id).join(', ')}`,
+        `${older.length} of ${running.length} nodes run an older version than ${newest}: ` +
+          older.map(({ id }) => id).join(', '),
       ]
 }
 
 export function rebalancingText({ leastBytes, movedBytes, bytesPerSecond, waitsFor }: Rebalancing__Output): string {
   const left = Math.max(0, leastBytes - movedBytes)
-  return `drives are evened out: ${formatBytes(movedBytes)} of at most ${formatBytes(leastBytes)} moved${speedText(left, bytesPerSecond, 'at most ')}${waitsText(waitsFor)}`
+  return (
+    `drives are evened out: ${formatBytes(movedBytes)} of at most ${formatBytes(leastBytes)} ` +
+    `moved${speedText(left, bytesPerSecond, 'at most ')}${waitsText(waitsFor)}`
+  )
 }
 
 const repairText = ({ doneBytes, leftBytes, bytesPerSecond, waitsFor }: Repair__Output): string =>
-  `data is repaired: ${formatBytes(doneBytes)} written, about ${formatBytes(leftBytes)} left${speedText(leftBytes, bytesPerSecond)}${waitsText(waitsFor)}`
+  `data is repaired: ${formatBytes(doneBytes)} written, ` +
+  `about ${formatBytes(leftBytes)} left${speedText(leftBytes, bytesPerSecond)}${waitsText(waitsFor)}`
 
 /** Empty before there is any progress, because the time left is unknown then. */
 const speedText = (leftBytes: number, bytesPerSecond: number, atMost = ''): string =>
@@ -107,7 +114,10 @@ function drainLines({ nodes, rebalancing, repair, moveRate, rateWindows }: Clust
 /** How far a drain is, for people. */
 export function drainText({ empty, totalBytes, leftBytes, bytesPerSecond, waitsFor }: Drain__Output): string {
   if (empty) return 'is empty and may be removed'
-  return `is emptied: ${formatBytes(totalBytes - leftBytes)} of ${formatBytes(totalBytes)} moved${speedText(leftBytes, bytesPerSecond)}${waitsText(waitsFor)}`
+  return (
+    `is emptied: ${formatBytes(totalBytes - leftBytes)} of ${formatBytes(totalBytes)} ` +
+    `moved${speedText(leftBytes, bytesPerSecond)}${waitsText(waitsFor)}`
+  )
 }
 
 function riskText({ redundancy, nodes }: ClusterStatus__Output): string {

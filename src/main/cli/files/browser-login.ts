@@ -90,7 +90,8 @@ async function exchange(
   if (response.statusCode === 200 && answer.secretAccessKey !== undefined) return answer as Credentials
   throw new FileCommandError(
     answer.message ??
-      `${console} does not answer as the console does (status ${response.statusCode}): check the address, and the proxy if there is one`,
+      `${console} does not answer as the console does (status ${response.statusCode}): check the address, ` +
+        'and the proxy if there is one',
     EXIT_REFUSED,
   )
 }

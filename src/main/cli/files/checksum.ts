@@ -9,7 +9,7 @@ import { loadNative } from '../../../shared/load-native.ts'
 
 export interface Checksum {
   update(bytes: Uint8Array): void
-  /** As S3 has it: base64. */
+  /** In base64, as S3 sends it. */
   value(): string
 }
 

@@ -78,7 +78,8 @@ export function addFileCommands(program: Command): void {
     .description('print the completion of these commands for bash, zsh or fish')
     .addHelpText(
       'after',
-      '\nExamples:\n  source <(anvil completion bash)\n  source <(anvil completion zsh)\n  anvil completion fish | source',
+      '\nExamples:\n  source <(anvil completion bash)\n  source <(anvil completion zsh)\n  anvil ' +
+        'completion fish | source',
     )
     .action(async (shell: string) => (await import('./completion.ts')).printCompletion(shell))
 }

@@ -117,7 +117,8 @@ class Mover {
       })
     else if (!quiet && !dryRun && process.stderr.isTTY)
       process.stderr.write(
-        `${this.#files} files, ${formatBytes(this.#bytes)} in ${seconds.toFixed(1)} s, ${formatBytes(this.#bytes / seconds)}/s\n`,
+        `${this.#files} files, ${formatBytes(this.#bytes)} in ${seconds.toFixed(1)} s, ` +
+          `${formatBytes(this.#bytes / seconds)}/s\n`,
       )
   }
 

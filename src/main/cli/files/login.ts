@@ -21,7 +21,7 @@ const ADDRESS = /^https?:\/\/[^/]+\/?$/
 export async function login(endpoint: string | undefined, options: LoginOptions): Promise<void> {
   const { profile = DEFAULT_PROFILE, accessKey, region, json = false, tlsCa, browser = false, endpoint: s3 } = options
   let connection: (Connection & { endsMs?: number }) | null = null
-  // The prompts come first: a session takes Ctrl-C for itself.
+  // Ask before the session begins, because a session handles Ctrl-C itself.
   const wanted = async (signal: AbortSignal): Promise<Connection> => {
     if (!/^[^\s[\]]([^\r\n[\]]*[^\s[\]])?$/.test(profile)) {
       throw new FileCommandError(`"${profile}" cannot be the name of a profile`, EXIT_WRONG_USE)

@@ -40,7 +40,7 @@ export function requireEditable(): void {
 export function saveSettings(profile: string, settings: Settings): void {
   const file = credentialsFile()
   const text = readPrivateFile(file)
-  // A link to the file stays one.
+  // If the file is a symbolic link, keep the link and write its target.
   writePrivateFile(text === null ? file : realpathSync(file), withSettings(text ?? '', profile, settings))
 }
 
@@ -62,7 +62,7 @@ function withSettings(text: string, profile: string, settings: Settings): string
 }
 
 interface Line {
-  /** With its end. */
+  /** Includes the line break. */
   text: string
   section: string
   indent: string

@@ -10,7 +10,7 @@ import { S3Client, type Connection } from '../../s3/client.ts'
 export interface Session {
   client: S3Client
   signal: AbortSignal
-  /** Tells of something that failed while the command goes on. */
+  /** Reports something that failed while the command goes on. */
   fail(what: string, error: unknown): void
 }
 
@@ -69,6 +69,9 @@ export async function withBar<T>(
     if (whole === null || whole === 0) return rate
     const part = Math.min(1, done / whole)
     const full = Math.round(part * BAR_WIDTH)
-    return `${'█'.repeat(full)}${'░'.repeat(BAR_WIDTH - full)} ${Math.floor(part * 100)} %  ${rate}${perSecond > 0 ? `, ${formatAge(((whole - done) / perSecond) * 1000)} left` : ''}`
+    return (
+      `${'█'.repeat(full)}${'░'.repeat(BAR_WIDTH - full)} ${Math.floor(part * 100)} %  ` +
+      `${rate}${perSecond > 0 ? `, ${formatAge(((whole - done) / perSecond) * 1000)} left` : ''}`
+    )
   }, work)
 }

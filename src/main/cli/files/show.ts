@@ -157,7 +157,7 @@ export function share(
     if (place.key === '') throw new FileCommandError('name an object: anvil://BUCKET/KEY', EXIT_WRONG_USE)
     if (expire > MAX_SHARE_MS || expire < 1000)
       throw new FileCommandError('a link works for 1 second to 7 days', EXIT_WRONG_USE)
-    // A link to nothing is a mistake that its receiver would find.
+    // Check that the object exists. Otherwise only the receiver of the link would see the mistake.
     if (!upload) await objectHead(client, place)
     const url = client.presigned(upload ? 'PUT' : 'GET', place.bucket, place.key, Math.floor(expire / 1000))
     if (json) printJson({ url, expires: new Date(Date.now() + expire) })

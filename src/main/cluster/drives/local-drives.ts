@@ -160,7 +160,8 @@ export class LocalDrives extends EventEmitter<{
       if (this.#drives.has(path)) continue
       logger.warn(
         { path, drive: driveId },
-        `the drive at ${path} is not in ANVIL_DATA_DIRS, so its data is missing: add its folder, or run "anvil admin drive replace ${path}" if it is gone for good`,
+        `the drive at ${path} is not in ANVIL_DATA_DIRS, so its data is missing: add its folder, ` +
+          `or run "anvil admin drive replace ${path}" if it is gone for good`,
       )
     }
   }
@@ -304,7 +305,8 @@ export class LocalDrives extends EventEmitter<{
         if (registered?.state === 'lost') {
           return this.#offline(
             drive,
-            `holds drive ${found.driveId}, which was given up: "anvil admin drive replace --undo ${drive.path}" uses it and its data again, and an empty folder becomes a new drive`,
+            `holds drive ${found.driveId}, which was given up: "anvil admin drive replace --undo ${drive.path}" ` +
+              'uses it and its data again, and an empty folder becomes a new drive',
           )
         }
         // Only the database knows a drive that was given up and taken back. Its path may have got a new drive
@@ -313,7 +315,8 @@ export class LocalDrives extends EventEmitter<{
         if (here !== undefined && !isOurs) {
           return this.#offline(
             drive,
-            `holds drive ${found.driveId}, which this node has never seen, in place of ${here.driveId}: run "anvil admin drive replace ${drive.path}" if that one is gone for good`,
+            `holds drive ${found.driveId}, which this node has never seen, in place of ${here.driveId}: ` +
+              `run "anvil admin drive replace ${drive.path}" if that one is gone for good`,
           )
         }
         return found.driveId as DriveId
@@ -325,7 +328,8 @@ export class LocalDrives extends EventEmitter<{
         if (here !== undefined) {
           return this.#offline(
             drive,
-            `is ${found.state}, but drive ${here.driveId} was there: mount its disk, or run "anvil admin drive replace ${drive.path}" if it is gone for good`,
+            `is ${found.state}, but drive ${here.driveId} was there: mount its disk, ` +
+              `or run "anvil admin drive replace ${drive.path}" if it is gone for good`,
           )
         }
         const driveId = randomId<DriveId>()

@@ -155,7 +155,8 @@ export class Members {
       core.problem(
         nodeId,
         'duplicate-node',
-        `${nodeId} is announced by two processes (${processId} and ${known.signed.record.processId}): a copied state directory, or a clock that was set back`,
+        `${nodeId} is announced by two processes (${processId} and ${known.signed.record.processId}): ` +
+          'a copied state directory, or a clock that was set back',
       )
     }
     const fresh = viewOf(signed, 'alive')

@@ -108,7 +108,9 @@ export class OwnRecord {
         this.core.problem(
           mine.nodeId,
           'duplicate-node',
-          `another process (${record.processId}, started ${new Date(Math.min(record.startedMs, LAST_DATE_MS)).toISOString()}) runs with this node's key: a copied state directory?`,
+          `another process (${record.processId}, started ` +
+            `${new Date(Math.min(record.startedMs, LAST_DATE_MS)).toISOString()}) runs with this node's key: ` +
+            'a copied state directory?',
         )
       }
       this.double = { processId: record.processId, incarnation: record.incarnation }

@@ -1,7 +1,6 @@
 /**
- * Round-robin in random order over 0 … n-1, where n may grow: a newcomer lands at a random place of what is left of the
- * round, as SWIM wants it. A Fisher-Yates shuffle that is made as it is walked, so memory is in proportion to the steps
- * taken.
+ * Round-robin in random order over 0 … n-1, where n may grow. As SWIM requires, a new member gets a random place in
+ * the rest of the round. The Fisher-Yates shuffle is computed step by step, so its memory grows with the steps taken.
  */
 export class ProbeOrder {
   private readonly moved = new Map<number, number>()

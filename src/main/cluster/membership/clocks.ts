@@ -44,7 +44,9 @@ export class Clocks {
   }: Pick<PeerIdentity, 'nodeId' | 'clockAheadMs' | 'uncertaintyMs'>): void {
     const apartMs = Math.abs(clockAheadMs) - uncertaintyMs
     if (apartMs <= MAX_CLOCK_DIFFERENCE_MS) return this.#problems.clear(nodeId, 'clock')
-    const text = `has a clock that is ${(apartMs / 1000).toFixed(1)} s ${clockAheadMs > 0 ? 'ahead of' : 'behind'} the one of this node (more than ${MAX_CLOCK_DIFFERENCE_MS / 1000} s): one of the two needs time synchronisation`
+    const text =
+      `has a clock that is ${(apartMs / 1000).toFixed(1)} s ${clockAheadMs > 0 ? 'ahead of' : 'behind'} the one of ` +
+      `this node (more than ${MAX_CLOCK_DIFFERENCE_MS / 1000} s): one of the two needs time synchronisation`
     this.#problems.report(nodeId, 'clock', text)
   }
 

@@ -148,7 +148,8 @@ class SwimMembership extends EventEmitter<MembershipEvents> implements Membershi
       this.#problems.report(
         this.self.nodeId,
         'duplicate-node',
-        `lives twice: ${from} was dialled by another live process with the id of this node. Was its ANVIL_STATE_DIR copied to another host?`,
+        `lives twice: ${from} was dialled by another live process with the id of this node. ` +
+          'Was its ANVIL_STATE_DIR copied to another host?',
       )
       return NOTHING
     })

@@ -159,7 +159,8 @@ class Handshake {
     if (protocolVersion < OLDEST_PROTOCOL_VERSION || protocolVersion < theirs.oldest) {
       throw new PeerRefusal(
         'protocol',
-        `speaks versions ${theirs.oldest} to ${theirs.newest} of the protocol between nodes, this one ${OLDEST_PROTOCOL_VERSION} to ${PROTOCOL_VERSION}: upgrade one version at a time`,
+        `speaks versions ${theirs.oldest} to ${theirs.newest} of the protocol between nodes, ` +
+          `this one ${OLDEST_PROTOCOL_VERSION} to ${PROTOCOL_VERSION}: upgrade one version at a time`,
       )
     }
     const { deploymentId, region } = this.#ours
@@ -267,12 +268,14 @@ function refusedBy(kind: unknown): PeerRefusal {
     case 'unregistered':
       return new PeerRefusal(
         'unregistered',
-        'does not know this node yet: this node is not registered in the regional database that the other one uses (REGIONAL_DATABASE_URL), or that database is away',
+        'does not know this node yet: this node is not registered in the regional database that the other one ' +
+          'uses (REGIONAL_DATABASE_URL), or that database is away',
       )
     case 'removed':
       return new PeerRefusal(
         'removed',
-        'refuses this node: it was removed from the cluster. To join again it needs a new identity: stop it, delete ANVIL_STATE_DIR/node.key, and start it',
+        'refuses this node: it was removed from the cluster. To join again it needs a new identity: stop it, ' +
+          'delete ANVIL_STATE_DIR/node.key, and start it',
       )
     default:
       return new PeerRefusal('protocol', 'refuses this node')

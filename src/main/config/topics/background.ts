@@ -23,7 +23,9 @@ export function backgroundSettings(setting: ReadSetting) {
     rebalanceAt: setting('ANVIL_REBALANCE_PERCENT', {
       group: 'Background work',
       meaning:
-        'When the fullest and the emptiest drive are further apart than this share of their size, data moves until all are equally full ([drives](../operate/drives.md)). 0: only when you run `anvil admin rebalance`.',
+        'When the fullest and the emptiest drive are further apart than this share of their size, ' +
+        'data moves until all are equally full ([drives](../operate/drives.md)). 0: ' +
+        'only when you run `anvil admin rebalance`.',
       shown: '20',
       read: form.percent,
       unset: 0.2,
@@ -31,7 +33,9 @@ export function backgroundSettings(setting: ReadSetting) {
     lifecycleDayMs: setting('ANVIL_LIFECYCLE_DAY_SECS', {
       group: 'Background work',
       meaning:
-        'How long a day of lifecycle rules ([lifecycle](../use/lifecycle.md)) and [inventories](../use/inventories.md) is. Shorten it only to test rules: data is deleted that much earlier.',
+        'How long a day of lifecycle rules ([lifecycle](../use/lifecycle.md)) and ' +
+        '[inventories](../use/inventories.md) is. Shorten it only to test rules: ' +
+        'data is deleted that much earlier.',
       shown: '86400 (1 day)',
       read: (text) => form.seconds(text, 1, DAY_SECS),
       unset: DAY_SECS * 1000,

@@ -13,7 +13,8 @@ export function databaseSettings(setting: ReadSetting, gatewayThreads: number) {
     globalDatabaseUrl: setting<string | null>('GLOBAL_DATABASE_URL', {
       group: 'Databases',
       meaning:
-        'Your own Postgres 18 for tenants, apps and buckets. Add `?sslmode=require&channel_binding=require` if it is on another host.',
+        'Your own Postgres 18 for tenants, apps and buckets. ' +
+        'Add `?sslmode=require&channel_binding=require` if it is on another host.',
       shown: 'the embedded Postgres',
       read: form.databaseUrl,
       unset: null,
@@ -23,7 +24,8 @@ export function databaseSettings(setting: ReadSetting, gatewayThreads: number) {
     regionalDatabaseUrl: setting<string | null>('REGIONAL_DATABASE_URL', {
       group: 'Databases',
       meaning:
-        'Your own Postgres 18 for the objects of this region. Both URLs may name several servers, separated by commas: Anvil finds the primary.',
+        'Your own Postgres 18 for the objects of this region. Both URLs may name several servers, ' +
+        'separated by commas: Anvil finds the primary.',
       shown: 'the embedded Postgres',
       read: form.databaseUrl,
       unset: null,
@@ -42,7 +44,8 @@ export function databaseSettings(setting: ReadSetting, gatewayThreads: number) {
       setting('ANVIL_DATABASE_CONNECTIONS', {
         group: 'Databases',
         meaning:
-          'Most connections of this node to both databases together. Idle ones are closed. Your own Postgres must accept those of all nodes (`max_connections`), and some more for you.',
+          'Most connections of this node to both databases together. Idle ones are closed. ' +
+          'Your own Postgres must accept those of all nodes (`max_connections`), and some more for you.',
         shown: 'depends on ANVIL_GATEWAY_THREADS: 25, 34, 55 …',
         read: (text) => form.integer(text, leastConnections(gatewayThreads), MAX_DATABASE_CONNECTIONS),
         unset: defaultConnections(gatewayThreads),
@@ -52,7 +55,8 @@ export function databaseSettings(setting: ReadSetting, gatewayThreads: number) {
     metadataCacheTtlMs: setting('METADATA_CACHE_TTL_SECS', {
       group: 'Databases',
       meaning:
-        'How long a node uses what it knows of an app or a bucket before it asks the database again. Changes are usually known within two seconds.',
+        'How long a node uses what it knows of an app or a bucket before it asks the database again. ' +
+        'Changes are usually known within two seconds.',
       shown: '300',
       read: (text) => form.seconds(text, 0, DAY_SECS),
       unset: 300_000,

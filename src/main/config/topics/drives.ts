@@ -20,7 +20,8 @@ export function driveSettings(setting: ReadSetting, facts: PlatformFacts, stateD
     zone: setting('ANVIL_ZONE', {
       group: 'Drives',
       meaning:
-        'The rack or room of this host. Anvil spreads each object over several zones, so that a whole zone may fail if there are enough of them.',
+        'The rack or room of this host. Anvil spreads each object over several zones, ' +
+        'so that a whole zone may fail if there are enough of them.',
       shown: 'none',
       read: form.zone,
       unset: '',

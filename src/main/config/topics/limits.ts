@@ -13,7 +13,8 @@ export function limitSettings(setting: ReadSetting, facts: PlatformFacts) {
     memoryLimitBytes: setting('ANVIL_MEMORY_LIMIT', {
       group: 'Limits',
       meaning:
-        'Memory for uploads and downloads that are under way, such as `2GiB`. The process needs up to 320 MiB beside it, 350 MiB in a cluster.',
+        'Memory for uploads and downloads that are under way, such as `2GiB`. ' +
+        'The process needs up to 320 MiB beside it, 350 MiB in a cluster.',
       shown: 'a quarter of the memory',
       read: (text) => form.bytes(text, MIN_MEMORY_BYTES),
       unset: Math.max(MIN_MEMORY_BYTES, Math.floor(facts.memoryBytes / 4)),
@@ -29,7 +30,8 @@ export function limitSettings(setting: ReadSetting, facts: PlatformFacts) {
     minBodyBytesPerSec: setting('ANVIL_MIN_BODY_RATE', {
       group: 'Limits',
       meaning:
-        'Least speed of an upload or download in bytes per second, on average over three minutes. With 0, one byte in three minutes is enough.',
+        'Least speed of an upload or download in bytes per second, on average over three minutes. With 0, ' +
+        'one byte in three minutes is enough.',
       shown: '512',
       read: (text) => form.integer(text, 0, MIB),
       unset: DEFAULT_MIN_BODY_BYTES_PER_SEC,
@@ -37,7 +39,8 @@ export function limitSettings(setting: ReadSetting, facts: PlatformFacts) {
     notificationsKept: setting('ANVIL_NOTIFY_LIMIT', {
       group: 'Limits',
       meaning:
-        'Most notifications that wait for one target. After that, the oldest are given up ([notifications](../use/notifications.md)).',
+        'Most notifications that wait for one target. After that, ' +
+        'the oldest are given up ([notifications](../use/notifications.md)).',
       shown: '10000000',
       read: (text) => form.integer(text, 1, 1_000_000_000),
       unset: 10_000_000,

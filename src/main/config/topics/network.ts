@@ -25,7 +25,8 @@ export function endpointSettings(setting: ReadSetting) {
     iam: setting<{ host: string; port: number } | null>('PUBLIC_IAM_ADDR', {
       group: 'Network',
       meaning:
-        'A port of its own for IAM, such as `10.0.0.5:9002`. The S3 endpoint then has no IAM, only STS ([iam](iam.md#a-port-of-its-own)).',
+        'A port of its own for IAM, such as `10.0.0.5:9002`. The S3 endpoint then has no IAM, ' +
+        'only STS ([iam](iam.md#a-port-of-its-own)).',
       shown: 'the S3 endpoint has IAM',
       read: form.hostPort,
       unset: null,
@@ -33,7 +34,8 @@ export function endpointSettings(setting: ReadSetting) {
     s3Domain: setting<string | null>('ANVIL_S3_DOMAIN', {
       group: 'Network',
       meaning:
-        'The domain for virtual-host style addresses: with `s3.example.org`, a bucket is also served at `BUCKET.s3.example.org`.',
+        'The domain for virtual-host style addresses: with `s3.example.org`, ' +
+        'a bucket is also served at `BUCKET.s3.example.org`.',
       shown: 'path style only',
       read: form.domain,
       unset: null,
@@ -41,7 +43,8 @@ export function endpointSettings(setting: ReadSetting) {
     websiteDomain: setting<string | null>('ANVIL_WEBSITE_DOMAIN', {
       group: 'Network',
       meaning:
-        'The domain for buckets that are websites: with `web.example.org`, visitors find them at `BUCKET.web.example.org` ([websites](../use/websites.md)).',
+        'The domain for buckets that are websites: with `web.example.org`, ' +
+        'visitors find them at `BUCKET.web.example.org` ([websites](../use/websites.md)).',
       shown: 'no websites',
       read: form.domain,
       unset: null,
@@ -49,7 +52,8 @@ export function endpointSettings(setting: ReadSetting) {
     trustedProxies: setting('ANVIL_TRUSTED_PROXIES', {
       group: 'Network',
       meaning:
-        'Addresses and networks of the proxies in front of the S3 endpoint, separated by commas ([proxies](../operate/proxies.md)).',
+        'Addresses and networks of the proxies in front of the S3 endpoint, ' +
+        'separated by commas ([proxies](../operate/proxies.md)).',
       shown: 'none',
       read: (text) => form.listOf(text, form.network),
       unset: [],
@@ -81,7 +85,8 @@ export function clusterSettings(
     bootstrapAddrs: setting('BOOTSTRAP_ADDRS', {
       group: 'Network',
       meaning:
-        'Multiaddrs of nodes to join (/ip4, /ip6, /dns, /dns4, /dns6), with or without `/p2p/ID`. `/dnsaddr/NAME` stands for those that the TXT records of `_dnsaddr.NAME` list.',
+        'Multiaddrs of nodes to join (/ip4, /ip6, /dns, /dns4, /dns6), with or without `/p2p/ID`. ' +
+        '`/dnsaddr/NAME` stands for those that the TXT records of `_dnsaddr.NAME` list.',
       shown: 'none; the nodes in the database are always tried',
       read: (text) => form.listOf(text, form.bootstrapAddr),
       unset: [],
@@ -107,7 +112,9 @@ export function notificationTargets(setting: ReadSetting): NotificationTarget[] 
   const targets = setting<NotificationTarget[]>('ANVIL_NOTIFY_TARGETS', {
     group: 'Network',
     meaning:
-      'Where buckets can send notifications: names with URLs, separated by commas, such as `orders=https://SECRET@hooks.example.org/orders` ([notifications](../use/notifications.md)). The same on every node of a region.',
+      'Where buckets can send notifications: names with URLs, separated by commas, ' +
+      'such as `orders=https://SECRET@hooks.example.org/orders` ([notifications](../use/notifications.md)). ' +
+      'The same on every node of a region.',
     shown: 'none',
     read: form.notificationTargets,
     unset: [],
@@ -116,7 +123,8 @@ export function notificationTargets(setting: ReadSetting): NotificationTarget[] 
   const allowed = setting<{ target: string; tenant: string }[]>('ANVIL_NOTIFY_TENANTS', {
     group: 'Network',
     meaning:
-      'Which tenants may use which notification target, such as `orders=shop,orders=default,audit=*` ([notifications](../use/notifications.md#whose-a-target-is)). The same on every node of a region.',
+      'Which tenants may use which notification target, such as `orders=shop,orders=default,audit=*` ' +
+      '([notifications](../use/notifications.md#whose-a-target-is)). The same on every node of a region.',
     shown: 'each target is for the tenant `default`',
     read: (text) => form.listOf(text, (item) => form.targetTenant(item, targets)),
     unset: [],

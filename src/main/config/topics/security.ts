@@ -37,7 +37,8 @@ export function accessSettings(setting: ReadSetting, oidcClients: readonly OidcC
     defaultObjectOwnership: setting<ObjectOwnership>('ANVIL_DEFAULT_OBJECT_OWNERSHIP', {
       group: 'Security',
       meaning:
-        'The ownership of new buckets. With `ObjectWriter` or `BucketOwnerPreferred`, they have ACLs ([access](../use/access.md)). Set it if your clients send ACLs.',
+        'The ownership of new buckets. With `ObjectWriter` or `BucketOwnerPreferred`, ' +
+        'they have ACLs ([access](../use/access.md)). Set it if your clients send ACLs.',
       shown: 'BucketOwnerEnforced',
       read: (text) => form.oneOf(text, OBJECT_OWNERSHIPS),
       unset: 'BucketOwnerEnforced',
@@ -47,7 +48,9 @@ export function accessSettings(setting: ReadSetting, oidcClients: readonly OidcC
         ...setting('ANVIL_OIDC_ISSUERS', {
           group: 'Security',
           meaning:
-            'OpenID Connect providers whose tokens tenants may accept for roles: their issuer URLs, separated by commas, such as `https://id.example.org/realms/main` ([iam](iam.md)). The same on every node.',
+            'OpenID Connect providers whose tokens tenants may accept for roles: their issuer URLs, ' +
+            'separated by commas, such as `https://id.example.org/realms/main` ([iam](iam.md)). ' +
+            'The same on every node.',
           shown: 'none',
           read: (text) => form.listOf(text, form.issuerUrl),
           unset: [],
@@ -73,7 +76,9 @@ export function secretSettings(setting: ReadSetting, generated: GeneratedSecrets
     encryptionKeys: setting('ANVIL_SECRET_ENCRYPTION_KEY', {
       group: 'Security',
       meaning:
-        'Encrypts the secrets of apps, the keys for other stores and the keys of encrypted objects: 64 hex digits, the same on every node. To change it, list the new key and then the old one, separated by a comma.',
+        'Encrypts the secrets of apps, the keys for other stores and the keys of encrypted objects: ' +
+        '64 hex digits, the same on every node. To change it, list the new key and then the old one, ' +
+        'separated by a comma.',
       shown: 'generated',
       read: form.encryptionKeys,
       unset: [form.encryptionKey(generated.encryptionKey)],
@@ -83,7 +88,8 @@ export function secretSettings(setting: ReadSetting, generated: GeneratedSecrets
     clusterSecrets: setting('ANVIL_CLUSTER_SECRET', {
       group: 'Security',
       meaning:
-        'Nodes prove with it that they belong to the cluster. The same on every node of a region; several, separated by commas, while it is changed.',
+        'Nodes prove with it that they belong to the cluster. The same on every node of a region; several, ' +
+        'separated by commas, while it is changed.',
       shown: 'generated',
       read: form.clusterSecrets,
       unset: [generated.clusterSecret],

@@ -26,7 +26,8 @@ export function startSettings(setting: ReadSetting) {
     bootstrapUserAccessKey: setting<string | null>('ANVIL_BOOTSTRAP_USER_ACCESS_KEY', {
       group: 'Start',
       meaning:
-        'The access key of a second user, named `app`, for your programs. It is created once, together with the first app.',
+        'The access key of a second user, named `app`, for your programs. It is created once, ' +
+        'together with the first app.',
       shown: 'no such user',
       read: form.accessKey,
       unset: null,
@@ -54,7 +55,8 @@ export function startSettings(setting: ReadSetting) {
     bootstrapBuckets: setting('ANVIL_BOOTSTRAP_BUCKETS', {
       group: 'Start',
       meaning:
-        'Buckets that the node creates if they are missing when it starts, separated by commas. With `photos:download`, anybody may read and list the new bucket `photos` without keys.',
+        'Buckets that the node creates if they are missing when it starts, separated by commas. ' +
+        'With `photos:download`, anybody may read and list the new bucket `photos` without keys.',
       shown: 'none',
       read: (text) => form.listOf(text, form.firstBucket),
       unset: [],

@@ -16,7 +16,8 @@ export function tracingSettings(setting: ReadSetting): { share: number; followsC
   const collector = setting<string | null>('OTEL_EXPORTER_OTLP_ENDPOINT', {
     group: 'Traces',
     meaning:
-      'The OpenTelemetry collector that gets [traces](../operate/monitoring.md#traces) of requests, such as `http://collector:4318`.',
+      'The OpenTelemetry collector that gets [traces](../operate/monitoring.md#traces) of requests, ' +
+      'such as `http://collector:4318`.',
     shown: 'no traces',
     read: form.collectorUrl,
     unset: null,
@@ -24,7 +25,8 @@ export function tracingSettings(setting: ReadSetting): { share: number; followsC
   const sampler = setting<(typeof SAMPLERS)[number]>('OTEL_TRACES_SAMPLER', {
     group: 'Traces',
     meaning:
-      'Which requests are traced: `always_on`, `always_off` or `traceidratio`. With `parentbased_` in front, a client that traces its request decides.',
+      'Which requests are traced: `always_on`, `always_off` or `traceidratio`. With `parentbased_` in front, ' +
+      'a client that traces its request decides.',
     shown: 'parentbased_always_on',
     read: (text) => form.oneOf(text, SAMPLERS),
     unset: 'parentbased_always_on',

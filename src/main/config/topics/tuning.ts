@@ -31,7 +31,8 @@ export function tuningSettings(setting: ReadSetting, facts: PlatformFacts) {
     etag: setting<'md5' | 'fast'>('ANVIL_ETAG', {
       group: 'Tuning',
       meaning:
-        'With `fast`, ETags are not MD5. That takes less CPU, but some clients compare ETags with the MD5 of their files.',
+        'With `fast`, ETags are not MD5. That takes less CPU, ' +
+        'but some clients compare ETags with the MD5 of their files.',
       shown: 'md5',
       read: (text) => form.oneOf(text, ['md5', 'fast']),
       unset: 'md5',

@@ -1,6 +1,6 @@
 /**
- * What an operator does with imports: begin, change, cancel and list them. Every `anvil admin bucket` command loads this
- * file, so it loads the client for other stores only when it needs it.
+ * What an operator does with imports: begin, change, cancel and list them. Every `anvil admin bucket` command loads
+ * this file, so it loads the client for other stores only when it needs it.
  */
 import { randomUUID } from 'node:crypto'
 import type { ClientBase } from 'pg'
@@ -188,13 +188,16 @@ export function isComplete({ phase, report: { now, compared, refused } }: Import
 function checkPermissions({ hidden, hiddenTags }: SourceVersions, withVersions: boolean, withoutTags: boolean): void {
   if (hidden.length > 0 && withVersions) {
     throw new AdminError(
-      `the other store refuses ${hidden.join(' and ')} to this access key, so versions or locks of objects could get lost. Allow it, or import into a bucket that you have created here without versions`,
+      `the other store refuses ${hidden.join(' and ')} to this access key, ` +
+        'so versions or locks of objects could get lost. Allow it, ' +
+        'or import into a bucket that you have created here without versions',
     )
   }
   const needed = hiddenTags.filter((permission) => withVersions || permission !== 's3:GetObjectVersionTagging')
   if (needed.length > 0 && !withoutTags) {
     throw new AdminError(
-      `the other store refuses ${needed.join(' and ')} to this access key, so tags of objects could get lost. Allow it, or give --without-tags`,
+      `the other store refuses ${needed.join(' and ')} to this access key, so tags of objects could get lost. ` +
+        'Allow it, or give --without-tags',
     )
   }
 }
@@ -214,7 +217,8 @@ async function checkWrittenBack(bucket: Bucket, { events }: ObjectMetadata, sour
     return
   const command = `anvil admin bucket add-destination ${bucket.name} --to ${source.endpoint} --bucket ${source.bucket}`
   throw new AdminError(
-    `the import of bucket ${bucket.name} has ended, and changes still wait to be sent to the old store. A new import could bring back deleted objects. To give the way back new keys, run \`${command}\` with them`,
+    `the import of bucket ${bucket.name} has ended, and changes still wait to be sent to the old store. ` +
+      `A new import could bring back deleted objects. To give the way back new keys, run \`${command}\` with them`,
   )
 }
 
@@ -274,7 +278,8 @@ async function createBucket(
 ): Promise<Bucket> {
   if (!isBucketName(bucket.name))
     throw new AdminError(
-      `${bucket.name} cannot be the name of a bucket here. Choose another name, and give the name in the other store with --bucket`,
+      `${bucket.name} cannot be the name of a bucket here. Choose another name, ` +
+        'and give the name in the other store with --bucket',
     )
   const made = await insertBucket(client, {
     ...bucket,
