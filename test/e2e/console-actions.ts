@@ -4,7 +4,7 @@ import { CreateBucketCommand, PutBucketVersioningCommand } from '@aws-sdk/client
 import type { Browser, Locator, Page } from 'playwright-core'
 import { accessibilityFaults, openConsole, signIn } from '../support/browser.ts'
 import type { IamClient } from '../support/iam-client.ts'
-import { NodeProcess } from '../support/node-process.ts'
+import type { NodeProcess } from '../support/node-process.ts'
 import { signedRequest } from '../support/raw-http.ts'
 import { until } from '../support/until.ts'
 

@@ -4,10 +4,10 @@ import {
   HeadObjectCommand,
   PutBucketReplicationCommand,
   PutBucketVersioningCommand,
-  S3Client,
+  type S3Client,
   type ReplicationRule,
 } from '@aws-sdk/client-s3'
-import { NodeProcess } from '../support/node-process.ts'
+import type { NodeProcess } from '../support/node-process.ts'
 import { until } from '../support/until.ts'
 import { runNow } from './status.ts'
 

@@ -5,7 +5,6 @@ import { messageOf } from '../../api/http.ts'
 import { type Chosen, droppedFiles } from '../../transfer/dropped.ts'
 import { Icon } from '../../ui/icons.tsx'
 import { toast } from '../../ui/toast.tsx'
-import { upload } from './uploads.ts'
 
 export function DropZone({
   onFiles,

@@ -2,14 +2,12 @@
 import type { VNode } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { objectLink } from '../../api/session.ts'
-import { href } from '../../router.ts'
 import { Button } from '../../ui/controls.tsx'
 import { number } from '../../ui/format.ts'
 import { Icon } from '../../ui/icons.tsx'
 import { Menu } from '../../ui/menu.tsx'
 import { tagText } from './find-by-tag.tsx'
 import type { Row, View } from './listing.ts'
-import { upload } from './uploads.ts'
 
 const TYPING_MS = 150
 
