@@ -4,15 +4,15 @@ import type { Command } from 'commander'
 import type { BucketId } from '../../../shared/ids.ts'
 import { formatAge } from '../../../shared/amounts.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
-import { selectBucket } from '../../directory/buckets.ts'
 import type { NamedFinding, RegionCheck } from '../../metadata/contract.ts'
 import type { RegionMetadata } from '../../metadata/region/whole-region.ts'
 import { withDirectory } from './databases.ts'
 import { EXIT_FAILURE, ExitError } from '../failure.ts'
+import { bucketNames, requireBucketInRegion } from '../../admin/buckets.ts'
 import { beginCheck } from '../../admin/checks.ts'
 import { operatorName } from '../operator.ts'
 import { printJson, printLine, tableLines } from '../output.ts'
-import { share, withProgress } from '../progress.ts'
+import { percentText, withProgress } from '../progress.ts'
 import { withRegion } from './region-metadata.ts'
 
 interface FsckOptions {
@@ -25,14 +25,15 @@ interface FsckOptions {
   cancel?: boolean
 }
 
-const LOOK_MS = 1000
-const SHOWN = 1000
+const POLL_MS = 1000
+const MAX_FINDINGS_SHOWN = 1000
 
 export function addFsckCommand(admin: Command): void {
   admin
     .command('fsck')
     .description(
-      'check the whole region: rows against shards, shards against rows, and the counters of buckets; ends with 1 if it finds something',
+      'check the whole region: rows against shards, shards against rows, and the counters of buckets; ' +
+        'ends with 1 if it finds something',
     )
     .option('--repair', 'have the nodes rebuild missing shards, collect orphans and correct the counters of buckets')
     .option('--bucket <name>', 'only this bucket')
@@ -54,23 +55,22 @@ async function fsck(options: FsckOptions): Promise<void> {
         return false
       }
       if (options.report !== true) {
-        const bucket = options.bucket === undefined ? null : await selectBucket(client, options.bucket)
-        if (options.bucket !== undefined && bucket?.region !== config.region)
-          throw new AdminError(`there is no bucket ${options.bucket} in region ${config.region}`)
+        const bucket =
+          options.bucket === undefined ? null : await requireBucketInRegion(client, options.bucket, config.region)
         await beginCheck(
           { metadata, by: operatorName() },
           { repairs: options.repair === true, deep: options.deep === true, bucket },
         )
         if (!options.wait) {
           printLine(
-            'the nodes check the region: `anvil admin fsck` shows how far they are, `anvil admin fsck --report` what they have found',
+            'the nodes check the region: `anvil admin fsck` shows how far they are, ' +
+              '`anvil admin fsck --report` what they have found',
           )
           return false
         }
       }
       const check = await untilEnded(metadata, options.report === true)
-      const { rows } = await client.query<{ id: number; name: string }>('SELECT id, name FROM buckets')
-      await report(metadata, check, new Map(rows.map(({ id, name }) => [id as BucketId, name])), options.json === true)
+      await report(metadata, check, await bucketNames(client), options.json === true)
       return check.found > 0 || check.cancelled
     }),
   )
@@ -78,7 +78,7 @@ async function fsck(options: FsckOptions): Promise<void> {
 }
 
 /** Shows the progress. The check goes on if this command is ended. */
-async function untilEnded(metadata: RegionMetadata, isOver: boolean): Promise<RegionCheck> {
+async function untilEnded(metadata: RegionMetadata, withoutWaiting: boolean): Promise<RegionCheck> {
   let text = 'the check goes on if you stop this command; the same command shows it again'
   return withProgress(
     () => text,
@@ -86,9 +86,9 @@ async function untilEnded(metadata: RegionMetadata, isOver: boolean): Promise<Re
       for (;;) {
         const check = await metadata.checks.progress()
         if (check === null) throw new AdminError('there was no check yet')
-        if (check.ended || isOver) return check
+        if (check.ended || withoutWaiting) return check
         if (check.done > 0) text = progressText(check)
-        await sleep(LOOK_MS)
+        await sleep(POLL_MS)
       }
     },
   )
@@ -97,7 +97,10 @@ async function untilEnded(metadata: RegionMetadata, isOver: boolean): Promise<Re
 function progressText({ done, whole, found, elapsedMs }: RegionCheck): string {
   const perSecond = Math.max(1, Math.round((done * 1000) / Math.max(elapsedMs, 1)))
   const left = whole > done ? `, about ${formatAge(((whole - done) / perSecond) * 1000)} left` : ''
-  return `checked ${done} of about ${Math.max(whole, done)} shards and rows${share(done, whole)}, ${perSecond}/s${left}; ${found} findings`
+  return (
+    `checked ${done} of about ${Math.max(whole, done)} shards and rows${percentText(done, whole)}, ` +
+    `${perSecond}/s${left}; ${found} findings`
+  )
 }
 
 async function report(
@@ -131,7 +134,7 @@ async function report(
   const result = found > 0 ? `${found} findings` : unfinished === '' ? 'everything is right' : 'no findings so far'
   printLine(`checked ${done} shards and rows in ${formatAge(elapsedMs)}${unfinished}: ${result}`)
   if (found === 0) return
-  const findings = await metadata.checks.findings(SHOWN)
+  const findings = await metadata.checks.findings(MAX_FINDINGS_SHOWN)
   for (const line of tableLines(
     findings.map((one) => ({ bucket: bucketOf(one), key: one.key, finding: one.text })),
     ['bucket', 'key', 'finding'],
@@ -142,7 +145,8 @@ async function report(
     printLine('Lost drives are being repaired: `anvil cluster status` shows how far that is.')
   printLine(
     repairs
-      ? 'Missing shards are rebuilt, orphans are collected, and counters are right now. Wrong references are left to people.'
+      ? 'Missing shards are rebuilt, orphans are collected, and counters are right now. ' +
+          'Wrong references are left to people.'
       : '--repair has the nodes mend missing shards, orphans and counters.',
   )
 }

@@ -1,4 +1,4 @@
-/** anvil admin metadata …: export, import, and restore from the copies on the drives. */
+/** anvil admin metadata …: exports the metadata, loads an export, and restores from the metadata mirror. */
 import type { Command } from 'commander'
 import type { Config } from '../../config/contract.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
@@ -15,7 +15,7 @@ import { newFilePath, readExport, STANDARD, writeNewFile, writeStandardOutput } 
 import type { RestoreArguments } from './restore-metadata.ts'
 import { formatBytes } from '../../../shared/amounts.ts'
 import { printLine } from '../output.ts'
-import { share, withProgress } from '../progress.ts'
+import { percentText, withProgress } from '../progress.ts'
 import { connectionsOf } from './region-metadata.ts'
 
 export function addMetadataCommands(admin: Command): void {
@@ -25,7 +25,8 @@ export function addMetadataCommands(admin: Command): void {
   metadata
     .command('export')
     .description(
-      'write both databases to a file, each as of one moment; secrets in it stay encrypted with ANVIL_SECRET_ENCRYPTION_KEY',
+      'write both databases to a file, each as of one moment; ' +
+        'secrets in it stay encrypted with ANVIL_SECRET_ENCRYPTION_KEY',
     )
     .requiredOption('--to <path>', 'a new file, a folder, or - for standard output')
     .action(async ({ to }: { to: string }) => exportTo(to))
@@ -35,7 +36,7 @@ export function addMetadataCommands(admin: Command): void {
       'fill two empty databases (GLOBAL_DATABASE_URL, REGIONAL_DATABASE_URL) from an export: all of it or nothing',
     )
     .requiredOption('--from <path>', 'a file, or - for standard input')
-    .action(async ({ from }: { from: string }) => importFrom(from))
+    .action(async ({ from }: { from: string }) => loadFrom(from))
   metadata
     .command('store-export')
     .description(
@@ -78,29 +79,32 @@ async function exportTo(to: string): Promise<void> {
     const { global, regional, nodeRuns } = databases
     if ((await connectionsOf(databases)).size > 1) {
       throw new AdminError(
-        'an export holds one regional database, and this region has several: back each up with the tools of Postgres (docs/operate/postgres.md)',
+        'an export holds one regional database, and this region has several: ' +
+          'back each up with the tools of Postgres (docs/operate/postgres.md)',
       )
     }
     await withExport({ global, regional }, VERSION, async (facts, bytes, progress) => {
       const moment = new Date(facts.exportedMs).toISOString()
-      const describe = (): string => `exported ${progress.rows} rows${share(progress.rows, progress.expected)}`
+      const describe = (): string => `exported ${progress.rows} rows${percentText(progress.rows, progress.expected)}`
       if (to === STANDARD) await withProgress(describe, () => writeStandardOutput(bytes))
       else {
         const path = newFilePath(to, `anvil-metadata-${facts.region}-${moment.replaceAll(':', '')}.export`)
         const size = await withProgress(describe, () => writeNewFile(path, bytes))
         printLine(
-          `${path}: the metadata of deployment ${facts.deploymentId}, region ${facts.region}, as of ${moment}; ${formatBytes(size)}`,
+          `${path}: the metadata of deployment ${facts.deploymentId}, region ${facts.region}, as of ${moment}; ` +
+            formatBytes(size),
         )
       }
       if (nodeRuns)
         process.stderr.write(
-          'anvil: a node is running on these databases, and the export lacks what it writes from now on. To move the deployment, stop the node first\n',
+          'anvil: a node is running on these databases, and the export lacks what it writes from now on. ' +
+            'To move the deployment, stop the node first\n',
         )
     })
   })
 }
 
-async function importFrom(from: string): Promise<void> {
+async function loadFrom(from: string): Promise<void> {
   await withDatabases(async ({ config, global, regional, nodeRuns }) => {
     if (nodeRuns) throw new AdminError('a node is running on these databases: stop it first')
     const { source, wholeBytes } = readExport(from)
@@ -112,23 +116,26 @@ async function importFrom(from: string): Promise<void> {
       }
     }
     const { head, rows } = await withProgress(
-      () => `imported ${formatBytes(bytes)}${share(bytes, wholeBytes)}`,
-      () => importMetadata({ global, regional }, counted(), { check: importCheck(config) }),
+      () => `imported ${formatBytes(bytes)}${percentText(bytes, wholeBytes)}`,
+      () => importMetadata({ global, regional }, counted(), { check: exportCheck(config) }),
     )
     printLine(
-      `imported ${rows} rows of deployment ${head.deploymentId}, region ${head.region}, as of ${new Date(head.exportedMs).toISOString()}`,
+      `imported ${rows} rows of deployment ${head.deploymentId}, region ${head.region}, ` +
+        `as of ${new Date(head.exportedMs).toISOString()}`,
     )
     printLine(
-      'The drives know another database, so nodes delete nothing from them until you run `anvil admin removal confirm` on each host.',
+      'The drives know another database, so nodes delete nothing from them until you run ' +
+        '`anvil admin removal confirm` on each host.',
     )
     printLine(
-      'Check first that the objects are there and can be read. Objects that were written after the export are missing, and their data may be deleted once you confirm.',
+      'Check first that the objects are there and can be read. ' +
+        'Objects that were written after the export are missing, and their data may be deleted once you confirm.',
     )
   })
 }
 
 /** The export must be of this node's region, and this node must have its keys. @throws AdminError, DeploymentError */
-const importCheck =
+const exportCheck =
   (config: Config): ImportCheck =>
   async (head, global) => {
     if (head.region !== config.region)
