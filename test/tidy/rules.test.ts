@@ -17,10 +17,11 @@ const CITATION = /\brules?((?:(?:,| and)? `[a-z-]+`)+)/gi
 const unwrapped = (text: string): string => text.replace(/\n\s*(\*|\/\/)? /g, ' ')
 
 test('every cited rule is in the pages, once, and the code cites every rule', () => {
-  const cited = handWritten(['src', 'native', 'test', 'docs'], ['.ts', '.rs', '.md', '.sql']).flatMap(({ file, text }) =>
-    [...unwrapped(text).matchAll(CITATION)].flatMap(([, list]) =>
-      [...list!.matchAll(/`(.+?)`/g)].map(([, name]) => ({ file, name: name! })),
-    ),
+  const cited = handWritten(['src', 'native', 'test', 'docs'], ['.ts', '.rs', '.md', '.sql']).flatMap(
+    ({ file, text }) =>
+      [...unwrapped(text).matchAll(CITATION)].flatMap(([, list]) =>
+        [...list!.matchAll(/`(.+?)`/g)].map(([, name]) => ({ file, name: name! })),
+      ),
   )
   assert.deepEqual(
     cited.filter(({ name }) => !names.includes(name)),

@@ -206,8 +206,8 @@ describe('transport', { concurrency: true }, () => {
       await stranger.stop()
       oneWay.close()
     })
-    // it is never answered
     for (let i = 0; i < 50; i++)
+      // It is never answered.
       stranger.dial(multiaddr(formatAddress('127.0.0.1', oneWay.address().port)), { force: true }).catch(() => {})
     await until('all have begun', () => carried.size === 50)
     const b = await openTransport(t)

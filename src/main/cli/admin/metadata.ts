@@ -4,7 +4,7 @@ import type { Config } from '../../config/contract.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
 import { checkKeys } from '../../directory/deployment.ts'
 import { withExport } from '../../metadata/transfer/export.ts'
-import { importMetadata, type ImportCheck } from '../../metadata/transfer/load.ts'
+import { loadMetadata, type LoadCheck } from '../../metadata/transfer/load.ts'
 import { fromUuid, type DeploymentId } from '../../../shared/ids.ts'
 import { VERSION } from '../../node/version.ts'
 import { recoveryKey } from '../../secrets/recovery-kit.ts'
@@ -117,7 +117,7 @@ async function loadFrom(from: string): Promise<void> {
     }
     const { head, rows } = await withProgress(
       () => `imported ${formatBytes(bytes)}${percentText(bytes, wholeBytes)}`,
-      () => importMetadata({ global, regional }, counted(), { check: exportCheck(config) }),
+      () => loadMetadata({ global, regional }, counted(), { check: exportCheck(config) }),
     )
     printLine(
       `imported ${rows} rows of deployment ${head.deploymentId}, region ${head.region}, ` +
@@ -136,7 +136,7 @@ async function loadFrom(from: string): Promise<void> {
 
 /** The export must be of this node's region, and this node must have its keys. @throws AdminError, DeploymentError */
 const exportCheck =
-  (config: Config): ImportCheck =>
+  (config: Config): LoadCheck =>
   async (head, global) => {
     if (head.region !== config.region)
       throw new AdminError(`the export is of region ${head.region}, REGION is ${config.region}`)
