@@ -24,7 +24,7 @@ import { iamClient, type IamClient } from '../support/iam-client.ts'
 import { NodeProcess } from '../support/node-process.ts'
 import { until } from '../support/until.ts'
 import { consoleActions, preparedConsole, readS3, WIDE } from './console-actions.ts'
-import { runNow, whileAwake } from './status.ts'
+import { runNow, status, whileAwake } from './status.ts'
 
 const options = { skip: withoutBrowser }
 const MIB = 1024 * 1024
@@ -491,8 +491,11 @@ test(
     await choose(`Actions for ${away[0]}`, 'It is gone for good')
     await complete('Is this drive gone for good?', {}, 'Give it up')
     await complete('This drive is still needed', {}, 'Give it up anyway')
-    await page.getByRole('cell', { name: 'lost', exact: true }).waitFor()
-    await choose(`Actions for ${away[0]}`, 'Use it again')
+    // The node makes a new drive at the mount point. The old disk is then mounted over it.
+    await until('the path has a new drive', async () => (await status(node)).drives[1]!.state === 'online')
+    const lost = page.getByRole('row').filter({ has: page.getByRole('cell', { name: 'lost', exact: true }) })
+    await choose(lost.getByRole('button', { name: /^Actions for / }), 'Use it again')
+    fs.renameSync(away[0]!, `${away[0]}.new`)
     for (const drive of away) fs.renameSync(`${drive}.out`, drive)
     await page.goto('/overview')
     await card('Redundancy').getByText('full', { exact: true }).waitFor()
