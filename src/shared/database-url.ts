@@ -15,7 +15,7 @@ export function urlsOfServers(text: string): string[] {
   return hosts.includes(',') ? hosts.split(',').map((host) => begin + host + end) : [text]
 }
 
-/** null when it is not one. */
+/** Returns null if the text is not a database URL. */
 export function parseDatabaseUrl(text: string): DatabaseUrl | null {
   const parsed = urlsOfServers(text).map(parseOne)
   const first = parsed[0]!
@@ -24,7 +24,7 @@ export function parseDatabaseUrl(text: string): DatabaseUrl | null {
 
 function parseOne(text: string): DatabaseUrl | null {
   try {
-    // A user without a host (`//user@/database?host=/run`) is libpq's, but no URL to the URL standard.
+    // libpq accepts a user without a host (`//user@/database?host=/run`), but `URL` does not. So add a placeholder.
     const url = new URL(text.replace('@/', '@socket/'))
     if (url.protocol !== 'postgres:' && url.protocol !== 'postgresql:') return null
     decodeURIComponent(url.username)

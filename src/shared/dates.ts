@@ -65,7 +65,10 @@ function zoneOffsetMs(zone: string): number | null {
   return (sign === '-' ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000
 }
 
-/** When the clock of this host shows the time that `shown` has in UTC. null if the change to summer time skips it. */
+/**
+ * Reads the UTC date and time of `shown` as a local time of this host. Returns null if the change to summer time skips
+ * that time.
+ */
 function onLocalClock(shown: Date): number | null {
   const local = new Date(0)
   local.setFullYear(shown.getUTCFullYear(), shown.getUTCMonth(), shown.getUTCDate())

@@ -38,8 +38,8 @@ export const SYSTEM_BUCKET = 0 as BucketId
 export const METADATA_GROUP = 0 as PgId
 
 /**
- * A region may have several databases. Each gives ids of placement groups from a range of its own, so that they never
- * meet on the drives. Imports leave large gaps (metadata/transfer), which a range must hold.
+ * A region may have several databases. Each takes the ids of its placement groups from a range of this size, so that
+ * ids never collide on the drives. Loading an export skips many ids (metadata/transfer), so the range is large.
  */
 export const DATABASE_ID_SPAN = 2 ** 44
 /** The number of the regional database that the group belongs to. */

@@ -48,11 +48,11 @@ export interface Happening {
   text: string
   /** For programs. */
   details?: Record<string, string | number>
-  /** If several nodes may say the same, or one says it again and again, the first one with this name is kept. */
+  /** A name that removes duplicates: of all entries with this name, from any node, only the first is kept. */
   once?: string
 }
 
 export interface Journal {
-  /** Returns at once. It is written in the background, also if the database is away now. */
+  /** Returns at once. The entry is written in the background, also if the database is away now. */
   note(happening: Happening): void
 }

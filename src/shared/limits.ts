@@ -29,11 +29,14 @@ export const MAX_BUCKET_POLICY_BYTES = 20 * KIB
 /** IAM: users of an account. */
 export const MAX_IAM_USERS = 5000
 /**
- * All policies of a user and its groups, or of a role. Each request looks at all of them: this many take up to a
- * millisecond.
+ * The size of all policies of a user and its groups, or of a role. Each request evaluates all of them, which takes up
+ * to a millisecond at this size.
  */
 export const MAX_IDENTITY_POLICY_BYTES = 64 * KIB
-/** Characters that one decision may compare in patterns and conditions. They take a few ms. Beyond that, it denies. */
+/**
+ * How many characters one decision may compare in patterns and conditions. That takes a few ms. A decision that needs
+ * more denies the request.
+ */
 export const MAX_DECISION_STEPS = 400_000
 /** All policies of a session. They are compiled for each session. */
 export const MAX_SESSION_POLICY_CHARS = 10 * KIB
@@ -65,7 +68,7 @@ export const REPLICA_CHUNK_BYTES = 256 * KIB
 export const MAX_KEPT_VERSIONS = 100
 /** Events whose listener is away for too long are deleted this many at a time. */
 export const GIVEN_UP_AT_ONCE = 100_000
-/** Keys of a bucket whose notifications can wait while those of its other keys go on. */
+/** How many keys of a bucket may have failed notifications without delaying the notifications of its other keys. */
 export const MAX_FAILED_KEYS = 10_000
 /** S3: notification configurations of a bucket. */
 export const MAX_NOTIFICATION_RULES = 100
@@ -83,25 +86,26 @@ export const MAX_LOG_PREFIX_BYTES = 800
 export const MAX_ROUTING_RULES = 50
 /** S3: tags. A character of UTF-16 counts as one. */
 export const MAX_TAGS_OF_OBJECT = 10
-/** How many objects one request looks through in a search by tags. */
-export const MAX_SEARCHED_KEYS = 10_000
 export const MAX_TAGS_OF_BUCKET = 50
 export const MAX_TAG_KEY_CHARS = 128
 export const MAX_TAG_VALUE_CHARS = 256
+/** How many objects one request looks through in a search by tags. */
+export const MAX_SEARCHED_KEYS = 10_000
 /** S3: body of a request that is XML. */
 export const MAX_XML_BODY_BYTES = 2 * MIB
 export const MAX_XML_DEPTH = 16
 /**
- * S3's longest documents have fewer: DeleteObjects 1000 objects of five elements, Complete 10,000 parts of up to eight.
+ * Elements of one XML document. S3's longest documents have fewer: DeleteObjects has 1000 objects of five elements, and
+ * CompleteMultipartUpload has 10,000 parts of up to eight.
  */
 export const MAX_XML_ELEMENTS = 100_000
-/** Of one element. S3's have two at most: a namespace and the type of a grantee. */
+/** Attributes of one XML element. S3's elements have two at most: a namespace and the type of a grantee. */
 export const MAX_XML_ATTRIBUTES = 16
 /** Request head that uWebSockets.js accepts. */
 export const MAX_HEADERS_BYTES = 32 * KIB
 /**
- * A presigned URL has six of its own and one for each x-amz-* header. Each costs time: it is encoded, sorted and
- * signed.
+ * Parameters of one URL. A presigned URL has six, and one more for each x-amz-* header. Each parameter costs time,
+ * because it is encoded, sorted and signed.
  */
 export const MAX_QUERY_PARAMETERS = 256
 /** S3: an upload form, up to the bytes of its file. */
@@ -119,15 +123,15 @@ export const MAX_PRESIGN_SECONDS = 7 * 24 * 3600
 /** Bodies up to this size live in the metadata row. */
 export const INLINE_BYTES = 4 * KIB
 
-/** Slots that a node spreads its new blobs over. A small cluster has no others. */
+/** How many slots a node spreads its new blobs over. In a small cluster, all nodes use the same slots. */
 export const PLACEMENT_SLOTS = 256
-/** Slots of all nodes together. Their number follows the drives. */
+/** The most slots of all nodes together. The number of slots grows with the number of drives. */
 export const MAX_PLACEMENT_SLOTS = 65_536
-/** A placement group is sealed at this much data. In a large cluster, it takes more (`fullGroupBytes`). */
+/** A placement group is sealed when it holds this much data. Groups of a large cluster hold more (`fullGroupBytes`). */
 export const PG_SEAL_BYTES = 64 * GIB
 /**
- * All drives together, divided by this, give the least size of a full group. So the number of groups has a bound. Each
- * node has all of them in memory.
+ * Bounds the number of full placement groups, because each node keeps all groups in memory. A group counts as full only
+ * when it holds at least the capacity of all drives divided by this number (`fullGroupBytes`).
  */
 export const MAX_FULL_GROUPS = 400_000
 export const MAX_DRIVES_PER_NODE = 16
@@ -135,8 +139,8 @@ export const MAX_DRIVES_PER_NODE = 16
 /** One mutation batch of the metadata writer. */
 export const MAX_BATCH_ROWS = 4000
 /**
- * Of a batch in buckets with versions. Each key takes a lock in Postgres' shared memory, which has room for some
- * thousands.
+ * The most keys that one batch may lock in buckets with versions. Each key takes a lock in Postgres' shared memory,
+ * which has room for some thousands.
  */
 export const MAX_LOCKED_KEYS = 256
 export const MAX_BATCH_BYTES = 8 * MIB
@@ -164,13 +168,13 @@ export const DATABASE_CONNECTIONS = {
   lease: 1,
 }
 /**
- * Of one thread to the global database: two for requests, one for names that nobody has asked for before, one for the
- * feed of changes and background work.
+ * Connections of one thread to the global database: two for requests, one for names that nobody has asked for before,
+ * and one for the feed of changes and background work.
  */
 export const DIRECTORY_CONNECTIONS = 4
 /**
- * Of one node to both databases, unless its threads need more or an operator sets it. A Postgres accepts 100 by
- * default.
+ * Connections of one node to both databases, unless its threads need more or an operator sets the number. Postgres
+ * accepts 100 by default.
  */
 export const DEFAULT_DATABASE_CONNECTIONS = 100
 
@@ -183,21 +187,22 @@ export const MAX_NAMES_PER_LOOKUP = 500
  */
 export const MAX_LOOKUPS_WAITING = 10_000
 /**
- * Apps that a thread keeps in its cache, and as many buckets. Of names that do not exist it remembers a tenth as many,
- * for a moment.
+ * How many access keys a thread keeps in its cache, and how many buckets. The thread also caches a tenth as many names
+ * that do not exist, for a short time.
  */
 export const MAX_CACHED_NAMES = 100_000
 
 /** Connections of S3 clients, unless an operator sets it. An idle one over TLS takes 4 KiB of the process. */
 export const DEFAULT_CLIENT_CONNECTIONS = 10_000
 /**
- * Above this fraction of the connections, an address with more than its share gets no further ones. The rest is for
- * everybody else.
+ * When more than this fraction of the connections is in use, an address with more than its fair share gets no further
+ * connection. The rest is kept for other addresses.
  */
 export const CONNECTIONS_SCARCE_ABOVE = 0.75
 /**
- * Above this fraction of ANVIL_MEMORY_LIMIT, a client with more requests than its share may not begin another upload or
- * download. Above 0.75 nobody may (native/engine/src/memory.rs), so the part between the two is for everybody else.
+ * Above this fraction of ANVIL_MEMORY_LIMIT, a client with more requests than its fair share may not begin another
+ * upload or download. Above 0.75, no client may (native/engine/src/memory.rs). So the memory between the two fractions
+ * is kept for the other clients.
  */
 export const MEMORY_SCARCE_ABOVE = 0.7
 /** How long a new upload or download waits for memory before it is answered 503, and how often it looks. */
@@ -207,8 +212,8 @@ export const MEMORY_RETRY_MS = 25
 export const MAX_WAITING_FOR_MEMORY = 1000
 /**
  * While more requests of a thread than this wait for a connection to the regional database, a client with more requests
- * than its share is refused. Without this, one client that lists buckets all the time delays everybody. They wait about
- * half a second then.
+ * than its fair share is refused. Otherwise, one client that lists buckets all the time would delay everybody. With
+ * this many in the queue, a request waits about half a second.
  */
 export const MANY_REQUESTS_WAITING = 500
 /**
@@ -220,22 +225,25 @@ export const MAX_DOCUMENT_BYTES_PER_KEY = 16 * MIB
 export const MAX_DOCUMENT_BYTES_PER_TENANT = 64 * MIB
 /** Lines of access logs that a node keeps in memory until they are written. More are dropped. */
 export const MAX_ACCESS_LOG_BYTES = 16 * MIB
-/** What a line of an access log repeats of the URL, and of a header. */
+/** The most characters of the URL, and of each header, in one line of an access log. */
 export const MAX_LOGGED_URI_CHARS = 8 * KIB
 export const MAX_LOGGED_HEADER_CHARS = 2 * KIB
-/** The log of a node: so many warnings or errors of one kind at once in each thread, and then one in this time. */
+/**
+ * Each thread may log a burst of LOG_BURST_LINES warnings or errors of one kind. After that, it logs one of that kind
+ * every LOG_REPEAT_MS.
+ */
 export const LOG_BURST_LINES = 60
 export const LOG_REPEAT_MS = 1000
-/**
- * This many requests or connections never exceed a client's share. A client with only a few at a time is not the
- * greedy one.
- */
+/** A client with at most this many requests or connections is always within its fair share. */
 export const ALWAYS_IN_SHARE = 8
-/** That holds for the users of a tenant only up to so many requests together: a tenant can make any number of users. */
+/**
+ * ALWAYS_IN_SHARE applies only while all users of a tenant together have at most this many requests, because a tenant
+ * can create any number of users.
+ */
 export const ALWAYS_IN_TENANT_SHARE = 128
 /**
- * Least rate of an upload or download, unless an operator sets it. A phone at 2 KB/s may lose its signal for half of
- * the time.
+ * The lowest rate of an upload or download, unless an operator sets it. It is low enough for a phone at 2 KB/s that has
+ * no signal for half of the time.
  */
 export const DEFAULT_MIN_BODY_BYTES_PER_SEC = 512
 /**
@@ -249,8 +257,8 @@ export const BODY_WINDOW_MS = 180_000
  */
 export const SLOW_READER_MS = 500
 /**
- * What the kernel buffers of an answer for a slow client; without this limit up to 4 MiB. It is enough for two writes
- * to the socket.
+ * The most bytes of an answer that the kernel buffers for a slow client. That is enough for two writes to the socket.
+ * Without this limit, the kernel buffers up to 4 MiB.
  */
 export const MAX_UNSENT_BYTES = 512 * KIB
 /**
@@ -275,11 +283,11 @@ export const MAX_GOSSIP_RECORD_BYTES = 4 * KIB
  * gRPC is for operators and their tools, so few connections are enough. Its calls share the main thread with gossip.
  */
 export const MAX_GRPC_CONNECTIONS = 256
-/** So that one address cannot take all of them. */
+/** Keeps one address from taking all gRPC connections. */
 export const MAX_GRPC_CONNECTIONS_PER_ADDRESS = 16
 /** Running calls of one connection. With 16 connections, a flood of calls delays gossip by about 0.1 s. */
 export const MAX_GRPC_CALLS_PER_CONNECTION = 8
-/** No service needs more. */
+/** The size of one gRPC request. No service needs more. */
 export const MAX_GRPC_REQUEST_BYTES = 16 * KIB
 /** How long a client may take to answer a challenge. It needs milliseconds; the rest is for slow networks. */
 export const GRPC_CHALLENGE_MS = 60_000

@@ -232,8 +232,8 @@ export interface Native extends NativePlane, NativeWal {
   setDamageListener(listener: (damage: Damage) => void): void
   stats(): EngineStats
   /**
-   * Call this for each request of a client. Requests that read or write shards are noticed without it, also those of
-   * other nodes.
+   * Tells the addon that clients are active. Call it for each request of a client. The addon notices requests that read
+   * or write shards by itself, also those of other nodes.
    */
   clientAsked(): void
   /** Counts bytes of bodies that JavaScript holds in `memoryUsedBytes`. False if they exceed the limit. */
@@ -254,7 +254,10 @@ export interface Native extends NativePlane, NativeWal {
   takeSpans(most: number): { spans: NativeSpan[]; dropped: number }
   /** Limits the unsent bytes that the kernel buffers for each client of a TCP port. Applies to new connections. */
   limitUnsent(port: number, bytes: number): void
-  /** Limits how much uWebSockets.js reads from a socket at a time, so that it obeys a pause. Load it first. */
+  /**
+   * Limits how much uWebSockets.js reads from a socket at a time, so that it obeys a pause. Load uWebSockets.js before
+   * this call.
+   */
   limitSocketReads(): void
   /** The CPU kernels in use, for the log and the benchmark. */
   features(): string[]

@@ -1,6 +1,6 @@
 /**
- * What is said to the thread that encodes tables (src/workers/table-file.ts). Each request is answered before the next
- * one.
+ * The messages to and from the thread that encodes tables (src/workers/table-file.ts). Each request is answered before
+ * the next one is sent.
  */
 
 export interface TableColumn {
@@ -15,7 +15,7 @@ export interface TableFormat {
   columns: readonly TableColumn[]
 }
 
-/** Of one column, a value for each row. */
+/** The values of one column, one for each row. */
 export type ColumnValues = readonly (string | number | boolean | null)[]
 
 export type TableRequest =
@@ -25,7 +25,7 @@ export type TableRequest =
   | { kind: 'finish' }
 
 export type TableAnswer =
-  /** Once, without a request. */
+  /** The thread sends this once, without a request. */
   | { kind: 'ready' }
   /** How long the file is by now, without rows that are not encoded yet. */
   | { kind: 'rows'; bytes: number }

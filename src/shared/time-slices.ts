@@ -1,4 +1,4 @@
-/** Long work lets everything else on its thread go on in between: other requests, and gossip. */
+/** Cuts long work into slices, so that other requests and gossip can run on the same thread in between. */
 import { setImmediate as turn } from 'node:timers/promises'
 
 const SLICE_MS = 5
@@ -8,8 +8,8 @@ export class TimeSlices {
   #turn: Promise<void> | null = null
 
   /**
-   * Call it often. It waits for the next turn of the event loop if this one has taken long. Several loops may share
-   * one.
+   * Call this often. It waits for the next turn of the event loop if the current slice has taken long. Several loops
+   * may share one `TimeSlices`.
    */
   async pause(): Promise<void> {
     while (performance.now() - this.#beganMs >= SLICE_MS) {

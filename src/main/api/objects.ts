@@ -48,13 +48,15 @@ const withoutScripts = (answer: Answer): Answer => ({
 })
 
 /**
- * Types that browsers show without loading anything else. A list of types is none of them: the last one would count.
+ * Content types that browsers show without loading anything else. A comma-separated list of types does not match,
+ * because a browser would use its last entry.
  */
 const PLAIN = /^(?:(?:image|video|audio)\/(?![^;]*xml)[\w.-]+|text\/plain|application\/json)(?:;[^,]*)?$/i
 
 /**
- * Makes a download of everything else. Even in a sandbox, a page can have an image or a link that sends the address of
- * the page to its author, and this address has a ticket. Images and players in the console ignore the header.
+ * Turns an answer whose type is not PLAIN into a download. Even in a sandbox, a page can have an image or a link that
+ * sends the address of the page to its author, and this address has a ticket. Images and players in the console ignore
+ * Content-Disposition.
  */
 function withoutPages(answer: Answer): Answer {
   const valueOf = (wanted: string): string => answer.headers.find(([name]) => name === wanted)?.[1] ?? ''

@@ -59,7 +59,10 @@ export function createConsole(options: ConsoleOptions): Front {
   }
 }
 
-/** A client of S3 would take a page of the console for an empty list, or for its object. */
+/**
+ * Recognises S3 clients that use the wrong port. They would mistake a page of the console for an empty list, or for an
+ * object.
+ */
 const isForS3 = ({ headers }: RequestHead): boolean => headers.get('authorization')?.startsWith('AWS') === true
 
 function misdirected({ rawPath }: RequestHead, { requestId }: FrontContext): Answer {

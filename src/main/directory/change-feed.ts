@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Logger } from '../../shared/logger.ts'
 import type { GlobalPool } from './global-pool.ts'
 
-/** What was changed: the app of a client id, or the bucket of a name. */
+/** An access key or a bucket that has changed. `key` is the id of the access key, or the name of the bucket. */
 export interface Change {
   kind: 'app' | 'bucket'
   key: string
@@ -115,7 +115,7 @@ export async function followChanges({
   await tryPoll()
   const following = (async () => {
     while (!stopping.signal.aborted) {
-      // aborted by stop()
+      // `stop()` aborts this sleep.
       await sleep(position === null ? PAUSE_MS : pauseMs(), undefined, { signal: stopping.signal, ref: false }).catch(
         () => {},
       )

@@ -197,7 +197,7 @@ export interface SessionOrigin {
    * id of that user. The session ends with its source. '' if there is none.
    */
   sourceKey: string
-  /** The mark of the secret or password of the source. The session ends when the source no longer has it. */
+  /** Identifies the secret or password that the session was made with. The session ends when that is replaced. */
   sourceMark?: string | undefined
   /** The id of the role, or of the user who signed in with a password. '' for the user of the source key. */
   roleId: string

@@ -3,15 +3,16 @@
 export type ChecksumType = 'FULL_OBJECT' | 'COMPOSITE'
 
 interface ChecksumProperties {
-  /** Of a value, before base64. */
+  /** The length of a checksum, before it is encoded as base64. */
   bytes: number
   /**
-   * Types of an object of several parts, the default first. FULL_OBJECT needs a CRC: only CRCs of parts can be joined.
+   * The checksum types that a multipart object may have, the default first. FULL_OBJECT needs a CRC, because only the
+   * CRCs of parts can be combined.
    */
   multipart: readonly [ChecksumType, ...ChecksumType[]]
   /**
-   * If CreateMultipartUpload has not named the algorithm, a value in CompleteMultipartUpload is an error. For the
-   * others, S3 ignores it.
+   * If set, CompleteMultipartUpload refuses a checksum of this algorithm unless CreateMultipartUpload has named the
+   * algorithm. If not set, such a checksum is ignored, as in S3.
    */
   mustBeNamed?: true
 }

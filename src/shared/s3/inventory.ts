@@ -1,6 +1,6 @@
 /** Inventories, as S3 has them: https://docs.aws.amazon.com/AmazonS3/latest/userguide/storage-inventory.html */
 
-/** In the order in which an inventory has them, by the names that clients choose them with. */
+/** The optional columns of an inventory, in their order, with the names that clients use to choose them. */
 export const INVENTORY_FIELDS = [
   'Size',
   'LastModifiedDate',
@@ -34,18 +34,18 @@ export interface InventoryTarget {
    * @default when the bucket's inventories were changed last
    */
   chosenMs?: number | undefined
-  /** Whoever has set it up could not write to the bucket, so only the bucket's policy allows the inventory. */
+  /** The user who set up the inventory could not write to the target bucket. So only that bucket's policy allows it. */
   byPolicy?: true
 }
 
 export interface InventoryConfiguration {
   id: string
   enabled: boolean
-  /** Of the keys that are listed. */
+  /** Only keys with this prefix are listed. */
   prefix?: string
   target: InventoryTarget
   format: 'CSV' | 'Parquet'
-  /** Of the inventory itself. @default that of the target */
+  /** How the files of the inventory are encrypted. @default the encryption of the target bucket */
   encryption?: { kind: 's3' } | { kind: 'kms'; key: string }
   frequency: 'Daily' | 'Weekly'
   versions: 'All' | 'Current'

@@ -11,7 +11,7 @@ export const DAY_MS = 86_400_000
 export interface LifecycleFilter {
   prefix?: string
   tags?: Record<string, string>
-  /** Exclusive, as `sizeBelow`. */
+  /** `sizeAbove` and `sizeBelow` are exclusive bounds. */
   sizeAbove?: number
   sizeBelow?: number
 }
@@ -22,7 +22,7 @@ export interface LifecycleRule {
   filter: LifecycleFilter
   /** The client gave the prefix without a filter, in the older form of rules. */
   withoutFilter?: true
-  /** Of current versions. One of the three. */
+  /** When current versions expire. Only one of the three fields is set. */
   expiration?: { days?: number; dateMs?: number; deleteMarkers?: boolean }
   /** `keep`: this many noncurrent versions stay, whatever their age. */
   noncurrent?: { days: number; keep?: number }
@@ -47,7 +47,7 @@ export function matchesFilter(
   )
 }
 
-/** What is this old, or older, has been there for so many days. */
+/** The cut-off time for a rule with this many days: whatever was written at this time or earlier is due. */
 export const daysAgoMs = (days: number, nowMs: number, dayMs: number): number =>
   (Math.floor(nowMs / dayMs) - days) * dayMs
 

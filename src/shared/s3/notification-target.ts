@@ -21,7 +21,7 @@ export function mayNotify(
   return tenants.includes('*') || tenants.includes(tenant.name)
 }
 
-/** Whose events they are in the regional database. */
+/** The name under which the regional database queues the events for a target. */
 export const listenerOf = (target: string): string => `notify/${target}`
 
 /** How to log in to Kafka. MinIO calls them `plain`, `sha256` and `sha512`. null: the URL names another mechanism */

@@ -33,8 +33,8 @@ interface ReplicatedObject {
 export const replicationListener = (destinationId: string): string => `replicate/${destinationId}`
 
 /**
- * The listener for any destination. A change of the replication rules ends only listeners of such rules, so the old
- * store of an import has another one.
+ * The listener for any destination. The old store of an import has a listener of another kind, so that a change of the
+ * replication rules does not end it.
  */
 export const destinationListener = ({ id, writeBack = false }: { id: string; writeBack?: boolean }): string =>
   writeBack ? writeBackListener(id) : replicationListener(id)

@@ -17,7 +17,8 @@ const ENDINGS = ['-amz-signature', '-security-token', '-customer-key', '?signatu
 const SECRET = new RegExp(`((?:${ENDINGS.map(encodable).join('|')})${encodable('=')})[^&]*`, 'gi')
 
 /**
- * Finds them anywhere in the text: a client that encodes a URL once too often sends its query as a part of the path.
+ * Removes secrets anywhere in the text, not only in the query. A client that encodes a URL once too often sends its
+ * query as a part of the path.
  */
 export const withoutUrlSecrets = (text: string): string =>
   /[=%]/.test(text) ? text.replace(SECRET, '$1REDACTED') : text

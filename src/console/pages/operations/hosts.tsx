@@ -53,7 +53,7 @@ interface Question {
   title: string
   text: string
   action: string
-  /** The title of a second question, if the node refuses because of what it would cost. */
+  /** The title of a second dialog, which appears if the node refuses the action unless it is forced. */
   cost: string
   run(force: boolean): Promise<unknown>
 }

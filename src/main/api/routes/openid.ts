@@ -101,7 +101,7 @@ export const openIdRoutes: Routes = {
   }),
 }
 
-/** Every browser begins this header so. A page cannot change it in a request to another origin. */
+/** Every browser's User-Agent begins with `Mozilla/`. A page cannot change it in a request to another origin. */
 const isBrowser = ({ headers }: RequestHead): boolean => headers.get('user-agent')?.startsWith('Mozilla/') === true
 
 /**
@@ -137,7 +137,8 @@ async function comeBack(call: ApiCall<{ code?: string; state?: string; iss?: str
     .map((cookie) => openJourney(keyring, cookie))
     .find((one) => one !== null && isSame(one.state, state))
   const client = oidcClients.find(({ issuer }) => issuer === journey?.issuer)
-  // The app has not begun a journey without its nonce. In a browser, another page has planted that cookie.
+  // The browser app always begins a sign-in with its nonce. So if a browser sends a cookie without a nonce, another
+  // page has planted that cookie.
   if (journey == null || client === undefined || (journey.appNonce === undefined && isBrowser(head))) {
     throw new Problem(403, 'SignInExpired', 'This sign-in took too long, or began in another browser. Begin again.')
   }
@@ -156,7 +157,8 @@ async function comeBack(call: ApiCall<{ code?: string; state?: string; iss?: str
     .slice(0, 64)
     .padEnd(2, '-')
   const role = await roleFor(call, journey, identity, roleSession)
-  // The node chooses the proof, so not even the author of a planted journey knows it. Only the app can read a fragment.
+  // The node chooses the proof, so a page that has planted the cookie does not know it. The proof goes back in the
+  // fragment of the address, which only the browser app can read.
   const toApp = journey.appNonce === undefined ? null : { nonce: journey.appNonce, proof: random() }
   const endsMs = Date.now() + role.maxSeconds * 1000
   beginSession(call, { sourceKey: '', roleId: role.id, roleSession }, { endsMs, proof: toApp?.proof ?? null })

@@ -17,7 +17,7 @@ export interface ApiCall<Query, Body> extends ApiComponents {
   head: RequestHead
   /** Address of the client behind trusted proxies. */
   clientAddress: string
-  /** Parts of the path in braces. */
+  /** The values of the parts in braces, such as `node` for `/nodes/{node}`. */
   path: Readonly<Record<string, string>>
   query: Query
   body: Body

@@ -21,7 +21,7 @@ interface TextOptions {
   max?: number
   pattern?: RegExp
   about?: string
-  /** It is only hashed or compared, so it may hold anything. @default false */
+  /** The text is only hashed or compared, so it may hold any character. @default false */
   isSecret?: boolean
 }
 

@@ -26,7 +26,7 @@ const settingsIn = (file: string, wanted: string): Settings =>
     ),
   )
 
-/** @throws FileCommandError if the credentials file would not survive a change */
+/** @throws FileCommandError if the credentials file is not a regular UTF-8 file, so that editing would damage it */
 export function requireEditable(): void {
   const file = credentialsFile()
   if (statSync(file, { throwIfNoEntry: false })?.isFile() === false) {

@@ -1,4 +1,4 @@
-/** The protocol's times and counts. docs/internals/gossip.md says why these. */
+/** The times and counts of the protocol. docs/internals/gossip.md gives the reasons for the values. */
 import type { SwimConfig } from './contract.ts'
 
 export const DEFAULTS: SwimConfig = {
@@ -25,7 +25,7 @@ export const DEFAULTS: SwimConfig = {
   packetBytes: 1200,
 }
 
-/** In a cluster of this size, news goes to all others at once. */
+/** A node with at most this many peers sends news to all of them at once. */
 export const FEW_MEMBERS = 16
 
 /**
@@ -59,7 +59,7 @@ export function shareOf(config: SwimConfig, members: number, waitingBytes: numbe
   return { times: Math.max(toAll, Math.min(grown, config.retransmitMax)), inFull: Math.max(toAll, inFull) }
 }
 
-/** As a power of ten: a hundred members. */
+/** Up to 10 ** MANY_DECADES members, the time of suspicion grows at the full rate. */
 const MANY_DECADES = 2
 
 /**
@@ -75,7 +75,7 @@ export function suspicionMs(config: SwimConfig, members: number, confirmations: 
     config.suspicionFactor * Math.min(decades, MANY_DECADES) +
     config.suspicionFactorBeyond * Math.max(0, decades - MANY_DECADES)
   const least = Math.max(config.suspicionFloorMs, factor * config.probeEndMs)
-  // Fewer members can confirm in a small cluster: only one of three.
+  // A small cluster has fewer members that can confirm. With three members, only one can.
   const wanted = Math.min(config.suspicionConfirmations, members - 2)
   if (wanted <= 0) return least
   const longest = config.suspicionMaxFactor * least

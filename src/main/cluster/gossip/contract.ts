@@ -38,7 +38,8 @@ export interface SignedRecord {
 export type News =
   | { readonly kind: 'record'; readonly signed: SignedRecord; readonly bytes: number }
   /**
-   * `by` could not reach `member`, or, with `dead`, has not seen it answer for the time of suspicion. Both are keys.
+   * An accusation: `by` could not reach `member`. With `dead`, the suspicion has timed out. `by` and `member` are the
+   * keys of members.
    */
   | {
       readonly kind: 'suspect' | 'dead'
@@ -47,7 +48,7 @@ export type News =
       readonly by: number
       readonly bytes: number
     }
-  /** There is a record of this incarnation. A node that lacks it asks the sender. */
+  /** Announces that the member has a record of this incarnation. A node that lacks the record asks the sender. */
   | { readonly kind: 'notice'; readonly member: number; readonly incarnation: number; readonly bytes: number }
   /** `process` and `number` identify the event, so that each node handles it once. */
   | {
@@ -84,12 +85,12 @@ export type Message =
   | { kind: 'ack'; number: number; news: readonly News[] }
   /** Asks the receiver to ping `target` and to pass the answer on. */
   | { kind: 'ping-request'; number: number; target: NodeId; news: readonly News[] }
-  /** The helper is well, but got no answer from the target. */
+  /** The answer to a `ping-request` whose target did not answer. It shows that the helper itself is reachable. */
   | { kind: 'nack'; number: number; news: readonly News[] }
   | { kind: 'gossip'; news: readonly News[] }
   /**
-   * First of an exchange of tables: the sender's own record, how many members it knows, and a hash of each bucket of
-   * its table.
+   * Begins an exchange of tables. It has the sender's own record, how many members the sender knows, and a hash of each
+   * bucket of its table.
    */
   | { kind: 'digest'; self: SignedRecord; members: number; hashes: Uint32Array }
   /** Answer: the receiver's view of the buckets that differ, a few at a time. */
@@ -143,8 +144,8 @@ export interface SwimConfig {
   /** How many members get the news each time. @default 3 */
   gossipFanout: number
   /**
-   * Each piece of news is sent `retransmitFactor * ceil(log10(n + 1))` times, and among at most 17 members to each of
-   * the others.
+   * Each piece of news is sent `retransmitFactor * ceil(log10(n + 1))` times. In a cluster of up to 17 members, it is
+   * sent to every other member.
    * @default 4
    */
   retransmitFactor: number
@@ -158,13 +159,13 @@ export interface SwimConfig {
    * @default 4
    */
   suspicionFactor: number
-  /** Beyond 100 members, the least time grows by so many probeEndMs for ten times as many members. @default 1 */
+  /** Beyond 100 members, each tenfold growth adds this many probeEndMs to the least time of suspicion. @default 1 */
   suspicionFactorBeyond: number
   /** @default 5000 */
   suspicionFloorMs: number
   /** Without confirmation by others, a suspicion lasts this many times as long. @default 6 */
   suspicionMaxFactor: number
-  /** After accusations by this many other members, it lasts its least time. @default 3 */
+  /** After this many other members have confirmed a suspicion, it lasts only the least time. @default 3 */
   suspicionConfirmations: number
   /** Local health goes from 0 (well) to this value minus 1. Timeouts grow with it. @default 8 */
   healthMax: number
@@ -174,7 +175,7 @@ export interface SwimConfig {
   exchangeIntervalMs: number
   /** How often a dead member, or a seed address that no living member has, is tried. @default 10000 */
   reconnectIntervalMs: number
-  /** The dead and the left are forgotten after this long. @default 86400000 */
+  /** Members that have died or left are forgotten after this long. @default 86400000 */
   forgetMs: number
   /** The most members that are known, with this node and the dead. Further ones are refused. @default 32768 */
   maxMembers: number

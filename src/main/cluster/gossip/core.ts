@@ -13,7 +13,7 @@ import { type Entry, isLive, type Table } from './table.ts'
 import type { View } from './view.ts'
 
 const PROBLEM_EVERY_MS = 60_000
-/** Most messages carry none, and most calls lead to none. */
+/** Shared empty lists, because most messages carry no news and most calls have no output. */
 const NO_NEWS: readonly News[] = []
 const NO_OUTPUTS: Output[] = []
 
@@ -84,7 +84,7 @@ export class Core implements CoreParts {
     const now = this.clock.wallMs
     const key = `${problem} ${peer}`
     if (now - (this.reported.get(key) ?? -Infinity) < PROBLEM_EVERY_MS) return
-    // Peers are authenticated members, so there are few. But the ids of strangers must not stay for ever.
+    // Bound the map. Members are few, but the ids of strangers must not stay for ever.
     if (this.reported.size >= 1024) this.reported.clear()
     this.reported.set(key, now)
     this.outputs.push({ kind: 'problem', peer, problem, text })

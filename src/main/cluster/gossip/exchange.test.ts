@@ -32,7 +32,7 @@ function side(index: number, entries: readonly TableEntry[]): Side {
   return { swim, name: nodeName(index) }
 }
 
-/** Hands what each says to the other, until they have nothing to say. @returns all messages */
+/** Delivers the messages between the two sides until neither sends more. @returns all messages */
 function talk(a: Side, b: Side): Message[] {
   a.swim.contact('addr', NOW_MS)
   const all: Message[] = []
@@ -88,7 +88,7 @@ test('after two exchanges both sides have the newest record that either had of e
     fc.property(table, table, (ofA, ofB) => {
       const [a, b] = [side(1, entriesOf(ofA)), side(2, entriesOf(ofB))]
       const before = [a, b].map(({ swim }) => new Map([...swim.members()].map((member) => [member.nodeId, member])))
-      // Whoever knows less than half only listens the first time.
+      // Exchange twice: a side that knows less than half of the members only receives in the first exchange.
       for (let times = 0; times < 2; times++) talk(a, b)
       for (const id of new Set(before.flatMap((members) => [...members.keys()]))) {
         const [inA, inB] = [a.swim.member(id), b.swim.member(id)]
@@ -96,7 +96,7 @@ test('after two exchanges both sides have the newest record that either had of e
         const newest = Math.max(...had.map(({ incarnation }) => incarnation))
         const ofNewest = had.filter(({ incarnation }) => incarnation === newest)
         for (const member of [inA, inB]) {
-          // What only one knew, and has known to be gone for almost as long as anybody remembers, stays with it.
+          // A member that is almost forgotten is not passed on to the other side.
           if (member === undefined) {
             assert.ok(had.every(({ state }) => state === 'dead' || state === 'left'))
             continue
@@ -111,8 +111,8 @@ test('after two exchanges both sides have the newest record that either had of e
           )
         }
       }
-      // A dead member stays suspected for a while by whoever had it for alive. But for that, and for the long gone,
-      // they are equal now.
+      // A side that saw a dead member as alive only suspects it for a while. Without dead members and almost forgotten
+      // ones, the tables must be equal now.
       if (ofA.concat(ofB).every((view) => view === null || (view.state !== 'dead' && view.goneMs < FORGET_MS / 2))) {
         assert.deepEqual(
           talk(a, b).map(({ kind }) => kind),

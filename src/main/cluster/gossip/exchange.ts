@@ -1,7 +1,8 @@
 /**
- * The periodic comparison of two tables. One side sends a hash per bucket of members, the other what it holds in the
- * buckets that differ, so that equal tables of any size cost the same; then both send what the other lacks. A bucket
- * that is empty on the one side, as for a newcomer, is sent in full at once.
+ * The periodic comparison of two nodes' tables. The first node sends a hash for each bucket of members. The second
+ * answers with what it holds in the buckets that differ. So equal tables cost the same at any size. Then each node
+ * sends what the other lacks. If a bucket of the first node is empty, as for a new node, the second sends it in full at
+ * once.
  */
 import type { NodeId } from '../../../shared/ids.ts'
 import { isStillAnnounced } from './config.ts'
@@ -13,7 +14,7 @@ import type { OwnRecord } from './own-record.ts'
 import { type Entry, isLive } from './table.ts'
 import { outranks } from './view.ts'
 
-/** The most bytes of one of several messages. */
+/** A long answer is split into messages of at most this size. */
 const CHUNK_BYTES = 64 * 1024
 const DIFFERS_EVERY_MS = 500
 const ASK_AGAIN_MS = 300
@@ -33,7 +34,7 @@ export class Exchange {
   private atMs: number
   /** When another node was last asked for the record of a member, by key. */
   private readonly asked = new Map<number, number>()
-  /** The least pause between comparisons that different views cause. It grows as long as they differ. */
+  /** The least pause between two exchanges that start because view hashes differ. It doubles while they differ. */
   private differsEveryMs = DIFFERS_EVERY_MS
   private differsAtMs = -Infinity
 
@@ -60,8 +61,8 @@ export class Exchange {
   }
 
   /**
-   * Another node's view of the living. That node has had no news for a while. If this one had none either, one of the
-   * two has missed something.
+   * Handles another node's hash of the living members. That node has had no news for a while. If this node has had none
+   * either and the hashes differ, one of the two has missed news.
    */
   onView(view: number | null, from: NodeId): void {
     const { clock, config, isQuiet, table } = this.core
@@ -85,7 +86,7 @@ export class Exchange {
     return { kind: 'digest', self: this.own.signed, members: table.size, hashes: table.hashes(MAX_BUCKETS) }
   }
 
-  /** The other side's hashes: answers with what this side holds where they differ. */
+  /** Compares the other node's hashes with this node's, and answers with the buckets that differ. */
   onDigest(members: number, hashes: Uint32Array, from: NodeId): void {
     const { table } = this.core
     const count = hashes.length
@@ -122,7 +123,10 @@ export class Exchange {
     this.sendEntries(from, inFull, [])
   }
 
-  /** What the other side holds in the buckets that differ: sends what it lacks, and asks for what this side lacks. */
+  /**
+   * Handles the other node's view of the buckets that differ: sends what that node lacks, and asks for what this node
+   * lacks.
+   */
   onDifference(
     bucketCount: number,
     buckets: readonly { bucket: number; entries: readonly DigestEntry[] }[],
@@ -177,7 +181,7 @@ export class Exchange {
     }
   }
 
-  /** The sender's own record at the beginning of an exchange. */
+  /** Handles the sender's own record, which comes at the beginning of an exchange. */
   onSelf(signed: SignedRecord, from: NodeId): boolean {
     return signed.record.nodeId === from && from !== this.core.selfId && this.members.learn(signed, from)
   }

@@ -1,4 +1,4 @@
-/** What a member that lies, or is broken, can do to another: little, and nothing that grows without bound. */
+/** A member that lies or is broken can do little harm to another, and cannot make anything grow without bound. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { fakeKeys, nodeName, recordOf } from '../../../../test/support/gossip-net.ts'
@@ -38,7 +38,7 @@ class One {
     this.log.push(...this.swim.drain())
   }
 
-  /** All others answer nothing. */
+  /** Lets time pass. No other member answers. */
   pass(ms: number): void {
     for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs = Math.min(endMs, Math.max(this.nowMs + 1, this.swim.nextTickMs))
@@ -61,7 +61,7 @@ class One {
 
 const signedBy = (index: number, incarnation = 1): SignedRecord =>
   signRecord(recordOf(index, { incarnation }), false, fakeKeys(index).sign)
-/** Nothing happens by itself. */
+/** Timers so long that the node does nothing by itself. */
 const STILL = { probeIntervalMs: 1e9, exchangeIntervalMs: 1e9, reconnectIntervalMs: 1e9 }
 
 test('made-up members fill the table to its bound and no further', () => {
@@ -78,7 +78,7 @@ test('made-up members fill the table to its bound and no further', () => {
     )
   assert.equal([...one.swim.members()].length, 20)
   assert.equal(one.log.filter((output) => output.kind === 'problem' && output.text.includes('no more')).length, 1)
-  // Who is known already may still change.
+  // A member that is already known may still change its record.
   one.hear({ kind: 'gossip', news: [recordNews(signedBy(1, 7))] })
   assert.equal(one.swim.member(nodeName(1))!.incarnation, 7)
 })

@@ -1,6 +1,7 @@
 /**
- * Lifeguard's local health multiplier: how far this node may trust its own failure to hear from others. Bad signs
- * (missed answers, being suspected, a late event loop) raise it, good probes lower it, timeouts grow with it.
+ * Lifeguard's local health multiplier: how likely it is that this node, not its peer, is the cause of a missed answer.
+ * Missed answers, being suspected and a late event loop raise the score. Good probes lower it. Timeouts grow with the
+ * score.
  */
 export class LocalHealth {
   private value = 0

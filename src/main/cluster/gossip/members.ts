@@ -1,4 +1,7 @@
-/** How records, accusations and others' tables change the view of the members, and when suspicion becomes certainty. */
+/**
+ * Updates the view of the members from records, accusations and the tables of other nodes. Declares a suspected member
+ * dead when its time is over.
+ */
 import type { NodeId } from '../../../shared/ids.ts'
 import { isStillAnnounced, suspicionMs } from './config.ts'
 import type { SignedRecord, TableEntry } from './contract.ts'
@@ -9,7 +12,7 @@ import { type Entry, isLive } from './table.ts'
 import { compareRecords, mergeViews, outranks, viewOf } from './view.ts'
 
 interface Suspicion {
-  /** Of the suspected; the accusers are keys too. */
+  /** The key of the suspected member. `accusers` has keys too. */
   readonly key: number
   readonly incarnation: number
   readonly sinceMs: number
@@ -26,7 +29,7 @@ const UNKNOWN_ACCUSER = 0
 export class Members {
   private readonly core: Core
   private readonly suspicions = new Map<number, Suspicion>()
-  /** The earliest of their deadlines. */
+  /** The earliest deadline of all suspicions. */
   private deadlineMs = Infinity
   private readonly settledAtMs: number
   private forgetAtMs: number
@@ -95,7 +98,7 @@ export class Members {
     const order = known === undefined ? 1 : compareRecords(signed, known.signed)
     if (order < 0) return
     if (order === 0) {
-      // Two nodes report the same death: the longer time is right.
+      // Both nodes know of this death. Keep the earlier time.
       if (isGone && known!.state === theirs.state && goneAtMs < known!.goneAtMs)
         core.table.set(known!, known!.changedMs, goneAtMs)
     } else {
@@ -106,8 +109,8 @@ export class Members {
       }
       this.replace(signed, known, known !== undefined || core.clock.timeMs >= this.settledAtMs, goneAtMs)
     }
-    // A reported death counts as a suspicion at first, so that the member can object. After a partition, each half
-    // holds the other for dead.
+    // A reported death counts as a suspicion at first, so that the member can refute it. After a network partition,
+    // each half believes that the other is dead.
     if (theirs.state === 'suspect' || theirs.state === 'dead')
       this.accuse(
         'suspect',
@@ -201,7 +204,7 @@ export class Members {
     this.passOn('suspect', entry, by, true)
   }
 
-  /** Refuted, or judged. */
+  /** Ends a suspicion, because the member has refuted it or was declared dead. */
   private close(key: number): void {
     if (this.suspicions.delete(key)) this.findDeadline()
   }

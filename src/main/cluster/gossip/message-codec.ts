@@ -1,6 +1,6 @@
 /**
- * Messages as bytes: a format version, a kind, the fields. One version back is understood by all; what a newer
- * one adds stands behind the known fields and is not read.
+ * Encodes a message as a format version, a kind and the fields. Every node understands the version before its own. A
+ * newer version adds its fields at the end, where older nodes ignore them.
  */
 import { MAX_GOSSIP_MESSAGE_BYTES } from '../../../shared/limits.ts'
 import type { MemberState } from '../membership/contract.ts'
@@ -22,12 +22,13 @@ const KINDS = [
 ] as const satisfies Message['kind'][]
 const STATES = ['alive', 'suspect', 'dead', 'left'] as const satisfies MemberState[]
 /**
- * With any number of members: the hashes fit a packet, and a bucket that differs is 2 KB of digests with ten thousand.
+ * With this many buckets, the hashes fit into one packet. With ten thousand members, the digests of one bucket take 2
+ * KB.
  */
 export const MAX_BUCKETS = 64
-/** Version, kind, and the number of a ping or its like at its longest. */
+/** The most bytes that the version, the kind and the number of a probe take. */
 export const PACKET_HEAD_BYTES = 12
-/** What a ping has besides: whether there is a view, and the view. */
+/** The further bytes of a ping: a flag that says whether a view hash follows, and that hash. */
 export const PING_VIEW_BYTES = 5
 const MAX_NEWS = 1024
 

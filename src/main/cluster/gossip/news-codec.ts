@@ -75,7 +75,7 @@ export function writeNews(out: Writer, news: News): void {
   }
 }
 
-/** null: of a newer version. @throws WireError */
+/** Returns null for a kind of news that only a newer version knows. @throws WireError */
 export function readNews(input: Reader): News | null {
   const item = new Reader(input.bytes(MAX_NEWS_BYTES))
   const kind = item.byte()
@@ -108,7 +108,7 @@ function readEvent(item: Reader): ClusterEvent | null {
   return kind === 'group' ? { kind, pgId: item.number() as PgId } : { kind, key: item.text(MAX_EVENT_KEY_BYTES) }
 }
 
-/** From a length with its prefix to the length alone. */
+/** The length of the content, given its length together with the length prefix. */
 function contentBytes(bytes: number): number {
   for (let prefix = 1; ; prefix++) if (prefixedBytes(bytes - prefix) === bytes) return bytes - prefix
 }

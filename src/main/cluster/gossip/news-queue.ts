@@ -22,7 +22,7 @@ const MAX_ITEMS = 4096
 const MAX_MISFITS = 8
 
 export class NewsQueue {
-  /** By how often they were sent; the newest at the end. */
+  /** `tiers[n]` has the items that were sent n times, the newest at the end. */
   private tiers: Item[][] = []
   private readonly topics = new Map<string, Item[]>()
   private count = 0
@@ -32,7 +32,7 @@ export class NewsQueue {
     return this.count
   }
 
-  /** What the news that has a brief form takes in full. */
+  /** Total bytes of the queued items that also have a short form. */
   get fullBytes(): number {
     return this.fullBytes_
   }
@@ -54,8 +54,9 @@ export class NewsQueue {
   }
 
   /**
-   * News for one packet, `budgetBytes` in all, counted as sent once more; what was sent `times` times leaves, and after
-   * `inFull` times its brief form goes. A piece that is larger than any packet goes alone.
+   * Takes the news for one packet, up to `budgetBytes`, and counts each piece as sent once more. After `inFull` sends,
+   * a piece is sent in its short form. After `times` sends, it leaves the queue. A piece that is larger than a packet
+   * is sent alone.
    */
   take(budgetBytes: number, { times, inFull }: Share, packetBytes: number): News[] {
     const taken: Item[] = []

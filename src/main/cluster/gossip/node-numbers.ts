@@ -11,14 +11,14 @@ export class NodeNumbers {
   private end = 0
 
   /**
-   * @param isShared by the tables of several nodes, as in a simulation: a number that one does not need any more stays
-   *   the node's
+   * @param isShared whether the tables of several nodes use these numbers, as in a simulation. Then no number is ever
+   *   released.
    */
   constructor(isShared = false) {
     this.isShared = isShared
   }
 
-  /** All numbers are below. */
+  /** All numbers are less than this. */
   get size(): number {
     return this.end
   }
@@ -42,7 +42,7 @@ export class NodeNumbers {
     return number
   }
 
-  /** For another node, so that those who came and went long ago leave nothing behind. */
+  /** Frees the number of a node for reuse, so that forgotten nodes take no memory. */
   release(id: NodeId, key: number): void {
     const number = this.numbers.get(id)
     if (this.isShared || number === undefined) return
@@ -53,7 +53,7 @@ export class NodeNumbers {
     this.free.push(number)
   }
 
-  /** Of MAX_BUCKETS. */
+  /** The numbers of the nodes in one of the MAX_BUCKETS buckets. */
   inBucket(bucket: number): readonly number[] {
     return this.buckets[bucket]!
   }

@@ -1,6 +1,6 @@
 /**
- * This node's own record, which no other node raises. Refutes accusations, and notices a second process with the same
- * key.
+ * This node's own record. Only this node raises its incarnation. This file refutes accusations, and detects a second
+ * process with the same key.
  */
 import type { NodeId } from '../../../shared/ids.ts'
 import type { MemberRecord } from '../membership/contract.ts'
@@ -28,10 +28,10 @@ export class OwnRecord {
   private current: SignedRecord
   private pending: SelfUpdate | null = null
   private updateAtMs = -Infinity
-  /** The other process's incarnation that this one last went above. */
+  /** The last record seen from another process with this node's key. */
   private double: { processId: string; incarnation: number } | null = null
   private outdoAtMs = -Infinity
-  /** Its incarnation that is to be outdone then. */
+  /** The incarnation that this process must exceed at `outdoAtMs`. */
   private toOutdo: number | null = null
 
   constructor(core: Core, record: MemberRecord, sign: SwimOptions['sign']) {
@@ -39,7 +39,7 @@ export class OwnRecord {
     this.sign = sign
     const known = core.table.get(record.nodeId)?.signed
     this.current = known ?? signRecord(record, false, sign)
-    // A simulation begins with tables that hold all.
+    // In a simulation, the table has all members from the start.
     if (known !== undefined) return
     core.set(viewOf(this.current, 'alive'))
     core.tellRecord(this.current)
@@ -79,8 +79,8 @@ export class OwnRecord {
   }
 
   /**
-   * Somebody suspects this node or holds it for dead.
-   * @returns false: in an incarnation above its own, whose record must be seen first
+   * Refutes another node's claim that this node is suspect or dead.
+   * @returns false if the claim names an incarnation above this node's. Then the caller must ask for that record.
    */
   accused(incarnation: number, from: NodeId): boolean {
     if (this.leaving) return true
@@ -93,7 +93,7 @@ export class OwnRecord {
     return true
   }
 
-  /** Another's copy of this node's record. */
+  /** Handles a copy of this node's record that another node has sent. */
   heard({ record }: SignedRecord, from: NodeId): void {
     const mine = this.current.record
     if (
@@ -102,8 +102,8 @@ export class OwnRecord {
     )
       return
     if (record.processId !== mine.processId) {
-      // An earlier process of this node is outdone once. A record that comes back above that is from a process that is
-      // alive.
+      // The record of an earlier process is exceeded once, and stays lower. If the same process comes back with a
+      // higher incarnation, it is still running.
       if (this.double?.processId === record.processId && record.incarnation > this.double.incarnation) {
         this.core.problem(
           mine.nodeId,

@@ -1,6 +1,6 @@
 /**
- * An array in pages that copies share until one of them writes. A node has one table; a simulator gives ten thousand
- * nodes theirs, all alike at first.
+ * A copy-on-write array: copies share a page until one of them writes to it. The simulator needs this, because it gives
+ * ten thousand nodes tables that are equal at first.
  */
 const PAGE = 64
 

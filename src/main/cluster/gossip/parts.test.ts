@@ -59,7 +59,7 @@ test('news: after its share in full the brief form goes, or nothing', () => {
     ['event', 'event', ''],
   )
   assert.equal(queue.size, 0)
-  // In a place too small for the whole the brief form may still go.
+  // If the full form does not fit, the short form may still be sent.
   queue.push('long', event(3), () => true, accusationNews('suspect', 1, 1, 2))
   queue.take(1200, share, 1200)
   queue.take(1200, share, 1200)
@@ -111,7 +111,7 @@ test('running clock: time without CPU does not count', () => {
   assert.equal(clock.timeMs, 2000)
   assert.equal(clock.verdictsFromMs, 2250)
   assert.equal(clock.want(2500), 9500)
-  // Mail that is read after a late start is no second delay.
+  // Reading the pending messages after a stall does not count as a second stall.
   assert.equal(clock.advance(9020), 0)
   assert.equal(clock.advance(8000), 0)
   assert.equal(clock.timeMs, 2020)

@@ -1,4 +1,4 @@
-/** SWIM's failure detector: one member in each interval, directly, then with the help of others. */
+/** SWIM's failure detector. It probes one member in each interval: first directly, then with the help of others. */
 import type { NodeId } from '../../../shared/ids.ts'
 import type { Core } from './core.ts'
 import type { Members } from './members.ts'
@@ -37,7 +37,7 @@ export class Prober {
   private readonly core: Core
   private readonly members: Members
   private readonly order: ProbeOrder
-  /** Unanswered ones by number: two or so, as a probe may last longer than the interval. */
+  /** The unanswered probes, by number. There are about two, because a probe may last longer than the interval. */
   private readonly probes = new Map<number, Probe>()
   private readonly relays = new Map<number, Relay>()
   private probeAtMs: number
@@ -150,7 +150,7 @@ export class Prober {
     this.core.ping(target, number)
   }
 
-  /** The announced member, unless it is gone. */
+  /** The member that was announced to the driver as the next one to probe, unless it has died or left since. */
   private upcoming(): Entry | null {
     const entry = this.expected === null ? undefined : this.core.table.get(this.expected.signed.record.nodeId)
     return entry !== undefined && this.core.isOtherLive(entry) ? entry : this.choose()
@@ -174,7 +174,7 @@ export class Prober {
     return null
   }
 
-  /** A lost message or two are not worth a suspicion. */
+  /** Retries a probe, so that one or two lost messages cause no suspicion. */
   private tryAgain(probe: Probe): void {
     const { core } = this
     const { number, target } = probe

@@ -62,7 +62,7 @@ export class Reconnect {
     if (gone === undefined) return
     const { nodeId } = gone.signed.record
     const news = core.accusationOf(nodeId)
-    // A dead member that lives refutes its death. Then the two compare their tables.
+    // If the member is in fact alive, it refutes its death. Then the two nodes compare their tables.
     if (news.length > 0) core.send(nodeId, { kind: 'gossip', news })
     else exchange.beginWith(nodeId)
   }

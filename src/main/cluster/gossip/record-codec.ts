@@ -18,9 +18,9 @@ const MAX_DRIVES = 64
 const MAX_DRIVE_BYTES = 256
 const MAX_SIGNATURE_BYTES = 128
 const LEAVING = 1
-/** By their number in the record. */
+/** A record stores the state of a drive as an index into this list. */
 const DRIVE_STATES: readonly MemberDrive['state'][] = ['online', 'full', 'drained']
-/** Signatures of one purpose must not serve another. */
+/** Signed together with each record, so that a signature made for another purpose is not valid here. */
 const PURPOSE = Buffer.from('anvil member record 1\0')
 
 /** @throws RangeError when the record does not fit: too many addresses, a name too long */

@@ -1,13 +1,13 @@
 /**
- * Time in which this node was really running. A process that got no CPU sees its timers late and its mail unread, and
- * would take that for the silence of others; so the time by which a call comes later than it was wanted does not count,
- * and right after it no verdict falls until the mail has been read.
+ * A clock that counts only the time in which this node was running. A process that gets no CPU runs its timers late and
+ * has unread messages. It could mistake that for the silence of its peers. So the time of a stall does not count. After
+ * a stall, a grace period lets the node read pending messages before it suspects a peer.
  */
 
-/** Lateness that any busy event loop has. */
+/** A delay up to this is normal for a busy event loop, and is no stall. */
 const TOLERANCE_MS = 100
 const MAX_GRACE_MS = 250
-/** Or a node that is always late would never come to a verdict. */
+/** At most one grace period begins in this time. Otherwise, a node that is always late would never suspect a peer. */
 const GRACE_EVERY_MS = 1000
 
 export class RunningClock {
@@ -30,12 +30,12 @@ export class RunningClock {
     return this.lastMs
   }
 
-  /** Until then deadlines that others missed are not held against them. Running time. */
+  /** The end of the grace period, in running time. Until then, missed deadlines of peers have no effect. */
   get verdictsFromMs(): number {
     return this.graceUntilMs
   }
 
-  /** @returns by how much the call came too late, 0 where that is usual */
+  /** @returns how late this call is; 0 if the delay is within TOLERANCE_MS */
   advance(nowMs: number): number {
     const now = Math.max(nowMs, this.lastMs)
     const lateMs = now - Math.max(this.wantedAtMs, this.lastMs)
@@ -47,7 +47,7 @@ export class RunningClock {
     return lateMs
   }
 
-  /** When the next call is wanted, in running time. @returns the same in the driver's time */
+  /** Notes when the next call is due, in running time. @returns that moment in the driver's time */
   want(timeMs: number): number {
     this.wantedAtMs = timeMs + this.lostMs
     return this.wantedAtMs

@@ -70,7 +70,7 @@ test('the dead and the left are forgotten by all and stay away, whatever tables 
   net.run(2000)
   net.stop(5)
   net.run(30_000)
-  // Whoever comes now hears of them, with their age.
+  // A node that joins now learns of these members, and how long they have been gone.
   const late = net.add(['addr-1'])
   net.run(3000)
   assert.equal(net.states(late)['node-4'], 'dead')

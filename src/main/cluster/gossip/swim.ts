@@ -21,7 +21,7 @@ import { RunningClock } from './running-clock.ts'
 import { Table } from './table.ts'
 import { WireError } from './wire.ts'
 
-/** A loop this late says something about this node's health. */
+/** An event loop that is this late makes the node's local health worse. */
 const UNWELL_LAG_MS = 250
 
 export class Swim implements SwimCore {
@@ -34,7 +34,7 @@ export class Swim implements SwimCore {
   private readonly events: Events
   private gossipAtMs: number
 
-  /** @param table to begin with; a simulation gives copies of one */
+  /** @param table the members that are known at the start. A simulation gives each node a copy of one table. */
   constructor({ self, config, random, nowMs, sign, verify }: SwimOptions, table = new Table()) {
     const settings = { ...DEFAULTS, ...config }
     this.core = new Core({
@@ -206,14 +206,15 @@ export class Swim implements SwimCore {
     const after = core.table.get(from)
     if (missing !== null) this.exchange.ask(missing, from)
     else if (stranger && after === undefined && message.kind !== 'entries') this.exchange.ask([memberKey(from)], from)
-    // It lives and may not know how it is seen; the answer to a ping has told it.
+    // The sender is alive, but this node lists it as dead. Tell it, so that it can refute that. The answer to a ping
+    // has told it already.
     if (message.kind !== 'ping' && after?.state === 'dead')
       core.send(from, { kind: 'gossip', news: core.accusationOf(from) })
-    // Back from the dead: what else did each side miss?
+    // The sender was listed as dead and is alive again. Compare tables, because both nodes may have missed news.
     if (before?.state === 'dead' && after?.state === 'alive') this.exchange.beginWith(from)
   }
 
-  /** @returns the key of a member whose record is needed to understand it */
+  /** @returns the key of a member whose record is needed to understand the news; null if no record is missing */
   private hearNews(news: News, from: NodeId): number | null {
     const { core } = this
     switch (news.kind) {
@@ -225,8 +226,8 @@ export class Swim implements SwimCore {
         return this.members_.knows(news.member, news.incarnation) ? null : news.member
       case 'suspect':
       case 'dead':
-        // Of an incarnation that this process has not had: a life before with a clock ahead, or a lie. Its signature
-        // tells.
+        // An accusation of this node may name an incarnation that this process never had. It is then about an earlier
+        // process whose clock was ahead, or it is false. Ask for the signed record to find out.
         if (news.member === core.selfKey) return this.own.accused(news.incarnation, from) ? null : news.member
         if (!this.members_.accuse(news.kind, news.member, news.incarnation, news.by)) return news.member
         return null

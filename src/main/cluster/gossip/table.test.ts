@@ -56,7 +56,7 @@ function check(table: Table, model: ReadonlyMap<NodeId, View>): void {
     assert.equal(table.get(nodeName(node))?.state, model.get(nodeName(node))?.state)
     assert.equal(table.byKey(signed[node]![0]!.staying.key)?.state, model.get(nodeName(node))?.state)
   }
-  // However it came to be: the hashes are those of a table that never held anything else.
+  // The hashes depend only on the present entries, not on the history of the table.
   const fresh = new Table()
   for (const view of model.values()) fresh.set(view, 0, 0)
   assert.deepEqual(table.hashes(MAX_BUCKETS), fresh.hashes(MAX_BUCKETS))
@@ -112,7 +112,7 @@ test('tables of the same living members have equal views; another incarnation, a
   }
   fc.assert(
     fc.property(views, views, fc.array(fc.boolean(), { minLength: NODES, maxLength: NODES }), (a, other, differs) => {
-      // Half of the time they differ in the dead and the left alone.
+      // In half of the cases, the tables differ only in members that have died or left.
       const b = a.map((view, i) =>
         differs[i] === true && (differs[0] === true || view.state === 'dead' || view.state === 'left')
           ? { ...other[i]!, ...(differs[0] === true ? {} : { state: 'left' as const }) }

@@ -8,7 +8,7 @@ import type { View } from './view.ts'
 
 export interface Entry extends View {
   readonly index: number
-  /** By the clock of nowMs. */
+  /** When the entry last changed, on the clock of `nowMs`. */
   readonly changedMs: number
   /** When it died or left, as far as anybody knows. 0 for the living. */
   readonly goneAtMs: number
@@ -29,7 +29,7 @@ export class Table {
   /** XOR of the hashes of the living. */
   private live: number
   private present: number
-  /** Indexes of the dead and the left. */
+  /** Indexes of the members that have died or left. */
   private readonly goneOnes: Set<number>
 
   constructor(numbers = new NodeNumbers(), from?: Table) {
@@ -55,7 +55,7 @@ export class Table {
     return this.present - this.goneOnes.size
   }
 
-  /** Equal for tables with the same living members, however these are seen. 32 bits. */
+  /** A 32-bit hash of the living members, with their incarnations and states. Members that are gone do not count. */
   get liveHash(): number {
     return this.live >>> 0
   }
@@ -117,7 +117,7 @@ export class Table {
       if (entry !== undefined && fits(entry) && !chosen.includes(entry)) chosen.push(entry)
     }
     if (chosen.length === count || size === 0) return chosen
-    // Few fit: look at all.
+    // Random draws have found too few members. Scan the whole table.
     const rest = [...this.values()].filter((entry) => fits(entry) && !chosen.includes(entry))
     while (chosen.length < count && rest.length > 0) {
       const at = Math.floor(random() * rest.length)

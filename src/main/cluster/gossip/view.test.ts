@@ -5,7 +5,7 @@ import { fakeKeys, recordOf } from '../../../../test/support/gossip-net.ts'
 import { signRecord } from './record-codec.ts'
 import { mergeViews, type View, viewOf } from './view.ts'
 
-/** Views of one member, few enough to meet. */
+/** Views of one member. There are few different values, so that equal ones occur often. */
 const view: fc.Arbitrary<View> = fc
   .record({
     incarnation: fc.integer({ min: 1, max: 3 }),

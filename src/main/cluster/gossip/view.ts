@@ -1,6 +1,7 @@
 /**
- * What one node thinks of one member, and which of two thoughts is the newer. The order is total, so that all come to
- * the same view whatever arrives first: incarnation, then left, dead, suspect, alive.
+ * A view is what one node knows of one member. This file decides which of two views is newer. The higher incarnation
+ * wins. Within one incarnation, left wins over dead, dead over suspect, and suspect over alive. The order is total, so
+ * all nodes reach the same view, whatever arrives first.
  */
 import type { MemberState } from '../membership/contract.ts'
 import type { SignedRecord } from './contract.ts'
@@ -33,7 +34,8 @@ export const viewOf = (signed: SignedRecord, state: MemberState): View => ({
 })
 
 /**
- * By incarnation. Two records of one incarnation are two processes with one key: any order will do that all agree on.
+ * Orders records by incarnation. Two different records with one incarnation come from two processes with the same key.
+ * Their order is arbitrary, but the same on all nodes.
  */
 export function compareRecords(a: SignedRecord, b: SignedRecord): number {
   if (a === b) return 0

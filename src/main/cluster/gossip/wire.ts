@@ -1,6 +1,7 @@
 /**
- * The bytes of gossip: LEB128 numbers up to 2^53, and byte strings and UTF-8 texts with their length before them. A
- * reader never goes past its slice, and whatever follows the fields it knows is a newer version's and left unread.
+ * The encoding of gossip: LEB128 numbers up to 2^53, and byte strings and UTF-8 texts with a length prefix. A reader
+ * never goes past its slice. It ignores bytes after the fields that it knows, because a newer version may add fields
+ * there.
  */
 
 /** What arrived is no message of this format. */

@@ -6,8 +6,8 @@
  * what the rest of the process sees.
  *
  * Rules:
- * - A node that is not registered is no peer. A removed one never comes back (rule `registered-nodes`,
- *   registered-nodes.test.ts).
+ * - A node that is not registered is no peer. A removed node comes back only if an operator runs
+ *   `anvil admin node remove --undo` (rule `registered-nodes`, registered-nodes.test.ts).
  * - While the database is away, known nodes stay peers (the same test).
  * - Strangers cost a bounded number of log lines and queries (rule `bounded-strangers`, problems.test.ts and
  *   registered-nodes.test.ts).

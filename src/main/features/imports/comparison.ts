@@ -9,7 +9,7 @@ export interface ComparisonOptions {
   importer: Pick<Importer, 'bring'>
 }
 
-/** The most keys that the progress of an import names. Its differences name all of them. */
+/** The most keys that the progress of an import gives as examples. The list of differences has all keys. */
 export const EXAMPLES = 20
 
 /** Lists and headers of one store may round the time of an object differently. */
@@ -56,8 +56,8 @@ export async function comparePage(
   const compared = { ...before }
   const differences = impossibleKeys(page)
   for (const { key, current } of keys) {
-    // The old store still lists what it did not have, so it is asked once more. But versions that were written back
-    // must not be copied again, and neither must versions that clients may have deleted here since.
+    // If a key was given up but the old store still lists it, try to copy it once more. Do not retry if that could copy
+    // versions that were written back, or versions that clients may have deleted here since.
     const reason = known.get(key)!.givenUp
     if (
       reason !== null &&
@@ -69,8 +69,8 @@ export async function comparePage(
       known.set(key, (await imports.compare(bucket.id, [key])).get(key)!)
     }
     const { here, listed, isCopy, givenUp } = known.get(key)!
-    // An object that was written again may keep its ETag. A copy has the old store's time, so both times are of one
-    // clock.
+    // An object that was written again may keep its ETag, so compare the times too. A copy keeps the time of the old
+    // store, so both times come from the same clock.
     const isRewritten = isCopy && !writesBack && current !== null && current.modifiedMs > here!.modifiedMs + ROUNDING_MS
     if (givenUp !== null && (here === null || versioning !== undefined))
       differences.push({ key, kind: 'unreadable', reason: givenUp })

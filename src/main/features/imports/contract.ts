@@ -12,7 +12,7 @@ export interface SourceObject {
   etag: string
   /** The MD5 of the bytes in hexadecimal, if the ETag is one. */
   md5: string | null
-  /** Its kind of encryption gives ETags that are not made of MD5s. */
+  /** The object is encrypted in a way that makes its ETag something other than an MD5. */
   hidesMd5: boolean
   /** The version id that it has in Anvil, if versions are copied. */
   versionId: VersionId | null
@@ -94,7 +94,8 @@ export interface Importer {
   sourceOf: SourceOf
   /**
    * Whether an object that is not here may be in the old store.
-   * @throws AnvilError SourceUnavailable if only its list can tell
+   * @throws AnvilError SourceUnavailable if the old store may confuse the key with another, and its list is not read
+   *   yet
    */
   isThere(bucket: Bucket, key: string): Promise<boolean>
   /**

@@ -66,8 +66,8 @@ export class ImportCopier implements Importer {
     const { imports } = options.metadata
     const object = { options, source: this.sourceOf(bucket), bucket, key }
     const withVersions = bucket.configuration.import?.versions === true
-    // The comparison at the end needs to know what was copied, also if the list says something else or reaches the key
-    // later. With versions, what was seen first counts: an earlier attempt may have made it the current version here.
+    // Record what was copied, for the comparison at the end. The list may have another ETag, or reach the key later.
+    // With versions, keep the first record: an earlier attempt may have made that version the current one here.
     const found = async (current: ImportedKey['current']): Promise<void> => {
       if ((current?.etag ?? null) !== listedEtag) await imports.add(bucket.id, [{ key, current }], !withVersions)
     }
@@ -123,13 +123,12 @@ async function copyVersions(copied: CopiedKey, found: Found): Promise<Outcome> {
       continue
     }
     const read = (): Promise<SourceBody | null> => source.read(key, { version: name })
-    // The comparison asks again only for keys of which nothing was copied. So an older version gets its second attempt
-    // now.
+    // Retry an older version now, because the comparison at the end retries only keys of which nothing was copied.
     const body = (await read()) ?? (version === versions[0] ? null : await read())
     if (body === null) {
       // Somebody may have deleted the version since it was listed.
       if (absent !== null || !(await source.versions(key)).some((one) => one.name === name)) continue
-      // An older version would become the current one here, and stay it even if this one can be read later.
+      // Stop if the newest version is missing. Otherwise, an older version would become the current one here for good.
       if (version === versions[0]) return { bytes: null, absent: `the current version ${name}` }
       absent = `${OLDER_VERSION} ${name}`
       continue

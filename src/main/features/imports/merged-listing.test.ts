@@ -73,7 +73,7 @@ test('all pages together are the merged list', async () => {
     ['z/', '/'],
     ['', 'e'],
   ] as const) {
-    // The old store tells of a folder, but not that all of its objects were deleted here.
+    // The old store lists a folder even if all of its objects were deleted here.
     const wanted = listing(
       delimiter === '/' && prefix === ''
         ? [...present, 'gone/1']

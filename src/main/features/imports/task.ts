@@ -129,7 +129,10 @@ class BucketImport {
   readonly #pace: Pace
   /** The last key that this node has looked at. */
   #after = ''
-  /** Passes over the keys take turns: one for keys that have not failed, one for the others. So these delay nobody. */
+  /**
+   * Whether this pass retries keys that have failed. Such passes alternate with passes over the other keys, so failing
+   * keys do not delay the others.
+   */
   #retries = false
   #endMs = 0
   #rate: number | null = null

@@ -1,8 +1,8 @@
 /**
  * Removes shards that no row names: those of writes that were never committed, of blobs that were re-encoded, and of
- * drives that are no longer a member of the group (rule `orphans`). Each node checks its own drives. It looks up their
- * old records by primary key. Suspects are condemned first, judged after every transaction that could still
- * commit them has ended, and then removed.
+ * drives that are no longer a member of the group (rule `orphans`). Each node checks its own drives, and looks up their
+ * old records by primary key. A possible orphan is first marked ("condemned"). It is checked again after every
+ * transaction that could still commit it has ended, and only then removed.
  */
 import { METADATA_GROUP, type BlobId, type BucketId, type DriveId, type PgId } from '../../../shared/ids.ts'
 import { randomPauseMs } from '../../../shared/random-pause.ts'

@@ -1,6 +1,6 @@
 /**
- * Checks whether drives have room for re-encoding. It writes new shards, and the old ones are removed only some
- * time later. Enough space must be left for new writes.
+ * Checks whether drives have room for re-encoding. Re-encoding writes new shards, and the old ones are removed only
+ * some time later. Enough space must be left for new writes.
  */
 import type { DriveId, PgId } from '../../../shared/ids.ts'
 import { reserveBytes } from '../../cluster/drives/local-drives.ts'

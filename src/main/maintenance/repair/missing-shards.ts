@@ -131,8 +131,8 @@ async function checkGroup(
 }
 
 /**
- * Which blobs of a group lack their shard on this member. Some may have been deleted or moved in this moment: their
- * rows tell.
+ * Finds the blobs of a group that lack their shard on this member. A blob may just have been deleted or moved, which
+ * only its row shows.
  */
 export async function missingShards(
   { native, metadata }: { native: Pick<Native, 'hasShards'>; metadata: MetadataPart<{ groups: 'get' }> },

@@ -188,7 +188,10 @@ interface Range {
   wanted: readonly OldRows[]
 }
 
-/** The first range with keys from `from` on. Prefixes that begin with another one are in its range. */
+/**
+ * Returns the next range of keys to scan, at or after `from`. Each prefix of a rule gives one range. A prefix inside
+ * another one, such as `a/b` inside `a/`, belongs to the range of the shorter prefix.
+ */
 function rangeFrom(wanted: readonly OldRows[], from: string): Range | null {
   const prefixes = [...new Set(wanted.map(({ filter }) => filter.prefix ?? ''))]
     .map((text) => ({ text, bytes: Buffer.from(text) }))

@@ -125,7 +125,7 @@ export interface DeletedGroupTable {
 export interface DataMoveTable {
   /** Bytes a second that each node may write now for repair, drains and rebalancing. null: no limit. */
   rate(): Promise<number | null>
-  /** The rate outside of all windows, and the windows. */
+  /** The rates for certain hours of the day (`windows`), and the rate for all other hours (`general`). */
   rates(): Promise<{ general: number | null; windows: RateWindow[] }>
   setRate(bytesPerSecond: number | null): Promise<void>
   /** Replaces the window of the same hours and time zone. */

@@ -27,7 +27,10 @@ export type LoadCheck = (head: ExportHead, global: pg.Client) => Promise<void>
 /** Numbers of changes that are skipped. A node that polled the old database sees the gap, and expires its caches. */
 const CHANGES_GAP = 1_000_000
 
-/** The timeline of a loaded database is at least the number of hours since this time. 20 bits last for 119 years. */
+/**
+ * A loaded database gets a timeline number that is at least the number of hours since this time. The number has 20
+ * bits, which is enough for 119 years.
+ */
 const TIMELINE_EPOCH_MS = Date.UTC(2026, 0, 1)
 const HOUR_MS = 3_600_000
 

@@ -1,4 +1,4 @@
-/** Counts what a new lifecycle rule would delete of the things that a bucket has now. */
+/** Counts the existing objects and versions that a new lifecycle rule would delete. */
 import { parseIsoDate } from '../../../../shared/dates.ts'
 import { DAY_MS, daysAgoMs } from '../../../../shared/s3/lifecycle.ts'
 import { ApiError } from '../../../api/http.ts'
@@ -7,15 +7,15 @@ import { count, number } from '../../../ui/format.ts'
 
 export interface NewRule {
   prefix: string
-  /** Days; null: they are kept. */
+  /** After how many days objects, and old versions, are deleted. null: never. */
   objectDays: number | null
   versionDays: number | null
 }
 
-/** Nobody would wait for more. */
+/** The count stops after this many pages, so that the user does not wait too long. */
 const MOST_PAGES = 50
 
-/** A sentence for the question before the rule is saved. null: the rule deletes nothing that is there */
+/** A sentence for the dialog that confirms the rule. null if the rule deletes nothing that exists now. */
 export async function reachOf(bucket: string, rule: NewRule, signal: AbortSignal): Promise<string | null> {
   if (rule.objectDays === null && rule.versionDays === null) return null
   try {
@@ -29,9 +29,9 @@ export async function reachOf(bucket: string, rule: NewRule, signal: AbortSignal
 interface Reach {
   objects: number
   versions: number
-  /** Of both: those that are old enough already. */
+  /** How many of these objects and versions are old enough to be deleted now. */
   due: number
-  /** If the bucket has more: how many entries were looked at. */
+  /** How many entries were read, if the count stopped early. null if all were read. */
   among: number | null
 }
 

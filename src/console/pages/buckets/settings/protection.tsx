@@ -152,7 +152,7 @@ function LockDialog({ bucket, lock, onClose, onDone }: DialogProps & { lock: Loc
 interface Encryption {
   algorithm: '' | 'AES256' | 'aws:kms'
   key: string
-  /** The dialog has no field for it, and sends it back as it is. */
+  /** The types of encryption that the bucket blocks. The dialog cannot edit them, and sends them back unchanged. */
   blocked?: Element | undefined
 }
 

@@ -90,8 +90,8 @@ function ownershipAndAcl(
 }
 
 /**
- * In us-east-1, and only there, S3 answers 200 if the caller has the bucket already. But a caller who asks for
- * Object Lock must not believe that a bucket without it has it.
+ * In us-east-1, and only there, S3 answers 200 if the caller has the bucket already. Refuse if the caller asks for
+ * Object Lock and the existing bucket lacks it.
  */
 async function mayBeMadeAgain({ directory, store, bucketName, region }: Call, objectLock: boolean): Promise<boolean> {
   const bucket = regionForClients(region) === US_EAST_1 ? await directory.bucket(bucketName) : null
