@@ -333,9 +333,9 @@ const ENTITIES: Record<string, string> = { lt: '<', gt: '>', amp: '&', quot: '"'
 /** Decodes references, and leaves unknown ones as they are. */
 export const unescapeText = (text: string): string =>
   text.includes('&')
-    ? text.replace(/&(?:#x([0-9a-f]+)|#(\d+)|(\w+));/gi, (whole, hex?: string, decimal?: string, name?: string) =>
-        name === undefined
-          ? String.fromCodePoint(hex === undefined ? Number(decimal) : Number.parseInt(hex, 16))
-          : (ENTITIES[name] ?? whole),
-      )
+    ? text.replace(/&(?:#x([0-9a-f]+)|#(\d+)|(\w+));/gi, (whole, hex?: string, decimal?: string, name?: string) => {
+        if (name !== undefined) return ENTITIES[name] ?? whole
+        const code = hex === undefined ? Number(decimal) : Number.parseInt(hex, 16)
+        return code > 0x10ffff ? whole : String.fromCodePoint(code)
+      })
     : text

@@ -165,3 +165,20 @@ test('a store that ignores If-Match does not mix two objects', async () => {
       .end('b')
   assert.equal(await source.read('a', { etag: '1', range: { first: 1, end: 2 } }), null)
 })
+
+test('a malformed answer never looks like a bucket without versions, an object without tags, or another key', async () => {
+  const EMPTY = '<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>'
+  for (const asked of ['versioning', 'object-lock']) {
+    answer = ({ url }, response) =>
+      response.end(url!.includes(asked) ? '<SomeConfiguration><a></b>' : url!.includes('list-type') ? EMPTY : '')
+    await assert.rejects(sourceVersions(connection, 'old'), unavailable)
+  }
+  answer = (_, response) => response.end('<Tagging a><Tag><Key>a</Key></Tag></Tagging>')
+  await assert.rejects(source.tags('a'), unavailable)
+  const listWith = (key: string): void =>
+    void (answer = (_, response) => response.end(EMPTY.replace('<Is', `<Contents><Key>${key}</Key></Contents><Is`)))
+  listWith('a<b/>c')
+  await assert.rejects(source.keys('', false), unavailable)
+  listWith('a&#x110000;')
+  assert.equal((await source.keys('', false)).keys[0]!.key, 'a&#x110000;')
+})

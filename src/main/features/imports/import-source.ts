@@ -106,13 +106,21 @@ export async function sourceVersions(connection: Connection, bucket: string): Pr
       return ''
     }
   }
+  /** The text of one element in a configuration of the bucket. A malformed answer must not look like an absent one. */
+  const setting = async (permission: string, query: string, element: string): Promise<string | undefined> => {
+    const text = await ask(permission, query)
+    const document = await parseAnswer(text)
+    if (!document.isWhole && text.includes('Configuration'))
+      throw new AnvilError('SourceUnavailable', `${connection.endpoint} answers ?${query} with malformed XML`)
+    return findText(document, element)
+  }
   try {
     const {
       entries: [first],
     } = await importSource(connection, bucket, client).list({ prefix: '', delimiter: '', after: '', limit: 1 })
-    const status = findText(await parseAnswer(await ask('s3:GetBucketVersioning', 'versioning')), 'Status')
-    const lock = await parseAnswer(await ask('s3:GetBucketObjectLockConfiguration', 'object-lock'))
-    const objectLock = findText(lock, 'ObjectLockEnabled') === 'Enabled'
+    const status = await setting('s3:GetBucketVersioning', 'versioning', 'Status')
+    const objectLock =
+      (await setting('s3:GetBucketObjectLockConfiguration', 'object-lock', 'ObjectLockEnabled')) === 'Enabled'
     const versioning = status === 'Enabled' || status === 'Suspended' ? status : null
     // Permissions are checked before the key is looked up, so any key will do.
     const key = first?.kind === 'object' && !mayFold(first.key) ? first.key : 'any'

@@ -94,6 +94,9 @@ export async function listVersions(old: OldBucket, key: string): Promise<SourceV
   }))
 }
 
+/** The reader would take a part of such a key for markup, and drop it. */
+const UNESCAPED_KEY = /<Key>[^<]*<(?!\/Key>|!\[CDATA\[)/
+
 /** Leaves out the parameters that are undefined. */
 async function list(old: OldBucket, query: Record<string, string | undefined>): Promise<Page> {
   const { client, bucket } = old
@@ -108,7 +111,7 @@ async function list(old: OldBucket, query: Record<string, string | undefined>): 
   const { isWhole, children } = await parseAnswer(text)
   const [root] = children
   // A page that says "closed for repairs" must not look like an empty bucket.
-  if (!isWhole || root === undefined || !/^List\w+Result$/.test(root.name))
+  if (!isWhole || root === undefined || !/^List\w+Result$/.test(root.name) || UNESCAPED_KEY.test(text))
     throw unusable(old, 'does not answer with a whole list')
   return {
     root,

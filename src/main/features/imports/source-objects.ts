@@ -22,7 +22,7 @@ export async function tagsOf(old: OldBucket, key: string, version?: string): Pro
   )
   if (answer === null) return {}
   const document = await parseAnswer(answer.text)
-  if (!document.isWhole && document.children[0]?.name === 'Tagging')
+  if (!document.isWhole && answer.text.includes('Tagging'))
     throw unusable(old, `does not answer with all tags of ${key}`)
   return Object.fromEntries(
     findElements(document, 'Tag').map((tag) => [findText(tag, 'Key') ?? '', findText(tag, 'Value') ?? '']),
