@@ -27,10 +27,7 @@ export type LoadCheck = (head: ExportHead, global: pg.Client) => Promise<void>
 /** Numbers of changes that are skipped. A node that polled the old database sees the gap, and expires its caches. */
 const CHANGES_GAP = 1_000_000
 
-/**
- * A loaded database gets a timeline number that is at least the number of hours since this time. The number has 20
- * bits, which is enough for 119 years.
- */
+/** The timeline of a loaded database is at least the number of hours since this time. 20 bits last for 119 years. */
 const TIMELINE_EPOCH_MS = Date.UTC(2026, 0, 1)
 const HOUR_MS = 3_600_000
 
@@ -60,3 +57,152 @@ export async function loadMetadata(
   for (const side of SIDES) await migrate(databases[side], MIGRATIONS[side])
   return { head, rows }
 }
+
+/** Migrates the database to exactly the schema of the export. Later migrations run after the rows are loaded. */
+async function prepareSchema(config: pg.ClientConfig, side: Side, head: ExportHead): Promise<void> {
+  const known = migrationNames(MIGRATIONS[side])
+  const exported = head.schema[side]
+  const unknown = exported.find((name, i) => known[i] !== name)
+  if (unknown !== undefined)
+    throw new TransferError(
+      `the export was made by a newer version of anvil (${head.anvil}): this one does not know ${side}/${unknown}`,
+    )
+  const { empty, pending } = await schemaState(config, MIGRATIONS[side])
+  const applied = known.length - pending.length
+  if (!empty && applied > exported.length) {
+    throw new TransferError(
+      `the ${side} database ${describe(config)} was migrated to ${known[applied - 1]}, ` +
+        `the export to ${exported.at(-1)}: give an empty database, which is then brought to both`,
+    )
+  }
+  await migrate(config, MIGRATIONS[side], undefined, exported.length)
+}
+
+/**
+ * Whether the regional database was filled by an interrupted load of this export.
+ * @throws TransferError when there is anything else in one of them
+ */
+async function requireEmpty(clients: Clients, databases: Databases, head: ExportHead): Promise<boolean> {
+  const used = async (side: Side): Promise<string | null> => {
+    // Only the tables of the export's schema exist.
+    const tables = (await tableColumns(clients[side], side)).map(({ table }) => table)
+    for (const table of tables.filter((name) => name !== 'change_head')) {
+      const { rowCount } = await clients[side].query(`SELECT FROM ${pg.escapeIdentifier(table)} LIMIT 1`)
+      if (rowCount !== 0) return table
+    }
+    return null
+  }
+  const refuse = (side: Side, table: string): never => {
+    throw new TransferError(
+      `the ${side} database ${describe(databases[side])} is not empty (${table}): an import fills empty databases only`,
+    )
+  }
+  const inGlobal = await used('global')
+  if (inGlobal !== null) refuse('global', inGlobal)
+  const { rows } = await clients.regional.query<{ mark: string | null }>(
+    `SELECT obj_description('regional_marker'::regclass) AS mark`,
+  )
+  if (rows[0]!.mark === loadMark(head)) return true
+  const inRegional = await used('regional')
+  if (inRegional !== null) refuse('regional', inRegional)
+  return false
+}
+
+/** Returns the number of rows read, including those that are in the database already. */
+async function fill(clients: Clients, reader: ExportReader, regionalDone: boolean): Promise<number> {
+  const known = {
+    regional: await knownTables(clients.regional, 'regional'),
+    global: await knownTables(clients.global, 'global'),
+  }
+  const seen = new Set<string>()
+  let rows = 0
+  for (let next = await reader.next(rows); next !== null; next = await reader.next(rows)) {
+    const table = known[next.database].get(next.table)
+    if (table === undefined || seen.has(next.table) || next.columns.some((column) => !table.columns.includes(column))) {
+      throw new TransferError(`the export holds a table ${next.table} that this version of anvil does not know`)
+    }
+    seen.add(next.table)
+    rows +=
+      next.database === 'regional' && regionalDone
+        ? await countRows(reader)
+        : await copyRows(clients[next.database], next, reader)
+  }
+  const absent = SIDES.flatMap((side) => [...known[side].keys()]).find((table) => !seen.has(table))
+  if (absent !== undefined) throw new DamagedExport(`the export is damaged: it lacks the table ${absent}`)
+  return rows
+}
+
+const knownTables = async (client: pg.Client, side: Side): Promise<Map<string, TableColumns>> =>
+  new Map((await tableColumns(client, side)).map((each) => [each.table, each]))
+
+async function copyRows(client: pg.Client, head: TableHead, reader: ExportReader): Promise<number> {
+  const { table } = head
+  if (head.database === 'global') {
+    // The triggers note changes for the caches of running nodes; no node runs on this database.
+    await client.query(`ALTER TABLE ${pg.escapeIdentifier(table)} DISABLE TRIGGER USER`)
+    if (table === 'change_head') await client.query('DELETE FROM change_head')
+  }
+  const sink = client.query(copyFrom(`COPY ${quoted(head)} FROM STDIN`))
+  try {
+    await pipeline(Readable.from(reader.frames()), sink)
+  } catch (error) {
+    // class 22: data that is not of the column's type
+    if (sqlState(error)?.startsWith('22') === true)
+      throw new DamagedExport(`the export is damaged: ${table}: ${(error as Error).message}`, { cause: error })
+    throw error
+  }
+  if (head.database === 'global') await client.query(`ALTER TABLE ${pg.escapeIdentifier(table)} ENABLE TRIGGER USER`)
+  return sink.rowCount
+}
+
+async function countRows(reader: ExportReader): Promise<number> {
+  let rows = 0
+  for await (const chunk of reader.frames()) rows += rowsIn(chunk)
+  return rows
+}
+
+async function settleRegional(client: pg.Client, head: ExportHead): Promise<void> {
+  // Transaction ids of the old server say nothing here: no read is under way, everything was dropped long ago.
+  await client.query(`UPDATE gc_queue SET dropped_by = '3'`)
+  await client.query(`UPDATE manifests SET dropped_by = '3' WHERE dropped_by IS NOT NULL`)
+  // No process runs on this database yet.
+  await client.query('UPDATE nodes SET process_id = NULL, lease_until_ms = 0')
+  await raiseSequences(client, 'regional', head.sequences.regional)
+  // Generations are above all that the old server gave, and above those of an earlier load of the same export; ids of
+  // placement groups are already (rules `orphans` and `generations`).
+  const timeline = Math.max(head.timeline + 1, Math.floor((Date.now() - TIMELINE_EPOCH_MS) / HOUR_MS))
+  await client.query(
+    `UPDATE regional_marker
+     SET deployment_id = $1, region = $2, timeline_base = greatest(0, $3 - (${TIMELINE} - timeline_base))`,
+    [head.deploymentId, head.region, timeline],
+  )
+  await client.query(`UPDATE regional_marker SET timeline = ${TIMELINE}`)
+  await client.query(`COMMENT ON TABLE regional_marker IS ${pg.escapeLiteral(loadMark(head))}`)
+}
+
+async function settleGlobal(client: pg.Client, head: ExportHead): Promise<void> {
+  await raiseSequences(client, 'global', head.sequences.global)
+  await client.query('UPDATE change_head SET number = number + $1', [CHANGES_GAP])
+}
+
+/**
+ * Moves the sequences on, because drives and logs may hold ids that were given after this state of the database.
+ * @param given the last value of each sequence
+ */
+export async function raiseSequences(
+  client: pg.Client,
+  side: Side,
+  given: Readonly<Record<string, number>>,
+): Promise<void> {
+  for (const [name, { gap, byTime }] of Object.entries(SEQUENCES[side])) {
+    // By the time, since the same export may be loaded again after ids were given.
+    const least = byTime ? Math.floor(Date.now() / 1000) * 1000 : 0
+    await client.query('SELECT setval(name, $2) FROM to_regclass($1) AS name WHERE name IS NOT NULL', [
+      name,
+      Math.max((given[name] ?? 0) + gap, least),
+    ])
+  }
+}
+
+/** Stored in the database, so its text must stay. */
+const loadMark = ({ id }: ExportHead): string => `imported from export ${id}`
