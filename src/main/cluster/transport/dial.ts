@@ -101,8 +101,9 @@ async function attempt(
 export function withSignal<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const aborted = (): void => reject(signal.reason as Error)
-    if (signal.aborted) return aborted()
-    signal.addEventListener('abort', aborted, { once: true })
+    // Even then the promise gets its handlers below, because it may still fail.
+    if (signal.aborted) aborted()
+    else signal.addEventListener('abort', aborted, { once: true })
     promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', aborted))
   })
 }
