@@ -325,7 +325,7 @@ test('login reads both keys from a pipe, and says so if one is missing', async (
     const { AWS_ACCESS_KEY_ID: _key, AWS_SECRET_ACCESS_KEY: _secret, ...rest } = env
     const child = spawn(process.execPath, [MAIN, ...login('piped').split(' ')], {
       cwd: work,
-      env: { ...rest, AWS_SHARED_CREDENTIALS_FILE: at('piped') },
+      env: { ...rest, AWS_SHARED_CREDENTIALS_FILE: at('piped-keys') },
     })
     child.stdin.end(text)
     return outputOf(child)
@@ -335,7 +335,7 @@ test('login reads both keys from a pipe, and says so if one is missing', async (
   assert.equal(missing.code, 1, missing.stderr)
   assert.match(missing.stderr, /standard input has ended/)
   assert.equal((await piped(`${accessKeyId}\r\n${secretAccessKey}`)).code, 0)
-  assert.ok(read('piped').includes(`aws_secret_access_key = ${secretAccessKey}\n`))
+  assert.ok(read('piped-keys').includes(`aws_secret_access_key = ${secretAccessKey}\n`))
 })
 
 test('on a terminal, login asks before it replaces the keys of another store', { skip: withoutTerminal }, async () => {
