@@ -5,12 +5,14 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { CreateBucketCommand } from '@aws-sdk/client-s3'
 import { Command } from 'commander'
 import { addAdminCommands, ONLY_LOOKING } from '../../src/main/cli/admin/commands.ts'
 import { addClusterCommands } from '../../src/main/cli/cluster/commands.ts'
 import { addExamples } from '../../src/main/cli/examples.ts'
 import { addFileCommands } from '../../src/main/cli/files/commands.ts'
 import { NodeProcess } from '../support/node-process.ts'
+import { beginImport, untilImported } from '../support/other-stores.ts'
 
 const LOOKING = [...[...ONLY_LOOKING].map((command) => `admin ${command}`), 'cluster events', 'cluster status']
 /** Clients of S3: they open no database. */
@@ -96,6 +98,9 @@ test('without a deployment, commands that only look do not create one', async ()
 
 test('with a running node, commands that only look write to no database', async () => {
   await node.start()
+  await node.s3().send(new CreateBucketCommand({ Bucket: 'empty' }))
+  await beginImport(node, 'imported', node, '--bucket', 'empty')
+  await untilImported(node, 'imported')
   // Postgres logs every statement that writes, for the sessions of the commands only.
   node.env['PGOPTIONS'] = '-c log_statement=mod'
   const written = (): string[] =>
@@ -106,6 +111,7 @@ test('with a running node, commands that only look write to no database', async 
   const before = written()
   assert.ok(before.length > 0, 'a command that writes shows in the log')
   const needed: Record<string, string[]> = {
+    'admin bucket import-report': ['imported'],
     'admin metadata export': ['--to', '-'],
     'admin policy list': ['--json', '--app', node.credentials.accessKeyId],
   }

@@ -36,6 +36,7 @@ const EXAMPLES: Record<string, string[]> = {
     'photos --rate 50MB/s',
     'photos --cancel',
   ],
+  'admin bucket import-report': ['photos', 'photos --json'],
   'admin bucket imports': ['', '--json'],
   'admin bucket add-destination': [
     'photos --to https://s3.berlin.example.org --access-key AKIA…',

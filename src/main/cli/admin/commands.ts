@@ -9,6 +9,7 @@ export const ONLY_LOOKING: ReadonlySet<string> = new Set([
   'app list',
   'audit',
   'background',
+  'bucket import-report',
   'bucket imports',
   'bucket list',
   'bucket replication',
