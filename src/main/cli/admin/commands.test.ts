@@ -23,7 +23,7 @@ test('every command about something that tenants own has --tenant', () => {
   const fits = (name: string, options: string[]): boolean =>
     options.includes('--app <app>') ||
     /^(app|policy|kms-key) /.test(name) ||
-    (name.startsWith('bucket ') && ONLY_LOOKING.has(name)) ||
+    (name.startsWith('bucket ') && ONLY_LOOKING.has(name) && name !== 'bucket import-report') ||
     ['audit', 'bucket import'].includes(name)
   assert.deepEqual(
     having('--tenant <name>'),
