@@ -49,8 +49,8 @@ export interface Outcome {
   /** From the end of a partition until all were alive to all again; Infinity: never. */
   healedMs: number[]
   /**
-   * (observer, subject) at the end that are not what they should be: a living one held for dead or not known, a dead
-   * one for alive.
+   * How many views are wrong at the end. A view is what one node believes of another. It is wrong if a living node is
+   * dead or unknown in it, or if a dead node is alive.
    */
   wrongViews: number
   /** Living ones under suspicion at the end. */

@@ -1,7 +1,7 @@
 /**
  * Decides how fast this host writes for repair, drains and rebalancing, and counts what it writes for repair. Operators
  * may set a rate, and change it at any time. Without a rate, the work gives way to clients: the engine rests after each
- * stripe while they are active (native/engine/src/clients.rs).
+ * stripe while clients are active (native/engine/src/clients.rs).
  */
 import { setTimeout as timer } from 'node:timers/promises'
 import { monotonicMs } from '../../shared/monotonic.ts'

@@ -1,7 +1,7 @@
 /**
  * Garbage is exact: after many concurrent overwrites, deletes, conditional writes, copies, renames and appends of the
  * same keys through two nodes, every blob that was ever committed is referenced as often as its row says, or it waits
- * in the queue; never both, never neither. What the bucket is said to hold is what it holds.
+ * in the queue; never both, never neither. The bucket's counts of objects and bytes must be right, too.
  */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'

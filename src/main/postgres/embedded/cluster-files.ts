@@ -101,9 +101,9 @@ export function replaceFile(
 }
 
 /**
- * The path by which a child under `account` reaches the home folder. If it may not pass through the folders above (a
- * state folder below /root), it inherits an open descriptor of the home and uses /proc/self/fd/N, which works without
- * access to the parent folders.
+ * The path of the home folder for a child process that runs under `account`. The account may lack access to the parent
+ * folders, for example below /root. Then the child inherits an open descriptor of the home folder, and uses
+ * /proc/self/fd/N instead.
  */
 export function homeForChild(
   layout: Layout,

@@ -1,8 +1,8 @@
 /**
- * A small strict reader for the XML that S3 requests carry: elements, attributes, text, CDATA and comments. No DOCTYPE,
- * no entities but the five of XML and numeric ones, no processing instruction but the declaration: nothing that can
- * expand or reach outside. Namespaces are read and dropped, as S3 takes requests with and without its own. The answers
- * of other stores are read by the same reader, with a more lenient `Dialect` (../answer-document.ts).
+ * A small strict reader for the XML of S3 requests: elements, attributes, text, CDATA and comments. It refuses all that
+ * could expand or load something: a DOCTYPE, custom entities, and processing instructions other than the declaration.
+ * It drops namespaces, because S3 takes requests with and without them. The answers of other stores are read by the
+ * same reader, with a more lenient `Dialect` (../answer-document.ts).
  */
 import { MAX_XML_ATTRIBUTES, MAX_XML_BODY_BYTES, MAX_XML_DEPTH, MAX_XML_ELEMENTS } from '../../../shared/limits.ts'
 import { TimeSlices } from '../../../shared/time-slices.ts'
