@@ -337,5 +337,9 @@ export const MAX_GRPC_CONNECTIONS_PER_ADDRESS = 16
 export const MAX_GRPC_CALLS_PER_CONNECTION = 8
 /** The size limit of one gRPC request. No service needs more. */
 export const MAX_GRPC_REQUEST_BYTES = 16 * KIB
+/** The longest life of a user's bearer token: a year. */
+export const MAX_BEARER_TOKEN_SECONDS = 366 * 86_400
+/** The longest policy that AssumeRole or a bearer token takes as text. White space does not count. */
+export const MAX_INLINE_SESSION_POLICY_CHARS = 2048
 /** How long a gRPC client has to answer an authentication challenge. The time is generous, for slow networks. */
 export const GRPC_CHALLENGE_MS = 60_000

@@ -46,7 +46,7 @@ const allowed: Record<Room, Room[]> = {
   tasks: ['shared', 'placement', 'metadata/contract'],
   // protocols and background work
   gateway: ['shared', 's3', 'access', 'observability', 'config/contract', ...contracts],
-  grpc: ['shared', 'access', ...contracts],
+  grpc: ['shared', 's3', 'access', 'gateway', ...contracts],
   maintenance: ['shared', 'tasks', 'placement', 'cluster/drives', ...contracts],
   admin: [
     'shared',
@@ -117,7 +117,7 @@ const homes: Record<string, string[]> = {
   yaml: ['src/main/provision/tree.ts'],
   commander: ['src/main/cli/'],
   '@grpc/grpc-js': ['src/main/grpc/', 'src/main/cli/cluster/grpc-client.ts'],
-  jose: ['src/main/grpc/', 'src/main/directory/iam/'],
+  jose: ['src/main/grpc/', 'src/main/s3/bearer-token.ts', 'src/main/directory/iam/'],
   'prom-client': ['src/main/observability/', 'src/main/node/metrics.ts'],
   // Loaded only if there is a collector.
   '@opentelemetry/api': ['src/main/observability/span-exporter-thread.ts'],

@@ -85,6 +85,7 @@ test('an empty environment gives the documented defaults', () => {
     defaultObjectOwnership: 'BucketOwnerEnforced',
     ignoreAcls: false,
     signatureV2: false,
+    plaintextTokens: false,
     notificationTargets: [],
     notificationsKept: 10_000_000,
     metrics: { host: '127.0.0.1', port: 9090 },
@@ -290,6 +291,7 @@ const READ: [string, string, (config: Config) => unknown, unknown][] = [
   ['ANVIL_DATABASE_CONNECTIONS', '60', (c) => c.databaseConnections, { total: 60, main: 13, gateway: 11 }],
   ['ANVIL_ETAG', 'fast', (c) => c.etag, 'fast'],
   ['ANVIL_IGNORE_ACLS', 'true', (c) => c.ignoreAcls, true],
+  ['ANVIL_PLAINTEXT_TOKENS', 'true', (c) => c.plaintextTokens, true],
   ['ANVIL_SIGNATURE_V2', 'true', (c) => c.signatureV2, true],
   ['ANVIL_DEFAULT_OBJECT_OWNERSHIP', 'ObjectWriter', (c) => c.defaultObjectOwnership, 'ObjectWriter'],
   [

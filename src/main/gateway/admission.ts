@@ -14,6 +14,7 @@ import type { RequestShares } from './request-shares.ts'
 export interface AdmissionComponents {
   directory: Pick<Directory, 'used'>
   proxies: Proxies
+  plaintextTokens: boolean
   shares: RequestShares
   rateLimits: RateLimits
   documentMemory: DocumentMemory
@@ -29,6 +30,11 @@ export class Admission {
   /** Returns the client's IP address. Behind a trusted proxy, the address comes from X-Forwarded-For. */
   clientAddress({ remoteAddress, headers }: RequestHead): string {
     return this.#components.proxies.client(remoteAddress, headers.get('x-forwarded-for'))
+  }
+
+  /** Whether a bearer token is accepted in this request. Whoever reads a token on the network can use it. */
+  mayCarryToken(head: RequestHead): boolean {
+    return this.#components.plaintextTokens || this.#components.proxies.isConfidential(head)
   }
 
   /**

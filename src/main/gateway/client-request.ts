@@ -8,12 +8,12 @@ import type { Caller } from '../directory/contract.ts'
 import type { RequestFigures } from '../observability/thread-metrics.ts'
 import type { Span } from '../observability/tracing.ts'
 import type { S3Error } from '../s3/errors.ts'
+import type { Channel, ChannelObserver } from './channel.ts'
 import type { ErrorContext } from './error-answer.ts'
 import type { LoggedAccess } from './features.ts'
 import type { Request } from './front.ts'
 import type { Holder } from './holder.ts'
-import { Exchange, type ExchangeOptions } from './http/exchange.ts'
-import type { HttpRequest, HttpResponse } from './http/load-uws.ts'
+import type { ExchangeOptions } from './http/exchange.ts'
 import type { Address } from './request/address.ts'
 import { newRequestId } from './request-id.ts'
 
@@ -28,21 +28,24 @@ export interface RequestOwner extends ExchangeOptions {
   sourceFailed(request: ClientRequest, error: unknown): void
 }
 
-export class ClientRequest extends Exchange implements ErrorContext, RequestFigures {
+export class ClientRequest implements ChannelObserver, ErrorContext, RequestFigures {
+  readonly channel: Channel
   readonly requestId = newRequestId()
   readonly startedMs: number
   /** How long the request took. It is set when the request has ended. */
   durationMs = 0
   /**
-   * The request that the S3 handler sees. Normally it is this object. A handler that runs before the S3 handler, such
+   * The request that the S3 handler sees. Normally it is the channel. A handler that runs before the S3 handler, such
    * as the web console's (see front.ts), may put a wrapper here to change the headers or the answer.
    */
-  served: Request = this
+  served: Request
   /**
-   * Set for requests from the web console, where a session cookie identifies the caller. It is null if nobody is signed
-   * in. It is undefined for ordinary S3 requests, whose signature identifies the caller.
+   * Set if a cookie of the web console or a bearer token identifies the caller. It is null if nobody is signed in. It is
+   * undefined for ordinary S3 requests, whose signature identifies the caller.
    */
   caller: Caller | null | undefined = undefined
+  /** When the bearer token of the request was made, if there is one. */
+  tokenIssuedMs: number | undefined = undefined
   /** The name of the operation, for logs and metrics. */
   operation = 'unknown'
   /** The bucket and key of the request. It is null until the path is parsed, and for requests to websites. */
@@ -72,16 +75,36 @@ export class ClientRequest extends Exchange implements ErrorContext, RequestFigu
   link: Link<ClientRequest> | null = null
   readonly #owner: RequestOwner
   /**
-   * A reference count of what still uses this request. The HTTP exchange counts 1 until it ends. `beginWork` adds 1,
+   * A reference count of what still uses this request. The channel counts 1 until it ends. `beginWork` adds 1,
    * and `endWork` subtracts 1. At 0, the request is released.
    */
   #users = 1
 
-  constructor(res: HttpResponse, req: HttpRequest, owner: RequestOwner) {
-    const nowMs = owner.now()
-    super(res, req, owner, nowMs)
+  constructor(channel: Channel, owner: RequestOwner, nowMs: number) {
+    this.channel = this.served = channel
+    channel.observer = this
     this.startedMs = nowMs
     this.#owner = owner
+  }
+
+  get aborted(): boolean {
+    return this.channel.aborted
+  }
+
+  get status(): number {
+    return this.channel.status
+  }
+
+  get receivedBytes(): number {
+    return this.channel.receivedBytes
+  }
+
+  get sentBytes(): number {
+    return this.channel.sentBytes
+  }
+
+  keepAddress(): boolean {
+    return this.channel.keepAddress()
   }
 
   get hostId(): string {
@@ -124,12 +147,12 @@ export class ClientRequest extends Exchange implements ErrorContext, RequestFigu
     if (--this.#users === 0) this.#owner.released(this)
   }
 
-  protected ended(): void {
+  ended(): void {
     this.#owner.ended(this)
     this.endWork()
   }
 
-  protected sourceFailed(error: unknown): void {
+  sourceFailed(error: unknown): void {
     this.#owner.sourceFailed(this, error)
   }
 }

@@ -14,8 +14,15 @@ export class ErrorLog {
     this.#logger = logger
   }
 
-  report({ requestId, operation, method, resource }: ClientRequest, error: S3Error): void {
-    const fields = { requestId, operation, method, resource, code: error.code, status: error.status }
+  report({ requestId, operation, channel, resource }: ClientRequest, error: S3Error): void {
+    const fields = {
+      requestId,
+      operation,
+      method: channel.head.method,
+      resource,
+      code: error.code,
+      status: error.status,
+    }
     const nowMs = performance.now()
     if (error.status === 500) this.#logger.error({ ...fields, err: error.cause ?? error }, 'a request failed')
     else if (error.status > 500 && error.status !== 501 && nowMs - this.#warnedMs >= WARN_EVERY_MS) {

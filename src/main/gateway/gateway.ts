@@ -4,6 +4,7 @@
  * ends: if sockets are still open then, libuv aborts the process.
  */
 import { MANY_REQUESTS_WAITING, MEMORY_SCARCE_ABOVE, MEMORY_WAIT_MS } from '../../shared/limits.ts'
+import { assert } from '../../shared/errors.ts'
 import { DAY_MS } from '../../shared/s3/lifecycle.ts'
 import { LinkedList } from '../../shared/linked-list.ts'
 import type { Logger } from '../../shared/logger.ts'
@@ -13,6 +14,7 @@ import { ANONYMOUS } from './auth/authenticate.ts'
 import { SigningKeys } from '../s3/signing-key.ts'
 import type { RequestFigures } from '../observability/thread-metrics.ts'
 import type { Span, Tracer } from '../observability/tracing.ts'
+import type { Channel } from './channel.ts'
 import { ClientRequest, type RequestOwner } from './client-request.ts'
 import { DocumentMemory } from './document-memory.ts'
 import { ErrorLog } from './error-log.ts'
@@ -22,7 +24,7 @@ import { type Answer, objectBytesOf } from './http/answer.ts'
 import { RequestHandler } from './handler.ts'
 import { iamCallerOf } from './iam/index.ts'
 import { Connections } from './http/connections.ts'
-import { addressOf, headWith } from './http/exchange.ts'
+import { addressOf, Exchange, type ExchangeOptions, headWith } from './http/exchange.ts'
 import { IntakeGate, type IntakeMemory } from './http/intake-gate.ts'
 import { loadUws, type HttpRequest, type HttpResponse } from './http/load-uws.ts'
 import { Listener } from './http/listener.ts'
@@ -47,6 +49,12 @@ export interface Gateway {
    * Calling it again does no harm.
    */
   drain(ms: number): Promise<void>
+  /**
+   * Answers an S3 request that did not arrive over HTTP. Its path names the bucket and the key. A bearer token
+   * identifies the caller; without one, the request is anonymous.
+   * @param open makes the channel of the request
+   */
+  serve(open: (options: ExchangeOptions) => Channel, token: string | undefined): void
   /** The number of running requests. */
   readonly active: number
 }
@@ -77,7 +85,7 @@ class S3Gateway implements Gateway {
   readonly #region: string
   readonly #features: GatewayFeatures
   readonly #accessLog: AccessLog
-  readonly #listener: Listener
+  readonly #listener: Listener | null
   readonly #logger: Logger
   readonly #logsRequests: boolean
   readonly #now: () => number
@@ -128,7 +136,9 @@ class S3Gateway implements Gateway {
     const documentMemory = new DocumentMemory(() => {
       onLimited('documents')
     })
-    this.#admission = new Admission({ directory, proxies, shares, rateLimits: new RateLimits(rates), documentMemory })
+    const { plaintextTokens = false } = options
+    const rateLimits = new RateLimits(rates)
+    this.#admission = new Admission({ directory, proxies, plaintextTokens, shares, rateLimits, documentMemory })
     this.#owner = this.#createOwner(options.tls !== null, limits, intake)
     this.#handler = this.#createHandler(options)
     this.#listener = this.#createListener(options)
@@ -206,7 +216,8 @@ class S3Gateway implements Gateway {
     logger,
     onListening = () => {},
     onConnection = () => {},
-  }: GatewayOptions): Listener {
+  }: GatewayOptions): Listener | null {
+    if (listen === null) return null
     return new Listener(loadUws(), {
       ...listen,
       tls,
@@ -228,11 +239,24 @@ class S3Gateway implements Gateway {
   }
 
   async listen(): Promise<{ port: number }> {
+    assert(this.#listener !== null, 'the gateway has an address')
     const port = (this.#port = await this.#listener.listen())
-    this.#ticker = setInterval(() => {
-      for (const request of this.#requests) request.tick()
-    }, this.#tickMs)
+    this.#startTicking()
     return { port }
+  }
+
+  serve(open: (options: ExchangeOptions) => Channel, token: string | undefined): void {
+    if (this.#draining === null) this.#startTicking()
+    const request = this.#begin(open(this.#owner), this.#now())
+    const handle = (): void => void this.#handler.handleWithToken(request, token)
+    if (request.span === null) handle()
+    else this.#tracer!.run(request.span, handle)
+  }
+
+  #startTicking(): void {
+    this.#ticker ??= setInterval(() => {
+      for (const { channel } of this.#requests) channel.tick()
+    }, this.#tickMs)
   }
 
   drain(ms: number): Promise<void> {
@@ -245,7 +269,7 @@ class S3Gateway implements Gateway {
   }
 
   async #drain(ms: number): Promise<void> {
-    this.#listener.stop()
+    this.#listener?.stop()
     const featuresDrained = this.#features.drain()
     if (this.#requests.size > 0) {
       const { promise, resolve } = Promise.withResolvers<void>()
@@ -261,17 +285,23 @@ class S3Gateway implements Gateway {
     }
     if (this.#ticker !== null) clearInterval(this.#ticker)
     this.#gate.open()
-    this.#listener.close()
+    this.#listener?.close()
     await Promise.all([featuresDrained, this.#accessLog.close()])
   }
 
   #accept(res: HttpResponse, req: HttpRequest): void {
-    const request = new ClientRequest(res, req, this.#owner)
-    request.link = this.#requests.add(request)
-    if (this.#gate.closed) request.hold()
-    request.span = this.#tracer?.begin(request.headers.get('traceparent')) ?? null
+    const nowMs = this.#now()
+    const request = this.#begin(new Exchange(res, req, this.#owner, nowMs), nowMs)
     if (request.span === null) this.#handle(request)
     else this.#handleTraced(request, request.span)
+  }
+
+  #begin(channel: Channel, nowMs: number): ClientRequest {
+    const request = new ClientRequest(channel, this.#owner, nowMs)
+    request.link = this.#requests.add(request)
+    if (this.#gate.closed) channel.hold()
+    request.span = this.#tracer?.begin(channel.head.headers.get('traceparent')) ?? null
+    return request
   }
 
   #handleTraced(request: ClientRequest, span: Span): void {
@@ -284,17 +314,19 @@ class S3Gateway implements Gateway {
   }
 
   async #passToFront(request: ClientRequest, front: Front): Promise<void> {
-    if (!request.keepAddress()) return request.cut()
+    if (!request.keepAddress()) return request.channel.cut()
     request.beginWork()
-    const head = headWith(request, request.headers)
-    await front({ head, body: request.body, answer: (answer) => request.answer(answer) }, this.#frontContext(request))
+    const { channel } = request
+    const head = headWith(channel.head, channel.head.headers)
+    await front({ head, body: channel.body, answer: (answer) => channel.answer(answer) }, this.#frontContext(request))
     request.endWork()
   }
 
   #frontContext(request: ClientRequest): FrontContext {
     const admission = this.#admission
     const { requestId, startedMs } = request
-    const clientAddress = admission.clientAddress(request)
+    const { head } = request.channel
+    const clientAddress = admission.clientAddress(head)
     return {
       requestId,
       clientAddress,
@@ -312,7 +344,7 @@ class S3Gateway implements Gateway {
         iamCallerOf(
           caller,
           caller === null ? ANONYMOUS : { ...ANONYMOUS, caller, authType: 'REST-HEADER', signedMs: startedMs },
-          { head: request, region: this.#region, signatures: { nowMs: startedMs }, clientAddress: () => clientAddress },
+          { head, region: this.#region, signatures: { nowMs: startedMs }, clientAddress: () => clientAddress },
         ),
       serve: async (served, caller) => {
         request.served = served
@@ -329,7 +361,7 @@ class S3Gateway implements Gateway {
   /** Runs one of the many reads of a request. Each read gets its own line in the access log at once. */
   async #readForFront(request: ClientRequest, read: InnerRead): Promise<Answer> {
     const { operation } = request
-    const head = innerHead(request, read)
+    const head = innerHead(request.channel.head, read)
     const startedMs = this.#now()
     const log = (outcome: Partial<EndedRequest>): void => {
       if (request.logged !== null)
@@ -356,12 +388,14 @@ class S3Gateway implements Gateway {
     this.#onRequest(request)
     if (this.#logsRequests) this.#logRequest(request)
     if (request.logged !== null) this.#logAccess(request, request.logged)
-    if (request.span !== null) endRequestSpan(request.span, request, this.#admission.clientAddress(request.loggedHead))
+    if (request.span !== null)
+      endRequestSpan(request.span, request, this.#admission.clientAddress(request.channel.loggedHead))
     if (this.#requests.size === 0) this.#idle?.()
   }
 
   #logRequest(request: ClientRequest): void {
-    const { requestId, operation, method, rawPath, status, durationMs, aborted, receivedBytes, sentBytes } = request
+    const { method, rawPath } = request.channel.head
+    const { requestId, operation, status, durationMs, aborted, receivedBytes, sentBytes } = request
     const code = request.error === null ? {} : { code: request.error.code }
     this.#logger.debug(
       { requestId, operation, method, path: rawPath, status, durationMs, aborted, receivedBytes, sentBytes, ...code },
@@ -370,8 +404,8 @@ class S3Gateway implements Gateway {
   }
 
   #logAccess(request: ClientRequest, logged: readonly LoggedAccess[], inner?: Partial<EndedRequest>): void {
-    const { operation, requestId, hostId, startedMs, receivedMs, answered, status, error } = request
-    const head = request.loggedHead
+    const { operation, requestId, hostId, startedMs, answered, status, error } = request
+    const { loggedHead: head, receivedMs } = request.channel
     const ended = {
       operation,
       head,

@@ -10,6 +10,7 @@ import { identityOf } from '../access/index.ts'
 import { noSuchBucket, S3Error, toS3Error } from '../s3/errors.ts'
 import { auditedParameters } from './audited-parameters.ts'
 import { ANONYMOUS, authenticate, type Authentication } from './auth/authenticate.ts'
+import { signInWithToken } from './auth/bearer.ts'
 import { RequestSignatures } from './auth/request-signatures.ts'
 import { type CallComponents, OperationCall } from './call.ts'
 import type { ClientRequest } from './client-request.ts'
@@ -25,6 +26,7 @@ import { answerIam, isIamRequest } from './iam/index.ts'
 import { answerMinioAdmin, hasMinioAdminPath, isMinioAdminRequest } from './minio-admin.ts'
 import { findControl, isControlRequest } from './operations/buckets/control-tags.ts'
 import { getObject, headObject } from './operations/get-object.ts'
+import type { AnyOperation } from './operations/operation.ts'
 import { type Address, parseAddress } from './request/address.ts'
 import { effectiveHeaders } from './request/effective-headers.ts'
 import { withoutEmptyHeaders } from './request/empty-headers.ts'
@@ -78,6 +80,24 @@ export class RequestHandler {
     )
   }
 
+  /** Like `handle`, for a request that can only be an S3 operation. Without a token, the request is anonymous. */
+  handleWithToken(request: ClientRequest, token: string | undefined): Promise<void> {
+    request.beginWork()
+    return this.#answerWithToken(request, token).then(
+      (answer) => this.#finish(request, answer),
+      (error: unknown) => this.#refuse(request, error),
+    )
+  }
+
+  async #answerWithToken(request: ClientRequest, token: string | undefined): Promise<Answer> {
+    if (this.#components.draining()) throw shuttingDown()
+    request.address = parseAddress('', request.served.head.rawPath, null)
+    request.bucketName = request.address.bucket
+    request.caller = null
+    if (token !== undefined) await signInWithToken(this.#components, request, token)
+    return this.#s3(request, request.address, undefined)
+  }
+
   /** Runs a read of a front for `request.caller`, and returns the answer instead of sending it. */
   async read(request: ClientRequest, head: RequestHead, { bucket, key, rawQuery }: InnerRead): Promise<Answer> {
     if (request.aborted) throw new ClientGone()
@@ -106,16 +126,23 @@ export class RequestHandler {
     const control = request.isControl ? findControl(head) : null
     const address = control?.address ?? parseAddress(host, head.rawPath, s3Domain)
     if (!address.virtualHost && isProbe(head)) return this.#probe(request)
-    if (components.draining()) throw new AnvilError('ShuttingDown', 'this node is shutting down')
+    if (components.draining()) throw shuttingDown()
     if (mayBeAdmin && hasMinioAdminPath(address)) return this.#minioAdminOrS3(request, address)
     request.address = address
     request.bucketName = address.bucket
     if (isIamRequest(head, address)) return this.#iam(request)
     if (components.answers === 'IAM and STS')
       throw new S3Error('MethodNotAllowed', 405, 'This port answers IAM and STS, and not S3.')
+    return this.#s3(request, address, control?.operation)
+  }
+
+  /** @param known the operation, if it is known already. Otherwise the router finds it. */
+  #s3(request: ClientRequest, address: Address, known: AnyOperation | undefined): MaybePromise<Answer> {
+    const { head } = request.served
+    const components = this.#components
     const query = Query.of(head.rawQuery)
     const headers = withoutEmptyHeaders(effectiveHeaders(head.headers, query))
-    const operation = control?.operation ?? components.router.find(head.method, address, query, headers)
+    const operation = known ?? components.router.find(head.method, address, query, headers)
     if (operation instanceof S3Error) return this.#withoutOperation(request, query, operation)
     request.operation = operation.name
     if (operation.endsWithClient !== true && !request.keepAddress()) throw new ClientGone()
@@ -184,12 +211,12 @@ export class RequestHandler {
     if (cause instanceof ClientGone) {
       // The client has reset the connection, but uWebSockets.js may not have reported that yet. No answer will be sent,
       // so close the connection here to end the request.
-      request.cut()
+      request.channel.cut()
       return request.endWork()
     }
     const error = (request.error = toS3Error(cause))
     this.#components.errorLog.report(request, error)
-    if (error.status === 403) await this.#logRefusal(request)
+    if (error.status === 401 || error.status === 403) await this.#logRefusal(request)
     return this.#finish(
       request,
       request.isVisit ? this.#components.websites.errorPage(error) : errorAnswer(error, request),
@@ -197,7 +224,7 @@ export class RequestHandler {
   }
 
   /**
-   * Adds a request that got status 403 to the bucket's access log, unless it has a line already. A request with a wrong
+   * Adds a request that got status 401 or 403 to the bucket's access log, unless it has a line already. A request with a wrong
    * signature has none, because it was refused before its bucket was looked up.
    */
   async #logRefusal(request: ClientRequest): Promise<void> {
@@ -276,7 +303,7 @@ export class RequestHandler {
     const { directory, draining, admission, websites } = this.#components
     request.isVisit = true
     request.bucketName = bucketName
-    if (draining()) throw new AnvilError('ShuttingDown', 'this node is shutting down')
+    if (draining()) throw shuttingDown()
     const operation = { GET: getObject, HEAD: headObject }[head.method]
     if (operation === undefined)
       throw new S3Error('MethodNotAllowed', 405, 'The specified method is not allowed against this resource.')
@@ -309,6 +336,8 @@ export class RequestHandler {
     return jsonAnswer(answer.body, answer.ok ? 200 : 503)
   }
 }
+
+const shuttingDown = (): AnvilError => new AnvilError('ShuttingDown', 'this node is shutting down')
 
 async function endWorkAfter(request: ClientRequest, work: Promise<unknown>): Promise<void> {
   await work

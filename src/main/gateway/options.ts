@@ -22,8 +22,11 @@ export interface GatewayOptions {
   /** If `isLevelEnabled` says that debug logging is off, the gateway skips building a debug line for each request. */
   logger: Logger & { isLevelEnabled?(level: 'debug'): boolean }
   region: Config['region']
-  /** The host and port to listen on. If the port is 0, the system chooses one. */
-  listen: Config['http']
+  /**
+   * The host and port to listen on. If the port is 0, the system chooses one. It is null for a gateway that gets all
+   * its requests through `serve`.
+   */
+  listen: Config['http'] | null
   tls: Config['tls']
   s3Domain: Config['s3Domain']
   /**
@@ -51,6 +54,11 @@ export interface GatewayOptions {
    * @default false
    */
   signatureV2?: Config['signatureV2']
+  /**
+   * Whether bearer tokens are accepted from other hosts without TLS.
+   * @default false
+   */
+  plaintextTokens?: Config['plaintextTokens']
   /**
    * The length of one day in lifecycle rules.
    * @default a day

@@ -7,7 +7,8 @@ import type { Span } from '../observability/tracing.ts'
 import type { ClientRequest } from './client-request.ts'
 
 export function endRequestSpan(span: Span, request: ClientRequest, clientAddress: string): void {
-  const { head, status, aborted, operation, bucketName, tenantId, error, requestId } = request
+  const { head } = request.channel
+  const { status, aborted, operation, bucketName, tenantId, error, requestId } = request
   // Health checks come every few seconds, and their traces would be useless.
   if (operation === 'Probe') return
   const isFailure = status >= 500

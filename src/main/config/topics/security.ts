@@ -61,6 +61,15 @@ export function accessSettings(setting: ReadSetting, oidcClients: readonly OidcC
       read: form.boolean,
       unset: false,
     }),
+    plaintextTokens: setting('ANVIL_PLAINTEXT_TOKENS', {
+      group: 'Security',
+      meaning:
+        "Accept users' bearer tokens (gRPC, the hub of models) from other hosts without TLS. " +
+        'Anybody who can read the traffic can then use the tokens.',
+      shown: 'false',
+      read: form.boolean,
+      unset: false,
+    }),
     oidcIssuers: [
       ...new Set([
         ...setting('ANVIL_OIDC_ISSUERS', {
@@ -83,7 +92,8 @@ export function secretSettings(setting: ReadSetting, generated: GeneratedSecrets
   return {
     jwtSecret: setting('JWT_SECRET', {
       group: 'Security',
-      meaning: 'Signs the access tokens of gRPC. The same on every node of the deployment.',
+      meaning:
+        'Signs the tokens that gRPC hands out, and those of administrators. The same on every node of the deployment.',
       shown: 'generated',
       read: form.longSecret,
       unset: generated.jwtSecret,

@@ -3,7 +3,7 @@
  * https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRole.html and related operations
  */
 import { iamAccessDenied, IamError, validationError } from '../../../shared/s3/iam-error.ts'
-import { MAX_SESSION_POLICY_CHARS } from '../../../shared/limits.ts'
+import { MAX_INLINE_SESSION_POLICY_CHARS, MAX_SESSION_POLICY_CHARS } from '../../../shared/limits.ts'
 import type { IamCaller, IamResult, SessionOrigin } from '../contract.ts'
 import { makeSession, type SessionClaims } from '../sessions.ts'
 import { IDENTITY_COLUMNS, type IamCall, type IamOperation, type IdentityRow } from './call.ts'
@@ -12,7 +12,6 @@ import { providerArn } from './oidc-providers.ts'
 import { maxSecondsOf } from './roles.ts'
 
 const HOUR = 3600
-const MAX_POLICY_CHARS = 2048
 const MAX_POLICIES = 10
 const SESSION_NAME = /^[\w+=,.@-]{2,64}$/
 
@@ -130,7 +129,8 @@ export async function roleCredentials(
  * changes do not affect the session.
  */
 async function sessionPolicies(call: IamCall, roleArn: string): Promise<string[]> {
-  const own = call.optional('Policy') === undefined ? [] : [call.document('Policy', 'identity', MAX_POLICY_CHARS)]
+  const own =
+    call.optional('Policy') === undefined ? [] : [call.document('Policy', 'identity', MAX_INLINE_SESSION_POLICY_CHARS)]
   const arns = call.list('PolicyArns', 'arn')
   if (arns.length > MAX_POLICIES) throw validationError(`There can be at most ${MAX_POLICIES} session policies.`)
   const tenantId = Number(roleArn.split(':')[4])

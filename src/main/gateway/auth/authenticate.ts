@@ -72,10 +72,12 @@ export interface AuthenticateContext {
   /** The bucket that the Host header names, if any. */
   hostedBucket?: string
   /**
-   * Set for requests from the web console, where a session cookie identifies the caller and no signature is checked. It
-   * is null if nobody is signed in, and undefined for ordinary S3 requests.
+   * Set if a cookie of the web console or a bearer token identifies the caller, and no signature is checked. It is null
+   * if nobody is signed in, and undefined for ordinary S3 requests.
    */
   caller?: Caller | null
+  /** When the bearer token was made, if there is one. For policies, that is the time of the signature. */
+  tokenIssuedMs?: number | undefined
 }
 
 type AuthenticatedHead = Pick<RequestHead, 'method' | 'rawPath' | 'headers'>
@@ -137,11 +139,11 @@ export function authenticate(
 function known(
   head: AuthenticatedHead,
   caller: Caller | null,
-  { nowMs, service }: AuthenticateContext,
+  { nowMs, service, tokenIssuedMs: signedMs = nowMs }: AuthenticateContext,
 ): Authentication {
   const payload: Payload =
     service === undefined ? anonymousPayload(head) : { kind: 'signed', sha256: service.bodySha256 }
-  return caller === null ? { ...ANONYMOUS, payload } : { caller, payload, authType: 'REST-HEADER', signedMs: nowMs }
+  return caller === null ? { ...ANONYMOUS, payload } : { caller, payload, authType: 'REST-HEADER', signedMs }
 }
 
 /**

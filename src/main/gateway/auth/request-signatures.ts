@@ -44,6 +44,10 @@ export class RequestSignatures implements AuthenticateContext {
     return this.#request.caller
   }
 
+  get tokenIssuedMs(): number | undefined {
+    return this.#request.tokenIssuedMs
+  }
+
   get hostedBucket(): string | undefined {
     const { address } = this.#request
     return address?.virtualHost === true ? address.bucket : undefined

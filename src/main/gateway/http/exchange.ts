@@ -6,6 +6,7 @@
 import { AnvilError } from '../../../shared/errors.ts'
 import { MAX_DISCARDED_BYTES } from '../../../shared/limits.ts'
 import type { BodySource } from '../../objects/contract.ts'
+import type { Channel, ChannelObserver } from '../channel.ts'
 import type { Answer } from './answer.ts'
 import { discardAnswer, isStreamed } from './answer.ts'
 import { answerHead, asHeader, type Connection, wholeAnswer } from './answer-text.ts'
@@ -65,7 +66,8 @@ export interface ExchangeOptions {
   received(): void
 }
 
-export abstract class Exchange implements RequestHead, BodyConnection {
+export class Exchange implements Channel, RequestHead, BodyConnection {
+  observer!: ChannelObserver
   readonly method: string
   readonly rawPath: string
   readonly rawQuery: string
@@ -120,11 +122,6 @@ export abstract class Exchange implements RequestHead, BodyConnection {
     if (hasBody(headers)) this.#receiveBody()
     else this.receivedMs = nowMs
   }
-
-  /** Called once, when the answer has been sent or the connection has closed. */
-  protected abstract ended(): void
-  /** Called when the rest of the answer's body cannot be read from the store. The connection is then closed. */
-  protected abstract sourceFailed(error: unknown): void
 
   #receiveBody(): void {
     const options = this.#options
@@ -450,7 +447,7 @@ export abstract class Exchange implements RequestHead, BodyConnection {
         this.#end()
       },
       failed: (error) => {
-        this.sourceFailed(error)
+        this.observer.sourceFailed(error)
         this.cut()
       },
     })
@@ -476,7 +473,7 @@ export abstract class Exchange implements RequestHead, BodyConnection {
     // Free the buffered chunks of the body. They are still there if the request was refused before its body was read.
     this.#body?.discard()
     this.#openBody?.close()
-    this.ended()
+    this.observer.ended()
   }
 }
 

@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { IntakeGate, type Holdable } from './intake-gate.ts'
 
 class Request implements Holdable {
+  channel = this
   held = false
   hold(): void {
     this.held = true

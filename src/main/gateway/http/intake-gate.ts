@@ -29,10 +29,10 @@ const LOOK_AGAIN_MS = 5
 
 export class IntakeGate {
   readonly #pressure: () => number
-  readonly #requests: Iterable<Holdable>
+  readonly #requests: Iterable<{ channel: Holdable }>
   #timer: NodeJS.Timeout | null = null
 
-  constructor(pressure: () => number, requests: Iterable<Holdable>) {
+  constructor(pressure: () => number, requests: Iterable<{ channel: Holdable }>) {
     this.#pressure = pressure
     this.#requests = requests
   }
@@ -45,7 +45,7 @@ export class IntakeGate {
   /** Call this after each received chunk. It pauses all uploads if too much memory is in use. */
   chunk(): void {
     if (this.closed || this.#pressure() <= CLOSE_ABOVE) return
-    for (const request of this.#requests) request.hold()
+    for (const { channel } of this.#requests) channel.hold()
     this.#timer = setInterval(() => {
       if (this.#pressure() < OPEN_BELOW) this.open()
     }, LOOK_AGAIN_MS)
@@ -56,6 +56,6 @@ export class IntakeGate {
     if (this.#timer === null) return
     clearInterval(this.#timer)
     this.#timer = null
-    for (const request of this.#requests) request.release()
+    for (const { channel } of this.#requests) channel.release()
   }
 }

@@ -3,6 +3,8 @@
  * trusted to name the real client of a request.
  */
 import { BlockList, isIP } from 'node:net'
+import { isLoopback } from '../../../shared/loopback.ts'
+import type { RequestHead } from './exchange.ts'
 
 export class Proxies {
   readonly #list = new BlockList()
@@ -31,6 +33,16 @@ export class Proxies {
     const path = forwardedFor.split(',').map((address) => address.trim())
     const client = path.findLast((address) => isIP(address) === 0 || !this.includes(address))
     return client !== undefined && isIP(client) !== 0 ? client : remoteAddress
+  }
+
+  /** Whether the client is on this host, or uses TLS to this node or to a trusted proxy. */
+  isConfidential({
+    secure,
+    remoteAddress,
+    headers,
+  }: Pick<RequestHead, 'secure' | 'remoteAddress' | 'headers'>): boolean {
+    if (secure || isLoopback(this.client(remoteAddress, headers.get('x-forwarded-for')))) return true
+    return this.includes(remoteAddress) && headers.get('x-forwarded-proto') === 'https'
   }
 }
 

@@ -376,6 +376,7 @@ export function createGatewayRuntime(
     defaultObjectOwnership: config.defaultObjectOwnership,
     ignoreAcls: config.ignoreAcls,
     signatureV2: config.signatureV2,
+    plaintextTokens: config.plaintextTokens,
     lifecycleDayMs: config.lifecycleDayMs,
     notificationTargets: config.notificationTargets,
     features: gatewayFeatures({
