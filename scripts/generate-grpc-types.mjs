@@ -26,7 +26,9 @@ export function generateGrpcTypes(outDir) {
       '-O',
       outDir,
       'anvil/v1/auth.proto',
+      'anvil/v1/bucket.proto',
       'anvil/v1/cluster.proto',
+      'anvil/v1/object.proto',
     ],
     { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] },
   )

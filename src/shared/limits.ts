@@ -323,20 +323,19 @@ export const MAX_GOSSIP_MESSAGE_BYTES = 256 * KIB
 /** The size limit of the record in which a node describes itself in gossip, not counting the signature. */
 export const MAX_GOSSIP_RECORD_BYTES = 4 * KIB
 
-/**
- * The most gRPC connections. Only operators and their tools use gRPC, so few are needed. Many could delay gossip, which
- * runs on the same thread.
- */
-export const MAX_GRPC_CONNECTIONS = 256
+/** The most gRPC connections. */
+export const MAX_GRPC_CONNECTIONS = 1024
 /** Keeps one address from taking all gRPC connections. */
-export const MAX_GRPC_CONNECTIONS_PER_ADDRESS = 16
+export const MAX_GRPC_CONNECTIONS_PER_ADDRESS = 64
+/** The most concurrent gRPC calls on one connection. Clients queue further calls. */
+export const MAX_GRPC_CALLS_PER_CONNECTION = 32
 /**
- * The most concurrent gRPC calls on one connection. With this limit, a flood of calls on 16 connections delays gossip
- * by about 0.1 s.
+ * The most gRPC calls that may hold a large message at the same time. One address gets half of them. When all are
+ * taken, each address still gets two.
  */
-export const MAX_GRPC_CALLS_PER_CONNECTION = 8
-/** The size limit of one gRPC request. No service needs more. */
-export const MAX_GRPC_REQUEST_BYTES = 16 * KIB
+export const MAX_GRPC_TRANSFERS = 256
+/** The size limit of one gRPC message: 1 MiB of data with its metadata, or a list of 10,000 parts with checksums. */
+export const MAX_GRPC_REQUEST_BYTES = 1536 * KIB
 /** The longest life of a user's bearer token: a year. */
 export const MAX_BEARER_TOKEN_SECONDS = 366 * 86_400
 /** The longest policy that AssumeRole or a bearer token takes as text. White space does not count. */

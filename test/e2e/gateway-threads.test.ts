@@ -48,6 +48,7 @@ test('a question to a thread that is just ending gets an answer or an error', as
   assert.ok('config' in loaded)
   const { config } = loaded
   const health = { ok: true, body: {} }
+  const notAsked = () => assert.fail('no request asks the main thread')
   const gateways = await threadGateways(
     1,
     {
@@ -57,7 +58,7 @@ test('a question to a thread that is just ending gets an answer or an error', as
       view: { drives: { version: 0, drives: [], everTwoDrives: false }, health, ready: health },
       rates: rateLimitMemory(),
     },
-    { onFailure: assert.ifError, onChange: () => {}, status: () => assert.fail('no request asks for the status') },
+    { onFailure: assert.ifError, onChange: () => {}, main: { status: notAsked, caller: notAsked, events: notAsked } },
   )
   let isClosed = false
   const closed = gateways.close().then(() => (isClosed = true))

@@ -31,6 +31,9 @@ const MAIN_WITH_GATEWAY = GATEWAY + background + lease
  */
 const MAIN = DIRECTORY_CONNECTIONS + Object.keys(DATABASE_CONNECTIONS).length + 3
 
+/** The gRPC thread opens these connections beside the others, and only while it serves buckets and objects. */
+export const GRPC_CONNECTIONS = LEAST_GATEWAY
+
 export const leastConnections = (gatewayThreads: number): number => MAIN + LEAST_GATEWAY * gatewayThreads
 
 export const defaultConnections = (gatewayThreads: number): number =>

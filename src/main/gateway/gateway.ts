@@ -52,9 +52,9 @@ export interface Gateway {
   /**
    * Answers an S3 request that did not arrive over HTTP. Its path names the bucket and the key. A bearer token
    * identifies the caller; without one, the request is anonymous.
-   * @param open makes the channel of the request
+   * @param open makes the channel of the request, which this method returns
    */
-  serve(open: (options: ExchangeOptions) => Channel, token: string | undefined): void
+  serve<C extends Channel>(open: (options: ExchangeOptions) => C, token: string | undefined): C
   /** The number of running requests. */
   readonly active: number
 }
@@ -245,12 +245,14 @@ class S3Gateway implements Gateway {
     return { port }
   }
 
-  serve(open: (options: ExchangeOptions) => Channel, token: string | undefined): void {
+  serve<C extends Channel>(open: (options: ExchangeOptions) => C, token: string | undefined): C {
     if (this.#draining === null) this.#startTicking()
-    const request = this.#begin(open(this.#owner), this.#now())
+    const channel = open(this.#owner)
+    const request = this.#begin(channel, this.#now())
     const handle = (): void => void this.#handler.handleWithToken(request, token)
     if (request.span === null) handle()
     else this.#tracer!.run(request.span, handle)
+    return channel
   }
 
   #startTicking(): void {

@@ -3,7 +3,9 @@ import { createHmac } from 'node:crypto'
 import { type ServerUnaryCall, status } from '@grpc/grpc-js'
 import type { Logger } from '../../shared/logger.ts'
 import type { Directory } from '../directory/contract.ts'
-import { type Authority, isConfidential } from './caller.ts'
+import { narrowed } from '../gateway/auth/narrowed.ts'
+import { makeBearerToken } from '../s3/bearer-token.ts'
+import { type Authority, isConfidential, type Peer } from './caller.ts'
 import { sameText } from './challenges.ts'
 import { RpcError } from './errors.ts'
 import type { AuthServiceHandlers } from './generated/anvil/v1/AuthService.ts'
@@ -13,6 +15,8 @@ import { unary } from './unary.ts'
 
 export interface AuthServiceOptions extends Authority {
   directory: Pick<Directory, 'caller'>
+  /** Whether the node accepts a user's token from this client. */
+  mayCarryToken: (call: Peer) => boolean
   logger: Logger
 }
 
@@ -21,10 +25,11 @@ export function authService({
   challenges,
   jwtSecret,
   hasTls,
+  mayCarryToken,
   logger,
 }: AuthServiceOptions): AuthServiceHandlers {
   const token = async (call: ServerUnaryCall<GetAccessTokenRequest__Output, unknown>): Promise<string> => {
-    const { clientId, clientSecret, challenge, proof } = call.request
+    const { clientId, clientSecret, challenge, proof, policy } = call.request
     const hasSecret = clientSecret !== ''
     if (hasSecret && !isConfidential(call, { hasTls })) {
       throw new RpcError(
@@ -42,9 +47,14 @@ export function authService({
     const secrets = caller === null || caller.disabled ? [''] : caller.secrets
     const isRight = (secret: string): boolean =>
       hasSecret ? sameText(clientSecret, secret) : sameText(proof, proofOf(secret, call.getPath(), clientId, challenge))
-    const matches = secrets.map(isRight).includes(true)
-    if (caller === null || caller.disabled || !matches || !(hasSecret || challenges.use(challenge))) throw notKnown()
-    return mintToken(jwtSecret, { role: 'app', subject: clientId }, TOKEN_SECONDS)
+    const secretKey = secrets[secrets.map(isRight).indexOf(true)]
+    if (caller === null || caller.disabled || secretKey === undefined || !(hasSecret || challenges.use(challenge)))
+      throw notKnown()
+    if (policy !== '') narrowed(caller, policy)
+    const options = { seconds: TOKEN_SECONDS, policy: policy === '' ? undefined : JSON.stringify(JSON.parse(policy)) }
+    // If others can read the answer, the token gives no access to objects.
+    const user = mayCarryToken(call) ? await makeBearerToken({ accessKey: clientId, secretKey }, options) : undefined
+    return mintToken(jwtSecret, { role: 'app', subject: clientId, user }, TOKEN_SECONDS)
   }
   return {
     GetChallenge: unary(logger, () => Promise.resolve({ challenge: challenges.make() })),

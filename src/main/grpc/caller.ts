@@ -1,7 +1,11 @@
 /** Identifies the caller by the token in `authorization: Bearer TOKEN`, and checks whether it may make the call. */
 import { type Metadata, status } from '@grpc/grpc-js'
+import { isIP } from 'node:net'
 import { isLoopback } from '../../shared/loopback.ts'
 import { accountOf, compilePolicy, isAllowed, type Policy } from '../access/index.ts'
+import type { RequestHead } from '../gateway/http/exchange.ts'
+import { RequestHeaders } from '../gateway/http/headers.ts'
+import { tokenOfHeader } from '../s3/bearer-token.ts'
 import type { Challenges } from './challenges.ts'
 import { RpcError } from './errors.ts'
 import { verifyToken, type Role, type VerifiedToken } from './tokens.ts'
@@ -17,12 +21,34 @@ export interface Authority {
  * carry a secret key, or a token that is valid for more than one call.
  */
 export const isConfidential = (call: { getPeer(): string }, { hasTls }: Pick<Authority, 'hasTls'>): boolean =>
-  hasTls || isLoopback(call.getPeer().replace(/^\[|\]?:\d+$/g, ''))
+  hasTls || isLoopback(addressOf(call.getPeer()))
+
+/** Returns the IP address of a peer without the port, or '' if its connection has closed. */
+export function addressOf(peer: string): string {
+  const address = peer.replace(/^\[|\]?:\d+$/g, '')
+  return isIP(address) === 0 ? '' : address
+}
+
+export interface Peer {
+  metadata: Metadata
+  getPeer(): string
+  getHost(): string
+}
+
+/** The metadata that describes the client. Policies, access logs and traces use it. */
+const CLIENT_METADATA = ['user-agent', 'x-forwarded-for', 'x-forwarded-proto', 'traceparent']
+
+/** Describes the client of a call as the gateway sees the client of an HTTP request. */
+export function peerOf(call: Peer, secure: boolean): Pick<RequestHead, 'remoteAddress' | 'secure' | 'headers'> {
+  const headers = RequestHeaders.of([['host', call.getHost()]])
+  for (const name of CLIENT_METADATA) for (const value of call.metadata.get(name)) headers.add(name, String(value))
+  return { remoteAddress: addressOf(call.getPeer()), secure, headers }
+}
 
 /** Verifies the bearer token of a call. @throws RpcError UNAUTHENTICATED, TokenError */
 async function callerOf(metadata: Metadata, jwtSecret: string): Promise<VerifiedToken> {
   const header = metadata.get('authorization')[0]
-  const token = typeof header === 'string' ? /^bearer +(\S+)$/i.exec(header)?.[1] : undefined
+  const token = typeof header === 'string' ? tokenOfHeader(header) : undefined
   if (token === undefined)
     throw new RpcError(status.UNAUTHENTICATED, 'the call needs the metadata authorization: Bearer TOKEN')
   return verifyToken(jwtSecret, token)
@@ -30,7 +56,7 @@ async function callerOf(metadata: Metadata, jwtSecret: string): Promise<Verified
 
 /**
  * The permissions of each role. A token with the role `app` allows nothing here, because the permissions of an access
- * key cover only S3.
+ * key cover only buckets and objects.
  */
 const POLICIES: Record<Role, Policy> = {
   admin: compilePolicy({ Statement: { Effect: 'Allow', Action: 'anvil:*', Resource: '*' } }, 'identity'),

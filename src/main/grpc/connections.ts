@@ -1,6 +1,5 @@
 /**
  * The listening socket of the gRPC server. It limits the number of connections, in total and for each client address.
- * Anybody may connect, and too many calls would slow down the main thread, which also runs gossip.
  */
 import type { ConnectionInjector } from '@grpc/grpc-js'
 import { createServer, type AddressInfo } from 'node:net'
@@ -19,7 +18,7 @@ export async function listen(
   server: ConnectionInjector,
 ): Promise<Connections> {
   const open = new Map<string, number>()
-  const listener = createServer((socket) => {
+  const listener = createServer({ noDelay: true }, (socket) => {
     // If the socket has no remote address, it has already closed. `client` is then ''.
     const client = clientNetwork(socket.remoteAddress ?? '')
     const count = (open.get(client) ?? 0) + 1

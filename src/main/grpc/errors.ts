@@ -1,28 +1,38 @@
-/** The one place that turns errors into gRPC's codes. Causes go to the log, not to the client. */
+/**
+ * Turns errors into gRPC's codes. Causes go to the log, not to the client. s3/answers.ts does the same for the errors
+ * that the gateway answers with.
+ */
 import { status, type ServiceError, Metadata } from '@grpc/grpc-js'
 import { AnvilError, type AnvilErrorKind, unreachable } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
+import { ClientGone } from '../gateway/http/exchange.ts'
 import { TokenError } from './tokens.ts'
 
 /** An error with the gRPC status code that the client gets. */
 export class RpcError extends Error {
   override readonly name = 'RpcError'
   readonly code: status
+  readonly metadata: Metadata
 
-  constructor(code: status, message: string) {
+  constructor(code: status, message: string, metadata = new Metadata()) {
     super(message)
     this.code = code
+    this.metadata = metadata
   }
 }
 
 export function toServiceError(error: unknown, logger: Logger): ServiceError {
   const { code, message } = codeAndMessage(error)
-  if (code === status.INTERNAL) logger.error({ err: error }, 'a gRPC call failed')
-  return Object.assign(new Error(message), { code, details: message, metadata: new Metadata() })
+  const isKnown = error instanceof RpcError
+  if (code === status.INTERNAL && !isKnown) logger.error({ err: error }, 'a gRPC call failed')
+  // grpc-js throws if it has to encode half of a surrogate pair.
+  const details = message.toWellFormed()
+  return Object.assign(new Error(details), { code, details, metadata: isKnown ? error.metadata : new Metadata() })
 }
 
 function codeAndMessage(error: unknown): { code: status; message: string } {
   if (error instanceof RpcError) return error
+  if (error instanceof ClientGone) return { code: status.CANCELLED, message: error.message }
   if (error instanceof TokenError) return { code: status.UNAUTHENTICATED, message: error.message }
   if (error instanceof AnvilError && error.kind !== 'Internal')
     return { code: codeOf(error.kind), message: error.message }

@@ -36,6 +36,12 @@ const APP: Caller = {
 
 const NO_EVENTS = { journal: { list: () => Promise.resolve([]) } }
 
+const WITHOUT_OBJECTS = {
+  gateway: () => Promise.reject(new AnvilError('ShuttingDown', 'no objects')),
+  trustedProxies: [],
+  plaintextTokens: false,
+}
+
 let server: GrpcServer
 let state: ClusterStatus = { region: 'local', nodes: [{ id: 'n1', state: 'alive' }] }
 let failure: Error | null = null
@@ -60,6 +66,7 @@ function start(tls: { certFile: string; keyFile: string } | null): Promise<GrpcS
     },
     status: () => (failure === null ? Promise.resolve(state) : Promise.reject(failure)),
     metadata: NO_EVENTS,
+    ...WITHOUT_OBJECTS,
   })
 }
 
@@ -190,13 +197,14 @@ test('from the same host, the secret itself gets a token, and a token of an admi
 
 test('from another host, both need TLS', async () => {
   const metadata = bearer(await mintToken(JWT_SECRET, { role: 'admin', subject: 'test' }, 60))
-  const request = { clientId: 'APP1', clientSecret: 'new secret', challenge: '', proof: '' }
+  const request = { clientId: 'APP1', clientSecret: 'new secret', challenge: '', proof: '', policy: '' }
   const accepted = async (peer: string, hasTls: boolean): Promise<boolean[]> => {
     const authority = { jwtSecret: JWT_SECRET, challenges: new Challenges(), hasTls }
     const call = { metadata, request, getPeer: () => peer, getPath: () => GET_STATUS }
     const { GetAccessToken } = authService({
       ...authority,
       directory: { caller: () => Promise.resolve(APP) },
+      mayCarryToken: () => true,
       logger: pino({ level: 'silent' }),
     })
     return [
@@ -394,6 +402,7 @@ test('a second server on the same address is an error', async () => {
   await assert.rejects(
     startGrpcServer({
       listen: { host: '127.0.0.1', port: server.port },
+      ...WITHOUT_OBJECTS,
       tls: null,
       jwtSecret: JWT_SECRET,
       logger: pino({ level: 'silent' }),

@@ -6,13 +6,19 @@ import { HealthImplementation, protoPath as healthProto } from 'grpc-health-chec
 import { MAX_GRPC_CALLS_PER_CONNECTION, MAX_GRPC_REQUEST_BYTES } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Directory } from '../directory/contract.ts'
+import { Proxies } from '../gateway/http/proxies.ts'
 import type { MetadataPart } from '../metadata/contract.ts'
 import { authService } from './auth-service.ts'
+import { bucketService } from './bucket-service.ts'
+import { type Peer, peerOf } from './caller.ts'
 import { Challenges } from './challenges.ts'
 import { type StatusSource, clusterService } from './cluster-service.ts'
 import { listen } from './connections.ts'
-import { AuthService, ClusterService, packageDefinition } from './services.ts'
+import { objectService } from './object-service.ts'
+import { type GatewaySource, s3Calls } from './s3/s3-calls.ts'
+import { AuthService, BucketService, ClusterService, ObjectService, packageDefinition } from './services.ts'
 import { TlsFiles } from './tls-files.ts'
+import { limitTransfers, widenWindows } from './transfers.ts'
 
 export interface GrpcServerOptions {
   listen: { host: string; port: number }
@@ -21,13 +27,16 @@ export interface GrpcServerOptions {
   directory: Pick<Directory, 'caller'>
   metadata: MetadataPart<{ journal: 'list' }>
   status: StatusSource
+  gateway: GatewaySource
+  trustedProxies: readonly string[]
+  plaintextTokens: boolean
   logger: Logger
 }
 
 export interface GrpcServer {
   port: number
-  /** Sets the answer to health checks, for all services. */
-  setServing(serving: boolean): void
+  /** Sets the answer to health checks. BucketService and ObjectService begin to serve later than the other services. */
+  setServing(services: 'none' | 'all but objects' | 'all'): void
   /**
    * Stops the server. Running calls get CLOSE_MS to finish. After that, the remaining calls and streams are cancelled.
    */
@@ -44,18 +53,27 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
     'grpc.max_concurrent_streams': MAX_GRPC_CALLS_PER_CONNECTION,
     'grpc.keepalive_time_ms': 30_000,
     'grpc.keepalive_timeout_ms': 10_000,
+    interceptors: [limitTransfers()],
   })
   const health = new HealthImplementation()
   health.addToServer(server)
   new ReflectionService({ ...packageDefinition, ...loadSync(healthProto) }).addToServer(server)
   const authority = { challenges: new Challenges(), jwtSecret, hasTls: options.tls !== null }
-  server.addService(AuthService.service, authService({ directory, logger, ...authority }))
+  const proxies = new Proxies(options.trustedProxies)
+  const mayCarryToken = (call: Peer): boolean =>
+    options.plaintextTokens || proxies.isConfidential(peerOf(call, authority.hasTls))
+  const s3 = s3Calls(options.gateway, authority.hasTls)
+  server.addService(BucketService.service, bucketService(s3, logger))
+  server.addService(ObjectService.service, objectService(s3, logger))
+  server.addService(AuthService.service, authService({ directory, logger, mayCarryToken, ...authority }))
   server.addService(ClusterService.service, clusterService({ status, metadata, logger, ...authority }))
-  const setServing = (serving: boolean): void => {
+  const setServing: GrpcServer['setServing'] = (services) => {
     for (const service of ['', 'anvil.v1.AuthService', 'anvil.v1.ClusterService'])
-      health.setStatus(service, serving ? 'SERVING' : 'NOT_SERVING')
+      health.setStatus(service, services === 'none' ? 'NOT_SERVING' : 'SERVING')
+    for (const service of ['anvil.v1.BucketService', 'anvil.v1.ObjectService'])
+      health.setStatus(service, services === 'all' ? 'SERVING' : 'NOT_SERVING')
   }
-  setServing(true)
+  setServing('all but objects')
 
   const tls = options.tls === null ? null : await TlsFiles.open(options.tls, logger)
   const credentials =
@@ -64,8 +82,10 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
       : experimental.createCertificateProviderServerCredentials(tls, null, false)
   try {
     const connections = await listen(address, server.createConnectionInjector(credentials))
+    const stopWidening = widenWindows()
     const stop = async (): Promise<void> => {
       connections.close()
+      stopWidening()
       await close(server)
       tls?.close()
     }

@@ -23,6 +23,11 @@ export interface TokenClaims {
   subject: string
   /** If set, the token is valid only for this one call. */
   call?: Call | undefined
+  /**
+   * For the role `app`, the user's bearer token (s3/bearer-token.ts). Only this inner token gives access to objects.
+   * It is signed with the user's secret key, so that JWT_SECRET alone opens no bucket.
+   */
+  user?: string | undefined
 }
 
 export interface Call {
@@ -47,10 +52,10 @@ export class TokenError extends Error {
 
 export async function mintToken(
   jwtSecret: string,
-  { role, subject, call }: TokenClaims,
+  { role, subject, call, user }: TokenClaims,
   seconds: number,
 ): Promise<string> {
-  return new SignJWT(call === undefined ? { role } : { role, aud: call.path, challenge: call.challenge })
+  return new SignJWT(call === undefined ? { role, user } : { role, aud: call.path, challenge: call.challenge })
     .setProtectedHeader({ alg: ALGORITHM })
     .setIssuer(ISSUER)
     .setSubject(subject)

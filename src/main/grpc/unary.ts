@@ -1,13 +1,13 @@
-/** Turns an async function into the handler of a unary gRPC call. A rejection becomes a gRPC error. */
-import type { handleUnaryCall, sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js'
+/** Turns an async function into the handler of a gRPC call with one answer. A rejection becomes a gRPC error. */
+import type { sendUnaryData } from '@grpc/grpc-js'
 import type { Logger } from '../../shared/logger.ts'
 import { toServiceError } from './errors.ts'
 
-export function unary<Request, Answer>(
+export function unary<Call, Answer>(
   logger: Logger,
-  work: (call: ServerUnaryCall<Request, Answer>) => Promise<Answer>,
-): handleUnaryCall<Request, Answer> {
-  const answer = async (call: ServerUnaryCall<Request, Answer>): Promise<Parameters<sendUnaryData<Answer>>> => {
+  work: (call: Call) => Promise<NoInfer<Answer>>,
+): (call: Call, send: sendUnaryData<Answer>) => void {
+  const answer = async (call: Call): Promise<Parameters<sendUnaryData<Answer>>> => {
     try {
       return [null, await work(call)]
     } catch (error) {

@@ -2,9 +2,7 @@
 import type { Logger } from '../../shared/logger.ts'
 import type { Config } from '../config/contract.ts'
 import { assertPortFree } from '../gateway/index.ts'
-import type { StorageRuntime } from './threads/runtime.ts'
-import type { StatusSource } from '../grpc/cluster-service.ts'
-import { startGrpcServer, type GrpcServer } from '../grpc/server.ts'
+import type { Gateways } from './threads/gateways.ts'
 import { startMetricsServer, type MetricsServer } from '../observability/metrics-server.ts'
 import { StartError } from './start-error.ts'
 
@@ -25,23 +23,9 @@ export async function requireFreePort(variable: string, address: Config['http'])
 }
 
 /** Starts the gRPC server. @throws StartError if its address is taken */
-export async function openGrpc(
-  config: Config,
-  storage: StorageRuntime,
-  status: StatusSource,
-  logger: Logger,
-): Promise<GrpcServer> {
-  const { grpc: listen, tls, jwtSecret } = config
+export async function openGrpc({ grpc: listen }: Config, thread: Pick<Gateways, 'listen'>): Promise<void> {
   try {
-    return await startGrpcServer({
-      listen,
-      tls,
-      jwtSecret,
-      directory: storage.directory,
-      metadata: storage.metadata,
-      status,
-      logger,
-    })
+    await thread.listen()
   } catch (error) {
     throw new StartError([
       `GRPC_BIND_ADDR is ${listen.host}:${listen.port}, ` +

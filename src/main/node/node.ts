@@ -77,7 +77,7 @@ async function start(config: Config, options: NodeOptions, parts: StartedParts):
     databases: node.databases,
     newRecoveryKey: node.mirror?.newRecoveryKey ?? null,
     failed: node.failed,
-    stop: () => stop(node, operatorPorts),
+    stop: () => stop(node),
   }
 }
 
@@ -107,6 +107,7 @@ async function serve(
       background: () => statusOfAll(further.work),
       s3Port: () => port,
     })) ?? null
+  await node.grpc.ask('serve', { type: 'serve' })
   // The S3 port opens last, because clients take an open port as a sign that the node is ready.
   port = (await gateways.listen()).port
   fixHeapGrowth()
@@ -115,13 +116,9 @@ async function serve(
 }
 
 /** Lets running requests end first. Then stops all parts in the reverse order of their start. */
-async function stop(
-  { parts, state, journal, name, peers, gateways }: NodeParts,
-  { grpc }: OperatorPorts,
-): Promise<void> {
+async function stop({ parts, state, journal, name, peers, gateways }: NodeParts): Promise<void> {
   state.draining = true
   journal.note({ kind: 'node-stopped', text: `${name} stops` })
-  grpc.setServing(false)
   // `leave` tells the other nodes to start no new writes to this node's drives. Their running reads and writes can
   // continue until `stopAll` closes the connections.
   await Promise.all([peers.leave(), gateways.drain(DRAIN_MS)])

@@ -29,6 +29,10 @@ export function userMetadataHeaders(metadata: Record<string, string>): [string, 
 const encodedWord = (value: string): string =>
   /^[\x20-\x7e\t]*$/.test(value) ? value : `=?UTF-8?B?${Buffer.from(value).toString('base64')}?=`
 
+/** Returns the value of user metadata from its header. This undoes the encoding of `userMetadataHeaders`. */
+export const decodeWord = (header: string): string =>
+  header.replace(/^=\?UTF-8\?B\?([\w+/=]+)\?=$/, (_, base64: string) => Buffer.from(base64, 'base64').toString())
+
 interface Lock {
   retention: { mode: string; untilMs: number } | null
   legalHold: boolean

@@ -3,7 +3,7 @@
  * servers.
  */
 import { MAX_DRIVES_PER_NODE } from '../../../shared/limits.ts'
-import { connectionShares, defaultConnections, leastConnections } from '../connections.ts'
+import { connectionShares, defaultConnections, GRPC_CONNECTIONS, leastConnections } from '../connections.ts'
 import * as form from '../values.ts'
 import type { ReadSetting } from '../setting.ts'
 
@@ -48,6 +48,7 @@ export function databaseSettings(setting: ReadSetting, gatewayThreads: number) {
         group: 'Databases',
         meaning:
           'Most connections of this node to both databases together. Idle ones are closed. ' +
+          `Calls for objects over gRPC open up to ${GRPC_CONNECTIONS} more. ` +
           'Your own Postgres must accept those of all nodes (`max_connections`), and some more for you.',
         shown: 'depends on ANVIL_GATEWAY_THREADS: 25, 34, 55 …',
         read: (text) => form.integer(text, leastConnections(gatewayThreads), MAX_DATABASE_CONNECTIONS),

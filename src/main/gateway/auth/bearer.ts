@@ -1,17 +1,17 @@
 /** Finds the caller of a request by its bearer token (s3/bearer-token.ts), instead of a signature. */
-import { MAX_BEARER_TOKEN_SECONDS, MAX_CLOCK_SKEW_MS, MAX_INLINE_SESSION_POLICY_CHARS } from '../../../shared/limits.ts'
-import { checkNewPolicy, PolicyError } from '../../access/index.ts'
+import { MAX_BEARER_TOKEN_SECONDS, MAX_CLOCK_SKEW_MS } from '../../../shared/limits.ts'
 import type { Caller } from '../../directory/contract.ts'
 import { type BearerToken, readBearerToken } from '../../s3/bearer-token.ts'
 import { S3Error } from '../../s3/errors.ts'
 import type { CallComponents } from '../call.ts'
 import type { ClientRequest } from '../client-request.ts'
 import { type AuthenticateContext, callerOf } from './authenticate.ts'
+import { narrowed } from './narrowed.ts'
 import { RequestSignatures } from './request-signatures.ts'
 
 /**
  * Verifies the token, and makes its user the caller of the request.
- * @throws S3Error InvalidToken with status 401, AnvilError MetadataUnavailable
+ * @throws S3Error InvalidToken with status 401, AnvilError InvalidArgument for its policy, MetadataUnavailable
  */
 export async function signInWithToken(components: CallComponents, request: ClientRequest, text: string): Promise<void> {
   if (!components.admission.mayCarryToken(request.served.head))
@@ -40,21 +40,6 @@ async function signerOf(token: BearerToken, context: AuthenticateContext): Promi
     if (!(error instanceof S3Error)) throw error
   }
   return null
-}
-
-/** Limits the caller by a session policy. @throws S3Error InvalidToken */
-export function narrowed(caller: Caller, policy: string): Caller {
-  // Session policies add up. So a second policy would widen a session that has one already.
-  if ((caller.sessionPolicies ?? []).length > 0)
-    throw refused('These temporary credentials have a session policy already, so their token cannot have one.')
-  if (policy.replace(/\s/g, '').length > MAX_INLINE_SESSION_POLICY_CHARS)
-    throw refused(`The policy of the token is longer than ${MAX_INLINE_SESSION_POLICY_CHARS} characters.`)
-  try {
-    checkNewPolicy(policy, 'identity')
-  } catch (error) {
-    throw error instanceof PolicyError ? refused(`The policy of the token is not valid: ${error.message}`) : error
-  }
-  return { ...caller, base: caller.base ?? caller, sessionPolicies: [policy] }
 }
 
 const refused = (message: string): S3Error => new S3Error('InvalidToken', 401, message)

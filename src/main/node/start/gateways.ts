@@ -1,22 +1,23 @@
 /**
- * Step 5 of a node's start: creates the gateways for S3, the console and IAM. Their ports stay closed until `serve` in
- * node.ts opens them.
+ * Step 5 of a node's start: creates the gateways for S3, the console and IAM, and the gRPC thread. Their ports stay closed until `serve` in
+ * node.ts opens them, or for gRPC, until step 7.
  */
 import { DRAIN_MS } from '../../../shared/limits.ts'
 import type { ClusterDrives } from '../../cluster/cluster-drives.ts'
 import type { LocalDrives } from '../../cluster/drives/local-drives.ts'
 import type { Config } from '../../config/contract.ts'
-import type { PreparedDatabases } from '../../directory/index.ts'
 import { anyPort, rateLimitMemory } from '../../gateway/index.ts'
 import { ConsoleSite } from '../console-site.ts'
 import {
+  GatewayThread,
   mainThreadGateways,
   threadGateways,
+  together,
   withOtherPorts,
   type Gateways,
   type ThreadListeners,
 } from '../threads/gateways.ts'
-import type { NodeView } from '../threads/messages.ts'
+import type { NodeView, ThreadData } from '../threads/messages.ts'
 import { createGatewayRuntime, type GatewayHost, type GatewayRuntime, type StorageRuntime } from '../threads/runtime.ts'
 import type { NodeCluster } from './cluster.ts'
 import type { NodeCondition } from './health.ts'
@@ -36,6 +37,7 @@ export interface NodeGateways {
   consoleSite: ConsoleSite | null
   /** The gateway of the IAM port, or null if IAM has no port of its own. */
   iam: GatewayRuntime | null
+  grpc: GatewayThread
 }
 
 export async function createGateways(
@@ -62,14 +64,18 @@ export async function createGateways(
     config.gatewayThreads > 0 && config.http.port === 0
       ? { ...config.http, port: await anyPort(config.http.host) }
       : config.http
-  const s3 = await openGateways(
-    { ...config, http },
-    databases,
-    storage,
-    host,
-    { onFailure: fail, onChange: changed, status: () => host.status() },
-    signal,
-  )
+  const data: Omit<ThreadData, 'thread'> = {
+    config: { ...config, http },
+    global: databases.global,
+    regional: databases.regional,
+    view: { drives: host.view(), health: host.health(), ready: host.ready() },
+    rates: host.rates,
+  }
+  const listeners = listenersOf(host, storage, fail)
+  const s3 =
+    config.gatewayThreads === 0
+      ? mainThreadGateways(createGatewayRuntime(config, storage, host))
+      : await threadGateways(config.gatewayThreads, data, listeners, signal)
   const consoleSite = config.console === null ? null : new ConsoleSite(config, config.console, storage, host)
   const iam =
     config.iam === null
@@ -77,10 +83,11 @@ export async function createGateways(
       : createGatewayRuntime({ ...config, http: config.iam, s3Domain: null, websiteDomain: null }, storage, host, {
           answers: 'IAM and STS',
         })
+  const grpc = new GatewayThread('./grpc-thread.ts', { ...data, thread: 'grpc' }, listeners)
   const gateways = parts.add(
     'gateways',
     withOtherPorts(
-      s3,
+      { ...together([s3, grpc]), listen: () => s3.listen() },
       [consoleSite?.runtime, iam].filter((one) => one != null),
     ),
     async (part) => {
@@ -90,31 +97,28 @@ export async function createGateways(
     },
   )
   state.gateways = gateways
+  await grpc.created
   parts.add(
     'gateway view',
     watchView(gateways, [drives, peers.drives], () => ({ drives: view(), ...health.look() })),
     (part) => part.stop(),
   )
-  return { gateways, http, consoleSite, iam }
+  return { gateways, http, consoleSite, iam, grpc }
 }
 
-async function openGateways(
-  config: Config,
-  databases: PreparedDatabases,
-  storage: StorageRuntime,
+const listenersOf = (
   host: GatewayHost,
-  listeners: ThreadListeners,
-  signal: AbortSignal | undefined,
-): Promise<Gateways> {
-  if (config.gatewayThreads === 0) return mainThreadGateways(createGatewayRuntime(config, storage, host))
-  const view: NodeView = { drives: host.view(), health: host.health(), ready: host.ready() }
-  return threadGateways(
-    config.gatewayThreads,
-    { config, global: databases.global, regional: databases.regional, view, rates: host.rates },
-    listeners,
-    signal,
-  )
-}
+  storage: StorageRuntime,
+  onFailure: (error: Error) => void,
+): ThreadListeners => ({
+  onFailure,
+  onChange: (event) => host.changed(event),
+  main: {
+    status: () => host.status(),
+    caller: (accessKey) => storage.directory.caller(accessKey),
+    events: (...args) => storage.metadata.journal.list(...args),
+  },
+})
 
 /**
  * Sends the current state of the drives and of the node's health to the gateways. It does so after each change of a

@@ -21,7 +21,6 @@ export type NodeParts = NodeProcess & NodeStorage & NodeCluster & NodeCondition 
 export interface OperatorPorts {
   traffic: RegionTraffic
   status: ReturnType<typeof clusterStatusSource>
-  grpc: Awaited<ReturnType<typeof openGrpc>>
 }
 
 export async function openOperatorPorts(node: NodeParts): Promise<OperatorPorts> {
@@ -45,14 +44,11 @@ export async function openOperatorPorts(node: NodeParts): Promise<OperatorPorts>
   await traffic.start()
   const status = statusSource(node)
   node.state.status = status
-  const grpc = parts.add('gRPC', await openGrpc(config, storage, status, logger), async (part) => {
-    part.setServing(false)
-    await part.close()
-  })
+  await openGrpc(config, node.grpc)
   parts.add('metrics', await openMetrics(config, metricsSource(node), logger), (part) => part.close())
   const adminSocket = await openAdminSocket(config.stateDir, adminRoutes(node, status), logger)
   parts.add('admin socket', adminSocket, (part) => part.close())
-  return { traffic, status, grpc }
+  return { traffic, status }
 }
 
 function statusSource(node: NodeParts): OperatorPorts['status'] {

@@ -1,12 +1,13 @@
 /** The gateways of a process. They run on the main thread, or in threads of their own that share the port. */
 import { Worker } from 'node:worker_threads'
+import { AnvilError } from '../../../shared/errors.ts'
 import type { PgId } from '../../../shared/ids.ts'
 import type { ClusterEvent } from '../../cluster/membership/contract.ts'
 import type { MetricValues } from '../../observability/thread-metrics.ts'
 import type { TrafficCounts } from '../../observability/traffic.ts'
 import { setUwsLimits } from '../../gateway/index.ts'
-import type { FromThread, GatewayReport, NodeView, StatusReply, ThreadData, ToThread } from './messages.ts'
-import type { GatewayHost, GatewayRuntime } from './runtime.ts'
+import type { FromThread, GatewayReport, MainThread, NodeView, Reply, ThreadData, ToThread } from './messages.ts'
+import type { GatewayRuntime } from './runtime.ts'
 
 export interface Gateways {
   listen(): Promise<{ port: number }>
@@ -30,10 +31,12 @@ export interface Gateways {
   close(): Promise<void>
 }
 
-const merge = (reports: readonly GatewayReport[]): { inUse: ReadonlySet<PgId>; oldestReadMs: number | null } => {
+const merge = (
+  reports: readonly (GatewayReport | Awaited<ReturnType<Gateways['report']>>)[],
+): { inUse: ReadonlySet<PgId>; oldestReadMs: number | null } => {
   const starts = reports.flatMap((report) => report.oldestReadMs ?? [])
   return {
-    inUse: new Set(reports.flatMap((report) => report.inUse)),
+    inUse: new Set(reports.flatMap((report) => [...report.inUse])),
     oldestReadMs: starts.length === 0 ? null : Math.min(...starts),
   }
 }
@@ -78,8 +81,7 @@ export interface ThreadListeners {
   onFailure(error: Error): void
   /** Called when a thread has changed something that other threads or nodes may have cached. */
   onChange(event: ClusterEvent): void
-  /** Called when a thread asks for the status of the region. */
-  status: GatewayHost['status']
+  main: MainThread
 }
 
 /**
@@ -97,11 +99,9 @@ export async function threadGateways(
   setUwsLimits()
   const threads = Array.from(
     { length: count },
-    (_, i) => new GatewayThread({ ...data, thread: `gateway-${i + 1}` }, listeners),
+    (_, i) => new GatewayThread('./thread.ts', { ...data, thread: `gateway-${i + 1}` }, listeners),
   )
-  const closeAll = async (): Promise<void> => {
-    await Promise.all(threads.map((thread) => thread.close()))
-  }
+  const all = together(threads)
   const abandoned = new Promise<never>((_, reject) => {
     signal?.addEventListener('abort', () => reject(signal.reason as Error), { once: true })
   })
@@ -109,45 +109,35 @@ export async function threadGateways(
     signal?.throwIfAborted()
     await Promise.race([Promise.all(threads.map((thread) => thread.created)), abandoned])
   } catch (error) {
-    await closeAll()
+    await all.close()
     throw error
   }
-  return {
-    async listen() {
-      const [first] = await Promise.all(
-        threads.map(async (thread) => (await thread.ask('listen', { type: 'listen' })).port),
-      )
-      return { port: first! }
-    },
-    update: (view) => {
-      for (const thread of threads) thread.post({ type: 'view', view })
-    },
-    hear: (event) => {
-      for (const thread of threads) thread.post({ type: 'event', event })
-    },
-    sealed: (ids) => {
-      for (const thread of threads) thread.post({ type: 'sealed', ids })
-    },
-    report: async () =>
-      merge(await Promise.all(threads.map(async (thread) => (await thread.ask('report', { type: 'report' })).report))),
-    metrics: () =>
-      Promise.all(threads.map(async (thread) => (await thread.ask('metrics', { type: 'metrics' })).values)),
-    traffic: () =>
-      Promise.all(threads.map(async (thread) => (await thread.ask('traffic', { type: 'traffic' })).counts)),
-    drain: async (ms) => {
-      await Promise.all(threads.map((thread) => thread.drain(ms)))
-    },
-    close: closeAll,
+  return all
+}
+
+/** Makes several gateways look like one. `listen` opens all their ports, and resolves with the first. */
+export const together = (parts: readonly Gateways[]): Gateways => ({
+  listen: async () => (await Promise.all(parts.map((part) => part.listen())))[0]!,
+  update: (view) => parts.forEach((part) => part.update(view)),
+  hear: (event) => parts.forEach((part) => part.hear(event)),
+  sealed: (ids) => parts.forEach((part) => part.sealed(ids)),
+  report: async () => merge(await Promise.all(parts.map((part) => part.report()))),
+  metrics: async () => (await Promise.all(parts.map((part) => part.metrics()))).flat(),
+  traffic: async () => (await Promise.all(parts.map((part) => part.traffic()))).flat(),
+  drain: async (ms) => void (await Promise.all(parts.map((part) => part.drain(ms)))),
+  close: async () => void (await Promise.all(parts.map((part) => part.close()))),
+})
+
+async function replyOf(main: MainThread, { name, args }: Extract<FromThread, { type: 'call' }>): Promise<Reply> {
+  try {
+    return { value: await (main[name] as (...given: unknown[]) => Promise<unknown>)(...args) }
+  } catch (error) {
+    return { error: error as Error, kind: AnvilError.is(error) ? error.kind : undefined }
   }
 }
 
-const replyOf = (ask: GatewayHost['status']): Promise<StatusReply> =>
-  ask().then(
-    (status) => ({ status }),
-    (error: unknown) => ({ error }),
-  )
-
-class GatewayThread {
+/** The main thread's handle on one gateway thread, or on the gRPC thread. */
+export class GatewayThread implements Gateways {
   /** Resolves when the thread has opened its databases. */
   readonly created: Promise<unknown>
   readonly #worker: Worker
@@ -161,19 +151,49 @@ class GatewayThread {
   #dead: Error | null = null
   #closing = false
 
-  constructor(data: ThreadData, { onFailure, onChange, status }: ThreadListeners) {
+  constructor(file: string, data: ThreadData, { onFailure, onChange, main }: ThreadListeners) {
     this.#onFailure = onFailure
-    this.#worker = new Worker(new URL('./thread.ts', import.meta.url), { workerData: data, name: data.thread })
+    this.#worker = new Worker(new URL(file, import.meta.url), { workerData: data, name: data.thread })
     this.#ended = new Promise((resolve) => this.#worker.once('exit', resolve))
     this.#worker.on('message', (message: FromThread) => {
       if (message.type === 'failed') this.#failed(message.error)
       else if (message.type === 'event') onChange(message.event)
-      else if (message.type === 'status') void replyOf(status).then((reply) => message.reply.postMessage(reply))
+      else if (message.type === 'call') void replyOf(main, message).then((reply) => message.reply.postMessage(reply))
       else this.#waiting.get(message.type)?.shift()?.resolve(message)
     })
     this.#worker.on('error', (error: Error) => this.#died(error))
-    this.#worker.on('exit', (code) => this.#died(new Error(`a gateway thread ended with ${code}`)))
+    this.#worker.on('exit', (code) => this.#died(new Error(`the thread ${data.thread} ended with ${code}`)))
     this.created = this.#answer('created')
+  }
+
+  async listen(): Promise<{ port: number }> {
+    const answer = await this.ask('listen', { type: 'listen' })
+    if ('error' in answer) throw answer.error
+    return answer
+  }
+
+  update(view: NodeView): void {
+    this.post({ type: 'view', view })
+  }
+
+  hear(event: ClusterEvent): void {
+    this.post({ type: 'event', event })
+  }
+
+  sealed(ids: ReadonlySet<PgId>): void {
+    this.post({ type: 'sealed', ids })
+  }
+
+  async report(): ReturnType<Gateways['report']> {
+    return merge([(await this.ask('report', { type: 'report' })).report])
+  }
+
+  async metrics(): Promise<MetricValues[]> {
+    return (await this.ask('metrics', { type: 'metrics' })).values
+  }
+
+  async traffic(): Promise<TrafficCounts[]> {
+    return (await this.ask('traffic', { type: 'traffic' })).counts
   }
 
   post(message: ToThread): void {

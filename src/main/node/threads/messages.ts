@@ -1,8 +1,11 @@
-/** The messages between the main thread and a gateway thread. */
+/** The messages between the main thread and a gateway thread or the gRPC thread. */
 import type { MessagePort } from 'node:worker_threads'
 import type { ClientConfig } from 'pg'
+import type { AnvilErrorKind } from '../../../shared/errors.ts'
 import type { PgId } from '../../../shared/ids.ts'
 import type { Config } from '../../config/contract.ts'
+import type { Directory } from '../../directory/contract.ts'
+import type { ObjectMetadata } from '../../metadata/contract.ts'
 import type { RegionStatus } from '../../features/minio-admin/call.ts'
 import type { GatewayHealth } from '../../gateway/index.ts'
 import type { ClusterEvent } from '../../cluster/membership/contract.ts'
@@ -35,7 +38,15 @@ export interface GatewayReport {
   oldestReadMs: number | null
 }
 
-export type StatusReply = { status: RegionStatus } | { error: unknown }
+/** The functions that the other threads can call on the main thread. */
+export interface MainThread {
+  status: () => Promise<RegionStatus>
+  caller: Directory['caller']
+  events: ObjectMetadata['journal']['list']
+}
+
+/** The result of such a call. An error loses its class on the way, so an AnvilError comes with its kind. */
+export type Reply = { value: unknown } | { error: Error; kind: AnvilErrorKind | undefined }
 
 export type ToThread =
   | { type: 'view'; view: NodeView }
@@ -47,6 +58,8 @@ export type ToThread =
    */
   | { type: 'sealed'; ids: ReadonlySet<PgId> }
   | { type: 'listen' }
+  /** The node is ready to serve objects. Until this message, the gRPC thread serves only its other services. */
+  | { type: 'serve' }
   | { type: 'report' }
   | { type: 'metrics' }
   | { type: 'traffic' }
@@ -63,11 +76,13 @@ export type FromThread =
   | { type: 'created' }
   /** This thread has changed something that others may have cached. This message is not an answer to a request. */
   | { type: 'event'; event: ClusterEvent }
-  /** This thread asks for the status of the region. The main thread sends one `StatusReply` to the port. */
-  | { type: 'status'; reply: MessagePort }
+  /** This thread calls a function of the main thread, which sends one `Reply` to the port. */
+  | { type: 'call'; name: keyof MainThread; args: unknown[]; reply: MessagePort }
   | { type: 'failed'; error: Error }
   | { type: 'listen'; port: number }
+  | { type: 'listen'; error: Error }
+  | { type: 'serve' }
   | { type: 'report'; report: GatewayReport }
-  | { type: 'metrics'; values: MetricValues }
-  | { type: 'traffic'; counts: TrafficCounts }
+  | { type: 'metrics'; values: MetricValues[] }
+  | { type: 'traffic'; counts: TrafficCounts[] }
   | { type: 'drain' }

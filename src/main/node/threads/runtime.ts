@@ -10,10 +10,11 @@ import type { Logger } from '../../../shared/logger.ts'
 import type { Native } from '../../../shared/native.ts'
 import { regionForClients } from '../../../shared/s3/region.ts'
 import { withMethods } from '../../../shared/with-methods.ts'
+import { GRPC_CONNECTIONS } from '../../config/connections.ts'
 import type { Config } from '../../config/contract.ts'
 import type { Bucket, DatabaseLink } from '../../directory/contract.ts'
 import { connectionOf, openDirectory, type CachedDirectory } from '../../directory/index.ts'
-import { createGateway, type GatewayHealth, type GatewayOptions } from '../../gateway/index.ts'
+import { createGateway, type Gateway, type GatewayHealth, type GatewayOptions } from '../../gateway/index.ts'
 import { followingMoves } from '../../metadata/region/moved-buckets.ts'
 import { objectMetadata, openObjectMetadata, type MetadataOptions } from '../../metadata/index.ts'
 import type { ObjectMetadata } from '../../metadata/contract.ts'
@@ -101,7 +102,7 @@ export interface StorageRuntime extends RegionalStorage {
   close(): Promise<void>
 }
 
-export interface GatewayRuntime {
+export interface GatewayRuntime extends Pick<Gateway, 'serve'> {
   inUse(): PgId[]
   oldestReadMs(): number | null
   metrics(): Promise<MetricValues>
@@ -135,9 +136,7 @@ export async function openStorageRuntime(
     requestsOnly: host.thread !== 'main',
     onBatch: metrics.batch,
     nodes: () => host.nodes?.() ?? 1,
-    connections:
-      (host.thread === 'main' ? config.databaseConnections.main : config.databaseConnections.gateway) -
-      DIRECTORY_CONNECTIONS,
+    connections: connectionsOf(host.thread, config) - DIRECTORY_CONNECTIONS,
   }
   const metadata = await whileMetadataAway(input.regional, logger, signal, () =>
     openObjectMetadata({ ...common, connection: input.regional }),
@@ -182,6 +181,9 @@ export async function openStorageRuntime(
     },
   }
 }
+
+const connectionsOf = (thread: string, { databaseConnections: { main, gateway } }: Config): number =>
+  ({ main, grpc: GRPC_CONNECTIONS })[thread] ?? gateway
 
 interface RegionalComponents {
   config: Config
@@ -348,7 +350,9 @@ export function createGatewayRuntime(
   {
     front,
     answers = config.iam === null ? 'S3, IAM and STS' : 'S3 and STS',
-  }: Pick<GatewayOptions, 'front' | 'answers'> = {},
+    listen = config.http,
+    patienceMs,
+  }: Partial<Pick<GatewayOptions, 'front' | 'answers' | 'listen' | 'patienceMs'>> = {},
 ): GatewayRuntime {
   const { directory } = storage
   const { native, logger, tracer } = host
@@ -369,7 +373,8 @@ export function createGatewayRuntime(
             leastMs: CACHED_MS,
             spanNames: { caller: 'app' },
           }),
-    listen: config.http,
+    listen,
+    patienceMs,
     tls: config.tls,
     s3Domain: config.s3Domain,
     websiteDomain: config.websiteDomain,
@@ -421,6 +426,7 @@ export function createGatewayRuntime(
     metrics: () => storage.metrics.values(),
     traffic: () => storage.metrics.traffic(),
     listen: () => gateway.listen(),
+    serve: (open, token) => gateway.serve(open, token),
     drain: (ms) => gateway.drain(ms),
   }
 }

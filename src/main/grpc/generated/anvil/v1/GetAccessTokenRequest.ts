@@ -19,6 +19,10 @@ export interface GetAccessTokenRequest {
    * /anvil.v1.AuthService/GetAccessToken, the client id, the challenge. While the app rotates, either secret will do.
    */
   'proof'?: (string);
+  /**
+   * A session policy, in JSON. The token may do only what both this policy and the user's policies allow.
+   */
+  'policy'?: (string);
 }
 
 export interface GetAccessTokenRequest__Output {
@@ -39,4 +43,8 @@ export interface GetAccessTokenRequest__Output {
    * /anvil.v1.AuthService/GetAccessToken, the client id, the challenge. While the app rotates, either secret will do.
    */
   'proof': (string);
+  /**
+   * A session policy, in JSON. The token may do only what both this policy and the user's policies allow.
+   */
+  'policy': (string);
 }

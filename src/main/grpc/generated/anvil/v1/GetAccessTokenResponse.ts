@@ -3,7 +3,7 @@
 
 export interface GetAccessTokenResponse {
   /**
-   * A JWT, for the metadata `authorization: Bearer TOKEN` of other calls.
+   * A JWT, for the metadata `authorization: Bearer TOKEN` of BucketService and ObjectService.
    */
   'accessToken'?: (string);
   'expiresInSeconds'?: (number);
@@ -11,7 +11,7 @@ export interface GetAccessTokenResponse {
 
 export interface GetAccessTokenResponse__Output {
   /**
-   * A JWT, for the metadata `authorization: Bearer TOKEN` of other calls.
+   * A JWT, for the metadata `authorization: Bearer TOKEN` of BucketService and ObjectService.
    */
   'accessToken': (string);
   'expiresInSeconds': (number);

@@ -1,0 +1,8 @@
+// Original file: proto/anvil/v1/object.proto
+
+
+export interface AbortMultipartUploadResponse {
+}
+
+export interface AbortMultipartUploadResponse__Output {
+}

@@ -1,0 +1,11 @@
+// Original file: proto/anvil/v1/object.proto
+
+import type { WriteResult as _anvil_v1_WriteResult, WriteResult__Output as _anvil_v1_WriteResult__Output } from '../../anvil/v1/WriteResult.ts';
+
+export interface CompleteMultipartUploadResponse {
+  'result'?: (_anvil_v1_WriteResult | null);
+}
+
+export interface CompleteMultipartUploadResponse__Output {
+  'result': (_anvil_v1_WriteResult__Output | null);
+}

@@ -1,0 +1,10 @@
+// Original file: proto/anvil/v1/bucket.proto
+
+
+export interface DeleteBucketRequest {
+  'bucket'?: (string);
+}
+
+export interface DeleteBucketRequest__Output {
+  'bucket': (string);
+}
