@@ -5,7 +5,7 @@
 import { status } from '@grpc/grpc-js'
 import type { EventEmitter } from 'node:events'
 import { AnvilError } from '../../../shared/errors.ts'
-import { KIB, SLOW_READER_MS } from '../../../shared/limits.ts'
+import { MIB, SLOW_READER_MS } from '../../../shared/limits.ts'
 import type { Channel, ChannelObserver } from '../../gateway/channel.ts'
 import { type Answer, discardAnswer } from '../../gateway/http/answer.ts'
 import { ClientGone, type ExchangeOptions, type RequestHead } from '../../gateway/http/exchange.ts'
@@ -13,9 +13,10 @@ import { Pace } from '../../gateway/http/pace.ts'
 import { RequestBody } from '../../gateway/http/request-body.ts'
 import type { BodySource } from '../../objects/contract.ts'
 import { RpcError } from '../errors.ts'
+import { countGarbage } from './garbage.ts'
 
 /** The most bytes of an object in one message of a download. */
-const MESSAGE_BYTES = 256 * KIB
+const MESSAGE_BYTES = MIB
 /** One buffer for all downloads of this thread. Sharing is safe, because a message is serialized when it is written. */
 const chunk = Buffer.allocUnsafeSlow(MESSAGE_BYTES)
 
@@ -72,6 +73,7 @@ export class CallChannel implements Channel {
       for await (const bytes of chunks) {
         this.#pace.rest()
         this.#pace.moved(bytes.length)
+        countGarbage(bytes.length)
         this.body.push(bytes, false)
         this.#options.received()
         while ((this.#isPaused || this.#isHeld) && !this.#isOver)
@@ -132,6 +134,7 @@ export class CallChannel implements Channel {
       await this.#until((sent) => write(bytes, sent)).finally(() => clearTimeout(slow))
       this.#pace.rest()
       this.#pace.moved(bytes.length)
+      countGarbage(bytes.length)
       this.sentBytes += bytes.length
     } while (this.sentBytes < length)
   }
