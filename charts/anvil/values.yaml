@@ -88,6 +88,8 @@ networkPolicy:
   # Who may reach S3 and the console, and who may reach the metrics. Empty: everybody.
   clients: []
   metrics: []
+  # Who may reach gRPC, besides the nodes. Empty: nobody.
+  grpc: []
 
 # For the Prometheus operator.
 serviceMonitor:

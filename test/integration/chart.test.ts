@@ -39,6 +39,15 @@ describe('the Helm chart', { skip: missing === null ? false : `this machine lack
     assert.equal(image, 'mine/store:7a')
   })
 
+  test('only nodes reach gRPC, unless the values name others', () => {
+    const sources = (...values: string[]) =>
+      (render(...values).find(({ kind }) => kind === 'NetworkPolicy') as any).spec.ingress
+        .filter(({ ports }: any) => ports.some(({ port }: any) => port === 'grpc'))
+        .map(({ from }: any) => Object.keys(from[0]).join())
+    assert.deepEqual(sources(), ['podSelector'])
+    assert.deepEqual(sources('--set', 'networkPolicy.grpc[0].ipBlock.cidr=10.0.0.0/8'), ['ipBlock', 'podSelector'])
+  })
+
   test('a Kubernetes that does not tell pods their zone is refused', () => {
     assert.throws(() => render('--kube-version', '1.34.9'), /requires kubeVersion: >=1\.35/)
   })

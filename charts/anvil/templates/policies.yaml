@@ -28,6 +28,10 @@ spec:
       {{- with .Values.networkPolicy.metrics }}
       from: {{- toYaml . | nindent 8 }}
       {{- end }}
+    {{- with .Values.networkPolicy.grpc }}
+    - ports: [{ port: grpc }]
+      from: {{- toYaml . | nindent 8 }}
+    {{- end }}
     - ports: [{ port: nodes, protocol: UDP }, { port: grpc }]
       from:
         - podSelector:

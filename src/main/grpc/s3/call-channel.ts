@@ -17,7 +17,7 @@ import { countGarbage } from './garbage.ts'
 
 /** The most bytes of an object in one message of a download. */
 const MESSAGE_BYTES = MIB
-/** One buffer for all downloads of this thread. Sharing is safe, because a message is serialized when it is written. */
+/** One buffer for all downloads of this thread. Sharing is safe, because grpc-js serializes a message in `write`. */
 const chunk = Buffer.allocUnsafeSlow(MESSAGE_BYTES)
 
 export class CallChannel implements Channel {
