@@ -122,7 +122,7 @@ export function rowsOf({ Statement: all }: PolicyDocument, account?: string): Ro
   for (let at = 0; at < all.length; at += rows.at(-1)!.statements.length) {
     const statement = all[at]!
     const pair = all.slice(at, at + 2)
-    // Without the `*` at its end, the prefix would list more names than the first statement covers.
+    // Only a resource that ends in `*` can be the grant of a folder.
     const [, arn = '', pattern = ''] = /^([^/]+)\/(.*\*)$/s.exec(list(statement.Resource)[0] ?? '') ?? []
     const level = (['read', 'write'] as const).find(
       (one) => keyOf(pair) === keyOf(folderStatements(statement.Principal, one, arn, pattern)),

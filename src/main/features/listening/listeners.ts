@@ -13,7 +13,7 @@ import type { ObjectStore } from '../../objects/contract.ts'
 import { EventStream } from './event-stream.ts'
 import { Feed } from './feed.ts'
 
-/** How long a shutdown waits for the feeds to leave the database. After that, task.ts removes what is left. */
+/** How long a shutdown waits for the feeds to delete their subscriptions. task.ts deletes any others later. */
 const CLOSE_MS = 2000
 
 export class Listeners {

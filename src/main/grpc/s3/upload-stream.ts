@@ -43,8 +43,8 @@ async function* chunksOf(
 }
 
 /**
- * Returns a function that reads the next message, or null at the end. Left alone, the stream would read 16 messages
- * ahead. So its own `_read` runs only when a message is wanted.
+ * Returns a function that reads the next message, or null at the end. By default, a stream reads 16 messages ahead. To
+ * prevent that, this function turns off the stream's `_read`, and calls the original once for each message.
  */
 function pull<Message>(call: ServerReadableStream<Message, unknown>): () => Promise<Message | null> {
   const ask = call._read.bind(call)

@@ -28,8 +28,8 @@ import { RolledBack, type Lane, type Transactions } from '../commit/transaction.
 /** A bucket is not moved while it has more undelivered events than this, because they are copied while writers wait. */
 const MAX_EVENTS = 100_000
 /**
- * A move sets the new database's sequence of event ids this far above the old one's. Other buckets take ids between
- * reading and setting the sequence. Without a gap, they could pass the new value, and the sequence would go backwards.
+ * A move sets the new database's sequence of event ids this far above the old one's. Other buckets of the new database
+ * keep taking ids during that statement. Without a gap, the statement could set the sequence back below those ids.
  */
 const EVENT_ID_GAP = 1_000_000
 
