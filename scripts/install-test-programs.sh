@@ -44,6 +44,10 @@ fi
 if command -v python3 >/dev/null && ! .cache/minio-py/bin/python -c 'import minio' 2>/dev/null; then
   { python3 -m venv .cache/minio-py && .cache/minio-py/bin/pip install --quiet minio==7.2.20; } >/dev/null 2>&1 || { rm -rf .cache/minio-py; echo "MinIO's SDK for Python could not be installed"; }
 fi
+# Hugging Face's clients, for the tests of models.
+if command -v micromamba >/dev/null && [ ! -x .cache/hub/bin/hf ]; then
+  micromamba create -y -q -p "$PWD/.cache/hub" -c conda-forge python=3.12 pytorch-cpu transformers huggingface_hub datasets >/dev/null 2>&1 || echo "Hugging Face's clients could not be installed"
+fi
 # Prometheus, for the tests of the alerts.
 if command -v micromamba >/dev/null && [ ! -x .cache/prometheus/bin/prometheus ]; then
   micromamba create -y -q -p "$PWD/.cache/prometheus" -c conda-forge prometheus >/dev/null 2>&1 || echo 'Prometheus could not be installed'

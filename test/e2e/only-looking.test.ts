@@ -12,6 +12,7 @@ import { addBenchCommands } from '../../src/main/cli/bench/commands.ts'
 import { addClusterCommands } from '../../src/main/cli/cluster/commands.ts'
 import { addExamples } from '../../src/main/cli/examples.ts'
 import { addFileCommands } from '../../src/main/cli/files/commands.ts'
+import { addModelCommands } from '../../src/main/cli/models/commands.ts'
 import { NodeProcess } from '../support/node-process.ts'
 import { beginImport, untilImported } from '../support/servers/other-stores.ts'
 
@@ -35,6 +36,11 @@ const FILES = [
   'share',
   'du',
   'find',
+  'models pull',
+  'models push',
+  'models ls',
+  'models rm',
+  'token',
 ]
 /** They write only to a bucket or a node of their own. */
 const MEASURING = ['bench', 'tune']
@@ -98,6 +104,7 @@ test('every command is in one of the lists', async () => {
   addBenchCommands(program)
   assert.deepEqual(addExamples(program), [], 'commands without an example')
   addFileCommands(program)
+  addModelCommands(program)
   const leaves = (command: Command, path: string[]): string[] =>
     command.commands.length === 0
       ? [path.join(' ')]

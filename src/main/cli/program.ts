@@ -3,6 +3,7 @@ import { Command } from 'commander'
 import { VERSION } from '../node/version.ts'
 import { addBenchCommands } from './bench/commands.ts'
 import { addFileCommands } from './files/commands.ts'
+import { addModelCommands } from './models/commands.ts'
 
 /**
  * Builds the `anvil` command without the subcommands `admin` and `cluster`. These two are slow to load, so main.ts adds
@@ -24,6 +25,7 @@ export function anvilCommand(): Command {
     .exitOverride()
     .action(async (options: { initCluster?: boolean }) => (await import('./run-node.ts')).runNodeCommand(options))
   addFileCommands(program)
+  addModelCommands(program)
   addBenchCommands(program)
   return program
 }

@@ -1,4 +1,4 @@
-/** The one list of what the features add to the gateway: S3 operations, websites, access logs, MinIO's admin API. */
+/** The one list of what the features add to the gateway: S3 operations, websites, the hub, access logs and more. */
 import { MAX_ACCESS_LOG_BYTES } from '../../shared/limits.ts'
 import type { GatewayFeatures } from '../gateway/features.ts'
 import { coreOperations } from '../gateway/operations/index.ts'
@@ -16,6 +16,7 @@ import { listeningOperations } from './listening/operations.ts'
 import { deleteBucketLifecycle, getBucketLifecycle, putBucketLifecycle } from './lifecycle/operations.ts'
 import { minioAdmin } from './minio-admin/index.ts'
 import type { RegionFigures } from './minio-admin/call.ts'
+import { createHub } from './models/hub.ts'
 import { getBucketLogging, putBucketLogging } from './access-logs/operations.ts'
 import { getBucketNotification, putBucketNotification } from './notifications/operations.ts'
 import { deleteBucketReplication, getBucketReplication, putBucketReplication } from './replication/operations.ts'
@@ -66,6 +67,7 @@ export function gatewayFeatures({
     operations: [...featureOperations, putObjectExtract, ...listeningOperations(listeners)],
     drain: () => listeners.close(),
     websites: { visit: visitWebsite, errorPage },
+    hub: createHub(),
     minioAdmin: minioAdmin(figures ?? null),
     openAccessLog: (components) => new BufferedAccessLog({ ...accessLog, ...components, onLines: onLogLines }),
   }

@@ -9,6 +9,7 @@ import type { S3Error } from '../s3/errors.ts'
 import type { Authentication } from './auth/authenticate.ts'
 import type { Answer } from './http/answer.ts'
 import type { RequestHead } from './http/exchange.ts'
+import type { RequestHeaders } from './http/headers.ts'
 import type { AnyOperation } from './operations/operation.ts'
 import type { Query } from './request/query.ts'
 
@@ -18,6 +19,7 @@ export interface GatewayFeatures {
   /** Ends the answers that would never end by themselves. The gateway calls this when it begins to shut down. */
   drain(): Promise<void>
   websites: Websites
+  hub: Hub
   minioAdmin: MinioAdmin
   /** Opens the writer of access logs. The gateway calls this once, and closes the writer when it shuts down. */
   openAccessLog(components: AccessLogComponents): AccessLog
@@ -45,6 +47,31 @@ export interface WebsiteVisit {
    * @throws S3Error
    */
   open(key: string, asAsked: boolean): Promise<Answer>
+}
+
+/** Answers the clients of the Hugging Face hub, below /-/hf/. */
+export interface Hub {
+  /** @throws S3Error, AnvilError, which the gateway passes to `errorAnswer` */
+  answer(request: HubRequest): Promise<Answer>
+  errorAnswer(error: S3Error): Answer
+}
+
+/** A request to the hub. The gateway has checked its token and the caller's limits. */
+export interface HubRequest {
+  method: string
+  bucket: string
+  /** The path after the bucket and its slash. It is not decoded. */
+  rawPath: string
+  query: Query
+  headers: RequestHeaders
+  /** The URL of the request, without its query. */
+  url: string
+  /** It is null if the request has no token. */
+  userName: string | null
+  /** Reads the body as a URL-encoded form. */
+  form(): Promise<URLSearchParams>
+  /** Runs GetObject or HeadObject for the caller, with these headers. @throws S3Error, AnvilError */
+  read(method: string, key: string, headers?: Record<string, string>): Promise<Answer>
 }
 
 /** Answers MinIO's admin API. @throws S3Error, IamError, AnvilError, which the gateway sends as JSON */

@@ -16,12 +16,13 @@ import { type CallComponents, OperationCall } from './call.ts'
 import type { ClientRequest } from './client-request.ts'
 import { corsHeaders } from './cors.ts'
 import { errorAnswer } from './error-answer.ts'
-import type { MinioAdmin, Websites } from './features.ts'
+import type { Hub, MinioAdmin, Websites } from './features.ts'
 import type { InnerRead } from './front.ts'
 import { type Answer, jsonAnswer, objectBytesOf } from './http/answer.ts'
 import { ClientGone, headWith, type RequestHead } from './http/exchange.ts'
 import { RequestHeaders } from './http/headers.ts'
 import { checkHeaders } from './http/request-head.ts'
+import { answerHub, HUB_OPERATION, HUB_PATH } from './hub.ts'
 import { answerIam, isIamRequest } from './iam/index.ts'
 import { answerMinioAdmin, hasMinioAdminPath, isMinioAdminRequest } from './minio-admin.ts'
 import { findControl, isControlRequest } from './operations/buckets/control-tags.ts'
@@ -42,6 +43,7 @@ export interface GatewayHealth {
 export interface HandlerComponents extends CallComponents {
   router: Router
   websites: Websites
+  hub: Hub
   minioAdmin: MinioAdmin
   s3Domain: string | null
   websiteDomain: string | null
@@ -125,7 +127,8 @@ export class RequestHandler {
     request.isControl = isControlRequest(head)
     const control = request.isControl ? findControl(head) : null
     const address = control?.address ?? parseAddress(host, head.rawPath, s3Domain)
-    if (!address.virtualHost && isProbe(head)) return this.#probe(request)
+    if (!address.virtualHost && isProbe(head))
+      return this.#isForHub(request) ? this.#hub(request) : this.#probe(request)
     if (components.draining()) throw shuttingDown()
     if (mayBeAdmin && hasMinioAdminPath(address)) return this.#minioAdminOrS3(request, address)
     request.address = address
@@ -217,6 +220,7 @@ export class RequestHandler {
     const error = (request.error = toS3Error(cause))
     this.#components.errorLog.report(request, error)
     if (error.status === 401 || error.status === 403) await this.#logRefusal(request)
+    if (request.operation === HUB_OPERATION) return this.#finish(request, this.#components.hub.errorAnswer(error))
     return this.#finish(
       request,
       request.isVisit ? this.#components.websites.errorPage(error) : errorAnswer(error, request),
@@ -323,6 +327,19 @@ export class RequestHandler {
         return new OperationCall(this.#components, request, operation, called, Query.of(''), address).run(ANONYMOUS)
       },
     })
+  }
+
+  /** The hub is on the ports that serve S3, but not on the console's port, where a cookie names the caller. */
+  #isForHub({ served, caller }: ClientRequest): boolean {
+    return (
+      served.head.rawPath.startsWith(HUB_PATH) && caller === undefined && this.#components.answers !== 'IAM and STS'
+    )
+  }
+
+  #hub(request: ClientRequest): Promise<Answer> {
+    request.operation = HUB_OPERATION
+    if (this.#components.draining()) throw shuttingDown()
+    return answerHub(this.#components, request)
   }
 
   async #probe(request: ClientRequest): Promise<Answer> {

@@ -45,7 +45,7 @@ export function removeBucket(
   })
 }
 
-function bucketOf(name: string): RemotePlace {
+export function bucketOf(name: string): RemotePlace {
   const place = parseRemote(name.includes('://') ? name : `anvil://${name}`)
   if (place.key !== '') throw new FileCommandError(`${shown(name)} must be a bucket: anvil://BUCKET`, EXIT_WRONG_USE)
   return place

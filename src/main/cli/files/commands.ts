@@ -28,17 +28,20 @@ const humanReadable = (): Option =>
 /** Adds a command with the options that all file commands share. `lines` are the examples for its help text. */
 type AddCommand = (usage: string, description: string, ...lines: string[]) => Command
 
-export function addFileCommands(program: Command): void {
-  const add: AddCommand = (usage, description, ...lines) =>
+export const adderOf =
+  (group: Command): AddCommand =>
+  (usage, description, ...lines) =>
     json(
       connecting(
-        program
+        group
           .command(usage)
           .description(description)
           .addHelpText('after', examples(...lines)),
       ),
     )
 
+export function addFileCommands(program: Command): void {
+  const add = adderOf(program)
   add(
     'login [endpoint]',
     'keep an endpoint and its keys, also for the AWS tools; on the host of a node it finds them by itself',
@@ -236,7 +239,7 @@ function tag(text: string, before: Record<string, string> = {}): Record<string, 
   return { ...before, [name]: value! }
 }
 
-function count(text: string): number {
+export function count(text: string): number {
   if (!/^[1-9]\d{0,2}$/.test(text)) throw new InvalidArgumentError('It must be a number from 1 to 999.')
   return Number(text)
 }
@@ -247,7 +250,7 @@ function size(text: string): number {
   return bytes
 }
 
-function duration(text: string): number {
+export function duration(text: string): number {
   const ms = parseDurationMs(text)
   if (ms === null) throw new InvalidArgumentError('It must be a time such as 30m, 1h30m or 7d.')
   return ms

@@ -56,7 +56,7 @@ export async function login(endpoint: string | undefined, options: LoginOptions)
     }
   }
   await inSession({ tlsCa, connection: async (signal) => (connection = await wanted(signal)) }, async ({ client }) => {
-    await check(client)
+    await checkKeys(client)
     if (options.force !== true) await confirmReplacing(profile, connection!)
     saveConnection(profile, connection!)
     const file = credentialsFile()
@@ -74,7 +74,7 @@ export async function login(endpoint: string | undefined, options: LoginOptions)
  * Tests the credentials by listing the buckets. AccessDenied counts as success: the credentials are valid, and only
  * lack this permission.
  */
-async function check(client: S3Client): Promise<void> {
+export async function checkKeys(client: S3Client): Promise<void> {
   try {
     await bucketList(client)
   } catch (error) {

@@ -13,12 +13,20 @@ import { createUpload } from './upload.ts'
 /** The largest object that S3 copies in one request. */
 const MAX_COPY_BYTES = 5 * GIB
 
-export async function copyObject(client: S3Client, from: RemotePlace, to: RemotePlace, size: number): Promise<void> {
+/** @param conditions the headers with conditions for the source and for the target */
+export async function copyObject(
+  client: S3Client,
+  from: RemotePlace,
+  to: RemotePlace,
+  size: number,
+  conditions: Partial<Record<'source' | 'target', Record<string, string>>> = {},
+): Promise<void> {
   if (from.bucket === to.bucket && from.key === to.key)
     throw new FileCommandError('source and target are the same object', EXIT_WRONG_USE)
-  const source = { 'x-amz-copy-source': `/${from.bucket}/${uriEncodePath(from.key)}` }
+  const source = { ...conditions.source, 'x-amz-copy-source': `/${from.bucket}/${uriEncodePath(from.key)}` }
   const { bucket, key } = to
-  if (size <= MAX_COPY_BYTES) return void (await client.text({ method: 'PUT', bucket, key, headers: source }))
+  if (size <= MAX_COPY_BYTES)
+    return void (await client.text({ method: 'PUT', bucket, key, headers: { ...source, ...conditions.target } }))
   const { headers } = await client.text({ method: 'HEAD', bucket: from.bucket, key: from.key })
   const kept = Object.entries(headers).filter(
     ([name]) =>
@@ -38,14 +46,14 @@ export async function copyObject(client: S3Client, from: RemotePlace, to: Remote
       const { text } = await client.text({
         ...upload.partRequest(number),
         headers: {
+          'x-amz-copy-source-if-match': headers.etag!,
           ...source,
           'x-amz-copy-source-range': `bytes=${begin}-${Math.min(size, begin + MAX_COPY_BYTES) - 1}`,
-          'x-amz-copy-source-if-match': headers.etag!,
         },
       })
       parts.push({ number, etag: findText(await parseAnswer(text), 'ETag') ?? '', crc32: null })
     }
-    await upload.complete(parts)
+    await upload.complete(parts, conditions.target)
   } catch (error) {
     await upload.abandon()
     throw error

@@ -60,13 +60,14 @@ export async function uploadFile(
   }
 }
 
-async function put(
-  { client, moved }: Transfer,
+export async function put(
+  { client, moved }: Pick<Transfer, 'client' | 'moved'>,
   body: Buffer,
   { bucket, key }: RemotePlace,
   contentType: string,
+  more: Record<string, string> = {},
 ): Promise<void> {
-  const headers = { 'content-type': contentType, 'x-amz-checksum-crc32': crc32(body).toString('base64') }
+  const headers = { ...more, 'content-type': contentType, 'x-amz-checksum-crc32': crc32(body).toString('base64') }
   const answer = await client.text({ method: 'PUT', bucket, key, body, headers })
   // A response without an ETag does not come from S3. Some web servers answer 200 to every request, and `mv` would then
   // delete a file that was never stored.
@@ -74,7 +75,9 @@ async function put(
   moved(body.length)
 }
 
-interface Part {
+export const partBytesOf = (size: number): number => Math.max(PIECE_BYTES, Math.ceil(size / MAX_PARTS / MIB) * MIB)
+
+export interface Part {
   number: number
   bytes: number
   crc: Buffer
@@ -89,9 +92,9 @@ async function uploadParts(
   contentType: string,
 ): Promise<void> {
   const { client, pieces, pieceCount, moved } = transfer
-  const { path, size } = source
-  const partBytes = Math.max(PIECE_BYTES, Math.ceil(size / MAX_PARTS / MIB) * MIB)
-  const begun = new BegunUpload(client, source, to)
+  const { path, size, modified } = source
+  const partBytes = partBytesOf(size)
+  const begun = new BegunUpload(client, [resolve(path), size, modified.getTime()], to)
   const known = await begun.parts()
   const upload = begun.upload ?? (await createUpload(client, to, contentType))
   begun.keep(upload.id)
@@ -205,7 +208,7 @@ export async function createUpload(
   return upload
 }
 
-async function uploadPart(
+export async function uploadPart(
   client: S3Client,
   upload: RemoteUpload,
   number: number,
@@ -220,11 +223,12 @@ async function uploadPart(
   return headers.etag!
 }
 
-async function completeUpload(
+export async function completeUpload(
   client: S3Client,
   { bucket, key }: RemotePlace,
   upload: RemoteUpload,
   parts: Part[],
+  condition: Record<string, string> = {},
 ): Promise<void> {
   parts.sort((a, b) => a.number - b.number)
   const whole = new Crc('crc32')
@@ -232,7 +236,7 @@ async function completeUpload(
   try {
     await upload.complete(
       parts.map(({ number, etag, crc }) => ({ number, etag, crc32: crc.toString('base64') })),
-      { 'x-amz-checksum-crc32': whole.value(), 'x-amz-checksum-type': 'FULL_OBJECT' },
+      { ...condition, 'x-amz-checksum-crc32': whole.value(), 'x-amz-checksum-type': 'FULL_OBJECT' },
     )
   } catch (error) {
     // The upload may have succeeded although we got an error: if the response to the first attempt was lost, the retry
@@ -252,13 +256,16 @@ async function completeUpload(
 }
 
 /** Saves the id of an unfinished multipart upload in a local file, so that a later command can resume the upload. */
-class BegunUpload {
+export class BegunUpload {
   /** The upload to resume, or null if there is none. */
   upload: RemoteUpload | null
+  /** The words that were saved with the id. */
+  readonly notes: string[]
   readonly #file: string
 
-  constructor(client: S3Client, { path, size, modified }: UploadSource, to: RemotePlace) {
-    const what = [client.connection.endpoint, to.bucket, to.key, resolve(path), size, modified.getTime()]
+  /** @param source values that identify the uploaded content */
+  constructor(client: S3Client, source: (string | number)[], to: RemotePlace) {
+    const what = [client.connection.endpoint, to.bucket, to.key, ...source]
     const folder = process.env['XDG_STATE_HOME'] || join(homedir(), '.local', 'state')
     this.#file = join(
       folder,
@@ -266,14 +273,15 @@ class BegunUpload {
       'uploads',
       createHash('sha256').update(JSON.stringify(what)).digest('hex').slice(0, 32),
     )
-    const [id, pid] = readPrivateFile(this.#file)?.split(' ') ?? []
+    const [id, pid, ...notes] = readPrivateFile(this.#file)?.split(' ') ?? []
+    this.notes = notes
     // Resume the saved upload only if the process that began it has ended. Otherwise, that process may still be sending
     // parts.
     this.upload = id === undefined || isAlive(Number(pid)) ? null : new RemoteUpload(client, to, id)
   }
 
-  keep(uploadId: string): void {
-    writePrivateFile(this.#file, `${uploadId} ${process.pid}`)
+  keep(uploadId: string, ...notes: string[]): void {
+    writePrivateFile(this.#file, [uploadId, process.pid, ...notes].join(' '))
   }
 
   forget(): void {

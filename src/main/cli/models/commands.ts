@@ -1,0 +1,48 @@
+/** Defines `anvil models` and `anvil token`. The code of a command is loaded only when it runs. */
+import { Option, type Command } from 'commander'
+import { adderOf, count, duration } from '../files/commands.ts'
+
+export function addModelCommands(program: Command): void {
+  const add = adderOf(program.command('models').description('keep models and datasets, for the Hugging Face clients'))
+  storing(
+    add(
+      'pull <name> <bucket>',
+      'copy one commit from the Hugging Face hub (HF_ENDPOINT, HF_TOKEN), and verify each file',
+      'models pull openai-community/gpt2 anvil://models --include "*.json" --include "*.safetensors"',
+    ),
+  )
+    .option('--revision <name>', 'branch, tag or commit', 'main')
+    .action(async (name, bucket, options) => (await import('./store.ts')).pull(name, bucket, options))
+  storing(add('push <folder> <bucket>', 'store a folder as a commit', 'models push out anvil://models --name acme/bot'))
+    .requiredOption('--name <org/name>', 'the name that clients ask for')
+    .option('--revision <name>', 'the branch that gets this commit', 'main')
+    .action(async (folder, bucket, options) => (await import('./store.ts')).push(folder, bucket, options))
+  add('ls <bucket>', 'list the commits of all models and datasets', 'models ls anvil://models').action(
+    async (bucket, options) => (await import('./manage.ts')).list(bucket, options),
+  )
+  add('rm <name> <bucket>', 'remove a model or dataset', 'models rm acme/bot anvil://models --revision v1')
+    .addOption(repoType())
+    .option('--revision <name>', 'only this branch or commit; a commit stays while another branch names it')
+    .action(async (name, bucket, options) => (await import('./manage.ts')).remove(name, bucket, options))
+  adderOf(program)('token', 'print a token for HF_TOKEN and gRPC', 'token', 'token --expires 12h --policy read.json')
+    .addOption(
+      new Option('--expires <time>', 'how long it works, at most 365d')
+        .argParser(duration)
+        .default(duration('30d'), '30d'),
+    )
+    .option('--policy <file>', 'an IAM policy that narrows what the token may do')
+    .action(async (options) => (await import('./token.ts')).printToken(options))
+}
+
+const repoType = (): Option =>
+  new Option('--repo-type <type>', 'what the name stands for').choices(['model', 'dataset']).default('model')
+
+const repeated = (text: string, before: string[] = []): string[] => [...before, text]
+
+const storing = (command: Command): Command =>
+  command
+    .addOption(repoType())
+    .option('--include <pattern>', 'only the files that fit; repeat the option for several patterns', repeated)
+    .option('--exclude <pattern>', 'leave out the files that fit, even if an --include fits', repeated)
+    .option('-j, --jobs <number>', 'files at a time', count, 8)
+    .option('-q, --quiet', 'print only errors')

@@ -1,0 +1,120 @@
+/** Streams a file from a source into an object. The object comes into being only if the file has the right hash. */
+import { createHash } from 'node:crypto'
+import { buffer } from 'node:stream/consumers'
+import { createSHA256 } from 'hash-wasm'
+import { contentTypeOf } from '../../../shared/s3/content-types.ts'
+import { hashOf, type RepoFile } from '../../features/models/layout.ts'
+import { S3Failure } from '../../s3/client.ts'
+import { crc32 } from '../files/checksum.ts'
+import { FileCommandError } from '../files/outcome.ts'
+import type { RemotePlace } from '../files/place.ts'
+import { BegunUpload, completeUpload, createUpload, partBytesOf, PIECE_BYTES, put } from '../files/upload.ts'
+import { type Part, type Transfer, uploadPart } from '../files/upload.ts'
+import { gitHash, type Source } from './source.ts'
+
+/** An object with this metadata was verified. So a later command need not fetch the file again. */
+export const HASH_HEADER = 'x-amz-meta-hub-hash'
+
+export interface FileUpload extends Pick<Transfer, 'client' | 'moved'> {
+  source: Source
+  file: RepoFile
+  to: RemotePlace
+  /** If-Match or If-None-Match for the target. */
+  condition: Record<string, string>
+}
+
+class WrongContent extends FileCommandError {
+  constructor(file: RepoFile) {
+    super(`the content does not have the size ${file.size} and the hash ${hashOf(file)}, so it was not stored`)
+  }
+}
+
+export async function uploadVerified(upload: FileUpload): Promise<void> {
+  const { source, file, to, condition } = upload
+  if (file.size > PIECE_BYTES) return uploadParts(upload)
+  const body = await buffer(piecesOf(source, file, 0))
+  const hash = file.sha256 === undefined ? gitHash(file.size) : createHash('sha256')
+  if (hash.update(body).digest('hex') !== hashOf(file)) throw new WrongContent(file)
+  await put(upload, body, to, contentTypeOf(file.path), { ...condition, [HASH_HEADER]: hashOf(file) })
+}
+
+/**
+ * The parts of an unfinished upload cannot be read back. So the state of the hash is saved after each part, and a later
+ * command goes on from there. Node's own hashes cannot save their state. Files outside Git LFS are small, and start again.
+ */
+async function uploadParts({ client, moved, source, file, to, condition }: FileUpload): Promise<void> {
+  const resumable = file.sha256 === undefined ? null : await createSHA256()
+  const hash = resumable ?? gitHash(file.size)
+  const begun = new BegunUpload(client, [hashOf(file)], to)
+  const [count = '0', savedParts, state = ''] = begun.notes
+  const known = [...(await begun.parts()).values()]
+    .slice(0, Number(count))
+    .map((part) => ({ ...part, crc: Buffer.from(part.crc32 ?? '', 'base64') }))
+  const parts: Part[] = resumable !== null && fingerprint(known) === savedParts && load(resumable, state) ? known : []
+  const from = parts.reduce((sum, { bytes }) => sum + bytes, 0)
+  const upload =
+    begun.upload ?? (await createUpload(client, to, contentTypeOf(file.path), { [HASH_HEADER]: hashOf(file) }))
+  const keep = (saved: string): void => begun.keep(upload.id, String(parts.length), fingerprint(parts), saved)
+  const send = async (body: Buffer, saved: string): Promise<void> => {
+    const [number, crc] = [parts.length + 1, crc32(body)]
+    parts.push({ number, bytes: body.length, crc, etag: await uploadPart(client, upload, number, body, crc) })
+    keep(saved)
+    moved(body.length)
+  }
+  keep(state)
+  moved(from)
+  let sending = Promise.resolve()
+  try {
+    // One part is sent while the next one arrives.
+    for await (const body of piecesOf(source, file, from)) {
+      hash.update(body)
+      await sending
+      sending = send(body, Buffer.from(resumable?.save() ?? []).toString('hex'))
+      sending.catch(() => {}) // The next `await` reports the error.
+    }
+    await sending
+    if (hash.digest('hex') !== hashOf(file)) throw new WrongContent(file)
+    await completeUpload(client, to, upload, parts, condition)
+  } catch (error) {
+    await Promise.allSettled([sending])
+    if (error instanceof WrongContent || (error instanceof S3Failure && error.status < 500)) {
+      begun.forget()
+      await upload.abandon()
+    }
+    throw error
+  }
+  begun.forget()
+}
+
+/** Shows whether the server still has exactly the parts that were hashed. */
+const fingerprint = (parts: Part[]): string =>
+  createHash('sha256')
+    .update(parts.map(({ number, etag }) => `${number}${etag}`).join())
+    .digest('hex')
+
+function load(hash: { load(state: Uint8Array): unknown }, state: string): boolean {
+  try {
+    hash.load(Buffer.from(state, 'hex'))
+    return true
+  } catch {
+    return false // No state was saved yet, or another version of the library has saved it.
+  }
+}
+
+/** Cuts the rest of a file into parts. @throws WrongContent if the source has more or fewer bytes than it has said */
+async function* piecesOf(source: Source, file: RepoFile, from: number): AsyncGenerator<Buffer> {
+  const partBytes = partBytesOf(file.size)
+  let chunks: Buffer[] = []
+  let bytes = 0
+  for await (const chunk of source.read(file, from)) {
+    chunks.push(chunk)
+    bytes += chunk.length
+    if ((from += chunk.length) > file.size) throw new WrongContent(file)
+    if (bytes < partBytes) continue
+    yield Buffer.concat(chunks)
+    chunks = []
+    bytes = 0
+  }
+  if (from < file.size) throw new WrongContent(file)
+  if (bytes > 0) yield Buffer.concat(chunks)
+}

@@ -1,0 +1,56 @@
+/** Finds the caller of a request below /-/hf/, and lets features/models answer it with S3's own reads. */
+import { MIB } from '../../shared/limits.ts'
+import { tokenOfHeader } from '../s3/bearer-token.ts'
+import { decodePath } from '../s3/percent.ts'
+import { authenticate } from './auth/authenticate.ts'
+import { signInWithToken } from './auth/bearer.ts'
+import { RequestSignatures } from './auth/request-signatures.ts'
+import { type CallComponents, OperationCall } from './call.ts'
+import type { ClientRequest } from './client-request.ts'
+import type { Hub } from './features.ts'
+import { innerHead } from './front.ts'
+import type { Answer } from './http/answer.ts'
+import { ClientGone } from './http/exchange.ts'
+import { getObject, headObject } from './operations/get-object.ts'
+import { Query } from './request/query.ts'
+
+export const HUB_PATH = '/-/hf/'
+export const HUB_OPERATION = 'Hub'
+
+export async function answerHub(components: CallComponents & { hub: Hub }, request: ClientRequest): Promise<Answer> {
+  const { head, body } = request.served
+  const { method, headers } = head
+  const { admission, hub } = components
+  if (!request.keepAddress()) throw new ClientGone()
+  const [rawBucket = '', ...rest] = head.rawPath.slice(HUB_PATH.length).split('/')
+  const bucket = (request.bucketName = decodePath(rawBucket))
+  request.caller = null
+  // Clients send their stored login for the real hub to every endpoint. Such a token counts as none.
+  const token = tokenOfHeader(headers.get('authorization') ?? '')
+  if (token !== undefined && !token.startsWith('hf_')) await signInWithToken(components, request, token)
+  const authentication = await authenticate(head, Query.of(''), new RequestSignatures(components, request))
+  const { caller } = authentication
+  admission.countForKey(request, caller)
+  admission.take(request, caller)
+  await admission.checkShareFor(request, getObject)
+  // Behind a proxy with TLS, a link with http would make the client send its token in the clear.
+  const isTls = head.secure || headers.get('x-forwarded-proto') === 'https'
+  return hub.answer({
+    method,
+    headers,
+    bucket,
+    rawPath: rest.join('/'),
+    query: Query.of(head.rawQuery),
+    url: `${isTls ? 'https' : 'http'}://${headers.get('host')}${head.rawPath}`,
+    userName: caller?.name ?? null,
+    form: async () => new URLSearchParams((await body.collect(MIB, admission.documentMemory(request))).toString()),
+    read: async (how, key, more = {}) => {
+      const inner = innerHead(head, { method: how === 'GET' ? 'GET' : 'HEAD', bucket, key, rawQuery: '' })
+      for (const [name, value] of Object.entries(more)) inner.headers.add(name, value)
+      // A request has one line in the access log. It names the last object that was read, which is the downloaded file.
+      request.logged = null
+      const operation = how === 'GET' ? getObject : headObject
+      return new OperationCall(components, request, operation, inner, Query.of(''), { bucket, key }).run(authentication)
+    },
+  })
+}
