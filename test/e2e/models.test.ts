@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import fs from 'node:fs'
 import http from 'node:http'
-import type { AddressInfo } from 'node:net'
+import net, { type AddressInfo } from 'node:net'
+import { pipeline } from 'node:stream'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
@@ -39,10 +40,14 @@ const pullArgs = (name: string, ...more: string[]): string[] => ['models', 'pull
 const tryPull = (name: string, env = {}): Promise<Output> =>
   runAnvil(node, pullArgs(name), { HF_ENDPOINT: hub.endpoint, ...env })
 
-/** Returns how many files were transferred, copied on the server, and present. */
-async function pull(name: string, ...more: string[]): Promise<number[]> {
-  const result = JSON.parse(await anvilSays(node, pullArgs(name, ...more), { HF_ENDPOINT: hub.endpoint }))
-  return [result.transferred, result.copied, result.present]
+/** Returns the files that were fetched from the hub. */
+async function pull(name: string, ...more: string[]): Promise<string[]> {
+  const earlier = hub.downloads.length
+  await anvilSays(node, pullArgs(name, ...more), { HF_ENDPOINT: hub.endpoint })
+  return hub.downloads
+    .slice(earlier)
+    .map(({ path }) => path)
+    .toSorted()
 }
 
 const ask = (path: string, headers = {}, method = 'GET', bucket = Bucket): Promise<Response> =>
@@ -102,14 +107,10 @@ test('a pull stores ordinary objects, and sends the token only to the hub', asyn
 test('a newer commit copies the files that the bucket has, and leaves the older one as it is', async () => {
   hub.reset({ 'config.json': 'old', 'model.bin': LARGE })
   const older = hub.commit
-  assert.deepEqual(await pull('newer'), [2, 0, 0])
-  assert.deepEqual(await pull('newer', '--revision', 'refs/pr/1'), [0, 0, 2])
+  assert.deepEqual(await pull('newer'), ['config.json', 'model.bin'])
+  assert.deepEqual(await pull('newer', '--revision', 'refs/pr/1'), [])
   hub.reset({ 'config.json': 'new', 'renamed.bin': LARGE })
-  assert.deepEqual(await pull('newer'), [1, 1, 0])
-  assert.deepEqual(
-    hub.downloads.map(({ path }) => path),
-    ['config.json'],
-  )
+  assert.deepEqual(await pull('newer'), ['config.json'])
   await assertServed('newer/resolve/main/renamed.bin', LARGE)
   assert.equal(await outcome('newer/resolve/main/config.json'), 'new')
   for (const revision of [older, 'refs%2Fpr%2F1'])
@@ -167,8 +168,7 @@ test('a killed pull serves nothing, and goes on in the middle of its file', asyn
   await killedPull('org/killed', LARGE)
   assert.equal(await outcome(`org/killed/resolve/${hub.commit}/config.json`), '404 RepoNotFound')
   assert.deepEqual(await listed('org/killed'), [': unfinished'])
-  assert.deepEqual(await pull('org/killed'), [1, 0, 1])
-  assert.equal(hub.downloads.length, 1)
+  assert.deepEqual(await pull('org/killed'), ['model.bin'])
   assert.ok(hub.downloads[0]!.from >= 16 * MIB)
   await assertServed('org/killed/resolve/main/model.bin', LARGE)
 })
@@ -212,7 +212,7 @@ test('a changed or deleted object is neither served nor copied, and a pull repai
     for (const path of ['changed', 'deleted'])
       assert.equal(await outcome(`org/changed/resolve/main/${path}`, {}, method), '409 Damaged')
   hub.files['more'] = Buffer.from('more')
-  assert.deepEqual(await pull('org/changed'), [3, 0, 0])
+  assert.deepEqual(await pull('org/changed'), ['changed', 'deleted', 'more'])
   assert.equal(await outcome('org/changed/resolve/main/changed'), 'right')
   delete hub.files['more']
   await pull('org/changed')
@@ -230,7 +230,7 @@ test('a damaged manifest is an error, and a pull replaces it', async () => {
     await putObject(Key, text)
     assert.equal(await outcome('org/damaged/resolve/main/file'), '409 Damaged')
   }
-  assert.deepEqual(await pull('org/damaged'), [0, 0, 1])
+  assert.deepEqual(await pull('org/damaged'), [])
   assert.equal(await outcome('org/damaged/resolve/main/file'), 'text')
 })
 
@@ -259,16 +259,18 @@ test('odd lists of a hub are refused before anything is stored', async () => {
 
 test('a pull uses the proxy of the environment', async (t) => {
   let proxied = 0
-  const proxy = http.createServer((request, response) => {
+  const proxy = http.createServer().on('connect', ({ url }: http.IncomingMessage, socket: net.Socket) => {
+    if (`http://${url}` !== hub.endpoint) return void socket.destroy()
     proxied++
-    http.get(request.url!, { agent: false }, (answer) => answer.pipe(response.writeHead(answer.statusCode!)))
+    socket.write('HTTP/1.1 200 OK\r\n\r\n')
+    pipeline(socket, net.connect(Number(new URL(hub.endpoint).port), '127.0.0.1'), socket, () => {})
   })
   t.after(() => proxy.close().closeAllConnections())
   await once(proxy.listen(0, '127.0.0.1'), 'listening')
   hub.reset({ file: 'text' })
   const HTTP_PROXY = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
   assert.equal((await tryPull('org/proxied', { HTTP_PROXY })).code, 0)
-  assert.equal(proxied, 3)
+  assert.ok(proxied > 0)
 })
 
 test('a pushed folder is served with ranges, never as a page, and can be pulled into another bucket', async () => {
@@ -370,6 +372,12 @@ test('mistakes get one line that says what is wrong', async () => {
     ['models pull a/b anvil://models --revision ..', /not a valid name/],
     ['models pull a/b anvil://models', /HF_ENDPOINT must be a URL/, { HF_ENDPOINT: 'hub:443' }],
     ['models pull a/b anvil://models', /answers 404/, { HF_ENDPOINT: `${node.endpoint}/-/hf/models` }],
+    [
+      'models pull a/b anvil://models',
+      /does not answer as the Hugging Face hub/,
+      { HF_ENDPOINT: `${node.endpoint}/-/healthz?` },
+    ],
+    ['models pull a/b anvil://models', /does not use TLS/, { HF_ENDPOINT: hub.endpoint.replace('http', 'https') }],
     ['models push none anvil://models --name a/b', /no such file/],
     ['models push linked anvil://models --name a/b', /is a broken link/],
   ]

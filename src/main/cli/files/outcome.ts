@@ -25,15 +25,14 @@ export const notS3 = (endpoint: string): FileCommandError =>
 /** The HTTP status with which the console's port answers an S3 request. */
 const MISDIRECTED = 421
 
+export const exitCodeOf = (status: number): number =>
+  status === 404 ? EXIT_NOT_FOUND : status === 403 ? EXIT_REFUSED : EXIT_FAILED
+
 /** The message and the exit code for an error, or null if the error is a bug. */
 export function explained(error: unknown, endpoint: string): { text: string; exitCode: number } | null {
   if (error instanceof FileCommandError) return { text: error.message, exitCode: error.exitCode }
   if (error instanceof S3Failure && error.status === MISDIRECTED) return explained(notS3(endpoint), endpoint)
-  if (error instanceof S3Failure)
-    return {
-      text: failureText(error, endpoint),
-      exitCode: error.status === 404 ? EXIT_NOT_FOUND : error.status === 403 ? EXIT_REFUSED : EXIT_FAILED,
-    }
+  if (error instanceof S3Failure) return { text: failureText(error, endpoint), exitCode: exitCodeOf(error.status) }
   if (error instanceof AdminError) return { text: error.message, exitCode: EXIT_FAILED }
   if (!(error instanceof Error)) return null
   const ofTls = tlsFailureText(error.message, endpoint)

@@ -1,22 +1,18 @@
 /** `anvil models ls` and `anvil models rm`. */
 import { formatBytes, formatCount } from '../../../shared/amounts.ts'
-import { fileKey, isRepoName, manifestKey, NO_ORG, refsKey, type Repo } from '../../features/models/layout.ts'
+import { fileKey, isRepoName, manifestKey, NO_ORG, refsKey } from '../../features/models/layout.ts'
 import type { S3Client } from '../../s3/client.ts'
 import { printJson, printLine, printRows } from '../output.ts'
 import { bucketOf } from '../files/change.ts'
-import type { ConnectionOptions } from '../files/connection.ts'
 import { objectPages } from '../files/listing.ts'
 import { deleteObjects } from '../files/objects.ts'
 import { EXIT_NOT_FOUND, FileCommandError } from '../files/outcome.ts'
 import { shown } from '../files/place.ts'
 import { inSession } from '../files/session.ts'
+import type { ModelOptions } from './commands.ts'
 import { namesIn, StoredRepo } from './stored-repo.ts'
 
-interface Options extends ConnectionOptions {
-  json?: boolean
-}
-
-export function list(place: string, options: Options): Promise<void> {
+export function list(place: string, options: ModelOptions): Promise<void> {
   return inSession(options, async ({ client }) => {
     const rows = []
     for await (const repo of reposIn(client, bucketOf(place).bucket)) {
@@ -24,15 +20,10 @@ export function list(place: string, options: Options): Promise<void> {
       for (const commit of commits) {
         const manifest = await repo.manifest(commit)
         const files = manifest?.files ?? []
-        rows.push({
-          type: repo.kind,
-          name: repo.name,
-          commit,
-          refs: [...refs.keys()].filter((ref) => refs.get(ref) === commit),
-          state: manifest === null ? 'unfinished' : files.length < manifest.sourceFiles ? 'some files' : 'whole',
-          files: files.length,
-          bytes: files.reduce((sum, { size }) => sum + size, 0),
-        })
+        const state = manifest === null ? 'unfinished' : files.length < manifest.sourceFiles ? 'some files' : 'whole'
+        const named = [...refs.keys()].filter((ref) => refs.get(ref) === commit)
+        const bytes = files.reduce((sum, { size }) => sum + size, 0)
+        rows.push({ type: repo.kind, name: repo.name, commit, refs: named, state, files: files.length, bytes })
       }
     }
     if (options.json === true) return printJson(rows)
@@ -54,13 +45,8 @@ async function* reposIn(client: S3Client, bucket: string): AsyncGenerator<Stored
   }
 }
 
-interface RemoveOptions extends Options {
-  repoType: Repo['kind']
-  revision?: string
-}
-
 /** Removes the refs first, then the manifests, then the files. So the hub never serves a commit that lacks files. */
-export function remove(name: string, place: string, { repoType, revision, ...options }: RemoveOptions): Promise<void> {
+export function remove(name: string, place: string, { repoType, revision, ...options }: ModelOptions): Promise<void> {
   return inSession(options, async ({ client }) => {
     const repo = new StoredRepo(client, place, repoType, name)
     const [known, all] = await Promise.all([repo.refs(), repo.commits()])
@@ -78,19 +64,12 @@ export function remove(name: string, place: string, { repoType, revision, ...opt
         isLast = refs.size === 0 && commits.length === all.length
       })
     }
-    if (isLast) await deleteObjects(client, repo.bucket, [refsKey(repo)])
-    await deleteObjects(
-      client,
-      repo.bucket,
-      commits.map((commit) => manifestKey(repo, commit)),
-    )
+    const removeAll = (keys: string[]): Promise<void> => deleteObjects(client, repo.bucket, keys)
+    if (isLast) await removeAll([refsKey(repo)])
+    await removeAll(commits.map((commit) => manifestKey(repo, commit)))
     for (const commit of commits)
       for await (const { objects } of objectPages(client, repo.bucket, fileKey(repo, commit, '')))
-        await deleteObjects(
-          client,
-          repo.bucket,
-          objects.map(({ key }) => key),
-        )
+        await removeAll(objects.map(({ key }) => key))
     if (options.json === true) printJson({ name, commits })
     else printLine(shown(`removed ${revision ?? name}, with ${formatCount(commits.length, 'commit')}`))
   })

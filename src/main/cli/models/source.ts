@@ -16,7 +16,7 @@ export interface Source {
   sourceFiles: number
   info: object
   /** Yields the bytes of a file from the offset `from` to its end. They are not verified. */
-  read(file: RepoFile, from: number): AsyncIterable<Buffer>
+  read(file: RepoFile, from: number): AsyncIterable<Uint8Array>
 }
 
 /** As on the hub, a file of this size or more counts as a file in Git LFS. */

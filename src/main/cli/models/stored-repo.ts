@@ -1,5 +1,4 @@
 /** Reads and changes the refs and manifests of one repository, through S3. */
-import type { IncomingHttpHeaders } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isRepoName, LayoutError, manifestKey, parseManifest, parseRefs } from '../../features/models/layout.ts'
 import { type Manifest, type Refs, refsBytes, refsKey, type Repo, repoPrefix } from '../../features/models/layout.ts'
@@ -11,6 +10,9 @@ import { EXIT_WRONG_USE, FileCommandError } from '../files/outcome.ts'
 import { type RemotePlace, shown } from '../files/place.ts'
 import { put } from '../files/upload.ts'
 
+type Seen = Awaited<ReturnType<S3Client['text']>>
+type Parse<T> = (bytes: Buffer) => T | Promise<T>
+
 const MAX_ATTEMPTS = 20
 
 /** Whether a conditional write has failed because somebody else has changed the object. */
@@ -19,7 +21,7 @@ export const isConflict = (error: unknown): boolean =>
   (error.status === 412 || ['ConditionalRequestConflict', 'NoSuchKey'].includes(error.code))
 
 /** The condition that an object is still as it was seen. */
-export const unchanged = (seen: { headers: IncomingHttpHeaders } | null): Record<string, string> =>
+export const unchanged = (seen: Seen | null): Record<string, string> =>
   seen === null ? { 'if-none-match': '*' } : { 'if-match': seen.headers.etag! }
 
 /** Lists the keys of the objects and of the folders that are directly in a folder. */
@@ -50,7 +52,7 @@ export class StoredRepo implements Repo {
   }
 
   /** Returns null if there is no such object. */
-  find(method: 'GET' | 'HEAD', key: string): Promise<{ headers: IncomingHttpHeaders; text: string } | null> {
+  find(method: 'GET' | 'HEAD', key: string): Promise<Seen | null> {
     return this.client.text({ method, bucket: this.bucket, key }).catch((error: unknown) => {
       if (error instanceof S3Failure && ['NoSuchKey', 'NotFound'].includes(error.code)) return null
       throw error
@@ -81,11 +83,7 @@ export class StoredRepo implements Repo {
   }
 
   /** Replaces a document. If another command has changed the document meanwhile, `change` runs again. */
-  async change<T>(
-    key: string,
-    parse: (bytes: Buffer) => T | Promise<T>,
-    change: (before: T | null) => Buffer,
-  ): Promise<void> {
+  async change<T>(key: string, parse: Parse<T>, change: (before: T | null) => Buffer): Promise<void> {
     const transfer = { client: this.client, moved: () => {} }
     for (let attempt = 1; ; attempt++) {
       const { seen, value } = await this.#read(key, parse)
@@ -102,7 +100,7 @@ export class StoredRepo implements Repo {
   }
 
   /** A damaged document counts as missing, so that a pull can replace it. */
-  async #read<T>(key: string, parse: (bytes: Buffer) => T | Promise<T>) {
+  async #read<T>(key: string, parse: Parse<T>): Promise<{ seen: Seen | null; value: T | null }> {
     const seen = await this.find('GET', key)
     try {
       return { seen, value: seen === null ? null : await parse(Buffer.from(seen.text)) }

@@ -19,8 +19,6 @@ export interface FileUpload extends Pick<Transfer, 'client' | 'moved'> {
   source: Source
   file: RepoFile
   to: RemotePlace
-  /** If-Match or If-None-Match for the target. */
-  condition: Record<string, string>
 }
 
 class WrongContent extends FileCommandError {
@@ -29,9 +27,10 @@ class WrongContent extends FileCommandError {
   }
 }
 
-export async function uploadVerified(upload: FileUpload): Promise<void> {
-  const { source, file, to, condition } = upload
-  if (file.size > PIECE_BYTES) return uploadParts(upload)
+/** @param condition If-Match or If-None-Match for the target */
+export async function uploadVerified(upload: FileUpload, condition: Record<string, string>): Promise<void> {
+  const { source, file, to } = upload
+  if (file.size > PIECE_BYTES) return uploadParts(upload, condition)
   const body = await buffer(piecesOf(source, file, 0))
   const hash = file.sha256 === undefined ? gitHash(file.size) : createHash('sha256')
   if (hash.update(body).digest('hex') !== hashOf(file)) throw new WrongContent(file)
@@ -42,7 +41,8 @@ export async function uploadVerified(upload: FileUpload): Promise<void> {
  * The parts of an unfinished upload cannot be read back. So the state of the hash is saved after each part, and a later
  * command goes on from there. Node's own hashes cannot save their state. Files outside Git LFS are small, and start again.
  */
-async function uploadParts({ client, moved, source, file, to, condition }: FileUpload): Promise<void> {
+async function uploadParts(fileUpload: FileUpload, condition: Record<string, string>): Promise<void> {
+  const { client, moved, source, file, to } = fileUpload
   const resumable = file.sha256 === undefined ? null : await createSHA256()
   const hash = resumable ?? gitHash(file.size)
   const begun = new BegunUpload(client, [hashOf(file)], to)
@@ -104,7 +104,7 @@ function load(hash: { load(state: Uint8Array): unknown }, state: string): boolea
 /** Cuts the rest of a file into parts. @throws WrongContent if the source has more or fewer bytes than it has said */
 async function* piecesOf(source: Source, file: RepoFile, from: number): AsyncGenerator<Buffer> {
   const partBytes = partBytesOf(file.size)
-  let chunks: Buffer[] = []
+  let chunks: Uint8Array[] = []
   let bytes = 0
   for await (const chunk of source.read(file, from)) {
     chunks.push(chunk)

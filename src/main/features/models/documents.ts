@@ -11,9 +11,6 @@ import { parseManifest, parseRefs, type Refs } from './layout.ts'
 const CACHE_BYTES = 32 * MIB
 const CACHE_ENTRIES = 1000
 
-export const headerOf = ({ headers }: Answer, name: string): string | undefined =>
-  headers.find(([other]) => other === name)?.[1]
-
 export const readRefs = (request: HubRequest, key: string): Promise<Refs | null> =>
   unlessHidden(key, async () => parseRefs(await bodyOf(await request.read('GET', key), MAX_REFS_BYTES)))
 
@@ -28,7 +25,7 @@ export class Manifests {
     return unlessHidden(key, async () => {
       const head = await request.read('HEAD', key)
       const bytes = lengthOf(head, MAX_MANIFEST_BYTES)
-      const id = `${request.bucket}/${key} ${headerOf(head, 'ETag')}`
+      const id = `${request.bucket}/${key} ${head.headers.find(([name]) => name === 'ETag')?.[1]}`
       const cached = this.#cache.get(id)
       if (cached === undefined) return this.#load(request, key, id, bytes)
       this.#cache.delete(id)

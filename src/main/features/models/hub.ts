@@ -5,7 +5,7 @@ import type { Hub, HubRequest } from '../../gateway/features.ts'
 import { type Answer, jsonAnswer } from '../../gateway/http/answer.ts'
 import { invalidRequest, S3Error, toS3Error } from '../../s3/errors.ts'
 import { decodePath } from '../../s3/percent.ts'
-import { headerOf, Manifests, readRefs } from './documents.ts'
+import { Manifests, readRefs } from './documents.ts'
 import { fileKey, hashOf, isRepoName, isSha1, lfsPointer, manifestKey, refsKey } from './layout.ts'
 import type { Manifest, Refs, Repo, StoredFile } from './layout.ts'
 
@@ -105,15 +105,9 @@ async function resolve(request: HubRequest, commit: Commit, path: string): Promi
     if (![404, 412].includes(toS3Error(cause).status)) throw cause
     throw new S3Error('Damaged', 409, `${key} was changed or deleted. Pull or push the commit again.`, { cause })
   })
-  const contentRange = headerOf(object, 'Content-Range')
-  const headers = Object.entries({
-    'Content-Type': 'application/octet-stream',
-    'Cache-Control': 'private, no-cache',
-    'Accept-Ranges': 'bytes',
-    'X-Repo-Commit': commit.sha,
-    ETag: etag,
-    ...(contentRange === undefined ? {} : { 'Content-Range': contentRange }),
-  })
+  const headers = object.headers.filter(([name]) => name === 'Content-Range' || name === 'Accept-Ranges')
+  headers.push(['ETag', etag], ['X-Repo-Commit', commit.sha])
+  headers.push(['Content-Type', 'application/octet-stream'], ['Cache-Control', 'private, no-cache'])
   return { ...object, headers }
 }
 

@@ -1,4 +1,5 @@
 /** The objects that make a repository in a bucket: their keys and their formats. README.md has the overview. */
+import { AdminError } from '../../../shared/admin-error.ts'
 import { KIB, MIB } from '../../../shared/limits.ts'
 import { TimeSlices } from '../../../shared/time-slices.ts'
 
@@ -43,11 +44,9 @@ export interface Manifest extends ManifestHead {
 export type Refs = Map<string, string>
 
 /** A name, a list of files or a stored document is not valid. */
-export class LayoutError extends Error {
-  override readonly name = 'LayoutError'
-}
+export class LayoutError extends AdminError {}
 
-export const MAX_FILES = 50_000
+const MAX_FILES = 50_000
 export const MAX_MANIFEST_BYTES = 16 * MIB
 export const MAX_REFS_BYTES = 256 * KIB
 export const MAX_LINE_BYTES = 64 * KIB
@@ -89,8 +88,10 @@ export function checkedFile({ path, size, oid, sha256 }: Record<string, unknown>
   return { path, size, oid, sha256 }
 }
 
-export const manifestBytes = ({ format, stored, sourceFiles, info }: ManifestHead, files: StoredFile[]): Buffer =>
-  Buffer.from([{ format, stored, sourceFiles, info }, ...files].map((line) => `${JSON.stringify(line)}\n`).join(''))
+export function manifestBytes({ format, stored, sourceFiles, info }: ManifestHead, files: StoredFile[]): Buffer {
+  const lines = [{ format, stored, sourceFiles, info }, ...files.toSorted((a, b) => (a.path < b.path ? -1 : 1))]
+  return Buffer.from(lines.map((line) => `${JSON.stringify(line)}\n`).join(''))
+}
 
 /** Parses line by line, and lets other work run in between. @throws LayoutError */
 export async function parseManifest(bytes: Buffer): Promise<Manifest> {
@@ -141,12 +142,11 @@ export const isObject = (value: unknown): value is Record<string, unknown> =>
 
 function parseObject(bytes: Buffer, maxBytes: number): Record<string, unknown> {
   if (bytes.length > maxBytes) throw new LayoutError(`a line has more than ${maxBytes} bytes`)
-  let value: unknown
   try {
-    value = JSON.parse(bytes.toString())
-  } catch (cause) {
-    throw new LayoutError('a line is not JSON', { cause })
+    const value: unknown = JSON.parse(bytes.toString())
+    if (isObject(value)) return value
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
   }
-  if (!isObject(value)) throw new LayoutError('a line is not a JSON object')
-  return value
+  throw new LayoutError('a line is not a JSON object')
 }
