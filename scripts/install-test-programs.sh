@@ -48,6 +48,10 @@ fi
 if command -v micromamba >/dev/null && [ ! -x .cache/hub/bin/hf ]; then
   micromamba create -y -q -p "$PWD/.cache/hub" -c conda-forge python=3.12 pytorch-cpu transformers huggingface_hub datasets >/dev/null 2>&1 || echo "Hugging Face's clients could not be installed"
 fi
+# transformers still demands version 1 of huggingface_hub. So version 2 has an environment of its own.
+if command -v python3 >/dev/null && [ ! -x .cache/hub-2/bin/hf ]; then
+  { python3 -m venv .cache/hub-2 && .cache/hub-2/bin/pip install --quiet huggingface_hub==2.8.0; } >/dev/null 2>&1 || echo 'huggingface_hub 2 could not be installed'
+fi
 # Prometheus, for the tests of the alerts.
 if command -v micromamba >/dev/null && [ ! -x .cache/prometheus/bin/prometheus ]; then
   micromamba create -y -q -p "$PWD/.cache/prometheus" -c conda-forge prometheus >/dev/null 2>&1 || echo 'Prometheus could not be installed'

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { bytes } from '../support/bytes.ts'
 import { blockWith } from '../support/console/pages.ts'
-import { anvilSays, HUB_BIN, hubPython, QUIET_CLIENTS, succeeds } from '../support/hub-client.ts'
+import { anvilSays, HUB_2_BIN, HUB_BIN, hubPython, QUIET_CLIENTS, succeeds } from '../support/hub-client.ts'
 import { withoutHubClient, writeFolder } from '../support/hub-client.ts'
 import { NodeProcess } from '../support/node-process.ts'
 import { play } from '../support/play.ts'
@@ -32,7 +32,10 @@ describe("Hugging Face's clients", { skip: withoutHubClient, timeout: 600_000 },
   const python = (script: string): Promise<string> => succeeds(hubPython(node, script, env))
   const reader = (more = {}) => ({
     node,
-    standIns: [['http://127.0.0.1:9000', node.endpoint]] as const,
+    standIns: [
+      ['http://127.0.0.1:9000', node.endpoint],
+      [/^hf /gm, `${HUB_2_BIN}/hf `],
+    ] as const,
     env: { ...QUIET_CLIENTS, PATH: `${HUB_BIN}:${process.env['PATH']}`, ...more },
   })
 
@@ -66,12 +69,12 @@ BertModel(BertConfig(vocab_size=100000, hidden_size=32, num_hidden_layers=1, num
     )
   })
 
-  test('huggingface_hub lists, reads and gets its own errors', async () => {
+  test('huggingface_hub 1 and 2 list, read and get their own errors', async () => {
     const many = Object.fromEntries(Array.from({ length: 1100 }, (_, i) => [`many/${i}.txt`, String(i)]))
     writeFolder(node, 'tree', { ...many, 'a b/c/ü+%.txt': 'odd', 'large.bin': bytes(11_000_000, 1), empty: '' })
     for (const revision of ['main', 'team/v1'])
       await anvilSays(node, ['models', 'push', 'tree', 'anvil://models', '--name', 'acme/tree', '--revision', revision])
-    await python(`
+    const script = `
 import hashlib, unittest
 from huggingface_hub import HfApi, HfFileSystem, errors, hf_hub_download, snapshot_download
 api, raises = HfApi(), unittest.TestCase().assertRaises
@@ -99,7 +102,8 @@ raises(errors.EntryNotFoundError, list, api.list_repo_tree("acme/tree", "none"))
 raises(errors.RevisionNotFoundError, hf_hub_download, "acme/tree", "empty", revision="none")
 raises(errors.RepositoryNotFoundError, hf_hub_download, "acme/none", "empty")
 raises(errors.RepositoryNotFoundError, api.model_info, "acme/tree", token=False)
-unittest.TestCase().assertRaisesRegex(errors.HfHubHTTPError, "read-only", api.create_repo, "acme/new")`)
+unittest.TestCase().assertRaisesRegex(errors.HfHubHTTPError, "read-only", api.create_repo, "acme/new")`
+    for (const bin of [HUB_BIN, HUB_2_BIN]) await succeeds(hubPython(node, script, env, bin))
   })
 
   test('load_dataset reads a pushed dataset, also as a stream', async () => {

@@ -7,7 +7,7 @@ import { after, before, describe, test } from 'node:test'
 import { MIB } from '../../src/shared/limits.ts'
 import { bytes } from '../support/bytes.ts'
 import { TestCluster } from '../support/cluster.ts'
-import { anvilSays, hubPython, succeeds, withoutHubClient, writeFolder } from '../support/hub-client.ts'
+import { anvilSays, HUB_2_BIN, hubPython, succeeds, withoutHubClient, writeFolder } from '../support/hub-client.ts'
 import type { NodeProcess } from '../support/node-process.ts'
 import { until } from '../support/until.ts'
 
@@ -55,8 +55,8 @@ describe('a download from a cluster of three', { skip: withoutHubClient, timeout
     })
     await once(balancer.listen(0, '127.0.0.1'), 'listening')
     const HF_ENDPOINT = `http://127.0.0.1:${(balancer.address() as net.AddressInfo).port}/-/hf/models`
-    const printed = await succeeds(hubPython(cluster.first, DOWNLOAD, { HF_ENDPOINT, HF_TOKEN })).finally(() =>
-      balancer.close(),
+    const printed = await succeeds(hubPython(cluster.first, DOWNLOAD, { HF_ENDPOINT, HF_TOKEN }, HUB_2_BIN)).finally(
+      () => balancer.close(),
     )
     assert.ok(printed.includes(createHash('sha256').update(WEIGHTS).digest('hex')), printed)
     await until('the host is gone', () => !victim.running)

@@ -149,7 +149,7 @@ test('a pull goes on after lost connections, also if the hub ignores the range',
 })
 
 /** Kills a pull after the first parts of `model.bin`, for which the hub sends `content`. */
-async function killedPull(name: string, content: Buffer): Promise<void> {
+async function killedPull(name: string, content: Buffer, signal: NodeJS.Signals): Promise<Output> {
   hub.reset({ 'config.json': '{}', 'model.bin': LARGE })
   hub.interfere = ({ path }, response) =>
     path === 'model.bin' && Boolean([response.write(content.subarray(0, 25 * MIB))])
@@ -159,13 +159,12 @@ async function killedPull(name: string, content: Buffer): Promise<void> {
     const [{ Key, UploadId } = {}] = await uploadsIn(`models/${name}/`)
     if (Key === undefined) return false
     return (await client.send(new s3.ListPartsCommand({ Bucket, Key, UploadId }))).Parts?.length === 3
-  }).finally(() => child.kill('SIGKILL'))
-  await ended
-  hub.reset(hub.files)
+  }).finally(() => child.kill(signal))
+  return ended.finally(() => hub.reset(hub.files))
 }
 
 test('a killed pull serves nothing, and goes on in the middle of its file', async () => {
-  await killedPull('org/killed', LARGE)
+  await killedPull('org/killed', LARGE, 'SIGKILL')
   assert.equal(await outcome(`org/killed/resolve/${hub.commit}/config.json`), '404 RepoNotFound')
   assert.deepEqual(await listed('org/killed'), [': unfinished'])
   assert.deepEqual(await pull('org/killed'), ['model.bin'])
@@ -173,8 +172,9 @@ test('a killed pull serves nothing, and goes on in the middle of its file', asyn
   await assertServed('org/killed/resolve/main/model.bin', LARGE)
 })
 
-test('wrong bytes from before the kill are noticed after it', async () => {
-  await killedPull('org/spoiled', bytes(LARGE.length, 3))
+test('wrong bytes from before Ctrl-C are noticed after it', async () => {
+  const { code, stderr } = await killedPull('org/spoiled', bytes(LARGE.length, 3), 'SIGINT')
+  assert.deepEqual([code, stderr], [130, 'anvil: interrupted\n'])
   assert.match((await tryPull('org/spoiled')).stderr, /model.bin: the content does not have/)
   assert.deepEqual(await keysIn(`models/org/spoiled/${hub.commit}/model`), [])
   await pull('org/spoiled')

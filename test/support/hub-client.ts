@@ -9,10 +9,13 @@ import { type NodeProcess, type Output, outputOf } from './node-process.ts'
 
 const ROOT = join(import.meta.dirname, '..', '..')
 export const HUB_BIN = join(ROOT, '.cache', 'hub', 'bin')
+/** Version 2 of huggingface_hub, without transformers. */
+export const HUB_2_BIN = join(ROOT, '.cache', 'hub-2', 'bin')
 
 /** The reason to skip a test, or false. */
 export const withoutHubClient =
-  !fs.existsSync(join(HUB_BIN, 'hf')) && "Hugging Face's clients are not installed: npm run test:install"
+  ![HUB_BIN, HUB_2_BIN].every((bin) => fs.existsSync(join(bin, 'hf'))) &&
+  "Hugging Face's clients are not installed: npm run test:install"
 
 /** With these variables, the clients talk only to their endpoint. */
 export const QUIET_CLIENTS = {
@@ -23,8 +26,8 @@ export const QUIET_CLIENTS = {
 }
 
 /** Runs a script with an empty cache. */
-export const hubPython = (node: NodeProcess, script: string, env: Record<string, string>): Program =>
-  new Program(join(HUB_BIN, 'python'), ['-u', '-c', script], {
+export const hubPython = (node: NodeProcess, script: string, env: Record<string, string>, bin = HUB_BIN): Program =>
+  new Program(join(bin, 'python'), ['-u', '-c', script], {
     ...QUIET_CLIENTS,
     HOME: fs.mkdtempSync(join(node.dir, 'home-')),
     ...env,

@@ -13,8 +13,8 @@ const REPO = '(?<name>(?:[^/]+/)?[^/]+)'
 const API = `^api/(?:models|(?<dataset>datasets))/${REPO}`
 /** The first route that fits decides. Clients encode the slashes in a revision. */
 const ROUTES = [
-  `${API}/(?<action>revision|tree|paths-info|commits)/(?<revision>[^/]+)(?:/(?<path>.*))?$`,
   `${API}/(?<action>refs|auth-check)$`,
+  `${API}/(?<action>revision|tree|paths-info|commits)/(?<revision>[^/]+)(?:/(?<path>.*))?$`,
   `${API}$`,
   `^(?<dataset>datasets/)?${REPO}/(?<action>resolve)/(?<revision>[^/]+)/(?<path>.+)$`,
 ].map((source) => new RegExp(source))
