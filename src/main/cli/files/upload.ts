@@ -140,7 +140,7 @@ export async function uploadStream(
   contentType = contentTypeOf(to.key),
 ): Promise<void> {
   const { client, pieces, pieceCount, moved } = transfer
-  const bodies = piecesOf(input)
+  const bodies = piecesOf(input, PIECE_BYTES)
   const first = await bodies.next()
   if (first.done === true || first.value.length < PIECE_BYTES)
     return put(transfer, first.done === true ? Buffer.alloc(0) : first.value, to, contentType)
@@ -166,14 +166,14 @@ export async function uploadStream(
   }
 }
 
-async function* piecesOf(input: Readable): AsyncGenerator<Buffer> {
-  let chunks: Buffer[] = []
+export async function* piecesOf(input: AsyncIterable<Uint8Array>, firstBytes: number): AsyncGenerator<Buffer> {
+  let chunks: Uint8Array[] = []
   let bytes = 0
   let count = 0
-  for await (const chunk of input as AsyncIterable<Buffer>) {
+  for await (const chunk of input) {
     chunks.push(chunk)
     bytes += chunk.length
-    if (bytes < PIECE_BYTES * (1 + Math.floor(count / 1000))) continue
+    if (bytes < Math.max(firstBytes, PIECE_BYTES * (1 + Math.floor(count / 1000)))) continue
     yield Buffer.concat(chunks)
     chunks = []
     bytes = 0

@@ -27,13 +27,10 @@ const TOOL_FOLDERS = ['.git', './.cache/huggingface'].map((folder) => awsFilter(
 /** Begins Git's hash of a file. */
 export const gitHash = (size: number): Hash => createHash('sha1').update(`blob ${size}\0`)
 
+type Run = { signal: AbortSignal; quiet: boolean }
+
 /** Hashes the files of a folder. The id of the commit depends only on their names and contents. */
-export async function folderSource(
-  folder: string,
-  filters: Filter[],
-  quiet: boolean,
-  signal: AbortSignal,
-): Promise<Source> {
+export async function folderSource(folder: string, filters: Filter[], { signal, quiet }: Run): Promise<Source> {
   const { files: found, skipped } = filesIn(folder, [...filters, ...TOOL_FOLDERS], true)
   const unread = skipped.find(({ isExcluded }) => !isExcluded)
   if (unread !== undefined) throw new FileCommandError(`${unread.path} ${unread.why}: --exclude leaves it out`)

@@ -27,10 +27,8 @@ export function store(name: string, bucket: string, folder: string | null, optio
     if (!isPath(revision) || (folder !== null && isSha1(revision)))
       throw new FileCommandError('--revision is not a valid name', EXIT_WRONG_USE)
     const repo = new StoredRepo(client, bucket, options.repoType, name)
-    const [commits, filters] = [await repo.commits(), filtersOf(options)]
-    const source = await (folder === null
-      ? hubSource(repo, revision, filters)
-      : folderSource(folder, filters, quiet, signal))
+    const [commits, filters, run] = [await repo.commits(), filtersOf(options), { signal, quiet }]
+    const source = await (folder === null ? hubSource(repo, revision, filters) : folderSource(folder, filters, run))
     const { commit, files, sourceFiles, info } = source
     if (files.length === 0) throw new FileCommandError('there is no file to store: check the patterns', EXIT_NOT_FOUND)
     const head = { format: 1, stored: new Date().toISOString(), sourceFiles, info } as const

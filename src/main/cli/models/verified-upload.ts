@@ -1,5 +1,5 @@
 /** Streams a file from a source into an object. The object comes into being only if the file has the right hash. */
-import { createHash } from 'node:crypto'
+import { createHash, hash as digest } from 'node:crypto'
 import { buffer } from 'node:stream/consumers'
 import { createSHA256 } from 'hash-wasm'
 import { contentTypeOf } from '../../../shared/s3/content-types.ts'
@@ -9,7 +9,7 @@ import { crc32 } from '../files/checksum.ts'
 import { FileCommandError } from '../files/outcome.ts'
 import type { RemotePlace } from '../files/place.ts'
 import { BegunUpload, completeUpload, createUpload, partBytesOf, PIECE_BYTES, put } from '../files/upload.ts'
-import { type Part, type Transfer, uploadPart } from '../files/upload.ts'
+import { type Part, piecesOf, type Transfer, uploadPart } from '../files/upload.ts'
 import { gitHash, type Source } from './source.ts'
 
 /** An object with this metadata was verified. So a later command need not fetch the file again. */
@@ -31,7 +31,7 @@ class WrongContent extends FileCommandError {
 export async function uploadVerified(upload: FileUpload, condition: Record<string, string>): Promise<void> {
   const { source, file, to } = upload
   if (file.size > PIECE_BYTES) return uploadParts(upload, condition)
-  const body = await buffer(piecesOf(source, file, 0))
+  const body = await buffer(bytesOf(source, file, 0))
   const hash = file.sha256 === undefined ? gitHash(file.size) : createHash('sha256')
   if (hash.update(body).digest('hex') !== hashOf(file)) throw new WrongContent(file)
   await put(upload, body, to, contentTypeOf(file.path), { ...condition, [HASH_HEADER]: hashOf(file) })
@@ -61,15 +61,16 @@ async function uploadParts(fileUpload: FileUpload, condition: Record<string, str
     keep(saved)
     moved(body.length)
   }
-  keep(state)
+  const save = (): string => Buffer.from(resumable?.save() ?? []).toString('hex')
+  keep(save())
   moved(from)
   let sending = Promise.resolve()
   try {
     // One part is sent while the next one arrives.
-    for await (const body of piecesOf(source, file, from)) {
+    for await (const body of piecesOf(bytesOf(source, file, from), partBytesOf(file.size))) {
       hash.update(body)
       await sending
-      sending = send(body, Buffer.from(resumable?.save() ?? []).toString('hex'))
+      sending = send(body, save())
       sending.catch(() => {}) // The next `await` reports the error.
     }
     await sending
@@ -87,34 +88,22 @@ async function uploadParts(fileUpload: FileUpload, condition: Record<string, str
 }
 
 /** Shows whether the server still has exactly the parts that were hashed. */
-const fingerprint = (parts: Part[]): string =>
-  createHash('sha256')
-    .update(parts.map(({ number, etag }) => `${number}${etag}`).join())
-    .digest('hex')
+const fingerprint = (parts: Part[]): string => digest('sha256', parts.map((part) => part.number + part.etag).join())
 
 function load(hash: { load(state: Uint8Array): unknown }, state: string): boolean {
   try {
     hash.load(Buffer.from(state, 'hex'))
     return true
   } catch {
-    return false // No state was saved yet, or another version of the library has saved it.
+    return false // Another version of the library has saved it.
   }
 }
 
-/** Cuts the rest of a file into parts. @throws WrongContent if the source has more or fewer bytes than it has said */
-async function* piecesOf(source: Source, file: RepoFile, from: number): AsyncGenerator<Buffer> {
-  const partBytes = partBytesOf(file.size)
-  let chunks: Uint8Array[] = []
-  let bytes = 0
+/** Yields the rest of a file. @throws WrongContent if the source has more or fewer bytes than it has said */
+async function* bytesOf(source: Source, file: RepoFile, from: number): AsyncGenerator<Uint8Array> {
   for await (const chunk of source.read(file, from)) {
-    chunks.push(chunk)
-    bytes += chunk.length
-    if ((from += chunk.length) > file.size) throw new WrongContent(file)
-    if (bytes < partBytes) continue
-    yield Buffer.concat(chunks)
-    chunks = []
-    bytes = 0
+    if ((from += chunk.length) > file.size) break
+    yield chunk
   }
-  if (from < file.size) throw new WrongContent(file)
-  if (bytes > 0) yield Buffer.concat(chunks)
+  if (from !== file.size) throw new WrongContent(file)
 }

@@ -64,11 +64,7 @@ function whoAmI({ userName }: HubRequest): Answer {
 }
 
 const repoNotFound = (): S3Error =>
-  new S3Error(
-    'RepoNotFound',
-    404,
-    'There is no such repository, or it needs a token from `anvil token` that may read it.',
-  )
+  new S3Error('RepoNotFound', 404, 'There is no such repository, or it needs another token: see `anvil token`.')
 
 async function refsOf(request: HubRequest, repo: Repo): Promise<Refs> {
   const refs = await readRefs(request, refsKey(repo))
