@@ -183,6 +183,7 @@ class S3Gateway implements Gateway {
       directory,
       router: new Router([...coreOperations, ...features.operations]),
       websites: features.websites,
+      hub: features.hub,
       minioAdmin: features.minioAdmin,
       logger,
       tracer: this.#tracer,
