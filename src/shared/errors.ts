@@ -1,6 +1,6 @@
 /**
- * All kinds of errors that Anvil reports. s3/errors.ts maps each kind to an S3 error code and HTTP status, and gRPC has
- * its own mapping. The cause of an error is only logged, and never sent to the client.
+ * All kinds of errors that Anvil reports. s3/errors.ts maps each kind to an S3 error code and HTTP status, and gRPC
+ * derives its codes from those. The cause of an error is only logged, and never sent to the client.
  */
 export type AnvilErrorKind =
   // Errors in the request

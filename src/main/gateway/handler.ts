@@ -93,11 +93,16 @@ export class RequestHandler {
 
   async #answerWithToken(request: ClientRequest, token: string | undefined): Promise<Answer> {
     if (this.#components.draining()) throw shuttingDown()
-    request.address = parseAddress('', request.served.head.rawPath, null)
-    request.bucketName = request.address.bucket
+    const { method, rawPath, rawQuery, headers } = request.served.head
+    const address = (request.address = parseAddress('', rawPath, null))
+    request.bucketName = address.bucket
+    // Find the operation first, so that logs and metrics name it even if the token is refused.
+    const operation = this.#components.router.find(method, address, Query.of(rawQuery), headers)
+    if (operation instanceof S3Error) throw operation
+    request.operation = operation.name
     request.caller = null
     if (token !== undefined) await signInWithToken(this.#components, request, token)
-    return this.#s3(request, request.address, undefined)
+    return this.#s3(request, address, operation)
   }
 
   /** Runs a read of a front for `request.caller`, and returns the answer instead of sending it. */

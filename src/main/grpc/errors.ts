@@ -1,11 +1,9 @@
-/**
- * Turns errors into gRPC's codes. Causes go to the log, not to the client. s3/answers.ts does the same for the errors
- * that the gateway answers with.
- */
+/** The one place that turns errors into gRPC's codes. Causes go to the log, not to the client. */
 import { status, type ServiceError, Metadata } from '@grpc/grpc-js'
-import { AnvilError, type AnvilErrorKind, unreachable } from '../../shared/errors.ts'
+import { AnvilError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { ClientGone } from '../gateway/http/exchange.ts'
+import { type S3Error, toS3Error } from '../s3/errors.ts'
 import { TokenError } from './tokens.ts'
 
 /** An error with the gRPC status code that the client gets. */
@@ -35,73 +33,33 @@ function codeAndMessage(error: unknown): { code: status; message: string } {
   if (error instanceof ClientGone) return { code: status.CANCELLED, message: error.message }
   if (error instanceof TokenError) return { code: status.UNAUTHENTICATED, message: error.message }
   if (error instanceof AnvilError && error.kind !== 'Internal')
-    return { code: codeOf(error.kind), message: error.message }
+    return { code: codeOf(toS3Error(error)), message: error.message }
   return { code: status.INTERNAL, message: 'an internal error; the log of the node has it' }
 }
 
-function codeOf(kind: Exclude<AnvilErrorKind, 'Internal'>): status {
-  switch (kind) {
-    case 'InvalidArgument':
-    case 'InvalidRequest':
-    case 'InvalidDigest':
-    case 'BadDigest':
-    case 'ContentSha256Mismatch':
-    case 'IncompleteBody':
-    case 'MissingContentLength':
-    case 'EntityTooLarge':
-    case 'EntityTooSmall':
-    case 'InvalidPart':
-    case 'InvalidPartOrder':
-    case 'InvalidWriteOffset':
-    case 'TooManyParts':
-    case 'EncryptionTypeMismatch':
-    case 'MalformedChunk':
-    case 'MalformedTrailer':
-    case 'WrongEncryptionKey':
-    case 'KmsKeyNotFound':
-    case 'KmsKeyDisabled':
-    case 'InvalidConfiguration':
-    case 'IdempotencyParameterMismatch':
-      return status.INVALID_ARGUMENT
-    case 'InvalidRange':
-    case 'InvalidPartNumber':
-      return status.OUT_OF_RANGE
-    case 'RequestTimeout':
-      return status.DEADLINE_EXCEEDED
-    case 'PreconditionFailed':
-    case 'NotModified':
-    case 'BucketNotEmpty':
-    case 'InvalidBucketState':
-    case 'IsDeleteMarker':
-      return status.FAILED_PRECONDITION
-    case 'ConditionalRequestConflict':
-      return status.ABORTED
-    case 'NotImplemented':
-      return status.UNIMPLEMENTED
-    case 'AccessDenied':
-    case 'ObjectLocked':
-    case 'QuotaExceeded':
-      return status.PERMISSION_DENIED
-    case 'SignatureDoesNotMatch':
-      return status.UNAUTHENTICATED
-    case 'NoSuchBucket':
-    case 'NoSuchKey':
-    case 'NoSuchVersion':
-    case 'NoSuchUpload':
-      return status.NOT_FOUND
-    case 'BucketAlreadyExists':
-    case 'BucketAlreadyOwnedByYou':
-      return status.ALREADY_EXISTS
-    case 'SlowDown':
-    case 'InsufficientStorage':
-      return status.RESOURCE_EXHAUSTED
-    case 'InsufficientRedundancy':
-    case 'ShardsUnavailable':
-    case 'SourceUnavailable':
-    case 'MetadataUnavailable':
-    case 'ShuttingDown':
-      return status.UNAVAILABLE
-    default:
-      return unreachable(kind)
-  }
+/** Returns gRPC's code for an error of S3. */
+export const codeOf = (error: Pick<S3Error, 'code' | 'status'>): status =>
+  BY_CODE[error.code] ?? BY_STATUS[error.status] ?? status.FAILED_PRECONDITION
+
+/** S3's error codes that do not get the gRPC code of their HTTP status. */
+const BY_CODE: Record<string, status> = {
+  BucketAlreadyExists: status.ALREADY_EXISTS,
+  BucketAlreadyOwnedByYou: status.ALREADY_EXISTS,
+  ConditionalRequestConflict: status.ABORTED,
+  OperationAborted: status.ABORTED,
+  QuotaExceeded: status.RESOURCE_EXHAUSTED,
+  RequestTimeout: status.DEADLINE_EXCEEDED,
+  SlowDown: status.RESOURCE_EXHAUSTED,
+}
+
+const BY_STATUS: Record<number, status> = {
+  400: status.INVALID_ARGUMENT,
+  401: status.UNAUTHENTICATED,
+  403: status.PERMISSION_DENIED,
+  404: status.NOT_FOUND,
+  416: status.OUT_OF_RANGE,
+  500: status.INTERNAL,
+  501: status.UNIMPLEMENTED,
+  503: status.UNAVAILABLE,
+  507: status.RESOURCE_EXHAUSTED,
 }

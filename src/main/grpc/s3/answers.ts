@@ -1,5 +1,5 @@
 /** Translates S3's answers into the messages and errors of gRPC. */
-import { Metadata, status } from '@grpc/grpc-js'
+import { Metadata } from '@grpc/grpc-js'
 import { parseHttpDate, parseIsoDate } from '../../../shared/dates.ts'
 import { CHECKSUM_ALGORITHMS } from '../../../shared/s3/checksums.ts'
 import { type Answer, objectBytesOf } from '../../gateway/http/answer.ts'
@@ -7,7 +7,7 @@ import { unquote } from '../../gateway/request/conditions.ts'
 import { findText, parseAnswer } from '../../s3/answer-document.ts'
 import { decodeWord, META_PREFIX } from '../../s3/object-headers.ts'
 import type { XmlElement } from '../../s3/xml/reader.ts'
-import { RpcError } from '../errors.ts'
+import { codeOf, RpcError } from '../errors.ts'
 import type { Checksum } from '../generated/anvil/v1/Checksum.ts'
 import type { ObjectInfo } from '../generated/anvil/v1/ObjectInfo.ts'
 import type { WriteResult } from '../generated/anvil/v1/WriteResult.ts'
@@ -78,29 +78,6 @@ export async function resultOf(answer: Answer): Promise<WriteResult> {
   }
 }
 
-/** S3's error codes that do not get the gRPC code of their HTTP status. */
-const BY_CODE: Record<string, status> = {
-  BucketAlreadyExists: status.ALREADY_EXISTS,
-  BucketAlreadyOwnedByYou: status.ALREADY_EXISTS,
-  ConditionalRequestConflict: status.ABORTED,
-  OperationAborted: status.ABORTED,
-  QuotaExceeded: status.RESOURCE_EXHAUSTED,
-  RequestTimeout: status.DEADLINE_EXCEEDED,
-  SlowDown: status.RESOURCE_EXHAUSTED,
-}
-
-const BY_STATUS: Record<number, status> = {
-  400: status.INVALID_ARGUMENT,
-  401: status.UNAUTHENTICATED,
-  403: status.PERMISSION_DENIED,
-  404: status.NOT_FOUND,
-  416: status.OUT_OF_RANGE,
-  500: status.INTERNAL,
-  501: status.UNIMPLEMENTED,
-  503: status.UNAVAILABLE,
-  507: status.RESOURCE_EXHAUSTED,
-}
-
 /** The error's metadata has S3's error code, and the x-amz-* headers of the answer. */
 export async function errorOf(answer: Answer): Promise<RpcError> {
   const document = await documentOf(answer)
@@ -110,5 +87,5 @@ export async function errorOf(answer: Answer): Promise<RpcError> {
   for (const [name, value] of answer.headers)
     if (name.startsWith('x-amz-') && /^[ -~]*$/.test(value)) metadata.set(name, value)
   const message = `${code}: ${textOf(document, 'Message') || 'The object has not changed.'}`
-  return new RpcError(BY_CODE[code] ?? BY_STATUS[answer.status] ?? status.FAILED_PRECONDITION, message, metadata)
+  return new RpcError(codeOf({ code, status: answer.status }), message, metadata)
 }

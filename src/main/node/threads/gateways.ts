@@ -62,19 +62,10 @@ export const mainThreadGateways = (runtime: GatewayRuntime): Gateways => ({
  * are extended to the added gateways. Their metrics need no extra call, because they run on the main thread and are
  * counted there.
  */
-export const withOtherPorts = (gateways: Gateways, others: readonly GatewayRuntime[]): Gateways => ({
-  ...gateways,
-  report: async () => {
-    const { inUse, oldestReadMs } = await gateways.report()
-    return merge([
-      { inUse: [...inUse], oldestReadMs },
-      ...others.map((other) => ({ inUse: other.inUse(), oldestReadMs: other.oldestReadMs() })),
-    ])
-  },
-  drain: async (ms) => {
-    await Promise.all([gateways, ...others].map((one) => one.drain(ms)))
-  },
-})
+export function withOtherPorts(gateways: Gateways, others: readonly GatewayRuntime[]): Gateways {
+  const all = together([gateways, ...others.map(mainThreadGateways)])
+  return { ...gateways, report: () => all.report(), drain: (ms) => all.drain(ms) }
+}
 
 export interface ThreadListeners {
   /** Called when a thread has died or had an uncaught error. Its connections may be lost, so the node must stop. */
