@@ -27,6 +27,12 @@ before(async () => {
 })
 after(() => stage?.node.dispose())
 
+/** Plays a case through S3, and again with gRPC for each request that gRPC has a call for. */
+function bothWays(name: string, play: () => Promise<void>): void {
+  it(name, play)
+  it(`${name}, through gRPC`, () => stage.throughGrpc(play))
+}
+
 /** May do everything but this. */
 const allBut = (...denied: Parameters<typeof deny>) => stage.user(allow('*'), deny(...denied))
 
@@ -36,7 +42,7 @@ const setPolicy = (bucket: string, ...statements: Statement[]) =>
   stage.send(stage.owner, 'PutBucketPolicy', bucket, objectPolicy(bucket, statements))
 
 describe('headers that do the work of another action', () => {
-  it('the grant object:write cannot lock, and so cannot shorten the default retention', async () => {
+  bothWays('the grant object:write cannot lock, and so cannot shorten the default retention', async () => {
     const bucket = await stage.bucket(LOCK)
     const writer = await stage.app(['object:write', bucket])
     const headers = {
@@ -49,7 +55,7 @@ describe('headers that do the work of another action', () => {
     )
   })
 
-  it('a policy can bound how long an object is locked', async () => {
+  bothWays('a policy can bound how long an object is locked', async () => {
     const bucket = await stage.bucket(LOCK)
     const user = await allBut('s3:PutObjectRetention', {
       NumericGreaterThan: { 's3:object-lock-remaining-retention-days': 10 },
@@ -63,7 +69,7 @@ describe('headers that do the work of another action', () => {
     await refused(stage.send(user, 'PutObjectRetention', bucket, { body: xmlOf(DOCUMENTS.PutObjectRetention![0]!) }))
   })
 
-  it('another tenant that may only put cannot make its object public', async () => {
+  bothWays('another tenant that may only put cannot make its object public', async () => {
     const bucket = await stage.bucket(ACLS)
     await allowed(setPolicy(bucket, allow('s3:PutObject', { Principal: { AWS: OTHER_ACCOUNT } })))
     const write = (acl: string) =>
@@ -73,7 +79,7 @@ describe('headers that do the work of another action', () => {
     await refused(write('public-read'))
   })
 
-  it('the grant object:write gives an ACL to what it writes, but to nothing that is there', async () => {
+  bothWays('the grant object:write gives an ACL to what it writes, but to nothing that is there', async () => {
     const bucket = await stage.bucket(ACLS)
     await put(bucket, 'key')
     const writer = await stage.app(['object:write', `${bucket}/*`])
@@ -112,7 +118,7 @@ describe('headers that do the work of another action', () => {
     assert.deepEqual(await statuses(['object:delete', `${bucket}/*`]), [200, 200, 403])
   })
 
-  it('the grant bucket:create makes a bucket with Object Lock, but changes none that is there', async () => {
+  bothWays('the grant bucket:create makes a bucket with Object Lock, but changes none that is there', async () => {
     const app = await stage.app(['bucket:create', '*'])
     const bucket = stage.name('b')
     await allowed(stage.send(app, 'CreateBucket', bucket, { headers: { ...LOCK, ...ACLS } }))
@@ -177,7 +183,7 @@ describe('replicas', () => {
 })
 
 describe('values of conditions', () => {
-  it('the tags of a version count when it is named', async () => {
+  bothWays('the tags of a version count when it is named', async () => {
     const bucket = await stage.bucket(LOCK)
     const [secret, open] = [await put(bucket, 'key', { 'x-amz-tagging': 'class=secret' }), await put(bucket, 'key')]
     const user = await allBut('s3:*', { StringEquals: { 's3:ExistingObjectTag/class': 'secret' } })
@@ -200,7 +206,7 @@ describe('values of conditions', () => {
     }
   })
 
-  it('an object that is replaced during a read is not read by the tags of the one before', async () => {
+  bothWays('an object that is replaced during a read is not read by the tags of the one before', async () => {
     const bucket = await stage.bucket()
     await put(bucket, 'key')
     const user = await allBut('s3:GetObject', { StringEquals: { 's3:ExistingObjectTag/class': 'secret' } })
@@ -218,7 +224,7 @@ describe('values of conditions', () => {
     assert.ok(read.has('x') && !read.has('secret'))
   })
 
-  it('If-None-Match with an ETag does not satisfy write-once, and needs the permission to read', async () => {
+  bothWays('If-None-Match with an ETag does not satisfy write-once, and needs the permission to read', async () => {
     const bucket = await stage.bucket()
     await put(bucket, 'key')
     const unless = (etag: string, key = 'key'): Sent => ({ key, headers: { 'if-none-match': etag }, body: 'y' })
@@ -230,7 +236,7 @@ describe('values of conditions', () => {
     await allowed(stage.send(cannotRead, 'PutObject', bucket, unless('*', 'second')))
   })
 
-  it('write-once holds for renames and uploads in parts', async () => {
+  bothWays('write-once holds for renames and uploads in parts', async () => {
     const bucket = await stage.bucket()
     await put(bucket, 'key')
     await put(bucket, 'source')
@@ -252,7 +258,7 @@ describe('values of conditions', () => {
     )
   })
 
-  it('a demand for encryption is met by what the object has, not by a header that is ignored', async () => {
+  bothWays('a demand for encryption is met by what the object has, not by a header that is ignored', async () => {
     const bucket = await stage.bucket()
     const encrypted = { [SSE]: 'AES256' }
     await put(bucket, 'plain')
@@ -278,7 +284,7 @@ describe('values of conditions', () => {
     }
   })
 
-  it('a KMS key is the same key by all its names, and counts only with aws:kms', async () => {
+  bothWays('a KMS key is the same key by all its names, and counts only with aws:kms', async () => {
     const bucket = await stage.bucket()
     const KEY_ID = `${SSE}-aws-kms-key-id`
     const user = await allBut('s3:PutObject', { StringEquals: { [`s3:${KEY_ID}`]: 'aws/s3' } })
@@ -296,7 +302,7 @@ describe('values of conditions', () => {
     )
   })
 
-  it('a copy has the tags that it gets, not those of an ignored header', async () => {
+  bothWays('a copy has the tags that it gets, not those of an ignored header', async () => {
     const bucket = await stage.bucket()
     await put(bucket, 'plain')
     await put(bucket, 'tagged', { 'x-amz-tagging': 'team=a' })
@@ -307,7 +313,7 @@ describe('values of conditions', () => {
     await refused(stage.send(forbidding, 'CopyObject', bucket, copyOf(`${bucket}/tagged`)))
   })
 
-  it('a tag with an empty value is there', async () => {
+  bothWays('a tag with an empty value is there', async () => {
     const bucket = await stage.bucket()
     await put(bucket, 'key', { 'x-amz-tagging': 'secret=' })
     const denied = await allBut('s3:GetObject', { Null: { 's3:ExistingObjectTag/secret': false } })
@@ -317,7 +323,7 @@ describe('values of conditions', () => {
     await refused(stage.send(writer, 'PutObject', bucket, { headers: { 'x-amz-tagging': 'secret=' }, body: 'x' }))
   })
 
-  it('a request without tags has no keys of tags', async () => {
+  bothWays('a request without tags has no keys of tags', async () => {
     const bucket = await stage.bucket()
     const user = await allBut('s3:PutObject', { Null: { 's3:RequestObjectTagKeys': true } })
     await refused(stage.send(user, 'PutObject', bucket, { body: 'x' }))
@@ -347,7 +353,7 @@ describe('values of conditions', () => {
     await refused(stage.send(user, 'PutObjectAcl', bucket, { body: xmlOf(DOCUMENTS.PutObjectAcl![1]!) }))
   })
 
-  it('an append cannot name settings that the object does not get', async () => {
+  bothWays('an append cannot name settings that the object does not get', async () => {
     const bucket = await stage.bucket(ACLS)
     await put(bucket, 'key', { 'x-amz-acl': 'public-read' })
     const append = (headers: Record<string, string>) =>
@@ -360,7 +366,7 @@ describe('values of conditions', () => {
     await allowed(append({ 'x-amz-acl': 'public-read', 'x-amz-storage-class': 'STANDARD' }))
   })
 
-  it('what is missing is 404 only where the caller may list', async () => {
+  bothWays('what is missing is 404 only where the caller may list', async () => {
     const bucket = await stage.bucket(LOCK)
     const user = await stage.user(
       allow(['s3:GetObject*', 's3:PutObjectLegalHold']),
@@ -382,11 +388,12 @@ describe('values of conditions', () => {
     }
   })
 
-  it('NotPrincipal with a user and the root exempts these two', async () => {
+  bothWays('NotPrincipal with a user and the root exempts these two', async () => {
     const bucket = await stage.bucket()
     await put(bucket, 'key')
-    const [bob, eve] = [await stage.namedUser('Bob', policyOf(allow('*'))), await stage.user(allow('*'))]
-    const NotPrincipal = { AWS: [`arn:aws:iam::${ACCOUNT}:user/Bob`, `arn:aws:iam::${ACCOUNT}:root`] }
+    const name = stage.name('Bob')
+    const [bob, eve] = [await stage.namedUser(name, policyOf(allow('*'))), await stage.user(allow('*'))]
+    const NotPrincipal = { AWS: [`arn:aws:iam::${ACCOUNT}:user/${name}`, `arn:aws:iam::${ACCOUNT}:root`] }
     await allowed(setPolicy(bucket, { Effect: 'Deny', Action: 's3:GetObject', NotPrincipal }))
     await allowed(stage.send(bob, 'GetObject', bucket))
     await allowed(stage.send(stage.owner, 'GetObject', bucket))

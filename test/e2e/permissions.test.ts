@@ -1,17 +1,20 @@
 /**
  * Plays every operation that Anvil has against a real node: plainly, with a version, and with each header of AWS's
- * model that needs a further action. The operations come from Anvil's list, so a new one is played, too.
+ * model that needs a further action. The operations come from Anvil's list, so a new one is played, too. Each
+ * case of an operation that gRPC has is played through gRPC as well.
  */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { canonicalIdOf } from '../../src/main/access/index.ts'
 import { S3_OPERATIONS, type S3OperationName } from '../../src/main/gateway/catalogue.ts'
 import { operations } from '../../src/main/features/gateway-features.ts'
+import { BucketService, ObjectService, packageDefinition } from '../../src/main/grpc/services.ts'
+import { rpcOf } from '../support/s3-over-grpc.ts'
 import { actionsOf, actionsOfHeader, type Needed } from './permissions/aws-actions.ts'
 import { DOCUMENTS, FAR, X, xmlOf } from './permissions/documents.ts'
 import { inputsOf } from './permissions/model.ts'
 import { type Scene, sceneFor, startStage } from './permissions/scene.ts'
-import { isRefused, type Stage, type Statement } from './permissions/stage.ts'
+import { isRefused, requestOf, type Stage, type Statement } from './permissions/stage.ts'
 
 let stage: Stage
 
@@ -113,18 +116,44 @@ function statement(Effect: 'Allow' | 'Deny', [Action, on]: Needed): Statement {
 
 const EVERYTHING = { Effect: 'Allow', Action: '*', Resource: '*' }
 
+/** The methods of gRPC, by the name of their operation in S3. They come from proto/, so a new one is played, too. */
+const RPCS = new Map(
+  Object.keys({ ...BucketService.service, ...ObjectService.service }).map((rpc) => [
+    rpc === 'ListObjects' ? 'ListObjectsV2' : rpc,
+    rpc,
+  ]),
+)
+
+it('every method of gRPC is played here, but for those of tokens and of the cluster', () => {
+  const methods = Object.entries(packageDefinition)
+    .filter(([name, definition]) => !('format' in definition) && !/\.(Auth|Cluster)Service$/.test(name))
+    .flatMap(([, service]) => Object.keys(service))
+  assert.deepEqual(methods.sort(), operations.flatMap(({ name }) => RPCS.get(name) ?? []).sort())
+})
+
 // A browser sends no credentials with a preflight.
-for (const { name: operation, withoutBucket } of operations.filter(({ name }) => name !== 'PreflightRequest')) {
-  describe(operation, () => {
-    for (const { name, needed, prepare } of variantsOf(operation)) {
-      it(`${name}: ${needed.map(([action]) => action).join(', ')}`, async () => {
+for (const played of operations.filter(({ name }) => name !== 'PreflightRequest')) {
+  describe(played.name, () => {
+    const rpc = RPCS.get(played.name)
+    for (const variant of variantsOf(played.name)) {
+      const title = `${variant.name}: ${variant.needed.map(([action]) => action).join(', ')}`
+      it(title, () => check(played, variant))
+      if (rpc !== undefined) it(`through gRPC, ${title}`, () => stage.throughGrpc(() => check(played, variant, rpc)))
+    }
+  })
+}
+
+/** @param rpc the method of gRPC that the request must become */
+async function check({ name: operation, withoutBucket }: (typeof operations)[number], { needed, prepare }: Variant, rpc?: string): Promise<void> {
         const scene = await sceneFor(stage, operation)
         await prepare(scene)
+if (rpc !== undefined) assert.equal(rpcOf(requestOf(operation, scene.bucket, scene.request)), rpc)
         const play = async (...statements: Statement[]) =>
           stage.send(await stage.user(...statements), operation, scene.bucket, scene.request)
 
         for (const one of needed) {
-          assert.ok(isRefused(await play(EVERYTHING, statement('Deny', one))), `allowed although ${one[0]} is denied`)
+const denied = await play(EVERYTHING, statement('Deny', one))
+assert.ok(isRefused(denied), `allowed although ${one[0]} is denied: ${denied.status} ${denied.text}`)
           const others = needed.filter((other) => other !== one).map((other) => statement('Allow', other))
           assert.ok(isRefused(await play(...others)), `allowed without ${one[0]}`)
         }
@@ -145,7 +174,4 @@ for (const { name: operation, withoutBucket } of operations.filter(({ name }) =>
           answer.status < 300 || isMissing || (lacksDocument && answer.status === 400),
           `${answer.status} ${answer.text}`,
         )
-      })
-    }
-  })
 }

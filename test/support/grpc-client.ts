@@ -42,6 +42,13 @@ export class GrpcClient {
     return this
   }
 
+  /** Returns a client on the same connection, with another token. Without one, its calls are anonymous. */
+  withToken(token?: string): GrpcClient {
+    const metadata = new Metadata()
+    if (token !== undefined) metadata.set('authorization', `Bearer ${token}`)
+    return Object.create(this, { metadata: { value: metadata } }) as GrpcClient
+  }
+
   /** Makes a call with one request and one answer, such as `HeadObject`. */
   call(method: string, request: object = {}): Promise<any> {
     const client: any = method in BucketService.service ? this.buckets : this.objects

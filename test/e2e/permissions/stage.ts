@@ -1,9 +1,13 @@
 /** One node with two tenants, on which any operation can be played by a user with any policy. */
 import assert from 'node:assert/strict'
 import { S3_OPERATIONS, type S3OperationName } from '../../../src/main/gateway/catalogue.ts'
+import { makeBearerToken } from '../../../src/main/s3/bearer-token.ts'
+import type { Call } from '../../chaos/client.ts'
+import { GrpcClient } from '../../support/grpc-client.ts'
 import { iamClient, type IamClient } from '../../support/iam-client.ts'
 import { NodeProcess } from '../../support/node-process.ts'
 import { rawRequest, signedRequest, type RawAnswer } from '../../support/raw-http.ts'
+import { rpcOf, sendOverGrpc } from '../../support/s3-over-grpc.ts'
 import { queryString, type Credentials } from '../../support/sigv4.ts'
 import { formOf, signedFields } from '../../support/upload-form.ts'
 import { md5 } from '../errors/world.ts'
@@ -32,6 +36,8 @@ export class Stage {
   readonly iam: IamClient
   readonly #users = new Map<string, Promise<Credentials>>()
   #names = 0
+  /** While it is set, `send` uses it for each request that gRPC has a call for. */
+  #grpc: GrpcClient | null = null
 
   private constructor(node: NodeProcess, neighbour: Credentials) {
     this.node = node
@@ -92,18 +98,22 @@ export class Stage {
   /** The request that the catalogue describes, with what `sent` adds. @param caller null: anonymous */
   send(caller: Credentials | null, operation: S3OperationName, bucket: string, sent: Sent = {}): Promise<RawAnswer> {
     if (operation === 'PostObject') return this.#post(caller, bucket, sent)
-    const [, method = '', target = '', named = ''] = /^(\w+) ([^ ?]+)(?:\?(\S+))?/.exec(S3_OPERATIONS[operation])!
-    const { key = 'key', body } = sent
-    const request = {
-      method,
-      path: target === '*' ? `/${bucket}` : target.replace('/key', `/${key}`).replace('/bucket', `/${bucket}`),
-      query: { ...Object.fromEntries(new URLSearchParams(named)), ...sent.query },
-      headers: { ...(body === undefined ? {} : { 'content-md5': md5(body) }), ...sent.headers },
-      body: body === undefined ? undefined : Buffer.from(body),
-    }
+    const request = requestOf(operation, bucket, sent)
+    if (this.#grpc !== null && rpcOf(request) !== undefined) return sendAs(this.#grpc, caller, request)
     if (caller !== null) return signedRequest(this.node.port, caller, request)
     const query = queryString(request.query)
     return rawRequest(this.node.port, { ...request, path: query === '' ? request.path : `${request.path}?${query}` })
+  }
+
+  /** Runs `work` with gRPC in the place of S3, wherever gRPC has the operation. */
+  async throughGrpc(work: () => Promise<void>): Promise<void> {
+    this.#grpc = new GrpcClient(this.node.env['GRPC_BIND_ADDR']!)
+    try {
+      await work()
+    } finally {
+      this.#grpc.close()
+      this.#grpc = null
+    }
   }
 
   async #post(
@@ -122,6 +132,24 @@ export class Stage {
       body: await form.bytes(),
     })
   }
+}
+
+export function requestOf(operation: S3OperationName, bucket: string, sent: Sent = {}) {
+  const [, method = '', target = '', named = ''] = /^(\w+) ([^ ?]+)(?:\?(\S+))?/.exec(S3_OPERATIONS[operation])!
+  const { key = 'key', body } = sent
+  return {
+    method,
+    path: target === '*' ? `/${bucket}` : target.replace('/key', `/${key}`).replace('/bucket', `/${bucket}`),
+    query: { ...Object.fromEntries(new URLSearchParams(named)), ...sent.query },
+    headers: { ...(body === undefined ? {} : { 'content-md5': md5(body) }), ...sent.headers },
+    body: body === undefined ? undefined : Buffer.from(body),
+  }
+}
+
+async function sendAs(client: GrpcClient, caller: Credentials | null, request: Call): Promise<RawAnswer> {
+  if (caller === null) return sendOverGrpc(client, request)
+  const keys = { accessKey: caller.accessKeyId, secretKey: caller.secretAccessKey }
+  return sendOverGrpc(client.withToken(await makeBearerToken(keys, { seconds: 600 })), request)
 }
 
 async function granted(
