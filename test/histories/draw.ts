@@ -10,7 +10,7 @@ import { type Condition, type Entry, EXPIRING, type Name, type Operation } from 
 export type BucketKind = 'plain' | 'versioned' | 'locked' | 'suspended' | 'switching'
 
 /** An upload is several requests, of which the model sees only the part copy and the completion. */
-export type Choice = Exclude<Operation['kind'], 'copyPart' | 'complete'> | 'copyOntoItself' | 'deleteVersion' | 'upload'
+export type Choice = Exclude<Operation['kind'], 'copyPart' | 'complete'> | 'copyOntoItself' | 'deleteVersion' | 'upload' | 'look'
 
 const ALWAYS: readonly Choice[] = [
   'put',
@@ -51,9 +51,9 @@ export class Draw {
   constructor(
     random: Random,
     entries: readonly Entry[],
-    { kind, expires, without = [] }: { kind: BucketKind; expires: boolean; without?: readonly Choice[] },
+    { kind, expires, without = [], looks = false }: { kind: BucketKind; expires: boolean; without?: readonly Choice[]; looks?: boolean },
   ) {
-    const possible = [...ALWAYS, ...BY_KIND[kind]].filter((choice) => !without.includes(choice))
+    const possible = [...ALWAYS, ...BY_KIND[kind], ...(looks ? ['look' as const] : [])].filter((choice) => !without.includes(choice))
     const some = random.chance(0.3) ? possible : random.some(possible, random.between(2, 4))
     this.#choices = [...some, ...some, 'get', 'get', ...(random.chance(0.5) ? ['put' as const] : [])]
     this.keys = ['a', 'b', 'c'].slice(0, random.between(1, 3))
@@ -114,6 +114,8 @@ export class Draw {
         return { kind: 'versioning', status: random.pick(['Enabled', 'Suspended'] as const) }
       case 'get':
         return { kind: 'get', ...this.name(), range: this.range() }
+      case 'look':
+        return { kind: 'get', key, by: random.pick(['head', 'listing'] as const) }
       case 'getTags':
         return { kind: 'getTags', ...this.name() }
       case 'listVersions':

@@ -18,6 +18,8 @@ export interface LoadOptions {
   lanes: number
   /** Between two rounds of a lane. */
   pauseMs: number
+  /** See RoundOptions. */
+  looks?: boolean
   found(violation: string): void
 }
 
@@ -87,7 +89,7 @@ export class HistoryLoad {
   }
 
   async #lane(): Promise<void> {
-    const { seed, send, pauseMs } = this.#options
+    const { seed, send, pauseMs, looks } = this.#options
     while (!this.#isStopped) {
       const number = ++this.#begun
       const random = new Random(seed * 1_000_003 + number)
@@ -100,6 +102,7 @@ export class HistoryLoad {
         prefix: `${number}/`,
         send,
         random,
+        looks,
         dayMs: kind === 'switching' ? null : DAY_MS,
       })
       await round.play()

@@ -46,7 +46,8 @@ export type Operation =
   | ({ kind: 'hold'; hold: boolean } & Name)
   | ({ kind: 'delete'; condition: Pick<Condition, 'ifMatch'>; bypass: boolean } & Name)
   | { kind: 'versioning'; status: 'Enabled' | 'Suspended' }
-  | ({ kind: 'get'; range?: readonly [start: number, end: number] } & Name)
+  /** With `by`, the client looks at the current version without reading its bytes. */
+  | ({ kind: 'get'; range?: readonly [start: number, end: number]; by?: 'head' | 'listing' } & Name)
   | ({ kind: 'getTags' } & Name)
   | { kind: 'listVersions'; key: string }
 

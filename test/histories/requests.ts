@@ -131,6 +131,9 @@ export function requestOf({ bucket, prefix }: Place, operation: Operation, uploa
         ...document(`<VersioningConfiguration><Status>${operation.status}</Status></VersioningConfiguration>`),
       }
     case 'get':
+      if (operation.by === 'head') return on('HEAD', operation)
+      if (operation.by === 'listing')
+        return { method: 'GET', path: s3Path(bucket), query: { 'list-type': '2', prefix: prefix + operation.key } }
       return { ...on('GET', operation), headers: given({ range: rangeOf(operation.range) }) }
     case 'getTags':
       return on('GET', operation, 'tagging')
@@ -144,9 +147,12 @@ const unquoted = (etag: string | undefined): string | undefined => etag?.replace
 /** null if the answer says nothing about the outcome. */
 export function toldBy({ status, code, headers, body, whole }: Answer, operation: Operation): Told | null {
   if (status === 0 || status >= 500 || !whole) return null
+  const by = operation.kind === 'get' ? operation.by : undefined
+  // S3 answers a HEAD without a document, and so without a code.
+  if (by === 'head' && status === 404) return { code: code || 'NoSuchKey' }
   if (status >= 300) return { code: code || String(status) }
   const header = (name: string): string | undefined => headers[name] as string | undefined
-  const text = operation.kind === 'get' ? '' : body.toString()
+  const text = operation.kind === 'get' && by !== 'listing' ? '' : body.toString()
   // A long operation sends 200 first, and its error and no headers later.
   const lateCode = textOf(text, 'Code')
   if (lateCode !== undefined) return /^(SlowDown|ServiceUnavailable)$/.test(lateCode) ? null : { code: lateCode }
@@ -154,14 +160,16 @@ export function toldBy({ status, code, headers, body, whole }: Answer, operation
   const etag = unquoted(header('etag') ?? textOf(text, 'ETag'))
   switch (operation.kind) {
     case 'get': {
+      if (by === 'listing')
+        return etag === undefined ? { code: 'NoSuchKey' } : { code: '', etag, size: Number(textOf(text, 'Size')) }
       const until = header('x-amz-object-lock-retain-until-date')
       return {
         code: '',
         versionId,
         etag,
-        digest: md5(body),
+        digest: by === 'head' ? undefined : md5(body),
         label: header(LABEL) ?? '',
-        size: Number(header('content-range')?.split('/')[1] ?? body.length),
+        size: Number(by === 'head' ? header('content-length') : (header('content-range')?.split('/')[1] ?? body.length)),
         retention: until === undefined ? 0 : (Date.parse(until) - RETENTION_MS) / DAY_MS,
         hold: header('x-amz-object-lock-legal-hold') === 'ON',
       }

@@ -1,4 +1,5 @@
 /** One round: a few clients work on a few new keys at the same time, and then everything is read. */
+import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Answer, Call } from '../chaos/client.ts'
 import type { Random } from '../chaos/random.ts'
@@ -23,6 +24,8 @@ export interface RoundOptions extends Place {
   keys?: State['keys']
   /** Operations that the clients leave out. */
   without?: readonly Choice[]
+  /** Whether the clients also use HEAD, listings of keys and listings of parts. @default false */
+  looks?: boolean
   /** How long each of the last reads is tried again while nodes do not answer. @default 600_000 */
   readPatienceMs?: number
 }
@@ -39,7 +42,7 @@ export class Round implements History {
   #uploads = 0
 
   constructor(options: RoundOptions) {
-    const { kind, bucket, prefix, dayMs, keys = {}, random, without } = options
+    const { kind, bucket, prefix, dayMs, keys = {}, random, without, looks } = options
     const versioning = (
       { plain: 'Off', switching: 'Off', versioned: 'Enabled', locked: 'Enabled', suspended: 'Suspended' } as const
     )[kind]
@@ -47,7 +50,7 @@ export class Round implements History {
     this.dayMs = dayMs
     this.place = { bucket, prefix }
     this.#options = options
-    this.#draw = new Draw(random, this.entries, { kind, expires: dayMs !== null, without })
+    this.#draw = new Draw(random, this.entries, { kind, expires: dayMs !== null, without, looks })
   }
 
   async play(): Promise<void> {
@@ -133,6 +136,7 @@ export class Round implements History {
       if (sent.status !== 200) return null
       etags.push(sent.headers.etag!)
     }
+    if (this.#options.looks === true) await this.#checkParts(path, upload)
     const name = `upload ${++this.#uploads}`
     let told: Told | null = isCopied
       ? await this.#ask(client, { kind: 'copyPart', upload: name, source: draw.name(), range: draw.range() }, upload)
@@ -147,5 +151,12 @@ export class Round implements History {
     }
     if (told !== null && told.code !== '') await send('abortUpload', { method: 'DELETE', path, query: { uploadId } })
     return told
+  }
+
+  /** No other client uses the upload, so its listing needs no model. */
+  async #checkParts(path: string, { uploadId, etags }: Upload): Promise<void> {
+    const { body } = await this.#options.send('listParts', { method: 'GET', path, query: { uploadId } })
+    const digestsIn = (text: string): string[] => text.match(/(?<="|&quot;|<ETag>)[\da-f]{32}/g) ?? []
+    assert.deepEqual(digestsIn(body.toString()), digestsIn(etags.join()), `the parts of ${path}`)
   }
 }
