@@ -144,34 +144,38 @@ for (const played of operations.filter(({ name }) => name !== 'PreflightRequest'
 }
 
 /** @param rpc the method of gRPC that the request must become */
-async function check({ name: operation, withoutBucket }: (typeof operations)[number], { needed, prepare }: Variant, rpc?: string): Promise<void> {
-        const scene = await sceneFor(stage, operation)
-        await prepare(scene)
-if (rpc !== undefined) assert.equal(rpcOf(requestOf(operation, scene.bucket, scene.request)), rpc)
-        const play = async (...statements: Statement[]) =>
-          stage.send(await stage.user(...statements), operation, scene.bucket, scene.request)
+async function check(
+  { name: operation, withoutBucket }: (typeof operations)[number],
+  { needed, prepare }: Variant,
+  rpc?: string,
+): Promise<void> {
+  const scene = await sceneFor(stage, operation)
+  await prepare(scene)
+  if (rpc !== undefined) assert.equal(rpcOf(requestOf(operation, scene.bucket, scene.request)), rpc)
+  const play = async (...statements: Statement[]) =>
+    stage.send(await stage.user(...statements), operation, scene.bucket, scene.request)
 
-        for (const one of needed) {
-const denied = await play(EVERYTHING, statement('Deny', one))
-assert.ok(isRefused(denied), `allowed although ${one[0]} is denied: ${denied.status} ${denied.text}`)
-          const others = needed.filter((other) => other !== one).map((other) => statement('Allow', other))
-          assert.ok(isRefused(await play(...others)), `allowed without ${one[0]}`)
-        }
-        assert.ok(isRefused(await stage.send(null, operation, scene.bucket, scene.request)), 'allowed without keys')
-        if (withoutBucket !== true) {
-          assert.ok(
-            isRefused(await stage.send(stage.neighbour, operation, scene.bucket, scene.request)),
-            'allowed for another tenant',
-          )
-        }
+  for (const one of needed) {
+    const denied = await play(EVERYTHING, statement('Deny', one))
+    assert.ok(isRefused(denied), `allowed although ${one[0]} is denied: ${denied.status} ${denied.text}`)
+    const others = needed.filter((other) => other !== one).map((other) => statement('Allow', other))
+    assert.ok(isRefused(await play(...others)), `allowed without ${one[0]}`)
+  }
+  assert.ok(isRefused(await stage.send(null, operation, scene.bucket, scene.request)), 'allowed without keys')
+  if (withoutBucket !== true) {
+    assert.ok(
+      isRefused(await stage.send(stage.neighbour, operation, scene.bucket, scene.request)),
+      'allowed for another tenant',
+    )
+  }
 
-        const answer = await play(...needed.map((one) => statement('Allow', one)))
-        assert.ok(!isRefused(answer), `refused with all actions: ${answer.text}`)
-        // A configuration that is not set is 404. A new operation with a document is played without one.
-        const lacksDocument = inputsOf(operation).elements.length > 0 && scene.request.body === undefined
-        const isMissing = answer.status === 404 && S3_OPERATIONS[operation].startsWith('GET')
-        assert.ok(
-          answer.status < 300 || isMissing || (lacksDocument && answer.status === 400),
-          `${answer.status} ${answer.text}`,
-        )
+  const answer = await play(...needed.map((one) => statement('Allow', one)))
+  assert.ok(!isRefused(answer), `refused with all actions: ${answer.text}`)
+  // A configuration that is not set is 404. A new operation with a document is played without one.
+  const lacksDocument = inputsOf(operation).elements.length > 0 && scene.request.body === undefined
+  const isMissing = answer.status === 404 && S3_OPERATIONS[operation].startsWith('GET')
+  assert.ok(
+    answer.status < 300 || isMissing || (lacksDocument && answer.status === 400),
+    `${answer.status} ${answer.text}`,
+  )
 }

@@ -10,7 +10,12 @@ import { type Condition, type Entry, EXPIRING, type Name, type Operation } from 
 export type BucketKind = 'plain' | 'versioned' | 'locked' | 'suspended' | 'switching'
 
 /** An upload is several requests, of which the model sees only the part copy and the completion. */
-export type Choice = Exclude<Operation['kind'], 'copyPart' | 'complete'> | 'copyOntoItself' | 'deleteVersion' | 'upload' | 'look'
+export type Choice =
+  | Exclude<Operation['kind'], 'copyPart' | 'complete'>
+  | 'copyOntoItself'
+  | 'deleteVersion'
+  | 'upload'
+  | 'look'
 
 const ALWAYS: readonly Choice[] = [
   'put',
@@ -51,9 +56,16 @@ export class Draw {
   constructor(
     random: Random,
     entries: readonly Entry[],
-    { kind, expires, without = [], looks = false }: { kind: BucketKind; expires: boolean; without?: readonly Choice[]; looks?: boolean },
+    {
+      kind,
+      expires,
+      without = [],
+      looks = false,
+    }: { kind: BucketKind; expires: boolean; without?: readonly Choice[]; looks?: boolean },
   ) {
-    const possible = [...ALWAYS, ...BY_KIND[kind], ...(looks ? ['look' as const] : [])].filter((choice) => !without.includes(choice))
+    const possible = [...ALWAYS, ...BY_KIND[kind], ...(looks ? ['look' as const] : [])].filter(
+      (choice) => !without.includes(choice),
+    )
     const some = random.chance(0.3) ? possible : random.some(possible, random.between(2, 4))
     this.#choices = [...some, ...some, 'get', 'get', ...(random.chance(0.5) ? ['put' as const] : [])]
     this.keys = ['a', 'b', 'c'].slice(0, random.between(1, 3))

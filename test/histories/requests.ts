@@ -169,7 +169,9 @@ export function toldBy({ status, code, headers, body, whole }: Answer, operation
         etag,
         digest: by === 'head' ? undefined : md5(body),
         label: header(LABEL) ?? '',
-        size: Number(by === 'head' ? header('content-length') : (header('content-range')?.split('/')[1] ?? body.length)),
+        size: Number(
+          by === 'head' ? header('content-length') : (header('content-range')?.split('/')[1] ?? body.length),
+        ),
         retention: until === undefined ? 0 : (Date.parse(until) - RETENTION_MS) / DAY_MS,
         hold: header('x-amz-object-lock-legal-hold') === 'ON',
       }

@@ -1,4 +1,4 @@
-/** A client of BucketService and ObjectService, with promises. It uses grpc-js as any program would. */
+/** A client of BucketService and ObjectService, with promises. It uses grpc-js as Untyped program would. */
 import { type ChannelCredentials, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js'
 import type { GetObjectRequest } from '../../src/main/grpc/generated/anvil/v1/GetObjectRequest.ts'
 import type { GetObjectResponse__Output } from '../../src/main/grpc/generated/anvil/v1/GetObjectResponse.ts'
@@ -11,9 +11,12 @@ import type { Credentials } from './sigv4.ts'
 
 const MESSAGE_BYTES = 256 * 1024
 
-type Callback = (error: ServiceError | null, answer?: any) => void
+// oxlint-disable-next-line typescript/no-explicit-any -- a method is chosen by its name, so its messages have no type
+export type Untyped = any
 
-const promised = (start: (done: Callback) => void): Promise<any> =>
+type Callback = (error: ServiceError | null, answer?: Untyped) => void
+
+const promised = (start: (done: Callback) => void): Promise<Untyped> =>
   new Promise((resolve, reject) => start((error, answer) => (error === null ? resolve(answer) : reject(error))))
 
 export class GrpcClient {
@@ -50,15 +53,15 @@ export class GrpcClient {
   }
 
   /** Makes a call with one request and one answer, such as `HeadObject`. */
-  call(method: string, request: object = {}): Promise<any> {
-    const client: any = method in BucketService.service ? this.buckets : this.objects
+  call(method: string, request: object = {}): Promise<Untyped> {
+    const client: Untyped = method in BucketService.service ? this.buckets : this.objects
     return promised((done) => client[method](request, this.metadata, done))
   }
 
   /** Sends these messages as they are. */
-  stream(method: 'PutObject' | 'UploadPart', messages: Iterable<object>): Promise<any> {
+  stream(method: 'PutObject' | 'UploadPart', messages: Iterable<object>): Promise<Untyped> {
     return promised((done) => {
-      const call = (this.objects as any)[method](this.metadata, done)
+      const call = (this.objects as Untyped)[method](this.metadata, done)
       for (const message of messages) call.write(message)
       call.end()
     })

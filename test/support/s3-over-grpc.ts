@@ -161,7 +161,10 @@ function fieldsOf({ path, query = {}, headers = {}, body }: Call) {
     key,
     partNumber: Number(query['partNumber'] ?? 0),
     // About half of the uploads leave their size out. An append must have it.
-    size: body !== undefined && body.length % 2 === 1 && !('x-amz-write-offset-bytes' in headers) ? undefined : (body?.length ?? 0),
+    size:
+      body !== undefined && body.length % 2 === 1 && !('x-amz-write-offset-bytes' in headers)
+        ? undefined
+        : (body?.length ?? 0),
     offset: Number(first),
     length: Number(last) + 1 - Number(first),
     conditions: { ifMatch: unquoted(ifMatch), ifNoneMatch: unquoted(ifNoneMatch) },
@@ -171,8 +174,11 @@ function fieldsOf({ path, query = {}, headers = {}, body }: Call) {
 }
 
 /** The digest is that of S3's XML document, which gRPC does not send. */
-function withoutDigest({ headers: { 'content-md5': _, ...headers }, ...fields }: Fields): Fields {
-  return { ...fields, headers }
+function withoutDigest(fields: Fields): Fields {
+  return {
+    ...fields,
+    headers: Object.fromEntries(Object.entries(fields.headers).filter(([name]) => name !== 'content-md5')),
+  }
 }
 
 function namesOf(path: string): [bucket: string, key: string] {

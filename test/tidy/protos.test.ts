@@ -12,7 +12,10 @@ import { root } from './sources.ts'
 
 const BUF = '.cache/buf/bin/buf'
 const RELEASED = 'test/releases/protos'
-const images = fs.readdirSync(path.join(root, RELEASED)).sort().map((name) => `${RELEASED}/${name}`)
+const images = fs
+  .readdirSync(path.join(root, RELEASED))
+  .sort()
+  .map((name) => `${RELEASED}/${name}`)
 const skip = !fs.existsSync(path.join(root, BUF)) && 'buf is not installed: npm run test:install'
 
 describe('buf', { skip }, () => {
@@ -25,7 +28,8 @@ describe('buf', { skip }, () => {
     const { status, stdout, stderr } = spawnSync(path.join(root, BUF), args, options)
     return status === 0 ? stdout + stderr : `exit code ${status}: ${stdout}${stderr}`
   }
-  const breaks = (input: string): string => images.map((image) => objections('breaking', input, '--against', image)).join('')
+  const breaks = (input: string): string =>
+    images.map((image) => objections('breaking', input, '--against', image)).join('')
 
   /** Returns a copy of proto/ with one change. */
   function changed(file: string, from: string, to: string): string {
@@ -55,6 +59,9 @@ describe('buf', { skip }, () => {
     const next = `${RELEASED}/${String(images.length + 1).padStart(3, '0')}.binpb`
     // Seen backwards, each addition is a deletion.
     const added = objections('breaking', images.at(-1)!, '--against', 'proto', '--config', 'proto/buf.yaml')
-    assert.ok(added === '', `proto/ has something new. Run: ${BUF} build proto --exclude-source-info -o ${next}\n${added}`)
+    assert.ok(
+      added === '',
+      `proto/ has something new. Run: ${BUF} build proto --exclude-source-info -o ${next}\n${added}`,
+    )
   })
 })
