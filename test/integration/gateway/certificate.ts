@@ -19,6 +19,8 @@ export function makeCertificate(dir: string, name: string): { certFile: string; 
       '2',
       '-subj',
       `/CN=${name}`,
+      '-addext',
+      `subjectAltName=DNS:${name}`,
       '-keyout',
       keyFile,
       '-out',
