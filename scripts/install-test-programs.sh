@@ -63,6 +63,13 @@ fi
 if command -v python3 >/dev/null && ! command -v aws >/dev/null && [ ! -x .cache/aws/bin/aws ]; then
   { python3 -m venv .cache/aws && .cache/aws/bin/pip install --quiet awscli==1.46.3; } >/dev/null 2>&1 || echo 'the AWS CLI could not be installed'
 fi
+# buf checks proto/. Python's gRPC client runs the examples of the documentation.
+if command -v micromamba >/dev/null && [ ! -x .cache/buf/bin/buf ]; then
+  micromamba create -y -q -p "$PWD/.cache/buf" -c conda-forge buf >/dev/null 2>&1 || echo 'buf could not be installed'
+fi
+if command -v python3 >/dev/null && ! .cache/grpc-py/bin/python -c 'import grpc_tools' 2>/dev/null; then
+  { python3 -m venv .cache/grpc-py && .cache/grpc-py/bin/pip install --quiet grpcio==1.86.1 grpcio-tools==1.86.0 grpcio-reflection==1.86.0 pyjwt==2.15.1; } >/dev/null 2>&1 || { rm -rf .cache/grpc-py; echo "Python's gRPC client could not be installed"; }
+fi
 # actionlint, for the workflow of GitHub.
 if command -v micromamba >/dev/null && [ ! -x .cache/lintactions/bin/actionlint ]; then
   micromamba create -y -q -p "$PWD/.cache/lintactions" -c conda-forge actionlint >/dev/null 2>&1 || echo 'actionlint could not be installed'

@@ -1,8 +1,6 @@
 /** The gRPC server on GRPC_BIND_ADDR. README.md has the overview and the rules. */
 import { experimental, Server, ServerCredentials } from '@grpc/grpc-js'
-import { ReflectionService } from '@grpc/reflection'
-import { loadSync } from '@grpc/proto-loader'
-import { HealthImplementation, protoPath as healthProto } from 'grpc-health-check'
+import { HealthImplementation } from 'grpc-health-check'
 import { MAX_GRPC_CALLS_PER_CONNECTION, MAX_GRPC_REQUEST_BYTES } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Directory } from '../directory/contract.ts'
@@ -15,8 +13,9 @@ import { Challenges } from './challenges.ts'
 import { type StatusSource, clusterService } from './cluster-service.ts'
 import { listen } from './connections.ts'
 import { objectService } from './object-service.ts'
+import { addReflection } from './reflection.ts'
 import { type GatewaySource, s3Calls } from './s3/s3-calls.ts'
-import { AuthService, BucketService, ClusterService, ObjectService, packageDefinition } from './services.ts'
+import { AuthService, BucketService, ClusterService, ObjectService } from './services.ts'
 import { TlsFiles } from './tls-files.ts'
 import { limitTransfers, widenWindows } from './transfers.ts'
 
@@ -57,7 +56,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   })
   const health = new HealthImplementation()
   health.addToServer(server)
-  new ReflectionService({ ...packageDefinition, ...loadSync(healthProto) }).addToServer(server)
+  addReflection(server)
   const authority = { challenges: new Challenges(), jwtSecret, hasTls: options.tls !== null }
   const proxies = new Proxies(options.trustedProxies)
   const mayCarryToken = (call: Peer): boolean =>

@@ -1,7 +1,7 @@
 /**
  * Makes and reads the bearer tokens of users, for gRPC and the hub of models. A token is a JWT (RFC 7519) that is signed
  * with the user's own secret key. So a client can make one by itself, as it makes a presigned URL, and the token ends
- * when its key does. docs/reference/grpc.md specifies the claims.
+ * when its key does. docs/use/grpc.md specifies the claims.
  */
 import { decodeJwt, errors, jwtVerify, SignJWT } from 'jose'
 

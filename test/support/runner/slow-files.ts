@@ -34,6 +34,8 @@ export const SLOW_FILES: readonly string[] = [
   'test/e2e/full-drives.test.ts',
   'test/e2e/gateway-threads.test.ts',
   'test/e2e/gc.test.ts',
+  'test/e2e/grpc-clients.test.ts',
+  'test/e2e/grpc-cluster.test.ts',
   'test/e2e/histories.test.ts',
   'test/e2e/import-faults.test.ts',
   'test/e2e/inventories.test.ts',
