@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
-import { Readable } from 'node:stream'
+import { Readable, type Writable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { parseArgs } from 'node:util'
 import { credentials, Metadata } from '@grpc/grpc-js'
@@ -63,7 +63,7 @@ async function grpc(method: 'PUT' | 'GET'): Promise<void> {
     const call = objects.putObject(metadata, (error, answer) => (error === null ? resolve(answer) : reject(error)))
     Readable.from([{ start: { ...NAME, size: SIZE } }, ...pieces().map((data) => ({ data }))])
       .on('data', () => countGarbage(PIECE.length))
-      .pipe(call)
+      .pipe(call as Writable)
   })
 }
 

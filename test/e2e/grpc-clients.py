@@ -133,7 +133,7 @@ def reflection():
     assert pool.FindServiceByName("anvil.v1.ObjectService").methods_by_name["PutObject"].client_streaming
 
     def fields(message):
-        return [(field.name, field.number, field.type, field.has_presence) for field in message.fields]
+        return [(field.camelcase_name, field.number, field.type, field.has_presence) for field in message.fields]
 
     for message in pb.DESCRIPTOR.message_types_by_name.values():
         served = pool.FindMessageTypeByName(message.full_name)

@@ -157,9 +157,9 @@ for (const hasTls of [false, true]) {
       assert.match(await putWithGrpcurl(endless), /NotFound.*NoSuchBucket/s)
     })
 
-    it('grpcurl describes the messages by reflection, with the names of proto/', async () => {
+    it('grpcurl describes the messages by reflection, with names in camelCase', async () => {
       const said = await play([commands('grpcurl -plaintext $ADDRESS describe anvil.v1.GetObjectRequest')], desk)
-      assert.match(said, /string version_id = 3.*map<string, string> headers = 5/s)
+      assert.match(said, /string versionId = 3.*map<string, string> headers = 5/s)
     })
 
     it('grpcurl also takes the JSON names of fields, as the example of the proof has them', async () => {

@@ -4,7 +4,7 @@ import { hash } from 'node:crypto'
 import { after, before, test } from 'node:test'
 import { GetObjectCommand, HeadObjectCommand, PutBucketVersioningCommand, PutObjectCommand } from '@aws-sdk/client-s3'
 import { bytes, md5 } from '../support/bytes.ts'
-import { GrpcClient, outcomeOf } from '../support/grpc-client.ts'
+import { GrpcClient, outcomeOf, type Untyped } from '../support/grpc-client.ts'
 import { NodeProcess } from '../support/node-process.ts'
 
 const MIB = 1024 * 1024
@@ -25,7 +25,7 @@ after(async () => {
 const sha256 = (body: Buffer | string) => ({ algorithm: 'SHA256', value: hash('sha256', body, 'base64') })
 const outcome = (method: string, request: object) => outcomeOf(grpc.call(method, request))
 
-async function pages(method: string, request: object): Promise<any[]> {
+async function pages(method: string, request: object): Promise<Untyped[]> {
   const all = [await grpc.call(method, request)]
   while (all.at(-1).nextPageToken !== '')
     all.push(await grpc.call(method, { ...request, pageToken: all.at(-1).nextPageToken }))
@@ -36,7 +36,7 @@ test('buckets are made, listed in pages and deleted', async () => {
   for (const name of ['paged-a', 'paged-b', 'paged-c']) await grpc.call('CreateBucket', { bucket: name })
   const listed = await pages('ListBuckets', { prefix: 'paged-', pageSize: 2 })
   assert.deepEqual(
-    listed.map(({ buckets }) => buckets.map(({ name }: any) => name)),
+    listed.map(({ buckets }) => buckets.map(({ name }: Untyped) => name)),
     [['paged-a', 'paged-b'], ['paged-c']],
   )
   assert.ok(Math.abs(listed[0].buckets[0].createdMs - Date.now()) < 600_000)
@@ -165,7 +165,7 @@ test('a listing has pages and folders, and any key stays as it is', async () => 
   const all = await pages('ListObjects', { bucket, prefix: 'l/', pageSize: 3 })
   assert.equal(all.length, 3)
   assert.deepEqual(
-    all.flatMap(({ objects }) => objects.map(({ key, size, etag }: any) => [key, size, etag])),
+    all.flatMap(({ objects }) => objects.map(({ key, size, etag }: Untyped) => [key, size, etag])),
     keys.map((key) => [key, Buffer.byteLength(key), md5(Buffer.from(key))]),
   )
   const folder = await grpc.call('ListObjects', { bucket, prefix: 'l/', delimiter: '/', startAfter: 'l/<' })

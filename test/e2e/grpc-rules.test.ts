@@ -13,7 +13,6 @@ import { adminSocketPath } from '../../src/main/node/admin-socket-path.ts'
 import { makeBearerToken } from '../../src/main/s3/bearer-token.ts'
 import { bytes } from '../support/bytes.ts'
 import { GrpcClient, outcomeOf } from '../support/grpc-client.ts'
-import { iamClient } from '../support/iam-client.ts'
 import type { Credentials } from '../support/sigv4.ts'
 import { until } from '../support/until.ts'
 import { ACCOUNT, policyOf, Stage } from './permissions/stage.ts'
@@ -123,11 +122,7 @@ test('temporary credentials make tokens that keep their limits', async () => {
   })
   await stage.iam('CreateRole', { RoleName: 'job', AssumeRolePolicyDocument: trust })
   await stage.iam('PutRolePolicy', { RoleName: 'job', PolicyName: 'all', PolicyDocument: policyOf(allow('s3:*')) })
-  const role = await iamClient(
-    stage.node.endpoint,
-    stage.owner,
-    'sts',
-  )('AssumeRole', {
+  const role = await stage.iam('AssumeRole', {
     RoleArn: `arn:aws:iam::${ACCOUNT}:role/job`,
     RoleSessionName: 'test',
     Policy: policyOf(allow('s3:GetObject')),

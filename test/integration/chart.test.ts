@@ -40,10 +40,11 @@ describe('the Helm chart', { skip: missing === null ? false : `this machine lack
   })
 
   test('only nodes reach gRPC, unless the values name others', () => {
+    type Rule = { ports: { port: string }[]; from: object[] }
     const sources = (...values: string[]) =>
-      (render(...values).find(({ kind }) => kind === 'NetworkPolicy') as any).spec.ingress
-        .filter(({ ports }: any) => ports.some(({ port }: any) => port === 'grpc'))
-        .map(({ from }: any) => Object.keys(from[0]).join())
+      (render(...values).find(({ kind }) => kind === 'NetworkPolicy')!.spec as { ingress: Rule[] }).ingress
+        .filter(({ ports }) => ports.some(({ port }) => port === 'grpc'))
+        .map(({ from }) => Object.keys(from[0]!).join())
     assert.deepEqual(sources(), ['podSelector'])
     assert.deepEqual(sources('--set', 'networkPolicy.grpc[0].ipBlock.cidr=10.0.0.0/8'), ['ipBlock', 'podSelector'])
   })

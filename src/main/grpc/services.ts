@@ -1,4 +1,4 @@
-/** The services of proto/anvil/v1, loaded from the .proto files. reflection.ts serves the same files. */
+/** The services of proto/anvil/v1, loaded from the .proto files. Reflection serves the same definitions. */
 import { fileURLToPath } from 'node:url'
 import { loadPackageDefinition } from '@grpc/grpc-js'
 import { loadSync } from '@grpc/proto-loader'
@@ -7,8 +7,8 @@ import type { ProtoGrpcType as BucketTypes } from './generated/bucket.ts'
 import type { ProtoGrpcType as ClusterTypes } from './generated/cluster.ts'
 import type { ProtoGrpcType as ObjectTypes } from './generated/object.ts'
 
-export const PROTO_DIR = fileURLToPath(new URL('../../../proto', import.meta.url))
-export const FILES = ['auth', 'bucket', 'cluster', 'object'].map((name) => `anvil/v1/${name}.proto`)
+const PROTO_DIR = fileURLToPath(new URL('../../../proto', import.meta.url))
+const FILES = ['auth', 'bucket', 'cluster', 'object'].map((name) => `anvil/v1/${name}.proto`)
 
 /**
  * The loaded .proto files. Keep the options equal to those in scripts/generate-grpc-types.mjs, or the generated types

@@ -153,8 +153,8 @@ export class CallChannel implements Channel {
       this.observer.sourceFailed(error)
       this.cut(new RpcError(status.UNAVAILABLE, 'the rest of the object cannot be read now. Ask again for the rest'))
     }
-    return this.#until((done) => {
-      source.ready().then((bytes) => (bytes > 0 ? done() : failed(new Error('the body ended early'))), failed)
+    return this.#until((resolve) => {
+      source.ready().then((bytes) => (bytes > 0 ? resolve() : failed(new Error('the body ended early'))), failed)
     })
   }
 
