@@ -60,10 +60,12 @@ async function grpc(method: 'PUT' | 'GET'): Promise<void> {
       SIZE,
     )
   await new Promise((resolve, reject) => {
-    const call = objects.putObject(metadata, (error, answer) => (error === null ? resolve(answer) : reject(error)))
+    const call: Writable = objects.putObject(metadata, (error, answer) =>
+      error === null ? resolve(answer) : reject(error),
+    )
     Readable.from([{ start: { ...NAME, size: SIZE } }, ...pieces().map((data) => ({ data }))])
       .on('data', () => countGarbage(PIECE.length))
-      .pipe(call as Writable)
+      .pipe(call)
   })
 }
 
