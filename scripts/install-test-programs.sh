@@ -46,7 +46,7 @@ if command -v python3 >/dev/null && ! .cache/minio-py/bin/python -c 'import mini
 fi
 # Hugging Face's clients, for the tests of models.
 if command -v micromamba >/dev/null && [ ! -x .cache/hub/bin/hf ]; then
-  micromamba create -y -q -p "$PWD/.cache/hub" -c conda-forge python=3.12 pytorch-cpu transformers huggingface_hub datasets >/dev/null 2>&1 || echo "Hugging Face's clients could not be installed"
+  micromamba create -y -q -p "$PWD/.cache/hub" -c conda-forge python=3.12 pytorch-cpu=2.13.0 transformers=5.17.0 huggingface_hub=1.32.0 datasets=5.0.1 >/dev/null 2>&1 || { rm -rf .cache/hub; echo "Hugging Face's clients could not be installed"; }
 fi
 # transformers still demands version 1 of huggingface_hub. So version 2 has an environment of its own.
 if command -v python3 >/dev/null && [ ! -x .cache/hub-2/bin/hf ]; then

@@ -120,7 +120,10 @@ assert list(datasets.load_dataset("acme/rows", split="test", streaming=True)) ==
   })
 
   test("a model from the real hub has the hub's bytes, and computes embeddings", async (t) => {
-    const probe = `import httpx; httpx.get("${REAL_HUB}/api/models/${REAL_MODEL}", timeout=20).raise_for_status()`
+    // Large files come from another host than the API, and a firewall may block only that host.
+    const probe = `
+from huggingface_hub import get_session, hf_hub_url
+get_session().get(hf_hub_url("${REAL_MODEL}", "model.safetensors"), headers={"range": "bytes=0-0"}, timeout=20).raise_for_status()`
     if ((await hubPython(node, probe, NETWORK).exit) !== 0) return t.skip(`${REAL_HUB} cannot be reached`)
     await play([blockWith('docs/use/models.md', 'models pull')], reader(NETWORK))
     const script = `${EMBED}
