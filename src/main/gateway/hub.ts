@@ -10,8 +10,10 @@ import type { ClientRequest } from './client-request.ts'
 import type { Hub } from './features.ts'
 import { innerHead } from './front.ts'
 import type { Answer } from './http/answer.ts'
-import { ClientGone } from './http/exchange.ts'
+import { ClientGone, type RequestHead } from './http/exchange.ts'
 import { getObject, headObject } from './operations/get-object.ts'
+import type { AnyOperation } from './operations/operation.ts'
+import { preflightRequest } from './operations/preflight-request.ts'
 import { Query } from './request/query.ts'
 
 export const HUB_PATH = '/-/hf/'
@@ -30,9 +32,12 @@ export async function answerHub(components: CallComponents & { hub: Hub }, reque
   if (token !== undefined && !token.startsWith('hf_')) await signInWithToken(components, request, token)
   const authentication = await authenticate(head, Query.of(''), new RequestSignatures(components, request))
   const { caller } = authentication
+  const run = async (operation: AnyOperation, called: RequestHead, key: string): Promise<Answer> =>
+    new OperationCall(components, request, operation, called, Query.of(''), { bucket, key }).run(authentication)
   admission.countForKey(request, caller)
   admission.take(request, caller)
   await admission.checkShareFor(request, getObject)
+  if (method === 'OPTIONS') return run(preflightRequest, head, '')
   // Behind a proxy with TLS, a link with http would make the client send its token in the clear.
   const isTls = head.secure || headers.get('x-forwarded-proto') === 'https'
   return hub.answer({
@@ -49,8 +54,7 @@ export async function answerHub(components: CallComponents & { hub: Hub }, reque
       for (const [name, value] of Object.entries(more)) inner.headers.add(name, value)
       // A request has one line in the access log. It names the last object that was read, which is the downloaded file.
       request.logged = null
-      const operation = how === 'GET' ? getObject : headObject
-      return new OperationCall(components, request, operation, inner, Query.of(''), { bucket, key }).run(authentication)
+      return run(how === 'GET' ? getObject : headObject, inner, key)
     },
   })
 }
