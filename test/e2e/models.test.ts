@@ -6,7 +6,7 @@ import net, { type AddressInfo } from 'node:net'
 import { pipeline } from 'node:stream'
 import { once } from 'node:events'
 import { join } from 'node:path'
-import { after, before, test } from 'node:test'
+import { after, before, beforeEach, test } from 'node:test'
 import * as s3 from '@aws-sdk/client-s3'
 import { MIB } from '../../src/shared/limits.ts'
 import { bytes } from '../support/bytes.ts'
@@ -17,7 +17,11 @@ import { until } from '../support/until.ts'
 
 const Bucket = 'models'
 const PLACE = 'anvil://models'
-const LARGE = bytes(27 * MIB, 1)
+
+/** Each test has other bytes, because a pull does not fetch what the bucket has. */
+let large: Buffer
+let seed = 10
+beforeEach(() => void (large = bytes(27 * MIB, seed++)))
 
 let node: NodeProcess
 let client: s3.S3Client
@@ -70,7 +74,7 @@ const keysIn = async (Prefix: string, bucket = Bucket): Promise<string[]> =>
   (await client.send(new s3.ListObjectsV2Command({ Bucket: bucket, Prefix }))).Contents?.map(({ Key }) => Key!) ?? []
 const uploadsIn = async (Prefix: string): Promise<s3.MultipartUpload[]> =>
   (await client.send(new s3.ListMultipartUploadsCommand({ Bucket, Prefix }))).Uploads ?? []
-const putObject = (Key: string, Body: string, Metadata = {}): Promise<unknown> =>
+const putObject = (Key: string, Body: string | Buffer, Metadata = {}): Promise<s3.PutObjectOutput> =>
   client.send(new s3.PutObjectCommand({ Bucket, Key, Body, Metadata }))
 
 async function listed(name: string): Promise<string[]> {
@@ -84,7 +88,7 @@ async function listed(name: string): Promise<string[]> {
 }
 
 test('a pull stores ordinary objects, and sends the token only to the hub', async () => {
-  hub.reset({ 'config.json': '{}', empty: '', 'a b/ü+%#?.txt': 'odd', 'model.bin': LARGE })
+  hub.reset({ 'config.json': '{}', empty: '', 'a b/ü+%#?.txt': 'odd', 'model.bin': large })
   hub.demanded = 'Bearer hf_secret'
   const refused = await tryPull('org/plain')
   assert.equal(refused.code, 4)
@@ -104,14 +108,82 @@ test('a pull stores ordinary objects, and sends the token only to the hub', asyn
   assert.equal(JSON.parse(await outcome('api/models/org/plain')).pipeline_tag, 'fill-mask')
 })
 
+test("Anvil's own token, which is still in HF_TOKEN, does not go to another hub", async () => {
+  hub.reset({ file: 'public' })
+  assert.equal((await tryPull('org/public', { HF_TOKEN: token })).code, 0)
+  assert.deepEqual(hub.downloads, [{ path: 'file', from: 0, authorization: undefined }])
+})
+
+test('a file that another repository has is not fetched, unless its manifest is wrong', async () => {
+  hub.reset({ 'model.bin': large, vocabulary: 'words', code: 'harmless' })
+  await pull('org/base')
+  // Somebody who may write only this repository changes a file, and puts its new ETag into the manifest.
+  const [file, Key] = [`models/org/base/${hub.commit}/code`, `models/org/base/${hub.commit}.jsonl`]
+  const { Metadata, ETag } = await client.send(new s3.HeadObjectCommand({ Bucket, Key: file }))
+  const changed = await putObject(file, 'poisoned', Metadata)
+  const manifest = await (await client.send(new s3.GetObjectCommand({ Bucket, Key }))).Body!.transformToString()
+  await putObject(Key, manifest.replace(ETag!.slice(1, -1), changed.ETag!.slice(1, -1)))
+  assert.deepEqual(await pull('other/tuned'), ['code'])
+  await anvilSays(node, ['models', 'rm', 'org/base', PLACE])
+  for (const [path, content] of Object.entries(hub.files))
+    await assertServed(`other/tuned/resolve/main/${path}`, content)
+})
+
+test('a pull does without the repositories that its user may not list or read', async (t) => {
+  hub.reset({ file: 'hidden elsewhere' })
+  await pull('org/hidden')
+  const Resource = 'arn:aws:s3:::models'
+  const reads = (Key: string): [object, () => Promise<unknown>] => [
+    { Action: 's3:GetObject', Resource: `${Resource}/${Key}` },
+    () => client.send(new s3.HeadObjectCommand({ Bucket, Key })),
+  ]
+  const denials: ReturnType<typeof reads>[] = [
+    [
+      { Action: 's3:ListBucket', Resource, Condition: { StringEquals: { 's3:prefix': 'models/' } } },
+      () => keysIn('models/'),
+    ],
+    reads(`models/org/hidden/${hub.commit}.jsonl`),
+    reads(`models/org/hidden/${hub.commit}/file`),
+  ]
+  t.after(() => client.send(new s3.DeleteBucketPolicyCommand({ Bucket })))
+  for (const [denied, request] of denials) {
+    const Policy = JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Deny', Principal: '*', ...denied }] })
+    await client.send(new s3.PutBucketPolicyCommand({ Bucket, Policy }))
+    await until('the policy holds', async () => (await Promise.allSettled([request()]))[0].status === 'rejected')
+    assert.deepEqual(await pull('team/copy'), ['file'], Policy)
+    await anvilSays(node, ['models', 'rm', 'team/copy', PLACE])
+  }
+})
+
+test('a pull fetches nothing for right objects that have other ETags', async () => {
+  hub.reset({ 'model.bin': large })
+  await pull('org/restored')
+  await putObject(`models/org/restored/${hub.commit}/model.bin`, large)
+  assert.deepEqual(await pull('org/restored'), [])
+  await assertServed('org/restored/resolve/main/model.bin', large)
+})
+
+test('a pull fails and serves nothing if rm has removed its files meanwhile', async () => {
+  hub.reset({ first: 'removed', second: 'late' })
+  const { promise: asked, resolve } = Promise.withResolvers<http.ServerResponse>()
+  hub.interfere = ({ path }, response) => path === 'second' && Boolean([resolve(response)])
+  const pulling = runAnvil(node, pullArgs('org/raced', '--jobs', '1'), { HF_ENDPOINT: hub.endpoint })
+  const response = await asked
+  await anvilSays(node, ['models', 'rm', 'org/raced', PLACE])
+  response.end('late')
+  assert.match((await pulling).stderr, /first was changed or removed/)
+  assert.equal(await outcome('api/models/org/raced'), '404 RepoNotFound')
+  assert.deepEqual(await pull('org/raced'), ['first'])
+})
+
 test('a newer commit copies the files that the bucket has, and leaves the older one as it is', async () => {
-  hub.reset({ 'config.json': 'old', 'model.bin': LARGE })
+  hub.reset({ 'config.json': 'old', 'model.bin': large })
   const older = hub.commit
   assert.deepEqual(await pull('newer'), ['config.json', 'model.bin'])
   assert.deepEqual(await pull('newer', '--revision', 'refs/pr/1'), [])
-  hub.reset({ 'config.json': 'new', 'renamed.bin': LARGE })
+  hub.reset({ 'config.json': 'new', 'renamed.bin': large })
   assert.deepEqual(await pull('newer'), ['config.json'])
-  await assertServed('newer/resolve/main/renamed.bin', LARGE)
+  await assertServed('newer/resolve/main/renamed.bin', large)
   assert.equal(await outcome('newer/resolve/main/config.json'), 'new')
   for (const revision of [older, 'refs%2Fpr%2F1'])
     assert.equal(await outcome(`newer/resolve/${revision}/config.json`), 'old')
@@ -121,8 +193,8 @@ test('a file with a wrong hash or size does not become an object', async () => {
   const cases: [Buffer, Buffer][] = [
     [Buffer.from('right'), Buffer.from('wrong')],
     [Buffer.from('right'), Buffer.from('right and more')],
-    [LARGE, bytes(LARGE.length, 2)],
-    [LARGE, LARGE.subarray(1)],
+    [large, bytes(large.length, 2)],
+    [large, large.subarray(1)],
   ]
   for (const [right, wrong] of cases) {
     hub.reset({ file: right })
@@ -135,22 +207,22 @@ test('a file with a wrong hash or size does not become an object', async () => {
 })
 
 test('a pull goes on after lost connections, also if the hub ignores the range', async () => {
-  hub.reset({ 'model.bin': LARGE })
+  hub.reset({ 'model.bin': large })
   hub.interfere = ({ from }, response) => {
     if (hub.downloads.length === 2) return Boolean(response.writeHead(503).end())
-    if (from > 20 * MIB) return Boolean(response.end(LARGE))
-    response.writeHead(from === 0 ? 200 : 206, { 'content-length': LARGE.length - from })
-    response.write(LARGE.subarray(from, from + 3 * MIB), () => response.socket!.end())
+    if (from > 20 * MIB) return Boolean(response.end(large))
+    response.writeHead(from === 0 ? 200 : 206, { 'content-length': large.length - from })
+    response.write(large.subarray(from, from + 3 * MIB), () => response.socket!.end())
     return true
   }
   await pull('org/lossy')
   assert.ok(hub.downloads.length > 7)
-  await assertServed('org/lossy/resolve/main/model.bin', LARGE)
+  await assertServed('org/lossy/resolve/main/model.bin', large)
 })
 
 /** Kills a pull after the first parts of `model.bin`, for which the hub sends `content`. */
 async function killedPull(name: string, content: Buffer, signal: NodeJS.Signals): Promise<Output> {
-  hub.reset({ 'config.json': '{}', 'model.bin': LARGE })
+  hub.reset({ 'config.json': '{}', 'model.bin': large })
   hub.interfere = ({ path }, response) =>
     path === 'model.bin' && Boolean([response.write(content.subarray(0, 25 * MIB))])
   const child = startAnvil(node, pullArgs(name, '--jobs', '1'), { HF_ENDPOINT: hub.endpoint })
@@ -164,35 +236,35 @@ async function killedPull(name: string, content: Buffer, signal: NodeJS.Signals)
 }
 
 test('a killed pull serves nothing, and goes on in the middle of its file', async () => {
-  await killedPull('org/killed', LARGE, 'SIGKILL')
+  await killedPull('org/killed', large, 'SIGKILL')
   assert.equal(await outcome(`org/killed/resolve/${hub.commit}/config.json`), '404 RepoNotFound')
   assert.deepEqual(await listed('org/killed'), [': unfinished'])
   assert.deepEqual(await pull('org/killed'), ['model.bin'])
   assert.ok(hub.downloads[0]!.from >= 16 * MIB)
-  await assertServed('org/killed/resolve/main/model.bin', LARGE)
+  await assertServed('org/killed/resolve/main/model.bin', large)
 })
 
 test('wrong bytes from before Ctrl-C are noticed after it', async () => {
-  const { code, stderr } = await killedPull('org/spoiled', bytes(LARGE.length, 3), 'SIGINT')
+  const { code, stderr } = await killedPull('org/spoiled', bytes(large.length, 3), 'SIGINT')
   assert.deepEqual([code, stderr], [130, 'anvil: interrupted\n'])
   assert.match((await tryPull('org/spoiled')).stderr, /model.bin: the content does not have/)
   assert.deepEqual(await keysIn(`models/org/spoiled/${hub.commit}/model`), [])
   await pull('org/spoiled')
-  await assertServed('org/spoiled/resolve/main/model.bin', LARGE)
+  await assertServed('org/spoiled/resolve/main/model.bin', large)
 })
 
 test('pulls with other patterns add up, also at the same time', async () => {
   const names = ['a', 'b', 'c', 'd']
-  hub.reset({ ...Object.fromEntries(names.map((name) => [`${name}/file`, name])), 'shared.bin': LARGE, last: 'last' })
+  hub.reset({ ...Object.fromEntries(names.map((name) => [`${name}/file`, name])), 'shared.bin': large, last: 'last' })
   // No pull gets the shared file before all have asked for it.
   const waiting: http.ServerResponse[] = []
   hub.interfere = ({ path }, response) => {
-    if (path === 'shared.bin' && waiting.push(response) === names.length) for (const one of waiting) one.end(LARGE)
+    if (path === 'shared.bin' && waiting.push(response) === names.length) for (const one of waiting) one.end(large)
     return path === 'shared.bin'
   }
   await Promise.all(names.map((name) => pull('org/parts', '--include', `${name}/`, '--include', '*.bin')))
   for (const name of names) assert.equal(await outcome(`org/parts/resolve/main/${name}/file`), name)
-  await assertServed('org/parts/resolve/main/shared.bin', LARGE)
+  await assertServed('org/parts/resolve/main/shared.bin', large)
   assert.deepEqual([await listed('org/parts'), await uploadsIn('models/org/parts/')], [['main: some files'], []])
   // Clients would remember for ever that the file is missing in this commit.
   assert.equal((await ask('org/parts/resolve/main/last', {}, 'HEAD')).headers.get('x-repo-commit'), null)
@@ -232,6 +304,8 @@ test('a damaged manifest is an error, and a pull replaces it', async () => {
   }
   assert.deepEqual(await pull('org/damaged'), [])
   assert.equal(await outcome('org/damaged/resolve/main/file'), 'text')
+  await putObject(Key, others.at(-1)!)
+  assert.deepEqual([await listed('org/damaged'), await pull('org/damaged')], [['main: unfinished'], []])
 })
 
 test('odd lists of a hub are refused before anything is stored', async () => {
@@ -274,7 +348,7 @@ test('a pull uses the proxy of the environment', async (t) => {
 })
 
 test('a pushed folder is served with ranges, never as a page, and can be pulled into another bucket', async () => {
-  writeFolder(node, 'own', { 'index.html': '<script></script>', 'w.bin': LARGE, '.git/HEAD': '', '.gitattributes': '' })
+  writeFolder(node, 'own', { 'index.html': '<script></script>', 'w.bin': large, '.git/HEAD': '', '.gitattributes': '' })
   await anvilSays(node, ['models', 'push', 'own', PLACE, '--name', 'acme/own'])
   const { siblings } = JSON.parse(await outcome('api/models/acme/own'))
   assert.deepEqual(siblings, [{ rfilename: '.gitattributes' }, { rfilename: 'index.html' }, { rfilename: 'w.bin' }])
@@ -290,6 +364,7 @@ test('a pushed folder is served with ranges, never as a page, and can be pulled 
   assert.equal(await outcome(page, { range: 'bytes=17-' }), '416 InvalidRange')
   for (const method of ['PUT', 'POST', 'DELETE']) assert.equal(await outcome(page, {}, method), '405 MethodNotAllowed')
   assert.equal(await outcome('api/models'), '404 NotFound')
+  assert.equal(await outcome('api/models/acme/own/discussions'), '404 NotFound')
   assert.match(await outcome('acme/own/resolve/main/%ff'), /^400/)
   assert.equal(await outcome('acme/own/resolve/main/..%2Frefs.json'), '404 EntryNotFound')
   assert.equal(await outcome('acme/own/resolve/__proto__/index.html'), '404 RevisionNotFound')
@@ -325,6 +400,22 @@ test("the bucket's permissions decide, and a refusal does not show what exists",
   await until('the policy holds', async () => (await outcome('open/one/resolve/main/file', nobody[0])) === 'text')
   for (const who of nobody) await check(who, 'text')
   assert.equal(await outcome('open/one/resolve/main/file', { authorization: `Bearer ${token}x` }), '401 InvalidToken')
+})
+
+test("the bucket's CORS rules let a page ask with a token", async () => {
+  const origin = 'https://app.example'
+  const CORSRules = [{ AllowedOrigins: [origin], AllowedMethods: ['GET'], AllowedHeaders: ['authorization'] }]
+  await client.send(new s3.PutBucketCorsCommand({ Bucket, CORSConfiguration: { CORSRules } }))
+  const path = 'closed/one/resolve/main/file'
+  const isAllowed = ({ ok, headers }: Response): boolean => ok && headers.get('access-control-allow-origin') === origin
+  await until('the rules hold', async () => isAllowed(await ask(path, { origin })))
+  const asked = {
+    authorization: '',
+    'access-control-request-method': 'GET',
+    'access-control-request-headers': 'authorization',
+  }
+  assert.ok(isAllowed(await ask(path, { ...asked, origin }, 'OPTIONS')))
+  assert.equal(await outcome(path, { ...asked, origin: 'https://other.example' }, 'OPTIONS'), '403 AccessForbidden')
 })
 
 test('the access log names the downloaded file', async () => {

@@ -2,6 +2,7 @@
  * Schemas of the JSON that the API takes and returns. Each schema checks a value, gives the value its type, and
  * describes it in the OpenAPI document. https://json-schema.org/draft/2020-12
  */
+import { isObject } from '../../../shared/json/is-object.ts'
 import { Problem } from './problem.ts'
 
 export interface Schema<T> {
@@ -142,9 +143,6 @@ export const either = <A, B>(first: Schema<A>, second: Schema<B>): Schema<A | B>
     }
   },
 })
-
-const isObject = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
 
 const described = (description: string | undefined): object => (description === undefined ? {} : { description })
 

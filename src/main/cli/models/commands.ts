@@ -27,7 +27,7 @@ export function addModelCommands(program: Command): void {
   )
   add('rm <name> <bucket>', 'remove a model or dataset', 'models rm acme/bot anvil://models --revision v1')
     .addOption(repoType())
-    .option('--revision <name>', 'only this branch or commit; a commit stays while another branch names it')
+    .option('--revision <name>', 'only this branch, or this commit with all its branches')
     .action(async (name, bucket, options) => (await import('./manage.ts')).remove(name, bucket, options))
   adderOf(program)('token', 'print a token for HF_TOKEN and gRPC', 'token', 'token --expires 12h --policy read.json')
     .addOption(new Option('--expires <time>', 'at most 365d').argParser(duration).default(duration('30d'), '30d'))

@@ -1,9 +1,11 @@
 /** Reads one commit from the Hugging Face hub, or from another server with its routes. */
 import http from 'node:http'
 import tls from 'node:tls'
+import { isObject } from '../../../shared/json/is-object.ts'
 import { MIB } from '../../../shared/limits.ts'
 import { tlsFailureText } from '../../../shared/tls/failures.ts'
-import { checkedFile, isObject, isSha1, MAX_LINE_BYTES, type RepoFile } from '../../features/models/layout.ts'
+import { checkedFile, isSha1, MAX_FILES, MAX_LINE_BYTES, type RepoFile } from '../../features/models/layout.ts'
+import { readBearerToken } from '../../s3/bearer-token.ts'
 import { type S3Client, S3Failure } from '../../s3/client.ts'
 import { uriEncode, uriEncodePath } from '../../s3/percent.ts'
 import { type Filter, isWanted } from '../files/filters.ts'
@@ -12,11 +14,11 @@ import type { Source } from './source.ts'
 import type { StoredRepo } from './stored-repo.ts'
 
 const MAX_JSON_BYTES = 64 * MIB
-/** A pull with patterns can take a few files from a repository that is too large as a whole. */
-const MAX_LISTED_FILES = 1_000_000
 const MAX_PAGES = 2000
 const HUB = (process.env['HF_ENDPOINT']?.trim() || 'https://huggingface.co').replace(/\/+$/, '')
 const TOKEN = process.env['HF_TOKEN']?.trim() ?? ''
+/** HF_TOKEN may still hold a token from `anvil token`. Only an Anvil may get such a token. */
+const SENDS_TOKEN = TOKEN !== '' && (HUB.includes('/-/hf/') || readBearerToken(TOKEN) === null)
 
 export async function hubSource(repo: StoredRepo, revision: string, filters: Filter[]): Promise<Source> {
   const { client, kind, name } = repo
@@ -41,7 +43,8 @@ export async function hubSource(repo: StoredRepo, revision: string, filters: Fil
       if (sha256?.[0] === '*') throw new FileCommandError(`${name} is gated: HF_TOKEN needs access`, EXIT_REFUSED)
       files.push(checkedFile({ path, size, oid, sha256 }))
     }
-    if (sourceFiles > MAX_LISTED_FILES || pages > MAX_PAGES) throw new FileCommandError(`${name} has too many files`)
+    if (files.length > MAX_FILES) throw new FileCommandError(`a pull takes at most ${MAX_FILES} files: use --include`)
+    if (pages > MAX_PAGES) throw new FileCommandError(`${name} has too many files`)
     url = next
   }
   const fields = { pipeline_tag, library_name, tags }
@@ -95,7 +98,7 @@ async function* download(client: S3Client, url: string, from: number, size: numb
 
 /** Only the hub's own origin gets the token. `fetch` drops the token at a redirect to another origin. */
 async function get({ signal }: S3Client, url: string, headers: Record<string, string>): Promise<Response> {
-  if (TOKEN !== '' && new URL(url).origin === new URL(HUB).origin) headers['authorization'] = `Bearer ${TOKEN}`
+  if (SENDS_TOKEN && new URL(url).origin === new URL(HUB).origin) headers['authorization'] = `Bearer ${TOKEN}`
   const answer = await fetch(url, { headers, signal })
   if (answer.ok) return answer
   await answer.body?.cancel()

@@ -1,7 +1,6 @@
 /** `anvil models ls` and `anvil models rm`. */
 import { formatBytes, formatCount } from '../../../shared/amounts.ts'
-import { fileKey, isRepoName, manifestKey, NO_ORG, refsKey } from '../../features/models/layout.ts'
-import type { S3Client } from '../../s3/client.ts'
+import { fileKey, manifestKey, refsKey } from '../../features/models/layout.ts'
 import { printJson, printLine, printRows } from '../output.ts'
 import { bucketOf } from '../files/change.ts'
 import { objectPages } from '../files/listing.ts'
@@ -10,7 +9,7 @@ import { EXIT_NOT_FOUND, FileCommandError } from '../files/outcome.ts'
 import { shown } from '../files/place.ts'
 import { inSession } from '../files/session.ts'
 import type { ModelOptions } from './commands.ts'
-import { namesIn, StoredRepo } from './stored-repo.ts'
+import { reposIn, StoredRepo } from './stored-repo.ts'
 
 export function list(place: string, options: ModelOptions): Promise<void> {
   return inSession(options, async ({ client }) => {
@@ -30,19 +29,6 @@ export function list(place: string, options: ModelOptions): Promise<void> {
     const table = rows.map((row) => ({ ...row, refs: row.refs.join() || null, size: formatBytes(row.bytes) }))
     printRows(table, ['type', 'name', 'commit', 'refs', 'state', 'files', 'size'])
   })
-}
-
-async function* reposIn(client: S3Client, bucket: string): AsyncGenerator<StoredRepo> {
-  const foldersIn = async (prefix: string): Promise<string[]> =>
-    (await namesIn(client, bucket, prefix)).filter((key) => key !== prefix && key.endsWith('/'))
-  for (const kind of ['model', 'dataset'] as const) {
-    for (const org of await foldersIn(`${kind}s/`)) {
-      for (const folder of await foldersIn(org)) {
-        const name = folder.slice(`${kind}s/`.length, -1).replace(new RegExp(`^${NO_ORG}/`), '')
-        if (isRepoName(name)) yield new StoredRepo(client, bucket, kind, name)
-      }
-    }
-  }
 }
 
 /** Removes the refs first, then the manifests, then the files. So the hub never serves a commit that lacks files. */

@@ -25,7 +25,8 @@ const LFS_BYTES = 10_000_000
 const TOOL_FOLDERS = ['.git', './.cache/huggingface'].map((folder) => awsFilter(folder, false))
 
 /** Begins Git's hash of a file. */
-export const gitHash = (size: number): Hash => createHash('sha1').update(`blob ${size}\0`)
+const gitHash = (size: number): Hash => createHash('sha1').update(`blob ${size}\0`)
+export const beginHash = ({ size, sha256 }: RepoFile): Hash => (sha256 ? createHash('sha256') : gitHash(size))
 
 type Run = { signal: AbortSignal; quiet: boolean }
 

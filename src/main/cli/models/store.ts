@@ -1,9 +1,10 @@
 /** `anvil models pull` and `push`: store the files of a commit, then its manifest, then its ref. */
 import { formatBytes, formatCount } from '../../../shared/amounts.ts'
 import { fileKey, hashOf, isPath, isSha1, manifestBytes, manifestKey } from '../../features/models/layout.ts'
-import { parseManifest, type RepoFile, type StoredFile } from '../../features/models/layout.ts'
+import { parseManifest, type RepoFile, repoPrefix, type StoredFile } from '../../features/models/layout.ts'
 import { printJson, printLine } from '../output.ts'
 import { awsFilter, type Filter } from '../files/filters.ts'
+import { objectsIn } from '../files/listing.ts'
 import { copyObject } from '../files/objects.ts'
 import { EXIT_NOT_FOUND, EXIT_WRONG_USE, FileCommandError } from '../files/outcome.ts'
 import { placeText, shown } from '../files/place.ts'
@@ -12,8 +13,8 @@ import { forEachOf } from '../files/slots.ts'
 import type { ModelOptions } from './commands.ts'
 import { hubSource } from './hub-source.ts'
 import { folderSource } from './source.ts'
-import { isConflict, StoredRepo, unchanged } from './stored-repo.ts'
-import { type FileUpload, HASH_HEADER, uploadVerified } from './verified-upload.ts'
+import { isConflict, reposIn, StoredRepo, unchanged, unlessRefused } from './stored-repo.ts'
+import { type FileUpload, HASH_HEADER, hasContent, uploadVerified } from './verified-upload.ts'
 
 /** One attempt each to copy and to fetch a file, one more after a conflict, and a last look. */
 const ATTEMPTS = 4
@@ -34,20 +35,16 @@ export function store(name: string, bucket: string, folder: string | null, optio
     const head = { format: 1, stored: new Date().toISOString(), sourceFiles, info } as const
     const planned = files.map((file) => ({ ...file, etag: LONGEST_ETAG }))
     await parseManifest(manifestBytes(head, planned)) // Check the limits before any file is fetched.
-    const known: Known = { listed: new Map(), twins: new Map() }
-    await forEachOf(commits, jobs, async (other) => {
-      for (const file of (await repo.manifest(other))?.files ?? []) {
-        if (other === commit) known.listed.set(file.path, file.etag)
-        else known.twins.set(hashOf(file), { key: fileKey(repo, other, file.path), etag: file.etag })
-      }
-    })
+    const listed = commits.includes(commit) ? (await repo.manifest(commit))?.entries : undefined
+    const twins = await twinsOf(repo, files, jobs)
     const stored: StoredFile[] = []
     const whole = files.reduce((sum, { size }) => sum + size, 0)
     const progress = { done: 0, whole, files: 0 }
     const moved = (bytes: number): void => void (progress.done += bytes)
     const storeFile = async (file: RepoFile): Promise<void> => {
-      const to = repo.place(fileKey(repo, commit, file.path))
-      const etag = await ensure(repo, known, { client, moved, source, file, to }).catch((error: unknown) => {
+      const upload = { client, moved, source, file, to: repo.place(fileKey(repo, commit, file.path)) }
+      const twin = twins.get(hashOf(file))
+      const etag = await ensure(repo, upload, listed?.get(file.path)?.etag, twin).catch((error: unknown) => {
         fail(file.path, error)
         throw new FileCommandError('the same command goes on from here', Number(process.exitCode))
       })
@@ -56,6 +53,11 @@ export function store(name: string, bucket: string, folder: string | null, optio
     }
     const storeAll = (): Promise<void> => forEachOf(files, jobs, storeFile)
     await withBar(() => progress, quiet, storeAll)
+    // An `rm` may have run meanwhile, and half a model must not get a manifest.
+    const etags = new Map<string, string>()
+    for await (const { key, etag } of objectsIn(client, repo.bucket, fileKey(repo, commit, ''))) etags.set(key, etag)
+    const lost = stored.find(({ path, etag }) => etags.get(fileKey(repo, commit, path)) !== etag)
+    if (lost !== undefined) throw new FileCommandError(`${lost.path} was changed or removed: run the command again`)
     await repo.change(manifestKey(repo, commit), parseManifest, (before) => {
       const byPath = new Map([...(before?.files ?? []), ...stored].map((file) => [file.path, file]))
       return manifestBytes(before ?? head, [...byPath.values()])
@@ -74,42 +76,49 @@ const filtersOf = ({ include = ['*'], exclude = [] }: ModelOptions): Filter[] =>
   ...exclude.map((text) => awsFilter(text, false)),
 ]
 
-interface Known {
-  /** The ETags in the manifest that this commit has already, by path. */
-  listed: Map<string, string>
-  /** The objects of other commits, by their hash. */
-  twins: Map<string, { key: string; etag: string }>
+/** An object that has the content of a wanted file, according to a manifest. */
+type Twin = { key: string; etag: string }
+
+/** Returns the twins by their hash. A twin in this repository goes before those in other repositories. */
+async function twinsOf(repo: StoredRepo, files: RepoFile[], jobs: number): Promise<Map<string, Twin | undefined>> {
+  const twins = new Map<string, Twin | undefined>(files.map((file) => [hashOf(file), undefined]))
+  const add = async (from: StoredRepo): Promise<void> => {
+    for (const commit of await from.commits())
+      for (const file of (await from.manifest(commit))?.files ?? [])
+        if (twins.has(hashOf(file))) twins.set(hashOf(file), { key: fileKey(from, commit, file.path), etag: file.etag })
+  }
+  await forEachOf(reposIn(repo.client, repo.bucket), jobs, (one) => add(one).catch(unlessRefused)).catch(unlessRefused)
+  await add(repo)
+  return twins
 }
 
 /**
  * Makes sure that the file is an object, and returns its ETag. Each write has a condition. So it never replaces an
  * object that another command has just put into a manifest.
+ * @param listed the ETag of the file in the manifest that this commit has already
  */
-async function ensure(repo: StoredRepo, { listed, twins }: Known, upload: FileUpload): Promise<string> {
+async function ensure(repo: StoredRepo, upload: FileUpload, listed?: string, twin?: Twin): Promise<string> {
   const { client, moved, file, to } = upload
-  const twin = twins.get(hashOf(file))
-  let distrusted: string | undefined
-  let isCounted = false
+  let isFetched = false
   for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
     const seen = await repo.find('HEAD', to.key)
     const { etag, [HASH_HEADER]: hash, 'content-length': size } = seen?.headers ?? {}
     // Some tools keep the metadata when they change an object. So the metadata does not overrule the manifest.
-    if (attempt === 1 && etag !== (listed.get(file.path) ?? etag)) distrusted = etag
-    if (etag !== undefined && etag !== distrusted && hash === hashOf(file) && Number(size) === file.size) {
-      if (!isCounted) moved(file.size)
+    const isMarked = hash === hashOf(file) && (isFetched || etag === (listed ?? etag))
+    if (etag !== undefined && Number(size) === file.size && (isMarked || (await hasContent(upload, to.key, etag)))) {
+      if (!isFetched) moved(file.size)
       return etag
     }
-    try {
-      if (twin !== undefined && attempt === 1) {
-        const conditions = { source: { 'x-amz-copy-source-if-match': twin.etag }, target: unchanged(seen) }
-        await copyObject(client, repo.place(twin.key), to, file.size, conditions)
-      } else {
-        isCounted = true
-        await uploadVerified(upload, unchanged(seen))
-      }
-      distrusted = undefined
-    } catch (error) {
-      if (!isConflict(error)) throw error
+    if (attempt === 1 && twin !== undefined && twin.key !== to.key) {
+      const conditions = { source: { 'x-amz-copy-source-if-match': twin.etag }, target: unchanged(seen) }
+      // Other people may write the manifests of other repositories. So their hashes are not trusted.
+      if (twin.key.startsWith(repoPrefix(repo)) || (await hasContent(upload, twin.key, twin.etag)))
+        await copyObject(client, repo.place(twin.key), to, file.size, conditions).catch(unlessRefused)
+    } else {
+      isFetched = true
+      await uploadVerified(upload, unchanged(seen)).catch((error: unknown) => {
+        if (!isConflict(error)) throw error
+      })
     }
   }
   throw new FileCommandError('somebody else keeps changing the object')

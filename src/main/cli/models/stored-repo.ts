@@ -1,6 +1,7 @@
 /** Reads and changes the refs and manifests of one repository, through S3. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isRepoName, LayoutError, manifestKey, parseManifest, parseRefs } from '../../features/models/layout.ts'
+import { isRepoName, LayoutError, manifestKey, MAX_MANIFEST_BYTES, NO_ORG } from '../../features/models/layout.ts'
+import { parseManifest, parseRefs } from '../../features/models/layout.ts'
 import { type Manifest, type Refs, refsBytes, refsKey, type Repo, repoPrefix } from '../../features/models/layout.ts'
 import { type S3Client, S3Failure } from '../../s3/client.ts'
 import { printNotice } from '../output.ts'
@@ -20,16 +21,34 @@ export const isConflict = (error: unknown): boolean =>
   error instanceof S3Failure &&
   (error.status === 412 || ['ConditionalRequestConflict', 'NoSuchKey'].includes(error.code))
 
+/** Catches a refusal of a step that only saves a download. */
+export function unlessRefused(error: unknown): void {
+  if (!(error instanceof S3Failure && error.status < 500)) throw error
+}
+
 /** The condition that an object is still as it was seen. */
 export const unchanged = (seen: Seen | null): Record<string, string> =>
   seen === null ? { 'if-none-match': '*' } : { 'if-match': seen.headers.etag! }
 
 /** Lists the keys of the objects and of the folders that are directly in a folder. */
-export async function namesIn(client: S3Client, bucket: string, prefix: string): Promise<string[]> {
+async function namesIn(client: S3Client, bucket: string, prefix: string): Promise<string[]> {
   const keys: string[] = []
   for await (const { objects, prefixes } of objectPages(client, bucket, prefix, '/'))
     keys.push(...objects.map(({ key }) => key), ...prefixes)
   return keys
+}
+
+export async function* reposIn(client: S3Client, bucket: string): AsyncGenerator<StoredRepo> {
+  const foldersIn = async (prefix: string): Promise<string[]> =>
+    (await namesIn(client, bucket, prefix)).filter((key) => key !== prefix && key.endsWith('/'))
+  for (const kind of ['model', 'dataset'] as const) {
+    for (const org of await foldersIn(`${kind}s/`)) {
+      for (const folder of await foldersIn(org)) {
+        const name = folder.slice(`${kind}s/`.length, -1).replace(new RegExp(`^${NO_ORG}/`), '')
+        if (isRepoName(name)) yield new StoredRepo(client, bucket, kind, name)
+      }
+    }
+  }
 }
 
 export class StoredRepo implements Repo {
@@ -52,8 +71,8 @@ export class StoredRepo implements Repo {
   }
 
   /** Returns null if there is no such object. */
-  find(method: 'GET' | 'HEAD', key: string): Promise<Seen | null> {
-    return this.client.text({ method, bucket: this.bucket, key }).catch((error: unknown) => {
+  find(method: 'GET' | 'HEAD', key: string, headers = {}): Promise<Seen | null> {
+    return this.client.text({ method, bucket: this.bucket, key, headers }).catch((error: unknown) => {
       if (error instanceof S3Failure && ['NoSuchKey', 'NotFound'].includes(error.code)) return null
       throw error
     })
@@ -99,9 +118,9 @@ export class StoredRepo implements Repo {
     }
   }
 
-  /** A damaged document counts as missing, so that a pull can replace it. */
+  /** A damaged document counts as missing, so that a pull can replace it. The range cuts one that is too large. */
   async #read<T>(key: string, parse: Parse<T>): Promise<{ seen: Seen | null; value: T | null }> {
-    const seen = await this.find('GET', key)
+    const seen = await this.find('GET', key, { range: `bytes=-${MAX_MANIFEST_BYTES}` })
     try {
       return { seen, value: seen === null ? null : await parse(Buffer.from(seen.text)) }
     } catch (error) {

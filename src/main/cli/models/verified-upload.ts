@@ -1,5 +1,5 @@
 /** Streams a file from a source into an object. The object comes into being only if the file has the right hash. */
-import { createHash, hash as digest } from 'node:crypto'
+import { hash as digest } from 'node:crypto'
 import { buffer } from 'node:stream/consumers'
 import { createSHA256 } from 'hash-wasm'
 import { contentTypeOf } from '../../../shared/s3/content-types.ts'
@@ -10,7 +10,8 @@ import { FileCommandError } from '../files/outcome.ts'
 import type { RemotePlace } from '../files/place.ts'
 import { BegunUpload, completeUpload, createUpload, partBytesOf, PIECE_BYTES, put } from '../files/upload.ts'
 import { type Part, piecesOf, type Transfer, uploadPart } from '../files/upload.ts'
-import { gitHash, type Source } from './source.ts'
+import { beginHash, type Source } from './source.ts'
+import { unlessRefused } from './stored-repo.ts'
 
 /** An object with this metadata was verified. So a later command need not fetch the file again. */
 export const HASH_HEADER = 'x-amz-meta-hub-hash'
@@ -27,13 +28,21 @@ class WrongContent extends FileCommandError {
   }
 }
 
+/** Reads an object of the bucket back. Returns whether the object has this ETag and the content of the file. */
+export async function hasContent({ client, file, to }: FileUpload, key: string, etag: string): Promise<boolean> {
+  const read = async (): Promise<string> => {
+    const { body } = await client.send({ method: 'GET', bucket: to.bucket, key, headers: { 'if-match': etag } })
+    return (await body.reduce((hash, chunk) => hash.update(chunk), beginHash(file))).digest('hex')
+  }
+  return (await client.retrying(read).catch(unlessRefused)) === hashOf(file)
+}
+
 /** @param condition If-Match or If-None-Match for the target */
 export async function uploadVerified(upload: FileUpload, condition: Record<string, string>): Promise<void> {
   const { source, file, to } = upload
   if (file.size > PIECE_BYTES) return uploadParts(upload, condition)
   const body = await buffer(bytesOf(source, file, 0))
-  const hash = file.sha256 === undefined ? gitHash(file.size) : createHash('sha256')
-  if (hash.update(body).digest('hex') !== hashOf(file)) throw new WrongContent(file)
+  if (beginHash(file).update(body).digest('hex') !== hashOf(file)) throw new WrongContent(file)
   await put(upload, body, to, contentTypeOf(file.path), { ...condition, [HASH_HEADER]: hashOf(file) })
 }
 
@@ -44,13 +53,16 @@ export async function uploadVerified(upload: FileUpload, condition: Record<strin
 async function uploadParts(fileUpload: FileUpload, condition: Record<string, string>): Promise<void> {
   const { client, moved, source, file, to } = fileUpload
   const resumable = file.sha256 === undefined ? null : await createSHA256()
-  const hash = resumable ?? gitHash(file.size)
-  const begun = new BegunUpload(client, [hashOf(file)], to)
+  const hash = resumable ?? beginHash(file)
+  const save = (): string => Buffer.from(resumable?.save() ?? []).toString('hex')
+  // Each version of the library has another first state, and cannot load the states of other versions.
+  const begun = new BegunUpload(client, [hashOf(file), save()], to)
   const [count = '0', savedParts, state = ''] = begun.notes
   const known = [...(await begun.parts()).values()]
     .slice(0, Number(count))
     .map((part) => ({ ...part, crc: Buffer.from(part.crc32 ?? '', 'base64') }))
-  const parts: Part[] = resumable !== null && fingerprint(known) === savedParts && load(resumable, state) ? known : []
+  const parts: Part[] = resumable !== null && fingerprint(known) === savedParts ? known : []
+  if (parts.length > 0) resumable?.load(Buffer.from(state, 'hex'))
   const from = parts.reduce((sum, { bytes }) => sum + bytes, 0)
   const upload =
     begun.upload ?? (await createUpload(client, to, contentTypeOf(file.path), { [HASH_HEADER]: hashOf(file) }))
@@ -61,7 +73,6 @@ async function uploadParts(fileUpload: FileUpload, condition: Record<string, str
     keep(saved)
     moved(body.length)
   }
-  const save = (): string => Buffer.from(resumable?.save() ?? []).toString('hex')
   keep(save())
   moved(from)
   let sending = Promise.resolve()
@@ -89,15 +100,6 @@ async function uploadParts(fileUpload: FileUpload, condition: Record<string, str
 
 /** Shows whether the server still has exactly the parts that were hashed. */
 const fingerprint = (parts: Part[]): string => digest('sha256', parts.map((part) => part.number + part.etag).join())
-
-function load(hash: { load(state: Uint8Array): unknown }, state: string): boolean {
-  try {
-    hash.load(Buffer.from(state, 'hex'))
-    return true
-  } catch {
-    return false // Another version of the library has saved it.
-  }
-}
 
 /** Yields the rest of a file. @throws WrongContent if the source has more or fewer bytes than it has said */
 async function* bytesOf(source: Source, file: RepoFile, from: number): AsyncGenerator<Uint8Array> {

@@ -1,11 +1,9 @@
 /** Reads the fields of a JSON body. As in MinIO's clients, null and an empty text mean that a field is not set. */
+import { isObject } from '../../../shared/json/is-object.ts'
 import { decodeText } from '../../../shared/text-file.ts'
 import { S3Error } from '../../s3/errors.ts'
 
 export const invalid = (message: string): S3Error => new S3Error('XMinioAdminInvalidArgument', 400, message)
-
-export const isObject = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
 
 /** Each method throws an S3Error if its field has another type. */
 export class Fields {

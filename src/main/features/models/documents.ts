@@ -7,7 +7,7 @@ import { S3Error, toS3Error } from '../../s3/errors.ts'
 import { LayoutError, type Manifest, MAX_MANIFEST_BYTES, MAX_REFS_BYTES } from './layout.ts'
 import { parseManifest, parseRefs, type Refs } from './layout.ts'
 
-/** The limit for the stored size of the cached manifests. */
+/** The limit for the stored size of the cached manifests. A full cache is emptied. */
 const CACHE_BYTES = 32 * MIB
 const CACHE_ENTRIES = 1000
 
@@ -15,8 +15,7 @@ export const readRefs = (request: HubRequest, key: string): Promise<Refs | null>
   unlessHidden(key, async () => parseRefs(await bodyOf(await request.read('GET', key), MAX_REFS_BYTES)))
 
 export class Manifests {
-  /** The entries are in the order of their last use. */
-  readonly #cache = new Map<string, { bytes: number; manifest: Promise<Manifest> }>()
+  readonly #cache = new Map<string, Promise<Manifest>>()
   #cachedBytes = 0
   #loadingBytes = 0
 
@@ -28,9 +27,7 @@ export class Manifests {
       const id = `${request.bucket}/${key} ${head.headers.find(([name]) => name === 'ETag')?.[1]}`
       const cached = this.#cache.get(id)
       if (cached === undefined) return this.#load(request, key, id, bytes)
-      this.#cache.delete(id)
-      this.#cache.set(id, cached)
-      return cached.manifest.catch((error: unknown) => {
+      return cached.catch((error: unknown) => {
         if (error instanceof LayoutError) throw error
         // The request that began to load the manifest has failed, perhaps only because its client has gone.
         return this.#load(request, key, id, bytes)
@@ -41,18 +38,11 @@ export class Manifests {
   async #load(request: HubRequest, key: string, id: string, bytes: number): Promise<Manifest> {
     if (this.#loadingBytes + bytes > CACHE_BYTES) throw new AnvilError('SlowDown', 'too many manifests are being read')
     const manifest = request.read('GET', key).then(async (got) => parseManifest(await bodyOf(got, MAX_MANIFEST_BYTES)))
-    this.#forget(id)
-    this.#cache.set(id, { bytes, manifest })
-    this.#cachedBytes += bytes
-    while (this.#cachedBytes > CACHE_BYTES || this.#cache.size > CACHE_ENTRIES)
-      this.#forget(this.#cache.keys().next().value!)
+    if (this.#cachedBytes + bytes > CACHE_BYTES || this.#cache.size >= CACHE_ENTRIES) this.#cache.clear()
+    this.#cachedBytes = (this.#cache.size === 0 ? 0 : this.#cachedBytes) + bytes
+    this.#cache.set(id, manifest)
     this.#loadingBytes += bytes
     return manifest.finally(() => (this.#loadingBytes -= bytes))
-  }
-
-  #forget(id: string): void {
-    this.#cachedBytes -= this.#cache.get(id)?.bytes ?? 0
-    this.#cache.delete(id)
   }
 }
 

@@ -1,6 +1,5 @@
 /** Answers the reading routes of the Hugging Face hub from the objects of a bucket. See README.md. */
-import { createHash } from 'node:crypto'
-import { mapInSlices } from '../../../shared/time-slices.ts'
+import { filterInSlices, mapInSlices } from '../../../shared/time-slices.ts'
 import type { Hub, HubRequest } from '../../gateway/features.ts'
 import { type Answer, jsonAnswer } from '../../gateway/http/answer.ts'
 import { invalidRequest, S3Error, toS3Error } from '../../s3/errors.ts'
@@ -29,7 +28,7 @@ interface Commit {
 
 export function createHub(): Hub {
   const manifests = new Manifests()
-  return { answer: async (request) => inert(await answer(request, manifests)), errorAnswer }
+  return { answer: (request) => answer(request, manifests), errorAnswer }
 }
 
 async function answer(request: HubRequest, manifests: Manifests): Promise<Answer> {
@@ -104,6 +103,8 @@ async function resolve(request: HubRequest, commit: Commit, path: string): Promi
   const headers = object.headers.filter(([name]) => name === 'Content-Range' || name === 'Accept-Ranges')
   headers.push(['ETag', etag], ['X-Repo-Commit', commit.sha])
   headers.push(['Content-Type', 'application/octet-stream'], ['Cache-Control', 'private, no-cache'])
+  // A browser must not run the file as a page.
+  headers.push(['X-Content-Type-Options', 'nosniff'], ['Content-Security-Policy', "sandbox; default-src 'none'"])
   return { ...object, headers }
 }
 
@@ -119,19 +120,16 @@ async function describe({ query }: HubRequest, { repo, sha, manifest }: Commit):
 }
 
 /** The cursor is the last path of the page before. It stays valid when a pull adds files. */
-function tree({ query, url }: HubRequest, commit: Commit, folder: string): Answer {
+async function tree({ query, url }: HubRequest, commit: Commit, folder: string): Promise<Answer> {
   const { entries } = commit.manifest
   if (folder !== '' && entries.get(folder) !== null) throw entryNotFound(commit)
   const prefix = folder === '' ? '' : `${folder}/`
   const recursive = isTrue(query.get('recursive'))
-  let cursor = query.get('cursor')
+  const cursor = query.get('cursor')
   if (cursor !== undefined && !entries.has(cursor)) throw invalidRequest('The cursor is not valid.')
-  const paths: string[] = []
-  for (const path of entries.keys()) {
-    if (cursor !== undefined) cursor = path === cursor ? undefined : cursor
-    else if (path.startsWith(prefix) && (recursive || !path.includes('/', prefix.length))) paths.push(path)
-    if (paths.length > PAGE_ENTRIES) break
-  }
+  const fits = (path: string): boolean => path.startsWith(prefix) && (recursive || !path.includes('/', prefix.length))
+  const all = [...entries.keys()]
+  const paths = await filterInSlices(all.slice(cursor === undefined ? 0 : all.indexOf(cursor) + 1), fits)
   const entriesOfPage = paths.slice(0, PAGE_ENTRIES).map((path) => treeEntry(commit, path))
   const page = jsonAnswer(entriesOfPage, 200)
   if (paths.length <= PAGE_ENTRIES) return page
@@ -143,20 +141,14 @@ function tree({ query, url }: HubRequest, commit: Commit, folder: string): Answe
 function treeEntry({ sha, manifest }: Commit, path: string): object {
   const file = manifest.entries.get(path)
   if (file) return { type: 'file', path, size: file.size, oid: file.oid, lfs: lfsOf(file, 'oid') }
-  // A manifest does not have Git's ids of folders. This id changes with each commit instead.
-  return { type: 'directory', path, size: 0, oid: createHash('sha1').update(`${sha}/${path}`).digest('hex') }
+  // A manifest does not have Git's ids of folders. The id of the commit stands in for them.
+  return { type: 'directory', path, size: 0, oid: sha }
 }
 
 const lfsOf = ({ sha256, size }: StoredFile, hashField: string): object | undefined =>
   sha256 === undefined ? undefined : { [hashField]: sha256, size, pointerSize: lfsPointer(sha256, size).length }
 
 const isTrue = (text = ''): boolean => /^(true|1)$/i.test(text)
-
-/** Makes sure that a browser does not run the answer as a page. */
-function inert(sent: Answer): Answer {
-  sent.headers.push(['X-Content-Type-Options', 'nosniff'], ['Content-Security-Policy', "sandbox; default-src 'none'"])
-  return sent
-}
 
 /** The hub's clients repeat a download after status 429, but not after 503. They take status 301 for a success. */
 const STATUS_BY_CODE: Record<string, number> = { SlowDown: 429, PermanentRedirect: 400 }
@@ -165,5 +157,5 @@ function errorAnswer({ code, status, message, headers, close }: S3Error): Answer
   const sent = jsonAnswer({ error: message }, STATUS_BY_CODE[code] ?? status)
   sent.headers.push(['X-Error-Code', code], ['X-Error-Message', message.replace(/[^ -~]/g, '?')])
   for (const [name, value] of headers) sent.headers.push([name, value])
-  return inert({ ...sent, close })
+  return { ...sent, close }
 }

@@ -1,5 +1,6 @@
 /** The objects that make a repository in a bucket: their keys and their formats. README.md has the overview. */
 import { AdminError } from '../../../shared/admin-error.ts'
+import { isObject } from '../../../shared/json/is-object.ts'
 import { KIB, MIB } from '../../../shared/limits.ts'
 import { TimeSlices } from '../../../shared/time-slices.ts'
 
@@ -46,11 +47,10 @@ export type Refs = Map<string, string>
 /** A name, a list of files or a stored document is not valid. */
 export class LayoutError extends AdminError {}
 
-const MAX_FILES = 50_000
+export const MAX_FILES = 50_000
 export const MAX_MANIFEST_BYTES = 16 * MIB
 export const MAX_REFS_BYTES = 256 * KIB
 export const MAX_LINE_BYTES = 64 * KIB
-const MAX_FOLDERS = 50_000
 /** The key of a file with this path is still within S3's limit. */
 const MAX_PATH_BYTES = 700
 
@@ -121,8 +121,8 @@ export async function parseManifest(bytes: Buffer): Promise<Manifest> {
     if (entries.has(file.path)) throw new LayoutError(`${file.path} is listed twice`)
     files.push({ ...file, etag })
     entries.set(file.path, files.at(-1)!)
-    if (files.length > MAX_FILES || entries.size - files.length > MAX_FOLDERS)
-      throw new LayoutError(`a commit may have at most ${MAX_FILES} files and ${MAX_FOLDERS} folders`)
+    if (Math.max(files.length, entries.size - files.length) > MAX_FILES)
+      throw new LayoutError(`a commit may have at most ${MAX_FILES} files, and as many folders`)
     await slices.pause()
   }
   return { format, stored, sourceFiles, info, entries, files }
@@ -136,9 +136,6 @@ export function parseRefs(bytes: Buffer): Refs {
   if (!entries.every(([name, commit]) => isPath(name) && isSha1(commit))) throw new LayoutError('a ref is not valid')
   return new Map(entries as [string, string][])
 }
-
-export const isObject = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
 
 function parseObject(bytes: Buffer, maxBytes: number): Record<string, unknown> {
   if (bytes.length > maxBytes) throw new LayoutError(`a line has more than ${maxBytes} bytes`)
