@@ -4,6 +4,7 @@
  */
 import { decodeLeniently } from '../../../shared/text-file.ts'
 import { parseIsoDate } from '../../../shared/dates.ts'
+import { isObject } from '../../../shared/json/is-object.ts'
 import { accessDenied, S3Error } from '../../s3/errors.ts'
 
 /** The smallest and the largest allowed size of the file, in bytes. Both limits are inclusive. */
@@ -111,8 +112,5 @@ function sizeOf(value: unknown): number {
     throw invalidPolicy('Invalid content-length-range: expected two sizes in bytes.')
   return size
 }
-
-const isObject = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
 
 const invalidPolicy = (text: string): S3Error => new S3Error('InvalidPolicyDocument', 400, `Invalid Policy: ${text}`)
