@@ -3,8 +3,8 @@ import { type Metadata, status } from '@grpc/grpc-js'
 import { isIP } from 'node:net'
 import { isLoopback } from '../../shared/loopback.ts'
 import { accountOf, compilePolicy, isAllowed, type Policy } from '../access/index.ts'
-import type { RequestHead } from '../gateway/http/exchange.ts'
 import { RequestHeaders } from '../gateway/http/headers.ts'
+import type { RequestPeer } from '../gateway/http/proxies.ts'
 import { tokenOfHeader } from '../s3/bearer-token.ts'
 import type { Challenges } from './challenges.ts'
 import { RpcError } from './errors.ts'
@@ -39,19 +39,20 @@ export interface Peer {
 const CLIENT_METADATA = ['user-agent', 'x-forwarded-for', 'x-forwarded-proto', 'traceparent']
 
 /** Describes the client of a call as the gateway sees the client of an HTTP request. */
-export function peerOf(call: Peer, secure: boolean): Pick<RequestHead, 'remoteAddress' | 'secure' | 'headers'> {
+export function peerOf(call: Peer, secure: boolean): RequestPeer {
   const headers = RequestHeaders.of([['host', call.getHost()]])
   for (const name of CLIENT_METADATA) for (const value of call.metadata.get(name)) headers.add(name, String(value))
   return { remoteAddress: addressOf(call.getPeer()), secure, headers }
 }
 
-/** Verifies the bearer token of a call. @throws RpcError UNAUTHENTICATED, TokenError */
-async function callerOf(metadata: Metadata, jwtSecret: string): Promise<VerifiedToken> {
-  const header = metadata.get('authorization')[0]
-  const token = typeof header === 'string' ? tokenOfHeader(header) : undefined
-  if (token === undefined)
-    throw new RpcError(status.UNAUTHENTICATED, 'the call needs the metadata authorization: Bearer TOKEN')
-  return verifyToken(jwtSecret, token)
+const noToken = (): never => {
+  throw new RpcError(status.UNAUTHENTICATED, 'the call needs the metadata authorization: Bearer TOKEN')
+}
+
+/** Returns the token of a call, if it has one. @throws RpcError UNAUTHENTICATED if the scheme is not Bearer */
+export function tokenOf(metadata: Metadata): string | undefined {
+  const [header] = metadata.get('authorization')
+  return header === undefined ? undefined : (tokenOfHeader(String(header)) ?? noToken())
 }
 
 /**
@@ -85,7 +86,7 @@ export async function authorize(
   authority: Authority,
 ): Promise<VerifiedToken> {
   const { jwtSecret, challenges } = authority
-  const caller = await callerOf(call.metadata, jwtSecret)
+  const caller = await verifyToken(jwtSecret, tokenOf(call.metadata) ?? noToken())
   if (!mayCall(caller, call.getPath())) throw new RpcError(status.PERMISSION_DENIED, 'only administrators may do this')
   if (caller.call === undefined && isConfidential(call, authority)) return caller
   if (caller.call?.path !== call.getPath() || !challenges.use(caller.call.challenge)) {

@@ -1,10 +1,9 @@
-/**
- * The listening socket of the gRPC server. It limits the number of connections, in total and for each client address.
- */
+/** The listening socket of the gRPC server. It limits the connections in total, and of each address but proxies. */
 import type { ConnectionInjector } from '@grpc/grpc-js'
 import { createServer, type AddressInfo } from 'node:net'
 import { clientNetwork } from '../../shared/client-network.ts'
 import { MAX_GRPC_CONNECTIONS, MAX_GRPC_CONNECTIONS_PER_ADDRESS } from '../../shared/limits.ts'
+import type { Proxies } from '../gateway/http/proxies.ts'
 
 export interface Connections {
   port: number
@@ -16,13 +15,15 @@ export interface Connections {
 export async function listen(
   { host, port }: { host: string; port: number },
   server: ConnectionInjector,
+  proxies: Proxies,
 ): Promise<Connections> {
   const open = new Map<string, number>()
   const listener = createServer({ noDelay: true }, (socket) => {
     // If the socket has no remote address, it has already closed. `client` is then ''.
     const client = clientNetwork(socket.remoteAddress ?? '')
     const count = (open.get(client) ?? 0) + 1
-    if (client === '' || count > MAX_GRPC_CONNECTIONS_PER_ADDRESS) return void socket.destroy()
+    if (client === '' || (count > MAX_GRPC_CONNECTIONS_PER_ADDRESS && !proxies.includes(socket.remoteAddress!)))
+      return void socket.destroy()
     open.set(client, count)
     socket.once('close', () => {
       const left = open.get(client)! - 1

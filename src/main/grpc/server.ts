@@ -17,7 +17,7 @@ import { addReflection } from './reflection.ts'
 import { type GatewaySource, s3Calls } from './s3/s3-calls.ts'
 import { AuthService, BucketService, ClusterService, ObjectService } from './services.ts'
 import { TlsFiles } from './tls-files.ts'
-import { limitTransfers, widenWindows } from './transfers.ts'
+import { limitTransfers, widenWindows, withShortLists } from './transfers.ts'
 
 export interface GrpcServerOptions {
   listen: { host: string; port: number }
@@ -47,23 +47,24 @@ const CLOSE_MS = 2000
 /** Starts the server. @throws Error if it cannot listen on the address, or the TLS files cannot be used */
 export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcServer> {
   const { listen: address, directory, metadata, jwtSecret, status, logger } = options
+  const proxies = new Proxies(options.trustedProxies)
   const server = new Server({
     'grpc.max_receive_message_length': MAX_GRPC_REQUEST_BYTES,
     'grpc.max_concurrent_streams': MAX_GRPC_CALLS_PER_CONNECTION,
     'grpc.keepalive_time_ms': 30_000,
     'grpc.keepalive_timeout_ms': 10_000,
-    interceptors: [limitTransfers()],
+    'grpc.max_connection_idle_ms': 300_000,
+    interceptors: [limitTransfers(proxies)],
   })
   const health = new HealthImplementation()
   health.addToServer(server)
   addReflection(server)
   const authority = { challenges: new Challenges(), jwtSecret, hasTls: options.tls !== null }
-  const proxies = new Proxies(options.trustedProxies)
   const mayCarryToken = (call: Peer): boolean =>
     options.plaintextTokens || proxies.isConfidential(peerOf(call, authority.hasTls))
   const s3 = s3Calls(options.gateway, authority.hasTls)
-  server.addService(BucketService.service, bucketService(s3, logger))
-  server.addService(ObjectService.service, objectService(s3, logger))
+  server.addService(withShortLists(BucketService.service), bucketService(s3, logger))
+  server.addService(withShortLists(ObjectService.service), objectService(s3, logger))
   server.addService(AuthService.service, authService({ directory, logger, mayCarryToken, ...authority }))
   server.addService(ClusterService.service, clusterService({ status, metadata, logger, ...authority }))
   const setServing: GrpcServer['setServing'] = (services) => {
@@ -80,11 +81,10 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
       ? ServerCredentials.createInsecure()
       : experimental.createCertificateProviderServerCredentials(tls, null, false)
   try {
-    const connections = await listen(address, server.createConnectionInjector(credentials))
-    const stopWidening = widenWindows()
+    const connections = await listen(address, server.createConnectionInjector(credentials), proxies)
+    widenWindows()
     const stop = async (): Promise<void> => {
       connections.close()
-      stopWidening()
       await close(server)
       tls?.close()
     }

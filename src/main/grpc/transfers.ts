@@ -2,17 +2,19 @@
  * Bounds the memory of calls. grpc-js collects a whole message before any service sees it, so the gateway's own limits
  * come too late for that memory.
  */
-import { type ServerInterceptor, ServerInterceptingCall, status } from '@grpc/grpc-js'
-import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { type ServerInterceptor, ServerInterceptingCall, type ServiceDefinition, status } from '@grpc/grpc-js'
+import { subscribe } from 'node:diagnostics_channel'
 import type { ServerHttp2Stream } from 'node:http2'
 import { clientNetwork } from '../../shared/client-network.ts'
-import { MAX_GRPC_TRANSFERS, MIB } from '../../shared/limits.ts'
+import { assert } from '../../shared/errors.ts'
+import { BODY_WINDOW_MS, MAX_GRPC_TRANSFERS, MAX_PARTS, MIB } from '../../shared/limits.ts'
+import type { Proxies } from '../gateway/http/proxies.ts'
 import { addressOf } from './caller.ts'
 
 const OBJECTS = '/anvil.v1.ObjectService/'
 
 /** Refuses calls beyond MAX_GRPC_TRANSFERS. A call counts until its request has arrived; one for objects, to its end. */
-export function limitTransfers(): ServerInterceptor {
+export function limitTransfers(proxies: Proxies): ServerInterceptor {
   const open = new Map<string, number>()
   let total = 0
   const add = (client: string, change: number): void => {
@@ -21,25 +23,34 @@ export function limitTransfers(): ServerInterceptor {
     if (count === 0) open.delete(client)
     else open.set(client, count)
   }
-  return ({ path }, call) => {
-    const client = clientNetwork(addressOf(call.getPeer()))
-    let isCounted = false
+  return ({ path, requestStream }, call) => {
+    let counted: string | null = null
+    const refuse = (code: status, details: string): void => call.sendStatus({ code, details })
+    // The gateway sees a call only when its request has arrived, and cannot cut off a slow client before that.
+    const late = setTimeout(refuse, BODY_WINDOW_MS, status.DEADLINE_EXCEEDED, 'the request has not arrived').unref()
     const release = (): void => {
-      if (isCounted) add(client, -1)
-      isCounted = false
+      clearTimeout(late)
+      if (counted !== null) add(counted, -1)
+      counted = null
     }
     return new ServerInterceptingCall(call, {
       start: (next) =>
         next({
           onReceiveMetadata(metadata, pass) {
+            const forwardedFor = metadata.get('x-forwarded-for').join()
+            const client = clientNetwork(proxies.client(addressOf(call.getPeer()), forwardedFor))
             if ((open.get(client) ?? 0) >= (total < MAX_GRPC_TRANSFERS ? MAX_GRPC_TRANSFERS / 2 : 2))
-              return call.sendStatus({ code: status.RESOURCE_EXHAUSTED, details: 'SlowDown: too many calls at once' })
-            isCounted = true
-            add(client, 1)
+              return refuse(status.RESOURCE_EXHAUSTED, 'SlowDown: too many calls at once')
+            add((counted = client), 1)
             pass(metadata)
           },
+          onReceiveMessage(message, pass) {
+            if (requestStream) clearTimeout(late)
+            pass(message)
+          },
           onReceiveHalfClose(pass) {
-            if (!path.startsWith(OBJECTS)) release()
+            if (path.startsWith(OBJECTS)) clearTimeout(late)
+            else release()
             pass()
           },
           // grpc-js reports every end of a call as a cancellation.
@@ -49,23 +60,36 @@ export function limitTransfers(): ServerInterceptor {
   }
 }
 
+/**
+ * Makes a service drop a message with an overlong list or map as soon as it is decoded. Decoded, a message full of empty
+ * entries takes forty times its size. The limit is generous, so that a few parts too many still get S3's error.
+ */
+export function withShortLists(service: ServiceDefinition): ServiceDefinition {
+  const checked = (value: unknown): unknown => {
+    const entries = typeof value !== 'object' || Buffer.isBuffer(value) ? [] : Object.values(value ?? {})
+    assert(entries.length <= 2 * MAX_PARTS, 'a list or map of a message is short')
+    entries.forEach(checked)
+    return value
+  }
+  return Object.fromEntries(
+    Object.entries(service).map(([name, method]) => [
+      name,
+      { ...method, requestDeserialize: (bytes: Buffer) => checked(method.requestDeserialize(bytes)) },
+    ]),
+  )
+}
+
 /** How many bytes of an upload may be on their way. HTTP/2's default of 64 KiB would allow 64 MB/s at a 1 ms round trip. */
 const WINDOW_BYTES = MIB
-const NEW_STREAM = 'http2.server.stream.created'
 
-/**
- * Enlarges HTTP/2's flow control windows for the connections of this thread. The server of grpc-js has no option for
- * that. Returns a function that undoes the subscription.
- */
-export function widenWindows(): () => void {
+/** Enlarges HTTP/2's flow control windows for all connections of this thread. grpc-js has no option for its server. */
+export function widenWindows(): void {
   const widened = new WeakSet<object>()
-  const widen = (message: unknown): void => {
+  subscribe('http2.server.stream.created', (message) => {
     const { session } = (message as { stream: ServerHttp2Stream }).stream
     if (session === undefined || session.destroyed || widened.has(session)) return
     widened.add(session)
     session.settings({ initialWindowSize: WINDOW_BYTES })
     session.setLocalWindowSize(4 * WINDOW_BYTES)
-  }
-  subscribe(NEW_STREAM, widen)
-  return () => void unsubscribe(NEW_STREAM, widen)
+  })
 }

@@ -4,9 +4,12 @@
  * when its key does. docs/use/grpc.md specifies the claims.
  */
 import { decodeJwt, errors, jwtVerify, SignJWT } from 'jose'
+import { MAX_CLOCK_SKEW_MS } from '../../shared/limits.ts'
 
 const AUDIENCE = 'anvil'
 const ALGORITHM = 'HS256'
+/** The tolerance is for the claim `nbf`. The gateway checks `exp` itself, without any. */
+const CHECKS = { algorithms: [ALGORITHM], clockTolerance: MAX_CLOCK_SKEW_MS / 1000 }
 
 export interface TokenKeys {
   accessKey: string
@@ -48,8 +51,8 @@ export function readBearerToken(text: string): BearerToken | null {
   const inner = claimsOf(text)['user']
   const token = typeof inner === 'string' ? inner : text
   const { aud, sub, iat, exp, session, policy } = claimsOf(token)
-  if (aud !== AUDIENCE || typeof sub !== 'string' || typeof iat !== 'number' || typeof exp !== 'number') return null
-  if (!isOptionalText(session) || !isOptionalText(policy)) return null
+  if (typeof sub !== 'string' || typeof iat !== 'number' || typeof exp !== 'number') return null
+  if (![aud].flat().includes(AUDIENCE) || !isOptionalText(session) || !isOptionalText(policy)) return null
   return {
     accessKey: sub,
     sessionToken: session,
@@ -57,7 +60,7 @@ export function readBearerToken(text: string): BearerToken | null {
     issuedMs: iat * 1000,
     expiresMs: exp * 1000,
     isSignedWith: (secretKey) =>
-      jwtVerify(token, Buffer.from(secretKey), { algorithms: [ALGORITHM] }).then(
+      jwtVerify(token, Buffer.from(secretKey), CHECKS).then(
         () => true,
         (error: unknown) => orElse(error, false),
       ),

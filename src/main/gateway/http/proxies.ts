@@ -6,6 +6,8 @@ import { BlockList, isIP } from 'node:net'
 import { isLoopback } from '../../../shared/loopback.ts'
 import type { RequestHead } from './exchange.ts'
 
+export type RequestPeer = Pick<RequestHead, 'secure' | 'remoteAddress' | 'headers'>
+
 export class Proxies {
   readonly #list = new BlockList()
 
@@ -35,14 +37,13 @@ export class Proxies {
     return client !== undefined && isIP(client) !== 0 ? client : remoteAddress
   }
 
-  /** Whether the client is on this host, or uses TLS to this node or to a trusted proxy. */
-  isConfidential({
-    secure,
-    remoteAddress,
-    headers,
-  }: Pick<RequestHead, 'secure' | 'remoteAddress' | 'headers'>): boolean {
-    if (secure || isLoopback(this.client(remoteAddress, headers.get('x-forwarded-for')))) return true
-    return this.includes(remoteAddress) && headers.get('x-forwarded-proto') === 'https'
+  /** Whether the client is on this host, or uses TLS to this node, to a trusted proxy or to a proxy on this host. */
+  isConfidential({ secure, remoteAddress, headers }: RequestPeer): boolean {
+    if (secure) return true
+    if (headers.get('x-forwarded-proto') === 'https') return isLoopback(remoteAddress) || this.includes(remoteAddress)
+    // A proxy on this host may bring a request from another host, whether the proxy is trusted or not.
+    const path = [remoteAddress, ...(headers.get('x-forwarded-for')?.split(',') ?? [])]
+    return path.every((address) => isLoopback(address.trim()))
   }
 }
 

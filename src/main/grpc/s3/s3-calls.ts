@@ -1,12 +1,9 @@
 /** Runs a gRPC call as a request of the S3 gateway, which decides everything: permissions, limits, logs, events. */
-import { status } from '@grpc/grpc-js'
 import type { EventEmitter } from 'node:events'
 import type { Answer } from '../../gateway/http/answer.ts'
 import { ClientGone } from '../../gateway/http/exchange.ts'
 import type { Gateway } from '../../gateway/index.ts'
-import { tokenOfHeader } from '../../s3/bearer-token.ts'
-import type { Peer } from '../caller.ts'
-import { RpcError } from '../errors.ts'
+import { type Peer, tokenOf } from '../caller.ts'
 import { errorOf } from './answers.ts'
 import { CallChannel } from './call-channel.ts'
 import { headOf, type S3Request } from './request.ts'
@@ -29,7 +26,7 @@ export const s3Calls =
   (gatewaySource: GatewaySource, hasTls: boolean): CallS3 =>
   async (call, request, chunks) => {
     const head = headOf(call, hasTls, request)
-    const token = tokenOf(call)
+    const token = tokenOf(call.metadata)
     const gateway = await gatewaySource()
     // A call that has lost its connection has no address, and no policy may be decided without one.
     if (call.cancelled || head.remoteAddress === '') throw new ClientGone()
@@ -39,11 +36,3 @@ export const s3Calls =
     if (answer.status >= 300) throw await errorOf(answer)
     return { ...answer, channel }
   }
-
-function tokenOf({ metadata }: Peer): string | undefined {
-  const [header] = metadata.get('authorization')
-  const token = header === undefined ? undefined : tokenOfHeader(String(header))
-  if (header !== undefined && token === undefined)
-    throw new RpcError(status.UNAUTHENTICATED, 'the metadata must have the form authorization: Bearer TOKEN')
-  return token
-}

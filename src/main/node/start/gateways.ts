@@ -1,6 +1,6 @@
 /**
- * Step 5 of a node's start: creates the gateways for S3, the console and IAM, and the gRPC thread. Their ports stay closed until `serve` in
- * node.ts opens them, or for gRPC, until step 7.
+ * Step 5 of a node's start: creates the gateways for S3, the console and IAM, and the gRPC thread. Their ports stay
+ * closed until `serve` in node.ts opens them, or for gRPC, until step 7.
  */
 import { DRAIN_MS } from '../../../shared/limits.ts'
 import type { ClusterDrives } from '../../cluster/cluster-drives.ts'
@@ -12,13 +12,11 @@ import {
   GatewayThread,
   mainThreadGateways,
   threadGateways,
-  together,
   withOtherPorts,
   type Gateways,
-  type ThreadListeners,
 } from '../threads/gateways.ts'
-import type { NodeView, ThreadData } from '../threads/messages.ts'
-import { createGatewayRuntime, type GatewayHost, type GatewayRuntime, type StorageRuntime } from '../threads/runtime.ts'
+import type { MainThread, NodeView, ThreadData } from '../threads/messages.ts'
+import { createGatewayRuntime, type GatewayHost, type GatewayRuntime } from '../threads/runtime.ts'
 import type { NodeCluster } from './cluster.ts'
 import type { NodeCondition } from './health.ts'
 import type { NodeProcess } from './process.ts'
@@ -71,7 +69,12 @@ export async function createGateways(
     view: { drives: host.view(), health: host.health(), ready: host.ready() },
     rates: host.rates,
   }
-  const listeners = listenersOf(host, storage, fail)
+  const main: MainThread = {
+    status: () => host.status(),
+    caller: (accessKey) => storage.directory.caller(accessKey),
+    events: (...args) => storage.metadata.journal.list(...args),
+  }
+  const listeners = { onFailure: fail, onChange: changed, main }
   const s3 =
     config.gatewayThreads === 0
       ? mainThreadGateways(createGatewayRuntime(config, storage, host))
@@ -84,18 +87,12 @@ export async function createGateways(
           answers: 'IAM and STS',
         })
   const grpc = new GatewayThread('./grpc-thread.ts', { ...data, thread: 'grpc' }, listeners)
-  const gateways = parts.add(
-    'gateways',
-    withOtherPorts(
-      { ...together([s3, grpc]), listen: () => s3.listen() },
-      [consoleSite?.runtime, iam].filter((one) => one != null),
-    ),
-    async (part) => {
-      state.draining = true
-      await part.drain(DRAIN_MS)
-      await part.close()
-    },
-  )
+  const others = [consoleSite?.runtime, iam].filter((one) => one != null)
+  const gateways = parts.add('gateways', withOtherPorts(s3, grpc, others), async (part) => {
+    state.draining = true
+    await part.drain(DRAIN_MS)
+    await part.close()
+  })
   state.gateways = gateways
   await grpc.created
   parts.add(
@@ -105,20 +102,6 @@ export async function createGateways(
   )
   return { gateways, http, consoleSite, iam, grpc }
 }
-
-const listenersOf = (
-  host: GatewayHost,
-  storage: StorageRuntime,
-  onFailure: (error: Error) => void,
-): ThreadListeners => ({
-  onFailure,
-  onChange: (event) => host.changed(event),
-  main: {
-    status: () => host.status(),
-    caller: (accessKey) => storage.directory.caller(accessKey),
-    events: (...args) => storage.metadata.journal.list(...args),
-  },
-})
 
 /**
  * Sends the current state of the drives and of the node's health to the gateways. It does so after each change of a

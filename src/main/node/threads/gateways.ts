@@ -21,7 +21,7 @@ export interface Gateways {
   /** Tells the gateways that these placement groups are sealed, which means that new uploads must use other groups. */
   sealed(ids: ReadonlySet<PgId>): void
   /** Reports the running uploads and reads of all gateways. */
-  report(): Promise<{ inUse: ReadonlySet<PgId>; oldestReadMs: number | null }>
+  report(): Promise<GatewayReport>
   /** Returns the Prometheus metrics of each gateway thread. */
   metrics(): Promise<MetricValues[]>
   /** Returns the traffic counters of each gateway thread. They count from the start of the thread. */
@@ -31,9 +31,7 @@ export interface Gateways {
   close(): Promise<void>
 }
 
-const merge = (
-  reports: readonly (GatewayReport | Awaited<ReturnType<Gateways['report']>>)[],
-): { inUse: ReadonlySet<PgId>; oldestReadMs: number | null } => {
+const merge = (reports: readonly GatewayReport[]): GatewayReport => {
   const starts = reports.flatMap((report) => report.oldestReadMs ?? [])
   return {
     inUse: new Set(reports.flatMap((report) => [...report.inUse])),
@@ -50,7 +48,7 @@ export const mainThreadGateways = (runtime: GatewayRuntime): Gateways => ({
   update: () => {},
   hear: () => {},
   sealed: () => {},
-  report: () => Promise.resolve(merge([{ inUse: runtime.inUse(), oldestReadMs: runtime.oldestReadMs() }])),
+  report: () => Promise.resolve(runtime.report()),
   metrics: async () => [await runtime.metrics()],
   traffic: () => Promise.resolve([runtime.traffic()]),
   drain: (ms) => runtime.drain(ms),
@@ -58,13 +56,17 @@ export const mainThreadGateways = (runtime: GatewayRuntime): Gateways => ({
 })
 
 /**
- * Adds the gateways of the console and IAM ports (`others`) to the gateways of the S3 port. Only `report` and `drain`
- * are extended to the added gateways. Their metrics need no extra call, because they run on the main thread and are
- * counted there.
+ * Combines the gateways of the S3 port, of gRPC, and of the console and IAM ports (`others`). `listen` opens only the S3
+ * port. The metrics of `others` need no call, because they run on the main thread and are counted there.
  */
-export function withOtherPorts(gateways: Gateways, others: readonly GatewayRuntime[]): Gateways {
-  const all = together([gateways, ...others.map(mainThreadGateways)])
-  return { ...gateways, report: () => all.report(), drain: (ms) => all.drain(ms) }
+export function withOtherPorts(s3: Gateways, grpc: Gateways, others: readonly GatewayRuntime[]): Gateways {
+  const all = together([s3, grpc, ...others.map(mainThreadGateways)])
+  return {
+    ...together([s3, grpc]),
+    listen: () => s3.listen(),
+    report: () => all.report(),
+    drain: (ms) => all.drain(ms),
+  }
 }
 
 export interface ThreadListeners {
@@ -107,7 +109,7 @@ export async function threadGateways(
 }
 
 /** Makes several gateways look like one. `listen` opens all their ports, and resolves with the first. */
-export const together = (parts: readonly Gateways[]): Gateways => ({
+const together = (parts: readonly Gateways[]): Gateways => ({
   listen: async () => (await Promise.all(parts.map((part) => part.listen())))[0]!,
   update: (view) => parts.forEach((part) => part.update(view)),
   hear: (event) => parts.forEach((part) => part.hear(event)),
@@ -175,8 +177,8 @@ export class GatewayThread implements Gateways {
     this.post({ type: 'sealed', ids })
   }
 
-  async report(): ReturnType<Gateways['report']> {
-    return merge([(await this.ask('report', { type: 'report' })).report])
+  async report(): Promise<GatewayReport> {
+    return (await this.ask('report', { type: 'report' })).report
   }
 
   async metrics(): Promise<MetricValues[]> {

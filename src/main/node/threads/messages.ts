@@ -33,7 +33,7 @@ export interface ThreadData {
 
 export interface GatewayReport {
   /** The placement groups that have a running upload. */
-  inUse: PgId[]
+  inUse: ReadonlySet<PgId>
   /** When the oldest running read started, by `monotonicMs`. It is null if no read runs. */
   oldestReadMs: number | null
 }

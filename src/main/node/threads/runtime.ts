@@ -42,6 +42,7 @@ import { importSources } from '../../features/imports/import-source.ts'
 import type { ReplicaTargets } from '../../features/replication/contract.ts'
 import { replicaTargets } from '../../features/replication/replica-target.ts'
 import { createKeyring, type Keyring } from '../../secrets/keyring.ts'
+import type { GatewayReport } from './messages.ts'
 
 /**
  * If looking up an access key or a bucket takes less time than this, it was probably a cache hit. Such a lookup is not
@@ -103,8 +104,7 @@ export interface StorageRuntime extends RegionalStorage {
 }
 
 export interface GatewayRuntime extends Pick<Gateway, 'serve'> {
-  inUse(): PgId[]
-  oldestReadMs(): number | null
+  report(): GatewayReport
   metrics(): Promise<MetricValues>
   traffic(): TrafficCounts
   listen(): Promise<{ port: number }>
@@ -420,9 +420,9 @@ export function createGatewayRuntime(
       },
     },
   })
+  const inUse = (): PgId[] => [...storage.databases.values()].flatMap(({ groups }) => groups.inUse)
   return {
-    inUse: () => [...storage.databases.values()].flatMap(({ groups }) => groups.inUse),
-    oldestReadMs: () => runningReads.oldestMs(),
+    report: () => ({ inUse: new Set(inUse()), oldestReadMs: runningReads.oldestMs() }),
     metrics: () => storage.metrics.values(),
     traffic: () => storage.metrics.traffic(),
     listen: () => gateway.listen(),

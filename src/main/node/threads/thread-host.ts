@@ -83,20 +83,15 @@ async function handle(work: ThreadWork, message: ToThread): Promise<void> {
       for (const { groups } of storage?.databases.values() ?? []) groups.leave(message.ids)
       return
     case 'listen':
-      return send(
-        await work.listen().then(
-          (number) => ({ type: 'listen', port: number }),
-          (error: unknown) => ({ type: 'listen', error: asError(error) }),
-        ),
+      return work.listen().then(
+        (number) => send({ type: 'listen', port: number }),
+        (error: unknown) => send({ type: 'listen', error: asError(error) }),
       )
     case 'serve':
       work.serve?.()
       return send({ type: 'serve' })
     case 'report':
-      return send({
-        type: 'report',
-        report: { inUse: runtime?.inUse() ?? [], oldestReadMs: runtime?.oldestReadMs() ?? null },
-      })
+      return send({ type: 'report', report: runtime?.report() ?? { inUse: new Set(), oldestReadMs: null } })
     case 'metrics':
       return send({ type: 'metrics', values: runtime === undefined ? [] : [await runtime.metrics()] })
     case 'traffic':
