@@ -17,7 +17,7 @@ import { addReflection } from './reflection.ts'
 import { type GatewaySource, s3Calls } from './s3/s3-calls.ts'
 import { AuthService, BucketService, ClusterService, ObjectService } from './services.ts'
 import { TlsFiles } from './tls-files.ts'
-import { limitTransfers, widenWindows, withShortLists } from './transfers.ts'
+import { adjustStreams, limitTransfers, withShortLists } from './transfers.ts'
 
 export interface GrpcServerOptions {
   listen: { host: string; port: number }
@@ -82,7 +82,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
       : experimental.createCertificateProviderServerCredentials(tls, null, false)
   try {
     const connections = await listen(address, server.createConnectionInjector(credentials), proxies)
-    widenWindows()
+    adjustStreams()
     const stop = async (): Promise<void> => {
       connections.close()
       await close(server)

@@ -4,10 +4,10 @@
  */
 import { type ServerInterceptor, ServerInterceptingCall, type ServiceDefinition, status } from '@grpc/grpc-js'
 import { subscribe } from 'node:diagnostics_channel'
-import type { ServerHttp2Stream } from 'node:http2'
+import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import { clientNetwork } from '../../shared/client-network.ts'
 import { assert } from '../../shared/errors.ts'
-import { BODY_WINDOW_MS, MAX_GRPC_TRANSFERS, MAX_PARTS, MIB } from '../../shared/limits.ts'
+import { BODY_WINDOW_MS, KIB, MAX_GRPC_TRANSFERS, MAX_PARTS, MIB } from '../../shared/limits.ts'
 import type { Proxies } from '../gateway/http/proxies.ts'
 import { addressOf } from './caller.ts'
 
@@ -82,14 +82,25 @@ export function withShortLists(service: ServiceDefinition): ServiceDefinition {
 /** How many bytes of an upload may be on their way. HTTP/2's default of 64 KiB would allow 64 MB/s at a 1 ms round trip. */
 const WINDOW_BYTES = MIB
 
-/** Enlarges HTTP/2's flow control windows for all connections of this thread. grpc-js has no option for its server. */
-export function widenWindows(): void {
+/** Adjusts the HTTP/2 streams of this thread where the server of grpc-js has no option. */
+export function adjustStreams(): void {
   const widened = new WeakSet<object>()
   subscribe('http2.server.stream.created', (message) => {
-    const { session } = (message as { stream: ServerHttp2Stream }).stream
+    const { stream, headers } = message as { stream: ServerHttp2Stream; headers: IncomingHttpHeaders }
+    if ((headers['grpc-encoding'] ?? 'identity') !== 'identity') readInPieces(stream)
+    const { session } = stream
     if (session === undefined || session.destroyed || widened.has(session)) return
     widened.add(session)
     session.settings({ initialWindowSize: WINDOW_BYTES })
     session.setLocalWindowSize(4 * WINDOW_BYTES)
   })
+}
+
+/** grpc-js unpacks all compressed messages of a chunk at once, and each KiB of them may become a MiB. */
+function readInPieces(stream: ServerHttp2Stream): void {
+  const push = stream.push.bind(stream)
+  stream.push = (chunk: Buffer | null) => {
+    for (; chunk !== null && chunk.length > KIB; chunk = chunk.subarray(KIB)) push(chunk.subarray(0, KIB))
+    return push(chunk)
+  }
 }

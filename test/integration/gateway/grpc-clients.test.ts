@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2'
 import { connect as connectTcp } from 'node:net'
 import { after, afterEach, before, test } from 'node:test'
+import zlib from 'node:zlib'
 import { status } from '@grpc/grpc-js'
 import { SignJWT } from 'jose'
 import { pino } from 'pino'
@@ -14,7 +15,9 @@ import {
   MAX_GRPC_CONNECTIONS_PER_ADDRESS,
   MAX_GRPC_TRANSFERS,
   MAX_PARTS,
+  MIB,
 } from '../../../src/shared/limits.ts'
+import { bytes } from '../../support/bytes.ts'
 import { GrpcClient, outcomeOf } from '../../support/grpc-client.ts'
 import { until } from '../../support/until.ts'
 import { ACCESS_KEY, type Harness, SECRET_KEY, startHarness } from './harness.ts'
@@ -72,6 +75,12 @@ function sessionFrom(localAddress: string): ClientHttp2Session {
   return session
 }
 
+function framed(body: Buffer, isCompressed = false): Buffer {
+  const prefix = Buffer.alloc(5, Number(isCompressed))
+  prefix.writeUInt32BE(body.length, 1)
+  return Buffer.concat([prefix, body])
+}
+
 /** Begins a call, and leaves its stream open. */
 function begin(
   session: ClientHttp2Session,
@@ -82,11 +91,7 @@ function begin(
   const { path, requestSerialize } = ObjectService.service[method]
   const head = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc' }
   const stream = session.request({ ...head, authorization: `Bearer ${token}`, ...metadata }).on('error', () => {})
-  if (message !== null) {
-    const [prefix, body] = [Buffer.alloc(5), requestSerialize(message)]
-    prefix.writeUInt32BE(body.length, 1)
-    stream.write(Buffer.concat([prefix, body]))
-  }
+  if (message !== null) stream.write(framed(requestSerialize(message)))
   return stream
 }
 
@@ -109,6 +114,22 @@ test('a list or map that no call needs is dropped at once, because it takes many
     () => grpc.put({ ...name, attributes: { metadata } }, ''),
   ])
     await assert.rejects(call, /Error deserializing request/)
+})
+
+test('compressed messages are unpacked when the call needs them, and not all at once', async (t) => {
+  const upload = (...messages: object[]) => {
+    const bodies = messages.map((message) => zlib.gzipSync(ObjectService.service.PutObject.requestSerialize(message)))
+    const stream = begin(sessionFrom('127.0.0.1'), 'PutObject', null, { 'grpc-encoding': 'gzip' })
+    return codeOf(stream.end(Buffer.concat(bodies.map((body) => framed(body, true)))))
+  }
+  const zeros = Array.from({ length: 12 }, () => ({ data: Buffer.alloc(MIB) }))
+  const unpack = t.mock.method(zlib, 'createGunzip')
+  assert.equal(await upload(...zeros), 'INVALID_ARGUMENT')
+  assert.equal(unpack.mock.callCount(), 1)
+
+  const [packed, messages] = [{ ...name, key: 'packed' }, [{ data: bytes(MIB) }, ...zeros, { data: bytes(5) }]]
+  assert.equal(await upload({ start: packed }, ...messages, { last: true }), 'OK')
+  assert.ok((await grpc.get(packed)).body.equals(Buffer.concat(messages.map(({ data }) => data))))
 })
 
 test('a trusted proxy may open a connection for each call, as nginx does, and its clients count one by one', async () => {
