@@ -2,15 +2,13 @@
 import { experimental, Server, ServerCredentials } from '@grpc/grpc-js'
 import { HealthImplementation } from 'grpc-health-check'
 import { MAX_GRPC_CALLS_PER_CONNECTION, MAX_GRPC_REQUEST_BYTES } from '../../shared/limits.ts'
-import type { Logger } from '../../shared/logger.ts'
 import type { Directory } from '../directory/contract.ts'
 import { Proxies } from '../gateway/http/proxies.ts'
-import type { MetadataPart } from '../metadata/contract.ts'
 import { authService } from './auth-service.ts'
 import { bucketService } from './bucket-service.ts'
 import { type Peer, peerOf } from './caller.ts'
 import { Challenges } from './challenges.ts'
-import { type StatusSource, clusterService } from './cluster-service.ts'
+import { clusterService, type ClusterServiceOptions } from './cluster-service.ts'
 import { listen } from './connections.ts'
 import { objectService } from './object-service.ts'
 import { addReflection } from './reflection.ts'
@@ -19,17 +17,13 @@ import { AuthService, BucketService, ClusterService, ObjectService } from './ser
 import { TlsFiles } from './tls-files.ts'
 import { adjustStreams, limitTransfers, withShortLists } from './transfers.ts'
 
-export interface GrpcServerOptions {
+export interface GrpcServerOptions extends Pick<ClusterServiceOptions, 'status' | 'metadata' | 'jwtSecret' | 'logger'> {
   listen: { host: string; port: number }
   tls: { certFile: string; keyFile: string } | null
-  jwtSecret: string
-  directory: Pick<Directory, 'caller'>
-  metadata: MetadataPart<{ journal: 'list' }>
-  status: StatusSource
   gateway: GatewaySource
   trustedProxies: readonly string[]
   plaintextTokens: boolean
-  logger: Logger
+  directory: Pick<Directory, 'caller'>
 }
 
 export interface GrpcServer {

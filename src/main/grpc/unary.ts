@@ -7,12 +7,9 @@ export function unary<Call, Answer>(
   logger: Logger,
   work: (call: Call) => Promise<NoInfer<Answer>>,
 ): (call: Call, send: sendUnaryData<Answer>) => void {
-  const answer = async (call: Call): Promise<Parameters<sendUnaryData<Answer>>> => {
-    try {
-      return [null, await work(call)]
-    } catch (error) {
-      return [toServiceError(error, logger)]
-    }
-  }
-  return (call, send) => void answer(call).then((answered) => send(...answered))
+  return (call, send) =>
+    void work(call).then(
+      (answer) => send(null, answer),
+      (error: unknown) => send(toServiceError(error, logger)),
+    )
 }

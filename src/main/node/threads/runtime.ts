@@ -103,13 +103,10 @@ export interface StorageRuntime extends RegionalStorage {
   close(): Promise<void>
 }
 
-export interface GatewayRuntime extends Pick<Gateway, 'serve'> {
+export interface GatewayRuntime extends Pick<Gateway, 'serve' | 'listen' | 'drain'> {
   report(): GatewayReport
   metrics(): Promise<MetricValues>
   traffic(): TrafficCounts
-  listen(): Promise<{ port: number }>
-  /** Refuses new requests. Resolves when the running requests have ended, or after `ms`. */
-  drain(ms: number): Promise<void>
 }
 
 type StorageHost = Pick<GatewayHost, 'native' | 'logger' | 'tracer' | 'view' | 'thread' | 'changed'> & {
