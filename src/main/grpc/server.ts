@@ -2,34 +2,28 @@
 import { experimental, Server, ServerCredentials } from '@grpc/grpc-js'
 import { HealthImplementation } from 'grpc-health-check'
 import { MAX_GRPC_CALLS_PER_CONNECTION, MAX_GRPC_REQUEST_BYTES } from '../../shared/limits.ts'
-import type { Logger } from '../../shared/logger.ts'
 import type { Directory } from '../directory/contract.ts'
 import { Proxies } from '../gateway/http/proxies.ts'
-import type { MetadataPart } from '../metadata/contract.ts'
 import { authService } from './auth-service.ts'
 import { bucketService } from './bucket-service.ts'
 import { type Peer, peerOf } from './caller.ts'
 import { Challenges } from './challenges.ts'
-import { type StatusSource, clusterService } from './cluster-service.ts'
+import { clusterService, type ClusterServiceOptions } from './cluster-service.ts'
 import { listen } from './connections.ts'
 import { objectService } from './object-service.ts'
 import { addReflection } from './reflection.ts'
 import { type GatewaySource, s3Calls } from './s3/s3-calls.ts'
 import { AuthService, BucketService, ClusterService, ObjectService } from './services.ts'
 import { TlsFiles } from './tls-files.ts'
-import { limitTransfers, widenWindows } from './transfers.ts'
+import { adjustStreams, limitTransfers, withShortLists } from './transfers.ts'
 
-export interface GrpcServerOptions {
+export interface GrpcServerOptions extends Pick<ClusterServiceOptions, 'status' | 'metadata' | 'jwtSecret' | 'logger'> {
   listen: { host: string; port: number }
   tls: { certFile: string; keyFile: string } | null
-  jwtSecret: string
-  directory: Pick<Directory, 'caller'>
-  metadata: MetadataPart<{ journal: 'list' }>
-  status: StatusSource
   gateway: GatewaySource
   trustedProxies: readonly string[]
   plaintextTokens: boolean
-  logger: Logger
+  directory: Pick<Directory, 'caller'>
 }
 
 export interface GrpcServer {
@@ -47,23 +41,24 @@ const CLOSE_MS = 2000
 /** Starts the server. @throws Error if it cannot listen on the address, or the TLS files cannot be used */
 export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcServer> {
   const { listen: address, directory, metadata, jwtSecret, status, logger } = options
+  const proxies = new Proxies(options.trustedProxies)
   const server = new Server({
     'grpc.max_receive_message_length': MAX_GRPC_REQUEST_BYTES,
     'grpc.max_concurrent_streams': MAX_GRPC_CALLS_PER_CONNECTION,
     'grpc.keepalive_time_ms': 30_000,
     'grpc.keepalive_timeout_ms': 10_000,
-    interceptors: [limitTransfers()],
+    'grpc.max_connection_idle_ms': 300_000,
+    interceptors: [limitTransfers(proxies)],
   })
   const health = new HealthImplementation()
   health.addToServer(server)
   addReflection(server)
   const authority = { challenges: new Challenges(), jwtSecret, hasTls: options.tls !== null }
-  const proxies = new Proxies(options.trustedProxies)
   const mayCarryToken = (call: Peer): boolean =>
     options.plaintextTokens || proxies.isConfidential(peerOf(call, authority.hasTls))
   const s3 = s3Calls(options.gateway, authority.hasTls)
-  server.addService(BucketService.service, bucketService(s3, logger))
-  server.addService(ObjectService.service, objectService(s3, logger))
+  server.addService(withShortLists(BucketService.service), bucketService(s3, logger))
+  server.addService(withShortLists(ObjectService.service), objectService(s3, logger))
   server.addService(AuthService.service, authService({ directory, logger, mayCarryToken, ...authority }))
   server.addService(ClusterService.service, clusterService({ status, metadata, logger, ...authority }))
   const setServing: GrpcServer['setServing'] = (services) => {
@@ -80,11 +75,10 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
       ? ServerCredentials.createInsecure()
       : experimental.createCertificateProviderServerCredentials(tls, null, false)
   try {
-    const connections = await listen(address, server.createConnectionInjector(credentials))
-    const stopWidening = widenWindows()
+    const connections = await listen(address, server.createConnectionInjector(credentials), proxies)
+    adjustStreams()
     const stop = async (): Promise<void> => {
       connections.close()
-      stopWidening()
       await close(server)
       tls?.close()
     }
