@@ -1,6 +1,6 @@
 /**
  * One object of 1 GiB over gRPC and over S3, on the same node, in turns. Both clients run in this process: grpc-js, and
- * Node's own HTTP client with presigned URLs. Both free their buffers early, or they would be slower than the node.
+ * Node's own HTTP client with presigned URLs. Both collect garbage as a node does, or they would be the limit.
  * Prints medians.
  */
 import assert from 'node:assert/strict'
@@ -12,6 +12,7 @@ import { parseArgs } from 'node:util'
 import { credentials, Metadata } from '@grpc/grpc-js'
 import { countGarbage } from '../src/main/grpc/s3/garbage.ts'
 import { ObjectService } from '../src/main/grpc/services.ts'
+import { fixHeapGrowth } from '../src/main/node/heap-growth.ts'
 import { makeBearerToken } from '../src/main/s3/bearer-token.ts'
 import { presignedUrl } from '../src/main/s3/presigned-url.ts'
 import { bytes } from '../test/support/bytes.ts'
@@ -32,6 +33,7 @@ const target = await startAnvil(
   { workers: null, gatewayThreads: null, drives: Number(values.drives) },
   { ANVIL_BOOTSTRAP_BUCKETS: NAME.bucket, ANVIL_UNDELETE_SECS: '0' },
 )
+fixHeapGrowth()
 const keys = connectionTo(target)
 const metadata = new Metadata()
 metadata.set('authorization', `Bearer ${await makeBearerToken(keys, { seconds: 3600 })}`)

@@ -1,5 +1,5 @@
-//! Index lookups that may read the drive. They do not hold the index's lock during that: commits need it, and on a hung
-//! drive it would never be released.
+//! Index lookups that may read the drive. A lookup does not hold the index's lock while it reads. Otherwise a hung drive
+//! would block all commits, which need that lock.
 
 use std::collections::HashMap;
 use std::sync::Arc;
