@@ -1,7 +1,7 @@
 /**
  * One object of 1 GiB over gRPC and over S3, on the same node, in turns. Both clients run in this process: grpc-js, and
- * Node's own HTTP client with presigned URLs. Both collect garbage as a node does, or they would be the limit.
- * Prints medians.
+ * Node's own HTTP client with presigned URLs. The process collects garbage as a node does. Otherwise the clients would
+ * be slower than the node. Prints medians.
  */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

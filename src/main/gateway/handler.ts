@@ -233,8 +233,8 @@ export class RequestHandler {
   }
 
   /**
-   * Adds a request that got status 401 or 403 to the bucket's access log, unless it has a line already. A request with a wrong
-   * signature has none, because it was refused before its bucket was looked up.
+   * Adds a request that got status 401 or 403 to the bucket's access log, unless it has a line already. A request with
+   * a wrong signature has none, because it was refused before its bucket was looked up.
    */
   async #logRefusal(request: ClientRequest): Promise<void> {
     const { bucketName } = request

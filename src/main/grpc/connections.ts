@@ -1,4 +1,4 @@
-/** The listening socket of the gRPC server. It limits the connections in total, and of each address but proxies. */
+/** The listening socket of the gRPC server. It limits all connections, and those of each address that is no proxy. */
 import type { ConnectionInjector } from '@grpc/grpc-js'
 import { createServer, type AddressInfo } from 'node:net'
 import { clientNetwork } from '../../shared/client-network.ts'

@@ -13,7 +13,10 @@ import { addressOf } from './caller.ts'
 
 const OBJECTS = '/anvil.v1.ObjectService/'
 
-/** Refuses calls beyond MAX_GRPC_TRANSFERS. A call counts until its request has arrived; one for objects, to its end. */
+/**
+ * Refuses calls beyond MAX_GRPC_TRANSFERS. A call of ObjectService counts until it ends. Any other call counts until its
+ * request has arrived.
+ */
 export function limitTransfers(proxies: Proxies): ServerInterceptor {
   const open = new Map<string, number>()
   let total = 0
@@ -62,7 +65,7 @@ export function limitTransfers(proxies: Proxies): ServerInterceptor {
 
 /**
  * Makes a service drop a message with an overlong list or map as soon as it is decoded. Decoded, a message full of empty
- * entries takes forty times its size. The limit is generous, so that a few parts too many still get S3's error.
+ * entries takes forty times its size. The limit is generous, so that a list of 10,001 parts still gets S3's own error.
  */
 export function withShortLists(service: ServiceDefinition): ServiceDefinition {
   const checked = (value: unknown): unknown => {

@@ -8,7 +8,7 @@ import { MAX_CLOCK_SKEW_MS } from '../../shared/limits.ts'
 
 const AUDIENCE = 'anvil'
 const ALGORITHM = 'HS256'
-/** The tolerance is for the claim `nbf`. The gateway checks `exp` itself, without any. */
+/** The tolerance is for the claim `nbf`. The gateway checks `exp` itself, with no tolerance. */
 const CHECKS = { algorithms: [ALGORITHM], clockTolerance: MAX_CLOCK_SKEW_MS / 1000 }
 
 export interface TokenKeys {

@@ -259,7 +259,7 @@ export async function completeUpload(
 export class BegunUpload {
   /** The upload to resume, or null if there is none. */
   upload: RemoteUpload | null
-  /** The words that were saved with the id. */
+  /** The extra values that `keep` saved with the id of the upload. */
   readonly notes: string[]
   readonly #file: string
 

@@ -70,7 +70,7 @@ const json = (client: S3Client, url: string): Promise<{ value: unknown; next: st
     return { value: JSON.parse(Buffer.concat(chunks).toString()), next: link && new URL(link, url).href }
   })
 
-/** After a lost connection, the download goes on where it was. It gives up only if it gets no further. */
+/** After a lost connection, the download resumes. It fails only if all retries bring no new bytes. */
 async function* download(client: S3Client, url: string, from: number, size: number): AsyncGenerator<Uint8Array> {
   async function* rest(): AsyncGenerator<Uint8Array, void> {
     if (from === size) return

@@ -16,9 +16,9 @@ import { folderSource } from './source.ts'
 import { isConflict, reposIn, StoredRepo, unchanged, unlessRefused } from './stored-repo.ts'
 import { type FileUpload, HASH_HEADER, hasContent, uploadVerified } from './verified-upload.ts'
 
-/** One attempt each to copy and to fetch a file, one more after a conflict, and a last look. */
+/** The attempts for one file: a copy, a download, a retry after a conflict, and a final check. */
 const ATTEMPTS = 4
-/** It is as long as the ETag of an object with the most parts. */
+/** The longest ETag that an object can have. The check of the manifest's size uses it. */
 const LONGEST_ETAG = `"${'0'.repeat(32)}-10000"`
 
 /** @param folder the folder to push, or null to pull from the hub */

@@ -21,7 +21,7 @@ export const isConflict = (error: unknown): boolean =>
   error instanceof S3Failure &&
   (error.status === 412 || ['ConditionalRequestConflict', 'NoSuchKey'].includes(error.code))
 
-/** Catches a refusal of a step that only saves a download. */
+/** Ignores an S3 error below status 500. Use it for optional steps, where the file can be downloaded instead. */
 export function unlessRefused(error: unknown): void {
   if (!(error instanceof S3Failure && error.status < 500)) throw error
 }
@@ -118,7 +118,7 @@ export class StoredRepo implements Repo {
     }
   }
 
-  /** A damaged document counts as missing, so that a pull can replace it. The range cuts one that is too large. */
+  /** A damaged document counts as missing, so that a pull can replace it. A Range header limits the bytes read. */
   async #read<T>(key: string, parse: Parse<T>): Promise<{ seen: Seen | null; value: T | null }> {
     const seen = await this.find('GET', key, { range: `bytes=-${MAX_MANIFEST_BYTES}` })
     try {

@@ -55,7 +55,8 @@ async function uploadParts(fileUpload: FileUpload, condition: Record<string, str
   const resumable = file.sha256 === undefined ? null : await createSHA256()
   const hash = resumable ?? beginHash(file)
   const save = (): string => Buffer.from(resumable?.save() ?? []).toString('hex')
-  // Each version of the library has another first state, and cannot load the states of other versions.
+  // hash-wasm cannot load a state that another version has saved. The initial state differs between versions, so it is
+  // part of the upload's name.
   const begun = new BegunUpload(client, [hashOf(file), save()], to)
   const [count = '0', savedParts, state = ''] = begun.notes
   const known = [...(await begun.parts()).values()]

@@ -61,7 +61,7 @@ export const refsKey = (repo: Repo): string => `${repoPrefix(repo)}refs.json`
 export const manifestKey = (repo: Repo, commit: string): string => `${repoPrefix(repo)}${commit}.jsonl`
 export const fileKey = (repo: Repo, commit: string, path: string): string => `${repoPrefix(repo)}${commit}/${path}`
 
-/** The hub's rule for names. The hub's URLs reserve two names of organisations. */
+/** The hub's rule for names. No organisation may be named `api` or `datasets`, because the URLs use these words. */
 export const isRepoName = (name: string): boolean =>
   /^(\w([\w.-]{0,94}\w)?\/)?\w([\w.-]{0,94}\w)?$/.test(name) && !/--|\.\.|^(api|datasets)\//.test(name)
 

@@ -1,6 +1,6 @@
 /**
- * Frees the buffers of messages early. grpc-js allocates two for each message, and little else. Left alone, V8 would
- * answer that with a full garbage collection every few dozen MiB, which costs more than the transfer itself.
+ * Frees the buffers of messages early. grpc-js allocates two buffers for each message. By default, V8 frees them with a
+ * full garbage collection every few dozen MiB, which costs more CPU than the transfer itself.
  */
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'

@@ -35,7 +35,7 @@ export interface S3Request {
   document?: string
 }
 
-/** The headers that a client may give as such. */
+/** The headers that a client may put into the field `headers`. */
 const FREE = /^(x-amz-|content-(disposition|encoding|language|md5)$|cache-control$|expires$)/
 /** Headers that would choose another operation, another caller, or another framing of the body. */
 const RESERVED = /^x-amz-(copy-source|content-sha256|decoded-content-length|trailer|security-token)$/

@@ -29,7 +29,7 @@ async function open(): Promise<GatewayRuntime> {
   return opened.runtime
 }
 
-/** Refuses new calls, and waits for the gateway if it is being opened. The call that opens it reports a failure. */
+/** Refuses new calls, and waits for the gateway if it is being opened. If that fails, the waiting calls get the error. */
 async function stopServing(): Promise<void> {
   refusal = 'this node is shutting down'
   server?.setServing('none')

@@ -37,7 +37,7 @@ export const host: GatewayHost = {
   changed: (event) => send({ type: 'event', event }),
 }
 
-/** Returns a function that runs its namesake on the main thread. */
+/** Returns a function that calls the main thread's function of this name. */
 export function onMainThread<Name extends keyof MainThread>(name: Name): MainThread[Name] {
   const call = async (...args: unknown[]): Promise<unknown> => {
     const { port1, port2: reply } = new MessageChannel()
