@@ -4,6 +4,7 @@ import { AnvilError } from '../../shared/errors.ts'
 import { MAX_CACHED_NAMES } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Keyring } from '../secrets/keyring.ts'
+import { Announcements, MANY } from './announcements.ts'
 import { selectCallers } from './apps.ts'
 import { BucketLoader } from './bucket-loader.ts'
 import { createCache, type Cache } from './cache.ts'
@@ -14,18 +15,6 @@ import { gatherLookups, type FoundRows } from './lookups.ts'
 
 /** How long the absence of a name is cached. It is short, because another node may create the name at any time. */
 const ABSENT_TTL_MS = 500
-
-const MAX_TOLD_CHANGES = 50
-/**
- * A special value that is sent to the other nodes instead of a long list of changed cache entries. It tells them to
- * read the changes from the database themselves.
- */
-const MANY: Change = { kind: 'app', key: '' }
-/**
- * How many changes a node remembers as already known to the other nodes. A change beyond this limit may be sent to them
- * twice, which is harmless.
- */
-const MAX_HEARD_CHANGES = 10_000
 
 export interface Caches {
   callers: Cache<Caller>
@@ -90,56 +79,37 @@ export async function keepFresh(
   { pool, logger, onOwnChange = () => {}, onDatabase = () => {}, pollPauseMs }: RefreshOptions,
 ): Promise<Refresher> {
   const invalidate = ({ kind, key }: Change): void => (kind === 'app' ? callers : buckets).invalidate(key)
-  const onGap = (): void => {
-    callers.expireAll()
-    buckets.expireAll()
-    onDatabase()
-  }
-  /**
-   * Counts the changes that this node has made or was told about since the last poll. The next poll finds these changes
-   * in the database again, and must not send them to the other nodes a second time.
-   */
-  const heard = new Map<string, number>()
-  const nameOf = ({ kind, key }: Change): string => `${kind} ${key}`
-  let isAsked = false
-  const hear = (change: Change): void => {
-    if (change.key === MANY.key) {
-      isAsked = true
-      return void feed.now()
-    }
-    invalidate(change)
-    const name = nameOf(change)
-    if (heard.size < MAX_HEARD_CHANGES) heard.set(name, (heard.get(name) ?? 0) + 1)
-  }
-  const bucketChanged = (name: string): void => {
-    hear({ kind: 'bucket', key: name })
-    onOwnChange({ kind: 'bucket', key: name })
-  }
-  const onPolled = (changes: readonly Change[], more: boolean): void => {
-    const news = new Map<string, Change>()
-    for (const change of changes) {
-      const name = nameOf(change)
-      const times = heard.get(name) ?? 0
-      if (times > 0) heard.set(name, times - 1)
-      else news.set(name, change)
-    }
-    if (isAsked) isAsked = false
-    else if (more || news.size > MAX_TOLD_CHANGES) onOwnChange(MANY)
-    else for (const change of news.values()) onOwnChange(change)
-    // Reset the counts after each poll, because they can be too high. If this node receives its own broadcast of a
-    // change, it counts that change twice, but the poll finds it only once. With the leftover count, the next change of
-    // the same entry would look already known, and would not be sent to the other nodes.
-    heard.clear()
-  }
+  const announcements = new Announcements()
   const feed = await followChanges({
     pool,
     logger,
     pauseMs: pollPauseMs,
-    onChange: invalidate,
-    onDatabase,
-    onGap,
-    onPolled,
+    onChange(change) {
+      invalidate(change)
+      announcements.found(change)
+    },
+    onDatabase(number) {
+      onDatabase()
+      announcements.found({ ...MANY, number })
+    },
+    onGap(head, isFirst) {
+      callers.expireAll()
+      buckets.expireAll()
+      onDatabase()
+      if (!isFirst) announcements.gap(head)
+    },
+    onPolled: () => announcements.take().forEach((change) => onOwnChange(change)),
   })
+  const hear = (change: Change): void => {
+    announcements.heard(change)
+    // All threads of all nodes hear MANY at the same moment. If each announced what it finds, there would be a flood.
+    if (change.key === MANY.key) void feed.catchUp()
+    else invalidate(change)
+  }
+  const bucketChanged = (key: string): void => {
+    invalidate({ kind: 'bucket', key })
+    onOwnChange({ kind: 'bucket', key })
+  }
   return { feed, hear, bucketChanged }
 }
 

@@ -2,7 +2,6 @@
  * Polls the list of changes in the global database. This is how changes by an operator or by another region reach this
  * node's cache.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClientBase } from 'pg'
 import type { Logger } from '../../shared/logger.ts'
 import type { GlobalPool } from './global-pool.ts'
@@ -11,26 +10,29 @@ import type { GlobalPool } from './global-pool.ts'
 export interface Change {
   kind: 'app' | 'bucket'
   key: string
+  /** The number in the table `changes`. It is missing if the thread that announces the change has not read it there. */
+  number?: number
 }
+
+export type NumberedChange = Required<Change>
 
 export interface ChangeFeed {
   /** Asks the database now. Returns the changes of the last seconds, so two calls may return the same change. */
   now(): Promise<Change[]>
+  /** Asks the database now, but does not call `onPolled`. */
+  catchUp(): Promise<void>
   stop(): Promise<void>
 }
 
 interface FeedOptions {
   pool: GlobalPool
-  onChange(change: Change): void
-  /** Called when a database was added to a region. */
-  onDatabase?(): void
-  /** Called when changes may have been missed, so that everything in the cache may be stale. */
-  onGap(): void
-  /**
-   * Called after each poll with the changes that the poll has found. If `more` is true, the list is incomplete. The
-   * other nodes must then be told to poll the database themselves.
-   */
-  onPolled?(changes: readonly Change[], more: boolean): void
+  onChange(change: NumberedChange): void
+  /** Called when a database was added to a region, with the number of that change. */
+  onDatabase(number: number): void
+  /** Called when changes up to the number `head` may have been missed, so that everything in the cache may be stale. */
+  onGap(head: number, isFirstPoll: boolean): void
+  /** Called after the other callbacks of a poll. */
+  onPolled(): void
   logger: Logger
   /** The time until the next poll. @default 2 s */
   pauseMs?(): number
@@ -48,6 +50,7 @@ const PAUSE_MS = 2000
 
 interface FeedRow {
   head: string
+  number: string | null
   kind: Change['kind'] | 'database' | null
   key: string | null
 }
@@ -56,13 +59,12 @@ interface FeedRow {
 export async function followChanges({
   pool,
   onChange,
-  onDatabase = () => {},
+  onDatabase,
   onGap,
-  onPolled = () => {},
+  onPolled,
   logger,
   pauseMs = () => PAUSE_MS,
 }: FeedOptions): Promise<ChangeFeed> {
-  const stopping = new AbortController()
   /** The number of the last change that was seen, or null before the first successful poll. */
   let position: number | null = null
   let recent: { change: Change; seenMs: number }[] = []
@@ -75,55 +77,59 @@ export async function followChanges({
     const isGap = position === null || head < position || head - position > KEPT
     const isFirst = position === null
     position = head
-    if (isGap) {
-      onGap()
-      if (!isFirst) onPolled([], true)
-      return
+    if (isGap) return onGap(head, isFirst)
+    for (const { kind, key, number } of rows) {
+      if (kind === 'database') onDatabase(Number(number))
+      else if (kind !== null && key !== null) seen({ kind, key, number: Number(number) })
     }
-    const changes: Change[] = []
-    for (const { kind, key } of rows)
-      if ((kind === 'app' || kind === 'bucket') && key !== null) changes.push({ kind, key })
-    const isDatabase = rows.some(({ kind }) => kind === 'database')
-    for (const change of changes) seen(change)
-    if (isDatabase) onDatabase()
-    onPolled(changes, isDatabase)
   }
 
-  const seen = (change: Change): void => {
+  const seen = (change: NumberedChange): void => {
     recent.push({ change, seenMs: performance.now() })
     if (recent.length > MAX_RECENT) recent = recent.slice(-MAX_RECENT / 2)
     onChange(change)
   }
 
-  /** Polls run one after the other. With two at once, the slower answer could report old changes as new. */
-  let last = Promise.resolve()
-  const tryPoll = (): Promise<void> => {
-    last = last
-      .then(poll)
-      .catch((error: unknown) =>
-        logger.debug({ err: error }, 'the change sequence of the global database could not be read'),
-      )
-    return last
+  let timer: NodeJS.Timeout | undefined
+  let dueMs = Infinity
+  let isStopped = false
+  /** Plans the next regular poll, unless an earlier one is planned. */
+  const plan = (inMs: number): void => {
+    if (isStopped || performance.now() + inMs >= dueMs) return
+    clearTimeout(timer)
+    dueMs = performance.now() + inMs
+    timer = setTimeout(() => {
+      dueMs = Infinity
+      void tryPoll(onPolled)
+    }, inMs).unref()
   }
 
+  /** Polls run one after the other. With two at once, the slower answer could report old changes as new. */
+  let last = Promise.resolve()
+  const tryPoll = (after?: () => void): Promise<void> =>
+    (last = last.then(async () => {
+      try {
+        await poll()
+        after?.()
+      } catch (error) {
+        logger.debug({ err: error }, 'the change sequence of the global database could not be read')
+        // The poll may have been this thread's only news of a change, and the regular poll may be minutes away.
+        plan(PAUSE_MS)
+      }
+      plan(pauseMs())
+    }))
+
   await tryPoll()
-  const following = (async () => {
-    while (!stopping.signal.aborted) {
-      // `stop()` aborts this sleep.
-      await sleep(position === null ? PAUSE_MS : pauseMs(), undefined, { signal: stopping.signal, ref: false }).catch(
-        () => {},
-      )
-      if (!stopping.signal.aborted) await tryPoll()
-    }
-  })()
   return {
     async now() {
-      await tryPoll()
+      await tryPoll(onPolled)
       return recent.filter(({ seenMs }) => performance.now() - seenMs < RECENT_MS).map(({ change }) => change)
     },
+    catchUp: () => tryPoll(),
     async stop() {
-      stopping.abort()
-      await following
+      isStopped = true
+      clearTimeout(timer)
+      await last
     },
   }
 }
@@ -135,8 +141,8 @@ export async function followChanges({
 async function selectChanges(client: ClientBase, position: number | null): Promise<FeedRow[]> {
   const { rows } = await client.query<FeedRow>({
     name: 'changes',
-    text: `SELECT h.number AS head, c.kind, c.key FROM change_head h LEFT JOIN changes c ON c.number > $1
-      ORDER BY c.number`,
+    text: `SELECT h.number AS head, c.number, c.kind, c.key FROM change_head h
+      LEFT JOIN changes c ON c.number > $1 ORDER BY c.number`,
     values: [position ?? Number.MAX_SAFE_INTEGER],
   })
   return rows

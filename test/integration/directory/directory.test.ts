@@ -168,7 +168,7 @@ describe('the directory', () => {
 
   test('a bucket that this node makes is there for its next lookup, even after a look in vain', async () => {
     const told: Change[] = []
-    const directory = await rig.open({ onOwnChange: (change) => told.push(change) })
+    const directory = await rig.open({ onOwnChange: (change) => told.push(change), pollPauseMs: () => 3_600_000 })
     assert.equal(await directory.bucket('soon'), null)
     const bucket = await directory.createBucket({ name: 'soon', tenantId: rig.tenant, region: 'local' })
     assert.deepEqual(await directory.bucket('soon'), bucket)
@@ -201,24 +201,6 @@ describe('the directory', () => {
       directory.createBucket({ name: 'x', tenantId: rig.tenant, region: 'mars' }),
       kind('InvalidArgument'),
     )
-  })
-
-  test('the node that finds a change tells the others, unless they know it', async () => {
-    const told: Change[] = []
-    const directory = await rig.open({ onOwnChange: (change) => told.push(change), pollPauseMs: () => 3_600_000 })
-    const change: Change = { kind: 'app', key: (await rig.newApp('found')).accessKey }
-    await directory.refresh()
-    told.length = 0
-    await rig.admin((client) => setAppDisabled(client, change.key, true))
-    await directory.refresh()
-    assert.deepEqual(told, [change])
-    await rig.admin((client) => setAppDisabled(client, change.key, false))
-    directory.invalidate(change)
-    await directory.refresh()
-    assert.deepEqual(told, [change], 'another node has told it')
-    for (let i = 0; i < 60; i++) await rig.newApp(`many-${i}`)
-    await directory.refresh()
-    assert.deepEqual(told.slice(1), [{ kind: 'app', key: '' }], 'the others look for themselves')
   })
 
   test('buckets are listed by name, in pages, from a prefix', async () => {

@@ -59,6 +59,7 @@ export const news: fc.Arbitrary<News> = fc.oneof(
       fc.oneof(
         text.map((name) => ({ kind: 'bucket' as const, key: name })),
         text.map((name) => ({ kind: 'app' as const, key: name })),
+        fc.tuple(text, incarnation).map(([name, change]) => ({ kind: 'app' as const, key: name, number: change })),
         number.map((id) => ({ kind: 'group' as const, pgId: id as PgId })),
       ),
     )

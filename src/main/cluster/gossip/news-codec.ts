@@ -38,7 +38,9 @@ export function noticeNews({ key, record: { incarnation } }: SignedRecord): News
 export function eventNews(origin: NodeId, process: string, number: number, event: ClusterEvent): News {
   if (event.kind !== 'group' && Buffer.byteLength(event.key) > MAX_EVENT_KEY_BYTES)
     throw new RangeError('the key of a cluster event is too long')
-  const payload = event.kind === 'group' ? numberBytes(event.pgId) : textBytes(event.key)
+  const change = changeNumberOf(event)
+  const subject = event.kind === 'group' ? numberBytes(event.pgId) : textBytes(event.key)
+  const payload = subject + (change === undefined ? 0 : numberBytes(change))
   return {
     kind: 'event',
     origin,
@@ -66,7 +68,7 @@ export function writeNews(out: Writer, news: News): void {
     case 'notice':
       out.byte(NOTICE).key(news.member).number(news.incarnation)
       return
-    case 'event':
+    case 'event': {
       out
         .byte(EVENT)
         .text(news.origin)
@@ -75,6 +77,9 @@ export function writeNews(out: Writer, news: News): void {
         .byte(EVENT_KINDS.indexOf(news.event.kind))
       if (news.event.kind === 'group') out.number(news.event.pgId)
       else out.text(news.event.key)
+      const change = changeNumberOf(news.event)
+      if (change !== undefined) out.number(change)
+    }
   }
 }
 
@@ -108,8 +113,13 @@ export function readNews(input: Reader): News | null {
 function readEvent(item: Reader): ClusterEvent | null {
   const kind = EVENT_KINDS[item.byte()]
   if (kind === undefined) return null
-  return kind === 'group' ? { kind, pgId: item.number() as PgId } : { kind, key: item.text(MAX_EVENT_KEY_BYTES) }
+  if (kind === 'group') return { kind, pgId: item.number() as PgId }
+  const key = item.text(MAX_EVENT_KEY_BYTES)
+  return kind === 'region' || item.left === 0 ? { kind, key } : { kind, key, number: item.number() }
 }
+
+/** The number of a change is the optional last field of its event. Older versions ignore it, and do not pass it on. */
+const changeNumberOf = (event: ClusterEvent): number | undefined => ('number' in event ? event.number : undefined)
 
 /** Given the size of an encoded update including its length prefix, returns the size without the prefix. */
 function contentBytes(bytes: number): number {

@@ -49,12 +49,12 @@ export interface Member extends MemberRecord {
 }
 
 /**
- * A change that a node broadcasts, so that the other nodes update their caches. An event may be lost. A cache then
- * stays stale until its entry expires.
+ * A change that a node broadcasts, so that the other nodes update their caches. An event may be lost. A node then
+ * finds the change in the database (rule `lost-events`).
  */
 export type ClusterEvent =
-  | { kind: 'app'; key: string }
-  | { kind: 'bucket'; key: string }
+  /** An access key or a bucket has changed. `number` is the place of that change in the global database's list. */
+  | { kind: 'app' | 'bucket'; key: string; number?: number }
   /** A placement group has changed its state or its drives, or was deleted. Nodes must read it again. */
   | { kind: 'group'; pgId: PgId }
   /** Says whether the region has background work. One node reads this from the database for all (region-watch.ts). */

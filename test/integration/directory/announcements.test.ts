@@ -1,0 +1,104 @@
+/**
+ * How a change reaches the caches of other threads and nodes. These poll rarely, so they rely on the announcement of
+ * whoever finds the change first. Here, directories poll only when a test says so.
+ */
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import { setAppDisabled } from '../../../src/main/admin/apps.ts'
+import type { DirectoryOptions } from '../../../src/main/directory/cached-directory.ts'
+import type { Change } from '../../../src/main/directory/change-feed.ts'
+import { until } from '../../support/until.ts'
+import { directoryRig, proxyTo, type DirectoryRig } from './rig.ts'
+
+const cleanup: (() => unknown)[] = []
+let rig: DirectoryRig
+before(async () => {
+  rig = await directoryRig({ after: (work) => cleanup.push(work) })
+})
+after(async () => {
+  for (let work = cleanup.pop(); work; work = cleanup.pop()) await work()
+})
+
+async function open(options: Partial<DirectoryOptions> = {}) {
+  const announced: Change[] = []
+  const directory = await rig.open({
+    onOwnChange: (change) => announced.push(change),
+    pollPauseMs: () => 3_600_000,
+    ...options,
+  })
+  /** Polls, and returns what was announced since the last call. */
+  const poll = async () => (await directory.refresh(), announced.splice(0))
+  return { directory, announced, poll }
+}
+
+const keysOf = (changes: Change[]) => changes.map(({ key }) => key)
+const newKey = async (name: string) => (await rig.newApp(name)).accessKey
+const disable = (key: string) => rig.admin((client) => setAppDisabled(client, key, true))
+const changeMany = () =>
+  rig.admin((client) => client.query(`SELECT record_change('app', 'many-' || i) FROM generate_series(1, 60) i`))
+
+test('the node that finds a change announces it, unless another has done so', async () => {
+  const key = await newKey('found')
+  const [first, second] = [await open(), await open()]
+  await disable(key)
+  const changes = await first.poll()
+  assert.deepEqual(keysOf(changes), [key])
+  second.directory.invalidate(changes[0]!)
+  assert.deepEqual(await second.poll(), [])
+})
+
+test('a late announcement of one change does not hide the next change of the same key', async () => {
+  const [first, second] = [await open(), await open()]
+  const key = await newKey('late')
+  const [ofFirst, ofSecond] = [await first.poll(), await second.poll()]
+  ofSecond.forEach(first.directory.invalidate)
+  ofFirst.forEach(second.directory.invalidate)
+  await rig.admin((client) => client.query(`SELECT record_change('app', $1)`, [key]))
+  assert.deepEqual([keysOf(await first.poll()), keysOf(await second.poll())], [[key], [key]])
+})
+
+test('an announcement of an older version, which has no number, invalidates the entry and hides nothing', async () => {
+  const key = await newKey('older')
+  const { directory, poll } = await open()
+  await directory.caller(key)
+  await disable(key)
+  directory.invalidate({ kind: 'app', key })
+  assert.equal((await directory.caller(key))?.disabled, true)
+  assert.deepEqual(keysOf(await poll()), [key])
+})
+
+test('many changes are announced as one, and those who hear it do not repeat it', async () => {
+  const [first, second] = [await open(), await open()]
+  await changeMany()
+  const changes = await first.poll()
+  assert.deepEqual(keysOf(changes), [''])
+  second.directory.invalidate(changes[0]!)
+  assert.deepEqual(await second.poll(), [])
+})
+
+test('a change just after many others is announced at the next turn of the node that has found it', async () => {
+  const key = await newKey('straggler')
+  const [first, second] = [await open(), await open()]
+  await second.directory.caller(key)
+  await changeMany()
+  const [many] = await first.poll()
+  await disable(key)
+  second.directory.invalidate(many!)
+  await until('the second has polled', async () => (await second.directory.caller(key))?.disabled)
+  assert.deepEqual(second.announced, [], 'all nodes poll at this moment, and must not all announce')
+  assert.deepEqual(keysOf(await second.poll()), [key])
+})
+
+test('a poll for many changes is repeated if the database was away', async (t) => {
+  const key = await newKey('missed')
+  const proxy = await proxyTo(t, rig.database)
+  const [first, second] = [await open(), await open({ database: proxy.config, waitMs: 200 })]
+  await second.directory.caller(key)
+  await changeMany()
+  await disable(key)
+  proxy.away()
+  second.directory.invalidate((await first.poll())[0]!)
+  await second.poll()
+  proxy.back()
+  await until('the key is disabled', async () => (await second.directory.caller(key))?.disabled)
+})
