@@ -206,6 +206,26 @@ for (const versions of [false, true]) {
   })
 }
 
+test('a menu takes the focus at once, and leaves it where a quick key press has put it', options, async () => {
+  await open('quick', ['file'])
+  const button = page.getByRole('button', { name: 'Actions for file' })
+  await button.waitFor()
+  const focused = await page.evaluate(`(async () => {
+    const button = document.querySelector('[aria-label="Actions for file"]')
+    const menu = button.popoverTargetElement
+    const place = () => [...menu.querySelectorAll('[role=menuitem]')].indexOf(document.activeElement)
+    const toggled = new Promise((resolve) => menu.addEventListener('toggle', resolve))
+    button.click()
+    const atOnce = place()
+    document.activeElement.dispatchEvent(new KeyboardEvent('keydown', { key: 'ArrowDown', bubbles: true }))
+    await toggled
+    return [atOnce, place()]
+  })()`)
+  assert.deepEqual(focused, [0, 1])
+  await button.click()
+  await page.getByRole('menu').waitFor({ state: 'hidden' })
+})
+
 test('a name with .., and a folder inside itself, are refused', options, async () => {
   await open('refusing', ['a/a/a/x', 'a/a/x', 'file'])
   for (const [menu, entry, label, value, reason] of [

@@ -22,10 +22,11 @@ export function Menu({ label, items, class: className = 'button plain icon', chi
   const id = useId()
   const menu = useRef<HTMLDivElement>(null)
   const button = useRef<HTMLButtonElement>(null)
-  const place = (): void => {
-    // The browser reports the opening later than it happens, so the menu may have left the page by then.
-    if (button.current === null) return
-    const { left, right, top, bottom } = button.current.getBoundingClientRect()
+  // The click opens the menu and moves the focus in one step. The `toggle` event may come after the next key press.
+  const toggle = (event: MouseEvent): void => {
+    event.preventDefault()
+    if (!menu.current!.togglePopover()) return
+    const { left, right, top, bottom } = button.current!.getBoundingClientRect()
     const { offsetWidth, offsetHeight, style } = menu.current!
     style.left = `${Math.max(8, left + offsetWidth > innerWidth - 8 ? right - offsetWidth : left)}px`
     style.top = `${bottom + offsetHeight + 12 > innerHeight ? Math.max(8, top - offsetHeight - 4) : bottom + 4}px`
@@ -53,19 +54,11 @@ export function Menu({ label, items, class: className = 'button plain icon', chi
         aria-label={children === undefined ? label : undefined}
         aria-haspopup="menu"
         popovertarget={id}
+        onClick={toggle}
       >
         {children ?? <Icon name="more" />}
       </button>
-      <div
-        ref={menu}
-        id={id}
-        class="menu"
-        popover="auto"
-        role="menu"
-        aria-label={label}
-        onKeyDown={move}
-        onToggle={(event) => event.newState === 'open' && place()}
-      >
+      <div ref={menu} id={id} class="menu" popover="auto" role="menu" aria-label={label} onKeyDown={move}>
         {items.map((item, i) => {
           if (item === false) return null
           if (item === 'line') return <hr key={i} />
