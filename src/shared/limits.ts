@@ -336,6 +336,8 @@ export const MAX_GRPC_CALLS_PER_CONNECTION = 32
 export const MAX_GRPC_TRANSFERS = 256
 /** The size limit of one gRPC message: 1 MiB of data with its metadata, or a list of 10,000 parts with checksums. */
 export const MAX_GRPC_REQUEST_BYTES = 1536 * KIB
+/** The most fields of one gRPC message, besides its list of parts. Each entry of a map has three. */
+export const MAX_GRPC_FIELDS = 4096
 /** The longest life of a user's bearer token: a year. */
 export const MAX_BEARER_TOKEN_SECONDS = 366 * 86_400
 /** The longest policy that AssumeRole or a bearer token takes as text. White space does not count. */

@@ -10,12 +10,13 @@ import { type Peer, peerOf } from './caller.ts'
 import { Challenges } from './challenges.ts'
 import { clusterService, type ClusterServiceOptions } from './cluster-service.ts'
 import { listen } from './connections.ts'
+import { withFewFields } from './decoding.ts'
 import { objectService } from './object-service.ts'
 import { addReflection } from './reflection.ts'
 import { type GatewaySource, s3Calls } from './s3/s3-calls.ts'
 import { AuthService, BucketService, ClusterService, ObjectService } from './services.ts'
 import { TlsFiles } from './tls-files.ts'
-import { adjustStreams, limitTransfers, withShortLists } from './transfers.ts'
+import { adjustStreams, limitTransfers } from './transfers.ts'
 
 export interface GrpcServerOptions extends Pick<ClusterServiceOptions, 'status' | 'metadata' | 'jwtSecret' | 'logger'> {
   listen: { host: string; port: number }
@@ -57,8 +58,8 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   const mayCarryToken = (call: Peer): boolean =>
     options.plaintextTokens || proxies.isConfidential(peerOf(call, authority.hasTls))
   const s3 = s3Calls(options.gateway, authority.hasTls)
-  server.addService(withShortLists(BucketService.service), bucketService(s3, logger))
-  server.addService(withShortLists(ObjectService.service), objectService(s3, logger))
+  server.addService(withFewFields(BucketService.service), bucketService(s3, logger))
+  server.addService(withFewFields(ObjectService.service), objectService(s3, logger))
   server.addService(AuthService.service, authService({ directory, logger, mayCarryToken, ...authority }))
   server.addService(ClusterService.service, clusterService({ status, metadata, logger, ...authority }))
   const setServing: GrpcServer['setServing'] = (services) => {

@@ -2,14 +2,14 @@
  * Bounds the memory of calls. grpc-js collects a whole message before any service sees it, so the gateway's own limits
  * come too late for that memory.
  */
-import { type ServerInterceptor, ServerInterceptingCall, type ServiceDefinition, status } from '@grpc/grpc-js'
+import { type ServerInterceptor, ServerInterceptingCall, status } from '@grpc/grpc-js'
 import { subscribe } from 'node:diagnostics_channel'
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import { clientNetwork } from '../../shared/client-network.ts'
-import { assert } from '../../shared/errors.ts'
-import { BODY_WINDOW_MS, KIB, MAX_GRPC_TRANSFERS, MAX_PARTS, MIB } from '../../shared/limits.ts'
+import { BODY_WINDOW_MS, MAX_GRPC_TRANSFERS, MIB } from '../../shared/limits.ts'
 import type { Proxies } from '../gateway/http/proxies.ts'
 import { addressOf } from './caller.ts'
+import { decodeInTurns, readInPieces } from './decoding.ts'
 
 const OBJECTS = '/anvil.v1.ObjectService/'
 
@@ -27,6 +27,7 @@ export function limitTransfers(proxies: Proxies): ServerInterceptor {
     else open.set(client, count)
   }
   return ({ path, requestStream }, call) => {
+    const dropMessages = decodeInTurns(call)
     let counted: string | null = null
     const refuse = (code: status, details: string): void => call.sendStatus({ code, details })
     // The gateway sees a call only when its request has arrived, and cannot cut off a slow client before that.
@@ -57,29 +58,13 @@ export function limitTransfers(proxies: Proxies): ServerInterceptor {
             pass()
           },
           // grpc-js reports every end of a call as a cancellation.
-          onCancel: release,
+          onCancel() {
+            dropMessages()
+            release()
+          },
         }),
     })
   }
-}
-
-/**
- * Makes a service drop a message with an overlong list or map as soon as it is decoded. Decoded, a message full of empty
- * entries takes forty times its size. The limit is generous, so that a list of 10,001 parts still gets S3's own error.
- */
-export function withShortLists(service: ServiceDefinition): ServiceDefinition {
-  const checked = (value: unknown): unknown => {
-    const entries = typeof value !== 'object' || Buffer.isBuffer(value) ? [] : Object.values(value ?? {})
-    assert(entries.length <= 2 * MAX_PARTS, 'a list or map of a message is short')
-    entries.forEach(checked)
-    return value
-  }
-  return Object.fromEntries(
-    Object.entries(service).map(([name, method]) => [
-      name,
-      { ...method, requestDeserialize: (bytes: Buffer) => checked(method.requestDeserialize(bytes)) },
-    ]),
-  )
 }
 
 /** How many bytes of an upload may be on their way. HTTP/2's default of 64 KiB would allow 64 MB/s at a 1 ms round trip. */
@@ -97,13 +82,4 @@ export function adjustStreams(): void {
     session.settings({ initialWindowSize: WINDOW_BYTES })
     session.setLocalWindowSize(4 * WINDOW_BYTES)
   })
-}
-
-/** grpc-js unpacks all compressed messages of a chunk at once, and each KiB of them may become a MiB. */
-function readInPieces(stream: ServerHttp2Stream): void {
-  const push = stream.push.bind(stream)
-  stream.push = (chunk: Buffer | null) => {
-    for (; chunk !== null && chunk.length > KIB; chunk = chunk.subarray(KIB)) push(chunk.subarray(0, KIB))
-    return push(chunk)
-  }
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2'
 import { connect as connectTcp } from 'node:net'
-import { after, afterEach, before, test } from 'node:test'
+import { after, afterEach, before, test, type TestContext } from 'node:test'
 import zlib from 'node:zlib'
 import { status } from '@grpc/grpc-js'
 import { SignJWT } from 'jose'
@@ -116,6 +116,33 @@ test('a list or map that no call needs is dropped at once, because it takes many
     await assert.rejects(call, /Error deserializing request/)
 })
 
+test('a message with very many fields is refused, even if they decode to almost nothing', async () => {
+  const { requestSerialize } = ObjectService.service.HeadObject
+  const repeated = Buffer.concat(Array<Buffer>(100_000).fill(requestSerialize({ key: 'k' })))
+  const stream = begin(sessionFrom('127.0.0.1'), 'HeadObject', null)
+  assert.equal(await codeOf(stream.end(framed(Buffer.concat([repeated, requestSerialize(name)])))), 'INTERNAL')
+})
+
+test('the longest list of parts, and one part more, get the answers of S3', async () => {
+  const checksum = { algorithm: 'SHA256', value: Buffer.alloc(32).toString('base64') }
+  const complete = (length: number) => {
+    const parts = Array.from({ length }, (_, i) => ({ partNumber: i + 1, etag: 'e'.repeat(32), size: MIB, checksum }))
+    return outcomeOf(grpc.call('CompleteMultipartUpload', { ...name, uploadId: 'none', parts }))
+  }
+  assert.equal(await complete(MAX_PARTS), 'NOT_FOUND NoSuchUpload')
+  assert.match(await complete(MAX_PARTS + 1), /^(INVALID_ARGUMENT|NOT_FOUND) \w+$/)
+})
+
+test('a compressed message may be deflated, and is refused if it is broken or unpacks to too much', async () => {
+  const head = (encoding: string, body: Buffer) =>
+    codeOf(begin(sessionFrom('127.0.0.1'), 'HeadObject', null, { 'grpc-encoding': encoding }).end(framed(body, true)))
+  const message = ObjectService.service.HeadObject.requestSerialize(name)
+  assert.equal(await head('deflate', zlib.deflateSync(message)), 'OK')
+  assert.equal(await head('gzip', zlib.gzipSync(message).subarray(0, 15)), 'INTERNAL')
+  assert.equal(await head('gzip', zlib.gzipSync(Buffer.alloc(2 * MIB))), 'RESOURCE_EXHAUSTED')
+  assert.equal(await head('snappy', message), 'UNIMPLEMENTED')
+})
+
 test('compressed messages are unpacked when the call needs them, and not all at once', async (t) => {
   const upload = (...messages: object[]) => {
     const bodies = messages.map((message) => zlib.gzipSync(ObjectService.service.PutObject.requestSerialize(message)))
@@ -123,13 +150,48 @@ test('compressed messages are unpacked when the call needs them, and not all at 
     return codeOf(stream.end(Buffer.concat(bodies.map((body) => framed(body, true)))))
   }
   const zeros = Array.from({ length: 12 }, () => ({ data: Buffer.alloc(MIB) }))
-  const unpack = t.mock.method(zlib, 'createGunzip')
+  // Unpacking in the background would go on after a client has cancelled its call, outside the limit of calls.
+  const unpack = t.mock.method(zlib, 'gunzipSync')
   assert.equal(await upload(...zeros), 'INVALID_ARGUMENT')
   assert.equal(unpack.mock.callCount(), 1)
 
   const [packed, messages] = [{ ...name, key: 'packed' }, [{ data: bytes(MIB) }, ...zeros, { data: bytes(5) }]]
   assert.equal(await upload({ start: packed }, ...messages, { last: true }), 'OK')
   assert.ok((await grpc.get(packed)).body.equals(Buffer.concat(messages.map(({ data }) => data))))
+})
+
+/** Sends 20 calls at once. Each takes 10 ms to unpack, and `onUnpack` is called then. */
+async function slowCalls(
+  t: TestContext,
+  onUnpack: (streams: ClientHttp2Stream[]) => void,
+): Promise<ClientHttp2Session> {
+  const session = sessionFrom('127.0.0.1')
+  await handled(session)
+  const { gunzipSync } = zlib
+  t.mock.method(zlib, 'gunzipSync', (packed: Buffer) => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10)
+    onUnpack(streams)
+    return gunzipSync(packed)
+  })
+  const frame = framed(zlib.gzipSync(ObjectService.service.HeadObject.requestSerialize(name)), true)
+  const streams = Array.from({ length: 20 }, () => begin(session, 'HeadObject', null, { 'grpc-encoding': 'gzip' }))
+  await Promise.all(streams.map((stream) => new Promise((closed) => stream.end(frame).resume().on('close', closed))))
+  return session
+}
+
+test('the thread does other work between slow messages, such as its report for the lease', async (t) => {
+  let [inThisTurn, most] = [0, 0]
+  await slowCalls(t, () => {
+    most = Math.max(most, ++inThisTurn)
+    setImmediate(() => (inThisTurn = 0))
+  })
+  assert.ok(most >= 1 && most <= 2, `${most} messages in one turn of the event loop`)
+})
+
+test('the waiting messages of cancelled calls are dropped', async (t) => {
+  let unpacked = 0
+  await handled(await slowCalls(t, (streams) => unpacked++ === 0 && streams.forEach((stream) => stream.close(8))))
+  assert.ok(unpacked < 10, `${unpacked} of 20 were unpacked`)
 })
 
 test('a trusted proxy may open a connection for each call, as nginx does, and its clients count one by one', async () => {
