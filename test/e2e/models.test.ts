@@ -273,6 +273,15 @@ test('pulls with other patterns add up, also at the same time', async () => {
   assert.equal((await ask('org/parts/resolve/main/none', {}, 'HEAD')).headers.get('x-repo-commit'), hub.commit)
 })
 
+test('a part of a commit stays a part when it is pulled into another bucket', async () => {
+  hub.reset({ 'a.json': 'part a', 'b.json': 'part b' })
+  await pull('org/half', '--include', 'a.json')
+  const env = { HF_ENDPOINT: `${node.endpoint}/-/hf/${Bucket}`, HF_TOKEN: token }
+  await anvilSays(node, ['models', 'pull', 'org/half', 'anvil://second'], env)
+  const missing = await ask('org/half/resolve/main/b.json', {}, 'HEAD', 'second')
+  assert.deepEqual([missing.status, missing.headers.get('x-repo-commit')], [404, null])
+})
+
 test('a changed or deleted object is neither served nor copied, and a pull repairs it', async () => {
   hub.reset({ changed: 'right', deleted: 'here' })
   await pull('org/changed')

@@ -28,7 +28,7 @@ export async function hubSource(repo: StoredRepo, revision: string, filters: Fil
   http.setGlobalProxyFromEnv()
   if (client.connection.ca) tls.setDefaultCACertificates([...tls.getCACertificates(), client.connection.ca])
   const { value: described } = await json(client, `${HUB}/api/${kind}s/${name}/revision/${uriEncode(revision)}`)
-  const { sha: commit, pipeline_tag, library_name, tags } = isObject(described) ? described : {}
+  const { sha: commit, pipeline_tag, library_name, tags, anvilSourceFiles } = isObject(described) ? described : {}
   if (!isSha1(commit) || (isSha1(revision) && commit !== revision)) throw notAHub()
   const files: RepoFile[] = []
   let sourceFiles = 0
@@ -47,6 +47,8 @@ export async function hubSource(repo: StoredRepo, revision: string, filters: Fil
     if (pages > MAX_PAGES) throw new FileCommandError(`${name} has too many files`)
     url = next
   }
+  // Another Anvil may have only some files of the commit.
+  if (typeof anvilSourceFiles === 'number') sourceFiles = Math.max(sourceFiles, anvilSourceFiles)
   const fields = { pipeline_tag, library_name, tags }
   const info = Buffer.byteLength(JSON.stringify(fields)) < MAX_LINE_BYTES / 2 ? fields : {}
   const base = `${HUB}/${kind === 'dataset' ? 'datasets/' : ''}${name}/resolve/${commit}/`

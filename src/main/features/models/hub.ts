@@ -114,7 +114,8 @@ async function describe({ query }: HubRequest, { repo, sha, manifest }: Commit):
     const { path: rfilename, size, oid: blobId } = file
     return JSON.stringify(hasBlobs ? { rfilename, size, blobId, lfs: lfsOf(file, 'sha256') } : { rfilename })
   })
-  const fields = { ...manifest.info, id: repo.name, sha, lastModified: manifest.stored, gated: false, disabled: false }
+  const { info, stored: lastModified, sourceFiles: anvilSourceFiles } = manifest
+  const fields = { ...info, id: repo.name, sha, lastModified, gated: false, disabled: false, anvilSourceFiles }
   const text = `${JSON.stringify(fields).slice(0, -1)},"siblings":[${siblings.join()}]}`
   return { ...jsonAnswer(null, 200), body: { kind: 'text', text, contentType: 'application/json' } }
 }
