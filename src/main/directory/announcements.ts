@@ -1,51 +1,66 @@
 /**
- * Decides which changes a thread announces to the other threads and nodes. Every poll finds every change, but one
- * announcement of a change is enough. The numbers of the changes tell whether an announcement has covered a change.
+ * Decides which changes a thread announces to the other threads and nodes. Each thread finds every change when it polls,
+ * but one announcement is enough. So a thread skips a change if it has heard an announcement of the same access key or
+ * bucket, with the same number or a higher one.
  */
 import type { Change, NumberedChange } from './change-feed.ts'
 
-/** Stands for a long list of changes. Whoever hears it polls the database. */
+/** Announces a long list of changes. A thread that hears it polls the database. */
 export const MANY = { kind: 'app', key: '' } as const
+/**
+ * Announces that the database was restored from a backup. A thread that hears it expires its caches and polls. A poll
+ * alone is not enough, because the list no longer has the changes that were undone. Older versions read it as MANY.
+ */
+export const RESTORED = { kind: 'bucket', key: '' } as const
 
 /** More changes than this are announced as MANY. */
 const MAX_ANNOUNCED = 50
-/** How many names each list holds. Beyond this limit, a change may be announced twice, which is harmless. */
+/** The size limit of each map below. Beyond this limit, a change may be announced twice, which is harmless. */
 const MAX_NAMES = 10_000
 
 const nameOf = ({ kind, key }: Change): string => `${kind} ${key}`
 
+export const isRestore = ({ kind, key }: Change): boolean => kind === RESTORED.kind && key === RESTORED.key
+
 export class Announcements {
   /** The latest change of each name that polls have found since the last `take`. */
   readonly #found = new Map<string, NumberedChange>()
-  /** The highest number that was announced for each name since the last `take`. */
+  /** The highest number that this thread has heard for each name since the last `take`. */
   readonly #heard = new Map<string, number>()
 
   found(change: NumberedChange): void {
+    if (isRestore(change)) {
+      this.#found.clear()
+      this.#forgetHeardAbove(change.number)
+    }
     const kept = this.#found.size < MAX_NAMES ? change : { ...MANY, number: change.number }
     this.#found.set(nameOf(kept), kept)
   }
 
-  /** Notes that changes were missed. The database may have been restored, so earlier numbers mean nothing now. */
-  gap(head: number): void {
-    this.#found.clear()
-    this.#heard.clear()
-    this.found({ ...MANY, number: head })
-  }
-
   heard(change: Change): void {
-    const name = nameOf(change)
-    if (this.#heard.size < MAX_NAMES && (change.number ?? 0) > (this.#heard.get(name) ?? 0))
-      this.#heard.set(name, change.number!)
+    if (change.number === undefined) return
+    if (isRestore(change)) this.#forgetHeardAbove(change.number)
+    if (this.#heard.size < MAX_NAMES && !this.#hasHeard(change, change.number))
+      this.#heard.set(nameOf(change), change.number)
   }
 
-  /** Returns the changes that nobody has announced yet, and forgets all others. */
+  /** Returns the announcements that this thread must make, and forgets everything that it has found and heard. */
   take(): Change[] {
-    const isCovered = (change: NumberedChange, by: Change): boolean =>
-      change.number <= (this.#heard.get(nameOf(by)) ?? -1)
-    const news = [...this.#found.values()].filter((change) => !isCovered(change, change) && !isCovered(change, MANY))
+    const news = [...this.#found.values()].filter(
+      (change) => !this.#hasHeard(change, change.number) && (isRestore(change) || !this.#hasHeard(MANY, change.number)),
+    )
     this.#found.clear()
     this.#heard.clear()
     if (news.length <= MAX_ANNOUNCED && !news.some(({ key }) => key === MANY.key)) return news
-    return [{ ...MANY, number: Math.max(...news.map(({ number }) => number)) }]
+    return [{ ...(news.some(isRestore) ? RESTORED : MANY), number: Math.max(...news.map(({ number }) => number)) }]
+  }
+
+  #hasHeard(subject: Change, number: number): boolean {
+    return number <= (this.#heard.get(nameOf(subject)) ?? -1)
+  }
+
+  /** A restored database uses the numbers after `head` a second time, for other changes. */
+  #forgetHeardAbove(head: number): void {
+    for (const [name, number] of this.#heard) if (number > head) this.#heard.delete(name)
   }
 }

@@ -4,7 +4,7 @@ import { AnvilError } from '../../shared/errors.ts'
 import { MAX_CACHED_NAMES } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Keyring } from '../secrets/keyring.ts'
-import { Announcements, MANY } from './announcements.ts'
+import { Announcements, isRestore, MANY, RESTORED } from './announcements.ts'
 import { selectCallers } from './apps.ts'
 import { BucketLoader } from './bucket-loader.ts'
 import { createCache, type Cache } from './cache.ts'
@@ -79,6 +79,11 @@ export async function keepFresh(
   { pool, logger, onOwnChange = () => {}, onDatabase = () => {}, pollPauseMs }: RefreshOptions,
 ): Promise<Refresher> {
   const invalidate = ({ kind, key }: Change): void => (kind === 'app' ? callers : buckets).invalidate(key)
+  const expireAll = (): void => {
+    callers.expireAll()
+    buckets.expireAll()
+    onDatabase()
+  }
   const announcements = new Announcements()
   const feed = await followChanges({
     pool,
@@ -92,17 +97,18 @@ export async function keepFresh(
       onDatabase()
       announcements.found({ ...MANY, number })
     },
-    onGap(head, isFirst) {
-      callers.expireAll()
-      buckets.expireAll()
-      onDatabase()
-      if (!isFirst) announcements.gap(head)
+    onGap(head, isRestored) {
+      expireAll()
+      announcements.found({ ...(isRestored ? RESTORED : MANY), number: head })
     },
     onPolled: () => announcements.take().forEach((change) => onOwnChange(change)),
   })
+  // The first poll always reports a gap. That gap needs no announcement, because nothing is cached yet.
+  announcements.take()
   const hear = (change: Change): void => {
     announcements.heard(change)
-    // All threads of all nodes hear MANY at the same moment. If each announced what it finds, there would be a flood.
+    if (isRestore(change)) expireAll()
+    // All threads of all nodes poll at this moment. They do not announce what they find yet, to avoid a flood.
     if (change.key === MANY.key) void feed.catchUp()
     else invalidate(change)
   }

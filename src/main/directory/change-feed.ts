@@ -10,7 +10,7 @@ import type { GlobalPool } from './global-pool.ts'
 export interface Change {
   kind: 'app' | 'bucket'
   key: string
-  /** The number in the table `changes`. It is missing if the thread that announces the change has not read it there. */
+  /** The number in the table `changes`. It is missing if a thread announces its own change before a poll. */
   number?: number
 }
 
@@ -19,7 +19,7 @@ export type NumberedChange = Required<Change>
 export interface ChangeFeed {
   /** Asks the database now. Returns the changes of the last seconds, so two calls may return the same change. */
   now(): Promise<Change[]>
-  /** Asks the database now, but does not call `onPolled`. */
+  /** Asks the database now, but does not call `onPolled`. Use it when many threads ask at the same moment. */
   catchUp(): Promise<void>
   stop(): Promise<void>
 }
@@ -29,9 +29,12 @@ interface FeedOptions {
   onChange(change: NumberedChange): void
   /** Called when a database was added to a region, with the number of that change. */
   onDatabase(number: number): void
-  /** Called when changes up to the number `head` may have been missed, so that everything in the cache may be stale. */
-  onGap(head: number, isFirstPoll: boolean): void
-  /** Called after the other callbacks of a poll. */
+  /**
+   * Called when changes may have been missed, so that everything in the cache may be stale. `head` is the number of the
+   * latest change. `isRestored` is true if that number went down.
+   */
+  onGap(head: number, isRestored: boolean): void
+  /** Called at the end of a regular poll and of `now()`, if the poll has succeeded. */
   onPolled(): void
   logger: Logger
   /** The time until the next poll. @default 2 s */
@@ -74,10 +77,10 @@ export async function followChanges({
     const head = Number(rows[0]?.head ?? 0)
     // Detect whether this node has missed changes. `head` is the number of the latest change in the database. If it is
     // too far ahead, the older changes have been deleted. If it went down, the database was restored from a backup.
-    const isGap = position === null || head < position || head - position > KEPT
-    const isFirst = position === null
+    const isRestored = position !== null && head < position
+    const isGap = position === null || isRestored || head - position > KEPT
     position = head
-    if (isGap) return onGap(head, isFirst)
+    if (isGap) return onGap(head, isRestored)
     for (const { kind, key, number } of rows) {
       if (kind === 'database') onDatabase(Number(number))
       else if (kind !== null && key !== null) seen({ kind, key, number: Number(number) })
@@ -91,6 +94,7 @@ export async function followChanges({
   }
 
   let timer: NodeJS.Timeout | undefined
+  let retry: NodeJS.Timeout | undefined
   let dueMs = Infinity
   let isStopped = false
   /** Plans the next regular poll, unless an earlier one is planned. */
@@ -108,13 +112,15 @@ export async function followChanges({
   let last = Promise.resolve()
   const tryPoll = (after?: () => void): Promise<void> =>
     (last = last.then(async () => {
+      clearTimeout(retry)
       try {
         await poll()
         after?.()
       } catch (error) {
         logger.debug({ err: error }, 'the change sequence of the global database could not be read')
-        // The poll may have been this thread's only news of a change, and the regular poll may be minutes away.
-        plan(PAUSE_MS)
+        // Try again soon, because the next regular poll may be minutes away. The retry does not call `onPolled`,
+        // because all threads retry at the same time when the database is back.
+        if (!isStopped) retry = setTimeout(() => void tryPoll(), PAUSE_MS).unref()
       }
       plan(pauseMs())
     }))
@@ -129,6 +135,7 @@ export async function followChanges({
     async stop() {
       isStopped = true
       clearTimeout(timer)
+      clearTimeout(retry)
       await last
     },
   }

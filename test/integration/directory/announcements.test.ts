@@ -1,6 +1,6 @@
 /**
- * How a change reaches the caches of other threads and nodes. These poll rarely, so they rely on the announcement of
- * whoever finds the change first. Here, directories poll only when a test says so.
+ * How a change reaches the caches of other threads and nodes. Threads poll rarely, so they rely on the announcement of
+ * the node that finds the change first. Here, directories poll only when a test says so.
  */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
@@ -96,9 +96,48 @@ test('a poll for many changes is repeated if the database was away', async (t) =
   await second.directory.caller(key)
   await changeMany()
   await disable(key)
+  const [many] = await first.poll()
+  await changeMany()
   proxy.away()
-  second.directory.invalidate((await first.poll())[0]!)
+  second.directory.invalidate(many!)
   await second.poll()
   proxy.back()
   await until('the key is disabled', async () => (await second.directory.caller(key))?.disabled)
+  assert.deepEqual(second.announced, [], 'all threads repeat their polls at this moment, and must not all announce')
+})
+
+test('after a restore, a thread that polls rarely forgets what the restore has undone', async () => {
+  const key = await newKey('restored')
+  const [main, thread] = [await open(), await open()]
+  await disable(key)
+  const [undone] = await main.poll()
+  thread.directory.invalidate(undone!)
+  assert.equal((await thread.directory.caller(key))?.disabled, true)
+  // The list ends again where the thread has last read it, so the thread's own poll cannot notice the restore.
+  await rig.admin(async (client) => {
+    await setAppDisabled(client, key, false)
+    await client.query('DELETE FROM changes WHERE number >= $1', [undone!.number])
+    await client.query('UPDATE change_head SET number = $1', [undone!.number! - 1])
+  })
+  const announced = await main.poll()
+  assert.deepEqual(keysOf(announced), [''], 'older versions poll when they hear an empty key')
+  announced.forEach(thread.directory.invalidate)
+  assert.equal((await thread.directory.caller(key))?.disabled, false)
+
+  await disable(key)
+  assert.deepEqual(keysOf(await thread.poll()), [key], 'a number from before the restore hides nothing')
+})
+
+test('a node that has started without the database tells its threads to poll, once it can read the list', async (t) => {
+  const key = await newKey('started')
+  const proxy = await proxyTo(t, rig.database)
+  proxy.away()
+  const [main, thread] = [await open({ database: proxy.config, waitMs: 200 }), await open()]
+  await thread.directory.caller(key)
+  await disable(key)
+  proxy.back()
+  await until('the key is disabled in the thread', async () => {
+    for (const change of await main.poll()) thread.directory.invalidate(change)
+    return (await thread.directory.caller(key))?.disabled
+  })
 })

@@ -118,7 +118,7 @@ function readEvent(item: Reader): ClusterEvent | null {
   return kind === 'region' || item.left === 0 ? { kind, key } : { kind, key, number: item.number() }
 }
 
-/** The number of a change is the optional last field of its event. Older versions ignore it, and do not pass it on. */
+/** The number of a change is the optional last field of its event. Older versions forward the event without it. */
 const changeNumberOf = (event: ClusterEvent): number | undefined => ('number' in event ? event.number : undefined)
 
 /** Given the size of an encoded update including its length prefix, returns the size without the prefix. */

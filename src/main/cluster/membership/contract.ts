@@ -53,7 +53,7 @@ export interface Member extends MemberRecord {
  * finds the change in the database (rule `lost-events`).
  */
 export type ClusterEvent =
-  /** An access key or a bucket has changed. `number` is the place of that change in the global database's list. */
+  /** An access key or a bucket has changed. `number` is the number of that change in the table `changes`. */
   | { kind: 'app' | 'bucket'; key: string; number?: number }
   /** A placement group has changed its state or its drives, or was deleted. Nodes must read it again. */
   | { kind: 'group'; pgId: PgId }
