@@ -1,4 +1,4 @@
-/** Bounds the work of unpacking and decoding a message. Both happen before anybody knows who has sent the message. */
+/** Bounds the work of unpacking and decoding a message. Both happen before the caller is authenticated. */
 import { type ServerInterceptingCallInterface, type ServiceDefinition, status } from '@grpc/grpc-js'
 import type { ServerHttp2Stream } from 'node:http2'
 import zlib from 'node:zlib'
@@ -25,7 +25,7 @@ export function withFewFields(service: ServiceDefinition): ServiceDefinition {
   return Object.fromEntries(methods)
 }
 
-/** Counts fields by the numbers that it reads. A field has two: its tag, and its length or value. */
+/** Throws after too many fields. It counts the numbers that it reads, two per field: a tag, and a length or value. */
 class BoundedReader extends protobuf.BufferReader {
   #numbersLeft: number
 
@@ -40,7 +40,7 @@ class BoundedReader extends protobuf.BufferReader {
   }
 }
 
-/** For each call, the messages that wait to be unpacked and decoded. */
+/** For each call, the functions that let its waiting messages go on to be unpacked and decoded. */
 const waiting = new Map<object, (() => void)[]>()
 const slices = new TimeSlices()
 let isWorking = false
@@ -57,9 +57,9 @@ async function work(): Promise<void> {
 }
 
 /**
- * Makes the messages of a call wait for their turn, so that a flood cannot block the thread. The node renews its lease
- * only while this thread answers. This replaces a private method of grpc-js, which unpacks all messages at the same
- * time, even those of cancelled calls. Returns a function that drops the waiting messages.
+ * Makes the messages of a call wait for their turn, so that a flood cannot block the thread. A blocked thread would
+ * cost the node its lease. This function replaces a private method of grpc-js. That method unpacks all messages at
+ * the same time, even those of cancelled calls. Returns a function that drops the call's waiting messages.
  */
 export function decodeInTurns(call: ServerInterceptingCallInterface): () => void {
   const base = call as unknown as { decompressMessage(frame: Buffer, encoding: string): Buffer | Promise<Buffer> }

@@ -15,6 +15,7 @@ import {
   MAX_GRPC_CONNECTIONS_PER_ADDRESS,
   MAX_GRPC_TRANSFERS,
   MAX_PARTS,
+  MAX_USER_METADATA_BYTES,
   MIB,
 } from '../../../src/shared/limits.ts'
 import { bytes } from '../../support/bytes.ts'
@@ -250,4 +251,10 @@ test('a connection without calls is closed, so that it leaves room for others', 
     for (let i = 0; i < 2 && !session.closed; i++) await new Promise((done) => session.ping(done))
   }
   assert.ok(isToldToGo)
+})
+
+test('the most metadata that S3 allows fits into a message', async () => {
+  const names = Array.from({ length: MAX_USER_METADATA_BYTES / 2 }, (_, i) => i.toString(36).padStart(2, '0'))
+  const metadata = Object.fromEntries(names.map((one) => [one, '']))
+  await grpc.put({ ...name, key: 'described', attributes: { metadata } }, '')
 })
