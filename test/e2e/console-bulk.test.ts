@@ -226,6 +226,75 @@ test('a menu takes the focus at once, and leaves it where a quick key press has 
   await page.getByRole('menu').waitFor({ state: 'hidden' })
 })
 
+const focusedName = () => page.evaluate('document.activeElement.ariaLabel ?? document.activeElement.textContent.trim()')
+const TWO_FRAMES = 'new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))'
+
+test('a menu button tells screen readers whether its menu is open, and gets the focus back', options, async () => {
+  await open('expanded', ['file'])
+  const name = 'Actions for file'
+  const button = page.getByRole('button', { name })
+  await button.waitFor()
+  const browserTools = await page.context().newCDPSession(page)
+  await browserTools.send('Accessibility.enable')
+  const isExpanded = async (): Promise<unknown> => {
+    const { nodes } = await browserTools.send('Accessibility.getFullAXTree')
+    const found = nodes.find((one) => one.role?.value === 'button' && one.name?.value === name)
+    return found?.properties?.find((one) => one.name === 'expanded')?.value.value
+  }
+  for (const [opens, closes] of [
+    [() => button.press('Enter'), () => page.keyboard.press('Escape')],
+    [() => button.press('Space'), () => button.click()],
+    [() => button.click(), () => page.keyboard.press('Escape')],
+  ] as const) {
+    assert.equal(await isExpanded(), false)
+    await opens()
+    assert.equal(await isExpanded(), true)
+    await closes()
+    assert.equal(await focusedName(), name)
+  }
+  await browserTools.detach()
+})
+
+test('a dialog gives the focus back, however it is closed', options, async () => {
+  await open('focus-back', ['file'])
+  for (const close of [() => page.keyboard.press('Escape'), () => click('Cancel'), () => click('Close')]) {
+    await choose('Actions for file', 'Rename')
+    await page.getByRole('dialog').waitFor()
+    await close()
+    await page.locator('dialog').waitFor({ state: 'detached' })
+    assert.equal(await focusedName(), 'Actions for file')
+  }
+  // The Enter that closes the finder must not press the button that gets the focus back.
+  await page.keyboard.press('Control+k')
+  await page.getByRole('combobox').fill('focus-back')
+  await page.getByRole('option').waitFor()
+  await page.keyboard.press('Enter')
+  await page.locator('dialog').waitFor({ state: 'detached' })
+  assert.deepEqual([await focusedName(), await page.getByRole('menu').count()], ['Actions for file', 0])
+})
+
+test('a dialog that opens right after Escape has closed another one stays open', options, async () => {
+  await open('reopened', ['file'])
+  const entry = (text: string) =>
+    `[...document.querySelectorAll('[role=row] [role=menuitem]')].find((one) => one.textContent.startsWith('${text}')).click()`
+  const find = `dispatchEvent(new KeyboardEvent('keydown', { key: 'k', ctrlKey: true }))`
+  await page.getByRole('button', { name: 'Actions for file' }).waitFor()
+  for (const opens of [entry('Share'), entry('Delete'), find]) {
+    await page.evaluate(opens)
+    await page.getByRole('dialog').waitFor()
+    // `requestClose` does what Escape does. The next dialog opens before the browser has sent the `close` event.
+    await page.evaluate(`(async () => {
+      document.querySelector('dialog').requestClose()
+      await Promise.resolve()
+      ;${opens}
+      await ${TWO_FRAMES}
+    })()`)
+    assert.equal(await page.getByRole('dialog').count(), 1, opens)
+    await page.keyboard.press('Escape')
+    await page.locator('dialog').waitFor({ state: 'detached' })
+  }
+})
+
 test('a name with .., and a folder inside itself, are refused', options, async () => {
   await open('refusing', ['a/a/a/x', 'a/a/x', 'file'])
   for (const [menu, entry, label, value, reason] of [

@@ -1,9 +1,10 @@
 /** A search dialog that opens buckets and pages by their names. */
 import type { VNode } from 'preact'
-import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import { listBuckets } from '../api/buckets.ts'
 import { session } from '../api/session.ts'
 import { go, href } from '../router.ts'
+import { useModal } from '../ui/dialog.tsx'
 import { Icon, type IconName } from '../ui/icons.tsx'
 import { useLoad } from '../ui/load.ts'
 
@@ -17,12 +18,10 @@ interface Place {
 const MAX_SHOWN = 12
 
 export function Finder({ onClose }: { onClose: () => void }): VNode {
-  const box = useRef<HTMLDialogElement>(null)
+  const modal = useModal(onClose)
   const [wanted, setWanted] = useState('')
   const [at, setAt] = useState(0)
   const buckets = useLoad('buckets', listBuckets)
-  // Open the dialog in a layout effect. That runs before the next key press, so no typed character is lost.
-  useLayoutEffect(() => box.current!.showModal(), [])
 
   const places: Place[] = [
     ...(buckets.value ?? []).map(({ name }): Place => ({
@@ -54,18 +53,18 @@ export function Finder({ onClose }: { onClose: () => void }): VNode {
   }
   const press = (event: KeyboardEvent): void => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
-    if (event.key === 'Enter') choose(found[at])
-    if (step === undefined) return
+    if (step === undefined && event.key !== 'Enter') return
+    // Without this, Enter would also press the button that gets the focus back.
     event.preventDefault()
-    setAt((at + step + found.length) % Math.max(1, found.length))
+    if (step === undefined) choose(found[at])
+    else setAt((at + step + found.length) % Math.max(1, found.length))
   }
   return (
     <dialog
-      ref={box}
+      {...modal}
       class="finder"
       aria-label="Find"
-      onClose={onClose}
-      onClick={(event) => event.target === box.current && onClose()}
+      onClick={(event) => event.target === event.currentTarget && onClose()}
     >
       <div class="finder-input">
         <Icon name="search" />

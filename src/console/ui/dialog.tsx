@@ -3,7 +3,7 @@
  * not close it. Otherwise, people would lose what they have typed if they select text and release the mouse outside.
  */
 import { signal } from '@preact/signals'
-import type { ComponentChildren, VNode } from 'preact'
+import type { ComponentChildren, RefObject, VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { messageOf } from '../api/http.ts'
 import { Button, Note } from './controls.tsx'
@@ -17,18 +17,41 @@ interface DialogProps {
   submit?: { text: string; run: () => Promise<void>; danger?: boolean; disabled?: boolean }
 }
 
-export function Dialog({ title, onClose, wide = false, children, submit }: DialogProps): VNode {
-  const box = useRef<HTMLDialogElement>(null)
-  const [busy, setBusy] = useState(false)
-  const [error, setError] = useState('')
+interface ModalProps {
+  ref: RefObject<HTMLDialogElement | null>
+  onCancel: (event: Event) => void
+  onClose: (event: Event) => void
+}
+
+/** Keeps a <dialog> open while its component is on the page. Returns the attributes for that element. */
+export function useModal(onClose: () => void): ModalProps {
+  const ref = useRef<HTMLDialogElement>(null)
+  const isClosed = useRef(false)
   // Open the dialog in a layout effect. That runs before the next key press, so no typed character is lost.
   useLayoutEffect(() => {
-    const dialog = box.current!
-    const before = document.activeElement as HTMLElement | null
+    const dialog = ref.current!
     dialog.showModal()
-    dialog.querySelector<HTMLElement>('.dialog-body :is(input, textarea, select, button):not(:disabled)')?.focus()
-    return () => before?.focus()
+    // Closing gives the focus back to the element that had it before. Removing the dialog does not.
+    return () => dialog.close()
   }, [])
+  // Escape sends `cancel` at once, and `close` later, when another dialog may be open already. So only the first event
+  // counts. Some browsers skip `cancel`, and a file input inside the dialog sends a `cancel` of its own.
+  const close = (event: Event): void => {
+    if (event.target !== ref.current || isClosed.current) return
+    isClosed.current = true
+    onClose()
+  }
+  return { ref, onCancel: close, onClose: close }
+}
+
+export function Dialog({ title, onClose, wide = false, children, submit }: DialogProps): VNode {
+  const modal = useModal(onClose)
+  const [busy, setBusy] = useState(false)
+  const [error, setError] = useState('')
+  useLayoutEffect(() => {
+    const dialog = modal.ref.current!
+    dialog.querySelector<HTMLElement>('.dialog-body :is(input, textarea, select, button):not(:disabled)')?.focus()
+  }, [modal.ref])
   const run = async (event: Event): Promise<void> => {
     event.preventDefault()
     setBusy(true)
@@ -48,7 +71,7 @@ export function Dialog({ title, onClose, wide = false, children, submit }: Dialo
     </div>
   )
   return (
-    <dialog ref={box} class={wide ? 'wide' : ''} aria-label={title} onClose={onClose}>
+    <dialog {...modal} class={wide ? 'wide' : ''} aria-label={title}>
       <div class="dialog-head">
         <h2 class="grow">{title}</h2>
         <Button kind="plain" icon="close" aria-label="Close" onClick={onClose} />

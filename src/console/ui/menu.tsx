@@ -22,7 +22,8 @@ export function Menu({ label, items, class: className = 'button plain icon', chi
   const id = useId()
   const menu = useRef<HTMLDivElement>(null)
   const button = useRef<HTMLButtonElement>(null)
-  // The click opens the menu and moves the focus in one step. The `toggle` event may come after the next key press.
+  // Open the menu and move the focus in one step. The browser's `toggle` event is too late for that: it may come after
+  // the next key press. The button still needs `popovertarget`, so that its click does not count as a click outside.
   const toggle = (event: MouseEvent): void => {
     event.preventDefault()
     if (!menu.current!.togglePopover()) return
