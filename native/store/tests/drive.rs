@@ -159,7 +159,7 @@ async fn announced_blocks_that_never_come_take_no_space() {
     };
     let before = allocated();
     let mut shard = store
-        .begin(key(1), 1, Some(5 << 10), 1 << 20)
+        .begin(key(1), 1, Some(256), 1 << 20)
         .expect("begun");
     shard.append(block(1, 1 << 20)).await.expect("written");
     let taken = allocated() - before;

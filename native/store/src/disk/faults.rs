@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use parking_lot::{Condvar, Mutex};
 
@@ -17,10 +18,10 @@ impl Faults {
         *self.0.lock() = Some(Arc::new(fault));
     }
 
-    /// Makes the calls that `hangs` selects wait until the gate is opened.
-    pub fn hang(&self, hangs: impl Fn(&str, &str) -> bool + Send + Sync + 'static) -> Arc<Gate> {
-        let gate = Arc::new(Gate::default());
-        let closed = gate.clone();
+    /// Makes the calls that `hangs` selects wait until the gate is opened or dropped.
+    pub fn hang(&self, hangs: impl Fn(&str, &str) -> bool + Send + Sync + 'static) -> Gate {
+        let gate = Gate(Arc::default());
+        let closed = gate.0.clone();
         self.inject(move |call, path| {
             if hangs(call, path) {
                 closed.pass();
@@ -40,30 +41,38 @@ impl Faults {
     }
 }
 
+/// Holds system calls back. It opens when it is dropped. Otherwise a test that fails would never end, because closing a
+/// drive waits for its threads.
+pub struct Gate(Arc<Passage>);
+
 #[derive(Default)]
-pub struct Gate {
-    state: Mutex<(bool, usize)>,
-    changed: Condvar,
+struct Passage {
+    open: Mutex<bool>,
+    opened: Condvar,
+    reached: AtomicBool,
 }
 
 impl Gate {
     pub fn open(&self) {
-        self.state.lock().0 = true;
-        self.changed.notify_all();
+        *self.0.open.lock() = true;
+        self.0.opened.notify_all();
     }
 
-    /// Waits until a call hangs.
-    pub fn wait(&self) {
-        let mut state = self.state.lock();
-        self.changed
-            .wait_while(&mut state, |(_, waiting)| *waiting == 0);
+    /// Whether a call has come to the gate.
+    pub fn is_reached(&self) -> bool {
+        self.0.reached.load(Relaxed)
     }
+}
 
+impl Drop for Gate {
+    fn drop(&mut self) {
+        self.open();
+    }
+}
+
+impl Passage {
     fn pass(&self) {
-        let mut state = self.state.lock();
-        state.1 += 1;
-        self.changed.notify_all();
-        self.changed.wait_while(&mut state, |(open, _)| !*open);
-        state.1 -= 1;
+        self.reached.store(true, Relaxed);
+        self.opened.wait_while(&mut self.open.lock(), |open| !*open);
     }
 }

@@ -156,10 +156,7 @@ async fn no_block_of_a_shard_is_written_while_its_file_is_allocated() {
         .hang(|call, path| call == "fallocate" && path.contains("/d-"));
     let mut writer = store.begin(key(1), 1, Some(8), 5000).expect("begun");
     let first = tokio::spawn(writer.append(block(0, 5000)));
-    let waiting = gate.clone();
-    tokio::task::spawn_blocking(move || waiting.wait())
-        .await
-        .expect("it hangs");
+    until("the allocation hangs", || gate.is_reached()).await;
     let mut second = tokio::spawn(writer.append(block(1, 5000)));
     let early = tokio::time::timeout(Duration::from_millis(200), &mut second).await;
     gate.open();
@@ -196,7 +193,9 @@ async fn commits_never_wait_for_background_work() {
         let store = store.clone();
         async move {
             let mut freed = 0;
-            loop {
+            // Stop after three segments. If the host's disk is nearly full, compaction is eager and never runs out of work:
+            // each of its system calls lets this test write another shard, whose padding counts as dead space.
+            while freed < 3 * MIN_SEGMENT_BYTES {
                 let step = store.compact(20_000).await.expect("compacted");
                 freed += step.freed_bytes;
                 if !step.more {
