@@ -6,9 +6,12 @@ import { root, run } from './process.ts'
 import { say } from './progress.ts'
 import type { Selection } from './selection.ts'
 
+/** A tool that prints nothing for this long hangs. One crate may take a few minutes to compile. */
+const SILENT_MS = 15 * 60_000
+
 /** A tool that passes or fails as one. */
 export async function runTool(title: string, command: string, args: string[]): Promise<Counts> {
-  const { code, output } = await run(command, args)
+  const { code, output } = await run(command, args, { silentMs: SILENT_MS })
   if (code === 0) return { ...noCounts, passed: 1 }
   say(`✖ ${title}\n${output.trimEnd()}`)
   return { ...noCounts, failed: 1 }
@@ -39,12 +42,13 @@ const cargoOptions = [
   ...(process.env['CI'] === 'true' ? ['--locked'] : []),
 ]
 
-/** Passes on what cargo says that it compiles or runs. */
+/** Passes on what cargo compiles or runs, and which test takes unusually long. */
 const following =
   (progress: (text: string) => void) =>
   (output: string): void => {
-    const last = [...output.matchAll(/^ +((?:Compiling|Checking) \S+|Running [^(\n]+)/gm)].at(-1)
-    if (last !== undefined) progress(last[1]!.trim().toLowerCase())
+    const news = /^ +(?:Compiling|Checking) \S+|^ +Running [^(\n]+|^test \S+ has been running for .+/gm
+    const last = output.match(news)?.at(-1)
+    if (last !== undefined) progress(last.trim().toLowerCase())
   }
 
 export async function runRust({ name }: Selection, progress: (text: string) => void): Promise<Counts> {
@@ -52,6 +56,7 @@ export async function runRust({ name }: Selection, progress: (text: string) => v
   const filter = name === null ? [] : ['--', name.replaceAll(' ', '_')]
   const tests = await run('cargo', ['test', '--no-fail-fast', ...cargoOptions, ...filter], {
     onOutput: following(progress),
+    silentMs: SILENT_MS,
   })
   let counts = countCargo(tests.output)
   if (tests.code !== 0) {
@@ -68,17 +73,8 @@ export async function runRust({ name }: Selection, progress: (text: string) => v
 export async function runModel(): Promise<Counts> {
   const manifest = path.join(root, 'test', 'model', 'Cargo.toml')
   const targetDir = process.env['CARGO_TARGET_DIR'] ?? path.join(nativeDir, 'target')
-  const { output } = await run('cargo', [
-    'run',
-    '--release',
-    '--quiet',
-    '--manifest-path',
-    manifest,
-    '--target-dir',
-    targetDir,
-    '--',
-    '--quick',
-  ])
+  const args = ['run', '--release', '--quiet', '--manifest-path', manifest, '--target-dir', targetDir, '--', '--quick']
+  const { output } = await run('cargo', args, { silentMs: SILENT_MS })
   const said = /^(\d+) as expected, (\d+) not as expected, (\d+) undecided$/m.exec(output)
   if (said === null || said[2] !== '0') say(output.trimEnd())
   if (said === null) return { ...noCounts, failed: 1 }

@@ -20,6 +20,8 @@ interface Options {
   onEvent?: (line: string) => void
   onOutput?: (text: string) => void
   onStart?: (child: ChildProcess) => void
+  /** The child is stopped after this long without output. Its output then ends with a line that says so. */
+  silentMs?: number
 }
 
 const leaders = new Set<number>()
@@ -27,7 +29,7 @@ const leaders = new Set<number>()
 export async function run(
   command: string,
   args: string[],
-  { env = environment(), onEvent, onStart, onOutput }: Options = {},
+  { env = environment(), onEvent, onStart, onOutput, silentMs }: Options = {},
 ): Promise<Finished> {
   const child = spawn(command, args, {
     cwd: root,
@@ -36,20 +38,27 @@ export async function run(
     stdio: ['ignore', 'pipe', 'pipe', onEvent ? 'pipe' : 'ignore'],
   })
   const chunks: Buffer[] = []
+  const { pid } = child
+  const stopSilent = (): void => {
+    chunks.push(Buffer.from(`\n${command} was stopped, because it printed nothing for ${silentMs! / 1000} s\n`))
+    killGroup(pid!)
+  }
+  const silence = silentMs === undefined || pid === undefined ? undefined : setTimeout(stopSilent, silentMs)
   const take = (chunk: Buffer): void => {
+    silence?.refresh()
     chunks.push(chunk)
     onOutput?.(chunk.toString())
   }
   child.stdout?.on('data', take)
   child.stderr?.on('data', take)
   if (onEvent) byLine(child.stdio[3] as NodeJS.ReadableStream, onEvent)
-  const { pid } = child
   if (pid !== undefined) leaders.add(pid)
   onStart?.(child)
   const { promise, resolve, reject } = Promise.withResolvers<Finished>()
   let leftOver = false
   child.once('error', reject)
   child.once('exit', () => {
+    clearTimeout(silence)
     if (pid === undefined) return
     leftOver = killGroup(pid)
     leaders.delete(pid)
