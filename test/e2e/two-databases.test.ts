@@ -25,6 +25,8 @@ import { runNow, status } from './status.ts'
 
 const SIZE = 200_000
 const OBJECTS = 8
+/** Less than the test's time limit, so that a drain that stalls can still show what it waits for. */
+const DRAIN_MS = 240_000
 
 interface Listed {
   number: number
@@ -283,7 +285,17 @@ it('damage is repaired in both', async () => {
 it('a drained drive may be removed when neither database needs it', async () => {
   const node = cluster.node(2)
   const [drive] = (await status(node)).drives
-  assert.match(await cluster.first.admin('drain', 'drive', drive!.driveId!, '--force'), /is empty and may be removed/)
+  const endMs = performance.now() + DRAIN_MS
+  const isLate = (): boolean => performance.now() > endMs
+  const { stdout, stderr } = await cluster.first.anvilKilled(
+    isLate,
+    'admin',
+    'drain',
+    'drive',
+    drive!.driveId!,
+    '--force',
+  )
+  assert.match(stdout, /is empty and may be removed/, `${stderr}\n${cluster.logTails()}`)
   const needed = `SELECT FROM placement_groups AS g WHERE '${drive!.driveId}'::uuid = ANY (members) AND EXISTS (SELECT FROM blobs WHERE pg_id = g.id AND refs > 0)`
   assert.deepEqual([(await cluster.sql(needed)).length, (await inSecond(needed)).rowCount], [0, 0])
   await node.stop()

@@ -74,8 +74,12 @@ export class Pace {
    */
   async take(bytes: number, work: PacedWork = 'planned'): Promise<boolean> {
     await this.#take(bytes)
-    if (work !== 'planned') this.#count(bytes)
     return this.#rate === null && work !== 'urgent'
+  }
+
+  /** Counts a write for the progress of repair. Call it only after success, or retries would look like progress. */
+  wrote(bytes: number, work: PacedWork): void {
+    if (work !== 'planned') this.#count(bytes)
   }
 
   #lookMs(): number {

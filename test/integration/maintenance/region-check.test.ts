@@ -115,13 +115,14 @@ test('each fault is found, and what can be mended is mended', async () => {
 
   // Once the first drive has condemned the orphan, the others know it.
   const mended = sorted(short(await check({ repairs: true })))
-  assert.deepEqual([...new Set(mended)], [...new Set(sorted(wanted))])
+  const destroyed = ['beyond-repair', keys.without]
+  assert.deepEqual([...new Set(mended)], [...new Set(sorted([...wanted, destroyed]))])
   assert.equal((await metadata.repairs.backlog()).shards, 4)
   assert.equal((await metadata.buckets.usage()).get(stage.bucket.id)!.objects, OBJECTS - 1)
   const left = short(await check())
   assert.deepEqual(
     sorted(left),
-    sorted(wanted.filter(([kind]) => kind === 'missing-shard' || kind === 'wrong-references')),
+    sorted([...wanted.filter(([kind]) => kind === 'missing-shard' || kind === 'wrong-references'), destroyed]),
     'orphans are condemned, and counters are right',
   )
   assert.ok((await run(stage.orphans()))['shards removed']! >= 3)

@@ -11,6 +11,7 @@ export const SLOW_FILES: readonly string[] = [
   'test/integration/maintenance/races.test.ts',
   'test/integration/membership/cluster-status.test.ts',
   'test/e2e/alerts.test.ts',
+  'test/e2e/beyond-repair.test.ts',
   'test/e2e/bucket-imports.test.ts',
   'test/e2e/clients-hostile.test.ts',
   'test/e2e/cluster-events.test.ts',

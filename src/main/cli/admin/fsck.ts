@@ -147,6 +147,11 @@ async function report(
   if (found > findings.length) printLine(`and ${found - findings.length} more: --report --json shows up to 100,000`)
   if (findings.some(({ kind }) => kind === 'lost-drive'))
     printLine('Lost drives are being repaired: `anvil cluster status` shows how far that is.')
+  if (findings.some(({ kind }) => kind === 'beyond-repair'))
+    printLine(
+      'Repair cannot rebuild an object with too few good shards. If all drives are online and the object cannot be ' +
+        'read, upload it again or delete it. In a bucket with versions, delete the damaged version.',
+    )
   printLine(
     repairs
       ? 'Missing shards are rebuilt, orphans are collected, and counters are right now. ' +

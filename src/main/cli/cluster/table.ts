@@ -103,13 +103,13 @@ export function rebalancingText({ leastBytes, movedBytes, bytesPerSecond, waitsF
   const left = Math.max(0, leastBytes - movedBytes)
   return (
     `drives are evened out: ${formatBytes(movedBytes)} of at most ${formatBytes(leastBytes)} ` +
-    `moved${speedText(left, bytesPerSecond, 'at most ')}${waitsText(waitsFor)}`
+    `moved${waitsText(waitsFor) || speedText(left, bytesPerSecond, 'at most ')}`
   )
 }
 
 const repairText = ({ doneBytes, leftBytes, bytesPerSecond, waitsFor }: Repair__Output): string =>
   `data is repaired: ${formatBytes(doneBytes)} written, ` +
-  `about ${formatBytes(leftBytes)} left${speedText(leftBytes, bytesPerSecond)}${waitsText(waitsFor)}`
+  `about ${formatBytes(leftBytes)} left${waitsText(waitsFor) || speedText(leftBytes, bytesPerSecond)}`
 
 /** Formats the speed and the remaining time. Returns '' while the speed is 0, because no time can be estimated then. */
 const speedText = (leftBytes: number, bytesPerSecond: number, atMost = ''): string =>
@@ -141,7 +141,7 @@ export function drainText({ empty, totalBytes, leftBytes, bytesPerSecond, waitsF
   if (empty) return 'is empty and may be removed'
   return (
     `is emptied: ${formatBytes(totalBytes - leftBytes)} of ${formatBytes(totalBytes)} ` +
-    `moved${speedText(leftBytes, bytesPerSecond)}${waitsText(waitsFor)}`
+    `moved${waitsText(waitsFor) || speedText(leftBytes, bytesPerSecond)}`
   )
 }
 

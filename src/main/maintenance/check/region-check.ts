@@ -19,6 +19,7 @@ export interface RegionCheckOptions extends Pick<DriveCheckOptions, 'native' | '
     MetadataPart<{
       groups: 'bytesOnDrives' | 'moving'
       drives: 'list' | 'groupsOn'
+      repairs: 'beyondRepair'
       checks: 'current' | 'progress' | 'ofDrives' | 'openDrives' | 'take' | 'keep' | 'note' | 'finish' | 'accounts'
     }>
   cluster: Pick<ClusterView, 'local' | 'reachable'>
@@ -94,8 +95,9 @@ export function regionCheck(options: RegionCheckOptions): BackgroundTask {
 }
 
 /**
- * Runs the part of the check that belongs to no single drive or bucket. It reports drives that no node can reach, and
- * lost drives that placement groups still need. It ends the whole check once all other parts are done.
+ * Runs the part of the check that belongs to no single drive or bucket. It reports drives that no node can reach, lost
+ * drives that placement groups still need, and blobs that repair cannot rebuild. It ends the whole check once all other
+ * parts are done.
  */
 async function checkRest(
   { metadata, cluster, journal, absentMs = 15_000 }: RegionCheckOptions,
@@ -103,10 +105,10 @@ async function checkRest(
   piece: CheckPiece,
   note: (piece: CheckPiece, findings: readonly Finding[]) => Promise<void>,
 ): Promise<boolean> {
-  if (piece.place === '') {
-    const findings = await lostDrives(metadata)
-    await note({ ...piece, place: 'drives', found: findings.length }, findings)
-  }
+  let foundHere = piece.found
+  const noteStep = (place: string, findings: readonly Finding[]): Promise<void> =>
+    note({ ...piece, place, found: (foundHere += findings.length) }, findings)
+  if (piece.place === '') await noteStep('drives', await lostDrives(metadata))
   const reachable = new Set(cluster.reachable())
   if (check.elapsedMs > absentMs) {
     for (const one of await metadata.checks.openDrives()) {
@@ -117,7 +119,10 @@ async function checkRest(
       ])
     }
   }
-  if (!(await metadata.checks.finish(check.id))) {
+  // Read the repair queue only after all drives, because their checks may add missing shards to it.
+  const areDrivesDone = (await metadata.checks.openDrives()).length === 0
+  if (areDrivesDone && piece.place !== 'queue') await noteStep('queue', await blobsBeyondRepair(metadata, check))
+  if (!areDrivesDone || !(await metadata.checks.finish(check.id))) {
     await metadata.checks.keep(piece.name, IDLE_MS)
     return false
   }
@@ -148,4 +153,16 @@ async function lostDrives(metadata: RegionCheckOptions['metadata']): Promise<Fin
     if (groups > 0) findings.push({ kind: 'lost-drive', name: driveId, bucketId: null, blobId: null, text })
   }
   return findings
+}
+
+async function blobsBeyondRepair(metadata: RegionCheckOptions['metadata'], check: RegionCheck): Promise<Finding[]> {
+  return (await metadata.repairs.beyondRepair())
+    .filter(({ bucketId }) => check.bucketId === null || bucketId === check.bucketId)
+    .map(({ bucketId, blobId, pgId, k, m, bad }) => ({
+      kind: 'beyond-repair',
+      name: `${blobId}/${pgId}`,
+      bucketId,
+      blobId,
+      text: `too few good shards: ${bad} of ${k + m} are damaged or missing, and its code can spare ${m}`,
+    }))
 }

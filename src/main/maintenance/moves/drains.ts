@@ -9,6 +9,7 @@ import type { MetadataPart } from '../../metadata/contract.ts'
 import { remedyFor } from '../../placement/remedy.ts'
 import { formatAge, formatBytes } from '../../../shared/amounts.ts'
 import { count, type BackgroundTask } from '../../tasks/background.ts'
+import { remembered } from '../../tasks/remembered.ts'
 import { LostData, type LostDataTables } from '../repair/lost-data.ts'
 import type { MoveFigures } from './move-figures.ts'
 import { DriveSituations, type Situation, type SituationOptions } from '../repair/drive-situation.ts'
@@ -16,7 +17,7 @@ import { DriveSituations, type Situation, type SituationOptions } from '../repai
 export interface DrainOptions extends SituationOptions {
   metadata: SituationOptions['metadata'] &
     LostDataTables &
-    MetadataPart<{ drives: 'groupsOn' | 'noteDrain' | 'finishDrain'; groups: 'get' }>
+    MetadataPart<{ drives: 'groupsOn' | 'noteDrain' | 'finishDrain'; groups: 'get'; repairs: 'beyondRepair' }>
   logger: Logger
   journal?: Journal
   figures?: MoveFigures
@@ -27,11 +28,17 @@ export interface DrainOptions extends SituationOptions {
 }
 
 const LOOK_MS = 2000
+/** How often the repair queue is searched for blobs that cannot be moved. The search reads the whole queue. */
+const DAMAGE_LOOK_MS = 15_000
 
 export function drains(options: DrainOptions): BackgroundTask {
   const { metadata, logger, journal, figures } = options
   const situations = new DriveSituations(options)
   const lostData = new LostData(metadata)
+  const damagedGroups = remembered(
+    DAMAGE_LOOK_MS,
+    async () => new Set((await metadata.repairs.beyondRepair()).map(({ pgId }) => pgId)),
+  )
   return {
     name: 'drains',
     idleMs: LOOK_MS,
@@ -55,7 +62,7 @@ export function drains(options: DrainOptions): BackgroundTask {
       const situation = await situations.now()
       for (const { driveId, path, drain } of drives) {
         const left = await metadata.drives.groupsOn(driveId)
-        const waitsFor = await reason(options, driveId, left, situation, lostData)
+        const waitsFor = await reason(options, driveId, left, situation, lostData, await damagedGroups())
         if (left.length === 0 && waitsFor === '' && (await metadata.drives.finishDrain(driveId))) {
           count(progress, 'drives emptied')
           logger.info({ drive: driveId, path }, 'drive is empty and may be removed')
@@ -90,10 +97,13 @@ async function reason(
   left: Left,
   situation: Situation,
   lostData: LostData,
+  damagedGroups: ReadonlySet<PgId>,
 ): Promise<string> {
   if (!situation.drained.has(driveId))
     return cluster.placeable().some((drive) => drive.driveId === driveId) ? 'its node to take it out of use' : ''
   const closed = left.filter(({ state }) => state === 'closed')
+  if (closed.some(({ id }) => damagedGroups.has(id)))
+    return 'objects that have too few good shards: `anvil admin fsck` names them'
   if (closed.length > 0 && (await lostData.isLeft(situation))) return 'the repair of what lay on drives that are gone'
   if (closed.length > 0) {
     // Check only one group, because `remedyFor` scans every drive.

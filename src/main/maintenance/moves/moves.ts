@@ -57,7 +57,7 @@ export interface MoveOptions {
   /** Called when a move has ended or was withdrawn, so that other threads and nodes can be told. */
   moved(pgId: PgId): void
   /** Limits the rate at which this host writes for background work. @default no limit */
-  pace?: Pick<Pace, 'take'>
+  pace?: Pick<Pace, 'take' | 'wrote'>
   /** How many blobs one query lists. @default 200 */
   batch?: number
   /** The duration of the lease on a group. The node renews the lease while it works. @default 30 s */
@@ -408,6 +408,7 @@ async function copyAll(
     rows.map(({ bucketId, blobId, pgId }) => ({ bucketId, blobId, pgId, index })),
   )
   const queue = rows.filter((_, i) => !held[i])
+  const work = planned === true ? 'planned' : urgent === true ? 'urgent' : 'repair'
   const others = group.members.filter((_, at) => at !== index)
   const enoughAnswer = (): boolean => {
     const reachable = new Set(cluster.reachable())
@@ -417,11 +418,9 @@ async function copyAll(
     for (let row = queue.shift(); row !== undefined && !signal.aborted; row = queue.shift()) {
       const { bucketId, blobId, pgId } = row
       try {
-        const givesWay = await pace?.take(
-          row.size / group.k,
-          planned === true ? 'planned' : urgent === true ? 'urgent' : 'repair',
-        )
+        const givesWay = await pace?.take(row.size / group.k, work)
         await native.rebuildShardOn(storedBytes(row), index, to, givesWay)
+        pace?.wrote(row.size / group.k, work)
         count(progress, 'shards')
         count(progress, 'bytes', row.size)
       } catch (error) {

@@ -39,7 +39,7 @@ export interface ReencodingOptions {
   /** How long a node must have been gone before its data is re-encoded. The delay avoids this work for a reboot. */
   delayMs: number
   /** Limits the rate at which this host writes for background work. @default no limit */
-  pace?: Pick<Pace, 'take'>
+  pace?: Pick<Pace, 'take' | 'wrote'>
   /**
    * Returns a time. Shards that became unused after that time still take space, because they are kept for a restore of
    * the database. @default no shard is kept for a restore
@@ -333,6 +333,7 @@ class Batch {
       this.#full ??= room.take(group.members, row.size / group.k)
       if (this.#full !== null) return false
       const left = await native.reencodeBlob(storedBytes(row), group.id, givesWay)
+      pace?.wrote(bytes, work)
       const missing = left.map((index) => ({ blobId, pgId: group.id, index }))
       if (await metadata.blobs.move(bucketId, blobId, pgId, group.id, missing, database)) return true
       // The database has refused to move the blob's row to the new group. Orphan collection will remove the new shards.

@@ -29,7 +29,7 @@ export interface RepairOptions {
   /** Returns the share of the placement groups that this node repairs. @default all groups */
   partition?(): Partition
   /** Limits the rate at which this host writes for background work. @default no limit */
-  pace?: Pick<Pace, 'take'>
+  pace?: Pick<Pace, 'take' | 'wrote'>
   /** How many entries one round takes. @default 200 */
   batch?: number
 }
@@ -134,8 +134,10 @@ async function repairOne(
   try {
     const shard = { bucketId: entry.bucketId, blobId: entry.blobId, pgId: entry.pgId, index: entry.index }
     if (!MISSING.includes(entry.reason) || !(await native.hasShards(driveId, [shard]))[0]) {
-      const givesWay = await options.pace?.take(row.size / group!.k, group!.m > 1 ? 'repair' : 'urgent')
-      await native.rebuildShard(storedBytes(row), entry.index, givesWay)
+      const bytes = row.size / group!.k
+      const work = group!.m > 1 ? 'repair' : 'urgent'
+      await native.rebuildShard(storedBytes(row), entry.index, await options.pace?.take(bytes, work))
+      options.pace?.wrote(bytes, work)
       count(progress, 'shards rebuilt')
     }
     await metadata.repairs.forget([entry.entryId])

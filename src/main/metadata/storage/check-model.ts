@@ -43,6 +43,8 @@ export type FindingKind =
   /** A drive lacks a shard that the database places on it, or the shard has the wrong size. */
   | 'missing-shard'
   | 'wrong-size'
+  /** A blob has more damaged or missing shards than its code can spare. */
+  | 'beyond-repair'
   /**
    * A drive has a shard whose blob is not in the database, or is now in another placement group. The shard is not yet
    * marked for removal.

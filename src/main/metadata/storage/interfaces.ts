@@ -227,6 +227,18 @@ export interface RepairTable {
   bytesLeft(): Promise<number>
   /** How many shards wait in the repair queue. */
   backlog(): Promise<{ shards: number }>
+  /**
+   * Returns the blobs that have more shards in the queue than their code can spare, at most 100,000. It reads the whole
+   * queue. Damage that no read or scrub has found yet is not in the queue.
+   */
+  beyondRepair(): Promise<BlobBeyondRepair[]>
+}
+
+export interface BlobBeyondRepair extends Pick<RepairEntry, 'bucketId' | 'blobId' | 'pgId'> {
+  k: number
+  m: number
+  /** How many of its k + m shards are damaged or missing. */
+  bad: number
 }
 
 /**

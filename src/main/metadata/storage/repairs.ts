@@ -3,7 +3,7 @@
  * entry by its id. So a report that arrives during a repair is not lost (rule `repair-ids`).
  */
 import type { BlobId, BucketId, PgId } from '../../../shared/ids.ts'
-import type { DatabaseIdentity, Partition, RepairEntry, RepairTable } from '../contract.ts'
+import type { BlobBeyondRepair, DatabaseIdentity, Partition, RepairEntry, RepairTable } from '../contract.ts'
 import { requireIdentity } from '../region/identity.ts'
 import { numberOf } from './placement-groups.ts'
 import type { Pool } from '../../postgres/pool.ts'
@@ -91,6 +91,19 @@ export class Repairs implements RepairTable {
   async backlog(): Promise<{ shards: number }> {
     const [row] = await this.#pool.query<[number]>('SELECT count(*) FROM repair_queue')
     return { shards: row![0] }
+  }
+
+  async beyondRepair(): Promise<BlobBeyondRepair[]> {
+    const rows = await this.#pool.query<[BucketId, BlobId, PgId, number, number, number]>(
+      `WITH suspects AS MATERIALIZED (
+         SELECT bucket_id, blob_id, pg_id, count(*) AS bad FROM repair_queue GROUP BY 1, 2, 3
+         HAVING count(*) > (SELECT m FROM placement_groups WHERE id = pg_id)
+       )
+       SELECT bucket_id, blob_id, pg_id, g.k, g.m, bad
+       FROM suspects JOIN blobs AS b USING (bucket_id, blob_id, pg_id) JOIN placement_groups AS g ON g.id = pg_id
+       WHERE b.refs > 0 LIMIT 100000`,
+    )
+    return rows.map(([bucketId, blobId, pgId, k, m, bad]) => ({ bucketId, blobId, pgId, k, m, bad }))
   }
 
   async bytesLeft(): Promise<number> {
