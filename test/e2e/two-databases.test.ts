@@ -158,6 +158,11 @@ it('a bucket moves to the other database under load, although the node that move
   const others = cluster.nodes.filter((node) => node !== mover)
   // The copy is slow, so that the node is killed during the copy.
   await cluster.first.admin('repair', 'rate', '100KiB')
+  // If this test fails, the next ones must not meet a dead node or a slow drain.
+  t.after(async () => {
+    if (!mover.running) await mover.start()
+    await cluster.first.admin('repair', 'rate', 'unlimited')
+  })
 
   const acknowledged = new Map<string, number>()
   let [moving, slowestMs] = [true, 0]
@@ -229,7 +234,15 @@ it('a bucket moves to the other database under load, although the node that move
   // The other tests need one bucket in each database.
   assert.match(await cluster.first.admin('metadata', 'move-bucket', Bucket, '--to', '0'), /is in database 0/)
   for (const node of cluster.nodes) await check(node, Bucket)
-  assert.match(await cluster.first.admin('fsck'), /everything is right/)
+  // Blobs that were written while the node was dead have been re-encoded since. Their old shards are orphans until
+  // orphan collection comes by.
+  const { findings } = JSON.parse((await cluster.first.anvil('admin', 'fsck', '--json')).stdout) as {
+    findings: { kind: string }[]
+  }
+  assert.deepEqual(
+    findings.filter(({ kind }) => kind !== 'orphan'),
+    [],
+  )
 })
 
 it('while one is away, its buckets get 503 and the others go on, also on a node that starts', async () => {
