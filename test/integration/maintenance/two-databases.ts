@@ -90,9 +90,9 @@ export async function stopDatabases(): Promise<void> {
   await rig?.stop()
 }
 
-export const mover = (databases: ReadonlyMap<number, MovePlace> = places, orders = directory) =>
+export const mover = (databases: ReadonlyMap<number, MovePlace> = places, orders = directory, native = rig.native) =>
   bucketMoves({
-    native: rig.native,
+    native,
     directory: orders,
     region: 'local',
     databases,

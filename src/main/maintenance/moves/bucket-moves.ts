@@ -8,14 +8,14 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { formatBytes } from '../../../shared/amounts.ts'
 import { AnvilError } from '../../../shared/errors.ts'
-import type { BlobId, BucketId } from '../../../shared/ids.ts'
+import type { BlobId, BucketId, PgId } from '../../../shared/ids.ts'
 import type { Journal } from '../../../shared/journal.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import type { Native } from '../../../shared/native.ts'
 import type { BucketOrders, Directory } from '../../directory/contract.ts'
 import type { BlobRow, MissingShard, ObjectMetadata } from '../../metadata/contract.ts'
-import type { PlacementGroups } from '../../placement/groups.ts'
+import type { GroupLease, PlacementGroups } from '../../placement/groups.ts'
 import { count, type BackgroundTask, type Progress } from '../../tasks/background.ts'
 import type { Pace } from '../../tasks/pace.ts'
 import { storedBytes } from '../repair/repair.ts'
@@ -160,6 +160,8 @@ class BucketMove {
   readonly #signal: AbortSignal
   readonly #moveId = randomUUID()
   #source!: MovePlace
+  /** The groups of the new database that already took blobs when this attempt began. */
+  #olderGroups!: ReadonlySet<PgId>
   #notedMs = -Infinity
   #bytes = 0
 
@@ -183,6 +185,9 @@ class BucketMove {
     this.#source = placeOf(this.#options, from)
     const [source, target] = [this.#source.metadata.bucketMoves, this.#target.metadata.bucketMoves]
     mustBe(await target.expect(id, moveId, from))
+    // List the groups only after `expect`. From then on, no earlier attempt can add a blob to a group.
+    const groups = await this.#target.metadata.groups.list({ states: ['open', 'sealed'] })
+    this.#olderGroups = new Set(groups.map((group) => group.id))
     mustBe(await source.takeOver(id, moveId, null))
     mustBe(await source.track(id, moveId))
     mustBe(await target.clear(id, moveId))
@@ -337,7 +342,7 @@ class BucketMove {
     const { native, pace } = this.#options
     for (let now: BlobRow | null = row, attempt = 1; ; attempt++) {
       await this.#note(() => `copying objects: ${formatBytes(this.#bytes)} so far`)
-      const { group, release } = await this.#target.groups.take(row.blobId)
+      const { group, release } = await this.#takeNewGroup(row.blobId)
       try {
         const givesWay = await pace.take((now.size * (group.k + group.m)) / group.k)
         await this.#source.groups.ensure(now.pgId)
@@ -362,6 +367,21 @@ class BucketMove {
         await sleep(BLOB_PAUSE_MS)
         await this.#source.groups.reload(now.pgId)
       }
+    }
+  }
+
+  /**
+   * Returns a group that was opened after this attempt began, and seals older ones (rule `new-groups`). An older group
+   * may have held the same blob before. A garbage collector could still be removing that copy, and would remove the new
+   * shards with it, because they have the same names.
+   */
+  async #takeNewGroup(blobId: BlobId): Promise<GroupLease> {
+    const { groups } = this.#target
+    for (;;) {
+      const lease = await groups.take(blobId)
+      if (!this.#olderGroups.has(lease.group.id)) return lease
+      lease.release()
+      await groups.retire(lease.group.id)
     }
   }
 

@@ -300,8 +300,8 @@ export class BucketMoves implements BucketMoveTable {
          ORDER BY blob_id FOR UPDATE`,
         [bucketId, ids],
       )
-      // An earlier move of this bucket may have left a copy of the same blob in the same placement group. Garbage
-      // collection may remove the shards of that copy at any moment. So refuse the blob; it needs another group.
+      // Refuse a blob that already has a row for the same group, because that row may be garbage. This check cannot see
+      // garbage whose row is gone, so the caller must also follow the rule `new-groups`.
       const taken = new Set([...condemned, ...known].map(([blobId, pgId]) => `${blobId} ${pgId}`))
       const accepted = blobs.filter(({ blobId, pgId }) => open.has(pgId) && !taken.has(`${blobId} ${pgId}`))
       refused = ids.filter((id) => !accepted.some(({ blobId }) => blobId === id))
