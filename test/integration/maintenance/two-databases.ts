@@ -1,4 +1,4 @@
-/** A region with two databases over the same drives, and what the tests of bucket moves do with it. */
+/** A region with two or more databases over the same drives, and what the tests of bucket moves do with it. */
 import assert from 'node:assert/strict'
 import pg from 'pg'
 import type { Bucket } from '../../../src/main/directory/contract.ts'
@@ -23,7 +23,8 @@ import { collect, feed, startStorage, type StorageRig } from '../../support/stor
 import { run, silent as logger } from './stage.ts'
 
 const deploymentId = randomId<DeploymentId>()
-const OTHER = { number: 1, keyId: '', wrapped: '' }
+/** The databases after the first one. */
+const further: { config: pg.ClientConfig; metadata: ObjectMetadata }[] = []
 
 export let rig: StorageRig
 export let second: ObjectMetadata
@@ -40,18 +41,16 @@ export const directory: BucketMoveOptions['directory'] = {
     homes.set(bucketId, number)
     if (wanted.get(bucketId) === number) wanted.delete(bucketId)
   },
-  bucketWithId: async (bucketId) =>
-    homes.has(bucketId)
-      ? ({ id: bucketId, ...(homes.get(bucketId) === 1 ? { database: OTHER } : {}) } as Bucket)
-      : null,
+  async bucketWithId(bucketId) {
+    const number = homes.get(bucketId)
+    if (number === undefined) return null
+    return { id: bucketId, ...(number === 0 ? {} : { database: { number, keyId: '', wrapped: '' } }) } as Bucket
+  },
 }
 
 /** A gateway thread with connections of its own, which always asks the database that it knows from the beginning. */
 export async function thread(): Promise<{ first: AnvilObjectStore; close(): Promise<void> }> {
-  const own = [
-    await rig.database.another(),
-    await openObjectMetadata({ connection: secondConfig, logger: silent, tidyEveryMs: 0 }),
-  ] as const
+  const own = [await rig.database.another(), ...(await Promise.all(further.map(({ config }) => open(config))))]
   const following = own.map((metadata, number) =>
     followingMoves(metadata, { number, metadataIn: async (other) => own[other]! }),
   )
@@ -62,21 +61,30 @@ export async function thread(): Promise<{ first: AnvilObjectStore; close(): Prom
     ({ database }) => storages[database?.number ?? 0]!,
     (database) => storages[database]!.groups,
   ).store
-  return { first: store, close: async () => own[1].close() }
+  return { first: store, close: async () => void (await Promise.all(own.slice(1).map((one) => one.close()))) }
 }
 
 export let secondConfig: pg.ClientConfig
 
-export async function startDatabases(): Promise<void> {
+const open = (connection: pg.ClientConfig) => openObjectMetadata({ connection, logger: silent, tidyEveryMs: 0 })
+
+export const startDatabases = (): Promise<void> => startRegion(2)
+
+export async function startRegion(databases: number): Promise<void> {
   rig = await startStorage(3)
-  secondConfig = await rig.database.postgres.database('second')
-  await migrate(secondConfig, 'regional')
-  const [first, client] = [new pg.Client(rig.database.postgres.config), new pg.Client(secondConfig)]
-  await Promise.all([first.connect(), client.connect()])
-  await prepareFurtherDatabase({ first, client, number: 1, taken: [], deploymentId, region: 'local' })
-  await Promise.all([first.end(), client.end()])
-  second = await openObjectMetadata({ connection: secondConfig, logger: silent, tidyEveryMs: 0 })
-  const all = [rig.metadata, second]
+  for (let number = 1; number < databases; number++) {
+    const config = await rig.database.postgres.database(`further_${number}`)
+    await migrate(config, 'regional')
+    const [first, client] = [new pg.Client(rig.database.postgres.config), new pg.Client(config)]
+    await Promise.all([first.connect(), client.connect()])
+    const taken = further.map((_, i) => i + 1)
+    await prepareFurtherDatabase({ first, client, number, taken, deploymentId, region: 'local' })
+    await Promise.all([first.end(), client.end()])
+    further.push({ config, metadata: await open(config) })
+  }
+  second = further[0]!.metadata
+  secondConfig = further[0]!.config
+  const all = [rig.metadata, ...further.map(({ metadata }) => metadata)]
   places = new Map(
     all.map((metadata, number) => {
       const following = followingMoves(metadata, { number, metadataIn: async (other) => all[other]! })
@@ -86,7 +94,7 @@ export async function startDatabases(): Promise<void> {
 }
 
 export async function stopDatabases(): Promise<void> {
-  await second?.close()
+  for (const { metadata } of further) await metadata.close()
   await rig?.stop()
 }
 

@@ -270,7 +270,7 @@ test('an import goes by COPY: its objects keep their time, have no events, and y
 
 test('a bucket that is moving notes the rows that COPY writes', async () => {
   const [bucket, pg, moveId] = [await t.bucket(), await t.group(), randomUUID()]
-  assert.ok(await t.metadata.bucketMoves.takeOver(bucket, moveId, null))
+  assert.ok(await t.metadata.bucketMoves.takeOver(bucket, moveId))
   assert.ok(await t.metadata.bucketMoves.track(bucket, moveId))
   await putAll([inlineRecord(bucket, 'a'), blobRecord(bucket, 'b', pg.id)])
   assert.deepEqual(await takeWays(), ['copy'])

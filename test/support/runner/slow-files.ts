@@ -8,6 +8,7 @@ export const SLOW_FILES: readonly string[] = [
   'test/integration/iam/every-operation.test.ts',
   'test/integration/maintenance/bucket-moves.test.ts',
   'test/integration/maintenance/own-share.test.ts',
+  'test/integration/maintenance/paused-movers.test.ts',
   'test/integration/maintenance/races.test.ts',
   'test/integration/membership/cluster-status.test.ts',
   'test/e2e/alerts.test.ts',

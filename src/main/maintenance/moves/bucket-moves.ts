@@ -84,7 +84,12 @@ export function bucketMoves(options: BucketMoveOptions): BackgroundTask {
       for (const [number, { metadata }] of databases) {
         if (metadata.health().state === 'away') continue
         for (const bucketId of await metadata.bucketMoves.unfinished()) {
-          if (!wanted.some((order) => order.bucketId === bucketId)) await tidyUp(options, bucketId, number)
+          if (wanted.some((order) => order.bucketId === bucketId)) continue
+          try {
+            await tidyUp(options, bucketId, number)
+          } catch (error) {
+            if (!(error instanceof Superseded)) throw error
+          }
         }
       }
       return false
@@ -110,19 +115,33 @@ async function settle(
   moveId: string,
   said: number,
 ): Promise<number | null> {
-  const { metadata } = placeOf(options, said)
-  const other = await metadata.buckets.movedTo(bucketId)
+  const own = placeOf(options, said).metadata.bucketMoves
+  const state = await own.state(bucketId)
+  if (state === null) return null
+  const other = state.movedTo
   if (other === null) return said
-  if (other === undefined) return null
-  // Database `said` has stopped the bucket's writes for a move to `other`. Find out whether that move finished:
-  // `expect` returns false if `other` already has the bucket. If it returns true, it has also blocked earlier attempts
-  // from finishing the move. Then `takeOver` can safely resume writes in `said`.
-  if (await placeOf(options, other).metadata.bucketMoves.expect(bucketId, moveId, said)) {
-    if (!(await metadata.bucketMoves.takeOver(bucketId, moveId, other))) throw new Superseded()
-    return said
+  // Database `said` has stopped the bucket's writes for a move to `other`. Find out whether that move finished: `fence`
+  // returns false if `other` has the bucket. Otherwise, it has blocked other attempts from finishing the move.
+  if (!(await placeOf(options, other).metadata.bucketMoves.fence(bucketId, moveId, said))) {
+    await options.directory.setBucketDatabase(bucketId, other)
+    return other
   }
-  await options.directory.setBucketDatabase(bucketId, other)
-  return other
+  // If this node was paused, that move may have finished, and a later one may have stopped the writes in `other`. The
+  // directory shows this, because it is updated before a later move begins.
+  mustBe((await listedDatabase(options, bucketId)) === said)
+  if (!state.isTracked) {
+    // The bucket is not moving away from `said`. A paused node has written an outdated number into the directory.
+    await options.directory.setBucketDatabase(bucketId, other)
+    throw new Superseded()
+  }
+  mustBe(await own.resume(bucketId, state))
+  return said
+}
+
+/** Returns the database that has the bucket according to the directory, or null if the bucket was deleted. */
+async function listedDatabase({ directory }: BucketMoveOptions, bucketId: BucketId): Promise<number | null> {
+  const bucket = await directory.bucketWithId(bucketId)
+  return bucket === null ? null : (bucket.database?.number ?? 0)
 }
 
 /** Removes the rows and blobs that a finished or cancelled move of a bucket has left in database `number`. */
@@ -131,17 +150,19 @@ async function tidyUp(options: BucketMoveOptions, bucketId: BucketId, number: nu
   const {
     metadata: { buckets, bucketMoves: own },
   } = placeOf(options, number)
-  const bucket = await options.directory.bucketWithId(bucketId)
-  const home = bucket === null ? null : await settle(options, bucketId, moveId, bucket.database?.number ?? 0)
+  const said = await listedDatabase(options, bucketId)
+  const home = said === null ? null : await settle(options, bucketId, moveId, said)
+  const there = home === null ? null : placeOf(options, home).metadata
   const elsewhere = await buckets.movedTo(bucketId)
-  const isMine =
-    elsewhere == null ? await own.takeOver(bucketId, moveId, null) : await own.expect(bucketId, moveId, elsewhere)
-  if (!isMine || !(await own.untrack(bucketId, moveId))) return
+  if (!(await (elsewhere == null ? own.takeOver(bucketId, moveId) : own.expect(bucketId, moveId, elsewhere)))) return
+  // If this node was paused, a later move may have stopped writes here, and these rows are then the only complete copy.
+  // So check after `expect` that the bucket's home takes writes.
+  if (there !== null && (await there.buckets.movedTo(bucketId)) !== null) return
+  if (!(await own.untrack(bucketId, moveId))) return
   if (elsewhere != null) {
     // Keep the bucket's old rows while a failover of the new database could still undo the move
     // (rule `lesser-database`).
-    const there = home === null ? null : placeOf(options, home).metadata.database
-    if (there !== null && !(await there.mayRemove(await there.identity()))) return
+    if (there !== null && !(await there.database.mayRemove(await there.database.identity()))) return
     if (!(await own.clear(bucketId, moveId))) return
     for (let blobs = await own.blobs(bucketId, null); blobs.length > 0; blobs = await own.blobs(bucketId, null)) {
       // The blobs become garbage. Garbage collection waits for running reads before it removes them.
@@ -188,14 +209,17 @@ class BucketMove {
     // List the groups only after `expect`. From then on, no earlier attempt can add a blob to a group.
     const groups = await this.#target.metadata.groups.list({ states: ['open', 'sealed'] })
     this.#olderGroups = new Set(groups.map((group) => group.id))
-    mustBe(await source.takeOver(id, moveId, null))
+    mustBe(await source.takeOver(id, moveId))
     mustBe(await source.track(id, moveId))
+    // The new database may still have the triggers of an earlier move away from it. They would refuse every change.
+    mustBe(await target.untrack(id, moveId))
     mustBe(await target.clear(id, moveId))
     await this.#copy()
     await this.#dropUnknownBlobs()
     for (let attempt = 1; ; attempt++) {
       while ((await this.#catchUp()) >= FEW_CHANGES) await this.#note(() => 'copying what has changed meanwhile')
       if (await this.#switch(from)) break
+      mustBe((await source.state(id))?.moveId === moveId)
       await this.#note(
         () =>
           'writes could not be stopped: a transaction, a connection or the last changes took too long, ' +
@@ -261,7 +285,7 @@ class BucketMove {
     await this.#takeBlobs(blobIds)
     for (const page of pages)
       mustBe(await this.#target.metadata.bucketMoves.receive(this.#bucketId, this.#moveId, page))
-    await source.forgetChanges(this.#bucketId, ids)
+    mustBe(await source.forgetChanges(this.#bucketId, this.#moveId, ids))
     return ids.length
   }
 
@@ -280,7 +304,8 @@ class BucketMove {
         while (left > 0 && monotonicMs() - begunMs < STOPPED_MS) left = await this.#catchUp()
         if (left === 0) {
           const rows = await source.wholeRows(id)
-          if ((await source.disconnectAll()) && (await target.open(id, moveId, rows))) {
+          if (await source.disconnectAll()) {
+            mustBe(await target.open(id, moveId, rows))
             this.#options.logger.info(
               { bucketId: id, to: this.#to, stoppedMs: Math.round(monotonicMs() - begunMs) },
               'a bucket has moved to another database',

@@ -38,6 +38,18 @@ export interface BucketChanges {
  */
 export type WholeRows = string & { readonly __brand: 'WholeRows' }
 
+/** What one database knows about the move of a bucket. */
+export interface MoveState {
+  /** The database that has the bucket, or is about to get it. It is null if this database takes the bucket's writes. */
+  movedTo: number | null
+  /** The current attempt. */
+  moveId: string | null
+  /** Changes with each update of the state, even if the update brings earlier values back. */
+  version: string
+  /** Whether changes are recorded (`track`). This is always so in the old database while its writes are stopped. */
+  isTracked: boolean
+}
+
 /**
  * The steps of a bucket's move from an old to a new database of the region (docs/internals/bucket-moves.md). `moveId`
  * names an attempt to move the bucket. After a later attempt has taken over, the calls of the earlier attempt change
@@ -53,13 +65,18 @@ export interface BucketMoveTable {
    * @param from the number of the old database
    */
   expect(bucketId: BucketId, moveId: string, from: number): Promise<boolean>
+  /** Begins an attempt in the old database. Returns false if that database does not take the bucket's writes. */
+  takeOver(bucketId: BucketId, moveId: string): Promise<boolean>
+  /** Returns null if this database does not know the bucket. */
+  state(bucketId: BucketId): Promise<MoveState | null>
   /**
-   * Begins an attempt to move the bucket. Call it on the old database. If an earlier attempt has stopped the bucket's
-   * writes, they resume. Returns false if the state has changed since the caller read it (see `stoppedFor`).
-   * @param stoppedFor the state that the caller expects. If an earlier attempt has stopped the writes, this is the
-   * number of that attempt's target database. Otherwise, it is null
+   * Keeps all attempts except `moveId` from opening the bucket in the new database. Unlike `expect`, it does not make
+   * `moveId` the current attempt. Returns false if the database has the bucket already.
+   * @param from the number of the old database
    */
-  takeOver(bucketId: BucketId, moveId: string, stoppedFor: number | null): Promise<boolean>
+  fence(bucketId: BucketId, moveId: string, from: number): Promise<boolean>
+  /** Lets stopped writes continue in the old database. Returns false if its state has changed since `seen` was read. */
+  resume(bucketId: BucketId, seen: MoveState): Promise<boolean>
   /** Starts to record every change of the bucket's rows, so that the move can copy rows again that clients change. */
   track(bucketId: BucketId, moveId: string): Promise<boolean>
   /** Stops recording changes, and deletes the recorded ones. */
@@ -75,7 +92,7 @@ export interface BucketMoveTable {
   blobs(bucketId: BucketId, after: BlobId | null, upTo?: string): Promise<BlobRow[]>
   /** The oldest recorded changes, with the rows as they are now. */
   changes(bucketId: BucketId): Promise<BucketChanges>
-  forgetChanges(bucketId: BucketId, ids: readonly number[]): Promise<void>
+  forgetChanges(bucketId: BucketId, moveId: string, ids: readonly number[]): Promise<boolean>
   /** Writes a page into the new database. */
   receive(bucketId: BucketId, moveId: string, page: BucketPage): Promise<boolean>
   /**

@@ -5,7 +5,6 @@
  * Each change names the attempt that makes it. After a later attempt has taken over, the database refuses changes by
  * earlier attempts.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { BlobId, BucketId, PgId } from '../../../shared/ids.ts'
 import type {
   BlobRow,
@@ -14,6 +13,7 @@ import type {
   BucketPage,
   MissingShard,
   MovedTable,
+  MoveState,
   WholeRows,
 } from '../contract.ts'
 import type { PlacementGroups } from '../storage/placement-groups.ts'
@@ -21,6 +21,7 @@ import type { Pool } from '../../postgres/pool.ts'
 import { BODY_BLOB } from '../objects/records.ts'
 import { CLOCK_MS, missingMask, reportMissing } from '../commit/references.ts'
 import type { Session } from '../../postgres/session.ts'
+import { disconnectAll } from './disconnect-all.ts'
 import { BLOBS, joined, placeholders, STATE, TABLES, WHOLE_TABLES } from './moved-tables.ts'
 import { pastHorizon } from '../storage/horizon.ts'
 import { RolledBack, type Lane, type Transactions } from '../commit/transaction.ts'
@@ -40,17 +41,11 @@ const EVENT_ID_GAP = 1_000_000
 const TABLE_LOCK_MS = 1000
 /** How long `stop` waits for running transactions. */
 const HORIZON_WAIT_MS = 5000
-/** `disconnectAll` ends even busy connections after this time. */
-const BUSY_MS = 2000
-/**
- * How long `disconnectAll` may take. Writers wait meanwhile, so this time plus STOPPED_MS
- * (maintenance/moves/bucket-moves.ts) must be less than METADATA_WAIT_MS.
- */
-const DISCONNECT_MS = 3000
-const POLL_MS = 20
 const ROWS = 2000
 const BLOBS_AT_ONCE = 200
 const LAST_ID = 'f'.repeat(32)
+/** An SQL condition: $2 is the current attempt to move bucket $1. */
+const IS_OWN = 'EXISTS (SELECT FROM bucket_state WHERE bucket_id = $1 AND move_id = $2)'
 
 export class BucketMoves implements BucketMoveTable {
   readonly tables = Object.keys(TABLES) as MovedTable[]
@@ -82,11 +77,38 @@ export class BucketMoves implements BucketMoveTable {
     return rows.length === 1
   }
 
-  async takeOver(bucketId: BucketId, moveId: string, stoppedFor: number | null): Promise<boolean> {
+  async takeOver(bucketId: BucketId, moveId: string): Promise<boolean> {
     const rows = await this.#pool.query(
-      `UPDATE bucket_state SET moved_to = NULL, move_id = $2
-       WHERE bucket_id = $1 AND moved_to IS NOT DISTINCT FROM $3::int2 RETURNING 1`,
-      [bucketId, moveId, stoppedFor],
+      'UPDATE bucket_state SET move_id = $2 WHERE bucket_id = $1 AND moved_to IS NULL RETURNING 1',
+      [bucketId, moveId],
+    )
+    return rows.length === 1
+  }
+
+  async state(bucketId: BucketId): Promise<MoveState | null> {
+    const [row] = await this.#pool.query<[number | null, string | null, string, boolean]>(
+      `SELECT moved_to, move_id::text, xmin::text, EXISTS (SELECT FROM pg_trigger WHERE tgname = $2)
+       FROM bucket_state WHERE bucket_id = $1`,
+      [bucketId, triggerOf(bucketId)],
+    )
+    return row === undefined ? null : { movedTo: row[0], moveId: row[1], version: row[2], isTracked: row[3] }
+  }
+
+  async fence(bucketId: BucketId, moveId: string, from: number): Promise<boolean> {
+    if (await this.#inAttempt(bucketId, moveId, async () => {})) return true
+    // Write an id that no attempt has. The caller may have lost this copy to a cleanup, and must not get it back.
+    const rows = await this.#pool.query(
+      `INSERT INTO bucket_state AS b (bucket_id, created_ms, moved_to, move_id) VALUES ($1, 0, $2, gen_random_uuid())
+       ON CONFLICT (bucket_id) DO UPDATE SET move_id = excluded.move_id WHERE b.moved_to IS NOT NULL RETURNING 1`,
+      [bucketId, from],
+    )
+    return rows.length === 1
+  }
+
+  async resume(bucketId: BucketId, { version }: MoveState): Promise<boolean> {
+    const rows = await this.#pool.query(
+      'UPDATE bucket_state SET moved_to = NULL WHERE bucket_id = $1 AND xmin::text = $2 RETURNING 1',
+      [bucketId, version],
     )
     return rows.length === 1
   }
@@ -120,7 +142,6 @@ export class BucketMoves implements BucketMoveTable {
    * it cannot remove the triggers of a later attempt.
    */
   async untrack(bucketId: BucketId, moveId: string): Promise<boolean> {
-    const isOwn = `EXISTS (SELECT FROM bucket_state WHERE bucket_id = $1 AND move_id = $2)`
     const triggers = await this.#pool.query<[table: string, name: string]>(
       'SELECT tgrelid::regclass::text, tgname::text FROM pg_trigger WHERE tgname = ANY ($1::text[])',
       [[triggerOf(bucketId), `${triggerOf(bucketId)}_delete`]],
@@ -132,7 +153,7 @@ export class BucketMoves implements BucketMoveTable {
       (
         await this.#pool.query(
           `DELETE FROM bucket_changes
-           WHERE bucket_id = $1 AND ${isOwn}
+           WHERE bucket_id = $1 AND ${IS_OWN}
              AND change_id IN (
                SELECT change_id FROM bucket_changes WHERE bucket_id = $1 ORDER BY change_id LIMIT ${ROWS}
              )
@@ -237,11 +258,15 @@ export class BucketMoves implements BucketMoveTable {
     return { ids: found.flatMap(([, ids]) => ids), pages, blobIds }
   }
 
-  async forgetChanges(bucketId: BucketId, ids: readonly number[]): Promise<void> {
-    await this.#pool.query('DELETE FROM bucket_changes WHERE bucket_id = $1 AND change_id = ANY ($2::int8[])', [
-      bucketId,
-      ids,
-    ])
+  async forgetChanges(bucketId: BucketId, moveId: string, ids: readonly number[]): Promise<boolean> {
+    // No lock is needed. An attempt that takes over after this check copies all rows again, with these changes.
+    const [row] = await this.#pool.query<[boolean]>(
+      `WITH forgotten AS (
+         DELETE FROM bucket_changes WHERE bucket_id = $1 AND ${IS_OWN} AND change_id = ANY ($3::int8[])
+       ) SELECT ${IS_OWN}`,
+      [bucketId, moveId, ids],
+    )
+    return row![0]
   }
 
   receive(bucketId: BucketId, moveId: string, { table, rows, keys }: BucketPage): Promise<boolean> {
@@ -414,33 +439,8 @@ export class BucketMoves implements BucketMoveTable {
     return row![0] as WholeRows
   }
 
-  async disconnectAll(): Promise<boolean> {
-    const session = await this.#pool.acquire()
-    try {
-      const others = await session.query<[pid: number, startUs: number]>(
-        `SELECT pid, (extract(epoch FROM backend_start) * 1000000)::int8 FROM pg_stat_activity
-         WHERE datname = current_database() AND usename = current_user AND backend_type = 'client backend'
-           AND pid <> pg_backend_pid()`,
-      )
-      const [pids, starts] = [others.map(([pid]) => pid), others.map(([, startUs]) => startUs)]
-      for (const begunMs = performance.now(); ;) {
-        const waitedMs = performance.now() - begunMs
-        const [row] = await session.query<[number]>(
-          `SELECT count(*)::int4, count(CASE WHEN a.state = 'idle' OR $3 THEN pg_terminate_backend(a.pid) END)
-           FROM pg_stat_activity AS a
-           JOIN unnest($1::int4[], $2::int8[]) AS o (pid, start_us) ON o.pid = a.pid
-             AND o.start_us = (extract(epoch FROM a.backend_start) * 1000000)::int8`,
-          [pids, starts, waitedMs > BUSY_MS],
-        )
-        if (row![0] === 0) return true
-        if (waitedMs > DISCONNECT_MS) return false
-        await sleep(POLL_MS)
-      }
-    } finally {
-      // Close this connection too. It read the list of moved buckets when it opened, so it may not know of this move.
-      session.destroy()
-      this.#pool.release(session)
-    }
+  disconnectAll(): Promise<boolean> {
+    return disconnectAll(this.#pool)
   }
 
   open(bucketId: BucketId, moveId: string, rows: WholeRows): Promise<boolean> {
