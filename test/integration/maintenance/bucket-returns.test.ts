@@ -90,3 +90,25 @@ test('a collector that was paused wakes up after the bucket is back', async (t) 
   await paused
   await assertWhole()
 })
+
+test('a move that fails at one blob does not write the other blobs again in its next attempt', async (t) => {
+  const bucket = await newBucket()
+  const { first: store, close } = await thread()
+  t.after(close)
+  for (const key of ['a', 'b', 'c']) await put(store, bucket, key, data)
+  const [unreadable] = await rig.metadata.bucketMoves.blobs(bucket.id, null)
+  let written = 0
+  const native: typeof rig.native = {
+    ...rig.native,
+    async reencodeBlob(...given) {
+      if (given[0].blobId === unreadable!.blobId) throw new Error('too few shards')
+      written++
+      return rig.native.reencodeBlob(...given)
+    },
+  }
+  wanted.set(bucket.id, 1)
+  for (let attempt = 0; attempt < 2; attempt++) await run(mover(places, undefined, native))
+  assert.equal(written, 2)
+  await move(bucket, 1)
+  for (const key of ['a', 'b', 'c']) assert.ok((await get(store, bucket, key)).equals(data))
+})

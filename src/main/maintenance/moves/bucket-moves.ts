@@ -351,11 +351,12 @@ class BucketMove {
     }
     try {
       const ended = await Promise.allSettled(Array.from({ length: BLOBS_AT_ONCE }, worker))
-      for (const end of ended) if (end.status === 'rejected') throw end.reason
+      // Commit the copies even if another blob has failed. Otherwise each attempt would leave them behind as orphans.
       const refused = await this.#target.metadata.bucketMoves.receiveBlobs(this.#bucketId, this.#moveId, written)
       if (refused === null) throw new Superseded()
       for (const pgId of new Set(written.filter(({ blobId }) => refused.includes(blobId)).map(({ pgId }) => pgId)))
         await this.#target.groups.retire(pgId)
+      for (const end of ended) if (end.status === 'rejected') throw end.reason
       return rows.filter(({ blobId }) => refused.includes(blobId))
     } finally {
       for (const { release } of written) release()
