@@ -23,6 +23,8 @@ const SEGMENT_BYTES = 16 * MIB
 let rig: StorageRig
 before(async () => {
   rig = await startStorage(2)
+  // A drive's first write prepares a segment. On a busy disk that takes so long that the log would skip the drive.
+  await rig.put(await rig.bucket(), 'first', Buffer.alloc(10_000))
   const { host, port, user } = rig.database.postgres.config
   rig.native.setWalDrives(rig.online(), 1)
   rig.native.startWal({ socket: join(host, `.s.PGSQL.${port}`), user, slot: 'test' })
@@ -58,6 +60,9 @@ function backups(
 /** The other drive takes the log up: the newest backup needs what only the first one holds, so a new one is due. */
 async function logMoves(): Promise<void> {
   const { native } = rig
+  // The other drive begins where the first one stops. If that were before the newest backup, no new one would be due.
+  const [written] = await rig.database.sql<[string]>(`SELECT (pg_logical_emit_message(true, 'test', '') - '0/0')::text`)
+  await until('the drive has the whole log', () => native.walStatus().position >= Number(written![0]))
   const [from] = native.walStatus().copies
   native.setWalDrives(
     rig.online().filter((driveId) => driveId !== from?.driveId),
@@ -103,7 +108,8 @@ test('a backup that fails half way leaves nothing behind, and the one before it 
   assert.ok((await rig.metadata.counts()).garbage > garbage, 'a part of it was stored')
   assert.deepEqual(cut.stored, before)
   assert.deepEqual(await keptBlobs(), blobsOf(before))
-  assert.ok((await logBegins()) <= segmentOf(before[0]!))
+  const begins = await logBegins()
+  assert.ok(begins <= segmentOf(before[0]!), JSON.stringify([begins, before[0]!.start, rig.native.walStatus()]))
 })
 
 async function* firstOf(tar: AsyncIterable<Buffer>, bytes: number): AsyncGenerator<Buffer, void> {
