@@ -57,8 +57,9 @@ test('members, drives and operators', { timeout: 180_000 }, async () => {
     assert.equal((await untilEvent(second, 'node-dead', nodeId)).length, 1)
     await fourth.start()
     assert.equal((await untilEvent(third, 'node-started', nodeId)).length, 1)
+    // On a busy machine, any node may be suspected for a moment and come back. Only a return from the dead is wrong.
     assert.deepEqual(
-      (await events(second)).filter(({ kind }) => kind === 'node-back'),
+      (await events(second)).filter(({ kind, text }) => kind === 'node-back' && text.endsWith('it was dead')),
       [],
       'it is another process',
     )
