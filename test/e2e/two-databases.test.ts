@@ -158,7 +158,7 @@ it('a bucket moves to the other database under load, although the node that move
   const others = cluster.nodes.filter((node) => node !== mover)
   // The copy is slow, so that the node is killed during the copy.
   await cluster.first.admin('repair', 'rate', '100KiB')
-  // If this test fails, the next ones must not meet a dead node or a slow drain.
+  // Restart the killed node and lift the rate limit even if this test fails, because the next tests need both.
   t.after(async () => {
     if (!mover.running) await mover.start()
     await cluster.first.admin('repair', 'rate', 'unlimited')

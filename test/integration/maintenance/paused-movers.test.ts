@@ -67,7 +67,10 @@ async function pausedBefore(number: number, step: keyof BucketMoveTable): Promis
   return () => (gate.open(), round)
 }
 
-/** Like `pausedBefore`, but the mover has stopped the writes in database `number`, and has not copied `lastWrite`. */
+/**
+ * Runs the mover until it has stopped the writes in database `number`. `lastWrite` runs just before that, so the new
+ * database still lacks it. The returned function runs the rest of the round.
+ */
 async function pausedAfterStop(number: number, lastWrite: () => Promise<void>): Promise<() => Promise<unknown>> {
   const gate = new Gate()
   const databases = intercept(number, 'stop', async (call) => {

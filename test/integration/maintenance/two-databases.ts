@@ -1,4 +1,4 @@
-/** A region with two or more databases over the same drives, and what the tests of bucket moves do with it. */
+/** Sets up a region with two or more databases on the same drives, for the tests of bucket moves. */
 import assert from 'node:assert/strict'
 import pg from 'pg'
 import type { Bucket } from '../../../src/main/directory/contract.ts'

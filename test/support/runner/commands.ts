@@ -6,7 +6,7 @@ import { root, run } from './process.ts'
 import { say } from './progress.ts'
 import type { Selection } from './selection.ts'
 
-/** A tool that prints nothing for this long hangs. One crate may take a few minutes to compile. */
+/** A tool counts as hung if it prints nothing for this long. One crate may take a few minutes to compile. */
 const SILENT_MS = 15 * 60_000
 
 /** A tool that passes or fails as one. */

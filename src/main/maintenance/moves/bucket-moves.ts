@@ -181,7 +181,7 @@ class BucketMove {
   readonly #signal: AbortSignal
   readonly #moveId = randomUUID()
   #source!: MovePlace
-  /** The groups of the new database that already took blobs when this attempt began. */
+  /** The groups of the new database that were open or sealed when this attempt began. It must not write to them. */
   #olderGroups!: ReadonlySet<PgId>
   #notedMs = -Infinity
   #bytes = 0
@@ -211,7 +211,8 @@ class BucketMove {
     this.#olderGroups = new Set(groups.map((group) => group.id))
     mustBe(await source.takeOver(id, moveId))
     mustBe(await source.track(id, moveId))
-    // The new database may still have the triggers of an earlier move away from it. They would refuse every change.
+    // If the bucket has left the new database before, that move's triggers may still be there. Drop them, because they
+    // would refuse the copied rows.
     mustBe(await target.untrack(id, moveId))
     mustBe(await target.clear(id, moveId))
     await this.#copy()

@@ -44,7 +44,7 @@ const HORIZON_WAIT_MS = 5000
 const ROWS = 2000
 const BLOBS_AT_ONCE = 200
 const LAST_ID = 'f'.repeat(32)
-/** An SQL condition: $2 is the current attempt to move bucket $1. */
+/** An SQL condition that is true if $2 is the id of the current attempt to move bucket $1. */
 const IS_OWN = 'EXISTS (SELECT FROM bucket_state WHERE bucket_id = $1 AND move_id = $2)'
 
 export class BucketMoves implements BucketMoveTable {
