@@ -3,9 +3,9 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import fs from 'node:fs/promises'
-import { createServer } from 'node:net'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { freePort } from '../support/ports.ts'
 import type { Target } from './context.ts'
 
 const READY_TIMEOUT_MS = 900_000 // the first start may build the addon
@@ -20,7 +20,7 @@ export interface Server {
 export async function startServer(folder: string, drives: number): Promise<Server> {
   // Folders that an unprivileged user (the embedded Postgres of a root) can reach.
   await fs.mkdir(folder, { recursive: true, mode: 0o755 })
-  const [http, grpc, metrics] = await freePorts(3)
+  const [http, grpc, metrics] = [await freePort(), await freePort(), await freePort()]
   const accessKey = `clients${randomBytes(6).toString('hex')}`
   const secretKey = randomBytes(20).toString('hex')
   const child = spawn(path.join(root, 'bin', 'anvil'), ['--init-cluster'], {
@@ -89,13 +89,4 @@ async function stop(child: ChildProcess): Promise<void> {
   const [code, signal] = (await ended) as [number | null, NodeJS.Signals | null]
   clearTimeout(late)
   if (code !== 0) throw new Error(`anvil ended with ${signal ?? code} after SIGTERM`)
-}
-
-/** All open at once, so that no port is given twice. */
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'))
-  await Promise.all(servers.map((server) => once(server, 'listening')))
-  const ports = servers.map((server) => (server.address() as { port: number }).port)
-  await Promise.all(servers.map((server) => once(server.close(), 'close')))
-  return ports
 }

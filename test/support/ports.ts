@@ -4,21 +4,30 @@ import { createServer } from 'node:net'
 import { randomInt } from 'node:crypto'
 
 /**
- * A port of the loopback address that nobody listens on, for TCP and UDP. Below the range that outgoing connections
- * take theirs from, so that it is still free when a node comes back to it after a restart.
+ * A port of the loopback address that nobody listens on, for TCP and UDP. No other test process gets it while this one
+ * lives. It lies below the range of outgoing connections, so it is still free when a node restarts.
  */
 export async function freePort(): Promise<number> {
   for (;;) {
     const port = randomInt(10_000, 32_000)
-    if (taken.has(port)) continue
-    if ((await tcpFree(port)) && (await udpFree(port))) {
-      taken.add(port)
-      return port
-    }
+    if (await reservePort(port)) return port
   }
 }
 
-const taken = new Set<number>()
+/** Reserves a port until this process ends. Returns false if the port is reserved or in use. */
+export async function reservePort(port: number): Promise<boolean> {
+  return (await lock(port)) && (await tcpFree(port)) && (await udpFree(port))
+}
+
+/** The lock is an abstract Unix socket: only one can have a name, and Linux frees the name when the process ends. */
+const lock = (port: number): Promise<boolean> =>
+  new Promise((resolve, reject) => {
+    const server = createServer().unref()
+    server.once('error', (error: NodeJS.ErrnoException) =>
+      error.code === 'EADDRINUSE' ? resolve(false) : reject(error),
+    )
+    server.listen(`\0anvil-test-port-${port}`, () => resolve(true))
+  })
 
 const tcpFree = (port: number): Promise<boolean> =>
   new Promise((resolve) => {

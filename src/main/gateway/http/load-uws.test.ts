@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import http from 'node:http'
 import { test } from 'node:test'
 import { isMainThread, parentPort, threadId, Worker } from 'node:worker_threads'
+import { freePort } from '../../../../test/support/ports.ts'
 import { loadUws, setUwsLimits } from './load-uws.ts'
 
 const BIG_HEADER_BYTES = 20 * 1024
@@ -59,15 +60,6 @@ function listen(port: number): Promise<{ port: number; close: () => void }> {
       else resolve({ port, close: () => void app.close() })
     })
   })
-}
-
-async function freePort(): Promise<number> {
-  const server = http.createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address() as { port: number }
-  server.close()
-  await once(server, 'close')
-  return port
 }
 
 /** On a connection of its own, since the kernel spreads connections over the threads. */
