@@ -244,6 +244,12 @@ export const MEMORY_SCARCE_ABOVE = 0.7
 export const MEMORY_WAIT_MS = 10_000
 export const MEMORY_RETRY_MS = 25
 /**
+ * How long uploads wait for drives to come back before they are answered 503, and how often they check. A healthy node
+ * refutes a suspicion within this time.
+ */
+export const DRIVES_WAIT_MS = 5000
+export const DRIVES_RETRY_MS = 25
+/**
  * When memory is scarce, a client that exceeds its fair share is refused (see MEMORY_SCARCE_ABOVE). If no other client
  * is active, its requests wait for memory instead. This is the most requests that may be waiting in one thread.
  */

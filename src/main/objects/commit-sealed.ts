@@ -175,6 +175,7 @@ async function livingGroup(
   deadline: number,
 ): Promise<GroupLease> {
   for (;;) {
+    await groups.waitForDrives()
     const lease = await groups.take(blobId)
     const late = performance.now() > deadline
     if (lease.group.id !== pgId && (late || !lease.group.members.some((drive) => failed.has(drive)))) return lease

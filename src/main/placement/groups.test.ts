@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { newBlobId, type DriveId, type NodeId, type PgId } from '../../shared/ids.ts'
 import type { PgDefinition } from '../../shared/native.ts'
 import type { PlacementGroup } from '../metadata/contract.ts'
@@ -154,6 +155,27 @@ test('a deployment that has had two drives writes nothing without redundancy, un
   await assert.rejects(rig(1, { everTwoDrives: true }).groups.take(newBlobId()), { kind: 'InsufficientRedundancy' })
   await rig(1, { everTwoDrives: true, allowUnprotectedWrites: true }).groups.take(newBlobId())
   await assert.rejects(rig(0).groups.take(newBlobId()), { kind: 'InsufficientRedundancy' })
+})
+
+test('an upload waits for a drive that is away for a moment, and is refused if the drive stays away', async () => {
+  const { groups, look } = rig(1, { everTwoDrives: true })
+  const waiting = groups.takeForUpload(newBlobId(), -1)
+  await setImmediate()
+  look(2)
+  assert.equal((await waiting).group.members.length, 2)
+
+  look(1)
+  await assert.rejects(groups.takeForUpload(newBlobId(), -1), { kind: 'InsufficientRedundancy' })
+  const next = groups.takeForUpload(newBlobId(), -1).catch(() => 'refused')
+  assert.equal(await Promise.race([next, setImmediate('waits')]), 'refused', 'later uploads do not wait again')
+
+  // The drive came back and went away again, with no upload in between.
+  look(2)
+  look(1)
+  const again = groups.takeForUpload(newBlobId(), -1)
+  await setImmediate()
+  look(2)
+  assert.equal((await again).group.members.length, 2)
 })
 
 test('what the slots want: as of the present view, or of any other drives', async () => {

@@ -6,9 +6,10 @@
  * `full-copies`.
  */
 import { createHash } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { AnvilError } from '../../shared/errors.ts'
 import type { BlobId, PgId } from '../../shared/ids.ts'
-import { PLACEMENT_SLOTS } from '../../shared/limits.ts'
+import { DRIVES_RETRY_MS, DRIVES_WAIT_MS, PLACEMENT_SLOTS } from '../../shared/limits.ts'
 import { monotonicMs } from '../../shared/monotonic.ts'
 import type { Native } from '../../shared/native.ts'
 import type { MetadataPart, PlacementGroup } from '../metadata/contract.ts'
@@ -108,6 +109,8 @@ export class PlacementGroups {
   #wanted: WantedGroups | null = null
   #space = spaceOf()
   #noCopiesBeforeMs = -Infinity
+  /** When uploads stop waiting for drives in the present view. null: none has waited yet. */
+  #waitEndsMs: number | null = null
   readonly #reserve: ReencodingReserve | null
   /** Cache for `slotsWith`. */
   #slotsWith: { drives: string; slots: Slots | null } | null = null
@@ -173,12 +176,23 @@ export class PlacementGroups {
    * @throws AnvilError InsufficientRedundancy, InsufficientStorage, MetadataUnavailable
    */
   async takeForUpload(blobId: BlobId, bytes: number): Promise<GroupLease> {
+    await this.waitForDrives()
     // In a nearly full region, refuse the upload if re-encoding needs the space to shrink full copies. With k = 1, the
     // erasure code is as large as full copies, so there is nothing to shrink.
     if (this.space.isNearlyFull && (this.#plan?.k ?? 1) > 1) await this.#reserve?.admitUpload()
     const isSmall = bytes >= 0 && bytes <= (this.#options.fullCopies?.maxBytes ?? 0)
     const group = isSmall && this.usesFullCopies ? await this.#fullCopiesOf(laneOf(blobId)) : null
     return group === null ? this.take(blobId) : this.#lease(group)
+  }
+
+  /**
+   * Waits while too few drives take new shards, for at most DRIVES_WAIT_MS. A busy node may be suspected for a moment,
+   * and a new one does not answer at once. After that time, no call waits again until the view of the drives changes.
+   */
+  async waitForDrives(): Promise<void> {
+    if (this.allowedCode !== null) return
+    const deadlineMs = (this.#waitEndsMs ??= monotonicMs() + DRIVES_WAIT_MS)
+    while (this.allowedCode === null && monotonicMs() < deadlineMs) await sleep(DRIVES_RETRY_MS)
   }
 
   /**
@@ -308,6 +322,7 @@ export class PlacementGroups {
     this.#slots = this.#slotsOf(view.drives, this.#plan)
     this.#own = this.#slots?.ofNode(view.nodeId ?? '') ?? []
     this.#wanted = null
+    this.#waitEndsMs = null
     this.#space = spaceOf(view.space)
   }
 
