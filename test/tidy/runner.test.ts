@@ -1,6 +1,10 @@
-/** The runner of `npm test` ends a tool that hangs, and keeps what the tool has printed. */
+/** The runner of `npm test` never waits for ever: neither for a tool that hangs, nor for a file without a chosen test. */
 import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { test } from 'node:test'
+import { runNodeTests } from '../support/runner/node-tests.ts'
 import { run } from '../support/runner/process.ts'
 
 test('a tool that stays silent is stopped, together with its children', async () => {
@@ -12,4 +16,24 @@ test('a tool that stays silent is stopped, together with its children', async ()
 test('a tool that ends in time is left alone', async () => {
   const { code, output } = await run('sh', ['-c', 'echo done'], { silentMs: 600_000 })
   assert.deepEqual([code, output], [0, 'done\n'])
+})
+
+test('with --name, a file stops its servers and counts only the tests that match, even if none does', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'anvil-runner-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const file = join(folder, 'server.test.mjs')
+  writeFileSync(
+    file,
+    `import { after, before, test } from 'node:test'
+    import { setTimeout as sleep } from 'node:timers/promises'
+    let server
+    before(async () => (server = await sleep(100).then(() => setInterval(() => {}, 1000))))
+    after(() => clearInterval(server))
+    test('a locked version (old)', () => {})
+    test('a marker', () => {})`,
+  )
+  const options = { patterns: [file], concurrency: 1, timeoutMs: 20_000, idleMs: 20_000 }
+  const named = (name: string) => runNodeTests(options, { stages: [], fileParts: [], name, all: true }, () => {})
+  assert.deepEqual(await named('absent'), { passed: 0, failed: 0, skipped: 0 })
+  assert.deepEqual(await named('version (old)'), { passed: 1, failed: 0, skipped: 0 })
 })

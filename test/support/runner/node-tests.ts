@@ -80,14 +80,24 @@ async function runFile(file: string, { timeoutMs, idleMs }: NodeTestOptions, nam
     if (fileProcess?.pid !== undefined) killGroup(fileProcess.pid)
   }, idleMs)
   const reporter = path.join(import.meta.dirname, 'reporter.ts')
-  const named = name === null ? [] : [`--test-name-pattern=${name.replace(/[^\w ]/g, '\\$&')}`]
+  const emptyTestName = `${name} (added by the runner)`
+  const program =
+    name === null
+      ? [file]
+      : [
+          `--test-name-pattern=${name.replace(/[^\w ]/g, '\\$&')}`,
+          path.join(import.meta.dirname, 'named-tests.ts'),
+          file,
+          emptyTestName,
+        ]
   const finished = await run(
     process.execPath,
-    [`--test-timeout=${timeoutMs}`, `--test-reporter=${reporter}`, ...named, file],
+    [`--test-timeout=${timeoutMs}`, `--test-reporter=${reporter}`, ...program],
     {
       onStart: (child) => (fileProcess = child),
       onEvent: (line) => {
-        outcomes.push(JSON.parse(line) as TestOutcome)
+        const test = JSON.parse(line) as TestOutcome
+        if (test.name !== emptyTestName || test.outcome === 'failed') outcomes.push(test)
         watchdog.refresh()
       },
     },
