@@ -10,6 +10,9 @@ import type { Change } from '../../../src/main/directory/change-feed.ts'
 import { until } from '../../support/until.ts'
 import { directoryRig, proxyTo, type DirectoryRig } from './rig.ts'
 
+/** How long a directory waits for a database that is away. It also limits each query and each new connection. */
+const WAIT_MS = 1000
+
 const cleanup: (() => unknown)[] = []
 let rig: DirectoryRig
 before(async () => {
@@ -92,8 +95,8 @@ test('a change just after many others is announced at the next turn of the node 
 test('a poll for many changes is repeated if the database was away', async (t) => {
   const key = await newKey('missed')
   const proxy = await proxyTo(t, rig.database)
-  const [first, second] = [await open(), await open({ database: proxy.config, waitMs: 200 })]
-  await second.directory.caller(key)
+  const [first, second] = [await open(), await open({ database: proxy.config, waitMs: WAIT_MS })]
+  await until('the key is cached', () => second.directory.caller(key))
   await changeMany()
   await disable(key)
   const [many] = await first.poll()
@@ -132,7 +135,7 @@ test('a node that has started without the database tells its threads to poll, on
   const key = await newKey('started')
   const proxy = await proxyTo(t, rig.database)
   proxy.away()
-  const [main, thread] = [await open({ database: proxy.config, waitMs: 200 }), await open()]
+  const [main, thread] = [await open({ database: proxy.config, waitMs: WAIT_MS }), await open()]
   await thread.directory.caller(key)
   await disable(key)
   proxy.back()
