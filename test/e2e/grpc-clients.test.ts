@@ -152,7 +152,9 @@ for (const hasTls of [false, true]) {
     it('grpcurl is told why its upload has failed', async () => {
       assert.match(await putWithGrpcurl(begin('broken/no-last')), /InvalidArgument.*IncompleteBody/s)
       assert.match(await putWithGrpcurl(`${begin('broken/json')}; echo '{"data": ]'`), /invalid character/)
-      assert.match(await putWithGrpcurl(`${begin('broken/slow')}; sleep 3`, '-max-time 2'), /DeadlineExceeded/)
+      // The input must outlast the deadline, however late grpcurl starts. It ends when grpcurl closes the pipe.
+      const slow = `${begin('broken/slow')}; while echo '{"data": "AAAA"}'; do sleep 0.2; done`
+      assert.match(await putWithGrpcurl(slow, '-max-time 4'), /DeadlineExceeded/)
       const endless = `${begin('key', 'missing')}; yes '{"data": "${'A'.repeat(40_000)}"}'`
       assert.match(await putWithGrpcurl(endless), /NotFound.*NoSuchBucket/s)
     })
