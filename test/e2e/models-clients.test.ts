@@ -120,23 +120,25 @@ assert list(datasets.load_dataset("acme/rows", split="test", streaming=True)) ==
   })
 
   test("a model from the real hub has the hub's bytes, and computes embeddings", async (t) => {
-    // Large files come from another host than the API, and a firewall may block only that host.
-    const probe = `
-from huggingface_hub import get_session, hf_hub_url
-get_session().get(hf_hub_url("${REAL_MODEL}", "model.safetensors"), headers={"range": "bytes=0-0"}, timeout=20).raise_for_status()`
-    if ((await hubPython(node, probe, NETWORK).exit) !== 0) return t.skip(`${REAL_HUB} cannot be reached`)
+    // Large files come from another host than the API, and a firewall may block only that host. Hugging Face's client
+    // fetches the files to compare with before Anvil begins, so that a fault of the network is not blamed on Anvil.
+    const cache = join(node.dir, 'real-hub')
+    const download = `
+from huggingface_hub import get_session, hf_hub_url, snapshot_download
+get_session().get(hf_hub_url("${REAL_MODEL}", "model.safetensors"), headers={"range": "bytes=0-0"}, timeout=20).raise_for_status()
+snapshot_download("${REAL_MODEL}", allow_patterns=["*.json", "*.txt", "*.safetensors"], cache_dir="${cache}")`
+    if ((await hubPython(node, download, NETWORK).exit) !== 0) return t.skip(`${REAL_HUB} cannot be reached`)
     await play([blockWith('docs/use/models.md', 'models pull')], reader(NETWORK))
     const script = `${EMBED}
-import filecmp, tempfile
+import filecmp
 from huggingface_hub import HfApi, hf_hub_download
 info = HfApi().model_info("${REAL_MODEL}")
 assert "model.safetensors" in [one.rfilename for one in info.siblings] and info.pipeline_tag == "sentence-similarity"
 cat, kitten, tax = embed("${REAL_MODEL}", "A cat sleeps.", "A kitten takes a nap.", "Taxes are due in May.")
 assert len(cat) == 384 and torch.cosine_similarity(cat, kitten, 0) > 0.5 > torch.cosine_similarity(cat, tax, 0)
-with tempfile.TemporaryDirectory() as cache:
-    for one in info.siblings:
-        theirs = hf_hub_download(info.id, one.rfilename, endpoint="${REAL_HUB}", token=False, cache_dir=cache)
-        assert info.sha in theirs and filecmp.cmp(theirs, hf_hub_download(info.id, one.rfilename), shallow=False)`
-    await succeeds(hubPython(node, script, { ...NETWORK, ...env }))
+for one in info.siblings:
+    theirs = hf_hub_download(info.id, one.rfilename, cache_dir="${cache}", local_files_only=True)
+    assert info.sha in theirs and filecmp.cmp(theirs, hf_hub_download(info.id, one.rfilename), shallow=False)`
+    await python(script)
   })
 })
