@@ -18,8 +18,12 @@ test('a drain says that it waits for a destroyed object, fsck names it, and the 
   const s3 = first.s3()
   await s3.send(new CreateBucketCommand({ Bucket }))
   await s3.send(new PutObjectCommand({ Bucket, Key: 'destroyed', Body: bytes(200_000, 1) }))
-  // With three drives, each holds a full copy. The last one may get it only after the write was acknowledged.
-  for (const node of cluster.nodes) await until('its copy is damaged', () => flipBytes(node.drives[0]!) > 0)
+  // With three drives, each holds a full copy. A node that was slow gets its copy later, from one that is still good.
+  const onThreeDrives = `SELECT FROM blobs JOIN placement_groups AS g ON g.id = pg_id WHERE cardinality(members) = 3`
+  const hasAllCopies = async () =>
+    (await cluster.sql(onThreeDrives)).length === 1 && (await first.anvil('admin', 'fsck')).code === 0
+  await whileAwake(cluster.nodes, until('each drive has its copy', hasAllCopies, { timeoutMs: 90_000, everyMs: 500 }))
+  for (const node of cluster.nodes) assert.ok(flipBytes(node.drives[0]!) > 0)
   await s3.send(new PutObjectCommand({ Bucket, Key: 'intact', Body: bytes(200_000, 2) }))
 
   const [drive] = (await status(cluster.node(2))).drives
