@@ -23,7 +23,8 @@ import {
 let stage: Stage
 
 before(async () => {
-  stage = await Stage.started()
+  // The tests use a policy right after setting it. A gateway thread would tell the other threads only a moment later.
+  stage = await Stage.started({ ANVIL_GATEWAY_THREADS: '0' })
 })
 after(() => stage?.node.dispose())
 
