@@ -24,6 +24,12 @@ export interface BodyOutput {
   cut(): void
 }
 
+/**
+ * A chunk and its header must fit into the 16 KiB that uWebSockets.js collects in `cork`. For a longer chunk, it first
+ * sends the header alone. If the socket is full at that moment, it drops the chunk's bytes without an error.
+ */
+const MAX_CHUNK_BYTES = 15 * KIB
+
 /** Sends the body in chunks. @param ended called when the last chunk has been passed to uWebSockets.js */
 export const chunkedOutput = (
   res: HttpResponse,
@@ -31,9 +37,11 @@ export const chunkedOutput = (
   ended: () => void,
 ): BodyOutput => ({
   write(text) {
-    exchange.sentBytes += Buffer.byteLength(text)
+    const bytes = Buffer.from(text)
+    exchange.sentBytes += bytes.length
     let hasRoom = true
-    res.cork(() => (hasRoom = res.write(text)))
+    for (let at = 0; at < bytes.length; at += MAX_CHUNK_BYTES)
+      res.cork(() => (hasRoom = res.write(bytes.subarray(at, at + MAX_CHUNK_BYTES))))
     return hasRoom
   },
   end() {
