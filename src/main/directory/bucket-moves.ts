@@ -2,16 +2,16 @@
 import type { ClientBase } from 'pg'
 import { AnvilError } from '../../shared/errors.ts'
 import type { BucketId } from '../../shared/ids.ts'
-import type { WantedMove } from './contract.ts'
+import type { ListedDatabase, WantedMove } from './contract.ts'
 import { inTransaction } from '../postgres/connection.ts'
 
 export async function selectBucketMoves(client: ClientBase, region: string): Promise<WantedMove[]> {
-  const { rows } = await client.query<{ id: number; from: number; to: number }>(
-    `SELECT b.id, b.database_number AS from, m.database_number AS to FROM bucket_moves AS m
+  const { rows } = await client.query<{ id: number; to: number }>(
+    `SELECT b.id, m.database_number AS to FROM bucket_moves AS m
      JOIN buckets AS b ON b.id = m.bucket_id WHERE b.region = $1 ORDER BY m.begun_at`,
     [region],
   )
-  return rows.map(({ id, from, to }) => ({ bucketId: id as BucketId, from, to }))
+  return rows.map(({ id, to }) => ({ bucketId: id as BucketId, to }))
 }
 
 /**
@@ -92,20 +92,41 @@ export async function stateOfBucketMove(client: ClientBase, bucketId: BucketId):
   return row?.state ?? null
 }
 
-/** Saves that the bucket is in this database now. Returns the name of the bucket, or null if the bucket was deleted. */
+export async function selectBucketDatabase(client: ClientBase, bucketId: BucketId): Promise<ListedDatabase | null> {
+  const { rows } = await client.query<ListedDatabase>(
+    'SELECT database_number AS number, xmin::text AS version FROM buckets WHERE id = $1',
+    [bucketId],
+  )
+  return rows[0] ?? null
+}
+
+/**
+ * Saves that the bucket is in this database now, unless its row has changed since `seen` was read. Returns the bucket's
+ * name and its database afterwards, or null if the bucket was deleted.
+ */
 export async function setBucketDatabase(
   client: ClientBase,
   bucketId: BucketId,
   database: number,
-): Promise<string | null> {
+  seen: ListedDatabase,
+): Promise<{ name: string; number: number } | null> {
   return inTransaction(client, async () => {
-    const {
-      rows: [bucket],
-    } = await client.query<{ name: string }>('UPDATE buckets SET database_number = $2 WHERE id = $1 RETURNING name', [
+    await client.query('UPDATE buckets SET database_number = $2 WHERE id = $1 AND xmin::text = $3', [
       bucketId,
       database,
+      seen.version,
     ])
-    await client.query('DELETE FROM bucket_moves WHERE bucket_id = $1 AND database_number = $2', [bucketId, database])
-    return bucket?.name ?? null
+    const {
+      rows: [bucket],
+    } = await client.query<{ name: string; number: number }>(
+      'SELECT name, database_number AS number FROM buckets WHERE id = $1 FOR NO KEY UPDATE',
+      [bucketId],
+    )
+    if (bucket === undefined) return null
+    await client.query('DELETE FROM bucket_moves WHERE bucket_id = $1 AND database_number = $2', [
+      bucketId,
+      bucket.number,
+    ])
+    return bucket
   })
 }

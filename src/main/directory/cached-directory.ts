@@ -4,7 +4,7 @@ import { hasBucketNameForm, isAccessKeyId } from '../../shared/s3/names.ts'
 import type { Keyring } from '../secrets/keyring.ts'
 import { insertAudit } from './audit-log.ts'
 import { configureBucket, deleteBucket, insertBucket, selectBuckets } from './buckets.ts'
-import { noteBucketMove, selectBucketMoves, setBucketDatabase } from './bucket-moves.ts'
+import { noteBucketMove, selectBucketDatabase, selectBucketMoves, setBucketDatabase } from './bucket-moves.ts'
 import { createCaches, keepFresh, type RefreshOptions } from './caches.ts'
 import type { Change } from './change-feed.ts'
 import type { BucketOrders, Directory } from './contract.ts'
@@ -165,9 +165,11 @@ export async function openDirectory(options: DirectoryOptions): Promise<CachedDi
       pool.write((client) => noteDatabaseSize(client, region, number, bytes)),
     bucketMoves: (region) => readInBackground((client) => selectBucketMoves(client, region)),
     noteBucketMove: (id, state) => pool.write((client) => noteBucketMove(client, id, state)),
-    async setBucketDatabase(id, number) {
-      const name = await pool.write((client) => setBucketDatabase(client, id, number))
-      if (name !== null) bucketChanged(name)
+    bucketDatabase: (id) => readInBackground((client) => selectBucketDatabase(client, id)),
+    async setBucketDatabase(id, number, seen) {
+      const bucket = await pool.write((client) => setBucketDatabase(client, id, number, seen))
+      if (bucket !== null) bucketChanged(bucket.name)
+      return bucket?.number === number
     },
     invalidate: hear,
     refresh: () => feed.now(),

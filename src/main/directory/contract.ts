@@ -125,9 +125,14 @@ export interface ConfiguredBucket extends Pick<ListedBucket, 'id' | 'name' | 'te
 /** A bucket that an operator moves to another database of its region. */
 export interface WantedMove {
   bucketId: BucketId
-  /** The number of the database that has the bucket. */
-  from: number
   to: number
+}
+
+/** The database that has a bucket, according to the global database. */
+export interface ListedDatabase {
+  number: number
+  /** Changes with each update of the bucket's row, even if the update brings an earlier number back. */
+  version: string
 }
 
 /**
@@ -141,8 +146,13 @@ export interface BucketOrders {
    * must move to, or null if there is no such order any more.
    */
   noteBucketMove(id: BucketId, state: string): Promise<number | null>
-  /** Records that the bucket is now in this database. If the bucket was being moved there, the move ends. */
-  setBucketDatabase(id: BucketId, database: number): Promise<void>
+  /** Returns null if the bucket was deleted. */
+  bucketDatabase(id: BucketId): Promise<ListedDatabase | null>
+  /**
+   * Records that the bucket is now in this database, unless its row has changed since `seen` was read. Returns whether
+   * the row has this number afterwards. An order to move the bucket to the database that the row names ends.
+   */
+  setBucketDatabase(id: BucketId, database: number, seen: ListedDatabase): Promise<boolean>
 }
 
 export interface LimitedBuckets {

@@ -1,6 +1,7 @@
 /** Which database of a region a bucket is in. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { wantBucketMove } from '../../../src/main/directory/bucket-moves.ts'
 import type { NewBucket } from '../../../src/main/directory/contract.ts'
 import { connectionOf, insertDatabase } from '../../../src/main/directory/regional-databases.ts'
 import { KeyringError } from '../../../src/main/secrets/keyring.ts'
@@ -42,4 +43,25 @@ test('new buckets go to the smallest database that every node uses and that answ
     'postgres://user:secret@host:5433/second',
   )
   assert.throws(() => connectionOf(keyring, 'elsewhere', second!.link!), KeyringError)
+})
+
+test('the database of a bucket is only changed by someone who has seen its present row', async (t) => {
+  const rig = await directoryRig(t)
+  const directory = await rig.open()
+  const { id } = await directory.createBucket({ name: 'moving', tenantId: rig.tenant, region: 'local' })
+  await rig.admin((client) => insertDatabase(client, keyring, 'local', 1, 'postgres://user:secret@host:5433/second'))
+  await directory.noteDatabaseSize('local', 1, 1000)
+  const order = () => rig.admin((client) => wantBucketMove(client, 'local', 'moving', 1))
+  const first = (await directory.bucketDatabase(id))!
+
+  await order()
+  assert.equal(await directory.setBucketDatabase(id, 1, first), true)
+  assert.equal(await directory.setBucketDatabase(id, 1, first), true, 'a retry after a lost answer')
+  assert.deepEqual(await directory.bucketMoves('local'), [])
+  assert.equal(await directory.setBucketDatabase(id, 0, (await directory.bucketDatabase(id))!), true)
+
+  await order()
+  assert.equal(await directory.setBucketDatabase(id, 1, first), false)
+  assert.equal((await directory.bucketDatabase(id))?.number, 0)
+  assert.deepEqual(await directory.bucketMoves('local'), [{ bucketId: id, to: 1 }])
 })

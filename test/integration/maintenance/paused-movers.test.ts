@@ -49,14 +49,19 @@ async function bucketWithObject(t: TestContext) {
 }
 
 /** The databases, but each call of `step` in database `number` goes through `act`. */
-function intercept(number: number, step: keyof BucketMoveTable, act: (call: () => unknown) => Promise<unknown>) {
-  const { metadata, groups } = places.get(number)!
+function intercept(
+  number: number,
+  step: keyof BucketMoveTable,
+  act: (call: () => unknown) => Promise<unknown>,
+  databases = places,
+) {
+  const { metadata, groups } = databases.get(number)!
   const original = metadata.bucketMoves[step] as (...given: unknown[]) => unknown
   const bucketMoves = withMethods(metadata.bucketMoves, {
     tables: metadata.bucketMoves.tables,
     [step]: (...given: unknown[]) => act(() => original.apply(metadata.bucketMoves, given)),
   })
-  return new Map([...places, [number, { groups, metadata: { ...metadata, bucketMoves } }]])
+  return new Map([...databases, [number, { groups, metadata: { ...metadata, bucketMoves } }]])
 }
 
 /** Runs a round of the mover up to `step` in database `number`. The returned function runs the rest of the round. */
@@ -84,10 +89,26 @@ async function pausedAfterStop(number: number, lastWrite: () => Promise<void>): 
   return () => (gate.open(), round)
 }
 
+/** Runs the mover until it is about to write into the directory. The returned function lets it go on. */
+async function pausedBeforeDirectory(): Promise<() => Promise<unknown>> {
+  const gate = new Gate()
+  const rounds = run(
+    mover(places, {
+      ...directory,
+      setBucketDatabase: (...given) => gate.pass().then(() => directory.setBucketDatabase(...given)),
+    }),
+  )
+  await gate.reachedBy(rounds)
+  return () => (gate.open(), rounds)
+}
+
+/** Runs one round of the mover. Unlike `run`, it does not go on to the cleanup. */
+const oneRound = (databases = places) => mover(databases).round({ now: '', counters: {} }, new AbortController().signal)
+
 test('a bucket moves back before its old rows were removed', async (t) => {
   const { bucket, assertWholeIn } = await bucketWithObject(t)
   wanted.set(bucket.id, 1)
-  await mover().round({ now: '', counters: {} }, t.signal)
+  await oneRound()
   await move(bucket, 0)
   await assertWholeIn(0)
 })
@@ -97,7 +118,7 @@ test('a mover that was about to resume writes does not open the old database aft
   wanted.set(bucket.id, 1)
   const first = await pausedBefore(1, 'open')
   const second = await pausedBefore(0, 'resume')
-  await mover().round({ now: '', counters: {} }, t.signal)
+  await oneRound()
   await write('late')
   await second()
   await first()
@@ -121,7 +142,7 @@ test('a mover of an earlier move does not open the copy of the move back', async
 test('the cleanup of an earlier move does not empty a bucket whose writes are stopped', async (t) => {
   const { bucket, write, assertWholeIn } = await bucketWithObject(t)
   wanted.set(bucket.id, 1)
-  await mover().round({ now: '', counters: {} }, t.signal)
+  await oneRound()
   const cleanup = await pausedBefore(0, 'expect')
   await run(mover())
   await move(bucket, 0)
@@ -164,21 +185,70 @@ test('a mover does not take the changes of a later move to a third database', as
 test('a late update of the directory does not open a copy that lacks the last changes', async (t) => {
   const { bucket, write, assertWholeIn } = await bucketWithObject(t)
   wanted.set(bucket.id, 1)
-  const gate = new Gate()
-  const earlier = run(
-    mover(places, {
-      ...directory,
-      setBucketDatabase: (...given) => gate.pass().then(() => directory.setBucketDatabase(...given)),
-    }),
-  )
-  await gate.reachedBy(earlier)
+  const earlier = await pausedBeforeDirectory()
   await move(bucket, 1)
   await move(bucket, 0)
   wanted.set(bucket.id, 1)
   const again = await pausedAfterStop(0, () => write('late'))
-  gate.open()
-  await earlier
+  await earlier()
   await again()
   await move(bucket, 1)
   await assertWholeIn(1, ['key', 'late'])
+})
+
+test('a late update of the directory leaves no outdated number in it', async (t) => {
+  const { bucket, assertWholeIn } = await bucketWithObject(t)
+  wanted.set(bucket.id, 1)
+  const earlier = await pausedBeforeDirectory()
+  await move(bucket, 1)
+  await move(bucket, 0)
+  await earlier()
+  await assertWholeIn(0)
+})
+
+test('a mover of an earlier move does not open a second database during a move to a third one', async (t) => {
+  const { bucket, write, assertWholeIn } = await bucketWithObject(t)
+  wanted.set(bucket.id, 1)
+  const earlier = await pausedBefore(1, 'expect')
+  await move(bucket, 1)
+  wanted.set(bucket.id, 2)
+  const later = await pausedBefore(2, 'open')
+  await earlier()
+  await later()
+  await write('late')
+  await assertWholeIn(2, ['key', 'late'])
+})
+
+test('a move does not begin before the directory knows where the last one has ended', async (t) => {
+  const { bucket, write, assertWholeIn } = await bucketWithObject(t)
+  const keys = ['key']
+  const [woken, opened, fencing] = [new Gate(), new Gate(), new Gate()]
+  // If the early mover goes on, the other one takes the unfinished copy in database 1 for the stopped original.
+  const beforeUntrack = async (call: () => unknown) => (opened.open(), await fencing.reachedBy(back), call())
+  const aroundStop = async (call: () => unknown) => {
+    await write('last')
+    keys.push('last')
+    const isStopped = await call()
+    fencing.open()
+    await back
+    return isStopped
+  }
+  const steps = intercept(0, 'stop', aroundStop, intercept(1, 'untrack', beforeUntrack))
+  wanted.set(bucket.id, 1)
+  const early = oneRound(intercept(0, 'state', (call) => woken.pass().then(call), steps))
+  await woken.reachedBy(early)
+  await move(bucket, 1)
+
+  wanted.set(bucket.id, 0)
+  const afterOpen = intercept(0, 'open', async (call) => [await call(), await opened.pass()][0])
+  const back = oneRound(intercept(0, 'fence', (call) => fencing.pass().then(call), afterOpen))
+  await opened.reachedBy(back)
+  wanted.set(bucket.id, 1)
+  woken.open()
+  await early
+  opened.open()
+  fencing.open()
+  await back
+  await move(bucket, 1)
+  await assertWholeIn(1, keys)
 })

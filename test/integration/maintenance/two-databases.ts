@@ -34,17 +34,24 @@ export let places: Map<number, MovePlace>
 export const homes = new Map<BucketId, number>()
 export const wanted = new Map<BucketId, number>()
 
+/** How often the entry of each bucket in `homes` was updated. */
+const updates = new Map<BucketId, number>()
+
 export const directory: BucketMoveOptions['directory'] = {
-  bucketMoves: async () => [...wanted].map(([bucketId, to]) => ({ bucketId, from: homes.get(bucketId)!, to })),
+  bucketMoves: async () => [...wanted].map(([bucketId, to]) => ({ bucketId, to })),
   noteBucketMove: async (bucketId) => wanted.get(bucketId) ?? null,
-  async setBucketDatabase(bucketId, number) {
-    homes.set(bucketId, number)
-    if (wanted.get(bucketId) === number) wanted.delete(bucketId)
-  },
-  async bucketWithId(bucketId) {
+  async bucketDatabase(bucketId) {
     const number = homes.get(bucketId)
-    if (number === undefined) return null
-    return { id: bucketId, ...(number === 0 ? {} : { database: { number, keyId: '', wrapped: '' } }) } as Bucket
+    return number === undefined ? null : { number, version: `${updates.get(bucketId) ?? 0}` }
+  },
+  async setBucketDatabase(bucketId, number, seen) {
+    const version = updates.get(bucketId) ?? 0
+    if (seen.version === `${version}`) {
+      homes.set(bucketId, number)
+      updates.set(bucketId, version + 1)
+    }
+    if (wanted.get(bucketId) === homes.get(bucketId)) wanted.delete(bucketId)
+    return homes.get(bucketId) === number
   },
 }
 

@@ -1,4 +1,5 @@
-//! Exhaustive breadth-first search over `model.rs` and `versions.rs`. See README.md.
+//! Exhaustive breadth-first search over `model.rs`, `versions.rs` and `bucket_moves.rs`. See README.md.
+mod bucket_moves;
 mod model;
 mod scenes;
 mod versions;
@@ -145,6 +146,7 @@ fn main() {
     };
     for case in scenes::cases() { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
     for case in versions::cases() { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
+    for case in bucket_moves::cases() { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
     println!("{right} as expected, {wrong} not as expected, {undecided} undecided");
     if wrong > 0 { std::process::exit(1); }
 }

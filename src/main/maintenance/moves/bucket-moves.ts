@@ -13,7 +13,7 @@ import type { Journal } from '../../../shared/journal.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import type { Native } from '../../../shared/native.ts'
-import type { BucketOrders, Directory } from '../../directory/contract.ts'
+import type { BucketOrders, ListedDatabase } from '../../directory/contract.ts'
 import type { BlobRow, MissingShard, ObjectMetadata } from '../../metadata/contract.ts'
 import type { GroupLease, PlacementGroups } from '../../placement/groups.ts'
 import { count, type BackgroundTask, type Progress } from '../../tasks/background.ts'
@@ -22,7 +22,7 @@ import { storedBytes } from '../repair/repair.ts'
 
 export interface BucketMoveOptions {
   native: Pick<Native, 'reencodeBlob'>
-  directory: BucketOrders & Pick<Directory, 'bucketWithId'>
+  directory: BucketOrders
   region: string
   /** The databases of the region, by number. */
   databases: ReadonlyMap<number, MovePlace>
@@ -67,9 +67,9 @@ export function bucketMoves(options: BucketMoveOptions): BackgroundTask {
       if (databases.size === 1) return false
       const wanted = await directory.bucketMoves(region)
       let moved = 0
-      for (const { bucketId, from, to } of wanted) {
+      for (const { bucketId, to } of wanted) {
         try {
-          await new BucketMove(options, bucketId, to, progress, signal).run(from)
+          await new BucketMove(options, bucketId, to, progress, signal).run()
           moved++
         } catch (error) {
           if (signal.aborted || error instanceof Superseded) return false
@@ -106,15 +106,17 @@ const placeOf = ({ databases }: BucketMoveOptions, number: number): MovePlace =>
 /**
  * Finds the regional database that has the bucket, and corrects the bucket's entry in the directory (the global
  * database). If a failed attempt has left writes to the bucket stopped, lets them continue.
- * @param said the number of the database that has the bucket according to the directory
- * @returns the number of the database that has the bucket, or null if database `said` does not know the bucket
+ * @param listed the bucket's entry in the directory, or null if the bucket was deleted
+ * @returns the number of the database that has the bucket, or null if the listed database does not know the bucket
  */
 async function settle(
   options: BucketMoveOptions,
   bucketId: BucketId,
   moveId: string,
-  said: number,
+  listed: ListedDatabase | null,
 ): Promise<number | null> {
+  if (listed === null) return null
+  const [said, { directory }] = [listed.number, options]
   const own = placeOf(options, said).metadata.bucketMoves
   const state = await own.state(bucketId)
   if (state === null) return null
@@ -123,43 +125,35 @@ async function settle(
   // Database `said` has stopped the bucket's writes for a move to `other`. Find out whether that move finished: `fence`
   // returns false if `other` has the bucket. Otherwise, it has blocked other attempts from finishing the move.
   if (!(await placeOf(options, other).metadata.bucketMoves.fence(bucketId, moveId, said))) {
-    await options.directory.setBucketDatabase(bucketId, other)
+    mustBe(await directory.setBucketDatabase(bucketId, other, listed))
     return other
   }
   // If this node was paused, that move may have finished, and a later one may have stopped the writes in `other`. The
   // directory shows this, because it is updated before a later move begins.
-  mustBe((await listedDatabase(options, bucketId)) === said)
+  mustBe((await directory.bucketDatabase(bucketId))?.number === said)
   if (!state.isTracked) {
-    // The bucket is not moving away from `said`. A paused node has written an outdated number into the directory.
-    await options.directory.setBucketDatabase(bucketId, other)
+    // The bucket is not moving away from `said`. The directory is outdated, as after a failover of its database.
+    await directory.setBucketDatabase(bucketId, other, listed)
     throw new Superseded()
   }
   mustBe(await own.resume(bucketId, state))
   return said
 }
 
-/** Returns the database that has the bucket according to the directory, or null if the bucket was deleted. */
-async function listedDatabase({ directory }: BucketMoveOptions, bucketId: BucketId): Promise<number | null> {
-  const bucket = await directory.bucketWithId(bucketId)
-  return bucket === null ? null : (bucket.database?.number ?? 0)
-}
-
 /** Removes the rows and blobs that a finished or cancelled move of a bucket has left in database `number`. */
 async function tidyUp(options: BucketMoveOptions, bucketId: BucketId, number: number): Promise<void> {
   const moveId = randomUUID()
-  const {
-    metadata: { buckets, bucketMoves: own },
-  } = placeOf(options, number)
-  const said = await listedDatabase(options, bucketId)
-  const home = said === null ? null : await settle(options, bucketId, moveId, said)
+  const own = placeOf(options, number).metadata.bucketMoves
+  const home = await settle(options, bucketId, moveId, await options.directory.bucketDatabase(bucketId))
   const there = home === null ? null : placeOf(options, home).metadata
-  const elsewhere = await buckets.movedTo(bucketId)
-  if (!(await (elsewhere == null ? own.takeOver(bucketId, moveId) : own.expect(bucketId, moveId, elsewhere)))) return
+  const seen = await own.state(bucketId)
+  const elsewhere = seen?.movedTo ?? null
+  mustBe(await (elsewhere === null ? own.takeOver(bucketId, moveId) : own.expect(bucketId, moveId, elsewhere, seen)))
   // If this node was paused, a later move may have stopped writes here, and these rows are then the only complete copy.
   // So check after `expect` that the bucket's home takes writes.
   if (there !== null && (await there.buckets.movedTo(bucketId)) !== null) return
   if (!(await own.untrack(bucketId, moveId))) return
-  if (elsewhere != null) {
+  if (elsewhere !== null) {
     // Keep the bucket's old rows while a failover of the new database could still undo the move
     // (rule `lesser-database`).
     if (there !== null && !(await there.database.mayRemove(await there.database.identity()))) return
@@ -195,21 +189,26 @@ class BucketMove {
     this.#signal = signal
   }
 
-  /**
-   * Runs one attempt to move the bucket.
-   * @param said the number of the database that has the bucket according to the directory (the global database)
-   */
-  async run(said: number): Promise<void> {
+  /** Runs one attempt to move the bucket. */
+  async run(): Promise<void> {
     const [id, moveId, { directory, journal }] = [this.#bucketId, this.#moveId, this.#options]
-    const from = await settle(this.#options, id, moveId, said)
-    if (from === null || from === this.#to) return directory.setBucketDatabase(id, this.#to)
+    const listed = await directory.bucketDatabase(id)
+    if (listed === null) return
+    const from = await settle(this.#options, id, moveId, listed)
+    if (from === null || from === this.#to) return mustBe(await directory.setBucketDatabase(id, this.#to, listed))
     this.#source = placeOf(this.#options, from)
     const [source, target] = [this.#source.metadata.bucketMoves, this.#target.metadata.bucketMoves]
-    mustBe(await target.expect(id, moveId, from))
+    // `takeOver` proves that the new database did not have the bucket after `seen` was read. If its row is still the
+    // same at `expect`, it has not got the bucket since.
+    const seen = await target.state(id)
+    mustBe(await source.takeOver(id, moveId))
+    mustBe(await target.expect(id, moveId, from, seen))
+    // If this node was paused, the bucket may just have come back to `from`. `settle` relies on the directory to know
+    // that before writes are stopped again.
+    mustBe((await directory.bucketDatabase(id))?.number === from)
     // List the groups only after `expect`. From then on, no earlier attempt can add a blob to a group.
     const groups = await this.#target.metadata.groups.list({ states: ['open', 'sealed'] })
     this.#olderGroups = new Set(groups.map((group) => group.id))
-    mustBe(await source.takeOver(id, moveId))
     mustBe(await source.track(id, moveId))
     // If the bucket has left the new database before, that move's triggers may still be there. Drop them, because they
     // would refuse the copied rows.
@@ -219,7 +218,7 @@ class BucketMove {
     await this.#dropUnknownBlobs()
     for (let attempt = 1; ; attempt++) {
       while ((await this.#catchUp()) >= FEW_CHANGES) await this.#note(() => 'copying what has changed meanwhile')
-      if (await this.#switch(from)) break
+      if (await this.#switch()) break
       mustBe((await source.state(id))?.moveId === moveId)
       await this.#note(
         () =>
@@ -294,7 +293,7 @@ class BucketMove {
    * Stops writes to the bucket, copies the last changes, and opens the bucket in the new database. Returns false if
    * that takes too long. Then writes continue in the old database.
    */
-  async #switch(from: number): Promise<boolean> {
+  async #switch(): Promise<boolean> {
     const [id, moveId] = [this.#bucketId, this.#moveId]
     const [source, target] = [this.#source.metadata.bucketMoves, this.#target.metadata.bucketMoves]
     await this.#note(() => 'stopping writes for a moment', true)
@@ -318,7 +317,7 @@ class BucketMove {
     } finally {
       // After a success, this records the bucket's new database in the global database. After a failure, it allows
       // writes in the old database again.
-      await settle(this.#options, id, moveId, from)
+      await settle(this.#options, id, moveId, await this.#options.directory.bucketDatabase(id))
     }
     return false
   }

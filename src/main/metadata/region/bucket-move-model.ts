@@ -61,10 +61,10 @@ export interface BucketMoveTable {
   /** Returns the buckets whose moves still need a cleanup in this database. */
   unfinished(): Promise<BucketId[]>
   /**
-   * Prepares the new database. Returns false if it has the bucket already.
+   * Prepares the new database. Returns false if it has the bucket already, or if its state has changed since `seen`.
    * @param from the number of the old database
    */
-  expect(bucketId: BucketId, moveId: string, from: number): Promise<boolean>
+  expect(bucketId: BucketId, moveId: string, from: number, seen: MoveState | null): Promise<boolean>
   /** Begins an attempt in the old database. Returns false if that database does not take the bucket's writes. */
   takeOver(bucketId: BucketId, moveId: string): Promise<boolean>
   /** Returns null if this database does not know the bucket. */

@@ -66,13 +66,14 @@ export class BucketMoves implements BucketMoveTable {
     return rows.map(([bucketId]) => bucketId)
   }
 
-  async expect(bucketId: BucketId, moveId: string, from: number): Promise<boolean> {
+  async expect(bucketId: BucketId, moveId: string, from: number, seen: MoveState | null): Promise<boolean> {
     // On a retry, the row has this `move_id` already. The trigger `refuse_moved_bucket` would refuse the same update.
     if (await this.#inAttempt(bucketId, moveId, async () => {})) return true
     const rows = await this.#pool.query(
       `INSERT INTO bucket_state AS b (bucket_id, created_ms, moved_to, move_id) VALUES ($1, 0, $3, $2)
-       ON CONFLICT (bucket_id) DO UPDATE SET moved_to = $3, move_id = $2 WHERE b.moved_to IS NOT NULL RETURNING 1`,
-      [bucketId, moveId, from],
+       ON CONFLICT (bucket_id) DO UPDATE SET moved_to = $3, move_id = $2
+         WHERE b.moved_to IS NOT NULL AND b.xmin::text = $4 RETURNING 1`,
+      [bucketId, moveId, from, seen?.version ?? null],
     )
     return rows.length === 1
   }
