@@ -1,4 +1,4 @@
-/** The runner of `npm test` never waits for ever: neither for a tool that hangs, nor for a file without a chosen test. */
+/** The runner of `npm test` never waits for ever, and shows why a file has failed. */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -36,4 +36,19 @@ test('with --name, a file stops its servers and counts only the tests that match
   const named = (name: string) => runNodeTests(options, { stages: [], fileParts: [], name, all: true }, () => {})
   assert.deepEqual(await named('absent'), { passed: 0, failed: 0, skipped: 0 })
   assert.deepEqual(await named('version (old)'), { passed: 1, failed: 0, skipped: 0 })
+})
+
+test('an error that is thrown after its test has ended is shown', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'anvil-runner-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const file = join(folder, 'late.test.mjs')
+  writeFileSync(
+    file,
+    `import { test } from 'node:test'
+    test('early', () => void setTimeout(() => Promise.reject(new Error('too late')), 100))`,
+  )
+  const reporter = join(import.meta.dirname, '../support/runner/reporter.ts')
+  const { code, output } = await run(process.execPath, [`--test-reporter=${reporter}`, file], { onEvent() {} })
+  assert.equal(code, 1)
+  assert.match(output, /too late/)
 })
