@@ -356,7 +356,7 @@ test('an object that is listed with more than 5 GiB is copied in parts, with its
   assert.match(copy.ETag!, /-1"$/)
   const { ContentType, CacheControl, Metadata, TagCount } = copy
   assert.deepEqual({ ContentType, CacheControl, Metadata, TagCount }, { ...described, TagCount: 1 })
-  await page.unrouteAll()
+  await page.unrouteAll({ behavior: 'wait' })
 })
 
 test('long work shows its progress, and stops without losing an object', options, async () => {
@@ -378,7 +378,7 @@ test('long work shows its progress, and stops without losing an object', options
   await shown('Stopped. 10 objects renamed.')
   const keys = await keysOf('stopping')
   assert.deepEqual([keys.length, keys.filter((key) => key.startsWith('g/')).length], [20, 10])
-  await page.unrouteAll()
+  await page.unrouteAll({ behavior: 'wait' })
 })
 
 test(

@@ -70,7 +70,7 @@ test('a move keeps the encryption, the storage class and the redirect', options,
     await route.fulfill({ response, body: (await response.text()).replace('<Size>7<', `<Size>${6 * GIB}<`) })
   })
   assert.match(await act('sealed', 'f', 'Move', { 'To the bucket': 'plain' }), /4 objects moved/)
-  await page.unrouteAll()
+  await page.unrouteAll({ behavior: 'wait' })
   for (const key of ['f/aes', 'f/large']) {
     const { ServerSideEncryption, StorageClass, WebsiteRedirectLocation } = await head('plain', key)
     assert.deepEqual(
@@ -156,7 +156,7 @@ test('a restore does not delete an object that was written meanwhile', options, 
     await route.continue()
   })
   await act('suspended?deleted=shown', 'f', 'Restore')
-  await page.unrouteAll()
+  await page.unrouteAll({ behavior: 'wait' })
   assert.equal((await root.s3('GET', '/suspended/f/written')).text, 'newer')
   assert.equal((await root.s3('GET', '/suspended/f/calm')).text, 'f/calm')
 })

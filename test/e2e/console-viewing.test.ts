@@ -298,7 +298,7 @@ test('drives are sorted by host and path', options, async () => {
     await page.getByText('/host9/d1').first().waitFor({ state: 'attached' })
     assert.deepEqual((await page.getByRole('main').textContent())!.match(/\/host\d+\/d\d+/g), sorted)
   }
-  await page.unroute('**/api/v1/cluster')
+  await page.unrouteAll({ behavior: 'wait' })
 })
 
 test('the overview says when a later poll fails, until one works again', options, async () => {
