@@ -114,26 +114,23 @@ describe('the embedded Postgres', { concurrency: 3 }, () => {
   })
 
   test('an initdb that was cut short anywhere leaves nothing that the next start trusts', async (t) => {
-    const state = stateFolder(t)
     for (const afterMs of [150, 350]) {
-      const starting = state.startElsewhere().catch(() => null) // it is killed
-      await until(
-        'initdb has begun',
-        () =>
-          existsSync(join(state.path, 'postgres')) &&
-          readdirSync(join(state.path, 'postgres')).some((name) => name.startsWith('data.new-')),
-      )
+      const state = stateFolder(t)
+      const home = join(state.path, 'postgres')
+      const dataFolders = () => (existsSync(home) ? readdirSync(home).filter((name) => name.startsWith('data')) : [])
+      let failure: unknown = null
+      const starting = state.startElsewhere().catch((error: unknown) => (failure = error))
+      // A start is slow while other tests keep the disk and the cores busy.
+      await until('initdb has begun', () => (assert.ifError(failure), dataFolders().length > 0), 60_000)
       await sleep(afterMs)
       const holder = JSON.parse(readFileSync(join(state.path, 'lock.holder'), 'utf8')) as { pid: number }
       kill(holder.pid, 'SIGKILL')
       await starting
+
+      await state.start()
+      assert.deepEqual(dataFolders(), ['data'])
+      assert.equal((await state.query('SELECT', 'anvil_regional')).length, 1)
     }
-    await state.start()
-    assert.deepEqual(
-      readdirSync(join(state.path, 'postgres')).filter((name) => name.startsWith('data')),
-      ['data'],
-    )
-    assert.equal((await state.query('SELECT', 'anvil_regional')).length, 1)
   })
 
   test('a path that is too long for a socket is no hindrance; a folder that every account may enter serves under its own name', async (t) => {
