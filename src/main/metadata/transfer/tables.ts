@@ -74,6 +74,8 @@ export const TABLES: Record<Side, readonly string[]> = {
  * - `missing_groups` (recently deleted groups) and `changes`: only the caches of running nodes need them.
  * - `share_reports` (what each node's background work has found): running nodes write them again.
  * - `*_stamps`, `*restore_state`: a load begins a new epoch, in which the drives get new stamps.
+ * - `*mirror_roster`, `*mirror_receivers`: they describe the metadata mirror of one server.
+ * - `invitations`: they expire soon.
  * - `pending_imports`: it is a view.
  */
 export const LEFT_OUT: Record<Side, readonly string[]> = {
@@ -91,6 +93,9 @@ export const LEFT_OUT: Record<Side, readonly string[]> = {
     'check_findings',
     'drive_stamps',
     'restore_state',
+    'mirror_roster',
+    'mirror_receivers',
+    'invitations',
   ],
   global: [
     'anvil_migrations',
@@ -101,6 +106,8 @@ export const LEFT_OUT: Record<Side, readonly string[]> = {
     'wrong_attempts',
     'global_stamps',
     'global_restore_state',
+    'global_mirror_roster',
+    'global_mirror_receivers',
   ],
 }
 
