@@ -1,5 +1,6 @@
 //! Exhaustive breadth-first search over `model.rs`, `versions.rs`, `bucket_moves.rs` and `snapshots.rs`. See README.md.
 mod bucket_moves;
+mod mirror;
 mod model;
 mod scenes;
 mod snapshots;
@@ -146,6 +147,7 @@ fn main() {
     };
     for case in scenes::cases(quick) { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
     for case in versions::cases() { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
+    for case in mirror::cases(quick) { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
     for case in bucket_moves::cases(quick) { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
     for case in snapshots::cases(quick) { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
     println!("{right} as expected, {wrong} not as expected, {undecided} undecided");
