@@ -1,7 +1,7 @@
 /** What a running node says of itself on its admin socket. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NodeProcess } from '../support/node-process.ts'
-import type { MirrorStatus } from '../../src/main/node/mirror/mirror.ts'
+import type { MirrorStatus } from '../../src/main/mirror/mirror.ts'
 import type { DriveStats, EngineStats } from '../../src/shared/native.ts'
 import { until, type UntilOptions } from '../support/until.ts'
 

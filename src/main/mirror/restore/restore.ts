@@ -3,30 +3,30 @@
  * (WAL) that was written after the backup. This brings back every acknowledged commit. It can also restore the state of
  * an earlier moment, for example after somebody deleted too much.
  */
-import { AdminError } from '../../shared/admin-error.ts'
-import type { BucketId, DriveId } from '../../shared/ids.ts'
-import { nativeErrorKind, type Native } from '../../shared/native.ts'
-import { adoptMovedShards } from '../maintenance/backups/moved-shards.ts'
-import { DriveStamps } from '../maintenance/collection/drive-stamps.ts'
-import { RemovalGuard } from '../maintenance/collection/removal-guard.ts'
+import { AdminError } from '../../../shared/admin-error.ts'
+import type { BucketId, DriveId } from '../../../shared/ids.ts'
+import { nativeErrorKind, type Native } from '../../../shared/native.ts'
+import { adoptMovedShards } from './moved-shards.ts'
+import { DriveStamps } from '../../maintenance/collection/drive-stamps.ts'
+import { RemovalGuard } from '../../maintenance/collection/removal-guard.ts'
 import {
   hasGap,
   readStoredBackup,
   storedBackups,
   storedBackupsOf,
   type StoredBackup,
-} from '../maintenance/backups/stored-backups.ts'
-import { unreadableBlobs } from '../maintenance/backups/unreadable-blobs.ts'
-import type { ObjectMetadata } from '../metadata/contract.ts'
-import { openObjectMetadata } from '../metadata/index.ts'
-import { objectsOfBlobs } from '../metadata/storage/objects-of-blobs.ts'
-import { raiseSequences } from '../metadata/transfer/load.ts'
-import { lastValues } from '../metadata/transfer/export.ts'
-import { SIDES } from '../metadata/transfer/tables.ts'
-import { withClient } from '../postgres/connection.ts'
-import type { Logger } from '../../shared/logger.ts'
-import { finishRestore, removeDatabase, restoreFiles } from '../postgres/embedded/restored-files.ts'
-import { EMBEDDED_DATABASES, startEmbeddedPostgres, type EmbeddedPostgres } from '../postgres/embedded/supervisor.ts'
+} from '../backups/stored-backups.ts'
+import { unreadableBlobs } from './unreadable-blobs.ts'
+import type { ObjectMetadata } from '../../metadata/contract.ts'
+import { openObjectMetadata } from '../../metadata/index.ts'
+import { objectsOfBlobs } from '../../metadata/storage/objects-of-blobs.ts'
+import { raiseSequences } from '../../metadata/transfer/load.ts'
+import { lastValues } from '../../metadata/transfer/export.ts'
+import { SIDES } from '../../metadata/transfer/tables.ts'
+import { withClient } from '../../postgres/connection.ts'
+import type { Logger } from '../../../shared/logger.ts'
+import { finishRestore, removeDatabase, restoreFiles } from '../../postgres/embedded/restored-files.ts'
+import { EMBEDDED_DATABASES, startEmbeddedPostgres, type EmbeddedPostgres } from '../../postgres/embedded/supervisor.ts'
 
 export interface RestoreOptions {
   native: Native

@@ -6,7 +6,7 @@
 import { Readable } from 'node:stream'
 import type { ClientConfig, Connection } from 'pg'
 import type { WalPlace } from '../../../shared/native/wal.ts'
-import { DatabaseClient } from '../client.ts'
+import { DatabaseClient } from '../../postgres/client.ts'
 
 export interface BaseBackup {
   /** The position in the write-ahead log (WAL) from which a restore of this backup must replay. */

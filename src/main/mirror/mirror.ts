@@ -4,21 +4,21 @@
  * (rule `metadata-copies`). If the disk of Postgres is lost, embedded-restore.ts uses the mirror to bring back every
  * acknowledged write.
  */
-import type { DriveId } from '../../../shared/ids.ts'
-import { GIB } from '../../../shared/limits.ts'
-import type { Logger } from '../../../shared/logger.ts'
-import type { Native } from '../../../shared/native.ts'
-import type { StorageRuntime } from '../threads/runtime.ts'
-import { AdminError } from '../../../shared/admin-error.ts'
-import { metadataBackups, type MetadataBackups } from '../../maintenance/backups/metadata-backups.ts'
-import { noteGap } from '../../maintenance/backups/stored-backups.ts'
-import { writeSystemBlobs } from '../../objects/system-blobs.ts'
-import { withBaseBackup } from '../../postgres/embedded/base-backup.ts'
-import { DATABASE_USER, STANDBY } from '../../postgres/embedded/settings.ts'
-import type { EmbeddedPostgres } from '../../postgres/embedded/supervisor.ts'
-import { recoveryKey } from '../../secrets/recovery-kit.ts'
+import type { DriveId } from '../../shared/ids.ts'
+import { GIB } from '../../shared/limits.ts'
+import type { Logger } from '../../shared/logger.ts'
+import type { Native } from '../../shared/native.ts'
+import type { StorageRuntime } from '../node/threads/runtime.ts'
+import { AdminError } from '../../shared/admin-error.ts'
+import { metadataBackups, type MetadataBackups } from './backups/metadata-backups.ts'
+import { noteGap } from './backups/stored-backups.ts'
+import { writeSystemBlobs } from '../objects/system-blobs.ts'
+import { withBaseBackup } from './backups/base-backup.ts'
+import { DATABASE_USER, STANDBY } from '../postgres/embedded/settings.ts'
+import type { EmbeddedPostgres } from '../postgres/embedded/supervisor.ts'
+import { recoveryKey } from '../secrets/recovery-kit.ts'
 import { mirrorDrives, type MirrorDriveOptions, type MirrorDrives } from './drives.ts'
-import { caughtUp, walWatch } from './wal.ts'
+import { caughtUp, walWatch } from './log/lone-log.ts'
 
 export interface MetadataMirrorOptions extends MirrorDriveOptions {
   native: Native

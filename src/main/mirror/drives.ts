@@ -3,11 +3,11 @@
  * This file decides which drives hold the mirror, and how long deleted data stays on the drives for a restore.
  */
 import { statSync } from 'node:fs'
-import type { DriveId } from '../../../shared/ids.ts'
-import { MIB } from '../../../shared/limits.ts'
-import { reserveBytes, type LocalDrive } from '../../cluster/drives/local-drives.ts'
-import type { PlacementDrive } from '../../placement/erasure-code.ts'
-import type { PlacementGroups } from '../../placement/groups.ts'
+import type { DriveId } from '../../shared/ids.ts'
+import { MIB } from '../../shared/limits.ts'
+import { reserveBytes, type LocalDrive } from '../cluster/drives/local-drives.ts'
+import type { PlacementDrive } from '../placement/erasure-code.ts'
+import type { PlacementGroups } from '../placement/groups.ts'
 
 export interface MirrorDriveOptions {
   stateDir: string

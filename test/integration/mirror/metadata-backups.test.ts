@@ -9,15 +9,15 @@ import {
   type BackupSource,
   type MetadataBackupOptions,
   type MetadataBackups,
-} from '../../../src/main/maintenance/backups/metadata-backups.ts'
-import type { StoredBackup } from '../../../src/main/maintenance/backups/stored-backups.ts'
+} from '../../../src/main/mirror/backups/metadata-backups.ts'
+import type { StoredBackup } from '../../../src/main/mirror/backups/stored-backups.ts'
 import { writeSystemBlobs } from '../../../src/main/objects/system-blobs.ts'
-import { withBaseBackup } from '../../../src/main/postgres/embedded/base-backup.ts'
+import { withBaseBackup } from '../../../src/main/mirror/backups/base-backup.ts'
 import { METADATA_GROUP, SYSTEM_BUCKET } from '../../../src/shared/ids.ts'
 import { MIB } from '../../../src/shared/limits.ts'
 import { startStorage, type StorageRig } from '../../support/storage.ts'
 import { until } from '../../support/until.ts'
-import { silent } from './stage.ts'
+import { silent } from '../maintenance/stage.ts'
 
 const SEGMENT_BYTES = 16 * MIB
 let rig: StorageRig

@@ -2,14 +2,14 @@
  * Keeps an embedded Postgres from serving if it is behind its mirror, as after a snapshot of the state folder was put
  * back. It would hide the newer objects, and mix its log into the only copy of them.
  */
-import type { DriveId } from '../../../shared/ids.ts'
-import type { Logger } from '../../../shared/logger.ts'
-import type { Native } from '../../../shared/native.ts'
-import type { Config } from '../../config/contract.ts'
-import { listsBackups, rememberBackups } from '../../maintenance/backups/stored-backups.ts'
-import type { DriveStamps } from '../../maintenance/collection/drive-stamps.ts'
-import { postgresLayout } from '../../postgres/embedded/layout.ts'
-import { StartError } from '../start-error.ts'
+import type { DriveId } from '../../shared/ids.ts'
+import type { Logger } from '../../shared/logger.ts'
+import type { Native } from '../../shared/native.ts'
+import type { Config } from '../config/contract.ts'
+import { listsBackups, rememberBackups } from './backups/stored-backups.ts'
+import type { DriveStamps } from '../maintenance/collection/drive-stamps.ts'
+import { postgresLayout } from '../postgres/embedded/layout.ts'
+import { StartError } from '../node/start-error.ts'
 
 const LAST_TIMELINE = 2 ** 31 - 1
 

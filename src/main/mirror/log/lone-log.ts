@@ -5,11 +5,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Native } from '../../../shared/native.ts'
-import { noteGap } from '../../maintenance/backups/stored-backups.ts'
+import { noteGap } from '../backups/stored-backups.ts'
 import { withClient } from '../../postgres/connection.ts'
 import type { EmbeddedPostgres } from '../../postgres/embedded/supervisor.ts'
 import { storeRecoveryKit } from '../../secrets/recovery-kit.ts'
-import type { MirrorDrives } from './drives.ts'
+import type { MirrorDrives } from '../drives.ts'
 
 interface WalWatchOptions {
   native: Native
