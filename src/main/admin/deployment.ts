@@ -2,7 +2,9 @@
 import type { Client, ClientConfig } from 'pg'
 import { AdminError } from '../../shared/admin-error.ts'
 import { checkKeys, deploymentId } from '../directory/deployment.ts'
+import { writingKeyring } from '../directory/encryption-keys/recorded-keys.ts'
 import { MIGRATIONS, schemaState } from '../postgres/migrate.ts'
+import type { EncryptionKey, Keyring } from '../secrets/keyring.ts'
 
 const NO_DEPLOYMENT = 'the global database holds no deployment yet: start its first node with `anvil --init-cluster`'
 
@@ -17,10 +19,12 @@ export async function requireCurrentSchema(global: ClientConfig): Promise<void> 
 /**
  * Checks that the global database holds a deployment (an installation of Anvil), and that `keys` are the encryption
  * keys of that deployment.
+ * @returns the keyring for the command
  * @throws AdminError if there is no deployment, DeploymentError if it has other encryption keys
  */
-export async function requireDeployment(client: Client, keys: Parameters<typeof checkKeys>[2]): Promise<void> {
+export async function requireDeployment(client: Client, keys: readonly EncryptionKey[]): Promise<Keyring> {
   const id = await deploymentId(client)
   if (id === null) throw new AdminError(NO_DEPLOYMENT)
   await checkKeys(client, id, keys)
+  return writingKeyring(client, keys)
 }

@@ -34,10 +34,10 @@ interface AppRow {
  * The context string with which a secret key is encrypted. Decryption needs the same string. It contains the access key
  * id, so an encrypted secret that is copied to another row cannot be decrypted.
  */
-const purpose = (clientId: string): string => `app-secret/${clientId}`
+export const appSecretPurpose = (clientId: string): string => `app-secret/${clientId}`
 
 export const wrapAppSecret = (keyring: Keyring, clientId: string, secret: string): { keyId: string; wrapped: string } =>
-  keyring.wrap(Buffer.from(secret), purpose(clientId))
+  keyring.wrap(Buffer.from(secret), appSecretPurpose(clientId))
 
 /** SQL for the rate limit of the access key with the table alias `a`, as JSON. It is null if there is no limit. */
 export const RATE_LIMIT = `CASE WHEN coalesce(a.requests_per_second, a.bytes_per_second) IS NOT NULL
@@ -97,7 +97,7 @@ export async function selectCallers(
 function callerOf(row: AppRow, keyring: Keyring): Caller {
   const unwrap = (keyId: string, wrapped: string): string => {
     try {
-      return keyring.unwrap(keyId, wrapped, purpose(row.client_id)).toString()
+      return keyring.unwrap(keyId, wrapped, appSecretPurpose(row.client_id)).toString()
     } catch (cause) {
       throw new AnvilError('Internal', `the secret of app ${row.client_id} cannot be unwrapped`, { cause })
     }

@@ -59,7 +59,7 @@ export interface RefreshOptions {
    * other node has reported. The callback must tell the other nodes, so that they invalidate their caches.
    */
   onOwnChange?: (change: Change) => void
-  /** Called when a database may have been added to a region. */
+  /** Called when a database may have been added to a region, or an encryption key to the deployment. */
   onDatabase?: () => void
   /** The time until the database is asked for changes again. @default 2 s */
   pollPauseMs?: () => number

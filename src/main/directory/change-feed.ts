@@ -29,7 +29,7 @@ export interface ChangeFeed {
 interface FeedOptions {
   pool: GlobalPool
   onChange(change: NumberedChange): void
-  /** Called when a database was added to a region, with the number of that change. */
+  /** Called when a database was added to a region or an encryption key was recorded, with the number of that change. */
   onDatabase(number: number): void
   /**
    * Called when changes may have been missed, so that everything in the cache may be stale. `head` is the number of the

@@ -2,14 +2,15 @@
  * Creates and checks the basic records of a deployment in the global database: its id, its encryption keys (rule
  * `encryption-keys`), its regions, and its first "app", which is a root user with one access key.
  */
-import type { Client } from 'pg'
+import type { Client, ClientBase } from 'pg'
 import { fromUuid, randomId, type DeploymentId } from '../../shared/ids.ts'
 import { checkNewPolicy, PolicyError } from '../access/index.ts'
 import { inTransaction } from '../postgres/connection.ts'
 import type { Logger } from '../../shared/logger.ts'
-import { createKeyring, keyVerifier, verifierMatches, type EncryptionKey } from '../secrets/keyring.ts'
+import { keyVerifier, verifierMatches, type EncryptionKey } from '../secrets/keyring.ts'
 import { makeCredentials, type Credentials } from './credentials.ts'
 import { insertApp } from './apps.ts'
+import { writingKeyring } from './encryption-keys/recorded-keys.ts'
 import { firstAppFile } from './first-app-file.ts'
 import { MAX_INLINE_CHARS } from './iam/inline-policies.ts'
 
@@ -29,7 +30,7 @@ export interface DeploymentOptions {
 }
 
 /** Returns the id of the deployment, or null if there is no deployment yet. */
-export async function deploymentId(client: Client): Promise<DeploymentId | null> {
+export async function deploymentId(client: ClientBase): Promise<DeploymentId | null> {
   const { rows } = await client.query<{ id: string }>('SELECT id FROM deployment')
   return rows[0] ? fromUuid<DeploymentId>(rows[0].id) : null
 }
@@ -60,14 +61,11 @@ export async function ensureDeployment(
 }
 
 /**
- * Checks that this node has every encryption key that the deployment has recorded. The first key in the node's list is
- * the one that encrypts new secrets. If that key is new to the deployment, this function records it.
- *
- * To rotate keys, an operator first sets ANVIL_SECRET_ENCRYPTION_KEY to `old,new` on every node, so that all nodes can
- * decrypt with the new key. Then the operator sets it to `new,old` on every node.
+ * Checks that this node has every encryption key that the deployment has recorded. A new deployment records the first
+ * key of the list. Later keys are recorded by encryption-keys/node-keys.ts.
  * @throws DeploymentError
  */
-export async function checkKeys(client: Client, id: DeploymentId, keys: readonly EncryptionKey[]): Promise<void> {
+export async function checkKeys(client: ClientBase, id: DeploymentId, keys: readonly EncryptionKey[]): Promise<void> {
   const { rows } = await client.query<{ key_id: string; verifier: Buffer }>(
     'SELECT key_id, verifier FROM encryption_keys ORDER BY created_at',
   )
@@ -77,13 +75,13 @@ export async function checkKeys(client: Client, id: DeploymentId, keys: readonly
       const have = keys.map((one) => one.id).join(', ')
       throw new DeploymentError(
         `ANVIL_SECRET_ENCRYPTION_KEY lacks key ${row.key_id} of this deployment (it lists ${have}): ` +
-          'what that key wraps could not be read. Set the key that the deployment was made with; ' +
-          'while keys rotate, list both',
+          'what that key wraps could not be read. Set the keys that the other nodes have; ' +
+          'an old key is needed until `anvil admin secrets rewrap` says otherwise',
       )
     }
   }
+  if (rows.length > 0) return
   const current = keys[0]!
-  if (rows.some((row) => row.key_id === current.id)) return
   await client.query('INSERT INTO encryption_keys (key_id, verifier) VALUES ($1, $2) ON CONFLICT DO NOTHING', [
     current.id,
     keyVerifier(current.key, id),
@@ -120,7 +118,8 @@ async function createFirstApp(
   // Save the generated keys to a file before the commit. Otherwise a crash could leave a first user whose secret key
   // nobody knows.
   const chosen = credentials ?? firstAppFile(stateDir).keep(makeCredentials())
-  await insertApp(client, createKeyring(encryptionKeys), { ...chosen, tenantId: tenant.rows[0]!.id, name: 'first' })
+  const keyring = await writingKeyring(client, encryptionKeys)
+  await insertApp(client, keyring, { ...chosen, tenantId: tenant.rows[0]!.id, name: 'first' })
   await client.query(`INSERT INTO grants (client_id, action, resource) VALUES ($1, '*', '*')`, [chosen.accessKey])
   await client.query('UPDATE identities SET root = true WHERE id = (SELECT user_id FROM apps WHERE client_id = $1)', [
     chosen.accessKey,
@@ -128,7 +127,7 @@ async function createFirstApp(
   if (user != null) {
     if (user.accessKey === chosen.accessKey)
       throw new DeploymentError('ANVIL_BOOTSTRAP_USER_ACCESS_KEY must differ from the access key of the first app')
-    await insertApp(client, createKeyring(encryptionKeys), { ...user, tenantId: tenant.rows[0]!.id, name: 'app' })
+    await insertApp(client, keyring, { ...user, tenantId: tenant.rows[0]!.id, name: 'app' })
     await client.query(
       `INSERT INTO inline_policies (identity_id, name, document) SELECT user_id, 'bootstrap', $2 FROM apps
        WHERE client_id = $1`,

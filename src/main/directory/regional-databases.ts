@@ -36,7 +36,7 @@ export const LEAST_USED = `coalesce((
  * The context string with which a database's URL is encrypted. Decryption needs the same string, so a URL that is
  * copied to another row cannot be decrypted.
  */
-const purpose = (region: string, number: number): string => `regional-database/${region}/${number}`
+export const databaseUrlPurpose = (region: string, number: number): string => `regional-database/${region}/${number}`
 
 /**
  * Decrypts the stored URL of a regional database other than database 0, and returns its connection settings.
@@ -46,7 +46,7 @@ export const connectionOf = (
   keyring: Keyring,
   region: string,
   { number, keyId, wrapped }: DatabaseLink,
-): ClientConfig => clientConfigOfUrl(keyring.unwrap(keyId, wrapped, purpose(region, number)).toString())
+): ClientConfig => clientConfigOfUrl(keyring.unwrap(keyId, wrapped, databaseUrlPurpose(region, number)).toString())
 
 /** Lists the databases of a region, including database 0. The list is empty if the region has only that one. */
 export async function selectDatabases(client: ClientBase, region: string): Promise<ListedDatabase[]> {
@@ -81,7 +81,7 @@ export async function insertDatabase(
   number: number,
   url: string,
 ): Promise<void> {
-  const { keyId, wrapped } = keyring.wrap(Buffer.from(url), purpose(region, number))
+  const { keyId, wrapped } = keyring.wrap(Buffer.from(url), databaseUrlPurpose(region, number))
   await client.query('INSERT INTO regional_databases (region, number) VALUES ($1, 0) ON CONFLICT DO NOTHING', [region])
   await client.query('INSERT INTO regional_databases (region, number, url_key_id, url) VALUES ($1, $2, $3, $4)', [
     region,
@@ -98,7 +98,7 @@ export async function setDatabaseUrl(
   number: number,
   url: string,
 ): Promise<void> {
-  const { keyId, wrapped } = keyring.wrap(Buffer.from(url), purpose(region, number))
+  const { keyId, wrapped } = keyring.wrap(Buffer.from(url), databaseUrlPurpose(region, number))
   await client.query('UPDATE regional_databases SET url_key_id = $3, url = $4 WHERE region = $1 AND number = $2', [
     region,
     number,

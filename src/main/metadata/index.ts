@@ -59,6 +59,7 @@ const LEDGER_KEPT_MS = 24 * 3_600_000
  * given up by then: its own timeout is half as long.
  */
 const STALLED_BATCH_MS = 10_000
+const DEAD_NODE_GRACE_MS = 3_600_000
 
 /**
  * Connects to the regional database, and returns its tables. Fails if the server is unsuitable (too old, not UTF-8) or
@@ -204,7 +205,7 @@ function regionTables({ options, pools: { background, lease }, forBackground, gr
   return {
     database: new Identity(background, options.logger, options.standbyWaitMs ?? 5000),
     stamps: regionalStamps(lease),
-    nodes: new Nodes(lease),
+    nodes: new Nodes(lease, options.deadNodeGraceMs ?? DEAD_NODE_GRACE_MS),
     drives: new Drives(lease, background, forBackground.transactions),
     leases: new Leases(lease),
     journal: new Journals(background),
@@ -217,7 +218,7 @@ function regionTables({ options, pools: { background, lease }, forBackground, gr
 function storageTables({ options, pools, forRequests, forBackground, groups }: Components, identity: Identity) {
   const { pool, transactions } = forBackground
   const garbage = new GarbageQueue(pool, transactions, identity, {
-    deadNodeGraceMs: options.deadNodeGraceMs ?? 3_600_000,
+    deadNodeGraceMs: options.deadNodeGraceMs ?? DEAD_NODE_GRACE_MS,
     onForgotten: (pgId, bytes) => groups.addBytes(pgId, -bytes),
   })
   return {

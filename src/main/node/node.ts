@@ -11,6 +11,7 @@ import type { Provision } from './provisioning.ts'
 import { releaseMemoryWhenIdle } from './release-memory.ts'
 import { createBackground } from './start/background.ts'
 import { joinCluster } from './start/cluster.ts'
+import { watchEncryptionKeys } from './start/encryption-keys.ts'
 import { createGateways } from './start/gateways.ts'
 import { watchHealth } from './start/health.ts'
 import { openOperatorPorts, type NodeParts, type OperatorPorts } from './start/operator-ports.ts'
@@ -65,6 +66,7 @@ async function start(config: Config, options: NodeOptions, parts: StartedParts):
   const base = await prepareProcess(config, options, parts)
   const storage = await openStorage(base, options)
   const cluster = await joinCluster(base, storage)
+  await watchEncryptionKeys(base, storage)
   const condition = watchHealth(base, storage, cluster)
   const gateways = await createGateways(base, storage, cluster, condition)
   const background = createBackground(base, storage, cluster, gateways)

@@ -9,17 +9,11 @@ import { findKmsKey } from '../../shared/s3/kms-names.ts'
 import type { BucketId } from '../../shared/ids.ts'
 import type { Bucket, KmsKey } from '../directory/contract.ts'
 import type { Encryption } from '../metadata/contract.ts'
+import { dataKeyPurpose } from '../secrets/data-keys.ts'
 import { createKeyring, type Keyring } from '../secrets/keyring.ts'
 import type { ReadKey, RequestedEncryption } from './contract.ts'
 
 const NO_KEY = Buffer.alloc(0)
-
-/**
- * Returns the label that is authenticated when a data key is wrapped. The label contains the bucket id, so a wrapped
- * key is valid only in its bucket. A copy in another bucket therefore needs a new data key.
- */
-const purpose = (bucketId: BucketId, context?: string): string =>
-  `object-data-key/${bucketId}${context === undefined ? '' : `/${context}`}`
 
 /** A data key in plaintext, and its encrypted (wrapped) form for the row. `dataKey` is empty without encryption. */
 export interface DataKey {
@@ -97,7 +91,7 @@ function withKmsKey(
   const dataKey = randomBytes(32)
   const { keyId, wrapped } = ringOf(key, keys, (key.secrets?.length ?? 0) - 1).wrap(
     dataKey,
-    purpose(bucket.id, context),
+    dataKeyPurpose(bucket.id, context),
   )
   return { dataKey, encryption: { kind: 'kms', key: key.arn, keyId, wrappedKey: wrapped, context, bucketKey } }
 }
@@ -125,7 +119,7 @@ function ringOf({ secrets, purpose: purposeOfSecret }: KmsKey, keys: Keyring, ve
 
 function serverSide(bucketId: BucketId, keys: Keyring): DataKey {
   const dataKey = randomBytes(32)
-  const { keyId, wrapped } = keys.wrap(dataKey, purpose(bucketId))
+  const { keyId, wrapped } = keys.wrap(dataKey, dataKeyPurpose(bucketId))
   return { dataKey, encryption: { kind: 's3', keyId, wrappedKey: wrapped } }
 }
 
@@ -142,10 +136,14 @@ export function openDataKey(bucket: Bucket, encryption: Encryption, readKey: Rea
     case 'none':
       return NO_KEY
     case 's3':
-      return keys.unwrap(encryption.keyId, encryption.wrappedKey, purpose(bucket.id))
+      return keys.unwrap(encryption.keyId, encryption.wrappedKey, dataKeyPurpose(bucket.id))
     case 'kms': {
       const { key, keyId, wrappedKey, context } = encryption
-      return ringOf(kmsKey(bucket, key), keys, Number(keyId)).unwrap(keyId, wrappedKey, purpose(bucket.id, context))
+      return ringOf(kmsKey(bucket, key), keys, Number(keyId)).unwrap(
+        keyId,
+        wrappedKey,
+        dataKeyPurpose(bucket.id, context),
+      )
     }
     case 'c':
       if (readKey === null) {

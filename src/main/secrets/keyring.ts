@@ -101,6 +101,14 @@ export function createKeyring(keys: readonly EncryptionKey[]): Keyring {
   }
 }
 
+/** A keyring of `keys` that wraps with the key `id`, wherever that is in the list. */
+export const keyringWrappingWith = (keys: readonly EncryptionKey[], id: string): Keyring =>
+  createKeyring([...keys.filter((key) => key.id === id), ...keys.filter((key) => key.id !== id)])
+
+/** Returns the same secret, wrapped with the current key. @throws KeyringError */
+export const rewrap = (keyring: Keyring, old: Wrapped, purpose: string): Wrapped =>
+  old.keyId === keyring.currentKeyId ? old : keyring.wrap(keyring.unwrap(old.keyId, old.wrapped, purpose), purpose)
+
 /** The id of a key. It identifies the key and reveals nothing about it. */
 export const keyId = (key: Buffer): string =>
   createHash('sha256').update(hmac(key, 'anvil/key-id/v1')).digest('hex').slice(0, 8)

@@ -130,7 +130,7 @@ describe('preparing databases', { concurrency: 3 }, () => {
     await prepare(t, configOf({ ANVIL_STATE_DIR: state.path, REGION: 'west' }))
   })
 
-  test('a node with another key does not start; keys rotate in two steps', async (t) => {
+  test('a node with another key does not start, and a new key is not recorded before the node runs', async (t) => {
     const state = await initializedFolder(t)
     const [old, fresh] = [secrets.encryptionKey, randomBytes(32).toString('hex')]
     const id = (hex: string) => keyId(Buffer.from(hex, 'hex'))
@@ -150,9 +150,7 @@ describe('preparing databases', { concurrency: 3 }, () => {
     await start(`${old},${fresh}`)
     await start(old)
     await start(`${fresh},${old}`)
-    await assert.rejects(start(old), lacks(fresh))
-    await assert.rejects(start(fresh), lacks(old))
-    await start(`${old},${fresh}`)
+    await start(old)
   })
 
   test('nodes that start at once on servers of their own make one deployment with one first app', async (t) => {

@@ -11,7 +11,7 @@ import { clientConfigOfUrl, isUnavailable, withClient } from '../../postgres/con
 import type { Logger } from '../../../shared/logger.ts'
 import { lockState, StateInUseError } from '../../postgres/embedded/state-lock.ts'
 import { embeddedClientConfig, EMBEDDED_DATABASES, startEmbeddedPostgres } from '../../postgres/embedded/supervisor.ts'
-import { createKeyring, type Keyring } from '../../secrets/keyring.ts'
+import type { Keyring } from '../../secrets/keyring.ts'
 import { printNotice } from '../output.ts'
 import { mayChange, noteCommand } from './audited.ts'
 import { ExitError, EXIT_USAGE } from '../failure.ts'
@@ -119,8 +119,8 @@ export async function withDirectory<T>(
     const { config, global } = databases
     await requireCurrentSchema(global)
     return withClient(global, async (client) => {
-      await requireDeployment(client, config.encryptionKeys)
-      const result = await work(client, createKeyring(config.encryptionKeys), databases)
+      const keyring = await requireDeployment(client, config.encryptionKeys)
+      const result = await work(client, keyring, databases)
       await noteCommand(client)
       if (mayChange()) await notifyNode(config.stateDir)
       return result

@@ -102,15 +102,16 @@ export function secretSettings(setting: ReadSetting, generated: GeneratedSecrets
       requiredWithServers: `a secret of at least ${form.MIN_SECRET_CHARACTERS} characters, the same on every node`,
     }),
     /**
-     * The encryption keys, each with 32 bytes and an id. The first key encrypts new data. The others are older keys,
-     * which only decrypt.
+     * The encryption keys, each with 32 bytes and an id. All of them decrypt. The first one that the deployment has
+     * recorded encrypts (rule `encryption-keys`).
      */
     encryptionKeys: setting('ANVIL_SECRET_ENCRYPTION_KEY', {
       group: 'Security',
       meaning:
         'Encrypts the secrets of apps, the keys for other stores and the keys of encrypted objects: ' +
-        '64 hex digits, the same on every node. To change it, list the new key and then the old one, ' +
-        'separated by a comma.',
+        '64 hex digits, the same on every node. While it is changed, the new key and then the old one, ' +
+        'separated by a comma. Nodes write with the new key once all of them have it. `anvil admin secrets rewrap` ' +
+        'then ends the need for the old one.',
       shown: 'generated',
       read: form.encryptionKeys,
       unset: [form.encryptionKey(generated.encryptionKey)],

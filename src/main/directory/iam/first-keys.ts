@@ -3,20 +3,21 @@ import type { ClientBase } from 'pg'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Config } from '../../config/contract.ts'
 import { inTransaction } from '../../postgres/connection.ts'
-import { createKeyring, type Keyring } from '../../secrets/keyring.ts'
+import type { Keyring } from '../../secrets/keyring.ts'
 import { hashPassword, isPassword } from '../../secrets/passwords.ts'
 import { selectCallers, wrapAppSecret } from '../apps.ts'
 import { insertAudit } from '../audit-log.ts'
 import type { Caller } from '../contract.ts'
 import type { Credentials } from '../credentials.ts'
 import { DeploymentError, FIRST_TENANT } from '../deployment.ts'
+import { writingKeyring } from '../encryption-keys/recorded-keys.ts'
 
 /**
  * Replaces the first key if the settings ask for that. Warns of each setting that the deployment does not match.
  * @throws DeploymentError if the new access key belongs to another user
  */
 export async function reconcileFirstKeys(client: ClientBase, config: Config, logger: Logger): Promise<void> {
-  const keyring = createKeyring(config.encryptionKeys)
+  const keyring = await writingKeyring(client, config.encryptionKeys)
   const warn = (variable: string, advice: string): void =>
     logger.warn({}, `${variable} differs from the deployment, and has no effect after the first start. ${advice}`)
   const compare = async (prefix: string, id: string | null, secret: string | null): Promise<Caller | undefined> => {

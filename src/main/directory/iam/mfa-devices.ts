@@ -34,7 +34,7 @@ export interface DeviceRow {
   enabled_at: Date | null
 }
 
-const purpose = (tenantId: number, name: string): string => `mfa/${tenantId}/${name}`
+export const mfaPurpose = (tenantId: number, name: string): string => `mfa/${tenantId}/${name}`
 
 /**
  * Checks a one-time code (TOTP) against an MFA device. Each code belongs to a numbered time step. Returns that number
@@ -46,7 +46,7 @@ const stepOfDevice = (
   code: string,
   after = Number(used),
 ): number | null =>
-  stepOfCode(keyring.unwrap(keyId, secret, purpose(tenantId, name)), code, { nowMs: Date.now(), used: after })
+  stepOfCode(keyring.unwrap(keyId, secret, mfaPurpose(tenantId, name)), code, { nowMs: Date.now(), used: after })
 
 /**
  * Whether the one-time code is valid for one of the MFA devices. A valid code is marked as used, so it works only once,
@@ -87,7 +87,7 @@ export const mfaDeviceOperations: Record<string, IamOperation> = {
     if ((rowCount ?? 0) >= MAX_UNASSIGNED_DEVICES)
       throw limitExceeded(`Cannot exceed quota for unassigned MFA devices: ${MAX_UNASSIGNED_DEVICES}`)
     const secret = randomBytes(SECRET_BYTES)
-    const { keyId, wrapped } = call.keyring.wrap(secret, purpose(call.tenantId, name))
+    const { keyId, wrapped } = call.keyring.wrap(secret, mfaPurpose(call.tenantId, name))
     const { rowCount: made } = await call.client.query(
       `INSERT INTO mfa_devices (tenant_id, name, path, secret_key_id, secret) VALUES ($1, $2, $3, $4, $5)
        ON CONFLICT DO NOTHING`,

@@ -33,6 +33,11 @@ export interface NodeTable {
   wantedGroups(): Promise<{ reportedMs: number; wanted: ReadonlySet<number> }[]>
   /** Returns the node's lease, or null if it was released, or if its holder has missed its chance to renew it. */
   leaseOf(nodeId: NodeId): Promise<{ processId: string; untilMs: number; addrs: string[] } | null>
+  /**
+   * Returns the processes that have taken a lease and have not released it. One whose lease has expired may only be cut
+   * off from the database. So it counts as running for as long as garbage collection waits for it.
+   */
+  leaseHolders(): Promise<{ processId: string; nodeId: NodeId; addrs: string[]; isRunning: boolean }[]>
   /** Passes the node's lease from a dead process to `processId`. Does nothing if none of `deadProcessIds` holds it. */
   takeOverLease(nodeId: NodeId, deadProcessIds: string[], processId: string): Promise<void>
   /** Releases the lease of this process, in a clean shutdown. */

@@ -10,11 +10,13 @@ const NO_REPORT: NodeReport = { askedMs: null, inUse: [], wanted: null }
 
 export class Nodes implements NodeTable {
   readonly #pool: Pool
+  readonly #deadNodeGraceMs: number
   /** The last reading of the database's clock, and the time of its arrival by this process's monotonic clock. */
   #clock: { databaseMs: number; arrivedMs: number } | null = null
 
-  constructor(pool: Pool) {
+  constructor(pool: Pool, deadNodeGraceMs: number) {
     this.#pool = pool
+    this.#deadNodeGraceMs = deadNodeGraceMs
   }
 
   async register({ nodeId, addrs, grpcAddr, zone, version }: NodeRegistration, leaseMs: number): Promise<boolean> {
@@ -76,6 +78,14 @@ export class Nodes implements NodeTable {
       [nodeId],
     )
     return row === undefined ? null : { processId: row[0], untilMs: row[1], addrs: row[2] }
+  }
+
+  async leaseHolders(): ReturnType<NodeTable['leaseHolders']> {
+    const rows = await this.#pool.query<[string, NodeId, string[], boolean]>(
+      `SELECT process_id, node_id, addrs, lease_until_ms >= ${CLOCK_MS} - $1 FROM nodes WHERE process_id IS NOT NULL`,
+      [this.#deadNodeGraceMs],
+    )
+    return rows.map(([processId, nodeId, addrs, isRunning]) => ({ processId, nodeId, addrs, isRunning }))
   }
 
   async takeOverLease(nodeId: NodeId, deadProcessIds: string[], processId: string): Promise<void> {

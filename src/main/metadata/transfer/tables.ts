@@ -40,6 +40,7 @@ export const TABLES: Record<Side, readonly string[]> = {
   global: [
     'deployment',
     'encryption_keys',
+    'retired_keys',
     'regions',
     'regional_databases',
     'tenants',
@@ -73,6 +74,7 @@ export const TABLES: Record<Side, readonly string[]> = {
  * - `bucket_moves`, `bucket_changes`: buckets move only in a region with several databases, which cannot be exported.
  * - `missing_groups` (recently deleted groups) and `changes`: only the caches of running nodes need them.
  * - `share_reports` (what each node's background work has found): running nodes write them again.
+ * - `node_key*` (the encryption keys of running nodes): nodes report them when they start.
  * - `*_stamps`, `*restore_state`: a load begins a new epoch, in which the drives get new stamps.
  * - `*mirror_roster`, `*mirror_receivers`: they describe the metadata mirror of one server.
  * - `invitations`: they expire soon.
@@ -104,6 +106,8 @@ export const LEFT_OUT: Record<Side, readonly string[]> = {
     'bucket_sizes',
     'bucket_size_times',
     'wrong_attempts',
+    'node_keys',
+    'node_key_regions',
     'global_stamps',
     'global_restore_state',
     'global_mirror_roster',

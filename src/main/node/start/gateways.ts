@@ -69,6 +69,7 @@ export async function createGateways(
     regional: databases.regional,
     view: { drives: host.view(), health: host.health(), ready: host.ready() },
     rates: host.rates,
+    keyMemory: storage.keys.memory,
   }
   const main: MainThread = {
     status: () => host.status(),

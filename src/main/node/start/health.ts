@@ -72,6 +72,7 @@ export function watchHealth(
         ...fileSystemWarnings(drives.all.filter(({ state }) => state !== 'offline')),
         ...new Set([...(state.further?.work.values() ?? [])].flatMap((part) => part.warnings())),
         ...(state.mirror === null || state.mirror.warning() === '' ? [] : [state.mirror.warning()]),
+        ...(state.keyWatch === null || state.keyWatch.warning === '' ? [] : [state.keyWatch.warning]),
       ],
     }),
     logger,

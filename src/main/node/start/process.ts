@@ -7,6 +7,7 @@ import { loadNative } from '../../../shared/load-native.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Native } from '../../../shared/native.ts'
 import type { Config } from '../../config/contract.ts'
+import type { KeyWatch } from '../../directory/encryption-keys/key-watch.ts'
 import { uwsOrigin } from '../../gateway/index.ts'
 import type { FurtherDatabases } from '../further-databases.ts'
 import { checkHost } from '../host-checks.ts'
@@ -58,6 +59,7 @@ export interface NodeState {
   /** The metadata mirror. It stays null if the operator runs the Postgres servers. */
   mirror: MetadataMirror | null
   further: FurtherDatabases | null
+  keyWatch: KeyWatch | null
   status: StatusSource | null
   /** True once the node is stopping and takes no new requests. */
   draining: boolean
@@ -87,7 +89,15 @@ export async function prepareProcess(
     fail = resolve
   })
   const native = openNative(config, logger)
-  const state: NodeState = { peers: null, gateways: null, mirror: null, further: null, status: null, draining: false }
+  const state: NodeState = {
+    peers: null,
+    gateways: null,
+    mirror: null,
+    further: null,
+    keyWatch: null,
+    status: null,
+    draining: false,
+  }
   return {
     config,
     logger,

@@ -58,7 +58,10 @@ export async function openStorage(
     state.peers?.membership.broadcast(event)
     hear(event)
   }
-  const databaseAdded = (): void => void state.further?.look()
+  const databaseAdded = (): void => {
+    void state.further?.look()
+    state.keyWatch?.look()
+  }
   const storageInput = { config, global: databases.global, regional: databases.regional }
   const storage = parts.add(
     'storage',

@@ -29,6 +29,8 @@ export interface ThreadData {
   view: NodeView
   /** Memory that all gateways of the process share, to limit the request rates of access keys. */
   rates: SharedArrayBuffer
+  /** Memory that all threads share, which says what encryption key they write with. */
+  keyMemory: SharedArrayBuffer
 }
 
 export interface GatewayReport {

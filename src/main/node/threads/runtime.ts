@@ -36,6 +36,7 @@ import type { RegionFigures, RegionStatus } from '../../features/minio-admin/cal
 import type { Importer } from '../../features/imports/contract.ts'
 import { ImportCopier } from '../../features/imports/copy.ts'
 import { importedStore } from '../../features/imports/imported-store.ts'
+import { withCurrentKey } from '../../objects/current-key.ts'
 import { lastBucketId } from '../../objects/last-bucket-id.ts'
 import { AnvilObjectStore } from '../../objects/store.ts'
 import { PlacementGroups, type DriveView } from '../../placement/groups.ts'
@@ -44,7 +45,7 @@ import { whileAway } from '../../postgres/while-away.ts'
 import { importSources } from '../../features/imports/import-source.ts'
 import type { ReplicaTargets } from '../../features/replication/contract.ts'
 import { replicaTargets } from '../../features/replication/replica-target.ts'
-import { createKeyring, type Keyring } from '../../secrets/keyring.ts'
+import { createNodeKeyring, type NodeKeyring } from '../../secrets/node-keyring.ts'
 import type { GatewayReport } from './messages.ts'
 
 /**
@@ -62,6 +63,8 @@ export interface GatewayInput {
   config: Config
   global: ClientConfig
   regional: ClientConfig
+  /** The shared memory of the main thread's keyring. @default this is the main thread */
+  keyMemory?: SharedArrayBuffer
 }
 
 /** The services and shared state that a gateway gets from the thread in which it runs. */
@@ -99,7 +102,7 @@ export interface StorageRuntime extends RegionalStorage {
   of(bucket: Pick<Bucket, 'database'>): RegionalStorage
   /** The databases that this thread has needed so far, by number. */
   readonly databases: ReadonlyMap<number, RegionalStorage>
-  keys: Keyring
+  keys: NodeKeyring
   metrics: ThreadMetrics
   /** Updates this thread's caches after another thread or node has changed a user, bucket or placement group. */
   hear(event: ClusterEvent): Promise<void>
@@ -129,7 +132,7 @@ export async function openStorageRuntime(
 ): Promise<StorageRuntime> {
   const { config } = input
   const { logger } = host
-  const keys = createKeyring(config.encryptionKeys)
+  const keys = createNodeKeyring(config.encryptionKeys, input.keyMemory)
   const metrics = createThreadMetrics(host.thread)
   const common: Omit<MetadataOptions, 'connection'> = {
     logger,
@@ -189,7 +192,7 @@ interface RegionalComponents {
   config: Config
   host: StorageHost
   directory: CachedDirectory
-  keys: Keyring
+  keys: NodeKeyring
   /** The first database of the region. */
   metadata: ObjectMetadata
   /** The options that all databases of the region are opened with. */
@@ -215,7 +218,7 @@ function regionalStorages({ config, host, directory, keys, metadata, common }: R
     return own.get(number)!
   }
   const storageIn = (of: ObjectMetadata, number: number): RegionalStorage => {
-    const following = tracedMetadata(followingMoves(of, { number, metadataIn }), host.tracer)
+    const following = tracedMetadata(withCurrentKey(followingMoves(of, { number, metadataIn }), keys), host.tracer)
     return {
       metadata: following,
       groups: new PlacementGroups({

@@ -22,6 +22,7 @@ export const input: GatewayInput = {
   config: { ...data.config, encryptionKeys },
   global: data.global,
   regional: data.regional,
+  keyMemory: data.keyMemory,
 }
 const native = loadNative()
 export const host: GatewayHost = {
