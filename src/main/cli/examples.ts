@@ -51,6 +51,7 @@ const EXAMPLES: Record<string, string[]> = {
   'admin kms-key disable': ['--name payroll'],
   'admin kms-key enable': ['--name payroll'],
   'admin kms-key list': ['', '--tenant research'],
+  'admin secrets rewrap': [''],
   'admin drive list': ['', '--json'],
   'admin drive replace': ['/mnt/c'],
   'admin drain drive': ['/mnt/c', '/mnt/c --cancel'],

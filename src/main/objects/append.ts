@@ -5,7 +5,7 @@ import { AnvilError, invalidWriteOffset } from '../../shared/errors.ts'
 import type { ChecksumAlgorithm } from '../../shared/s3/checksums.ts'
 import { checkWriteCondition } from '../../shared/s3/write-condition.ts'
 import type { Native } from '../../shared/native.ts'
-import type { Checksum, ObjectHead } from '../metadata/contract.ts'
+import type { Checksum, Encryption, ObjectHead } from '../metadata/contract.ts'
 import { DEFAULT_CHECKSUM, isCrc } from './assemble.ts'
 import { openBody, type WrittenBody } from './body-writer.ts'
 import type { BodySink, BodySpec, PutObjectRequest, PutObjectResult } from './contract.ts'
@@ -53,6 +53,8 @@ export async function appendTo(
           offset,
           condition,
           encryption,
+          hasSameDataKey: (stored) =>
+            haveSameWrapper(stored, encryption) && openDataKey(bucket, stored, null, keys).equals(dataKey),
           part,
           missing: part.missing,
           origin: request.origin,
@@ -65,6 +67,10 @@ export async function appendTo(
       }),
   }
 }
+
+/** Whether both are SSE-S3, or SSE-KMS with the same key. Only such data keys are ever wrapped anew. */
+const haveSameWrapper = (a: Encryption, b: Encryption): boolean =>
+  (a.kind === 's3' && b.kind === 's3') || (a.kind === 'kms' && b.kind === 'kms' && a.key === b.key)
 
 /**
  * Chooses the checksum algorithm for an appended part. It must be the object's algorithm, so that the two checksums can

@@ -42,6 +42,7 @@ const FILES: { commands: string[]; load: () => Promise<Add> }[] = [
   { commands: ['policy'], load: async () => (await import('./policy.ts')).addPolicyCommands },
   { commands: ['bucket'], load: async () => (await import('./bucket.ts')).addBucketCommands },
   { commands: ['kms-key'], load: async () => (await import('./kms-key.ts')).addKmsKeyCommands },
+  { commands: ['secrets'], load: async () => (await import('./secrets.ts')).addSecretCommands },
   { commands: ['drive'], load: async () => (await import('./drive.ts')).addDriveCommands },
   { commands: ['drain'], load: async () => (await import('./drain.ts')).addDrainCommands },
   { commands: ['rebalance'], load: async () => (await import('./rebalance.ts')).addRebalanceCommands },

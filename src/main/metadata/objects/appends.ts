@@ -76,7 +76,7 @@ export class Appends {
       const encryption = attributesOf(attributes).e ?? NOT_ENCRYPTED
       // The new part was encrypted with the data key that the object had when the append began. That key must be
       // unchanged.
-      if (JSON.stringify(encryption) !== JSON.stringify(request.encryption))
+      if (JSON.stringify(encryption) !== JSON.stringify(request.encryption) && !request.hasSameDataKey?.(encryption))
         throw new AnvilError('ConditionalRequestConflict', 'the object was replaced during the append')
       if (size + part.size > MAX_OBJECT_BYTES)
         throw new AnvilError('EntityTooLarge', 'the object would be too large', { details: { max: MAX_OBJECT_BYTES } })

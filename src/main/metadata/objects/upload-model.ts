@@ -85,6 +85,8 @@ export interface AppendRequest {
    * if the object has another one now.
    */
   encryption: Encryption
+  /** Whether the object's other encryption has the same data key, wrapped anew. @default it has not */
+  hasSameDataKey?(stored: Encryption): boolean
   part: Omit<PartRecord, 'partNumber' | 'modifiedMs'>
   missing: MissingShard[]
   origin?: EventOrigin

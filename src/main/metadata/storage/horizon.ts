@@ -11,7 +11,7 @@ const POLL_MS = 20
  * Waits until every transaction that had an id when this was called has ended. Returns false if that takes longer than
  * `waitMs`.
  */
-export async function pastHorizon(pool: Pool, waitMs: number): Promise<boolean> {
+export async function pastHorizon(pool: Pick<Pool, 'query'>, waitMs: number): Promise<boolean> {
   const [taken] = await pool.query<[string]>('SELECT pg_snapshot_xmax(pg_current_snapshot())::text')
   const deadlineMs = Date.now() + waitMs
   for (;;) {
