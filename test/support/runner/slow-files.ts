@@ -92,6 +92,7 @@ export const SLOW_FILES: readonly string[] = [
   'test/e2e/restart.test.ts',
   'test/e2e/revocation.test.ts',
   'test/e2e/saved-files.test.ts',
+  'test/e2e/secrets.test.ts',
   'test/e2e/sigterm.test.ts',
   'test/e2e/slow-clients.test.ts',
   'test/e2e/snapshots.test.ts',
