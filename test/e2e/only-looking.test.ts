@@ -86,6 +86,7 @@ const CHANGING = [
   'admin repair now',
   'admin repair rate',
   'admin scrub',
+  'admin secrets rewrap',
   'admin tenant create',
   'admin tenant set-quota',
   'admin tenant delete',

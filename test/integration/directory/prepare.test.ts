@@ -205,7 +205,7 @@ describe('preparing databases', { concurrency: 3 }, () => {
     atEnd(t, () => proxy.close())
     const throughProxy = `postgres://anvil@/anvil_global?host=${encodeURIComponent(proxy.config.host)}`
     for (const initCluster of [true, false]) {
-      for (const asked of ['FROM encryption_keys', 'UPDATE regions SET endpoint']) {
+      for (const asked of ['verifier FROM encryption_keys', 'UPDATE regions SET endpoint']) {
         let cuts = 0
         proxy.fault = ({ direction, chunk }) =>
           direction === 'to-server' && chunk.includes(asked) && cuts++ === 0 ? { cutAfter: 0 } : 'pass'
