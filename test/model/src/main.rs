@@ -1,5 +1,6 @@
-//! Exhaustive breadth-first search over `model.rs`, `versions.rs`, `bucket_moves.rs` and `snapshots.rs`. See README.md.
+//! Exhaustive breadth-first search over each model in this folder. See README.md.
 mod bucket_moves;
+mod failovers;
 mod mirror;
 mod model;
 mod scenes;
@@ -150,6 +151,7 @@ fn main() {
     for case in mirror::cases(quick) { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
     for case in bucket_moves::cases(quick) { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
     for case in snapshots::cases(quick) { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
+    for case in failovers::cases(quick) { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
     println!("{right} as expected, {wrong} not as expected, {undecided} undecided");
     if wrong + undecided > 0 || right == 0 { std::process::exit(1); }
 }
