@@ -88,6 +88,25 @@ export async function checkKeys(client: ClientBase, id: DeploymentId, keys: read
   ])
 }
 
+/**
+ * Gives a regional database that is still free to this deployment and region.
+ * @throws DeploymentError if it belongs to another deployment
+ */
+export async function claimRegionalDatabase(client: Client, id: DeploymentId, region: string): Promise<void> {
+  await client.query('UPDATE regional_marker SET deployment_id = $1, region = $2 WHERE deployment_id IS NULL', [
+    id,
+    region,
+  ])
+  const { rows } = await client.query<{ owner: string; region: string }>(
+    'SELECT deployment_id AS owner, region FROM regional_marker',
+  )
+  const owner = fromUuid<DeploymentId>(rows[0]!.owner)
+  if (owner !== id)
+    throw new DeploymentError(
+      `REGIONAL_DATABASE_URL: this database belongs to deployment ${owner}, region ${rows[0]!.region}`,
+    )
+}
+
 export async function isRegionRegistered(client: Client, name: string): Promise<boolean> {
   const { rowCount } = await client.query('SELECT FROM regions WHERE name = $1', [name])
   return rowCount === 1

@@ -21,6 +21,8 @@ export function rememberExternalDatabases(
   if (readPrivateFile(fileOf(stateDir)) !== text) writePrivateFile(fileOf(stateDir), text)
 }
 
+export const hasUsedExternalDatabases = (stateDir: string): boolean => readPrivateFile(fileOf(stateDir)) !== null
+
 /** Refuses the embedded Postgres if the metadata has moved to external servers. @throws DeploymentError */
 export function refuseEmbeddedAfterMove(stateDir: string): void {
   const text = readPrivateFile(fileOf(stateDir))

@@ -11,12 +11,14 @@ import type { Logger } from '../../shared/logger.ts'
 import { migrate, MIGRATIONS, SchemaError, schemaState } from '../postgres/migrate.ts'
 import { lockState } from '../postgres/embedded/state-lock.ts'
 import { EMBEDDED_DATABASES, startEmbeddedPostgres, type EmbeddedPostgres } from '../postgres/embedded/supervisor.ts'
+import { ofDeployment, unlessEmpty } from '../postgres/own-databases.ts'
 import { checkDatabase } from '../postgres/requirements.ts'
 import { whileAway } from '../postgres/while-away.ts'
 import type { Credentials } from './credentials.ts'
 import {
   ensureDeployment,
   checkKeys,
+  claimRegionalDatabase,
   DeploymentError,
   deploymentId,
   isRegionRegistered,
@@ -27,6 +29,7 @@ import { reconcileFirstKeys } from './iam/first-keys.ts'
 import { rememberExternalDatabases, refuseEmbeddedAfterMove } from './external-databases.ts'
 
 export interface PreparedDatabases {
+  /** Connections with these settings use a database only while it holds the deployment (rule `own-deployment`). */
   global: ClientConfig
   regional: ClientConfig
   /** The embedded Postgres; null if the databases are on servers of the operator. */
@@ -47,6 +50,8 @@ export interface PreparedDatabases {
 export interface PrepareOptions {
   /** Whether the node was started with `--init-cluster`. */
   initCluster: boolean
+  /** The node's folders that belong to a deployment. If there is one, the node leaves empty databases alone. */
+  ownedFolders?: readonly string[]
   logger: Logger
   /** Aborts the wait for a database or a deployment. */
   signal?: AbortSignal
@@ -68,14 +73,19 @@ export async function prepareDatabases(config: Config, options: PrepareOptions):
     for (let step = undo.pop(); step; step = undo.pop()) await step()
   }
   try {
-    const servers = await findServers(config, logger, signal)
+    const servers = unlessEmpty(await findServers(config, logger, signal), options.ownedFolders ?? [])
     undo.push(() => servers.stop())
     const begun = options.initCluster ? await begin(config, servers, options) : await join(config, servers, options)
     await whenReachable(servers.global, logger, signal, () =>
       withClient(servers.global, (client) => reconcileFirstKeys(client, config, logger)),
     )
+    await whenReachable(servers.regional, logger, signal, () =>
+      withClient(servers.regional, (client) => claimRegionalDatabase(client, begun.deploymentId, config.region)),
+    )
     if (servers.embedded === null) rememberExternalDatabases(config.stateDir, servers)
-    return { global: servers.global, regional: servers.regional, embedded: servers.embedded, ...begun, stop }
+    const global = ofDeployment(servers.global, 'global', begun.deploymentId)
+    const regional = ofDeployment(servers.regional, 'regional', begun.deploymentId)
+    return { global, regional, embedded: servers.embedded, ...begun, stop }
   } catch (error) {
     await stop()
     throw error

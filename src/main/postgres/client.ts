@@ -1,5 +1,6 @@
 /**
- * pg's client, with the settings that Anvil depends on (session-settings.ts) and three features of libpq.
+ * pg's client, with the settings that Anvil depends on (session-settings.ts), the check of the deployment
+ * (expected-deployment.ts), and three features of libpq.
  *
  * **`sslmode=prefer`** goes on without TLS if the server has none (tls.ts).
  *
@@ -15,6 +16,7 @@ import { callbackify } from 'node:util'
 import pg from 'pg'
 import { AdminError } from '../../shared/admin-error.ts'
 import { urlsOfServers } from '../../shared/database-url.ts'
+import { explainMissingDatabase, requireExpected, type ExpectingConfig } from './expected-deployment.ts'
 import { sessionSettings } from './session-settings.ts'
 import { DatabaseTlsError, explainTlsFailure, goOnWithoutTls, prefersTls, rereadPemFiles } from './tls.ts'
 import { type Ask, NoPrimaryError, PrimaryFinder, type Server } from './primary.ts'
@@ -34,11 +36,11 @@ const NO_PROOF =
   'It must use TLS (sslmode=require) and scram-sha-256. If it does, somebody in between is answering in its place'
 
 export class DatabaseClient extends pg.Client {
-  readonly #config: pg.ClientConfig
+  readonly #config: ExpectingConfig
   /** If the connection string names several servers, this has one URL for each of them. */
   readonly #urls: string[]
 
-  constructor(config: pg.ClientConfig = {}) {
+  constructor(config: ExpectingConfig = {}) {
     const urls = config.connectionString === undefined ? [] : urlsOfServers(config.connectionString)
     super(urls.length > 1 ? { ...config, connectionString: urls[0]! } : config)
     rereadPemFiles(this, config.connectionString ?? '')
@@ -75,7 +77,9 @@ export class DatabaseClient extends pg.Client {
     // If the connection is lost while it is opened, pg throws the error and also emits it. Without a listener, that
     // would end the process.
     this.on('error', () => {})
-    const connected = this.#urls.length === 0 ? this.#open() : this.#connectToPrimary()
+    const connected = (this.#urls.length === 0 ? this.#open() : this.#connectToPrimary()).catch((error: unknown) => {
+      throw explainMissingDatabase(error, this.#config)
+    })
     if (callback === undefined) return connected
     callbackify(() => connected)(callback as (error: Error | null, client: pg.Client) => void)
   }
@@ -88,6 +92,7 @@ export class DatabaseClient extends pg.Client {
       await connected
       const text = sessionSettings(this)
       if (text !== null) await this.query({ text, query_timeout: connectionTimeoutMillis } as pg.QueryConfig)
+      await requireExpected(this, this.#config)
       return this
     } catch (error) {
       this.connection.stream.destroy()
@@ -126,15 +131,18 @@ export class DatabaseClient extends pg.Client {
     }
   }
 
-  async #ask(connectionString: string): Promise<number | null> {
+  async #ask(connectionString: string): ReturnType<Ask> {
     const client = new DatabaseClient({
       ...this.#config,
       connectionString,
+      // Both databases share the search, and a standby may not have the import yet.
+      expects: undefined,
       query_timeout: this.#config.connectionTimeoutMillis,
     })
     try {
       await client.connect()
-      return await timelineOf(client)
+      const timeline = await timelineOf(client)
+      return timeline === null ? null : { timeline, systemId: await systemIdOf(client) }
     } finally {
       void client.end().catch(() => {}) // The answer does not depend on a clean close.
     }
@@ -151,8 +159,7 @@ async function timelineOf(client: pg.Client): Promise<number | null> {
   } = await client
     .query<{ file: string }>('SELECT pg_walfile_name(pg_current_wal_lsn()) AS file WHERE NOT pg_is_in_recovery()')
     .catch((error: unknown) => {
-      // The classes of SQLSTATE for: not supported, not allowed or not there, and not with the server's settings.
-      if (!(error instanceof pg.DatabaseError) || !/^(0A|42|55000)/.test(error.code ?? '')) throw error
+      if (!isRefusal(error)) throw error
       throw new AdminError(
         `the database ${client.host}:${client.port}/${client.database}: Anvil needs EXECUTE on pg_current_wal_lsn and ` +
           `pg_walfile_name to notice a failover, but the server refuses: ${error.message} (docs/operate/postgres.md)`,
@@ -160,6 +167,21 @@ async function timelineOf(client: pg.Client): Promise<number | null> {
     })
   return row === undefined ? null : Number.parseInt(row.file.slice(0, 8), 16)
 }
+
+/** Returns '' if the server refuses to say it. A node then takes all servers for those of one system. */
+async function systemIdOf(client: pg.Client): Promise<string> {
+  try {
+    return (await client.query<{ id: string }>('SELECT system_identifier::text AS id FROM pg_control_system()'))
+      .rows[0]!.id
+  } catch (error) {
+    if (isRefusal(error)) return ''
+    throw error
+  }
+}
+
+/** The classes of SQLSTATE for: not supported, not allowed or not there, and not with the server's settings. */
+const isRefusal = (error: unknown): error is pg.DatabaseError =>
+  error instanceof pg.DatabaseError && /^(0A|42|55000)/.test(error.code ?? '')
 
 function serverOf(url: string): Server {
   const { host, port } = new pg.Client(url)

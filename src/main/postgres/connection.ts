@@ -2,6 +2,7 @@
 import type { Client, ClientBase, ClientConfig } from 'pg'
 import { parseDatabaseUrl } from '../../shared/database-url.ts'
 import { DatabaseClient } from './client.ts'
+import { NotOwnDatabaseError } from './expected-deployment.ts'
 import { NoPrimaryError } from './primary.ts'
 import { withLibpqTls } from './tls.ts'
 
@@ -62,12 +63,12 @@ export function sqlState(error: unknown): string | null {
 
 /**
  * Whether the error means that the database is temporarily unavailable, so that a retry may succeed. Examples are a
- * lost or refused connection, a shutdown, a recovery, too many connections, a statement timeout, and a server that is
- * no longer the primary.
+ * lost or refused connection, a shutdown, a recovery, too many connections, a statement timeout, a server that is no
+ * longer the primary, and a database that waits for an import.
  */
 export function isUnavailable(error: unknown): boolean {
   const state = sqlState(error)
-  if (error instanceof NoPrimaryError) return true
+  if (error instanceof NoPrimaryError || error instanceof NotOwnDatabaseError) return true
   if (state === null) return error instanceof Error && (hasNetworkCode(error) || hasDriverMessage(error))
   return (
     state.startsWith('08') ||

@@ -15,20 +15,23 @@ export interface Server {
   port: number
 }
 
-/**
- * Connects to a server and asks for its role. Resolves with null for a standby. For a primary, it resolves with the
- * timeline, a number that grows with each failover.
- */
-export type Ask = (server: Server) => Promise<number | null>
+export interface Primary {
+  /** A primary shares it with its standbys. Servers that were set up anew have another one. */
+  systemId: string
+  /** A number that grows with each failover in that system. */
+  timeline: number
+}
+
+/** Connects to a server and asks for its role. Resolves with null for a standby. */
+export type Ask = (server: Server) => Promise<Primary | null>
 
 /** No server takes writes now. One of them may be promoted soon. */
 export class NoPrimaryError extends Error {
   override readonly name = 'NoPrimaryError'
 }
 
-interface Found {
+interface Found extends Primary {
   server: Server
-  timeline: number
 }
 
 /**
@@ -48,6 +51,8 @@ export class PrimaryFinder {
   readonly #servers: readonly Server[]
   /** The connections to the primary that was found last (`#last`), including those that are still being opened. */
   readonly #clients = new Set<pg.Client>()
+  /** The last timeline of each system. */
+  readonly #timelines = new Map<string, number>()
   #last: Found | null = null
   #isInDoubt = false
   #watchedMs = 0
@@ -71,7 +76,7 @@ export class PrimaryFinder {
   async find(ask: Ask): Promise<Server> {
     const isWatched = this.#clients.size > 0 || performance.now() - this.#watchedMs < UNWATCHED_MS
     if (this.#last !== null && isWatched && !this.#isInDoubt) return this.#last.server
-    this.#search ??= search(this.#servers, this.#last?.timeline ?? 0, ask)
+    this.#search ??= search(this.#servers, this.#timelines, ask)
       .then((found) => this.#adopt(found))
       .finally(() => (this.#search = null))
     return this.#search
@@ -106,11 +111,12 @@ export class PrimaryFinder {
     if (found.server !== this.#last?.server) {
       // The primary has another address now. Close the old connections only if the timeline has changed too, which
       // shows a failover. With the same timeline, the two addresses may lead to the same server.
-      if (found.timeline !== this.#last?.timeline)
+      if (found.timeline !== this.#last?.timeline || found.systemId !== this.#last.systemId)
         for (const client of this.#clients) client.connection.stream.destroy()
       this.#clients.clear()
     }
     this.#last = found
+    this.#timelines.set(found.systemId, found.timeline)
     this.#isInDoubt = false
     this.#watchedMs = performance.now()
     return found.server
@@ -121,25 +127,27 @@ export class PrimaryFinder {
  * Asks all servers, and returns the first one that answers as a primary. Fails if every server has answered or failed,
  * and none is a primary.
  */
-async function search(servers: readonly Server[], leastTimeline: number, ask: Ask): Promise<Found> {
+async function search(servers: readonly Server[], timelines: ReadonlyMap<string, number>, ask: Ask): Promise<Found> {
   const firstAnswers = new Map(servers.map((server) => [server, ask(server)]))
   const end = Promise.withResolvers<'end'>()
   void Promise.allSettled(firstAnswers.values()).then(() => end.resolve('end'))
 
   const asPrimary = async (server: Server): Promise<Found> => {
-    let timeline = await firstAnswers.get(server)!
-    while (timeline === null) {
+    let primary = await firstAnswers.get(server)!
+    while (primary === null) {
       if ((await Promise.race([end.promise, sleep(ASK_AGAIN_MS, 'again', { ref: false })])) === 'end')
         throw new NoPrimaryError('is a standby')
-      timeline = await ask(server)
+      primary = await ask(server)
     }
+    const { systemId, timeline } = primary
+    const leastTimeline = timelines.get(systemId) ?? 0
     // Each promotion raises the timeline. A lower one means an old primary, where writes would be lost.
     if (timeline < leastTimeline)
       throw new NoPrimaryError(
         `is an earlier primary, on timeline ${timeline} instead of ${leastTimeline}. ` +
           'If you have restored it on purpose, restart this node',
       )
-    return { server, timeline }
+    return { server, systemId, timeline }
   }
 
   try {

@@ -15,7 +15,8 @@ import {
   type PreparedDatabases,
   type PrepareOptions,
 } from '../../../src/main/directory/prepare-databases.ts'
-import { withClient } from '../../../src/main/postgres/connection.ts'
+import { ownedFolders } from '../../../src/main/node/start/owned-folders.ts'
+import { clientConfigOfUrl, withClient } from '../../../src/main/postgres/connection.ts'
 import { lockState, StateInUseError } from '../../../src/main/postgres/embedded/state-lock.ts'
 import { createKeyring, keyId } from '../../../src/main/secrets/keyring.ts'
 import { generateSecrets } from '../../../src/main/secrets/generated.ts'
@@ -194,6 +195,31 @@ describe('preparing databases', { concurrency: 3 }, () => {
     const first = await prepare(t, configOf(env(stateFolder(t))), { initCluster: true })
     assert.equal((await waiting).deploymentId, first.deploymentId)
     assert.ok(server.path)
+  })
+
+  test('only a new node claims a free regional database, and none takes that of another deployment', async (t) => {
+    const { env } = await servers(t)
+    const config = configOf(env(stateFolder(t)))
+    assert.deepEqual(ownedFolders(config), [])
+    const first = await prepare(t, config, { initCluster: true })
+    await first.stop()
+    assert.deepEqual(ownedFolders(config), [config.stateDir])
+    const sql = (text: string) =>
+      withClient(clientConfigOfUrl(config.regionalDatabaseUrl!), (client) => client.query(text))
+
+    await sql('UPDATE regional_marker SET deployment_id = NULL')
+    const said: string[] = []
+    const logger = { ...quiet, warn: (fields: object) => void said.push(JSON.stringify(fields)) }
+    const waiting = prepare(t, config, { initCluster: true, logger, ownedFolders: ownedFolders(config) })
+    await until('it says so', () => said.some((line) => line.includes('the regional database is empty')))
+    assert.equal((await sql('SELECT FROM regional_marker WHERE deployment_id IS NULL')).rowCount, 1)
+
+    await sql('UPDATE regional_marker SET deployment_id = gen_random_uuid()')
+    await assert.rejects(waiting, /REGIONAL_DATABASE_URL: this database belongs to deployment/)
+    await assert.rejects(
+      withClient(first.regional, (client) => client.query('SELECT')),
+      /does not hold this node's deployment/,
+    )
   })
 
   test('a start goes on when its connection is lost in the middle, whatever it was asking', async (t) => {

@@ -12,6 +12,7 @@ import { requireNotRemoved } from '../removed-node.ts'
 import { openStorageRuntime, whileMetadataAway, type GatewayHost, type StorageRuntime } from '../threads/runtime.ts'
 import { VERSION } from '../version.ts'
 import { startWorkerPool } from '../worker-pool.ts'
+import { ownedFolders } from './owned-folders.ts'
 import type { NodeProcess } from './process.ts'
 
 /** How often one of the nodes looks for changes in the global database. */
@@ -44,7 +45,8 @@ export async function openStorage(
   { config, logger, signal, parts, nodeId, native, state, nodes, view }: NodeProcess,
   options: Parameters<typeof prepareDatabases>[1],
 ): Promise<NodeStorage> {
-  const databases = parts.add('databases', await prepareDatabases(config, options), (part) => part.stop())
+  const prepared = await prepareDatabases(config, { ...options, ownedFolders: ownedFolders(config) })
+  const databases = parts.add('databases', prepared, (part) => part.stop())
   const tracer = createTracer(config.tracing, native)
   if (tracer !== null)
     parts.add('traces', startSpanExporter({ nodeId, version: VERSION, logFilter: config.rustLog }, logger), (part) =>

@@ -41,6 +41,7 @@ import { lastBucketId } from '../../objects/last-bucket-id.ts'
 import { AnvilObjectStore } from '../../objects/store.ts'
 import { PlacementGroups, type DriveView } from '../../placement/groups.ts'
 import { describe } from '../../postgres/connection.ts'
+import type { Expectation, ExpectingConfig } from '../../postgres/expected-deployment.ts'
 import { whileAway } from '../../postgres/while-away.ts'
 import { importSources } from '../../features/imports/import-source.ts'
 import type { ReplicaTargets } from '../../features/replication/contract.ts'
@@ -61,8 +62,8 @@ const THREAD_POLL_MS = 300_000
 
 export interface GatewayInput {
   config: Config
-  global: ClientConfig
-  regional: ClientConfig
+  global: ExpectingConfig
+  regional: ExpectingConfig
   /** The shared memory of the main thread's keyring. @default this is the main thread */
   keyMemory?: SharedArrayBuffer
 }
@@ -158,7 +159,8 @@ export async function openStorageRuntime(
     await metadata.close()
     throw error
   })
-  const { databases, further } = regionalStorages({ config, host, directory, keys, metadata, common })
+  const { expects } = input.regional
+  const { databases, further } = regionalStorages({ config, host, directory, keys, metadata, common, expects })
   const first = databases.get(0)!
   return {
     ...first,
@@ -197,13 +199,15 @@ interface RegionalComponents {
   metadata: ObjectMetadata
   /** The options that all databases of the region are opened with. */
   common: Omit<MetadataOptions, 'connection'>
+  /** The deployment that all databases of the region must hold. */
+  expects: Expectation | undefined
 }
 
 /**
  * Creates this thread's access to the regional databases. `databases` holds the open ones by number. `further` returns
  * the access to an additional database, and creates it on first use.
  */
-function regionalStorages({ config, host, directory, keys, metadata, common }: RegionalComponents): {
+function regionalStorages({ config, host, directory, keys, metadata, common, expects }: RegionalComponents): {
   databases: Map<number, RegionalStorage>
   further: (link: DatabaseLink) => RegionalStorage
 } {
@@ -236,11 +240,8 @@ function regionalStorages({ config, host, directory, keys, metadata, common }: R
   const further = (link: DatabaseLink): RegionalStorage => {
     const known = databases.get(link.number)
     if (known !== undefined) return known
-    const opened = objectMetadata({
-      ...common,
-      logger: loggerOf(logger, link.number),
-      connection: connectionOf(keys, config.region, link),
-    })
+    const connection: ExpectingConfig = { ...connectionOf(keys, config.region, link), expects }
+    const opened = objectMetadata({ ...common, logger: loggerOf(logger, link.number), connection })
     own.set(link.number, opened)
     const storage = storageIn(opened, link.number)
     databases.set(link.number, storage)
