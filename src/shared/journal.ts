@@ -41,7 +41,10 @@ export type HappeningKind =
   | 'import-cancelled'
   | 'import-ended'
   | 'database-changed'
+  | 'database-doubted'
+  | 'failover-lossless'
   | 'removal-confirmed'
+  | 'export-holds-ended'
   | 'provisioning-failed'
 
 export interface Happening {

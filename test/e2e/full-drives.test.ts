@@ -71,7 +71,8 @@ async function deleteAll(): Promise<void> {
   present.clear()
 }
 
-it('takes as many writes again when everything is deleted', { skip }, async (test) => {
+it('takes as many writes again when everything is deleted, although an export holds it', { skip }, async (test) => {
+  assert.match(await node.admin('metadata', 'export', '--to', node.dir), /can be restored whole until/)
   const first = await fill()
   assert.ok(first * OBJECT_BYTES > DRIVE_BYTES / 4, `only ${first} objects had room\n${node.logTail()}`)
   await deleteAll()
@@ -91,6 +92,7 @@ it('takes as many writes again when everything is deleted', { skip }, async (tes
     { everyMs: 250, timeoutMs: 60_000, detail },
   )
   said(`${first} objects, ${present.size} of them`)
+  assert.match((await node.anvil('cluster', 'events')).stdout, /is nearly full, so the data of 1 export .* is not kept/)
 })
 
 it('and what was deleted last stays deleted when the database is lost then', { skip }, async () => {

@@ -10,13 +10,14 @@ import {
   ListObjectsV2Command,
   PutObjectCommand,
 } from '@aws-sdk/client-s3'
+import { withClient } from '../../src/main/postgres/connection.ts'
 import { bytes } from '../support/bytes.ts'
 import { NodeProcess } from '../support/node-process.ts'
 import { blockWith } from '../support/console/pages.ts'
 import { play } from '../support/play.ts'
 import { startPostgres, type TestPostgres } from '../support/postgres.ts'
 import { read, sameBytes } from './objects/context.ts'
-import { runNow, status, untilStatus } from './status.ts'
+import { runNow, status, untilRounds, untilStatus } from './status.ts'
 
 const Bucket = 'moving'
 const SIZES = [10, 5000, 200_000, 3_000_000]
@@ -100,6 +101,10 @@ it('moves with every object; the drives keep everything until an operator confir
   await runNow(node)
   assert.equal((await status(node)).metadata.garbage, 1)
   await play([blockWith('docs/operate/backup.md', 'removal confirm')], { node })
+  await untilRounds(node, 'garbage collection', 3)
+  assert.equal((await status(node)).metadata.garbage, 1, 'the hold of the export goes on in the new database')
+  const regional = await servers.database('anvil_regional')
+  await withClient(regional, (client) => client.query('UPDATE export_holds SET until_ms = since_ms'))
   await untilStatus(
     node,
     'what was deleted is removed after the operator confirmed',

@@ -69,6 +69,7 @@ const CHANGING = [
   'admin kms-key enable',
   'admin kms-key rotate',
   'admin metadata add-database',
+  'admin metadata export',
   'admin metadata import',
   'admin metadata move-bucket',
   'admin metadata restore',
@@ -143,7 +144,6 @@ test('with a running node, commands that only look write to no database', async 
   assert.ok(before.length > 0, 'a command that writes shows in the log')
   const needed: Record<string, string[]> = {
     'admin bucket import-report': ['imported'],
-    'admin metadata export': ['--to', '-'],
     'admin policy list': ['--json', '--app', node.credentials.accessKeyId],
   }
   await Promise.all(

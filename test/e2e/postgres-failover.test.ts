@@ -11,7 +11,7 @@ import { startPostgres, type TestPostgres } from '../support/postgres.ts'
 import { until } from '../support/until.ts'
 import { read, sameBytes } from './objects/context.ts'
 import { beginUpload, send, statusIn } from './raw-upload.ts'
-import { status, untilStatus } from './status.ts'
+import { status, untilRounds, untilStatus } from './status.ts'
 
 const Bucket = 'failover'
 const WRITERS = 4
@@ -33,6 +33,19 @@ async function on(server: TestPostgres, statement: string): Promise<pg.QueryResu
     await client.end()
   }
 }
+
+const untilEvent = (of: NodeProcess, text: RegExp): Promise<unknown> =>
+  untilStatus(of, `an event matches ${text}`, async () => text.test((await of.anvil('cluster', 'events')).stdout))
+
+/** Deletes an object, and waits until its shards are removed. */
+async function untilFreed(by: NodeProcess, Key: string): Promise<void> {
+  const { blobs } = (await status(by)).metadata
+  await by.s3({ maxAttempts: 3 }).send(new DeleteObjectCommand({ Bucket, Key }))
+  await untilStatus(by, `the data of ${Key} is freed`, ({ metadata }) => metadata.blobs < blobs)
+}
+
+const untilPaused = (of: NodeProcess, isPaused: boolean): Promise<unknown> =>
+  untilStatus(of, `paused: ${isPaused}`, ({ background }) => (background.removalPaused !== '') === isPaused)
 
 before(async () => {
   const tcp = async (): Promise<{ port: number; user: string; password: string }> => ({
@@ -71,7 +84,7 @@ after(async () => {
   await primary?.stop()
 })
 
-it('finds the promoted standby; every acknowledged write is there, and nothing is removed until an operator confirms', async (t) => {
+it('finds the promoted standby; every acknowledged write is there, and deleted data is freed without an operator', async (t) => {
   const s3 = node.s3({ maxAttempts: 1 })
   await s3.send(new CreateBucketCommand({ Bucket }))
   const acknowledged: string[] = []
@@ -87,6 +100,7 @@ it('finds the promoted standby; every acknowledged write is there, and nothing i
     }
   })
   await until('objects are written', () => acknowledged.length > 50)
+  await untilRounds(node, 'failover watch', 2)
   await primary.kill9()
   await on(standby, 'SELECT pg_promote()')
   const [before, promotedMs] = [acknowledged.length, performance.now()]
@@ -101,9 +115,8 @@ it('finds the promoted standby; every acknowledged write is there, and nothing i
 
   for (const Key of acknowledged)
     assert.equal((await read(await s3.send(new GetObjectCommand({ Bucket, Key })))).toString(), Key.repeat(2000), Key)
-  await untilStatus(node, 'removal is paused', ({ background }) => background.removalPaused !== '')
-  await node.admin('removal', 'confirm')
-  await untilStatus(node, 'removal goes on', ({ background }) => background.removalPaused === '')
+  await untilFreed(node, acknowledged[0]!)
+  await untilEvent(node, /The failover has lost nothing: every commit had waited for the promoted standby \(standby\)/)
 })
 
 it('a node goes on writing where another one already knows the new primary', async () => {
@@ -149,6 +162,42 @@ async function leaveBehind(behind: TestPostgres, of: TestPostgres): Promise<void
   )
 }
 
+it('a verdict holds for all nodes, also for one that was off: first a proof, then one confirmation', async () => {
+  const cluster = await TestCluster.started({ nodes: 2, failoverHost: '127.0.0.1' })
+  try {
+    const [running, off] = cluster.nodes as [NodeProcess, NodeProcess]
+    const s3 = running.s3({ maxAttempts: 3 })
+    await s3.send(new CreateBucketCommand({ Bucket }))
+    for (const Key of ['first', 'second']) await s3.send(new PutObjectCommand({ Bucket, Key, Body: bytes(50_000, 1) }))
+    const synchronous = await cluster.startStandby()
+    await untilRounds(running, 'failover watch', 2)
+    await off.stop()
+    await cluster.failOver(synchronous)
+    await untilEvent(running, /The failover has lost nothing/)
+    await off.start()
+    await untilFreed(running, 'first')
+    await untilRounds(off, 'orphan collection', 2)
+    await untilPaused(off, false)
+
+    const asynchronous = await cluster.startStandby()
+    await on(cluster.postgres, 'ALTER SYSTEM RESET synchronous_standby_names')
+    await on(cluster.postgres, 'SELECT pg_reload_conf()')
+    await Promise.all(cluster.nodes.map((one) => untilRounds(one, 'failover watch', 2)))
+    await cluster.failOver(asynchronous)
+    await untilEvent(running, /may lack commits/)
+    for (const one of cluster.nodes) await untilPaused(one, true)
+    await off.stop()
+    assert.match(await off.admin('removal', 'confirm'), /for the whole region/)
+    await untilPaused(running, false)
+    await off.start()
+    await untilFreed(running, 'second')
+    await untilRounds(off, 'orphan collection', 2)
+    await untilPaused(off, false)
+  } finally {
+    await cluster.dispose()
+  }
+})
+
 it('if the standby lacked commits, an operator learns what is missing, and nothing is removed until then', async () => {
   const cluster = await TestCluster.started({
     nodes: 1,
@@ -170,14 +219,11 @@ it('if the standby lacked commits, an operator learns what is missing, and nothi
     const lost = ['lost1', 'lost2', 'lost3']
     for (const key of lost) await put(key)
     await s3.send(new DeleteObjectCommand({ Bucket, Key: 'deleted' }))
+    await untilRounds(node, 'failover watch', 2)
     await cluster.failOver(behind)
 
     await untilStatus(node, 'removal is paused', ({ background }) => background.removalPaused !== '')
-    await until('the events say so', async () =>
-      (await node.anvil('cluster', 'events')).stdout.includes(
-        'a standby was promoted: no unused data is removed until an operator has checked it',
-      ),
-    )
+    await untilEvent(node, /may lack commits, because a drive holds a stamp that it lacks/)
     for (const key of ['kept', 'deleted']) sameBytes(await get(key), body)
     for (const key of lost) await assert.rejects(get(key), { name: 'NoSuchKey' })
     // A check leaves out shards that were written in the last half minute, because their rows may not be in the

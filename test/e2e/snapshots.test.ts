@@ -182,7 +182,7 @@ describe('a cluster', () => {
 
   async function confirm() {
     await onEach((node) => untilStatus(node, 'removal is paused', ({ background }) => background.removalPaused !== ''))
-    for (const node of cluster.nodes) await node.admin('removal', 'confirm')
+    await cluster.first.admin('removal', 'confirm')
     await onEach((node) =>
       untilStatus(
         node,

@@ -72,6 +72,14 @@ export async function untilStatus(
   )
 }
 
+/** Lets the tasks of this name run `count` more rounds. */
+export async function untilRounds(node: NodeProcess, task: string, count: number): Promise<void> {
+  const rounds = ({ background }: Status): number[] =>
+    background.tasks.filter(({ name }) => name === task).map((one) => one.rounds)
+  const earlier = rounds(await status(node))
+  await untilStatus(node, `${task} has run`, (now) => rounds(now).every((one, i) => one >= earlier[i]! + count))
+}
+
 function summary(now: Status | null): unknown {
   if (now === null) return null
   const { health, drives, metadata, background, engine } = now

@@ -65,6 +65,18 @@ export class PatroniHost {
     process.kill(Number(pid), 'SIGKILL')
   }
 
+  /** Changes Patroni's settings for all three servers. */
+  async configure(settings: Record<string, unknown>): Promise<void> {
+    const login = Buffer.from(`patroni:${this.#variables['POSTGRES_PASSWORD']}`).toString('base64')
+    const response = await fetch(`http://${this.host.address}:8008/config`, {
+      method: 'PATCH',
+      headers: { authorization: `Basic ${login}` },
+      body: JSON.stringify(settings),
+    })
+    const text = await response.text()
+    if (!response.ok) throw new Error(`Patroni answered ${response.status}: ${text}`)
+  }
+
   /** Everything on the host ends at once and without a word to the others, as in a power failure. */
   async kill(): Promise<void> {
     const ended = Promise.all([...this.#children].map((child) => once(child, 'exit')))

@@ -58,7 +58,7 @@ const EXAMPLES: Record<string, string[]> = {
   'admin drain node': ['12D3KooW… --no-wait'],
   'admin rebalance': ['', '--rate 100MiB --no-wait'],
   'admin fsck': ['', '--bucket photos --deep', '--report --json'],
-  'admin metadata export': ['--to metadata.anvil', '--to - | zstd > metadata.zst'],
+  'admin metadata export': ['--to metadata.anvil', '--keep 7d --to - | zstd > metadata.zst'],
   'admin metadata import': ['--from metadata.anvil'],
   'admin metadata store-export': [''],
   'admin metadata restore': ['', '--to 2026-03-01T12:00:00Z'],

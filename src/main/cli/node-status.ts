@@ -3,6 +3,9 @@ import { adminSocketPath } from '../node/admin-socket-path.ts'
 import { AdminError } from '../../shared/admin-error.ts'
 import { http } from '../../shared/s3/light-http.ts'
 
+/** No process listens on the admin socket. */
+export class NoNodeError extends AdminError {}
+
 /**
  * Sends a request to the admin socket of the node, and returns the parsed JSON response.
  * @throws AdminError if no node runs on this state folder, or if it answers with an error
@@ -19,9 +22,10 @@ export function askNode(stateDir: string, method: 'GET' | 'POST', path: string, 
         else reject(new AdminError(body.error ?? `the node answered ${response.statusCode}`))
       })
     })
-    call.on('error', (error) =>
-      reject(new AdminError(`no node runs on ${stateDir} (ANVIL_STATE_DIR): ${error.message}`)),
-    )
+    call.on('error', ({ code, message }: NodeJS.ErrnoException) => {
+      const Failure = code === 'ENOENT' || code === 'ECONNREFUSED' ? NoNodeError : AdminError
+      reject(new Failure(`no node runs on ${stateDir} (ANVIL_STATE_DIR): ${message}`))
+    })
     if (timeoutMs !== undefined)
       call.setTimeout(timeoutMs, () => call.destroy(new Error(`no answer within ${timeoutMs} ms`)))
     call.end()

@@ -12,7 +12,7 @@ const SKIPPED_BUCKETS = 100_000
 const SKIPPED_TENANTS = 10_000
 /** Nodes empty their caches when the number of the latest change jumps (change-feed.ts). */
 const SKIPPED_CHANGES = 1_000_000
-/** The load of an export raises the epoch by thousands. Skipping ids for each of them would use up the 32 bits. */
+/** The load of an export raises the epoch by millions. Skipping ids for each of them would use up the 32 bits. */
 const MAX_EPOCHS = 10
 
 export const globalStamps = (pool: GlobalPool): StampTable =>
@@ -32,6 +32,12 @@ export const globalStamps = (pool: GlobalPool): StampTable =>
           setval('tenants_id_seq', nextval('tenants_id_seq') + epochs * ${SKIPPED_TENANTS})
         FROM raised`,
   })
+
+/** Accepts the database as it is. It writes only if that is needed, so a read-only database is no obstacle otherwise. */
+export async function confirmGlobalDatabase(client: ClientBase): Promise<void> {
+  const { rowCount } = await client.query('SELECT FROM global_restore_state WHERE NOT is_confirmed')
+  if (rowCount !== 0) await client.query('UPDATE global_restore_state SET is_confirmed = true')
+}
 
 /** Makes sure that the next bucket gets a higher id than `usedId`, also before a node has noticed a restore. */
 export async function skipBucketIds(client: ClientBase, usedId: number): Promise<void> {

@@ -12,8 +12,10 @@ import { bucketSizes } from './bucket-sizes.ts'
 import { regionCheck } from './check/region-check.ts'
 import { bucketDeletions } from './collection/bucket-deletions.ts'
 import { uploadExpiry } from './collection/expired-uploads.ts'
+import { failoverWatch } from './collection/failover-watch.ts'
 import { garbageCollection } from './collection/gc.ts'
 import { groupUpkeep } from './collection/groups-upkeep.ts'
+import { endHoldsIfFull, type HoldLimitOptions } from './collection/hold-limit.ts'
 import { orphanCollection } from './collection/orphans.ts'
 import { RemovalGuard, type RemovalGuardOptions } from './collection/removal-guard.ts'
 import { bucketMoves, type BucketMoveOptions } from './moves/bucket-moves.ts'
@@ -49,6 +51,7 @@ export interface MaintenanceContext extends TaskContext {
   /** See `MirrorLimits`. null except for database 0, because only that one can be the embedded Postgres. */
   mirror: MirrorLimits | null
   stamps?: RemovalGuardOptions['stamps']
+  announcedDrives: HoldLimitOptions['announcedDrives']
 }
 
 /**
@@ -161,6 +164,10 @@ export function createMaintenance(
         repair,
         ...moves.tasks,
         ...collectionTasks(context, settings, guard, moves.options),
+        // The embedded Postgres has no standby that could be promoted.
+        ...(stamps === undefined || (database === 0 && stamps.own.isEmbedded)
+          ? []
+          : [failoverWatch({ metadata, guard, stamps: stamps.own, cluster, journal })]),
         ...(database === 0 ? [compaction({ native, drives }), scrub] : []),
         search,
         regionCheck({ native, metadata, cluster, journal, isOwn: belongsTo(database), scrub: () => hurry(scrub) }),
@@ -282,7 +289,7 @@ function collectionTasks(
   return [
     underLease(
       context,
-      garbageCollection({ ...removing, logger, drives: reachable }),
+      garbageCollection({ ...removing, logger, drives: reachable, limitHolds: () => endHoldsIfFull(context) }),
       () => cluster.local().length > 0,
     ),
     orphanCollection({

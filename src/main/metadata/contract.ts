@@ -27,12 +27,14 @@ import type {
   PartitionReportTable,
   WorkStateTable,
 } from './region/interfaces.ts'
+import type { VerdictTable } from './region/verdict-model.ts'
 import type { CheckTable } from './storage/check-model.ts'
 import type {
   BlobTable,
   CondemnedTable,
   DataMoveTable,
   DeletedGroupTable,
+  ExportHoldTable,
   GarbageTable,
   GroupTable,
   RepairTable,
@@ -47,6 +49,7 @@ export type * from './objects/interfaces.ts'
 export type * from './region/bucket-move-model.ts'
 export type * from './region/interfaces.ts'
 export type * from './region/journal-model.ts'
+export type * from './region/verdict-model.ts'
 export type * from './storage/check-model.ts'
 export type * from './storage/data-moves-model.ts'
 export type * from './storage/interfaces.ts'
@@ -71,11 +74,13 @@ export interface ObjectMetadata {
   imports: ImportTable
   journal: JournalTable
   database: DatabaseGuard
+  verdicts: VerdictTable
   stamps: StampTable
   manifests: ManifestTable
   garbage: GarbageTable
   repairs: RepairTable
   condemned: CondemnedTable
+  exportHolds: ExportHoldTable
   checks: CheckTable
   workState: WorkStateTable
   partitionReports: PartitionReportTable

@@ -15,6 +15,7 @@ import { DataMoves } from './storage/data-moves.ts'
 import { DeletedGroups } from './storage/deleted-groups.ts'
 import { Drives } from './region/drives.ts'
 import { Events } from './features/events.ts'
+import { ExportHolds } from './storage/export-holds.ts'
 import { GarbageQueue } from './storage/garbage.ts'
 import { GroupCommit } from './commit/group-commit.ts'
 import { Identity } from './region/identity.ts'
@@ -39,6 +40,7 @@ import { counts } from './region/status.ts'
 import { Transactions, type Lane } from './commit/transaction.ts'
 import { Uploads } from './objects/uploads.ts'
 import { foldUsage } from './commit/usage.ts'
+import { Verdicts } from './region/verdicts.ts'
 import { Versions } from './objects/versions.ts'
 import { WorkState } from './region/work-state.ts'
 import type { MetadataOptions } from './options.ts'
@@ -204,6 +206,7 @@ function objectTables({ options, pools, ledger, forRequests, forBackground, grou
 function regionTables({ options, pools: { background, lease }, forBackground, groups }: Components) {
   return {
     database: new Identity(background, options.logger, options.standbyWaitMs ?? 5000),
+    verdicts: new Verdicts(background),
     stamps: regionalStamps(lease),
     nodes: new Nodes(lease, options.deadNodeGraceMs ?? DEAD_NODE_GRACE_MS),
     drives: new Drives(lease, background, forBackground.transactions),
@@ -229,6 +232,7 @@ function storageTables({ options, pools, forRequests, forBackground, groups }: C
     manifests: new Manifests(pool, transactions, garbage),
     repairs: new Repairs(pool, transactions),
     condemned: new Condemned(pool, transactions, identity, options.logger, HORIZON_WAIT_MS),
+    exportHolds: new ExportHolds(pool),
     checks: new Checks(pool, transactions, pools.wholeTables),
   }
 }

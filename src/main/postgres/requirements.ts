@@ -67,6 +67,7 @@ const ADVISED_IN_REGION = [
   call('pg_current_wal_insert_lsn', '', 'remove deleted data'),
   view('pg_stat_replication', 'remove deleted data'),
   view('pg_replication_slots', 'remove deleted data'),
+  call('pg_last_wal_receive_lsn', '', 'remove deleted data after a failover'),
   // The process id is null, so nothing is ended. With a constant, the planner would drop the call and its check.
   call('pg_terminate_backend', '(SELECT NULL::int4)', 'end an interrupted commit'),
   probe(

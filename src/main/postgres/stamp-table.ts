@@ -39,6 +39,11 @@ export interface StampSchema {
   epoch: string
   /** The statement of `beginEpoch`, with the new epoch as $1. */
   beginEpoch: string
+  /**
+   * A statement that runs as part of each comparison, because the new stamps hide that one was lacking. `lacked.epoch` is
+   * the highest epoch of a lacking stamp, or null.
+   */
+  whenLacking?: string
 }
 
 /** Runs a statement that is safe to repeat. With `name`, it is prepared once for each connection. */
@@ -61,7 +66,7 @@ export function stampTable(query: Query, schema: StampSchema): StampTable {
  * It is one statement, so that the database cannot be replaced between the comparison and the new stamps. The clock
  * keeps two copies of a database from giving out the same stamp.
  */
-const comparisonSql = ({ stampsTable, stateTable, epoch }: StampSchema): string => `
+const comparisonSql = ({ stampsTable, stateTable, epoch, whenLacking = 'SELECT' }: StampSchema): string => `
   WITH state AS (
     SELECT ${epoch} AS epoch, is_confirmed FROM ${stateTable}
   ), held AS (
@@ -70,6 +75,8 @@ const comparisonSql = ({ stampsTable, stateTable, epoch }: StampSchema): string 
     LEFT JOIN ${stampsTable} AS s ON s.drive_id = h."driveId"::uuid
   ), lacked AS (
     SELECT max(held.epoch) AS epoch FROM held, state WHERE committed < stamp OR held.epoch > state.epoch
+  ), noted AS (
+    ${whenLacking}
   ), advanced AS (
     INSERT INTO ${stampsTable} AS s (drive_id, stamp, stored)
     SELECT "driveId"::uuid, greatest(stamp + 1, (extract(epoch FROM now()) * 1000)::int8), stamp

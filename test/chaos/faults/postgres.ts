@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { TIMELINE } from '../../../src/main/metadata/region/identity.ts'
 import { status } from '../../e2e/status.ts'
 import type { TestPostgres } from '../../support/postgres.ts'
 import { until } from '../../support/until.ts'
@@ -124,12 +125,12 @@ const failover: Fault = {
     const ms = random.between(1000, 10_000)
     return planned(
       stage,
-      `kill -9 the primary ${ms} ms after it got a synchronous standby, which is promoted and confirmed for removal`,
+      `kill -9 the primary ${ms} ms after it got a synchronous standby, which is promoted, and confirmed for removal if the nodes doubt it`,
       async () => {
         const standby = await stage.cluster.startStandby()
         await stage.sleep(ms)
         await stage.cluster.failOver(standby)
-        await confirmRemoval(stage)
+        await ((await untilVerdict(stage)) === 'doubted' ? confirmRemoval(stage) : untilPaused(stage, false))
         return stage.readBack(random)
       },
     )
@@ -179,23 +180,39 @@ function planned(stage: Stage, text: string, play: Planned['play']): Planned | n
   return stage.taken.has(REGIONAL) ? null : { text, nodes: [REGIONAL], survivable: false, play }
 }
 
-/** As an operator does on each host, who has seen that the database is the right one. */
+/** As an operator does, who has seen that the database is the right one. */
 export async function confirmRemoval(stage: Stage): Promise<void> {
-  const untilPaused = (what: string, isPaused: boolean): Promise<unknown> =>
-    until(
-      what,
-      async () => {
-        await stage.hurry()
-        return (await Promise.all(stage.cluster.nodes.map(status))).every(
-          ({ background }) => (background.removalPaused !== '') === isPaused,
-        )
-      },
-      { timeoutMs: RECOVERY_MS },
-    )
-  await untilPaused('removal is paused on all nodes', true)
-  for (const node of stage.cluster.nodes) await node.adminSocket('POST', '/removal/confirm')
-  await untilPaused('removal goes on', false)
+  await untilPaused(stage, true)
+  await stage.cluster.first.adminSocket('POST', '/removal/confirm')
+  await untilPaused(stage, false)
 }
+
+const untilPaused = (stage: Stage, isPaused: boolean): Promise<unknown> =>
+  until(
+    isPaused ? 'removal is paused on all nodes' : 'removal goes on',
+    async () => {
+      await stage.hurry()
+      return (await Promise.all(stage.cluster.nodes.map(status))).every(
+        ({ background }) => (background.removalPaused !== '') === isPaused,
+      )
+    },
+    { timeoutMs: RECOVERY_MS },
+  )
+
+/** The nodes doubt a failover if they had not yet seen the standby. */
+const untilVerdict = (stage: Stage): Promise<string> =>
+  until(
+    'the failover has a verdict',
+    async () => {
+      await stage.hurry()
+      const [row] = await stage.sql<{ verdict: string | null }>(
+        `SELECT CASE WHEN doubt <> '' THEN 'doubted' WHEN timeline = ${TIMELINE} THEN 'lossless' END AS verdict
+         FROM database_verdict`,
+      )
+      return row!.verdict
+    },
+    { timeoutMs: RECOVERY_MS },
+  )
 
 async function pause(postgres: TestPostgres, ms: number): Promise<void> {
   const pids = serverPids(postgres)

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { until } from '../../support/until.ts'
-import { anvil, type AnvilNode, untilReady } from '../anvil-node.ts'
+import { type AnvilNode, untilReady } from '../anvil-node.ts'
 import { redundantNode, variables } from '../deployment.ts'
 import { DockerEngine, lacksCompose } from '../docker-engine.ts'
 import { type Host, joinHost } from '../network.ts'
@@ -65,7 +65,6 @@ export const composeHa: Scenario = {
         )
         assert.notEqual(await untilPrimary(url, servers), old)
         for (const node of nodes) await objects.check(node)
-        await anvil(first, 'admin', 'removal', 'confirm')
       },
     )
     await step('started again, the old primary is a standby', async () => {

@@ -2,14 +2,15 @@
  * An operator's day, under load: docker/docker-compose.ha.yml on three hosts and its node on three more, a seventh host
  * joins, one is drained and removed, and a drive dies and is replaced. Then the primary database crashes, and in the
  * end a whole host dies, with the primary on it. Only then do nodes ask clients to try again. No request fails but
- * those that the dead host was working on.
+ * those that the dead host was working on. After each failover, deleted data is freed without an operator.
  */
 import assert from 'node:assert/strict'
 import fs from 'node:fs'
 import path from 'node:path'
+import { DeleteObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3'
 import { clientConfigOfUrl, withClient } from '../../../src/main/postgres/connection.ts'
 import { until } from '../../support/until.ts'
-import { type AnvilNode, anvil, startNode } from '../anvil-node.ts'
+import { type AnvilNode, anvil, s3, startNode } from '../anvil-node.ts'
 import { ClientLoad } from '../client-load.ts'
 import { ClusterWatch, isAlive, nodeOn } from '../cluster-watch.ts'
 import { redundantNode, variables } from '../deployment.ts'
@@ -21,6 +22,8 @@ import type { Runtime } from './runtime.ts'
 const PATIENCE_MS = 180_000
 /** Objects that each step must see written. */
 const SOME = 100
+const BUCKET = 'day'
+const HOUR_MS = 3_600_000
 
 export const operatorsDay = (runtime: Runtime): Scenario => ({
   title: `An operator's day: six hosts with three Postgres servers, under load (${runtime.name})`,
@@ -50,7 +53,7 @@ export const operatorsDay = (runtime: Runtime): Scenario => ({
     })
     await step('six nodes form a cluster', () => Promise.all(nodes.slice(0, 6).map(startNode)))
     const first = watch(stage, nodes[0]!)
-    const load = new ClientLoad('day')
+    const load = new ClientLoad(BUCKET)
     for (const node of nodes.slice(0, 6)) load.use(node)
     await first.until(
       'all six are alive',
@@ -120,7 +123,7 @@ export const operatorsDay = (runtime: Runtime): Scenario => ({
       })
       await untilWritten(began)
     })
-    await step('removal goes on when the operator confirms', () => anvil(nodes[0]!, 'admin', 'removal', 'confirm'))
+    await step('the nodes prove that nothing was lost', async () => note(await untilLossless(nodes[6]!, 1)))
     await step('the server that crashed is a standby again', async () => {
       const standbys = (): Promise<number> =>
         withClient(
@@ -134,6 +137,7 @@ export const operatorsDay = (runtime: Runtime): Scenario => ({
         detail: () => servers.map((server) => server.log()).join('\n'),
       })
     })
+    await step('deleted data is freed without anybody', () => untilFreed(nodes[6]!, url))
 
     await step('the host of the primary dies', async () => {
       const address = await untilPrimary(url, servers)
@@ -154,9 +158,59 @@ export const operatorsDay = (runtime: Runtime): Scenario => ({
       note(`then a write through each node took ${(await load.writeThroughEach()).map(seconds).join(', ')}`)
       await untilWritten(began)
     })
+    await step('the nodes prove that again, without the node of that host', async () =>
+      note(await untilLossless(nodes[6]!, 2)),
+    )
+    await step('deleted data is freed without anybody, once the dead host cannot need it any more', async () => {
+      // The test skips two waits: Patroni keeps the dead server's slot for half an hour, and Anvil assumes for an hour
+      // that the dead node may still be sending objects.
+      const primary = await untilPrimary(url, servers)
+      await servers.find(({ host }) => host.address === primary)!.configure({ member_slots_ttl: 0 })
+      await sql(
+        url,
+        `UPDATE nodes SET lease_until_ms = lease_until_ms - ${HOUR_MS}
+         WHERE process_id IS NOT NULL AND lease_until_ms < extract(epoch FROM now()) * 1000`,
+      )
+      await untilFreed(nodes[6]!, url)
+    })
     await step('everything that was acknowledged is there', () => load.stopAndCheck())
   },
 })
+
+const sql = (url: string, text: string, values: unknown[] = []): Promise<Record<string, unknown>[]> =>
+  withClient(clientConfigOfUrl(url), async (client) => (await client.query(text, values)).rows)
+
+/** Resolves with the event that says why the failover with this number has lost nothing. */
+function untilLossless(node: AnvilNode, failover: number): Promise<string> {
+  let events = ''
+  return until(
+    'an event says so',
+    async () => {
+      events = await anvil(node, 'cluster', 'events')
+      return events.split('\n').filter((line) => line.includes('The failover has lost nothing'))[failover - 1]
+    },
+    { timeoutMs: PATIENCE_MS, everyMs: 3000, detail: () => events },
+  )
+}
+
+/** Writes an object and deletes it. The row of its blob goes when all its drives have removed their shards. */
+async function untilFreed(node: AnvilNode, url: string): Promise<void> {
+  const size = 1_234_567
+  const hasBlob = async (): Promise<boolean> => (await sql(url, 'SELECT FROM blobs WHERE size = $1', [size])).length > 0
+  const client = s3(node)
+  try {
+    await client.send(new PutObjectCommand({ Bucket: BUCKET, Key: 'freed', Body: Buffer.alloc(size) }))
+    assert.ok(await hasBlob())
+    await client.send(new DeleteObjectCommand({ Bucket: BUCKET, Key: 'freed' }))
+  } finally {
+    client.destroy()
+  }
+  await until('its shards are removed', async () => !(await hasBlob()), {
+    timeoutMs: PATIENCE_MS,
+    everyMs: 1000,
+    detail: () => anvil(node, 'admin', 'background'),
+  })
+}
 
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`
 

@@ -11,7 +11,7 @@ import { randomId, type DeploymentId, type DriveId } from '../../../src/shared/i
 import { MIB } from '../../../src/shared/limits.ts'
 import { loadNative } from '../../../src/shared/load-native.ts'
 import { RemovalGuard } from '../../../src/main/maintenance/collection/removal-guard.ts'
-import { startMetadata, type TestMetadata } from '../../support/metadata.ts'
+import { metadataWith, startMetadata, type TestMetadata } from '../../support/metadata.ts'
 
 const native = loadNative()
 const deploymentId = randomId<DeploymentId>()
@@ -49,9 +49,10 @@ test('a new drive takes the database as it is; a promoted one stops removal unti
   assert.ok(first !== null, guard.reason)
   assert.equal(guard.reason, '')
 
-  const metadata = {
-    database: { identity: async () => ({ ...(await database.metadata.database.identity()), readWrite: false }) },
-  }
+  const current = await database.metadata.verdicts.current()
+  const metadata = metadataWith(database.metadata, {
+    verdicts: { current: async () => ({ ...current, identity: { ...current.identity, readWrite: false } }) },
+  })
   const readOnly = new RemovalGuard({ native, metadata, drives: () => drives })
   assert.equal(await readOnly.database(), null)
   assert.match(readOnly.reason, /read-only/)
@@ -74,4 +75,19 @@ test('a new drive takes the database as it is; a promoted one stops removal unti
   assert.ok(second !== null, guard.reason)
   assert.equal(second.systemId, first.systemId)
   assert.ok(second.timeline > first.timeline)
+})
+
+test('one confirmation holds for every drive, but for one timeline, and never for a drive that knows a later one', async () => {
+  const guard = guardOf()
+  const swap = await database.postgres.snapshot()
+  await database.postgres.promote()
+  await database.metadata.verdicts.confirm()
+  await database.postgres.promote()
+  assert.equal(await guard.database(), null)
+  await database.metadata.verdicts.confirm()
+  assert.ok((await guard.database()) !== null, guard.reason)
+
+  await swap()
+  await database.metadata.verdicts.confirm()
+  assert.equal(await guard.database(), null)
 })

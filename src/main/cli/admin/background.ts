@@ -1,4 +1,4 @@
-/** The commands `anvil admin status`, `background`, `scrub` and `removal`. They ask the running node of this host. */
+/** The commands `anvil admin status`, `background` and `scrub`. They ask the running node of this host. */
 import type { Command } from 'commander'
 import { formatCount } from '../../../shared/amounts.ts'
 import type { HealthReport } from '../../node/health.ts'
@@ -89,31 +89,6 @@ export function addBackgroundCommands(admin: Command): void {
     .action(async () => {
       await ask('POST', '/scrub')
       printLine('scrubbing; `anvil admin background` shows how far it is')
-    })
-  admin
-    .command('removal')
-    .description('deletion of data that no object uses any more')
-    .command('confirm')
-    .description(
-      'say that the database was checked after a restore or promotion: Anvil may delete data from the drives again',
-    )
-    .action(async () => {
-      await ask('POST', '/removal/confirm')
-      const [{ withMetadata }, { noteOperator }, { operatorName }] = await Promise.all([
-        import('./region-metadata.ts'),
-        import('../../admin/journal.ts'),
-        import('../operator.ts'),
-      ])
-      await withMetadata((metadata) =>
-        noteOperator(
-          { metadata, by: operatorName() },
-          {
-            kind: 'removal-confirmed',
-            text: 'the regional database was checked: the node of this host may remove unused data again',
-          },
-        ),
-      )
-      printLine('removal goes on')
     })
 }
 

@@ -19,7 +19,6 @@ export const ONLY_LOOKING: ReadonlySet<string> = new Set([
   'drive list',
   'kms-key list',
   'metadata databases',
-  'metadata export',
   'node list',
   'policy list',
   'regions list',
@@ -54,9 +53,10 @@ const FILES: { commands: string[]; load: () => Promise<Add> }[] = [
   },
   { commands: ['node', 'repair'], load: async () => (await import('./node.ts')).addNodeCommands },
   {
-    commands: ['status', 'background', 'scrub', 'removal'],
+    commands: ['status', 'background', 'scrub'],
     load: async () => (await import('./background.ts')).addBackgroundCommands,
   },
+  { commands: ['removal'], load: async () => (await import('./removal.ts')).addRemovalCommands },
 ]
 
 /**

@@ -6,7 +6,7 @@ import type { Command } from 'commander'
 import type { Config } from '../../config/contract.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
 import { checkKeys } from '../../directory/deployment.ts'
-import { withExport } from '../../metadata/transfer/export.ts'
+import { withHeldExport } from '../../metadata/transfer/hold.ts'
 import { loadMetadata, type LoadCheck } from '../../metadata/transfer/load.ts'
 import { fromUuid, type DeploymentId } from '../../../shared/ids.ts'
 import { VERSION } from '../../node/version.ts'
@@ -15,9 +15,10 @@ import { requireConfig, withDatabases } from './databases.ts'
 import { addFurtherDatabaseCommands } from './further-databases.ts'
 import { askNode } from '../node-status.ts'
 import { newFilePath, readExport, STANDARD, writeNewFile, writeStandardOutput } from './export-file.ts'
+import { keepingText, keepOption, keptText } from './export-keeping.ts'
 import type { RestoreArguments } from './restore-metadata.ts'
 import { formatBytes, formatCount } from '../../../shared/amounts.ts'
-import { printLine } from '../output.ts'
+import { printLine, printNotice } from '../output.ts'
 import { percentText, withProgress } from '../progress.ts'
 import { connectionsOf } from './region-metadata.ts'
 
@@ -32,7 +33,8 @@ export function addMetadataCommands(admin: Command): void {
         'secrets in it stay encrypted with ANVIL_SECRET_ENCRYPTION_KEY',
     )
     .requiredOption('--to <path>', 'a new file, a folder, or - for standard output')
-    .action(async ({ to }: { to: string }) => exportTo(to))
+    .addOption(keepOption())
+    .action(async ({ to, keep }: { to: string; keep: number }) => exportTo(to, keep))
   metadata
     .command('import')
     .description(
@@ -78,7 +80,7 @@ export function addMetadataCommands(admin: Command): void {
     })
 }
 
-async function exportTo(to: string): Promise<void> {
+async function exportTo(to: string, keepMs: number): Promise<void> {
   await withDatabases(async (databases) => {
     const { global, regional, nodeRuns } = databases
     if ((await connectionsOf(databases)).size > 1) {
@@ -87,7 +89,7 @@ async function exportTo(to: string): Promise<void> {
           'back each up with the tools of Postgres (docs/operate/postgres.md)',
       )
     }
-    await withExport({ global, regional }, VERSION, async (facts, bytes, progress) => {
+    const keeping = await withHeldExport({ global, regional }, VERSION, { keepMs }, async (facts, bytes, progress) => {
       const moment = new Date(facts.exportedMs).toISOString()
       const describe = (): string =>
         `exported ${formatCount(progress.rows, 'row')}${percentText(progress.rows, progress.expected)}`
@@ -106,6 +108,8 @@ async function exportTo(to: string): Promise<void> {
             'To move the deployment, stop the node first\n',
         )
     })
+    if (to === STANDARD) printNotice(keepingText(keeping))
+    else printLine(keepingText(keeping))
   })
 }
 
@@ -128,9 +132,10 @@ async function loadFrom(from: string): Promise<void> {
       `imported ${formatCount(rows, 'row')} of deployment ${head.deploymentId}, region ${head.region}, ` +
         `as of ${new Date(head.exportedMs).toISOString()}`,
     )
+    printLine(keptText(head))
     printLine(
       'The drives know another database, so nodes delete nothing from them until you run ' +
-        '`anvil admin removal confirm` on each host.',
+        '`anvil admin removal confirm`.',
     )
     printLine(
       'Check first that the objects are there and can be read. ' +

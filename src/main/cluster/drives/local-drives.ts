@@ -13,7 +13,7 @@ import { stat, statfs } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { bytesOf } from '../../../shared/file-systems.ts'
 import { randomId, type DeploymentId, type DriveId, type NodeId } from '../../../shared/ids.ts'
-import { BACKGROUND_END_MS, GIB } from '../../../shared/limits.ts'
+import { BACKGROUND_END_MS, GIB, MIB } from '../../../shared/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { nativeErrorKind, type DriveStats, type Native } from '../../../shared/native.ts'
 import { lookOnNews, type RegionNews } from '../../../shared/region-news.ts'
@@ -67,6 +67,13 @@ const OUT_OF_USE_EVERY_MS = 2000
  */
 export const reserveBytes = (totalBytes: number): number =>
   Math.min(Math.floor(totalBytes / 10), Math.min(20 * GIB, Math.max(GIB, Math.floor(totalBytes / 20))))
+
+/** It is larger than one segment file (a file that holds many shards), because a drive allocates that in one step. */
+const LARGE_SHARD_BYTES = 128 * MIB
+
+/** Whether a drive has hardly more free space than its reserve. It refuses large shards before its state is `full`. */
+export const isNearlyFull = ({ freeBytes, totalBytes }: { freeBytes: number; totalBytes: number }): boolean =>
+  freeBytes < 1.25 * reserveBytes(totalBytes) + LARGE_SHARD_BYTES
 
 /**
  * The drives of this node. When the state of a drive changes, it emits `state` and `change`. It emits `online` when a

@@ -53,12 +53,21 @@ export class DriveStamps {
     )
   }
 
+  get isEmbedded(): boolean {
+    return this.#options.isEmbedded
+  }
+
+  /** The epoch of the stamp that the drive has stored. */
+  epochOn(driveId: DriveId): number {
+    return this.#held([driveId])[0]!.epoch
+  }
+
   /** Whether the drive got its stamp while the node ran the embedded Postgres. */
   isFromEmbedded(driveId: DriveId): boolean {
     return this.#options.native.driveMark(driveId, this.#mark)?.endsWith(' embedded') === true
   }
 
-  /** Compares the database with these open drives, and changes nothing. */
+  /** Compares the database with these open drives, and begins no epoch. */
   compare(drives: readonly DriveId[]): Promise<StampComparison> {
     return this.#options.table.compare(this.#held(drives), false)
   }

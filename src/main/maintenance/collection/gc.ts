@@ -26,6 +26,8 @@ export interface GarbageOptions {
    * @default nothing is kept
    */
   deletedBeforeMs?: () => number
+  /** Runs before each round, and may end the holds of exports. @default they last until their time */
+  limitHolds?: () => Promise<void>
   /** How many blobs one round removes. @default 1000 */
   batch?: number
 }
@@ -48,6 +50,7 @@ export function garbageCollection(options: GarbageOptions): BackgroundTask {
         progress.now = `paused: ${guard.reason}`
         return false
       }
+      await options.limitHolds?.()
       const releasing = await metadata.manifests.releaseParts()
       const items = await metadata.garbage.list(batch, reached, deletedBeforeMs?.())
       reached = items.length === batch ? items.at(-1) : undefined

@@ -238,7 +238,8 @@ async function removeSuperseded(
         if (group.incoming === null && !group.members.includes(driveId))
           back.push({ group, index, from: member, to: driveId })
       }
-      if (done.length === 0 || !(await metadata.database.mayRemove(under))) continue
+      if (done.length === 0 || (await metadata.exportHolds.keepFormerMembers(group.id))) continue
+      if (!(await metadata.database.mayRemove(under))) continue
       if (!(await options.guard.stillAllows(under))) continue
       await native.deleteShards(
         driveId,

@@ -2,13 +2,14 @@
  * Pauses the removal of data if the database may lack the newest commits, as after a restore or failover
  * (rule `lesser-database`). Shards of those commits would look unused, and would be removed by mistake.
  *
- * To detect this, each drive stores Postgres' system id and timeline. If either changes, removal pauses until an
- * operator confirms the database. A snapshot changes neither, so the stamps of the drives raise the timeline then.
+ * To detect this, each drive stores Postgres' system id and timeline. If either changes, removal pauses until the
+ * database has a verdict: an operator has confirmed it, or the failover has lost nothing (failover-watch.ts). A snapshot
+ * changes neither, so the stamps of the drives raise the timeline then.
  */
 import type { DriveId } from '../../../shared/ids.ts'
 import type { Journal } from '../../../shared/journal.ts'
 import type { Native } from '../../../shared/native.ts'
-import type { DatabaseIdentity, MetadataPart } from '../../metadata/contract.ts'
+import type { DatabaseIdentity, DatabaseMark, MetadataPart, Verdict } from '../../metadata/contract.ts'
 import type { DriveStamps } from './drive-stamps.ts'
 
 /** The key under which a drive stores the identity of the regional database with this number. */
@@ -18,7 +19,7 @@ export interface RemovalGuardOptions {
   native: Pick<Native, 'driveMark' | 'setDriveMark'>
   /** Which of the region's databases this is. @default 0 */
   database?: number
-  metadata: MetadataPart<{ database: 'identity' }>
+  metadata: MetadataPart<{ verdicts: 'current' | 'confirm' }>
   drives(): DriveId[]
   /** Returns a reason if recent commits could still be lost, so that removals must wait. Otherwise ''. @default '' */
   atRisk?: () => string
@@ -27,15 +28,30 @@ export interface RemovalGuardOptions {
   journal?: Journal
 }
 
+/** How the database and the drives of this node stand to each other. */
+export interface Standing {
+  identity: DatabaseIdentity
+  verdict: Verdict
+  /** What the drives remember that have not adopted `identity`. */
+  otherMarks: DatabaseMark[]
+}
+
+const ADVICE = 'was it restored or promoted? Check it, then run "anvil admin removal confirm"'
+
 export class RemovalGuard {
   readonly #options: RemovalGuardOptions
   readonly #mark: string
+  readonly #name: string
   /** Why removal is paused; '' when it is not. */
   reason = ''
+  /** What the last call of `database` has found. */
+  standing: Standing | null = null
 
   constructor(options: RemovalGuardOptions) {
+    const { database = 0 } = options
     this.#options = options
-    this.#mark = markName(options.database ?? 0)
+    this.#mark = markName(database)
+    this.#name = database === 0 ? 'the regional database' : `regional database ${database}`
   }
 
   /**
@@ -43,34 +59,22 @@ export class RemovalGuard {
    * finish the removal, so that they can check that the database is still the same. Returns null if removal is paused,
    * and `reason` says why.
    *
-   * Also stores the identity on drives that have none yet. A node without drives has no stored identity to compare
-   * with, so it always gets null.
+   * Also stores the identity on drives that have none yet, or whose identity the verdict covers. A node without drives
+   * has no stored identity to compare with, so it always gets null.
    */
   async database(): Promise<DatabaseIdentity | null> {
-    const { native, drives, stamps } = this.#options
+    const { metadata, drives, stamps } = this.#options
     await stamps?.own.check()
-    const identity = await this.#options.metadata.database.identity()
-    if (!identity.readWrite) return this.#pause('the database is read-only')
+    const { identity, verdict } = await metadata.verdicts.current()
     const remembering = drives()
+    const otherMarks = identity.readWrite ? await this.#adopt(remembering, identity, verdict) : []
+    this.standing = { identity, verdict, otherMarks }
+    if (!identity.readWrite) return this.#pause('the database is read-only')
+    this.#notePause(this.standing)
     if (remembering.length === 0) return this.#pause('no drive of this node is online that remembers the database')
-    for (const driveId of remembering) {
-      const seen = native.driveMark(driveId, this.#mark)
-      if (seen === null) await native.setDriveMark(driveId, this.#mark, markOf(identity))
-      else if (seen !== markOf(identity)) {
-        this.#options.journal?.note({
-          kind: 'database-changed',
-          once: `database ${seen} ${markOf(identity)}`,
-          details: { before: seen, now: markOf(identity) },
-          text:
-            'the regional database was restored, or a standby was promoted: ' +
-            'no unused data is removed until an operator has checked it',
-        })
-        return this.#pause(
-          `drive ${driveId} knew database ${seen}, this is ${markOf(identity)}: was it restored or promoted? ` +
-            'Check it, then run "anvil admin removal confirm"',
-        )
-      }
-    }
+    if (verdict.doubt !== '') return this.#pause(`the database may lack commits, because ${verdict.doubt}: ${ADVICE}`)
+    if (otherMarks[0] !== undefined)
+      return this.#pause(`a drive knew database ${markText(otherMarks[0])}, this is ${markText(identity)}: ${ADVICE}`)
     this.reason = stamps?.own.warning || stamps?.global.warning || (this.#options.atRisk?.() ?? '')
     return this.reason === '' ? identity : null
   }
@@ -78,16 +82,69 @@ export class RemovalGuard {
   /** Call this between reading the rows and removing the shards, because the database may be restored at any time. */
   async stillAllows(under: DatabaseIdentity): Promise<boolean> {
     const now = await this.database()
-    return now !== null && markOf(now) === markOf(under)
+    return now !== null && isSame(now, under)
   }
 
-  /** Stores the present identity of the database on the drives, after an operator has checked the database. */
+  /** Records for the whole region that an operator has checked the database, and stores its identity on the drives. */
   async confirm(): Promise<void> {
     const { stamps } = this.#options
     await stamps?.own.confirm()
     if (stamps?.global.warning) await stamps.global.confirm()
-    const mark = markOf(await this.#options.metadata.database.identity())
+    const mark = markText(await this.#options.metadata.verdicts.confirm())
     for (const driveId of this.#options.drives()) await this.#options.native.setDriveMark(driveId, this.#mark, mark)
+  }
+
+  /** Stores the identity on the drives that may have it. Returns what the others remember. */
+  async #adopt(drives: readonly DriveId[], identity: DatabaseMark, verdict: Verdict): Promise<DatabaseMark[]> {
+    const { native, stamps } = this.#options
+    const isAccepted = verdict.doubt === '' && isSame(verdict, identity)
+    const otherMarks: DatabaseMark[] = []
+    for (const driveId of drives) {
+      const text = native.driveMark(driveId, this.#mark)
+      if (text === markText(identity)) continue
+      // Two servers may come to the same timeline. Only a stamp of this one lets the drive tell them apart.
+      const isStamped = stamps === undefined || stamps.own.epochOn(driveId) === identity.timeline
+      if (text !== null && !(isAccepted && isStamped && covers(verdict, parseMark(text)))) {
+        otherMarks.push(parseMark(text))
+        continue
+      }
+      if (text !== null && verdict.proof !== '') this.#noteProof(verdict)
+      await native.setDriveMark(driveId, this.#mark, markText(identity))
+    }
+    return otherMarks
+  }
+
+  #notePause({ identity, verdict, otherMarks }: Standing): void {
+    const { journal } = this.#options
+    const name = this.#name
+    const now = markText(identity)
+    if (otherMarks[0] !== undefined && !isSame(verdict, identity)) {
+      const before = markText(otherMarks[0])
+      journal?.note({
+        kind: 'database-changed',
+        once: `database ${before} ${now}`,
+        details: { before, now },
+        text: `${name} was restored, or a standby was promoted: no unused data is removed until it is known to be whole`,
+      })
+    }
+    if (verdict.doubt !== '') {
+      journal?.note({
+        kind: 'database-doubted',
+        once: `doubted ${this.#mark} ${now}`,
+        details: { now },
+        text: `${name} may lack commits, because ${verdict.doubt}: no unused data is removed until an operator has checked it`,
+      })
+    }
+  }
+
+  #noteProof(verdict: Verdict): void {
+    const now = markText(verdict)
+    this.#options.journal?.note({
+      kind: 'failover-lossless',
+      once: `lossless ${this.#mark} ${now}`,
+      details: { now },
+      text: `${this.#name} is whole, and removal goes on. The failover has lost nothing: ${verdict.proof}`,
+    })
   }
 
   #pause(reason: string): null {
@@ -96,4 +153,17 @@ export class RemovalGuard {
   }
 }
 
-const markOf = (identity: DatabaseIdentity): string => `${identity.systemId}/${identity.timeline}`
+/** Whether a drive that remembers `mark` may adopt the identity that the verdict accepts. No drive goes back in time. */
+export const covers = (verdict: Verdict, mark: DatabaseMark): boolean =>
+  mark.timeline <= verdict.timeline &&
+  (verdict.coversFrom === 0 || (mark.systemId === verdict.systemId && mark.timeline >= verdict.coversFrom))
+
+export const isSame = (one: DatabaseMark, other: DatabaseMark): boolean =>
+  one.systemId === other.systemId && one.timeline === other.timeline
+
+export const markText = ({ systemId, timeline }: DatabaseMark): string => `${systemId}/${timeline}`
+
+function parseMark(text: string): DatabaseMark {
+  const [systemId = '', timeline] = text.split('/')
+  return { systemId, timeline: Number(timeline) }
+}

@@ -44,6 +44,7 @@ test('groups that were filled side by side are emptied side by side, also if the
   let freeBytes = 0
   const copies = new OldestCopies({
     metadata: {
+      exportHolds: { sinceMs: () => Promise.resolve(Number.MAX_SAFE_INTEGER) },
       blobs: {
         ofGroup: (id, after, limit) =>
           Promise.resolve(left.filter((row) => row.pgId === id && row.blobId > (after?.blobId ?? '')).slice(0, limit)),

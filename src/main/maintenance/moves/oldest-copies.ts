@@ -16,7 +16,7 @@ import { ReleasedSpace } from './released-space.ts'
 import { Room } from './room.ts'
 
 export interface OldestCopiesOptions {
-  metadata: MetadataPart<{ blobs: 'ofGroup' }>
+  metadata: MetadataPart<{ blobs: 'ofGroup'; exportHolds: 'sinceMs' }>
   groups: Pick<PlacementGroups, 'space' | 'codeOf'>
   cluster: ClusterView
   /**
@@ -83,7 +83,7 @@ export class OldestCopies {
     situation: Situation,
     limit: number,
   ): Promise<{ group: PlacementGroup; rows: BlobRow[] } | null> {
-    this.#released.expire()
+    await this.#released.expire(() => this.#options.metadata.exportHolds.sinceMs())
     const candidates = await this.#candidates(closed, situation)
     this.#groupsLeft = candidates.length
     const waiting = candidates.filter(({ id }) => !this.#done.has(id))

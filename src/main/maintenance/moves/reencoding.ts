@@ -32,6 +32,7 @@ export interface ReencodingOptions {
     drives: 'list'
     groups: 'ofPartition'
     blobs: 'ofGroup' | 'get' | 'move'
+    exportHolds: 'sinceMs'
   }>
   groups: PlacementGroups
   cluster: ClusterView

@@ -28,10 +28,13 @@ export class ReleasedSpace {
     for (const driveId of drives) period.bytes.set(driveId, (period.bytes.get(driveId) ?? 0) + bytes)
   }
 
-  /** Drops old periods. Their shards should be removed by now, so the drives already report that space as free. */
-  expire(): void {
+  /**
+   * Drops old periods. Their shards should be removed by now, so the drives already report that space as free.
+   * @param heldSinceMs shards that became unused after this time are kept for an export
+   */
+  async expire(heldSinceMs: () => Promise<number>): Promise<void> {
     if (this.#periods.length === 0) return
-    const collectedBeforeMs = Math.min(Date.now(), this.#deletedBeforeMs()) - COLLECTED_WITHIN_MS
+    const collectedBeforeMs = Math.min(Date.now(), this.#deletedBeforeMs(), await heldSinceMs()) - COLLECTED_WITHIN_MS
     this.#periods = this.#periods.filter(({ sinceMs }) => sinceMs > collectedBeforeMs)
   }
 

@@ -23,8 +23,9 @@ import type { Session } from '../../postgres/session.ts'
 export const TIMELINE = `(CASE WHEN pg_is_in_recovery() THEN (SELECT timeline_id FROM pg_control_checkpoint())
   ELSE ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int4 END
   + (SELECT timeline_base FROM regional_marker))`
-const IDENTITY = `SELECT (SELECT system_identifier::text FROM pg_control_system()), ${TIMELINE},
-  NOT pg_is_in_recovery() AND current_setting('transaction_read_only') = 'off'`
+export const SYSTEM_ID = '(SELECT system_identifier::text FROM pg_control_system())'
+export const IS_WRITABLE = `NOT pg_is_in_recovery() AND current_setting('transaction_read_only') = 'off'`
+const IDENTITY = `SELECT ${SYSTEM_ID}, ${TIMELINE}, ${IS_WRITABLE}`
 
 type IdentityRow = [systemId: string, timeline: number, readWrite: boolean]
 const identityOf = ([systemId, timeline, readWrite]: IdentityRow): DatabaseIdentity => ({

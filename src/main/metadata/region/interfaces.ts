@@ -44,6 +44,8 @@ export interface NodeTable {
   releaseLease(nodeId: NodeId, processId: string): Promise<void>
   /** Returns all nodes that were not removed. */
   list(): Promise<NodeRecord[]>
+  /** Returns the running nodes whose version knows neither the verdict on the database nor the holds of exports. */
+  ofEarlierVersions(): Promise<NodeId[]>
   /** Returns those of `nodeIds` that are registered, and all nodes that were removed in the last `removedWithinMs`. */
   registrations(
     nodeIds: readonly NodeId[],

@@ -8,6 +8,11 @@ import { CLOCK_MS } from '../commit/references.ts'
 
 const NO_REPORT: NodeReport = { askedMs: null, inUse: [], wanted: null }
 
+/** SQL for the running nodes whose version knows neither the verdict on the database nor the holds of exports. */
+export const EARLIER_NODES = `ARRAY(SELECT node_id FROM nodes
+  WHERE lease_until_ms >= ${CLOCK_MS} AND process_id IS NOT NULL AND process_id IS DISTINCT FROM verdicts_process_id
+  ORDER BY node_id)`
+
 export class Nodes implements NodeTable {
   readonly #pool: Pool
   readonly #deadNodeGraceMs: number
@@ -49,7 +54,7 @@ export class Nodes implements NodeTable {
     const [row] = await this.#pool.query<[number, boolean]>(
       `WITH renewed AS (
          UPDATE nodes
-         SET process_id = $2, full_copies_process_id = $2,
+         SET process_id = $2, full_copies_process_id = $2, verdicts_process_id = $2,
            lease_until_ms = ${CLOCK_MS} + $3, oldest_read_ms = greatest(oldest_read_ms, $4),
            in_use = $5::int8[], reported_ms = $6, wanted = coalesce($7::int8[], wanted)
          WHERE node_id = $1 AND removed_ms IS NULL
@@ -90,7 +95,8 @@ export class Nodes implements NodeTable {
 
   async takeOverLease(nodeId: NodeId, deadProcessIds: string[], processId: string): Promise<void> {
     await this.#pool.query(
-      'UPDATE nodes SET process_id = $3, full_copies_process_id = $3 WHERE node_id = $1 AND process_id = ANY ($2::text[])',
+      `UPDATE nodes SET process_id = $3, full_copies_process_id = $3, verdicts_process_id = $3
+       WHERE node_id = $1 AND process_id = ANY ($2::text[])`,
       [nodeId, deadProcessIds, processId],
     )
   }
@@ -120,6 +126,11 @@ export class Nodes implements NodeTable {
       awayMs,
       lease,
     }))
+  }
+
+  async ofEarlierVersions(): Promise<NodeId[]> {
+    const [row] = await this.#pool.query<[NodeId[]]>(`SELECT ${EARLIER_NODES}`)
+    return row![0]
   }
 
   async registrations(

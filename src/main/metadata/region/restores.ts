@@ -5,6 +5,7 @@ import type { Session } from '../../postgres/session.ts'
 import { stampTable, type StampTable } from '../../postgres/stamp-table.ts'
 import { CLOCK_MS } from '../commit/references.ts'
 import { TIMELINE } from './identity.ts'
+import { DOUBT_LACKING_STAMP } from './verdicts.ts'
 
 const SERVER = `extract(epoch FROM pg_postmaster_start_time()) || '/' || 'restore_state'::regclass::oid`
 
@@ -22,6 +23,7 @@ export const regionalStamps = (pool: Pool): StampTable =>
     stampsTable: 'drive_stamps',
     stateTable: 'restore_state',
     epoch: TIMELINE,
+    whenLacking: DOUBT_LACKING_STAMP,
     beginEpoch: `
       WITH wanted AS MATERIALIZED (
         SELECT $1::int4 - (${TIMELINE} - timeline_base) AS base FROM regional_marker

@@ -9,6 +9,7 @@
  */
 import type { BlobId, BucketId, PgId } from '../../../shared/ids.ts'
 import type { CondemnedTable, DatabaseIdentity } from '../contract.ts'
+import { HELD_SINCE_MS } from './export-holds.ts'
 import { pastHorizon } from './horizon.ts'
 import { requireIdentity, type Identity } from '../region/identity.ts'
 import type { Logger } from '../../../shared/logger.ts'
@@ -95,7 +96,7 @@ export class Condemned implements CondemnedTable {
       // A suspect that has a row in `blobs` is not an orphan: delete it from `condemned`, and return the others. The
       // SELECT checks `blobs` itself, instead of returning every row that the DELETE has left. If another node has just
       // deleted a row of `condemned`, the DELETE skips it, but the SELECT's snapshot still shows it. That blob would
-      // then wrongly count as an orphan.
+      // then wrongly count as an orphan. An export may name the old shards of a re-encoded blob (rule `export-holds`).
       const rows = await session.query<[BucketId, BlobId, PgId]>(
         `WITH known AS (
            DELETE FROM condemned AS c USING (
@@ -105,7 +106,7 @@ export class Condemned implements CondemnedTable {
            RETURNING c.bucket_id, c.blob_id, c.pg_id
          )
          SELECT c.bucket_id, c.blob_id, c.pg_id FROM ${GIVEN} JOIN condemned AS c USING (bucket_id, blob_id, pg_id)
-         WHERE NOT EXISTS (
+         WHERE c.condemned_ms < ${HELD_SINCE_MS} AND NOT EXISTS (
            SELECT FROM blobs AS b WHERE b.bucket_id = c.bucket_id AND b.blob_id = c.blob_id AND b.pg_id = c.pg_id
          )`,
         columns(pairs),

@@ -5,6 +5,7 @@
 import type { PgId } from '../../../shared/ids.ts'
 import type { DatabaseIdentity, DeletedGroupTable } from '../contract.ts'
 import { requireIdentity, TIMELINE } from '../region/identity.ts'
+import { HELD_SINCE_MS } from './export-holds.ts'
 import { GENERATION_SPAN } from './placement-groups.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { CLOCK_MS } from '../commit/references.ts'
@@ -62,12 +63,13 @@ export class DeletedGroups implements DeletedGroupTable {
 
   /**
    * Deletes old suspected orphans (table `condemned`) whose placement group was deleted. After CONDEMNED_KEPT_MS,
-   * orphan collection has checked every drive, so these rows are no longer needed.
+   * orphan collection has checked every drive, so these rows are no longer needed. That time begins when no export holds
+   * the shards any more. Otherwise they would be condemned anew, and the next export would hold them again.
    */
   async forgetCondemned(): Promise<void> {
     await this.#pool.query(
       `DELETE FROM condemned AS c USING deleted_groups AS d
-       WHERE c.pg_id BETWEEN d.first_id AND d.last_id AND c.condemned_ms < ${CLOCK_MS} - $1`,
+       WHERE c.pg_id BETWEEN d.first_id AND d.last_id AND c.condemned_ms < least(${CLOCK_MS}, ${HELD_SINCE_MS}) - $1`,
       [CONDEMNED_KEPT_MS],
     )
   }

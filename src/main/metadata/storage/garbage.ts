@@ -11,6 +11,7 @@ import { requireIdentity, type Identity } from '../region/identity.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import type { BlobId, BucketId, PgId } from '../../../shared/ids.ts'
 import { CLOCK_MS } from '../commit/references.ts'
+import { HELD_FROM_XID, HELD_SINCE_MS } from './export-holds.ts'
 import type { Transactions } from '../commit/transaction.ts'
 
 const MAX_SAMPLES = 1000
@@ -55,7 +56,8 @@ export class GarbageQueue implements GarbageTable {
     const rows = await this.#pool.query<[BucketId, BlobId, PgId, number]>(
       `SELECT g.bucket_id, g.blob_id, b.pg_id, g.deleted_ms
        FROM gc_queue AS g JOIN blobs AS b USING (bucket_id, blob_id)
-       WHERE b.refs = 0 AND g.dropped_by < $1::xid8 AND g.deleted_ms < $6
+       WHERE b.refs = 0 AND g.dropped_by < least($1::xid8, ${HELD_FROM_XID})
+         AND g.deleted_ms < least($6::int8, ${HELD_SINCE_MS})
          AND (g.deleted_ms, g.bucket_id, g.blob_id) > ($3, $4, $5)
        ORDER BY g.deleted_ms, g.bucket_id, g.blob_id LIMIT $2`,
       [
@@ -109,6 +111,8 @@ export class GarbageQueue implements GarbageTable {
     )
     const [nowMs, xmin, oldestReadMs, readWrite] = row!
     if (!readWrite) return null
+    // After the load of an export under a running node, the transaction ids are those of another server.
+    if (BigInt(xmin) < BigInt(this.#samples.at(-1)?.xmin ?? 0)) this.#samples = []
     this.#samples.push({ takenMs: nowMs, xmin })
     // Find the last sample that was taken before the oldest running read began. A sample from the same millisecond does
     // not count, because it may be later than the read. `oldestReadMs` is null if no node is running.

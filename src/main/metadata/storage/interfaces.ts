@@ -273,3 +273,16 @@ export interface CondemnedTable {
    */
   forget(items: { blobId: BlobId; pgId: PgId }[]): Promise<void>
 }
+
+/**
+ * Exports whose data stays on the drives for a while (rule `export-holds`). `GarbageTable.list` and
+ * `CondemnedTable.judge` leave that data out by themselves.
+ */
+export interface ExportHoldTable {
+  /** Returns the time from which unused data is kept, or the highest safe integer if none is. */
+  sinceMs(): Promise<number>
+  /** Whether an export may name other members of the group than it has now. Ask after reading the group. */
+  keepFormerMembers(pgId: PgId): Promise<boolean>
+  /** Ends all holds, and returns how many there were. */
+  endAll(): Promise<number>
+}

@@ -27,11 +27,18 @@ export type ExportWork<T> = (
 ) => Promise<T>
 
 /**
- * Takes the snapshots, then lets `work` read the export. `work` may stop reading at any point.
+ * Takes the snapshots, then lets `work` read the export. `work` may stop reading at any point. Nothing is written, so
+ * no data is kept for the export: `withHeldExport` does that.
  * @param anvil the version of Anvil, for the head of the export
+ * @param held for the head of an export that has a hold
  * @throws TransferError if the databases hold no deployment; also any error of a connection
  */
-export async function withExport<T>(databases: Databases, anvil: string, work: ExportWork<T>): Promise<T> {
+export async function withExport<T>(
+  databases: Databases,
+  anvil: string,
+  work: ExportWork<T>,
+  held?: Pick<ExportHead, 'id' | 'keptUntilMs'>,
+): Promise<T> {
   return withConnections(databases, async (clients) => {
     const { regional, global } = clients
     // Take the regional snapshot first, so that the global snapshot has the bucket of every exported object.
@@ -42,6 +49,8 @@ export async function withExport<T>(databases: Databases, anvil: string, work: E
       id: randomBytes(16).toString('hex'),
       anvil,
       ...own,
+      ...held,
+      globalEpoch: await epochOf(global),
       schema: { regional: await migrationsOf(regional, 'regional'), global: await migrationsOf(global, 'global') },
       sequences: { regional: await lastValues(regional, 'regional'), global: await lastValues(global, 'global') },
     }
@@ -117,6 +126,13 @@ async function regionalFacts(client: pg.Client): Promise<Omit<ExportFacts, 'id' 
     deploymentId: fromUuid<DeploymentId>(deployment),
     region,
   }
+}
+
+/** Returns 0 for a schema without epochs. */
+async function epochOf(global: pg.Client): Promise<number> {
+  const { rowCount } = await global.query(`SELECT WHERE to_regclass('global_restore_state') IS NOT NULL`)
+  if (rowCount === 0) return 0
+  return (await global.query<{ epoch: number }>('SELECT epoch FROM global_restore_state')).rows[0]!.epoch
 }
 
 async function migrationsOf(client: pg.Client, side: Side): Promise<string[]> {

@@ -30,6 +30,10 @@ export interface ExportHead {
   systemId: string
   snapshot: string
   timeline: number
+  /** The epoch of the global database (rule `drive-stamps`). Exports of earlier versions lack it. */
+  globalEpoch?: number
+  /** Until when the nodes keep the data that the export names (hold.ts). It is absent if they keep none. */
+  keptUntilMs?: number
   /** Names of the migrations that were applied. */
   schema: Record<Side, string[]>
   /** The last value of each sequence. */
@@ -204,7 +208,9 @@ function isHead(head: Record<string, unknown>): head is Record<string, unknown> 
   const texts = ['id', 'anvil', 'deploymentId', 'region', 'systemId', 'snapshot'].every(
     (name) => typeof head[name] === 'string',
   )
-  const numbers = ['exportedMs', 'timeline'].every((name) => Number.isSafeInteger(head[name]))
+  const numbers =
+    ['exportedMs', 'timeline'].every((name) => Number.isSafeInteger(head[name])) &&
+    ['globalEpoch', 'keptUntilMs'].every((name) => Number.isSafeInteger(head[name] ?? 0))
   const { schema, sequences } = head as Partial<ExportHead>
   return (
     texts &&

@@ -8,6 +8,7 @@ import pg from 'pg'
 import { from as copyFrom } from 'pg-copy-streams'
 import { describe, sqlState, withClient } from '../../postgres/connection.ts'
 import { migrate, migrationNames, MIGRATIONS, schemaState } from '../../postgres/migrate.ts'
+import { asLogin } from '../../postgres/own-connections.ts'
 import { TIMELINE } from '../region/identity.ts'
 import { withConnections, type Clients, type Databases } from './connections.ts'
 import { DamagedExport, ExportReader, rowsIn, TransferError, type ExportHead, type TableHead } from './format.ts'
@@ -29,6 +30,7 @@ export type LoadCheck = (head: ExportHead, global: pg.Client) => Promise<void>
  * by this much, so that a node that polled the old database notices the gap and expires its caches.
  */
 const CHANGES_GAP = 1_000_000
+const INSUFFICIENT_PRIVILEGE = '42501'
 
 /**
  * The database's timeline is a number that grows with each failover (see TIMELINE). Loading an export must raise it
@@ -38,6 +40,11 @@ const CHANGES_GAP = 1_000_000
 const TIMELINE_EPOCH_MS = Date.UTC(2026, 0, 1)
 const HOUR_MS = 3_600_000
 const hoursSinceEpoch = (): number => Math.floor((Date.now() - TIMELINE_EPOCH_MS) / HOUR_MS)
+/**
+ * The same for the epoch of the global database. That has 31 bits, so it can count seconds for 68 years, and a second
+ * load within the same hour gets a higher one.
+ */
+const secondsSinceEpoch = (): number => Math.floor((Date.now() - TIMELINE_EPOCH_MS) / 1000)
 
 /**
  * Loads the export `source` into the databases. If `check` throws, nothing is committed.
@@ -63,10 +70,7 @@ export async function loadMetadata(
     return read
   })
   for (const side of SIDES) await migrate(databases[side], MIGRATIONS[side])
-  // An export has no stamps. With a higher epoch, nodes do not report that as another restore (rule `drive-stamps`).
-  await withClient(databases.global, (client) =>
-    client.query('UPDATE global_restore_state SET epoch = greatest(epoch, $1)', [hoursSinceEpoch()]),
-  )
+  if (!hasGlobalEpoch(head)) await withClient(databases.global, (client) => raiseGlobalEpoch(client, head))
   return { head, rows }
 }
 
@@ -87,7 +91,26 @@ async function prepareSchema(config: pg.ClientConfig, side: Side, head: ExportHe
         `the export to ${exported.at(-1)}: give an empty database, which is then brought to both`,
     )
   }
+  if (empty) await withClient(config, endOtherConnections)
   await migrate(config, MIGRATIONS[side], undefined, exported.length)
+}
+
+/**
+ * A node checks the deployment when it connects (rule `own-deployment`). If the tables were dropped under its open
+ * connections, these would write into the new ones.
+ */
+async function endOtherConnections(client: pg.Client): Promise<void> {
+  try {
+    await client.query(
+      asLogin(`SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity
+        WHERE datname = current_database() AND pid <> pg_backend_pid()
+          AND application_name = nullif(current_setting('application_name'), '')
+          AND (pg_has_role(usesysid, 'USAGE') OR pg_has_role('pg_signal_backend', 'USAGE'))`),
+    )
+  } catch (error) {
+    // A hardened server may refuse that. If a node then writes, `requireEmpty` refuses the database.
+    if (sqlState(error) !== INSUFFICIENT_PRIVILEGE) throw error
+  }
 }
 
 /**
@@ -179,6 +202,13 @@ async function adjustRegional(client: pg.Client, head: ExportHead): Promise<void
   // collection then treats these blobs as deleted long ago, which is safe because no read is running.
   await client.query(`UPDATE gc_queue SET dropped_by = '3'`)
   await client.query(`UPDATE manifests SET dropped_by = '3' WHERE dropped_by IS NOT NULL`)
+  if (head.schema.regional.includes('0035_verdicts_and_holds')) {
+    // The holds of exports go on, for all garbage. The export's own hold was still a short lease in its snapshot.
+    await client.query(
+      `UPDATE export_holds SET oldest_xid = '3', until_ms = CASE export_id WHEN $1 THEN $2 ELSE until_ms END`,
+      [head.keptUntilMs === undefined ? null : head.id, head.keptUntilMs ?? null],
+    )
+  }
   // No node runs on this database yet, so clear all leases.
   await client.query('UPDATE nodes SET process_id = NULL, lease_until_ms = 0')
   await raiseSequences(client, 'regional', head.sequences.regional)
@@ -198,6 +228,19 @@ async function adjustRegional(client: pg.Client, head: ExportHead): Promise<void
 async function adjustGlobal(client: pg.Client, head: ExportHead): Promise<void> {
   await raiseSequences(client, 'global', head.sequences.global)
   await client.query('UPDATE change_head SET number = number + $1', [CHANGES_GAP])
+  if (hasGlobalEpoch(head)) await raiseGlobalEpoch(client, head)
+}
+
+const hasGlobalEpoch = ({ schema }: ExportHead): boolean => schema.global.includes('0016_global_stamps')
+
+/**
+ * An export has no stamps. With an epoch above that of the drives, nodes do not report that as another restore (rule
+ * `drive-stamps`). Running nodes compare as soon as the load is committed.
+ */
+async function raiseGlobalEpoch(client: pg.Client, { globalEpoch = 0 }: ExportHead): Promise<void> {
+  await client.query('UPDATE global_restore_state SET epoch = greatest(epoch + 1, $1)', [
+    Math.max(globalEpoch + 1, secondsSinceEpoch()),
+  ])
 }
 
 /**

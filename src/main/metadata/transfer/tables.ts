@@ -36,6 +36,7 @@ export const TABLES: Record<Side, readonly string[]> = {
     'gc_queue',
     'repair_queue',
     'condemned',
+    'export_holds',
   ],
   global: [
     'deployment',
@@ -76,6 +77,7 @@ export const TABLES: Record<Side, readonly string[]> = {
  * - `share_reports` (what each node's background work has found): running nodes write them again.
  * - `node_key*` (the encryption keys of running nodes): nodes report them when they start.
  * - `*_stamps`, `*restore_state`: a load begins a new epoch, in which the drives get new stamps.
+ * - `database_verdict`, `standby_views`, `timeline_witnesses`: they are about the failovers of one server.
  * - `*mirror_roster`, `*mirror_receivers`: they describe the metadata mirror of one server.
  * - `invitations`: they expire soon.
  * - `pending_imports`: it is a view.
@@ -95,6 +97,9 @@ export const LEFT_OUT: Record<Side, readonly string[]> = {
     'check_findings',
     'drive_stamps',
     'restore_state',
+    'database_verdict',
+    'standby_views',
+    'timeline_witnesses',
     'mirror_roster',
     'mirror_receivers',
     'invitations',

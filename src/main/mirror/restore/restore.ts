@@ -24,6 +24,7 @@ import { raiseSequences } from '../../metadata/transfer/load.ts'
 import { lastValues } from '../../metadata/transfer/export.ts'
 import { SIDES } from '../../metadata/transfer/tables.ts'
 import { withClient } from '../../postgres/connection.ts'
+import { migrate, MIGRATIONS } from '../../postgres/migrate.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { finishRestore, removeDatabase, restoreFiles } from '../../postgres/embedded/restored-files.ts'
 import { EMBEDDED_DATABASES, startEmbeddedPostgres, type EmbeddedPostgres } from '../../postgres/embedded/supervisor.ts'
@@ -162,6 +163,8 @@ async function matchRowsToDrives(
 ): Promise<Restored> {
   const { native, drives, until } = options
   const connection = postgres.clientConfig(EMBEDDED_DATABASES.regional)
+  // An earlier version may have written the mirror.
+  await migrate(connection, MIGRATIONS.regional)
   // The restored rows say that nodes hold leases, but the processes that held them have ended. Clear these leases.
   await withClient(connection, (client) => client.query('UPDATE nodes SET process_id = NULL, lease_until_ms = 0'))
   const metadata = await openObjectMetadata({ connection, logger: quiet })

@@ -64,6 +64,7 @@ export function createBackground(
         bucketMoves: isFirst ? { directory, databases: storage.databases } : null,
         mirror: isFirst ? mirrorLimits(mirror) : null,
         stamps: { own: stamps.of(database), global: stamps.global },
+        announcedDrives: () => peers.drives.reachable,
       },
       hooks: {
         inUse: async () => (await gateways.report()).inUse,
