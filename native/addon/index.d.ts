@@ -4,6 +4,8 @@
 /** Adds a span that ends now. */
 export declare function addSpan(span: EndedSpan): void
 
+export declare function answerCall(id: number, answer: Bytes): void
+
 export interface AwsChunked {
   signed: boolean
   trailer: boolean
@@ -28,10 +30,15 @@ export interface BlobSource {
   requestId?: string
 }
 
+/** Sends a message to a node, and resolves with its answer. */
+export declare function callNode(node: PlanePeer, message: Bytes, timeoutMs: number): Promise<Buffer>
+
 /** A client has sent a request. Repair and moves then give way to clients for some seconds. */
 export declare function clientAsked(): void
 
 export declare function closeDrive(driveId: string): Promise<undefined>
+
+export declare function closeTunnel(): void
 
 export declare function compact(driveId: string, maxBytes: number): Promise<CompactStep>
 
@@ -167,6 +174,15 @@ export declare function limitUnsent(port: number, bytes: number): void
 /** Lists shards in key order: those sealed before `beforeMs`, and unsealed ones that were started before it. */
 export declare function listShards(driveId: string, cursor: string | null, limit: number, beforeMs: number): Promise<ShardPage>
 
+/** Resolves with the end of each timeline of each log on the drives. */
+export declare function listWal(): Promise<Array<LogPlace>>
+
+export interface LogPlace {
+  log: number
+  timeline: number
+  position: number
+}
+
 /** Whether `signature` (hexadecimal) is valid for a request. Takes the same time however much of it is right. */
 export declare function matchesRequest(signingKey: Uint8Array, head: string, canonicalRequest: string, signature: string): boolean
 
@@ -199,12 +215,24 @@ export interface NativeSpan {
   attributes: string
 }
 
+export interface NodeCall {
+  id: number
+  nodeId: string
+  message: Buffer
+}
+
+/** Lets admitted nodes connect to the Postgres at this Unix socket, or to none. */
+export declare function offerPostgres(socket?: string | undefined | null): void
+
 export declare function openDrive(options: DriveOpen): Promise<DriveInfo>
 
 /** Decrypts an inline body that an upload encrypted. */
 export declare function openInline(dataKey: Uint8Array, blobId: string, data: Uint8Array): Buffer
 
 export declare function openRead(options: ReadOpen): number
+
+/** Listens on a Unix socket whose connections lead to the Postgres of another node. */
+export declare function openTunnel(socket: string, node: PlanePeer): void
 
 /** Reserves memory for one stripe. Throws SlowDown if there is none. */
 export declare function openUpload(options: UploadOpen): number
@@ -301,6 +329,9 @@ export declare function readReady(handle: number): Promise<number>
 /** Frees the waiting bytes. The next readReady reads again what was not consumed. */
 export declare function readRelease(handle: number): void
 
+/** Reads some megabytes of what `listWal` has found, up to the first gap. */
+export declare function readWal(from: LogPlace): Promise<Buffer>
+
 /** Rebuilds the shard of `index` from k others and writes it durably to its member. */
 export declare function rebuildShard(blob: BlobSource, index: number, givesWay?: boolean | undefined | null): Promise<undefined>
 
@@ -326,6 +357,9 @@ export interface ScrubStep {
 
 /** Allows a node to access shards here, or forbids it and closes its connections. */
 export declare function setAdmitted(nodeId: string, admitted: boolean): void
+
+/** Calls `listener(call)` on the calling thread for each call of another node. It must answer with `answerCall`. */
+export declare function setCallListener(listener: (arg: NodeCall) => void): void
 
 export declare function setDamageListener(listener: (arg: Damage) => void): void
 
@@ -357,8 +391,11 @@ export declare function setRelayedProven(port: number): void
 /** Sets the node of a remote drive. Null removes it. */
 export declare function setRemoteDrive(driveId: string, nodeId: string | null): void
 
-/** Sets the drives that may hold the WAL, best first, and the wanted number of copies. */
-export declare function setWalDrives(candidates: Array<string>, wanted: number): void
+/** Calls `listener(nodeId)` on the calling thread when a node has proven the cluster secret, but is not admitted. */
+export declare function setStrangerListener(listener: (arg: string) => void): void
+
+/** Sets the drives that may hold a log, best first, and the wanted number of copies. */
+export declare function setWalDrives(log: number, candidates: Array<string>, wanted: number, confirmsUnstored: boolean): void
 
 export declare function setWorkerCount(workers: number): void
 
@@ -394,7 +431,7 @@ export declare function stats(): EngineStats
 /** Closes the connections and the socket. No error if the plane is not running. */
 export declare function stopPlane(): Promise<undefined>
 
-export declare function stopWal(): void
+export declare function stopWal(log: number): Promise<undefined>
 
 /** Counts bytes of request bodies outside of the addon. False if they do not fit. */
 export declare function takeMemory(bytes: number): boolean
@@ -407,8 +444,8 @@ export interface TakenSpans {
 /** Takes the oldest finished spans, at most `most`. Before the first call, the addon makes none itself. */
 export declare function takeSpans(most: number): TakenSpans
 
-/** Removes the WAL before `position`, and all earlier timelines, from the drives. */
-export declare function trimWal(timeline: number, position: number): Promise<undefined>
+/** Removes all WAL from the drives, except that from one of these places on. */
+export declare function trimWal(kept: Array<LogPlace>): Promise<undefined>
 
 /** Aborts the upload and removes what was written. No error if it has ended. */
 export declare function uploadAbort(handle: number): void
@@ -472,14 +509,25 @@ export interface WalPlace {
   position: number
 }
 
+export interface WalServer {
+  systemId: string
+  timeline: number
+}
+
 export interface WalStart {
-  socket: string
+  log: number
+  host: string
+  port: number
+  certificate?: Bytes
+  channelBinding?: Bytes
   user: string
+  password: string
   slot: string
+  expected?: WalServer
   backup?: WalPlace
 }
 
-export declare function walStatus(): WalStatus
+export declare function walStatus(log: number): WalStatus
 
 export interface WalStatus {
   error: string
@@ -488,11 +536,3 @@ export interface WalStatus {
   copies: Array<WalCopy>
   wholeSince: number
 }
-
-export interface WalWritten {
-  end: number
-  whole: boolean
-}
-
-/** Writes the WAL that the drives hold into `folder`, as segment files for Postgres. */
-export declare function writeWalSegments(folder: string, timeline: number, position: number): Promise<WalWritten>

@@ -19,6 +19,7 @@
 #![cfg_attr(test, allow(dead_code, reason = "a test build exports nothing"))]
 
 mod convert;
+mod direct;
 mod drives;
 mod engine;
 mod error;

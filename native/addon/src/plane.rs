@@ -68,7 +68,7 @@ pub struct PlanePeerStats {
 }
 
 /// The running plane. Fails before `startPlane` and after `stopPlane`.
-fn plane() -> Fallible<Arc<Plane>> {
+pub(crate) fn plane() -> Fallible<Arc<Plane>> {
     let plane = PLANE.lock().clone();
     plane.ok_or_else(|| Error::internal("the shard plane is not running"))
 }
@@ -170,14 +170,18 @@ pub fn set_admitted(node_id: String, admitted: bool) -> napi::Result<()> {
 #[napi]
 pub fn set_peer(peer: PlanePeer) -> napi::Result<()> {
     guard::sync(|| {
-        let address = |address: PlaneAddress| Ok((address.host, port("port", address.port)?));
-        let addresses = peer.addrs.into_iter().map(address);
-        plane()?.set_peer(PeerInfo {
-            node: node("nodeId", &peer.node_id)?,
-            process: peer.process_id,
-            addresses: addresses.collect::<Fallible<_>>()?,
-        });
+        plane()?.set_peer(peer_info(peer)?);
         Ok(())
+    })
+}
+
+pub(crate) fn peer_info(peer: PlanePeer) -> Fallible<PeerInfo> {
+    let address = |address: PlaneAddress| Ok((address.host, port("port", address.port)?));
+    let addresses = peer.addrs.into_iter().map(address);
+    Ok(PeerInfo {
+        node: node("nodeId", &peer.node_id)?,
+        process: peer.process_id,
+        addresses: addresses.collect::<Fallible<_>>()?,
     })
 }
 

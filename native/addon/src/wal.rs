@@ -1,15 +1,16 @@
-//! Copies the write-ahead log (WAL) of the embedded Postgres to the drives.
+//! Copies the write-ahead log (WAL) of Postgres to the drives: see src/shared/native/wal.ts.
 
 use std::path::PathBuf;
 
-use anvil_engine::WalSource;
 use anvil_engine::id::{hex, parse};
+use anvil_engine::{Error, PinnedTls, WalAddress, WalLogin, WalPosition, WalSource};
 use napi::Env;
-use napi::bindgen_prelude::PromiseRaw;
+use napi::bindgen_prelude::{Buffer, PromiseRaw};
 use napi_derive::napi;
 
-use crate::convert::size;
+use crate::convert::{Bytes, size};
 use crate::engine::engine;
+use crate::error::Fallible;
 use crate::guard;
 
 #[napi(object)]
@@ -19,10 +20,29 @@ pub struct WalPlace {
 }
 
 #[napi(object)]
+pub struct LogPlace {
+    pub log: u32,
+    pub timeline: u32,
+    pub position: f64,
+}
+
+#[napi(object)]
+pub struct WalServer {
+    pub system_id: String,
+    pub timeline: u32,
+}
+
+#[napi(object, object_to_js = false)]
 pub struct WalStart {
-    pub socket: String,
+    pub log: u32,
+    pub host: String,
+    pub port: u32,
+    pub certificate: Option<Bytes>,
+    pub channel_binding: Option<Bytes>,
     pub user: String,
+    pub password: String,
     pub slot: String,
+    pub expected: Option<WalServer>,
     pub backup: Option<WalPlace>,
 }
 
@@ -41,14 +61,19 @@ pub struct WalStatus {
     pub whole_since: f64,
 }
 
-/// Sets the drives that may hold the WAL, best first, and the wanted number of copies.
+/// Sets the drives that may hold a log, best first, and the wanted number of copies.
 #[napi]
-pub fn set_wal_drives(candidates: Vec<String>, wanted: u32) -> napi::Result<()> {
+pub fn set_wal_drives(
+    log: u32,
+    candidates: Vec<String>,
+    wanted: u32,
+    confirms_unstored: bool,
+) -> napi::Result<()> {
     guard::sync(|| {
         let ids = candidates.iter().map(|id| parse("driveId", id));
-        engine()?
-            .wal
-            .set_drives(ids.collect::<Result<_, _>>()?, wanted as usize);
+        let ids = ids.collect::<Result<_, _>>()?;
+        let receiver = engine()?.wal.receiver(log);
+        receiver.set_drives(ids, wanted as usize, confirms_unstored);
         Ok(())
     })
 }
@@ -56,32 +81,53 @@ pub fn set_wal_drives(candidates: Vec<String>, wanted: u32) -> napi::Result<()> 
 #[napi]
 pub fn start_wal(options: WalStart) -> napi::Result<()> {
     guard::sync(|| {
-        let backup = match options.backup {
-            Some(place) => Some((place.timeline, size("position", place.position)?)),
-            None => None,
-        };
-        engine()?.wal.start(WalSource {
-            socket: PathBuf::from(options.socket),
-            user: options.user,
-            slot: options.slot,
-            backup,
+        let receiver = engine()?.wal.receiver(options.log);
+        receiver.start(source(options)?);
+        Ok(())
+    })
+}
+
+fn source(options: WalStart) -> Fallible<WalSource> {
+    let port = u16::try_from(options.port).map_err(|_| Error::internal("port is not a port"))?;
+    let address = if options.host.starts_with('/') {
+        WalAddress::Socket(PathBuf::from(options.host).join(format!(".s.PGSQL.{port}")))
+    } else {
+        let tls = options.certificate.map(|certificate| PinnedTls {
+            certificate: certificate.0,
+            binding: options.channel_binding.map(|hash| hash.0),
         });
-        Ok(())
+        let host = options.host;
+        WalAddress::Tcp { host, port, tls }
+    };
+    let backup = match options.backup {
+        Some(place) => Some((place.timeline, size("position", place.position)?)),
+        None => None,
+    };
+    Ok(WalSource {
+        login: WalLogin {
+            address,
+            user: options.user,
+            password: options.password,
+        },
+        slot: options.slot,
+        expected: options.expected.map(|one| (one.system_id, one.timeline)),
+        backup,
     })
 }
 
 #[napi]
-pub fn stop_wal() -> napi::Result<()> {
-    guard::sync(|| {
-        engine()?.wal.stop();
+pub fn stop_wal(env: &Env, log: u32) -> napi::Result<PromiseRaw<'_, ()>> {
+    let stopping = async move {
+        engine()?.wal.receiver(log).stop().await;
         Ok(())
-    })
+    };
+    guard::promise(env, stopping, |()| ())
 }
 
 #[napi]
-pub fn wal_status() -> napi::Result<WalStatus> {
+pub fn wal_status(log: u32) -> napi::Result<WalStatus> {
     guard::sync(|| {
-        let status = engine()?.wal.status();
+        let status = engine()?.wal.receiver(log).status();
         let copies = status.copies.iter().map(|copy| WalCopy {
             drive_id: hex(&copy.drive),
             since: copy.since as f64,
@@ -96,45 +142,42 @@ pub fn wal_status() -> napi::Result<WalStatus> {
     })
 }
 
-/// Removes the WAL before `position`, and all earlier timelines, from the drives.
+fn position(place: &LogPlace) -> Fallible<WalPosition> {
+    Ok(WalPosition {
+        log: place.log,
+        timeline: place.timeline,
+        position: size("position", place.position)?,
+    })
+}
+
+/// Removes all WAL from the drives, except that from one of these places on.
 #[napi]
-pub fn trim_wal<'env>(
-    env: &'env Env,
-    timeline: u32,
-    position: f64,
-) -> napi::Result<PromiseRaw<'env, ()>> {
+pub fn trim_wal(env: &Env, kept: Vec<LogPlace>) -> napi::Result<PromiseRaw<'_, ()>> {
     let trimming = async move {
-        let position = size("position", position)?;
-        engine()?.wal.trim(timeline, position).await;
+        let kept = kept.iter().map(position).collect::<Fallible<Vec<_>>>()?;
+        engine()?.wal.stored.trim(&kept).await;
         Ok(())
     };
     guard::promise(env, trimming, |()| ())
 }
 
-#[napi(object)]
-pub struct WalWritten {
-    pub end: f64,
-    pub whole: bool,
+/// Resolves with the end of each timeline of each log on the drives.
+#[napi]
+pub fn list_wal(env: &Env) -> napi::Result<PromiseRaw<'_, Vec<LogPlace>>> {
+    let listing = async move { engine()?.wal.stored.list().await };
+    let place = |end: WalPosition| LogPlace {
+        log: end.log,
+        timeline: end.timeline,
+        position: end.position as f64,
+    };
+    guard::promise(env, listing, move |ends| {
+        ends.into_iter().map(place).collect()
+    })
 }
 
-/// Writes the WAL that the drives hold into `folder`, as segment files for Postgres.
+/// Reads some megabytes of what `listWal` has found, up to the first gap.
 #[napi]
-pub fn write_wal_segments<'env>(
-    env: &'env Env,
-    folder: String,
-    timeline: u32,
-    position: f64,
-) -> napi::Result<PromiseRaw<'env, WalWritten>> {
-    let writing = async move {
-        let position = size("position", position)?;
-        let engine = engine()?;
-        engine
-            .wal
-            .write_segments(PathBuf::from(folder), timeline, position)
-            .await
-    };
-    guard::promise(env, writing, |(end, whole)| WalWritten {
-        end: end as f64,
-        whole,
-    })
+pub fn read_wal(env: &Env, from: LogPlace) -> napi::Result<PromiseRaw<'_, Buffer>> {
+    let reading = async move { Ok(engine()?.wal.stored.read(position(&from)?).await) };
+    guard::promise(env, reading, Buffer::from)
 }

@@ -15,7 +15,7 @@
 //! | `rebuild`, `reencode` | repair of one shard, and moving a blob into another group |
 //! | `clients` | lets requests of clients go first while data is rebuilt or re-encoded |
 //! | `drives` | opens the drives of this process, and opens them again after some failures |
-//! | `wal` | copies the write-ahead log of the embedded Postgres to the drives |
+//! | `wal` | copies the write-ahead log of Postgres to the drives |
 //! | `target` | the interface of a drive. `local` implements it here, the crate `plane` for other nodes |
 //! | `spans`, `traced` | spans of traced requests, and drives that record their reads and writes as spans |
 //! | `layout` | the stored form of a blob |
@@ -79,7 +79,7 @@ pub use registry::{Pg, Registry};
 pub use request::RequestId;
 pub use spans::{Span, SpanKind, Spans};
 pub use upload::{Flow, Upload, UploadOptions, UploadResult};
-pub use wal::{Wal, WalCopy, WalSource, WalStatus};
+pub use wal::{PinnedTls, Wal, WalAddress, WalCopy, WalLogin, WalPosition, WalSource, WalStatus};
 
 /// Lists which CPU-specific implementation is used for each algorithm, as `purpose:implementation`.
 pub fn features() -> Vec<String> {

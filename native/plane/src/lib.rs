@@ -73,6 +73,8 @@
 //! | 22 | Delete | drive, list of key and generation |
 //! | 23 | Has | drive, list of keys |
 //! | 24 | Request | text of 1 to 64 visible ASCII characters (since version 2); for a traced request, then ` TRACE-SPAN` (since version 3) |
+//! | 25 | Call | length (u32); then the data (since version 4) |
+//! | 26 | Tunnel | (since version 4) |
 //! | 32 | Done | result |
 //! | 33 | PutDone | number, result |
 //! | 34 | Bytes | length (u32), CRC-32C of all (u32); then the data |
@@ -90,6 +92,10 @@
 //! - `Read`: answered with `Bytes`, or `Done` with an error.
 //! - `Delete`s and `Has`es, one after the other: answered with `Done` for each `Delete` and `Held` for each `Has`, or `Done` with an
 //!   error.
+//! - `Call`: a message for the node's JavaScript, answered with `Bytes`, or `Done` with an error.
+//! - `Tunnel`: answered with `Done`. Without an error, the rest of the stream is a connection to the node's embedded Postgres.
+//!
+//! Calls and tunnels have a connection of their own. It needs neither gossip nor a database, and does not wait behind shards.
 //!
 //! A `Request` before a `Begin`, `Read` or `Put` contains the id of the client's request. The receiver logs it when the operation
 //! fails or is slow. It is not sent to peers with version 1. If the client's request is traced, the frame also has the trace id and the
@@ -126,3 +132,4 @@ mod wire;
 
 pub use identity::{Identity, NodeId};
 pub use plane::{PeerInfo, PeerState, PeerStats, Plane, PlaneOptions};
+pub use serve::{CallHandler, Services, StrangerListener};

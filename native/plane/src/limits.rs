@@ -135,6 +135,12 @@ pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
 /// Requests that take a drive longer than this are logged by its node.
 pub const SLOW_ACCESS: Duration = Duration::from_secs(1);
 
+/// A connection for calls and tunnels stays open for this long after its last use.
+pub const DIRECT_LINK_KEPT: Duration = Duration::from_secs(10);
+
+/// The buffer of a tunnel, for each direction.
+pub const TUNNEL_BUFFER_BYTES: usize = 64 * 1024;
+
 // ---------------------------------------------------------------------------------------------------- receiver's memory
 
 /// Memory limits for received blocks and for answers: in total, per peer and per drive. Above them, streams are not read,

@@ -3,6 +3,7 @@
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
+use std::path::Path;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
@@ -11,7 +12,7 @@ use anvil_engine::{Engine, Error, Result};
 use parking_lot::{Mutex, RwLock};
 use quinn::{Connection, Endpoint, EndpointConfig, Runtime, ServerConfig};
 
-use crate::client::{Listener, Peer, RemoteDrive};
+use crate::client::{DirectLinks, Listener, Peer, RemoteDrive};
 use crate::identity::{Identity, NodeId};
 use crate::known_addresses::KnownAddresses;
 use crate::limits::{
@@ -19,7 +20,7 @@ use crate::limits::{
 };
 use crate::local_node::{LocalNode, accepting, dialling};
 use crate::proof::Secrets;
-use crate::serve::{Server, accept};
+use crate::serve::{Server, Services, accept};
 use crate::socket::{MarkedIds, MergingRuntime, PlaneSocket, Relay};
 use crate::tls::Tls;
 
@@ -93,6 +94,7 @@ pub struct Plane {
     receive_buffer_bytes: usize,
     listener: Listener,
     routes: Mutex<Routes>,
+    direct: Arc<DirectLinks>,
 }
 
 /// Known peers, and the node of each remote drive. A drive may be set before its node.
@@ -150,6 +152,7 @@ impl Plane {
         engine.handle().spawn(accept(server.clone()));
         Ok(Plane {
             engine: Arc::downgrade(engine),
+            direct: DirectLinks::new(local.clone()),
             local,
             server,
             relay,
@@ -183,6 +186,30 @@ impl Plane {
     /// Allows a node to access this node's shards, or forbids it and closes its connections.
     pub fn set_admitted(&self, node: NodeId, admitted: bool) {
         self.server.set_admitted(node, admitted);
+    }
+
+    /// Changes what this node offers to calls and tunnels of admitted nodes.
+    pub fn set_services(&self, change: impl FnOnce(&mut Services)) {
+        change(&mut self.server.services.lock());
+    }
+
+    /// Sends a message to a node, and returns its answer. The node need not be a peer.
+    pub async fn call(
+        &self,
+        node: &PeerInfo,
+        message: Vec<u8>,
+        timeout: Duration,
+    ) -> Result<Vec<u8>> {
+        let calling = tokio::time::timeout(timeout, self.direct.call(node, message));
+        let answer = calling.await.unwrap_or(Err("no answer in time".into()));
+        answer.map_err(Error::internal)
+    }
+
+    /// Listens on a Unix socket whose connections lead to the Postgres of `node`. Replaces the tunnel before, and ends its
+    /// connections. With `None`, there is no tunnel.
+    pub fn set_tunnel(&self, tunnel: Option<(&Path, PeerInfo)>) -> Result<()> {
+        let failed = |error| Error::internal(format!("the socket for Postgres: {error}"));
+        self.direct.set_tunnel(tunnel).map_err(failed)
     }
 
     /// The number of remote addresses whose packets are being forwarded to libp2p.
@@ -309,6 +336,7 @@ impl Plane {
             )
         };
         self.relay.set_listeners(None, None);
+        self.direct.close_tunnel();
         if let Some(engine) = self.engine.upgrade() {
             for drive in drives.keys() {
                 engine.registry.remove_remote(drive);

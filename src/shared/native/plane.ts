@@ -46,6 +46,13 @@ export interface PlanePeerStats {
   failures: number
 }
 
+/** A message of another node, which waits for `answerCall`. */
+export interface NodeCall {
+  id: number
+  nodeId: string
+  message: Buffer
+}
+
 export interface NativePlane {
   /**
    * Binds the address and starts to serve local drives to peers. To be called after `init`. Resolves with the bound
@@ -76,6 +83,18 @@ export interface NativePlane {
   setRemoteDrive(driveId: string, nodeId: string | null): void
   setPeerListener(listener: (state: PlanePeerState) => void): void
   planeStats(): PlanePeerStats[]
+  /** Sends a message of at most 16 MiB to a node, which need not be a peer, and resolves with its answer. */
+  callNode(node: PlanePeer, message: Uint8Array, timeoutMs: number): Promise<Buffer>
+  setCallListener(listener: (call: NodeCall) => void): void
+  answerCall(id: number, answer: Uint8Array): void
+  /** The listener hears of nodes that know the cluster secret, but are not admitted. They wait a moment for that. */
+  setStrangerListener(listener: (nodeId: string) => void): void
+  /** Lets admitted nodes connect to the Postgres at this Unix socket, or to none. */
+  offerPostgres(socket?: string | null): void
+  /** Listens on a Unix socket whose connections lead to the Postgres that `node` offers. There is one tunnel at a time. */
+  openTunnel(socket: string, node: PlanePeer): void
+  /** Ends the tunnel's connections, and removes its socket. */
+  closeTunnel(): void
   /** Closes the connections and the socket. */
   stopPlane(): Promise<void>
 }

@@ -1,6 +1,6 @@
 /**
- * Copies the write-ahead log (WAL) of the embedded Postgres to Anvil's own drives. For Postgres the addon is a
- * synchronous standby: a commit is answered when several drives have stored its part of the WAL durably.
+ * Copies the write-ahead log (WAL) of Postgres servers to the drives of this node. For Postgres the addon is a
+ * synchronous standby. The drives can hold the logs of several servers, each under a number of its own.
  */
 
 /** A position in the WAL, in bytes. Each restore starts a new timeline. */
@@ -9,15 +9,26 @@ export interface WalPlace {
   position: number
 }
 
+export interface LogPlace extends WalPlace {
+  log: number
+}
+
 export interface WalStart {
-  /** Path of the Unix socket. */
-  socket: string
+  log: number
+  /** A host, or the folder of a Unix socket. */
+  host: string
+  port: number
+  /** The one certificate that the server may show, in DER. Without it, there is no TLS. */
+  certificate?: Uint8Array
+  /** The certificate's hash for SCRAM's channel binding. */
+  channelBinding?: Uint8Array
   user: string
+  password: string
   /** The name of the replication slot. The same name is used in Postgres' `synchronous_standby_names`. */
   slot: string
-  /**
-   * The start of the newest base backup. If drives already hold all WAL since then, copying continues on those drives.
-   */
+  /** With this, the log of any other server is refused. */
+  expected?: { systemId: string; timeline: number }
+  /** The start of the newest base backup. Drives without the log begin there, if the server still has that part. */
   backup?: WalPlace
 }
 
@@ -25,7 +36,7 @@ export interface WalStatus {
   /** Why the WAL cannot be copied to the drives, or '' if copying works. */
   error: string
   timeline: number
-  /** The WAL before this position has been confirmed to Postgres as durable. */
+  /** The WAL before this position has been received. */
   position: number
   /** Drives that hold the WAL, each from `since` on. If there are none, only Postgres' own disk has the commits. */
   copies: { driveId: string; since: number }[]
@@ -34,17 +45,20 @@ export interface WalStatus {
 }
 
 export interface NativeWal {
-  /** Sets the drives of this process that may hold the WAL, best first, and the wanted number of copies. */
-  setWalDrives(candidates: string[], wanted: number): void
+  /**
+   * Sets the drives of this process that may hold a log, best first, and the wanted number of copies.
+   * @param confirmsUnstored whether WAL that no drive takes is confirmed all the same. Otherwise the stream ends
+   */
+  setWalDrives(log: number, candidates: string[], wanted: number, confirmsUnstored: boolean): void
   /** Copies the WAL until `stopWal`. Connects again when the connection is lost. */
   startWal(options: WalStart): void
-  stopWal(): void
-  walStatus(): WalStatus
-  /** Removes the WAL before this position, and all earlier timelines, from the drives. */
-  trimWal(timeline: number, position: number): Promise<void>
-  /**
-   * Writes the WAL from the drives into `folder`, as files for Postgres' `pg_wal`. Starts at this position, and stops
-   * at the first gap. `whole` is false if the drives hold more WAL after that gap, or a later timeline.
-   */
-  writeWalSegments(folder: string, timeline: number, position: number): Promise<{ end: number; whole: boolean }>
+  /** When this resolves, nothing more is confirmed to the server. */
+  stopWal(log: number): Promise<void>
+  walStatus(log: number): WalStatus
+  /** Removes all WAL from the drives, except that from one of these places on. */
+  trimWal(kept: LogPlace[]): Promise<void>
+  /** Resolves with the end of each timeline of each log on the open drives. */
+  listWal(): Promise<LogPlace[]>
+  /** Reads some megabytes of what the last `listWal` has found. It stops at a gap, so the result may be empty. */
+  readWal(from: LogPlace): Promise<Buffer>
 }

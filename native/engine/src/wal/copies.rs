@@ -7,7 +7,7 @@ use anvil_store::Block;
 use bytes::Bytes;
 use futures_util::future::join_all;
 
-use super::Wal;
+use super::WalReceiver;
 use super::records::{WalPosition, key};
 use crate::id::{Id128, hex};
 use crate::target::ShardError;
@@ -30,6 +30,8 @@ pub struct Copies {
     /// Drives to choose from, the best first.
     pub candidates: Vec<Id128>,
     pub active: Vec<WalCopy>,
+    /// Whether WAL that no drive takes is confirmed all the same.
+    pub confirms_unstored: bool,
     excluded: Vec<(Id128, Instant)>,
 }
 
@@ -64,7 +66,7 @@ impl Copies {
 
 /// Writes a piece of the WAL durably to every drive that holds a copy. A drive that fails is replaced by another one.
 /// Returns false if no drive could take the bytes.
-pub async fn write(wal: &Wal, at: WalPosition, data: Bytes) -> bool {
+pub async fn write(wal: &WalReceiver, at: WalPosition, data: Bytes) -> bool {
     let block = Block::new(data);
     let mut holders: Vec<Id128> = Vec::new();
     loop {
@@ -90,7 +92,12 @@ pub async fn write(wal: &Wal, at: WalPosition, data: Bytes) -> bool {
     }
 }
 
-async fn put(wal: &Wal, drive: Id128, at: WalPosition, block: &Block) -> Result<(), ShardError> {
+async fn put(
+    wal: &WalReceiver,
+    drive: Id128,
+    at: WalPosition,
+    block: &Block,
+) -> Result<(), ShardError> {
     let target = wal
         .context
         .registry

@@ -4,7 +4,7 @@ use anvil_fuzz::Fuzz;
 use anvil_store::ShardKey;
 use bytes::BytesMut;
 
-use super::records::{StoredWal, WalPosition, end_without_gap, key, position_of};
+use super::records::{StoredWal, WalPosition, key, last_run, position_of};
 use super::wire::{columns, first_message, streamed};
 
 fn message(kind: u8, parts: &[&[u8]]) -> Vec<u8> {
@@ -67,10 +67,7 @@ fn postgres_messages() {
 fn wal_records() {
     const RECORD_BYTES: usize = 24;
     let record = |position: u64, bytes: u64| {
-        let at = WalPosition {
-            timeline: 1,
-            position,
-        };
+        let at = WalPosition { position, ..START };
         [&key(at).blob[..], &bytes.to_be_bytes()].concat()
     };
     let seeds = [
@@ -97,14 +94,14 @@ fn wal_records() {
             }
         }
         held.sort_by_key(|record| record.at);
-        let end = end_without_gap(&held, START);
-        let of_timeline = |record: &&StoredWal| record.at.timeline == START.timeline;
-        let mut records = held.iter().filter(of_timeline);
-        assert!(!records.any(|record| record.continues(end)), "it goes on");
+        let end = last_run(&held, START.log, START.timeline).map_or(0, |(_, last)| last.end());
+        let mut records = held.iter().filter(|record| record.at.is_beside(START));
+        assert!(records.all(|record| record.end() <= end), "it goes on");
     });
 }
 
 const START: WalPosition = WalPosition {
+    log: 0,
     timeline: 1,
     position: 0,
 };

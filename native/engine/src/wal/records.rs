@@ -1,5 +1,5 @@
 //! How Postgres's write-ahead log (WAL) is stored on a drive. Each piece of WAL is stored as a shard of one block, in the
-//! system's bucket and in a placement group that no database row names. Its blob id contains the WAL position, so the keys
+//! system's bucket and in a placement group that no database row names. Its blob id contains the number of the log and the WAL position, so the keys
 //! sort in the order of the WAL.
 
 use anvil_store::limits::{METADATA_BUCKET, METADATA_GROUP};
@@ -12,8 +12,16 @@ const PAGE: usize = 1000;
 /// A position in the WAL. Positions of different timelines cannot be compared.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct WalPosition {
+    pub log: u32,
     pub timeline: u32,
     pub position: u64,
+}
+
+impl WalPosition {
+    /// Whether both are in the same timeline of the same log.
+    pub(super) fn is_beside(self, other: WalPosition) -> bool {
+        (self.log, self.timeline) == (other.log, other.timeline)
+    }
 }
 
 /// A record that a drive holds: `bytes` of the WAL from `at` on.
@@ -36,6 +44,7 @@ impl StoredWal {
 
 pub fn key(at: WalPosition) -> ShardKey {
     let mut blob = [0; 16];
+    blob[..4].copy_from_slice(&at.log.to_be_bytes());
     blob[4..8].copy_from_slice(&at.timeline.to_be_bytes());
     blob[8..].copy_from_slice(&at.position.to_be_bytes());
     ShardKey {
@@ -48,26 +57,27 @@ pub fn key(at: WalPosition) -> ShardKey {
 
 /// Returns the WAL position that is encoded in a shard's key, or `None` if the shard is not a WAL record.
 pub(super) fn position_of(key: &ShardKey) -> Option<WalPosition> {
-    if key.bucket != METADATA_BUCKET || key.pg != METADATA_GROUP || key.blob[..4] != [0; 4] {
+    if key.bucket != METADATA_BUCKET || key.pg != METADATA_GROUP {
         return None;
     }
     Some(WalPosition {
+        log: u32::from_be_bytes(key.blob[..4].try_into().expect("four bytes")),
         timeline: u32::from_be_bytes(key.blob[4..8].try_into().expect("four bytes")),
         position: u64::from_be_bytes(key.blob[8..].try_into().expect("eight bytes")),
     })
 }
 
-/// All WAL records on the drive, in order. Their keys are the first in its index.
+/// All WAL records on the drive, in order. They are in the first bucket of its index, between the blobs of backups.
 pub async fn stored_wal(store: &DriveStore) -> Result<Vec<StoredWal>> {
     let mut held = Vec::new();
     let mut cursor = None;
     loop {
         let (page, next) = store.list(cursor, PAGE, u64::MAX).await?;
         for record in &page {
-            let Some(at) = position_of(&record.key) else {
+            if record.key.bucket != METADATA_BUCKET {
                 return Ok(held);
-            };
-            if record.sealed {
+            }
+            if let Some(at) = position_of(&record.key).filter(|_| record.sealed) {
                 held.push(StoredWal {
                     at,
                     bytes: record.bytes,
@@ -81,16 +91,18 @@ pub async fn stored_wal(store: &DriveStore) -> Result<Vec<StoredWal>> {
     }
 }
 
-/// Returns how far the records in `held` cover the WAL without a gap, starting at `from`. If no record covers `from`,
-/// returns the position of `from`.
-pub fn end_without_gap(held: &[StoredWal], from: WalPosition) -> u64 {
-    let mut end = from.position;
-    for record in held {
-        if record.at.timeline == from.timeline && record.continues(end) {
-            end = record.end();
-        }
+/// Returns the last record of a timeline, and the position from which the records lead up to it without a gap.
+pub fn last_run(held: &[StoredWal], log: u32, timeline: u32) -> Option<(u64, StoredWal)> {
+    let mut run: Option<(u64, StoredWal)> = None;
+    let is_wanted = |record: &&StoredWal| (record.at.log, record.at.timeline) == (log, timeline);
+    for record in held.iter().filter(is_wanted) {
+        run = match run {
+            Some((_, last)) if record.end() <= last.end() => run,
+            Some((since, last)) if record.continues(last.end()) => Some((since, *record)),
+            _ => Some((record.at.position, *record)),
+        };
     }
-    end
+    run
 }
 
 #[cfg(test)]
@@ -98,7 +110,11 @@ mod tests {
     use super::*;
 
     fn at(timeline: u32, position: u64) -> WalPosition {
-        WalPosition { timeline, position }
+        WalPosition {
+            log: 9,
+            timeline,
+            position,
+        }
     }
 
     #[test]
@@ -120,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn the_reach_ends_at_the_first_gap() {
+    fn a_run_begins_behind_the_last_gap() {
         let record = |position, bytes| StoredWal {
             at: at(3, position),
             bytes,
@@ -131,8 +147,10 @@ mod tests {
             record(180, 20),
             record(201, 9),
         ];
-        assert_eq!(end_without_gap(&held, at(3, 100)), 200);
-        assert_eq!(end_without_gap(&held, at(3, 99)), 99);
-        assert_eq!(end_without_gap(&held, at(2, 100)), 100);
+        let run =
+            |held, timeline| last_run(held, 9, timeline).map(|(since, last)| (since, last.end()));
+        assert_eq!(run(&held[..3], 3), Some((100, 200)));
+        assert_eq!(run(&held, 3), Some((201, 210)));
+        assert_eq!(run(&held, 2), None);
     }
 }

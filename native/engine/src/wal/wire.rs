@@ -1,20 +1,19 @@
-//! The part of Postgres' protocol that a standby needs: startup over a Unix socket, simple queries, and WAL streaming.
+//! The part of Postgres' protocol that a standby needs: simple queries, and WAL streaming.
 //! <https://www.postgresql.org/docs/18/protocol-replication.html>
 
-use std::path::Path;
-
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::UnixStream;
+use futures_util::FutureExt;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
+use super::connect::SILENCE_TIMEOUT;
 use crate::error::{Error, Result};
 
-/// Protocol 3.0.
-const PROTOCOL_VERSION: i32 = 3 << 16;
 /// Type and length of a message.
 const HEADER_BYTES: usize = 5;
 /// The server sends at most 128 KiB of WAL in a message.
 const MAX_MESSAGE_BYTES: usize = 1024 * 1024;
+/// The room that a buffer gets for reads from the socket.
+pub(super) const READ_BYTES: usize = 256 * 1024;
 
 /// One message of the server: its type and its body.
 pub(super) struct Message {
@@ -25,45 +24,40 @@ pub(super) struct Message {
 /// A message that Postgres sends while it streams its write-ahead log (WAL).
 #[derive(Debug)]
 pub enum Streamed {
-    /// Bytes of the WAL from `start` on.
-    Wal { start: u64, data: Bytes },
+    /// Bytes of the WAL from `start` on. The server goes on at once until it has sent everything before `end`.
+    Wal { start: u64, end: u64, data: Bytes },
     /// If `reply` is true, the server wants an answer at once.
     KeepAlive { reply: bool },
 }
 
+pub(super) trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Socket for T {}
+
 pub struct Connection {
-    socket: UnixStream,
+    socket: Box<dyn Socket>,
     received: BytesMut,
 }
 
 impl Connection {
-    /// Connects to Postgres as a standby. `application_name` must match Postgres's setting `synchronous_standby_names`.
-    pub async fn open(socket: &Path, user: &str, application_name: &str) -> Result<Connection> {
-        let socket = UnixStream::connect(socket).await.map_err(lost)?;
-        let mut connection = Connection {
+    pub(super) fn new(socket: Box<dyn Socket>) -> Connection {
+        Connection {
             socket,
-            received: BytesMut::with_capacity(256 * 1024),
-        };
-        let mut body = BytesMut::new();
-        body.put_i32(PROTOCOL_VERSION);
-        let settings = [
-            ("user", user),
-            ("replication", "true"),
-            ("application_name", application_name),
-        ];
-        for (name, value) in settings {
-            for text in [name, value] {
-                body.put_slice(text.as_bytes());
-                body.put_u8(0);
-            }
+            received: BytesMut::with_capacity(READ_BYTES),
         }
-        body.put_u8(0);
-        let mut start = BytesMut::new();
-        start.put_i32(body.len() as i32 + 4);
-        start.put_slice(&body);
-        connection.socket.write_all(&start).await.map_err(lost)?;
-        connection.until_ready().await?;
-        Ok(connection)
+    }
+
+    pub(super) async fn send(&mut self, message: &[u8]) -> Result<()> {
+        self.socket.write_all(message).await.map_err(lost)?;
+        self.socket.flush().await.map_err(lost)
+    }
+
+    /// The body of the next message, which must belong to the authentication. It has at least four bytes.
+    pub(super) async fn authentication(&mut self) -> Result<Bytes> {
+        match self.next().await? {
+            Message { kind: b'R', body } if body.len() >= 4 => Ok(body),
+            Message { kind: b'E', body } => Err(refusal(&body)),
+            other => Err(unexpected(other.kind)),
+        }
     }
 
     /// Runs a command and gives the text columns of its rows.
@@ -89,14 +83,16 @@ impl Connection {
 
     /// Whether a whole message has arrived, so that [`Self::streamed`] does not wait.
     pub fn has_more(&mut self) -> bool {
-        // First take the bytes that are already waiting in the socket, so that they are written to the drives in the same
-        // flush.
-        if let Some(room) = (2 * MAX_MESSAGE_BYTES).checked_sub(self.received.len()) {
-            self.received.reserve(room.min(128 * 1024));
+        // Take the bytes that are already waiting in the socket, so that they are written to the drives in the same flush.
+        while length(&self.received).is_none_or(|length| self.received.len() < length) {
+            self.make_room();
             // Ignore an error here. The next read from the socket fails too, and reports it.
-            let _ = self.socket.try_read_buf(&mut self.received);
+            let read = self.socket.read_buf(&mut self.received).now_or_never();
+            if !matches!(read, Some(Ok(1..))) || self.received.len() > 2 * MAX_MESSAGE_BYTES {
+                return false;
+            }
         }
-        length(&self.received).is_some_and(|length| self.received.len() >= length)
+        true
     }
 
     /// Confirms that everything before `position` is written and flushed.
@@ -110,7 +106,7 @@ impl Connection {
         }
         message.put_u64(0); // our clock, which nobody needs
         message.put_u8(0);
-        self.socket.write_all(&message).await.map_err(lost)
+        self.send(&message).await
     }
 
     async fn send_query(&mut self, text: &str) -> Result<()> {
@@ -119,12 +115,12 @@ impl Connection {
         message.put_i32(text.len() as i32 + 5);
         message.put_slice(text.as_bytes());
         message.put_u8(0);
-        self.socket.write_all(&message).await.map_err(lost)
+        self.send(&message).await
     }
 
     /// Reads Postgres's answer up to the message ReadyForQuery, and returns its rows. After an SQL error the connection is
     /// still usable, unless the server has closed it.
-    async fn until_ready(&mut self) -> Result<Vec<Vec<Option<String>>>> {
+    pub(super) async fn until_ready(&mut self) -> Result<Vec<Vec<Option<String>>>> {
         let mut rows = Vec::new();
         let mut failure = None;
         loop {
@@ -136,11 +132,16 @@ impl Connection {
                 b'Z' => return failure.map_or(Ok(rows), Err),
                 b'E' => failure = Some(refusal(&message.body)),
                 b'D' => rows.push(columns(message.body).ok_or_else(|| unexpected(b'D'))?),
-                b'R' if message.body[..] != [0; 4] => {
-                    return Err(Error::internal("Postgres asks this process for a password"));
-                }
                 _ => {}
             }
+        }
+    }
+
+    /// Makes room for the rest of the first message at once, so that its beginning is not moved again and again.
+    fn make_room(&mut self) {
+        let whole = length(&self.received).map_or(HEADER_BYTES, |all| all.min(MAX_MESSAGE_BYTES));
+        if self.received.capacity() < whole.max(self.received.len() + 1) {
+            self.received.reserve(whole.max(READ_BYTES));
         }
     }
 
@@ -149,13 +150,12 @@ impl Connection {
             if let Some(message) = first_message(&mut self.received)? {
                 return Ok(message);
             }
-            if self
-                .socket
-                .read_buf(&mut self.received)
-                .await
-                .map_err(lost)?
-                == 0
-            {
+            self.make_room();
+            let reading = self.socket.read_buf(&mut self.received);
+            let Ok(read) = tokio::time::timeout(SILENCE_TIMEOUT, reading).await else {
+                return Err(Error::internal("Postgres is silent"));
+            };
+            if read.map_err(lost)? == 0 {
                 return Err(Error::internal("Postgres has closed the stream of its WAL"));
             }
         }
@@ -193,9 +193,13 @@ pub(super) fn streamed(message: Message) -> Result<Streamed> {
     match body.get_u8() {
         // WAL data. Its header has three 8-byte fields: the start position, the server's end of WAL, and the server's clock.
         b'w' if body.len() >= 24 => {
-            let start = body.get_u64();
-            body.advance(16);
-            Ok(Streamed::Wal { start, data: body })
+            let (start, end) = (body.get_u64(), body.get_u64());
+            body.advance(8);
+            Ok(Streamed::Wal {
+                start,
+                end,
+                data: body,
+            })
         }
         // A keep-alive. It has the server's end of WAL and its clock (8 bytes each), and then a flag that asks for a reply.
         b'k' if body.len() >= 17 => Ok(Streamed::KeepAlive {
@@ -228,17 +232,17 @@ pub(super) fn columns(mut row: Bytes) -> Option<Vec<Option<String>>> {
     (0..count).map(column).collect()
 }
 
-/// Turns an ErrorResponse of Postgres into an error, using its field `M` (the message).
+/// Turns an ErrorResponse of Postgres into an error, using its fields `M` (the message) and `C` (the SQLSTATE).
 fn refusal(fields: &[u8]) -> Error {
-    let mut texts = fields.split(|byte| *byte == 0);
-    let message = texts.find(|text| text.first() == Some(&b'M'));
-    let text = message.map_or("an error without a message".into(), |text| {
-        String::from_utf8_lossy(&text[1..])
-    });
-    Error::internal(format!("Postgres: {text}"))
+    let field = |name: u8| {
+        let mut texts = fields.split(|byte| *byte == 0);
+        let text = texts.find(|text| text.first() == Some(&name));
+        String::from_utf8_lossy(text.map_or(&[], |text| &text[1..]))
+    };
+    Error::internal(format!("Postgres: {} ({})", field(b'M'), field(b'C')))
 }
 
-fn lost(error: std::io::Error) -> Error {
+pub(super) fn lost(error: std::io::Error) -> Error {
     Error::internal(format!("the connection to Postgres for its WAL: {error}"))
 }
 

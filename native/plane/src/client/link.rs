@@ -30,7 +30,7 @@ pub(crate) struct Link {
     /// Id of the peer's process.
     pub(crate) process: String,
     /// Protocol version of this connection.
-    version: u16,
+    pub(super) version: u16,
     silent: watch::Sender<bool>,
     /// Each request signals this. It wakes the task that checks whether the peer still answers (`watch` in `peer.rs`), which
     /// sleeps while the connection is idle.

@@ -2,6 +2,7 @@
 
 mod accept;
 mod access;
+mod direct;
 mod memory;
 mod puts;
 mod requests;
@@ -20,6 +21,7 @@ use quinn::Connection;
 use tokio::sync::{oneshot, watch};
 
 pub(crate) use accept::accept;
+pub use direct::{CallHandler, Services, StrangerListener};
 use memory::ReceiveMemory;
 
 use crate::PeerStats;
@@ -37,6 +39,7 @@ pub(crate) struct Server {
     /// Nodes that may access shards.
     admitted: watch::Sender<HashSet<NodeId>>,
     served: Mutex<HashMap<NodeId, Vec<Served>>>,
+    pub(crate) services: Mutex<Services>,
 }
 
 /// An authenticated connection.
@@ -59,6 +62,7 @@ impl Server {
             unproven: Mutex::new(Unproven::new(Instant::now())),
             admitted: watch::Sender::default(),
             served: Mutex::default(),
+            services: Mutex::default(),
         })
     }
 
@@ -98,6 +102,10 @@ impl Server {
     /// Whether the node is admitted. Waits up to [`REGISTRATION_TIMEOUT`] for that.
     async fn admits(&self, node: NodeId) -> bool {
         let mut admitted = self.admitted.subscribe();
+        let listener = self.services.lock().strangers.clone();
+        if let Some(listener) = listener.filter(|_| !admitted.borrow().contains(&node)) {
+            listener(node);
+        }
         let known = admitted.wait_for(|nodes| nodes.contains(&node));
         tokio::time::timeout(REGISTRATION_TIMEOUT, known)
             .await

@@ -9,7 +9,7 @@ use quinn::{RecvStream, SendStream};
 
 use super::accept::Context;
 use super::access::ShardAccess;
-use super::{puts, shard};
+use super::{direct, puts, shard};
 use crate::limits::{ANSWER_TIMEOUT, FRAME_TIMEOUT};
 use crate::stream::{Outgoing, StreamError, read_frame, within, write_frame};
 use crate::wire::Frame;
@@ -81,6 +81,8 @@ async fn run_request(
             let access = ShardAccess::new(context, "write", (drive, key), request);
             shard::write(context, begin, &access, send, receive).await
         }
+        Frame::Call { len } => direct::call(context, len, send, receive).await,
+        Frame::Tunnel => direct::tunnel(context, send, receive).await,
         Frame::Puts { drive } => puts::take(context, drive, send, receive).await,
         Frame::Read {
             drive,

@@ -196,6 +196,13 @@ impl<'a> Fields<'a> {
                     shards: shards.collect::<Result<_, _>>()?,
                 }
             }
+            CALL => Frame::Call {
+                len: match self.u32()? {
+                    len if len as usize <= DATA_BYTES => len,
+                    _ => return Err(Malformed::Value("length")),
+                },
+            },
+            TUNNEL => Frame::Tunnel,
             DONE => Frame::Done(self.result()?),
             PUT_DONE => Frame::PutDone(self.u64()?, self.result()?),
             BYTES => Frame::Bytes {

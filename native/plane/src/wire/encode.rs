@@ -125,6 +125,11 @@ impl Frame {
                 out.put_u32_le(shards.len() as u32);
                 shards.iter().for_each(|key| put_key(out, key));
             }
+            Frame::Call { len } => {
+                out.put_u8(CALL);
+                out.put_u32_le(*len);
+            }
+            Frame::Tunnel => out.put_u8(TUNNEL),
             Frame::Done(result) => {
                 out.put_u8(DONE);
                 put_result(out, result);

@@ -20,12 +20,14 @@ pub(crate) use decode::body_len;
 use crate::proof::Proof;
 
 /// The current protocol version, and the oldest one that is still supported.
-pub(crate) const VERSION: u16 = 3;
+pub(crate) const VERSION: u16 = 4;
 pub(crate) const OLDEST_VERSION: u16 = 1;
 /// First version with [`Frame::Request`].
 pub(crate) const REQUEST_VERSION: u16 = 2;
 /// First version whose [`Frame::Request`] may name the span of a traced request.
 pub(crate) const TRACE_VERSION: u16 = 3;
+/// First version with [`Frame::Call`] and [`Frame::Tunnel`].
+pub(crate) const DIRECT_VERSION: u16 = 4;
 
 /// Why the listener rejects a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -108,6 +110,12 @@ pub(crate) enum Frame {
         drive: Id128,
         shards: Vec<ShardKey>,
     },
+    /// A message for the node itself. `len` bytes follow. It is answered with [`Frame::Bytes`].
+    Call {
+        len: u32,
+    },
+    /// Asks for a connection to the node's Postgres. After a `Done` without an error, the stream carries its bytes.
+    Tunnel,
 
     // Frames of answers.
     Done(Result<(), ShardError>),
@@ -164,6 +172,8 @@ mod kind {
     pub(super) const DELETE: u8 = 22;
     pub(super) const HAS: u8 = 23;
     pub(super) const REQUEST: u8 = 24;
+    pub(super) const CALL: u8 = 25;
+    pub(super) const TUNNEL: u8 = 26;
     pub(super) const DONE: u8 = 32;
     pub(super) const PUT_DONE: u8 = 33;
     pub(super) const BYTES: u8 = 34;

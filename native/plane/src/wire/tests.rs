@@ -129,6 +129,8 @@ fn frames() -> impl Strategy<Value = Frame> {
             .prop_map(|(drive, shards)| Frame::Delete { drive, shards }),
         (any::<[u8; 16]>(), vec(keys(), 0..20))
             .prop_map(|(drive, shards)| Frame::Has { drive, shards }),
+        (0..=DATA_BYTES as u32).prop_map(|len| Frame::Call { len }),
+        Just(Frame::Tunnel),
         results().prop_map(Frame::Done),
         (any::<u64>(), results()).prop_map(|(number, result)| Frame::PutDone(number, result)),
         (0..=DATA_BYTES as u32, any::<u32>()).prop_map(|(len, crc)| Frame::Bytes { len, crc }),

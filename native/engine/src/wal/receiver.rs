@@ -1,0 +1,344 @@
+//! Receives one log as a synchronous standby. WAL that arrives during one flush is written together in the next.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::{Buf, Bytes, BytesMut};
+use parking_lot::Mutex;
+use tokio::task::JoinHandle;
+
+use super::connect::{WalLogin, connect};
+use super::copies::{self, Copies, WalCopy};
+use super::records::{StoredWal, WalPosition, last_run};
+use super::stored::{read_record, records_by_drive};
+use super::wire::{Connection, Streamed};
+use crate::context::Context;
+use crate::drives::Drives;
+use crate::error::{Error, Result};
+use crate::id::Id128;
+
+/// Size of Postgres' WAL segments, unless initdb was given another one.
+const SEGMENT_BYTES: u64 = 16 * 1024 * 1024;
+/// Received WAL is collected into one record. At this size, the record is written even if more WAL has already arrived.
+const MAX_RECORD_BYTES: usize = 768 * 1024;
+/// Pause before the next attempt to connect.
+const RETRY: Duration = Duration::from_millis(200);
+/// Pause after the server's log has turned out to be another one. Each attempt lists all records.
+const RETRY_DIVERGED: Duration = Duration::from_secs(5);
+/// The end of the error for a segment that Postgres does not have: the SQLSTATE undefined_file.
+const SEGMENT_REMOVED: &str = "(58P01)";
+const DIVERGED: &str = "the drives hold a log that the server does not have: was the database put back from a snapshot?";
+
+/// Where the WAL comes from.
+#[derive(Clone)]
+pub struct WalSource {
+    pub login: WalLogin,
+    /// The name of the standby and of its replication slot, which makes Postgres keep the WAL that is not confirmed yet.
+    pub slot: String,
+    /// The system identifier and timeline that the server must have. With `None`, any server is accepted.
+    pub expected: Option<(String, u32)>,
+    /// The timeline and position at which the newest base backup starts. Drives without WAL begin there, if Postgres still
+    /// has it.
+    pub backup: Option<(u32, u64)>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct WalStatus {
+    /// Why no WAL arrives. Empty while the stream works.
+    pub error: String,
+    pub timeline: u32,
+    /// The position up to which the WAL has been received.
+    pub position: u64,
+    pub copies: Vec<WalCopy>,
+    /// The WAL position from which the drives hold the log without a gap.
+    pub whole_since: u64,
+}
+
+pub struct WalReceiver {
+    log: u32,
+    pub(super) context: Arc<Context>,
+    drives: Arc<Drives>,
+    pub(super) copies: Mutex<Copies>,
+    state: Mutex<WalStatus>,
+    running: Mutex<Option<JoinHandle<()>>>,
+}
+
+/// Where a stream begins.
+struct Start {
+    position: u64,
+    /// What the drives already hold from `position` on. The server must send the same bytes.
+    known: Bytes,
+    /// The drives that hold the log up to the end of `known`.
+    holders: Vec<WalCopy>,
+}
+
+impl WalReceiver {
+    pub(super) fn new(log: u32, context: Arc<Context>, drives: Arc<Drives>) -> Arc<WalReceiver> {
+        Arc::new(WalReceiver {
+            log,
+            context,
+            drives,
+            copies: Mutex::default(),
+            state: Mutex::default(),
+            running: Mutex::default(),
+        })
+    }
+
+    /// Sets the drives that may hold the WAL, best first, and the wanted number of copies. With `confirms_unstored`, WAL
+    /// that no drive takes is confirmed all the same. Otherwise, the stream ends.
+    pub fn set_drives(&self, candidates: Vec<Id128>, wanted: usize, confirms_unstored: bool) {
+        let mut copies = self.copies.lock();
+        copies.candidates = candidates;
+        copies.wanted = wanted;
+        copies.confirms_unstored = confirms_unstored;
+    }
+
+    /// Copies the WAL until [`Self::stop`]. Connects again whenever the stream ends.
+    pub fn start(self: &Arc<Self>, source: WalSource) {
+        let receiver = Arc::downgrade(self);
+        self.state.lock().error = "connecting".into();
+        let task = self.context.handle().spawn(async move {
+            while let Some(receiver) = receiver.upgrade() {
+                let Err(error) = receiver.copy(&source).await;
+                tracing::debug!(%error, "the WAL stream of the metadata database has ended");
+                let is_diverged = error.text == DIVERGED;
+                receiver.state.lock().error = error.text;
+                drop(receiver);
+                tokio::time::sleep(if is_diverged { RETRY_DIVERGED } else { RETRY }).await;
+            }
+        });
+        if let Some(before) = self.running.lock().replace(task) {
+            before.abort();
+        }
+    }
+
+    /// When this resolves, nothing more is confirmed (rule `one-database`).
+    pub async fn stop(&self) {
+        let running = self.running.lock().take();
+        if let Some(running) = running {
+            running.abort();
+            // The result only says that the task was aborted.
+            let _ = running.await;
+        }
+        self.state.lock().error = "stopped".into();
+    }
+
+    pub fn status(&self) -> WalStatus {
+        let copies = self.copies.lock().active.clone();
+        WalStatus {
+            copies,
+            ..self.state.lock().clone()
+        }
+    }
+
+    async fn copy(&self, source: &WalSource) -> Result<Infallible> {
+        let mut connection = connect(&source.login, &source.slot).await?;
+        let (timeline, flushed) = identify(&mut connection, source).await?;
+        let kept = oldest_kept(&mut connection, &source.slot).await?;
+        let backup = source.backup.filter(|(of, _)| *of == timeline);
+        let backup = backup.map(|(_, position)| segment_start(position));
+        let start = self.preferred_start(timeline, backup.unwrap_or(kept)).await;
+        let end = start.position + start.known.len() as u64;
+        if end > flushed {
+            return Err(Error::internal(DIVERGED));
+        }
+        let holders = if end >= kept {
+            start.holders.clone()
+        } else {
+            Vec::new()
+        };
+        let Err(error) = self.stream(connection, source, timeline, start).await;
+        if !error.text.ends_with(SEGMENT_REMOVED) {
+            return Err(error);
+        }
+        let start = Start {
+            position: end.max(kept),
+            known: Bytes::new(),
+            holders,
+        };
+        let connection = connect(&source.login, &source.slot).await?;
+        self.stream(connection, source, timeline, start).await
+    }
+
+    /// Continues at the last record of the drives. If they hold nothing behind `otherwise`, begins there.
+    async fn preferred_start(&self, timeline: u32, otherwise: u64) -> Start {
+        let mut runs = Vec::new();
+        for (store, held) in records_by_drive(&self.drives).await {
+            let run = last_run(&held, self.log, timeline);
+            runs.extend(run.map(|(since, last)| (store, since, last)));
+        }
+        let end = runs.iter().map(|(.., last)| last.end()).max();
+        let Some(end) = end.filter(|end| *end >= otherwise) else {
+            return Start {
+                position: otherwise,
+                known: Bytes::new(),
+                holders: Vec::new(),
+            };
+        };
+        runs.retain(|(.., last)| last.end() == end);
+        runs.sort_by_key(|(_, since, _)| *since);
+        let mut known = Bytes::new();
+        for (store, _, last) in &runs {
+            // Scrubbing reports a damaged record. Without any copy of it, there is nothing to compare.
+            if let Ok(bytes) = read_record(store, *last).await {
+                known = bytes;
+                break;
+            }
+        }
+        let holders = runs.iter().map(|(store, since, _)| WalCopy {
+            drive: store.drive(),
+            since: *since,
+        });
+        Start {
+            position: end - known.len() as u64,
+            holders: holders.collect(),
+            known,
+        }
+    }
+
+    async fn stream(
+        &self,
+        mut connection: Connection,
+        source: &WalSource,
+        timeline: u32,
+        start: Start,
+    ) -> Result<Infallible> {
+        let Start {
+            position: mut received,
+            mut known,
+            holders,
+        } = start;
+        let command = format!(
+            "START_REPLICATION SLOT \"{}\" PHYSICAL {:X}/{:X} TIMELINE {timeline}",
+            source.slot,
+            received >> 32,
+            received & 0xffff_ffff,
+        );
+        connection.start_stream(&command).await?;
+        let mut at = WalPosition {
+            log: self.log,
+            timeline,
+            position: received + known.len() as u64,
+        };
+        // A confirmation covers everything before its position. So confirm nothing until the drives hold the WAL that ends
+        // there: a restore must see how far this node has confirmed.
+        let mut has_end = !holders.is_empty();
+        self.begin(at, holders);
+        let mut record = BytesMut::new();
+        let (mut confirmed, mut announced) = (0, 0);
+        loop {
+            if known.is_empty() && has_end && confirmed < at.position {
+                confirmed = at.position;
+                connection.confirm(confirmed).await?;
+                self.state.lock().error.clear();
+            }
+            match connection.streamed().await? {
+                Streamed::KeepAlive { reply: true } => connection.confirm(confirmed).await?,
+                Streamed::KeepAlive { reply: false } => {}
+                Streamed::Wal {
+                    start,
+                    end,
+                    mut data,
+                } => {
+                    if start != received {
+                        return Err(Error::internal(format!(
+                            "Postgres sent the WAL from {start:X} on instead of {received:X}"
+                        )));
+                    }
+                    received += data.len() as u64;
+                    let repeated = known.len().min(data.len());
+                    if known.split_to(repeated) != data[..repeated] {
+                        return Err(Error::internal(DIVERGED));
+                    }
+                    data.advance(repeated);
+                    announced = end;
+                    let coming = end.saturating_sub(received).min(MAX_RECORD_BYTES as u64);
+                    record.reserve(data.len() + coming as usize);
+                    record.extend_from_slice(&data);
+                }
+            }
+            // A commit is at the end of what the server has flushed, so a flush of an earlier part would only delay it.
+            let mut is_more_coming = || received < announced || connection.has_more();
+            if record.is_empty() || (record.len() < MAX_RECORD_BYTES && is_more_coming()) {
+                continue;
+            }
+            let bytes = record.len() as u64;
+            self.store(StoredWal { at, bytes }, record.split().freeze())
+                .await?;
+            at.position += bytes;
+            has_end = true;
+        }
+    }
+
+    fn begin(&self, at: WalPosition, holders: Vec<WalCopy>) {
+        let since = holders.iter().map(|copy| copy.since).min();
+        self.copies.lock().active = holders;
+        let mut state = self.state.lock();
+        state.timeline = at.timeline;
+        state.position = at.position;
+        state.whole_since = since.unwrap_or(at.position);
+    }
+
+    async fn store(&self, record: StoredWal, data: Bytes) -> Result<()> {
+        let is_stored = copies::write(self, record.at, data).await;
+        if !is_stored && !self.copies.lock().confirms_unstored {
+            return Err(Error::internal("no drive of this node takes the log"));
+        }
+        let mut state = self.state.lock();
+        state.position = record.end();
+        if !is_stored {
+            state.whole_since = record.end();
+        }
+        Ok(())
+    }
+}
+
+/// Returns the server's timeline, and the end of its WAL.
+async fn identify(connection: &mut Connection, source: &WalSource) -> Result<(u32, u64)> {
+    let rows = connection.query("IDENTIFY_SYSTEM").await?;
+    let timeline = first(&rows, 1).and_then(|text| text.parse().ok());
+    let flushed = first(&rows, 2).and_then(position);
+    let (Some(system), Some(timeline), Some(flushed)) = (first(&rows, 0), timeline, flushed) else {
+        return Err(Error::internal("Postgres does not identify itself"));
+    };
+    match &source.expected {
+        Some((id, of)) if id != system || *of != timeline => {
+            Err(Error::internal("another database server answers now"))
+        }
+        _ => Ok((timeline, flushed)),
+    }
+}
+
+/// The oldest WAL that the slot keeps: the start of the segment with the first unconfirmed byte.
+async fn oldest_kept(connection: &mut Connection, slot: &str) -> Result<u64> {
+    let read = format!("READ_REPLICATION_SLOT \"{slot}\"");
+    let mut rows = connection.query(&read).await?;
+    if first(&rows, 1).is_none() {
+        // The slot does not exist yet, or Postgres has invalidated it because it kept too much WAL.
+        if first(&rows, 0).is_some() {
+            let drop = format!("DROP_REPLICATION_SLOT \"{slot}\"");
+            connection.query(&drop).await?;
+        }
+        let create = format!("CREATE_REPLICATION_SLOT \"{slot}\" PHYSICAL (RESERVE_WAL)");
+        connection.query(&create).await?;
+        rows = connection.query(&read).await?;
+    }
+    let kept = first(&rows, 1).and_then(position).map(segment_start);
+    kept.ok_or_else(|| Error::internal("the replication slot keeps no WAL"))
+}
+
+fn first(rows: &[Vec<Option<String>>], column: usize) -> Option<&str> {
+    rows.first()?.get(column)?.as_deref()
+}
+
+/// Parses a WAL position as Postgres writes it: `16/B374D848`.
+fn position(text: &str) -> Option<u64> {
+    let (high, low) = text.split_once('/')?;
+    let word = |text| u32::from_str_radix(text, 16).ok().map(u64::from);
+    Some(word(high)? << 32 | word(low)?)
+}
+
+fn segment_start(position: u64) -> u64 {
+    position - position % SEGMENT_BYTES
+}
