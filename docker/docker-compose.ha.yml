@@ -45,7 +45,7 @@ services:
       PATRONI_RESTAPI_CONNECT_ADDRESS: ${HOST}:8008
       PATRONI_RESTAPI_USERNAME: patroni
       PATRONI_RESTAPI_PASSWORD: ${POSTGRES_PASSWORD:?set POSTGRES_PASSWORD}
-      PATRONI_POSTGRESQL_CONNECT_ADDRESS: ${HOST}:5432
+      PATRONI_POSTGRESQL_CONNECT_ADDRESS: ${HOST}:${PATRONI_PORT:-5432}
       PATRONI_POSTGRESQL_DATA_DIR: /var/lib/postgresql/18
       PATRONI_POSTGRESQL_PGPASS: /var/lib/postgresql/pgpass
       PATRONI_SUPERUSER_USERNAME: postgres
@@ -61,7 +61,7 @@ services:
       ANVIL_DATABASE_PASSWORD: ${POSTGRES_PASSWORD}
     stop_grace_period: 60s
     shm_size: 256mb
-    ports: ["${POSTGRES_BIND_ADDR:-${HOST}}:5432:5432", "${POSTGRES_BIND_ADDR:-${HOST}}:8008:8008"]
+    ports: ["${POSTGRES_BIND_ADDR:-${HOST}}:${PATRONI_PORT:-5432}:5432", "${POSTGRES_BIND_ADDR:-${HOST}}:8008:8008"]
     volumes: [postgres:/var/lib/postgresql]
 
   anvil:
@@ -78,8 +78,8 @@ services:
     # Longer than the drain of running requests.
     stop_grace_period: 45s
     environment:
-      GLOBAL_DATABASE_URL: postgres://anvil:${POSTGRES_PASSWORD_IN_URL:?the password, percent-encoded}@${HOST_A},${HOST_B},${HOST_C}/anvil_global?sslmode=require&channel_binding=require
-      REGIONAL_DATABASE_URL: postgres://anvil:${POSTGRES_PASSWORD_IN_URL:?the password, percent-encoded}@${HOST_A},${HOST_B},${HOST_C}/anvil_regional?sslmode=require&channel_binding=require
+      GLOBAL_DATABASE_URL: postgres://anvil:${POSTGRES_PASSWORD_IN_URL:?the password, percent-encoded}@${HOST_A}:${PATRONI_PORT:-5432},${HOST_B}:${PATRONI_PORT:-5432},${HOST_C}:${PATRONI_PORT:-5432}/anvil_global?sslmode=require&channel_binding=require
+      REGIONAL_DATABASE_URL: postgres://anvil:${POSTGRES_PASSWORD_IN_URL:?the password, percent-encoded}@${HOST_A}:${PATRONI_PORT:-5432},${HOST_B}:${PATRONI_PORT:-5432},${HOST_C}:${PATRONI_PORT:-5432}/anvil_regional?sslmode=require&channel_binding=require
       REGION: ${REGION:-europe-west-1}
       JWT_SECRET: ${JWT_SECRET:?set JWT_SECRET}
       ANVIL_SECRET_ENCRYPTION_KEY: ${ANVIL_SECRET_ENCRYPTION_KEY:?set ANVIL_SECRET_ENCRYPTION_KEY to 64 hex digits}

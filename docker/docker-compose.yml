@@ -36,6 +36,7 @@ services:
       - postgres-global:/var/lib/postgresql
       - ./postgres:/anvil:ro
       - ./postgres/role.sql:/docker-entrypoint-initdb.d/role.sql:ro
+      - ./postgres/mirror.sql:/docker-entrypoint-initdb.d/then-mirror.sql:ro
     healthcheck:
       test: ["CMD", "pg_isready", "-h", "127.0.0.1", "-p", "5433", "-U", "anvil", "-d", "anvil_global"]
       interval: 2s
@@ -54,6 +55,7 @@ services:
       - postgres-regional:/var/lib/postgresql
       - ./postgres:/anvil:ro
       - ./postgres/role.sql:/docker-entrypoint-initdb.d/role.sql:ro
+      - ./postgres/mirror.sql:/docker-entrypoint-initdb.d/then-mirror.sql:ro
     healthcheck:
       test: ["CMD", "pg_isready", "-h", "127.0.0.1", "-p", "5432", "-U", "anvil", "-d", "anvil_regional"]
       interval: 2s
