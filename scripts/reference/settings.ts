@@ -13,6 +13,8 @@ With your own Postgres, the settings marked with * are required.
 
 Settings marked with † can also come from a file, because Docker and Kubernetes provide secrets as files: \`JWT_SECRET_FILE=/run/secrets/jwt\` instead of \`JWT_SECRET=…\`.
 
+Settings marked with ‡ are the same on every node. A host that joins by a token gets them, and the three secrets.
+
 The files of secrets, certificates and keys may be UTF-8 or UTF-16, with a BOM, CRLF and blank lines. JWT_SECRET and ANVIL_CLUSTER_SECRET may be any bytes, so their files are never read as UTF-16: give every node a copy of the same file.
 
 <!-- \`npm run generate:reference\` makes this page from src/main/config/settings.ts -->
@@ -22,12 +24,12 @@ export function settingsPage(): string {
   const rows = new Map(GROUPS.map((group) => [group, ['| variable | meaning | default |', '|---|---|---|']]))
   const collect = <T>(
     variable: string,
-    { group, meaning, shown, unset, secret, requiredWithServers }: Setting<T>,
+    { group, meaning, shown, unset, secret, shared, requiredWithServers }: Setting<T>,
   ): T => {
     rows
       .get(group)!
       .push(
-        `| ${variable}${requiredWithServers === undefined ? '' : ' *'}${secret ? ' †' : ''} | ${meaning} | ${shown} |`,
+        `| ${variable}${requiredWithServers === undefined ? '' : ' *'}${secret ? ' †' : ''}${shared ? ' ‡' : ''} | ${meaning} | ${shown} |`,
       )
     return unset
   }

@@ -4,6 +4,7 @@
  */
 
 export type HappeningKind =
+  | 'invitation'
   | 'node-joined'
   | 'node-started'
   | 'node-stopped'

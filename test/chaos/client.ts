@@ -33,7 +33,10 @@ export interface Answer {
 /** A node that is paused answers when it goes on; nobody waits that long. */
 const PATIENCE_MS = 45_000
 
-export function ask(node: NodeProcess, call: Call): Promise<Answer> {
+export function ask(
+  node: Pick<NodeProcess, 'port' | 'credentials'> & { host: { address: string } },
+  call: Call,
+): Promise<Answer> {
   const { method, path, query = {}, headers = {}, body } = call
   const { address } = node.host
   const payloadHash = sha256Hex(body ?? '')

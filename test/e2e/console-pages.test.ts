@@ -3,13 +3,16 @@
  * many objects.
  */
 import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
 import { after, before, test } from 'node:test'
 import { CreateBucketCommand, PutBucketVersioningCommand, PutObjectCommand } from '@aws-sdk/client-s3'
 import type { Browser, Page } from 'playwright-core'
+import { parseToken } from '../../src/main/joining/token.ts'
 import { accessibilityFaults, launch, openConsole, overflows, signIn, withoutBrowser } from '../support/browser.ts'
 import { iamClient } from '../support/iam-client.ts'
 import { NodeProcess } from '../support/node-process.ts'
 import { until } from '../support/until.ts'
+import { consoleActions } from './console-actions.ts'
 
 const skip = withoutBrowser
 const options = { skip }
@@ -322,3 +325,14 @@ async function tabTo(name: string): Promise<void> {
   }
   throw new Error(`the Tab key does not lead to ${name}`)
 }
+
+test('the advice to start a second host offers an invitation', options, async () => {
+  const { card, click, look } = consoleActions(() => page)
+  await page.goto('/overview')
+  await click('Add a host', card('Warnings'))
+  const dialog = await look('Add a host')
+  const [, token] = /^anvil --join (\S+)$/.exec((await dialog.getByLabel('Command', { exact: true }).textContent())!)!
+  assert.ok((await dialog.getByLabel('Command for Docker').textContent())!.includes(`ANVIL_JOIN=${token} `))
+  const digest = createHash('sha256').update(parseToken(token!).secret).digest()
+  assert.deepEqual(await node.sql('SELECT uses FROM invitations WHERE digest = $1', [digest]), [{ uses: 1 }])
+})

@@ -115,7 +115,11 @@ it('running and starting nodes leave empty databases alone, and go on after the 
 it('a second load, under connections that stay open, gets a global epoch above that of the drives', async () => {
   const epoch = async () => (await sql('anvil_global', 'SELECT epoch, is_confirmed FROM global_restore_state'))[0]
   const untilStamped = () =>
-    until('both drives have a stamp', async () => (await sql('anvil_global', 'SELECT FROM global_stamps')).length === 2)
+    until(
+      'both drives have a stamp',
+      async () => (await sql('anvil_global', 'SELECT FROM global_stamps')).length === 2,
+      { detail: () => cluster.logTails() },
+    )
   await untilStamped()
   const first = await epoch()
   for (const name of DATABASES) await sql(name, 'DROP SCHEMA public CASCADE; CREATE SCHEMA public')

@@ -8,6 +8,7 @@ import { Upload } from '@aws-sdk/lib-storage'
 import { loadNodeConfig } from '../../src/main/config/load-node-config.ts'
 import { rateLimitMemory } from '../../src/main/gateway/index.ts'
 import { threadGateways } from '../../src/main/node/threads/gateways.ts'
+import { DatabaseGate } from '../../src/main/postgres/database-gate.ts'
 import { createNodeKeyring } from '../../src/main/secrets/node-keyring.ts'
 import { EMBEDDED_DATABASES, embeddedClientConfig } from '../../src/main/postgres/embedded/supervisor.ts'
 import { bytes, md5 } from '../support/bytes.ts'
@@ -58,6 +59,7 @@ test('a question to a thread that is just ending gets an answer or an error', as
       regional: embeddedClientConfig(node.stateDir, EMBEDDED_DATABASES.regional),
       view: { drives: { version: 0, drives: [], everTwoDrives: false }, health, ready: health },
       rates: rateLimitMemory(),
+      gate: new DatabaseGate().memory,
       keyMemory: createNodeKeyring(config.encryptionKeys).memory,
     },
     { onFailure: assert.ifError, onChange: () => {}, main: { status: notAsked, caller: notAsked, events: notAsked } },

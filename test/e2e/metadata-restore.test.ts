@@ -3,7 +3,7 @@
  * may be lost.
  */
 import assert from 'node:assert/strict'
-import { readFileSync, renameSync, rmSync } from 'node:fs'
+import { globSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, it } from 'node:test'
 import {
@@ -78,7 +78,8 @@ it('with an empty state folder, the recovery key brings everything back, here as
 
 it('a restore that was killed while its server runs is repeated at once; a third one leaves the database alone', async () => {
   rmSync(join(node.stateDir, 'postgres'), { recursive: true })
-  await node.anvilKilled(() => node.postmasterPid() !== null, 'admin', 'metadata', 'restore')
+  const serverRuns = () => globSync('postgres/data.new-*/postmaster.pid', { cwd: node.stateDir }).length > 0
+  await node.anvilKilled(serverRuns, 'admin', 'metadata', 'restore')
   assert.match(
     (await node.anvil('admin', 'metadata', 'restore')).stdout,
     /Every write, delete and change that was acknowledged is there/,

@@ -47,7 +47,14 @@ test('anvil cluster status: a table for people, one object for programs', async 
   )
   assert.deepEqual(status.redundancy.code, '1+1')
   assert.deepEqual([status.redundancy.singleDriveAtRisk, status.redundancy.singleNodeAtRisk], [false, true])
-  assert.deepEqual(status.metadata.global, { state: 'ok', reason: '', embedded: true })
+  assert.deepEqual(status.metadata.global, {
+    state: 'ok',
+    reason: '',
+    embedded: true,
+    protection: "mirrored on 2 of this host's drives",
+    hostsMayFail: 0,
+    unprotected: false,
+  })
 
   const table = await node.anvil('cluster', 'status')
   assert.equal(table.code, 0, table.stderr)

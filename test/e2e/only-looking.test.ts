@@ -70,9 +70,12 @@ const CHANGING = [
   'admin kms-key rotate',
   'admin metadata add-database',
   'admin metadata export',
+  'admin metadata hand-over',
   'admin metadata import',
+  'admin metadata move',
   'admin metadata move-bucket',
   'admin metadata restore',
+  'admin metadata resume',
   'admin metadata set-database-url',
   'admin metadata store-export',
   'admin migrate',
@@ -88,9 +91,11 @@ const CHANGING = [
   'admin repair rate',
   'admin scrub',
   'admin secrets rewrap',
+  'admin secrets set',
   'admin tenant create',
   'admin tenant set-quota',
   'admin tenant delete',
+  'cluster invite',
 ]
 
 let node: NodeProcess

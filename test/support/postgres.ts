@@ -37,8 +37,10 @@ export interface TestPostgres {
   stop(): Promise<void>
   /** SIGKILL to the postmaster and all its children; what was committed must survive. */
   kill9(): Promise<void>
-  /** Starts it again after `kill9` (or stops and starts it). */
-  restart(): Promise<void>
+  /** Starts it again after `kill9` (or stops and starts it). @param args more options of the command `postgres` */
+  restart(args?: readonly string[]): Promise<void>
+  /** Starts it again with this data folder in place of its own. */
+  restartOn(folder: string): Promise<void>
   /** Stops it and brings it up on a new timeline, as a promotion does. */
   promote(): Promise<void>
   /** Stops it for as long as its files are copied. */
@@ -56,6 +58,8 @@ export interface StartOptions {
   tcp?: { port: number; user: string; password: string }
   /** Lines that replace pg_hba.conf. Connections over the socket are still trusted. */
   access?: string
+  /** The path of the network namespace in which it runs. This needs root. */
+  network?: string | undefined
   /** A server with `tcp` whose standby this one is. */
   standbyOf?: TestPostgres
 }
@@ -127,9 +131,12 @@ export async function startPostgres(options: StartOptions = {}): Promise<TestPos
   let postmaster: ChildProcess | null = null
   const config = { host: folder, port, user, password, database: 'postgres' }
 
-  async function start(): Promise<void> {
-    const child = spawn(path.join(native, 'bin/postgres'), ['-D', data], {
-      ...unprivileged,
+  async function start(more: readonly string[] = []): Promise<void> {
+    const server = [path.join(native, 'bin/postgres'), '-D', data, ...more]
+    const enter = ['nsenter', `--net=${options.network}`, `-S${unprivileged.uid}`, `-G${unprivileged.gid}`, '--']
+    const [program, ...args] = options.network === undefined ? server : [...enter, ...server]
+    const child = spawn(program!, args, {
+      ...(options.network === undefined ? unprivileged : {}),
       cwd: folder,
       env: environment(native),
       stdio: ['ignore', 'ignore', 'pipe'],
@@ -170,12 +177,12 @@ export async function startPostgres(options: StartOptions = {}): Promise<TestPos
     postmaster = null
   }
 
-  async function restart(): Promise<void> {
+  async function restart(args: readonly string[] = []): Promise<void> {
     await end('SIGINT')
     // After kill -9 the shared memory segment may live for a moment, until the last child is gone.
     for (let attempt = 0; ; attempt++) {
       try {
-        return await start()
+        return await start(args)
       } catch (error) {
         if (attempt >= 20) throw error
         await sleep(100)
@@ -206,6 +213,14 @@ export async function startPostgres(options: StartOptions = {}): Promise<TestPos
     },
     kill9: () => end('SIGKILL'),
     restart,
+    async restartOn(other) {
+      await end('SIGINT')
+      await rm(data, { recursive: true })
+      await rename(other, data)
+      if (unprivileged.uid !== undefined)
+        await execute('chown', ['-R', `${unprivileged.uid}:${unprivileged.gid}`, data])
+      await restart()
+    },
     async promote() {
       await end('SIGINT')
       // Recovery from an archive that has nothing ends at once, on a timeline of its own.

@@ -36,6 +36,7 @@ const allowed: Record<Room, Room[]> = {
   'cluster/membership': ['shared', 'cluster/gossip', 'cluster/transport', 'placement', 'metadata/contract'],
   cluster: [
     'shared',
+    'secrets',
     'placement',
     'cluster/drives',
     'cluster/transport',
@@ -60,6 +61,21 @@ const allowed: Record<Room, Room[]> = {
     'maintenance',
     'grpc',
   ],
+  mirror: [
+    'shared',
+    'secrets',
+    'config',
+    'postgres',
+    'metadata',
+    'directory',
+    'placement',
+    'cluster',
+    'cluster/drives',
+    'objects',
+    'tasks',
+    'maintenance',
+  ],
+  joining: ['shared', 'secrets', 'config', 'postgres', 'cluster', 'cluster/transport', 'mirror', 'metadata/contract'],
   // on top of the store: only the rooms below this line import them
   features: ['shared', 's3', 'access', 'secrets', 'tasks', 'directory', 'objects', 'gateway', 'metadata/contract'],
   provision: [
@@ -88,6 +104,7 @@ const allowed: Record<Room, Room[]> = {
     'admin',
     'features',
     'metadata/contract',
+    'joining/contract',
   ],
   // composition: the node with its threads, and the commands
   node: [every],
@@ -108,6 +125,7 @@ const homes: Record<string, string[]> = {
     'src/main/postgres/',
     'src/main/metadata/',
     'src/main/directory/',
+    'src/main/mirror/',
     'src/main/node/threads/',
     'src/main/cli/',
   ],

@@ -31,7 +31,9 @@ test('nothing is left to do later', () => {
 })
 
 test('files hold one idea', () => {
-  const long = code.filter(({ text }) => text.split('\n').length - 1 > MAX_LINES)
+  // The build writes the types of the whole addon into one file.
+  const written = code.filter(({ file }) => file !== 'native/addon/index.d.ts')
+  const long = written.filter(({ text }) => text.split('\n').length - 1 > MAX_LINES)
   assert.deepEqual(
     long.map(({ file }) => file),
     [],

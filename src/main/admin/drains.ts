@@ -54,6 +54,7 @@ export async function beginDrain(
   force: boolean,
 ): Promise<void> {
   const { metadata, erasureCode } = region
+  if (typeof what !== 'string') await requireNoDatabaseHost(region, what.nodeId)
   const drained = new Set<string>(drives.map(({ driveId }) => driveId))
   const obstacle = drainObstacle({
     drives: drivesOf(withSpaceDivided(await region.status())).filter(
@@ -73,6 +74,17 @@ export async function beginDrain(
     kind: 'drain-begun',
     text: `${name} is drained${force ? ', even if data is protected less afterwards' : ''}`,
   })
+}
+
+/** @throws AdminError if the node runs the embedded Postgres of its cluster */
+export async function requireNoDatabaseHost(
+  { metadata }: Pick<OperatedRegion, 'metadata'>,
+  nodeId: string,
+): Promise<void> {
+  if ((await metadata.nodes.databaseHost()) === nodeId)
+    throw new AdminError(
+      `node ${nodeId} runs the database. First run \`anvil admin metadata hand-over\` on the host that shall run it`,
+    )
 }
 
 export async function cancelDrain(

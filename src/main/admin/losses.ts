@@ -3,6 +3,7 @@ import { AnvilError } from '../../shared/errors.ts'
 import type { DriveId, NodeId } from '../../shared/ids.ts'
 import { AdminError } from '../../shared/admin-error.ts'
 import type { DriveRecord, LossCost } from '../metadata/contract.ts'
+import { requireNoDatabaseHost } from './drains.ts'
 import { noteOperator } from './journal.ts'
 import type { OperatedRegion } from './region.ts'
 
@@ -76,6 +77,7 @@ export async function takeDriveBack(region: Region, driveId: DriveId): Promise<v
  * @throws AdminError if there is no such node, if the node runs, or if data would be unreadable without its drives
  */
 export async function removeNode(region: Region, nodeId: string, { force, isThere }: GiveUp): Promise<string> {
+  await requireNoDatabaseHost(region, nodeId)
   const drives = await drivesNow(region, isThere)
   const cost = await costOfLosing(
     region,

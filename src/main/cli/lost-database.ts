@@ -7,7 +7,8 @@ import { join } from 'node:path'
 import type { Config } from '../config/contract.ts'
 import { AdminError } from '../../shared/admin-error.ts'
 import { DRIVE_FILE } from '../cluster/drives/drive-file.ts'
-import { hasDatabase } from '../postgres/embedded/restored-files.ts'
+import { KnownCluster } from '../cluster/known-cluster.ts'
+import { hasDatabase } from '../postgres/embedded/data-folder.ts'
 
 /**
  * Fails if the state folder has no database but the drives hold data. Call it before anything is created in the state
@@ -16,6 +17,8 @@ import { hasDatabase } from '../postgres/embedded/restored-files.ts'
  */
 export function requireNoLostDatabase({ globalDatabaseUrl, stateDir, dataDirs }: Config): void {
   if (globalDatabaseUrl !== null || hasDatabase(stateDir)) return
+  // In a cluster, another node may run the database. If not, this node waits, so that it can take part in a restore.
+  if (new KnownCluster(stateDir).nodeIds.length > 0) return
   const held = dataDirs.filter((path) => existsSync(join(path, DRIVE_FILE)))
   if (held.length === 0) return
   throw new AdminError(

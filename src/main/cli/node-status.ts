@@ -10,7 +10,13 @@ export class NoNodeError extends AdminError {}
  * Sends a request to the admin socket of the node, and returns the parsed JSON response.
  * @throws AdminError if no node runs on this state folder, or if it answers with an error
  */
-export function askNode(stateDir: string, method: 'GET' | 'POST', path: string, timeoutMs?: number): Promise<unknown> {
+export function askNode(
+  stateDir: string,
+  method: 'GET' | 'POST',
+  path: string,
+  timeoutMs?: number,
+  sent?: unknown,
+): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const call = http.request({ socketPath: adminSocketPath(stateDir), method, path }, (response) => {
       const chunks: Buffer[] = []
@@ -28,6 +34,6 @@ export function askNode(stateDir: string, method: 'GET' | 'POST', path: string, 
     })
     if (timeoutMs !== undefined)
       call.setTimeout(timeoutMs, () => call.destroy(new Error(`no answer within ${timeoutMs} ms`)))
-    call.end()
+    call.end(sent === undefined ? undefined : JSON.stringify(sent))
   })
 }

@@ -17,13 +17,16 @@ export function anvilCommand(): Command {
       '--init-cluster',
       "for the first node: create the databases' tables, the region and the first app; does no harm if they exist",
     )
+    .option('--join <token>', 'for a new host: join the cluster on which `anvil cluster invite` has printed the token')
     .allowExcessArguments(false)
     .addHelpText('after', '\n`anvil status` is short for `anvil admin status`.')
     .addHelpText('after', '\nSettings are environment variables: docs/reference/settings.md lists them.')
     .showHelpAfterError('(see anvil --help)')
     .helpCommand(true)
     .exitOverride()
-    .action(async (options: { initCluster?: boolean }) => (await import('./run-node.ts')).runNodeCommand(options))
+    .action(async (options: { initCluster?: boolean; join?: string }) =>
+      (await import('./run-node.ts')).runNodeCommand(options),
+    )
   addFileCommands(program)
   addModelCommands(program)
   addBenchCommands(program)

@@ -1,4 +1,4 @@
-/** `anvil [--init-cluster]`: runs a node until a signal or an error stops it. */
+/** `anvil [--init-cluster] [--join TOKEN]`: runs a node until a signal or an error stops it. */
 import { readKeyPair, requireUsable, type KeyPairFiles } from '../../shared/tls/pem-files.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { checkLastingFolders } from '../node/lasting-folders.ts'
@@ -13,13 +13,21 @@ import { localEndpoint, welcome } from './welcome.ts'
 
 const END_MS = 3000
 
-export async function runNodeCommand({ initCluster = false }: { initCluster?: boolean }): Promise<void> {
+export async function runNodeCommand({
+  initCluster = false,
+  join,
+}: {
+  initCluster?: boolean
+  join?: string
+}): Promise<void> {
   const { config: planned, slips } = requireConfig({ mayGenerate: 'unkept' })
   refuseSlipsAtFirstStart(planned, slips)
   const folderWarnings = checkLastingFolders(planned)
-  requireNoLostDatabase(planned)
   if (planned.tls !== null) await requireCertificate(planned.tls)
-  const { config, warnings } = requireConfig({ mayGenerate: true })
+  const token = join ?? planned.joinToken
+  if (token !== null) await (await import('./join.ts')).joinUnlessMember(planned, token)
+  requireNoLostDatabase(planned)
+  const { config, warnings, shared } = requireConfig({ mayGenerate: true })
   // Import these modules only here, so that other commands do not have to load the Rust addon and the HTTP server.
   const [{ startNode, StartError }, { createLogger }, { reportUnhandledRejections }] = await Promise.all([
     import('../node/node.ts'),
@@ -31,22 +39,28 @@ export async function runNodeCommand({ initCluster = false }: { initCluster?: bo
   for (const warning of [...warnings, ...folderWarnings]) logger.warn(warning)
   const stopping = stopSignal(logger)
 
+  let removeNote = (): void => {}
+  const note = (port: number): void => {
+    removeNote = leaveNote({ stateDir: config.stateDir, endpoint: localEndpoint(config, port), region: config.region })
+  }
   let node: RunningNode
   try {
-    node = await startNode(config, { initCluster, logger, signal: stopping })
+    node = await startNode(config, {
+      initCluster,
+      logger,
+      signal: stopping,
+      shared,
+      onWaiting: () => note(config.http.port),
+    })
   } catch (error) {
+    removeNote()
     if (stopping.aborted) return
     if (!(error instanceof StartError)) throw error
     for (const line of error.lines) process.stderr.write(`anvil: ${line}\n`)
     throw new ExitError(EXIT_USAGE)
   }
-  let removeNote: () => void
   try {
-    removeNote = leaveNote({
-      stateDir: config.stateDir,
-      endpoint: localEndpoint(config, node.port),
-      region: config.region,
-    })
+    note(node.port)
   } catch (error) {
     // Stop the node before throwing. Otherwise it would keep the process alive, and nothing would react to SIGTERM.
     await node.stop()

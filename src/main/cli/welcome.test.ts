@@ -13,7 +13,7 @@ const config = {
 } as unknown as Config
 const app = { accessKey: 'FIRSTKEY', secretKey: 'first-secret' }
 const text = (created: boolean, file: string | null): string =>
-  welcomeText(config, 9000, { embedded: {} as never, firstApp: { ...app, created, file } })
+  welcomeText(config, 9000, { runsDatabase: true, firstApp: { ...app, created, file } })
 
 test('a generated secret is printed once, with the file that keeps it', () => {
   assert.match(

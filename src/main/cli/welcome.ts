@@ -4,8 +4,11 @@ import { isatty } from 'node:tty'
 import type { Config } from '../config/contract.ts'
 import type { RunningNode } from '../node/node.ts'
 
-export function welcome(config: Config, { port, consolePort, databases, newRecoveryKey }: RunningNode): void {
-  const text = welcomeText(config, port, { ...databases, consolePort, newRecoveryKey })
+export function welcome(
+  config: Config,
+  { port, consolePort, databases, runsDatabase, newRecoveryKey }: RunningNode,
+): void {
+  const text = welcomeText(config, port, { ...databases, runsDatabase, consolePort, newRecoveryKey })
   // If standard output is not a terminal, it carries the JSON log. The welcome text then goes to standard error.
   const stream = isatty(1) ? process.stdout : process.stderr
   stream.write(text)
@@ -14,7 +17,8 @@ export function welcome(config: Config, { port, consolePort, databases, newRecov
 export function welcomeText(
   config: Config,
   port: number,
-  shown: Pick<RunningNode['databases'], 'firstApp' | 'embedded'> & {
+  shown: Pick<RunningNode['databases'], 'firstApp'> & {
+    runsDatabase: boolean
     consolePort?: number | null
     newRecoveryKey?: string | null
   },
@@ -27,7 +31,7 @@ export function welcomeText(
     ...consoleLine(config, shown.consolePort),
     `  data          ${config.dataDirs.join(', ') || 'none: this node serves the drives of other nodes'}`,
   ]
-  if (shown.embedded) lines.push(`  metadata      ${config.stateDir}/postgres (embedded Postgres)`)
+  if (shown.runsDatabase) lines.push(`  metadata      ${config.stateDir}/postgres (embedded Postgres)`)
   if (firstApp !== null) lines.push(`  access key    ${firstApp.accessKey}`, `  secret key    ${secretLine(firstApp)}`)
   if (newRecoveryKey)
     lines.push(

@@ -134,6 +134,7 @@ test('a member takes new shards once its shard plane answers', () => {
   set(member('b'))
   assert.deepEqual(told(), ['peer b b-1 192.0.2.1:7443', 'b-d on b'])
   assert.deepEqual(placeable(), ['me-d'])
+  assert.equal(drives.view().everTwoDrives, false, 'writes go on until then')
   answer('b', true)
   assert.deepEqual(placeable(), ['b-d', 'me-d'])
   assert.ok(drives.view().version > version)

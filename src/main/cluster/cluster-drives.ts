@@ -176,7 +176,7 @@ export class ClusterDrives extends EventEmitter<{ change: [] }> {
       })
     }
     this.#reachable = reachable.sort((a, b) => (a.driveId < b.driveId ? -1 : 1))
-    this.#refreshView(own.size + owners.size)
+    this.#refreshView()
   }
 
   /**
@@ -222,11 +222,12 @@ export class ClusterDrives extends EventEmitter<{ change: [] }> {
     }
   }
 
-  #refreshView(known: number): void {
+  #refreshView(): void {
     const drives: PlacementDrive[] = this.#reachable
       .filter((drive) => drive.placeable)
       .map(({ driveId, nodeId, zone, totalBytes }) => ({ driveId, nodeId, zone, totalBytes }))
-    const everTwoDrives = this.#view.everTwoDrives || this.#options.local.everTwoDrives || known > 1
+    // The drive of a new node counts only when it can be used. Otherwise writes would be refused until then.
+    const everTwoDrives = this.#view.everTwoDrives || this.#options.local.everTwoDrives || this.#reachable.length > 1
     const { version, ...before } = this.#view
     const space = driveSpace(
       this.#reachable.map((drive) => ({ ...drive, reserveBytes: reserveBytes(drive.totalBytes) })),

@@ -1,7 +1,10 @@
-/** Loads the settings of this process from its environment, its host, and the secrets in its state folder. */
+/** Loads the settings of this process from its environment, its host, and what its state folder keeps. */
 import { generateSecrets, keepSecrets, readSecrets, type GeneratedSecrets } from '../secrets/generated.ts'
+import { stateDir as stateDirOf } from './folders.ts'
+import { SECRET_VARIABLES, withKeptSettings } from './kept-settings.ts'
 import { loadConfig, type Environment, type LoadedConfig } from './load.ts'
 import { folderFacts, platformFacts } from './platform.ts'
+import { isSet, textOf } from './secret-file.ts'
 
 /**
  * Loads the settings. With the embedded Postgres, the secrets come from the state folder.
@@ -13,13 +16,16 @@ import { folderFacts, platformFacts } from './platform.ts'
  * @throws Error if the saved secrets are damaged, or cannot be read or written
  */
 export function loadNodeConfig(
-  env: Environment,
+  given: Environment,
   { mayGenerate, workingDir }: { mayGenerate: boolean | 'unkept'; workingDir?: string },
 ): LoadedConfig {
-  const facts = { ...platformFacts(), ...folderFacts(env), ...(workingDir === undefined ? {} : { workingDir }) }
+  const facts = { ...platformFacts(), ...folderFacts(given), ...(workingDir === undefined ? {} : { workingDir }) }
+  const folder = stateDirOf(textOf(given, 'ANVIL_STATE_DIR') ?? 'anvil-data', facts)
+  const env = 'value' in folder ? withKeptSettings(given, folder.value) : given
   const fresh = generateSecrets()
   const loaded = loadConfig(env, facts, fresh)
   if ('mistakes' in loaded || loaded.config.globalDatabaseUrl !== null || mayGenerate === 'unkept') return loaded
+  if (env !== given && SECRET_VARIABLES.every((name) => isSet(env, name))) return loaded
   const kept = mayGenerate ? keepSecrets(loaded.config.stateDir, fresh) : requireSecrets(loaded.config.stateDir)
   return loadConfig(env, facts, kept)
 }

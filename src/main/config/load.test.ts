@@ -70,6 +70,7 @@ test('an empty environment gives the documented defaults', () => {
     quicBindAddr: '/ip4/0.0.0.0/udp/7443/quic-v1',
     publicAddrs: ['/ip4/192.0.2.7/udp/7443/quic-v1'],
     publicGrpcAddr: 'http://192.0.2.7:50051',
+    joinToken: null,
     mdns: true,
     bootstrapAddrs: [],
     dataDirs: ['/srv/anvil/anvil-data/drive1'],

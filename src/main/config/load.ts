@@ -12,8 +12,13 @@ import { leftoverSyntax, meantSetting, NO_COMMENT } from './slips.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
-/** `slips` are those of the warnings that a node's first start refuses (slips.ts). */
-export type LoadedConfig = { config: Config; warnings: string[]; slips: string[] } | { mistakes: ConfigMistake[] }
+/**
+ * `slips` are those of the warnings that a node's first start refuses (slips.ts). `shared` has the text of each setting
+ * that is set and is the same on every node.
+ */
+export type LoadedConfig =
+  | { config: Config; warnings: string[]; slips: string[]; shared: Record<string, string> }
+  | { mistakes: ConfigMistake[] }
 
 const NOT_UTF8 =
   'the file is binary or UTF-16. Its bytes are the secret, and not the text that an editor shows. ' +
@@ -29,6 +34,7 @@ export function loadConfig(env: Environment, facts: PlatformFacts, generated: Ge
   const warnings: string[] = []
   const slips: string[] = []
   const known = new Set<string>()
+  const shared: Record<string, string> = {}
   const ownServers = namesServers(env)
 
   const read = <T>(variable: string, setting: Setting<T>): T => {
@@ -61,6 +67,7 @@ export function loadConfig(env: Environment, facts: PlatformFacts, generated: Ge
         return mistake(`set, since ${setting.together} is`)
       return setting.unset
     }
+    if (setting.shared) shared[variable] = text
     const result = setting.read(text)
     if ('value' in result && result.warning !== undefined) warnings.push(`${variable}: ${result.warning}`)
     const form = fromFile === null ? leftoverSyntax(env[variable]!, 'value' in result ? result.value : text) : null
@@ -78,7 +85,7 @@ export function loadConfig(env: Environment, facts: PlatformFacts, generated: Ge
   const config = readSettings(read, facts, generated)
   if (mistakes.length > 0) return { mistakes }
   for (const { line, isSlip } of unknownVariables(env, known)) (isSlip ? slips : warnings).push(line)
-  return { config, warnings: [...warnings, ...slips], slips }
+  return { config, warnings: [...warnings, ...slips], slips, shared }
 }
 
 /**

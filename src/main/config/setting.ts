@@ -34,6 +34,8 @@ export interface Setting<T> {
    * no longer talk to nodes of earlier releases.
    */
   verbatim?: boolean
+  /** The setting is the same on every node of a region. So a host that joins by a token gets it. */
+  shared?: true
   /**
    * If set, this setting is required when the node uses external Postgres servers. The text describes a valid value,
    * for the error message.

@@ -52,6 +52,7 @@ export function readSettings(setting: ReadSetting, facts: PlatformFacts, generat
   const tls = tlsFiles(setting, facts)
   const oidcClients = setting<OidcClient[]>('ANVIL_OIDC_CLIENTS', {
     group: 'Security',
+    shared: true,
     meaning:
       'Sign-in to the console with OpenID Connect: the issuer URLs of the providers with your client and its ' +
       'secret, separated by commas, such as `https://CLIENT:SECRET@id.example.org/realms/main` ([iam](iam.md)). ' +

@@ -3,6 +3,7 @@
  * then refuses to start without GLOBAL_DATABASE_URL and REGIONAL_DATABASE_URL. Otherwise it would use an outdated or
  * empty embedded Postgres, and two databases would describe the same drives.
  */
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ClientConfig } from 'pg'
 import { describe } from '../postgres/connection.ts'
@@ -22,6 +23,9 @@ export function rememberExternalDatabases(
 }
 
 export const hasUsedExternalDatabases = (stateDir: string): boolean => readPrivateFile(fileOf(stateDir)) !== null
+
+/** Call this when a restore has brought the metadata into an embedded Postgres. */
+export const forgetExternalDatabases = (stateDir: string): void => rmSync(fileOf(stateDir), { force: true })
 
 /** Refuses the embedded Postgres if the metadata has moved to external servers. @throws DeploymentError */
 export function refuseEmbeddedAfterMove(stateDir: string): void {

@@ -6,11 +6,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClientConfig } from 'pg'
 import type { DeploymentId } from '../../shared/ids.ts'
 import type { Config } from '../config/contract.ts'
-import { clientConfigOfUrl, describe, isUnavailable, withClient } from '../postgres/connection.ts'
+import { describe, isUnavailable, withClient } from '../postgres/connection.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { migrate, MIGRATIONS, SchemaError, schemaState } from '../postgres/migrate.ts'
-import { lockState } from '../postgres/embedded/state-lock.ts'
-import { EMBEDDED_DATABASES, startEmbeddedPostgres, type EmbeddedPostgres } from '../postgres/embedded/supervisor.ts'
 import { ofDeployment, unlessEmpty } from '../postgres/own-databases.ts'
 import { checkDatabase } from '../postgres/requirements.ts'
 import { whileAway } from '../postgres/while-away.ts'
@@ -26,25 +24,23 @@ import {
 } from './deployment.ts'
 import { firstAppFile } from './first-app-file.ts'
 import { reconcileFirstKeys } from './iam/first-keys.ts'
-import { rememberExternalDatabases, refuseEmbeddedAfterMove } from './external-databases.ts'
+import { rememberExternalDatabases } from './external-databases.ts'
 
-export interface PreparedDatabases {
-  /** Connections with these settings use a database only while it holds the deployment (rule `own-deployment`). */
+export interface Servers {
   global: ClientConfig
   regional: ClientConfig
-  /** The embedded Postgres; null if the databases are on servers of the operator. */
-  embedded: EmbeddedPostgres | null
+  /** Whether the databases are in the embedded Postgres of this node, or of another one. */
+  isEmbedded: boolean
+}
+
+/** Connections with these settings use a database only while it holds the deployment (rule `own-deployment`). */
+export interface PreparedDatabases extends Servers {
   deploymentId: DeploymentId
   /**
    * The keys of the deployment's first user, or null if this node does not have them. `created` is true if this start
    * of the node has created that user. The keys are then printed for the operator.
    */
   firstApp: (Credentials & { created: boolean; file: string | null }) | null
-  /**
-   * Stops the embedded Postgres and unlocks the state folder. Call it when nothing uses the databases any more.
-   * Idempotent.
-   */
-  stop(): Promise<void>
 }
 
 export interface PrepareOptions {
@@ -61,66 +57,28 @@ const RETRY_MS = 1000
 const LOG_EVERY_MS = 30_000
 
 /**
- * Locks the state folder, starts the embedded Postgres if the settings name no database, and waits for databases that
- * cannot be reached yet. With `initCluster` it creates what is missing; without, it waits for a deployment.
- * @throws AdminError, StateInUseError, SchemaError, DeploymentError: the message is for the operator
+ * Waits for databases that cannot be reached yet. With `initCluster` it creates what is missing; without, it waits for a
+ * deployment.
+ * @throws AdminError, SchemaError, DeploymentError: the message is for the operator
  */
-export async function prepareDatabases(config: Config, options: PrepareOptions): Promise<PreparedDatabases> {
+export async function prepareDatabases(
+  config: Config,
+  found: Servers,
+  options: PrepareOptions,
+): Promise<PreparedDatabases> {
   const { logger, signal } = options
-  const lock = await lockState(config.stateDir, 'node', { signal })
-  const undo: (() => void | Promise<void>)[] = [() => lock.release()]
-  const stop = async (): Promise<void> => {
-    for (let step = undo.pop(); step; step = undo.pop()) await step()
-  }
-  try {
-    const servers = unlessEmpty(await findServers(config, logger, signal), options.ownedFolders ?? [])
-    undo.push(() => servers.stop())
-    const begun = options.initCluster ? await begin(config, servers, options) : await join(config, servers, options)
-    await whenReachable(servers.global, logger, signal, () =>
-      withClient(servers.global, (client) => reconcileFirstKeys(client, config, logger)),
-    )
-    await whenReachable(servers.regional, logger, signal, () =>
-      withClient(servers.regional, (client) => claimRegionalDatabase(client, begun.deploymentId, config.region)),
-    )
-    if (servers.embedded === null) rememberExternalDatabases(config.stateDir, servers)
-    const global = ofDeployment(servers.global, 'global', begun.deploymentId)
-    const regional = ofDeployment(servers.regional, 'regional', begun.deploymentId)
-    return { global, regional, embedded: servers.embedded, ...begun, stop }
-  } catch (error) {
-    await stop()
-    throw error
-  }
-}
-
-interface Servers {
-  global: ClientConfig
-  regional: ClientConfig
-  embedded: EmbeddedPostgres | null
-  stop(): Promise<void>
-}
-
-async function findServers(config: Config, logger: Logger, signal?: AbortSignal): Promise<Servers> {
-  if (config.globalDatabaseUrl !== null && config.regionalDatabaseUrl !== null) {
-    return {
-      global: clientConfigOfUrl(config.globalDatabaseUrl),
-      regional: clientConfigOfUrl(config.regionalDatabaseUrl),
-      embedded: null,
-      stop: async () => {},
-    }
-  }
-  refuseEmbeddedAfterMove(config.stateDir)
-  const postgres = await startEmbeddedPostgres({
-    stateDir: config.stateDir,
-    logger,
-    connections: config.databaseConnections.total,
-    signal,
-  })
-  return {
-    global: postgres.clientConfig(EMBEDDED_DATABASES.global),
-    regional: postgres.clientConfig(EMBEDDED_DATABASES.regional),
-    embedded: postgres,
-    stop: () => postgres.stop(),
-  }
+  const servers = unlessEmpty(found, options.ownedFolders ?? [])
+  const begun = options.initCluster ? await begin(config, servers, options) : await join(config, servers, options)
+  await whenReachable(servers.global, logger, signal, () =>
+    withClient(servers.global, (client) => reconcileFirstKeys(client, config, logger)),
+  )
+  await whenReachable(servers.regional, logger, signal, () =>
+    withClient(servers.regional, (client) => claimRegionalDatabase(client, begun.deploymentId, config.region)),
+  )
+  if (!servers.isEmbedded) rememberExternalDatabases(config.stateDir, servers)
+  const global = ofDeployment(servers.global, 'global', begun.deploymentId)
+  const regional = ofDeployment(servers.regional, 'regional', begun.deploymentId)
+  return { global, regional, isEmbedded: servers.isEmbedded, ...begun }
 }
 
 type Begun = Pick<PreparedDatabases, 'deploymentId' | 'firstApp'>
@@ -148,7 +106,7 @@ async function begin(config: Config, servers: Servers, { logger, signal }: Prepa
 }
 
 async function join(config: Config, servers: Servers, { logger, signal }: PrepareOptions): Promise<Begun> {
-  const { global, regional, embedded } = servers
+  const { global, regional, isEmbedded } = servers
   const id = await waitForDeployment(config, servers, logger, signal)
   await whenReachable(global, logger, signal, () =>
     withClient(global, async (client) => {
@@ -164,7 +122,7 @@ async function join(config: Config, servers: Servers, { logger, signal }: Prepar
   await whenReachable(regional, logger, signal, async () => {
     const state = await schemaState(regional, MIGRATIONS.regional)
     // An empty or embedded database is migrated here. An external database that is in use is migrated by the operator.
-    if (state.empty || embedded !== null) await migrate(regional, MIGRATIONS.regional, logger)
+    if (state.empty || isEmbedded) await migrate(regional, MIGRATIONS.regional, logger)
     else requireMigrated('regional', regional, state.pending)
   })
   await checkServers(servers, logger, signal)
@@ -172,19 +130,19 @@ async function join(config: Config, servers: Servers, { logger, signal }: Prepar
 }
 
 async function checkServers(servers: Servers, logger: Logger, signal?: AbortSignal): Promise<void> {
-  if (servers.embedded !== null) return
+  if (servers.isEmbedded) return
   for (const kind of ['global', 'regional'] as const)
     await whenReachable(servers[kind], logger, signal, () => checkDatabase(servers[kind], kind, logger))
 }
 
 async function waitForDeployment(
   config: Config,
-  { global, embedded }: Servers,
+  { global, isEmbedded }: Servers,
   logger: Logger,
   signal?: AbortSignal,
 ): Promise<DeploymentId> {
   const look = async (): Promise<DeploymentId | null> => {
-    if (embedded !== null) await migrate(global, MIGRATIONS.global, logger)
+    if (isEmbedded) await migrate(global, MIGRATIONS.global, logger)
     const state = await schemaState(global, MIGRATIONS.global)
     if (state.empty) return null
     requireMigrated('global', global, state.pending)
@@ -195,12 +153,11 @@ async function waitForDeployment(
     if (id !== null) return id
     if (performance.now() - loggedMs > LOG_EVERY_MS) {
       loggedMs = performance.now()
-      const what =
-        embedded !== null
-          ? `there is no deployment in ${config.stateDir} (ANVIL_STATE_DIR) yet; ` +
-            `stop this process and start it with --init-cluster to make one`
-          : `the global database ${describe(global)} holds no deployment yet; ` +
-            `waiting until its first node was started with --init-cluster`
+      const what = isEmbedded
+        ? `there is no deployment in ${config.stateDir} (ANVIL_STATE_DIR) yet; ` +
+          `stop this process and start it with --init-cluster to make one`
+        : `the global database ${describe(global)} holds no deployment yet; ` +
+          `waiting until its first node was started with --init-cluster`
       logger.warn({}, what)
     }
     await sleep(RETRY_MS, undefined, { signal })

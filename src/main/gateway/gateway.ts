@@ -4,7 +4,7 @@
  * ends: if sockets are still open then, libuv aborts the process.
  */
 import { MANY_REQUESTS_WAITING, MEMORY_SCARCE_ABOVE, MEMORY_WAIT_MS } from '../../shared/limits.ts'
-import { assert } from '../../shared/errors.ts'
+import { AnvilError, assert } from '../../shared/errors.ts'
 import { DAY_MS } from '../../shared/s3/lifecycle.ts'
 import { LinkedList } from '../../shared/linked-list.ts'
 import type { Logger } from '../../shared/logger.ts'
@@ -178,6 +178,7 @@ class S3Gateway implements Gateway {
     health,
     ready,
     patienceMs,
+    requireLease,
   }: GatewayOptions): RequestHandler {
     return new RequestHandler({
       store,
@@ -204,7 +205,10 @@ class S3Gateway implements Gateway {
       notificationTargets,
       patienceMs: patienceMs ?? PATIENCE_MS,
       now: this.#now,
-      draining: () => this.#draining !== null,
+      requireServing: () => {
+        if (this.#draining !== null) throw new AnvilError('ShuttingDown', 'this node is shutting down')
+        requireLease?.()
+      },
       health: health ?? (() => ({ ok: true, body: { status: 'ok' } })),
       ready:
         ready ??

@@ -4,7 +4,6 @@
  * For speed, a step returns a promise only if it has to wait. So most requests get as far as their database query
  * synchronously, inside the callback of the HTTP server.
  */
-import { AnvilError } from '../../shared/errors.ts'
 import type { MaybePromise } from '../../shared/maybe-promise.ts'
 import { identityOf } from '../access/index.ts'
 import { noSuchBucket, S3Error, toS3Error } from '../s3/errors.ts'
@@ -48,7 +47,8 @@ export interface HandlerComponents extends CallComponents {
   s3Domain: string | null
   websiteDomain: string | null
   answers: Answered
-  draining: () => boolean
+  /** Throws if the node must not serve requests now. */
+  requireServing: () => void
   health: () => MaybePromise<GatewayHealth>
   ready: () => MaybePromise<GatewayHealth>
 }
@@ -92,7 +92,7 @@ export class RequestHandler {
   }
 
   async #answerWithToken(request: ClientRequest, token: string | undefined): Promise<Answer> {
-    if (this.#components.draining()) throw shuttingDown()
+    this.#components.requireServing()
     const { method, rawPath, rawQuery, headers } = request.served.head
     const address = (request.address = parseAddress('', rawPath, null))
     request.bucketName = address.bucket
@@ -134,7 +134,7 @@ export class RequestHandler {
     const address = control?.address ?? parseAddress(host, head.rawPath, s3Domain)
     if (!address.virtualHost && isProbe(head))
       return this.#isForHub(request) ? this.#hub(request) : this.#probe(request)
-    if (components.draining()) throw shuttingDown()
+    components.requireServing()
     if (mayBeAdmin && hasMinioAdminPath(address)) return this.#minioAdminOrS3(request, address)
     request.address = address
     request.bucketName = address.bucket
@@ -309,10 +309,10 @@ export class RequestHandler {
   /** Answers a request to a bucket's website. Such requests are always anonymous, even if they have a signature. */
   async #visit(request: ClientRequest, { bucket: bucketName, key }: Address): Promise<Answer> {
     const { head } = request.served
-    const { directory, draining, admission, websites } = this.#components
+    const { directory, requireServing, admission, websites } = this.#components
     request.isVisit = true
     request.bucketName = bucketName
-    if (draining()) throw shuttingDown()
+    requireServing()
     const operation = { GET: getObject, HEAD: headObject }[head.method]
     if (operation === undefined)
       throw new S3Error('MethodNotAllowed', 405, 'The specified method is not allowed against this resource.')
@@ -343,7 +343,7 @@ export class RequestHandler {
 
   #hub(request: ClientRequest): Promise<Answer> {
     request.operation = HUB_OPERATION
-    if (this.#components.draining()) throw shuttingDown()
+    this.#components.requireServing()
     return answerHub(this.#components, request)
   }
 
@@ -358,8 +358,6 @@ export class RequestHandler {
     return jsonAnswer(answer.body, answer.ok ? 200 : 503)
   }
 }
-
-const shuttingDown = (): AnvilError => new AnvilError('ShuttingDown', 'this node is shutting down')
 
 async function endWorkAfter(request: ClientRequest, work: Promise<unknown>): Promise<void> {
   await work

@@ -21,6 +21,7 @@ import type { BucketMoveTable } from './region/bucket-move-model.ts'
 import type {
   DatabaseGuard,
   DriveTable,
+  InvitationTable,
   JournalTable,
   LeaseTable,
   NodeTable,
@@ -73,6 +74,7 @@ export interface ObjectMetadata {
   inventories: InventoryTable
   imports: ImportTable
   journal: JournalTable
+  invitations: InvitationTable
   database: DatabaseGuard
   verdicts: VerdictTable
   stamps: StampTable

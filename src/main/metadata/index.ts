@@ -23,6 +23,7 @@ import { Ledger } from './commit/ledger.ts'
 import { Leases } from './region/leases.ts'
 import { Imports } from './features/imports.ts'
 import { Inventories } from './features/inventories.ts'
+import { Invitations } from './region/invitations.ts'
 import { Journals } from './region/journal.ts'
 import { Lifecycle } from './features/lifecycle.ts'
 import { Listing } from './objects/listing.ts'
@@ -212,6 +213,7 @@ function regionTables({ options, pools: { background, lease }, forBackground, gr
     drives: new Drives(lease, background, forBackground.transactions),
     leases: new Leases(lease),
     journal: new Journals(background),
+    invitations: new Invitations(background),
     partitionReports: new PartitionReports(background),
     workState: new WorkState(lease),
     bucketMoves: new BucketMoves(forBackground, groups),

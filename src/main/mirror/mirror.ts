@@ -1,32 +1,51 @@
 /**
- * The metadata mirror protects the embedded Postgres, which keeps all metadata on one disk. The mirror stores backups
- * of Postgres and its write-ahead log (WAL) on the drives. Every commit waits until its WAL is on the drives
- * (rule `metadata-copies`). If the disk of Postgres is lost, embedded-restore.ts uses the mirror to bring back every
- * acknowledged write.
+ * The metadata mirror of a running node: its backups, its status, and what it asks of garbage collection. README.md has
+ * the overview.
  */
-import type { DriveId } from '../../shared/ids.ts'
-import { GIB } from '../../shared/limits.ts'
-import type { Logger } from '../../shared/logger.ts'
-import type { Native } from '../../shared/native.ts'
-import type { StorageRuntime } from '../node/threads/runtime.ts'
 import { AdminError } from '../../shared/admin-error.ts'
-import { metadataBackups, type MetadataBackups } from './backups/metadata-backups.ts'
-import { noteGap } from './backups/stored-backups.ts'
+import type { DeploymentId, DriveId } from '../../shared/ids.ts'
+import { GIB, MIB } from '../../shared/limits.ts'
+import type { Damage } from '../../shared/native.ts'
+import { callKind } from '../cluster/calls.ts'
+import type { ReachableDrive } from '../cluster/cluster-drives.ts'
+import { reserveBytes } from '../cluster/drives/local-drives.ts'
+import type { ObjectMetadata } from '../metadata/contract.ts'
 import { writeSystemBlobs } from '../objects/system-blobs.ts'
-import { withBaseBackup } from './backups/base-backup.ts'
-import { DATABASE_USER, STANDBY } from '../postgres/embedded/settings.ts'
-import type { EmbeddedPostgres } from '../postgres/embedded/supervisor.ts'
+import type { PlacementGroups } from '../placement/groups.ts'
+import { withClient } from '../postgres/connection.ts'
+import { STANDBY } from '../postgres/embedded/settings.ts'
 import { recoveryKey } from '../secrets/recovery-kit.ts'
-import { mirrorDrives, type MirrorDriveOptions, type MirrorDrives } from './drives.ts'
-import { caughtUp, walWatch } from './log/lone-log.ts'
+import { MAX_RATE_KBPS, withBaseBackup } from './backups/base-backup.ts'
+import { DamagedWal } from './backups/damaged-wal.ts'
+import { loneCoverage } from './backups/lone-backups.ts'
+import { metadataBackups, type BackupServer, type MetadataBackups } from './backups/metadata-backups.ts'
+import { newestOf, noteGap, type BackupOrigin } from './backups/stored-backups.ts'
+import type { MirrorHost } from './host.ts'
+import type { ClusterPlan } from './log/keeper.ts'
+import type { MirrorLogs } from './log/logs.ts'
+import { caughtUp, loneLog, type LoneLog } from './log/lone-log.ts'
+import { lacksHolders } from './log/protection.ts'
+import { mirrorSize } from './log/quorum.ts'
+import { readRoster, setsOf } from './log/roster.ts'
+import { loginOf } from './log/server-facts.ts'
+import type { ServerWatch } from './log/server-watch.ts'
+import type { DatabasePlace } from './place/database-place.ts'
+import { clusterVerdicts, type DatabaseVerdict, type Verdicts } from './verdicts.ts'
 
-export interface MetadataMirrorOptions extends MirrorDriveOptions {
-  native: Native
-  postgres: EmbeddedPostgres
-  storage: StorageRuntime
-  logger: Logger
+export interface MetadataMirrorOptions {
+  node: MirrorHost
+  place: DatabasePlace
+  logs: MirrorLogs
+  deploymentId: DeploymentId
+  metadata: ObjectMetadata
+  groups: PlacementGroups
+  /** The drives of the region that can be read. */
+  reachable(): readonly ReachableDrive[]
+  /** The nodes that are alive and are not stopping, with the ids of their processes. */
+  running(): ClusterPlan['candidates']
 }
 
+/** The mirror on this node's own drives. */
 export interface MirrorStatus {
   wanted: number
   /** The drives that hold the complete Postgres write-ahead log (WAL) since the newest backup. */
@@ -44,166 +63,339 @@ export interface MirrorStatus {
   backupMs: number | null
 }
 
-export interface MetadataMirror {
+/** Stores a backup now, if the node is the one that makes them. */
+const STORE = callKind<null, { exportedMs: number; bytes: number } | null>('mirror/store', 24 * 3_600_000)
+
+/** The maximum size of one blob of a backup. A larger backup is split into several blobs. */
+const MAX_BLOB_BYTES = 4 * GIB
+/**
+ * A drive counts as nearly full this many bytes before it would refuse data. The margin is larger than one segment file
+ * (a file that holds many shards), because a drive allocates such a file in one step.
+ */
+const LARGE_SHARD_BYTES = 128 * MIB
+/** How old the last look at the servers may be for a status. */
+const FRESH_MS = { mirrored: 1000, unmirrored: 10_000 }
+const ONE_COPY =
+  'there is only one copy of the metadata, on the disk of ANVIL_STATE_DIR: no drive holds its log and a backup'
+
+export class MetadataMirror {
+  readonly backups: MetadataBackups
+  /** The recovery key, if this start has generated it. The node then prints it once. */
+  newRecoveryKey: string | null = null
+  readonly #options: MetadataMirrorOptions
+  readonly #lone: LoneLog
+  readonly #damagedWal = new DamagedWal()
+  /** The embedded Postgres, while no watch looks at it. */
+  #embedded: { origin: BackupOrigin; systemId: string } | null = null
+  #hasPeers = false
+  #isStarted = false
+  #lastShortMs = 0
+
+  constructor(options: MetadataMirrorOptions) {
+    const { node, place, logs, metadata, groups, deploymentId } = options
+    const { native, logger } = node
+    this.#options = options
+    this.#lone = loneLog({
+      node,
+      postgres: () => (this.#wanted() === 0 ? null : place.embedded),
+      receiver: logs.regional.receiver,
+      chooseDrives: () => this.#chooseDrives(),
+      isStarted: () => this.#isStarted,
+    })
+    const drives = (): ReachableDrive[] => this.#usable()
+    this.backups = metadataBackups({
+      metadata,
+      logger,
+      list: logs.list,
+      servers: () => this.#servers(),
+      restorableSinceMs: () => this.restorableSinceMs(),
+      write: (bytes) => writeSystemBlobs({ native, groups, metadata, drives, maxBlobBytes: MAX_BLOB_BYTES }, bytes),
+    })
+    logs.late = { deploymentId, plan: () => this.#plan(), loneCopies: () => this.#wanted() }
+    node.calls.handle(STORE, async () => {
+      const made = this.#servers().length === 0 ? [] : await this.backups.store()
+      if (made.length === 0) return null
+      return { exportedMs: made[0]!.storedMs, bytes: made.reduce((sum, { bytes }) => sum + bytes, 0) }
+    })
+  }
+
   /**
-   * The recovery key, which decrypts the copy of the node's secrets on the drives. It is set only if the key was
-   * generated during this start, so that the node prints it once. Otherwise it is null.
+   * Call this when the node has found its peers. From then on, a commit of an embedded Postgres is acknowledged only
+   * when it is on the drives. If that cannot begin, the node still runs, and `warnings()` reports the problem.
    */
-  readonly newRecoveryKey: string | null
-  backups: MetadataBackups
-  /**
-   * Starts to copy the metadata to the drives. From then on, a commit is acknowledged only when it is on the drives. If
-   * the copying cannot start, the node still runs, and `warning()` reports the problem.
-   */
-  start(): Promise<void>
-  status(): MirrorStatus
-  /**
-   * Returns a warning text if metadata would be lost together with the disk of the state folder. Otherwise returns ''.
-   */
-  warning(): string
-  /**
-   * Whether enough drives hold the Postgres write-ahead log (WAL). Enough means the configured number of copies, or all
-   * usable drives if there are fewer.
-   */
-  isMirrored(): boolean
+  async start(): Promise<void> {
+    const { node, place, logs } = this.#options
+    this.#hasPeers = true
+    if (place.host === null || node.cluster.content !== null) await logs.look()
+    if (place.embedded !== null) await this.#startEmbedded()
+    this.#isStarted = true
+    if (place.host !== null) this.#lone.watch()
+  }
+
+  /** Stops the mirror. Call it before the drives are closed. */
+  async stop(): Promise<void> {
+    await this.#lone.stop()
+    await this.#options.logs.each((watch) => watch.leave())
+  }
+
+  /** The state of the mirror on this node's drives, or null if this node does not run the embedded Postgres. */
+  status(): MirrorStatus | null {
+    const { node, place, logs } = this.#options
+    if (place.embedded === null) return null
+    const held = this.#held()
+    return {
+      wanted: this.#isAlone() ? this.#wanted() : logs.regional.state!.roster.drives_per_host,
+      drives: held,
+      onOtherDisks: node.drives.open().some((one) => held.includes(one.driveId!) && !node.drives.isOnStateDisk(one)),
+      restorableSinceMs: logs.list.stored.at(-1)?.storedMs ?? null,
+      backupMs: logs.list.stored[0]?.storedMs ?? null,
+    }
+  }
+
+  /** Looks at the servers, unless the last look is recent. */
+  async refresh(): Promise<void> {
+    const { logs } = this.#options
+    const { state, lookedMs, failure } = logs.regional
+    const freshMs = FRESH_MS[state === null ? 'unmirrored' : 'mirrored']
+    if (logs.isWatching && failure === '' && performance.now() - lookedMs > freshMs) await logs.look()
+  }
+
+  /** What protects each database, as of the last look. */
+  verdicts(): Verdicts {
+    const { node, place, logs, reachable } = this.#options
+    if (!this.#isAlone()) return clusterVerdicts({ node, place, logs, drives: reachable() })
+    const drives = this.#lone.commitsWait() ? this.#held().length : 0
+    const lone: DatabaseVerdict = {
+      protection: drives === 0 ? 'one copy' : `mirrored on ${drives} of this host's drives`,
+      hostsMayFail: 0,
+      warning: this.#isStarted && this.#wanted() > 0 && drives === 0 ? ONE_COPY : '',
+    }
+    const others = this.#options.running().length > 1
+    const warning = lone.warning || (others ? 'the metadata is on one host only: its loss would lose every object' : '')
+    return { regional: { ...lone, warning }, global: { ...lone, warning: '' } }
+  }
+
+  warnings(): string[] {
+    const { logs, node } = this.#options
+    const { regional, global } = this.verdicts()
+    const isMirrored = logs.regional.state !== null || node.cluster.lockedBy !== null
+    return [isMirrored ? logs.obstacle : '', regional.warning, global.warning].filter((line) => line !== '')
+  }
+
+  /** Whether the mirror needs no drained drive. */
+  isMirrored(): boolean {
+    const { node, logs } = this.#options
+    if (!this.#isStarted) return false
+    if (this.#isAlone()) return this.#held().length >= Math.min(this.#wanted(), node.drives.walDrives().length)
+    const unfit = this.#plan()!.unfit
+    const { regional, global } = this.verdicts()
+    const isOnDrained = logs.mirrored.some(({ state }) => state!.roster.members.some((one) => unfit.has(one)))
+    return !this.#isOn() || (!isOnDrained && regional.warning === '' && global.warning === '')
+  }
+
   /**
    * Returns the earliest time to which a restore must be possible. Data that was deleted after that time stays on the
-   * drives.
+   * drives. While a drive is nearly full, the result is the current time, so that all deleted data can be removed. Free
+   * space matters more than the ability to restore an earlier moment.
    */
-  restorableSinceMs(): number
+  restorableSinceMs(): number {
+    const { node, place, reachable } = this.#options
+    if (!this.#isOn()) return place.host === null ? Number.MAX_SAFE_INTEGER : Date.now()
+    // The state `full` alone is not enough: a drive already refuses large shards before it reaches that state.
+    const isShort = ({ state, freeBytes, totalBytes }: ReachableDrive): boolean =>
+      state === 'full' || freeBytes < 1.25 * reserveBytes(totalBytes) + LARGE_SHARD_BYTES
+    if (reachable().some(isShort)) this.#lastShortMs = Date.now()
+    return Math.max(this.#lastShortMs, Date.now() - node.config.undeleteMs)
+  }
+
   /**
    * Returns the reason why shards of deleted objects must not be removed now, or '' if removing them is safe. It is
    * unsafe while the mirror does not work, because a restore could bring the deleted objects back.
    */
-  removalRisk(): string
-  /** Stops the mirror. Call it before the drives are closed. */
-  stop(): Promise<void>
-}
-
-/** The maximum size of one blob of a backup. A larger backup is split into several blobs. */
-const MAX_BLOB_BYTES = 4 * GIB
-/** The speed limit for reading the database during a backup, so that the disk stays fast enough for requests. */
-const MAX_RATE_KBPS = 200 * 1024
-
-export function metadataMirror(options: MetadataMirrorOptions): MetadataMirror {
-  const { native, postgres, storage, stateDir, logger } = options
-  const drives = mirrorDrives(options, storage.groups)
-  const { open, readable, walDrives, isOnStateDisk, wanted, restorableSinceMs } = drives
-  const backups = baseBackups(options, drives)
-  /** Whether `start` has finished. */
-  let started = false
-  let newRecoveryKey: string | null = null
-  const wal = walWatch(options, drives, () => started)
-
-  /** Returns the drives that hold the complete Postgres write-ahead log (WAL) since the newest backup. */
-  const held = (): DriveId[] => {
-    const [newest] = backups.stored
-    const { copies, timeline } = native.walStatus()
-    if (newest === undefined || newest.start.timeline !== timeline) return []
-    return copies.filter(({ since }) => since <= newest.start.position).map(({ driveId }) => driveId as DriveId)
+  removalRisk(): string {
+    const { place, logs, reachable } = this.#options
+    if (!this.#isStarted)
+      return place.host === null ? '' : 'the node is starting, and the drives do not hold the metadata yet'
+    // If a drive is full, allow the removal of shards even without a working mirror. Otherwise no space could ever be
+    // freed on that drive.
+    if (!this.#isOn() || reachable().some(({ state }) => state === 'full')) return ''
+    if (this.#isAlone()) return this.verdicts().regional.warning === ONE_COPY ? ONE_COPY : ''
+    const { regional } = logs
+    return regional.state?.roster.members.some((one) => regional.isLive(one)) ? '' : 'no node receives the metadata'
   }
 
-  const warning = (): string => {
-    if (!started || wanted() === 0 || (wal.commitsWait() && held().length > 0)) return ''
-    return 'there is only one copy of the metadata, on the disk of ANVIL_STATE_DIR: no drive holds its log and a backup'
+  /** Call this for each damaged shard. If it is WAL that the newest backup needs, a new backup becomes due. */
+  damaged(damage: Damage): void {
+    if (this.#isAlone()) this.#damagedWal.add(damage)
+    else for (const { receiver } of this.#options.logs.mirrored) receiver.damaged(damage)
   }
 
-  return {
-    backups,
-    get newRecoveryKey() {
-      return newRecoveryKey
-    },
-    async start() {
-      if (wanted() === 0) {
-        // The mirror is turned off, but the drives may still hold an older mirror. Record on them that it is incomplete
-        // from now on, so that a restore knows that commits are missing.
-        await noteGap(native, readable())
-        started = true
-        return
-      }
-      native.setWalDrives(walDrives(), wanted())
-      const { key, isNew } = recoveryKey(stateDir)
-      if (isNew) newRecoveryKey = key
-      try {
-        await backups.look()
-        native.startWal({
-          socket: postgres.socket,
-          user: DATABASE_USER,
-          slot: STANDBY,
-          backup: backups.stored[0]?.start,
-        })
-        await caughtUp(options)
-        await wal.check()
-        await backups.ensure()
-      } catch (error) {
-        // Log the error, but continue without a working mirror. The cause may be full drives, and the node must start
-        // even then, so that users can delete objects to free space.
-        logger.error(
-          { err: error },
-          'there is only one copy of the metadata for now: its log or a backup could not be written to the drives',
+  /** Stores a backup on the drives now, for `anvil admin metadata store-export`. @throws AdminError */
+  async storeBackup(): Promise<{ exportedMs: number; bytes: number }> {
+    const { node, place, logs } = this.#options
+    await this.refresh()
+    if (!this.#isOn())
+      throw new AdminError(
+        place.host === null && logs.regional.state === null
+          ? 'this node uses a Postgres of your own: back that up with its own tools, or use `anvil admin metadata export`'
+          : 'this node keeps no copies of its metadata on the drives: ' +
+              'set ANVIL_METADATA_COPIES, or use `anvil admin metadata export`',
+      )
+    for (const nodeId of place.host === null ? [node.nodeId, ...logs.regional.state!.roster.members] : [place.host]) {
+      const made = await node.calls.call(nodeId, STORE, null)
+      if (made !== null) return made
+    }
+    throw new AdminError('no node makes backups of the metadata at the moment: try again')
+  }
+
+  async #startEmbedded(): Promise<void> {
+    const { node, place, logs, metadata } = this.#options
+    const { native, config, drives, logger } = node
+    // The mirror is turned off, but the drives may still hold an older mirror. Record on them that it is incomplete
+    // from now on, so that a restore knows that commits are missing.
+    if (this.#wanted() === 0) return noteGap(native, drives.readable())
+    const { key, isNew } = recoveryKey(config.stateDir)
+    if (isNew) this.newRecoveryKey = key
+    try {
+      if (!logs.isWatching) {
+        const [roster, login] = await withClient(
+          place.servers.regional,
+          async (client) => [await readRoster(client, 'regional'), loginOf(client, false)] as const,
         )
-        await noteGap(native, readable())
+        const { log_id: log, epoch } = roster
+        const { systemId } = await metadata.database.identity()
+        this.#embedded = { systemId, origin: { log, holds: 'both', epoch, own: null } }
+        logs.list.stored = logs.list.merged()
+        this.#chooseDrives()
+        await logs.regional.receiver.run({
+          ...login,
+          log,
+          slot: STANDBY,
+          backup: newestOf(logs.list.stored, log)?.start,
+        })
       }
-      started = true
-      wal.watch()
-    },
-    status: () => ({
-      wanted: wanted(),
-      drives: held(),
-      onOtherDisks: open().some((drive) => held().includes(drive.driveId!) && !isOnStateDisk(drive)),
-      restorableSinceMs: backups.stored.at(-1)?.storedMs ?? null,
-      backupMs: backups.stored[0]?.storedMs ?? null,
-    }),
-    warning,
-    isMirrored: () => started && held().length >= Math.min(wanted(), walDrives().length),
-    restorableSinceMs,
-    removalRisk() {
-      if (!started) return 'the node is starting, and the drives do not hold the metadata yet'
-      // If a drive is full, allow the removal of shards even without a working mirror. Otherwise no space could ever be
-      // freed on that drive.
-      return open().some(({ state }) => state === 'full') ? '' : warning()
-    },
-    stop: () => wal.stop(),
+      await caughtUp(place.embedded!, logs.regional.receiver)
+      await this.#lone.check()
+      await this.backups.ensure()
+    } catch (error) {
+      // Log the error, but continue without a working mirror. The cause may be full drives, and the node must start
+      // even then, so that users can delete objects to free space.
+      logger.error(
+        { err: error },
+        'there is only one copy of the metadata for now: its log or a backup could not be written to the drives',
+      )
+      await noteGap(native, drives.readable())
+    }
   }
-}
 
-function baseBackups(
-  options: MetadataMirrorOptions,
-  { wanted, walDrives, restorableSinceMs }: MirrorDrives,
-): MetadataBackups {
-  const { native, postgres, storage, logger } = options
-  const { metadata, groups } = storage
-  const server = postgres.clientConfig('postgres')
-  return metadataBackups({
-    native,
-    metadata,
-    logger,
-    copies: wanted,
-    drives: walDrives,
-    restorableSinceMs,
-    source: {
-      withBackup: (work) => withBaseBackup(server, MAX_RATE_KBPS, work),
-      write: (bytes) =>
-        writeSystemBlobs({ native, groups, metadata, drives: options.placeable, maxBlobBytes: MAX_BLOB_BYTES }, bytes),
-    },
-  })
-}
+  #chooseDrives(): void {
+    const { node, logs } = this.#options
+    if (!logs.isWatching && this.#embedded !== null)
+      node.native.setWalDrives(this.#embedded.origin.log, node.drives.walDrives(), this.#wanted(), true)
+  }
 
-/**
- * Stores a backup on the drives now, for `anvil admin metadata store-export`.
- * @param mirror null if the node does not use the embedded Postgres
- */
-export async function storeBackup(mirror: MetadataMirror | null): Promise<{ exportedMs: number; bytes: number }> {
-  if (mirror === null)
-    throw new AdminError(
-      'this node uses a Postgres of your own: back that up with its own tools, or use `anvil admin metadata export`',
-    )
-  if (mirror.status().wanted === 0) {
-    throw new AdminError(
-      'this node keeps no copies of its metadata on the drives: ' +
-        'set ANVIL_METADATA_COPIES, or use `anvil admin metadata export`',
+  /** Whether this node runs the embedded Postgres, and no commit waits for another host. */
+  #isAlone(): boolean {
+    const { node, place, logs } = this.#options
+    const { state } = logs.regional
+    return (
+      place.embedded !== null &&
+      (state === null ||
+        setsOf(state.roster)
+          .flat()
+          .every((one) => one === node.nodeId))
     )
   }
-  const { storedMs, bytes } = await mirror.backups.store()
-  return { exportedMs: storedMs, bytes }
+
+  #isOn(): boolean {
+    return this.#isAlone() ? this.#wanted() > 0 : (this.#options.logs.regional.state?.roster.wanted_quorum ?? 0) > 0
+  }
+
+  /** How many drives of this host should hold the log while it is alone. 0 turns the mirror off. */
+  #wanted(): number {
+    const { node, groups } = this.#options
+    const { config, drives, cluster } = node
+    if (config.metadataCopies !== null) return config.metadataCopies
+    // Keep no mirror if the only drive is on the same disk as the database, because both would be lost together.
+    // Otherwise, use one more drive than the erasure code has parity shards (`m`). Full drives count here too, because
+    // they still accept the WAL.
+    const isPointless = cluster.content === null && drives.all().length < 2 && drives.open().every(drives.isOnStateDisk)
+    return isPointless ? 0 : (groups.codeOf(this.#usable())?.m ?? 0) + 1
+  }
+
+  /** The drives that may store backups: those that are online or full, and are not being emptied by a drain. */
+  #usable(): ReachableDrive[] {
+    return this.#options.reachable().filter(({ state }) => state !== 'drained')
+  }
+
+  /** This node's drives that hold the complete log since the newest backup. */
+  #held(): DriveId[] {
+    const { logs } = this.#options
+    const status = logs.regional.receiver.status()
+    const [newest] = logs.list.stored
+    if (status === null || newest?.start.timeline !== status.timeline) return []
+    return status.copies.filter(({ since }) => since <= newest.start.position).map(({ driveId }) => driveId as DriveId)
+  }
+
+  #plan(): ClusterPlan | null {
+    const { node, groups, running } = this.#options
+    if (!this.#hasPeers) return null
+    const usable = this.#usable()
+    const fit = new Set(usable.map(({ nodeId }) => nodeId))
+    const drained = this.#options.reachable().filter(({ nodeId }) => !fit.has(nodeId))
+    return {
+      size: mirrorSize(usable, groups.codeOf(usable), node.config.metadataCopies),
+      candidates: running().filter(({ nodeId }) => fit.has(nodeId)),
+      unfit: new Set(drained.map(({ nodeId }) => nodeId)),
+    }
+  }
+
+  #servers(): BackupServer[] {
+    const { node, place, logs } = this.#options
+    const { regional } = logs
+    if (!this.#isOn() || (logs.isWatching && (!regional.isKeeper || logs.obstacle !== ''))) return []
+    if (!this.#isAlone()) return logs.mirrored.flatMap((watch) => this.#clusterServer(watch))
+    const status = regional.receiver.status()
+    // The node is starting, and does not know yet how much of the WAL the drives hold.
+    if (status === null || status.timeline === 0) return []
+    const state = {
+      ...node,
+      status,
+      drives: node.drives.walDrives(),
+      copies: this.#wanted(),
+      damagedWal: this.#damagedWal,
+    }
+    return [
+      {
+        ...(regional.state === null ? this.#embedded! : this.#identityOf(regional)),
+        ...loneCoverage(state),
+        withBackup: (work) => withBaseBackup(place.servers.regional, MAX_RATE_KBPS, work),
+      },
+    ]
+  }
+
+  #clusterServer(watch: ServerWatch): BackupServer[] {
+    const state = watch.state!
+    const isLive = watch.isLive.bind(watch)
+    // A backup is of no use without the log from its start on.
+    if (!state.roster.members.some(isLive) || state.roster.invited.length > 0) return []
+    return [
+      {
+        ...this.#identityOf(watch),
+        copies: state.roster.drives_per_host,
+        end: { timeline: state.timeline, position: state.flushed },
+        lack: (newest) =>
+          lacksHolders(state, isLive, newest) ? 'other hosts hold the log since the newest one' : null,
+        withBackup: (work) => withBaseBackup(watch.server, MAX_RATE_KBPS, work),
+      },
+    ]
+  }
+
+  #identityOf({ log, side, state, facts }: ServerWatch): Pick<BackupServer, 'origin' | 'systemId'> {
+    const { place, logs } = this.#options
+    const { systemId, user, locales } = facts!
+    const hasBoth = place.host !== null || logs.global.facts?.systemId === logs.regional.facts?.systemId
+    const own = place.host === null ? { user, locales, databases: logs.databases } : null
+    return { systemId, origin: { log, holds: hasBoth ? 'both' : side, epoch: state!.roster.epoch, own } }
+  }
 }

@@ -6,12 +6,14 @@ import type { Server } from 'node:http'
 import { http } from '../../shared/s3/light-http.ts'
 import { chmodSync, rmSync, existsSync } from 'node:fs'
 import { connect } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { AdminError } from '../../shared/admin-error.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { adminSocketPath } from './admin-socket-path.ts'
 
-export type AdminHandler = (query: URLSearchParams) => unknown
+export type AdminHandler = (query: URLSearchParams, body: unknown) => unknown
 
-/** Handlers by method and path, such as `GET /status`. */
+/** Handlers by method and path, such as `GET /status`. They may be added while the socket is open. `*` gets all others. */
 export type AdminRoutes = Record<string, AdminHandler>
 
 /** On Linux, the path of a Unix socket (`sun_path`) holds 108 bytes, including the final NUL. */
@@ -33,17 +35,17 @@ export async function openAdminSocket(
   if (existsSync(path) && !(await answers(path))) rmSync(path)
   const server = http.createServer((request, response) => {
     const url = URL.parse(request.url!, 'http://node')
-    const handler = url === null ? undefined : routes[`${request.method} ${url.pathname}`]
+    const handler = url === null ? undefined : (routes[`${request.method} ${url.pathname}`] ?? routes['*'])
     const send = (status: number, body: unknown): void => {
       response.writeHead(status, { 'content-type': 'application/json' })
       response.end(`${JSON.stringify(body)}\n`)
     }
     if (url === null || handler === undefined) return send(404, { error: `no ${request.method} ${request.url}` })
-    Promise.resolve()
-      .then(() => handler(url.searchParams))
+    text(request)
+      .then((body) => handler(url.searchParams, body === '' ? null : JSON.parse(body)))
       .then((body) => send(200, body ?? {}))
       .catch((error: unknown) => {
-        logger.error({ err: error, request: request.url }, 'admin request failed')
+        if (!(error instanceof AdminError)) logger.error({ err: error, request: request.url }, 'admin request failed')
         if (response.headersSent) response.destroy()
         else send(500, { error: error instanceof Error ? error.message : String(error) })
       })

@@ -16,8 +16,11 @@ import type {
   Rebalancing,
   RepairProgress,
 } from '../metadata/contract.ts'
+import type { MetadataMirror } from '../mirror/mirror.ts'
+import type { DatabaseVerdict } from '../mirror/verdicts.ts'
 import type { PlacementDrive, PlacementPlan } from '../placement/erasure-code.ts'
 import type { ClusterStatus } from '../grpc/generated/anvil/v1/ClusterStatus.ts'
+import type { Database } from '../grpc/generated/anvil/v1/Database.ts'
 import type { Drive } from '../grpc/generated/anvil/v1/Drive.ts'
 import type { Node } from '../grpc/generated/anvil/v1/Node.ts'
 import type { PeerProblem } from '../cluster/membership/contract.ts'
@@ -26,8 +29,11 @@ export interface ClusterStatusInput {
   deploymentId: string
   region: string
   nodeId: NodeId
-  /** Whether the databases are in this node's embedded Postgres. */
+  /** Whether the databases are in the embedded Postgres of a node. */
   embedded: boolean
+  mirror: Pick<MetadataMirror, 'refresh' | 'verdicts'>
+  /** Why this node does not use a database that answers, or ''. */
+  refusal(): string
   metadata: MetadataPart<{
     nodes: 'list'
     drives: 'list'
@@ -118,6 +124,7 @@ export function clusterStatusSource(input: ClusterStatusInput): () => Promise<Cl
         if (metadata.health().state === 'ok') throw error
       })
     }
+    await input.mirror.refresh()
     return assemble(input, known)
   }
 }
@@ -151,7 +158,17 @@ function assemble(
   const packetBytes = input.packetBytes()
   const { last: weak, risk } = input.redundancy
   const needsEachDrive = risk.unreadable > 0 || risk.nextDrive > 0 || risk.unprotected > 0
-  const needsSomeNode = needsEachDrive || Object.keys(risk.nodes).length > 0
+  const verdicts = input.mirror.verdicts()
+  const needsDatabaseHost = Object.values(verdicts).some(({ hostsMayFail }) => hostsMayFail === 0)
+  const needsSomeNode = needsEachDrive || needsDatabaseHost || Object.keys(risk.nodes).length > 0
+  const database = (health: ReturnType<ObjectMetadata['health']>, verdict: DatabaseVerdict): Database => ({
+    ...health,
+    embedded: input.embedded,
+    protection: verdict.protection,
+    hostsMayFail: verdict.hostsMayFail ?? -1,
+    unprotected: verdict.isUnprotected === true,
+  })
+  const refusal = metadata.health().state === 'ok' ? input.refusal() : ''
   // A drive that an operator has replaced or removed has the state `lost`. Show such a drive only while its data is
   // being rebuilt, or while its node still reports it.
   const needed = new Set([...presentDrives(input), ...weak.lostDrives])
@@ -189,8 +206,8 @@ function assemble(
         Object.keys(risk.zones).length > 0,
     },
     metadata: {
-      global: { ...input.globalHealth(), embedded: input.embedded },
-      regional: { ...metadata.health(), embedded: input.embedded },
+      global: database(input.globalHealth(), verdicts.global),
+      regional: database(refusal === '' ? metadata.health() : { state: 'away', reason: refusal }, verdicts.regional),
     },
     warnings: [...input.warnings(), ...sharedOnOtherHosts(drives, input.nodeId)],
     problems: input.problems().map(({ peer, kind, text, sinceMs }) => ({ peer, kind, text, sinceMs })),

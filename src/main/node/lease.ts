@@ -20,6 +20,10 @@ const RENEWALS_PER_SECOND = 50
 /** The duration of a lease, as a multiple of the pause between renewals. */
 const LEASE_PERIODS = 6
 
+/** The duration of a lease in a region with so many nodes. */
+export const leaseMsAmong = (nodes: number): number =>
+  Math.max(RENEW_MS, (nodes * 1000) / RENEWALS_PER_SECOND) * LEASE_PERIODS
+
 export interface NodeLeaseOptions {
   metadata: MetadataPart<{ nodes: 'register' | 'registrations' | 'renewLease' | 'takeOverLease' | 'releaseLease' }>
   /** The state folder. The lease of an earlier process that it lists is taken over at once. */
@@ -51,6 +55,8 @@ export interface NodeLeaseOptions {
    * the node.
    */
   onLost(why: Error): void
+  /** Called after each renewal, with the time that is left of the lease. */
+  onRenewed?(leftMs: number): void
 }
 
 export class NodeLease {
@@ -112,7 +118,7 @@ export class NodeLease {
     const { oldestReadMs, inUse } = await this.#options.report()
     const wallMs = (monotonic: number): number => Date.now() - (monotonicMs() - monotonic)
     const wanted = this.#options.wanted()
-    this.#pauseMs = Math.max(RENEW_MS, ((this.#options.nodes?.() ?? 1) * 1000) / RENEWALS_PER_SECOND)
+    this.#pauseMs = leaseMsAmong(this.#options.nodes?.() ?? 1) / LEASE_PERIODS
     const held = await metadata.nodes.renewLease(
       node.nodeId,
       this.#options.processId,
@@ -124,8 +130,10 @@ export class NodeLease {
         wanted: wanted === this.#wanted ? null : [...wanted],
       },
     )
-    if (held) this.#wanted = wanted
-    return held
+    if (!held) return false
+    this.#wanted = wanted
+    this.#options.onRenewed?.(askedMs + this.#pauseMs * LEASE_PERIODS - monotonicMs())
+    return true
   }
 
   async #lossReason(): Promise<Error> {

@@ -17,6 +17,7 @@ import { watchHealth } from './start/health.ts'
 import { openOperatorPorts, type NodeParts, type OperatorPorts } from './start/operator-ports.ts'
 import { prepareProcess } from './start/process.ts'
 import { StartedParts } from './start/started-parts.ts'
+import { openStation } from './start/station.ts'
 import { openStorage } from './start/storage.ts'
 
 export interface NodeOptions {
@@ -24,6 +25,10 @@ export interface NodeOptions {
   logger: Logger
   /** Aborting this signal cancels the start of the node while it is waiting for a database. */
   signal?: AbortSignal
+  /** The settings that a host gets when it joins by a token of this node. */
+  shared?: Readonly<Record<string, string>>
+  /** Called before the start waits for other nodes or their database. Commands can reach the node from then on. */
+  onWaiting?(): void
 }
 
 export interface RunningNode {
@@ -31,6 +36,8 @@ export interface RunningNode {
   /** The port of the console, or null if this node serves none. */
   consolePort: number | null
   databases: PreparedDatabases
+  /** Whether this node runs the embedded Postgres. */
+  runsDatabase: boolean
   /**
    * The recovery key, which decrypts the copy of the node's secrets on the drives. It is set only if the key was
    * generated during this start. Otherwise it is null.
@@ -64,20 +71,22 @@ async function start(config: Config, options: NodeOptions, parts: StartedParts):
   const provision =
     provisionFile === null ? null : await (await import('./provisioning.ts')).prepareProvisioning(provisionFile)
   const base = await prepareProcess(config, options, parts)
-  const storage = await openStorage(base, options)
-  const cluster = await joinCluster(base, storage)
+  const station = await openStation(base, () => options.onWaiting?.())
+  const storage = await openStorage(base, station, options)
+  const cluster = await joinCluster(base, station, storage)
   await watchEncryptionKeys(base, storage)
   const condition = watchHealth(base, storage, cluster)
   const gateways = await createGateways(base, storage, cluster, condition)
-  const background = createBackground(base, storage, cluster, gateways)
-  const node: NodeParts = { ...base, ...storage, ...cluster, ...condition, ...gateways, ...background }
-  const operatorPorts = await openOperatorPorts(node)
+  const background = createBackground(base, station, storage, cluster, gateways)
+  const node: NodeParts = { ...base, ...station, ...storage, ...cluster, ...condition, ...gateways, ...background }
+  const operatorPorts = await openOperatorPorts(node, options.shared ?? {})
   const { port, consolePort } = await serve(node, operatorPorts, provision)
   return {
     port,
     consolePort,
     databases: node.databases,
-    newRecoveryKey: node.mirror?.newRecoveryKey ?? null,
+    runsDatabase: station.mirrorParts.place.embedded !== null,
+    newRecoveryKey: node.mirror.newRecoveryKey,
     failed: node.failed,
     stop: () => stop(node),
   }
@@ -86,7 +95,7 @@ async function start(config: Config, options: NodeOptions, parts: StartedParts):
 /** The last step of the start: waits for the peers, starts the background work, and opens the ports for clients. */
 async function serve(
   node: NodeParts,
-  { status, traffic }: OperatorPorts,
+  { status, traffic, inviter }: OperatorPorts,
   provision: Provision | null,
 ): Promise<Pick<RunningNode, 'port' | 'consolePort'>> {
   const { config, logger, parts, storage, retrying, peers, risks } = node
@@ -97,7 +106,7 @@ async function serve(
   await retrying(() => peers.waitForOthers())
   risks.start()
   first.start()
-  if (mirror !== null) await mirror.start()
+  await mirror.start()
   await retrying(() => node.stamps.start())
   await further.start()
   await provision?.(node)
@@ -107,12 +116,14 @@ async function serve(
     (await consoleSite?.listen({
       status,
       traffic: (afterMs) => traffic.after(afterMs),
+      invite: (wanted) => inviter.invite(wanted),
       background: () => statusOfAll(further.work),
       s3Port: () => port,
     })) ?? null
   await node.grpc.ask('serve', { type: 'serve' })
   // The S3 port opens last, because clients take an open port as a sign that the node is ready.
   port = (await gateways.listen()).port
+  node.state.isServing = true
   fixHeapGrowth()
   parts.add('memory', releaseMemoryWhenIdle(logger), (part) => Promise.resolve(part.stop()))
   return { port, consolePort }

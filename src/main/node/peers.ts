@@ -80,8 +80,8 @@ export interface Peers {
   membership: Membership
   drives: ClusterDrives
   transport: Transport
-  /** Whether a node is registered in the database. A removed node is not. */
-  isRegistered(nodeId: NodeId): boolean
+  /** The nodes that are registered in the database. A removed node is not. */
+  registered: RegisteredNodes
   /**
    * Waits until all other running nodes answer, but for at most PEER_WAIT_MS. This node cannot use the drives of a node
    * that has not answered yet.
@@ -122,6 +122,7 @@ export async function joinPeers(options: PeersOptions): Promise<Peers> {
     logger.warn({ node: nodeId }, `node ${nodeId} was removed from the cluster: its connections are closed`)
     transport.cut(nodeId)
   })
+  plane.setStrangerListener((nodeId) => registered.has(nodeId as NodeId))
   transport.on('inbound', (seenAtPort) => plane.setRelayedProven(seenAtPort))
   let membership: Membership
   try {
@@ -153,7 +154,7 @@ export async function joinPeers(options: PeersOptions): Promise<Peers> {
     membership,
     drives,
     transport,
-    isRegistered: (nodeId) => registered.has(nodeId),
+    registered,
     async waitForOthers() {
       const deadlineMs = performance.now() + PEER_WAIT_MS
       // Wait for the nodes that hold a lease in the database, because those should be running. One of them may have
@@ -178,12 +179,12 @@ export async function joinPeers(options: PeersOptions): Promise<Peers> {
 }
 
 /** The host and port in `/ip4/HOST/udp/PORT/quic-v1`. */
-function hostAndPort(bindAddr: string): [host: string, port: number] {
+export function hostAndPort(bindAddr: string): [host: string, port: number] {
   const [, , host = '', , port] = bindAddr.split('/')
   return [host, Number(port)]
 }
 
-function publicAddresses({ publicAddrs, quicBindAddr }: Config, port: number): string[] {
+export function publicAddresses({ publicAddrs, quicBindAddr }: Config, port: number): string[] {
   const addrs =
     publicAddrs.length > 0
       ? publicAddrs

@@ -14,6 +14,9 @@ const PRIVATE_FILES = [
   'first-app.json',
   'drives.json',
   'database-servers.json',
+  'settings.json',
+  'cluster.json',
+  'metadata-place.json',
   'unreadable-objects.txt',
 ]
 

@@ -7,7 +7,7 @@ import { migrationNames, MIGRATIONS } from './migrate.ts'
 interface Databases {
   global: ExpectingConfig
   regional: ExpectingConfig
-  embedded: object | null
+  isEmbedded: boolean
 }
 
 /** Connections with the returned settings use the database only while it holds this deployment. */
@@ -26,10 +26,9 @@ export const ofDeployment = (
  */
 export function unlessEmpty<T extends Databases>(databases: T, folders: readonly string[]): T {
   if (folders.length === 0) return databases
-  const bringBack =
-    databases.embedded === null
-      ? 'Correct the URL, or load an export with `anvil admin metadata import`: the node then goes on'
-      : 'Stop the node, and run `anvil admin metadata import` or `anvil admin metadata restore`'
+  const bringBack = !databases.isEmbedded
+    ? 'Correct the URL, or load an export with `anvil admin metadata import`: the node then goes on'
+    : 'Stop the node, and run `anvil admin metadata import` or `anvil admin metadata restore`'
   const advice =
     `this node belongs to a deployment. ${bringBack}. ` +
     `To begin with nothing instead, stop the node and empty ${folders.join(', ')}`

@@ -10,7 +10,7 @@ import type { Native } from '../../shared/native.ts'
 import { createPrivateFile, readPrivateFile, writePrivateFile } from './private-file.ts'
 
 /** The files of the state folder that the kit contains. */
-const FILES = ['secrets.json', 'node.key', 'drives.json', 'first-app.json'] as const
+const FILES = ['secrets.json', 'settings.json', 'node.key', 'drives.json', 'first-app.json'] as const
 const KEY_FILE = 'recovery-key'
 const MARK = 'recovery-kit'
 const CIPHER = 'aes-256-gcm'

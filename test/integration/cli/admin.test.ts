@@ -6,16 +6,12 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { after, before, describe, test } from 'node:test'
 import { loadNodeConfig } from '../../../src/main/config/load-node-config.ts'
-import {
-  openDirectory,
-  prepareDatabases,
-  type CachedDirectory,
-  type PreparedDatabases,
-} from '../../../src/main/directory/index.ts'
+import { openDirectory, type CachedDirectory } from '../../../src/main/directory/index.ts'
 import { openObjectMetadata } from '../../../src/main/metadata/index.ts'
 import { createKeyring } from '../../../src/main/secrets/keyring.ts'
 import type { DriveId, NodeId } from '../../../src/shared/ids.ts'
 import { inlineRecord } from '../../support/metadata.ts'
+import { startDatabases, type StartedDatabases } from '../../support/prepare-databases.ts'
 import { initializedFolder, quiet, stateFolder, until, type StateFolder } from '../postgres/rig.ts'
 
 const MAIN = join(import.meta.dirname, '..', '..', '..', 'src', 'main', 'cli', 'main.ts')
@@ -41,7 +37,7 @@ describe('anvil admin', () => {
   const cleanup: (() => unknown)[] = []
   let state: StateFolder
   let env: Record<string, string>
-  let node: PreparedDatabases
+  let node: StartedDatabases
   let directory: CachedDirectory
 
   before(async () => {
@@ -49,7 +45,7 @@ describe('anvil admin', () => {
     env = { ANVIL_STATE_DIR: state.path }
     const loaded = loadNodeConfig(env, { mayGenerate: true })
     assert.ok('config' in loaded)
-    node = await prepareDatabases(loaded.config, { initCluster: true, logger: quiet })
+    node = await startDatabases(loaded.config, { initCluster: true, logger: quiet })
     cleanup.push(() => node.stop())
     directory = await openDirectory({
       database: node.global,
@@ -234,7 +230,7 @@ describe('anvil admin', () => {
     const loaded = loadNodeConfig(env, { mayGenerate: false })
     assert.ok('config' in loaded)
     await assert.rejects(
-      prepareDatabases(loaded.config, { initCluster: true, logger: quiet }),
+      startDatabases(loaded.config, { initCluster: true, logger: quiet }),
       /in use by another anvil process \(node, pid/,
     )
   })
@@ -285,7 +281,7 @@ describe('anvil without a node that runs', { concurrency: 2 }, () => {
     const env = { ANVIL_STATE_DIR: state.path }
     const loaded = loadNodeConfig(env, { mayGenerate: true })
     assert.ok('config' in loaded)
-    await (await prepareDatabases(loaded.config, { initCluster: true, logger: quiet })).stop()
+    await (await startDatabases(loaded.config, { initCluster: true, logger: quiet })).stop()
     rmSync(join(state.path, 'lock.holder'))
     const ended = await Promise.all([
       anvil(env, 'admin', 'tenant', 'create', '--name', 'one'),

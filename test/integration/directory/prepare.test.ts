@@ -10,16 +10,13 @@ import { platformFacts } from '../../../src/main/config/platform.ts'
 import { createRegion } from '../../../src/main/admin/regions.ts'
 import { DeploymentError } from '../../../src/main/directory/deployment.ts'
 import { openDirectory } from '../../../src/main/directory/index.ts'
-import {
-  prepareDatabases,
-  type PreparedDatabases,
-  type PrepareOptions,
-} from '../../../src/main/directory/prepare-databases.ts'
+import type { PrepareOptions } from '../../../src/main/directory/prepare-databases.ts'
 import { ownedFolders } from '../../../src/main/node/start/owned-folders.ts'
 import { clientConfigOfUrl, withClient } from '../../../src/main/postgres/connection.ts'
 import { lockState, StateInUseError } from '../../../src/main/postgres/embedded/state-lock.ts'
 import { createKeyring, keyId } from '../../../src/main/secrets/keyring.ts'
 import { generateSecrets } from '../../../src/main/secrets/generated.ts'
+import { startDatabases, type StartedDatabases } from '../../support/prepare-databases.ts'
 import { startFaultProxy } from '../../support/servers/fault-proxy.ts'
 import { atEnd, initializedFolder, quiet, stateFolder, until, type StateFolder } from '../postgres/rig.ts'
 
@@ -35,8 +32,8 @@ async function prepare(
   t: TestContext,
   config: Config,
   options: Partial<PrepareOptions> = {},
-): Promise<PreparedDatabases> {
-  const prepared = await prepareDatabases(config, { initCluster: false, logger: quiet, ...options })
+): Promise<StartedDatabases> {
+  const prepared = await startDatabases(config, { initCluster: false, logger: quiet, ...options })
   atEnd(t, () => prepared.stop())
   return prepared
 }
@@ -66,7 +63,7 @@ describe('preparing databases', { concurrency: 3 }, () => {
     const state = await initializedFolder(t)
     const config = configOf({ ANVIL_STATE_DIR: state.path })
     const first = await prepare(t, config, { initCluster: true })
-    assert.ok(first.embedded)
+    assert.ok(first.isEmbedded)
     assert.ok(first.firstApp?.created)
     assert.equal(first.firstApp.file, join(state.path, 'first-app.json'))
     assert.equal(statSync(first.firstApp.file).mode & 0o777, 0o600)
@@ -137,7 +134,7 @@ describe('preparing databases', { concurrency: 3 }, () => {
     const id = (hex: string) => keyId(Buffer.from(hex, 'hex'))
     const start = async (keys: string, initCluster = false): Promise<void> => {
       await (
-        await prepareDatabases(configOf({ ANVIL_STATE_DIR: state.path, ANVIL_SECRET_ENCRYPTION_KEY: keys }), {
+        await startDatabases(configOf({ ANVIL_STATE_DIR: state.path, ANVIL_SECRET_ENCRYPTION_KEY: keys }), {
           initCluster,
           logger: quiet,
         })
@@ -161,7 +158,7 @@ describe('preparing databases', { concurrency: 3 }, () => {
     )
     assert.equal(new Set(nodes.map((node) => node.deploymentId)).size, 1)
     assert.equal(nodes.filter((node) => node.firstApp?.created).length, 1)
-    assert.ok(nodes.every((node) => !node.embedded))
+    assert.ok(nodes.every((node) => !node.isEmbedded))
     const [row] = await withClient(
       nodes[0]!.global,
       async (client) =>

@@ -19,6 +19,11 @@ import { startMetadata, type TestMetadata } from '../../support/metadata.ts'
 import { DEPLOYMENT, openTransport, type TestTransportOptions } from '../../support/membership/transports.ts'
 import { until } from '../../support/until.ts'
 
+const verdict = { protection: 'has a synchronous standby', hostsMayFail: null, warning: '' }
+const UNMIRRORED = {
+  mirror: { refresh: () => Promise.resolve(), verdicts: () => ({ global: verdict, regional: verdict }) },
+  refusal: () => '',
+}
 let database: TestMetadata
 before(async () => {
   database = await startMetadata()
@@ -56,6 +61,7 @@ async function node(
   })
   t.after(() => membership.leave())
   const status = clusterStatusSource({
+    ...UNMIRRORED,
     packetBytes: () => [],
     deploymentId: DEPLOYMENT,
     region: 'test',
@@ -185,6 +191,7 @@ test('a repair that stands still does not hide for which drive it waits, and for
     absent,
   }
   const status = clusterStatusSource({
+    ...UNMIRRORED,
     packetBytes: () => [],
     deploymentId: DEPLOYMENT,
     region: 'test',

@@ -179,9 +179,9 @@ testBothWays('a batch is not sent again if Postgres refuses to settle it', async
   const impatient = await t.another({ connection: proxy.config, waitMs: 1000, ...onWay() })
   await t.sql(`
     CREATE SEQUENCE settlements;
-    ALTER TABLE commit_batches ADD CONSTRAINT refuses CHECK (committed OR nextval('settlements') = 2) NOT VALID`)
+    ALTER TABLE commit_batches ADD CONSTRAINT refuses CHECK (committed OR nextval('settlements') IN (1, 3, 4)) NOT VALID`)
   try {
-    // Only the second attempt to settle succeeds.
+    // Each attempt to settle writes two rows. Only the second attempt succeeds.
     await create(faulty, 'refused once')
     await assert.rejects(create(impatient, 'always refused'), { kind: 'MetadataUnavailable' })
     assert.equal(fired, 2)
@@ -293,6 +293,9 @@ testBothWays('a commit that did not reach its synchronous standby is not acknowl
   const errors: unknown[] = []
   // No standby answers at all.
   await assert.rejects(impatient.objects.put(blobRecord(bucket, 'k', pg.id), {}, []), { kind: 'MetadataUnavailable' })
+  // The writer has given that connection up. If it had ended its process, others could now read the commit.
+  await sleep(500)
+  assert.deepEqual(await t.sql(`SELECT 1 FROM objects WHERE bucket_id = ${bucket} AND key = 'k'`), [])
   // Somebody cancels the wait: the commit stands here, and Postgres only warns.
   for (const write of [
     () => patient.objects.put(blobRecord(bucket, 'cancelled', pg.id), {}, []),

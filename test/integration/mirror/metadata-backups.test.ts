@@ -1,15 +1,10 @@
 /** Base backups of a real Postgres on real drives: what is there before a new one is complete, and afterwards. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import {
-  metadataBackups,
-  type BackupSource,
-  type MetadataBackupOptions,
-  type MetadataBackups,
-} from '../../../src/main/mirror/backups/metadata-backups.ts'
+import { BackupList } from '../../../src/main/mirror/backups/backup-list.ts'
+import { DamagedWal } from '../../../src/main/mirror/backups/damaged-wal.ts'
+import { loneCoverage } from '../../../src/main/mirror/backups/lone-backups.ts'
+import { metadataBackups, type BackupServer } from '../../../src/main/mirror/backups/metadata-backups.ts'
 import type { StoredBackup } from '../../../src/main/mirror/backups/stored-backups.ts'
 import { writeSystemBlobs } from '../../../src/main/objects/system-blobs.ts'
 import { withBaseBackup } from '../../../src/main/mirror/backups/base-backup.ts'
@@ -26,35 +21,45 @@ before(async () => {
   // A drive's first write prepares a segment. On a busy disk that takes so long that the log would skip the drive.
   await rig.put(await rig.bucket(), 'first', Buffer.alloc(10_000))
   const { host, port, user } = rig.database.postgres.config
-  rig.native.setWalDrives(rig.online(), 1)
-  rig.native.startWal({ socket: join(host, `.s.PGSQL.${port}`), user, slot: 'test' })
+  rig.native.setWalDrives(0, rig.online(), 1, true)
+  rig.native.startWal({ log: 0, host, port, user, password: '', slot: 'test' })
 })
 after(async () => {
-  rig.native.stopWal()
+  await rig.native.stopWal(0)
   await rig.stop()
 })
 
-type Backup = Parameters<Parameters<BackupSource['withBackup']>[0]>[0]
+type Backup = Parameters<Parameters<BackupServer['withBackup']>[0]>[0]
 
 /** @param change what becomes of a backup on its way */
 function backups(
   change: (backup: Backup) => Backup = (backup) => backup,
-  more: Partial<MetadataBackupOptions> = {},
-): MetadataBackups {
-  const { native, metadata, groups, database } = rig
-  return metadataBackups({
-    native,
+  { native = rig.native, restorableSinceMs = Date.now } = {},
+) {
+  const { metadata, groups, database } = rig
+  const list = new BackupList({ native, logger: silent, drives: rig.online, logs: () => [], roster: () => null })
+  const state = { native, logger: silent, drives: rig.online(), copies: 1, damagedWal: new DamagedWal() }
+  const made = metadataBackups({
     metadata,
     logger: silent,
-    drives: rig.online,
-    copies: () => 1,
-    restorableSinceMs: Date.now,
-    source: {
-      withBackup: (work) => withBaseBackup(database.postgres.config, 1_000_000, (backup) => work(change(backup))),
-      write: (bytes) => writeSystemBlobs({ native, groups, metadata, maxBlobBytes: MIB }, bytes),
-    },
-    ...more,
+    list,
+    restorableSinceMs,
+    write: (bytes) => writeSystemBlobs({ native, groups, metadata, maxBlobBytes: MIB }, bytes),
+    servers: () => [
+      {
+        origin: { log: 0, holds: 'both', epoch: 0, own: null },
+        systemId: 'system',
+        ...loneCoverage({ ...state, status: native.walStatus(0) }),
+        withBackup: (work) => withBaseBackup(database.postgres.config, 1_000_000, (backup) => work(change(backup))),
+      },
+    ],
   })
+  return {
+    ...made,
+    get stored() {
+      return list.merged()
+    },
+  }
 }
 
 /** The other drive takes the log up: the newest backup needs what only the first one holds, so a new one is due. */
@@ -62,16 +67,18 @@ async function logMoves(): Promise<void> {
   const { native } = rig
   // The other drive begins where the first one stops. If that were before the newest backup, no new one would be due.
   const [written] = await rig.database.sql<[string]>(`SELECT (pg_logical_emit_message(true, 'test', '') - '0/0')::text`)
-  await until('the drive has the whole log', () => native.walStatus().position >= Number(written![0]))
-  const [from] = native.walStatus().copies
+  await until('the drive has the whole log', () => native.walStatus(0).position >= Number(written![0]))
+  const [from] = native.walStatus(0).copies
   native.setWalDrives(
+    0,
     rig.online().filter((driveId) => driveId !== from?.driveId),
     1,
+    true,
   )
   await until('the log is on another drive', async () => {
     await rig.database.sql('SELECT pg_logical_emit_message(false, $1, $1)', ['test'])
-    const [to] = native.walStatus().copies
-    return native.walStatus().error === '' && to !== undefined && to.driveId !== from?.driveId
+    const [to] = native.walStatus(0).copies
+    return native.walStatus(0).error === '' && to !== undefined && to.driveId !== from?.driveId
   })
 }
 
@@ -109,7 +116,7 @@ test('a backup that fails half way leaves nothing behind, and the one before it 
   assert.deepEqual(cut.stored, before)
   assert.deepEqual(await keptBlobs(), blobsOf(before))
   const begins = await logBegins()
-  assert.ok(begins <= segmentOf(before[0]!), JSON.stringify([begins, before[0]!.start, rig.native.walStatus()]))
+  assert.ok(begins <= segmentOf(before[0]!), JSON.stringify([begins, before[0]!.start, rig.native.walStatus(0)]))
 })
 
 async function* firstOf(tar: AsyncIterable<Buffer>, bytes: number): AsyncGenerator<Buffer, void> {
@@ -128,11 +135,10 @@ test('one that no drive could note does not count, and goes with the next', asyn
   })
   await assert.rejects(unnoted.ensure(), /the drive is full/)
   const next = backups()
-  await next.look()
   assert.equal(next.stored.length, 1)
   await next.ensure()
   assert.equal(next.stored.length, 2)
-  await next.look()
+  await next.ensure()
   assert.deepEqual(await keptBlobs(), blobsOf(next.stored))
 })
 
@@ -170,13 +176,12 @@ test('an old backup and its log go when a new one is complete, and not before th
   assert.ok((await logBegins()) > segmentOf(old))
   // Postgres sends the end of the log a moment after the backup. Until then, a restore takes the backup before.
   await until('the log has come to the end of the newest backup', () =>
-    Promise.resolve(rig.native.walStatus().position >= newest.end.position),
+    Promise.resolve(rig.native.walStatus(0).position >= newest.end.position),
   )
-  const folder = mkdtempSync(join(tmpdir(), 'anvil-wal-'))
-  try {
-    const { end } = await rig.native.writeWalSegments(folder, second.start.timeline, second.start.position)
-    assert.ok(end >= newest.end.position, 'what both of them need is there')
-  } finally {
-    rmSync(folder, { recursive: true })
+  await rig.native.listWal()
+  for (let position = second.start.position; position < newest.end.position;) {
+    const { length } = await rig.native.readWal({ log: 0, timeline: second.start.timeline, position })
+    assert.ok(length > 0, 'what both of them need is there')
+    position += length
   }
 })

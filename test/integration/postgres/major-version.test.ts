@@ -6,8 +6,9 @@ import { join, resolve } from 'node:path'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
 import { zstdDecompressSync } from 'node:zlib'
+import { installDatabase } from '../../../src/main/postgres/embedded/data-folder.ts'
 import { requireMajorVersion } from '../../../src/main/postgres/embedded/major-version.ts'
-import { restoreFiles } from '../../../src/main/postgres/embedded/restored-files.ts'
+import { ScratchServer } from '../../../src/main/postgres/embedded/scratch-server.ts'
 import { stateFolder } from './rig.ts'
 
 const root = resolve(import.meta.dirname, '../../..')
@@ -22,12 +23,12 @@ for (const [stored, remedy] of [
     mkdirSync(backup)
     writeFileSync(join(backup, 'PG_VERSION'), `${stored}\n`)
     const tar = Readable.from(execFileSync('tar', ['-c', '-C', backup, '.']))
-    await restoreFiles(state.path, { tar, writeWal: async () => {}, until: null, usedTimelines: [] })
+    const message = new RegExp(`Postgres ${stored},.*${remedy.source}`)
+    const restored = new ScratchServer(state.path)
+    await assert.rejects(restored.unpack(tar), { name: 'AdminError', message })
+    await installDatabase(state.path, restored.folder)
     const before = readdirSync(state.data())
-    await assert.rejects(state.start(), {
-      name: 'AdminError',
-      message: new RegExp(`Postgres ${stored},.*${remedy.source}`),
-    })
+    await assert.rejects(state.start(), { name: 'AdminError', message })
     assert.deepEqual(readdirSync(state.data()), before)
   })
 }

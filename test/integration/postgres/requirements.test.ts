@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, test, type TestContext } from 'node:test'
 import { loadNodeConfig } from '../../../src/main/config/load-node-config.ts'
-import { prepareDatabases } from '../../../src/main/directory/prepare-databases.ts'
+import { startDatabases } from '../../support/prepare-databases.ts'
 import { Ledger } from '../../../src/main/metadata/commit/ledger.ts'
 import { BATCH_COMMENT } from '../../../src/main/metadata/commit/programs.ts'
 import { openObjectMetadata } from '../../../src/main/metadata/index.ts'
@@ -59,7 +59,7 @@ async function start(t: TestContext, url = urlOf('regional'), initCluster = true
     assert.doesNotMatch(message, /^waiting/)
     warnings.push(message)
   }
-  await (await prepareDatabases(loaded.config, { initCluster, logger: { ...quiet, warn } })).stop()
+  await (await startDatabases(loaded.config, { initCluster, logger: { ...quiet, warn } })).stop()
   return warnings.join('\n')
 }
 

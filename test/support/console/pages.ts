@@ -67,6 +67,11 @@ export const UNRUN: readonly Unrun[] = [
     because: 'It needs three hosts. test/hosts/scenarios/compose-ha.ts runs this file on three.',
   },
   {
+    page: 'docs/operate/automatic-failover.md',
+    commands: ['HOST='],
+    because: 'It needs three hosts. test/hosts/scenarios/way-to-patroni.ts runs these two services on three.',
+  },
+  {
     page: 'docs/operate/postgres.md',
     commands: ['NEW/'],
     because: 'They need the programs of two major versions of Postgres.',

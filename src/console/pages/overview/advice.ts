@@ -1,14 +1,12 @@
+export const ONE_HOST = /^all drives are on one host/
+
 /**
  * Advice for operators. Each entry is a pattern that matches a node's warning, and a text that says what to do.
  * Warnings that already say what to do have no entry. test/tidy/advice.test.ts checks the patterns against the real
  * warnings.
  */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
-  [
-    /^all drives are on one host/,
-    'Start a node on a second host and let it join: objects then spread over both. Until then, ' +
-      'keep a backup elsewhere.',
-  ],
+  [ONE_HOST, 'Start a node on a second host: objects then spread over both. Until then, keep a backup elsewhere.'],
   [
     /are on one file system/,
     'Give each drive a disk of its own. Folders on one disk protect against damaged files, ' +

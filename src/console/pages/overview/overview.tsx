@@ -6,8 +6,9 @@ import { Icon } from '../../ui/icons.tsx'
 import { bytes, count, duration, number, percent } from '../../ui/format.ts'
 import { useLoad } from '../../ui/load.ts'
 import { Page, Shown } from '../../ui/page.tsx'
-import { advise } from './advice.ts'
+import { advise, ONE_HOST } from './advice.ts'
 import { DriveMap } from './drive-map.tsx'
+import { InviteButton } from './invitation.tsx'
 import { Traffic } from './traffic.tsx'
 
 const LOOK_MS = 5000
@@ -107,6 +108,7 @@ function Warnings({ state }: { state: ClusterStatus }): VNode | null {
               <b>{shortened(text[0]!.toUpperCase() + text.slice(1))}</b>
               {advice !== '' && <p>{advice}</p>}
             </div>
+            {ONE_HOST.test(text) && <InviteButton />}
           </div>
         )
       })}
@@ -185,13 +187,14 @@ function Redundancy({ state: { nodes, redundancy, repair, rebalancing } }: { sta
 }
 
 function Databases({ state: { metadata } }: { state: ClusterStatus }): VNode {
-  const one = (name: string, { state, reason, embedded }: ClusterStatus['metadata']['global']): VNode => (
+  const one = (name: string, { state, reason, embedded, protection }: ClusterStatus['metadata']['global']): VNode => (
     <>
       <dt>{name}</dt>
       <dd>
         <span class="muted small">{embedded ? 'run by Anvil' : 'your own'}</span>{' '}
         {state === 'ok' ? <span class="badge good">ok</span> : <span class="badge bad">away</span>}
         {reason !== '' && <p class="small">{reason}</p>}
+        <p class="muted small">{shortened(protection)}</p>
       </dd>
     </>
   )

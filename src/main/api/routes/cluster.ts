@@ -1,4 +1,5 @@
-/** Shows operators the state of the region, its events and its traffic. */
+/** Shows operators the state of the region, its events and its traffic, and invites new hosts. */
+import { INVITATION } from '../../joining/contract.ts'
 import { durationAt, STEP_MS } from '../../observability/traffic.ts'
 import { route, type Routes } from './route.ts'
 import { either, flag, integer, list, nullable, number, object, optional, record, text } from './schema.ts'
@@ -42,6 +43,11 @@ const database = object({
   state: text({ about: 'ok or away.' }),
   reason: long(),
   embedded: flag('Anvil runs this database itself.'),
+  protection: long('What protects the database, as a text for people.'),
+  hostsMayFail: number(
+    'How many hosts may be lost without a loss of metadata. -1 if Anvil does not mirror the server.',
+  ),
+  unprotected: flag('It is your own server, and Anvil sees neither a mirror nor a synchronous standby of it.'),
 })
 
 /** The same fields as in `anvil cluster status --json`. proto/anvil/v1/cluster.proto explains the fields. */
@@ -96,6 +102,16 @@ export const step = object({
   p99Ms: number(),
 })
 
+export const invitation = object({
+  token: long(),
+  expiresMs: number(),
+  uses: integer(),
+  command: long('What to run on the new host.'),
+  dockerCommand: long(),
+  ports: list(long('A port to open, with its purpose.')),
+  warnings: list(long()),
+})
+
 export const clusterRoutes: Routes = {
   GetStatus: route({
     at: 'GET /cluster',
@@ -103,6 +119,17 @@ export const clusterRoutes: Routes = {
     access: 'operators',
     result: clusterStatus,
     run: ({ cluster }) => cluster.status(),
+  }),
+  InviteHost: route({
+    at: 'POST /cluster/invitations',
+    summary: 'Make a token with which a new host joins. That host gets all secrets of the cluster',
+    access: 'operators',
+    body: object({
+      validMs: optional(integer({ min: 1, max: INVITATION.maxValidMs, about: 'The default is one hour.' })),
+      uses: optional(integer({ min: 1, max: INVITATION.maxUses, about: 'How many hosts may join. The default is 1.' })),
+    }),
+    result: invitation,
+    run: ({ cluster, body }) => cluster.invite(body),
   }),
   ListEvents: route({
     at: 'GET /cluster/events',

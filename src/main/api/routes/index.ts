@@ -10,6 +10,7 @@ import { isOperator, notAnOperator } from '../../directory/operators.ts'
 import type { CachedDirectory } from '../../directory/index.ts'
 import type { Maintenance } from '../../maintenance/maintenance.ts'
 import type { JournalTable } from '../../metadata/contract.ts'
+import type { Invitation } from '../../joining/contract.ts'
 import type { TrafficStep } from '../../observability/traffic.ts'
 import type { FrontContext, Request } from '../../gateway/index.ts'
 import { type Answer, emptyAnswer, jsonAnswer } from '../../gateway/http/answer.ts'
@@ -51,6 +52,8 @@ export interface ClusterSource {
    * nodes whose traffic is included. Nodes that do not answer in time are left out.
    */
   traffic(afterMs: number): Promise<{ nodes: number; steps: TrafficStep[] }>
+  /** Makes an invitation for new hosts. */
+  invite(wanted: { validMs?: number; uses?: number }): Promise<Invitation>
   region: Omit<OperatedRegion, 'by'>
   background(): Pick<ReturnType<Maintenance['status']>, 'tasks' | 'removalPaused'>
 }

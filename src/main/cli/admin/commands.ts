@@ -22,6 +22,7 @@ export const ONLY_LOOKING: ReadonlySet<string> = new Set([
   'node list',
   'policy list',
   'regions list',
+  'secrets show',
   'status',
   'tenant list',
 ])
@@ -49,7 +50,7 @@ const FILES: { commands: string[]; load: () => Promise<Add> }[] = [
   { commands: ['audit'], load: async () => (await import('./audit.ts')).addAuditCommand },
   {
     commands: ['metadata', 'recovery-kit'],
-    load: async () => (await import('./metadata.ts')).addMetadataCommands,
+    load: async () => (await import('./metadata/commands.ts')).addMetadataCommands,
   },
   { commands: ['node', 'repair'], load: async () => (await import('./node.ts')).addNodeCommands },
   {

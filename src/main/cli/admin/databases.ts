@@ -1,6 +1,7 @@
 /** Opens the databases for one `anvil admin` command, with the same settings as a node. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client, ClientConfig } from 'pg'
+import { KnownCluster } from '../../cluster/known-cluster.ts'
 import type { Config } from '../../config/contract.ts'
 import { mistakeLine, namesServers } from '../../config/load.ts'
 import { loadNodeConfig } from '../../config/load-node-config.ts'
@@ -44,6 +45,7 @@ export function requireConfig(options: { mayGenerate: boolean | 'unkept' }): {
   config: Config
   warnings: string[]
   slips: string[]
+  shared: Record<string, string>
   nodeRuns: boolean
 } {
   // Look for a running node to take settings from, unless this shell sets its own database URLs. Those URLs may belong
@@ -67,6 +69,8 @@ export function requireConfig(options: { mayGenerate: boolean | 'unkept' }): {
  */
 export async function withDatabases<T>(work: (databases: AdminDatabases) => Promise<T>): Promise<T> {
   const { config, nodeRuns } = requireConfig({ mayGenerate: false })
+  const cluster = new KnownCluster(config.stateDir)
+  if (cluster.content !== null) await showObstacle(config.stateDir)
   if (config.globalDatabaseUrl !== null && config.regionalDatabaseUrl !== null) {
     return work({
       config,
@@ -90,6 +94,12 @@ export async function withDatabases<T>(work: (databases: AdminDatabases) => Prom
   if (lock === null) {
     await untilReachable(databases.global)
     return work({ ...databases, nodeRuns: true })
+  }
+  if (cluster.nodeIds.length > 0) {
+    lock.release()
+    throw new AdminError(
+      'the database of a cluster can be reached only through a running node: start the node of this host',
+    )
   }
   const starting = startEmbeddedPostgres({ stateDir: config.stateDir, logger: problemsOnly })
   const stopListening = onStopSignal({
@@ -137,6 +147,18 @@ const NOTIFY_TIMEOUT_MS = 2000
 export async function notifyNode(stateDir: string): Promise<void> {
   try {
     await askNode(stateDir, 'POST', '/directory-changed', NOTIFY_TIMEOUT_MS)
+  } catch (error) {
+    if (!(error instanceof AdminError)) throw error
+  }
+}
+
+/** Says why the command may hang or fail, if the node of this host knows a reason. */
+async function showObstacle(stateDir: string): Promise<void> {
+  try {
+    const { obstacle } = (await askNode(stateDir, 'GET', '/metadata/obstacle', NOTIFY_TIMEOUT_MS)) as {
+      obstacle: string
+    }
+    if (obstacle !== '') printNotice(`anvil: ${obstacle}`)
   } catch (error) {
     if (!(error instanceof AdminError)) throw error
   }

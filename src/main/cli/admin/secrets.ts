@@ -1,12 +1,24 @@
 /** The `anvil admin secrets` commands. */
-import type { Command } from 'commander'
+import { Argument, type Command } from 'commander'
+import { AdminError } from '../../../shared/admin-error.ts'
 import { formatCount } from '../../../shared/amounts.ts'
 import type { RewrapProgress } from '../../admin/rewrap/rewrap.ts'
-import { printLine } from '../output.ts'
+import { keepSettings, keptSettings, SECRET_VARIABLES, secretsOf } from '../../config/kept-settings.ts'
+import { isSet } from '../../config/secret-file.ts'
+import { clusterSecrets, encryptionKeys, longSecret } from '../../config/values.ts'
+import { answer } from '../question.ts'
+import { runningNode } from '../running-node.ts'
+import { printJson, printLine } from '../output.ts'
 import { percentText, withProgress } from '../progress.ts'
 import { noteCommand } from './audited.ts'
-import { withDirectory } from './databases.ts'
+import { requireConfig, withDirectory } from './databases.ts'
 import { withRegion } from './region-metadata.ts'
+
+const FORMS = {
+  JWT_SECRET: longSecret,
+  ANVIL_SECRET_ENCRYPTION_KEY: encryptionKeys,
+  ANVIL_CLUSTER_SECRET: clusterSecrets,
+}
 
 export function addSecretCommands(admin: Command): void {
   const secrets = admin.command('secrets').description('change the secrets of the deployment')
@@ -17,6 +29,34 @@ export function addSecretCommands(admin: Command): void {
         'old key can be dropped; run it once in each region, and again if it was stopped',
     )
     .action(rewrap)
+  secrets
+    .command('show')
+    .description("print the three secrets of this host's node, as settings")
+    .option('--json', 'print JSON')
+    .action(show)
+  secrets
+    .command('set')
+    .description("keep a secret in this host's state folder, for the node's next start; reads it from standard input")
+    .addArgument(new Argument('<name>', 'the name of the setting').choices(SECRET_VARIABLES))
+    .action(set)
+}
+
+function show({ json }: { json?: boolean }): void {
+  const { config } = requireConfig({ mayGenerate: false })
+  if (json === true) return printJson(secretsOf(config))
+  for (const [name, value] of Object.entries(secretsOf(config))) printLine(`${name}=${value}`)
+}
+
+async function set(name: (typeof SECRET_VARIABLES)[number]): Promise<void> {
+  const { stateDir } = requireConfig({ mayGenerate: false }).config
+  const value = await answer(`${name}: `, true)
+  const read = FORMS[name](value)
+  if ('must' in read) throw new AdminError(`${name} must be ${read.must}`)
+  keepSettings(stateDir, { ...keptSettings(stateDir), [name]: value })
+  const isOverridden = isSet(runningNode(process.env)?.env ?? process.env, name)
+  printLine(
+    `${name} is kept in ${stateDir}. Restart the node${isOverridden ? `, without ${name} in its environment` : ''}.`,
+  )
 }
 
 async function rewrap(): Promise<void> {

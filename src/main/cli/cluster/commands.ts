@@ -1,4 +1,4 @@
-/** The `anvil cluster` commands. They ask any node for the state of the cluster and for its events. */
+/** The `anvil cluster` commands. They ask any node for the state of the cluster, its events, or an invitation. */
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
@@ -10,6 +10,7 @@ import { requireConfig } from '../admin/databases.ts'
 import { sinceOption } from '../admin/age.ts'
 import { clusterTable } from './table.ts'
 import type { ClusterClient } from './grpc-client.ts'
+import { addInviteCommand } from './invite.ts'
 import { askNode } from '../node-status.ts'
 import { endWithReader, printJson, printLine } from '../output.ts'
 import { runningNode } from '../running-node.ts'
@@ -43,6 +44,7 @@ export function addClusterCommands(program: Command): void {
     .option('--host <url>', 'gRPC address of the node to ask (default: PUBLIC_GRPC_ADDR)')
     .option('--tls-ca <file>', "certificates to trust beside the system's")
     .action(events)
+  addInviteCommand(cluster)
 }
 
 interface EventsOptions extends ConnectOptions {

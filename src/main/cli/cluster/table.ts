@@ -52,6 +52,7 @@ export function clusterTable(status: ClusterStatus__Output, nowMs: number): stri
     ),
     ...packetLines(status).map((line, i) => (i === 0 ? 'network' : '').padEnd(12) + line),
     `databases   global ${database(metadata?.global)}, regional ${database(metadata?.regional)}`,
+    ...protectionLines(metadata).map((line) => `            ${line}`),
     ...status.warnings.map((warning) => `warning     ${warning}`),
     ...status.problems.map(
       (problem) =>
@@ -145,21 +146,30 @@ export function drainText({ empty, totalBytes, leftBytes, bytesPerSecond, waitsF
   )
 }
 
-function riskText({ redundancy, nodes }: ClusterStatus__Output): string {
+function riskText({ redundancy, nodes, metadata }: ClusterStatus__Output): string {
   const zoned = nodes.some(({ zone }) => zone !== '')
   if ((redundancy?.groupsUnreadable ?? 0) > 0) return 'some objects cannot be read now'
   if (redundancy?.singleDriveAtRisk === true) return 'the loss of one drive can lose data'
   if (redundancy?.singleNodeAtRisk === true) return 'the loss of one node can lose data'
-  if (!zoned) return 'any one drive or node may be lost'
+  const isUnprotected = metadata?.global?.unprotected === true || metadata?.regional?.unprotected === true
+  const but = isUnprotected ? ', but not the server of a database' : ''
+  if (!zoned) return `any one drive or node may be lost${but}`
   return redundancy?.singleZoneAtRisk === true
-    ? 'any one drive or node may be lost, the loss of a zone can lose data'
-    : 'any one drive, node or zone may be lost'
+    ? `any one drive or node may be lost${but}, the loss of a zone can lose data`
+    : `any one drive, node or zone may be lost${but}`
 }
 
 function database(state: Database__Output | null | undefined): string {
   if (state === null || state === undefined) return 'unknown'
   const reason = state.reason === '' ? '' : ` (${state.reason})`
-  return `${state.state}${reason}${state.embedded ? ', embedded: one copy' : ''}`
+  return `${state.state}${reason}${state.embedded ? ', embedded' : ''}`
+}
+
+/** A node of an earlier version sends no protection. */
+function protectionLines(metadata: ClusterStatus__Output['metadata']): string[] {
+  const [global, regional] = [metadata?.global?.protection ?? '', metadata?.regional?.protection ?? '']
+  if (global !== regional) return [`global: ${global}`, `regional: ${regional}`]
+  return global === '' ? [] : [`both: ${global}`]
 }
 
 function used(node: ClusterStatus__Output['nodes'][number]): string {

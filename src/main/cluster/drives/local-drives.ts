@@ -18,6 +18,7 @@ import type { Logger } from '../../../shared/logger.ts'
 import { nativeErrorKind, type DriveStats, type Native } from '../../../shared/native.ts'
 import { lookOnNews, type RegionNews } from '../../../shared/region-news.ts'
 import type { MetadataPart } from '../../metadata/contract.ts'
+import type { EarlyDrives } from './early-drives.ts'
 import { KnownDrives } from './known-drives.ts'
 
 export type DriveState = 'online' | 'full' | 'hung' | 'failed' | 'offline'
@@ -52,6 +53,8 @@ export interface LocalDrivesOptions {
    * drained or replaced drives, and otherwise only rarely. Without this option, it is polled every OUT_OF_USE_EVERY_MS.
    */
   news?: RegionNews
+  /** The drives that were opened before the node had a database. They stay open while the database is away. */
+  early?: Pick<EarlyDrives, 'offer' | 'release' | 'close'>
   /** Called when a drive is open, before it is used. If this throws, the drive stays offline. */
   admit?(driveId: DriveId): Promise<void>
 }
@@ -260,28 +263,34 @@ export class LocalDrives extends EventEmitter<{
   }
 
   async #tryOpen(drive: LocalDrive): Promise<void> {
-    const { native, deploymentId, logger } = this.#options
+    const { native, deploymentId, logger, early } = this.#options
     try {
+      const offered = await early?.offer(drive.path)
       const expected = await this.#prepare(drive)
+      const taken = offered?.driveId === expected ? offered : null
+      if (taken === null) await early?.close(drive.path)
       if (expected === null) return
       const { totalBytes, freeBytes } = bytesOf(await statfs(drive.path))
       drive.fileSystem = String((await stat(drive.path)).dev)
-      const info = await native.openDrive({
-        path: drive.path,
-        deploymentId,
-        driveId: expected,
-        reserveBytes: reserveBytes(totalBytes),
-        openFiles: this.#options.openFiles,
-      })
+      const info =
+        taken ??
+        (await native.openDrive({
+          path: drive.path,
+          deploymentId,
+          driveId: expected,
+          reserveBytes: reserveBytes(totalBytes),
+          openFiles: this.#options.openFiles,
+        }))
       const driveId = info.driveId as DriveId
       try {
         await this.#options.admit?.(driveId)
         await this.#register(drive, driveId, totalBytes)
       } catch (error) {
         // Close the drive again. An open drive holds a lock, which would make the next attempt to open it fail.
-        await native.closeDrive(driveId)
+        if (taken === null) await native.closeDrive(driveId)
         throw error
       }
+      early?.release(drive.path)
       drive.driveId = driveId
       drive.totalBytes = totalBytes
       drive.freeBytes = freeBytes

@@ -1,7 +1,7 @@
 /**
  * The interface for authenticated messages between the nodes of one region. A node becomes a peer after it has proven
  * that it knows the cluster secret, and is found registered in the database. Until then, only its handshake messages
- * are accepted.
+ * and a request to join are accepted.
  */
 import type { NodeId } from '../../../shared/ids.ts'
 
@@ -138,6 +138,10 @@ export interface Transport {
   request(nodeId: NodeId, protocol: string, body: Uint8Array, options?: RequestOptions): Promise<Uint8Array>
   /** Registers the handler for a kind of request. `protocol` is a short name, the same on both sides. */
   handle(protocol: string, handler: RequestHandler): Promise<void>
+  /** Registers the handler for hosts that do not know the cluster secret yet (guests.ts). Anybody can call it. */
+  handleGuests(handler: RequestHandler): Promise<void>
+  /** Checks that a node or a guest answers at one of these addresses. @throws PeerRefusal */
+  reach(nodeId: NodeId, addrs: readonly string[]): Promise<void>
   stats(): TransportStats
   on<E extends keyof TransportEvents>(event: E, listener: (...args: TransportEvents[E]) => void): this
   off<E extends keyof TransportEvents>(event: E, listener: (...args: TransportEvents[E]) => void): this

@@ -6,7 +6,7 @@
  * both.
  *
  * Rules:
- * - Before the proof, nothing is accepted but the handshake (test/integration/transport/transport.test.ts).
+ * - Before the proof, nothing is accepted but the handshake and a request to join (test/integration/transport/transport.test.ts).
  * - A proof is valid for one connection, one role and one pair of nodes (handshake.test.ts).
  * - A slow peer costs a bounded number of waiting packets (transport.test.ts).
  *

@@ -69,3 +69,7 @@ export const MAX_REQUESTS_PER_PEER = 16
  * and versions use the database's clock.
  */
 export const MAX_CLOCK_DIFFERENCE_MS = 5_000
+
+/** Anybody can send the request with which a host joins. These bound its size, and how many are answered at once. */
+export const MAX_GUEST_REQUEST_BYTES = 8 * 1024
+export const MAX_GUEST_REQUESTS = 16

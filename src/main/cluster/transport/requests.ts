@@ -48,9 +48,14 @@ export interface AnsweredRequest {
 }
 
 /** Answers one request. @throws the stream's error if the peer disconnects in the middle */
-export async function answerRequest(stream: Stream, from: NodeId, handler: RequestHandler): Promise<AnsweredRequest> {
+export async function answerRequest(
+  stream: Stream,
+  from: NodeId,
+  handler: RequestHandler,
+  maxBytes = MAX_MESSAGE_BYTES,
+): Promise<AnsweredRequest> {
   const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
-  const channel = frameChannel(stream, MAX_MESSAGE_BYTES)
+  const channel = frameChannel(stream, maxBytes)
   const body = await channel.receive(signal)
   if (body === null) throw new Error('the peer ended without a request')
   let answer: Uint8Array

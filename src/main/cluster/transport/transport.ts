@@ -16,6 +16,7 @@ import {
 } from './contract.ts'
 import { dial, withSignal } from './dial.ts'
 import { FrameDecoder } from './frames.ts'
+import { handleGuests } from './guests.ts'
 import type { NodeIdentity } from './identity.ts'
 import { startLibp2p } from './libp2p-node.ts'
 import {
@@ -246,6 +247,15 @@ class Libp2pTransport extends EventEmitter<TransportEvents> implements Transport
       },
       { maxInboundStreams: MAX_REQUESTS_PER_PEER, maxOutboundStreams: MAX_REQUESTS_PER_PEER },
     )
+  }
+
+  handleGuests(handler: RequestHandler): Promise<void> {
+    return handleGuests(this.#libp2p, handler, this.#options.logger)
+  }
+
+  async reach(nodeId: NodeId, addrs: readonly string[]): Promise<void> {
+    const connection = await dial(this.#libp2p, addrs, nodeId, this.#closing.signal)
+    connection.abort(new Error('the address was only checked'))
   }
 
   stats(): TransportStats {

@@ -8,6 +8,7 @@ export function backgroundSettings(setting: ReadSetting) {
   return {
     scrubPeriodMs: setting('ANVIL_SCRUB_PERIOD_SECS', {
       group: 'Background work',
+      shared: true,
       meaning: 'Within this time, Anvil reads and verifies every stored byte once, and looks for missing shards.',
       shown: '1209600 (14 days)',
       read: (text) => form.seconds(text, 60, 366 * DAY_SECS),
@@ -15,6 +16,7 @@ export function backgroundSettings(setting: ReadSetting) {
     }),
     repairDelayMs: setting('ANVIL_REPAIR_DELAY_SECS', {
       group: 'Background work',
+      shared: true,
       meaning: 'How long a node or drive must be gone before its data is rebuilt on the others.',
       shown: '900 (15 minutes)',
       read: (text) => form.seconds(text, 1, 30 * DAY_SECS),
@@ -22,6 +24,7 @@ export function backgroundSettings(setting: ReadSetting) {
     }),
     rebalanceAt: setting('ANVIL_REBALANCE_PERCENT', {
       group: 'Background work',
+      shared: true,
       meaning:
         'When the fullest and the emptiest drive are further apart than this part of their size, ' +
         'data moves until all are equally full ([drives](../operate/drives.md)). 0: ' +
@@ -32,6 +35,7 @@ export function backgroundSettings(setting: ReadSetting) {
     }),
     lifecycleDayMs: setting('ANVIL_LIFECYCLE_DAY_SECS', {
       group: 'Background work',
+      shared: true,
       meaning:
         'How long a day of lifecycle rules ([lifecycle](../use/lifecycle.md)) and ' +
         '[inventories](../use/inventories.md) is. Shorten it only to test rules: ' +
@@ -42,6 +46,7 @@ export function backgroundSettings(setting: ReadSetting) {
     }),
     accessLogIntervalMs: setting('ANVIL_ACCESS_LOG_SECS', {
       group: 'Background work',
+      shared: true,
       meaning: 'How often each node writes the access logs of buckets ([access logs](../use/access-logs.md)).',
       shown: '300 (5 minutes)',
       read: (text) => form.seconds(text, 1, DAY_SECS),
@@ -49,6 +54,7 @@ export function backgroundSettings(setting: ReadSetting) {
     }),
     orphanAgeMs: setting('ANVIL_ORPHAN_AGE_SECS', {
       group: 'Background work',
+      shared: true,
       meaning: 'Anvil looks for shards of unfinished writes only among those that are older than this.',
       shown: '3600 (1 hour)',
       read: (text) => form.seconds(text, 1, 30 * DAY_SECS),

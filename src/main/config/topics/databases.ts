@@ -15,6 +15,7 @@ export function databaseSettings(setting: ReadSetting, gatewayThreads: number) {
   return {
     globalDatabaseUrl: setting<string | null>('GLOBAL_DATABASE_URL', {
       group: 'Databases',
+      shared: true,
       meaning:
         'Your own Postgres 18 for tenants, apps and buckets. ' +
         'Add `?sslmode=require&channel_binding=require` if it is on another host.',
@@ -26,6 +27,7 @@ export function databaseSettings(setting: ReadSetting, gatewayThreads: number) {
     }),
     regionalDatabaseUrl: setting<string | null>('REGIONAL_DATABASE_URL', {
       group: 'Databases',
+      shared: true,
       meaning:
         'Your own Postgres 18 for the objects of this region. Both URLs may name several servers, ' +
         'separated by commas: Anvil finds the primary.',
@@ -37,6 +39,7 @@ export function databaseSettings(setting: ReadSetting, gatewayThreads: number) {
     }),
     region: setting('REGION', {
       group: 'Databases',
+      shared: true,
       meaning: 'The name of this region. Clients sign their requests for it. With `local`, they may sign for any name.',
       shown: 'local',
       read: form.regionName,
@@ -58,6 +61,7 @@ export function databaseSettings(setting: ReadSetting, gatewayThreads: number) {
     ),
     metadataCacheTtlMs: setting('METADATA_CACHE_TTL_SECS', {
       group: 'Databases',
+      shared: true,
       meaning:
         'How long a node uses what it knows of an app or a bucket before it asks the database again. ' +
         'Changes are usually known within two seconds.',
@@ -66,13 +70,14 @@ export function databaseSettings(setting: ReadSetting, gatewayThreads: number) {
       unset: 300_000,
     }),
     /**
-     * How many drives hold the metadata mirror, which is the copy of the embedded Postgres (its log and backups). null
+     * How many drives hold the metadata mirror, which is the copy of Postgres (its log and backups). null
      * means automatic: one more than the number of drives that may fail without data loss.
      */
     metadataCopies: setting<number | null>('ANVIL_METADATA_COPIES', {
       group: 'Databases',
+      shared: true,
       meaning:
-        'How many drives hold the metadata mirror: the log and the backups of the embedded Postgres. ' +
+        'How many drives hold the log of the metadata mirror. In a cluster, they are on as many hosts as possible. ' +
         'With 0, there is no mirror.',
       shown: 'one more than the drives that may be lost',
       read: (text) => (text === 'auto' ? { value: null } : form.integer(text, 0, MAX_DRIVES_PER_NODE)),
@@ -80,7 +85,8 @@ export function databaseSettings(setting: ReadSetting, gatewayThreads: number) {
     }),
     undeleteMs: setting('ANVIL_UNDELETE_SECS', {
       group: 'Databases',
-      meaning: 'How far back the embedded Postgres can be restored. Deleted data stays on the drives for this time.',
+      shared: true,
+      meaning: 'How far back the metadata mirror can restore. Deleted data stays on the drives for this time.',
       shown: '3600 (1 hour)',
       read: (text) => form.seconds(text, 0, 30 * DAY_SECS),
       unset: 3_600_000,

@@ -29,6 +29,7 @@ export function driveSettings(setting: ReadSetting, facts: PlatformFacts, stateD
     }),
     erasureCode: setting('ANVIL_ERASURE_CODE', {
       group: 'Drives',
+      shared: true,
       meaning:
         'The erasure code as `K+M`: K data shards and M parity shards. `auto` chooses it by the number of drives.',
       shown: 'auto',
@@ -37,6 +38,7 @@ export function driveSettings(setting: ReadSetting, facts: PlatformFacts, stateD
     }),
     fullCopyBytes: setting('ANVIL_FULL_COPY_SIZE', {
       group: 'Drives',
+      shared: true,
       meaning:
         'Objects and parts of up to this size are stored as full copies while the drives have plenty of space. ' +
         'That is faster than the erasure code, and as safe. At most 1MiB; 0 turns it off.',
@@ -46,6 +48,7 @@ export function driveSettings(setting: ReadSetting, facts: PlatformFacts, stateD
     }),
     allowUnprotectedWrites: setting('ANVIL_ALLOW_UNPROTECTED_WRITES', {
       group: 'Drives',
+      shared: true,
       meaning: 'Accept writes even when so few drives answer that losing one more would lose the object.',
       shown: 'false',
       read: form.boolean,

@@ -37,6 +37,7 @@ export function limitSettings(setting: ReadSetting, facts: PlatformFacts) {
     }),
     maxBuckets: setting('ANVIL_MAX_BUCKETS', {
       group: 'Limits',
+      shared: true,
       meaning: 'Most buckets of one tenant ([limits](../operate/limits.md)).',
       shown: String(DEFAULT_BUCKETS),
       read: (text) => form.integer(text, 1, 1_000_000_000),
@@ -44,6 +45,7 @@ export function limitSettings(setting: ReadSetting, facts: PlatformFacts) {
     }),
     maxOpenUploads: setting('ANVIL_MAX_OPEN_UPLOADS', {
       group: 'Limits',
+      shared: true,
       meaning: 'Most unfinished multipart uploads in one bucket ([limits](../operate/limits.md)).',
       shown: String(DEFAULT_OPEN_UPLOADS),
       read: (text) => form.integer(text, 1, 1_000_000_000),
@@ -60,6 +62,7 @@ export function limitSettings(setting: ReadSetting, facts: PlatformFacts) {
     }),
     notificationsKept: setting('ANVIL_NOTIFY_LIMIT', {
       group: 'Limits',
+      shared: true,
       meaning:
         'Most notifications that wait for one target. After that, ' +
         'the oldest are given up ([notifications](../use/notifications.md)).',

@@ -33,6 +33,7 @@ export function endpointSettings(setting: ReadSetting, facts: PlatformFacts) {
     }),
     s3Domain: setting<string | null>('ANVIL_S3_DOMAIN', {
       group: 'Network',
+      shared: true,
       meaning:
         'The domain for virtual-host style addresses: with `s3.example.org`, ' +
         'a bucket is also served at `BUCKET.s3.example.org`.',
@@ -42,6 +43,7 @@ export function endpointSettings(setting: ReadSetting, facts: PlatformFacts) {
     }),
     websiteDomain: setting<string | null>('ANVIL_WEBSITE_DOMAIN', {
       group: 'Network',
+      shared: true,
       meaning:
         'The domain for buckets that are websites: with `web.example.org`, ' +
         'visitors find them at `BUCKET.web.example.org` ([websites](../use/websites.md)).',
@@ -91,6 +93,16 @@ export function clusterSettings(
       read: (text) => form.listOf(text, form.bootstrapAddr),
       unset: [],
     }),
+    joinToken: setting<string | null>('ANVIL_JOIN', {
+      group: 'Network',
+      meaning:
+        'The token of `anvil cluster invite`, as with `anvil --join`. A new host gets its settings and secrets with ' +
+        'it. A host that has joined ignores it.',
+      shown: 'none',
+      read: (value) => ({ value }),
+      unset: null,
+      secret: true,
+    }),
     mdns: setting('ENABLE_MDNS', {
       group: 'Network',
       meaning: 'Search for nodes on the local network (IPv4, private addresses only).',
@@ -111,6 +123,7 @@ export function clusterSettings(
 export function notificationTargets(setting: ReadSetting): NotificationTarget[] {
   const targets = setting<NotificationTarget[]>('ANVIL_NOTIFY_TARGETS', {
     group: 'Network',
+    shared: true,
     meaning:
       'Where buckets can send notifications: names with URLs, separated by commas, ' +
       'such as `orders=https://SECRET@hooks.example.org/orders` ([notifications](../use/notifications.md)). ' +
@@ -122,6 +135,7 @@ export function notificationTargets(setting: ReadSetting): NotificationTarget[] 
   })
   const allowed = setting<{ target: string; tenant: string }[]>('ANVIL_NOTIFY_TENANTS', {
     group: 'Network',
+    shared: true,
     meaning:
       'Which tenants may use which notification target, such as `orders=shop,orders=default,audit=*` ' +
       '([notifications](../use/notifications.md#whose-a-target-is)). The same on every node of a region.',

@@ -36,6 +36,7 @@ export function accessSettings(setting: ReadSetting, oidcClients: readonly OidcC
   return {
     defaultObjectOwnership: setting<ObjectOwnership>('ANVIL_DEFAULT_OBJECT_OWNERSHIP', {
       group: 'Security',
+      shared: true,
       meaning:
         'The ownership of new buckets. With `ObjectWriter` or `BucketOwnerPreferred`, ' +
         'they have ACLs ([access](../use/access.md)). Set it if your clients send ACLs.',
@@ -45,6 +46,7 @@ export function accessSettings(setting: ReadSetting, oidcClients: readonly OidcC
     }),
     ignoreAcls: setting('ANVIL_IGNORE_ACLS', {
       group: 'Security',
+      shared: true,
       meaning:
         'Where a bucket has no ACLs, ignore an ACL such as `public-read` on a new object or bucket, as MinIO does. ' +
         'The object stays private. With `false`, the request is refused.',
@@ -54,6 +56,7 @@ export function accessSettings(setting: ReadSetting, oidcClients: readonly OidcC
     }),
     signatureV2: setting('ANVIL_SIGNATURE_V2', {
       group: 'Security',
+      shared: true,
       meaning:
         'Accept Signature Version 2 in the Authorization header, for old programs, and in URLs that last ' +
         'over a week. Version 2 does not sign the body, so use TLS.',
@@ -63,6 +66,7 @@ export function accessSettings(setting: ReadSetting, oidcClients: readonly OidcC
     }),
     plaintextTokens: setting('ANVIL_PLAINTEXT_TOKENS', {
       group: 'Security',
+      shared: true,
       meaning:
         "Accept users' bearer tokens (gRPC, the hub of models) from other hosts without TLS. " +
         'Anybody who can read the traffic can then use the tokens.',
@@ -74,6 +78,7 @@ export function accessSettings(setting: ReadSetting, oidcClients: readonly OidcC
       ...new Set([
         ...setting('ANVIL_OIDC_ISSUERS', {
           group: 'Security',
+          shared: true,
           meaning:
             'OpenID Connect providers whose tokens tenants may accept for roles: their issuer URLs, ' +
             'separated by commas, such as `https://id.example.org/realms/main` ([iam](iam.md)). ' +

@@ -33,6 +33,7 @@ export function tuningSettings(setting: ReadSetting, facts: PlatformFacts) {
     }),
     etag: setting<'md5' | 'fast'>('ANVIL_ETAG', {
       group: 'Tuning',
+      shared: true,
       meaning:
         'With `fast`, ETags are not MD5. That takes less CPU, ' +
         'but some clients compare ETags with the MD5 of their files.',

@@ -73,6 +73,8 @@ export class RemovalGuard {
     this.#notePause(this.standing)
     if (remembering.length === 0) return this.#pause('no drive of this node is online that remembers the database')
     if (verdict.doubt !== '') return this.#pause(`the database may lack commits, because ${verdict.doubt}: ${ADVICE}`)
+    if (otherMarks.length > 0 && isSame(verdict, identity) && otherMarks.every((mark) => covers(verdict, mark)))
+      return this.#pause('a drive waits for its first stamp of this database')
     if (otherMarks[0] !== undefined)
       return this.#pause(`a drive knew database ${markText(otherMarks[0])}, this is ${markText(identity)}: ${ADVICE}`)
     this.reason = stamps?.own.warning || stamps?.global.warning || (this.#options.atRisk?.() ?? '')

@@ -65,6 +65,9 @@ export class Ledger {
    * @throws AnvilError MetadataUnavailable if Postgres does not answer in time. The caller should then retry
    */
   async settle(id: string, backend: Backend): Promise<Settlement> {
+    // The lost connection's commit may be waiting for a standby. Ending its process would let others read it, although
+    // a failover can still lose it. So first commit something else: once that is replicated, the earlier commit is too.
+    await this.#outcome(this.newId(), backend)
     // End the Postgres process of the lost connection. It may still be waiting for the rest of the batch, and holding
     // locks.
     await this.#pool.query(

@@ -75,6 +75,10 @@ export class Nodes implements NodeTable {
     return rows.map(([reportedMs, wanted]) => ({ reportedMs, wanted: new Set(wanted) }))
   }
 
+  async databaseHost(): Promise<NodeId | null> {
+    return (await this.#pool.query<[NodeId | null]>('SELECT host FROM mirror_roster', []))[0]![0]
+  }
+
   async leaseOf(nodeId: NodeId): ReturnType<NodeTable['leaseOf']> {
     // A lease also expires while Postgres is down. So its holder gets some time after the start of Postgres.
     const [row] = await this.#pool.query<[string, number, string[]]>(

@@ -15,10 +15,13 @@ import type {
 } from '../contract.ts'
 import { IS_WRITABLE, SYSTEM_ID, TIMELINE } from './identity.ts'
 
+/** The names of the receivers of Anvil's metadata mirror, and of their slots. */
+const MIRROR_NAMES = `'^anvil(_[0-9a-f]{16})?$'`
+
 /**
- * SQL for the list of `Standby`. Base backups and logical consumers cannot be promoted. Neither can archivers and the
- * receivers of Anvil's metadata mirror, which report no replay position. If two synchronous receivers have one name,
- * they can confirm commits in place of another, so none counts as synchronous.
+ * SQL for the list of `Standby`. Base backups, logical consumers and the receivers of the mirror cannot be promoted.
+ * Neither can archivers, which report no replay position. If two synchronous receivers have one name, they can confirm
+ * commits in place of another, so none counts as synchronous.
  */
 const STANDBYS = `(
   WITH senders AS MATERIALIZED (SELECT * FROM pg_stat_replication), slots AS MATERIALIZED (SELECT * FROM pg_replication_slots)
@@ -29,10 +32,11 @@ const STANDBYS = `(
       ) AS "isSynchronous"
     FROM senders LEFT JOIN slots ON active_pid = pid
     WHERE state IS DISTINCT FROM 'backup' AND slot_type IS DISTINCT FROM 'logical'
-      AND (replay_lsn IS NOT NULL OR (write_lsn IS NULL AND NOT starts_with(application_name, 'anvil')))
+      AND application_name !~ ${MIRROR_NAMES} AND (replay_lsn IS NOT NULL OR write_lsn IS NULL)
     UNION ALL
     SELECT NULL, slot_name::text, false, false FROM slots
-    WHERE slot_type = 'physical' AND NOT temporary AND NOT EXISTS (SELECT FROM senders WHERE pid = active_pid)
+    WHERE slot_type = 'physical' AND NOT temporary AND slot_name !~ ${MIRROR_NAMES}
+      AND NOT EXISTS (SELECT FROM senders WHERE pid = active_pid)
   ) AS standby)`
 
 const PRESENT = `SELECT ${SYSTEM_ID} AS system_id, ${TIMELINE} AS timeline, timeline_base FROM regional_marker`

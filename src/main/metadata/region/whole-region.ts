@@ -16,7 +16,7 @@ import type {
 } from '../contract.ts'
 
 export type RegionMetadata = MetadataPart<{
-  nodes: 'list' | 'remove' | 'readmit' | 'repairWithoutDelay'
+  nodes: 'list' | 'databaseHost' | 'remove' | 'readmit' | 'repairWithoutDelay'
   drives: 'list' | 'setState' | 'drain' | 'cancelDrain' | 'repairWithoutDelay'
   dataMoves: 'rate' | 'rates' | 'setRate' | 'setWindow' | 'removeWindow' | 'rebalancing' | 'endRebalancing' | 'repair'
   groups: 'ofPartition' | 'onDrives' | 'bytesOnDrives' | 'belowFull' | 'withoutDrives' | 'fullCopyBytes'
@@ -47,6 +47,7 @@ export function wholeRegion(
 
   return {
     nodes: {
+      databaseHost: () => first.nodes.databaseHost(),
       list: () => first.nodes.list(),
       remove: (...request) => change((metadata) => metadata.nodes.remove(...request)),
       readmit: (nodeId) => change((metadata) => metadata.nodes.readmit(nodeId)),

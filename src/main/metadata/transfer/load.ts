@@ -227,7 +227,11 @@ async function adjustRegional(client: pg.Client, head: ExportHead): Promise<void
 
 async function adjustGlobal(client: pg.Client, head: ExportHead): Promise<void> {
   await raiseSequences(client, 'global', head.sequences.global)
-  await client.query('UPDATE change_head SET number = number + $1', [CHANGES_GAP])
+  // The clock makes the number differ from those after an earlier load of the same export.
+  await client.query('UPDATE change_head SET number = greatest(number + $1, $2)', [
+    CHANGES_GAP,
+    Date.now() - TIMELINE_EPOCH_MS,
+  ])
   if (hasGlobalEpoch(head)) await raiseGlobalEpoch(client, head)
 }
 

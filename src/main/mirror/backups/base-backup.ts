@@ -1,5 +1,5 @@
 /**
- * A base backup of the embedded Postgres: all of its files as a tar stream, made while the server runs. These files and
+ * A base backup of a Postgres server: all of its files as a tar stream, made while the server runs. These files and
  * the WAL since the start of the backup restore the database.
  * https://www.postgresql.org/docs/18/protocol-replication.html (BASE_BACKUP)
  */
@@ -15,6 +15,9 @@ export interface BaseBackup {
   /** The position up to which a restore must at least replay the WAL. It resolves after `tar` has been read. */
   end: Promise<WalPlace>
 }
+
+/** The speed limit for reading the database during a backup, so that the disk stays fast enough for requests. */
+export const MAX_RATE_KBPS = 200 * 1024
 
 /** First byte of a message that carries a part of the tar file. */
 const TAR_DATA = 0x64
@@ -34,7 +37,7 @@ export async function withBaseBackup<T>(
   try {
     const query = client.query(
       new BaseBackupQuery(
-        `BASE_BACKUP (LABEL 'anvil', CHECKPOINT 'fast', WAL false, MANIFEST 'no', MAX_RATE ${maxRateKbps})`,
+        `BASE_BACKUP (LABEL 'anvil', CHECKPOINT 'fast', WAL false, WAIT false, MANIFEST 'no', MAX_RATE ${maxRateKbps})`,
       ),
     )
     return await work({ start: await query.start, tar: query.tar, end: query.end })

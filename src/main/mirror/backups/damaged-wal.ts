@@ -4,7 +4,7 @@
  */
 import { METADATA_GROUP, type DriveId } from '../../../shared/ids.ts'
 import type { Damage, Native } from '../../../shared/native.ts'
-import type { WalPlace } from '../../../shared/native/wal.ts'
+import type { LogPlace } from '../../../shared/native/wal.ts'
 import { withDriveTimeout } from './stored-backups.ts'
 
 /** Beyond this, the oldest reports are forgotten. The next scrub finds their records again. */
@@ -42,8 +42,9 @@ export class DamagedWal {
   }
 }
 
-/** Where a record begins. `key` in native/engine/src/wal/records.rs encodes that in the blob id. */
-export const walPlaceOf = ({ blobId }: Damage): WalPlace => ({
-  timeline: Number.parseInt(blobId.slice(8, 16), 16),
-  position: Number.parseInt(blobId.slice(16), 16),
-})
+/** Where a record begins, or null for any other shard. `key` in native/engine/src/wal/records.rs encodes that. */
+export function logPlaceOf({ pgId, blobId }: Damage): LogPlace | null {
+  if (pgId !== METADATA_GROUP) return null
+  const hex = (from: number, to: number): number => Number.parseInt(blobId.slice(from, to), 16)
+  return { log: hex(0, 8), timeline: hex(8, 16), position: hex(16, 32) }
+}

@@ -1,5 +1,5 @@
 /**
- * Lists and reads the base backups of the embedded Postgres that are stored on the drives. Each drive keeps the list in
+ * Lists and reads the base backups of Postgres that are stored on the drives. Each drive keeps the list in
  * a mark (a small named value on the drive). The list has all that is needed to read a backup without Postgres.
  */
 import { pipeline } from 'node:stream/promises'
@@ -9,13 +9,35 @@ import { SYSTEM_BUCKET, type BlobId, type DriveId } from '../../../shared/ids.ts
 import type { Native, PgDefinition } from '../../../shared/native.ts'
 import type { WalPlace } from '../../../shared/native/wal.ts'
 
+/** The server that a backup was made from. */
+export interface BackupOrigin {
+  /** The number of its log on the drives. */
+  log: number
+  /** Which of Anvil's databases it has. */
+  holds: 'both' | 'regional' | 'global'
+  /** The epoch of its roster. */
+  epoch: number
+  /** How to open the databases of an operator's server. null for the embedded Postgres. */
+  own: { user: string; databases: { global: string; regional: string }; locales: string[] } | null
+}
+
+const FIRST_EMBEDDED: BackupOrigin = { log: 0, holds: 'both', epoch: 0, own: null }
+export const originOf = ({ origin }: StoredBackup): BackupOrigin => origin ?? FIRST_EMBEDDED
+export const isOfGlobal = (backup: StoredBackup): boolean => originOf(backup).holds === 'global'
+
+/** @param backups newest first */
+export const newestOf = (backups: readonly StoredBackup[], log: number): StoredBackup | undefined =>
+  backups.find((one) => originOf(one).log === log)
+
 export interface StoredBackup {
+  /** Backups of earlier versions have none. */
+  origin?: BackupOrigin
   /** Postgres' system identifier of the database that the backup was made from. */
   systemId: string
   /** A restore needs at least the WAL from `start` to `end`. */
   start: WalPlace
   end: WalPlace
-  /** How many drives hold the WAL that follows the backup. */
+  /** How many drives of a host hold the WAL that follows the backup. */
   copies: number
   /** Size of the tar file. */
   bytes: number
@@ -37,7 +59,7 @@ export interface StoredBlob {
   group: PgDefinition
 }
 
-const MARK = 'metadata-backups'
+export const BACKUPS_MARK = 'metadata-backups'
 const MARK_VERSION = '1'
 
 type Marks = Pick<Native, 'driveMark' | 'setDriveMark'>
@@ -50,7 +72,7 @@ export class LaterMark extends Error {}
  * @throws LaterMark if a later version wrote the list, or another Error if the list cannot be read
  */
 export function storedBackupsOf(native: Pick<Native, 'driveMark'>, driveId: DriveId): StoredBackup[] {
-  const text = native.driveMark(driveId, MARK)
+  const text = native.driveMark(driveId, BACKUPS_MARK)
   if (text === null) return []
   const [version, packed] = text.split(' ')
   if (version !== MARK_VERSION)
@@ -60,7 +82,7 @@ export function storedBackupsOf(native: Pick<Native, 'driveMark'>, driveId: Driv
   return JSON.parse(inflateRawSync(Buffer.from(packed!, 'base64')).toString()) as StoredBackup[]
 }
 
-/** Whether the drive has a mirror of the embedded Postgres, readable or not. */
+/** Whether the drive has a mirror, readable or not. */
 export function listsBackups(native: Pick<Native, 'driveMark'>, driveId: DriveId): boolean {
   try {
     return storedBackupsOf(native, driveId).length > 0
@@ -81,7 +103,11 @@ export function storedBackups(
     const other = all.get(name)
     if (other === undefined || one.placedMs > other.placedMs) all.set(name, one)
   }
-  return [...all.values()].toSorted(({ start: a }, { start: b }) => b.timeline - a.timeline || b.position - a.position)
+  // Positions can be compared only within a log. Of two logs, the one with the last backup is the newer one.
+  const logs = [...Map.groupBy(all.values(), (one) => originOf(one).log).values()].map((some) =>
+    some.toSorted(({ start: a }, { start: b }) => b.timeline - a.timeline || b.position - a.position),
+  )
+  return logs.toSorted(([a], [b]) => originOf(b!).epoch - originOf(a!).epoch || b!.storedMs - a!.storedMs).flat()
 }
 
 /** Stores the list of backups durably on a drive. Does nothing if the drive already has the same list. */
@@ -93,10 +119,10 @@ export async function rememberBackups(
   // Compress the list, because a mark (a named value on a drive) holds only 16 KiB. The list compresses well: the blobs
   // of a large backup repeat the ids of the same few drives.
   const text = `${MARK_VERSION} ${deflateRawSync(JSON.stringify(backups)).toString('base64')}`
-  if (native.driveMark(driveId, MARK) !== text) await native.setDriveMark(driveId, MARK, text)
+  if (native.driveMark(driveId, BACKUPS_MARK) !== text) await native.setDriveMark(driveId, BACKUPS_MARK, text)
 }
 
-const GAP_MARK = 'metadata-gap'
+export const GAP_MARK = 'metadata-gap'
 const DRIVE_MS = 10_000
 
 /** Waits for `work`, but fails after DRIVE_MS, so that a hung drive does not block the caller. */

@@ -1,24 +1,27 @@
 /**
- * The write-ahead log (WAL) of the embedded Postgres is streamed to the drives. This file watches that stream, and
- * tells Postgres whether commits must wait until their WAL is on the drives.
+ * The log of an embedded Postgres that no other host receives. This file watches its stream to the drives, and tells
+ * Postgres whether commits must wait for it (rule `metadata-copies`).
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Logger } from '../../../shared/logger.ts'
-import type { Native } from '../../../shared/native.ts'
-import { noteGap } from '../backups/stored-backups.ts'
 import { withClient } from '../../postgres/connection.ts'
 import type { EmbeddedPostgres } from '../../postgres/embedded/supervisor.ts'
 import { storeRecoveryKit } from '../../secrets/recovery-kit.ts'
-import type { MirrorDrives } from '../drives.ts'
+import { noteGap } from '../backups/stored-backups.ts'
+import type { MirrorHost } from '../host.ts'
+import type { Receiver } from './receiver.ts'
 
-interface WalWatchOptions {
-  native: Native
-  postgres: EmbeddedPostgres
-  stateDir: string
-  logger: Logger
+export interface LoneLogOptions {
+  node: MirrorHost
+  /** null while another node runs the database. */
+  postgres(): EmbeddedPostgres | null
+  receiver: Receiver
+  /** Gives the receiver its drives. */
+  chooseDrives(): void
+  /** Whether the mirror has finished starting. */
+  isStarted(): boolean
 }
 
-export interface WalWatch {
+export interface LoneLog {
   /**
    * Chooses the drives for the WAL, and tells Postgres whether commits must wait for them. It also copies the node's
    * encrypted secrets (the recovery kit) to new drives.
@@ -42,16 +45,12 @@ const CHECK_INTERVAL_MS = 250
 const STANDBY_TIMEOUT_MS = 1000
 const CATCH_UP_TIMEOUT_MS = 60_000
 
-/**
- * Creates the watcher of the WAL stream, without starting it.
- * @param isStarted returns whether the mirror has finished starting
- */
-export function walWatch(
-  { native, postgres, stateDir, logger }: WalWatchOptions,
-  { readable, walDrives, wanted }: MirrorDrives,
-  isStarted: () => boolean,
-): WalWatch {
-  const server = postgres.clientConfig('postgres')
+/** Creates the watcher of the WAL stream, without starting it. */
+export function loneLog({ node, postgres, receiver, chooseDrives, isStarted }: LoneLogOptions): LoneLog {
+  const { native, config, logger } = node
+  const { readable } = node.drives
+  /** The server that `commitsWait` is about. A handover of the database brings another one. */
+  let told: EmbeddedPostgres | null = null
   /** Whether Postgres was told that commits wait for the drives, or null if that is not known. */
   let commitsWait: boolean | null = false
   let timer: NodeJS.Timeout | null = null
@@ -63,11 +62,14 @@ export function walWatch(
   let kitsOn = ''
 
   const check = async (): Promise<void> => {
-    native.setWalDrives(walDrives(), wanted())
-    await tellPostgres()
+    const server = postgres()
+    if (server !== told) [told, commitsWait] = [server, false]
+    if (server === null) return
+    chooseDrives()
+    await tellPostgres(server)
     const drives = readable().join()
     if (isStarted() && drives !== kitsOn) {
-      await storeRecoveryKit(native, stateDir, readable())
+      await storeRecoveryKit(native, config.stateDir, readable())
       kitsOn = drives
     }
   }
@@ -76,11 +78,11 @@ export function walWatch(
    * works, because they would hang otherwise. Before commits stop waiting, a "gap" record is written to the drives, so
    * that a restore knows that commits may be missing.
    */
-  const tellPostgres = async (): Promise<void> => {
-    const { error, copies } = native.walStatus()
+  const tellPostgres = async (server: EmbeddedPostgres): Promise<void> => {
+    const { error, copies } = receiver.status() ?? { error: 'it is not received', copies: [] }
     // Ignore an error of the WAL stream while Postgres itself is down. Postgres acknowledges no commits then, and
     // commits should still wait for the drives when it is back.
-    const gone = error !== '' && (await answers())
+    const gone = error !== '' && (await answers(server))
     goneSinceMs = gone ? (goneSinceMs ?? performance.now()) : null
     const shouldWait =
       goneSinceMs === null || (commitsWait === true && performance.now() - goneSinceMs < STANDBY_TIMEOUT_MS)
@@ -92,11 +94,11 @@ export function walWatch(
         'the log of the metadata does not reach the drives: there is only one copy of the metadata for now',
       )
     commitsWait = null
-    await postgres.commitsWait(shouldWait)
+    await server.commitsWait(shouldWait)
     commitsWait = shouldWait
   }
-  const answers = (): Promise<boolean> =>
-    withClient(server, (client) => client.query('SELECT')).then(
+  const answers = (server: EmbeddedPostgres): Promise<boolean> =>
+    withClient(server.clientConfig('postgres'), (client) => client.query('SELECT')).then(
       () => true,
       () => false,
     )
@@ -119,19 +121,18 @@ export function walWatch(
       if (timer !== null) clearTimeout(timer)
       timer = null
       await checking
-      if (commitsWait !== false) await postgres.commitsWait(false)
-      native.stopWal()
+      if (commitsWait !== false) await postgres()?.commitsWait(false)
     },
   }
 }
 
 /** Waits until everything that was committed so far is on the drives. @throws Error */
-export async function caughtUp({ native, postgres }: WalWatchOptions): Promise<void> {
+export async function caughtUp(postgres: EmbeddedPostgres, receiver: Receiver): Promise<void> {
   const { rows } = await withClient(postgres.clientConfig('postgres'), (client) =>
     client.query<{ position: string }>(`SELECT pg_wal_lsn_diff(pg_current_wal_flush_lsn(), '0/0')::text AS position`),
   )
   for (const deadlineMs = performance.now() + CATCH_UP_TIMEOUT_MS; ;) {
-    const { error, position } = native.walStatus()
+    const { error, position } = receiver.status() ?? { error: 'it is not received', position: 0 }
     if (error === '' && position >= Number(rows[0]!.position)) return
     if (performance.now() > deadlineMs)
       throw new Error(`the log of the embedded Postgres does not reach the drives: ${error || 'it takes too long'}`)

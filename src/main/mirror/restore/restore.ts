@@ -1,264 +1,291 @@
 /**
- * Restores a lost embedded Postgres from the drives. It uses the newest backup, and then replays the write-ahead log
- * (WAL) that was written after the backup. This brings back every acknowledged commit. It can also restore the state of
- * an earlier moment, for example after somebody deleted too much.
+ * Restores lost databases from the mirror, on one host or across a cluster. It needs no database. The result is the
+ * embedded Postgres of this node, or data folders for the operator's servers. README.md has the steps.
  */
+import { appendFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { AdminError } from '../../../shared/admin-error.ts'
-import type { BucketId, DriveId } from '../../../shared/ids.ts'
-import { nativeErrorKind, type Native } from '../../../shared/native.ts'
-import { adoptMovedShards } from './moved-shards.ts'
-import { DriveStamps } from '../../maintenance/collection/drive-stamps.ts'
-import { RemovalGuard } from '../../maintenance/collection/removal-guard.ts'
-import {
-  hasGap,
-  readStoredBackup,
-  storedBackups,
-  storedBackupsOf,
-  type StoredBackup,
-} from '../backups/stored-backups.ts'
-import { unreadableBlobs } from './unreadable-blobs.ts'
-import type { ObjectMetadata } from '../../metadata/contract.ts'
-import { openObjectMetadata } from '../../metadata/index.ts'
-import { objectsOfBlobs } from '../../metadata/storage/objects-of-blobs.ts'
-import { raiseSequences } from '../../metadata/transfer/load.ts'
-import { lastValues } from '../../metadata/transfer/export.ts'
-import { SIDES } from '../../metadata/transfer/tables.ts'
+import type { DriveId, NodeId } from '../../../shared/ids.ts'
+import type { Native } from '../../../shared/native.ts'
+import type { KnownCluster } from '../../cluster/known-cluster.ts'
+import type { Place } from '../../config/metadata-place.ts'
+import type { Side } from '../../metadata/transfer/tables.ts'
 import { withClient } from '../../postgres/connection.ts'
+import { hasDatabase, installDatabase } from '../../postgres/embedded/data-folder.ts'
+import { postgresLayout } from '../../postgres/embedded/layout.ts'
+import type { ScratchServer } from '../../postgres/embedded/scratch-server.ts'
+import { removeUnfinishedFolders } from '../../postgres/embedded/unfinished-folders.ts'
 import { migrate, MIGRATIONS } from '../../postgres/migrate.ts'
-import type { Logger } from '../../../shared/logger.ts'
-import { finishRestore, removeDatabase, restoreFiles } from '../../postgres/embedded/restored-files.ts'
-import { EMBEDDED_DATABASES, startEmbeddedPostgres, type EmbeddedPostgres } from '../../postgres/embedded/supervisor.ts'
+import { isOfGlobal, originOf, storedBackups, storedBackupsOf, type StoredBackup } from '../backups/stored-backups.ts'
+import type { MirrorParts } from '../host.ts'
+import { readRoster, setsOf } from '../log/roster.ts'
+import { DATABASE_MARK, wasSettled } from '../place/settled.ts'
+import { RestoreHosts } from './hosts.ts'
+import { matchRowsToDrives, type Matched, type MatchOptions, type RecoveredServers } from './match-rows.ts'
+import { NothingLater, recover, type Recovered } from './recovery.ts'
+import { asDataFolders, asEmbedded, requireEmptyFolder, requireFitsEmbedded } from './results.ts'
 
-export interface RestoreOptions {
-  native: Native
-  /** The open drives. They all belong to the same deployment. */
-  drives: readonly DriveId[]
-  /** The state folder. It must not have a database. */
-  stateDir: string
-  /** The point in time to restore. Later changes are left out. With null, all changes are restored. */
-  until: Date | null
-  logger: Logger
-  /** Called with the reason when a backup, or a drive's list of backups, cannot be used. */
-  warn(line: string): void
-  /**
-   * Called with the names (`bucket/key`) of restored objects that cannot be read. Their data has been deleted since the
-   * restored moment, or is on drives that are missing.
-   */
-  unreadable(names: readonly string[]): void
-  /** The restore writes its progress into this object. */
-  progress: { now: string }
+export interface RestoreRequest {
+  /** The moment to restore, in milliseconds. With null, all changes are restored. */
+  untilMs: number | null
+  /** The operator's statement that the hosts which do not answer are off. */
+  missingAreOff: boolean
+  /** An empty folder for the data folders of the operator's servers. With null, the result is an embedded Postgres. */
+  dataFolders: string | null
 }
 
-export interface Restored {
-  /** The drives that the restored database lists, but that were not found on this host. */
-  missing: DriveId[]
-  /**
-   * Whether every acknowledged commit was restored. If not, the drives may hold data that the database no longer knows.
-   * The node then deletes no shards until an operator allows it (`anvil admin removal confirm`).
-   */
-  isWhole: boolean
-  /**
-   * How many entries in the drive lists of placement groups the restore has corrected. If shards moved after the
-   * restored moment, the restored list still names their old drive.
-   */
-  adopted: number
-  objects: number
-  /** How many restored objects cannot be read, because their data is gone. */
-  unreadable: number
+export interface RestoreProgress {
+  now: string
+  /** Why a backup or a drive cannot be used. */
+  warnings: string[]
 }
+
+export interface Restored extends Matched {
+  /** The names of the hosts that did not take part, and the number of the others. */
+  missingHosts: string[]
+  otherHosts: number
+  /** The file that lists the objects which cannot be read. */
+  unreadableFile: string
+  folders: string[]
+}
+
+export interface RestoreContext extends MirrorParts {
+  /** How long a node of this cluster may serve after the last renewal of its lease. */
+  leaseMs: number
+  version: string
+}
+
+/** Each line is `bucket/key` as a JSON string. */
+const UNREADABLE_FILE = 'unreadable-objects.txt'
+/** For clocks that run at different speeds. */
+const LEASE_MARGIN_MS = 2000
 
 /**
- * The name of a small record ("mark") on each drive, which holds the highest Postgres timeline number used so far.
- * Postgres starts a new timeline (a branch of its log) with each restore, and no number may be used twice.
+ * Runs a restore. When it resolves, this node has stored the new place, and has told the others.
+ * @throws AdminError; the hosts then go on as before
  */
-const TIMELINE_MARK = 'metadata-timeline'
-
-const quiet = { debug() {}, info() {}, warn() {}, error() {} }
-
-/**
- * Restores the database. Returns null if the drives have no readable backup.
- * @throws AdminError if the backups do not cover `until`; Error if Postgres cannot be started from the backup
- */
-export async function restoreEmbedded(options: RestoreOptions): Promise<Restored | null> {
-  const { native, drives, stateDir, until, logger, warn, progress } = options
-  const known = storedBackups(
-    native,
-    drives.filter((driveId) => isReadable(options, driveId)),
-  )
-  const usable = known.filter(({ storedMs }) => until === null || storedMs <= until.getTime())
-  if (known.length > 0 && usable.length === 0)
-    throw new AdminError(
-      `--to is too early: the oldest moment that can be restored is ${new Date(known.at(-1)!.storedMs).toISOString()}`,
-    )
-  for (const backup of usable) {
-    const next =
-      Math.max(
-        backup.start.timeline,
-        ...drives.map((driveId) => Number(native.driveMark(driveId, TIMELINE_MARK) ?? 0)),
-      ) + 1
-    const usedTimelines = Array.from(
-      { length: next - backup.start.timeline - 1 },
-      (_, i) => backup.start.timeline + 1 + i,
-    )
-    let isLogWhole = false
-    const tar = async function* (): AsyncGenerator<Buffer, void> {
-      let read = 0
-      for await (const chunk of readStoredBackup(native, backup)) {
-        read += chunk.length
-        progress.now =
-          `unpacked ${Math.floor((read / backup.bytes) * 100)} % ` +
-          `of the backup of ${new Date(backup.storedMs).toISOString()}`
-        yield chunk
-      }
-    }
-    const writeWal = async (folder: string): Promise<void> => {
-      progress.now = 'reading the log behind the backup'
-      const { end, whole } = await native.writeWalSegments(folder, backup.start.timeline, backup.start.position)
-      if (end < backup.end.position)
-        throw new IncompleteLog('parts of the log after it are missing on the drives that are there')
-      isLogWhole = whole
-    }
-    // Record the new Postgres timeline number on the drives before using it. Even a failed restore can leave WAL with
-    // this number on the drives, so the next restore must choose a higher one.
-    await noteTimeline(options, next)
-    try {
-      await restoreFiles(stateDir, { tar: tar(), writeWal, until, usedTimelines })
-    } catch (error) {
-      const isDamaged =
-        error instanceof IncompleteLog ||
-        nativeErrorKind(error) !== null ||
-        (error as NodeJS.ErrnoException).code?.startsWith('Z') === true
-      if (!isDamaged) throw error
-      warn(`the backup of ${new Date(backup.storedMs).toISOString()} cannot be used: ${(error as Error).message}`)
-      continue
-    }
-    progress.now = 'Postgres applies the log'
-    const postgres = await startEmbeddedPostgres({ stateDir, logger }).catch(async (error: Error) => {
-      await removeDatabase(stateDir) // A new restore needs a state folder without a database.
-      if (until === null || !error.message.includes('before configured recovery target')) throw error
-      throw new AdminError(`nothing was changed after ${until.toISOString()}: restore without --to`)
-    })
-    try {
-      progress.now = 'comparing the database with the drives'
-      // `finishRestore` marks the database files as complete, so call it last. If the restore is interrupted before
-      // that, no node will start on the half-restored database.
-      const restored = await matchRowsToDrives(options, postgres, backup, isLogWhole)
-      finishRestore(stateDir)
-      return restored
-    } finally {
-      await postgres.stop()
-    }
-  }
-  return null
-}
-
-class IncompleteLog extends Error {}
-
-/** Makes the rows of the restored database match what the drives hold. */
-async function matchRowsToDrives(
-  options: RestoreOptions,
-  postgres: EmbeddedPostgres,
-  { copies, storedMs }: StoredBackup,
-  isLogWhole: boolean,
+export async function restoreMetadata(
+  context: RestoreContext,
+  request: RestoreRequest,
+  progress: RestoreProgress,
 ): Promise<Restored> {
-  const { native, drives, until } = options
-  const connection = postgres.clientConfig(EMBEDDED_DATABASES.regional)
-  // An earlier version may have written the mirror.
-  await migrate(connection, MIGRATIONS.regional)
-  // The restored rows say that nodes hold leases, but the processes that held them have ended. Clear these leases.
-  await withClient(connection, (client) => client.query('UPDATE nodes SET process_id = NULL, lease_until_ms = 0'))
-  const metadata = await openObjectMetadata({ connection, logger: quiet })
+  const { node, place, news } = context
+  const { stateDir } = node.config
+  if (place.embedded !== null)
+    throw new AdminError(
+      `a node is running on the database in ${stateDir}/postgres, so it is not lost: stop the node first`,
+    )
+  if (place.host === node.nodeId && hasDatabase(stateDir))
+    throw new AdminError(
+      `there is a database in ${stateDir}/postgres: move that folder away first, ` +
+        'and keep it until you have seen that everything is there',
+    )
+  if (request.dataFolders !== null) requireEmptyFolder(request.dataFolders, place.host)
+  progress.now = 'asking the hosts'
+  const hosts = await RestoreHosts.find(node)
+  if (hosts.place.host === null) requireMirrored(node.cluster)
+  const servers: ScratchServer[] = []
   try {
-    const missing = (await metadata.drives.list())
-      .filter(({ driveId, state }) => state !== 'lost' && !drives.includes(driveId))
-      .map(({ driveId }) => driveId)
-    const stamps = new DriveStamps({
-      ...options,
-      table: metadata.stamps,
-      database: 0,
-      isEmbedded: true,
-      drives: () => [...drives],
-    })
-    const { isBehind, neededEpoch } = await stamps.compare(drives)
-    // The drives hold two histories if a node ran on an older state folder while the newer drives were not mounted.
-    if (until === null && isBehind)
-      options.warn(
-        'the drives have seen changes that the restored database lacks. If some drives come from a snapshot, ' +
-          'do not start the node yet: restore again, without those drives in ANVIL_DATA_DIRS',
-      )
-    if (neededEpoch !== null) await metadata.stamps.beginEpoch(neededEpoch)
-    // Decide whether the restore has every acknowledged commit. Each commit's WAL was written to `copies` drives. Two
-    // conditions on the drives follow:
-    // - Fewer than `copies` drives may be missing. Then at least one present drive has the end of the WAL.
-    // - At least `copies` drives must be present. With fewer, all present drives could have been offline while the
-    //   missing drives received the WAL.
-    const isWhole =
-      until === null &&
-      isLogWhole &&
-      !isBehind &&
-      missing.length < copies &&
-      drives.length >= copies &&
-      !hasGap(native, drives, storedMs)
-    // Advance the id sequences of the databases. The drives may hold data with ids that were assigned after the
-    // restored moment, and those ids must not be used again.
-    if (!isWhole) {
-      for (const side of SIDES) {
-        await withClient(postgres.clientConfig(EMBEDDED_DATABASES[side]), async (client) =>
-          raiseSequences(client, side, await lastValues(client, side)),
-        )
-      }
-    }
-    const adopted = isWhole ? 0 : await adoptMovedShards({ native, metadata, drives })
-    if (isWhole) await new RemovalGuard({ native, metadata, drives: () => [...drives] }).confirm()
-    const unreadable = isWhole ? 0 : await listUnreadable(options, postgres, metadata)
-    const { objects } = await metadata.counts()
-    return { missing, isWhole, adopted, objects, unreadable }
+    await lockHosts(context, request, hosts)
+    return await restoreLocked(context, request, progress, hosts, servers)
+  } catch (error) {
+    if (place.current.epoch <= hosts.place.epoch) await hosts.unlock()
+    throw error
   } finally {
-    await metadata.close()
+    for (const server of servers) await server.remove()
+    if (place.current.epoch > hosts.place.epoch) await news.exchange()
   }
 }
 
-/** Reports all objects that cannot be read, and returns how many there are. */
-async function listUnreadable(
-  { native, drives, unreadable }: RestoreOptions,
-  postgres: EmbeddedPostgres,
-  metadata: ObjectMetadata,
-): Promise<number> {
-  let count = 0
-  await withClient(postgres.clientConfig(EMBEDDED_DATABASES.global), (directory) =>
-    withClient(postgres.clientConfig(EMBEDDED_DATABASES.regional), async (client) => {
-      for await (const objects of objectsOfBlobs(client, unreadableBlobs({ native, metadata, drives }))) {
-        const { rows } = await directory.query<{ id: BucketId; name: string }>(
-          'SELECT id, name FROM buckets WHERE id = ANY($1)',
-          [[...new Set(objects.map(({ bucketId }) => bucketId))]],
-        )
-        const buckets = new Map(rows.map(({ id, name }) => [id, name]))
-        unreadable(
-          objects.map(
-            ({ bucketId, key, version }) =>
-              `${buckets.get(bucketId) ?? bucketId}/${key}${version === null ? '' : `?versionId=${version}`}`,
-          ),
-        )
-        count += objects.length
-      }
-    }),
+/** The drives may still hold a mirror from long ago, which must not replace the operator's servers. @throws AdminError */
+export function requireMirrored({ content }: KnownCluster): void {
+  if (content?.isMirrored !== true)
+    throw new AdminError(
+      'the metadata is on your own Postgres servers, and this host knows no mirror of them: ' +
+        'restore their backup, or use `anvil admin metadata import`',
+    )
+}
+
+async function lockHosts(context: RestoreContext, request: RestoreRequest, hosts: RestoreHosts): Promise<void> {
+  if (hosts.running !== '')
+    throw new AdminError(`${hosts.running}, so it is not lost. To replace it all the same, stop it first`)
+  if (request.missingAreOff) await hosts.unlockMissing()
+  else {
+    hosts.requireNoOtherRestore()
+    // Refuse before anything is stopped, if no host remembers a roster that would do.
+    const mayDo = request.untilMs === null && hosts.rosters.some((sets) => hosts.stop(sets))
+    if (!mayDo && !hosts.areAllStopped()) throw cannotRuleOut(context, hosts.missing)
+  }
+  await hosts.lock()
+}
+
+async function restoreLocked(
+  context: RestoreContext,
+  request: RestoreRequest,
+  progress: RestoreProgress,
+  hosts: RestoreHosts,
+  scratch: ScratchServer[],
+): Promise<Restored> {
+  const { node, place } = context
+  const { stateDir } = node.config
+  const unreadableFile = join(stateDir, UNREADABLE_FILE)
+  rmSync(unreadableFile, { force: true }) // An earlier restore may have left this file.
+  await removeUnfinishedFolders(postgresLayout(stateDir))
+  const options: MatchOptions = {
+    stateDir,
+    hosts,
+    progress,
+    native: hosts.reachDrives(),
+    until: request.untilMs === null ? null : new Date(request.untilMs),
+    warn: (line) => progress.warnings.push(line),
+    unreadable: (names) =>
+      appendFileSync(unreadableFile, names.map((name) => `${JSON.stringify(name)}\n`).join(''), { mode: 0o600 }),
+  }
+  const servers = await recoverServers(options, scratch)
+  const missing = await requireStopped(context, request, hosts, servers)
+  if (request.dataFolders === null) await requireFitsEmbedded(servers, node.config.region)
+  progress.now = 'comparing the database with the drives'
+  const { regional, global } = servers
+  const isSettled = await wasSettled(
+    { regional: regional.config('regional'), global: global?.config('global') ?? null },
+    hosts.drives.map((driveId) => options.native.driveMark(driveId, DATABASE_MARK)),
+    regional.timeline - regional.backup.start.timeline,
   )
-  return count
+  const matched = await matchRowsToDrives(options, servers)
+  const isCluster = node.cluster.content !== null
+  const { epoch: before } = servers.regional.roster
+  const epoch = isCluster ? nextEpoch(Math.max(hosts.place.epoch, before)) : before
+  const result = { servers, epoch, isConfirmed: isSettled && matched.isWhole, scratch, progress }
+  const written =
+    request.dataFolders === null ? await asEmbedded(context, result) : await asDataFolders(request.dataFolders, result)
+
+  progress.now = 'waiting until no missing host can serve from the old database'
+  if (!hosts.areAllStopped(missing)) await sleep(Math.max(0, context.leaseMs + LEASE_MARGIN_MS - hosts.silentMs))
+  const own = [servers.regional, servers.global].flatMap((one) =>
+    one && originOf(one.backup).own ? originOf(one.backup).log : [],
+  )
+  const next: Place = {
+    epoch,
+    turn: 0,
+    host: request.dataFolders === null ? node.nodeId : null,
+    urls: request.dataFolders === null ? null : hosts.place.urls,
+    replacedLogs: [...new Set([...hosts.place.replacedLogs, ...own])],
+  }
+  if (isCluster) await written.publish(place.incomingFolder(next), () => requireKept(context, next))
+  else await installDatabase(stateDir, scratch.at(-1)!.folder)
+  return {
+    ...matched,
+    missingHosts: missing.map((nodeId) => node.calls.nameOf(nodeId)),
+    otherHosts: hosts.present.size - 1,
+    unreadableFile,
+    folders: written.folders,
+  }
+}
+
+/** It follows the clock, because a missing host may hold the result of an earlier restore that no other host knows. */
+const nextEpoch = (last: number): number => Math.max(last + 1, Math.floor((Date.now() - Date.UTC(2026, 0, 1)) / 1000))
+
+function requireKept({ node, place }: RestoreContext, next: Place): void {
+  if (node.cluster.lockedBy !== node.nodeId || !place.keep(next))
+    throw new AdminError('another restore has brought the metadata back meanwhile')
+}
+
+async function recoverServers(options: MatchOptions, scratch: ScratchServer[]): Promise<RecoveredServers> {
+  const { native, hosts, warn } = options
+  const backups = storedBackups(
+    native,
+    hosts.drives.filter((driveId) => isReadable(native, driveId, warn)),
+  )
+  const open = async (
+    side: Side,
+    from: StoredBackup[],
+    until = options.until,
+  ): Promise<RecoveredServers['regional']> => {
+    const recovered = await recover({ ...options, until }, from)
+    if (recovered === null)
+      throw new AdminError(
+        `no backup of the ${side === 'global' ? 'global database' : 'metadata'} that can be read was found on the drives: ` +
+          'are drives missing?',
+      )
+    scratch.push(recovered.server)
+    await prepare(recovered)
+    return { ...recovered, roster: await withClient(recovered.config(side), (client) => readRoster(client, side)) }
+  }
+  const regional = await open(
+    'regional',
+    backups.filter((one) => !isOfGlobal(one)),
+  )
+  if (regional.roster.moved_to !== null)
+    throw new AdminError(
+      `the metadata has moved to ${regional.roster.moved_to}: restore those servers with their own tools`,
+    )
+  const ofGlobal = backups.filter(isOfGlobal)
+  if (originOf(regional.backup).holds === 'both') return { regional, global: regional }
+  if (ofGlobal.length === 0) return { regional, global: null }
+  const global = await open('global', ofGlobal).catch((error: unknown) => {
+    if (error instanceof NothingLater) return open('global', ofGlobal, null)
+    throw error
+  })
+  return { regional, global }
+}
+
+/** Lets the databases take writes again after a move that was cut off, and brings an embedded one to this version. */
+async function prepare({ backup, config }: Recovered): Promise<void> {
+  const { holds, own } = originOf(backup)
+  for (const side of holds === 'both' ? (['global', 'regional'] as const) : [holds]) {
+    await withClient(config(side), async (client) => {
+      const { rowCount } = await client.query(`SELECT WHERE current_setting('default_transaction_read_only')::bool`)
+      if (rowCount === 0) return
+      await client.query('SET default_transaction_read_only = off')
+      await client.query(
+        `ALTER DATABASE ${client.escapeIdentifier(client.database!)} RESET default_transaction_read_only`,
+      )
+    })
+    if (own === null) await migrate(config(side), MIGRATIONS[side])
+  }
 }
 
 /**
- * Records the new Postgres timeline on every drive. A failure on one drive is only a warning, because the other drives
- * have the record.
+ * Checks by the recovered rosters that the old database has stopped. Returns the nodes that do not take part.
+ * @throws AdminError if that is not certain
  */
-async function noteTimeline({ native, drives, warn }: RestoreOptions, timeline: number): Promise<void> {
-  for (const driveId of drives) {
-    await native
-      .setDriveMark(driveId, TIMELINE_MARK, String(timeline))
-      .catch((error: Error) => warn(`drive ${driveId} cannot be marked: ${error.message}`))
+async function requireStopped(
+  context: RestoreContext,
+  request: RestoreRequest,
+  hosts: RestoreHosts,
+  { regional, global }: RecoveredServers,
+): Promise<NodeId[]> {
+  const { rows } = await withClient(regional.config('regional'), (client) =>
+    client.query<{ node_id: NodeId }>('SELECT node_id FROM nodes WHERE removed_ms IS NULL'),
+  )
+  const registered = rows.map((row) => row.node_id)
+  if (context.node.cluster.content === null) {
+    if (registered.length <= 1) return []
+    throw new AdminError(
+      'this host belongs to a cluster, but its state folder does not know the other hosts. ' +
+        'Run the restore on one of them, and let this host join again',
+    )
   }
+  const missing = [...new Set([...hosts.missing, ...registered])].filter((nodeId) => !hosts.present.has(nodeId))
+  // Only the roster at the very end of the present log says which hosts the server waits for.
+  const isLast = ({ isLogWhole, roster }: RecoveredServers['regional']): boolean =>
+    request.untilMs === null && isLogWhole && roster.epoch >= hosts.place.epoch
+  const isStopped = [regional, global ?? regional].every(
+    (one) => isLast(one) && hosts.stop(setsOf(one.roster), missing),
+  )
+  if (isStopped || request.missingAreOff || hosts.areAllStopped(missing)) return missing
+  throw cannotRuleOut(context, missing)
 }
 
-function isReadable({ native, warn }: RestoreOptions, driveId: DriveId): boolean {
+const cannotRuleOut = ({ node }: RestoreContext, missing: readonly NodeId[]): AdminError =>
+  new AdminError(
+    `these hosts do not answer, and may still run with the old database: ` +
+      `${missing.map((nodeId) => node.calls.nameOf(nodeId)).join(', ')}. Start those that you can. ` +
+      'Make sure that the others are off, and add --missing-hosts-are-off',
+  )
+
+function isReadable(native: Native, driveId: DriveId, warn: (line: string) => void): boolean {
   try {
     storedBackupsOf(native, driveId)
     return true

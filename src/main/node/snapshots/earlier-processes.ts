@@ -46,16 +46,23 @@ export interface FreeLeaseOptions {
  */
 export async function untilLeaseIsFree(options: FreeLeaseOptions): Promise<void> {
   const { metadata, nodeId, stateDir, logger } = options
-  // A service manager starts a copy again and again. Without this file, it would take over when the original restarts.
-  const refusal = join(stateDir, 'is-a-copy')
-  if (!existsSync(refusal)) {
-    forgetProcessesOfOtherPlaces(stateDir)
-    const lease = await metadata.nodes.leaseOf(nodeId)
-    if (lease === null || listed(stateDir).includes(lease.processId)) return
-    logger.info({}, 'waiting for the lease of an earlier process of this node to expire')
-    if (await expires(options, lease.untilMs)) return
-    writePrivateFile(refusal, `${lease.addrs.join(', ')}\n`)
-  }
+  refuseKnownCopy(stateDir, nodeId)
+  forgetProcessesOfOtherPlaces(stateDir)
+  const lease = await metadata.nodes.leaseOf(nodeId)
+  if (lease === null || listed(stateDir).includes(lease.processId)) return
+  logger.info({}, 'waiting for the lease of an earlier process of this node to expire')
+  if (await expires(options, lease.untilMs)) return
+  writePrivateFile(refusalFile(stateDir), `${lease.addrs.join(', ')}\n`)
+  refuseKnownCopy(stateDir, nodeId)
+}
+
+/** A service manager starts a copy again and again. Without this file, it would take over when the original restarts. */
+const refusalFile = (stateDir: string): string => join(stateDir, 'is-a-copy')
+
+/** @throws StartError if an earlier start from this folder has found another process of the node */
+export function refuseKnownCopy(stateDir: string, nodeId: NodeId): void {
+  const refusal = refusalFile(stateDir)
+  if (!existsSync(refusal)) return
   throw new StartError([
     `another process runs as node ${nodeId}, or did, at ${readPrivateFile(refusal)?.trim()}: ` +
       `was ${stateDir} copied to another host?`,

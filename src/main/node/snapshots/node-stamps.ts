@@ -11,6 +11,8 @@ export interface NodeStampOptions extends Omit<DriveStampOptions, 'table' | 'dat
   storage: Pick<StorageRuntime, 'databases' | 'directory'>
   /** The number of nodes. The more nodes, the less often each one stamps. */
   nodes(): number
+  /** How far this node has received the logs of the databases, or 0 if it receives none. */
+  walPosition(): number
 }
 
 const TICK_MS = 1000
@@ -51,13 +53,12 @@ export class NodeStamps {
   of(database: number): DriveStamps {
     const known = this.#databases.get(database)
     if (known !== undefined) return known.stamps
-    const { native, storage } = this.#options
+    const { native, storage, walPosition } = this.#options
     const { metadata } = storage.databases.get(database)!
     const added: Stamped = {
       stamps: new DriveStamps({ ...this.#options, database, table: metadata.stamps }),
       // The mirror stores WAL as shards, so with a mirror, each stamp changes the number of shards.
-      activity: () =>
-        Math.floor(native.walStatus().position / WAL_STEP_BYTES) || native.driveStats().map(({ shards }) => shards),
+      activity: () => Math.floor(walPosition() / WAL_STEP_BYTES) || native.driveStats().map(({ shards }) => shards),
       isAway: () => metadata.health().state === 'away',
     }
     this.#databases.set(database, added)

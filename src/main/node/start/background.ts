@@ -1,7 +1,8 @@
 /**
- * Step 6 of a node's start: creates the metadata mirror, and the background work for each database of the region.
+ * Step 7 of a node's start: creates the metadata mirror, and the background work for each database of the region.
  * Neither runs yet: `serve` in node.ts starts them.
  */
+import type { NodeId } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { MirrorLimits } from '../../maintenance/maintenance.ts'
 import type { ObjectStore } from '../../objects/contract.ts'
@@ -10,16 +11,16 @@ import type { ClusterView } from '../../tasks/cluster-view.ts'
 import { databaseWork, type DatabaseWork } from '../background-work.ts'
 import { FurtherDatabases } from '../further-databases.ts'
 import type { NodeLease } from '../lease.ts'
-import { metadataMirror, type MetadataMirror } from '../../mirror/mirror.ts'
+import { MetadataMirror } from '../../mirror/mirror.ts'
 import { openStore, type RegionalStorage } from '../threads/runtime.ts'
 import type { NodeCluster } from './cluster.ts'
 import type { NodeGateways } from './gateways.ts'
 import type { NodeProcess } from './process.ts'
+import type { NodeStation } from './station.ts'
 import type { NodeStorage } from './storage.ts'
 
 export interface NodeBackground {
-  /** The metadata mirror, or null if the operator runs the Postgres servers. */
-  mirror: MetadataMirror | null
+  mirror: MetadataMirror
   /** The background work of the first database. */
   first: DatabaseWork
   further: FurtherDatabases
@@ -29,6 +30,7 @@ export interface NodeBackground {
 
 export function createBackground(
   node: NodeProcess,
+  station: NodeStation,
   stored: NodeStorage,
   joined: NodeCluster,
   { gateways }: NodeGateways,
@@ -37,7 +39,7 @@ export function createBackground(
   const { databases, storage, journal, changed } = stored
   const { directory } = storage
   const { watch, drives, stamps, peers, report, leaseIn } = joined
-  const mirror = createMirror(node, stored, joined)
+  const mirror = createMirror(node, station, stored, joined)
   state.mirror = mirror
   parts.add('stamps of the drives', stamps, (part) => part.stop())
 
@@ -45,7 +47,7 @@ export function createBackground(
     await stamps.global.check()
     return stamps.global.warning === ''
   }
-  const stores = { directory, isDirectoryConfirmed, ...openStore(config, storage, native, new RunningReads()) }
+  const stores = { directory, isDirectoryConfirmed, ...openStore(config, storage, node, new RunningReads()) }
   const cluster = clusterView(node, joined)
   const common = { native, directory, region: config.region, cluster, journal, written: { bytes: 0, sinceMs: 0 } }
   // A large cluster rotates the drives that get new objects as a counter (`turns`) grows (placement/slots.ts). Each
@@ -78,7 +80,7 @@ export function createBackground(
       stores,
       settings: config,
       news: watch,
-      backups: isFirst ? (mirror?.backups.task ?? null) : null,
+      backups: isFirst ? mirror.backups.task : null,
       publishNow: () => lease.renewNow(),
     })
   }
@@ -102,7 +104,7 @@ export function createBackground(
   )
   state.further = further
   native.setDamageListener((one) => {
-    mirror?.backups.damaged(one)
+    mirror.damaged(one)
     further.damaged(one)
   })
   drives.on('online', () => further.driveOnline())
@@ -110,37 +112,37 @@ export function createBackground(
 }
 
 function createMirror(
-  { config, logger, parts, native }: NodeProcess,
-  { databases: { embedded }, storage }: NodeStorage,
-  { drives, peers }: NodeCluster,
-): MetadataMirror | null {
-  if (embedded === null) return null
-  return parts.add(
-    'copies of the metadata',
-    metadataMirror({
-      native,
-      postgres: embedded,
-      storage,
-      stateDir: config.stateDir,
-      drives: () => drives.all,
-      placeable: () => peers.drives.reachable.filter(({ state }) => state !== 'drained'),
-      copies: config.metadataCopies,
-      undeleteMs: config.undeleteMs,
-      logger,
-    }),
-    (part) => part.stop(),
-  )
+  { parts, gate, nodeId, state }: NodeProcess,
+  { mirrorParts }: NodeStation,
+  { databases, storage }: NodeStorage,
+  { peers }: NodeCluster,
+): MetadataMirror {
+  const { node, news, logs } = mirrorParts
+  news.isWorking = () =>
+    storage.metadata.health().state === 'ok' &&
+    gate.refusal() === '' &&
+    (logs.mirrored.length === 0 || logs.obstacle === '')
+  const canBeCalled = (other: NodeId): boolean =>
+    other === nodeId ? !state.draining : node.cluster.addrsOf(other).length > 0
+  const mirror = new MetadataMirror({
+    ...mirrorParts,
+    deploymentId: databases.deploymentId,
+    metadata: storage.metadata,
+    groups: storage.groups,
+    reachable: () => peers.drives.reachable,
+    running: () => peers.membership.members.filter((member) => member.state === 'alive' && canBeCalled(member.nodeId)),
+  })
+  return parts.add('copies of the metadata', mirror, (part) => part.stop())
 }
 
 /**
  * Builds the functions that tell garbage collection when it may remove the data of deleted objects. A restore from the
- * metadata mirror can bring deleted objects back, so their data must stay for a while. Without a mirror, there is no
- * such limit.
+ * metadata mirror can bring deleted objects back, so their data must stay for a while.
  */
-const mirrorLimits = (mirror: MetadataMirror | null): MirrorLimits => ({
-  deletedBeforeMs: () => mirror?.restorableSinceMs() ?? Number.MAX_SAFE_INTEGER,
-  atRisk: () => mirror?.removalRisk() ?? '',
-  isMirrored: () => mirror?.isMirrored() ?? true,
+const mirrorLimits = (mirror: MetadataMirror): MirrorLimits => ({
+  deletedBeforeMs: () => mirror.restorableSinceMs(),
+  atRisk: () => mirror.removalRisk(),
+  isMirrored: () => mirror.isMirrored(),
 })
 
 function clusterView({ nodeId, processId, nodes, view }: NodeProcess, { drives, peers }: NodeCluster): ClusterView {

@@ -1,4 +1,4 @@
-/** Step 3 of a node's start: opens the drives and the port for peers, takes the node's lease, and joins the cluster. */
+/** Step 4 of a node's start: opens the drives and the port for peers, takes the node's lease, and joins the cluster. */
 import { openFilesBudget } from '../../config/open-files.ts'
 import { databaseOf } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
@@ -6,13 +6,16 @@ import { LocalDrives } from '../../cluster/drives/local-drives.ts'
 import { RegionWatch } from '../../cluster/region-watch.ts'
 import { noteDrives, noteMembers } from '../happenings.ts'
 import { NodeLease, type NodeLeaseOptions } from '../lease.ts'
-import { joinPeers, openPeerPort, type PeerPort, type Peers } from '../peers.ts'
+import { followNodes } from './known-nodes.ts'
+import { joinPeers, type PeerPort, type Peers } from '../peers.ts'
 import { untilLeaseIsFree } from '../snapshots/earlier-processes.ts'
 import { newerMirrorRefusal } from '../../mirror/newer-mirror.ts'
 import { NodeStamps } from '../snapshots/node-stamps.ts'
+import { StartError } from '../start-error.ts'
 import type { RegionalStorage } from '../threads/runtime.ts'
 import { VERSION } from '../version.ts'
 import type { NodeProcess } from './process.ts'
+import type { NodeStation } from './station.ts'
 import type { NodeStorage } from './storage.ts'
 
 export interface NodeCluster {
@@ -42,17 +45,19 @@ type LeaseFactory = (
   logger: Logger,
 ) => NodeLease
 
-export async function joinCluster(node: NodeProcess, stored: NodeStorage): Promise<NodeCluster> {
+export async function joinCluster(node: NodeProcess, station: NodeStation, stored: NodeStorage): Promise<NodeCluster> {
   const { config, logger, parts, identity, nodeId, processId, native, state } = node
   const { databases, storage, journal, hear, retrying } = stored
   // A copy of a node with the embedded Postgres has its own database, and so its own lease.
-  if (databases.embedded === null)
+  if (station.mirrorParts.place.embedded === null)
     await retrying(() => untilLeaseIsFree({ ...node, metadata: storage.metadata, stateDir: config.stateDir }))
+  // This refuses the database of another deployment, before the drives get to see it.
+  if (station.mirrorParts.node.cluster.content !== null) await station.peerPort(databases.deploymentId)
   const watch = watchRegion(node, stored)
-  const { drives, stamps } = await openDrives(node, stored, watch)
+  const { drives, stamps } = await openDrives(node, station, stored, watch)
 
   const peerOptions = { config, identity, processId, deploymentId: databases.deploymentId, plane: native, logger }
-  const peerPort = parts.add('peer port', await openPeerPort(peerOptions), (part) => part.close())
+  const peerPort = await station.peerPort(databases.deploymentId)
   const report: NodeLeaseOptions['report'] = async () =>
     state.gateways?.report() ?? { oldestReadMs: null, inUse: new Set() }
   const leaseIn = leaseFactory(node, stored, peerPort, watch, stamps)
@@ -73,6 +78,8 @@ export async function joinCluster(node: NodeProcess, stored: NodeStorage): Promi
     (part) => part.close(),
   )
   state.peers = peers
+  const known = await retrying(() => followNodes(station.mirrorParts, peers, databases.deploymentId))
+  parts.add('list of nodes', known, (part) => Promise.resolve(part.stop()))
   const { membership } = peers
   membership.on('event', (event) => (event.kind === 'region' ? watch.hear(event.key) : hear(event)))
   // A node that has died or left may have been running a background task. `watch.changed()` wakes this node's tasks, so
@@ -88,13 +95,23 @@ export async function joinCluster(node: NodeProcess, stored: NodeStorage): Promi
 /** @throws StartError if a drive has newer metadata than the embedded Postgres */
 async function openDrives(
   node: NodeProcess,
+  { mirrorParts: { place, logs }, earlyDrives }: NodeStation,
   { databases, storage, journal, retrying }: NodeStorage,
   watch: RegionWatch,
 ): Promise<Pick<NodeCluster, 'drives' | 'stamps'>> {
   const { config, logger, parts, nodeId, native } = node
   const nodes = (): number => node.nodes().length
-  const isEmbedded = databases.embedded !== null
-  const stamps = new NodeStamps({ native, storage, logger, journal, nodes, isEmbedded, drives: () => drives.readable })
+  const stamps = new NodeStamps({
+    native,
+    storage,
+    logger,
+    journal,
+    nodes,
+    isEmbedded: databases.isEmbedded,
+    drives: () => drives.readable,
+    walPosition: () =>
+      (logs.regional.receiver.status()?.position ?? 0) + (logs.global.receiver.status()?.position ?? 0),
+  })
   const refusals: Error[] = []
   const drives: LocalDrives = parts.add(
     'drives',
@@ -108,10 +125,12 @@ async function openDrives(
       openFiles: openFilesBudget(config).driveFiles,
       deploymentId: databases.deploymentId,
       nodeId,
+      early: earlyDrives,
       async admit(driveId) {
-        if (!isEmbedded) return
-        const refusal = await newerMirrorRefusal(node, stamps.of(0), driveId)
-        if (refusal === null) return
+        if (place.embedded === null) return
+        const lines = await newerMirrorRefusal(node, stamps.of(0), driveId)
+        if (lines === null) return
+        const refusal = new StartError(lines)
         refusals.push(refusal)
         node.fail(refusal)
         throw new Error('it has newer metadata than the state folder')
@@ -119,6 +138,7 @@ async function openDrives(
     }),
     (part) => part.stop(),
   )
+  node.state.drives = drives
   noteDrives(drives, journal)
   await retrying(() => drives.start())
   if (refusals[0] !== undefined) throw refusals[0]
@@ -141,7 +161,7 @@ function watchRegion({ logger, parts, nodeId, state, nodes }: NodeProcess, { sto
 }
 
 function leaseFactory(
-  { config, nodeId, processId, nodes, fail }: NodeProcess,
+  { config, nodeId, processId, gate, nodes, fail }: NodeProcess,
   { journal }: NodeStorage,
   peerPort: PeerPort,
   watch: RegionWatch,
@@ -170,6 +190,7 @@ function leaseFactory(
       wanted: () => groups.wanted(),
       nodes: () => nodes().length,
       quiet: () => watch.quiet,
+      onRenewed: database === 0 ? (leftMs) => gate.leaseRenewed(leftMs) : undefined,
       onLost: (why) => {
         journal.note({ kind: 'node-stopped', text: `node ${nodeId} has lost its lease: ${why.message}` })
         fail(why)

@@ -1,5 +1,5 @@
 /**
- * The end of step 3 of a node's start: reports the node's encryption keys, and chooses the one to write with. It must
+ * The end of step 4 of a node's start: reports the node's encryption keys, and chooses the one to write with. It must
  * come after the lease is taken, and before anything wraps a secret.
  */
 import { KeyWatch } from '../../directory/encryption-keys/key-watch.ts'

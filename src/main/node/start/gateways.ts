@@ -1,5 +1,5 @@
 /**
- * Step 5 of a node's start: creates the gateways for S3, the console and IAM, and the gRPC thread. Their ports stay
+ * Step 6 of a node's start: creates the gateways for S3, the console and IAM, and the gRPC thread. Their ports stay
  * closed until `serve` in node.ts opens them, or for gRPC, until step 7.
  */
 import { openFilesBudget } from '../../config/open-files.ts'
@@ -40,7 +40,7 @@ export interface NodeGateways {
 }
 
 export async function createGateways(
-  { config, logger, signal, parts, native, state, view, fail }: NodeProcess,
+  { config, logger, signal, parts, native, gate, state, view, fail }: NodeProcess,
   { databases, tracer, storage, changed }: NodeStorage,
   { drives, peers }: NodeCluster,
   { health }: NodeCondition,
@@ -51,6 +51,7 @@ export async function createGateways(
     logger,
     tracer,
     rates: rateLimitMemory(),
+    gate,
     view,
     changed,
     health: () => health.live(),
@@ -70,6 +71,7 @@ export async function createGateways(
     view: { drives: host.view(), health: host.health(), ready: host.ready() },
     rates: host.rates,
     keyMemory: storage.keys.memory,
+    gate: gate.memory,
   }
   const main: MainThread = {
     status: () => host.status(),

@@ -1,6 +1,7 @@
 /**
- * Step 4 of a node's start: creates the parts that measure how well the data is protected, and how healthy the node is.
+ * Step 5 of a node's start: creates the parts that measure how well the data is protected, and how healthy the node is.
  */
+import type { DatabaseGate } from '../../postgres/database-gate.ts'
 import { fileSystemWarnings } from '../../../shared/file-systems.ts'
 import type { Membership } from '../../cluster/membership/contract.ts'
 import { RegionRedundancy } from '../../cluster/redundancy-figure.ts'
@@ -26,7 +27,7 @@ export interface NodeCondition {
 }
 
 export function watchHealth(
-  { config, logger, parts, nodeId, state, nodes, view }: NodeProcess,
+  { config, logger, parts, nodeId, gate, state, nodes, view }: NodeProcess,
   { storage, region }: NodeStorage,
   { drives, peers }: NodeCluster,
 ): NodeCondition {
@@ -55,7 +56,7 @@ export function watchHealth(
     () => ({
       version: VERSION,
       draining: state.draining,
-      ...databaseHealth(storage),
+      ...databaseHealth(storage, gate),
       code: storage.groups.code,
       drives: drives.all,
       readable: cluster.reachable.length > 0,
@@ -71,7 +72,7 @@ export function watchHealth(
         }),
         ...fileSystemWarnings(drives.all.filter(({ state }) => state !== 'offline')),
         ...new Set([...(state.further?.work.values() ?? [])].flatMap((part) => part.warnings())),
-        ...(state.mirror === null || state.mirror.warning() === '' ? [] : [state.mirror.warning()]),
+        ...(state.mirror?.warnings() ?? []),
         ...(state.keyWatch === null || state.keyWatch.warning === '' ? [] : [state.keyWatch.warning]),
       ],
     }),
@@ -84,10 +85,15 @@ export function watchHealth(
  * Returns the health of the regional databases. `metadata` is `away` only if all of them are down. Otherwise,
  * `databasesAway` lists those that are down.
  */
-function databaseHealth({ databases }: StorageRuntime): Pick<HealthInput, 'metadata' | 'databasesAway'> {
+function databaseHealth(
+  { databases }: StorageRuntime,
+  gate: DatabaseGate,
+): Pick<HealthInput, 'metadata' | 'databasesAway'> {
   const all = [...databases].map(([number, { metadata }]) => ({ number, health: metadata.health() }))
   const away = all.filter(({ health }) => health.state === 'away')
   if (away.length === all.length) return { metadata: all[0]!.health, databasesAway: [] }
+  const reason = gate.refusal()
+  if (reason !== '') return { metadata: { state: 'away', reason }, databasesAway: [] }
   return {
     metadata: { state: 'ok', reason: '' },
     databasesAway: away.map(
@@ -100,10 +106,10 @@ function databaseHealth({ databases }: StorageRuntime): Pick<HealthInput, 'metad
  * Returns one warning text for each node of the cluster that does not answer. Nodes that have shut down cleanly, or
  * that an operator has removed, get no warning.
  */
-function absentMembers({ membership, drives, isRegistered }: Peers): string[] {
+function absentMembers({ membership, drives, registered }: Peers): string[] {
   const name = nodeName(membership)
   return membership.members.flatMap(({ nodeId, state }) => {
-    if (state === 'dead' && !isRegistered(nodeId)) return []
+    if (state === 'dead' && !registered.has(nodeId)) return []
     if (state === 'dead') return [`${name(nodeId)} is dead`]
     if (state === 'suspect') return [`${name(nodeId)} is suspected to be dead`]
     return state === 'alive' && !drives.answers(nodeId)

@@ -1,10 +1,9 @@
-/** Step 7 of a node's start: opens gRPC, the metrics port and the admin socket. */
+/** Step 8 of a node's start: opens gRPC and the metrics port, and completes the routes of the admin socket. */
 import { nextEvents } from '../../grpc/event-pages.ts'
+import { Inviter } from '../../joining/inviter.ts'
 import { openGrpc, openMetrics } from '../addresses.ts'
-import { openAdminSocket } from '../admin-socket.ts'
 import { statusOfAll, type DatabaseWork } from '../background-work.ts'
 import { clusterStatusSource } from '../cluster-status.ts'
-import { storeBackup } from '../../mirror/mirror.ts'
 import { nodeMetrics } from '../metrics.ts'
 import { RegionTraffic } from '../region-traffic.ts'
 import { VERSION } from '../version.ts'
@@ -13,17 +12,28 @@ import type { NodeCluster } from './cluster.ts'
 import type { NodeGateways } from './gateways.ts'
 import type { NodeCondition } from './health.ts'
 import type { NodeProcess } from './process.ts'
+import type { NodeStation } from './station.ts'
 import type { NodeStorage } from './storage.ts'
 
 /** Everything that the earlier steps of the start have made. */
-export type NodeParts = NodeProcess & NodeStorage & NodeCluster & NodeCondition & NodeGateways & NodeBackground
+export type NodeParts = NodeProcess &
+  NodeStation &
+  NodeStorage &
+  NodeCluster &
+  NodeCondition &
+  NodeGateways &
+  NodeBackground
 
 export interface OperatorPorts {
   traffic: RegionTraffic
+  inviter: Inviter
   status: ReturnType<typeof clusterStatusSource>
 }
 
-export async function openOperatorPorts(node: NodeParts): Promise<OperatorPorts> {
+export async function openOperatorPorts(
+  node: NodeParts,
+  shared: Readonly<Record<string, string>>,
+): Promise<OperatorPorts> {
   const { config, logger, parts, storage, peers, gateways } = node
   const { membership, transport } = peers
   const traffic = parts.add(
@@ -46,9 +56,19 @@ export async function openOperatorPorts(node: NodeParts): Promise<OperatorPorts>
   node.state.status = status
   await openGrpc(config, node.grpc)
   parts.add('metrics', await openMetrics(config, metricsSource(node), logger), (part) => part.close())
-  const adminSocket = await openAdminSocket(config.stateDir, adminRoutes(node, status), logger)
-  parts.add('admin socket', adminSocket, (part) => part.close())
-  return { traffic, status }
+  const inviter = new Inviter({
+    ...node.mirrorParts,
+    deploymentId: node.databases.deploymentId,
+    shared,
+    addrs: membership.self.addrs,
+    transport,
+    metadata: storage.metadata,
+    note: (happening) => node.journal.note(happening),
+  })
+  await inviter.start()
+  delete node.adminRoutes['*']
+  Object.assign(node.adminRoutes, adminRoutes(node, status, inviter))
+  return { traffic, status, inviter }
 }
 
 function statusSource(node: NodeParts): OperatorPorts['status'] {
@@ -58,7 +78,9 @@ function statusSource(node: NodeParts): OperatorPorts['status'] {
     deploymentId: databases.deploymentId,
     region: config.region,
     nodeId,
-    embedded: config.globalDatabaseUrl === null,
+    embedded: databases.isEmbedded,
+    mirror: node.mirror,
+    refusal: () => node.gate.refusal(),
     metadata: region,
     globalHealth: () => storage.directory.health(),
     members: () => membership.members,
@@ -83,7 +105,7 @@ function metricsSource(node: NodeParts): () => Promise<string> {
     peers: () => native.planeStats(),
     // Leave out nodes that an operator has removed. Gossip remembers them for a day, and they would show up as missing
     // nodes.
-    members: () => membership.members.filter((member) => member.self || peers.isRegistered(member.nodeId)),
+    members: () => membership.members.filter((member) => member.self || peers.registered.has(member.nodeId)),
     control: () => ({ transport: transport.stats(), health: membership.health }),
     // Add the metrics of the main thread. If there are no gateway threads, `gateways` already includes them.
     threads: async () =>
@@ -106,7 +128,7 @@ function metricsSource(node: NodeParts): () => Promise<string> {
   })
 }
 
-function adminRoutes(node: NodeParts, status: OperatorPorts['status']) {
+function adminRoutes(node: NodeParts, status: OperatorPorts['status'], inviter: Inviter) {
   const { native, storage, region, drives, peers, health, mirror, further } = node
   const { membership, drives: cluster } = peers
   /** Runs `work` for every database, even if it fails for one of them. Throws the first error. */
@@ -129,16 +151,18 @@ function adminRoutes(node: NodeParts, status: OperatorPorts['status']) {
       metadata: await region.counts(),
       fullCopies: await region.groups.fullCopyBytes(),
       background: statusOfAll(further.work),
-      metadataCopies: mirror?.status() ?? null,
+      metadataCopies: mirror.status(),
     }),
     // An `anvil admin` command calls this after changing users or buckets. `refresh` reads the changes, and tells all
     // nodes of the region.
     'POST /directory-changed': async () => void (await storage.directory.refresh()),
-    'POST /metadata/export': () => storeBackup(mirror),
+    'POST /metadata/export': () => mirror.storeBackup(),
     'POST /scrub': () => all((part) => part.scrubNow()),
     'POST /run-now': () => all((part) => part.runNow()),
     'POST /removal/confirm': () => all((part) => part.confirmRemoval()),
     'GET /cluster': status,
+    'GET /ready': () => ({ isReady: node.state.isServing && health.readiness().ok }),
+    'POST /invitations': (_: unknown, wanted: unknown) => inviter.invite(wanted as Parameters<Inviter['invite']>[0]),
     'GET /events': (query: URLSearchParams) =>
       nextEvents(storage.metadata, {
         youngerThanMs: Number(query.get('younger')),

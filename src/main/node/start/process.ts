@@ -2,10 +2,12 @@
 import { randomUUID } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
+import { DatabaseGate } from '../../postgres/database-gate.ts'
 import type { NodeId } from '../../../shared/ids.ts'
 import { loadNative } from '../../../shared/load-native.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Native } from '../../../shared/native.ts'
+import type { LocalDrives } from '../../cluster/drives/local-drives.ts'
 import type { Config } from '../../config/contract.ts'
 import type { KeyWatch } from '../../directory/encryption-keys/key-watch.ts'
 import { uwsOrigin } from '../../gateway/index.ts'
@@ -33,6 +35,7 @@ export interface NodeProcess {
   /** A random id that is new with each start. Leases are held under this id. */
   processId: string
   native: Native
+  gate: DatabaseGate
   state: NodeState
   /**
    * Returns the sorted ids of the reachable nodes, including this one. Until this node has joined the cluster, the list
@@ -54,13 +57,15 @@ export interface NodeProcess {
  * part is null until it is created.
  */
 export interface NodeState {
+  drives: LocalDrives | null
   peers: Peers | null
   gateways: Gateways | null
-  /** The metadata mirror. It stays null if the operator runs the Postgres servers. */
   mirror: MetadataMirror | null
   further: FurtherDatabases | null
   keyWatch: KeyWatch | null
   status: StatusSource | null
+  /** True once the port for S3 is open. */
+  isServing: boolean
   /** True once the node is stopping and takes no new requests. */
   draining: boolean
 }
@@ -90,12 +95,14 @@ export async function prepareProcess(
   })
   const native = openNative(config, logger)
   const state: NodeState = {
+    drives: null,
     peers: null,
     gateways: null,
     mirror: null,
     further: null,
     keyWatch: null,
     status: null,
+    isServing: false,
     draining: false,
   }
   return {
@@ -107,6 +114,7 @@ export async function prepareProcess(
     nodeId,
     processId,
     native,
+    gate: new DatabaseGate(),
     state,
     nodes: () => (state.peers === null ? [nodeId] : answeringNodes(state.peers)),
     view: () => state.peers?.drives.view() ?? { version: 0, drives: [], everTwoDrives: false },

@@ -1,9 +1,7 @@
-/**
- * Step 2 of a node's start: opens the databases, tracing, the main thread's storage, the journal and the worker pool.
- */
+/** Step 3 of a node's start: prepares the databases, and opens tracing, the main thread's storage and the journal. */
 import type { ClusterEvent } from '../../cluster/membership/contract.ts'
 import { untilTurn } from '../../cluster/turns.ts'
-import { prepareDatabases, type PreparedDatabases } from '../../directory/index.ts'
+import { prepareDatabases, type PreparedDatabases, type PrepareOptions } from '../../directory/index.ts'
 import { wholeRegion, type RegionMetadata } from '../../metadata/region/whole-region.ts'
 import { startSpanExporter } from '../../observability/span-exporter.ts'
 import { createTracer } from '../../observability/tracing.ts'
@@ -11,9 +9,9 @@ import { RegionJournal } from '../journal.ts'
 import { requireNotRemoved } from '../removed-node.ts'
 import { openStorageRuntime, whileMetadataAway, type GatewayHost, type StorageRuntime } from '../threads/runtime.ts'
 import { VERSION } from '../version.ts'
-import { startWorkerPool } from '../worker-pool.ts'
 import { ownedFolders } from './owned-folders.ts'
 import type { NodeProcess } from './process.ts'
+import type { NodeStation } from './station.ts'
 
 /** How often one of the nodes looks for changes in the global database. */
 const DIRECTORY_POLL_MS = 1000
@@ -25,7 +23,6 @@ export interface NodeStorage {
   /** All databases of the region behind one interface. */
   region: RegionMetadata
   journal: RegionJournal
-  workers: ReturnType<typeof startWorkerPool>
   /**
    * Tells all threads of this node that a user, bucket or placement group has changed, so that they update their
    * caches.
@@ -43,10 +40,11 @@ export interface NodeStorage {
  */
 export async function openStorage(
   { config, logger, signal, parts, nodeId, native, state, nodes, view }: NodeProcess,
-  options: Parameters<typeof prepareDatabases>[1],
+  { mirrorParts: { place } }: NodeStation,
+  options: PrepareOptions,
 ): Promise<NodeStorage> {
-  const prepared = await prepareDatabases(config, { ...options, ownedFolders: ownedFolders(config) })
-  const databases = parts.add('databases', prepared, (part) => part.stop())
+  const servers = { ...place.servers, isEmbedded: place.host !== null }
+  const databases = await prepareDatabases(config, servers, { ...options, ownedFolders: ownedFolders(config) })
   const tracer = createTracer(config.tracing, native)
   if (tracer !== null)
     parts.add('traces', startSpanExporter({ nodeId, version: VERSION, logFilter: config.rustLog }, logger), (part) =>
@@ -92,6 +90,5 @@ export async function openStorage(
   const journal = parts.add('journal', new RegionJournal({ metadata: storage.metadata, nodeId, logger }), (part) =>
     part.stop(),
   )
-  const workers = parts.add('worker pool', startWorkerPool(native, config.workers, logger), (part) => part.close())
-  return { databases, tracer, storage, region, journal, workers, hear, changed, retrying }
+  return { databases, tracer, storage, region, journal, hear, changed, retrying }
 }

@@ -31,6 +31,8 @@ export interface ThreadData {
   rates: SharedArrayBuffer
   /** Memory that all threads share, which says what encryption key they write with. */
   keyMemory: SharedArrayBuffer
+  /** The memory of the node's `DatabaseGate`. */
+  gate: SharedArrayBuffer
 }
 
 export interface GatewayReport {

@@ -5,6 +5,7 @@
 import type { ClientConfig } from 'pg'
 import { openFilesBudget } from '../../config/open-files.ts'
 import { databaseRoomCheck } from '../../postgres/embedded/room.ts'
+import type { DatabaseGate } from '../../postgres/database-gate.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import { databaseOf, type PgId } from '../../../shared/ids.ts'
 import { DIRECTORY_CONNECTIONS, MAX_ACCESS_LOG_BYTES, MAX_UNSENT_BYTES } from '../../../shared/limits.ts'
@@ -78,6 +79,7 @@ export interface GatewayHost {
   tracer: Tracer | null
   /** Memory that all gateways of the process share, to limit the request rates of access keys. */
   rates: SharedArrayBuffer
+  gate: DatabaseGate
   view(): DriveView
   health(): GatewayHealth
   ready(): GatewayHealth
@@ -302,7 +304,7 @@ export const whileMetadataAway = <T>(
 export function openStore(
   { etag, stateDir, globalDatabaseUrl }: Config,
   storage: StorageRuntime,
-  native: Native,
+  { native, gate }: Pick<GatewayHost, 'native' | 'gate'>,
   runningReads: RunningReads,
 ): { store: ObjectStore; importer: Importer; replicaTargets: ReplicaTargets } {
   const { metadata, directory, groups, keys } = storage
@@ -310,7 +312,7 @@ export function openStore(
     native,
     etag,
     keys,
-    requireDatabaseRoom: globalDatabaseUrl === null ? databaseRoomCheck(stateDir) : undefined,
+    requireDatabaseRoom: globalDatabaseUrl === null ? databaseRoomCheck(stateDir, gate) : undefined,
     groupsIn: (database: number) => storage.databases.get(database)!.groups,
   }
   const importer = new ImportCopier(importSources(keys), (bucket) => ({ ...shared, ...storage.of(bucket) }))
@@ -370,7 +372,7 @@ export function createGatewayRuntime(
   const { directory } = storage
   const { native, logger, tracer } = host
   const runningReads = new RunningReads()
-  const { store } = openStore(config, storage, native, runningReads)
+  const { store } = openStore(config, storage, host, runningReads)
   const gateway = createGateway({
     front,
     answers,
@@ -423,6 +425,7 @@ export function createGatewayRuntime(
       trustedProxies: config.trustedProxies,
     },
     waiting: () => waiting(storage),
+    requireLease: () => host.gate.requireOpen(),
     rates: host.rates,
     intake: {
       pressure: () => native.memoryPressure(),

@@ -1,6 +1,7 @@
 /** What the gateway threads and the gRPC thread have in common: their settings, and their answers to the main thread. */
 import { once } from 'node:events'
 import { MessageChannel, parentPort, workerData } from 'node:worker_threads'
+import { DatabaseGate } from '../../postgres/database-gate.ts'
 import { loadNative } from '../../../shared/load-native.ts'
 import { AnvilError, assert } from '../../../shared/errors.ts'
 import { createLogger } from '../../observability/logger.ts'
@@ -31,6 +32,7 @@ export const host: GatewayHost = {
   logger: createLogger(input.config.rustLog),
   tracer: createTracer(input.config.tracing, native),
   rates: data.rates,
+  gate: new DatabaseGate(data.gate),
   view: () => view.drives,
   health: () => view.health,
   ready: () => view.ready,

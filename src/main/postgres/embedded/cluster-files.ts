@@ -1,7 +1,17 @@
 /** The files of the embedded Postgres. initdb creates them once, and each start writes their settings. */
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { closeSync, constants, existsSync, fchownSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  closeSync,
+  constants,
+  existsSync,
+  fchownSync,
+  fsyncSync,
+  openSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { AdminError } from '../../../shared/admin-error.ts'
@@ -11,16 +21,7 @@ import { hostResources } from './host-resources.ts'
 import type { Installation } from './installation.ts'
 import type { Layout } from './layout.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import {
-  DATABASE_USER,
-  pgHbaConf,
-  pgIdentConf,
-  postgresqlConf,
-  RECOVERY_CONF,
-  recoveryConf,
-  STANDBY_CONF,
-  standbyConf,
-} from './settings.ts'
+import { DATABASE_USER, pgHbaConf, pgIdentConf, postgresqlConf, STANDBY_CONF, standbyConf } from './settings.ts'
 
 /** The name prefix of a data folder that is still being created. The next start deletes such folders. */
 export const UNFINISHED = 'data.new-'
@@ -65,10 +66,6 @@ export function writeConfiguration(data: string, account: Account, connections: 
 export const writeStandbySetting = (data: string, waits: boolean, account: Account): void =>
   writeSetting(data, STANDBY_CONF, standbyConf(waits), account)
 
-/** Tells Postgres how far to recover a restored database; see restored-files.ts. */
-export const writeRecoverySetting = (data: string, until: Date | null, account: Account): void =>
-  writeSetting(data, RECOVERY_CONF, recoveryConf(until), account)
-
 const writeSetting = (data: string, name: string, content: string, { uid, gid }: Account): void =>
   replaceFile(join(data, name), content, { uid, gid, mode: 0o600 })
 
@@ -79,7 +76,7 @@ const writeSetting = (data: string, name: string, content: string, { uid, gid }:
 export function replaceFile(
   path: string,
   content: string,
-  { uid, gid, mode }: { uid: number; gid: number; mode: number },
+  { uid, gid, mode, isDurable = false }: { uid: number; gid: number; mode: number; isDurable?: boolean },
 ): void {
   const temporary = `${path}.new`
   rmSync(temporary, { force: true })
@@ -87,6 +84,7 @@ export function replaceFile(
   try {
     writeFileSync(fd, content)
     if (process.getuid!() === 0) fchownSync(fd, uid, gid)
+    if (isDurable) fsyncSync(fd)
   } finally {
     closeSync(fd)
   }
@@ -129,7 +127,7 @@ const accountNames = (): NodeJS.ProcessEnv => {
   return NSS_WRAPPER_PASSWD === undefined ? {} : { LD_PRELOAD, NSS_WRAPPER_PASSWD, NSS_WRAPPER_GROUP }
 }
 
-async function initdb(layout: Layout, name: string, account: Account, install: Installation): Promise<void> {
+export async function initdb(layout: Layout, name: string, account: Account, install: Installation): Promise<void> {
   const home = homeForChild(layout, account)
   try {
     const child = spawn(

@@ -1,7 +1,7 @@
 /** Finds, starts and stops the postmaster, which is the main process of Postgres. */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process'
 import { closeSync, constants, existsSync, openSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { hasCode } from '../../secrets/private-file.ts'
 import type { Account } from './account.ts'
@@ -32,8 +32,22 @@ export function findPostmaster(layout: Layout): Postmaster | null {
   return { pid, attached: true, gone: watch(), signal: (signal) => kill(pid, signal) }
 }
 
-/** Starts a postmaster. It has its own session and logs to a file, so it keeps running if this process is killed. */
-export function startPostmaster(layout: Layout, account: Account, install: Installation): Postmaster {
+/** What a postmaster gets besides the files of its data folder. */
+export interface Extras {
+  settings?: Record<string, string | number>
+  env?: Record<string, string>
+}
+
+/**
+ * Starts a postmaster. It has its own session and logs to a file, so it keeps running if this process is killed.
+ * @param extras gets the paths by which the postmaster reaches `layout.home` and the folder of the socket
+ */
+export function startPostmaster(
+  layout: Layout,
+  account: Account,
+  install: Installation,
+  extras: (home: string, socketDir: string) => Extras = () => ({}),
+): Postmaster {
   replaceStalePid(layout.data)
   rotateLog(layout.log)
   const log = openSync(
@@ -47,8 +61,15 @@ export function startPostmaster(layout: Layout, account: Account, install: Insta
     const socketDir = layout.socketAtHome ? join(home.path, 'run') : layout.socketDir
     // The setting is a list, so a path with a comma needs quotes.
     const quoted = `"${socketDir.replaceAll('"', '""')}"`
-    child = spawn(install.postgres, ['-D', join(home.path, 'data'), '-c', `unix_socket_directories=${quoted}`], {
-      ...childOptions(account),
+    const { settings, env } = extras(home.path, socketDir)
+    const args = Object.entries({ unix_socket_directories: quoted, ...settings }).flatMap(([name, value]) => [
+      '-c',
+      `${name}=${value}`,
+    ])
+    const options = childOptions(account)
+    child = spawn(install.postgres, ['-D', join(home.path, basename(layout.data)), ...args], {
+      ...options,
+      env: { ...options.env, ...env },
       detached: true,
       stdio: ['ignore', log, log, ...(home.descriptor === null ? [] : [home.descriptor])],
     })
@@ -89,6 +110,16 @@ export async function endProcessesIn(data: string): Promise<void> {
     await sleep(WATCH_EVERY_MS)
   }
 }
+
+/** The processes of a server whose commit waits for a synchronous standby, as their titles say. */
+export const waitingForStandby = (data: string): number[] =>
+  processesIn(data).filter((pid) => {
+    try {
+      return / waiting for [\dA-F]+\/[\dA-F]+/.test(readFileSync(`/proc/${pid}/cmdline`, 'latin1'))
+    } catch {
+      return false // It has ended meanwhile.
+    }
+  })
 
 /** The last lines of the log, for an error. */
 export function logTail(log: string, lines = 6): string {

@@ -3,6 +3,7 @@
  * of drives does not stop them. Postgres cannot run on a full volume, and then nothing could be deleted.
  */
 import { statfsSync } from 'node:fs'
+import type { DatabaseGate } from '../database-gate.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import { bytesOf } from '../../../shared/file-systems.ts'
 import { MIB } from '../../../shared/limits.ts'
@@ -11,15 +12,22 @@ import { MIB } from '../../../shared/limits.ts'
 const RESERVE_BYTES = 256 * MIB
 const CACHE_MS = 100
 
-/** Returns a function that throws AnvilError InsufficientStorage while the volume of `stateDir` is nearly full. */
-export function databaseRoomCheck(stateDir: string): () => void {
+export function isShortOfRoom(stateDir: string): boolean {
+  const { totalBytes, freeBytes } = bytesOf(statfsSync(stateDir))
+  return freeBytes < Math.min(RESERVE_BYTES, totalBytes / 10)
+}
+
+/**
+ * Returns a function that throws AnvilError InsufficientStorage while the volume of the database is nearly full. That
+ * is the volume of `stateDir`, unless another node runs the database.
+ */
+export function databaseRoomCheck(stateDir: string, gate: DatabaseGate): () => void {
   let checkedMs = Number.NEGATIVE_INFINITY
   let isFull = false
   return () => {
     const nowMs = performance.now()
     if (nowMs - checkedMs >= CACHE_MS) {
-      const { totalBytes, freeBytes } = bytesOf(statfsSync(stateDir))
-      isFull = freeBytes < Math.min(RESERVE_BYTES, totalBytes / 10)
+      isFull = gate.room === 'here' ? isShortOfRoom(stateDir) : gate.room === 'short'
       checkedMs = nowMs
     }
     if (isFull)

@@ -10,6 +10,14 @@ export const DATABASE_USER = 'anvil'
 
 /** The number of connections reserved for other clients than the node: `anvil admin`, exports, and psql. */
 const OTHER_CONNECTIONS = 20
+/**
+ * The connections for other nodes. They are there from the first start on, because more would need a restart. One that
+ * is not used takes about 50 KiB.
+ */
+const clusterConnections = (memoryBytes: number): number =>
+  memoryBytes >= 8 * GIB ? 600 : memoryBytes >= GIB ? 200 : 50
+/** For the mirror's receivers, those that are about to replace one, and base backups. */
+const WAL_SENDERS = 24
 
 /**
  * Returns the text of postgresql.conf.
@@ -23,10 +31,10 @@ export function postgresqlConf(
   // The volume may also hold a drive. The WAL must then fit into the space that objects leave free, which is 5 to 10 %.
   const walMib = Math.min(4096, Math.max(32, Math.floor(volumeBytes / 25 / MIB)))
   const settings: Record<string, string | number> = {
-    // Only processes of this host connect, so there is no TCP.
+    // There is no TCP. Other nodes connect through this node, over QUIC.
     listen_addresses: "''",
     unix_socket_permissions: '0700',
-    max_connections: nodeConnections + OTHER_CONNECTIONS,
+    max_connections: nodeConnections + OTHER_CONNECTIONS + clusterConnections(memoryBytes),
     // A commit must be on disk before Postgres acknowledges it.
     fsync: 'on',
     synchronous_commit: 'on',
@@ -41,9 +49,9 @@ export function postgresqlConf(
     // These settings let Anvil stream the write-ahead log (WAL) to the drives, so that the database can be restored
     // from them (docs/internals/metadata-copies.md).
     wal_level: 'replica',
-    max_wal_senders: 4,
-    max_replication_slots: 2,
-    max_slot_wal_keep_size: '4GB',
+    max_wal_senders: WAL_SENDERS,
+    max_replication_slots: WAL_SENDERS,
+    max_slot_wal_keep_size: `${walMib}MB`,
     commit_delay: 0,
     shared_buffers: `${sharedBuffersMib}MB`,
     effective_cache_size: `${Math.max(sharedBuffersMib, Math.floor(memoryBytes / 4 / MIB))}MB`,
@@ -73,17 +81,12 @@ export function postgresqlConf(
     recovery_init_sync_method: reportsSyncErrors(release()) ? 'syncfs' : 'fsync',
   }
   const lines = Object.entries(settings).map(([name, value]) => `${name} = ${value}`)
-  return [
-    '# Written by anvil at each start.',
-    ...lines,
-    ...[STANDBY_CONF, RECOVERY_CONF].map((file) => `include_if_exists = '${file}'`),
-    '',
-  ].join('\n')
+  return ['# Written by anvil at each start.', ...lines, `include_if_exists = '${STANDBY_CONF}'`, ''].join('\n')
 }
 
 /**
  * The settings file that says whether commits wait until Anvil has copied their write-ahead log (WAL) to the drives.
- * Anvil rewrites it while Postgres runs.
+ * Anvil rewrites it while Postgres runs. While other hosts receive the log, ALTER SYSTEM overrides it.
  */
 export const STANDBY_CONF = 'anvil-standby.conf'
 /**
@@ -93,28 +96,6 @@ export const STANDBY = 'anvil'
 
 export const standbyConf = (waits: boolean): string =>
   `# Written by anvil.\nsynchronous_standby_names = '${waits ? STANDBY : ''}'\n`
-
-/**
- * The settings file for the recovery of a restored database. Its settings apply only while `recovery.signal` exists.
- */
-export const RECOVERY_CONF = 'anvil-recovery.conf'
-
-/**
- * Returns the settings for recovering a restored database. All WAL is already in pg_wal, so `restore_command` fetches
- * nothing. `hot_standby` is off, so that nobody reads before the recovery ends.
- */
-export const recoveryConf = (until: Date | null): string =>
-  [
-    '# Written by anvil.',
-    "restore_command = 'false'",
-    'hot_standby = off',
-    "recovery_target_timeline = 'current'",
-    "recovery_target_action = 'promote'",
-    ...(until === null
-      ? []
-      : [`recovery_target_time = '${until.toISOString().replace('T', ' ').replace('Z', '+00')}'`]),
-    '',
-  ].join('\n')
 
 /** Since Linux 5.8, syncfs(2) reports write errors. */
 function reportsSyncErrors(kernel: string): boolean {

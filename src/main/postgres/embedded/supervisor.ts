@@ -10,7 +10,14 @@ import { requireMajorVersion } from './major-version.ts'
 import { pauseAfter, type Pauses } from '../../../shared/backoff.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { withClient } from '../connection.ts'
-import { findPostmaster, logTail, processesIn, startPostmaster, type Postmaster } from './postmaster.ts'
+import {
+  findPostmaster,
+  logTail,
+  processesIn,
+  startPostmaster,
+  waitingForStandby,
+  type Postmaster,
+} from './postmaster.ts'
 import { DATABASE_USER } from './settings.ts'
 import { removeUnfinishedFolders } from './unfinished-folders.ts'
 
@@ -52,6 +59,7 @@ const START_PAUSES: Pauses = { firstMs: 100, longestMs: 5000 }
  * The timeout of a shutdown, which writes a checkpoint. After it, Postgres is killed, and recovers at its next start.
  */
 const STOP_MS = 60_000
+const STUCK_MS = 2000
 
 /**
  * Starts the embedded Postgres, or attaches to one that is already running. Creates the database files if there are
@@ -103,7 +111,7 @@ export function embeddedClientConfig(stateDir: string, database: string): Client
   return clientConfigOf(postgresLayout(stateDir), database)
 }
 
-function clientConfigOf({ socketDir }: Layout, database: string): ClientConfig {
+export function clientConfigOf({ socketDir }: Layout, database: string): ClientConfig {
   return {
     host: socketDir,
     port: SOCKET_PORT,
@@ -270,15 +278,22 @@ class Supervisor {
       this.#logger.warn({ pid: postmaster.pid }, 'the embedded Postgres takes too long to stop, so it is killed')
       postmaster.signal('SIGQUIT')
     }, STOP_MS)
-    const keepAlive = setInterval(() => {}, 1000) // keeps the process alive, because the awaited promises do not
+    // A connection that ends commits the removal of its temporary tables. No signal but SIGQUIT ends that commit's wait
+    // for a receiver that is gone. The timer also keeps the process alive, because the awaited promises do not.
+    let waiting: number[] = []
+    const watch = setInterval(() => {
+      const before = waiting
+      waiting = waitingForStandby(this.#layout.data)
+      if (waiting.some((pid) => before.includes(pid))) postmaster.signal('SIGQUIT')
+    }, STUCK_MS)
     await postmaster.gone
     clearTimeout(cut)
-    clearInterval(keepAlive)
+    clearInterval(watch)
     this.#postmaster = null
   }
 }
 
-async function accepts(config: ClientConfig): Promise<boolean> {
+export async function accepts(config: ClientConfig): Promise<boolean> {
   const client = new Client({ ...config, connectionTimeoutMillis: 2000 })
   client.on('error', () => {}) // Ignore the event. If connecting fails, `connect` rejects.
   try {
@@ -291,7 +306,7 @@ async function accepts(config: ClientConfig): Promise<boolean> {
   }
 }
 
-async function createDatabases(config: ClientConfig): Promise<void> {
+export async function createDatabases(config: ClientConfig): Promise<void> {
   const client = new Client(config)
   await client.connect()
   try {

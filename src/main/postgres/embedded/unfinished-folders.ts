@@ -1,11 +1,12 @@
 /** Removes the data folders that an interrupted first start or restore has left. */
-import { readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { UNFINISHED } from './cluster-files.ts'
 import type { Layout } from './layout.ts'
 import { endProcessesIn, kill } from './postmaster.ts'
 
 export async function removeUnfinishedFolders({ home }: Layout): Promise<void> {
+  if (!existsSync(home)) return
   for (const name of readdirSync(home).filter((entry) => entry.startsWith(UNFINISHED))) {
     // initdb outlives a node that is killed, and would change the folder during its removal.
     for (const pid of readdirSync('/proc')) if (isInitdbOf(pid, name)) kill(Number(pid), 'SIGKILL')

@@ -8,9 +8,21 @@ export interface Database {
   'state'?: (string);
   'reason'?: (string);
   /**
-   * Whether Anvil's own supervisor runs it: then there is one copy, on this host.
+   * Whether a node of the cluster runs it.
    */
   'embedded'?: (boolean);
+  /**
+   * What protects the database, as a text for people.
+   */
+  'protection'?: (string);
+  /**
+   * How many hosts may be lost without a loss of metadata. -1 if Anvil does not mirror the server.
+   */
+  'hostsMayFail'?: (number);
+  /**
+   * It is the operator's server, and Anvil sees neither a mirror nor a synchronous standby of it.
+   */
+  'unprotected'?: (boolean);
 }
 
 export interface Database__Output {
@@ -20,7 +32,19 @@ export interface Database__Output {
   'state': (string);
   'reason': (string);
   /**
-   * Whether Anvil's own supervisor runs it: then there is one copy, on this host.
+   * Whether a node of the cluster runs it.
    */
   'embedded': (boolean);
+  /**
+   * What protects the database, as a text for people.
+   */
+  'protection': (string);
+  /**
+   * How many hosts may be lost without a loss of metadata. -1 if Anvil does not mirror the server.
+   */
+  'hostsMayFail': (number);
+  /**
+   * It is the operator's server, and Anvil sees neither a mirror nor a synchronous standby of it.
+   */
+  'unprotected': (boolean);
 }

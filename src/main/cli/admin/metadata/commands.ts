@@ -3,24 +3,25 @@
  * its copy on the drives (the metadata mirror).
  */
 import type { Command } from 'commander'
-import type { Config } from '../../config/contract.ts'
-import { AdminError } from '../../../shared/admin-error.ts'
-import { checkKeys } from '../../directory/deployment.ts'
-import { withHeldExport } from '../../metadata/transfer/hold.ts'
-import { loadMetadata, type LoadCheck } from '../../metadata/transfer/load.ts'
-import { fromUuid, type DeploymentId } from '../../../shared/ids.ts'
-import { VERSION } from '../../node/version.ts'
-import { recoveryKey } from '../../secrets/recovery-kit.ts'
-import { requireConfig, withDatabases } from './databases.ts'
+import type { Config } from '../../../config/contract.ts'
+import { AdminError } from '../../../../shared/admin-error.ts'
+import { checkKeys } from '../../../directory/deployment.ts'
+import { withHeldExport } from '../../../metadata/transfer/hold.ts'
+import { loadMetadata, type LoadCheck } from '../../../metadata/transfer/load.ts'
+import { fromUuid, type DeploymentId } from '../../../../shared/ids.ts'
+import { VERSION } from '../../../node/version.ts'
+import { recoveryKey } from '../../../secrets/recovery-kit.ts'
+import { requireConfig, withDatabases } from '../databases.ts'
 import { addFurtherDatabaseCommands } from './further-databases.ts'
-import { askNode } from '../node-status.ts'
+import { addPlaceCommands } from './place.ts'
+import { askNode } from '../../node-status.ts'
 import { newFilePath, readExport, STANDARD, writeNewFile, writeStandardOutput } from './export-file.ts'
-import { keepingText, keepOption, keptText } from './export-keeping.ts'
-import type { RestoreArguments } from './restore-metadata.ts'
-import { formatBytes, formatCount } from '../../../shared/amounts.ts'
-import { printLine, printNotice } from '../output.ts'
-import { percentText, withProgress } from '../progress.ts'
-import { connectionsOf } from './region-metadata.ts'
+import { keepingText, keepOption, keptText } from '../export-keeping.ts'
+import type { RestoreArguments } from './restore.ts'
+import { formatBytes, formatCount } from '../../../../shared/amounts.ts'
+import { printLine, printNotice } from '../../output.ts'
+import { percentText, withProgress } from '../../progress.ts'
+import { connectionsOf } from '../region-metadata.ts'
 
 export function addMetadataCommands(admin: Command): void {
   const metadata = admin
@@ -44,9 +45,7 @@ export function addMetadataCommands(admin: Command): void {
     .action(async ({ from }: { from: string }) => loadFrom(from))
   metadata
     .command('store-export')
-    .description(
-      'store a backup of the embedded Postgres on the drives now, beside those that the node makes by itself',
-    )
+    .description('store a backup of the metadata on the drives now, beside those that the node makes by itself')
     .action(async () => {
       const { config } = requireConfig({ mayGenerate: false })
       const { exportedMs, bytes } = (await askNode(config.stateDir, 'POST', '/metadata/export')) as {
@@ -58,18 +57,24 @@ export function addMetadataCommands(admin: Command): void {
   metadata
     .command('restore')
     .description(
-      'bring a lost embedded Postgres back from the metadata mirror on the drives, ' +
-        'with every acknowledged write; stop the node first',
+      'bring a lost database back from the metadata mirror, with every acknowledged write; ' +
+        'in a cluster, run it on any host while the nodes run',
     )
     .option(
       '--to <moment>',
       'restore the state of this moment, such as "2026-12-17 08:00", for example if somebody deleted too much',
     )
     .option('--key <key>', 'the recovery key; needed if the secrets in ANVIL_STATE_DIR are lost as well')
+    .option(
+      '--missing-hosts-are-off',
+      'state that the hosts which do not answer are off; needed if too many are missing',
+    )
+    .option('--data-folders <folder>', 'write data folders for your own Postgres servers into this empty folder')
     .action(async (options: RestoreArguments) => {
-      const { restoreMetadata } = await import('./restore-metadata.ts')
+      const { restoreMetadata } = await import('./restore.ts')
       await restoreMetadata(options)
     })
+  addPlaceCommands(metadata)
   addFurtherDatabaseCommands(metadata)
   admin
     .command('recovery-kit')

@@ -1,21 +1,21 @@
 /** The `anvil admin metadata` commands for a region with several databases. */
 import type { Command } from 'commander'
-import { databaseUrl } from '../../config/values.ts'
-import { AdminError, tellOperator } from '../../../shared/admin-error.ts'
+import { databaseUrl } from '../../../config/values.ts'
+import { AdminError, tellOperator } from '../../../../shared/admin-error.ts'
 import {
   addDatabase,
   changeDatabaseUrl,
   listDatabases,
   MAX_DATABASES,
   untilBucketMoved,
-} from '../../admin/databases.ts'
-import { wantBucketMove } from '../../directory/bucket-moves.ts'
-import { formatBytes } from '../../../shared/amounts.ts'
-import { clientConfigOfUrl, describe } from '../../postgres/connection.ts'
-import { withDirectory } from './databases.ts'
-import { noteCommand } from './audited.ts'
-import { printJson, printLine, printRows } from '../output.ts'
-import { operatedDirectory } from './region-metadata.ts'
+} from '../../../admin/databases.ts'
+import { wantBucketMove } from '../../../directory/bucket-moves.ts'
+import { formatBytes } from '../../../../shared/amounts.ts'
+import { clientConfigOfUrl, describe } from '../../../postgres/connection.ts'
+import { withDirectory } from '../databases.ts'
+import { noteCommand } from '../audited.ts'
+import { printJson, printLine, printRows } from '../../output.ts'
+import { operatedDirectory } from '../region-metadata.ts'
 
 export function addFurtherDatabaseCommands(metadata: Command): void {
   metadata

@@ -5,8 +5,8 @@ import { open } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { AdminError } from '../../../shared/admin-error.ts'
-import { hasCode, syncFolder } from '../../secrets/private-file.ts'
+import { AdminError } from '../../../../shared/admin-error.ts'
+import { hasCode, syncFolder } from '../../../secrets/private-file.ts'
 
 /** The file name that stands for standard input or output. */
 export const STANDARD = '-'

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { postgresLayout } from './layout.ts'
-import { hasDatabase } from './restored-files.ts'
+import { hasDatabase } from './data-folder.ts'
 
 test('what a removal has left of a database is none: a restore may replace it', () => {
   const stateDir = mkdtempSync(join(tmpdir(), 'anvil-test-'))

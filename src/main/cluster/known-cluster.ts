@@ -1,0 +1,83 @@
+/**
+ * ANVIL_STATE_DIR/cluster.json has what a node must know of its cluster before it has a database: the other nodes, and
+ * its part in the metadata mirror. A node that has always been alone with its database has no such file.
+ */
+import { EventEmitter } from 'node:events'
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+import type { DeploymentId, NodeId } from '../../shared/ids.ts'
+import { readStateFile, writeStateFile } from '../secrets/state-file.ts'
+
+export interface KnownClusterFile {
+  deploymentId: DeploymentId
+  /** The addresses of the other registered nodes. */
+  nodes: Record<NodeId, string[]>
+  /** Whether commits of the operator's servers may wait for this node. */
+  isMirrored: boolean
+  /** The sets of nodes that commits wait for, by server, as this node has last seen them. */
+  rosters: Record<string, NodeId[][]>
+  /** The node whose restore has stopped this one (rule `one-database`). */
+  lockedBy: NodeId | null
+}
+
+const fileOf = (stateDir: string): string => join(stateDir, 'cluster.json')
+
+/** Emits `change` after the file was written. */
+export class KnownCluster extends EventEmitter<{ change: [] }> {
+  readonly #file: string
+  #content: KnownClusterFile | null
+
+  /** @throws AdminError if the file is damaged */
+  constructor(stateDir: string) {
+    super()
+    this.#file = fileOf(stateDir)
+    this.#content = readStateFile<KnownClusterFile>(
+      this.#file,
+      ({ deploymentId, nodes }) => typeof deploymentId === 'string' && typeof nodes === 'object',
+    )
+  }
+
+  get content(): Readonly<KnownClusterFile> | null {
+    return this.#content
+  }
+
+  get nodeIds(): NodeId[] {
+    return Object.keys(this.#content?.nodes ?? {}) as NodeId[]
+  }
+
+  get lockedBy(): NodeId | null {
+    return this.#content?.lockedBy ?? null
+  }
+
+  addrsOf(nodeId: NodeId): readonly string[] {
+    return this.#content?.nodes[nodeId] ?? []
+  }
+
+  /** Creates the file, unless it exists. */
+  begin(deploymentId: DeploymentId): void {
+    if (this.#content === null) this.#save({ deploymentId, nodes: {}, isMirrored: false, rosters: {}, lockedBy: null })
+  }
+
+  /** Changes the file durably. Does nothing if there is none. */
+  update(change: Partial<KnownClusterFile>): void {
+    if (this.#content !== null) this.#save({ ...this.#content, ...change })
+  }
+
+  /** @param nodes the addresses of each node, or null for one that was removed */
+  setNodes(nodes: Record<NodeId, readonly string[] | null>): void {
+    const all = Object.entries({ ...this.#content?.nodes, ...nodes }).filter(([, addrs]) => addrs !== null)
+    this.update({ nodes: Object.fromEntries(all) as KnownClusterFile['nodes'] })
+  }
+
+  remove(): void {
+    rmSync(this.#file, { force: true })
+    this.#content = null
+  }
+
+  #save(content: KnownClusterFile): void {
+    if (JSON.stringify(content) === JSON.stringify(this.#content)) return
+    writeStateFile(this.#file, content)
+    this.#content = content
+    this.emit('change')
+  }
+}

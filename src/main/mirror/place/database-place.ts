@@ -1,0 +1,209 @@
+/**
+ * Where this node's metadata is, and the way there. The embedded Postgres of a cluster runs on one node. All others have
+ * a tunnel to it, at the path where their own Postgres would listen. So no thread needs to know which node that is.
+ */
+import { existsSync, readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import type { ClientConfig } from 'pg'
+import type { NodeId } from '../../../shared/ids.ts'
+import { isOverridden, namedServers } from '../../config/kept-settings.ts'
+import { isLater, readPlace, serversOf, writePlace, type Place } from '../../config/metadata-place.ts'
+import { forgetExternalDatabases, refuseEmbeddedAfterMove } from '../../directory/external-databases.ts'
+import { clientConfigOfUrl } from '../../postgres/connection.ts'
+import { postgresAccount } from '../../postgres/embedded/account.ts'
+import { hasDatabase, installDatabase, retireDatabase } from '../../postgres/embedded/data-folder.ts'
+import { makeFolders, postgresLayout, socketPath } from '../../postgres/embedded/layout.ts'
+import {
+  EMBEDDED_DATABASES,
+  embeddedClientConfig,
+  startEmbeddedPostgres,
+  type EmbeddedPostgres,
+} from '../../postgres/embedded/supervisor.ts'
+import type { MirrorHost } from '../host.ts'
+
+/** The name prefix of a data folder that waits for the place in which this node runs the database. */
+const INCOMING = 'incoming-'
+
+export class DatabasePlace {
+  readonly servers: { global: ClientConfig; regional: ClientConfig }
+  /** The embedded Postgres, while this node runs it. */
+  embedded: EmbeddedPostgres | null = null
+  /** Whether the operator has set other servers than those of `current`. The place is then told to nobody. */
+  readonly isOverridden: boolean
+  /** Whether this process has stored a place that only a new process can use. It then serves and confirms nothing. */
+  isOutdated = false
+  /** Called before the process starts again, when the metadata has moved to the operator's servers. */
+  onMoved: () => Promise<void> = () => Promise.resolve()
+  readonly #node: MirrorHost
+  readonly #restart: () => void
+  #current: Place
+  #hasMoved = false
+  #isOpen = false
+  #isOffered = false
+  #tunnelTo = ''
+  #turn: Promise<unknown> = Promise.resolve()
+
+  /** @param restart starts this process again, at once */
+  constructor(node: MirrorHost, restart: () => void) {
+    const { stateDir, globalDatabaseUrl, regionalDatabaseUrl } = node.config
+    this.#node = node
+    this.#restart = restart
+    const kept = readPlace(stateDir)
+    const host = globalDatabaseUrl === null ? node.nodeId : null
+    this.isOverridden = kept !== null && isOverridden(kept, process.env)
+    this.#current = kept?.place ?? { epoch: 0, turn: 0, host, urls: null, replacedLogs: [] }
+    this.servers =
+      globalDatabaseUrl !== null && regionalDatabaseUrl !== null
+        ? { global: clientConfigOfUrl(globalDatabaseUrl), regional: clientConfigOfUrl(regionalDatabaseUrl) }
+        : {
+            global: embeddedClientConfig(stateDir, EMBEDDED_DATABASES.global),
+            regional: embeddedClientConfig(stateDir, EMBEDDED_DATABASES.regional),
+          }
+    node.cluster.on('change', () => this.#followAddresses())
+  }
+
+  get current(): Place {
+    return this.#current
+  }
+
+  /** The node that runs the embedded Postgres, or null if this node uses the operator's servers. */
+  get host(): NodeId | null {
+    const { config, nodeId } = this.#node
+    return config.globalDatabaseUrl === null ? (this.#current.host ?? nodeId) : null
+  }
+
+  /** Whether this node should run the database of its cluster, but has none. */
+  get isLost(): boolean {
+    const { nodeId, cluster, config } = this.#node
+    return this.host === nodeId && this.embedded === null && cluster.content !== null && !hasDatabase(config.stateDir)
+  }
+
+  /** Where a database waits until this node has learned that it runs it, in this place. */
+  incomingFolder({ epoch, turn }: Place): string {
+    return join(postgresLayout(this.#node.config.stateDir).home, `${INCOMING}${epoch}-${turn}`)
+  }
+
+  /** Removes the databases that wait for a place which has never come. */
+  removeIncoming(): void {
+    const { home } = postgresLayout(this.#node.config.stateDir)
+    const names = existsSync(home) ? readdirSync(home).filter((name) => name.startsWith(INCOMING)) : []
+    for (const name of names) rmSync(join(home, name), { recursive: true })
+  }
+
+  /** Starts the embedded Postgres or the tunnel to it. A tunnel needs the shard plane. */
+  open(signal?: AbortSignal): Promise<void> {
+    return this.#inTurn(() => this.#open(signal))
+  }
+
+  /** Lets other nodes use this node's Postgres, if it runs one. Call it when the shard plane runs. */
+  offer(): void {
+    if (this.embedded === null || this.#node.cluster.content === null) return
+    this.#node.native.offerPostgres(this.embedded.socket)
+    this.#isOffered = true
+  }
+
+  /** Stops the embedded Postgres of this node. The tunnel ends with the shard plane. */
+  close(): Promise<void> {
+    return this.#inTurn(() => this.#stop())
+  }
+
+  /** Stores the place, if it is later than the present one. The place of a restore ends its lock. */
+  keep(place: Place): boolean {
+    const { config, cluster, gate } = this.#node
+    if (!isLater(place, this.#current)) return false
+    const named = namedServers(process.env)
+    const isNamed = place.urls !== null && named === serversOf(place.urls)
+    writePlace(config.stateDir, { place, replaces: isNamed ? null : named })
+    if (place.host !== null) forgetExternalDatabases(config.stateDir)
+    const isRestore = place.epoch > this.#current.epoch
+    this.#hasMoved = !isRestore && place.host === null
+    this.isOutdated ||= isRestore || this.#hasMoved || this.host === null
+    this.#current = place
+    if (this.isOutdated) gate.mode = 'locked'
+    if (isRestore) cluster.update({ lockedBy: null, rosters: {} })
+    return true
+  }
+
+  /**
+   * Goes over to a later place. After a handover, the node goes on. After a restore or a move to other servers, its
+   * caches and connections are of no use, so it starts again.
+   */
+  async adopt(place: Place): Promise<void> {
+    if (!this.keep(place)) return
+    if (this.isOutdated) await this.restart()
+    else if (this.#isOpen) await this.whileStopped(() => Promise.resolve())
+  }
+
+  /** Starts the process again, so that it uses the stored place. */
+  async restart(): Promise<void> {
+    const { epoch, host } = this.#current
+    const { logger } = this.#node
+    logger.warn({ epoch, host }, 'the metadata has a new place, so this node starts again')
+    if (this.#hasMoved)
+      await this.onMoved().catch((error: unknown) => logger.warn({ err: error }, 'the old mirror stays on the drives'))
+    await this.close().catch((error: unknown) => logger.warn({ err: error }, 'Postgres did not stop cleanly'))
+    this.#restart()
+  }
+
+  /** Runs `work` while this node has neither Postgres nor a tunnel. Then opens whichever the place asks for. */
+  whileStopped<T>(work: () => Promise<T>): Promise<T> {
+    return this.#inTurn(async () => {
+      const { native } = this.#node
+      if (this.#isOffered) native.offerPostgres(null)
+      if (this.#tunnelTo !== '') native.closeTunnel()
+      this.#tunnelTo = ''
+      await this.#stop()
+      try {
+        return await work()
+      } finally {
+        await this.#open()
+        this.offer()
+      }
+    })
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const mine = this.#turn.then(work)
+    this.#turn = mine.catch(() => {}) // The caller gets the error, and the next change must still run.
+    return mine
+  }
+
+  async #open(signal?: AbortSignal): Promise<void> {
+    const { config, nodeId, logger, gate } = this.#node
+    const { stateDir, databaseConnections } = config
+    const { host, urls } = this.#current
+    const isElsewhere = !this.isOverridden && (host === null ? urls !== null : host !== nodeId)
+    if (isElsewhere && hasDatabase(stateDir)) {
+      const folder = await retireDatabase(stateDir)
+      logger.warn({ folder }, 'the metadata is elsewhere now. Delete the old database when you have seen your objects')
+    }
+    this.#isOpen = true
+    if (this.host === null) return
+    refuseEmbeddedAfterMove(stateDir)
+    gate.room = this.host === nodeId ? 'here' : 'enough'
+    if (this.host !== nodeId) return this.#followAddresses()
+    const incoming = this.incomingFolder(this.#current)
+    if (existsSync(incoming)) await installDatabase(stateDir, incoming)
+    if (this.isLost) return
+    this.removeIncoming()
+    this.embedded = await startEmbeddedPostgres({ stateDir, logger, connections: databaseConnections.total, signal })
+  }
+
+  async #stop(): Promise<void> {
+    this.#isOpen = false
+    await this.embedded?.stop()
+    this.embedded = null
+  }
+
+  #followAddresses(): void {
+    const { config, native, nodeId, calls } = this.#node
+    const { host } = this
+    if (!this.#isOpen || host === null || host === nodeId) return
+    const peer = calls.peer(host)
+    if (JSON.stringify(peer) === this.#tunnelTo) return
+    const layout = postgresLayout(config.stateDir)
+    makeFolders(layout, postgresAccount(layout.data))
+    native.openTunnel(socketPath(layout.socketDir), peer)
+    this.#tunnelTo = JSON.stringify(peer)
+  }
+}

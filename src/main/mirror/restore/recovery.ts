@@ -1,0 +1,136 @@
+/** Recovers one Postgres server from a base backup and the log after it, in a folder of its own. */
+import { closeSync, ftruncateSync, openSync, writeSync } from 'node:fs'
+import { join } from 'node:path'
+import type { ClientConfig } from 'pg'
+import { AdminError } from '../../../shared/admin-error.ts'
+import { nativeErrorKind, type Native } from '../../../shared/native.ts'
+import type { Side } from '../../metadata/transfer/tables.ts'
+import { ScratchServer } from '../../postgres/embedded/scratch-server.ts'
+import { EMBEDDED_DATABASES } from '../../postgres/embedded/supervisor.ts'
+import { WAL_SEGMENT_BYTES } from '../backups/backup-list.ts'
+import { originOf, readStoredBackup, type StoredBackup } from '../backups/stored-backups.ts'
+import type { RestoreHosts } from './hosts.ts'
+
+export interface RecoveryOptions {
+  stateDir: string
+  hosts: RestoreHosts
+  /** From `hosts.reachDrives`. */
+  native: Native
+  /** Changes after this moment are left out. With null, everything is restored. */
+  until: Date | null
+  /** Called with the reason when a backup or a drive cannot be used. */
+  warn(line: string): void
+  /** The restore writes its progress into this object. */
+  progress: { now: string }
+}
+
+export interface Recovered {
+  /** It runs, and takes writes. */
+  server: ScratchServer
+  backup: StoredBackup
+  /** Whether the server has all of the log that the hosts hold. */
+  isLogWhole: boolean
+  /** The server's new timeline. */
+  timeline: number
+  config(side: Side): ClientConfig
+}
+
+/** Nothing was committed after the moment that the operator has asked for. */
+export class NothingLater extends AdminError {}
+class IncompleteLog extends Error {}
+
+/**
+ * Uses the first of the backups that can be read. Returns null if there is none.
+ * @throws AdminError if the backups do not cover `until`, or if Postgres does not start
+ */
+export async function recover(options: RecoveryOptions, backups: readonly StoredBackup[]): Promise<Recovered | null> {
+  const { until, warn } = options
+  const usable = backups.filter(({ storedMs }) => until === null || storedMs <= until.getTime())
+  if (backups.length > 0 && usable.length === 0)
+    throw new AdminError(
+      `--to is too early: the oldest moment that can be restored is ${new Date(backups.at(-1)!.storedMs).toISOString()}`,
+    )
+  for (const backup of usable) {
+    const server = new ScratchServer(options.stateDir)
+    try {
+      return await recoverFrom(options, backup, server)
+    } catch (error) {
+      await server.remove()
+      const { message, code } = error as NodeJS.ErrnoException
+      if (until !== null && message.includes('before configured recovery target'))
+        throw new NothingLater(`nothing was changed after ${until.toISOString()}: restore without --to`)
+      if (!(error instanceof IncompleteLog) && nativeErrorKind(error) === null && code?.startsWith('Z') !== true)
+        throw error
+      warn(`the backup of ${new Date(backup.storedMs).toISOString()} cannot be used: ${message}`)
+    }
+  }
+  return null
+}
+
+async function recoverFrom(options: RecoveryOptions, backup: StoredBackup, server: ScratchServer): Promise<Recovered> {
+  const { hosts, native, until, warn, progress } = options
+  const { log, own } = originOf(backup)
+  const tar = async function* (): AsyncGenerator<Buffer, void> {
+    let read = 0
+    for await (const chunk of readStoredBackup(native, backup)) {
+      read += chunk.length
+      progress.now =
+        `unpacked ${Math.floor((read / backup.bytes) * 100)} % ` +
+        `of the backup of ${new Date(backup.storedMs).toISOString()}`
+      yield chunk
+    }
+  }
+  await server.unpack(tar())
+  progress.now = 'reading the log behind the backup'
+  const { timeline } = backup.start
+  const end = await writeLog(hosts, backup, join(server.folder, 'pg_wal'))
+  if (end < backup.end.position)
+    throw new IncompleteLog('parts of the log after it are missing on the drives that are there')
+  const ends = [...hosts.endsOf(log).values()].flat()
+  const isLogWhole = ends.every((one) => one.timeline < timeline || (one.timeline === timeline && one.position <= end))
+  // Postgres takes the next timeline that has no history file, so write an empty one for each used number.
+  const next = await hosts.nextTimeline(log, timeline, warn)
+  for (let used = timeline + 1; used < next; used++) server.write(`pg_wal/${hex(used)}.history`, '')
+  server.write('recovery.signal', '')
+  progress.now = 'Postgres applies the log'
+  const databases = own?.databases ?? EMBEDDED_DATABASES
+  const database = databases[originOf(backup).holds === 'global' ? 'global' : 'regional']
+  await server.start({
+    ...(own === null ? {} : { login: { user: own.user, database }, locales: own.locales }),
+    // All of the log is in pg_wal, so nothing is fetched. Nobody can connect before the recovery has ended.
+    settings: () => ({
+      restore_command: 'false',
+      hot_standby: 'off',
+      recovery_target_timeline: 'current',
+      recovery_target_action: 'promote',
+      ...(until === null ? {} : { recovery_target_time: until.toISOString().replace('T', ' ').replace('Z', '+00') }),
+    }),
+  })
+  return { server, backup, isLogWhole, timeline: next, config: (side) => server.config(databases[side]) }
+}
+
+/** Writes the log from the backup's start to its first gap as Postgres' segment files. Returns where it ends. */
+async function writeLog(hosts: RestoreHosts, backup: StoredBackup, folder: string): Promise<number> {
+  const { timeline, position } = backup.start
+  let end = position - (position % WAL_SEGMENT_BYTES)
+  for (;;) {
+    let bytes = await hosts.readLog({ log: originOf(backup).log, timeline, position: end })
+    if (bytes.length === 0) return end
+    while (bytes.length > 0) {
+      const offset = end % WAL_SEGMENT_BYTES
+      const name = [timeline, Math.floor(end / 2 ** 32), Math.floor((end % 2 ** 32) / WAL_SEGMENT_BYTES)].map(hex)
+      const file = openSync(join(folder, name.join('')), offset === 0 ? 'w' : 'r+', 0o600)
+      try {
+        // Postgres requires the full size. It flushes the files itself before it recovers.
+        ftruncateSync(file, WAL_SEGMENT_BYTES)
+        const written = writeSync(file, bytes, 0, Math.min(bytes.length, WAL_SEGMENT_BYTES - offset), offset)
+        bytes = bytes.subarray(written)
+        end += written
+      } finally {
+        closeSync(file)
+      }
+    }
+  }
+}
+
+const hex = (word: number): string => word.toString(16).toUpperCase().padStart(8, '0')

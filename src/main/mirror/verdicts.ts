@@ -1,0 +1,82 @@
+/** Says what protects each database of a cluster, for its status. */
+import { formatCount } from '../../shared/amounts.ts'
+import type { PlacementDrive } from '../placement/erasure-code.ts'
+import { newestOf } from './backups/stored-backups.ts'
+import type { MirrorHost } from './host.ts'
+import type { MirrorLogs } from './log/logs.ts'
+import { protectionOf } from './log/protection.ts'
+import type { ServerWatch } from './log/server-watch.ts'
+import type { DatabasePlace } from './place/database-place.ts'
+
+export interface DatabaseVerdict {
+  /** Such as `mirrored on 4 hosts, of which any 2 may be lost`. */
+  protection: string
+  /** How many hosts may be lost, the server's among them. null if Anvil does not mirror the server. */
+  hostsMayFail: number | null
+  /** Whether Anvil sees neither a mirror nor a synchronous standby of an operator's server. */
+  isUnprotected?: boolean
+  warning: string
+}
+
+export type Verdicts = Record<'global' | 'regional', DatabaseVerdict>
+
+interface VerdictInput {
+  node: MirrorHost
+  place: DatabasePlace
+  logs: MirrorLogs
+  /** The drives of the region that can be read. */
+  drives: readonly PlacementDrive[]
+}
+
+export function clusterVerdicts(input: VerdictInput): Verdicts {
+  const { place, logs } = input
+  const isOneServer = place.host !== null || logs.global.facts?.systemId === logs.regional.facts?.systemId
+  const regional = verdictOf(input, logs.regional, isOneServer ? 'the metadata' : 'the regional database')
+  const global = isOneServer ? { ...regional, warning: '' } : verdictOf(input, logs.global, 'the global database')
+  return { regional, global }
+}
+
+function verdictOf({ node, place, logs, drives }: VerdictInput, watch: ServerWatch, name: string): DatabaseVerdict {
+  const { state, facts } = watch
+  if (facts === null) return { protection: 'unknown', hostsMayFail: place.host === null ? null : 0, warning: '' }
+  if (state === null) {
+    const unmirrored = { hostsMayFail: null, warning: '' }
+    if (facts.hasStandby) return { ...unmirrored, protection: 'has a synchronous standby' }
+    if (watch.mirroredBy !== null) return { ...unmirrored, protection: `left to region ${watch.mirroredBy}` }
+    return { ...unmirrored, protection: 'no mirror and no synchronous standby', isUnprotected: true }
+  }
+  const { roster } = state
+  if (roster.wanted_quorum === 0) {
+    const why = place.host === null ? facts.obstacle : ''
+    return {
+      protection: 'no mirror',
+      hostsMayFail: 0,
+      warning: why === '' ? '' : `the server of ${name} cannot be mirrored: ${why} (docs/operate/postgres.md)`,
+    }
+  }
+  const first = logs.regional.state
+  const listing = (first?.roster.members ?? []).filter(
+    (one) => logs.regional.isLive(one) && first!.reports[one]?.backups === first!.backupsDigest,
+  )
+  const { holders, mayFail, wanted, limit } = protectionOf({
+    state,
+    isLive: (nodeId) => watch.isLive(nodeId),
+    newest: newestOf(logs.regional.backups, watch.log),
+    listedBy: listing.length,
+    drives,
+  })
+  const { host } = place
+  const where = host === null ? '' : `on ${host === node.nodeId ? 'this node' : node.calls.nameOf(host)}, `
+  const survives = mayFail === 0 ? 'no host may be lost' : `any ${formatCount(mayFail, 'host')} may be lost`
+  const own = watch.receiver.status()?.error ?? ''
+  const isAloneAmongOthers = wanted === 0 && new Set(drives.map(({ nodeId }) => nodeId)).size > 1
+  const reason = limit || (isAloneAmongOthers ? 'no other host receives its log' : '')
+  return {
+    protection: `${where}mirrored on ${formatCount(holders.length, 'host')}; ${survives}`,
+    hostsMayFail: mayFail,
+    warning:
+      reason === ''
+        ? ''
+        : `${name} is protected less than the objects (${survives}): ${reason}${own === '' ? '' : `; this node: ${own}`}`,
+  }
+}

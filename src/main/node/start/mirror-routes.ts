@@ -1,0 +1,60 @@
+/** The `anvil admin metadata` commands that a node runs itself, also while it waits for its database. */
+import { AdminError } from '../../../shared/admin-error.ts'
+import type { NodeId } from '../../../shared/ids.ts'
+import type { AdminRoutes } from '../admin-socket.ts'
+import { leaseMsAmong } from '../lease.ts'
+import { VERSION } from '../version.ts'
+import type { MirrorParts } from '../../mirror/host.ts'
+import { resumeCommits } from '../../mirror/log/resume.ts'
+import { Handover } from '../../mirror/place/handover.ts'
+import { MetadataMove, type MoveRequest } from '../../mirror/place/move.ts'
+import {
+  restoreMetadata,
+  type RestoreContext,
+  type RestoreProgress,
+  type RestoreRequest,
+} from '../../mirror/restore/restore.ts'
+
+/** The time for a response to leave, before this process starts again. */
+const RESPONSE_MS = 100
+
+export const restoreContext = (parts: MirrorParts): RestoreContext => ({
+  ...parts,
+  leaseMs: leaseMsAmong(parts.node.cluster.nodeIds.length + 1),
+  version: VERSION,
+})
+
+export function mirrorRoutes(parts: MirrorParts): { routes: AdminRoutes; stop(): Promise<void> } {
+  const { node, place, logs } = parts
+  const handover = new Handover(parts)
+  const move = new MetadataMove(parts, VERSION)
+  const resume = resumeCommits(parts)
+  let progress: RestoreProgress = { now: '', warnings: [] }
+  let running = ''
+  /** Runs a command that may give the metadata a new place. */
+  const alone = async <T>(name: string, work: () => Promise<T>): Promise<T & RestoreProgress> => {
+    if (running !== '') throw new AdminError(`${running} is running on this node already`)
+    running = name
+    progress = { now: 'starting', warnings: [] }
+    try {
+      return { ...(await work()), ...progress }
+    } finally {
+      if (place.isOutdated) setTimeout(() => void place.restart(), RESPONSE_MS)
+      else running = ''
+    }
+  }
+  const routes: AdminRoutes = {
+    'GET /metadata/progress': () => progress,
+    'GET /metadata/obstacle': () => ({ obstacle: logs.isWatching ? logs.obstacle : '' }),
+    'POST /metadata/restore': (_, request) =>
+      alone('a restore', () => restoreMetadata(restoreContext(parts), request as RestoreRequest, progress)),
+    'POST /metadata/move': (_, request) => alone('a move', () => move.to(request as MoveRequest, progress)),
+    'POST /metadata/move/cancel': () => alone('a move', () => move.cancel()),
+    'POST /metadata/resume': resume,
+    'POST /metadata/hand-over': async (query) => {
+      const to = (query.get('to') ?? node.nodeId) as NodeId
+      return { to: node.calls.nameOf(to), ...(await handover.to(to)) }
+    },
+  }
+  return { routes, stop: () => handover.cancel() }
+}
