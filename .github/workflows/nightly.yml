@@ -37,7 +37,9 @@ jobs:
           - losses -- --seed ${{ github.run_number }} --rounds 200 --power
           - fuzz -- --seed ${{ github.run_number }} --minutes 20
           - test:members
-          - test:hosts -- anvil1 published tutorial ipv6 partition
+          - test:hosts -- anvil1 published "the tutorial" ipv6 partition growth
+          - test:hosts -- destroyed
+          - test:hosts -- "cut off"
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     steps:

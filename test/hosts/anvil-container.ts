@@ -1,7 +1,7 @@
 /** A node in a container of the built image, in its host's network: `podman run --network=ns:…`. */
 import type { AnvilNode, NodeSettings } from './anvil-node.ts'
 import type { Outcome } from './commands.ts'
-import { IMAGE } from './image.ts'
+import { EARLIER_IMAGE, IMAGE } from './image.ts'
 import { containerPrefix, podman, podmanOutcome } from './podman.ts'
 
 const STOP_TIMEOUT_SECONDS = 60
@@ -38,7 +38,7 @@ export class AnvilContainer implements AnvilNode {
   /** A new container each time, as `docker compose up` after a change; an earlier one's named volumes stay. */
   async launch(): Promise<void> {
     await this.remove()
-    const { namespace, env, args, user } = this.settings
+    const { namespace, env, args, user, checkout } = this.settings
     await podman([
       'run',
       '--detach',
@@ -52,7 +52,7 @@ export class AnvilContainer implements AnvilNode {
       // With `--passwd=false`, a user id without a name stays without one, as in Docker. Podman would otherwise add a
       // name.
       ...(user === undefined ? [] : ['--user', String(user), '--passwd=false']),
-      IMAGE,
+      checkout === undefined ? IMAGE : EARLIER_IMAGE,
       ...args,
     ])
   }
@@ -86,6 +86,15 @@ export class AnvilContainer implements AnvilNode {
 
   anvil(...args: string[]): Promise<Outcome> {
     return this.exec('anvil', ...args)
+  }
+
+  anvilWith(env: Record<string, string>, ...args: string[]): Promise<Outcome> {
+    const variables = Object.entries(env).flatMap(([name, value]) => ['--env', `${name}=${value}`])
+    return podmanOutcome(['exec', ...variables, this.container, 'anvil', ...args])
+  }
+
+  async stateFolder(): Promise<string> {
+    return `/proc/${await this.#inspect('{{.State.Pid}}')}/root/state`
   }
 
   exec(...command: string[]): Promise<Outcome> {

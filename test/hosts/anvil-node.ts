@@ -39,6 +39,10 @@ export interface AnvilNode {
   running(): Promise<boolean>
   /** A command with this node's settings, where the node runs. */
   anvil(...args: string[]): Promise<Outcome>
+  /** The same, with more variables in its environment. */
+  anvilWith(env: Record<string, string>, ...args: string[]): Promise<Outcome>
+  /** A short path at which this process finds the node's state folder. */
+  stateFolder(): Promise<string>
   log(): Promise<string>
   /** Ends it and removes its data. */
   dispose(): Promise<void>

@@ -75,10 +75,18 @@ export class AnvilProcess implements AnvilNode {
   }
 
   anvil(...args: string[]): Promise<Outcome> {
+    return this.anvilWith({}, ...args)
+  }
+
+  anvilWith(env: Record<string, string>, ...args: string[]): Promise<Outcome> {
     return outcomeOf(...this.settings.namespace.command(this.#program, args), {
       cwd: this.#dir,
-      env: this.#environment(),
+      env: { ...this.#environment(), ...env },
     })
+  }
+
+  async stateFolder(): Promise<string> {
+    return path.join(this.#dir, 'anvil-data')
   }
 
   async log(): Promise<string> {

@@ -5,9 +5,8 @@
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import pg from 'pg'
-import { withClient } from '../../src/main/postgres/connection.ts'
 import { startPostgres, type TestPostgres } from '../support/postgres.ts'
+import { POSTGRES_FILES, runSqlFiles } from '../support/servers/compose-postgres.ts'
 import { run } from './commands.ts'
 import { composeService } from './compose.ts'
 
@@ -18,18 +17,21 @@ export interface Databases {
   stop(): Promise<void>
 }
 
-/** The compose file mounts this folder at /anvil. */
-const files = path.resolve(import.meta.dirname, '../../docker/postgres')
-
 /** Postgres refuses to run as root. */
 const NOBODY = 65534
 
-/** Both servers of host A, in whose network this process runs. */
-export async function startServers(variables: Record<string, string>): Promise<Databases> {
+export interface ServerOptions {
+  /** The files of docker/postgres that the image runs when it makes a database. */
+  scripts?: string[]
+  /** The path of a network namespace. @default that of this process, which is host A's */
+  network?: string
+}
+
+export async function startServers(variables: Record<string, string>, options: ServerOptions = {}): Promise<Databases> {
   const folder = mkdtempSync(path.join(tmpdir(), 'anvil-compose-'))
   const [global, regional] = await Promise.all([
-    start('postgres-global', variables, folder),
-    start('postgres-regional', variables, folder),
+    start('postgres-global', variables, folder, options),
+    start('postgres-regional', variables, folder, options),
   ])
   const stop = async (): Promise<void> => {
     await Promise.all([global.stop(), regional.stop()])
@@ -38,7 +40,12 @@ export async function startServers(variables: Record<string, string>): Promise<D
   return { global, regional, stop }
 }
 
-async function start(service: string, variables: Record<string, string>, folder: string): Promise<TestPostgres> {
+async function start(
+  service: string,
+  variables: Record<string, string>,
+  folder: string,
+  { scripts = ['role.sql', 'mirror.sql'], network }: ServerOptions,
+): Promise<TestPostgres> {
   const { command = [], environment } = composeService('docker-compose.yml', service, variables)
   const { port, hba_file: access, ...settings } = await settingsOf(command, path.join(folder, service))
   const password = environment['POSTGRES_PASSWORD']!
@@ -46,9 +53,10 @@ async function start(service: string, variables: Record<string, string>, folder:
     tcp: { port: Number(port), user: 'postgres', password },
     access: readFileSync(access!, 'utf8'),
     settings: quoted(settings),
+    network,
   })
   const config = await postgres.database(environment['POSTGRES_DB']!)
-  await withClient(config, (client) => client.query(roleSql(password, config.database)))
+  await runSqlFiles(config, scripts, password)
   return { ...postgres, config }
 }
 
@@ -59,7 +67,7 @@ async function settingsOf(command: readonly string[], folder: string): Promise<R
   mkdirSync(folder)
   writeFileSync(path.join(folder, 'docker-entrypoint.sh'), '#!/bin/sh\nprintf "%s\\n" "$@"\n', { mode: 0o755 })
   const env = { PATH: `${folder}:${process.env['PATH']}`, PGDATA: path.join(folder, 'data') }
-  const handedOn = (await run('sh', [path.join(files, 'start'), ...command], { env })).trim().split('\n')
+  const handedOn = (await run('sh', [path.join(POSTGRES_FILES, 'start'), ...command], { env })).trim().split('\n')
   await run('chown', ['-R', `${NOBODY}:${NOBODY}`, folder])
   chmodSync(path.dirname(folder), 0o755)
   const options = handedOn.slice(1)
@@ -74,11 +82,3 @@ async function settingsOf(command: readonly string[], folder: string): Promise<R
 
 const quoted = (settings: Record<string, string>): Record<string, string> =>
   Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, `'${value}'`]))
-
-/** role.sql without psql. */
-function roleSql(password: string, database: string): string {
-  return readFileSync(path.join(files, 'role.sql'), 'utf8')
-    .replace(/^\\getenv password POSTGRES_PASSWORD$/m, '')
-    .replace(":'password'", pg.escapeLiteral(password))
-    .replace(':"DBNAME"', pg.escapeIdentifier(database))
-}

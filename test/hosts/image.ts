@@ -5,6 +5,8 @@ import { makePostgresStandIn, makeStandIns } from './stand-ins.ts'
 
 /** As docker/docker-compose.yml names it. */
 export const IMAGE = 'ghcr.io/worka-ai/anvil:main'
+/** The image of the checkout that ANVIL_UPGRADE_FROM names. */
+export const EARLIER_IMAGE = 'localhost/anvil-earlier'
 /** As the recipes of docs/install/container.md name it. */
 const RECIPE_NAMES = ['localhost/anvil', 'registry.example.com/anvil']
 const BUILD_TIMEOUT_MS = 1_800_000
@@ -42,9 +44,21 @@ export async function buildImages(pull: boolean): Promise<BuiltImage> {
     'docker.io/library/anvil-postgres-ha',
     'docker/postgres-ha',
   )
+  const source = `--build-arg=UWS_SOURCE=${process.env['UWS_SOURCE'] || 'offline'}`
+  const earlier = process.env['ANVIL_UPGRADE_FROM']
+  if (earlier !== undefined)
+    await build(
+      'earlier',
+      ...registrySettings(),
+      '--tag',
+      EARLIER_IMAGE,
+      source,
+      '--file',
+      `${earlier}/docker/Dockerfile`,
+      earlier,
+    )
   const began = performance.now()
   const tags = [IMAGE, ...RECIPE_NAMES].flatMap((name) => ['--tag', name])
-  const source = `--build-arg=UWS_SOURCE=${process.env['UWS_SOURCE'] || 'offline'}`
   await build('image', ...registrySettings(), ...tags, source, '--file', 'docker/Dockerfile', '.')
   return {
     seconds: (performance.now() - began) / 1000,

@@ -3,6 +3,7 @@
  * it. Behind a host there can be a container network, as a container engine makes it.
  */
 import type { NodeHost } from '../support/node-process.ts'
+import { outcomeOf } from './commands.ts'
 import { Namespace } from './namespaces.ts'
 
 export interface Host {
@@ -54,6 +55,9 @@ export async function joinHost(
   const label = String.fromCodePoint('a'.charCodeAt(0) + number - 1)
   const namespace = await Namespace.add(owner, label)
   const address4 = `203.0.113.${number}`
+  // A namespace that was removed keeps its link until the connections of its dead processes have timed out.
+  const links = await a.namespace.run('ip', ['-brief', 'link'])
+  if (links.includes(`\nto-${label}@`)) await outcomeOf('ip', ['-n', a.namespace.name, 'link', 'del', `to-${label}`])
   await namespace.ip(
     'link',
     'add',
@@ -79,6 +83,8 @@ export async function joinHost(
 
 /** From now on, the host neither answers nor closes its connections. */
 export const unplug = ({ namespace }: Host): Promise<void> => namespace.ip('link', 'set', 'eth0', 'down')
+
+export const plugIn = ({ namespace }: Host): Promise<void> => namespace.ip('link', 'set', 'eth0', 'up')
 
 /** Where the tests' nodes run. */
 export const nodeHost = ({ address, namespace }: Host): NodeHost => ({

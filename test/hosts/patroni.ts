@@ -34,18 +34,19 @@ export class PatroniHost {
   constructor(host: Host, variables: Record<string, string>, folder: string) {
     this.host = host
     this.#variables = { ...variables, HOST: host.address }
-    this.#folder = path.join(folder, `patroni-${host.label}`)
-    fs.mkdirSync(this.#folder)
+    this.#folder = fs.mkdtempSync(path.join(folder, `patroni-${host.label}-`))
     fs.chownSync(this.#folder, NOBODY, NOBODY)
   }
 
   start(): void {
     for (const name of ['etcd', 'postgres']) {
-      const { command = [], environment } = composeService('docker-compose.ha.yml', name, this.#variables)
+      const { command = [], environment, ports } = composeService('docker-compose.ha.yml', name, this.#variables)
       const [program = '', ...args] = command.map((part) => this.#here(part))
       const env = Object.fromEntries(
         Object.entries(environment).map(([variable, value]) => [variable, this.#here(value)]),
       )
+      // A container engine would publish the server's port under this number.
+      if (name === 'postgres') env['PATRONI_POSTGRESQL_LISTEN'] = `0.0.0.0:${ports[0]!.split(':')[1]}`
       const log = fs.openSync(this.#logFile(name), 'a')
       const user = [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups']
       const child = this.host.namespace.spawn('setpriv', [...user, program, ...args], {

@@ -61,6 +61,14 @@ export const compose: Scenario = {
       await objects.check(anvil1)
       await objects.check(anvil2)
     })
+    await step('both databases are mirrored, and allowing that once more does no harm', async () => {
+      await first.play(blockWith('docs/operate/postgres.md', 'mirror.sql'), { ...variables, HOST_A })
+      await until('host A may be lost', async () => /both: mirrored on 2 hosts; any 1 host/.test(await status()), {
+        timeoutMs: 4 * JOIN_MS,
+        everyMs: 1000,
+        detail: status,
+      })
+    })
     await step('killed, removed and started again, host A has all data', async () => {
       await first.compose('docker-compose.yml', { ...variables, HOST_A }, 'kill')
       await first.compose('docker-compose.yml', { ...variables, HOST_A }, 'down')

@@ -2,7 +2,9 @@ import type { Scenario } from '../steps.ts'
 import { compose } from './compose.ts'
 import { composeHa } from './compose-ha.ts'
 import { containerAlone } from './container-alone.ts'
+import { growth } from './growth.ts'
 import { ipv6 } from './ipv6.ts'
+import { lostHost } from './lost-host.ts'
 import { minioCompose } from './minio-compose.ts'
 import { oldestGlibc } from './oldest-glibc.ts'
 import { oneHost } from './one-host.ts'
@@ -12,9 +14,10 @@ import { operatorsDay } from './operators-day.ts'
 import { packages } from './package.ts'
 import { partition } from './partition.ts'
 import { dockerRun, recipes, testcontainersRecipe } from './recipes.ts'
-import { inContainers, asProcesses } from './runtime.ts'
+import { inContainers, asProcesses, type Runtime } from './runtime.ts'
 import { tutorial } from './tutorial.ts'
 import { upgrade } from './upgrade.ts'
+import { wayToPatroni } from './way-to-patroni.ts'
 
 export type Kind = 'hosts' | 'container'
 
@@ -23,6 +26,15 @@ export const chosenScenarios = (kind: Kind, wanted: readonly string[]): Scenario
   scenarios[kind].filter(
     ({ title }) => wanted.length === 0 || wanted.some((part) => title.toLowerCase().includes(part.toLowerCase())),
   )
+
+const withMirror = (runtime: Runtime): Scenario[] => [
+  growth(runtime),
+  ...(['token', 'tutorial'] as const).flatMap((setUp) => [
+    lostHost(runtime, setUp, 'destroyed'),
+    lostHost(runtime, setUp, 'cut off'),
+    wayToPatroni(runtime, setUp),
+  ]),
+]
 
 const scenarios: Record<Kind, Scenario[]> = {
   hosts: [
@@ -34,6 +46,7 @@ const scenarios: Record<Kind, Scenario[]> = {
     partition(asProcesses),
     operatorsDay(asProcesses),
     upgrade(asProcesses),
+    ...withMirror(asProcesses),
     packages('x64'),
     packages('arm64'),
     oldestGlibc,
@@ -47,6 +60,8 @@ const scenarios: Record<Kind, Scenario[]> = {
     ...minioCompose,
     testcontainersRecipe,
     tutorial(inContainers),
+    upgrade(inContainers),
+    ...withMirror(inContainers),
     kubernetes,
   ],
 }

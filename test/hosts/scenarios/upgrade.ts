@@ -6,12 +6,15 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { VERSION } from '../../../src/main/node/version.ts'
+import { withClient } from '../../../src/main/postgres/connection.ts'
+import { runSqlFiles } from '../../support/servers/compose-postgres.ts'
 import { until } from '../../support/until.ts'
 import { type AnvilNode, anvil, logTail, startNode } from '../anvil-node.ts'
 import { ClientLoad } from '../client-load.ts'
-import { firstNode, furtherNode, startDatabases } from '../deployment.ts'
+import { startServers } from '../databases.ts'
+import { firstNode, furtherNode, variables } from '../deployment.ts'
 import { hostA, joinHost } from '../network.ts'
-import type { Scenario } from '../steps.ts'
+import type { Scenario, Stage } from '../steps.ts'
 import type { Runtime } from './runtime.ts'
 
 const PATIENCE_MS = 120_000
@@ -29,14 +32,16 @@ export const upgrade = (runtime: Runtime): Scenario => ({
   async play(stage) {
     const { step, note, after, owner } = stage
     const checkout = process.env['ANVIL_UPGRADE_FROM']
-    const databases = await step('host A runs both databases', startDatabases)
+    const databases = await step('host A runs both databases, without a mirror', () =>
+      startServers(variables, { scripts: ['role.sql'] }),
+    )
     after(() => databases.stop())
     const a = hostA(owner)
     const nodes = [runtime.node(stage, { ...firstNode(a), checkout })]
     for (let number = 2; number <= 4; number++) {
       const host = await joinHost(owner, number)
       after(() => host.namespace.remove())
-      nodes.push(runtime.node(stage, { ...furtherNode(host, number, a), checkout }))
+      nodes.push(runtime.node(stage, { ...furtherNode(host, number, a), checkout, volumes: ['/data', '/state'] }))
     }
     await step('four nodes of the earlier version form a cluster', async () => {
       for (const node of nodes) await startNode(node)
@@ -64,7 +69,7 @@ export const upgrade = (runtime: Runtime): Scenario => ({
     for (const [i, node] of nodes.entries()) {
       await step(`${node.name} is upgraded`, async () => {
         node.settings.checkout = undefined
-        if (i === 0) await anvil(node, 'admin', 'migrate')
+        if (i === 0) await migrate(stage, runtime, node)
         await restart(node)
       })
       if (i === 0 && versionOf(checkout!) !== VERSION) {
@@ -78,7 +83,39 @@ export const upgrade = (runtime: Runtime): Scenario => ({
       if (i === 0)
         await step('a node of the earlier version starts again with the new schema', () => restart(nodes[1]!))
     }
+    await step('the servers are as they were', async () => {
+      const { rows } = await withClient(databases.regional.config, (client) =>
+        client.query(
+          `SELECT current_setting('synchronous_standby_names') AS names, count(*)::int4 AS slots FROM pg_replication_slots`,
+        ),
+      )
+      assert.deepEqual(rows, [{ names: '', slots: 0 }])
+    })
+    await step('the operator allows the mirror', async () => {
+      for (const { config } of [databases.global, databases.regional]) await runSqlFiles(config, ['mirror.sql'], '')
+      await until(
+        'it is there',
+        async () => /both: mirrored on 4 hosts; any 2/.test(await anvil(nodes[0]!, 'cluster', 'status')),
+        {
+          timeoutMs: PATIENCE_MS,
+          everyMs: 1000,
+        },
+      )
+      await goesOn()
+    })
+    await step('each node restarts once more, now as a receiver', async () => {
+      for (const node of nodes) await restart(node)
+      assert.equal(load.refused, 0)
+    })
     note(await anvil(nodes[0]!, 'cluster', 'status'))
     await step('everything that was acknowledged is there', () => load.stopAndCheck())
   },
 })
+
+/** A running container has the earlier version, so the command gets a container of its own. */
+async function migrate(stage: Stage, runtime: Runtime, { settings }: AnvilNode): Promise<void> {
+  const command = runtime.node(stage, { ...settings, name: 'migrate', args: ['admin', 'migrate'], volumes: [] })
+  await command.launch()
+  await until('the migration has ended', async () => !(await command.running()), { timeoutMs: PATIENCE_MS })
+  assert.match(await command.log(), /0034_mirror_roster/)
+}
