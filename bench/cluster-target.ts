@@ -1,7 +1,7 @@
 /**
  * Six nodes on hosts of their own, with one drive each, and a Postgres that they share. Clients talk to the first node.
  */
-import type { NodeHost } from '../test/support/node-process.ts'
+import type { NodeHost, NodeProcess } from '../test/support/node-process.ts'
 import { clusterState, TestCluster } from '../test/support/cluster.ts'
 import { until } from '../test/support/until.ts'
 import { cpuSeconds, cpuSecondsOfTree, networkOf, threadsOf } from './processes.ts'
@@ -9,14 +9,19 @@ import type { Certificate, Target } from './target.ts'
 
 const START_MS = 120_000
 
-/**
- * @param checkout folder of the Anvil to run
- * @param certificate the first node then serves its clients with TLS
- */
+export interface ClusterVariant {
+  /** The folder of the Anvil to run. @default this checkout */
+  checkout?: string | undefined
+  /** With this, the first node serves its clients with TLS. */
+  certificate?: Certificate | undefined
+  env?: Record<string, string>
+  /** What the first node must say before the load begins. */
+  isReady?(first: NodeProcess): Promise<boolean>
+}
+
 export async function startCluster(
   hosts: readonly NodeHost[],
-  checkout: string | undefined,
-  certificate: Certificate | undefined,
+  { checkout, certificate, env, isReady }: ClusterVariant,
 ): Promise<Target> {
   const freeHosts = [...hosts]
   const cluster = await TestCluster.created({
@@ -25,7 +30,13 @@ export async function startCluster(
     nextHost: () => Promise.resolve(freeHosts.shift()!),
     database: { fsync: 'on', shared_buffers: '256MB' },
     // as users have it, and not the tests
-    env: { RUST_LOG: 'warn', ANVIL_METADATA_COPIES: 'auto', ANVIL_UNDELETE_SECS: '3600', ANVIL_MEMORY_LIMIT: '512MiB' },
+    env: {
+      RUST_LOG: 'warn',
+      ANVIL_METADATA_COPIES: 'auto',
+      ANVIL_UNDELETE_SECS: '3600',
+      ANVIL_MEMORY_LIMIT: '512MiB',
+      ...env,
+    },
   })
   try {
     const tls = certificate && { ANVIL_TLS_CERT_FILE: certificate.certFile, ANVIL_TLS_KEY_FILE: certificate.keyFile }
@@ -35,6 +46,8 @@ export async function startCluster(
     await until('the first node runs', () => clusterState(node), { timeoutMs: START_MS, detail: () => node.logTail() })
     await Promise.all(hosts.slice(1).map(() => cluster.add()))
     await cluster.untilWhole(cluster.nodes, START_MS)
+    if (isReady !== undefined)
+      await until('the cluster is ready', () => isReady(node), { timeoutMs: START_MS, everyMs: 1000 })
   } catch (error) {
     await cluster.dispose()
     throw error

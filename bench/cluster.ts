@@ -7,6 +7,7 @@
  *   --old FOLDER                         also a cluster of another checkout
  *   --tls                                MinIO encrypts between its hosts, as Anvil always does. MinIO's clients must
  *                                        then use TLS, so those of Anvil do too
+ *   --mirror                             instead: what the metadata mirror costs small PUTs, beside a standby of Postgres
  *   --mtu 9000                           packets of another size than 1500 bytes
  *   --loads 'PUT 64 MiB,GET 4'           only loads whose name contains one of these
  *   --rounds 3 --seconds 1 --warm-up 2   the defaults: turns of each server, and seconds of a turn and of the warm-up
@@ -24,6 +25,7 @@ import { owner, restartOnHostA } from '../test/hosts/own-network.ts'
 import { missing } from '../test/hosts/requirements.ts'
 import type { NodeHost } from '../test/support/node-process.ts'
 import { compare, COMPARISON_FLAGS, comparisonPlan, peerNames, SIX_HOST_LOADS, type Contender } from './against.ts'
+import { mirrorContenders, mirrorRows } from './cluster-mirror.ts'
 import { startCluster } from './cluster-target.ts'
 import { CPU_NOTE, detailText, methodOf, summaryRows } from './comparison-tables.ts'
 import type { Measurement } from './measure.ts'
@@ -35,16 +37,18 @@ import type { Certificate } from './target.ts'
 
 const HOSTS = 6
 const USUAL_MTU = '1500'
+const MIRROR_PLAN = { loads: 'PUT 4 KiB', rounds: '15', seconds: '2', 'warm-up': '10' }
 
 const { values: options } = parseArgs({
   options: {
     ...COMPARISON_FLAGS,
     mtu: { type: 'string', default: USUAL_MTU },
     tls: { type: 'boolean', default: false },
+    mirror: { type: 'boolean', default: false },
     threads: { type: 'boolean', default: false },
   },
 })
-const plan = comparisonPlan(SIX_HOST_LOADS, options)
+const plan = comparisonPlan(SIX_HOST_LOADS, options.mirror ? { ...MIRROR_PLAN, ...options } : options)
 const peers = peerNames(options.against)
 
 if (owner !== null) await measureHere(owner)
@@ -67,13 +71,17 @@ async function measureHere(networkOwner: number): Promise<void> {
   // The load comes from host 1.
   for (let i = 0; i < HOSTS; i++)
     hosts.push(nodeHost(await joinHost(networkOwner, i + 2, ['ip4'], Number(options.mtu))))
-  const contenders = contendersOn(hosts, options.tls ? await certificateFor(hosts) : undefined)
+  const contenders = options.mirror
+    ? mirrorContenders(hosts)
+    : contendersOn(hosts, options.tls ? await certificateFor(hosts) : undefined)
   const comparisons = await compare(contenders, plan, (one) => {
     process.stdout.write(`${detailText(one)}\n\n`)
     if (options.threads) process.stdout.write(`${aligned(threadRows(one.rounds.map((round) => round[0]!)))}\n\n`)
   })
   const variant = [...(options.tls ? ['TLS'] : []), ...(options.mtu === USUAL_MTU ? [] : [`MTU ${options.mtu}`])]
-  const rows = summaryRows(comparisons, contenders, variant.length === 0 && peers.includes('minio'))
+  const rows = options.mirror
+    ? mirrorRows(comparisons[0]!)
+    : summaryRows(comparisons, contenders, variant.length === 0 && peers.includes('minio'))
   process.stdout.write(`${aligned(rows)}
 
 MTU ${options.mtu}. ${methodOf(plan)} ${CPU_NOTE}
@@ -81,6 +89,7 @@ sent: bytes between the hosts for each byte of a body. dropped: datagrams that f
 `)
   if (plan.loads.length === SIX_HOST_LOADS.length && peers.join() === 'minio' && options.old === undefined)
     writeTable(['six hosts', ...variant].join(', '), `${MINIO_NOTE}. ${methodOf(plan)}`, host, rows)
+  if (options.mirror && variant.length === 0) writeTable('mirror on six hosts', methodOf(plan), host, rows)
   process.exit(comparisons.some(({ rounds }) => rounds.flat().some(hasFailures)) ? 1 : 0)
 }
 
@@ -88,7 +97,7 @@ function contendersOn(hosts: readonly NodeHost[], certificate: Certificate | und
   const anvil = (name: string, checkout?: string): Contender => ({
     name,
     isPeer: false,
-    start: () => startCluster(hosts, checkout, certificate),
+    start: () => startCluster(hosts, { checkout, certificate }),
   })
   return [
     anvil('Anvil'),
