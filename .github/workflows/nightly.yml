@@ -37,7 +37,7 @@ jobs:
           - losses -- --seed ${{ github.run_number }} --rounds 200 --power
           - fuzz -- --seed ${{ github.run_number }} --minutes 20
           - test:members
-          - test:hosts -- anvil1 published "the tutorial" ipv6 partition growth
+          - test:hosts -- anvil1 published "the tutorial" ipv6 partition growth "late link"
           - test:hosts -- destroyed
           - test:hosts -- "cut off"
     runs-on: ubuntu-24.04

@@ -1,7 +1,7 @@
 /** The embedded Postgres of a cluster: its mirror on other hosts, its restore, and its handover. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { existsSync, renameSync, rmSync } from 'node:fs'
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { blockWith } from '../support/console/pages.ts'
@@ -75,10 +75,11 @@ test('after all hosts were off, one of two restores brings everything back, and 
   await cluster.untilProtected(1)
 })
 
-test('a database from a snapshot commits nothing, and a restore brings the newer state back', async () => {
+test('a database from a snapshot commits nothing, and a restore without the state folder brings the newer state back', async () => {
   const host = cluster.running.find((node) => node.postmasterPid() !== null)!
   const other = cluster.running.find((node) => node !== host)!
   const [home, snapshot] = [join(host.stateDir, 'postgres'), join(host.dir, 'snapshot')]
+  const key = (await host.admin('recovery-kit')).trim()
   await host.stop()
   execFileSync('cp', ['-a', home, snapshot])
   await host.start()
@@ -94,8 +95,8 @@ test('a database from a snapshot commits nothing, and a restore brings the newer
     /runs, but confirms no/,
   )
   await host.stop()
-  rmSync(home, { recursive: true })
-  assert.match(await host.admin('metadata', 'restore'), WHOLE)
+  rmSync(host.stateDir, { recursive: true })
+  assert.match(await host.admin('metadata', 'restore', '--key', key), WHOLE)
   await host.start()
   await Promise.all(cluster.running.map((node) => node.untilReady()))
   await cluster.verify(other)
@@ -104,10 +105,21 @@ test('a database from a snapshot commits nothing, and a restore brings the newer
 
 test('commits wait while most receivers are away, until the operator states that their hosts are off', async () => {
   const host = cluster.running.find((node) => node.postmasterPid() !== null)!
-  await Promise.all(cluster.running.filter((node) => node !== host).map((node) => cluster.powerOff(node)))
+  const [lost, unable] = cluster.running.filter((node) => node !== host) as [NodeProcess, NodeProcess]
+  const lockedBy = await idOf(lost)
+  await Promise.all([lost, unable].map((node) => cluster.powerOff(node)))
   await until('the status names the hosts', async () =>
     (await clusterStatus(host)).warnings.some((line) => /waits for node .* to confirm its commits/.test(line)),
   )
+  // One host comes back without a mirror. A restore on the lost host had locked it.
+  const file = join(unable.stateDir, 'cluster.json')
+  writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), lockedBy }))
+  unable.env['ANVIL_METADATA_COPIES'] = '0'
+  unable.launch()
+  await untilWaiting(unable, /a restore of the metadata has begun/)
+  const unlocked = await unable.anvil('admin', 'metadata', 'restore', '--missing-hosts-are-off')
+  assert.match(unlocked.stderr, /so it is not lost.*an earlier restore had stopped go on/)
+  await untilWaiting(unable, /this node: ANVIL_METADATA_COPIES is 0/)
   assert.match(
     await play([blockWith('docs/operate/losses.md', 'metadata resume')], { node: host }),
     /no longer wait for node .*, node /,
@@ -115,4 +127,5 @@ test('commits wait while most receivers are away, until the operator states that
   await host.admin('tenant', 'create', '--name', 'later')
   assert.equal(await statusOf(host.port, '/-/readyz'), 200)
   assert.equal((await clusterStatus(host)).redundancy!.singleNodeAtRisk, true)
+  await unable.untilReady()
 })

@@ -92,6 +92,15 @@ test('servers are mirrored once that is allowed, and are restored into an embedd
   assert.equal((await clusterStatus(b)).metadata!.regional!.embedded, false)
   await b.admin('background', '--run')
   assert.doesNotMatch(await b.admin('background'), /removal confirm/)
+
+  await runSqlFiles(next.regional.config, ['mirror.sql'], '')
+  const isMirrored = async () => (await clusterStatus(b)).metadata!.regional!.hostsMayFail > 0
+  await until('the new regional server is mirrored', isMirrored, { timeoutMs: 120_000, everyMs: 500 })
+  await Promise.all([next.global.kill9(), next.regional.kill9()])
+  assert.match(
+    await b.admin('metadata', 'restore', '--data-folders', 'restored'),
+    /acknowledged is there\.\nThat does not include the global database/,
+  )
 })
 
 test('a receiver that dies is replaced, an import goes through, and a restore writes data folders', async (t) => {
@@ -141,4 +150,11 @@ test('a receiver that dies is replaced, an import goes through, and a restore wr
   await cluster.write(b)
   await cluster.verify(b)
   await cluster.untilProtected(1)
+
+  await shown(regional, `ALTER SYSTEM SET synchronous_standby_names = 'theirs'`)
+  await shown(regional, 'SELECT pg_reload_conf()')
+  await until(
+    'the nodes drop their slots from a server that the operator has taken over',
+    async () => (await shown(regional, 'SELECT 1 FROM pg_replication_slots')).length === 0,
+  )
 })

@@ -6,7 +6,7 @@ import { EventEmitter } from 'node:events'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DeploymentId, NodeId } from '../../shared/ids.ts'
-import { readStateFile, writeStateFile } from '../secrets/state-file.ts'
+import { readStateFile, stateFileText, writeStateFile } from '../secrets/state-file.ts'
 
 export interface KnownClusterFile {
   deploymentId: DeploymentId
@@ -20,7 +20,9 @@ export interface KnownClusterFile {
   lockedBy: NodeId | null
 }
 
-const fileOf = (stateDir: string): string => join(stateDir, 'cluster.json')
+const FILE = 'cluster.json'
+/** A restore learns the other nodes from these. */
+const NODES_IN_EXCERPT = 8
 
 /** Emits `change` after the file was written. */
 export class KnownCluster extends EventEmitter<{ change: [] }> {
@@ -30,7 +32,7 @@ export class KnownCluster extends EventEmitter<{ change: [] }> {
   /** @throws AdminError if the file is damaged */
   constructor(stateDir: string) {
     super()
-    this.#file = fileOf(stateDir)
+    this.#file = join(stateDir, FILE)
     this.#content = readStateFile<KnownClusterFile>(
       this.#file,
       ({ deploymentId, nodes }) => typeof deploymentId === 'string' && typeof nodes === 'object',
@@ -47,6 +49,14 @@ export class KnownCluster extends EventEmitter<{ change: [] }> {
 
   get lockedBy(): NodeId | null {
     return this.#content?.lockedBy ?? null
+  }
+
+  /** A file that is small enough for the recovery kit, under its name. */
+  get excerpt(): Record<string, string> {
+    if (this.#content === null) return {}
+    const nodes = Object.entries(this.#content.nodes).slice(0, NODES_IN_EXCERPT)
+    const short = Object.fromEntries(nodes.map(([nodeId, addrs]) => [nodeId, addrs.slice(0, 4)]))
+    return { [FILE]: stateFileText({ ...this.#content, nodes: short, rosters: {}, lockedBy: null }) }
   }
 
   addrsOf(nodeId: NodeId): readonly string[] {

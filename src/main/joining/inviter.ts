@@ -27,10 +27,12 @@ export interface InviterOptions extends MirrorParts {
 
 /** Until its first start, a new node counts as one whose lease has just been renewed. */
 const FIRST_LEASE_MS = 30_000
+const NEW_TOKEN = 'make a new one with `anvil cluster invite`'
 const REFUSALS = {
-  unknown: 'this cluster does not know the token',
-  expired: 'the token has expired',
-  used: 'the token has been used already',
+  unknown: `this cluster does not know the token: ${NEW_TOKEN}`,
+  expired: `the token has expired: ${NEW_TOKEN}`,
+  used: `the token has been used already: ${NEW_TOKEN}`,
+  removed: 'this node was removed from the cluster: empty ANVIL_STATE_DIR, and use a new token',
 }
 
 export class Inviter {
@@ -123,7 +125,7 @@ export class Inviter {
     const { node, place, metadata, transport, shared, addrs } = this.#options
     const digest = digestOf(Buffer.from(secret, 'hex'))
     const requireValid = (state: 'valid' | keyof typeof REFUSALS): void => {
-      if (state !== 'valid') throw new AdminError(`${REFUSALS[state]}: make a new one with \`anvil cluster invite\``)
+      if (state !== 'valid') throw new AdminError(REFUSALS[state])
     }
     requireValid(await metadata.invitations.check(digest, from))
     await transport.reach(from, registration.addrs).catch((error: unknown) => {
@@ -136,7 +138,7 @@ export class Inviter {
     requireValid(await metadata.invitations.use(digest, from))
     if (step === 'enter') {
       if (!(await metadata.nodes.register({ ...registration, nodeId: from }, FIRST_LEASE_MS)))
-        throw new AdminError('this node was removed from the cluster: empty ANVIL_STATE_DIR, and use a new token')
+        throw new AdminError(REFUSALS.removed)
       node.cluster.begin(this.#options.deploymentId)
       node.cluster.setNodes({ [from]: registration.addrs })
     }

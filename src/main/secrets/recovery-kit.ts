@@ -10,7 +10,14 @@ import type { Native } from '../../shared/native.ts'
 import { createPrivateFile, readPrivateFile, writePrivateFile } from './private-file.ts'
 
 /** The files of the state folder that the kit contains. */
-const FILES = ['secrets.json', 'settings.json', 'node.key', 'drives.json', 'first-app.json'] as const
+const FILES = [
+  'secrets.json',
+  'settings.json',
+  'node.key',
+  'drives.json',
+  'first-app.json',
+  'metadata-place.json',
+] as const
 const KEY_FILE = 'recovery-key'
 const MARK = 'recovery-kit'
 const CIPHER = 'aes-256-gcm'
@@ -33,14 +40,17 @@ export function recoveryKey(stateDir: string): { key: string; isNew: boolean } {
 
 /**
  * Writes the recovery kit (the encrypted copy of the node's secrets) to each drive whose copy is missing or outdated.
+ * @param excerpts short forms of further files, by name
  */
 export async function storeRecoveryKit(
   native: Pick<Native, 'driveMark' | 'setDriveMark'>,
   stateDir: string,
   drives: readonly DriveId[],
+  excerpts: Record<string, string> = {},
 ): Promise<void> {
   const { key } = recoveryKey(stateDir)
-  const kit = JSON.stringify(Object.fromEntries(FILES.map((name) => [name, readPrivateFile(join(stateDir, name))])))
+  const files = Object.fromEntries(FILES.map((name) => [name, readPrivateFile(join(stateDir, name))]))
+  const kit = JSON.stringify({ ...files, ...excerpts })
   for (const driveId of drives) {
     const mark = native.driveMark(driveId, MARK)
     if (mark === null || open(mark, key) !== kit) await native.setDriveMark(driveId, MARK, seal(kit, key))

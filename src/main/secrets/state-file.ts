@@ -32,6 +32,9 @@ export function readStateFile<Content extends object>(
 
 /** Replaces the file durably, unless it has this content already. */
 export function writeStateFile(file: string, content: object): void {
-  const text = `${JSON.stringify({ formatVersion: FORMAT_VERSION, ...content }, null, 2)}\n`
+  const text = stateFileText(content)
   if (readPrivateFile(file) !== text) writePrivateFile(file, text)
 }
+
+export const stateFileText = (content: object): string =>
+  `${JSON.stringify({ formatVersion: FORMAT_VERSION, ...content }, null, 2)}\n`

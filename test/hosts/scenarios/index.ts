@@ -4,6 +4,7 @@ import { composeHa } from './compose-ha.ts'
 import { containerAlone } from './container-alone.ts'
 import { growth } from './growth.ts'
 import { ipv6 } from './ipv6.ts'
+import { lateLink } from './late-link.ts'
 import { lostHost } from './lost-host.ts'
 import { minioCompose } from './minio-compose.ts'
 import { oldestGlibc } from './oldest-glibc.ts'
@@ -47,6 +48,7 @@ const scenarios: Record<Kind, Scenario[]> = {
     operatorsDay(asProcesses),
     upgrade(asProcesses),
     ...withMirror(asProcesses),
+    lateLink(asProcesses),
     packages('x64'),
     packages('arm64'),
     oldestGlibc,

@@ -11,6 +11,7 @@ import { runSqlFiles } from '../../support/servers/compose-postgres.ts'
 import { until } from '../../support/until.ts'
 import { type AnvilNode, anvil, logTail, startNode } from '../anvil-node.ts'
 import { ClientLoad } from '../client-load.ts'
+import { run } from '../commands.ts'
 import { startServers } from '../databases.ts'
 import { firstNode, furtherNode, variables } from '../deployment.ts'
 import { hostA, joinHost } from '../network.ts'
@@ -18,6 +19,7 @@ import type { Scenario, Stage } from '../steps.ts'
 import type { Runtime } from './runtime.ts'
 
 const PATIENCE_MS = 120_000
+const BUILD_MS = 3_600_000
 const SOME = 100
 
 const versionOf = (checkout: string): string =>
@@ -29,6 +31,11 @@ export const upgrade = (runtime: Runtime): Scenario => ({
     process.env['ANVIL_UPGRADE_FROM'] === undefined
       ? 'an earlier version: ANVIL_UPGRADE_FROM names the folder of its checkout'
       : null,
+  async prepare() {
+    // The hosts cannot download anything. Containers get an image of that version instead.
+    if (runtime.name !== 'containers')
+      await run('npm', ['--prefix', process.env['ANVIL_UPGRADE_FROM']!, 'run', 'build'], { timeoutMs: BUILD_MS })
+  },
   async play(stage) {
     const { step, note, after, owner } = stage
     const checkout = process.env['ANVIL_UPGRADE_FROM']

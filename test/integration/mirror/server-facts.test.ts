@@ -24,6 +24,8 @@ test('only an explicit grant allows the mirror, and never on a server that someb
   assert.equal((await facts(server.url, server.config)).isAllowed, false, 'a superuser needs a grant, too')
   assert.equal((await facts(server.url.replace('@', '@other,'))).isAllowed, false, 'several servers in the URL')
 
+  await set('wal_compression = on', ({ obstacle }) => obstacle === 'wal_compression is not off')
+  await set('wal_compression = off', ({ obstacle }) => obstacle === '')
   await run('CREATE DATABASE shop')
   assert.match((await facts()).obstacle, /also has the database shop/)
   await set(`synchronous_standby_names = 'theirs'`, ({ isAllowed, hasStandby }) => !isAllowed && hasStandby)

@@ -15,6 +15,8 @@ pub struct Rules {
     previous: bool,
     /// A restore needs more than half of the members.
     majority: bool,
+    /// Only the hosts that still have their log count for that.
+    witness: bool,
     /// A host that a restore has locked confirms nothing more.
     fence: bool,
     /// Only one restore can lock a host.
@@ -22,7 +24,7 @@ pub struct Rules {
     /// The restored database opens only when the leases of the old one have expired.
     wait: bool,
 }
-const KEPT: Rules = Rules { half: true, commit_first: true, previous: true, majority: true, fence: true, exclusive: true, wait: true };
+const KEPT: Rules = Rules { half: true, commit_first: true, previous: true, majority: true, witness: true, fence: true, exclusive: true, wait: true };
 
 const HOSTS: usize = 4;
 const MAX_LOG: usize = 3;
@@ -46,11 +48,13 @@ pub struct State {
     named: u8,
     quorum: u8,
     held: [u8; HOSTS],
+    /// The host that has lost its drive, and still runs.
+    emptied: u8,
     locked: [u8; 2],
     restores: [Restore; 2],
 }
 
-pub struct Case { pub name: &'static str, pub breaks: bool, rules: Rules, records: u8, restores: usize }
+pub struct Case { pub name: &'static str, pub breaks: bool, rules: Rules, records: u8, restores: usize, loses_drive: bool }
 
 fn count(hosts: u8) -> u8 { hosts.count_ones() as u8 }
 fn each(hosts: u8) -> impl Iterator<Item = usize> { (0..HOSTS).filter(move |h| hosts >> h & 1 == 1) }
@@ -97,9 +101,11 @@ impl Case {
                     t.locked[r] |= 1 << host;
                     step("a restore locks host {0}", host as u8, t);
                 }
-                let Some(end) = each(s.locked[r]).map(|host| s.held[host]).max() else { return };
+                let holders = s.locked[r] & !s.emptied;
+                let Some(end) = each(holders).map(|host| s.held[host]).max() else { return };
                 let Roster { members, previous } = s.log[end as usize];
-                if self.stops(s.locked[r], members) && (previous == 0 || !self.rules.previous || self.stops(s.locked[r], previous)) {
+                let counted = if self.rules.witness { holders } else { s.locked[r] };
+                if self.stops(counted, members) && (previous == 0 || !self.rules.previous || self.stops(counted, previous)) {
                     step("a restore recovers the log up to {0}", end, with(Restore::Recovered { end, has_waited: false }));
                 } else {
                     let mut t = with(Restore::Refused);
@@ -128,10 +134,13 @@ impl World for Case {
         let mut step = |label, n, t| out.push(Step { label, a: [n, 0, 0, 0], class: Class::Progress, bad: None, s: t });
         self.keeper(s, &mut step);
         let fenced = if self.rules.fence { s.locked[0] | s.locked[1] } else { 0 };
-        for host in each(!fenced).filter(|&host| s.held[host] < s.written) {
+        for host in each(!fenced & !s.emptied).filter(|&host| s.held[host] < s.written) {
             let mut t = *s;
             t.held[host] += 1;
             step("host {0} stores and confirms a record", host as u8, t);
+        }
+        if self.loses_drive && s.emptied == 0 {
+            for host in 0..HOSTS { step("host {0} loses its drive", host as u8, State { emptied: 1 << host, ..*s }); }
         }
         let confirming = each(s.named).filter(|&host| s.held[host] > s.acknowledged).count() as u8;
         if s.acknowledged < s.written && confirming >= s.quorum {
@@ -150,11 +159,13 @@ impl World for Case {
 }
 
 pub fn cases(quick: bool) -> Vec<Case> {
-    let kept = |name, records, restores| Case { name, rules: KEPT, breaks: false, records, restores };
-    let without = |name, rules| Case { name, rules, breaks: true, records: 2, restores: 1 };
+    let kept = |name, records, restores| Case { name, rules: KEPT, breaks: false, records, restores, loses_drive: false };
+    let without = |name, rules| Case { name, rules, breaks: true, records: 2, restores: 1, loses_drive: false };
     vec![
         kept("ok-mirror", if quick { 2 } else { 3 }, 1),
         kept("ok-two-restores", if quick { 1 } else { 2 }, 2),
+        Case { loses_drive: true, ..kept("ok-mirror-lost-drive", if quick { 1 } else { 2 }, 1) },
+        Case { loses_drive: true, records: 1, ..without("r-any-host-counts", Rules { witness: false, ..KEPT }) },
         without("r-any-quorum", Rules { half: false, ..KEPT }),
         without("r-setting-first", Rules { commit_first: false, ..KEPT }),
         without("r-no-previous", Rules { previous: false, ..KEPT }),

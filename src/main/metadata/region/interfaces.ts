@@ -11,18 +11,18 @@ import type {
 } from '../model.ts'
 import type { JournalEntry, NewJournalEntry } from './journal-model.ts'
 
-/** The nodes of the region. Each node holds a lease while it runs. */
-export type InvitationState = 'valid' | 'unknown' | 'expired' | 'used'
+export type InvitationState = 'valid' | 'unknown' | 'expired' | 'used' | 'removed'
 
 export interface InvitationTable {
   /** Resolves with the time at which the invitation expires, by the clock of the database. */
   add(digest: Buffer, validMs: number, uses: number): Promise<number>
-  /** A node that has used an invitation may use it again, because its first attempt may have been cut off. */
+  /** A node that has used an invitation may use it again until it is removed: its first attempt may have been cut off. */
   check(digest: Buffer, nodeId: NodeId): Promise<InvitationState>
   /** Like `check`, and counts the node as one of the invitation's uses. */
   use(digest: Buffer, nodeId: NodeId): Promise<InvitationState>
 }
 
+/** The nodes of the region. Each node holds a lease while it runs. */
 export interface NodeTable {
   /** The node that runs this database for a cluster, or null if none does. */
   databaseHost(): Promise<NodeId | null>

@@ -25,7 +25,8 @@ export class Invitations implements InvitationTable {
 
   async check(digest: Buffer, nodeId: NodeId): Promise<InvitationState> {
     const [row] = await this.#pool.query<[InvitationState]>(
-      `SELECT CASE WHEN $2 <> ALL (used_by) AND cardinality(used_by) >= uses THEN 'used'
+      `SELECT CASE WHEN EXISTS (SELECT FROM nodes WHERE node_id = $2 AND removed_ms IS NOT NULL) THEN 'removed'
+                   WHEN $2 <> ALL (used_by) AND cardinality(used_by) >= uses THEN 'used'
                    WHEN expires_ms <= ${CLOCK_MS} THEN 'expired' ELSE 'valid' END
        FROM invitations WHERE digest = $1`,
       [digest, nodeId],

@@ -50,7 +50,7 @@ export interface KeeperOptions {
   /** null until the node has found its peers. */
   plan(): ClusterPlan | null
   /** The fields of the roster that the keeper's node decides. */
-  own(): Pick<Roster, 'region' | 'host' | 'is_short_of_room'>
+  own(roster: Roster): Pick<Roster, 'epoch' | 'region' | 'host' | 'is_short_of_room'>
   isHandingOver(): boolean
   /** Tells a node that the roster has changed. Resolves with whether it can receive the log. */
   wake(nodeId: NodeId): Promise<boolean>
@@ -142,7 +142,7 @@ export class Keeper {
   #nextChange(state: ServerState): Partial<Roster> | null {
     const { roster, serverStart } = state
     const plan = this.#options.plan()
-    const wanted = { ...this.#options.own(), server_start: serverStart, ...(plan && this.#members(state, plan)) }
+    const wanted = { ...this.#options.own(roster), server_start: serverStart, ...(plan && this.#members(state, plan)) }
     const change: Partial<Roster> = Object.fromEntries(
       Object.entries(wanted).filter(([name, value]) => String(value) !== String(roster[name as keyof Roster])),
     )

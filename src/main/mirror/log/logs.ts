@@ -97,7 +97,8 @@ export class MirrorLogs {
     if (cluster.lockedBy !== null)
       return (
         `a restore of the metadata has begun on ${calls.nameOf(cluster.lockedBy)}. ` +
-        'If it has ended early, run `anvil admin metadata restore` there again, or here if that host is lost'
+        'If it has ended early, run `anvil admin metadata restore` there again. ' +
+        'If that host is off, run it here with --missing-hosts-are-off'
       )
     if (this.#place.isOutdated) return 'the metadata has a new place, and this node starts again'
     if (this.#place.isLost)
@@ -113,7 +114,7 @@ export class MirrorLogs {
       if (state?.roster.moved_to != null) return `the metadata has moved from ${name} to ${state.roster.moved_to}`
       if (state?.isReadOnly === true)
         return `${name} is read-only. If a move of the metadata has ended early, run \`anvil admin metadata move --cancel\``
-      const own = watch.receiver.status()?.error ?? ''
+      const own = watch.whyUnable || (watch.receiver.status()?.error ?? '')
       if (own.includes(DIVERGED))
         return (
           `${name} is older than its mirror: was it put back from a snapshot? ` +
@@ -124,7 +125,7 @@ export class MirrorLogs {
         return (
           `${name} waits for ${awaited.map((nodeId) => calls.nameOf(nodeId)).join(', ')} to confirm its commits` +
           `${own === '' ? '' : ` (this node: ${own})`}. ` +
-          'If these hosts are off, run `anvil admin metadata resume --missing-hosts-are-off`'
+          'If these hosts are off or cannot keep a mirror, run `anvil admin metadata resume --missing-hosts-are-off`'
         )
     }
     return ''
@@ -160,7 +161,9 @@ export class MirrorLogs {
       isHandingOver: () => this.isHandingOver,
       plan: () => this.late?.plan() ?? null,
       loneCopies: () => this.late?.loneCopies() ?? null,
-      own: () => ({
+      own: ({ epoch }) => ({
+        // Servers that a move or an import has filled begin with epoch 0.
+        epoch: place.host === null ? Math.max(epoch, place.current.epoch) : epoch,
         region: config.region,
         host: place.host,
         is_short_of_room: place.host === nodeId && isShortOfRoom(config.stateDir),
@@ -171,8 +174,10 @@ export class MirrorLogs {
           return false
         }),
       isOthers: (facts, state) => side === 'global' && this.#isOthers(facts, state),
-      isReplaced: (log, epoch) =>
-        place.isOutdated || (epoch < place.current.epoch && place.current.replacedLogs.includes(log)),
+      // A roster without a region is new. Its server may be a replaced one, but its database is not.
+      isReplaced: (log, { epoch, region }) =>
+        place.isOutdated ||
+        (region !== null && epoch < place.current.epoch && place.current.replacedLogs.includes(log)),
       noted: () => ({ backups: this.list.stored, digest: this.list.digest }),
       seen: (state) => this.#seen(side, state),
     })

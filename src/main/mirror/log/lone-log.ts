@@ -56,21 +56,20 @@ export function loneLog({ node, postgres, receiver, chooseDrives, isStarted }: L
   let timer: NodeJS.Timeout | null = null
   let checking: Promise<void> = Promise.resolve()
   let goneSinceMs: number | null = null
-  /**
-   * The ids of the drives to which the recovery kit (the node's encrypted secrets) was last written, joined by commas.
-   */
+  /** The drives to which the recovery kit was last written, and the nodes in it. */
   let kitsOn = ''
 
   const check = async (): Promise<void> => {
     const server = postgres()
-    if (server !== told) [told, commitsWait] = [server, false]
+    if (server !== told) [told, commitsWait, kitsOn] = [server, false, '']
     if (server === null) return
     chooseDrives()
     await tellPostgres(server)
-    const drives = readable().join()
-    if (isStarted() && drives !== kitsOn) {
-      await storeRecoveryKit(native, config.stateDir, readable())
-      kitsOn = drives
+    const { excerpt } = node.cluster
+    const now = JSON.stringify([readable(), excerpt])
+    if (isStarted() && now !== kitsOn) {
+      await storeRecoveryKit(native, config.stateDir, readable(), excerpt)
+      kitsOn = now
     }
   }
   /**

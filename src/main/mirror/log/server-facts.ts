@@ -29,7 +29,8 @@ export interface ServerFacts {
 
 /**
  * The grant must name Anvil's role. A superuser has the privilege anyway, and that is no sign of consent. Patroni
- * passes `cluster_name` on the command line, and CloudNativePG turns ALTER SYSTEM off.
+ * passes `cluster_name` on the command line, and CloudNativePG turns ALTER SYSTEM off. A restore uses the embedded
+ * Postgres, which has neither lz4 nor zstd.
  */
 const FACTS = `SELECT (SELECT system_identifier::text FROM pg_control_system()) AS "systemId",
   to_regclass($1) IS NOT NULL AS "hasRoster", session_user::text AS user, current_database()::text AS database,
@@ -51,6 +52,8 @@ const FACTS = `SELECT (SELECT system_identifier::text FROM pg_control_system()) 
     WHEN current_setting('max_slot_wal_keep_size') = '-1' THEN 'max_slot_wal_keep_size is not set'
     WHEN current_setting('wal_level') = 'minimal' THEN 'wal_level is minimal'
     WHEN current_setting('wal_segment_size') <> '16MB' THEN 'wal_segment_size is not 16MB'
+    WHEN current_setting('wal_compression') <> 'off' THEN 'wal_compression is not off'
+    WHEN current_setting('default_toast_compression') <> 'pglz' THEN 'default_toast_compression is not pglz'
     WHEN current_setting('synchronous_commit') = 'local' THEN 'synchronous_commit is local'
     WHEN current_setting('server_version_num')::int4 / 10000 <> ${MIN_SERVER_VERSION}
       THEN 'a restore needs Postgres ${MIN_SERVER_VERSION}'

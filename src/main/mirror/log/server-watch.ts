@@ -11,11 +11,11 @@ import { DatabaseClient } from '../../postgres/client.ts'
 import { pauseAmong } from '../../tasks/background.ts'
 import { newestOf, type StoredBackup } from '../backups/stored-backups.ts'
 import type { MirrorHost } from '../host.ts'
-import { Keeper, KEEPER_LOCK, type KeeperOptions } from './keeper.ts'
+import { dropSlots, Keeper, KEEPER_LOCK, type KeeperOptions } from './keeper.ts'
 import { Liveness } from './liveness.ts'
 import { mirrorSize, parseSetting, receiverName } from './quorum.ts'
 import { Receiver } from './receiver.ts'
-import { readState, setsOf, withCommit, writeReport, type Report, type ServerState } from './roster.ts'
+import { readState, setsOf, withCommit, writeReport, type Report, type Roster, type ServerState } from './roster.ts'
 import { loginOf, logOfSystem, readFacts, type Login, type ServerFacts } from './server-facts.ts'
 
 export interface ServerWatchOptions extends Pick<
@@ -28,7 +28,7 @@ export interface ServerWatchOptions extends Pick<
   /** Whether this node must leave the server to somebody else, although it allows the mirror. */
   isOthers(facts: ServerFacts, state: ServerState): boolean
   /** Whether a restore has replaced the server. */
-  isReplaced(log: number, epoch: number): boolean
+  isReplaced(log: number, roster: Roster): boolean
   /** The backups that this node's drives list, and the digest of the roster's list that they include. */
   noted(): { backups: readonly StoredBackup[]; digest: string }
   /** How many drives hold the log while this node is alone with the embedded Postgres. null if that is not known. */
@@ -96,13 +96,19 @@ export class ServerWatch {
   }
 
   get isReplaced(): boolean {
-    return this.state !== null && this.#options.isReplaced(this.log, this.state.roster.epoch)
+    return this.state !== null && this.#options.isReplaced(this.log, this.state.roster)
+  }
+
+  /** Why this node can receive no log at all, or ''. */
+  get whyUnable(): string {
+    const { config, drives } = this.#options.node
+    if (config.metadataCopies === 0) return 'ANVIL_METADATA_COPIES is 0'
+    return drives.open().length === 0 ? 'none of its drives is open' : ''
   }
 
   /** Whether this node would receive the log if the roster named it. */
   get canReceive(): boolean {
-    const { config, cluster, drives } = this.#options.node
-    const isAble = config.metadataCopies !== 0 && drives.open().length > 0 && cluster.lockedBy === null
+    const isAble = this.whyUnable === '' && this.#options.node.cluster.lockedBy === null
     return isAble && this.state !== null && !this.isReplaced && this.#phase === 'running'
   }
 
@@ -137,10 +143,13 @@ export class ServerWatch {
     }))
   }
 
-  /** If this node is the keeper and commits wait, lets them go on without the receivers that are away. Returns those. */
-  async resume(running: readonly NodeId[]): Promise<NodeId[]> {
+  /**
+   * If this node is the keeper and commits wait, lets them go on without the receivers that are away. Returns those.
+   * @param needed the running nodes that may have a reason to confirm nothing, such as a newer log
+   */
+  async resume(needed: readonly NodeId[]): Promise<NodeId[]> {
     await this.look()
-    const silent = this.isKeeper ? this.awaited.find((nodeId) => running.includes(nodeId)) : undefined
+    const silent = this.isKeeper ? this.awaited.find((nodeId) => needed.includes(nodeId)) : undefined
     if (silent !== undefined)
       throw new AdminError(
         `${this.#options.node.calls.nameOf(silent)} runs, but confirms no commits. Its status says why: mend it, or stop it`,
@@ -193,7 +202,10 @@ export class ServerWatch {
       this.mirroredBy = region === node.config.region ? null : region
       this.state = null
       // If the tables were dropped, commits still wait for this node, also those that bring the tables back.
-      return facts.hasRoster ? this.receiver.stop() : undefined
+      if (!facts.hasRoster) return
+      await this.receiver.stop()
+      // A server that the operator has taken over has no keeper.
+      return host() === null && !isMirrored ? dropSlots(client, [receiverName(node.nodeId, null)]) : undefined
     }
     this.state = state
     this.backups = state.backups ?? this.backups

@@ -1,6 +1,6 @@
 /**
  * Spreads the place of the metadata. Whoever changes it tells all nodes. A node that has missed that asks the others:
- * at its start, while its database does not work, and when a lost node is back.
+ * at its start, while its database does not work, when a node appears, and now and then.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NodeId } from '../../../shared/ids.ts'
@@ -21,6 +21,8 @@ interface News {
 const EXCHANGE = callKind<News, News>('mirror/place')
 
 const ASK_EVERY_MS = 2000
+/** While the database works, a random node is asked this often, because any other exchange may have failed. */
+const ASK_ANYWAY_MS = 10_000
 const ASKED_AT_ONCE = 4
 const ASKED_AT_START = 32
 /** The time for an answer to leave, before the news makes this process start again. */
@@ -34,6 +36,7 @@ export class PlaceNews {
   readonly #node: MirrorHost
   readonly #place: DatabasePlace
   readonly #returned = new Set<NodeId>()
+  #askedMs = performance.now()
   #timer: NodeJS.Timeout | null = null
 
   constructor(node: MirrorHost, place: DatabasePlace) {
@@ -48,6 +51,10 @@ export class PlaceNews {
   /** From now on, asks the other nodes whenever there is a reason. Call it when the shard plane runs. */
   start(): void {
     this.#timer ??= setInterval(() => {
+      if (performance.now() - this.#askedMs > ASK_ANYWAY_MS) {
+        this.#askedMs = performance.now()
+        for (const nodeId of this.#some(1)) this.#returned.add(nodeId)
+      }
       const returned = [...this.#returned].slice(0, ASKED_AT_ONCE)
       for (const nodeId of returned) this.#returned.delete(nodeId)
       void this.exchange(this.isWorking() ? returned : this.#some(ASKED_AT_ONCE))
@@ -63,7 +70,7 @@ export class PlaceNews {
     await this.exchange(this.#some(ASKED_AT_START))
   }
 
-  /** Call this when a node that was dead is alive again. Either side may have missed a restore. */
+  /** Call this when a node is alive that was dead or unknown. Either side may have missed a restore. */
   returned(nodeId: NodeId): void {
     this.#returned.add(nodeId)
   }

@@ -6,6 +6,7 @@ import type { LogPlace } from '../../../shared/native/wal.ts'
 import { isLater, type Place } from '../../config/metadata-place.ts'
 import type { MirrorHost } from '../host.ts'
 import { stopsServer } from '../log/quorum.ts'
+import { setsOf, type Roster } from '../log/roster.ts'
 import {
   DESCRIBE,
   LIST_SHARDS,
@@ -69,13 +70,30 @@ export class RestoreHosts {
   }
 
   /** Whether the old database can neither commit nor be read by a node, once these hosts are locked. */
-  stop(sets: readonly (readonly NodeId[])[], missing = this.missing): boolean {
-    return this.areAllStopped(missing) || sets.every((members) => stopsServer(this.present, members))
+  stop(sets: readonly (readonly NodeId[])[]): boolean {
+    return sets.every((members) => stopsServer(this.present, members))
   }
 
   /** Whether no node at all can still use the old database. */
   areAllStopped(missing = this.missing): boolean {
     return missing.length === 0 || (this.place.host !== null && this.present.has(this.place.host))
+  }
+
+  /**
+   * Whether no missing host can run a database: the old one ran on a host that takes part, and the missing hosts are
+   * too few for a restore of their own.
+   */
+  isOnlyDatabase(roster: Roster, missing: NodeId[]): boolean {
+    if (missing.length === 0) return true
+    const mayRestore = setsOf(roster).some((members) => stopsServer(new Set(missing), members))
+    return this.areAllStopped(missing) && !mayRestore && (roster.host === null || this.present.has(roster.host))
+  }
+
+  /** Whether a host was locked by a restore on this node or on a missing one, when the hosts were asked. */
+  get hadStaleLocks(): boolean {
+    return [...this.#states.values()].some(
+      ({ lockedBy }) => lockedBy !== null && (lockedBy === this.#node.nodeId || !this.present.has(lockedBy)),
+    )
   }
 
   /** Ends the locks of restores on missing hosts. Call it only if the operator has stated that those are off. */

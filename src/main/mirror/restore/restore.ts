@@ -19,12 +19,12 @@ import { removeUnfinishedFolders } from '../../postgres/embedded/unfinished-fold
 import { migrate, MIGRATIONS } from '../../postgres/migrate.ts'
 import { isOfGlobal, originOf, storedBackups, storedBackupsOf, type StoredBackup } from '../backups/stored-backups.ts'
 import type { MirrorParts } from '../host.ts'
-import { readRoster, setsOf } from '../log/roster.ts'
+import { readRoster } from '../log/roster.ts'
 import { DATABASE_MARK, wasSettled } from '../place/settled.ts'
 import { RestoreHosts } from './hosts.ts'
 import { matchRowsToDrives, type Matched, type MatchOptions, type RecoveredServers } from './match-rows.ts'
 import { NothingLater, recover, type Recovered } from './recovery.ts'
-import { asDataFolders, asEmbedded, requireEmptyFolder, requireFitsEmbedded } from './results.ts'
+import { asDataFolders, asEmbedded, databasesLeftOut, requireEmptyFolder, requireFitsEmbedded } from './results.ts'
 
 export interface RestoreRequest {
   /** The moment to restore, in milliseconds. With null, all changes are restored. */
@@ -48,6 +48,8 @@ export interface Restored extends Matched {
   /** The file that lists the objects which cannot be read. */
   unreadableFile: string
   folders: string[]
+  /** The databases that the mirror does not have, or ''. */
+  leftOut: string
 }
 
 export interface RestoreContext extends MirrorParts {
@@ -108,15 +110,16 @@ export function requireMirrored({ content }: KnownCluster): void {
 }
 
 async function lockHosts(context: RestoreContext, request: RestoreRequest, hosts: RestoreHosts): Promise<void> {
-  if (hosts.running !== '')
-    throw new AdminError(`${hosts.running}, so it is not lost. To replace it all the same, stop it first`)
   if (request.missingAreOff) await hosts.unlockMissing()
-  else {
-    hosts.requireNoOtherRestore()
-    // Refuse before anything is stopped, if no host remembers a roster that would do.
-    const mayDo = request.untilMs === null && hosts.rosters.some((sets) => hosts.stop(sets))
-    if (!mayDo && !hosts.areAllStopped()) throw cannotRuleOut(context, hosts.missing)
-  }
+  else hosts.requireNoOtherRestore()
+  if (hosts.running !== '')
+    throw new AdminError(
+      `${hosts.running}, so it is not lost. To replace it all the same, stop it first` +
+        (hosts.hadStaleLocks ? '. The hosts that an earlier restore had stopped go on' : ''),
+    )
+  // Refuse before anything is stopped, if no host remembers a roster that would do.
+  const mayDo = request.untilMs === null && hosts.rosters.some((sets) => hosts.stop(sets))
+  if (!request.missingAreOff && !mayDo && !hosts.areAllStopped()) throw cannotRuleOut(context, hosts.missing)
   await hosts.lock()
 }
 
@@ -143,7 +146,7 @@ async function restoreLocked(
       appendFileSync(unreadableFile, names.map((name) => `${JSON.stringify(name)}\n`).join(''), { mode: 0o600 }),
   }
   const servers = await recoverServers(options, scratch)
-  const missing = await requireStopped(context, request, hosts, servers)
+  const missing = await missingNodes(context, request, hosts, servers)
   if (request.dataFolders === null) await requireFitsEmbedded(servers, node.config.region)
   progress.now = 'comparing the database with the drives'
   const { regional, global } = servers
@@ -153,9 +156,13 @@ async function restoreLocked(
     regional.timeline - regional.backup.start.timeline,
   )
   const matched = await matchRowsToDrives(options, servers)
+  // Only the roster at the very end of the whole log says which hosts the server waits for.
+  if (!matched.isWhole && !request.missingAreOff && !hosts.isOnlyDatabase(regional.roster, missing))
+    throw cannotRuleOut(context, missing)
   const isCluster = node.cluster.content !== null
   const { epoch: before } = servers.regional.roster
   const epoch = isCluster ? nextEpoch(Math.max(hosts.place.epoch, before)) : before
+  const leftOut = await databasesLeftOut(servers)
   const result = { servers, epoch, isConfirmed: isSettled && matched.isWhole, scratch, progress }
   const written =
     request.dataFolders === null ? await asEmbedded(context, result) : await asDataFolders(request.dataFolders, result)
@@ -180,6 +187,7 @@ async function restoreLocked(
     otherHosts: hosts.present.size - 1,
     unreadableFile,
     folders: written.folders,
+    leftOut,
   }
 }
 
@@ -246,36 +254,25 @@ async function prepare({ backup, config }: Recovered): Promise<void> {
   }
 }
 
-/**
- * Checks by the recovered rosters that the old database has stopped. Returns the nodes that do not take part.
- * @throws AdminError if that is not certain
- */
-async function requireStopped(
+/** The nodes that do not take part. @throws AdminError if they cannot be asked */
+async function missingNodes(
   context: RestoreContext,
   request: RestoreRequest,
   hosts: RestoreHosts,
-  { regional, global }: RecoveredServers,
+  { regional }: RecoveredServers,
 ): Promise<NodeId[]> {
   const { rows } = await withClient(regional.config('regional'), (client) =>
     client.query<{ node_id: NodeId }>('SELECT node_id FROM nodes WHERE removed_ms IS NULL'),
   )
   const registered = rows.map((row) => row.node_id)
   if (context.node.cluster.content === null) {
-    if (registered.length <= 1) return []
+    if (registered.length <= 1 || request.missingAreOff) return []
     throw new AdminError(
       'this host belongs to a cluster, but its state folder does not know the other hosts. ' +
-        'Run the restore on one of them, and let this host join again',
+        'Run the restore on one of them. Or stop them all, and add --missing-hosts-are-off',
     )
   }
-  const missing = [...new Set([...hosts.missing, ...registered])].filter((nodeId) => !hosts.present.has(nodeId))
-  // Only the roster at the very end of the present log says which hosts the server waits for.
-  const isLast = ({ isLogWhole, roster }: RecoveredServers['regional']): boolean =>
-    request.untilMs === null && isLogWhole && roster.epoch >= hosts.place.epoch
-  const isStopped = [regional, global ?? regional].every(
-    (one) => isLast(one) && hosts.stop(setsOf(one.roster), missing),
-  )
-  if (isStopped || request.missingAreOff || hosts.areAllStopped(missing)) return missing
-  throw cannotRuleOut(context, missing)
+  return [...new Set([...hosts.missing, ...registered])].filter((nodeId) => !hosts.present.has(nodeId))
 }
 
 const cannotRuleOut = ({ node }: RestoreContext, missing: readonly NodeId[]): AdminError =>

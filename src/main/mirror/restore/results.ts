@@ -51,6 +51,15 @@ export async function requireFitsEmbedded({ global }: RecoveredServers, region: 
   if (why !== '') refuse(why)
 }
 
+/** Names the databases of the region that were not recovered, or returns ''. */
+export async function databasesLeftOut({ global }: RecoveredServers): Promise<string> {
+  if (global === null) return 'the global database, nor any further regional ones'
+  const { rowCount } = await withClient(global.config('global'), (client) =>
+    client.query('SELECT FROM regional_databases WHERE number > 0'),
+  )
+  return rowCount === 0 ? '' : 'the further regional databases'
+}
+
 export async function asEmbedded({ node, version }: RestoreContext, result: Result): Promise<Written> {
   const { servers, scratch, progress } = result
   let { server } = servers.regional

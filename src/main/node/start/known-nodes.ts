@@ -39,7 +39,7 @@ export async function followNodes(
   }
   membership.on('change', schedule)
   membership.on('state', ({ nodeId, state }, before) => {
-    if (state === 'alive' && before === 'dead') news.returned(nodeId)
+    if (state === 'alive' && before !== 'suspect') news.returned(nodeId)
   })
   registered.on('change', (nodeId, isRegistered) => {
     if (!isRegistered) changes.set(nodeId, null)

@@ -207,6 +207,8 @@ function report(restored: Restored, { untilMs }: RestoreRequest, isInNode: boole
         'data that belongs to no object is deleted.',
     )
   }
+  if (restored.leftOut !== '')
+    printLine(`That does not include ${restored.leftOut}. What is not mirrored must still run, or have its own backup.`)
   if (unreadable > 0)
     printLine(
       `${unreadable} of the objects cannot be read: their data was removed ` +
