@@ -38,7 +38,7 @@ jobs:
         with:
           init-shell: none
       - name: The stages pass, and skip nothing
-        run: .github/as-root .ci/run ${{ matrix.stages }}
+        run: .github/as-root .ci/run --all ${{ matrix.stages }}
 
   packages:
     strategy:

@@ -28,7 +28,7 @@ const found = (text: string, form: RegExp): string[] =>
 /** The first cells of the tables of settings. */
 function settingsOf(checkout: string): string[] {
   const page = textOf(join(checkout, 'docs/reference/settings.md')) || textOf(join(checkout, 'README.md'))
-  return found(page, /^\| ([A-Z][A-Z\d_, *†]+) \|/gm)
+  return found(page, /^\| ([A-Z][A-Z\d_, *†‡]+) \|/gm)
     .flatMap((cell) => cell.match(/\w+/g)!)
     .map((name) => `setting ${name}`)
 }

@@ -2,6 +2,8 @@
  * Builds the status of the cluster as this node sees it. It has two sources. The gossip protocol reports the nodes that
  * it knows ("members"), and their current state. The database adds all other registered nodes, and the drives.
  */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { AnvilError } from '../../shared/errors.ts'
 import { fileSystemWarnings } from '../../shared/file-systems.ts'
 import type { DriveId, NodeId } from '../../shared/ids.ts'
 import { windowName, type RateWindow } from '../../shared/rate-window.ts'
@@ -64,6 +66,9 @@ type Registered = NodeRecord[]
  * refreshes it. The part that comes from gossip is never cached.
  */
 const DATABASE_CACHE_MS = 2000
+/** How long the status waits for the database. Commits that wait for a lost host can use up all connections. */
+const DATABASE_TIMEOUT_MS = 5000
+const STALE = 'the database is too busy to answer: the drives and the redundancy are shown as last known'
 const MAX_FILE_SYSTEM_WARNINGS = 10
 
 interface DatabasePart {
@@ -109,23 +114,27 @@ export function clusterStatusSource(input: ClusterStatusInput): () => Promise<Cl
     cachedAtMs = performance.now()
     cachedKey = cacheKey(present, code)
   }
-  return async () => {
+  /** Returns false if the database has not answered in time. */
+  const refresh = async (): Promise<boolean> => {
     const [present, code] = [presentDrives(input), input.code()]
-    if (
-      metadata.health().state === 'ok' &&
-      (performance.now() - cachedAtMs > DATABASE_CACHE_MS || cacheKey(present, code) !== cachedKey)
-    ) {
-      asking ??= ask(present, code).finally(() => {
-        asking = null
-      })
-      // If the database is down, ignore the error. The status then has the cached data, and shows that the database is
-      // down.
-      await asking.catch((error: unknown) => {
-        if (metadata.health().state === 'ok') throw error
-      })
+    const isFresh = performance.now() - cachedAtMs <= DATABASE_CACHE_MS && cacheKey(present, code) === cachedKey
+    if (isFresh || metadata.health().state !== 'ok') return true
+    asking ??= ask(present, code).finally(() => {
+      asking = null
+    })
+    try {
+      return await Promise.race([asking.then(() => true), sleep(DATABASE_TIMEOUT_MS, false, { ref: false })])
+    } catch (error) {
+      // If the database is down, the status has the cached data, and shows that the database is down.
+      if (metadata.health().state !== 'ok') return true
+      if (error instanceof AnvilError && error.kind === 'MetadataUnavailable') return false
+      throw error
     }
-    await input.mirror.refresh()
-    return assemble(input, known)
+  }
+  return async () => {
+    const [hasAnswered] = await Promise.all([refresh(), input.mirror.refresh()])
+    const status = assemble(input, known)
+    return hasAnswered ? status : { ...status, warnings: [...status.warnings!, STALE] }
   }
 }
 

@@ -8,7 +8,7 @@ import { say } from './progress.ts'
 import type { TestOutcome } from './reporter.ts'
 import type { Selection } from './selection.ts'
 import { countSkips } from './skips.ts'
-import { SLOW_FILES } from './slow-files.ts'
+import { LONG_FILES, SLOW_FILES } from './slow-files.ts'
 import { RANKS, type StageContext } from './stage.ts'
 
 export interface NodeTestOptions {
@@ -31,12 +31,14 @@ export async function runNodeTests(
   { selection, scheduler, progress, secondsOfFiles }: StageContext,
 ): Promise<Counts> {
   const { patterns, rank } = options
-  const { fileParts, all } = selection
+  const { fileParts, slow, all } = selection
+  const slowFiles = [...SLOW_FILES, ...LONG_FILES]
+  const leftOut = all || fileParts.length > 0 ? [] : slow ? LONG_FILES : slowFiles
   const matching = fs
     .globSync(patterns, { cwd: root })
     .filter((file) => fileParts.length === 0 || fileParts.some((part) => file.includes(part)))
     .sort()
-  const files = matching.filter((file) => all || fileParts.length > 0 || !SLOW_FILES.includes(file))
+  const files = matching.filter((file) => !leftOut.includes(file))
   const running = new Set<string>()
   let done = 0
   const report = (): void =>
@@ -54,7 +56,7 @@ export async function runNodeTests(
     report()
     return counts
   }
-  const rankOf = (file: string): number => (SLOW_FILES.includes(file) ? RANKS.slowFile : rank)
+  const rankOf = (file: string): number => (slowFiles.includes(file) ? RANKS.slowFile : rank)
   const results = await Promise.all(files.map((file) => scheduler.run(rankOf(file), () => timed(file))))
   if (files.length < matching.length)
     say(`  ${matching.length - files.length} slow files are left to \`npm test -- --all\``)

@@ -9,6 +9,8 @@ export interface Selection {
   /** A part of the names of tests. null: all tests. */
   name: string | null
   /** Also the slow files. A file that is named always runs. */
+  slow: boolean
+  /** Also the slow and the long files. */
   all: boolean
   /** A skipped test is a failure, unless skips.ts allows it. */
   strict: boolean
@@ -17,12 +19,13 @@ export interface Selection {
 }
 
 export const USAGE =
-  'npm test -- [STAGE…] [PART-OF-A-FILE-NAME…] [--name PART-OF-A-TEST-NAME] [--all] [--strict] [--jobs N]'
+  'npm test -- [STAGE…] [PART-OF-A-FILE-NAME…] [--name PART-OF-A-TEST-NAME] [--slow | --all] [--strict] [--jobs N]'
 
 /** @throws TypeError for an unknown option */
 export function selectionOf(args: string[], stageNames: readonly string[]): Selection {
   const options = {
     name: { type: 'string' },
+    slow: { type: 'boolean' },
     all: { type: 'boolean' },
     strict: { type: 'boolean' },
     jobs: { type: 'string' },
@@ -33,6 +36,7 @@ export function selectionOf(args: string[], stageNames: readonly string[]): Sele
     stages: positionals.filter((arg) => stageNames.includes(arg)),
     fileParts: positionals.filter((arg) => !stageNames.includes(arg)),
     name: values.name ?? null,
+    slow: values.slow === true,
     all: values.all === true || values.name !== undefined,
     strict: values.strict === true,
     jobs: values.jobs === undefined ? null : Number(values.jobs),
