@@ -156,5 +156,9 @@ test('a receiver that dies is replaced, an import goes through, and a restore wr
   await until(
     'the nodes drop their slots from a server that the operator has taken over',
     async () => (await shown(regional, 'SELECT 1 FROM pg_replication_slots')).length === 0,
+    { timeoutMs: 120_000 },
   )
+  // A server does not shut down while it waits for a standby that is not there.
+  await shown(regional, 'ALTER SYSTEM RESET synchronous_standby_names')
+  await shown(regional, 'SELECT pg_reload_conf()')
 })

@@ -207,6 +207,8 @@ export class ServerWatch {
       // A server that the operator has taken over has no keeper.
       return host() === null && !isMirrored ? dropSlots(client, [receiverName(node.nodeId, null)]) : undefined
     }
+    // The operator has just named a standby of their own, so the facts are out of date.
+    if (parseSetting(state.setting) === null && !facts.hasStandby) this.#connection!.factsMs = Number.NEGATIVE_INFINITY
     this.state = state
     this.backups = state.backups ?? this.backups
     this.liveness.see(state, performance.now(), QUERY_TIMEOUT_MS)
