@@ -7,7 +7,6 @@ import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { pipeline } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClientConfig } from 'pg'
 import { AdminError } from '../../../shared/admin-error.ts'
@@ -163,13 +162,17 @@ async function untar(tar: AsyncIterable<Buffer>, folder: string): Promise<void> 
   child.stderr.on('data', (chunk: Buffer) => (said += chunk.toString()))
   const ended = new Promise<number | null>((resolve, reject) => child.once('error', reject).once('close', resolve))
   ended.catch(() => {}) // Avoids an unhandled rejection. The promise is awaited below.
-  const fed = pipeline(tar, child.stdin)
-  // Report errors of the backup stream, but not EPIPE. EPIPE only means that `tar` has exited, which is reported below.
-  const broken = await fed.then(
-    () => null,
-    (error: NodeJS.ErrnoException) => (error.code === 'EPIPE' ? null : error),
-  )
+  // `tar` may exit before the stream has ended: at the end of the archive, or with an error that is reported below.
+  child.stdin.on('error', () => {})
+  try {
+    for await (const chunk of tar) {
+      if ((child.exitCode ?? 0) !== 0) break
+      await new Promise((written) => child.stdin.write(chunk, written))
+    }
+  } finally {
+    child.stdin.end()
+    await ended
+  }
   const code = await ended
-  if (broken !== null) throw broken
   if (code !== 0) throw new Error(`tar could not unpack the backup: ${said.trim()}`)
 }
