@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ObjectMetadata, ObjectRecord, UploadRecord } from '../../../src/main/metadata/contract.ts'
 import type { MetadataOptions } from '../../../src/main/metadata/index.ts'
 import { AnvilError } from '../../../src/shared/errors.ts'
-import { newUploadId, type BucketId, type UploadId } from '../../../src/shared/ids.ts'
+import { newUploadId, type BucketId, type NodeId, type UploadId } from '../../../src/shared/ids.ts'
 import {
   BATCH_MARKS,
   startFaultProxy,
@@ -465,4 +465,20 @@ testBothWays('random cuts and stalls in both directions', async () => {
   }
   proxy.fault = null
   assert.ok((await checkAnswers(bucket, records, answers)) > 20)
+})
+
+test('a node is removed and readmitted, also if the response to the commit is lost', async () => {
+  const nodeId = 'gone' as NodeId
+  await faulty.nodes.register({ nodeId, addrs: [], grpcAddr: '', zone: '', version: '' }, 1)
+  for (const [change, statement] of [
+    ['remove', 'WITH removed'],
+    ['readmit', 'WITH back'],
+  ] as const) {
+    const isResponse = ({ direction, connection, chunk }: Passing): boolean =>
+      direction === 'to-client' && connection.sent.includes(statement) && /Z.{4}I$/s.test(chunk.toString('latin1'))
+    proxy.fault = once(isResponse, { cutAfter: 0 })
+    assert.equal(await faulty.nodes[change](nodeId), true, change)
+    assert.equal(await faulty.nodes[change](nodeId), false, `${change} again`)
+  }
+  assert.equal(fired, 2)
 })

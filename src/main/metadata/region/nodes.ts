@@ -159,6 +159,7 @@ export class Nodes implements NodeTable {
   }
 
   async remove(nodeId: NodeId, evenRunning = false): Promise<boolean> {
+    if ((await this.#isRemoved(nodeId)) !== false) return false
     // Use one statement, so that a returning node takes its lease either before or after the removal, never in between.
     const [row] = await this.#pool.query<[found: boolean, removed: boolean]>(
       `WITH removed AS (
@@ -174,11 +175,12 @@ export class Nodes implements NodeTable {
     const [found, removed] = row!
     if (found && !removed)
       throw new AnvilError('InvalidRequest', `node ${nodeId} runs: stop it first, or use --force if you cannot`)
-    return removed
+    return true
   }
 
   async readmit(nodeId: NodeId): Promise<boolean> {
-    const rows = await this.#pool.query(
+    if ((await this.#isRemoved(nodeId)) !== true) return false
+    await this.#pool.query(
       `WITH back AS (
          UPDATE nodes SET removed_ms = NULL WHERE node_id = $1 AND removed_ms IS NOT NULL RETURNING node_id
        ), found AS (
@@ -187,7 +189,15 @@ export class Nodes implements NodeTable {
        ) SELECT node_id FROM back`,
       [nodeId],
     )
-    return rows.length > 0
+    return true
+  }
+
+  /** null for an unknown node. Ask before a change: if the pool has to send that again, it finds no row to change. */
+  async #isRemoved(nodeId: NodeId): Promise<boolean | null> {
+    const [row] = await this.#pool.query<[boolean]>('SELECT removed_ms IS NOT NULL FROM nodes WHERE node_id = $1', [
+      nodeId,
+    ])
+    return row?.[0] ?? null
   }
 
   /**
