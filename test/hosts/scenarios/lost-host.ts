@@ -35,6 +35,7 @@ export const lostHost = (runtime: Runtime, setUp: SetUp, fate: Fate): Scenario =
     const seed = Date.now() % 1_000_000
     const random = new Random(seed)
     let clients: Clients | null = null
+    let slowestMs = 0
     stage.note(`seed ${seed}`)
     for (let round = 1; round <= ROUNDS; round++) {
       const lostHosts = round % 2 === 0 ? 2 : 1
@@ -48,16 +49,26 @@ export const lostHost = (runtime: Runtime, setUp: SetUp, fate: Fate): Scenario =
         }
         await site.untilMayLose(lostHosts)
         await sleep(random.between(0, 4000))
-        const said = await lose({ site, clients, random, fate, lostHosts, restartsAll, isKept: setUp === 'token' })
+        const { backMs, said } = await lose({
+          site,
+          clients,
+          random,
+          fate,
+          lostHosts,
+          restartsAll,
+          isKept: setUp === 'token',
+        })
+        slowestMs = Math.max(slowestMs, backMs)
         const checked = await clients.check(setUp === 'tutorial' || round === ROUNDS)
         if (setUp === 'tutorial') {
           clients = null
           await site.clear()
         }
-        return `${said}; ${checked} histories are right`
+        return `S3 was back after ${(backMs / 1000).toFixed(0)} s, ${said}; ${checked} histories are right`
       })
       stage.note(figures)
     }
+    await stage.step('S3 was back within two minutes in every round', async () => assert.ok(slowestMs < BACK_MS))
   },
 })
 
@@ -72,7 +83,15 @@ interface Loss {
   isKept: boolean
 }
 
-async function lose({ site, clients, random, fate, lostHosts, restartsAll, isKept }: Loss): Promise<string> {
+async function lose({
+  site,
+  clients,
+  random,
+  fate,
+  lostHosts,
+  restartsAll,
+  isKept,
+}: Loss): Promise<{ backMs: number; said: string }> {
   const a = site.withDatabase
   const others = site.nodes.filter((node) => node !== a)
   const second = lostHosts === 2 ? [random.pick(others)] : []
@@ -90,7 +109,6 @@ async function lose({ site, clients, random, fate, lostHosts, restartsAll, isKep
   const said = await restore(site, restorer, lostHosts)
   for (const node of left) await untilWritable(site, node)
   const backMs = performance.now() - lostMs
-  assert.ok(backMs < BACK_MS, `S3 was back after ${Math.round(backMs)} ms\n${await site.logs()}`)
 
   if (fate === 'cut off') {
     for (const call of [{ method: 'GET' }, { method: 'PUT', body: Buffer.from('stale') }])
@@ -109,7 +127,7 @@ async function lose({ site, clients, random, fate, lostHosts, restartsAll, isKep
     for (const id of ids) await anvil(restorer, 'admin', 'node', 'remove', id)
   }
   clients.avoided = []
-  return `S3 was back after ${(backMs / 1000).toFixed(0)} s, ${WHOLE.test(said) ? 'proven whole' : 'whole until the loss'}`
+  return { backMs, said: WHOLE.test(said) ? 'proven whole' : 'whole until the loss' }
 }
 
 async function restart(site: Site, nodes: readonly AnvilNode[]): Promise<void> {

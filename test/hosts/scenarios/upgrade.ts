@@ -106,6 +106,7 @@ export const upgrade = (runtime: Runtime): Scenario => ({
         {
           timeoutMs: PATIENCE_MS,
           everyMs: 1000,
+          detail: () => anvil(nodes[0]!, 'cluster', 'status'),
         },
       )
       await goesOn()
