@@ -17,6 +17,13 @@ const CONFINED = [
   '--tmpfs=/tmp',
 ]
 
+/** The embedded Postgres lets only the container's own user in. */
+const COUNT_ROWS = `
+  import { withClient } from '/opt/anvil/src/main/postgres/connection.ts'
+  import { EMBEDDED_DATABASES, embeddedClientConfig } from '/opt/anvil/src/main/postgres/embedded/supervisor.ts'
+  const config = embeddedClientConfig('/state', EMBEDDED_DATABASES.regional)
+  console.log(String((await withClient(config, (client) => client.query(process.argv[1]))).rowCount))`
+
 export class AnvilContainer implements AnvilNode {
   readonly settings: NodeSettings
   readonly container: string
@@ -93,8 +100,8 @@ export class AnvilContainer implements AnvilNode {
     return podmanOutcome(['exec', ...variables, this.container, 'anvil', ...args])
   }
 
-  async stateFolder(): Promise<string> {
-    return `/proc/${await this.#inspect('{{.State.Pid}}')}/root/state`
+  async countRows(query: string): Promise<number> {
+    return Number(await podman(['exec', this.container, 'node', '--input-type=module', '--eval', COUNT_ROWS, query]))
   }
 
   exec(...command: string[]): Promise<Outcome> {

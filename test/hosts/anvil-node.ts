@@ -41,8 +41,8 @@ export interface AnvilNode {
   anvil(...args: string[]): Promise<Outcome>
   /** The same, with more variables in its environment. */
   anvilWith(env: Record<string, string>, ...args: string[]): Promise<Outcome>
-  /** A short path at which this process finds the node's state folder. */
-  stateFolder(): Promise<string>
+  /** The number of rows that the query returns from the regional database of the node's embedded Postgres. */
+  countRows(query: string): Promise<number | null>
   log(): Promise<string>
   /** Ends it and removes its data. */
   dispose(): Promise<void>

@@ -5,6 +5,8 @@ import { type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import fs from 'node:fs'
 import path from 'node:path'
+import { withClient } from '../../src/main/postgres/connection.ts'
+import { EMBEDDED_DATABASES, embeddedClientConfig } from '../../src/main/postgres/embedded/supervisor.ts'
 import type { AnvilNode, NodeSettings } from './anvil-node.ts'
 import { type Outcome, outcomeOf } from './commands.ts'
 
@@ -85,8 +87,9 @@ export class AnvilProcess implements AnvilNode {
     })
   }
 
-  async stateFolder(): Promise<string> {
-    return path.join(this.#dir, 'anvil-data')
+  async countRows(query: string): Promise<number | null> {
+    const config = embeddedClientConfig(path.join(this.#dir, 'anvil-data'), EMBEDDED_DATABASES.regional)
+    return (await withClient(config, (client) => client.query(query))).rowCount
   }
 
   async log(): Promise<string> {

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import type { ClusterStatus__Output } from '../../src/main/grpc/generated/anvil/v1/ClusterStatus.ts'
 import { withClient } from '../../src/main/postgres/connection.ts'
-import { EMBEDDED_DATABASES, embeddedClientConfig } from '../../src/main/postgres/embedded/supervisor.ts'
 import { SHORT_DAYS } from '../histories/load.ts'
 import { blockWith } from '../support/console/pages.ts'
 import { until } from '../support/until.ts'
@@ -173,10 +172,8 @@ export class Site {
 
   async #weakGroups(): Promise<number | null> {
     const isOwn = this.#servers !== null && this.withDatabase.host === this.hosts[0]
-    const config = isOwn
-      ? this.#servers!.regional.config
-      : embeddedClientConfig(await this.withDatabase.stateFolder(), EMBEDDED_DATABASES.regional)
-    return (await withClient(config, (client) => client.query(WEAK))).rowCount
+    if (!isOwn) return this.withDatabase.countRows(WEAK)
+    return (await withClient(this.#servers!.regional.config, (client) => client.query(WEAK))).rowCount
   }
 }
 
