@@ -67,7 +67,12 @@ it('with an empty state folder, the recovery key brings everything back, here as
   assert.equal((await node.exit).code, 1)
   assert.match(node.log(), /has no database, but there is data in .*drive1[^]*anvil admin metadata restore/)
   assert.match((await node.anvil('admin', 'metadata', 'restore')).stderr, /recovery key/)
-  assert.match((await node.anvil('admin', 'metadata', 'restore', '--key', 'WRONG')).stderr, /does not open/)
+  const neighbour = await NodeProcess.started()
+  node.env['ANVIL_STATE_DIR'] = ''
+  const wrongKey = await node.anvil('admin', 'metadata', 'restore', '--key', 'WRONG')
+  node.env['ANVIL_STATE_DIR'] = node.stateDir
+  await neighbour.dispose()
+  assert.match(wrongKey.stderr, /does not open.*Each host has its own key/)
   const restored = await node.anvil('admin', 'metadata', 'restore', '--key', key.toLowerCase(), '--to', before)
   assert.equal(restored.code, 0, restored.stderr)
   await node.start()

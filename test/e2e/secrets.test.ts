@@ -218,6 +218,7 @@ it('a new encryption key is not used while a running node lacks it', async () =>
   assert.equal(nodes.filter(({ id }) => warning.includes(id)).length, 1, said)
   assert.match(warning, new RegExp(`of region ${FAR}`))
   await assert.rejects(rewrap(first), /is not used yet.*lacks it/)
+  assert.match(await rewrap(far), /This host has no other key/)
 })
 
 it('nodes change to the new key when the last node of the last region has it', async () => {

@@ -23,7 +23,8 @@ export function requireNoLostDatabase({ globalDatabaseUrl, stateDir, dataDirs }:
   if (held.length === 0) return
   throw new AdminError(
     `${stateDir} (ANVIL_STATE_DIR) has no database, but there is data in ${held.join(', ')}.\n` +
-      'To bring the database back from these drives: anvil admin metadata restore. To start with nothing: ' +
-      'empty these folders',
+      'To bring the database back from these drives: anvil admin metadata restore. ' +
+      'If another host of the cluster runs the database: run `anvil cluster invite` there, and join with these drives. ' +
+      'To start with nothing: empty these folders',
   )
 }

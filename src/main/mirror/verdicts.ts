@@ -77,6 +77,6 @@ function verdictOf({ node, place, logs, drives }: VerdictInput, watch: ServerWat
     warning:
       reason === ''
         ? ''
-        : `${name} is protected less than the objects (${survives}): ${reason}${own === '' ? '' : `; this node: ${own}`}`,
+        : `${name} is not fully protected (${survives}): ${reason}${own === '' ? '' : `; this node: ${own}`}`,
   }
 }

@@ -82,6 +82,8 @@ async function rewrap(): Promise<void> {
       ),
     )
     printLine(`${formatCount(progress.done, 'row')} rewrapped: region ${region} uses only key ${keys[0]!.id}`)
+    if (keys.length === 1)
+      printLine('This host has no other key. To change the key, give every host both keys first, the new one in front.')
     for (const other of regionsLeft)
       printLine(`The old key is still needed in region ${other}: run this command there.`)
     for (const id of droppable)

@@ -114,7 +114,7 @@ async function lockHosts(context: RestoreContext, request: RestoreRequest, hosts
   else hosts.requireNoOtherRestore()
   if (hosts.running !== '')
     throw new AdminError(
-      `${hosts.running}, so it is not lost. To replace it all the same, stop it first` +
+      `${hosts.running}, so it is not lost, and nodes can start as usual. To replace it all the same, stop it first` +
         (hosts.hadStaleLocks ? '. The hosts that an earlier restore had stopped go on' : ''),
     )
   // Refuse before anything is stopped, if no host remembers a roster that would do.

@@ -57,8 +57,11 @@ export async function restoreMetadata({ to, key, missingHostsAreOff, dataFolders
     missingAreOff: missingHostsAreOff === true,
     dataFolders: dataFolders === undefined ? null : resolve(dataFolders),
   }
+  // Whoever names drives or a key means their node, not another one that runs from this checkout.
+  const isNamed = [key, process.env['ANVIL_RECOVERY_KEY'], process.env['ANVIL_DATA_DIRS']].some(Boolean)
+  const running = isNamed ? null : runningNode(process.env)
   // The secrets in the state folder may be lost too. With 'unkept', missing secrets get temporary values.
-  const stateDir = runningNode(process.env)?.stateDir ?? requireConfig({ mayGenerate: 'unkept' }).config.stateDir
+  const stateDir = running?.stateDir ?? requireConfig({ mayGenerate: 'unkept' }).config.stateDir
   const isInNode = await nodeAnswers(stateDir)
   const restored = isInNode
     ? await followInNode<Restored>(stateDir, '/metadata/restore', request)
@@ -166,7 +169,10 @@ async function requireSecrets(
     if (!(error instanceof NoDeploymentError)) throw error
     const key = given ?? process.env['ANVIL_RECOVERY_KEY'] ?? (await askForKey())
     if (!restoreRecoveryKit(native, stateDir, drives, key))
-      throw new AdminError('the recovery key does not open the kit on these drives')
+      throw new AdminError(
+        'the recovery key does not open the kit on these drives. Each host has its own key. ' +
+          'In a cluster, a restore on another host needs none',
+      )
     printLine('the secrets and the identity of this node are back')
   }
 }
