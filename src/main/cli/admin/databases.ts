@@ -34,6 +34,12 @@ export interface AdminDatabases {
   embedded: boolean
 }
 
+interface ConfigRequest {
+  mayGenerate: boolean | 'unkept'
+  /** The node is known to be stopped, so a running one is another node. */
+  isStopped?: boolean
+}
+
 /**
  * Loads the settings, and prints all invalid ones to standard error. `mayGenerate` says whether missing secrets may be
  * generated (see `loadNodeConfig`). If it is false, settings that the environment lacks are taken from the node that
@@ -41,7 +47,7 @@ export interface AdminDatabases {
  * @returns the settings; `nodeRuns` is true if such a node was found
  * @throws ExitError
  */
-export function requireConfig(options: { mayGenerate: boolean | 'unkept' }): {
+export function requireConfig({ isStopped = false, ...options }: ConfigRequest): {
   config: Config
   warnings: string[]
   slips: string[]
@@ -50,7 +56,8 @@ export function requireConfig(options: { mayGenerate: boolean | 'unkept' }): {
 } {
   // Look for a running node to take settings from, unless this shell sets its own database URLs. Those URLs may belong
   // to another deployment, for which the node's settings would be wrong.
-  const node = options.mayGenerate === false && !namesServers(process.env) ? runningNode(process.env) : null
+  const mayRun = options.mayGenerate === false && !isStopped && !namesServers(process.env)
+  const node = mayRun ? runningNode(process.env) : null
   const loaded =
     node === null
       ? loadNodeConfig(process.env, options)

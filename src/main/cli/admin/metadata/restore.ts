@@ -96,7 +96,7 @@ async function restoreHere(request: RestoreRequest, key: string | undefined): Pr
     const workers = startWorkerPool(native, 1, createLogger('error'))
     try {
       await requireSecrets(native, config, drives, key)
-      return await restoreAsNode(requireConfig({ mayGenerate: false }).config, native, drives, request)
+      return await restoreAsNode(requireConfig({ mayGenerate: false, isStopped: true }).config, native, drives, request)
     } finally {
       await workers.close()
       for (const driveId of drives) await native.closeDrive(driveId)
@@ -164,7 +164,7 @@ async function requireSecrets(
   given: string | undefined,
 ): Promise<void> {
   try {
-    requireConfig({ mayGenerate: false })
+    requireConfig({ mayGenerate: false, isStopped: true })
   } catch (error) {
     if (!(error instanceof NoDeploymentError)) throw error
     const key = given ?? process.env['ANVIL_RECOVERY_KEY'] ?? (await askForKey())
