@@ -1,7 +1,7 @@
 /**
- * A large database: what its base backup costs in memory and to requests, and how long a node is away whose embedded
- * Postgres is lost. The objects are rows alone, written by SQL: how many there are is what counts here. A million takes
- * about three minutes.
+ * A large database: what its base backup costs in memory and to requests, how long a node is away whose embedded
+ * Postgres is lost, and how long a move to other servers takes. The objects are rows alone, written by SQL: how many
+ * there are is what counts here. A million takes about four minutes.
  *
  *   node scripts/node24.mjs bench/restore.ts [objects, default 1000000]
  */
@@ -11,6 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { bytes } from '../test/support/bytes.ts'
 import { memoryOf, NodeProcess } from '../test/support/node-process.ts'
 import { signedRequest } from '../test/support/raw-http.ts'
+import { startComposePostgres } from '../test/support/servers/compose-postgres.ts'
 import { s3Path } from '../test/support/sigv4.ts'
 import { until } from '../test/support/until.ts'
 import { KIB, MIB } from './cases.ts'
@@ -118,6 +119,19 @@ function describe({ latencies, peakBytes }: Period): string {
   return `PUT 4 KiB x ${WRITERS}: p50 ${at(0.5)}, p99 ${at(0.99)}, longest ${at(1)} ms (${sorted.length} of them); the node has ${mib(peakBytes)} of memory`
 }
 
+/** Returns how long `metadata move` takes, which is the upper bound of its pause. */
+async function move(node: NodeProcess): Promise<number> {
+  const global = await startComposePostgres('anvil_global', { files: ['role.sql'] })
+  const regional = await startComposePostgres('anvil_regional', { files: ['role.sql'] })
+  try {
+    Object.assign(node.env, { NEW_GLOBAL_DATABASE_URL: global.url, NEW_REGIONAL_DATABASE_URL: regional.url })
+    return await timed(() => node.admin('metadata', 'move'))
+  } finally {
+    await node.stop()
+    await Promise.all([global.stop(), regional.stop()])
+  }
+}
+
 // an interrupted run leaves no server behind: what was started is ended on `exit`
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(1))
 
@@ -165,6 +179,7 @@ try {
   say(
     `restored in ${seconds(restoreMs)} (CPU ${seconds(restoreCpu * 1000)}), started in ${seconds(startMs)} (CPU ${seconds(startCpu * 1000)}), with all of ${restored[0]!.count} objects`,
   )
+  say(`moved to other servers in ${seconds(await move(node))}`)
 } finally {
   await node.dispose()
 }
