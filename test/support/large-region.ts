@@ -2,7 +2,7 @@
  * The rows of a large region in a real Postgres, and the background work of its nodes on them. No byte is written: the
  * drives are only rows.
  */
-import { Redundancy } from '../../src/main/cluster/redundancy.ts'
+import { Redundancy } from '../../src/main/health/group-risks.ts'
 import type { ClusterView } from '../../src/main/tasks/cluster-view.ts'
 import { rebalancing } from '../../src/main/maintenance/moves/rebalancing.ts'
 import { repairProgress } from '../../src/main/maintenance/repair/repair-progress.ts'

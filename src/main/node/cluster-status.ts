@@ -7,7 +7,7 @@ import { AnvilError } from '../../shared/errors.ts'
 import { fileSystemWarnings } from '../../shared/file-systems.ts'
 import type { DriveId, NodeId } from '../../shared/ids.ts'
 import { windowName, type RateWindow } from '../../shared/rate-window.ts'
-import { repairWaitsFor, type RegionRedundancy } from '../cluster/redundancy-figure.ts'
+import { repairWaitsFor, type RegionRedundancy } from '../health/redundancy-figure.ts'
 import type { Member } from '../cluster/membership/contract.ts'
 import type {
   DriveRecord,

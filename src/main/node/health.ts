@@ -3,7 +3,7 @@
  * and `/-/readyz`).
  */
 import type { Logger } from '../../shared/logger.ts'
-import type { RedundancyFigure } from '../cluster/redundancy-figure.ts'
+import type { RedundancyFigure } from '../health/redundancy-figure.ts'
 import type { LocalDrive } from '../cluster/drives/local-drives.ts'
 import type { ErasureCode } from '../placement/erasure-code.ts'
 
