@@ -31,6 +31,10 @@ RUN npm prune --omit=dev --ignore-scripts --no-audit --no-fund \
  && cp /usr/lib/*/libnss_wrapper.so /usr/local/lib/ \
  && strip /usr/local/bin/node
 
+# The commit, for the version. A context without git's files may have commit.txt.
+RUN --mount=type=bind,target=/context \
+    node --input-type=module --eval "console.log((await import('./src/main/config/commit.ts')).commitOf('/context'))" > commit.txt
+
 FROM debian:trixie-slim
 LABEL org.opencontainers.image.description="S3-compatible, erasure-coded, strictly durable object store" \
       org.opencontainers.image.licenses="Apache-2.0"
@@ -60,6 +64,7 @@ COPY migrations ./migrations
 COPY proto ./proto
 COPY --from=builder /opt/anvil/src ./src
 COPY --from=builder /opt/anvil/dist ./dist
+COPY --from=builder /opt/anvil/commit.txt ./
 USER anvil
 VOLUME ["/data", "/state"]
 # S3, the console, gRPC, QUIC between nodes

@@ -1,30 +1,32 @@
-# Alerts for Prometheus. Each description says what to do. docs/operate/monitoring.md says how to name the jobs that scrape the nodes.
+# Alerts for Prometheus. They show Anvil's health checks, which docs/operate/health.md explains.
+# docs/operate/monitoring.md says how to name the jobs that scrape the nodes.
 groups:
   - name: anvil
     rules:
       - alert: AnvilDataUnreadable
-        expr: max by (job) (anvil_groups_at_risk{risk="unreadable"}) > 0
+        expr: max by (job, check) (anvil_health_check{check=~"data-unreadable|data-damaged"})
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: Objects cannot be read
-          description: Too many drives of {{ $value }} placement groups are away. Bring a host or drive back. `anvil cluster status` shows which are missing.
+          summary: Objects cannot be read ({{ $labels.check }})
+          description: "`anvil cluster status` shows which hosts and drives are missing. `anvil admin fsck` names damaged objects."
       - alert: AnvilNoSpareShard
-        expr: max by (job) (anvil_groups_at_risk{risk="next-drive"}) > 0
+        expr: max by (job) (anvil_health_check{check=~"data-no-spare"})
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: The loss of one more drive loses data
-          description: "{{ $value }} placement groups have no spare shard left. Anvil repairs them: `anvil cluster status` shows the progress."
+          description: "Stop no host. `anvil cluster status` shows how far the repair is, or what it waits for."
       - alert: AnvilRedundancyReduced
         # Longer than ANVIL_REPAIR_DELAY_SECS, so that a reboot does not fire it.
-        expr: max by (job) (anvil_groups_incomplete) > 0
+        expr: max by (job) (anvil_health_check{check=~"data-degraded"})
         for: 30m
         labels: { severity: warning }
         annotations:
           summary: Objects lack shards
-          description: "{{ $value }} placement groups lack a drive. `anvil cluster status` shows how far the repair is, or what it waits for."
+          description: "`anvil cluster status` shows how far the repair is, or what it waits for."
       - alert: AnvilNodeDown
+        # Only Prometheus knows this, so it also fires for a host in maintenance.
         # The Helm chart makes a job whose name ends with -anvil-nodes.
         expr: up{job=~"anvil.*|.*-anvil-nodes"} == 0
         for: 2m
@@ -33,54 +35,73 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           description: If the node stays away longer than ANVIL_REPAIR_DELAY_SECS, other nodes rebuild its data.
       - alert: AnvilNodeDead
-        expr: max by (job) (anvil_members{state="dead"}) > 0
+        expr: max by (job, check, subject) (anvil_health_check{check=~"node-down|node-unreachable|node-refused"})
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} nodes do not answer the other nodes"
-          description: If a host is gone for good, say so with `anvil admin node remove`.
+          summary: "The other nodes cannot use {{ $labels.subject }} ({{ $labels.check }})"
+          description: "`anvil cluster status` says why. If a host is gone for good, say so with `anvil admin node remove`."
       - alert: AnvilDriveOffline
-        expr: anvil_drive_online == 0
+        expr: max by (job, subject) (anvil_health_check{check=~"drive-down"})
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "Drive {{ $labels.path }} on {{ $labels.instance }} is out of use"
-          description: "`anvil admin status` on that host says why. `anvil admin drive replace` takes a new disk into use."
+          summary: "Drive {{ $labels.subject }} is out of use"
+          description: "`anvil cluster status` says why. `anvil admin drive replace` takes a new disk into use."
       - alert: AnvilDriveErrors
-        expr: increase(anvil_drive_io_errors_total[15m]) > 0 or increase(anvil_drive_crc_errors_total[15m]) > 0
+        expr: max by (job, subject) (anvil_health_check{check=~"drive-errors"})
         labels: { severity: warning }
         annotations:
-          summary: "Drive {{ $labels.path }} on {{ $labels.instance }} has errors"
+          summary: "Drive {{ $labels.subject }} has errors"
           description: Anvil repairs damaged shards by itself. Check the disk, and replace it if the errors go on.
       - alert: AnvilDrivesFillUp
-        expr: sum by (job) (anvil_drive_free_bytes) / sum by (job) (anvil_drive_bytes) < 0.15
+        expr: max by (job, check, subject) (anvil_health_check{check=~"space-low|drive-full|no-room"})
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the space is free"
+          summary: "Space runs out: {{ $labels.subject }} ({{ $labels.check }})"
           description: Add drives or hosts, or delete data. Full drives take no new objects.
       - alert: AnvilDatabaseAway
-        expr: anvil_database_up == 0
+        expr: max by (job, check, subject) (anvil_health_check{check=~".*database-away|metadata-blocked"})
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} cannot reach its {{ $labels.database }} database"
-          description: Without the regional database, requests are answered 503.
+          summary: "{{ $labels.subject }} cannot use a database ({{ $labels.check }})"
+          description: Without the regional database, requests are answered 503. `anvil cluster status` has the error.
       - alert: AnvilErrors
-        # 501 means that Anvil does not support a request. Health checks get 503 from a node that starts or stops.
-        expr: |-
-          sum by (job) (rate(anvil_s3_requests_total{operation!="Probe", status=~"5..", status!="501"}[5m]))
-            / sum by (job) (rate(anvil_s3_requests_total{operation!="Probe"}[5m])) > 0.01
+        # The check looks at the last seconds only.
+        expr: max by (job) (max_over_time(anvil_health_check{check=~"requests-failing"}[1m]))
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the requests fail"
-          description: The logs of the nodes give the reason for each error, at level warn.
+          summary: More than 1 % of the requests to a node fail
+          description: "`anvil cluster trace --errors` shows them. The logs of the nodes give the reason for each error, at level warn."
       - alert: AnvilBackgroundFails
         # The failures must go on for half an hour. So a database that was away for some minutes does not raise this alert.
-        expr: increase(anvil_background_failures_total[5m]) > 0
+        expr: max by (job, subject) (anvil_health_check{check=~"background-failing"})
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "Background work {{ $labels.task }} on {{ $labels.instance }} fails again and again"
-          description: "`anvil admin background` shows the last error."
+          summary: "Background work on {{ $labels.subject }} fails again and again"
+          description: "`anvil admin background` on that host shows the last error."
+      # These two fire for the checks that have no alert of their own, also for those of later versions.
+      - alert: AnvilHealthCritical
+        expr: |-
+          max by (job, check, subject) (
+            anvil_health_check{severity="critical", check!~"data-unreadable|data-damaged|data-no-spare|.*database-away|metadata-blocked"}
+          )
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Health check {{ $labels.check }} fails for {{ $labels.subject }}"
+          description: "`anvil cluster status` says what is at risk, and what to do."
+      - alert: AnvilHealthWarning
+        expr: |-
+          max by (job, check, subject) (
+            anvil_health_check{severity="warning", check!~"data-degraded|node-down|node-unreachable|node-refused|drive-down|space-low|drive-full|no-room|requests-failing|background-failing"}
+          )
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Health check {{ $labels.check }} fails for {{ $labels.subject }}"
+          description: "`anvil cluster status` says what is at risk, and what to do."

@@ -34,6 +34,8 @@ export type HappeningKind =
   | 'repair-ended'
   | 'check-begun'
   | 'check-ended'
+  | 'maintenance-begun'
+  | 'maintenance-ended'
   | 'repair-hurried'
   | 'rate-changed'
   | 'database-added'

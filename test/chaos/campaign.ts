@@ -8,6 +8,7 @@ import { startPostgres } from '../support/postgres.ts'
 import { BUCKET, CheckedStore } from './checked.ts'
 import { Deck } from './deck.ts'
 import { checkEnding } from './ending.ts'
+import { claimedLoss } from './faults/claims.ts'
 import { driveFaults, mountSmallDrive, unmountSmallDrive } from './faults/drives.ts'
 import type { Fault, Planned } from './faults/fault.ts'
 import { networkFaults } from './faults/network.ts'
@@ -20,6 +21,7 @@ import { MemoryWatch, readLogs } from './health.ts'
 import type { ChaosNetwork } from './network.ts'
 import { Random } from './random.ts'
 import { Stage } from './stage.ts'
+import { hostName } from './verdicts.ts'
 import { isFailure, type Outcome, Weather } from './weather.ts'
 import { Workload } from './workload.ts'
 
@@ -28,6 +30,8 @@ export interface CampaignOptions {
   minutes: number
   nodes: number
   perSecond: number
+  /** One fault of so many comes alone, and lasts until the verdict names it. 0: none does. */
+  judged: number
   /** Names of the faults that may come. Empty: all. */
   faults: readonly string[]
   network: ChaosNetwork | null
@@ -76,10 +80,13 @@ export async function runCampaign(options: CampaignOptions): Promise<number> {
       setInterval(() => void stage.hurry(), HURRY_MS),
       setInterval(() => store.checkHistories(beganMs), CHECK_MS),
     )
+    stage.verdicts.watch()
     const losers = await playFaults(options, stage, beganMs)
     console.log(`${at(beganMs)} the faults are over; the load goes on for a while`)
     await sleep(30_000)
     await Promise.all([load.stop(), histories.stop()])
+    stage.verdicts.stop()
+    const { named, clean, samples, slowestNamedMs, slowestCleanMs } = stage.verdicts.counts
     await checkEnding(stage, store, histories)
     store.checkHistories(beganMs)
     const errors = readLogs(cluster.nodes, findings)
@@ -89,6 +96,7 @@ export async function runCampaign(options: CampaignOptions): Promise<number> {
         '',
         `seed ${seed}, ${options.minutes} minutes, ${options.nodes} nodes${network === null ? ' on loopback' : ''}`,
         `${weather.outcomes.length} requests, ${failed} of them refused or unanswered; ${load.skipped} not begun; ${store.values.count} values of ${store.histories.size} keys`,
+        `verdicts: ${named} awaited (${slowestNamedMs} ms at most), ${clean} times clean after the repair (${slowestCleanMs} ms at most), ${samples} samples`,
         `${histories.rounds.length} histories of every operation were right`,
         ...Object.entries(store.counts)
           .toSorted(([a], [b]) => (a < b ? -1 : 1))
@@ -140,7 +148,7 @@ async function startCluster({
       nodes,
       nextHost: network?.places(),
       env: { ...PACES, ...SHORT_DAYS },
-      envOf: (index) => (index === 1 ? { ANVIL_GATEWAY_THREADS: '1' } : undefined),
+      envOf: (index) => ({ ANVIL_HOST_NAME: hostName(index), ANVIL_GATEWAY_THREADS: index === 1 ? '1' : '0' }),
       globalDatabaseUrl: globalDatabase.url.replace('/postgres?', '/anvil_global?'),
       failoverHost: network === null ? '127.0.0.1' : HOST_A,
     })
@@ -173,7 +181,7 @@ async function unmount(cluster: TestCluster, smallDrive: number): Promise<void> 
 
 /** One after the other, sometimes two at once. Answers those after which requests were slow to go on. */
 async function playFaults(
-  { seed, minutes, faults }: CampaignOptions,
+  { seed, minutes, faults, judged }: CampaignOptions,
   stage: Stage,
   beganMs: number,
 ): Promise<string[]> {
@@ -187,6 +195,7 @@ async function playFaults(
     ...driveFaults,
     ...operatorFaults,
     ...snapshotFaults,
+    claimedLoss,
   ].filter(
     (fault) =>
       (fault.possible?.(stage) ?? true) && (faults.length === 0 || faults.some((name) => fault.name.includes(name))),
@@ -200,10 +209,18 @@ async function playFaults(
     const fault = deck.next(turn, random)
     const pauseMs = random.between(500, 8000)
     const together = random.chance(0.35)
-    if (fault.alone === true && !(await untilAlone(stage, running))) continue
+    const isJudged = turn % judged === 0
+    if ((isJudged || fault.alone === true) && !(await untilAlone(stage, running))) continue
     const planned = fault.draw(stage, random)
     if (planned === null) continue
     deck.played(fault)
+    if (isJudged) {
+      stage.verdicts.insists = true
+      await play(stage, fault, planned, beganMs, losers)
+      stage.verdicts.insists = false
+      if (await untilAlone(stage, running)) await stage.verdicts.untilClean(fault.name)
+      continue
+    }
     const one: Promise<void> = play(stage, fault, planned, beganMs, losers).finally(() => running.delete(one))
     running.add(one)
     if (fault.alone === true || !together || running.size >= MAX_FAULTS) await Promise.all(running)
@@ -235,7 +252,7 @@ async function untilAlone(stage: Stage, running: ReadonlySet<Promise<void>>): Pr
 }
 
 async function play(
-  { weather, findings, taken }: Stage,
+  { weather, findings, taken, verdicts }: Stage,
   fault: Fault,
   planned: Planned,
   beganMs: number,
@@ -244,6 +261,7 @@ async function play(
   const began = at(beganMs)
   const fromMs = performance.now()
   weather.begins(planned.text)
+  const ends = verdicts.begins(fault, planned)
   planned.nodes.forEach((i) => taken.add(i))
   const { begun } = weather
   const alone = weather.running === 1
@@ -254,6 +272,7 @@ async function play(
     findings.add(`a fault that did not go as planned: ${fault.name}`, (error as Error).message.slice(0, 3000))
   }
   weather.ends(planned.text)
+  ends()
   planned.nodes.forEach((i) => taken.delete(i))
   const measured = planned.survivable && alone && weather.begun === begun
   const trouble = measured

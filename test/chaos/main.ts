@@ -1,5 +1,5 @@
 /**
- * `npm run chaos -- --seed 1 --minutes 10 [--nodes 6] [--rate 25] [--loopback] [--faults kill,pause]`: a cluster of
+ * `npm run chaos -- --seed 1 --minutes 10 [--nodes 6] [--rate 25] [--judged 3] [--loopback] [--faults kill,pause]`: a cluster of
  * real processes under load while faults of all kinds come, drawn from the seed, and the account of what its clients
  * were told. As root each node has a network namespace of its own, which is cut and made lossy; otherwise, and with
  * `--loopback`, all run on loopback, with the faults of processes, drives and Postgres alone.
@@ -16,16 +16,19 @@ const { values } = parseArgs({
     minutes: { type: 'string', default: '5' },
     nodes: { type: 'string', default: '6' },
     rate: { type: 'string', default: '25' },
+    judged: { type: 'string', default: '3' },
     faults: { type: 'string', default: '' },
     loopback: { type: 'boolean', default: false },
   },
 })
 
-const [seed, minutes, nodes, perSecond] = (['seed', 'minutes', 'nodes', 'rate'] as const).map((name) => {
-  const value = Number(values[name])
-  if (!Number.isFinite(value) || value < 0) throw new Error(`--${name} takes a number`)
-  return value
-}) as [number, number, number, number]
+const [seed, minutes, nodes, perSecond, judged] = (['seed', 'minutes', 'nodes', 'rate', 'judged'] as const).map(
+  (name) => {
+    const value = Number(values[name])
+    if (!Number.isFinite(value) || value < 0) throw new Error(`--${name} takes a number`)
+    return value
+  },
+) as [number, number, number, number, number]
 
 if (owner !== null || values.loopback) await playHere()
 else await playInside()
@@ -34,7 +37,7 @@ async function playHere(): Promise<void> {
   process.once('SIGTERM', () => process.exit(143)).once('SIGINT', () => process.exit(130))
   const network = owner !== null ? await ChaosNetwork.made(owner, nodes) : null
   const faults = values.faults.split(',').filter((name) => name !== '')
-  const findings = await runCampaign({ seed, minutes, nodes, perSecond, faults, network })
+  const findings = await runCampaign({ seed, minutes, nodes, perSecond, judged, faults, network })
   process.exit(findings === 0 ? 0 : 1)
 }
 

@@ -10,6 +10,7 @@ import type { CheckedStore } from './checked.ts'
 import type { Findings } from './findings.ts'
 import type { ChaosNetwork } from './network.ts'
 import type { Random } from './random.ts'
+import { Verdicts } from './verdicts.ts'
 import type { Weather } from './weather.ts'
 
 /** Others keep the machine busy. */
@@ -33,6 +34,7 @@ export class Stage {
   readonly smallDrive: number | null
   /** Nodes that a running fault has taken. */
   readonly taken = new Set<number>()
+  readonly verdicts = new Verdicts(this)
   /** Nodes that shall run. */
   readonly #up = new Set<number>()
   readonly #paused = new Set<number>()
@@ -60,6 +62,7 @@ export class Stage {
 
   close(): void {
     clearInterval(this.#watch)
+    this.verdicts.stop()
   }
 
   node(index: number): NodeProcess {
@@ -75,11 +78,15 @@ export class Stage {
     return this.all.filter((i) => !this.taken.has(i))
   }
 
+  /** Those that run and are not paused. */
+  get answering(): number[] {
+    return this.all.filter((i) => this.#up.has(i) && this.node(i).running && !this.#paused.has(i))
+  }
+
   /** Where clients go: they know which nodes do not run, and hang on few of those that are paused. */
   get targets(): number[] {
     const running = this.all.filter((i) => this.#up.has(i) && this.node(i).running)
-    const answering = running.filter((i) => !this.#paused.has(i))
-    return [...answering, ...answering, ...running]
+    return [...this.answering, ...this.answering, ...running]
   }
 
   async kill(index: number): Promise<void> {

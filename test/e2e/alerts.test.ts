@@ -18,7 +18,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { CreateBucketCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3'
+import { CreateBucketCommand, DeleteObjectCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3'
 import { parse, stringify } from 'yaml'
 import { bytes } from '../support/bytes.ts'
 import { TestCluster } from '../support/cluster.ts'
@@ -55,6 +55,8 @@ before(async () => {
   cluster = await TestCluster.started({
     nodes: 2,
     drives: 2,
+    // Without any copy of the metadata, a warning would fire from the start.
+    database: { archive_mode: 'on', archive_command: '/bin/true' },
     envOf: (node) => ({ ANVIL_DATA_DIRS: [drive(node, 1), drive(node, 2)].join() }),
   })
   address = `127.0.0.1:${await freePort()}`
@@ -195,10 +197,16 @@ test(
       if (mayMount) fillDisk(otherData)
     })
     rmSync(otherData, { force: true })
+    await raises(['AnvilHealthWarning'], async () => {
+      await cluster.sql(`SELECT pg_create_physical_replication_slot('forgotten', true)`)
+      await s3.send(new DeleteObjectCommand({ Bucket: 'watched', Key: 'key-0' }))
+    })
     await raises(['AnvilNodeDown', 'AnvilNodeDead', 'AnvilNoSpareShard', 'AnvilRedundancyReduced'], () =>
       cluster.node(1).kill(),
     )
-    await raises(['AnvilDriveOffline', 'AnvilDataUnreadable'], () => renameSync(drive(0, 2), `${drive(0, 2)}.away`))
+    await raises(['AnvilDriveOffline', 'AnvilDataUnreadable', 'AnvilHealthCritical'], () =>
+      renameSync(drive(0, 2), `${drive(0, 2)}.away`),
+    )
     let failing: NodeJS.Timeout | undefined
     await raises(['AnvilErrors'], () => {
       // these requests must fail, because the object cannot be read

@@ -101,7 +101,7 @@ test('drives are emptied and used again', options, async () => {
 test('operators limit the speed, and even out the drives', options, async () => {
   await page.goto('/operations/data')
   await page.getByRole('slider', { name: 'Each host writes at most' }).press('Home')
-  await page.getByText('The new limit: 1.00 MB/s.').waitFor()
+  await page.getByText('The new limit: 1.0 MiB/s.').waitFor()
   await click('Add hours')
   await complete('Another limit for some hours', { From: '22:00', Until: '06:00' }, 'Save')
   assert.partialDeepStrictEqual(await root.get('/cluster/rates'), {
@@ -193,8 +193,8 @@ test('each setting of a bucket is changed, and the bucket is deleted', options, 
   assert.match(await read('/box', 'cors'), /<AllowedMethod>PUT<.*<AllowedOrigin>https:\/\/b\.example</)
 
   await click('Set a limit')
-  await complete('Quota of the bucket', { Gigabytes: '1.5' }, 'Save')
-  assert.deepEqual(await root.get('/buckets/box/quota'), { bytes: 1.5e9, objects: null })
+  await complete('Quota of the bucket', { 'Size in GiB': '1.5' }, 'Save')
+  assert.deepEqual(await root.get('/buckets/box/quota'), { bytes: 1.5 * 2 ** 30, objects: null })
 
   await click('Edit', card('Tags'))
   await page.getByLabel('Name 1').fill('team')

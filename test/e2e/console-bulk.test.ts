@@ -393,7 +393,7 @@ test(
       { versions: true },
     )
     await choose('Actions for f', 'Show size')
-    await page.getByText('10.1 kB in 1,010 objects', { exact: true }).waitFor()
+    await page.getByText('9.9 KiB in 1,010 objects', { exact: true }).waitFor()
     await click('Close', await look('Size of f'))
     const download = await downloaded(page, () => choose('Actions for f', 'Download as ZIP'))
     assert.equal(Object.keys(contentsOf(await download.path())).length, 1010)

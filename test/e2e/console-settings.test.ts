@@ -270,7 +270,7 @@ test('the forms for tags, quota and notifications say the rule that is broken', 
 
   const form = page.getByRole('dialog')
   await click('Set a limit')
-  await refuses(form, 'Gigabytes', '0', /must be more than 0/)
+  await refuses(form, 'Size in GiB', '0', /must be more than 0/)
   await refuses(form, 'Objects', '1.5', /must be a whole number/)
   await click('Cancel')
 

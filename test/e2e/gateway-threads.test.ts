@@ -49,7 +49,7 @@ test('a question to a thread that is just ending gets an answer or an error', as
   const loaded = loadNodeConfig(node.env, { mayGenerate: false, workingDir: node.dir })
   assert.ok('config' in loaded)
   const { config } = loaded
-  const health = { ok: true, body: {} }
+  const health = { ok: true, body: { status: 'ok', reason: '' } } as const
   const notAsked = () => assert.fail('no request asks the main thread')
   const gateways = await threadGateways(
     1,
@@ -57,12 +57,19 @@ test('a question to a thread that is just ending gets an answer or an error', as
       config,
       global: embeddedClientConfig(node.stateDir, EMBEDDED_DATABASES.global),
       regional: embeddedClientConfig(node.stateDir, EMBEDDED_DATABASES.regional),
-      view: { drives: { version: 0, drives: [], everTwoDrives: false }, health, ready: health },
+      view: {
+        drives: { version: 0, drives: [], everTwoDrives: false },
+        probes: { live: health, ready: health, write: health, read: health },
+      },
       rates: rateLimitMemory(),
       gate: new DatabaseGate().memory,
       keyMemory: createNodeKeyring(config.encryptionKeys).memory,
     },
-    { onFailure: assert.ifError, onChange: () => {}, main: { status: notAsked, caller: notAsked, events: notAsked } },
+    {
+      onFailure: assert.ifError,
+      onChange: () => {},
+      main: { status: notAsked, stopProbe: notAsked, mayStop: notAsked, caller: notAsked, events: notAsked },
+    },
   )
   let isClosed = false
   const closed = gateways.close().then(() => (isClosed = true))

@@ -157,7 +157,7 @@ test("MinIO's region does not rename the region of stored data", () => {
 
 test('`mc ready local` waits until the node is ready', async (t) => {
   let asked = 0
-  const harness = await startHarness({ ready: () => ({ ok: ++asked > 1, body: {} }) })
+  const harness = await startHarness({ probe: () => ({ ok: ++asked > 1, body: {} }) })
   t.after(() => harness.stop())
   symlinkSync(entrypoint, join(folder, 'mc'))
   writeFileSync(join(folder, 'running.json'), JSON.stringify({ pid: 1, endpoint: harness.endpoint, region: 'local' }))

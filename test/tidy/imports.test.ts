@@ -75,6 +75,16 @@ const allowed: Record<Room, Room[]> = {
     'tasks',
     'maintenance',
   ],
+  health: [
+    'shared',
+    'placement',
+    'tasks',
+    'cluster',
+    'cluster/drives',
+    'cluster/membership/contract',
+    'mirror',
+    'metadata/contract',
+  ],
   joining: ['shared', 'secrets', 'config', 'postgres', 'cluster', 'cluster/transport', 'mirror', 'metadata/contract'],
   // on top of the store: only the rooms below this line import them
   features: ['shared', 's3', 'access', 'secrets', 'tasks', 'directory', 'objects', 'gateway', 'metadata/contract'],

@@ -12,6 +12,7 @@ export type Session = TypeOf<typeof session>
 
 export type ClusterStatus = TypeOf<typeof clusterStatus>
 export type ClusterNode = ClusterStatus['nodes'][number]
+export type HealthCheck = ClusterStatus['health']['checks'][number]
 export type Drive = ClusterNode['drives'][number]
 export type ClusterEvent = TypeOf<typeof event>
 export type TrafficStep = TypeOf<typeof step>
@@ -45,8 +46,9 @@ export async function clusterState(signal?: AbortSignal): Promise<ClusterStatus>
 export const lastEvents = (limit: number, before?: number, signal?: AbortSignal): Promise<ClusterEvent[]> =>
   api('GET', `/cluster/events?limit=${limit}${before === undefined ? '' : `&before=${before}`}`, { signal })
 
-/** A short name for people: the address of the node, or the end of its id. */
-export function nodeName({ id, addrs }: Pick<ClusterNode, 'id' | 'addrs'>): string {
+/** The host name of the node. A node of an earlier version has none, and gets its address or the end of its id. */
+export function nodeName({ id, name, addrs }: Pick<ClusterNode, 'id' | 'name' | 'addrs'>): string {
+  if (name !== id) return name
   const [, host] = /^\/(?:ip[46]|dns[46]?)\/([^/]+)/.exec(addrs[0] ?? '') ?? []
   return host ?? `…${id.slice(-8)}`
 }
@@ -71,10 +73,14 @@ const NODE_HEALTH: Readonly<Record<string, Health>> = {
   dead: 'bad',
   left: 'off',
   refused: 'bad',
+  unreachable: 'bad',
+  maintenance: 'warn',
 }
 export const driveHealth = ({ state, drain }: Drive): Health =>
   state === 'online' && drain != null ? 'warn' : (DRIVE_HEALTH[state] ?? 'warn')
-export const nodeHealth = ({ state }: ClusterNode): Health => NODE_HEALTH[state] ?? 'warn'
+export const nodeHealth = (node: ClusterNode): Health => NODE_HEALTH[nodeState(node)] ?? 'warn'
+export const nodeState = ({ state, unreachable, inMaintenance }: ClusterNode): string =>
+  inMaintenance ? 'maintenance' : unreachable ? 'unreachable' : state
 
 export type BucketUsage = TypeOf<typeof bucketUsage>
 export type BucketQuota = TypeOf<typeof quotaLimits>

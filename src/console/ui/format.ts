@@ -1,17 +1,7 @@
 /** Formats amounts and times for people. */
 import { parseHttpDate, parseIsoDate } from '../../shared/dates.ts'
-const UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB']
 
-/** Formats a size with three digits, in powers of 1000, such as `1.23 GB`. */
-export function bytes(count: number): string {
-  let value = count
-  let unit = 0
-  while (value >= 999.5 && unit < UNITS.length - 1) {
-    value /= 1000
-    unit++
-  }
-  return `${unit === 0 ? value : value.toPrecision(3)} ${UNITS[unit]}`
-}
+export { formatBytes as bytes } from '../../shared/amounts.ts'
 
 const numbers = new Intl.NumberFormat('en')
 export const number = (value: number): string => numbers.format(value)

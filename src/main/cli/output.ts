@@ -71,7 +71,7 @@ export function aligned(rows: readonly string[][]): string {
     .join('\n')
 }
 
-/** Turns a field name into a column heading: `driveId` becomes DRIVE ID, and `liveGiB` becomes LIVE GIB. */
+/** Turns a field name into a column heading: `driveId` becomes DRIVE ID. */
 const heading = (column: string): string => column.replace(/(?<=[a-z0-9])[A-Z](?=[a-z])/g, ' $&').toUpperCase()
 
 /** Prints the new keys of an app. No command shows the secret key again. */

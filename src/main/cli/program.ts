@@ -1,6 +1,6 @@
 /** Builds the command `anvil` and its subcommands. */
 import { Command } from 'commander'
-import { VERSION } from '../node/version.ts'
+import { FULL_VERSION } from '../node/version.ts'
 import { addBenchCommands } from './bench/commands.ts'
 import { addFileCommands } from './files/commands.ts'
 import { addModelCommands } from './models/commands.ts'
@@ -12,7 +12,7 @@ import { addModelCommands } from './models/commands.ts'
 export function anvilCommand(): Command {
   const program = new Command('anvil')
     .description('S3-compatible, erasure-coded, strictly durable object store. Without a command: run a node.')
-    .version(VERSION)
+    .version(FULL_VERSION)
     .option(
       '--init-cluster',
       "for the first node: create the databases' tables, the region and the first app; does no harm if they exist",

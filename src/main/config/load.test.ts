@@ -14,6 +14,7 @@ const files: Record<string, string> = {
 }
 const facts: PlatformFacts = {
   workingDir: '/srv/anvil',
+  hostName: 'host1',
   cores: 8,
   memoryBytes: 16 * GIB,
   openFiles: 50_000,
@@ -74,6 +75,7 @@ test('an empty environment gives the documented defaults', () => {
     mdns: true,
     bootstrapAddrs: [],
     dataDirs: ['/srv/anvil/anvil-data/drive1'],
+    hostName: 'host1',
     zone: '',
     erasureCode: 'auto',
     fullCopyBytes: 128 * 1024,

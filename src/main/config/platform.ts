@@ -3,13 +3,14 @@
  * parsing code does no I/O of its own and is easy to test.
  */
 import { accessSync, constants, existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
-import { availableParallelism, networkInterfaces, totalmem } from 'node:os'
+import { availableParallelism, hostname, networkInterfaces, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { readSecretFile } from './secret-file.ts'
 
 export interface PlatformFacts {
   /** The base of relative paths in settings. */
   workingDir: string
+  hostName: string
   /** The home folder, which replaces `~` in paths. */
   homeDir: string | undefined
   /** The number of cores that this process may use, given its CPU affinity and cgroup quota. */
@@ -53,6 +54,7 @@ export function platformFacts(): PlatformFacts {
 export function folderFacts(env: Readonly<Record<string, string | undefined>>) {
   return {
     workingDir: process.cwd(),
+    hostName: hostname(),
     homeDir: env['HOME'] || undefined,
     hasContent: (folder: string): boolean => existsSync(folder) && (!readable(folder) || !isEmptyFolder(folder)),
     hadDrive(stateDir: string, path: string): boolean {

@@ -275,6 +275,12 @@ export function zone(text: string): Read<string> {
     : { must: 'a name of at most 128 visible ASCII characters without blanks' }
 }
 
+export function hostName(text: string): Read<string> {
+  return /^\w[\w.-]{0,127}$/.test(text)
+    ? { value: text }
+    : { must: 'a name of at most 128 letters, digits and the signs . _ -, which begins with a letter or a digit' }
+}
+
 export function accessKey(text: string): Read<string> {
   return isAccessKeyId(text) ? { value: text } : { must: '3 to 128 letters, digits or the signs . _ - + @' }
 }

@@ -175,8 +175,7 @@ class S3Gateway implements Gateway {
     signatureV2 = false,
     lifecycleDayMs = DAY_MS,
     notificationTargets = [],
-    health,
-    ready,
+    probe,
     patienceMs,
     requireLease,
   }: GatewayOptions): RequestHandler {
@@ -209,10 +208,12 @@ class S3Gateway implements Gateway {
         if (this.#draining !== null) throw new AnvilError('ShuttingDown', 'this node is shutting down')
         requireLease?.()
       },
-      health: health ?? (() => ({ ok: true, body: { status: 'ok' } })),
-      ready:
-        ready ??
-        (() => ({ ok: this.#draining === null, body: { status: this.#draining === null ? 'ok' : 'unavailable' } })),
+      probe:
+        probe ??
+        ((name) => {
+          const ok = name === 'live' || this.#draining === null
+          return { ok, body: { status: ok ? 'ok' : 'unavailable' } }
+        }),
     })
   }
 

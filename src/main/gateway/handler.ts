@@ -17,7 +17,7 @@ import { corsHeaders } from './cors.ts'
 import { errorAnswer } from './error-answer.ts'
 import type { Hub, MinioAdmin, Websites } from './features.ts'
 import type { InnerRead } from './front.ts'
-import { type Answer, jsonAnswer, objectBytesOf } from './http/answer.ts'
+import { type Answer, objectBytesOf } from './http/answer.ts'
 import { ClientGone, headWith, type RequestHead } from './http/exchange.ts'
 import { RequestHeaders } from './http/headers.ts'
 import { checkHeaders } from './http/request-head.ts'
@@ -31,13 +31,8 @@ import { type Address, parseAddress } from './request/address.ts'
 import { effectiveHeaders } from './request/effective-headers.ts'
 import { withoutEmptyHeaders } from './request/empty-headers.ts'
 import { Query } from './request/query.ts'
+import { answerProbe, isProbe, type Probe } from './probes.ts'
 import type { Router } from './router.ts'
-
-/** The result of a health check. The status is 200 if `ok` is true, and otherwise 503. `body` is sent as JSON. */
-export interface GatewayHealth {
-  ok: boolean
-  body: object
-}
 
 export interface HandlerComponents extends CallComponents {
   router: Router
@@ -49,8 +44,7 @@ export interface HandlerComponents extends CallComponents {
   answers: Answered
   /** Throws if the node must not serve requests now. */
   requireServing: () => void
-  health: () => MaybePromise<GatewayHealth>
-  ready: () => MaybePromise<GatewayHealth>
+  probe: Probe
 }
 
 /** The APIs that a port answers. Every port answers STS, because applications need it. Only administrators need IAM. */
@@ -347,15 +341,9 @@ export class RequestHandler {
     return answerHub(this.#components, request)
   }
 
-  async #probe(request: ClientRequest): Promise<Answer> {
-    const { head } = request.served
+  #probe(request: ClientRequest): Promise<Answer> {
     request.operation = 'Probe'
-    const name = probes[head.rawPath]
-    if (name === undefined) throw new S3Error('NoSuchKey', 404, 'There is nothing of that name.')
-    if (head.method !== 'GET' && head.method !== 'HEAD' && head.rawPath !== '/')
-      throw new S3Error('MethodNotAllowed', 405, 'The specified method is not allowed against this resource.')
-    const answer = await this.#components[name]()
-    return jsonAnswer(answer.body, answer.ok ? 200 : 503)
+    return answerProbe(request.served.head, this.#components.probe)
   }
 }
 
@@ -372,26 +360,6 @@ const changesBucket = ({ bucketName, key, head: { method }, request }: Operation
   key === '' &&
   bucketName !== '' &&
   (method === 'PUT' || method === 'DELETE' || (request.isControl && method === 'POST'))
-
-const probes: Record<string, 'health' | 'ready'> = {
-  '/': 'ready',
-  '/-/healthz': 'health',
-  '/-/readyz': 'ready',
-  '/minio/health/live': 'health',
-  '/minio/health/ready': 'ready',
-  '/minio/health/cluster': 'ready',
-  '/minio/health/cluster/read': 'ready',
-}
-
-/**
- * Whether the request is a health check. MinIO's paths count too, because compose files and Helm charts written for
- * MinIO use them. A signed request for such a path is instead an S3 request for a bucket named `minio`.
- * `OPTIONS /` without an Origin is the default check of HAProxy.
- */
-function isProbe({ method, rawPath, rawQuery, headers }: RequestHead): boolean {
-  if (rawPath === '/') return method === 'OPTIONS' && !headers.has('origin')
-  return rawPath.startsWith('/-/') || (!headers.has('authorization') && rawPath in probes && rawQuery === '')
-}
 
 /** Checks the form of the headers, and returns the host. @throws S3Error */
 function checkHead({ headers }: RequestHead): string {

@@ -7,7 +7,8 @@ import type { RequestFigures } from '../observability/thread-metrics.ts'
 import type { Tracer } from '../observability/tracing.ts'
 import type { GatewayFeatures } from './features.ts'
 import type { Front } from './front.ts'
-import type { Answered, GatewayHealth } from './handler.ts'
+import type { Answered } from './handler.ts'
+import type { Probe } from './probes.ts'
 import type { IntakeMemory } from './http/intake-gate.ts'
 
 export interface GatewayOptions {
@@ -74,10 +75,8 @@ export interface GatewayOptions {
    * @default none
    */
   notificationTargets?: Config['notificationTargets']
-  /** For /-/healthz: whether the process works at all. */
-  health?: () => GatewayHealth | Promise<GatewayHealth>
-  /** For /-/readyz: whether requests can be served now. */
-  ready?: () => GatewayHealth | Promise<GatewayHealth>
+  /** Answers the health probes. @default all is well until the gateway drains */
+  probe?: Probe
   /**
    * Counts the memory of request bodies, against a budget that the whole process shares.
    * @default no limit

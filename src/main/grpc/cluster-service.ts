@@ -7,6 +7,7 @@ import { toServiceError } from './errors.ts'
 import { nextEvents } from './event-pages.ts'
 import type { ClusterServiceHandlers } from './generated/anvil/v1/ClusterService.ts'
 import type { ClusterStatus } from './generated/anvil/v1/ClusterStatus.ts'
+import type { MayStopResponse } from './generated/anvil/v1/MayStopResponse.ts'
 import { expired } from './tokens.ts'
 import { unary } from './unary.ts'
 
@@ -15,6 +16,8 @@ export type StatusSource = () => Promise<ClusterStatus>
 
 export interface ClusterServiceOptions extends Authority {
   status: StatusSource
+  /** Answers whether the node with this name or id may be stopped. '' means the node that answers. */
+  mayStop(node: string): Promise<MayStopResponse>
   metadata: MetadataPart<{ journal: 'list' }>
   logger: Logger
   /** How often WatchStatus checks the status for changes. @default 1000 */
@@ -23,6 +26,7 @@ export interface ClusterServiceOptions extends Authority {
 
 export function clusterService({
   status,
+  mayStop,
   metadata,
   logger,
   everyMs = 1000,
@@ -32,6 +36,10 @@ export function clusterService({
     GetStatus: unary(logger, async (call) => {
       await authorize(call, authority)
       return status()
+    }),
+    MayStop: unary(logger, async (call) => {
+      await authorize(call, authority)
+      return mayStop(call.request.node)
     }),
     ListEvents: unary(logger, async (call) => {
       await authorize(call, authority)

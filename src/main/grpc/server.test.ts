@@ -65,6 +65,7 @@ function start(tls: { certFile: string; keyFile: string } | null): Promise<GrpcS
       caller: (id) => Promise.resolve(id === APP.clientId ? APP : id === 'OFF' ? { ...APP, disabled: true } : null),
     },
     status: () => (failure === null ? Promise.resolve(state) : Promise.reject(failure)),
+    mayStop: () => assert.fail('nobody asks whether a node may stop'),
     metadata: NO_EVENTS,
     ...WITHOUT_OBJECTS,
   })
@@ -408,6 +409,7 @@ test('a second server on the same address is an error', async () => {
       logger: pino({ level: 'silent' }),
       directory: { caller: () => Promise.resolve(null) },
       status: () => Promise.resolve(state),
+      mayStop: () => assert.fail('nobody asks whether a node may stop'),
       metadata: NO_EVENTS,
     }),
   )

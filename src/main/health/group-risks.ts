@@ -21,11 +21,6 @@ export interface RedundancyOptions {
   nodes(): readonly NodeId[]
   /** Returns the part of the placement groups that this node checks. */
   partition(): Partition
-  /**
-   * Recomputes the redundancy of the whole region (redundancy-figure.ts). Returns true if some placement groups lack a
-   * drive. It is then called again at the next periodic check, because a repair may change the result.
-   */
-  refresh?(): Promise<boolean>
   /** How often to check whether drives have come or gone. In a large cluster, the pause is longer. @default 5 s */
   everyMs?: number
 }
@@ -59,7 +54,6 @@ export class Redundancy {
   #checkedMs = -Infinity
   #checkedView = ''
   #checksLeft = 0
-  #isIncomplete = false
   #timer: NodeJS.Timeout | null = null
   #checking = Promise.resolve()
   #stopped = false
@@ -81,6 +75,11 @@ export class Redundancy {
     return this.#risk
   }
 
+  /** Whether `risk` is for the drives that can be read now. It takes two checks, because it includes other nodes' results. */
+  get isCurrent(): boolean {
+    return this.#checkedView === this.#view() && this.#checksLeft <= CHECKS_AFTER_CHANGE - 2
+  }
+
   async stop(): Promise<void> {
     this.#stopped = true
     if (this.#timer !== null) clearTimeout(this.#timer)
@@ -89,6 +88,11 @@ export class Redundancy {
 
   get #nodes(): number {
     return this.#options.nodes().length
+  }
+
+  #view(): string {
+    const { readable, nodes } = this.#options
+    return [...nodes(), ...readable().map(({ driveId, nodeId, zone }) => `${driveId} ${nodeId} ${zone}`)].join()
   }
 
   async #round(): Promise<void> {
@@ -108,12 +112,11 @@ export class Redundancy {
   }
 
   async #check(): Promise<void> {
-    const { metadata, readable, nodes } = this.#options
-    const now = [...nodes(), ...readable().map(({ driveId, nodeId, zone }) => `${driveId} ${nodeId} ${zone}`)].join()
+    const { metadata } = this.#options
+    const now = this.#view()
     if (now !== this.#checkedView) this.#checksLeft = CHECKS_AFTER_CHANGE
     this.#checkedView = now
     const isDue = this.#checksLeft > 0 || performance.now() - this.#checkedMs >= RECHECK_MS
-    if (isDue || this.#isIncomplete) this.#isIncomplete = (await this.#options.refresh?.()) ?? false
     if (!isDue) return
     const risks = await this.#risksOfPartition()
     this.#risk = sumOfRisks(

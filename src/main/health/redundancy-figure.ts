@@ -6,20 +6,22 @@ import type { DriveId } from '../../shared/ids.ts'
 import { formatAge } from '../../shared/amounts.ts'
 import type { DriveRecord, MetadataPart, NodeRecord, WeakGroups } from '../metadata/contract.ts'
 import type { ErasureCode } from '../placement/erasure-code.ts'
-import type { LossRisk } from '../placement/loss-risk.ts'
+import { placesOf, sumOfRisks, type LossRisk, type ReadableDrive } from '../placement/loss-risk.ts'
+import { damageOf, type Damage } from './damage.ts'
 
 export interface RedundancyFigure extends WeakGroups {
   /** The registered drives that cannot be read. */
   absent: readonly DriveRecord[]
+  damage: Damage
 }
 
 export interface RedundancyFigureOptions {
-  metadata: MetadataPart<{ drives: 'list'; groups: 'belowFull' }>
+  metadata: MetadataPart<{ drives: 'list'; groups: 'belowFull'; healthTable: 'queuedBlobs' }>
   /** Drives that can be read now, on all nodes. */
-  readable(): readonly { driveId: string }[]
+  readable(): readonly ReadableDrive[]
   /** The erasure code of new objects. */
   code(): ErasureCode | null
-  /** Returns the risk from losing a node or a zone, for the whole region. redundancy.ts computes it. */
+  /** Returns the risk from losing a node or a zone, for the whole region. group-risks.ts computes it. */
   risk(): LossRisk
 }
 
@@ -38,6 +40,7 @@ export class RegionRedundancy {
     leastSpare: null,
     lostDrives: [],
     absent: [],
+    damage: damageOf([], new Map()),
   }
   #asked = { view: '', ms: -Infinity }
   #asking: Promise<void> | null = null
@@ -51,9 +54,19 @@ export class RegionRedundancy {
     return this.#last
   }
 
-  /** How many placement groups are unreadable now, or would be if one more drive, node or zone were lost. */
-  get risk(): LossRisk {
+  /** Whether `last` was computed for the drives that can be read now. */
+  get isCurrent(): boolean {
+    return this.#view() === this.#asked.view
+  }
+
+  /** How many placement groups are unreadable because drives are away, or would be after one more loss. */
+  get groupRisk(): LossRisk {
     return { ...this.#options.risk(), unreadable: this.#last.unreadable, nextDrive: this.#last.withoutSpare }
+  }
+
+  /** Like `groupRisk`, but a group also counts if that is true of only some of its blobs. */
+  get risk(): LossRisk {
+    return sumOfRisks([this.groupRisk, this.#last.damage.risk])
   }
 
   /**
@@ -64,27 +77,31 @@ export class RegionRedundancy {
     // Wait for a running query, but still check below whether a new one is needed. Drives may have changed since it
     // began.
     await this.#asking
-    const readable = new Set(this.#options.readable().map(({ driveId }) => driveId))
-    const code = this.#options.code()
-    const view = `${code?.k}+${code?.m} ${[...readable].join()}`
-    if (view !== this.#asked.view || performance.now() - this.#asked.ms > CACHE_MS) {
-      await (this.#asking ??= this.#ask(readable, code, view).finally(() => (this.#asking = null)))
-    }
+    if (!this.isCurrent || performance.now() - this.#asked.ms > CACHE_MS)
+      await (this.#asking ??= this.#ask().finally(() => (this.#asking = null)))
     return this.#last
   }
 
-  async #ask(readable: ReadonlySet<string>, code: ErasureCode | null, view: string): Promise<void> {
+  #view(): string {
+    const code = this.#options.code()
+    return `${code?.k}+${code?.m} ${this.#options
+      .readable()
+      .map(({ driveId }) => driveId)
+      .join()}`
+  }
+
+  async #ask(): Promise<void> {
     const { metadata } = this.#options
+    const [view, code, places] = [this.#view(), this.#options.code(), placesOf(this.#options.readable())]
     const absent = (await metadata.drives.list()).filter(
-      ({ driveId, state }) => state === 'lost' || !readable.has(driveId),
+      ({ driveId, state }) => state === 'lost' || !places.has(driveId),
     )
-    this.#last = {
-      ...(await metadata.groups.belowFull(
-        code,
-        absent.map(({ driveId }): DriveId => driveId),
-      )),
-      absent,
-    }
+    for (const { driveId } of absent) places.delete(driveId)
+    const groups = await metadata.groups.belowFull(
+      code,
+      absent.map(({ driveId }): DriveId => driveId),
+    )
+    this.#last = { ...groups, absent, damage: damageOf(await metadata.healthTable.queuedBlobs(), places) }
     this.#asked = { view, ms: performance.now() }
   }
 }
@@ -106,12 +123,17 @@ export function repairWaitsFor({ figure, nodes, code, isRepairing, delayMs }: Re
   if (!isRepairing && (code === null || code.m <= figure.leastSpare))
     return 'more drives: those that are left cannot protect the data better'
   const nodeAwayMs = new Map(nodes.map(({ nodeId, awayMs }) => [nodeId, awayMs]))
-  const waiting = figure.absent
-    .filter(({ state, drain }) => state === 'active' && drain?.state !== 'empty')
-    .map(({ path, nodeId, awayMs }) => ({ path, leftMs: delayMs - Math.max(awayMs ?? 0, nodeAwayMs.get(nodeId) ?? 0) }))
+  const missed = figure.absent.filter(({ state, drain }) => state === 'active' && drain?.state !== 'empty')
+  const paused = nodes.find((node) => node.maintenanceLeftMs > 0 && missed.some(({ nodeId }) => nodeId === node.nodeId))
+  if (paused !== undefined) return `node ${paused.nodeId}, which is in maintenance`
+  const waiting = missed
+    .map(({ driveId, path, nodeId, awayMs }) => ({
+      name: `${driveId} (${path})`,
+      leftMs: delayMs - Math.max(awayMs ?? 0, nodeAwayMs.get(nodeId) ?? 0),
+    }))
     .filter(({ leftMs }) => leftMs > 0)
   if (waiting.length === 0) return ''
-  const drives = waiting.length === 1 ? `drive ${waiting[0]!.path}` : `${waiting.length} drives`
+  const drives = waiting.length === 1 ? `drive ${waiting[0]!.name}` : `${waiting.length} drives`
   const leftMs = waiting.reduce((least, one) => Math.min(least, one.leftMs), Infinity)
   return `${drives} to come back, for ${formatAge(leftMs)} at most ("anvil admin repair now" does not wait)`
 }

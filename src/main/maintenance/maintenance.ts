@@ -17,7 +17,7 @@ import { garbageCollection } from './collection/gc.ts'
 import { groupUpkeep } from './collection/groups-upkeep.ts'
 import { endHoldsIfFull, type HoldLimitOptions } from './collection/hold-limit.ts'
 import { orphanCollection } from './collection/orphans.ts'
-import { RemovalGuard, type RemovalGuardOptions } from './collection/removal-guard.ts'
+import { NO_DRIVE, RemovalGuard, type RemovalGuardOptions } from './collection/removal-guard.ts'
 import { bucketMoves, type BucketMoveOptions } from './moves/bucket-moves.ts'
 import { drains } from './moves/drains.ts'
 import { MoveFigures, type MovingData } from './moves/move-figures.ts'
@@ -116,8 +116,10 @@ export interface Maintenance {
     removalPaused: string
     moving: MovingData[]
   }
-  /** Warnings for operators about work that lacks free space, and about restored databases. */
-  warnings(): string[]
+  /** Lines for the health checks: work that lacks free space, restored databases, and why the region removes no data. */
+  problems(): { room: string[]; restored: string[]; paused: string[] }
+  /** If the removal is paused, looks whether it still has to be. */
+  reviewPause(): Promise<void>
   /** Call this for each damaged shard of this database that is found. */
   damaged(one: Damage): void
   /** Call this when a drive has come online. Work that waits for it starts now. */
@@ -182,7 +184,14 @@ export function createMaintenance(
       removalPaused: guard.reason,
       moving: moves.figures.all,
     }),
-    warnings: () => [...moves.warnings(), ...[stamps?.own, stamps?.global].flatMap((one) => one?.warning || [])],
+    problems: () => ({
+      room: moves.warnings(),
+      restored: [stamps?.own, stamps?.global].flatMap((one) => one?.warning || []),
+      paused: guard.reason === '' || guard.reason === NO_DRIVE ? [] : [guard.reason],
+    }),
+    async reviewPause() {
+      if (guard.reason !== '' && drives().length > 0) await guard.database()
+    },
     damaged: (one) => damage.add(one),
     driveOnline() {
       repair.retryAll()

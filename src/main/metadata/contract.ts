@@ -18,6 +18,7 @@ import type {
   VersionTable,
 } from './objects/interfaces.ts'
 import type { BucketMoveTable } from './region/bucket-move-model.ts'
+import type { HealthTable } from './region/health-model.ts'
 import type {
   DatabaseGuard,
   DriveTable,
@@ -48,6 +49,7 @@ export type * from './features/interfaces.ts'
 export type * from './model.ts'
 export type * from './objects/interfaces.ts'
 export type * from './region/bucket-move-model.ts'
+export type * from './region/health-model.ts'
 export type * from './region/interfaces.ts'
 export type * from './region/journal-model.ts'
 export type * from './region/verdict-model.ts'
@@ -85,6 +87,7 @@ export interface ObjectMetadata {
   exportHolds: ExportHoldTable
   checks: CheckTable
   workState: WorkStateTable
+  healthTable: HealthTable
   partitionReports: PartitionReportTable
   bucketMoves: BucketMoveTable
 

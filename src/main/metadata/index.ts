@@ -18,6 +18,7 @@ import { Events } from './features/events.ts'
 import { ExportHolds } from './storage/export-holds.ts'
 import { GarbageQueue } from './storage/garbage.ts'
 import { GroupCommit } from './commit/group-commit.ts'
+import { HealthQueries } from './region/health.ts'
 import { Identity } from './region/identity.ts'
 import { Ledger } from './commit/ledger.ts'
 import { Leases } from './region/leases.ts'
@@ -215,6 +216,7 @@ function regionTables({ options, pools: { background, lease }, forBackground, gr
     journal: new Journals(background),
     invitations: new Invitations(background),
     partitionReports: new PartitionReports(background),
+    healthTable: new HealthQueries(lease, background),
     workState: new WorkState(lease),
     bucketMoves: new BucketMoves(forBackground, groups),
   }

@@ -418,6 +418,12 @@ export interface NodeRecord {
   grpcAddr: string
   zone: string
   version: string
+  /** '' for a node of an earlier version. */
+  hostName: string
+  /** For how long the node is still in maintenance. 0 if it is not. */
+  maintenanceLeftMs: number
+  /** How long its lease still lasts. */
+  leaseLeftMs: number
   /** When the node's lease ends, by the database's clock. */
   leaseUntilMs: number
   /** How long the node has been without a lease, by the database's clock. It is 0 while the node has one. */
@@ -427,7 +433,9 @@ export interface NodeRecord {
 }
 
 /** What a node writes into the database about itself when it starts. */
-export type NodeRegistration = Omit<NodeRecord, 'leaseUntilMs' | 'awayMs' | 'lease'>
+export type NodeRegistration = Pick<NodeRecord, 'nodeId' | 'addrs' | 'grpcAddr' | 'zone' | 'version'> & {
+  hostName?: string
+}
 
 /** The facts that a node reports each time it renews its lease. */
 export interface NodeReport {

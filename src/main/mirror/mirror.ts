@@ -121,7 +121,7 @@ export class MetadataMirror {
 
   /**
    * Call this when the node has found its peers. From then on, a commit of an embedded Postgres is acknowledged only
-   * when it is on the drives. If that cannot begin, the node still runs, and `warnings()` reports the problem.
+   * when it is on the drives. If that cannot begin, the node still runs, and `verdicts()` reports the problem.
    */
   async start(): Promise<void> {
     const { node, place, logs } = this.#options
@@ -172,14 +172,13 @@ export class MetadataMirror {
     }
     const others = this.#options.running().length > 1
     const warning = lone.warning || (others ? 'the metadata is on one host only: its loss would lose every object' : '')
-    return { regional: { ...lone, warning }, global: { ...lone, warning: '' } }
+    return { regional: { ...lone, warning, weakness: this.#loneWeakness() }, global: { ...lone, warning: '' } }
   }
 
-  warnings(): string[] {
+  /** Why a mirrored database cannot be used now, or ''. */
+  obstacle(): string {
     const { logs, node } = this.#options
-    const { regional, global } = this.verdicts()
-    const isMirrored = logs.regional.state !== null || node.cluster.lockedBy !== null
-    return [isMirrored ? logs.obstacle : '', regional.warning, global.warning].filter((line) => line !== '')
+    return logs.regional.state !== null || node.cluster.lockedBy !== null ? logs.obstacle : ''
   }
 
   /** Whether the mirror needs no drained drive. */
@@ -305,6 +304,15 @@ export class MetadataMirror {
           .flat()
           .every((one) => one === node.nodeId))
     )
+  }
+
+  #loneWeakness(): string {
+    if (!this.#isStarted) return ''
+    if (this.#wanted() === 0)
+      return this.#options.node.config.metadataCopies === 0
+        ? 'the metadata has only one copy, because the mirror is off (ANVIL_METADATA_COPIES)'
+        : 'the metadata has only one copy and no mirror, because the only drive is on the disk of ANVIL_STATE_DIR'
+    return this.status()!.onOtherDisks ? '' : 'the metadata and all its mirrors are on the disk of ANVIL_STATE_DIR'
   }
 
   #isOn(): boolean {

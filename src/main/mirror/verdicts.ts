@@ -1,5 +1,6 @@
 /** Says what protects each database of a cluster, for its status. */
 import { formatCount } from '../../shared/amounts.ts'
+import type { NodeId } from '../../shared/ids.ts'
 import type { PlacementDrive } from '../placement/erasure-code.ts'
 import { newestOf } from './backups/stored-backups.ts'
 import type { MirrorHost } from './host.ts'
@@ -15,7 +16,14 @@ export interface DatabaseVerdict {
   hostsMayFail: number | null
   /** Whether Anvil sees neither a mirror nor a synchronous standby of an operator's server. */
   isUnprotected?: boolean
+  /** Whether such a server at least archives its log, or has an asynchronous standby. */
+  isArchived?: boolean
+  /** The nodes that hold the log. */
+  receivers?: readonly NodeId[]
+  /** What is wrong with the mirror, or ''. */
   warning: string
+  /** What the operator's set-up lacks, if there is no mirror on purpose. */
+  weakness?: string
 }
 
 export type Verdicts = Record<'global' | 'regional', DatabaseVerdict>
@@ -32,7 +40,9 @@ export function clusterVerdicts(input: VerdictInput): Verdicts {
   const { place, logs } = input
   const isOneServer = place.host !== null || logs.global.facts?.systemId === logs.regional.facts?.systemId
   const regional = verdictOf(input, logs.regional, isOneServer ? 'the metadata' : 'the regional database')
-  const global = isOneServer ? { ...regional, warning: '' } : verdictOf(input, logs.global, 'the global database')
+  const global = isOneServer
+    ? { ...regional, warning: '', weakness: '' }
+    : verdictOf(input, logs.global, 'the global database')
   return { regional, global }
 }
 
@@ -43,7 +53,16 @@ function verdictOf({ node, place, logs, drives }: VerdictInput, watch: ServerWat
     const unmirrored = { hostsMayFail: null, warning: '' }
     if (facts.hasStandby) return { ...unmirrored, protection: 'has a synchronous standby' }
     if (watch.mirroredBy !== null) return { ...unmirrored, protection: `left to region ${watch.mirroredBy}` }
-    return { ...unmirrored, protection: 'no mirror and no synchronous standby', isUnprotected: true }
+    const { isArchived } = facts
+    return {
+      ...unmirrored,
+      protection: 'no mirror and no synchronous standby',
+      isUnprotected: true,
+      isArchived,
+      weakness: isArchived
+        ? `the server of ${name} has an archive or an asynchronous standby, but no mirror and no synchronous standby`
+        : `the server of ${name} has no standby, no mirror and no archive: its loss loses every object`,
+    }
   }
   const { roster } = state
   if (roster.wanted_quorum === 0) {
@@ -51,6 +70,7 @@ function verdictOf({ node, place, logs, drives }: VerdictInput, watch: ServerWat
     return {
       protection: 'no mirror',
       hostsMayFail: 0,
+      weakness: `${name} has only one copy, because the mirror is off (ANVIL_METADATA_COPIES)`,
       warning: why === '' ? '' : `the server of ${name} cannot be mirrored: ${why} (docs/operate/postgres.md)`,
     }
   }
@@ -74,6 +94,7 @@ function verdictOf({ node, place, logs, drives }: VerdictInput, watch: ServerWat
   return {
     protection: `${where}mirrored on ${formatCount(holders.length, 'host')}; ${survives}`,
     hostsMayFail: mayFail,
+    receivers: holders,
     warning:
       reason === ''
         ? ''

@@ -8,6 +8,7 @@ import { chmodSync, rmSync, existsSync } from 'node:fs'
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { AdminError } from '../../shared/admin-error.ts'
+import { AnvilError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { adminSocketPath } from './admin-socket-path.ts'
 
@@ -45,7 +46,8 @@ export async function openAdminSocket(
       .then((body) => handler(url.searchParams, body === '' ? null : JSON.parse(body)))
       .then((body) => send(200, body ?? {}))
       .catch((error: unknown) => {
-        if (!(error instanceof AdminError)) logger.error({ err: error, request: request.url }, 'admin request failed')
+        if (!(error instanceof AdminError || AnvilError.is(error, 'InvalidRequest')))
+          logger.error({ err: error, request: request.url }, 'admin request failed')
         if (response.headersSent) response.destroy()
         else send(500, { error: error instanceof Error ? error.message : String(error) })
       })

@@ -33,7 +33,10 @@ export interface DatabaseWorkOptions {
 
 export type BackgroundStatus = ReturnType<Maintenance['status']> & { replicating: readonly ReplicationLag[] }
 
-export interface DatabaseWork extends Pick<Maintenance, 'damaged' | 'driveOnline' | 'scrubNow' | 'confirmRemoval'> {
+export interface DatabaseWork extends Pick<
+  Maintenance,
+  'damaged' | 'driveOnline' | 'scrubNow' | 'confirmRemoval' | 'reviewPause'
+> {
   /**
    * Starts the tasks. Call it after the node has found its peers. The work is divided among the known nodes, so a node
    * without peers would try to do all of it.
@@ -41,7 +44,7 @@ export interface DatabaseWork extends Pick<Maintenance, 'damaged' | 'driveOnline
   start(): void
   status(): BackgroundStatus
   /** Problems that an operator should look at, one line for each. */
-  warnings(): string[]
+  problems(): ReturnType<Maintenance['problems']> & { queues: string[] }
   /** Starts the next round of every task now. */
   runNow(): void
   stop(): Promise<void>
@@ -66,7 +69,8 @@ export function databaseWork(options: DatabaseWorkOptions): DatabaseWork {
   return {
     start: () => tasks.forEach((task) => work.start(task)),
     status: () => ({ ...maintenance.status(), replicating: features.replicationLags() }),
-    warnings: () => [...maintenance.warnings(), ...features.warnings()],
+    problems: () => ({ ...maintenance.problems(), queues: features.warnings() }),
+    reviewPause: () => maintenance.reviewPause(),
     damaged: (one) => maintenance.damaged(one),
     driveOnline: () => maintenance.driveOnline(),
     scrubNow: () => maintenance.scrubNow(),

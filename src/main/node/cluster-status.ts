@@ -4,11 +4,16 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AnvilError } from '../../shared/errors.ts'
-import { fileSystemWarnings } from '../../shared/file-systems.ts'
 import type { DriveId, NodeId } from '../../shared/ids.ts'
+import type { Names } from '../../shared/text/names.ts'
 import { windowName, type RateWindow } from '../../shared/rate-window.ts'
-import { repairWaitsFor, type RegionRedundancy } from '../health/redundancy-figure.ts'
-import type { Member } from '../cluster/membership/contract.ts'
+import type { Member, PeerProblem } from '../cluster/membership/contract.ts'
+import { isInMaintenance, refusesWrites, type HealthFacts } from '../health/facts.ts'
+import type { HealthMonitor, HealthNow } from '../health/monitor.ts'
+import { currentProblems, isAbout, isRefusal } from '../health/peer-problems.ts'
+import { hasDatabase } from '../health/probes.ts'
+import { repairWaitsFor } from '../health/redundancy-figure.ts'
+import { survivesLossOf, warningsOf } from '../health/verdict.ts'
 import type {
   DriveRecord,
   FullCopyBytes,
@@ -20,60 +25,41 @@ import type {
 } from '../metadata/contract.ts'
 import type { MetadataMirror } from '../mirror/mirror.ts'
 import type { DatabaseVerdict } from '../mirror/verdicts.ts'
-import type { PlacementDrive, PlacementPlan } from '../placement/erasure-code.ts'
 import type { ClusterStatus } from '../grpc/generated/anvil/v1/ClusterStatus.ts'
 import type { Database } from '../grpc/generated/anvil/v1/Database.ts'
 import type { Drive } from '../grpc/generated/anvil/v1/Drive.ts'
 import type { Node } from '../grpc/generated/anvil/v1/Node.ts'
-import type { PeerProblem } from '../cluster/membership/contract.ts'
 
 export interface ClusterStatusInput {
   deploymentId: string
   region: string
-  nodeId: NodeId
   /** Whether the databases are in the embedded Postgres of a node. */
   embedded: boolean
-  mirror: Pick<MetadataMirror, 'refresh' | 'verdicts'>
+  health: Pick<HealthMonitor, 'refresh' | 'now'>
+  mirror: Pick<MetadataMirror, 'verdicts'>
   /** Why this node does not use a database that answers, or ''. */
   refusal(): string
   metadata: MetadataPart<{
-    nodes: 'list'
-    drives: 'list'
     dataMoves: 'rate' | 'rates' | 'rebalancing' | 'repair'
     repairs: 'backlog'
     groups: 'fullCopyBytes'
   }> &
     Pick<ObjectMetadata, 'health'>
   globalHealth(): { state: 'ok' | 'away'; reason: string }
-  members(): readonly Member[]
-  problems(): readonly PeerProblem[]
-  /** The drives that take new shards now. */
-  placeable(): readonly PlacementDrive[]
-  /** The erasure code of new objects, or null if writes are refused. */
-  code(): PlacementPlan | null
-  redundancy: Pick<RegionRedundancy, 'refresh' | 'last' | 'risk'>
   /** ANVIL_REPAIR_DELAY_SECS, in milliseconds. */
   repairDelayMs: number
-  warnings(): readonly string[]
   /** Returns the largest packet size, in bytes, that works on the network path to each connected node. */
   packetBytes(): readonly number[]
 }
 
-type Registered = NodeRecord[]
+type Registered = readonly NodeRecord[]
 
-/**
- * How long the part of the status that comes from the database is cached. A change of the available drives also
- * refreshes it. The part that comes from gossip is never cached.
- */
+/** How long the figures of the background work are cached. */
 const DATABASE_CACHE_MS = 2000
 /** How long the status waits for the database. Commits that wait for a lost host can use up all connections. */
 const DATABASE_TIMEOUT_MS = 5000
-const STALE = 'the database is too busy to answer: the drives and the redundancy are shown as last known'
-const MAX_FILE_SYSTEM_WARNINGS = 10
 
 interface DatabasePart {
-  nodes: NodeRecord[]
-  drives: DriveRecord[]
   backlog: { shards: number }
   rebalancing: Rebalancing | null
   repair: RepairProgress | null
@@ -84,10 +70,8 @@ interface DatabasePart {
 
 /** Returns a function that gives the current status. While the database is down, its last answer is used. */
 export function clusterStatusSource(input: ClusterStatusInput): () => Promise<ClusterStatus> {
-  const { metadata } = input
+  const { metadata, health } = input
   let known: DatabasePart = {
-    nodes: [],
-    drives: [],
     backlog: { shards: 0 },
     rebalancing: null,
     repair: null,
@@ -96,12 +80,9 @@ export function clusterStatusSource(input: ClusterStatusInput): () => Promise<Cl
     fullCopies: { bytes: 0, storedBytes: 0 },
   }
   let cachedAtMs = -Infinity
-  let cachedKey = ''
   let asking: Promise<void> | null = null
-  const ask = async (present: ReadonlySet<DriveId>, code: PlacementPlan | null): Promise<void> => {
-    const [nodes, drives, backlog, rebalancing, repair, moveRate, { windows }, fullCopies] = await Promise.all([
-      metadata.nodes.list(),
-      metadata.drives.list(),
+  const ask = async (): Promise<void> => {
+    const [backlog, rebalancing, repair, moveRate, { windows }, fullCopies] = await Promise.all([
       metadata.repairs.backlog(),
       metadata.dataMoves.rebalancing(),
       metadata.dataMoves.repair(),
@@ -109,117 +90,81 @@ export function clusterStatusSource(input: ClusterStatusInput): () => Promise<Cl
       metadata.dataMoves.rates(),
       metadata.groups.fullCopyBytes(),
     ])
-    await input.redundancy.refresh()
-    known = { nodes, drives, backlog, rebalancing, repair, moveRate, windows, fullCopies }
+    known = { backlog, rebalancing, repair, moveRate, windows, fullCopies }
     cachedAtMs = performance.now()
-    cachedKey = cacheKey(present, code)
   }
-  /** Returns false if the database has not answered in time. */
-  const refresh = async (): Promise<boolean> => {
-    const [present, code] = [presentDrives(input), input.code()]
-    const isFresh = performance.now() - cachedAtMs <= DATABASE_CACHE_MS && cacheKey(present, code) === cachedKey
-    if (isFresh || metadata.health().state !== 'ok') return true
-    asking ??= ask(present, code).finally(() => {
+  const refresh = async (): Promise<void> => {
+    if (performance.now() - cachedAtMs <= DATABASE_CACHE_MS || !hasDatabase(health.now().facts)) return
+    asking ??= ask().finally(() => {
       asking = null
     })
     try {
-      return await Promise.race([asking.then(() => true), sleep(DATABASE_TIMEOUT_MS, false, { ref: false })])
+      await Promise.race([asking, sleep(DATABASE_TIMEOUT_MS, undefined, { ref: false })])
     } catch (error) {
-      // If the database is down, the status has the cached data, and shows that the database is down.
-      if (metadata.health().state !== 'ok') return true
-      if (error instanceof AnvilError && error.kind === 'MetadataUnavailable') return false
-      throw error
+      // The health checks say that the database is down or slow.
+      if (metadata.health().state === 'ok' && !AnvilError.is(error, 'MetadataUnavailable')) throw error
     }
   }
   return async () => {
-    const [hasAnswered] = await Promise.all([refresh(), input.mirror.refresh()])
-    const status = assemble(input, known)
-    return hasAnswered ? status : { ...status, warnings: [...status.warnings!, STALE] }
+    await Promise.all([refresh(), health.refresh()])
+    return assemble(input, known, health.now())
   }
 }
 
-/**
- * Returns the ids of the drives that are reachable now. These are the drives that accept new data, plus the drives of
- * running nodes that accept none because they are full or being emptied.
- */
-const presentDrives = (input: ClusterStatusInput): Set<DriveId> =>
-  new Set(
-    [
-      ...input.placeable(),
-      ...input
-        .members()
-        .filter(isLive)
-        .flatMap((member) => member.drives.filter(({ state }) => state !== 'online')),
-    ].map(({ driveId }) => driveId as DriveId),
-  )
-
-const cacheKey = (present: ReadonlySet<DriveId>, code: PlacementPlan | null): string =>
-  `${code?.k}+${code?.m} ${[...present].join()}`
-
 function assemble(
   input: ClusterStatusInput,
-  { nodes, drives, backlog, rebalancing, repair, moveRate, windows, fullCopies }: DatabasePart,
+  { backlog, rebalancing, repair, moveRate, windows, fullCopies }: DatabasePart,
+  now: HealthNow,
 ): ClusterStatus {
   const { metadata } = input
-  const members = input.members()
-  const placeable = input.placeable()
-  const code = input.code()
+  const { facts, findings, verdict, names } = now
+  const { nodes, figure: weak } = facts
+  const code = refusesWrites(facts.code, facts.refusesUnprotected) ? null : facts.code
   const packetBytes = input.packetBytes()
-  const { last: weak, risk } = input.redundancy
-  const needsEachDrive = risk.unreadable > 0 || risk.nextDrive > 0 || risk.unprotected > 0
+  const survives = survivesLossOf(facts)
   const verdicts = input.mirror.verdicts()
-  const needsDatabaseHost = Object.values(verdicts).some(({ hostsMayFail }) => hostsMayFail === 0)
-  const needsSomeNode = needsEachDrive || needsDatabaseHost || Object.keys(risk.nodes).length > 0
-  const database = (health: ReturnType<ObjectMetadata['health']>, verdict: DatabaseVerdict): Database => ({
+  const database = (health: ReturnType<ObjectMetadata['health']>, one: DatabaseVerdict): Database => ({
     ...health,
     embedded: input.embedded,
-    protection: verdict.protection,
-    hostsMayFail: verdict.hostsMayFail ?? -1,
-    unprotected: verdict.isUnprotected === true,
+    protection: names.inText(one.protection),
+    hostsMayFail: one.hostsMayFail ?? -1,
+    unprotected: one.isUnprotected === true,
   })
   const refusal = metadata.health().state === 'ok' ? input.refusal() : ''
-  // A drive that an operator has replaced or removed has the state `lost`. Show such a drive only while its data is
-  // being rebuilt, or while its node still reports it.
-  const needed = new Set([...presentDrives(input), ...weak.lostDrives])
-  const shownDrives = drives.filter(({ driveId, state }) => state !== 'lost' || needed.has(driveId))
-  const shownNodes = new Set([...nodes, ...shownDrives].map(({ nodeId }) => nodeId))
-  // Hide nodes that gossip still remembers, but that are neither alive nor in the database. If `nodes` is empty, the
-  // database has not answered yet, so hide nothing.
-  const shownMembers = members.filter(
-    (member) => member.self || isLive(member) || shownNodes.has(member.nodeId) || nodes.length === 0,
-  )
+  const problems = currentProblems(facts)
+  const waitsFor = repairWaitsFor({
+    figure: weak,
+    nodes,
+    code,
+    isRepairing: repair !== null,
+    delayMs: input.repairDelayMs,
+  })
   return {
     deploymentId: input.deploymentId,
     region: input.region,
-    nodeId: input.nodeId,
-    nodes: nodesOf(shownMembers, nodes, shownDrives, input.region, input.problems()),
+    nodeId: facts.self,
+    health: verdict,
+    nodes: shownNodes(now, input.region, problems),
     redundancy: {
       code: code === null ? '' : `${code.k}+${code.m}`,
       objectsBelowFull: weak.blobs,
       shardsToRepair: backlog.shards,
       groupsBelowFull: weak.groups,
       bytesBelowFull: weak.bytes,
-      groupsUnreadable: weak.unreadable,
+      groupsUnreadable: weak.unreadable + weak.damage.risk.unreadable,
       fullCopyBytes: fullCopies.bytes,
       fullCopyStoredBytes: fullCopies.storedBytes,
-      repairWaitsFor:
-        repairWaitsFor({ figure: weak, nodes, code, isRepairing: repair !== null, delayMs: input.repairDelayMs }) ||
-        (repair?.waitsFor ?? ''),
-      singleDriveAtRisk: code === null || code.m === 0 || needsEachDrive,
-      singleNodeAtRisk: code === null || code.keeps === 'drive' || needsSomeNode,
-      singleZoneAtRisk:
-        code === null ||
-        code.keeps === 'drive' ||
-        (placeable.some(({ zone }) => zone !== '') && code.keeps !== 'zone') ||
-        needsSomeNode ||
-        Object.keys(risk.zones).length > 0,
+      repairWaitsFor: names.inText(waitsFor || (repair?.waitsFor ?? '')),
+      singleDriveAtRisk: !survives.drive,
+      singleNodeAtRisk: !survives.node,
+      singleZoneAtRisk: !survives.zone,
     },
     metadata: {
       global: database(input.globalHealth(), verdicts.global),
       regional: database(refusal === '' ? metadata.health() : { state: 'away', reason: refusal }, verdicts.regional),
     },
-    warnings: [...input.warnings(), ...sharedOnOtherHosts(drives, input.nodeId)],
-    problems: input.problems().map(({ peer, kind, text, sinceMs }) => ({ peer, kind, text, sinceMs })),
+    warnings: warningsOf(findings, facts.self),
+    problems,
     rebalancing:
       rebalancing === null
         ? null
@@ -227,7 +172,7 @@ function assemble(
             leastBytes: rebalancing.leastBytes,
             movedBytes: rebalancing.movedBytes,
             bytesPerSecond: perSecond(rebalancing.movedBytes, rebalancing.elapsedMs),
-            waitsFor: rebalancing.waitsFor,
+            waitsFor: names.inText(rebalancing.waitsFor),
           },
     repair:
       repair === null
@@ -236,7 +181,7 @@ function assemble(
             doneBytes: repair.doneBytes,
             leftBytes: repair.leftBytes,
             bytesPerSecond: perSecond(repair.doneBytes, repair.elapsedMs),
-            waitsFor: repair.waitsFor,
+            waitsFor: names.inText(repair.waitsFor),
           },
     moveRate: moveRate ?? 0,
     rateWindows: windows.map((window) => ({ hours: windowName(window), rate: window.rate ?? 0 })),
@@ -245,19 +190,42 @@ function assemble(
   }
 }
 
-/**
- * Returns a warning for each file system that several drives of another node share, up to MAX_FILE_SYSTEM_WARNINGS.
- * This node's own drives are left out, because its health report already has their warnings.
- */
-const sharedOnOtherHosts = (drives: readonly DriveRecord[], self: NodeId): string[] =>
-  [
-    ...Map.groupBy(
-      drives.filter(({ nodeId, state, awayMs }) => nodeId !== self && state === 'active' && awayMs === null),
-      ({ nodeId }) => nodeId,
-    ),
-  ]
-    .flatMap(([nodeId, its]) => fileSystemWarnings(its, `node ${nodeId}`))
-    .slice(0, MAX_FILE_SYSTEM_WARNINGS)
+function shownNodes({ facts, names }: HealthNow, region: string, problems: readonly PeerProblem[]): Node[] {
+  const { members, nodes, drives, figure } = facts
+  // A drive that an operator has replaced or removed has the state `lost`. Show such a drive only while its data is
+  // being rebuilt, or while its node still reports it.
+  const announced = members.filter(isLive).flatMap((member) => member.drives.map(({ driveId }) => driveId))
+  const needed = new Set([...announced, ...figure.lostDrives])
+  const shownDrives = drives.filter(({ driveId, state }) => state !== 'lost' || needed.has(driveId))
+  const known = new Set([...nodes, ...shownDrives].map(({ nodeId }) => nodeId))
+  // Hide nodes that gossip still remembers, but that are neither alive nor in the database. If `nodes` is empty, the
+  // database has not answered yet, so hide nothing.
+  const shownMembers = members.filter(
+    (member) => member.self || isLive(member) || known.has(member.nodeId) || nodes.length === 0,
+  )
+  const paused = new Set<string>(nodes.filter(isInMaintenance).map(({ nodeId }) => nodeId))
+  return nodesOf(shownMembers, nodes, shownDrives, region, problems).map((node) => ({
+    ...node,
+    ...reachOf(node, facts, names),
+    name: names.node(node.id!),
+    inMaintenance: paused.has(node.id!),
+  }))
+}
+
+/** Gossip reaches a node through others, too. Its drives can only be used on a direct connection. */
+function reachOf(node: Node, { silent, reports }: HealthFacts, names: Names): Pick<Node, 'drives' | 'unreachable'> {
+  const nodeId = node.id as NodeId
+  const isSilent = silent.has(nodeId)
+  const drives = node.drives!.map(({ drain, ...drive }) => ({
+    ...drive,
+    state: isSilent && drive.state !== 'lost' ? 'offline' : drive.state,
+    drain: drain == null ? null : { ...drain, waitsFor: names.inText(drain.waitsFor!) },
+  }))
+  return {
+    drives,
+    unreachable: isSilent && node.state !== 'refused' && (node.state === 'alive' || reports.has(nodeId)),
+  }
+}
 
 const perSecond = (bytes: number, elapsedMs: number): number => Math.round((bytes * 1000) / Math.max(elapsedMs, 1))
 
@@ -297,19 +265,6 @@ function nodesOf(
 type DrivesByNode = ReadonlyMap<NodeId, readonly DriveRecord[]>
 
 const STATE_BY_LEASE = { held: 'suspect', expired: 'dead', released: 'left' } as const
-/**
- * The kinds of connection problems that count as a refusal: the other node is reachable, but is not accepted as a
- * member of the cluster.
- */
-const REFUSALS = new Set<PeerProblem['kind']>([
-  'wrong-secret',
-  'wrong-deployment',
-  'wrong-region',
-  'unregistered',
-  'removed',
-  'duplicate-node',
-  'protocol',
-])
 
 function registeredNode(
   { nodeId, zone, addrs, grpcAddr, version, lease }: NodeRecord,
@@ -318,7 +273,7 @@ function registeredNode(
   problems: readonly PeerProblem[],
 ): Node {
   const problem = lease === 'held' ? problemWith(nodeId, addrs, problems) : undefined
-  const state = problem !== undefined && REFUSALS.has(problem.kind) ? 'refused' : STATE_BY_LEASE[lease]
+  const state = problem !== undefined && isRefusal(problem) ? 'refused' : STATE_BY_LEASE[lease]
   return {
     id: nodeId,
     region,
@@ -342,7 +297,7 @@ function memberNode(
   const { nodeId, region, zone, addrs, grpcAddr, version, state, changedMs, drives } = member
   const announced = new Map(drives.map((drive) => [drive.driveId, drive]))
   const problem = problemWith(nodeId, addrs, problems)
-  const isRefused = problem !== undefined && REFUSALS.has(problem.kind)
+  const isRefused = problem !== undefined && isRefusal(problem)
   return {
     id: nodeId,
     region,
@@ -365,16 +320,15 @@ const isLive = ({ state }: Member): boolean => state === 'alive' || state === 's
 
 /**
  * Returns the connection problem that was reported for a node, under its id or one of its addresses. If there are
- * several, a refused connection (REFUSALS) is returned first.
+ * several, a refused connection is returned first.
  */
 function problemWith(
   nodeId: NodeId,
   addrs: readonly string[],
   problems: readonly PeerProblem[],
 ): PeerProblem | undefined {
-  const forms = new Set<string>([nodeId, ...addrs, ...addrs.map((addr) => `${addr}/p2p/${nodeId}`)])
-  const mine = problems.filter(({ peer }) => forms.has(peer))
-  return mine.find(({ kind }) => REFUSALS.has(kind)) ?? mine[0]
+  const mine = problems.filter((problem) => isAbout(problem, { nodeId, addrs }))
+  return mine.find(isRefusal) ?? mine[0]
 }
 
 function drivesOf(

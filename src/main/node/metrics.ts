@@ -8,12 +8,15 @@ import type { ReplicationLag } from '../features/replication/task.ts'
 import type { Member } from '../cluster/membership/contract.ts'
 import type { TransportStats } from '../cluster/transport/contract.ts'
 import type { RedundancyFigure } from '../health/redundancy-figure.ts'
+import type { Verdict } from '../health/verdict.ts'
 import type { LossRisk } from '../placement/loss-risk.ts'
 import { threadCpuClock } from '../observability/thread-cpu.ts'
 import type { MetricValues } from '../observability/thread-metrics.ts'
 
 export interface NodeMetricsSources {
   version: string
+  commit: string
+  health(): { verdict: Verdict; isReady: boolean }
   /** The metrics of each thread that serves requests. */
   threads(): Promise<MetricValues[]>
   engine(): EngineStats
@@ -68,10 +71,12 @@ const PROM_CLIENT_LAG = ['min', 'max', 'mean', 'stddev', 'p50', 'p90', 'p99'].ma
 export function nodeMetrics(sources: NodeMetricsSources, registry = new Registry()): () => Promise<string> {
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: MAX_TIMER_MS })
   for (const name of PROM_CLIENT_LAG) registry.removeSingleMetric(name)
-  settableGauge(registry, 'anvil_build_info', 'Always 1. The label is the version of this node', ['version'])([
-    [{ version: sources.version }, 1],
-  ])
+  settableGauge(registry, 'anvil_build_info', 'Always 1. The labels are the version and the commit of this node', [
+    'version',
+    'commit',
+  ])([[{ version: sources.version, commit: sources.commit }, 1]])
   const refreshes = [
+    health(registry, sources),
     threads(registry),
     engine(registry, sources),
     drives(registry, sources),
@@ -123,6 +128,33 @@ function table<T>(
   ]
   return (all) => {
     for (const { set, value } of columns) set(all.map((figures) => [labels(figures), value(figures)]))
+  }
+}
+
+const VERDICTS = ['ok', 'warning', 'critical']
+
+function health(registry: Registry, sources: NodeMetricsSources): Refresh {
+  const status = settableGauge(
+    registry,
+    'anvil_health_status',
+    'The verdict of the health checks: 0 ok, 1 warning, 2 critical',
+  )
+  const failing = settableGauge(
+    registry,
+    'anvil_health_check',
+    '1 for each health check that fails, and for each node or drive that it names. Absent while the check passes',
+    ['check', 'severity', 'subject'],
+  )
+  const ready = settableGauge(registry, 'anvil_ready', '1 if `/-/readyz` answers 200, 0 if not')
+  return () => {
+    const { verdict, isReady } = sources.health()
+    status([[{}, VERDICTS.indexOf(verdict.status)]])
+    ready([[{}, Number(isReady)]])
+    failing(
+      verdict.checks.flatMap(({ name: check, severity, subjects }) =>
+        (subjects.length === 0 ? ['cluster'] : subjects).map((subject) => [{ check, severity, subject }, 1] as const),
+      ),
+    )
   }
 }
 
@@ -413,7 +445,7 @@ function redundancy(registry: Registry, { risk, redundancy: figure }: NodeMetric
   const groups = settableGauge(
     registry,
     'anvil_groups_at_risk',
-    'Placement groups in danger. unreadable: their data cannot be read now. ' +
+    'Placement groups in danger. unreadable: they have objects that cannot be read now. ' +
       'next-drive: they can spare no further drive. unprotected: they have no parity',
     ['risk'],
   )

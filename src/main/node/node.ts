@@ -75,7 +75,7 @@ async function start(config: Config, options: NodeOptions, parts: StartedParts):
   const storage = await openStorage(base, station, options)
   const cluster = await joinCluster(base, station, storage)
   await watchEncryptionKeys(base, storage)
-  const condition = watchHealth(base, storage, cluster)
+  const condition = watchHealth(base, station, storage, cluster)
   const gateways = await createGateways(base, storage, cluster, condition)
   const background = createBackground(base, station, storage, cluster, gateways)
   const node: NodeParts = { ...base, ...station, ...storage, ...cluster, ...condition, ...gateways, ...background }
@@ -111,6 +111,8 @@ async function serve(
   await further.start()
   await provision?.(node)
   await retrying(() => createFirstBuckets(config, storage.directory, store, logger))
+  await node.health.start()
+  gateways.update({ drives: node.view(), probes: node.health.look() })
   let port = 0
   const consolePort =
     (await consoleSite?.listen({
@@ -130,8 +132,9 @@ async function serve(
 }
 
 /** Lets running requests end first. Then stops all parts in the reverse order of their start. */
-async function stop({ parts, state, journal, name, peers, gateways }: NodeParts): Promise<void> {
+async function stop({ parts, state, journal, name, peers, gateways, health }: NodeParts): Promise<void> {
   state.draining = true
+  health.look()
   journal.note({ kind: 'node-stopped', text: `${name} stops` })
   // `leave` tells the other nodes to start no new writes to this node's drives. Their running reads and writes can
   // continue until `stopAll` closes the connections.

@@ -19,7 +19,7 @@ import { StartError } from './start-error.ts'
 import type { Transport } from '../cluster/transport/contract.ts'
 import type { NodeIdentity } from '../cluster/transport/identity.ts'
 import { startTransport } from '../cluster/transport/index.ts'
-import { VERSION } from './version.ts'
+import { FULL_VERSION } from './version.ts'
 
 /** How long a starting node waits for the other running nodes to answer. */
 const PEER_WAIT_MS = 3000
@@ -138,7 +138,7 @@ export async function joinPeers(options: PeersOptions): Promise<Peers> {
         zone,
         addrs: port.publicAddrs,
         grpcAddr: config.publicGrpcAddr,
-        version: VERSION,
+        version: FULL_VERSION,
         startedMs: Date.now(),
         drives: announcementOf(local.all),
       },

@@ -60,6 +60,13 @@ export class RegionTraffic {
     return { nodes: 1 + answered.length, steps: together([this.#own.after(ms), ...answered]) }
   }
 
+  /** Counts this node's requests in the time steps that ended after `ms`. */
+  ownAfter(ms: number): { requests: number; errors: number } {
+    const steps = this.#own.after(ms)
+    const sum = (field: 'requests' | 'errors'): number => steps.reduce((all, step) => all + step[field], 0)
+    return { requests: sum('requests'), errors: sum('errors') }
+  }
+
   stop(): Promise<void> {
     this.#stopped = true
     if (this.#timer !== null) clearTimeout(this.#timer)

@@ -57,7 +57,8 @@ export function countRequest(
   counts.sentBytes += sentBytes
   if (aborted) return
   counts.requests++
-  if (status >= 500) counts.errors++
+  // 501 means that the client asks for something that Anvil does not have.
+  if (status >= 500 && status !== 501) counts.errors++
   counts.durations[bucketOf(durationMs)]!++
 }
 

@@ -37,7 +37,7 @@ const emptied: Fault = {
         await stage.start(i)
         const [empty] = (await status(node)).drives
         if (empty?.state !== 'offline') stage.findings.add('an empty folder taken for a drive', JSON.stringify(empty))
-        await stage.sleep(ms)
+        await stage.verdicts.endure(ms, { checks: ['drive-down'], about: [i] })
         await node.admin('drive', 'replace', drive)
         await until('the new drive is online', async () => (await status(node)).drives[0]?.state === 'online', {
           timeoutMs: PATIENCE_MS,
@@ -78,7 +78,7 @@ export async function swapDisk(stage: Stage, i: number, emptyMs = 0): Promise<vo
   // the small drive is a link
   const disk = realpathSync(path)
   renameSync(disk, `${disk}.out`)
-  await stage.sleep(emptyMs)
+  await stage.verdicts.endure(emptyMs, { checks: ['drive-down'], about: [i] })
   mkdirSync(disk)
   await node.admin('drive', 'replace', path)
   await until(
@@ -114,7 +114,7 @@ const full: Fault = {
         const { stdout } = await outcomeOf('df', ['--output=avail', '-B1', node.drives[0]!])
         const bytes = Math.max(0, Number(stdout.split('\n')[1]) - left)
         await outcomeOf('fallocate', ['-l', String(bytes), ballast])
-        await stage.sleep(ms)
+        await stage.verdicts.endure(ms, { checks: ['drive-full'], about: [i] })
         if (killed) {
           await stage.kill(i)
           await stage.start(i)

@@ -9,6 +9,8 @@ export interface Fault {
   alone?: boolean
   /** No campaign goes without it. @default false */
   always?: boolean
+  /** It cuts or slows links, so that any node may seem to be away. @default false */
+  isOfNetwork?: boolean
   /** @default always */
   possible?(stage: Stage): boolean
   /** Draws all that it needs before its first wait. */

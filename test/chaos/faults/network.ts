@@ -1,6 +1,7 @@
 /** Hosts that do not hear each other, or not all. Every node goes on hearing Postgres and the clients. */
 import type { Undo } from '../network.ts'
 import type { Stage } from '../stage.ts'
+import type { Expected } from '../verdicts.ts'
 import { type Fault, freeNodes, named, type Planned } from './fault.ts'
 
 const halves: Fault = {
@@ -18,6 +19,7 @@ const halves: Fault = {
       false,
       ms,
       () => stage.network!.cut(here, there),
+      { checks: ['node-unreachable'], about: stage.all },
     )
   },
 }
@@ -31,8 +33,14 @@ const isolated: Fault = {
     if (here === null) return null
     const there = stage.all.filter((i) => !here.includes(i))
     // two of them go on writing with a code of their own, and the others cannot read that
-    return planned(stage, `${named(here)} cut off from the other nodes for ${ms} ms`, here, here.length === 1, ms, () =>
-      stage.network!.cut(here, there),
+    return planned(
+      stage,
+      `${named(here)} cut off from the other nodes for ${ms} ms`,
+      here,
+      here.length === 1,
+      ms,
+      () => stage.network!.cut(here, there),
+      { checks: ['node-unreachable'], about: here },
     )
   },
 }
@@ -55,6 +63,7 @@ const oneWay: Fault = {
       true,
       ms,
       () => stage.network!.deafen(here[0]!, others),
+      { checks: ['node-unreachable'], about: here },
     )
   },
 }
@@ -106,6 +115,7 @@ const delay: Fault = {
 
 export const networkFaults: readonly Fault[] = [halves, isolated, oneWay, loss, delay].map((fault) => ({
   ...fault,
+  isOfNetwork: true,
   possible: (stage) => stage.network !== null && (fault.possible?.(stage) ?? true),
 }))
 
@@ -116,6 +126,7 @@ function planned(
   survivable: boolean,
   ms: number,
   apply: () => Promise<Undo>,
+  expected?: Expected,
 ): Planned {
   return {
     text,
@@ -123,7 +134,7 @@ function planned(
     survivable,
     async play() {
       const undo = await apply()
-      await stage.sleep(ms)
+      await (expected === undefined ? stage.sleep(ms) : stage.verdicts.endure(ms, expected))
       await undo()
     },
   }

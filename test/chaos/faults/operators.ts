@@ -149,6 +149,7 @@ const hostLost: Fault = {
         const { nodeId } = await identityOf(stage, i)
         await stage.kill(i)
         const remove = (): Promise<string> => stage.node(other).admin('node', 'remove', nodeId, '--force')
+        await stage.verdicts.endure(0, { checks: ['node-down'], about: [i] })
         if (removedFirst) await remove()
         await stage.sleep(ms)
         await startNewHost(stage, i, other)

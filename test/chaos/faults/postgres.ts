@@ -1,7 +1,6 @@
 /** The servers of the metadata die, stop and hang. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { TIMELINE } from '../../../src/main/metadata/region/identity.ts'
 import { status } from '../../e2e/status.ts'
 import type { TestPostgres } from '../../support/postgres.ts'
@@ -16,7 +15,7 @@ const killed: Fault = {
     const ms = random.between(0, 8000)
     return planned(stage, `kill -9 Postgres, back after ${ms} ms`, async () => {
       await stage.cluster.postgres.kill9()
-      await stage.sleep(ms)
+      await stage.verdicts.endure(ms, { checks: ['database-away'] })
       await stage.cluster.postgres.restart()
     })
   },
@@ -81,7 +80,9 @@ const paused: Fault = {
   weight: 2,
   draw(stage, random) {
     const ms = random.between(500, 16_000)
-    return planned(stage, `SIGSTOP Postgres for ${ms} ms`, () => pause(stage.cluster.postgres, ms))
+    return planned(stage, `SIGSTOP Postgres for ${ms} ms`, () =>
+      pause(stage.cluster.postgres, () => stage.verdicts.endure(ms, { checks: ['database-away', 'database-slow'] })),
+    )
   },
 }
 
@@ -150,9 +151,10 @@ const globalAway: Fault = {
       nodes: [GLOBAL],
       survivable: true,
       async play() {
-        if (hangs) return pause(stage.globalDatabase, ms)
+        const endure = (): Promise<void> => stage.verdicts.endure(ms, { checks: ['global-database-away'] })
+        if (hangs) return pause(stage.globalDatabase, endure)
         await stage.globalDatabase.kill9()
-        await stage.sleep(ms)
+        await endure()
         await stage.globalDatabase.restart()
       },
     }
@@ -183,6 +185,7 @@ function planned(stage: Stage, text: string, play: Planned['play']): Planned | n
 /** As an operator does, who has seen that the database is the right one. */
 export async function confirmRemoval(stage: Stage): Promise<void> {
   await untilPaused(stage, true)
+  await stage.verdicts.endure(0, { checks: ['removal-paused'] })
   await stage.cluster.first.adminSocket('POST', '/removal/confirm')
   await untilPaused(stage, false)
 }
@@ -214,10 +217,10 @@ const untilVerdict = (stage: Stage): Promise<string> =>
     { timeoutMs: RECOVERY_MS },
   )
 
-async function pause(postgres: TestPostgres, ms: number): Promise<void> {
+async function pause(postgres: TestPostgres, meanwhile: () => Promise<void>): Promise<void> {
   const pids = serverPids(postgres)
   signal(pids, 'SIGSTOP')
-  await sleep(ms)
+  await meanwhile()
   signal(pids, 'SIGCONT')
 }
 

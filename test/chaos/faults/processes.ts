@@ -106,7 +106,7 @@ function away(stage: Stage, random: Random, count: number, ms: number, how: 'kil
     survivable: count <= LOSSES,
     async play() {
       await Promise.all(nodes.map((i) => (how === 'SIGTERM' ? stage.stop(i) : stage.kill(i))))
-      await stage.sleep(ms)
+      await stage.verdicts.endure(ms, { checks: ['node-down'], about: nodes })
       await Promise.all(nodes.map((i) => stage.start(i)))
     },
   }
@@ -121,7 +121,7 @@ function hang(stage: Stage, random: Random, count: number, ms: number): Planned 
     survivable: count <= LOSSES,
     async play() {
       nodes.forEach((i) => stage.pause(i))
-      await stage.sleep(ms)
+      await stage.verdicts.endure(ms, { checks: ['node-down'], about: nodes })
       nodes.forEach((i) => stage.resume(i))
     },
   }

@@ -63,6 +63,7 @@ export const rot: Fault = {
           await stage.start(i)
         }
         await scrubbed(node)
+        if (!indexLost) await stage.verdicts.endure(0, { checks: ['drive-errors'], about: [i] })
         await untilGood(stage, drive, rotten)
         await stage.untilWhole(PATIENCE_MS)
         const found = reported(stage, rotten)

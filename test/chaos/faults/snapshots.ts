@@ -33,7 +33,7 @@ const olderDatabase = (kind: 'regional' | 'global'): Fault => ({
           try {
             const Objects = random.some([...stage.store.histories.keys()], 50).map((Key) => ({ Key }))
             if (kind === 'regional') await s3.send(new DeleteObjectsCommand({ Bucket: BUCKET, Delete: { Objects } }))
-            await stage.sleep(forMs)
+            await stage.verdicts.endure(forMs, { checks: ['database-restored'] })
           } finally {
             await swap()
           }

@@ -3,6 +3,7 @@ import { compose } from './compose.ts'
 import { composeHa } from './compose-ha.ts'
 import { containerAlone } from './container-alone.ts'
 import { growth } from './growth.ts'
+import { incidents } from './incidents.ts'
 import { ipv6 } from './ipv6.ts'
 import { lateLink } from './late-link.ts'
 import { lostHost } from './lost-host.ts'
@@ -45,6 +46,7 @@ const scenarios: Record<Kind, Scenario[]> = {
     publishedPorts(asProcesses),
     ipv6(asProcesses),
     partition(asProcesses),
+    incidents,
     operatorsDay(asProcesses),
     upgrade(asProcesses),
     ...withMirror(asProcesses),

@@ -52,6 +52,7 @@ before(async () => {
     logger: pino({ level: 'silent' }),
     directory: harness.directory,
     status: () => assert.fail('nobody asks for the status'),
+    mayStop: () => assert.fail('nobody asks whether a node may stop'),
     metadata: { journal: { list: () => assert.fail('nobody asks for events') } },
     gateway: () => Promise.resolve(harness.gateway),
   })

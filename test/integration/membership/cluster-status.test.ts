@@ -7,7 +7,10 @@ import { randomBytes, randomUUID } from 'node:crypto'
 import { after, before, test, type TestContext } from 'node:test'
 import { pino } from 'pino'
 import { clusterTable } from '../../../src/main/cli/cluster/table.ts'
-import { RegionRedundancy } from '../../../src/main/health/redundancy-figure.ts'
+import { damageOf } from '../../../src/main/health/damage.ts'
+import type { LiveFacts } from '../../../src/main/health/facts.ts'
+import { HealthMonitor } from '../../../src/main/health/monitor.ts'
+import { RegionRedundancy, repairWaitsFor } from '../../../src/main/health/redundancy-figure.ts'
 import { sumOfRisks } from '../../../src/main/placement/loss-risk.ts'
 import { clusterStatusSource } from '../../../src/main/node/cluster-status.ts'
 import type { ClusterStatus__Output } from '../../../src/main/grpc/generated/anvil/v1/ClusterStatus.ts'
@@ -20,10 +23,7 @@ import { DEPLOYMENT, openTransport, type TestTransportOptions } from '../../supp
 import { until } from '../../support/until.ts'
 
 const verdict = { protection: 'has a synchronous standby', hostsMayFail: null, warning: '' }
-const UNMIRRORED = {
-  mirror: { refresh: () => Promise.resolve(), verdicts: () => ({ global: verdict, regional: verdict }) },
-  refusal: () => '',
-}
+const verdicts = { global: verdict, regional: verdict }
 let database: TestMetadata
 before(async () => {
   database = await startMetadata()
@@ -60,22 +60,41 @@ async function node(
     record: { processId, region: 'test', startedMs: Date.now(), drives, ...record },
   })
   t.after(() => membership.leave())
+  const live = (): LiveFacts => ({
+    members: membership.members,
+    problems: membership.problems,
+    answers: (other) => membership.members.some((member) => member.nodeId === other && member.state === 'alive'),
+    reachable: [],
+    placeable: [],
+    code: null,
+    refusesUnprotected: false,
+    databaseAway: '',
+    protection: verdicts,
+    isStopping: false,
+    isAddressFixed: false,
+    own: [],
+  })
   const status = clusterStatusSource({
-    ...UNMIRRORED,
+    mirror: { verdicts: () => verdicts },
+    refusal: () => '',
     packetBytes: () => [],
     deploymentId: DEPLOYMENT,
     region: 'test',
-    nodeId,
     embedded: false,
     metadata,
     globalHealth: () => ({ state: 'ok', reason: '' }),
-    members: () => membership.members,
-    problems: () => membership.problems,
-    placeable: () => [],
-    code: () => null,
-    redundancy: new RegionRedundancy({ metadata, readable: () => [], code: () => null, risk: () => sumOfRisks([]) }),
     repairDelayMs: 0,
-    warnings: () => [],
+    health: new HealthMonitor({
+      self: nodeId,
+      metadata,
+      live,
+      logger: pino({ level: 'silent' }),
+      redundancy: new RegionRedundancy({ metadata, readable: () => [], code: () => null, risk: () => sumOfRisks([]) }),
+      risks: { isCurrent: true },
+      calls: { handle() {}, callEach: () => assert.fail('the database answers') },
+      isQuiet: () => true,
+      refreshLive: () => Promise.resolve(),
+    }),
   })
   return {
     nodeId,
@@ -120,7 +139,9 @@ test('a node with another secret is refused, not alive, as the others see it and
       assert.ok(await both(one), detail())
       assert.match(
         await one.table(),
-        new RegExp(`${stranger.nodeId} +refused[^]*node ${stranger.nodeId} .*ANVIL_CLUSTER_SECRET differs`),
+        new RegExp(
+          `node-refused[^]*node ${stranger.nodeId} .*ANVIL_CLUSTER_SECRET differs[^]*${stranger.nodeId} +refused`,
+        ),
       )
     }
     await until(
@@ -177,7 +198,6 @@ test('a repair that stands still does not hide for which drive it waits, and for
   const { metadata } = database
   const drive = { driveId: randomId<DriveId>(), nodeId: 'away' as NodeId, path: '/mnt/c', totalBytes: 1 }
   await metadata.drives.register(drive)
-  await metadata.dataMoves.noteRepair(1000, 'drives that are away')
   const absent = (await metadata.drives.list()).filter(({ driveId }) => driveId === drive.driveId)
   const last = {
     groups: 1,
@@ -189,24 +209,10 @@ test('a repair that stands still does not hide for which drive it waits, and for
     leastSpare: 1,
     lostDrives: [],
     absent,
+    damage: damageOf([], new Map()),
   }
-  const status = clusterStatusSource({
-    ...UNMIRRORED,
-    packetBytes: () => [],
-    deploymentId: DEPLOYMENT,
-    region: 'test',
-    nodeId: drive.nodeId,
-    embedded: false,
-    metadata,
-    globalHealth: () => ({ state: 'ok', reason: '' }),
-    members: () => [],
-    problems: () => [],
-    placeable: () => [],
-    code: () => null,
-    redundancy: { refresh: () => Promise.resolve(last), last, risk: sumOfRisks([]) },
-    repairDelayMs: 900_000,
-    warnings: () => [],
-  })
-  const table = clusterTable((await status()) as ClusterStatus__Output, Date.now()).join('\n')
-  assert.match(table, /the repair waits for drive \/mnt\/c to come back, for 15 ?m/)
+  assert.match(
+    repairWaitsFor({ figure: last, nodes: [], code: null, isRepairing: true, delayMs: 900_000 }),
+    /^drive \w+ \(\/mnt\/c\) to come back, for 15 ?m/,
+  )
 })

@@ -58,6 +58,7 @@ export const SLOW_FILES: readonly string[] = [
   'test/e2e/gateway-threads.test.ts',
   'test/e2e/gc.test.ts',
   'test/e2e/glibc.test.ts',
+  'test/e2e/health.test.ts',
   'test/e2e/grpc-clients.test.ts',
   'test/e2e/grpc-cluster.test.ts',
   'test/e2e/grpc-objects.test.ts',

@@ -43,7 +43,7 @@ export function EventsPage(): VNode {
                           {new Date(event.timeMs).toTimeString().slice(0, 8)}
                         </time>
                         <Icon name={iconOf(event.kind)} class={moodOf(event.kind)} />
-                        <span title={event.text}>{shortened(event.text)}</span>
+                        <span title={event.text}>{shortened(event.namedText)}</span>
                       </div>
                     </li>
                   )

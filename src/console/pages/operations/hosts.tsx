@@ -9,6 +9,7 @@ import {
   driveHealth,
   nodeHealth,
   nodeName,
+  nodeState,
 } from '../../api/cluster.ts'
 import { spaceOf } from '../../../shared/file-systems.ts'
 import { session } from '../../api/session.ts'
@@ -120,7 +121,9 @@ function Host({ node, opens, reload }: { node: ClusterNode; opens: boolean; relo
             {[
               zone !== '' && `zone ${zone}`,
               `version ${version}`,
-              changedMs > 0 && `${state} since ${ago(changedMs).replace(' ago', '')}`,
+              nodeState(node) === state
+                ? changedMs > 0 && `${state} since ${ago(changedMs).replace(' ago', '')}`
+                : nodeState(node),
               `…${id.slice(-8)}`,
             ]
               .filter(Boolean)

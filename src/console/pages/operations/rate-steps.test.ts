@@ -8,5 +8,8 @@ test('each step of the slider is a rate of its own, and leads back to the step',
     rates.map(stepOf),
     rates.map((_, step) => step),
   )
-  assert.deepEqual([rates[0], rates[4], rates[STEPS - 1], rates[STEPS]], [1e6, 1e7, 1e10, null])
+  assert.deepEqual(
+    [rates[0], rates[4], rates[STEPS - 1], rates[STEPS]],
+    [2 ** 20, 10 * 2 ** 20, 10_000 * 2 ** 20, null],
+  )
 })

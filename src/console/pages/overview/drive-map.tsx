@@ -1,6 +1,6 @@
 /** A map of all drives, grouped by zone and host. The filled part of a drive shows its used space. */
 import type { VNode } from 'preact'
-import { type ClusterNode, type Drive, driveHealth, nodeHealth, nodeName } from '../../api/cluster.ts'
+import { type ClusterNode, type Drive, driveHealth, nodeHealth, nodeName, nodeState } from '../../api/cluster.ts'
 import { bytes, count, percent } from '../../ui/format.ts'
 
 export function DriveMap({ nodes }: { nodes: readonly ClusterNode[] }): VNode {
@@ -36,7 +36,9 @@ export function DriveMap({ nodes }: { nodes: readonly ClusterNode[] }): VNode {
                     <a href="/operations" class="row">
                       <span class={`status ${nodeHealth(node)}`} />
                       <span class="cut">{nodeName(node)}</span>
-                      {node.state !== 'alive' && <span class="badge bad">{node.state}</span>}
+                      {nodeState(node) !== 'alive' && (
+                        <span class={`badge ${node.inMaintenance ? 'warn' : 'bad'}`}>{nodeState(node)}</span>
+                      )}
                     </a>
                     <ul class="drives" aria-label={count(node.drives.length, 'drive')}>
                       {node.drives.map((drive) => (

@@ -1,14 +1,13 @@
-/** The state of the region: warnings, traffic, drives and redundancy. */
+/** The state of the region: health, traffic, drives and redundancy. */
 import type { VNode } from 'preact'
-import { type ClusterStatus, clusterState, driveHealth, shortened } from '../../api/cluster.ts'
+import { type ClusterStatus, clusterState, shortened } from '../../api/cluster.ts'
 import { spaceOf } from '../../../shared/file-systems.ts'
 import { Icon } from '../../ui/icons.tsx'
 import { bytes, count, duration, number, percent } from '../../ui/format.ts'
 import { useLoad } from '../../ui/load.ts'
 import { Page, Shown } from '../../ui/page.tsx'
-import { advise, ONE_HOST } from './advice.ts'
 import { DriveMap } from './drive-map.tsx'
-import { InviteButton } from './invitation.tsx'
+import { HealthChecks } from './health-checks.tsx'
 import { Traffic } from './traffic.tsx'
 
 const LOOK_MS = 5000
@@ -21,7 +20,7 @@ export function OverviewPage(): VNode {
         {(state) => (
           <div class="stack cards overview">
             <Headline state={state} />
-            <Warnings state={state} />
+            <HealthChecks checks={state.health.checks} />
             <Traffic />
             <DriveMap nodes={state.nodes} />
             <div class="pair">
@@ -35,23 +34,11 @@ export function OverviewPage(): VNode {
   )
 }
 
-function Headline({ state: { nodes, redundancy, warnings, repair } }: { state: ClusterStatus }): VNode {
+function Headline({ state: { nodes, redundancy, health: verdict, repair } }: { state: ClusterStatus }): VNode {
   const drives = nodes.flatMap((node) => node.drives)
-  const broken = drives.filter((drive) => driveHealth(drive) === 'bad').length
   const { total, used } = spaceOf(nodes)
-  const urgent = redundancy.singleDriveAtRisk || redundancy.code === ''
-  const [health, title] =
-    redundancy.groupsUnreadable > 0
-      ? (['bad', 'Some objects cannot be read'] as const)
-      : urgent
-        ? (['bad', 'Data is at risk'] as const)
-        : (redundancy.objectsBelowFull > 0 || repair !== null) && redundancy.repairWaitsFor === ''
-          ? (['warn', 'Data is being repaired'] as const)
-          : broken > 0
-            ? (['warn', `${count(broken, 'drive')} of ${drives.length} ${broken === 1 ? 'is' : 'are'} away`] as const)
-            : redundancy.objectsBelowFull > 0
-              ? (['warn', 'The repair waits'] as const)
-              : (['good', warnings.length === 0 ? 'Everything is fine' : 'All drives are online'] as const)
+  const health = verdict.status === 'ok' ? 'good' : verdict.status === 'critical' ? 'bad' : 'warn'
+  const title = verdict.status === 'ok' ? 'Everything is fine' : verdict.checks[0]!.summary
   return (
     <section class="headline" aria-label="State">
       <span class={`dot ${health}`}>
@@ -86,32 +73,6 @@ function Headline({ state: { nodes, redundancy, warnings, repair } }: { state: C
           <i style={{ width: `${(used / Math.max(1, total)) * 100}%` }} />
         </div>
       </div>
-    </section>
-  )
-}
-
-function Warnings({ state }: { state: ClusterStatus }): VNode | null {
-  const problems = [
-    ...state.warnings,
-    ...state.problems.map(({ peer, text }) => `${peer}: ${text}`),
-    ...state.nodes.filter(({ problem }) => problem !== '').map(({ problem }) => problem),
-  ]
-  if (problems.length === 0) return null
-  return (
-    <section class="card" aria-label="Warnings">
-      {problems.map((text) => {
-        const advice = advise(text)
-        return (
-          <div key={text} class="setting warning">
-            <Icon name="warning" />
-            <div class="about">
-              <b>{shortened(text[0]!.toUpperCase() + text.slice(1))}</b>
-              {advice !== '' && <p>{advice}</p>}
-            </div>
-            {ONE_HOST.test(text) && <InviteButton />}
-          </div>
-        )
-      })}
     </section>
   )
 }

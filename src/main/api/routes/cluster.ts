@@ -29,6 +29,9 @@ const drive = object({
 })
 const node = object({
   id: text(),
+  name: long('Its host name. Nodes with the same one have the end of their id added.'),
+  unreachable: flag('It runs, but the node that answers cannot use its drives.'),
+  inMaintenance: flag(),
   region: text(),
   zone: text(),
   addrs: list(long()),
@@ -50,11 +53,22 @@ const database = object({
   unprotected: flag('It is your own server, and Anvil sees neither a mirror nor a synchronous standby of it.'),
 })
 
+const healthCheck = object({
+  name: text({ about: 'Such as node-down.' }),
+  severity: text({ about: 'critical, warning, or notice, which does not change the status.' }),
+  summary: long(),
+  details: list(long()),
+  subjects: list(long('The name of a node or drive that it is about.')),
+  atRisk: long(),
+  next: long('What to do, with the command.'),
+})
+
 /** The same fields as in `anvil cluster status --json`. proto/anvil/v1/cluster.proto explains the fields. */
 export const clusterStatus = object({
   deploymentId: text(),
   region: text(),
   nodeId: text({ about: 'The node that answers.' }),
+  health: object({ status: text({ about: 'ok, warning or critical.' }), checks: list(healthCheck) }),
   nodes: list(node),
   redundancy: object({
     code: text({ about: 'The erasure code of new objects, as K+M. Empty if no object can be written.' }),
@@ -65,7 +79,7 @@ export const clusterStatus = object({
     singleDriveAtRisk: flag('The loss of one drive could lose data now.'),
     singleNodeAtRisk: flag(),
     singleZoneAtRisk: flag(),
-    groupsUnreadable: number('Placement groups whose objects cannot be read now.'),
+    groupsUnreadable: number('Placement groups with objects that cannot be read now.'),
     repairWaitsFor: waitsFor,
     fullCopyBytes: number('The bytes of small objects that are stored as full copies.'),
     fullCopyStoredBytes: number('The bytes that all their copies take on the drives.'),
@@ -89,13 +103,15 @@ export const event = object({
   nodeId: text({ about: 'The node that recorded the event. Empty for a change by an operator.' }),
   kind: text(),
   text: long(),
+  nodeName: long(),
+  namedText: long('The text with the names of nodes and drives instead of their ids.'),
   details: record(either(long(), number())),
 })
 
 export const step = object({
   endMs: integer(),
   requests: integer(),
-  errors: integer({ about: 'Answers with status 500 or above.' }),
+  errors: integer({ about: 'Answers with status 500 or above, except 501.' }),
   receivedBytes: integer(),
   sentBytes: integer(),
   p50Ms: number(),
@@ -115,7 +131,7 @@ export const invitation = object({
 export const clusterRoutes: Routes = {
   GetStatus: route({
     at: 'GET /cluster',
-    summary: 'Nodes, drives, redundancy, databases and warnings',
+    summary: 'Health, nodes, drives, redundancy and databases',
     access: 'operators',
     result: clusterStatus,
     run: ({ cluster }) => cluster.status(),

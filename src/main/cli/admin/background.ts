@@ -1,11 +1,12 @@
 /** The commands `anvil admin status`, `background` and `scrub`. They ask the running node of this host. */
 import type { Command } from 'commander'
-import { formatCount } from '../../../shared/amounts.ts'
-import type { HealthReport } from '../../node/health.ts'
+import { formatBytes, formatCount } from '../../../shared/amounts.ts'
+import type { HealthReport } from '../../node/node-health.ts'
 import type { Maintenance } from '../../maintenance/maintenance.ts'
 import type { MirrorStatus } from '../../mirror/mirror.ts'
 import { requireConfig } from './databases.ts'
 import { askNode } from '../node-status.ts'
+import { healthLines, labelled } from '../cluster/health-lines.ts'
 import { fullCopyLines } from '../cluster/table.ts'
 import { printJson, printLine, printRows } from '../output.ts'
 
@@ -28,7 +29,8 @@ interface NodeStatus {
     ioErrors: number
   }[]
   engine: Record<string, number>
-  metadata: Record<string, number>
+  /** null while the database is away. */
+  metadata: Record<string, number> | null
   /**
    * The total size of the small objects that are stored as full copies instead of erasure-coded (`bytes`), and the
    * space that all their copies take (`storedBytes`). Nodes of older versions do not send this field.
@@ -41,9 +43,6 @@ interface NodeStatus {
    */
   metadataCopies: MirrorStatus | null
 }
-
-const GIB = 2 ** 30
-const gib = (bytes: number): string => (bytes / GIB).toFixed(1)
 
 const ask = async (method: 'GET' | 'POST', path: string): Promise<unknown> => {
   const { config } = requireConfig({ mayGenerate: false })
@@ -93,16 +92,19 @@ export function addBackgroundCommands(admin: Command): void {
 }
 
 function printStatus({ health, drives, driveStats, metadata, metadataCopies, fullCopies }: NodeStatus): void {
-  printLine(`node      ${health.status}, version ${health.version}, code ${health.code ?? 'none'}`)
-  printLine(`metadata  ${health.metadata.state}${health.metadata.reason === '' ? '' : `: ${health.metadata.reason}`}`)
-  if (metadataCopies !== null) printLine(`metadata  ${mirrorText(metadataCopies)}`)
-  printLine(
-    `counts    ${Object.entries(metadata)
-      .map(([name, value]) => `${name} ${value}`)
-      .join(', ')}`,
-  )
-  for (const line of fullCopyLines(fullCopies?.bytes ?? 0, fullCopies?.storedBytes ?? 0)) printLine(`space     ${line}`)
-  for (const warning of health.warnings) printLine(`warning   ${warning}`)
+  const counts = Object.entries(metadata ?? {}).map(([name, value]) => `${name} ${value}`)
+  const lines = [
+    ...labelled('node', [`${health.name ?? 'this one'}, version ${health.version}, code ${health.code ?? 'none'}`]),
+    // The node that runs may be of an earlier version than this command.
+    ...(health.verdict === undefined ? labelled('warning', health.warnings) : healthLines(health.verdict)),
+    ...labelled('metadata', [
+      `${health.metadata.state}${health.metadata.reason === '' ? '' : `: ${health.metadata.reason}`}`,
+    ]),
+    ...labelled('metadata', metadataCopies === null ? [] : [mirrorText(metadataCopies)]),
+    ...labelled('counts', counts.length === 0 ? [] : [counts.join(', ')]),
+    ...labelled('space', fullCopyLines(fullCopies?.bytes ?? 0, fullCopies?.storedBytes ?? 0)),
+  ]
+  for (const line of lines) printLine(line)
   printLine('')
   const stats = new Map(driveStats.map((one) => [one.driveId, one]))
   printRows(
@@ -111,14 +113,14 @@ function printStatus({ health, drives, driveStats, metadata, metadataCopies, ful
       return {
         path: drive.path,
         state: drive.state,
-        liveGiB: gib(one?.liveBytes ?? 0),
-        freeGiB: gib(drive.freeBytes),
-        totalGiB: gib(drive.totalBytes),
+        stored: formatBytes(one?.liveBytes ?? 0),
+        free: formatBytes(drive.freeBytes),
+        size: formatBytes(drive.totalBytes),
         shards: one?.shards ?? 0,
         errors: (one?.crcErrors ?? 0) + (one?.ioErrors ?? 0),
       }
     }),
-    ['path', 'state', 'liveGiB', 'freeGiB', 'totalGiB', 'shards', 'errors'],
+    ['path', 'state', 'stored', 'free', 'size', 'shards', 'errors'],
   )
 }
 

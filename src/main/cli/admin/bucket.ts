@@ -1,5 +1,6 @@
 /** The `anvil admin bucket` commands. */
 import type { Command } from 'commander'
+import { formatBytes } from '../../../shared/amounts.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
 import {
   deleteBucketPolicy,
@@ -11,7 +12,7 @@ import {
 import { addImportCommands } from './other-stores/bucket-import.ts'
 import { addReplicationCommands } from './other-stores/bucket-replication.ts'
 import { withDirectory } from './databases.ts'
-import { printLine, printRows } from '../output.ts'
+import { printJson, printLine, printRows } from '../output.ts'
 import { addQuotaOptions, type QuotaOptions, quotaOf, quotaText } from './quota.ts'
 import { withRegion } from './region-metadata.ts'
 
@@ -27,7 +28,7 @@ export function addBucketCommands(admin: Command): void {
   const bucket = admin.command('bucket').description('buckets of the deployment')
   bucket
     .command('list')
-    .description('all buckets, with the objects and bytes of those in this region')
+    .description('all buckets, with the objects and sizes of those in this region')
     .option('--tenant <name>', 'only of this tenant')
     .option('--json', 'print JSON')
     .action(async ({ tenant, json }: { tenant?: string; json?: boolean }) => {
@@ -42,10 +43,10 @@ export function addBucketCommands(admin: Command): void {
           bytes: usage.get(each.id)?.bytes ?? null,
         }))
       })
+      if (json) return printJson(rows)
       printRows(
-        rows,
-        ['name', 'tenant', 'region', 'publicAccess', 'defaultEncryption', 'objects', 'bytes', 'quota', 'createdAt'],
-        { json },
+        rows.map((row) => ({ ...row, size: row.bytes === null ? null : formatBytes(row.bytes) })),
+        ['name', 'tenant', 'region', 'publicAccess', 'defaultEncryption', 'objects', 'size', 'quota', 'createdAt'],
       )
     })
   bucket

@@ -8,11 +8,12 @@ import type { RegionMetadata } from '../../metadata/region/whole-region.ts'
 import { beginDrain, cancelDrain, driveToDrain, nodeToDrain, type DrainTarget } from '../../admin/drains.ts'
 import { setRate } from '../../admin/rates.ts'
 import { isId128 } from '../../../shared/ids.ts'
-import { drainText } from '../cluster/table.ts'
+import { drainText, driveName } from '../cluster/table.ts'
 import type { ClusterClient } from '../cluster/grpc-client.ts'
 import { operatorName } from '../operator.ts'
 import { printLine } from '../output.ts'
 import { withProgress } from '../progress.ts'
+import { withNames } from './named.ts'
 import { type GivenRate, RATE_OPTION } from './rate.ts'
 import { ANSWER_MS, type NodeAddress, withMetadata, withOperatedRegion } from './region-metadata.ts'
 
@@ -27,6 +28,8 @@ interface DrainOptions extends NodeAddress {
 interface Target extends DrainTarget {
   /** The instruction that tells the operator how to remove the drive or node once it is empty. */
   next: string
+  /** `name` without the id. */
+  shown: string
 }
 
 type Find = (metadata: RegionMetadata, stateDir: string) => Promise<Target>
@@ -49,34 +52,43 @@ export function addDrainCommands(admin: Command): void {
       .option('--tls-ca <file>', "certificates to trust beside the system's")
       .action((name: string, options: DrainOptions) => run(find(name), options))
   }
-  add('drive <path|id>', 'empty a drive: a path of this host, or the id of any drive', findDrive)
-  add('node <id>', 'empty all drives of a node', findNode)
+  add('drive <host:/path|path|id>', 'empty a drive; a path alone is one of this host', findDrive)
+  add('node <name|id>', 'empty all drives of a node', findNode)
 }
 
 const findDrive =
   (name: string): Find =>
   async (metadata, stateDir) => {
+    const names = await metadata.nodes.names()
     const drive = await driveToDrain(
       { metadata },
-      isId128(name) ? name : KnownDrives.load(stateDir).at(resolve(name))?.driveId,
+      isId128(name) ? name : (names.findDrive(name) ?? KnownDrives.load(stateDir).at(resolve(name))?.driveId),
     )
     if (drive === undefined)
       throw new AdminError(
         `there is no drive ${name}: \`anvil admin drive list\` shows all of them, and a path must be one of this host`,
       )
+    const shown = names.drive(drive.drives[0]!.driveId)
     return {
       ...drive,
-      next: `run \`anvil admin drive replace ${drive.drives[0]!.path}\` on its host, and take the disk out`,
+      shown: `drive ${shown}`,
+      next: `run \`anvil admin drive replace ${shown}\`, and take the disk out`,
     }
   }
 
 const findNode =
   (name: string): Find =>
   async (metadata) => {
-    const node = await nodeToDrain({ metadata }, name)
+    const names = await metadata.nodes.names()
+    const nodeId = names.findNode(name)
+    const node = await nodeToDrain({ metadata }, nodeId)
     if (node === undefined)
       throw new AdminError(`there is no node ${name}: \`anvil admin node list\` shows all of them`)
-    return { ...node, next: `stop it, and run \`anvil admin node remove ${name}\`` }
+    return {
+      ...node,
+      shown: `node ${names.node(nodeId)}`,
+      next: `stop it, and run \`anvil admin node remove ${names.node(nodeId)}\``,
+    }
   }
 
 async function run(find: Find, { cancel = false, force = false, wait, rate, ...where }: DrainOptions): Promise<void> {
@@ -86,18 +98,18 @@ async function run(find: Find, { cancel = false, force = false, wait, rate, ...w
       const target = await find(metadata, stateDir)
       if (rate !== undefined) await setRate(region, rate.bytes)
       await cancelDrain(region, target)
-      return target.name
+      return target.shown
     })
     return printLine(`${name} is used again`)
   }
   await withOperatedRegion(where, async (region, client, stateDir) => {
     const target = await find(region.metadata, stateDir)
     if (rate !== undefined) await setRate(region, rate.bytes)
-    await beginDrain(region, target, force)
+    await withNames(region.metadata, () => beginDrain(region, target, force).then(() => []))
     if (!wait)
-      return printLine(`${target.name} takes no new data and is emptied; \`anvil cluster status\` shows how far it is`)
+      return printLine(`${target.shown} takes no new data and is emptied; \`anvil cluster status\` shows how far it is`)
     await untilEmpty(client, target)
-    printLine(`${target.name} is empty and may be removed: ${target.next}`)
+    printLine(`${target.shown} is empty and may be removed: ${target.next}`)
   })
 }
 
@@ -105,7 +117,7 @@ async function run(find: Find, { cancel = false, force = false, wait, rate, ...w
  * Polls the cluster status and shows the progress of the drain, until the drives are empty. The nodes do the work, so
  * the drain continues if the user stops this command.
  */
-async function untilEmpty(client: ClusterClient, { name, drives }: Target): Promise<void> {
+async function untilEmpty(client: ClusterClient, { shown: name, drives }: Target): Promise<void> {
   const wanted = new Set<string>(drives.map(({ driveId }) => driveId))
   let begun = false
   let text = `${name} takes no new data; the drain goes on if you stop this command`
@@ -118,7 +130,9 @@ async function untilEmpty(client: ClusterClient, { name, drives }: Target): Prom
           text = `${error.message}; trying again`
           return null
         })
-        const mine = status?.nodes.flatMap((node) => node.drives.filter(({ id }) => wanted.has(id)))
+        const mine = status?.nodes.flatMap((node) =>
+          node.drives.filter(({ id }) => wanted.has(id)).map((drive) => ({ ...drive, shown: driveName(node, drive) })),
+        )
         if (mine !== undefined) {
           if (mine.every(({ drain }) => drain?.empty === true)) return
           const isDrained = mine.every(({ drain }) => drain !== null)
@@ -128,7 +142,9 @@ async function untilEmpty(client: ClusterClient, { name, drives }: Target): Prom
           begun ||= isDrained
           text =
             mine
-              .flatMap(({ id, drain }) => (drain === null || drain.empty ? [] : [`drive ${id} ${drainText(drain)}`]))
+              .flatMap(({ shown, drain }) =>
+                drain === null || drain.empty ? [] : [`drive ${shown} ${drainText(drain)}`],
+              )
               .join('; ') || text
         }
         await sleep(POLL_MS)

@@ -2,12 +2,14 @@
 import { resolve } from 'node:path'
 import type { Command } from 'commander'
 import { AdminError } from '../../../shared/admin-error.ts'
+import { formatBytes } from '../../../shared/amounts.ts'
 import { type DriveId, isId128 } from '../../../shared/ids.ts'
 import { replaceDrive, takeDriveBack } from '../../admin/losses.ts'
 import { driveIn, drivesOfHost, knownDriveAt } from '../../admin/host-drives.ts'
 import { operatorName } from '../operator.ts'
+import { withNames } from './named.ts'
 import { withMetadata } from './region-metadata.ts'
-import { printLine, printRows } from '../output.ts'
+import { printJson, printLine, printRows } from '../output.ts'
 
 export function addDriveCommands(admin: Command): void {
   const drive = admin.command('drive').description('drives of the deployment')
@@ -16,11 +18,18 @@ export function addDriveCommands(admin: Command): void {
     .description('show all drives of the region with their ids, states and sizes')
     .option('--json', 'print JSON')
     .action(async ({ json }: { json?: boolean }) => {
-      const rows = await withMetadata((metadata) => metadata.drives.list())
-      printRows(rows, ['driveId', 'path', 'state', 'totalBytes', 'nodeId'], { json })
+      const rows = await withMetadata(async (metadata) => {
+        const names = await metadata.nodes.names()
+        return (await metadata.drives.list()).map((one) => ({ ...one, name: names.drive(one.driveId) }))
+      })
+      if (json) return printJson(rows)
+      printRows(
+        rows.map((one) => ({ ...one, size: formatBytes(one.totalBytes) })),
+        ['driveId', 'name', 'state', 'size'],
+      )
     })
   drive
-    .command('replace <path|id>')
+    .command('replace <host:/path|path|id>')
     .description(
       'give up a drive that is gone or drained: its data is rebuilt on the other drives, ' +
         'and its path may take a new drive',
@@ -34,22 +43,29 @@ export function addDriveCommands(admin: Command): void {
 
 async function replace(name: string, force: boolean): Promise<void> {
   await withMetadata(async (metadata, stateDir) => {
-    const driveId = isId128(name) ? (name as DriveId) : knownDriveAt(stateDir, resolve(name))
-    const cost = await replaceDrive({ metadata, by: operatorName() }, driveId, {
-      force,
-      isThere: await drivesOfHost(metadata, stateDir),
+    let driveId = name as DriveId
+    await withNames(metadata, async (names) => {
+      if (!isId128(name)) driveId = (names.findDrive(name) as DriveId | null) ?? knownDriveAt(stateDir, resolve(name))
+      const cost = await replaceDrive({ metadata, by: operatorName() }, driveId, {
+        force,
+        isThere: await drivesOfHost(metadata, stateDir),
+      })
+      return [
+        `drive ${driveId} is given up: ${cost}.`,
+        'An empty folder in its place becomes a new drive within seconds if the node runs, and else when it starts.',
+      ]
     })
-    printLine(`drive ${driveId} is given up: ${cost}.`)
-    printLine(
-      'An empty folder in its place becomes a new drive within seconds if the node runs, and else when it starts.',
-    )
+    // The path may soon have another drive, so this command needs the id.
     printLine(`As long as the old drive has its shards, \`anvil admin drive replace --undo ${driveId}\` uses it again.`)
   })
 }
 
-async function takeBack(name: string): Promise<void> {
-  const driveId = isId128(name) ? (name as DriveId) : driveIn(resolve(name))
-  if (driveId === null) throw new AdminError(`${resolve(name)} holds no drive: mount the disk that was given up there`)
-  await withMetadata((metadata) => takeDriveBack({ metadata, by: operatorName() }, driveId))
-  printLine(`drive ${driveId} is used again as soon as its node finds it in its folder`)
-}
+const takeBack = (name: string): Promise<void> =>
+  withMetadata(async (metadata) => {
+    const names = await metadata.nodes.names()
+    const driveId = (isId128(name) ? name : (names.findDrive(name, true) ?? driveIn(resolve(name)))) as DriveId | null
+    if (driveId === null)
+      throw new AdminError(`${resolve(name)} holds no drive: mount the disk that was given up there`)
+    await takeDriveBack({ metadata, by: operatorName() }, driveId)
+    printLine(`drive ${names.drive(driveId)} is used again as soon as its node finds it in its folder`)
+  })

@@ -1,27 +1,33 @@
 /** The `anvil admin node` and `anvil admin repair` commands. */
 import type { Command } from 'commander'
+import { Names } from '../../../shared/text/names.ts'
 import { readmitNode, removeNode, repairNow } from '../../admin/losses.ts'
 import { changeRate, readTime } from './rebalance.ts'
 import { drivesOfHost } from '../../admin/host-drives.ts'
 import { operatorName } from '../operator.ts'
+import { addMaintenanceCommand } from './maintenance.ts'
+import { withNames } from './named.ts'
 import { withMetadata } from './region-metadata.ts'
-import { printJson, printLine, printRows } from '../output.ts'
+import { printJson, printRows } from '../output.ts'
 
 export function addNodeCommands(admin: Command): void {
   const node = admin.command('node').description('nodes of this region')
   node
     .command('list')
-    .description('show all nodes with their ids, also those that do not answer')
+    .description('show all nodes with their names and ids, also those that do not answer')
     .option('--json', 'print JSON')
     .action(async ({ json }: { json?: boolean }) => {
+      const nodes = await withMetadata((metadata) => metadata.nodes.list())
+      const names = new Names(nodes)
       printRows(
-        await withMetadata((metadata) => metadata.nodes.list()),
-        ['nodeId', 'lease', 'zone', 'version', 'grpcAddr', 'addrs'],
+        nodes.map((one) => ({ ...one, name: names.node(one.nodeId) })),
+        ['nodeId', 'name', 'lease', 'zone', 'version', 'grpcAddr', 'addrs'],
         { json },
       )
     })
+  addMaintenanceCommand(node)
   node
-    .command('remove <id>')
+    .command('remove <name|id>')
     .description(
       'shut out a node that is gone for good or no longer trusted: it cannot join any more, ' +
         'and its drives count as lost',
@@ -31,19 +37,20 @@ export function addNodeCommands(admin: Command): void {
       'also if objects cannot be read without it, or while it runs: the other nodes disconnect it, and it stops',
     )
     .option('--undo', 'let a node that was removed join again, with the shards that its drives still have')
-    .action(async (id: string, { force = false, undo = false }: { force?: boolean; undo?: boolean }) => {
-      printLine(
-        await withMetadata(async (metadata, stateDir) => {
+    .action((name: string, { force = false, undo = false }: { force?: boolean; undo?: boolean }) =>
+      withMetadata((metadata, stateDir) =>
+        withNames(metadata, async (names) => {
           const region = { metadata, by: operatorName() }
+          const id = names.findNode(name, undo)
           if (undo) {
             await readmitNode(region, id)
-            return `node ${id} may join again: start it`
+            return [`node ${id} may join again: start it`]
           }
           const cost = await removeNode(region, id, { force, isThere: await drivesOfHost(metadata, stateDir) })
-          return `node ${id} is removed, and the other nodes disconnect it within seconds: ${cost}`
+          return [`node ${id} is removed, and the other nodes disconnect it within seconds: ${cost}`]
         }),
-      )
-    })
+      ),
+    )
   const repair = admin.command('repair').description('repair, and how fast data moves between drives')
   repair
     .command('rate <rate>')
@@ -60,14 +67,19 @@ export function addNodeCommands(admin: Command): void {
     .command('now')
     .description('rebuild the data of nodes and drives that are away, without waiting for ANVIL_REPAIR_DELAY_SECS')
     .option('--json', 'print JSON')
-    .action(async ({ json }: { json?: boolean }) => {
-      const { nodes, drives } = await withMetadata((metadata) => repairNow({ metadata, by: operatorName() }))
-      if (json) return printJson(nodes)
-      const gone = [...nodes, ...drives]
-      printLine(
-        gone.length === 0
-          ? 'no node is gone, and no drive'
-          : `what lies on ${gone.join(', ')} is rebuilt on other drives now`,
-      )
-    })
+    .action(({ json }: { json?: boolean }) =>
+      withMetadata((metadata) =>
+        withNames(metadata, async () => {
+          const { nodes, drives } = await repairNow({ metadata, by: operatorName() })
+          if (json) {
+            printJson(nodes)
+            return []
+          }
+          const gone = [...nodes, ...drives]
+          return gone.length === 0
+            ? ['no node is gone, and no drive. Hosts in maintenance are left alone']
+            : [`what lies on ${gone.join(', ')} is rebuilt on other drives now`]
+        }),
+      ),
+    )
 }

@@ -1,24 +1,16 @@
 /** The `anvil cluster` commands. They ask any node for the state of the cluster, its events, or an invitation. */
-import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import type { ClusterStatus__Output } from '../../grpc/generated/anvil/v1/ClusterStatus.ts'
 import type { Event__Output } from '../../grpc/generated/anvil/v1/Event.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
-import { adminSocketPath } from '../../node/admin-socket-path.ts'
-import { requireConfig } from '../admin/databases.ts'
 import { sinceOption } from '../admin/age.ts'
 import { clusterTable } from './table.ts'
-import type { ClusterClient } from './grpc-client.ts'
+import { connect, ownNode, type ConnectOptions } from './connection.ts'
 import { addInviteCommand } from './invite.ts'
+import { addMayStopCommand } from './may-stop.ts'
 import { askNode } from '../node-status.ts'
 import { endWithReader, printJson, printLine } from '../output.ts'
-import { runningNode } from '../running-node.ts'
-
-interface ConnectOptions {
-  host?: string
-  tlsCa?: string
-}
 
 interface StatusOptions extends ConnectOptions {
   watch?: boolean
@@ -29,7 +21,7 @@ export function addClusterCommands(program: Command): void {
   const cluster = program.command('cluster').description('the cluster of a region, as one of its nodes sees it')
   cluster
     .command('status')
-    .description('nodes, drives, redundancy, databases')
+    .description('health, nodes, drives, redundancy, databases')
     .option('--watch', 'keep running, and show each change')
     .option('--json', 'print JSON: one object, or with --watch one for each change')
     .option('--host <url>', 'gRPC address of the node to ask (default: PUBLIC_GRPC_ADDR)')
@@ -44,6 +36,7 @@ export function addClusterCommands(program: Command): void {
     .option('--host <url>', 'gRPC address of the node to ask (default: PUBLIC_GRPC_ADDR)')
     .option('--tls-ca <file>', "certificates to trust beside the system's")
     .action(events)
+  addMayStopCommand(cluster)
   addInviteCommand(cluster)
 }
 
@@ -56,12 +49,6 @@ interface EventsOptions extends ConnectOptions {
 /** The timeout of one request to the node. */
 const TIMEOUT_MS = 10_000
 const POLL_MS = 1000
-
-async function connect({ host, tlsCa }: ConnectOptions): Promise<ClusterClient> {
-  const { config } = requireConfig({ mayGenerate: false })
-  const { clusterClient } = await import('./grpc-client.ts')
-  return clusterClient({ url: host ?? config.publicGrpcAddr, jwtSecret: config.jwtSecret, caFile: tlsCa })
-}
 
 /**
  * Each poll for new events starts this many ids before the last event that it has seen. Events that are written at the
@@ -115,13 +102,14 @@ const eventJson = ({ timeMs, details, ...event }: Event__Output): object => ({
   details: details === '' ? {} : (JSON.parse(details) as object),
 })
 
-/** Formats an event in this host's time zone: `2026-03-01 12:30:05  12D3KooW…  drive /mnt/a is full`. */
-function eventLine({ timeMs, nodeId, text }: Event__Output): string {
+/** Formats an event in this host's time zone: `2026-03-01 12:30:05  host3  drive /mnt/a is full`. */
+function eventLine({ timeMs, nodeId, nodeName, text, namedText }: Event__Output): string {
   const time = new Date(timeMs - new Date(timeMs).getTimezoneOffset() * 60_000)
     .toISOString()
     .slice(0, 19)
     .replace('T', ' ')
-  return `${time}  ${(nodeId === '' ? 'operator' : nodeId.slice(-8)).padEnd(8)}  ${text}`
+  const writer = nodeId === '' ? 'operator' : nodeName && nodeName !== nodeId ? nodeName : nodeId.slice(-8)
+  return `${time}  ${writer.padEnd(8)}  ${namedText || text}`
 }
 
 /** Calls `look` every POLL_MS, until the process ends. If the node does not answer, prints the error and continues. */
@@ -135,15 +123,6 @@ async function pollForEver(look: () => Promise<void>): Promise<never> {
     }
     await sleep(POLL_MS)
   }
-}
-
-/**
- * Returns the node that runs on this host, or null if there is none or it has no admin socket (a local Unix socket).
- * Commands prefer that socket to gRPC, because the gRPC library is slow to load.
- */
-function ownNode(): { stateDir: string } | null {
-  const node = runningNode(process.env)
-  return node !== null && existsSync(adminSocketPath(node.stateDir)) ? node : null
 }
 
 async function status({ watch = false, json = false, ...where }: StatusOptions): Promise<void> {

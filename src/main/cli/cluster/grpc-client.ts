@@ -9,12 +9,15 @@ import type { ClusterStatus__Output } from '../../grpc/generated/anvil/v1/Cluste
 import type { GetChallengeResponse__Output } from '../../grpc/generated/anvil/v1/GetChallengeResponse.ts'
 import type { ListEventsResponse__Output } from '../../grpc/generated/anvil/v1/ListEventsResponse.ts'
 import type { Event__Output } from '../../grpc/generated/anvil/v1/Event.ts'
+import type { MayStopResponse__Output } from '../../grpc/generated/anvil/v1/MayStopResponse.ts'
 import { AuthService, ClusterService } from '../../grpc/services.ts'
 import { ADMIN_TOKEN_SECONDS, mintToken } from '../../grpc/tokens.ts'
 
 export interface ClusterClient {
   /** Returns the state of the cluster. @throws AdminError with a message for the user */
   status(timeoutMs: number): Promise<ClusterStatus__Output>
+  /** @param node a name or an id, or '' for the node that answers. @throws AdminError */
+  mayStop(node: string, timeoutMs: number): Promise<MayStopResponse__Output>
   /** Returns the next page of events after `afterId`. It is empty if there are no more. @throws AdminError */
   events(wanted: { youngerThanMs: number; afterId: number }, timeoutMs: number): Promise<Event__Output[]>
   /**
@@ -81,6 +84,10 @@ export function clusterClient({
     async status(timeoutMs) {
       const metadata = await tokenFor(ClusterService.service.GetStatus, timeoutMs)
       return answered((done) => client.getStatus({}, metadata, { deadline: Date.now() + timeoutMs }, done))
+    },
+    async mayStop(node, timeoutMs) {
+      const metadata = await tokenFor(ClusterService.service.MayStop, timeoutMs)
+      return answered((done) => client.mayStop({ node }, metadata, { deadline: Date.now() + timeoutMs }, done))
     },
     async events(wanted, timeoutMs) {
       const metadata = await tokenFor(ClusterService.service.ListEvents, timeoutMs)

@@ -7,12 +7,24 @@ import type { Rebalancing__Output } from '../../grpc/generated/anvil/v1/Rebalanc
 import type { Repair__Output } from '../../grpc/generated/anvil/v1/Repair.ts'
 import { formatAge, formatBytes, formatCount } from '../../../shared/amounts.ts'
 import { tableLines } from '../output.ts'
+import { healthLines, labelled } from './health-lines.ts'
+
+type Node = ClusterStatus__Output['nodes'][number]
+
+/** A node of an earlier version sends no names. */
+const nameOf = ({ name, id }: Pick<Node, 'name' | 'id'>): string => name || id
+
+export const driveName = (node: Pick<Node, 'name' | 'id'>, { id, path }: Node['drives'][number]): string =>
+  path === '' ? id : `${nameOf(node)}:${path}`
+
+const { compare } = new Intl.Collator('en', { numeric: true })
 
 export function clusterTable(status: ClusterStatus__Output, nowMs: number): string[] {
   const { redundancy, metadata } = status
-  const nodes = status.nodes.map((node) => ({
-    node: node.id,
-    state: node.state,
+  const byName = status.nodes.toSorted((a, b) => compare(nameOf(a), nameOf(b)))
+  const nodes = byName.map((node) => ({
+    node: nameOf(node),
+    state: (node.unreachable ? 'unreachable' : node.state) + (node.inMaintenance ? ', maintenance' : ''),
     since: node.changedMs === 0 ? '-' : formatAge(nowMs - node.changedMs),
     zone: node.zone || '-',
     version: node.version,
@@ -20,24 +32,25 @@ export function clusterTable(status: ClusterStatus__Output, nowMs: number): stri
     used: used(node),
     address: node.addrs.join(' '),
   }))
-  const drives = status.nodes.flatMap((node) =>
-    node.drives.map((drive) => ({
-      drive: drive.id,
-      state: drive.state,
-      node: node.id.slice(-8),
-      path: drive.path || '-',
-      size: formatBytes(drive.totalBytes),
-      free: drive.freeBytes < 0 ? '-' : formatBytes(drive.freeBytes),
-    })),
+  const drives = byName.flatMap((node) =>
+    node.drives
+      .toSorted((a, b) => compare(a.path, b.path))
+      .map((drive) => ({
+        drive: driveName(node, drive),
+        state: drive.state,
+        size: formatBytes(drive.totalBytes),
+        free: drive.freeBytes < 0 ? '-' : formatBytes(drive.freeBytes),
+      })),
   )
+  const asked = status.nodes.find(({ id }) => id === status.nodeId)
   return [
-    `region ${status.region}, deployment ${status.deploymentId}, asked of ${status.nodeId}`,
+    `region ${status.region}, deployment ${status.deploymentId}, asked of ${nameOf(asked ?? { id: status.nodeId, name: '' })}`,
+    '',
+    ...(status.health == null ? earlierWarnings(status) : healthLines(status.health)),
     '',
     ...tableLines(nodes, ['node', 'state', 'since', 'zone', 'version', 'drives', 'used', 'address']),
-    ...status.nodes.filter(({ problem }) => problem !== '').map(({ id, problem }) => `node ${id} ${problem}`),
-    ...olderNodes(status.nodes),
     '',
-    ...tableLines(drives, ['drive', 'state', 'node', 'path', 'size', 'free']),
+    ...tableLines(drives, ['drive', 'state', 'size', 'free']),
     ...drainLines(status),
     '',
     `redundancy  new objects ${redundancy?.code || 'none: writes are refused'}; ${riskText(status)}`,
@@ -50,16 +63,15 @@ export function clusterTable(status: ClusterStatus__Output, nowMs: number): stri
     ...fullCopyLines(redundancy?.fullCopyBytes ?? 0, redundancy?.fullCopyStoredBytes ?? 0).map(
       (line) => `space       ${line}`,
     ),
-    ...packetLines(status).map((line, i) => (i === 0 ? 'network' : '').padEnd(12) + line),
+    ...labelled('network', packetLines(status)),
     `databases   global ${database(metadata?.global)}, regional ${database(metadata?.regional)}`,
     ...protectionLines(metadata).map((line) => `            ${line}`),
-    ...status.warnings.map((warning) => `warning     ${warning}`),
-    ...status.problems.map(
-      (problem) =>
-        `peer        ${problem.peer}: ${problem.text} (${problem.kind}, for ${formatAge(nowMs - problem.sinceMs)})`,
-    ),
   ]
 }
+
+/** A node of an earlier version sends no health checks. */
+const earlierWarnings = ({ warnings, problems }: ClusterStatus__Output): string[] =>
+  labelled('warning', [...warnings, ...problems.map(({ peer, text }) => `peer ${peer}: ${text}`)])
 
 /** The largest UDP payload in an ordinary Ethernet frame of 1500 bytes. */
 const ETHERNET_PACKET_BYTES = 1472
@@ -77,27 +89,6 @@ export function packetLines({
   return smallest > ETHERNET_PACKET_BYTES
     ? [size]
     : [size, 'with jumbo frames (MTU 9000) on all hosts and switches, large objects take about 40 % less CPU']
-}
-
-/**
- * Returns a line that names the running nodes with an older version than the newest one. Returns no line if all
- * versions are equal.
- */
-export function olderNodes(
-  nodes: readonly Pick<ClusterStatus__Output['nodes'][number], 'id' | 'state' | 'version'>[],
-): string[] {
-  const running = nodes.filter(({ state }) => state === 'alive' || state === 'suspect')
-  const newest = running
-    .map(({ version }) => version)
-    .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }))
-    .at(-1)
-  const older = running.filter(({ version }) => version !== newest)
-  return older.length === 0
-    ? []
-    : [
-        `${older.length} of ${running.length} nodes run an older version than ${newest}: ` +
-          older.map(({ id }) => id).join(', '),
-      ]
 }
 
 export function rebalancingText({ leastBytes, movedBytes, bytesPerSecond, waitsFor }: Rebalancing__Output): string {
@@ -123,8 +114,10 @@ function drainLines({ nodes, rebalancing, repair, moveRate, rateWindows }: Clust
   const lines = nodes.flatMap((node) => {
     const drives = node.drives.filter(({ state }) => state !== 'lost')
     if (drives.length > 0 && drives.every(({ drain }) => drain?.empty === true))
-      return [`node ${node.id} is empty and may be removed`]
-    return drives.flatMap(({ id, drain }) => (drain === null ? [] : [`drive ${id} ${drainText(drain)}`]))
+      return [`node ${nameOf(node)} is empty and may be removed`]
+    return drives.flatMap((drive) =>
+      drive.drain === null ? [] : [`drive ${driveName(node, drive)} ${drainText(drive.drain)}`],
+    )
   })
   if (repair !== null) lines.unshift(repairText(repair))
   if (rebalancing !== null) lines.push(rebalancingText(rebalancing))
@@ -149,6 +142,7 @@ export function drainText({ empty, totalBytes, leftBytes, bytesPerSecond, waitsF
 function riskText({ redundancy, nodes, metadata }: ClusterStatus__Output): string {
   const zoned = nodes.some(({ zone }) => zone !== '')
   if ((redundancy?.groupsUnreadable ?? 0) > 0) return 'some objects cannot be read now'
+  if (metadata?.regional?.state === 'away') return 'what may be lost is not known while the database is away'
   if (redundancy?.singleDriveAtRisk === true) return 'the loss of one drive can lose data'
   if (redundancy?.singleNodeAtRisk === true) return 'the loss of one node can lose data'
   const isUnprotected = metadata?.global?.unprotected === true || metadata?.regional?.unprotected === true
@@ -172,7 +166,7 @@ function protectionLines(metadata: ClusterStatus__Output['metadata']): string[] 
   return global === '' ? [] : [`both: ${global}`]
 }
 
-function used(node: ClusterStatus__Output['nodes'][number]): string {
+function used(node: Node): string {
   const space = spaceOf([node])
   return space.total === 0 ? '-' : `${formatBytes(space.used)} of ${formatBytes(space.total)}`
 }

@@ -18,6 +18,13 @@ export function driveSettings(setting: ReadSetting, facts: PlatformFacts, stateD
       read: (text) => folders.dataDirs(text, stateDir, facts),
       unset: [join(stateDir, 'drive1')],
     }),
+    hostName: setting('ANVIL_HOST_NAME', {
+      group: 'Drives',
+      meaning: 'The name by which the status shows this node, and by which commands find it.',
+      shown: "the host's name",
+      read: form.hostName,
+      unset: facts.hostName,
+    }),
     zone: setting('ANVIL_ZONE', {
       group: 'Drives',
       meaning:

@@ -35,9 +35,11 @@ export interface RegionFigures {
 export interface RegionStatus {
   deploymentId: string
   redundancy: { code: string }
+  health: { checks: { name: string; subjects: string[] }[] }
   nodes: {
     id: string
-    grpcAddr: string
+    name: string
+    unreachable: boolean
     version: string
     state: string
     changedMs: number

@@ -14,6 +14,9 @@ const PAGE = 100
 /** The states of drives that can be read. MinIO calls such a drive `ok`. */
 const READABLE: ReadonlySet<string> = new Set(['online', 'full', 'drained'])
 
+/** MinIO knows only `online` and `offline`. These health checks name the nodes and drives that are offline. */
+const OUT_OF_USE: ReadonlySet<string> = new Set(['node-down', 'node-unreachable', 'node-refused', 'drive-down'])
+
 export const figureRoutes: AdminRoutes = {
   'GET info': {
     needs: [],
@@ -133,14 +136,16 @@ const sumOf = (usage: ReadonlyMap<string, Held>): Held =>
   })
 
 /** Describes the region as one pool of MinIO, with one erasure set that has all drives. */
-function serversOf({ nodes, redundancy }: RegionStatus): { servers: object[]; backend: object } {
-  const nameOf = ({ grpcAddr, id }: RegionStatus['nodes'][number]): string => URL.parse(grpcAddr)?.host ?? id
-  const stateOf = (state: string): string => (state === 'alive' ? 'online' : 'offline')
-  const network = Object.fromEntries(nodes.map((node) => [nameOf(node), stateOf(node.state)]))
+function serversOf({ nodes, redundancy, health }: RegionStatus): { servers: object[]; backend: object } {
+  const failed = new Set(health.checks.filter(({ name }) => OUT_OF_USE.has(name)).flatMap(({ subjects }) => subjects))
+  // A host in maintenance fails no check, although it is away.
+  const stateOf = ({ name, state, unreachable }: RegionStatus['nodes'][number]): string =>
+    state === 'alive' && !unreachable && !failed.has(name) ? 'online' : 'offline'
+  const network = Object.fromEntries(nodes.map((node) => [node.name, stateOf(node)]))
   let index = 0
   const servers = nodes.map((node) => ({
-    state: stateOf(node.state),
-    endpoint: nameOf(node),
+    state: stateOf(node),
+    endpoint: node.name,
     version: node.version,
     uptime: node.changedMs === 0 ? 0 : Math.floor((Date.now() - node.changedMs) / 1000),
     network,
@@ -150,7 +155,8 @@ function serversOf({ nodes, redundancy }: RegionStatus): { servers: object[]; ba
       uuid: id,
       endpoint: path,
       path,
-      state: node.state === 'alive' && READABLE.has(state) ? 'ok' : 'offline',
+      state:
+        stateOf(node) === 'online' && READABLE.has(state) && !failed.has(`${node.name}:${path}`) ? 'ok' : 'offline',
       totalspace: totalBytes,
       usedspace: freeBytes < 0 ? 0 : Math.max(0, totalBytes - freeBytes),
       availspace: Math.max(0, freeBytes),

@@ -8,8 +8,12 @@ import type { Drain as _anvil_v1_Drain, Drain__Output as _anvil_v1_Drain__Output
 import type { Drive as _anvil_v1_Drive, Drive__Output as _anvil_v1_Drive__Output } from './anvil/v1/Drive.ts';
 import type { Event as _anvil_v1_Event, Event__Output as _anvil_v1_Event__Output } from './anvil/v1/Event.ts';
 import type { GetStatusRequest as _anvil_v1_GetStatusRequest, GetStatusRequest__Output as _anvil_v1_GetStatusRequest__Output } from './anvil/v1/GetStatusRequest.ts';
+import type { Health as _anvil_v1_Health, Health__Output as _anvil_v1_Health__Output } from './anvil/v1/Health.ts';
+import type { HealthCheck as _anvil_v1_HealthCheck, HealthCheck__Output as _anvil_v1_HealthCheck__Output } from './anvil/v1/HealthCheck.ts';
 import type { ListEventsRequest as _anvil_v1_ListEventsRequest, ListEventsRequest__Output as _anvil_v1_ListEventsRequest__Output } from './anvil/v1/ListEventsRequest.ts';
 import type { ListEventsResponse as _anvil_v1_ListEventsResponse, ListEventsResponse__Output as _anvil_v1_ListEventsResponse__Output } from './anvil/v1/ListEventsResponse.ts';
+import type { MayStopRequest as _anvil_v1_MayStopRequest, MayStopRequest__Output as _anvil_v1_MayStopRequest__Output } from './anvil/v1/MayStopRequest.ts';
+import type { MayStopResponse as _anvil_v1_MayStopResponse, MayStopResponse__Output as _anvil_v1_MayStopResponse__Output } from './anvil/v1/MayStopResponse.ts';
 import type { Metadata as _anvil_v1_Metadata, Metadata__Output as _anvil_v1_Metadata__Output } from './anvil/v1/Metadata.ts';
 import type { Node as _anvil_v1_Node, Node__Output as _anvil_v1_Node__Output } from './anvil/v1/Node.ts';
 import type { PeerProblem as _anvil_v1_PeerProblem, PeerProblem__Output as _anvil_v1_PeerProblem__Output } from './anvil/v1/PeerProblem.ts';
@@ -36,8 +40,12 @@ export interface ProtoGrpcType {
       Drive: MessageTypeDefinition<_anvil_v1_Drive, _anvil_v1_Drive__Output>
       Event: MessageTypeDefinition<_anvil_v1_Event, _anvil_v1_Event__Output>
       GetStatusRequest: MessageTypeDefinition<_anvil_v1_GetStatusRequest, _anvil_v1_GetStatusRequest__Output>
+      Health: MessageTypeDefinition<_anvil_v1_Health, _anvil_v1_Health__Output>
+      HealthCheck: MessageTypeDefinition<_anvil_v1_HealthCheck, _anvil_v1_HealthCheck__Output>
       ListEventsRequest: MessageTypeDefinition<_anvil_v1_ListEventsRequest, _anvil_v1_ListEventsRequest__Output>
       ListEventsResponse: MessageTypeDefinition<_anvil_v1_ListEventsResponse, _anvil_v1_ListEventsResponse__Output>
+      MayStopRequest: MessageTypeDefinition<_anvil_v1_MayStopRequest, _anvil_v1_MayStopRequest__Output>
+      MayStopResponse: MessageTypeDefinition<_anvil_v1_MayStopResponse, _anvil_v1_MayStopResponse__Output>
       Metadata: MessageTypeDefinition<_anvil_v1_Metadata, _anvil_v1_Metadata__Output>
       Node: MessageTypeDefinition<_anvil_v1_Node, _anvil_v1_Node__Output>
       PeerProblem: MessageTypeDefinition<_anvil_v1_PeerProblem, _anvil_v1_PeerProblem__Output>

@@ -38,6 +38,9 @@ export interface Standing {
 
 const ADVICE = 'was it restored or promoted? Check it, then run "anvil admin removal confirm"'
 
+/** With this reason, only this node removes nothing. The other nodes do the work. */
+export const NO_DRIVE = 'no drive of this node is online that remembers the database'
+
 export class RemovalGuard {
   readonly #options: RemovalGuardOptions
   readonly #mark: string
@@ -71,7 +74,7 @@ export class RemovalGuard {
     this.standing = { identity, verdict, otherMarks }
     if (!identity.readWrite) return this.#pause('the database is read-only')
     this.#notePause(this.standing)
-    if (remembering.length === 0) return this.#pause('no drive of this node is online that remembers the database')
+    if (remembering.length === 0) return this.#pause(NO_DRIVE)
     if (verdict.doubt !== '') return this.#pause(`the database may lack commits, because ${verdict.doubt}: ${ADVICE}`)
     if (otherMarks.length > 0 && isSame(verdict, identity) && otherMarks.every((mark) => covers(verdict, mark)))
       return this.#pause('a drive waits for its first stamp of this database')

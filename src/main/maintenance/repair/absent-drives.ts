@@ -14,6 +14,9 @@ export interface AbsenceOptions {
   nowMs?: () => number
 }
 
+/** A drive whose repair was hurried counts as away since 1970. */
+export const HURRIED_MS = 50 * 365 * 86_400_000
+
 /** What the database and gossip know about the drives at one moment. */
 export interface DriveStates {
   /** Drives that count as gone for good: the drive or its node has been away for longer than `delayMs`. */
@@ -31,7 +34,8 @@ export interface DriveStates {
  *
  * A node is gone if gossip says that it is dead, and its lease ended more than `delayMs` ago by the database's clock.
  * Both are required, so that two sides of a network partition that both reach Postgres do not move each other's data. A
- * single drive is gone if its own node has not been able to use it for `delayMs` (usable-drives.ts).
+ * single drive is gone if its own node has not been able to use it for `delayMs` (usable-drives.ts). While a node is in
+ * maintenance, it is never gone, and its drives only if their repair was hurried.
  */
 export async function readDriveStates({ metadata, cluster, delayMs }: AbsenceOptions): Promise<DriveStates> {
   const nodes = new Map((await metadata.nodes.list()).map((node) => [node.nodeId, node]))
@@ -39,10 +43,12 @@ export async function readDriveStates({ metadata, cluster, delayMs }: AbsenceOpt
   const isGone = (node: NodeRecord | undefined): boolean =>
     node !== undefined && node.lease !== 'held' && node.awayMs >= delayMs && cluster.isGone(node.nodeId)
   const reachable = new Set(cluster.reachable())
-  const gone = drives.filter(
-    ({ driveId, nodeId, awayMs }) =>
-      isGone(nodes.get(nodeId)) || (awayMs !== null && awayMs >= delayMs && !reachable.has(driveId)),
-  )
+  const gone = drives.filter(({ driveId, nodeId, awayMs }) => {
+    const node = nodes.get(nodeId)
+    const isPaused = node !== undefined && node.maintenanceLeftMs > 0
+    if (!isPaused && isGone(node)) return true
+    return awayMs !== null && awayMs >= (isPaused ? HURRIED_MS : delayMs) && !reachable.has(driveId)
+  })
   return {
     gone: new Set(gone.map(({ driveId }) => driveId)),
     lost: new Set(drives.filter(({ state }) => state === 'lost').map(({ driveId }) => driveId)),

@@ -8,9 +8,14 @@ import type { Journal } from '../../../shared/journal.ts'
 import type { MetadataPart } from '../../metadata/contract.ts'
 import type { BackgroundTask } from '../../tasks/background.ts'
 import type { ClusterView } from '../../tasks/cluster-view.ts'
+import { HURRIED_MS } from './absent-drives.ts'
 
 export interface UsableDrivesOptions {
-  metadata: MetadataPart<{ drives: 'list' | 'noteUsable' | 'repairWithoutDelay'; groups: 'withoutDrives' }>
+  metadata: MetadataPart<{
+    nodes: 'list'
+    drives: 'list' | 'noteUsable' | 'repairWithoutDelay'
+    groups: 'withoutDrives'
+  }>
   cluster: Pick<ClusterView, 'self' | 'local' | 'reachable'>
   delayMs: number
   journal?: Journal
@@ -39,11 +44,13 @@ async function hurryIfUrgent(
   { metadata, cluster, delayMs, journal }: UsableDrivesOptions,
   away: readonly DriveId[],
 ): Promise<void> {
+  const own = (await metadata.nodes.list()).find(({ nodeId }) => nodeId === cluster.self)
+  const waitMs = own !== undefined && own.maintenanceLeftMs > 0 ? HURRIED_MS : delayMs
   const drives = await metadata.drives.list()
   const reachable = new Set(cluster.reachable())
   const absent = drives.map(({ driveId }) => driveId).filter((driveId) => !reachable.has(driveId))
   for (const { driveId, path, awayMs } of drives) {
-    if (!away.includes(driveId) || awayMs === null || awayMs >= delayMs) continue
+    if (!away.includes(driveId) || awayMs === null || awayMs >= waitMs) continue
     const { leastSpare } = await metadata.groups.withoutDrives([driveId], absent)
     if (leastSpare === null || leastSpare > 0) continue
     await metadata.drives.repairWithoutDelay([driveId])

@@ -33,6 +33,7 @@ const COPIED = {
     'version',
     'removed_ms',
     'drain',
+    'maintenance_until_ms',
     'lease_until_ms',
     'oldest_read_ms',
   ],

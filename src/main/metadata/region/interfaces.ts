@@ -1,5 +1,6 @@
 /** The part of ../contract.ts for nodes, drives, leases, the journal, and the database itself. */
 import type { DeploymentId, DriveId, NodeId, PgId } from '../../../shared/ids.ts'
+import type { Names } from '../../../shared/text/names.ts'
 import type {
   DatabaseIdentity,
   DriveRecord,
@@ -57,6 +58,10 @@ export interface NodeTable {
   releaseLease(nodeId: NodeId, processId: string): Promise<void>
   /** Returns all nodes that were not removed. */
   list(): Promise<NodeRecord[]>
+  /** Returns the names of all nodes, also of removed ones, and of all drives. */
+  names(): Promise<Names>
+  /** Puts a node into maintenance for this time from now. With 0, it ends the maintenance. */
+  setMaintenance(nodeId: NodeId, forMs: number): Promise<void>
   /** Returns the running nodes whose version knows neither the verdict on the database nor the holds of exports. */
   ofEarlierVersions(): Promise<NodeId[]>
   /** Returns those of `nodeIds` that are registered, and all nodes that were removed in the last `removedWithinMs`. */
@@ -66,7 +71,7 @@ export interface NodeTable {
   ): Promise<{ registered: NodeId[]; removed: NodeId[] }>
   /**
    * Lets the data of all nodes that are down be rebuilt at once, without waiting for ANVIL_REPAIR_DELAY_SECS. For each
-   * node, this lasts until it comes back. Returns these nodes.
+   * node, this lasts until it comes back. Nodes in maintenance are left out. Returns the nodes.
    */
   repairWithoutDelay(): Promise<NodeId[]>
   /**

@@ -20,4 +20,7 @@ export interface JournalEntry {
   text: string
   /** The details as JSON, or '' if there are none. */
   details: string
+  /** `nodeId` and `text` with the names of nodes and drives instead of their ids. */
+  nodeName: string
+  namedText: string
 }

@@ -3,6 +3,7 @@ import type { NodeId } from '../../../shared/ids.ts'
 import type { JournalEntry, JournalTable, NewJournalEntry } from '../contract.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { CLOCK_MS } from '../commit/references.ts'
+import { readNames } from './nodes.ts'
 
 const KEPT_MS = 30 * 24 * 3_600_000
 const MOST_KEPT = 100_000
@@ -61,6 +62,8 @@ export class Journals implements JournalTable {
       `SELECT entry_id, time_ms, node_id, kind, text, details FROM journal WHERE ${which}`,
       values,
     )
+    if (rows.length === 0) return []
+    const names = await readNames(this.#pool)
     return rows.map(([entryId, timeMs, nodeId, kind, text, details]) => ({
       entryId,
       timeMs,
@@ -68,6 +71,8 @@ export class Journals implements JournalTable {
       kind,
       text,
       details,
+      nodeName: names.node(nodeId),
+      namedText: names.inText(text),
     }))
   }
 }

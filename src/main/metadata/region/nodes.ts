@@ -2,6 +2,7 @@
 import { performance } from 'node:perf_hooks'
 import { AnvilError } from '../../../shared/errors.ts'
 import type { NodeId } from '../../../shared/ids.ts'
+import { Names } from '../../../shared/text/names.ts'
 import type { NodeRecord, NodeRegistration, NodeReport, NodeTable } from '../contract.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { CLOCK_MS } from '../commit/references.ts'
@@ -24,15 +25,16 @@ export class Nodes implements NodeTable {
     this.#deadNodeGraceMs = deadNodeGraceMs
   }
 
-  async register({ nodeId, addrs, grpcAddr, zone, version }: NodeRegistration, leaseMs: number): Promise<boolean> {
+  async register(node: NodeRegistration, leaseMs: number): Promise<boolean> {
+    const { nodeId, addrs, grpcAddr, zone, version, hostName = '' } = node
     const rows = await this.#pool.query(
-      `INSERT INTO nodes (node_id, addrs, grpc_addr, zone, version, lease_until_ms, oldest_read_ms)
-       VALUES ($1, $2, $3, $4, $5, ${CLOCK_MS} + $6, ${CLOCK_MS})
+      `INSERT INTO nodes (node_id, addrs, grpc_addr, zone, version, lease_until_ms, oldest_read_ms, host_name)
+       VALUES ($1, $2, $3, $4, $5, ${CLOCK_MS} + $6, ${CLOCK_MS}, $7)
        ON CONFLICT (node_id)
        DO UPDATE SET addrs = excluded.addrs, grpc_addr = excluded.grpc_addr, zone = excluded.zone,
-         version = excluded.version
+         version = excluded.version, host_name = excluded.host_name
        WHERE nodes.removed_ms IS NULL RETURNING node_id`,
-      [nodeId, addrs, grpcAddr, zone, version, leaseMs],
+      [nodeId, addrs, grpcAddr, zone, version, leaseMs, hostName],
     )
     return rows.length === 1
   }
@@ -114,22 +116,36 @@ export class Nodes implements NodeTable {
 
   async list(): Promise<NodeRecord[]> {
     const rows = await this.#pool.query<
-      [NodeId, string[], string, string, string, number, number, NodeRecord['lease']]
+      [NodeId, string[], string, string, string, string, number, number, boolean, number]
     >(
-      `SELECT node_id, addrs, grpc_addr, zone, version, lease_until_ms, greatest(0, ${CLOCK_MS} - lease_until_ms),
-         CASE WHEN process_id IS NULL THEN 'released' WHEN lease_until_ms < ${CLOCK_MS} THEN 'expired' ELSE 'held' END
+      `SELECT node_id, addrs, grpc_addr, zone, version, host_name, lease_until_ms, maintenance_until_ms,
+         process_id IS NULL, ${CLOCK_MS}
        FROM nodes WHERE removed_ms IS NULL ORDER BY node_id`,
     )
-    return rows.map(([nodeId, addrs, grpcAddr, zone, version, leaseUntilMs, awayMs, lease]) => ({
+    return rows.map(([nodeId, addrs, grpcAddr, zone, version, hostName, leaseUntilMs, untilMs, isReleased, nowMs]) => ({
       nodeId,
       addrs,
       grpcAddr,
       zone,
       version,
+      hostName,
+      maintenanceLeftMs: Math.max(0, untilMs - nowMs),
+      leaseLeftMs: Math.max(0, leaseUntilMs - nowMs),
       leaseUntilMs,
-      awayMs,
-      lease,
+      awayMs: Math.max(0, nowMs - leaseUntilMs),
+      lease: isReleased ? 'released' : leaseUntilMs < nowMs ? 'expired' : 'held',
     }))
+  }
+
+  names(): Promise<Names> {
+    return readNames(this.#pool)
+  }
+
+  async setMaintenance(nodeId: NodeId, forMs: number): Promise<void> {
+    await this.#pool.query(`UPDATE nodes SET maintenance_until_ms = ${CLOCK_MS} + $2 WHERE node_id = $1`, [
+      nodeId,
+      forMs,
+    ])
   }
 
   async ofEarlierVersions(): Promise<NodeId[]> {
@@ -153,7 +169,9 @@ export class Nodes implements NodeTable {
   async repairWithoutDelay(): Promise<NodeId[]> {
     const rows = await this.#pool.query<[NodeId]>(
       `UPDATE nodes SET lease_until_ms = 0
-       WHERE removed_ms IS NULL AND (process_id IS NULL OR lease_until_ms < ${CLOCK_MS}) RETURNING node_id`,
+       WHERE removed_ms IS NULL AND (process_id IS NULL OR lease_until_ms < ${CLOCK_MS})
+         AND maintenance_until_ms <= ${CLOCK_MS}
+       RETURNING node_id`,
     )
     return rows.map(([nodeId]) => nodeId)
   }
@@ -212,4 +230,17 @@ export class Nodes implements NodeTable {
     }
     return Math.floor(this.#clock.databaseMs + (momentMs - this.#clock.arrivedMs))
   }
+}
+
+export async function readNames(pool: Pool): Promise<Names> {
+  const nodes = await pool.query<[string, string, boolean]>(
+    'SELECT node_id, host_name, removed_ms IS NOT NULL FROM nodes',
+  )
+  const drives = await pool.query<[string, string, string, boolean]>(
+    'SELECT drive_id, node_id, path, state = 1 FROM drives',
+  )
+  return new Names(
+    nodes.map(([nodeId, hostName, isRemoved]) => ({ nodeId, hostName, isRemoved })),
+    drives.map(([driveId, nodeId, path, isLost]) => ({ driveId, nodeId, path, state: isLost ? 'lost' : 'active' })),
+  )
 }

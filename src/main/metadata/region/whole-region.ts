@@ -16,11 +16,12 @@ import type {
 } from '../contract.ts'
 
 export type RegionMetadata = MetadataPart<{
-  nodes: 'list' | 'databaseHost' | 'remove' | 'readmit' | 'repairWithoutDelay'
+  nodes: 'list' | 'names' | 'setMaintenance' | 'databaseHost' | 'remove' | 'readmit' | 'repairWithoutDelay'
   drives: 'list' | 'setState' | 'drain' | 'cancelDrain' | 'repairWithoutDelay'
   dataMoves: 'rate' | 'rates' | 'setRate' | 'setWindow' | 'removeWindow' | 'rebalancing' | 'endRebalancing' | 'repair'
   groups: 'ofPartition' | 'onDrives' | 'bytesOnDrives' | 'belowFull' | 'withoutDrives' | 'fullCopyBytes'
   partitionReports: 'exchange'
+  healthTable: 'report' | 'reports' | 'queuedBlobs' | 'removalHolds'
   blobs: 'ofGroup'
   repairs: 'backlog'
   buckets: 'usage'
@@ -49,6 +50,8 @@ export function wholeRegion(
     nodes: {
       databaseHost: () => first.nodes.databaseHost(),
       list: () => first.nodes.list(),
+      names: () => first.nodes.names(),
+      setMaintenance: (...request) => change((metadata) => metadata.nodes.setMaintenance(...request)),
       remove: (...request) => change((metadata) => metadata.nodes.remove(...request)),
       readmit: (nodeId) => change((metadata) => metadata.nodes.readmit(nodeId)),
       repairWithoutDelay: () => change((metadata) => metadata.nodes.repairWithoutDelay()),
@@ -68,6 +71,7 @@ export function wholeRegion(
     dataMoves: dataMovesOf(region),
     groups: groupsOf(region),
     partitionReports: first.partitionReports,
+    healthTable: healthOf(region),
     blobs: {
       async ofGroup(pgId, after, limit) {
         const { metadata } = databases.get(databaseOf(pgId))!
@@ -219,6 +223,21 @@ function groupsOf({ databases, known }: AllDatabases): RegionMetadata['groups'] 
       (
         await Promise.all([...databases.values()].map(({ metadata }) => metadata.groups.withoutDrives(...request)))
       ).reduce(sumOfCosts),
+  }
+}
+
+function healthOf({ first, known }: AllDatabases): RegionMetadata['healthTable'] {
+  return {
+    report: (...request) => first.healthTable.report(...request),
+    reports: () => first.healthTable.reports(),
+    queuedBlobs: async () => (await known('queued', (metadata) => metadata.healthTable.queuedBlobs())).flat(),
+    removalHolds: async () =>
+      (await known('holds', (metadata) => metadata.healthTable.removalHolds())).reduce((all, one) => ({
+        slots: [...all.slots, ...one.slots],
+        standbys: [...all.standbys, ...one.standbys],
+        oldTransactionPid: all.oldTransactionPid ?? one.oldTransactionPid,
+        exportLeftMs: Math.max(all.exportLeftMs, one.exportLeftMs),
+      })),
   }
 }
 

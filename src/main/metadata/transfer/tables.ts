@@ -74,7 +74,7 @@ export const TABLES: Record<Side, readonly string[]> = {
  * - `wrong_attempts` (failed sign-ins): they expire soon.
  * - `bucket_moves`, `bucket_changes`: buckets move only in a region with several databases, which cannot be exported.
  * - `missing_groups` (recently deleted groups) and `changes`: only the caches of running nodes need them.
- * - `share_reports` (what each node's background work has found): running nodes write them again.
+ * - `share_reports`, `health_reports` (what each node has found): running nodes write them again.
  * - `node_key*` (the encryption keys of running nodes): nodes report them when they start.
  * - `*_stamps`, `*restore_state`: a load begins a new epoch, in which the drives get new stamps.
  * - `database_verdict`, `standby_views`, `timeline_witnesses`: they are about the failovers of one server.
@@ -90,6 +90,7 @@ export const LEFT_OUT: Record<Side, readonly string[]> = {
     'leases',
     'missing_groups',
     'share_reports',
+    'health_reports',
     'bucket_changes',
     'pending_imports',
     'checks',

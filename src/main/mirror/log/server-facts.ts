@@ -22,6 +22,8 @@ export interface ServerFacts {
   obstacle: string
   /** Whether commits wait for a standby of the operator. */
   hasStandby: boolean
+  /** Whether the log is archived, or streamed to anybody. */
+  isArchived: boolean
   user: string
   database: string
   locales: string[]
@@ -43,6 +45,7 @@ const FACTS = `SELECT (SELECT system_identifier::text FROM pg_control_system()) 
   NOT current_setting('allow_alter_system')::bool OR EXISTS (
     SELECT FROM pg_settings WHERE name IN ('cluster_name', 'synchronous_standby_names') AND source = 'command line'
   ) AS "isManaged",
+  current_setting('archive_mode') <> 'off' OR EXISTS (SELECT FROM pg_stat_replication) AS "isArchived",
   ARRAY(SELECT DISTINCT unnest(ARRAY[datcollate, datctype]) FROM pg_database) AS locales,
   CASE
     WHEN NOT (SELECT rolreplication OR rolsuper FROM pg_roles WHERE rolname = session_user)

@@ -214,7 +214,10 @@ async function recoverServers(options: MatchOptions, scratch: ScratchServer[]): 
     if (recovered === null)
       throw new AdminError(
         `no backup of the ${side === 'global' ? 'global database' : 'metadata'} that can be read was found on the drives: ` +
-          'are drives missing?',
+          (backups.length === 0 && hosts.drives.length === 1
+            ? 'a node whose only drive is on the disk of its state folder keeps no mirror. If that was so, only an export ' +
+              '(`anvil admin metadata import`) or a copy of the state folder helps. Otherwise, are drives missing?'
+            : 'are drives missing?'),
       )
     scratch.push(recovered.server)
     await prepare(recovered)

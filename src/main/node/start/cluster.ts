@@ -13,7 +13,7 @@ import { newerMirrorRefusal } from '../../mirror/newer-mirror.ts'
 import { NodeStamps } from '../snapshots/node-stamps.ts'
 import { StartError } from '../start-error.ts'
 import type { RegionalStorage } from '../threads/runtime.ts'
-import { VERSION } from '../version.ts'
+import { FULL_VERSION } from '../version.ts'
 import type { NodeProcess } from './process.ts'
 import type { NodeStation } from './station.ts'
 import type { NodeStorage } from './storage.ts'
@@ -68,8 +68,8 @@ export async function joinCluster(node: NodeProcess, station: NodeStation, store
   const inZone = config.zone === '' ? '' : ` in zone ${config.zone}`
   journal.note({
     kind: isKnown ? 'node-started' : 'node-joined',
-    details: { version: VERSION, zone: config.zone },
-    text: `${name} ${isKnown ? 'has started' : 'is new in the region'}, with version ${VERSION}${inZone}`,
+    details: { version: FULL_VERSION, zone: config.zone },
+    text: `${name} ${isKnown ? 'has started' : 'is new in the region'}, with version ${FULL_VERSION}${inZone}`,
   })
 
   const peers = parts.add(
@@ -177,7 +177,8 @@ function leaseFactory(
         addrs: peerPort.publicAddrs,
         grpcAddr: config.publicGrpcAddr,
         zone: config.zone,
-        version: VERSION,
+        version: FULL_VERSION,
+        hostName: config.hostName,
       },
       processId,
       report: async () => {

@@ -24,7 +24,7 @@ import type { NodeProcess } from './process.ts'
 import type { NodeStorage } from './storage.ts'
 
 /**
- * How often the node's health is checked. Each check sends the result to the gateway threads, and logs new warnings.
+ * How often the node's health is checked. Each check sends the result to the gateway threads, and logs what has changed.
  */
 const VIEW_MS = 500
 
@@ -43,7 +43,7 @@ export async function createGateways(
   { config, logger, signal, parts, native, gate, state, view, fail }: NodeProcess,
   { databases, tracer, storage, changed }: NodeStorage,
   { drives, peers }: NodeCluster,
-  { health }: NodeCondition,
+  { health, stops }: NodeCondition,
 ): Promise<NodeGateways> {
   const host: GatewayHost = {
     thread: 'main',
@@ -54,8 +54,7 @@ export async function createGateways(
     gate,
     view,
     changed,
-    health: () => health.live(),
-    ready: () => health.readiness(),
+    probe: (name) => (name === 'stop' ? stops.probe() : health.probes[name]),
     // The status source exists before any port is open. Its answer has every field, although the generated gRPC type
     // marks them as optional.
     status: () => state.status!() as ReturnType<GatewayHost['status']>,
@@ -68,13 +67,15 @@ export async function createGateways(
     config: { ...config, http },
     global: databases.global,
     regional: databases.regional,
-    view: { drives: host.view(), health: host.health(), ready: host.ready() },
+    view: { drives: host.view(), probes: health.probes },
     rates: host.rates,
     keyMemory: storage.keys.memory,
     gate: gate.memory,
   }
   const main: MainThread = {
     status: () => host.status(),
+    stopProbe: () => stops.probe(),
+    mayStop: (name) => stops.ask(name),
     caller: (accessKey) => storage.directory.caller(accessKey),
     events: (...args) => storage.metadata.journal.list(...args),
   }
@@ -102,7 +103,7 @@ export async function createGateways(
   await grpc.created
   parts.add(
     'gateway view',
-    watchView(gateways, [drives, peers.drives], () => ({ drives: view(), ...health.look() })),
+    watchView(gateways, [drives, peers.drives], () => ({ drives: view(), probes: health.look() })),
     (part) => part.stop(),
   )
   return { gateways, http, consoleSite, iam, grpc }

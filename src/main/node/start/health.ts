@@ -1,127 +1,128 @@
-/**
- * Step 5 of a node's start: creates the parts that measure how well the data is protected, and how healthy the node is.
- */
-import type { DatabaseGate } from '../../postgres/database-gate.ts'
-import { fileSystemWarnings } from '../../../shared/file-systems.ts'
-import type { Membership } from '../../cluster/membership/contract.ts'
-import { RegionRedundancy } from '../../health/redundancy-figure.ts'
+/** Step 5 of a node's start: gives the health checks their facts. `serve` in node.ts starts them. */
+import { AnvilError } from '../../../shared/errors.ts'
+import { monotonicMs } from '../../../shared/monotonic.ts'
+import { OwnChecks, type OwnFacts } from '../../health/checks/own.ts'
+import type { LiveFacts } from '../../health/facts.ts'
 import { Redundancy } from '../../health/group-risks.ts'
-import { lossWarnings } from '../../placement/loss-risk.ts'
+import { HealthMonitor } from '../../health/monitor.ts'
+import { RegionRedundancy } from '../../health/redundancy-figure.ts'
+import { StopQuestions } from '../../health/stop-questions.ts'
 import { ownPartition } from '../../tasks/partitions.ts'
-import { NodeHealth, type HealthInput } from '../health.ts'
-import type { Peers } from '../peers.ts'
+import { statusOfAll } from '../background-work.ts'
 import type { StorageRuntime } from '../threads/runtime.ts'
-import { VERSION } from '../version.ts'
 import type { NodeCluster } from './cluster.ts'
 import type { NodeProcess } from './process.ts'
+import type { NodeStation } from './station.ts'
 import type { NodeStorage } from './storage.ts'
 
 export interface NodeCondition {
-  health: NodeHealth
+  health: HealthMonitor
+  stops: StopQuestions
   redundancy: RegionRedundancy
-  /**
-   * The background check that finds placement groups whose data is at risk. `serve` in node.ts starts it after the node
-   * has found its peers.
-   */
+  /** The background check that finds placement groups whose data is at risk. */
   risks: Redundancy
 }
 
+/** Failed requests count for this long. The traffic is counted in steps of ten seconds. */
+const RECENT_TRAFFIC_MS = 15_000
+
 export function watchHealth(
-  { config, logger, parts, nodeId, gate, state, nodes, view }: NodeProcess,
+  node: NodeProcess,
+  { mirrorParts }: NodeStation,
   { storage, region }: NodeStorage,
-  { drives, peers }: NodeCluster,
+  cluster: NodeCluster,
 ): NodeCondition {
-  const { membership, drives: cluster } = peers
-  const readable = () => cluster.reachable
-  const redundancy: RegionRedundancy = new RegionRedundancy({
+  const { logger, parts, nodeId: self, nodes } = node
+  const readable = (): LiveFacts['reachable'] => cluster.peers.drives.reachable
+  const partition = (): ReturnType<typeof ownPartition> => ownPartition({ self, nodes })
+  const risks = parts.add(
+    'redundancy',
+    new Redundancy({ metadata: region, readable, self, nodes, partition, logger }),
+    (part) => part.stop(),
+  )
+  const redundancy = new RegionRedundancy({
     metadata: region,
     readable,
     code: () => storage.groups.code,
     risk: () => risks.risk,
   })
-  const risks = parts.add(
-    'redundancy',
-    new Redundancy({
-      metadata: region,
-      readable,
-      self: nodeId,
-      nodes,
-      partition: () => ownPartition({ self: nodeId, nodes }),
+  const own = new OwnChecks()
+  const health = parts.add(
+    'health',
+    new HealthMonitor({
+      self,
       logger,
-      refresh: async () => (await redundancy.refresh()).incomplete > 0,
+      metadata: region,
+      redundancy,
+      risks,
+      calls: mirrorParts.node.calls,
+      isQuiet: () => cluster.watch.quiet,
+      live: () => liveFacts(node, storage, cluster, own),
+      refreshLive: () => refreshLive(node),
     }),
-    (part) => part.stop(),
+    (part) => Promise.resolve(part.stop()),
   )
-  const health = new NodeHealth(
-    () => ({
-      version: VERSION,
-      draining: state.draining,
-      ...databaseHealth(storage, gate),
-      code: storage.groups.code,
-      drives: drives.all,
-      readable: cluster.reachable.length > 0,
-      absentMembers: absentMembers(peers),
-      redundancy: redundancy.last,
-      lossWarnings: [
-        ...lossWarnings({
-          plan: storage.groups.code,
-          placeable: view().drives,
-          risk: redundancy.risk,
-          nameOf: nodeName(membership),
-          refusesUnprotected: view().everTwoDrives && !config.allowUnprotectedWrites,
-        }),
-        ...fileSystemWarnings(drives.all.filter(({ state }) => state !== 'offline')),
-        ...new Set([...(state.further?.work.values() ?? [])].flatMap((part) => part.warnings())),
-        ...(state.mirror?.warnings() ?? []),
-        ...(state.keyWatch === null || state.keyWatch.warning === '' ? [] : [state.keyWatch.warning]),
-      ],
-    }),
-    logger,
-  )
-  return { health, redundancy, risks }
+  const stops = new StopQuestions(health, { metadata: region, codeOf: (drives) => storage.groups.codeOf(drives) })
+  return { health, stops, redundancy, risks }
 }
 
-/**
- * Returns the health of the regional databases. `metadata` is `away` only if all of them are down. Otherwise,
- * `databasesAway` lists those that are down.
- */
-function databaseHealth(
-  { databases }: StorageRuntime,
-  gate: DatabaseGate,
-): Pick<HealthInput, 'metadata' | 'databasesAway'> {
-  const all = [...databases].map(([number, { metadata }]) => ({ number, health: metadata.health() }))
-  const away = all.filter(({ health }) => health.state === 'away')
-  if (away.length === all.length) return { metadata: all[0]!.health, databasesAway: [] }
-  const reason = gate.refusal()
-  if (reason !== '') return { metadata: { state: 'away', reason }, databasesAway: [] }
+function liveFacts(node: NodeProcess, storage: StorageRuntime, cluster: NodeCluster, own: OwnChecks): LiveFacts {
+  const { config, gate, state, view } = node
+  const { membership, drives } = cluster.peers
+  const away = [...storage.databases]
+    .map(([number, { metadata }]) => ({ number, ...metadata.health() }))
+    .filter((database) => database.state === 'away')
+  const failure = away.length === storage.databases.size ? away[0]!.reason : gate.refusal()
+  const obstacle = state.mirror?.obstacle() ?? ''
+  const global = storage.directory.health()
+  const lines: OwnFacts['lines'] = {
+    'further-database-away':
+      failure === ''
+        ? away.map(
+            ({ number, reason }) => `database ${number} of the region is away, and its buckets with it: ${reason}`,
+          )
+        : [],
+    'global-database-away': global.state === 'away' && failure === '' ? [global.reason] : [],
+    [failure === '' ? 'metadata-blocked' : 'database-away']: [obstacle],
+  }
   return {
-    metadata: { state: 'ok', reason: '' },
-    databasesAway: away.map(
-      ({ number, health }) => `database ${number} of the region is away, and its buckets with it: ${health.reason}`,
-    ),
+    members: membership.members,
+    problems: membership.problems,
+    answers: (nodeId) => drives.answers(nodeId),
+    reachable: drives.reachable,
+    placeable: view().drives,
+    code: storage.groups.code,
+    refusesUnprotected: view().everTwoDrives && !config.allowUnprotectedWrites,
+    databaseAway: failure,
+    protection: state.mirror?.verdicts() ?? null,
+    isStopping: state.draining,
+    isAddressFixed: config.publicAddrs.length > 0,
+    own: own.findings(ownFacts(node, cluster, lines), monotonicMs()),
   }
 }
 
-/**
- * Returns one warning text for each node of the cluster that does not answer. Nodes that have shut down cleanly, or
- * that an operator has removed, get no warning.
- */
-function absentMembers({ membership, drives, registered }: Peers): string[] {
-  const name = nodeName(membership)
-  return membership.members.flatMap(({ nodeId, state }) => {
-    if (state === 'dead' && !registered.has(nodeId)) return []
-    if (state === 'dead') return [`${name(nodeId)} is dead`]
-    if (state === 'suspect') return [`${name(nodeId)} is suspected to be dead`]
-    return state === 'alive' && !drives.answers(nodeId)
-      ? [`${name(nodeId)} is alive, but its shard plane does not answer`]
-      : []
-  })
+function ownFacts({ native, state }: NodeProcess, { drives }: NodeCluster, lines: OwnFacts['lines']): OwnFacts {
+  const work = state.further?.work ?? new Map<number, never>()
+  const problems = [...work.values()].map((part) => part.problems())
+  return {
+    drives: drives.all,
+    driveStats: native.driveStats(),
+    tasks: statusOfAll(work).tasks,
+    traffic: state.traffic?.ownAfter(Date.now() - RECENT_TRAFFIC_MS) ?? { requests: 0, errors: 0 },
+    removalPauses: problems.flatMap(({ paused }) => paused),
+    lines: {
+      ...lines,
+      'database-restored': problems.flatMap(({ restored }) => restored),
+      'no-room': problems.flatMap(({ room }) => room),
+      'events-waiting': problems.flatMap(({ queues }) => queues),
+      'encryption-key': [state.keyWatch?.warning ?? ''],
+    },
+  }
 }
 
-/** Returns a function that gives a node's id and address, for messages. */
-const nodeName =
-  (membership: Membership) =>
-  (nodeId: string): string => {
-    const [, , host] = membership.members.find((member) => member.nodeId === nodeId)?.addrs[0]?.split('/') ?? []
-    return host === undefined ? `node ${nodeId}` : `node ${nodeId} (${host})`
-  }
+async function refreshLive({ state, logger }: NodeProcess): Promise<void> {
+  const reviews = [...(state.further?.work.values() ?? [])].map((part) => part.reviewPause())
+  for (const done of await Promise.allSettled([state.mirror?.refresh(), ...reviews]))
+    if (done.status === 'rejected' && !AnvilError.is(done.reason, 'MetadataUnavailable'))
+      logger.warn({ err: done.reason }, 'the health checks could not look at the mirror or the removal')
+}

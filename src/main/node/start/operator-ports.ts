@@ -1,12 +1,14 @@
 /** Step 8 of a node's start: opens gRPC and the metrics port, and completes the routes of the admin socket. */
 import { nextEvents } from '../../grpc/event-pages.ts'
+import { hasDatabase } from '../../health/probes.ts'
 import { Inviter } from '../../joining/inviter.ts'
 import { openGrpc, openMetrics } from '../addresses.ts'
 import { statusOfAll, type DatabaseWork } from '../background-work.ts'
 import { clusterStatusSource } from '../cluster-status.ts'
 import { nodeMetrics } from '../metrics.ts'
+import { codeText, nodeHealth } from '../node-health.ts'
 import { RegionTraffic } from '../region-traffic.ts'
-import { VERSION } from '../version.ts'
+import { COMMIT, VERSION } from '../version.ts'
 import type { NodeBackground } from './background.ts'
 import type { NodeCluster } from './cluster.ts'
 import type { NodeGateways } from './gateways.ts'
@@ -52,6 +54,7 @@ export async function openOperatorPorts(
     (part) => part.stop(),
   )
   await traffic.start()
+  node.state.traffic = traffic
   const status = statusSource(node)
   node.state.status = status
   await openGrpc(config, node.grpc)
@@ -72,33 +75,28 @@ export async function openOperatorPorts(
 }
 
 function statusSource(node: NodeParts): OperatorPorts['status'] {
-  const { config, nodeId, view, databases, storage, region, peers, health, redundancy } = node
-  const { membership } = peers
+  const { config, databases, storage, region, health } = node
   return clusterStatusSource({
     deploymentId: databases.deploymentId,
     region: config.region,
-    nodeId,
     embedded: databases.isEmbedded,
+    health,
     mirror: node.mirror,
     refusal: () => node.gate.refusal(),
     metadata: region,
     globalHealth: () => storage.directory.health(),
-    members: () => membership.members,
-    problems: () => membership.problems,
-    placeable: () => view().drives,
-    code: () => storage.groups.allowedCode,
-    redundancy,
     repairDelayMs: config.repairDelayMs,
-    warnings: () => health.report.warnings,
     packetBytes: () => node.native.planeStats().flatMap(({ connections, mtu }) => (connections > 0 ? [mtu] : [])),
   })
 }
 
 function metricsSource(node: NodeParts): () => Promise<string> {
-  const { config, native, storage, workers, drives, peers, redundancy, gateways, further } = node
+  const { config, native, storage, workers, drives, peers, redundancy, gateways, further, health } = node
   const { membership, transport } = peers
   return nodeMetrics({
     version: VERSION,
+    commit: COMMIT,
+    health: () => ({ verdict: health.now().verdict, isReady: health.probes.ready.ok }),
     engine: () => native.stats(),
     drives: () => native.driveStats(),
     paths: () => drives.all,
@@ -138,18 +136,16 @@ function adminRoutes(node: NodeParts, status: OperatorPorts['status'], inviter: 
   }
   return {
     'GET /status': async () => ({
-      health: health.report,
+      ...(await nodeHealth(health, region, () => drives.all)),
       drives: drives.all,
       cluster: {
-        code: health.report.code,
+        code: codeText(storage.groups.code),
         placeable: cluster.view().drives.length,
         members: membership.members.map(({ nodeId, state, addrs, processId }) => ({ nodeId, state, addrs, processId })),
         problems: membership.problems,
       },
       driveStats: native.driveStats(),
       engine: native.stats(),
-      metadata: await region.counts(),
-      fullCopies: await region.groups.fullCopyBytes(),
       background: statusOfAll(further.work),
       metadataCopies: mirror.status(),
     }),
@@ -161,7 +157,10 @@ function adminRoutes(node: NodeParts, status: OperatorPorts['status'], inviter: 
     'POST /run-now': () => all((part) => part.runNow()),
     'POST /removal/confirm': () => all((part) => part.confirmRemoval()),
     'GET /cluster': status,
-    'GET /ready': () => ({ isReady: node.state.isServing && health.readiness().ok }),
+    'GET /ready': () => ({
+      isReady: node.state.isServing && health.probes.ready.ok && hasDatabase(health.now().facts),
+    }),
+    'GET /may-stop': (query: URLSearchParams) => node.stops.ask(query.get('node') ?? ''),
     'POST /invitations': (_: unknown, wanted: unknown) => inviter.invite(wanted as Parameters<Inviter['invite']>[0]),
     'GET /events': (query: URLSearchParams) =>
       nextEvents(storage.metadata, {

@@ -16,6 +16,7 @@ import { checkHost } from '../host-checks.ts'
 import type { MetadataMirror } from '../../mirror/mirror.ts'
 import { loadIdentity } from '../node-id.ts'
 import type { Peers } from '../peers.ts'
+import type { RegionTraffic } from '../region-traffic.ts'
 import { StartError } from '../start-error.ts'
 import { mendStateModes } from '../state-modes.ts'
 import type { Gateways } from '../threads/gateways.ts'
@@ -64,6 +65,7 @@ export interface NodeState {
   further: FurtherDatabases | null
   keyWatch: KeyWatch | null
   status: StatusSource | null
+  traffic: RegionTraffic | null
   /** True once the port for S3 is open. */
   isServing: boolean
   /** True once the node is stopping and takes no new requests. */
@@ -102,6 +104,7 @@ export async function prepareProcess(
     further: null,
     keyWatch: null,
     status: null,
+    traffic: null,
     isServing: false,
     draining: false,
   }

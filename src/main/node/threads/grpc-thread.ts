@@ -46,6 +46,7 @@ answerMessages({
       connections: openFilesBudget(config).grpcConnections,
       logger: host.logger,
       status: onMainThread('status'),
+      mayStop: onMainThread('mayStop'),
       directory: { caller: onMainThread('caller') },
       metadata: { journal: { list: onMainThread('events') } },
       gateway: () =>

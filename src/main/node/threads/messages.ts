@@ -7,7 +7,8 @@ import type { Config } from '../../config/contract.ts'
 import type { Directory } from '../../directory/contract.ts'
 import type { ObjectMetadata } from '../../metadata/contract.ts'
 import type { RegionStatus } from '../../features/minio-admin/call.ts'
-import type { GatewayHealth } from '../../gateway/index.ts'
+import type { ProbeAnswer, Probes } from '../../health/probes.ts'
+import type { MayStopResponse } from '../../grpc/generated/anvil/v1/MayStopResponse.ts'
 import type { ClusterEvent } from '../../cluster/membership/contract.ts'
 import type { MetricValues } from '../../observability/thread-metrics.ts'
 import type { TrafficCounts } from '../../observability/traffic.ts'
@@ -16,8 +17,7 @@ import type { DriveView } from '../../placement/groups.ts'
 /** The state of the node that gateways need. The main thread sends it to them when it changes. */
 export interface NodeView {
   drives: DriveView
-  health: GatewayHealth
-  ready: GatewayHealth
+  probes: Probes
 }
 
 export interface ThreadData {
@@ -45,6 +45,8 @@ export interface GatewayReport {
 /** The functions that the other threads can call on the main thread. */
 export interface MainThread {
   status: () => Promise<RegionStatus>
+  stopProbe: () => Promise<ProbeAnswer>
+  mayStop: (node: string) => Promise<MayStopResponse>
   caller: Directory['caller']
   events: ObjectMetadata['journal']['list']
 }

@@ -17,7 +17,7 @@ import { GRPC_CONNECTIONS } from '../../config/connections.ts'
 import type { Config } from '../../config/contract.ts'
 import type { Bucket, DatabaseLink } from '../../directory/contract.ts'
 import { connectionOf, openDirectory, type CachedDirectory } from '../../directory/index.ts'
-import { createGateway, type Gateway, type GatewayHealth, type GatewayOptions } from '../../gateway/index.ts'
+import { createGateway, type Gateway, type Probe, type GatewayOptions } from '../../gateway/index.ts'
 import { followingMoves } from '../../metadata/region/moved-buckets.ts'
 import { objectMetadata, openObjectMetadata, type MetadataOptions } from '../../metadata/index.ts'
 import type { ObjectMetadata } from '../../metadata/contract.ts'
@@ -81,8 +81,7 @@ export interface GatewayHost {
   rates: SharedArrayBuffer
   gate: DatabaseGate
   view(): DriveView
-  health(): GatewayHealth
-  ready(): GatewayHealth
+  probe: Probe
   /** Returns the nodes and drives of the region. It may query the database. */
   status(): Promise<RegionStatus>
   /** Call it when this thread has changed something that other threads and nodes may have cached. */
@@ -408,8 +407,7 @@ export function createGatewayRuntime(
       onLogLines: storage.metrics.logLines,
       figures: regionFigures(config, storage, host),
     }),
-    health: () => host.health(),
-    ready: () => host.ready(),
+    probe: host.probe,
     onRequest: (figures) => {
       if (isTraffic(figures.operation)) native.clientAsked()
       storage.metrics.request(figures)

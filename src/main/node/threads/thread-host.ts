@@ -34,8 +34,7 @@ export const host: GatewayHost = {
   rates: data.rates,
   gate: new DatabaseGate(data.gate),
   view: () => view.drives,
-  health: () => view.health,
-  ready: () => view.ready,
+  probe: (name) => (name === 'stop' ? onMainThread('stopProbe')() : view.probes[name]),
   status: onMainThread('status'),
   changed: (event) => send({ type: 'event', event }),
 }

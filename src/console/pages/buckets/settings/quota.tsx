@@ -8,7 +8,7 @@ import { bytes as inBytes, count } from '../../../ui/format.ts'
 import { useLoad } from '../../../ui/load.ts'
 import { Card } from './card.tsx'
 
-const GB = 1e9
+const GIB = 2 ** 30
 
 export function QuotaCard({ bucket }: { bucket: string }): VNode {
   const path = `/buckets/${encodeURIComponent(bucket)}/quota`
@@ -42,7 +42,7 @@ export function QuotaCard({ bucket }: { bucket: string }): VNode {
   )
 }
 
-const bytesOf = (gigabytes: string): number => Math.round(Number(gigabytes) * GB)
+const bytesOf = (gibibytes: string): number => Math.round(Number(gibibytes) * GIB)
 
 function limitProblem(limit: number): string | null {
   if (limit <= 0) return 'A limit must be more than 0. For no limit, leave the field empty.'
@@ -59,7 +59,7 @@ function QuotaDialog({
   onClose: () => void
   onSave: (quota: BucketQuota) => Promise<void>
 }): VNode {
-  const [gigabytes, setGigabytes] = useState(now.bytes === null ? '' : String(now.bytes / GB))
+  const [gibibytes, setGibibytes] = useState(now.bytes === null ? '' : String(now.bytes / GIB))
   const [objects, setObjects] = useState(now.objects === null ? '' : String(now.objects))
   return (
     <Dialog
@@ -69,19 +69,19 @@ function QuotaDialog({
         text: 'Save',
         run: () =>
           onSave({
-            bytes: gigabytes === '' ? null : bytesOf(gigabytes),
+            bytes: gibibytes === '' ? null : bytesOf(gibibytes),
             objects: objects === '' ? null : Number(objects),
           }),
       }}
     >
       <div class="inputs">
         <TextField
-          label="Gigabytes"
+          label="Size in GiB"
           type="number"
-          problem={limitProblem(bytesOf(gigabytes))}
+          problem={limitProblem(bytesOf(gibibytes))}
           step="any"
-          value={gigabytes}
-          onInput={setGigabytes}
+          value={gibibytes}
+          onInput={setGibibytes}
           placeholder="no limit"
         />
         <TextField

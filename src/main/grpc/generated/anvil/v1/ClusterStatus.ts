@@ -7,6 +7,7 @@ import type { PeerProblem as _anvil_v1_PeerProblem, PeerProblem__Output as _anvi
 import type { Rebalancing as _anvil_v1_Rebalancing, Rebalancing__Output as _anvil_v1_Rebalancing__Output } from '../../anvil/v1/Rebalancing.ts';
 import type { Repair as _anvil_v1_Repair, Repair__Output as _anvil_v1_Repair__Output } from '../../anvil/v1/Repair.ts';
 import type { RateWindow as _anvil_v1_RateWindow, RateWindow__Output as _anvil_v1_RateWindow__Output } from '../../anvil/v1/RateWindow.ts';
+import type { Health as _anvil_v1_Health, Health__Output as _anvil_v1_Health__Output } from '../../anvil/v1/Health.ts';
 
 export interface ClusterStatus {
   'deploymentId'?: (string);
@@ -19,7 +20,7 @@ export interface ClusterStatus {
   'redundancy'?: (_anvil_v1_Redundancy | null);
   'metadata'?: (_anvil_v1_Metadata | null);
   /**
-   * What a person should know now, most urgent first; empty when all is well.
+   * The details of health.checks as plain lines, with ids instead of names; most urgent first.
    */
   'warnings'?: (string)[];
   /**
@@ -47,6 +48,7 @@ export interface ClusterStatus {
    */
   'smallestPacketBytes'?: (number | string);
   'largestPacketBytes'?: (number | string);
+  'health'?: (_anvil_v1_Health | null);
 }
 
 export interface ClusterStatus__Output {
@@ -60,7 +62,7 @@ export interface ClusterStatus__Output {
   'redundancy': (_anvil_v1_Redundancy__Output | null);
   'metadata': (_anvil_v1_Metadata__Output | null);
   /**
-   * What a person should know now, most urgent first; empty when all is well.
+   * The details of health.checks as plain lines, with ids instead of names; most urgent first.
    */
   'warnings': (string)[];
   /**
@@ -88,4 +90,5 @@ export interface ClusterStatus__Output {
    */
   'smallestPacketBytes': (number);
   'largestPacketBytes': (number);
+  'health': (_anvil_v1_Health__Output | null);
 }

@@ -23,6 +23,11 @@ export interface Event {
    * A JSON object with figures and ids, or ''.
    */
   'details'?: (string);
+  /**
+   * node_id and text, with the names of nodes and drives instead of their ids.
+   */
+  'nodeName'?: (string);
+  'namedText'?: (string);
 }
 
 export interface Event__Output {
@@ -47,4 +52,9 @@ export interface Event__Output {
    * A JSON object with figures and ids, or ''.
    */
   'details': (string);
+  /**
+   * node_id and text, with the names of nodes and drives instead of their ids.
+   */
+  'nodeName': (string);
+  'namedText': (string);
 }

@@ -11,6 +11,9 @@ export interface Node {
   'zone'?: (string);
   'addrs'?: (string)[];
   'grpcAddr'?: (string);
+  /**
+   * With the commit, such as 1.2.0+0a1b2c3d.
+   */
   'version'?: (string);
   /**
    * alive, suspect, dead, left, refused. Of a node that is registered in the database and not heard of by the node that
@@ -27,6 +30,15 @@ export interface Node {
    * Why the node that answers cannot have it, or why others cannot have the node that answers; '' when all is well.
    */
   'problem'?: (string);
+  /**
+   * Its host name. Nodes with the same one have the end of their id added. A node of an earlier version has its id.
+   */
+  'name'?: (string);
+  /**
+   * Whether it runs, but the node that answers cannot use its drives.
+   */
+  'unreachable'?: (boolean);
+  'inMaintenance'?: (boolean);
 }
 
 export interface Node__Output {
@@ -38,6 +50,9 @@ export interface Node__Output {
   'zone': (string);
   'addrs': (string)[];
   'grpcAddr': (string);
+  /**
+   * With the commit, such as 1.2.0+0a1b2c3d.
+   */
   'version': (string);
   /**
    * alive, suspect, dead, left, refused. Of a node that is registered in the database and not heard of by the node that
@@ -54,4 +69,13 @@ export interface Node__Output {
    * Why the node that answers cannot have it, or why others cannot have the node that answers; '' when all is well.
    */
   'problem': (string);
+  /**
+   * Its host name. Nodes with the same one have the end of their id added. A node of an earlier version has its id.
+   */
+  'name': (string);
+  /**
+   * Whether it runs, but the node that answers cannot use its drives.
+   */
+  'unreachable': (boolean);
+  'inMaintenance': (boolean);
 }

@@ -30,7 +30,7 @@ export interface Redundancy {
    */
   'singleZoneAtRisk'?: (boolean);
   /**
-   * Placement groups whose objects cannot be read now.
+   * Placement groups with objects that cannot be read now.
    */
   'groupsUnreadable'?: (number | string);
   /**
@@ -73,7 +73,7 @@ export interface Redundancy__Output {
    */
   'singleZoneAtRisk': (boolean);
   /**
-   * Placement groups whose objects cannot be read now.
+   * Placement groups with objects that cannot be read now.
    */
   'groupsUnreadable': (number);
   /**

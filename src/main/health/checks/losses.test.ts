@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { lossRisk } from '../../../test/support/listed-groups.ts'
-import { TIB } from '../../shared/limits.ts'
-import { chooseErasureCode, type PlacementDrive } from './erasure-code.ts'
-import { lossWarnings, sumOfRisks, type GroupAtStake, type LossRisk } from './loss-risk.ts'
+import { lossRisk } from '../../../../test/support/listed-groups.ts'
+import { TIB } from '../../../shared/limits.ts'
+import { chooseErasureCode, type PlacementDrive } from '../../placement/erasure-code.ts'
+import { sumOfRisks, type GroupAtStake, type LossRisk } from '../../placement/loss-risk.ts'
+import { lossFindings } from './losses.ts'
 
 const hosts = (...counts: number[]): PlacementDrive[] =>
   counts.flatMap((n, host) =>
@@ -11,13 +12,13 @@ const hosts = (...counts: number[]): PlacementDrive[] =>
   )
 const group = (k: number, m: number, members: string): GroupAtStake => ({ k, m, members: members.split(' ') })
 const warnings = (drives: PlacementDrive[], groups: GroupAtStake[] = [], refusesUnprotected = false) =>
-  lossWarnings({
+  lossFindings({
     plan: chooseErasureCode(drives, 'auto'),
     placeable: drives,
     risk: lossRisk(groups, drives),
     nameOf: (id) => `node ${id}`,
     refusesUnprotected,
-  })
+  }).map(({ text }) => text)
 
 test('nothing to warn of while any one drive and any one node may go', () => {
   assert.deepEqual(warnings(hosts(1, 1, 1, 1, 1, 1), [group(4, 2, 'n0d0 n1d0 n2d0 n3d0 n4d0 n5d0')]), [])
@@ -35,8 +36,7 @@ test('what is kept once is said to be that, and not to wait for a repair', () =>
   const once = group(1, 0, 'n0d0')
   assert.deepEqual(lossRisk([once], hosts(1)), { unreadable: 0, nextDrive: 0, unprotected: 1, nodes: {}, zones: {} })
   assert.deepEqual(warnings(hosts(1), [once]), [
-    'new objects are kept once, without redundancy: ' +
-      'the loss of a drive loses data (give ANVIL_DATA_DIRS more drives, or join more nodes)',
+    'new objects are kept once, without redundancy: the loss of a drive loses data',
   ])
   assert.deepEqual(warnings(hosts(1, 1), [once]), [
     'the loss of a drive loses data: what lies in 1 placement group was written once, and is not re-encoded yet',

@@ -1,0 +1,35 @@
+/** The checks of the stored objects. */
+import { formatBytes, formatCount } from '../../../shared/amounts.ts'
+import { sumOfRisks } from '../../placement/loss-risk.ts'
+import { isInMaintenance, type Finding, type HealthFacts } from '../facts.ts'
+import { lossFindings } from './losses.ts'
+import { nodeText } from './nodes.ts'
+
+export function dataFindings(facts: HealthFacts): Finding[] {
+  const { code, placeable, refusesUnprotected, figure } = facts
+  const { destroyed, unreadable, withoutSpare, waiting, risk: ofBlobs } = figure.damage
+  const risk = sumOfRisks([facts.risk, { nodes: ofBlobs.nodes, zones: ofBlobs.zones }])
+  const found = lossFindings({ plan: code, placeable, risk, refusesUnprotected, nameOf: (id) => nodeText(facts, id) })
+  const add = (check: Finding['check'], blobs: number, text: string): void => {
+    if (blobs > 0) found.push({ check, text: `${formatCount(blobs, 'object or part', 'objects or parts')} ${text}` })
+  }
+  add('data-damaged', destroyed, 'cannot be read: too many shards are damaged or missing')
+  add('data-unreadable', unreadable, 'cannot be read now: some shards are damaged, and others are on absent drives')
+  add('data-no-spare', withoutSpare, 'can spare no shard until repaired')
+  add('data-degraded', waiting, 'in the queue for the repair of a shard')
+  if (figure.incomplete > 0 && !isPlanned(facts))
+    found.push({
+      check: 'data-degraded',
+      text:
+        `drives of ${formatCount(figure.incomplete, 'placement group')} are away, ` +
+        `and ${formatBytes(figure.bytes)} are below full redundancy`,
+    })
+  return found
+}
+
+/** Whether only hosts in maintenance are missing. */
+function isPlanned({ nodes, figure }: HealthFacts): boolean {
+  const planned = new Set(nodes.filter(isInMaintenance).map(({ nodeId }) => nodeId))
+  const missed = figure.absent.filter(({ state, drain }) => state === 'active' && drain?.state !== 'empty')
+  return planned.size > 0 && figure.lostDrives.length === 0 && missed.every(({ nodeId }) => planned.has(nodeId))
+}

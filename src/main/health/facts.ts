@@ -1,0 +1,88 @@
+/** What the health checks know, and what they find. */
+import type { NodeId } from '../../shared/ids.ts'
+import type { ReachableDrive } from '../cluster/cluster-drives.ts'
+import type { Member, PeerProblem } from '../cluster/membership/contract.ts'
+import type { DriveRecord, NodeRecord, RemovalHolds } from '../metadata/contract.ts'
+import type { Verdicts } from '../mirror/verdicts.ts'
+import type { PlacementDrive, PlacementPlan } from '../placement/erasure-code.ts'
+import type { LossRisk } from '../placement/loss-risk.ts'
+import type { CheckName } from './catalogue.ts'
+import type { RedundancyFigure } from './redundancy-figure.ts'
+
+/** One reason why a check fails. */
+export interface Finding {
+  check: CheckName
+  /** A line for operators. It has ids, which are replaced with names where it is shown. */
+  text: string
+  /** The id of the node or drive that it is about. */
+  subject?: string
+  /** The folder of a drive of the reporting node, if `text` names one. */
+  path?: string
+  /** The node that has found it, if other nodes cannot see it themselves. */
+  from?: NodeId
+}
+
+/** How well a node can serve requests. */
+export interface Standing {
+  canServe: boolean
+  /** How many drives of the region it can read. */
+  drives: number
+}
+
+/** What a node tells the others through the database. Nodes of other versions read it, so fields are only added. */
+export interface NodeReport extends Standing {
+  findings: Finding[]
+  /** The nodes that hold a lease, but do not answer this one. */
+  unreached: NodeId[]
+  /** Whether PUBLIC_ADDRS sets the addresses that it announces. */
+  isAddressFixed: boolean
+}
+
+/** What this node knows without a query. */
+export interface LiveFacts {
+  members: readonly Member[]
+  problems: readonly PeerProblem[]
+  /** Whether a node answers on the connection for shards. */
+  answers(nodeId: NodeId): boolean
+  reachable: readonly ReachableDrive[]
+  placeable: readonly PlacementDrive[]
+  /** The erasure code for the placeable drives. */
+  code: PlacementPlan | null
+  /** Whether writes without redundancy are refused. */
+  refusesUnprotected: boolean
+  /** Why this node can use no regional database, or ''. */
+  databaseAway: string
+  /** What protects the databases. null while the node starts. */
+  protection: Verdicts | null
+  isStopping: boolean
+  isAddressFixed: boolean
+  /** What only this node can see. */
+  own: Finding[]
+}
+
+/** The last known rows of the database. */
+export interface RegionFacts {
+  nodes: readonly NodeRecord[]
+  drives: readonly DriveRecord[]
+  holds: RemovalHolds
+}
+
+export interface HealthFacts extends LiveFacts, RegionFacts {
+  self: NodeId
+  /** The nodes that have not answered for some seconds, or are known to be gone. */
+  silent: ReadonlySet<NodeId>
+  /** The reports of the other nodes. A node without a problem has none. */
+  reports: ReadonlyMap<NodeId, NodeReport>
+  /** For how long the database has not answered a query, once that is unusual. Otherwise 0. */
+  stalledMs: number
+  figure: RedundancyFigure
+  /** The risks of whole placement groups. Those of single blobs are in `figure.damage`. */
+  risk: LossRisk
+  /** Whether `figure`, and the nodes and zones in `risk`, were computed for the drives that can be read now. */
+  isCurrent: { figure: boolean; risk: boolean }
+}
+
+export const isInMaintenance = ({ maintenanceLeftMs }: NodeRecord): boolean => maintenanceLeftMs > 0
+
+export const refusesWrites = (code: PlacementPlan | null, refusesUnprotected: boolean): boolean =>
+  code === null || (code.m === 0 && refusesUnprotected)

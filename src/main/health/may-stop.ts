@@ -1,0 +1,81 @@
+/** Answers whether a host may be stopped now, without failed requests and without more risk than necessary. */
+import type { DriveId, NodeId } from '../../shared/ids.ts'
+import type { MetadataPart } from '../metadata/contract.ts'
+import type { PlacementDrive, PlacementPlan } from '../placement/erasure-code.ts'
+import { isInMaintenance, refusesWrites, type HealthFacts } from './facts.ts'
+import { hasDatabase } from './probes.ts'
+
+export interface StopAnswer {
+  mayStop: boolean
+  /** Why not, or else what the stop costs. The lines have ids. */
+  reasons: string[]
+}
+
+export interface StopOptions {
+  metadata: MetadataPart<{ groups: 'withoutDrives'; nodes: 'databaseHost' }>
+  codeOf(drives: readonly PlacementDrive[]): PlacementPlan | null
+}
+
+export const CANNOT_TELL: StopAnswer = {
+  mayStop: false,
+  reasons: ['the database does not answer, so this node cannot tell'],
+}
+
+/** Hosts in maintenance count as stopped, and so do hosts that some node does not reach. @throws AnvilError */
+export async function mayStop(facts: HealthFacts, nodeId: NodeId, options: StopOptions): Promise<StopAnswer> {
+  const { metadata, codeOf } = options
+  const { nodes, drives, reports, figure } = facts
+  if (!hasDatabase(facts)) return CANNOT_TELL
+  if (facts.silent.has(nodeId) && nodes.find((node) => node.nodeId === nodeId)?.lease !== 'held')
+    return { mayStop: true, reasons: ['it does not run'] }
+  const others = nodes.filter((node) => node.nodeId !== nodeId)
+  if (others.length === 0)
+    return { mayStop: false, reasons: ['it is the only node: nothing is served while it is off'] }
+
+  const unreached = new Set([...reports.values()].flatMap((report) => report.unreached))
+  const away = others
+    .filter((node) => isInMaintenance(node) || unreached.has(node.nodeId) || !facts.answers(node.nodeId))
+    .map((node) => node.nodeId)
+  const idsOf = (which: readonly NodeId[]): DriveId[] =>
+    drives.filter((drive) => which.includes(drive.nodeId)).map(({ driveId }) => driveId)
+  const absent = [...figure.absent.map(({ driveId }) => driveId), ...idsOf(away)]
+  const { leastSpare } = await metadata.groups.withoutDrives(idsOf([nodeId]), absent)
+  const left = facts.placeable.filter((drive) => drive.nodeId !== nodeId && !away.includes(drive.nodeId as NodeId))
+  const stopsWrites = left.length < facts.placeable.length && refusesWrites(codeOf(left), facts.refusesUnprotected)
+  // Two shards on one host leave no spare in a healthy cluster, too. Waiting helps only if something is missing now.
+  const isWeakened = idsOf(away).some((id) => isNeeded(facts, id)) || figure.groups > 0 || figure.blobs > 0
+
+  const obstacles = [
+    leastSpare !== null && leastSpare < 0 ? 'objects could not be read without it' : '',
+    leastSpare === 0 && isWeakened ? 'objects lack shards already, and could spare none without it' : '',
+    stopsWrites ? 'too few drives would be left for uploads' : '',
+    metadataObstacle(facts, nodeId, await metadata.nodes.databaseHost(), away),
+  ].filter((text) => text !== '')
+  if (obstacles.length === 0) return { mayStop: true, reasons: [costText(leastSpare)] }
+  const missing = away.length === 0 ? [] : [`away or in maintenance: ${away.join(', ')}`]
+  return { mayStop: false, reasons: [...obstacles, ...missing] }
+}
+
+const isNeeded = ({ drives }: HealthFacts, id: DriveId): boolean =>
+  drives.some(({ driveId, state, drain }) => driveId === id && state === 'active' && drain?.state !== 'empty')
+
+function metadataObstacle(
+  { protection }: HealthFacts,
+  nodeId: NodeId,
+  databaseHost: NodeId | null,
+  away: readonly NodeId[],
+): string {
+  if (databaseHost === nodeId)
+    return 'it runs the database, so all requests would wait. Run `anvil admin metadata hand-over` on another host first'
+  const isNeededByMirror = Object.values(protection ?? {}).some(
+    ({ receivers = [], hostsMayFail }) =>
+      receivers.includes(nodeId) && (hostsMayFail ?? 0) <= receivers.filter((one) => away.includes(one)).length,
+  )
+  return isNeededByMirror ? 'the metadata mirror cannot spare it now' : ''
+}
+
+function costText(leastSpare: number | null): string {
+  if (leastSpare === null) return 'no object needs its drives'
+  const spare = ['no further drive', 'one more drive'][leastSpare] ?? `${leastSpare} more drives`
+  return `all objects stay readable. While it is off, ${spare} may fail`
+}
