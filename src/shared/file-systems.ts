@@ -43,15 +43,12 @@ export function spaceOf(
   return { total, used: total - counted.reduce((sum, { freeBytes }) => sum + freeBytes, 0) }
 }
 
-/**
- * Returns a warning for each file system that holds more than one drive of a host.
- * @param host the host's name, or '' for this host
- */
-export const fileSystemWarnings = (drives: readonly (OnFileSystem & { path: string })[], host = ''): string[] =>
+/** Returns a warning for each file system that holds more than one drive of a host. */
+export const fileSystemWarnings = (drives: readonly (OnFileSystem & { path: string })[]): string[] =>
   byFileSystem(drives)
     .filter(({ length }) => length > 1)
     .map(
       (sharing) =>
-        `drives ${sharing.map(({ path }) => path).join(', ')}${host && ` of ${host}`} are on one file system: ` +
+        `drives ${sharing.map(({ path }) => path).join(', ')} are on one file system: ` +
         'they fail together, and their space counts once',
     )

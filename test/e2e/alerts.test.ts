@@ -56,7 +56,7 @@ before(async () => {
     nodes: 2,
     drives: 2,
     // Without any copy of the metadata, a warning would fire from the start.
-    database: { archive_mode: 'on', archive_command: '/bin/true' },
+    database: { archive_mode: 'on', archive_command: 'true' },
     envOf: (node) => ({ ANVIL_DATA_DIRS: [drive(node, 1), drive(node, 2)].join() }),
   })
   address = `127.0.0.1:${await freePort()}`

@@ -108,7 +108,7 @@ it('while the repair waits, everybody says the same, and for what; without a sha
   const { node, pull, redundancy, untilFull, readable, health, metric } = await host(t, CODED)
   await pull(0)
   const { objectsBelowFull, groupsBelowFull, repairWaitsFor } = await redundancy()
-  assert.match(repairWaitsFor, new RegExp(`^drive ${node.drives[0]} to come back, for 1[45] ?m`))
+  assert.match(repairWaitsFor, new RegExp(`^drive \\S+:${node.drives[0]} to come back, for 1[45] ?m`))
   assert.equal(await metric('anvil_objects_below_full'), objectsBelowFull)
   assert.equal(await metric('anvil_groups_incomplete'), groupsBelowFull)
   await until('the health says so', async () => (await health()).includes('objects lack shards'))

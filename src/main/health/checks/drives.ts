@@ -6,6 +6,8 @@ import type { Finding, HealthFacts } from '../facts.ts'
 /** Drives stop taking shards when 5 to 10 % are left. */
 const LOW_SPACE_FRACTION = 0.15
 
+const { compare } = new Intl.Collator('en', { numeric: true })
+
 export function driveFindings(facts: HealthFacts): Finding[] {
   const reachable = new Map(facts.reachable.map((drive) => [drive.driveId, drive]))
   const active = facts.drives.filter(({ state }) => state === 'active')
@@ -14,9 +16,9 @@ export function driveFindings(facts: HealthFacts): Finding[] {
     ({ nodeId }) => nodeId,
   )
   const shared = [...byNode].flatMap(([nodeId, its]) =>
-    fileSystemWarnings(its, `node ${nodeId}`).map((text): Finding => ({
+    fileSystemWarnings(its.toSorted((a, b) => compare(a.path, b.path))).map((text): Finding => ({
       check: 'drives-share-disk',
-      subject: nodeId,
+      from: nodeId,
       text,
     })),
   )
