@@ -14,6 +14,17 @@ pub const LEAST_RECEIVE_BUFFER_BYTES: usize = 2 << 20;
 /// needs a quarter of the CPU of the usual 1452 bytes. It must stay below 16 KiB, or quinn-proto panics.
 pub const MTU_UPPER_BOUND: u16 = 6500;
 
+/// The packet size that every path must carry (RFC 9000 §14). quinn probes a silent path with it, and falls back to it when
+/// larger packets are lost (a black hole).
+pub const SMALL_PACKET_BYTES: usize = 1200;
+
+/// How long a connection keeps to small packets after a black hole, before it tries larger ones. The time is short, because
+/// small packets cost much more CPU, and heavy loss can look like a black hole.
+pub const SMALL_PACKETS_FOR: Duration = Duration::from_secs(5);
+
+/// How often a connection tests whether its path carries larger packets. A test takes about a hundred packets.
+pub const MTU_SEARCH_INTERVAL: Duration = Duration::from_secs(120);
+
 /// The most bytes in one send call that the kernel splits into packets (segmentation offload). The kernel refuses larger
 /// calls, and quinn-udp would silently ignore that error.
 pub const SEGMENTED_SEND_BYTES: usize = 65_000;

@@ -11,7 +11,8 @@ use tokio::runtime::Handle;
 use crate::identity::NodeId;
 use crate::known_addresses::KnownAddresses;
 use crate::limits::{
-    CONNECTION_WINDOW_BYTES, IDLE_TIMEOUT, KEEP_ALIVE, MTU_UPPER_BOUND, UNPROVEN_WINDOW_BYTES,
+    CONNECTION_WINDOW_BYTES, IDLE_TIMEOUT, KEEP_ALIVE, MTU_SEARCH_INTERVAL, MTU_UPPER_BOUND,
+    SMALL_PACKETS_FOR, UNPROVEN_WINDOW_BYTES,
 };
 use crate::proof::{ProofContext, Secrets};
 use crate::tls::Tls;
@@ -95,7 +96,9 @@ pub(crate) fn accepting() -> TransportConfig {
 fn common() -> TransportConfig {
     let mut config = TransportConfig::default();
     let mut mtu = MtuDiscoveryConfig::default();
-    mtu.upper_bound(MTU_UPPER_BOUND);
+    mtu.upper_bound(MTU_UPPER_BOUND)
+        .black_hole_cooldown(SMALL_PACKETS_FOR)
+        .interval(MTU_SEARCH_INTERVAL);
     config
         .mtu_discovery_config(Some(mtu))
         .receive_window(VarInt::from_u32(CONNECTION_WINDOW_BYTES))

@@ -219,6 +219,30 @@ fn a_peer_that_falls_silent_fails_reads_soon_and_requests_at_once() {
 }
 
 #[test]
+fn a_path_that_begins_to_drop_large_packets_fails_no_request() {
+    let pair = Pair::new();
+    let packet_bytes = || pair.near.plane.stats()[0].mtu;
+    let target = pair.target(0);
+    let write_and_read = |blob: u64| {
+        let put = target.put(key(blob, 0), GENERATION, block(blob));
+        let target = target.clone();
+        async move {
+            put.await.expect("written");
+            let read = target.read(key(blob, 0), GENERATION, 0, 0, BLOCK_BYTES as u32);
+            assert!(read.await.expect("read") == block(blob).data);
+        }
+    };
+    pair.run(join_all((0..8).map(write_and_read)));
+    assert!(until(|| packet_bytes() > 1452));
+    pair.proxy.narrow(Some(1252));
+    pair.run(join_all((8..16).map(write_and_read)));
+    assert!(packet_bytes() <= 1252);
+    pair.proxy.narrow(None);
+    assert!(until(|| packet_bytes() > 1452), "large packets come back");
+    assert!(pair.near.states.lock().iter().all(|state| state.answering));
+}
+
+#[test]
 fn a_new_process_is_found_and_the_connection_to_the_one_before_is_closed() {
     let pair = Pair::new();
     let mut sink = pair.begin(1);

@@ -16,6 +16,7 @@ import { packages } from './package.ts'
 import { partition } from './partition.ts'
 import { dockerRun, recipes, testcontainersRecipe } from './recipes.ts'
 import { inContainers, asProcesses, type Runtime } from './runtime.ts'
+import { smallPackets } from './small-packets.ts'
 import { tutorial } from './tutorial.ts'
 import { upgrade } from './upgrade.ts'
 import { wayToPatroni } from './way-to-patroni.ts'
@@ -49,6 +50,7 @@ const scenarios: Record<Kind, Scenario[]> = {
     upgrade(asProcesses),
     ...withMirror(asProcesses),
     lateLink(asProcesses),
+    smallPackets(asProcesses),
     packages('x64'),
     packages('arm64'),
     oldestGlibc,

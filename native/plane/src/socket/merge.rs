@@ -5,6 +5,9 @@
 //!
 //! So each task of quinn runs inside a [`Merging`]. During its poll, [`send`] collects the packets. While quinn has more, the
 //! task is polled again at once. What was collected is sent before the poll returns, so no packet waits for a timer.
+//!
+//! Small packets are the exception: each gets a system call of its own. Virtual links and firewalls see the packets of one call
+//! as one large packet. If they drop large packets, then quinn's probes and its fall-back to small packets would be lost too.
 
 use std::cell::RefCell;
 use std::future::Future;
@@ -18,7 +21,7 @@ use std::time::Instant;
 use quinn::udp::{EcnCodepoint, Transmit};
 use quinn::{AsyncTimer, AsyncUdpSocket, Runtime, TokioRuntime, UdpPoller};
 
-use crate::limits::SEGMENTED_SEND_BYTES;
+use crate::limits::{SEGMENTED_SEND_BYTES, SMALL_PACKET_BYTES};
 
 /// How often a task is polled in a row to collect more packets. After that, other tasks get their turn.
 const POLLS_IN_A_ROW: usize = 6;
@@ -90,6 +93,9 @@ pub(super) fn send(socket: &Arc<dyn AsyncUdpSocket>, transmit: &Transmit<'_>) ->
             return Ok(());
         }
         collector.flush()?;
+        if let Some(packet_bytes @ ..=SMALL_PACKET_BYTES) = transmit.segment_size {
+            return send_singly(socket, transmit, packet_bytes);
+        }
         let has_room = transmit.contents.len() <= SEGMENTED_SEND_BYTES / 2;
         let Some(packet_bytes) = full_packet_bytes.filter(|_| collector.is_active && has_room)
         else {
@@ -109,6 +115,24 @@ pub(super) fn send(socket: &Arc<dyn AsyncUdpSocket>, transmit: &Transmit<'_>) ->
         collector.expects_more = true;
         Ok(())
     })
+}
+
+/// After a WouldBlock error, the caller repeats the packets that were already sent. The receiver drops such duplicates.
+fn send_singly(
+    socket: &Arc<dyn AsyncUdpSocket>,
+    transmit: &Transmit<'_>,
+    packet_bytes: usize,
+) -> io::Result<()> {
+    transmit
+        .contents
+        .chunks(packet_bytes)
+        .try_for_each(|contents| {
+            socket.try_send(&Transmit {
+                contents,
+                segment_size: None,
+                ..*transmit
+            })
+        })
 }
 
 impl Collector {

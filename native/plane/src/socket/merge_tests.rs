@@ -129,9 +129,16 @@ fn forty_packets_of_ethernet_take_one_system_call() {
     assert_eq!(packets, [40, 40, 40]);
 }
 
+#[test]
+fn each_small_packet_takes_a_system_call_of_its_own() {
+    let calls = vec![Call(1, 1200, vec![7; 2500]); 2];
+    let packets: Vec<usize> = sent(&calls, Vec::new()).iter().map(Vec::len).collect();
+    assert_eq!(packets, [1; 6]);
+}
+
 fn call() -> impl Strategy<Value = Call> {
     let port = prop_oneof![9 => Just(1u16), 1 => Just(2)];
-    let size = prop_oneof![6 => Just(1452usize), 2 => Just(500), 1 => Just(6500)];
+    let size = prop_oneof![6 => Just(1452usize), 2 => Just(1252), 1 => Just(6500)];
     let packets = prop_oneof![3 => Just(10usize), 1 => 1..10usize];
     let short = prop_oneof![4 => Just(0usize), 1 => 0..499usize];
     (port, size, packets, short, any::<u8>()).prop_map(|(port, size, packets, short, byte)| {

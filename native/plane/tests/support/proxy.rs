@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed};
 
 use tokio::net::UdpSocket;
 
@@ -17,6 +17,15 @@ struct State {
     cut: AtomicBool,
     /// Datagrams from the dialler's side.
     carried: AtomicU64,
+    /// Larger datagrams are dropped. 0 means no limit.
+    largest_bytes: AtomicUsize,
+}
+
+impl State {
+    fn carries(&self, bytes: usize) -> bool {
+        let largest = self.largest_bytes.load(Relaxed);
+        !self.cut.load(Relaxed) && (largest == 0 || bytes <= largest)
+    }
 }
 
 impl Proxy {
@@ -36,6 +45,12 @@ impl Proxy {
     /// Drops all datagrams in both directions.
     pub fn cut(&self, cut: bool) {
         self.state.cut.store(cut, Relaxed);
+    }
+
+    /// Drops the datagrams above this size in both directions.
+    pub fn narrow(&self, largest_bytes: Option<usize>) {
+        let largest = largest_bytes.unwrap_or(0);
+        self.state.largest_bytes.store(largest, Relaxed);
     }
 
     pub fn carried(&self) -> u64 {
@@ -58,7 +73,7 @@ async fn carry(outside: Arc<UdpSocket>, port: u16, state: Arc<State>) {
                 socket
             }
         };
-        if !state.cut.load(Relaxed) {
+        if state.carries(len) {
             state.carried.fetch_add(1, Relaxed);
             let _ = socket.send(&buffer[..len]).await;
         }
@@ -82,7 +97,7 @@ async fn carry_back(
     let mut buffer = vec![0; 65_536];
     loop {
         if let Ok(len) = inside.recv(&mut buffer).await
-            && !state.cut.load(Relaxed)
+            && state.carries(len)
         {
             let _ = outside.send_to(&buffer[..len], to).await;
         }
