@@ -11,6 +11,7 @@ export type HappeningKind =
   | 'node-suspected'
   | 'node-dead'
   | 'node-back'
+  | 'node-address'
   | 'node-removed'
   | 'node-readmitted'
   | 'leader'

@@ -81,6 +81,13 @@ export async function joinHost(
   return { label, namespace, address: families.includes('ip4') ? address4 : address6(number) }
 }
 
+/** Replaces the host's IPv4 address with `203.0.113.<number>`, as a new DHCP lease does. */
+export async function renumber(host: Host, number: number): Promise<void> {
+  await host.namespace.ip('addr', 'del', `${host.address}/${PREFIX_BITS}`, 'dev', 'eth0')
+  host.address = `203.0.113.${number}`
+  await host.namespace.ip('addr', 'add', `${host.address}/${PREFIX_BITS}`, 'dev', 'eth0')
+}
+
 /** From now on, the host neither answers nor closes its connections. */
 export const unplug = ({ namespace }: Host): Promise<void> => namespace.ip('link', 'set', 'eth0', 'down')
 

@@ -206,7 +206,7 @@ impl Plane {
     }
 
     /// Listens on a Unix socket whose connections lead to the Postgres of `node`. Replaces the tunnel before, and ends its
-    /// connections. With `None`, there is no tunnel.
+    /// connections, unless only the node's addresses differ. With `None`, there is no tunnel.
     pub fn set_tunnel(&self, tunnel: Option<(&Path, PeerInfo)>) -> Result<()> {
         let failed = |error| Error::internal(format!("the socket for Postgres: {error}"));
         self.direct.set_tunnel(tunnel).map_err(failed)

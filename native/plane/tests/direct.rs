@@ -73,10 +73,23 @@ fn a_tunnel_carries_both_directions_and_refuses_as_postgres_would() {
         let mut all = Vec::new();
         connection.read_to_end(&mut all).expect("a request");
         connection.write_all(&all).expect("written");
+        server
     });
     let large: Vec<u8> = (0..3_000_000_u32).map(|i| (i % 251) as u8).collect();
     assert!(exchange(&large) == large);
-    echo.join().expect("the server ends");
+    let server = echo.join().expect("the server ends");
+
+    let mut client = UnixStream::connect(&near).expect("a connection");
+    let (mut served, _) = server.accept().expect("a client");
+    let mut moved = second.info();
+    moved
+        .addresses
+        .push(("127.0.0.2".into(), second.plane.address().port()));
+    let tunnel = Some((near.as_path(), moved));
+    first.plane.set_tunnel(tunnel).expect("a tunnel");
+    served.write_all(b"!").expect("written");
+    let kept = client.read_exact(&mut [0]);
+    kept.expect("a further address ends no connection");
 
     first.plane.set_tunnel(None).expect("no tunnel");
     assert!(!near.exists());

@@ -3,15 +3,18 @@ import type { PlatformFacts } from './platform.ts'
 
 const UNSPECIFIED = new Set(['0.0.0.0', '::'])
 
+/** Whether QUIC_BIND_ADDR stands for all interfaces. */
+export const bindsToAll = (quicBindAddr: string): boolean => UNSPECIFIED.has(quicBindAddr.split('/')[2]!)
+
 /**
  * Returns the default of PUBLIC_ADDRS, the addresses at which other nodes reach this one. The default is the bind
  * address. If the node binds to all interfaces, it is every address of this host. For port 0 ("any free port"), the
  * list is empty, because the real port is not known yet.
  */
 export function publicAddrsOf(quicBindAddr: string, facts: Pick<PlatformFacts, 'addresses'>): string[] {
-  const [, family, address = '', , port] = quicBindAddr.split('/')
+  const [, family, , , port] = quicBindAddr.split('/')
   if (port === '0') return []
-  if (!UNSPECIFIED.has(address)) return [quicBindAddr]
+  if (!bindsToAll(quicBindAddr)) return [quicBindAddr]
   const reachable = facts.addresses.filter((one) => (family === 'ip6' ? true : !one.includes(':')))
   const hosts = reachable.length > 0 ? reachable : [family === 'ip6' ? '::1' : '127.0.0.1']
   return hosts.map((one) => `/${one.includes(':') ? 'ip6' : 'ip4'}/${one}/udp/${port}/quic-v1`)

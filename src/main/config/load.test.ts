@@ -68,6 +68,8 @@ test('an empty environment gives the documented defaults', () => {
     iam: null,
     grpc: { host: '0.0.0.0', port: 50051 },
     quicBindAddr: '/ip4/0.0.0.0/udp/7443/quic-v1',
+    hasPublicAddrs: false,
+    hasPublicGrpcAddr: false,
     publicAddrs: ['/ip4/192.0.2.7/udp/7443/quic-v1'],
     publicGrpcAddr: 'http://192.0.2.7:50051',
     joinToken: null,

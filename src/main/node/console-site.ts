@@ -18,6 +18,8 @@ const FILES = fileURLToPath(new URL('../../../dist/console', import.meta.url))
 export interface ConsoleSources extends Pick<ClusterSource, 'traffic' | 'background' | 'invite'> {
   status: StatusSource
   s3Port(): number
+  /** The URL at which others reach gRPC on this host now. */
+  grpcAddr(): string
 }
 
 export class ConsoleSite {
@@ -63,8 +65,8 @@ export class ConsoleSite {
     }
   }
 
-  #console({ status, s3Port, ...figures }: ConsoleSources): Front {
-    const { tls, publicGrpcAddr, oidcClients, erasureCode } = this.#config
+  #console({ status, s3Port, grpcAddr, ...figures }: ConsoleSources): Front {
+    const { tls, oidcClients, erasureCode } = this.#config
     const { directory, keys, metadata, databases } = this.#storage
     // The cast is safe: the status always has every field, although the generated gRPC type marks them as optional.
     const complete = status as ClusterSource['status'] & OperatedRegion['status']
@@ -74,7 +76,7 @@ export class ConsoleSite {
       logger: this.#logger,
       filesDir: FILES,
       oidcClients,
-      s3Endpoint: () => `${tls === null ? 'http' : 'https'}://${new URL(publicGrpcAddr).hostname}:${s3Port()}`,
+      s3Endpoint: () => `${tls === null ? 'http' : 'https'}://${new URL(grpcAddr()).hostname}:${s3Port()}`,
       cluster: {
         ...figures,
         status: complete,

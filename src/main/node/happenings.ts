@@ -3,6 +3,7 @@ import type { LocalDrive, LocalDrives } from '../cluster/drives/local-drives.ts'
 import type { Member, Membership } from '../cluster/membership/contract.ts'
 import type { NodeId } from '../../shared/ids.ts'
 import type { Journal } from '../../shared/journal.ts'
+import type { OwnAddresses } from './own-addresses.ts'
 
 /**
  * How many nodes write the event that another node has died. One writer is not enough, because that writer might die at
@@ -46,6 +47,19 @@ export function isWitness(members: readonly Pick<Member, 'nodeId' | 'state' | 's
     others.findIndex((member) => member.nodeId > nodeId),
   )
   return [...others.slice(first), ...others.slice(0, first)].slice(0, WITNESSES).some(({ self }) => self)
+}
+
+/** Records in the journal when the addresses of this node change. */
+export function noteAddresses(nodeId: NodeId, addresses: OwnAddresses, journal: Journal): void {
+  addresses.on('change', (former) => {
+    const [addrs, before] = [addresses.addrs.join(' '), former.join(' ')]
+    if (addrs === before) return
+    journal.note({
+      kind: 'node-address',
+      text: `node ${nodeId} has a new address: ${addrs}. It had ${before}`,
+      details: { addrs, before },
+    })
+  })
 }
 
 const HOUR_MS = 3_600_000

@@ -29,6 +29,7 @@ export interface NodeLeaseOptions {
   /** The state folder. The lease of an earlier process that it lists is taken over at once. */
   stateDir: string
   logger: Logger
+  /** If its addresses change, the next renewal stores them. */
   node: NodeRegistration
   /** A random id that distinguishes this process from another process with the same node key. */
   processId: string
@@ -73,6 +74,8 @@ export class NodeLease {
    * renewal. A renewal writes the set again only if it has changed.
    */
   #wanted: ReadonlySet<number> | null = null
+  /** The registration that the database has, as JSON. */
+  #registered = ''
 
   constructor(options: NodeLeaseOptions) {
     this.#options = options
@@ -83,8 +86,8 @@ export class NodeLease {
    * @throws Error if another live process holds the lease of this node, StartError if the node was removed
    */
   async start(): Promise<void> {
-    const { metadata, node, stateDir } = this.#options
-    if (!(await metadata.nodes.register(node, RENEW_MS * LEASE_PERIODS))) throw removedNode(node.nodeId, stateDir)
+    const { node, stateDir } = this.#options
+    if (!(await this.#register())) throw removedNode(node.nodeId, stateDir)
     this.#earlier = rememberProcess(stateDir, this.#options.processId)
     if (!(await this.#takeOver()))
       throw new Error(`another process runs as node ${node.nodeId}: was ${stateDir} copied to another host?`)
@@ -101,6 +104,14 @@ export class NodeLease {
     this.abandon()
     await this.#renewing
     await this.#options.metadata.nodes.releaseLease(this.#options.node.nodeId, this.#options.processId)
+  }
+
+  /** Returns false if the node was removed. */
+  async #register(): Promise<boolean> {
+    const node = { ...this.#options.node }
+    const isRegistered = await this.#options.metadata.nodes.register(node, RENEW_MS * LEASE_PERIODS)
+    this.#registered = JSON.stringify(node)
+    return isRegistered
   }
 
   async #takeOver(): Promise<boolean> {
@@ -133,7 +144,7 @@ export class NodeLease {
     if (!held) return false
     this.#wanted = wanted
     this.#options.onRenewed?.(askedMs + this.#pauseMs * LEASE_PERIODS - monotonicMs())
-    return true
+    return JSON.stringify(node) === this.#registered || this.#register()
   }
 
   async #lossReason(): Promise<Error> {

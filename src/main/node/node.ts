@@ -119,6 +119,7 @@ async function serve(
       invite: (wanted) => inviter.invite(wanted),
       background: () => statusOfAll(further.work),
       s3Port: () => port,
+      grpcAddr: () => peers.membership.self.grpcAddr,
     })) ?? null
   await node.grpc.ask('serve', { type: 'serve' })
   // The S3 port opens last, because clients take an open port as a sign that the node is ready.

@@ -7,14 +7,13 @@ import type { DeploymentId, NodeId } from '../../shared/ids.ts'
 import type { NativePlane } from '../../shared/native/plane.ts'
 import { announcementOf, ClusterDrives } from '../cluster/cluster-drives.ts'
 import type { Config } from '../config/contract.ts'
-import { publicAddrsOf } from '../config/addresses.ts'
-import { platformFacts } from '../config/platform.ts'
 import type { LocalDrives } from '../cluster/drives/local-drives.ts'
 import { createMembership } from '../cluster/membership/index.ts'
 import type { Membership } from '../cluster/membership/contract.ts'
 import { RegisteredNodes, type RegisteredNodesOptions } from '../cluster/membership/registered-nodes.ts'
 import type { MetadataPart } from '../metadata/contract.ts'
 import type { Logger } from '../../shared/logger.ts'
+import { OwnAddresses } from './own-addresses.ts'
 import { StartError } from './start-error.ts'
 import type { Transport } from '../cluster/transport/contract.ts'
 import type { NodeIdentity } from '../cluster/transport/identity.ts'
@@ -27,11 +26,7 @@ const POLL_MS = 20
 
 /** The open UDP port for peers. Opening it does not yet make this node known to the others. */
 export interface PeerPort {
-  /**
-   * The addresses at which other nodes reach this one, such as `/ip4/HOST/udp/PORT/quic-v1`, without a `/p2p/ID`
-   * suffix. They come from PUBLIC_ADDRS, or else from the bind address.
-   */
-  publicAddrs: string[]
+  addresses: OwnAddresses
   bound: { host: string; port: number }
   close(): Promise<void>
 }
@@ -73,7 +68,15 @@ export async function openPeerPort(options: PeerPortOptions): Promise<PeerPort> 
         `must be an address that this node can listen on alone: ${(error as Error).message}`,
     ])
   }
-  return { bound, publicAddrs: publicAddresses(config, bound.port), close: () => plane.stopPlane() }
+  const addresses = new OwnAddresses(config, bound.port, options.logger)
+  return {
+    bound,
+    addresses,
+    close() {
+      addresses.stop()
+      return plane.stopPlane()
+    },
+  }
 }
 
 export interface Peers {
@@ -103,6 +106,7 @@ export interface PeersOptions extends PeerPortOptions {
 export async function joinPeers(options: PeersOptions): Promise<Peers> {
   const { config, identity, processId, deploymentId, plane, logger, port, local, metadata, news } = options
   const { region, zone, clusterSecrets, bootstrapAddrs } = config
+  const { addresses } = port
   const registered = new RegisteredNodes({ metadata, news, logger })
   const transport = await startTransport({
     identity,
@@ -112,7 +116,9 @@ export async function joinPeers(options: PeersOptions): Promise<Peers> {
     clusterSecrets,
     refusal: (nodeId) => registered.refusal(nodeId),
     listen: { host: '127.0.0.1', port: 0 },
-    publicAddrs: port.publicAddrs,
+    get publicAddrs() {
+      return addresses.addrs
+    },
     mdns: config.mdns ? {} : null,
     logger,
   })
@@ -136,8 +142,8 @@ export async function joinPeers(options: PeersOptions): Promise<Peers> {
         processId,
         region,
         zone,
-        addrs: port.publicAddrs,
-        grpcAddr: config.publicGrpcAddr,
+        addrs: addresses.addrs,
+        grpcAddr: addresses.grpcAddr,
         version: VERSION,
         startedMs: Date.now(),
         drives: announcementOf(local.all),
@@ -149,6 +155,10 @@ export async function joinPeers(options: PeersOptions): Promise<Peers> {
     await transport.close()
     throw error
   }
+  const announce = (): void => membership.announceAddresses(addresses.addrs, addresses.grpcAddr)
+  addresses.on('change', announce)
+  // They may have changed while membership was starting.
+  if (membership.self.addrs.join() !== addresses.addrs.join()) announce()
   const drives = new ClusterDrives({ nodeId: identity.nodeId, zone, local, membership, registered, plane, logger })
   return {
     membership,
@@ -169,6 +179,7 @@ export async function joinPeers(options: PeersOptions): Promise<Peers> {
     },
     leave: () => membership.leave(),
     async close() {
+      addresses.off('change', announce)
       await membership.leave()
       drives.stop()
       registered.stop()
@@ -182,13 +193,4 @@ export async function joinPeers(options: PeersOptions): Promise<Peers> {
 export function hostAndPort(bindAddr: string): [host: string, port: number] {
   const [, , host = '', , port] = bindAddr.split('/')
   return [host, Number(port)]
-}
-
-export function publicAddresses({ publicAddrs, quicBindAddr }: Config, port: number): string[] {
-  const addrs =
-    publicAddrs.length > 0
-      ? publicAddrs
-      : publicAddrsOf(quicBindAddr.replace('/udp/0/', `/udp/${port}/`), platformFacts())
-  // Remove /p2p/ID from the addresses, because gossip sends the node id separately.
-  return addrs.map((addr) => addr.replace(/\/p2p\/.*$/, ''))
 }

@@ -7,6 +7,7 @@ import { ipv6 } from './ipv6.ts'
 import { lateLink } from './late-link.ts'
 import { lostHost } from './lost-host.ts'
 import { minioCompose } from './minio-compose.ts'
+import { newAddress } from './new-address.ts'
 import { oldestGlibc } from './oldest-glibc.ts'
 import { oneHost } from './one-host.ts'
 import { publishedAlone, publishedPorts } from './published.ts'
@@ -51,6 +52,7 @@ const scenarios: Record<Kind, Scenario[]> = {
     ...withMirror(asProcesses),
     lateLink(asProcesses),
     smallPackets(asProcesses),
+    newAddress(asProcesses),
     packages('x64'),
     packages('arm64'),
     oldestGlibc,

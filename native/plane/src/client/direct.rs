@@ -30,7 +30,14 @@ const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct DirectLinks {
     local: Arc<LocalNode>,
     links: Mutex<HashMap<NodeId, Arc<tokio::sync::Mutex<Dialled>>>>,
-    tunnel: Mutex<Option<(PathBuf, AbortHandle)>>,
+    tunnel: Mutex<Option<Tunnel>>,
+}
+
+struct Tunnel {
+    path: PathBuf,
+    /// Where new connections lead.
+    node: Arc<Mutex<PeerInfo>>,
+    task: AbortHandle,
 }
 
 /// The result of the last attempt to connect to a node.
@@ -70,6 +77,13 @@ impl DirectLinks {
         self: &Arc<Self>,
         tunnel: Option<(&Path, PeerInfo)>,
     ) -> io::Result<()> {
+        if let (Some(open), Some((path, node))) = (&*self.tunnel.lock(), &tunnel)
+            && open.path == *path
+            && open.node.lock().node == node.node
+        {
+            *open.node.lock() = node.clone();
+            return Ok(());
+        }
         self.close_tunnel();
         let Some((path, node)) = tunnel else {
             return Ok(());
@@ -79,13 +93,18 @@ impl DirectLinks {
         let listener = UnixListener::bind(path)?;
         // The socket's folder decides who may connect. Postgres' own account must, to become a standby.
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o777))?;
-        let task = tokio::spawn(self.clone().accept(listener, node));
-        *self.tunnel.lock() = Some((path.to_owned(), task.abort_handle()));
+        let node = Arc::new(Mutex::new(node));
+        let task = tokio::spawn(self.clone().accept(listener, node.clone()));
+        *self.tunnel.lock() = Some(Tunnel {
+            path: path.to_owned(),
+            node,
+            task: task.abort_handle(),
+        });
         Ok(())
     }
 
     pub(crate) fn close_tunnel(&self) {
-        let Some((path, task)) = self.tunnel.lock().take() else {
+        let Some(Tunnel { path, task, .. }) = self.tunnel.lock().take() else {
             return;
         };
         task.abort();
@@ -95,12 +114,13 @@ impl DirectLinks {
     }
 
     /// Runs until it is aborted, which also ends the connections.
-    async fn accept(self: Arc<Self>, listener: UnixListener, node: PeerInfo) {
+    async fn accept(self: Arc<Self>, listener: UnixListener, node: Arc<Mutex<PeerInfo>>) {
         let mut connections = JoinSet::new();
         loop {
             match listener.accept().await {
                 Ok((client, _)) => {
-                    drop(connections.spawn(self.clone().forward(client, node.clone())))
+                    let node = node.lock().clone();
+                    drop(connections.spawn(self.clone().forward(client, node)))
                 }
                 Err(error) => {
                     tracing::warn!(%error, "cannot accept a connection to Postgres");

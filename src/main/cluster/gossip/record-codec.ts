@@ -14,7 +14,7 @@ import { Reader, WireError, Writer } from './wire.ts'
 export const MAX_INCARNATION = 2 ** 48
 const MAX_NAME_BYTES = 128
 const MAX_ADDR_BYTES = 512
-const MAX_ADDRS = 16
+export const MAX_ADDRS = 16
 const MAX_DRIVES = 64
 const MAX_DRIVE_BYTES = 256
 const MAX_SIGNATURE_BYTES = 128

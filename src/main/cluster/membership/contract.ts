@@ -91,6 +91,8 @@ export interface Membership {
   readonly health: number
   /** Sets the state of this node's drives. The next gossip messages carry it to the other nodes. */
   announceDrives(drives: MemberDrive[]): void
+  /** Sets the addresses of this node, and tells the other nodes. */
+  announceAddresses(addrs: string[], grpcAddr: string): void
   /** Sends an event to all members of the region. */
   broadcast(event: ClusterEvent): void
   on<E extends keyof MembershipEvents>(event: E, listener: (...args: MembershipEvents[E]) => void): this

@@ -79,7 +79,8 @@ class SwimMembership extends EventEmitter<MembershipEvents> implements Membershi
   readonly #discoveries = new Discoveries()
   readonly #large: LargeMessages
   #members: Member[] | null = null
-  readonly #known = new Set<NodeId>()
+  /** The other members, as of their last change. */
+  readonly #known = new Map<NodeId, Member>()
   #timer: NodeJS.Timeout | null = null
   #stopLag: () => void = () => {}
   #acting = false
@@ -179,6 +180,12 @@ class SwimMembership extends EventEmitter<MembershipEvents> implements Membershi
 
   announceDrives(drives: MemberDrive[]): void {
     this.#drive(() => this.#core.updateSelf({ drives }, nowMs()))
+  }
+
+  announceAddresses(addrs: string[], grpcAddr: string): void {
+    // Connections of a lost address would swallow packets until their idle timeout.
+    if (hasLostAny(this.self.addrs, addrs)) for (const nodeId of this.#known.keys()) this.#transport.cut(nodeId)
+    this.#drive(() => this.#core.updateSelf({ addrs, grpcAddr }, nowMs()))
   }
 
   broadcast(event: ClusterEvent): void {
@@ -292,7 +299,9 @@ class SwimMembership extends EventEmitter<MembershipEvents> implements Membershi
   #changed(member: Member, before: MemberState | null): void {
     if (member.self) return
     const { nodeId, state, addrs } = member
-    this.#known.add(nodeId)
+    const last = this.#known.get(nodeId)
+    if (last?.processId === member.processId && hasLostAny(last.addrs, addrs)) this.#transport.cut(nodeId)
+    this.#known.set(nodeId, member)
     this.#transport.setAddrs(nodeId, addrs)
     if (state === before) return
     if (state === 'alive') {
@@ -358,6 +367,9 @@ class SwimMembership extends EventEmitter<MembershipEvents> implements Membershi
     })
   }
 }
+
+const hasLostAny = (before: readonly string[], now: readonly string[]): boolean =>
+  before.some((addr) => !now.includes(addr))
 
 const isLive = (state: MemberState): boolean => state === 'alive' || state === 'suspect'
 

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { format } from 'node:util'
 import type { ComponentLogger, Logger as Libp2pLogger, PeerDiscovery, Startable } from '@libp2p/interface'
 import { mdns } from '@libp2p/mdns'
-import { multiaddr } from '@multiformats/multiaddr'
+import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import type { Logger } from '../../../shared/logger.ts'
 
 export interface MdnsOptions {
@@ -24,7 +24,7 @@ interface Options extends MdnsOptions {
    * This node's multiaddrs, each ending in /p2p/ID. The mDNS library announces only the loopback and private addresses
    * among them.
    */
-  addrs: readonly string[]
+  addrs(): readonly string[]
   /**
    * A name that identifies the cluster. The mDNS service name is derived from it, so nodes of other clusters do not
    * answer.
@@ -37,9 +37,9 @@ interface Options extends MdnsOptions {
 export async function startMdns({ addrs, cluster, logger, found, ...options }: Options): Promise<LocalDiscovery> {
   // A DNS-SD service label has at most 15 characters after its underscore (RFC 6335).
   const tag = `_anvil-${createHash('sha256').update(cluster).digest('hex').slice(0, 8)}._udp.local`
-  const own = addrs.map((addr) => multiaddr(addr))
+  const own = (): Multiaddr[] => addrs().map((addr) => multiaddr(addr))
   const discovery = mdns({ serviceTag: tag, port: options.port, ip: options.ip, interval: options.intervalMs })({
-    addressManager: { getAddresses: () => own } as unknown as Parameters<ReturnType<typeof mdns>>[0]['addressManager'],
+    addressManager: { getAddresses: own } as unknown as Parameters<ReturnType<typeof mdns>>[0]['addressManager'],
     logger: componentLogger(logger),
   }) as PeerDiscovery & Startable
   discovery.addEventListener('peer', ({ detail }) =>

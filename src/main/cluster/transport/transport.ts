@@ -51,7 +51,7 @@ export interface TransportOptions {
    * public port. In tests, peers dial this address directly.
    */
   listen: { host: string; port: number }
-  /** The multiaddrs that peers dial, without /p2p. If the list is empty, the listen address is used. */
+  /** The multiaddrs that peers dial, without /p2p. If the list is empty, the listen address is used. It may change. */
   publicAddrs: readonly string[]
   /** The options of mDNS, or null to turn off the search on the local network. */
   mdns: MdnsOptions | null
@@ -421,12 +421,15 @@ class Libp2pTransport extends EventEmitter<TransportEvents> implements Transport
   }
 
   async #startMdns(): Promise<LocalDiscovery | null> {
-    const { mdns, publicAddrs, deploymentId, region, logger } = this.#options
+    const { mdns, deploymentId, region, logger } = this.#options
     if (mdns === null) return null
     const { host, port } = this.listening
-    const addrs = (publicAddrs.length > 0 ? publicAddrs : [formatAddress(host, port)]).map(
-      (addr) => `${addr}/p2p/${this.nodeId}`,
-    )
+    const addrs = (): string[] => {
+      const { publicAddrs } = this.#options
+      return (publicAddrs.length > 0 ? publicAddrs : [formatAddress(host, port)]).map(
+        (addr) => `${addr}/p2p/${this.nodeId}`,
+      )
+    }
     return startMdns({
       ...mdns,
       addrs,

@@ -69,21 +69,25 @@ export function clusterSettings(
   facts: PlatformFacts,
   { grpc, quicBindAddr, hasTls }: { grpc: { host: string; port: number }; quicBindAddr: string; hasTls: boolean },
 ) {
+  const publicGrpcAddr = setting<string | null>('PUBLIC_GRPC_ADDR', {
+    group: 'Network',
+    meaning: 'The URL at which others reach gRPC.',
+    shown: 'the address of this host',
+    read: form.webUrl,
+    unset: null,
+  })
+  const publicAddrs = setting<string[]>('PUBLIC_ADDRS', {
+    group: 'Network',
+    meaning: 'The multiaddrs at which the other nodes reach this one, separated by commas.',
+    shown: 'the addresses of this host, also when they change',
+    read: (text) => form.listOf(text, (item) => form.multiaddr(item, 'dial')),
+    unset: [],
+  })
   return {
-    publicGrpcAddr: setting('PUBLIC_GRPC_ADDR', {
-      group: 'Network',
-      meaning: 'The URL at which others reach gRPC.',
-      shown: 'the address of this host',
-      read: form.webUrl,
-      unset: publicUrlOf(grpc, hasTls, facts),
-    }),
-    publicAddrs: setting('PUBLIC_ADDRS', {
-      group: 'Network',
-      meaning: 'The multiaddrs at which the other nodes reach this one, separated by commas.',
-      shown: 'the addresses of this host',
-      read: (text) => form.listOf(text, (item) => form.multiaddr(item, 'dial')),
-      unset: publicAddrsOf(quicBindAddr, facts),
-    }),
+    publicGrpcAddr: publicGrpcAddr ?? publicUrlOf(grpc, hasTls, facts),
+    hasPublicGrpcAddr: publicGrpcAddr !== null,
+    publicAddrs: publicAddrs.length > 0 ? publicAddrs : publicAddrsOf(quicBindAddr, facts),
+    hasPublicAddrs: publicAddrs.length > 0,
     bootstrapAddrs: setting('BOOTSTRAP_ADDRS', {
       group: 'Network',
       meaning:

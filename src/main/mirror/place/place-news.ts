@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NodeId } from '../../../shared/ids.ts'
 import { callKind } from '../../cluster/calls.ts'
+import { MAX_DIALLED_ADDRESSES } from '../../cluster/transport/limits.ts'
 import { isLater, type Place } from '../../config/metadata-place.ts'
 import type { MirrorHost } from '../host.ts'
 import type { DatabasePlace } from './database-place.ts'
@@ -75,6 +76,12 @@ export class PlaceNews {
     this.#returned.add(nodeId)
   }
 
+  /** Tells all nodes the new addresses of this one. They may need them to reach the database, or its mirror. */
+  moved(addrs: readonly string[]): void {
+    this.addrs = addrs
+    void this.exchange()
+  }
+
   /** Resolves with the nodes that have answered. */
   async exchange(nodes: readonly NodeId[] = this.#node.cluster.nodeIds): Promise<NodeId[]> {
     const answers = await this.#node.calls.callEach(nodes, EXCHANGE, this.#news())
@@ -100,6 +107,7 @@ export class PlaceNews {
     const { cluster, nodeId, logger } = this.#node
     try {
       if (addrs.length > 0) cluster.setNodes({ [from]: addrs })
+      if (place?.host === this.#place.host && !this.isWorking()) this.#alsoTry(hostAddrs)
       if (place === null || !isLater(place, this.#place.current)) return
       const { host } = place
       if (host !== null && host !== nodeId && cluster.addrsOf(host).length === 0)
@@ -108,5 +116,17 @@ export class PlaceNews {
     } catch (error) {
       logger.error({ err: error }, 'this node could not go over to the new place of the metadata')
     }
+  }
+
+  /**
+   * The node that runs the database may have got new addresses while this one was off. The known ones stay, because
+   * the sender's may be the older ones.
+   */
+  #alsoTry(hostAddrs: readonly string[]): void {
+    const { cluster, nodeId } = this.#node
+    const { host } = this.#place
+    if (host === null || host === nodeId || hostAddrs.length === 0) return
+    const all = new Set([...cluster.addrsOf(host), ...hostAddrs])
+    cluster.setNodes({ [host]: [...all].slice(-MAX_DIALLED_ADDRESSES) })
   }
 }

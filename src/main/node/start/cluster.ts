@@ -4,7 +4,7 @@ import { databaseOf } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { LocalDrives } from '../../cluster/drives/local-drives.ts'
 import { RegionWatch } from '../../cluster/region-watch.ts'
-import { noteDrives, noteMembers } from '../happenings.ts'
+import { noteAddresses, noteDrives, noteMembers } from '../happenings.ts'
 import { NodeLease, type NodeLeaseOptions } from '../lease.ts'
 import { followNodes } from './known-nodes.ts'
 import { joinPeers, type PeerPort, type Peers } from '../peers.ts'
@@ -58,13 +58,16 @@ export async function joinCluster(node: NodeProcess, station: NodeStation, store
 
   const peerOptions = { config, identity, processId, deploymentId: databases.deploymentId, plane: native, logger }
   const peerPort = await station.peerPort(databases.deploymentId)
+  const { addresses } = peerPort
   const report: NodeLeaseOptions['report'] = async () =>
     state.gateways?.report() ?? { oldestReadMs: null, inUse: new Set() }
   const leaseIn = leaseFactory(node, stored, peerPort, watch, stamps)
   const lease = parts.add('lease', leaseIn(0, storage, report, logger), (part) => part.stop())
   const isKnown = (await retrying(() => storage.metadata.nodes.registrations([nodeId], 0))).registered.length > 0
   await retrying(() => lease.start())
-  const name = `node ${nodeId} (${peerPort.publicAddrs[0]})`
+  addresses.on('change', () => lease.renewNow())
+  noteAddresses(nodeId, addresses, journal)
+  const name = `node ${nodeId} (${addresses.addrs[0]})`
   const inZone = config.zone === '' ? '' : ` in zone ${config.zone}`
   journal.note({
     kind: isKnown ? 'node-started' : 'node-joined',
@@ -163,7 +166,7 @@ function watchRegion({ logger, parts, nodeId, state, nodes }: NodeProcess, { sto
 function leaseFactory(
   { config, nodeId, processId, gate, nodes, fail }: NodeProcess,
   { journal }: NodeStorage,
-  peerPort: PeerPort,
+  { addresses }: PeerPort,
   watch: RegionWatch,
   stamps: NodeStamps,
 ): LeaseFactory {
@@ -174,8 +177,12 @@ function leaseFactory(
       stateDir: config.stateDir,
       node: {
         nodeId,
-        addrs: peerPort.publicAddrs,
-        grpcAddr: config.publicGrpcAddr,
+        get addrs() {
+          return addresses.addrs
+        },
+        get grpcAddr() {
+          return addresses.grpcAddr
+        },
         zone: config.zone,
         version: VERSION,
       },

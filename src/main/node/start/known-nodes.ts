@@ -17,13 +17,18 @@ export async function followNodes(
   const listed = await registered.nodes()
   /** What is not written yet: the addresses of each node, or null if it was removed. */
   const changes = new Map<NodeId, readonly string[] | null>(listed.map(({ nodeId, addrs }) => [nodeId, addrs]))
+  /** The version of each record that was taken. A node may have told newer addresses than gossip has (PlaceNews). */
+  const taken = new Map<NodeId, number>()
   let timer: NodeJS.Timeout | undefined
   let isStopped = false
   const write = (): void => {
     timer = undefined
     if (isStopped) return
-    for (const { nodeId, state, addrs } of membership.members)
-      if (state === 'alive' && registered.has(nodeId)) changes.set(nodeId, addrs)
+    for (const { nodeId, state, addrs, incarnation } of membership.members) {
+      if (state !== 'alive' || !registered.has(nodeId) || taken.get(nodeId) === incarnation) continue
+      taken.set(nodeId, incarnation)
+      changes.set(nodeId, addrs)
+    }
     changes.delete(self)
     try {
       if (changes.size > 0) cluster.begin(deploymentId)
@@ -43,6 +48,7 @@ export async function followNodes(
   })
   registered.on('change', (nodeId, isRegistered) => {
     if (!isRegistered) changes.set(nodeId, null)
+    taken.delete(nodeId)
     schedule()
   })
   // This looks up the nodes that were removed while this one was off.

@@ -60,7 +60,9 @@ export async function openOperatorPorts(
     ...node.mirrorParts,
     deploymentId: node.databases.deploymentId,
     shared,
-    addrs: membership.self.addrs,
+    get addrs() {
+      return membership.self.addrs
+    },
     transport,
     metadata: storage.metadata,
     note: (happening) => node.journal.note(happening),

@@ -109,7 +109,9 @@ function lazyPeerPort(node: NodeProcess, mirror: MirrorParts): NodeStation['peer
     }
     if (port !== null) return port
     port = await openPeerPort({ ...node, deploymentId, plane: native })
-    answerKnownNodes(mirror, port.publicAddrs)
+    const { addresses } = port
+    answerKnownNodes(mirror, addresses.addrs)
+    addresses.on('change', () => mirror.news.moved(addresses.addrs))
     mirror.news.start()
     return port
   }

@@ -128,7 +128,7 @@ async function restoreAsNode(
   const port =
     deploymentId &&
     (await openPeerPort({ config, identity, processId: randomUUID(), deploymentId, plane: native, logger }))
-  if (port) answerKnownNodes(parts, port.publicAddrs)
+  if (port) answerKnownNodes(parts, port.addresses.addrs)
   const progress = { now: 'looking for a backup', warnings: [] }
   try {
     return await withProgress(
