@@ -112,6 +112,8 @@ export interface DriveStats {
   freeBytes: number
   liveBytes: number
   deadBytes: number
+  aheadBytes: number
+  indexBytes: number
   shards: number
   writes: number
   writtenBytes: number
@@ -120,6 +122,8 @@ export interface DriveStats {
   fsyncs: number
   fsyncP50Ms: number
   fsyncP99Ms: number
+  busyMs: number
+  accesses: number
   ioErrors: number
   crcErrors: number
   queueDepth: number

@@ -105,6 +105,10 @@ pub const WRITE_DEPTH: usize = 4;
 /// reads from the page cache, that would drop by half.
 pub const READ_DEPTH: usize = 16;
 
+/// When the speed of a drive is measured, this many bytes count as one access. A spinning disk transfers them in about the
+/// time of one seek.
+pub const ACCESS_BYTES: usize = 1024 * 1024;
+
 /// A drive counts as hung when one system call takes longer than this. The limit is high, because an fdatasync of much data
 /// may take many seconds on a slow disk. An upload waits just as long for a stalled drive that it cannot do without.
 pub const HUNG_AFTER: Duration = Duration::from_secs(30);

@@ -67,6 +67,9 @@ pub struct Counters {
     pub io_errors: AtomicU64,
     pub crc_errors: AtomicU64,
     pub fsync: Histogram,
+    pub index_bytes: AtomicU64,
+    /// The segment files that are not in the log: the spare one and the free ones.
+    pub idle_segments: AtomicU64,
 }
 
 pub fn add(counter: &AtomicU64, value: u64) {
@@ -83,6 +86,7 @@ impl Counters {
             fsyncs: self.fsyncs.load(Relaxed),
             fsync_p50_ms: self.fsync.quantile_ms(0.5),
             fsync_p99_ms: self.fsync.quantile_ms(0.99),
+            index_bytes: self.index_bytes.load(Relaxed),
             io_errors: self.io_errors.load(Relaxed),
             crc_errors: self.crc_errors.load(Relaxed),
             ..Stats::default()

@@ -240,6 +240,10 @@ pub struct Stats {
     /// Bytes of live records (headers and padding included), and bytes that compaction will free.
     pub live_bytes: u64,
     pub dead_bytes: u64,
+    /// Bytes of segment files that hold no records yet.
+    pub ahead_bytes: u64,
+    /// Size of the index file at its last checkpoint.
+    pub index_bytes: u64,
     pub shards: u64,
     pub writes: u64,
     pub written_bytes: u64,
@@ -248,6 +252,9 @@ pub struct Stats {
     pub fsyncs: u64,
     pub fsync_p50_ms: f64,
     pub fsync_p99_ms: f64,
+    /// See [`Calls::work`].
+    pub busy: Duration,
+    pub accesses: u64,
     pub io_errors: u64,
     pub crc_errors: u64,
     /// Operations that wait for the log or for an I/O thread.

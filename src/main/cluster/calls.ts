@@ -1,6 +1,6 @@
 /**
  * Calls between nodes that work without gossip and without a database. They go over the shard plane, to the addresses
- * in known-cluster.ts. The metadata mirror uses them; everything else uses the transport.
+ * in known-cluster.ts. The metadata mirror uses them, and so do the figures of slowness and space.
  */
 import { AdminError } from '../../shared/admin-error.ts'
 import type { NodeId } from '../../shared/ids.ts'

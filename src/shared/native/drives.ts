@@ -48,6 +48,9 @@ export interface DriveStats {
   /** Bytes of live shards, and bytes that compaction will free. */
   liveBytes: number
   deadBytes: number
+  /** Bytes of segment files that hold no records yet. */
+  aheadBytes: number
+  indexBytes: number
   shards: number
   writes: number
   writtenBytes: number
@@ -57,6 +60,12 @@ export interface DriveStats {
   /** The median and the 99th percentile of the time for an fsync, in milliseconds. */
   fsyncP50Ms: number
   fsyncP99Ms: number
+  /**
+   * The time during which at least one system call was running on the drive, and the number of reads, writes and
+   * flushes in that time. Each MiB counts as one more access. Both grow from the opening of the drive on.
+   */
+  busyMs: number
+  accesses: number
   ioErrors: number
   crcErrors: number
   queueDepth: number

@@ -1,5 +1,7 @@
 //! Background work: writes the index to the drive, so that recovery stays short, and removes unused segment files.
 
+use std::sync::atomic::Ordering::Relaxed;
+
 use super::Core;
 use super::files::FileId;
 use crate::index::{INDEX_FILE, Index, check_file};
@@ -64,6 +66,7 @@ impl Core {
         let error = match checkpoint.write() {
             Ok(table) => {
                 self.index.write().end_checkpoint(&checkpoint, table);
+                self.measure_index();
                 return Ok(());
             }
             Err(error) => error,
@@ -76,6 +79,15 @@ impl Core {
         }
         self.reopen_index()?;
         Err(error)
+    }
+
+    /// Notes the size of the index file, so that the statistics need not access the drive.
+    pub fn measure_index(&self) {
+        let file = self.index.read().file.clone();
+        match file.len() {
+            Ok(bytes) => self.stats.index_bytes.store(bytes, Relaxed),
+            Err(error) => tracing::debug!(%error, "cannot measure the index file"),
+        }
     }
 
     /// Reopens the index file, which reads all of it. This is needed after a write error, because redb (the index's

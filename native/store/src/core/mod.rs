@@ -20,7 +20,7 @@ mod stream;
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
 use parking_lot::{Mutex, RwLock};
 
@@ -110,7 +110,14 @@ impl Core {
         self.each_segment(|_, _, shared| {
             stats.live_bytes += shared.live;
             stats.dead_bytes += shared.used - SHARED_START - shared.live;
+            stats.ahead_bytes += self.options.segment_bytes.saturating_sub(shared.used);
         });
+        // A commit holds this lock while it waits for the drive. The last count is used then.
+        if let Some(log) = self.log.try_lock() {
+            let idle = usize::from(log.spare.is_some()) + log.free.len() + log.retired.len();
+            self.stats.idle_segments.store(idle as u64, Relaxed);
+        }
+        stats.ahead_bytes += self.stats.idle_segments.load(Relaxed) * self.options.segment_bytes;
         {
             let index = self.index.read();
             stats.live_bytes += index.dedicated_bytes;

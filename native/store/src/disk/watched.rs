@@ -1,5 +1,5 @@
 //! Records which system calls are running on a drive, and since when. A call that never returns is the only sign of a hung
-//! disk.
+//! disk. The time that the calls take shows a slow disk.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -11,14 +11,24 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 
 use super::{Disk, File, Space};
+use crate::limits::ACCESS_BYTES;
 
 /// The running system calls of one drive.
 #[derive(Default)]
 pub struct Calls {
-    running: Mutex<BTreeMap<u64, Call>>,
+    running: Mutex<Running>,
     next: AtomicU64,
+    accesses: AtomicU64,
     #[cfg(any(test, feature = "sim"))]
     pub faults: super::faults::Faults,
+}
+
+#[derive(Default)]
+struct Running {
+    calls: BTreeMap<u64, Call>,
+    /// The time during which at least one call was running, up to `counted_until`.
+    busy: Duration,
+    counted_until: Option<Instant>,
 }
 
 struct Call {
@@ -40,17 +50,23 @@ impl Calls {
             path: path.clone(),
             since: Instant::now(),
         };
-        self.running.lock().insert(number, begun);
+        self.running.lock().calls.insert(number, begun);
         let _returned = Returned(self, number);
         #[cfg(any(test, feature = "sim"))]
         self.faults.before_call(name, path)?;
         call()
     }
 
+    /// Returns how long the drive has been busy, and with how many accesses. Calls that overlap count once in the time. So
+    /// the time for one access does not grow with the load.
+    pub fn work(&self) -> (Duration, u64) {
+        (self.running.lock().busy, self.accesses.load(Relaxed))
+    }
+
     /// Describes the oldest running call if it has taken longer than `limit`.
     pub fn hanging(&self, limit: Duration) -> Option<String> {
         let running = self.running.lock();
-        let (_, oldest) = running.first_key_value()?;
+        let (_, oldest) = running.calls.first_key_value()?;
         let Call { name, path, since } = oldest;
         (since.elapsed() >= limit).then(|| format!("{name} of {path} does not return"))
     }
@@ -58,7 +74,7 @@ impl Calls {
 
 impl fmt::Debug for Calls {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} calls", self.running.lock().len())
+        write!(f, "{} calls", self.running.lock().calls.len())
     }
 }
 
@@ -66,7 +82,16 @@ struct Returned<'a>(&'a Calls, u64);
 
 impl Drop for Returned<'_> {
     fn drop(&mut self) {
-        self.0.running.lock().remove(&self.1);
+        let mut running = self.0.running.lock();
+        let now = Instant::now();
+        if let Some((_, oldest)) = running.calls.first_key_value() {
+            let from = oldest
+                .since
+                .max(running.counted_until.unwrap_or(oldest.since));
+            running.busy += now.saturating_duration_since(from);
+        }
+        running.counted_until = Some(now);
+        running.calls.remove(&self.1);
     }
 }
 
@@ -145,21 +170,35 @@ impl WatchedFile {
     fn watch<T>(&self, name: &'static str, call: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
         self.calls.watch(name, &self.path, call)
     }
+
+    /// Watches a read, a write or a flush. It counts as one access, and as one more for each [`ACCESS_BYTES`].
+    fn access<T>(
+        &self,
+        name: &'static str,
+        bytes: usize,
+        call: impl FnOnce() -> io::Result<T>,
+    ) -> io::Result<T> {
+        let result = self.watch(name, call);
+        let accesses = 1 + bytes / ACCESS_BYTES;
+        self.calls.accesses.fetch_add(accesses as u64, Relaxed);
+        result
+    }
 }
 
 impl File for WatchedFile {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-        self.watch("read", || self.file.read_at(buffer, offset))
+        self.access("read", buffer.len(), || self.file.read_at(buffer, offset))
     }
     /// This call is not recorded, because it reads only the page cache and cannot hang.
     fn read_cached_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<bool> {
         self.file.read_cached_at(buffer, offset)
     }
     fn write_at(&self, parts: &[IoSlice<'_>], offset: u64) -> io::Result<()> {
-        self.watch("write", || self.file.write_at(parts, offset))
+        let bytes = parts.iter().map(|part| part.len()).sum();
+        self.access("write", bytes, || self.file.write_at(parts, offset))
     }
     fn sync(&self) -> io::Result<()> {
-        self.watch("fdatasync", || self.file.sync())
+        self.access("fdatasync", 0, || self.file.sync())
     }
     fn set_len(&self, len: u64) -> io::Result<()> {
         self.watch("ftruncate", || self.file.set_len(len))
@@ -179,5 +218,28 @@ impl File for WatchedFile {
             path: self.path.clone(),
             calls: self.calls.clone(),
         }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn calls_that_overlap_count_once_and_idle_time_not_at_all() {
+        const PAUSE: Duration = Duration::from_millis(20);
+        let (calls, path) = (Calls::default(), Arc::from("file"));
+        let pause = || -> io::Result<()> {
+            std::thread::sleep(PAUSE);
+            Ok(())
+        };
+        let mut inside = Duration::ZERO;
+        for _ in 0..2 {
+            let begun = Instant::now();
+            let both = calls.watch("outer", &path, || calls.watch("inner", &path, pause));
+            inside += begun.elapsed();
+            both.and_then(|()| pause()).expect("no error");
+        }
+        assert!((2 * PAUSE..=inside).contains(&calls.work().0));
     }
 }

@@ -20,7 +20,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot, watch};
 
 use crate::core::{Core, CoreOptions, Op};
-use crate::disk::Watched;
+use crate::disk::{Calls, Watched};
 use crate::folder::{self, Lock};
 use crate::limits::{DIRECT_BYTES, MAX_DELETE_KEYS, QUEUE_BYTES, QUEUE_OPS, WRITE_DEPTH};
 use crate::scheduling;
@@ -51,6 +51,7 @@ struct Handle {
 /// What the threads share.
 struct Shared {
     core: Core,
+    calls: Arc<Calls>,
     log: queue::Queue<writer::Request>,
     /// The queue of writes for large shards, which are written block by block into their own files.
     writes: queue::Queue<pool::Job>,
@@ -98,8 +99,10 @@ impl DriveStore {
             buffers: options.buffers.clone(),
         };
         let (core, report) = Core::open(disk, identity, core_options)?;
+        core.measure_index();
         let shared = Shared {
             core,
+            calls,
             log: queue::Queue::default(),
             writes: queue::Queue::default(),
             io: queue::Queue::default(),
@@ -376,6 +379,7 @@ impl DriveStore {
         let shared = &self.0.shared;
         let mut stats = shared.core.stats();
         let jobs = shared.writes.len() + shared.io.len() + shared.cold.len();
+        (stats.busy, stats.accesses) = shared.calls.work();
         stats.queue_depth = (shared.log.len() + jobs) as u64;
         if let Some(why) = shared.hung.borrow().as_ref()
             && matches!(stats.state, DriveState::Online | DriveState::Full)

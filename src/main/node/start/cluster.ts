@@ -4,6 +4,7 @@ import { databaseOf } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { LocalDrives } from '../../cluster/drives/local-drives.ts'
 import { RegionWatch } from '../../cluster/region-watch.ts'
+import { Slowness } from '../../cluster/slowness.ts'
 import { noteAddresses, noteDrives, noteMembers } from '../happenings.ts'
 import { NodeLease, type NodeLeaseOptions } from '../lease.ts'
 import { followNodes } from './known-nodes.ts'
@@ -27,6 +28,7 @@ export interface NodeCluster {
   /** They do not advance yet: `serve` in node.ts starts them. */
   stamps: NodeStamps
   peers: Peers
+  slowness: Slowness
   /** The lease that shows that this node is running. This one is in the region's first database (number 0). */
   lease: NodeLease
   /**
@@ -92,7 +94,13 @@ export async function joinCluster(node: NodeProcess, station: NodeStation, store
   })
   peers.drives.on('change', () => watch.changed())
   noteMembers(membership, journal)
-  return { name, watch, drives, stamps, peers, lease, report, leaseIn }
+  const slowness = new Slowness({
+    drives: () => native.driveStats(),
+    links: () => native.planeStats(),
+    members: () => membership.members,
+    calls: station.mirrorParts.node.calls,
+  })
+  return { name, watch, drives, stamps, peers, slowness, lease, report, leaseIn }
 }
 
 /** @throws StartError if a drive has newer metadata than the embedded Postgres */

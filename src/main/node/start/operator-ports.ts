@@ -148,6 +148,7 @@ function adminRoutes(node: NodeParts, status: OperatorPorts['status'], inviter: 
         members: membership.members.map(({ nodeId, state, addrs, processId }) => ({ nodeId, state, addrs, processId })),
         problems: membership.problems,
       },
+      slowness: node.slowness.look(),
       driveStats: native.driveStats(),
       engine: native.stats(),
       metadata: await region.counts(),
