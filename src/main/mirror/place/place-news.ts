@@ -5,7 +5,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NodeId } from '../../../shared/ids.ts'
 import { callKind } from '../../cluster/calls.ts'
-import { MAX_DIALLED_ADDRESSES } from '../../cluster/transport/limits.ts'
 import { isLater, type Place } from '../../config/metadata-place.ts'
 import type { MirrorHost } from '../host.ts'
 import type { DatabasePlace } from './database-place.ts'
@@ -26,6 +25,8 @@ const ASK_EVERY_MS = 2000
 const ASK_ANYWAY_MS = 10_000
 const ASKED_AT_ONCE = 4
 const ASKED_AT_START = 32
+/** The shard plane dials this many addresses of a node. */
+const TRIED_ADDRESSES = 8
 /** The time for an answer to leave, before the news makes this process start again. */
 const ANSWER_MS = 50
 
@@ -127,6 +128,6 @@ export class PlaceNews {
     const { host } = this.#place
     if (host === null || host === nodeId || hostAddrs.length === 0) return
     const all = new Set([...cluster.addrsOf(host), ...hostAddrs])
-    cluster.setNodes({ [host]: [...all].slice(-MAX_DIALLED_ADDRESSES) })
+    cluster.setNodes({ [host]: [...all].slice(-TRIED_ADDRESSES) })
   }
 }
