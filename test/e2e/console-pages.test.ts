@@ -118,6 +118,11 @@ test('every page fits and has no fault that axe finds, wide and narrow, light an
   assert.deepEqual([...faults, ...complaints], [])
 })
 
+test('the overview explains the space', options, async () => {
+  await page.goto('/overview')
+  await page.getByRole('region', { name: 'Space' }).getByText('allocated ahead').waitFor()
+})
+
 test('a long name of metadata leaves room for the facts of its object', options, async () => {
   const Metadata = { ['long'.repeat(20)]: 'value' }
   await node.s3().send(new PutObjectCommand({ Bucket: 'docs', Key: 'facts/k', ContentType: 'audio/x-wide', Metadata }))

@@ -40,6 +40,7 @@ import type {
   GroupTable,
   RepairTable,
 } from './storage/interfaces.ts'
+import type { SpaceTable } from './storage/space-model.ts'
 
 export type { DriveStamp, StampComparison, StampTable } from '../postgres/stamp-table.ts'
 export type * from './features/event-model.ts'
@@ -54,6 +55,7 @@ export type * from './region/verdict-model.ts'
 export type * from './storage/check-model.ts'
 export type * from './storage/data-moves-model.ts'
 export type * from './storage/interfaces.ts'
+export type * from './storage/space-model.ts'
 
 /** The regional database. Each member gives access to one family of tables. */
 export interface ObjectMetadata {
@@ -84,6 +86,7 @@ export interface ObjectMetadata {
   condemned: CondemnedTable
   exportHolds: ExportHoldTable
   checks: CheckTable
+  space: SpaceTable
   workState: WorkStateTable
   partitionReports: PartitionReportTable
   bucketMoves: BucketMoveTable

@@ -17,6 +17,7 @@ import { Drives } from './region/drives.ts'
 import { Events } from './features/events.ts'
 import { ExportHolds } from './storage/export-holds.ts'
 import { GarbageQueue } from './storage/garbage.ts'
+import { StoredSpace } from './storage/space.ts'
 import { GroupCommit } from './commit/group-commit.ts'
 import { Identity } from './region/identity.ts'
 import { Ledger } from './commit/ledger.ts'
@@ -235,6 +236,7 @@ function storageTables({ options, pools, forRequests, forBackground, groups }: C
     repairs: new Repairs(pool, transactions),
     condemned: new Condemned(pool, transactions, identity, options.logger, HORIZON_WAIT_MS),
     exportHolds: new ExportHolds(pool),
+    space: new StoredSpace(pool),
     checks: new Checks(pool, transactions, pools.wholeTables),
   }
 }

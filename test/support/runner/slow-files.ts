@@ -108,6 +108,7 @@ export const SLOW_FILES: readonly string[] = [
   'test/e2e/sigterm.test.ts',
   'test/e2e/slow-clients.test.ts',
   'test/e2e/snapshots.test.ts',
+  'test/e2e/space.test.ts',
   'test/e2e/start-waits.test.ts',
   'test/e2e/stored-page.test.ts',
   'test/e2e/tenants.test.ts',

@@ -9,6 +9,7 @@ import { Page, Shown } from '../../ui/page.tsx'
 import { advise, ONE_HOST } from './advice.ts'
 import { DriveMap } from './drive-map.tsx'
 import { InviteButton } from './invitation.tsx'
+import { SpaceCard } from './space.tsx'
 import { Traffic } from './traffic.tsx'
 
 const LOOK_MS = 5000
@@ -24,6 +25,7 @@ export function OverviewPage(): VNode {
             <Warnings state={state} />
             <Traffic />
             <DriveMap nodes={state.nodes} />
+            <SpaceCard state={state} />
             <div class="pair">
               <Redundancy state={state} />
               <Databases state={state} />

@@ -50,6 +50,21 @@ const database = object({
   unprotected: flag('It is your own server, and Anvil sees neither a mirror nor a synchronous standby of it.'),
 })
 
+const space = object({
+  objectBytes: number('Objects, their older versions and the parts of running uploads, each byte once.'),
+  parityBytes: number(),
+  fullCopyBytes: number('The further copies of small objects.'),
+  deletedBytes: number('All shards of deleted data that waits for its removal.'),
+  compactionBytes: number('Removed shards and padding, which compaction gives back.'),
+  mirrorBytes: number('The log and the backups of Postgres.'),
+  aheadBytes: number('Files that are allocated, and hold nothing yet.'),
+  overheadBytes: number('Indexes, headers of records, and shards that no row names.'),
+  otherBytes: number('What else the file systems of the drives use or reserve.'),
+  totalBytes: number('The size of these file systems.'),
+  deletedUntilMs: number('Until when the last of the deleted data is kept. 0 if it may go now.'),
+  missingNodes: list(text({ about: 'A node whose drives are left out.' })),
+})
+
 /** The same fields as in `anvil cluster status --json`. proto/anvil/v1/cluster.proto explains the fields. */
 export const clusterStatus = object({
   deploymentId: text(),
@@ -81,6 +96,7 @@ export const clusterStatus = object({
   rateWindows: list(object({ hours: text(), rate: number() })),
   smallestPacketBytes: number('The size of packets on the worst path to another node. 0 without other nodes.'),
   largestPacketBytes: number('The size of packets on the best path to another node. 0 without other nodes.'),
+  space: optional(nullable(space)),
 })
 
 export const event = object({

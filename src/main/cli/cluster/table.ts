@@ -7,6 +7,7 @@ import type { Rebalancing__Output } from '../../grpc/generated/anvil/v1/Rebalanc
 import type { Repair__Output } from '../../grpc/generated/anvil/v1/Repair.ts'
 import { formatAge, formatBytes, formatCount } from '../../../shared/amounts.ts'
 import { tableLines } from '../output.ts'
+import { spaceLines } from './space-lines.ts'
 
 export function clusterTable(status: ClusterStatus__Output, nowMs: number): string[] {
   const { redundancy, metadata } = status
@@ -47,9 +48,10 @@ export function clusterTable(status: ClusterStatus__Output, nowMs: number): stri
     ...(redundancy?.repairWaitsFor && redundancy.repairWaitsFor !== status.repair?.waitsFor
       ? [`            the repair waits for ${redundancy.repairWaitsFor}`]
       : []),
-    ...fullCopyLines(redundancy?.fullCopyBytes ?? 0, redundancy?.fullCopyStoredBytes ?? 0).map(
-      (line) => `space       ${line}`,
-    ),
+    ...[
+      ...spaceLines(status.space, nowMs),
+      ...fullCopyLines(redundancy?.fullCopyBytes ?? 0, redundancy?.fullCopyStoredBytes ?? 0),
+    ].map((line, i) => (i === 0 ? 'space' : '').padEnd(12) + line),
     ...packetLines(status).map((line, i) => (i === 0 ? 'network' : '').padEnd(12) + line),
     `databases   global ${database(metadata?.global)}, regional ${database(metadata?.regional)}`,
     ...protectionLines(metadata).map((line) => `            ${line}`),

@@ -17,6 +17,7 @@ import type { RateWindow as _anvil_v1_RateWindow, RateWindow__Output as _anvil_v
 import type { Rebalancing as _anvil_v1_Rebalancing, Rebalancing__Output as _anvil_v1_Rebalancing__Output } from './anvil/v1/Rebalancing.ts';
 import type { Redundancy as _anvil_v1_Redundancy, Redundancy__Output as _anvil_v1_Redundancy__Output } from './anvil/v1/Redundancy.ts';
 import type { Repair as _anvil_v1_Repair, Repair__Output as _anvil_v1_Repair__Output } from './anvil/v1/Repair.ts';
+import type { Space as _anvil_v1_Space, Space__Output as _anvil_v1_Space__Output } from './anvil/v1/Space.ts';
 import type { WatchStatusRequest as _anvil_v1_WatchStatusRequest, WatchStatusRequest__Output as _anvil_v1_WatchStatusRequest__Output } from './anvil/v1/WatchStatusRequest.ts';
 
 type SubtypeConstructor<Constructor extends new (...args: any) => any, Subtype> = {
@@ -45,6 +46,7 @@ export interface ProtoGrpcType {
       Rebalancing: MessageTypeDefinition<_anvil_v1_Rebalancing, _anvil_v1_Rebalancing__Output>
       Redundancy: MessageTypeDefinition<_anvil_v1_Redundancy, _anvil_v1_Redundancy__Output>
       Repair: MessageTypeDefinition<_anvil_v1_Repair, _anvil_v1_Repair__Output>
+      Space: MessageTypeDefinition<_anvil_v1_Space, _anvil_v1_Space__Output>
       WatchStatusRequest: MessageTypeDefinition<_anvil_v1_WatchStatusRequest, _anvil_v1_WatchStatusRequest__Output>
     }
   }

@@ -13,6 +13,7 @@ import type {
   Rebalancing,
   RegionCheck,
   RepairProgress,
+  ShardSpace,
 } from '../contract.ts'
 
 export type RegionMetadata = MetadataPart<{
@@ -25,6 +26,7 @@ export type RegionMetadata = MetadataPart<{
   repairs: 'backlog'
   buckets: 'usage'
   journal: 'add'
+  space: 'shards'
   checks: 'begin' | 'current' | 'progress' | 'cancel' | 'findings'
 }> &
   Pick<ObjectMetadata, 'health' | 'counts'>
@@ -90,6 +92,7 @@ export function wholeRegion(
     },
     journal: { add: (...request) => first.journal.add(...request) },
     checks: checksOf(region),
+    space: { shards: async () => (await known('space', (metadata) => metadata.space.shards())).reduce(sumOfSpace) },
     counts: async () =>
       (await known('counts', (metadata) => metadata.counts())).reduce((all, one) => ({
         objects: all.objects + one.objects,
@@ -273,6 +276,16 @@ function withDrainIn(drive: DriveRecord, drives: readonly DriveRecord[] | null, 
     },
   }
 }
+
+const sumOfSpace = (a: ShardSpace, b: ShardSpace): ShardSpace => ({
+  objectBytes: a.objectBytes + b.objectBytes,
+  parityBytes: a.parityBytes + b.parityBytes,
+  fullCopyBytes: a.fullCopyBytes + b.fullCopyBytes,
+  deletedBytes: a.deletedBytes + b.deletedBytes,
+  backupBytes: a.backupBytes + b.backupBytes,
+  lastDeletedMs: Math.max(a.lastDeletedMs, b.lastDeletedMs),
+  heldUntilMs: Math.max(a.heldUntilMs, b.heldUntilMs),
+})
 
 function sumOfCosts(a: LossCost, b: LossCost): LossCost {
   const spares = [a.leastSpare, b.leastSpare].filter((spare) => spare !== null)

@@ -35,6 +35,11 @@ export class Receiver {
     this.#running = null
   }
 
+  /** The number of the log that it receives, or null while it does not run. */
+  get log(): number | null {
+    return this.#running?.log ?? null
+  }
+
   /** null while it does not run. */
   status(): WalStatus | null {
     if (this.#running === null) return null

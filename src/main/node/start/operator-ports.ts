@@ -1,11 +1,14 @@
 /** Step 8 of a node's start: opens gRPC and the metrics port, and completes the routes of the admin socket. */
 import { nextEvents } from '../../grpc/event-pages.ts'
 import { Inviter } from '../../joining/inviter.ts'
+import { storedLogBytes } from '../../mirror/log/stored-bytes.ts'
 import { openGrpc, openMetrics } from '../addresses.ts'
 import { statusOfAll, type DatabaseWork } from '../background-work.ts'
 import { clusterStatusSource } from '../cluster-status.ts'
 import { nodeMetrics } from '../metrics.ts'
 import { RegionTraffic } from '../region-traffic.ts'
+import { RegionSpace } from '../space/region-space.ts'
+import { hostSpace } from '../space/host-space.ts'
 import { VERSION } from '../version.ts'
 import type { NodeBackground } from './background.ts'
 import type { NodeCluster } from './cluster.ts'
@@ -76,7 +79,8 @@ export async function openOperatorPorts(
 function statusSource(node: NodeParts): OperatorPorts['status'] {
   const { config, nodeId, view, databases, storage, region, peers, health, redundancy } = node
   const { membership } = peers
-  return clusterStatusSource({
+  const space = regionSpace(node)
+  const status = clusterStatusSource({
     deploymentId: databases.deploymentId,
     region: config.region,
     nodeId,
@@ -93,6 +97,21 @@ function statusSource(node: NodeParts): OperatorPorts['status'] {
     repairDelayMs: config.repairDelayMs,
     warnings: () => health.report.warnings,
     packetBytes: () => node.native.planeStats().flatMap(({ connections, mtu }) => (connections > 0 ? [mtu] : [])),
+  })
+  return async () => {
+    const [rest, figures] = await Promise.all([status(), space.figures()])
+    return { ...rest, space: figures }
+  }
+}
+
+function regionSpace({ native, drives, mirrorParts, mirror, region, peers, logger }: NodeParts): RegionSpace {
+  return new RegionSpace({
+    calls: mirrorParts.node.calls,
+    own: () => hostSpace(drives.all, native.driveStats(), storedLogBytes(mirrorParts.logs)),
+    members: () => peers.membership.members,
+    metadata: region,
+    restorableSinceMs: () => mirror.restorableSinceMs(),
+    logger,
   })
 }
 

@@ -7,6 +7,7 @@ import type { PeerProblem as _anvil_v1_PeerProblem, PeerProblem__Output as _anvi
 import type { Rebalancing as _anvil_v1_Rebalancing, Rebalancing__Output as _anvil_v1_Rebalancing__Output } from '../../anvil/v1/Rebalancing.ts';
 import type { Repair as _anvil_v1_Repair, Repair__Output as _anvil_v1_Repair__Output } from '../../anvil/v1/Repair.ts';
 import type { RateWindow as _anvil_v1_RateWindow, RateWindow__Output as _anvil_v1_RateWindow__Output } from '../../anvil/v1/RateWindow.ts';
+import type { Space as _anvil_v1_Space, Space__Output as _anvil_v1_Space__Output } from '../../anvil/v1/Space.ts';
 
 export interface ClusterStatus {
   'deploymentId'?: (string);
@@ -47,6 +48,10 @@ export interface ClusterStatus {
    */
   'smallestPacketBytes'?: (number | string);
   'largestPacketBytes'?: (number | string);
+  /**
+   * What the drives hold. Not set until the node has the figures.
+   */
+  'space'?: (_anvil_v1_Space | null);
 }
 
 export interface ClusterStatus__Output {
@@ -88,4 +93,8 @@ export interface ClusterStatus__Output {
    */
   'smallestPacketBytes': (number);
   'largestPacketBytes': (number);
+  /**
+   * What the drives hold. Not set until the node has the figures.
+   */
+  'space': (_anvil_v1_Space__Output | null);
 }
