@@ -2,6 +2,7 @@
 import type { NodeId } from '../../shared/ids.ts'
 import type { ReachableDrive } from '../cluster/cluster-drives.ts'
 import type { Member, PeerProblem } from '../cluster/membership/contract.ts'
+import type { SlowParts } from '../cluster/slowness.ts'
 import type { DriveRecord, NodeRecord, RemovalHolds } from '../metadata/contract.ts'
 import type { Verdicts } from '../mirror/verdicts.ts'
 import type { PlacementDrive, PlacementPlan } from '../placement/erasure-code.ts'
@@ -34,8 +35,8 @@ export interface NodeReport extends Standing {
   findings: Finding[]
   /** The nodes that hold a lease, but do not answer this one. */
   unreached: NodeId[]
-  /** Whether PUBLIC_ADDRS sets the addresses that it announces. */
-  isAddressFixed: boolean
+  /** The setting that fixes the addresses which it announces, or null if they follow its host's. */
+  addressFixedBy: string | null
 }
 
 /** What this node knows without a query. */
@@ -55,7 +56,8 @@ export interface LiveFacts {
   /** What protects the databases. null while the node starts. */
   protection: Verdicts | null
   isStopping: boolean
-  isAddressFixed: boolean
+  addressFixedBy: string | null
+  slowDrives: SlowParts['drives']
   /** What only this node can see. */
   own: Finding[]
 }

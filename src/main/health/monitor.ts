@@ -230,7 +230,7 @@ function reportOf(facts: HealthFacts): NodeReport | null {
     drives: facts.isStopping ? 0 : facts.reachable.length,
     findings: facts.own.slice(0, MAX_REPORTED.findings),
     unreached: unreachedOf(facts).slice(0, MAX_REPORTED.unreached),
-    isAddressFixed: facts.isAddressFixed,
+    addressFixedBy: facts.addressFixedBy,
   }
   const isAsked = [...facts.reports.values()].some((other) => !other.canServe || other.unreached.includes(facts.self))
   const isNeeded = isUrgent(report) || report.findings.length > 0 || isAsked

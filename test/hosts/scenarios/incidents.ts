@@ -7,13 +7,13 @@ import { TestCluster } from '../../support/cluster.ts'
 import { statusOf, type NodeProcess } from '../../support/node-process.ts'
 import { until } from '../../support/until.ts'
 import { untilCheck, untilClean, VERDICT_MS } from '../../support/verdict.ts'
-import { joinHost, nodeHost, type Host } from '../network.ts'
+import { joinHost, nodeHost, renumber, type Host } from '../network.ts'
 import type { Scenario } from '../steps.ts'
 
 const Bucket = 'incidents'
 
 export const incidents: Scenario = {
-  title: 'Incidents: a host whose UDP is dropped, and a link that works one way',
+  title: 'Incidents: a host whose UDP is dropped, a link that works one way, and an address that is fixed',
   async play({ step, after, owner }) {
     const hosts: Host[] = []
     for (let number = 2; number <= 5; number++) hosts.push(await joinHost(owner, number))
@@ -68,6 +68,17 @@ export const incidents: Scenario = {
       assert.ok(!check.subjects.includes('host0') && !check.subjects.includes('host3'), check.details.join())
       await drop('-D', 1, '-s', hosts[2]!.address)
       await untilClean(nodes)
+    })
+    await step('a host with PUBLIC_ADDRS gets another address: it says that nobody reaches it', async () => {
+      const node = cluster.node(3)
+      await node.stop()
+      node.env['PUBLIC_ADDRS'] = node.env['QUIC_BIND_ADDR']!
+      node.env['QUIC_BIND_ADDR'] = node.env['PUBLIC_ADDRS'].replace(hosts[3]!.address, '0.0.0.0')
+      await node.start()
+      await untilClean(nodes)
+      await renumber(hosts[3]!, 15)
+      for (const asked of [node, first])
+        await untilCheck(asked, 'node-unreachable', /host3 runs, but nobody reaches it at .*113\.5\/.*its PUBLIC_ADDRS/)
     })
   },
 }

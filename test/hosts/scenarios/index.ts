@@ -8,6 +8,7 @@ import { ipv6 } from './ipv6.ts'
 import { lateLink } from './late-link.ts'
 import { lostHost } from './lost-host.ts'
 import { minioCompose } from './minio-compose.ts'
+import { newAddress } from './new-address.ts'
 import { oldestGlibc } from './oldest-glibc.ts'
 import { oneHost } from './one-host.ts'
 import { publishedAlone, publishedPorts } from './published.ts'
@@ -17,6 +18,7 @@ import { packages } from './package.ts'
 import { partition } from './partition.ts'
 import { dockerRun, recipes, testcontainersRecipe } from './recipes.ts'
 import { inContainers, asProcesses, type Runtime } from './runtime.ts'
+import { smallPackets } from './small-packets.ts'
 import { tutorial } from './tutorial.ts'
 import { upgrade } from './upgrade.ts'
 import { wayToPatroni } from './way-to-patroni.ts'
@@ -51,6 +53,8 @@ const scenarios: Record<Kind, Scenario[]> = {
     upgrade(asProcesses),
     ...withMirror(asProcesses),
     lateLink(asProcesses),
+    smallPackets(asProcesses),
+    newAddress(asProcesses),
     packages('x64'),
     packages('arm64'),
     oldestGlibc,

@@ -71,7 +71,8 @@ async function node(
     databaseAway: '',
     protection: verdicts,
     isStopping: false,
-    isAddressFixed: false,
+    addressFixedBy: null,
+    slowDrives: [],
     own: [],
   })
   const status = clusterStatusSource({

@@ -13,6 +13,7 @@ export const LONG_FILES: readonly string[] = [
   'test/e2e/odd-destinations.test.ts',
   'test/e2e/odd-histories.test.ts',
   'test/e2e/odd-imports.test.ts',
+  'test/e2e/slowness.test.ts',
   'test/e2e/tune.test.ts',
   'test/e2e/write-back.test.ts',
 ]
@@ -108,6 +109,7 @@ export const SLOW_FILES: readonly string[] = [
   'test/e2e/sigterm.test.ts',
   'test/e2e/slow-clients.test.ts',
   'test/e2e/snapshots.test.ts',
+  'test/e2e/space.test.ts',
   'test/e2e/start-waits.test.ts',
   'test/e2e/stored-page.test.ts',
   'test/e2e/tenants.test.ts',

@@ -8,6 +8,7 @@ import { useLoad } from '../../ui/load.ts'
 import { Page, Shown } from '../../ui/page.tsx'
 import { DriveMap } from './drive-map.tsx'
 import { HealthChecks } from './health-checks.tsx'
+import { SpaceCard } from './space.tsx'
 import { Traffic } from './traffic.tsx'
 
 const LOOK_MS = 5000
@@ -23,6 +24,7 @@ export function OverviewPage(): VNode {
             <HealthChecks checks={state.health.checks} />
             <Traffic />
             <DriveMap nodes={state.nodes} />
+            <SpaceCard state={state} />
             <div class="pair">
               <Redundancy state={state} />
               <Databases state={state} />

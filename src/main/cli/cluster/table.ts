@@ -8,6 +8,7 @@ import type { Repair__Output } from '../../grpc/generated/anvil/v1/Repair.ts'
 import { formatAge, formatBytes, formatCount } from '../../../shared/amounts.ts'
 import { tableLines } from '../output.ts'
 import { healthLines, labelled } from './health-lines.ts'
+import { spaceLines } from './space-lines.ts'
 
 type Node = ClusterStatus__Output['nodes'][number]
 
@@ -60,9 +61,10 @@ export function clusterTable(status: ClusterStatus__Output, nowMs: number): stri
     ...(redundancy?.repairWaitsFor && redundancy.repairWaitsFor !== status.repair?.waitsFor
       ? [`            the repair waits for ${redundancy.repairWaitsFor}`]
       : []),
-    ...fullCopyLines(redundancy?.fullCopyBytes ?? 0, redundancy?.fullCopyStoredBytes ?? 0).map(
-      (line) => `space       ${line}`,
-    ),
+    ...labelled('space', [
+      ...spaceLines(status.space, nowMs),
+      ...fullCopyLines(redundancy?.fullCopyBytes ?? 0, redundancy?.fullCopyStoredBytes ?? 0),
+    ]),
     ...labelled('network', packetLines(status)),
     `databases   global ${database(metadata?.global)}, regional ${database(metadata?.regional)}`,
     ...protectionLines(metadata).map((line) => `            ${line}`),

@@ -25,7 +25,12 @@ export function driveFindings(facts: HealthFacts): Finding[] {
   const disks = [...byNode.values()]
     .flatMap((its) => byFileSystem(its.filter(({ drain }) => drain === null)))
     .map(([first]) => reachable.get(first!.driveId)!)
-  return [...unreported(facts), ...shared, ...lowSpace(disks)]
+  const slow = facts.slowDrives.map(({ driveId, ms, usualMs }): Finding => ({
+    check: 'drive-slow',
+    subject: driveId,
+    text: `drive ${driveId} takes ${Math.round(ms)} ms for an access, and the others ${usualMs.toFixed(1)} ms`,
+  }))
+  return [...unreported(facts), ...slow, ...shared, ...lowSpace(disks)]
 }
 
 /** Finds the drives that a running node does not use, and does not report: its version is older, or its settings lack them. */

@@ -69,8 +69,8 @@ function brokenLinks(facts: HealthFacts, watched: readonly NodeRecord[]): Findin
   const found = missedBy.flatMap(({ node: { nodeId, addrs }, by }): Finding[] => {
     const finding = { check: 'node-unreachable', subject: nodeId } as const
     if (by.length > 0 && isolated.has(nodeId)) {
-      const isFixed = nodeId === self ? facts.isAddressFixed : reports.get(nodeId)?.isAddressFixed
-      const fixed = isFixed === true ? ', which its PUBLIC_ADDRS sets' : ''
+      const setting = nodeId === self ? facts.addressFixedBy : reports.get(nodeId)?.addressFixedBy
+      const fixed = setting == null ? '' : `, which its ${setting} sets`
       return [{ ...finding, text: `node ${nodeId} runs, but nobody reaches it at ${addrs.join(' ')}${fixed}` }]
     }
     const others = by.filter((one) => !isolated.has(one))

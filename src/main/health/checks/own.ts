@@ -2,6 +2,7 @@
 import { formatCount } from '../../../shared/amounts.ts'
 import type { DriveStats } from '../../../shared/native.ts'
 import type { LocalDrive } from '../../cluster/drives/local-drives.ts'
+import type { SlowParts } from '../../cluster/slowness.ts'
 import type { TaskStatus } from '../../tasks/background.ts'
 import type { CheckName } from '../catalogue.ts'
 import type { Finding } from '../facts.ts'
@@ -10,7 +11,8 @@ export interface OwnFacts {
   drives: readonly LocalDrive[]
   driveStats: readonly Pick<DriveStats, 'driveId' | 'path' | 'ioErrors' | 'crcErrors'>[]
   tasks: readonly Pick<TaskStatus, 'name' | 'failures' | 'lastError'>[]
-  /** The S3 requests of the last half minute. */
+  slowLinks: SlowParts['links']
+  /** The S3 requests of the last seconds. */
   traffic: { requests: number; errors: number }
   /** Why this node removes no data, for each database in which that is so. */
   removalPauses: readonly string[]
@@ -34,6 +36,7 @@ export class OwnChecks {
       ...drives.filter(({ state, drained }) => state !== 'online' && !(state === 'full' && drained)).map(driveFinding),
       ...this.#driveErrors(facts, nowMs),
       ...this.#lasting(facts, nowMs),
+      ...facts.slowLinks.map(linkFinding),
       ...Object.entries(lines).flatMap(([check, texts]) =>
         [...new Set(texts)].filter((text) => text !== '').map((text) => ({ check: check as CheckName, text })),
       ),
@@ -77,4 +80,10 @@ const driveFinding = ({ path, driveId, state, reason }: LocalDrive): Finding => 
   ...(driveId === null ? {} : { subject: driveId }),
   path,
   text: `drive ${path} is ${state}: ${reason}`,
+})
+
+const linkFinding = ({ nodeId, ms, usualMs }: SlowParts['links'][number]): Finding => ({
+  check: 'link-slow',
+  subject: nodeId,
+  text: `a round trip to node ${nodeId} takes ${Math.round(ms)} ms instead of ${usualMs.toFixed(1)} ms`,
 })

@@ -25,6 +25,8 @@ const ASK_EVERY_MS = 2000
 const ASK_ANYWAY_MS = 10_000
 const ASKED_AT_ONCE = 4
 const ASKED_AT_START = 32
+/** The shard plane dials this many addresses of a node. */
+const TRIED_ADDRESSES = 8
 /** The time for an answer to leave, before the news makes this process start again. */
 const ANSWER_MS = 50
 
@@ -75,6 +77,12 @@ export class PlaceNews {
     this.#returned.add(nodeId)
   }
 
+  /** Tells all nodes the new addresses of this one. They may need them to reach the database, or its mirror. */
+  moved(addrs: readonly string[]): void {
+    this.addrs = addrs
+    void this.exchange()
+  }
+
   /** Resolves with the nodes that have answered. */
   async exchange(nodes: readonly NodeId[] = this.#node.cluster.nodeIds): Promise<NodeId[]> {
     const answers = await this.#node.calls.callEach(nodes, EXCHANGE, this.#news())
@@ -100,6 +108,7 @@ export class PlaceNews {
     const { cluster, nodeId, logger } = this.#node
     try {
       if (addrs.length > 0) cluster.setNodes({ [from]: addrs })
+      if (place?.host === this.#place.host && !this.isWorking()) this.#alsoTry(hostAddrs)
       if (place === null || !isLater(place, this.#place.current)) return
       const { host } = place
       if (host !== null && host !== nodeId && cluster.addrsOf(host).length === 0)
@@ -108,5 +117,17 @@ export class PlaceNews {
     } catch (error) {
       logger.error({ err: error }, 'this node could not go over to the new place of the metadata')
     }
+  }
+
+  /**
+   * The node that runs the database may have got new addresses while this one was off. The known ones stay, because
+   * the sender's may be the older ones.
+   */
+  #alsoTry(hostAddrs: readonly string[]): void {
+    const { cluster, nodeId } = this.#node
+    const { host } = this.#place
+    if (host === null || host === nodeId || hostAddrs.length === 0) return
+    const all = new Set([...cluster.addrsOf(host), ...hostAddrs])
+    cluster.setNodes({ [host]: [...all].slice(-TRIED_ADDRESSES) })
   }
 }

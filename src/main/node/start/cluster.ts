@@ -4,7 +4,8 @@ import { databaseOf } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { LocalDrives } from '../../cluster/drives/local-drives.ts'
 import { RegionWatch } from '../../cluster/region-watch.ts'
-import { noteDrives, noteMembers } from '../happenings.ts'
+import { Slowness } from '../../cluster/slowness.ts'
+import { noteAddresses, noteDrives, noteMembers } from '../happenings.ts'
 import { NodeLease, type NodeLeaseOptions } from '../lease.ts'
 import { followNodes } from './known-nodes.ts'
 import { joinPeers, type PeerPort, type Peers } from '../peers.ts'
@@ -27,6 +28,7 @@ export interface NodeCluster {
   /** They do not advance yet: `serve` in node.ts starts them. */
   stamps: NodeStamps
   peers: Peers
+  slowness: Slowness
   /** The lease that shows that this node is running. This one is in the region's first database (number 0). */
   lease: NodeLease
   /**
@@ -58,13 +60,16 @@ export async function joinCluster(node: NodeProcess, station: NodeStation, store
 
   const peerOptions = { config, identity, processId, deploymentId: databases.deploymentId, plane: native, logger }
   const peerPort = await station.peerPort(databases.deploymentId)
+  const { addresses } = peerPort
   const report: NodeLeaseOptions['report'] = async () =>
     state.gateways?.report() ?? { oldestReadMs: null, inUse: new Set() }
   const leaseIn = leaseFactory(node, stored, peerPort, watch, stamps)
   const lease = parts.add('lease', leaseIn(0, storage, report, logger), (part) => part.stop())
   const isKnown = (await retrying(() => storage.metadata.nodes.registrations([nodeId], 0))).registered.length > 0
   await retrying(() => lease.start())
-  const name = `node ${nodeId} (${peerPort.publicAddrs[0]})`
+  addresses.on('change', () => lease.renewNow())
+  noteAddresses(nodeId, addresses, journal)
+  const name = `node ${nodeId} (${addresses.addrs[0]})`
   const inZone = config.zone === '' ? '' : ` in zone ${config.zone}`
   journal.note({
     kind: isKnown ? 'node-started' : 'node-joined',
@@ -89,7 +94,13 @@ export async function joinCluster(node: NodeProcess, station: NodeStation, store
   })
   peers.drives.on('change', () => watch.changed())
   noteMembers(membership, journal)
-  return { name, watch, drives, stamps, peers, lease, report, leaseIn }
+  const slowness = new Slowness({
+    drives: () => native.driveStats(),
+    links: () => native.planeStats(),
+    members: () => membership.members,
+    calls: station.mirrorParts.node.calls,
+  })
+  return { name, watch, drives, stamps, peers, slowness, lease, report, leaseIn }
 }
 
 /** @throws StartError if a drive has newer metadata than the embedded Postgres */
@@ -163,7 +174,7 @@ function watchRegion({ logger, parts, nodeId, state, nodes }: NodeProcess, { sto
 function leaseFactory(
   { config, nodeId, processId, gate, nodes, fail }: NodeProcess,
   { journal }: NodeStorage,
-  peerPort: PeerPort,
+  { addresses }: PeerPort,
   watch: RegionWatch,
   stamps: NodeStamps,
 ): LeaseFactory {
@@ -174,8 +185,12 @@ function leaseFactory(
       stateDir: config.stateDir,
       node: {
         nodeId,
-        addrs: peerPort.publicAddrs,
-        grpcAddr: config.publicGrpcAddr,
+        get addrs() {
+          return addresses.addrs
+        },
+        get grpcAddr() {
+          return addresses.grpcAddr
+        },
         zone: config.zone,
         version: FULL_VERSION,
         hostName: config.hostName,

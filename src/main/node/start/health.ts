@@ -9,6 +9,7 @@ import { RegionRedundancy } from '../../health/redundancy-figure.ts'
 import { StopQuestions } from '../../health/stop-questions.ts'
 import { ownPartition } from '../../tasks/partitions.ts'
 import { statusOfAll } from '../background-work.ts'
+import { addressesFixedBy } from '../own-addresses.ts'
 import type { StorageRuntime } from '../threads/runtime.ts'
 import type { NodeCluster } from './cluster.ts'
 import type { NodeProcess } from './process.ts'
@@ -74,6 +75,7 @@ function liveFacts(node: NodeProcess, storage: StorageRuntime, cluster: NodeClus
     .filter((database) => database.state === 'away')
   const failure = away.length === storage.databases.size ? away[0]!.reason : gate.refusal()
   const obstacle = state.mirror?.obstacle() ?? ''
+  const slow = cluster.slowness.look()
   const global = storage.directory.health()
   const lines: OwnFacts['lines'] = {
     'further-database-away':
@@ -96,12 +98,13 @@ function liveFacts(node: NodeProcess, storage: StorageRuntime, cluster: NodeClus
     databaseAway: failure,
     protection: state.mirror?.verdicts() ?? null,
     isStopping: state.draining,
-    isAddressFixed: config.publicAddrs.length > 0,
-    own: own.findings(ownFacts(node, cluster, lines), monotonicMs()),
+    addressFixedBy: addressesFixedBy(config),
+    slowDrives: slow.drives,
+    own: own.findings({ ...ownFacts(node, cluster, lines), slowLinks: slow.links }, monotonicMs()),
   }
 }
 
-function ownFacts({ native, state }: NodeProcess, { drives }: NodeCluster, lines: OwnFacts['lines']): OwnFacts {
+function ownFacts({ native, state }: NodeProcess, { drives }: NodeCluster, lines: OwnFacts['lines']): Omit<OwnFacts, 'slowLinks'> {
   const work = state.further?.work ?? new Map<number, never>()
   const problems = [...work.values()].map((part) => part.problems())
   return {

@@ -2,12 +2,15 @@
 import { nextEvents } from '../../grpc/event-pages.ts'
 import { hasDatabase } from '../../health/probes.ts'
 import { Inviter } from '../../joining/inviter.ts'
+import { storedLogBytes } from '../../mirror/log/stored-bytes.ts'
 import { openGrpc, openMetrics } from '../addresses.ts'
 import { statusOfAll, type DatabaseWork } from '../background-work.ts'
 import { clusterStatusSource } from '../cluster-status.ts'
 import { nodeMetrics } from '../metrics.ts'
 import { codeText, nodeHealth } from '../node-health.ts'
 import { RegionTraffic } from '../region-traffic.ts'
+import { RegionSpace } from '../space/region-space.ts'
+import { hostSpace } from '../space/host-space.ts'
 import { COMMIT, VERSION } from '../version.ts'
 import type { NodeBackground } from './background.ts'
 import type { NodeCluster } from './cluster.ts'
@@ -63,7 +66,9 @@ export async function openOperatorPorts(
     ...node.mirrorParts,
     deploymentId: node.databases.deploymentId,
     shared,
-    addrs: membership.self.addrs,
+    get addrs() {
+      return membership.self.addrs
+    },
     transport,
     metadata: storage.metadata,
     note: (happening) => node.journal.note(happening),
@@ -76,7 +81,8 @@ export async function openOperatorPorts(
 
 function statusSource(node: NodeParts): OperatorPorts['status'] {
   const { config, databases, storage, region, health } = node
-  return clusterStatusSource({
+  const space = regionSpace(node)
+  const status = clusterStatusSource({
     deploymentId: databases.deploymentId,
     region: config.region,
     embedded: databases.isEmbedded,
@@ -87,6 +93,22 @@ function statusSource(node: NodeParts): OperatorPorts['status'] {
     globalHealth: () => storage.directory.health(),
     repairDelayMs: config.repairDelayMs,
     packetBytes: () => node.native.planeStats().flatMap(({ connections, mtu }) => (connections > 0 ? [mtu] : [])),
+  })
+  return async () => {
+    const [rest, figures] = await Promise.all([status(), space.figures()])
+    const { names } = health.now()
+    return { ...rest, space: figures && { ...figures, missingNodes: figures.missingNodes.map((id) => names.node(id)) } }
+  }
+}
+
+function regionSpace({ native, drives, mirrorParts, mirror, region, peers, logger }: NodeParts): RegionSpace {
+  return new RegionSpace({
+    calls: mirrorParts.node.calls,
+    own: () => hostSpace(drives.all, native.driveStats(), storedLogBytes(mirrorParts.logs)),
+    members: () => peers.membership.members,
+    metadata: region,
+    restorableSinceMs: () => mirror.restorableSinceMs(),
+    logger,
   })
 }
 
@@ -144,6 +166,7 @@ function adminRoutes(node: NodeParts, status: OperatorPorts['status'], inviter: 
         members: membership.members.map(({ nodeId, state, addrs, processId }) => ({ nodeId, state, addrs, processId })),
         problems: membership.problems,
       },
+      slowness: node.slowness.look(),
       driveStats: native.driveStats(),
       engine: native.stats(),
       background: statusOfAll(further.work),

@@ -8,6 +8,7 @@ import type { Rebalancing as _anvil_v1_Rebalancing, Rebalancing__Output as _anvi
 import type { Repair as _anvil_v1_Repair, Repair__Output as _anvil_v1_Repair__Output } from '../../anvil/v1/Repair.ts';
 import type { RateWindow as _anvil_v1_RateWindow, RateWindow__Output as _anvil_v1_RateWindow__Output } from '../../anvil/v1/RateWindow.ts';
 import type { Health as _anvil_v1_Health, Health__Output as _anvil_v1_Health__Output } from '../../anvil/v1/Health.ts';
+import type { Space as _anvil_v1_Space, Space__Output as _anvil_v1_Space__Output } from '../../anvil/v1/Space.ts';
 
 export interface ClusterStatus {
   'deploymentId'?: (string);
@@ -49,6 +50,10 @@ export interface ClusterStatus {
   'smallestPacketBytes'?: (number | string);
   'largestPacketBytes'?: (number | string);
   'health'?: (_anvil_v1_Health | null);
+  /**
+   * What the drives hold. Not set until the node has the figures.
+   */
+  'space'?: (_anvil_v1_Space | null);
 }
 
 export interface ClusterStatus__Output {
@@ -91,4 +96,8 @@ export interface ClusterStatus__Output {
   'smallestPacketBytes': (number);
   'largestPacketBytes': (number);
   'health': (_anvil_v1_Health__Output | null);
+  /**
+   * What the drives hold. Not set until the node has the figures.
+   */
+  'space': (_anvil_v1_Space__Output | null);
 }
