@@ -4,6 +4,7 @@ import { readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { CreateBucketCommand, PutObjectCommand } from '@aws-sdk/client-s3'
+import { STORE_OPTIONS, unpack } from '../releases/archive.ts'
 import { bytes } from '../support/bytes.ts'
 import { TestCluster } from '../support/cluster.ts'
 import { NodeProcess } from '../support/node-process.ts'
@@ -18,14 +19,23 @@ interface Report {
   ended: boolean
   checked: number
   found: number
-  findings: { kind: string; bucket: string | null; key: string | null; text: string }[]
+  problems: number
+  leftovers: number
+  findings: {
+    kind: string
+    leftover: boolean
+    bucket: string | null
+    key: string | null
+    versions: { key: string; versionId: string }[]
+    text: string
+  }[]
 }
 
 async function fsck(node: NodeProcess, ...args: string[]): Promise<Report> {
   const { code, stdout, stderr } = await node.anvil('admin', 'fsck', '--json', ...args)
   const report = JSON.parse(stdout || 'null') as Report | null
   assert.ok(report !== null, stderr)
-  assert.equal(code, report.found === 0 ? 0 : 1, stderr)
+  assert.equal(code, report.findings.every(({ kind }) => kind === 'orphan') ? 0 : 1, stderr)
   assert.ok(report.ended)
   return report
 }
@@ -82,6 +92,55 @@ test(
     }
   },
 )
+
+test('after an upgrade, leftovers are no damage, the total is true, and damage is named by version', async (t) => {
+  const node = await NodeProcess.create(STORE_OPTIONS)
+  t.after(() => node.dispose())
+  // The shards of this store are old enough to be checked. Its drives also hold the log of the embedded Postgres.
+  unpack(join(import.meta.dirname, '../releases/recorded/a33f8607/store.tar.zst'), node)
+  await node.start()
+  const [damaged, deleted] = await node.sql<{ blob: string; version: string }>(
+    `SELECT content_id AS blob, replace(version_id::text, '-', '') AS version
+     FROM object_versions JOIN blobs ON blob_id = content_id WHERE key = 'key' ORDER BY sequence`,
+  )
+  const bucket = `(SELECT bucket_id FROM blobs WHERE blob_id = '${damaged!.blob}')`
+  await node.sql(`
+    WITH gone AS (DELETE FROM object_versions WHERE content_id = '${deleted!.blob}' RETURNING size)
+    INSERT INTO usage_changes (bucket_id, objects, bytes) SELECT ${bucket}, -1, -size FROM gone;
+    DELETE FROM blobs WHERE blob_id = '${deleted!.blob}'`)
+
+  await t.test('leftovers alone end with 0', async () => {
+    const { problems, leftovers, found, findings } = await fsck(node)
+    assert.ok(leftovers > 0)
+    assert.deepEqual([problems, found, findings.length], [0, leftovers, leftovers])
+    assert.ok(findings.every(({ leftover }) => leftover))
+    const text = await node.admin('fsck', '--report')
+    assert.match(text, new RegExp(`everything is right\n${leftovers} leftover shards wait for their removal`))
+    assert.doesNotMatch(text, /belongs to nothing/)
+  })
+
+  await t.test('the total leaves out the log of the database', async () => {
+    for (const piece of await node.sql<{ done: string; whole: string }>('SELECT done, whole FROM check_pieces'))
+      assert.equal(piece.whole, piece.done)
+  })
+
+  await t.test('damage comes first, with its version', async () => {
+    const unwritten = `'${'f'.repeat(32)}'`
+    await node.sql(`
+      UPDATE blobs SET blob_id = ${unwritten} WHERE blob_id = '${damaged!.blob}';
+      UPDATE object_versions SET content_id = ${unwritten} WHERE content_id = '${damaged!.blob}'`)
+    const { findings } = await fsck(node)
+    assert.partialDeepStrictEqual(findings[0], {
+      kind: 'missing-shard',
+      leftover: false,
+      key: 'key',
+      versions: [{ key: 'key', versionId: damaged!.version }],
+    })
+    const { stdout } = await node.anvil('admin', 'fsck', '--report')
+    assert.match(stdout, new RegExp(`^versions +key +${damaged!.version} +shard \\d of .* is missing`, 'm'))
+    assert.doesNotMatch(stdout, /belongs to nothing/)
+  })
+})
 
 test('while clients write, overwrite and delete, nothing is wrong', { timeout: 240_000 }, async () => {
   const node = await NodeProcess.started({ drives: 3 })

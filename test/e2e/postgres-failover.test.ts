@@ -234,11 +234,13 @@ it('if the standby lacked commits, an operator learns what is missing, and nothi
         const { findings } = JSON.parse((await node.anvil('admin', 'fsck', '--json')).stdout) as {
           findings: { kind: string; text: string }[]
         }
-        return findings.length === lost.length ? findings : null
+        return findings.length === 1 + lost.length ? findings : null
       },
       { timeoutMs: 120_000, everyMs: 2000, detail: () => node.logTail() },
     )
-    for (const { kind, text } of found)
+    assert.match(found[0]!.text, /may belong to objects that the database has lost: the database may lack commits/)
+    assert.equal((await node.anvil('admin', 'fsck', '--report')).code, 1)
+    for (const { kind, text } of found.slice(1))
       assert.match(`${kind}: ${text}`, /^orphan: shard 0 of blob \w+ on drive \w+ belongs to nothing/)
     assert.equal(await shards(), lost.length + 2, 'nothing was removed')
 

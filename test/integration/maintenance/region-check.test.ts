@@ -5,10 +5,11 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, test } from 'node:test'
 import { regionCheck, type RegionCheckOptions } from '../../../src/main/maintenance/check/region-check.ts'
+import { reencoding } from '../../../src/main/maintenance/moves/reencoding.ts'
 import type { BlobRow, CheckOptions, NamedFinding } from '../../../src/main/metadata/contract.ts'
 import { bytes } from '../../support/bytes.ts'
 import { startStorage, type StorageRig } from '../../support/storage.ts'
-import { run, setStage, type MaintenanceStage } from './stage.ts'
+import { run, setStage, silent, type MaintenanceStage } from './stage.ts'
 
 const OBJECTS = 7
 let rig: StorageRig
@@ -30,6 +31,7 @@ const task = (more: Partial<RegionCheckOptions> = {}) =>
     metadata: rig.metadata,
     cluster: { local: rig.online, reachable: rig.online },
     scrub: () => {},
+    doubt: () => Promise.resolve(''),
     uncommittedMs: -1000,
     absentMs: -1,
     ...more,
@@ -126,6 +128,60 @@ test('each fault is found, and what can be mended is mended', async () => {
     'orphans are condemned, and counters are right',
   )
   assert.ok((await run(stage.orphans()))['shards removed']! >= 3)
+})
+
+test('in a cluster that has grown, one missing shard stands out from the old shards of deleted objects', async () => {
+  const { native, metadata, groups, database } = rig
+  for (let i = 0; i < 3; i++) await rig.addDrive()
+  await run(reencoding({ native, metadata, groups, cluster: stage.cluster('one', []), logger: silent, delayMs: 0 }))
+  assert.deepEqual(await blobs(), [], 'all blobs have left their old groups')
+  await metadata.tidy()
+  // What a deletion and garbage collection do. They know only the shards in the new groups.
+  const rows = (
+    await Promise.all((await metadata.groups.list()).map(({ id }) => metadata.blobs.ofGroup(id, null, 100)))
+  ).flat()
+  const remove = async (row: BlobRow, count: number): Promise<void> => {
+    const { members, generation } = await stage.now(row.pgId)
+    for (const [index, driveId] of members.slice(0, count).entries())
+      await native.deleteShards(driveId, [{ ...row, index }], [generation])
+  }
+  for (const row of rows.slice(1)) {
+    await remove(row, Infinity)
+    await database.sql(`DELETE FROM objects WHERE content_id = '${row.blobId}'`)
+    await database.sql(`DELETE FROM blobs WHERE blob_id = '${row.blobId}'`)
+    await database.sql(`UPDATE bucket_usage SET objects = objects - 1, bytes = bytes - ${row.size}`)
+  }
+  const counts = async (): Promise<[problems: number, hasLeftovers: boolean]> => {
+    const { found, leftovers } = (await metadata.checks.progress())!
+    return [found - leftovers, leftovers >= 3 * (OBJECTS - 1)]
+  }
+  await check()
+  assert.deepEqual(await counts(), [0, true])
+
+  const doubted = await check({}, { doubt: () => Promise.resolve('the database may lack commits') })
+  assert.match(doubted[0]!.text, /objects that the database has lost: the database may lack commits/)
+  assert.ok((await counts())[0] > 0)
+
+  await remove(rows[0]!, 1)
+  const [first, second] = await check()
+  assert.deepEqual([first!.kind, second!.kind], ['missing-shard', 'orphan'])
+  assert.deepEqual(await counts(), [1, true])
+})
+
+test('very many leftovers do not keep damage out of the report', async () => {
+  const { checks } = rig.metadata
+  await checks.begin({ repairs: false, deep: false, bucketId: null })
+  const { id } = (await checks.current())!
+  const [piece] = await checks.openDrives()
+  const many = { ...piece!, found: 200_000, place: JSON.stringify({ leftovers: 200_000 }) }
+  await checks.note(id, many, [])
+  await checks.note(id, { ...many, found: 200_002, place: JSON.stringify({ leftovers: 200_001 }) }, [
+    { kind: 'orphan', name: 'one', bucketId: null, blobId: null, text: '' },
+    { kind: 'missing-shard', name: 'other', bucketId: null, blobId: null, text: '' },
+  ])
+  await checks.cancel()
+  assert.deepEqual(short(await checks.findings(10)), [['missing-shard', null]])
+  assert.partialDeepStrictEqual(await checks.progress(), { found: 200_002, leftovers: 200_001 })
 })
 
 test('of one bucket, only its faults are found', async () => {

@@ -59,11 +59,13 @@ export function CheckPage(): VNode {
 }
 
 function Result({
-  check: { ended, cancelled, repairs, deep, elapsedMs, done, whole, found, findings },
+  check: { ended, cancelled, repairs, deep, elapsedMs, done, whole, found, leftovers, findings },
 }: {
   check: Check
 }): VNode {
   const part = done / Math.max(1, whole)
+  const problems = found - leftovers
+  const isDoubted = findings.some(({ kind }) => kind === 'doubted-database')
   return (
     <div class="stack narrow">
       <section class="card" aria-label="Last check">
@@ -74,15 +76,20 @@ function Result({
                 ? 'The check is running'
                 : cancelled
                   ? 'The check was stopped before its end'
-                  : found === 0
+                  : problems === 0
                     ? 'No problems found'
-                    : `${count(found, 'problem')} found`}
+                    : `${count(problems, 'problem')} found`}
             </h2>
             <p>
               {number(done)} {deep ? 'shards and rows were read' : 'shards and rows were compared'} in{' '}
               {duration(elapsedMs / 1000)}
               {repairs && ', with repairs'}.
             </p>
+            {leftovers > 0 && !isDoubted && (
+              <p>
+                Also found: {count(leftovers, 'leftover shard')}. No object needs leftovers, and the nodes remove them.
+              </p>
+            )}
             {!ended && (
               <div class="bar" role="progressbar" aria-label="Progress" aria-valuenow={Math.round(part * 100)}>
                 <i style={{ width: percent(Math.min(1, part)) }} />
@@ -91,11 +98,20 @@ function Result({
           </div>
         </div>
       </section>
-      {findings.map(({ kind, bucket, key, text }, i) => (
-        <Note key={i} kind="warn">
-          <b>{bucket === null ? kind : `${bucket}/${key ?? ''}`}</b> {text}
-        </Note>
-      ))}
+      {findings
+        .filter(({ leftover }) => !leftover)
+        .map(({ kind, bucket, key, versions, text }, i) => (
+          <Note key={i} kind="warn">
+            <b>{bucket === null ? kind : `${bucket}/${key ?? ''}`}</b> {text}
+            {versions.some(({ versionId, current }, at) => versionId !== 'null' || !current || at > 0) &&
+              versions.map((one) => (
+                <p key={`${one.versionId} ${one.key}`} class="small">
+                  {one.key}, version <code>{one.versionId}</code>
+                  {one.current && ' (current)'}
+                </p>
+              ))}
+          </Note>
+        ))}
     </div>
   )
 }

@@ -6,6 +6,7 @@ import { beginDrain, cancelDrain, driveToDrain, type DrainTarget, nodeToDrain } 
 import { removeNode, repairNow, replaceDrive, takeDriveBack } from '../../admin/losses.ts'
 import { removeRateWindow, setRate, setRateWindow } from '../../admin/rates.ts'
 import { beginRebalancing, endRebalancing, planRebalancing } from '../../admin/rebalancing.ts'
+import { versionText } from '../../gateway/request/version-id.ts'
 import { Problem } from './problem.ts'
 import { type ApiCall, type Route, route, type Routes } from './route.ts'
 import { flag, integer, list, nullable, number, object, oneOf, optional, record, text } from './schema.ts'
@@ -112,12 +113,15 @@ export const check = object({
   elapsedMs: number(),
   done: number('Shards and rows that were looked at.'),
   whole: number('About how many there are.'),
-  found: number(),
+  found: number('Problems and leftovers.'),
+  leftovers: number('Shards that no object needs, and that wait for their removal. They are no damage.'),
   findings: list(
     object({
       kind: text(),
       bucket: nullable(text()),
+      leftover: flag(),
       key: nullable(text({ max: 1024 })),
+      versions: list(object({ key: text({ max: 1024 }), versionId: text(), current: flag() })),
       text: text({ max: 100_000 }),
     }),
   ),
@@ -220,16 +224,24 @@ export const operationRoutes: Routes = {
       const { checks } = regionOf(call).metadata
       const last = await checks.progress()
       if (last === null) return null
-      const { ended, cancelled, repairs, deep, elapsedMs, done, whole, found } = last
+      const { ended, cancelled, repairs, deep, elapsedMs, done, whole, found, leftovers } = last
       const findings = await Promise.all(
-        (await checks.findings(SHOWN_FINDINGS)).map(async ({ kind, bucketId, key, text: said }) => ({
-          kind,
-          bucket: bucketId === null ? null : ((await call.directory.bucketWithId(bucketId))?.name ?? null),
-          key,
-          text: said,
-        })),
+        (await checks.findings(SHOWN_FINDINGS)).map(
+          async ({ kind, bucketId, key, versions, isLeftover, text: said }) => ({
+            kind,
+            leftover: isLeftover,
+            bucket: bucketId === null ? null : ((await call.directory.bucketWithId(bucketId))?.name ?? null),
+            key,
+            versions: versions.map((one) => ({
+              key: one.key,
+              versionId: versionText(one.versionId),
+              current: one.isCurrent,
+            })),
+            text: said,
+          }),
+        ),
       )
-      return { ended, cancelled, repairs, deep, elapsedMs, done, whole, found, findings }
+      return { ended, cancelled, repairs, deep, elapsedMs, done, whole, found, leftovers, findings }
     },
   }),
   BeginCheck: route({

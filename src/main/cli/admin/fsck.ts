@@ -6,6 +6,7 @@ import { formatAge, formatCount } from '../../../shared/amounts.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
 import type { NamedFinding, RegionCheck } from '../../metadata/contract.ts'
 import type { RegionMetadata } from '../../metadata/region/whole-region.ts'
+import { versionText } from '../../gateway/request/version-id.ts'
 import { withDirectory } from './databases.ts'
 import { EXIT_FAILURE, ExitError } from '../failure.ts'
 import { bucketNames, requireBucketInRegion } from '../../admin/buckets.ts'
@@ -33,7 +34,7 @@ export function addFsckCommand(admin: Command): void {
     .command('fsck')
     .description(
       'check the whole region: rows against shards, shards against rows, and the counters of buckets; ' +
-        'ends with 1 if it finds something',
+        'ends with 1 if it finds a problem, and with 0 if it finds only leftovers',
     )
     .option('--repair', 'have the nodes rebuild missing shards, collect orphans and correct the counters of buckets')
     .option('--bucket <name>', 'only this bucket')
@@ -70,8 +71,8 @@ async function fsck(options: FsckOptions): Promise<void> {
         }
       }
       const check = await untilEnded(metadata, options.report === true)
-      await report(metadata, check, await bucketNames(client), options.json === true)
-      return check.found > 0 || check.cancelled
+      await (options.json === true ? printAsJson : printReport)(metadata, check, await bucketNames(client))
+      return check.found > check.leftovers || check.cancelled
     }),
   )
   if (failed) throw new ExitError(EXIT_FAILURE)
@@ -97,54 +98,88 @@ async function untilEnded(metadata: RegionMetadata, withoutWaiting: boolean): Pr
   )
 }
 
-function progressText({ done, whole, found, elapsedMs }: RegionCheck): string {
+function progressText({ done, whole, found, leftovers, elapsedMs }: RegionCheck): string {
   const perSecond = Math.max(1, Math.round((done * 1000) / Math.max(elapsedMs, 1)))
   const left = whole > done ? `, about ${formatAge(((whole - done) / perSecond) * 1000)} left` : ''
   return (
     `checked ${done} of about ${Math.max(whole, done)} shards and rows${percentText(done, whole)}, ` +
-    `${perSecond}/s${left}; ${formatCount(found, 'finding')}`
+    `${perSecond}/s${left}; ${formatCount(found - leftovers, 'finding')}`
   )
 }
 
-async function report(
-  metadata: RegionMetadata,
-  check: RegionCheck,
-  buckets: ReadonlyMap<BucketId, string>,
-  json: boolean,
-): Promise<void> {
-  const { done, found, ended, cancelled, elapsedMs, repairs } = check
-  const bucketOf = ({ bucketId }: NamedFinding): string | null =>
-    bucketId === null ? null : (buckets.get(bucketId) ?? `bucket ${bucketId}`)
-  if (json) {
-    const findings = (await metadata.checks.findings(Number.MAX_SAFE_INTEGER)).map((one) => ({
-      kind: one.kind,
-      bucket: bucketOf(one),
-      key: one.key,
-      blob: one.blobId,
-      text: one.text,
-    }))
-    return printJson({
-      ended,
-      cancelled,
-      checked: done,
-      seconds: Math.round(elapsedMs / 1000),
-      found,
-      repairs,
-      findings,
-    })
-  }
+type BucketNames = ReadonlyMap<BucketId, string>
+
+const bucketOf = ({ bucketId }: NamedFinding, buckets: BucketNames): string | null =>
+  bucketId === null ? null : (buckets.get(bucketId) ?? `bucket ${bucketId}`)
+
+async function printAsJson(metadata: RegionMetadata, check: RegionCheck, buckets: BucketNames): Promise<void> {
+  const { done, found, leftovers, ended, cancelled, elapsedMs, repairs } = check
+  const findings = (await metadata.checks.findings(Number.MAX_SAFE_INTEGER)).map((one) => ({
+    kind: one.kind,
+    leftover: one.isLeftover,
+    bucket: bucketOf(one, buckets),
+    key: one.key,
+    versions: one.versions.map(({ key, versionId, isCurrent }) => ({
+      key,
+      versionId: versionText(versionId),
+      current: isCurrent,
+    })),
+    blob: one.blobId,
+    text: one.text,
+  }))
+  const seconds = Math.round(elapsedMs / 1000)
+  printJson({
+    ended,
+    cancelled,
+    checked: done,
+    seconds,
+    found,
+    problems: found - leftovers,
+    leftovers,
+    repairs,
+    findings,
+  })
+}
+
+async function printReport(metadata: RegionMetadata, check: RegionCheck, buckets: BucketNames): Promise<void> {
+  const { done, found, leftovers, ended, cancelled, elapsedMs, repairs } = check
+  const problems = found - leftovers
   const unfinished = cancelled ? ', then the check was cancelled' : ended ? '' : ', and the check goes on'
   const result =
-    found > 0 ? formatCount(found, 'finding') : unfinished === '' ? 'everything is right' : 'no findings so far'
+    problems > 0 ? formatCount(problems, 'finding') : unfinished === '' ? 'everything is right' : 'no findings so far'
   printLine(`checked ${done} shards and rows in ${formatAge(elapsedMs)}${unfinished}: ${result}`)
-  if (found === 0) return
-  const findings = await metadata.checks.findings(MAX_FINDINGS_SHOWN)
-  for (const line of tableLines(
-    findings.map((one) => ({ bucket: bucketOf(one), key: one.key, finding: one.text })),
-    ['bucket', 'key', 'finding'],
-  ))
-    printLine(line)
-  if (found > findings.length) printLine(`and ${found - findings.length} more: --report --json shows up to 100,000`)
+  const findings =
+    problems === 0 ? [] : (await metadata.checks.findings(MAX_FINDINGS_SHOWN)).filter(({ isLeftover }) => !isLeftover)
+  if (problems > 0) {
+    for (const line of problemTable(findings, buckets)) printLine(line)
+    if (problems > findings.length)
+      printLine(`and ${problems - findings.length} more: --report --json shows up to 100,000`)
+    printAdvice(findings, repairs)
+  }
+  if (leftovers > 0 && !findings.some(({ kind }) => kind === 'doubted-database'))
+    printLine(
+      `${formatCount(leftovers, 'leftover shard waits for its', 'leftover shards wait for their')} removal. ` +
+        'Leftovers are no damage: no object needs them, and the nodes remove them without your help.',
+    )
+}
+
+/** One row for each affected version. The column of versions is left out if the keys alone name the objects. */
+function problemTable(findings: readonly NamedFinding[], buckets: BucketNames): string[] {
+  const rows = findings.flatMap((one) =>
+    (one.versions.length === 0 ? [null] : one.versions).map((version) => ({
+      bucket: bucketOf(one, buckets),
+      key: version?.key,
+      version: version === null ? null : versionText(version.versionId),
+      finding: one.text,
+    })),
+  )
+  const hasVersions = findings.some(({ versions }) =>
+    versions.some(({ versionId, isCurrent }) => versionId !== null || !isCurrent),
+  )
+  return tableLines(rows, hasVersions ? ['bucket', 'key', 'version', 'finding'] : ['bucket', 'key', 'finding'])
+}
+
+function printAdvice(findings: readonly NamedFinding[], repairs: boolean): void {
   if (findings.some(({ kind }) => kind === 'lost-drive'))
     printLine('Lost drives are being repaired: `anvil cluster status` shows how far that is.')
   if (findings.some(({ kind }) => kind === 'beyond-repair'))

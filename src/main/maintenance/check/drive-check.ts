@@ -2,8 +2,15 @@
  * Checks one drive of this node in small steps. First it checks that each shard on the drive has a row in the database.
  * Then it checks that the drive has each shard that the rows place on it.
  */
-import { METADATA_GROUP, type BlobId, type BucketId, type DriveId, type PgId } from '../../../shared/ids.ts'
-import type { Native, ShardRecord } from '../../../shared/native.ts'
+import {
+  METADATA_GROUP,
+  SYSTEM_BUCKET,
+  type BlobId,
+  type BucketId,
+  type DriveId,
+  type PgId,
+} from '../../../shared/ids.ts'
+import type { Native, ShardPage, ShardRecord } from '../../../shared/native.ts'
 import type { BlobRow, CheckPiece, Finding, MetadataPart, RegionCheck } from '../../metadata/contract.ts'
 import { suspectsOf } from '../collection/orphans.ts'
 import { missingShards } from '../repair/missing-shards.ts'
@@ -21,6 +28,8 @@ export interface DriveCheckOptions {
   isOwn?: (shard: ShardRecord) => boolean
   /** A shard that was completed less than this time ago is skipped, because its row may not be committed yet. */
   uncommittedMs: number
+  /** Resolves with the reason why the database may lack commits, or with ''. */
+  doubt: () => Promise<string>
 }
 
 /** The position at which the check of a drive continues. */
@@ -28,6 +37,16 @@ type Place =
   | { step: 'shards'; cursor: string | null }
   | { step: 'rows'; done: PgId; after: { bucketId: BucketId; blobId: BlobId } | null }
 
+/** What the check of a drive has counted so far. It is stored together with the place. */
+interface Tally {
+  /** The shards that were listed, also those that are not checked. */
+  listed: number
+  /** About how many rows the listed shards have that are not checked yet. */
+  rowsLeft: number
+  leftovers: number
+}
+
+const NOTHING: Tally = { listed: 0, rowsLeft: 0, leftovers: 0 }
 const SHARDS = 1000
 const ROWS = 500
 const NO_BLOB = '0'.repeat(32) as BlobId
@@ -40,32 +59,43 @@ export async function driveStep(
   piece: CheckPiece,
 ): Promise<{ piece: CheckPiece; findings: Finding[] }> {
   const driveId = piece.driveId!
-  const place: Place =
+  // The places that earlier releases have stored have no tally.
+  const before: Place & Tally =
     piece.place === ''
-      ? { step: 'shards', cursor: check.bucketId === null ? null : beforeBucket(check.bucketId) }
-      : (JSON.parse(piece.place) as Place)
-  const { looked, findings, next } =
-    place.step === 'shards'
-      ? await shardsStep(options, check, driveId, place.cursor)
-      : await rowsStep(options, check, driveId, place)
+      ? { ...NOTHING, step: 'shards', cursor: check.bucketId === null ? null : beforeBucket(check.bucketId) }
+      : { ...NOTHING, ...(JSON.parse(piece.place) as Place) }
+  const { looked, counted, findings, next } =
+    before.step === 'shards'
+      ? await shardsStep(options, check, driveId, before.cursor)
+      : await rowsStep(options, check, driveId, before)
+  const tally: Tally = {
+    listed: before.listed + (counted.listed ?? 0),
+    rowsLeft: Math.max(0, before.rowsLeft + (counted.rowsLeft ?? 0)),
+    leftovers: before.leftovers + (counted.leftovers ?? 0),
+  }
+  if (before.leftovers === 0 && tally.leftovers > 0) findings.push(...(await doubtFindings(options, driveId)))
   const shards = options.native.driveStats().find((stats) => stats.driveId === driveId)?.shards ?? 0
+  // Nobody knows how many of the remaining shards belong to one bucket.
+  const unlisted = next?.step === 'shards' && check.bucketId === null ? Math.max(0, shards - tally.listed) : 0
+  const done = piece.done + looked
   return {
     findings,
     piece: {
       ...piece,
-      place: next === null ? piece.place : JSON.stringify(next),
-      done: piece.done + looked,
+      place: JSON.stringify({ ...(next ?? before), ...tally }),
+      done,
       found: piece.found + findings.length,
       ended: next === null,
-      // The total for the progress display. Each shard is checked twice: first from the drive's side, then from the
-      // database's side. If only one bucket is checked, the total is unknown (0).
-      whole: check.bucketId === null ? 2 * shards : 0,
+      // Each shard is checked twice: first from the drive's side, then from the database's side.
+      whole: next === null ? done : done + tally.rowsLeft + 2 * unlisted,
     },
   }
 }
 
 interface Step {
   looked: number
+  /** What this step adds to the tally. */
+  counted: Partial<Tally>
   findings: Finding[]
   /** Where the next step continues, or null if the whole drive has been checked. */
   next: Place | null
@@ -77,15 +107,13 @@ async function shardsStep(
   driveId: DriveId,
   cursor: string | null,
 ): Promise<Step> {
-  const { native, metadata, uncommittedMs, isOwn = () => true } = options
-  const page = await native.listShards(driveId, cursor, SHARDS, Date.now() - uncommittedMs)
-  const wanted = page.shards.filter(
-    (shard) =>
-      shard.sealed &&
-      shard.pgId !== METADATA_GROUP &&
-      isOwn(shard) &&
-      (check.bucketId === null || shard.bucketId === check.bucketId),
+  const { metadata, uncommittedMs, isOwn = () => true } = options
+  const beforeMs = Date.now() - uncommittedMs
+  const page = await nextShards(options, driveId, cursor)
+  const own = page.shards.filter(
+    (shard) => shard.sealed && isOwn(shard) && (check.bucketId === null || shard.bucketId === check.bucketId),
   )
+  const wanted = own.filter(({ writtenMs }) => writtenMs < beforeMs)
   const isPast = check.bucketId !== null && page.shards.some(({ bucketId }) => bucketId > check.bucketId!)
   const { suspects, named } = await suspectsOf({ metadata }, driveId, wanted)
   const orphans = await unknownShards(options, suspects, check.repairs)
@@ -104,6 +132,11 @@ async function shardsStep(
     )
   return {
     looked: wanted.length,
+    counted: {
+      listed: page.listed,
+      rowsLeft: own.length - wanted.length + named.filter(({ row }) => row.references > 0).length,
+      leftovers: orphans.length,
+    },
     findings: [
       ...orphans.map((shard) =>
         finding(
@@ -125,6 +158,32 @@ async function shardsStep(
         ? { step: 'rows', done: 0 as PgId, after: null }
         : { step: 'shards', cursor: page.cursor },
   }
+}
+
+/**
+ * Lists the next shards of objects. The log of the embedded Postgres has many records, which have no rows. They come
+ * first on a drive, and the first step passes all of them, so that they never count as work.
+ */
+async function nextShards(
+  { native }: DriveCheckOptions,
+  driveId: DriveId,
+  from: string | null,
+): Promise<ShardPage & { listed: number }> {
+  const shards: ShardRecord[] = []
+  for (let cursor = from, listed = 0; ;) {
+    const page = await native.listShards(driveId, cursor, SHARDS, Number.MAX_SAFE_INTEGER)
+    shards.push(...page.shards.filter(({ pgId }) => pgId !== METADATA_GROUP))
+    listed += page.shards.length
+    cursor = page.cursor
+    if (cursor === null || page.shards.at(-1)?.bucketId !== SYSTEM_BUCKET) return { shards, cursor, listed }
+  }
+}
+
+/** Orphans are harmless, unless the database has lost commits. Returns a finding if that may be so. */
+async function doubtFindings(options: DriveCheckOptions, driveId: DriveId): Promise<Finding[]> {
+  const doubt = await options.doubt()
+  const text = `drive ${driveId} has shards without a row. They may belong to objects that the database has lost: ${doubt}`
+  return doubt === '' ? [] : [{ kind: 'doubted-database', name: driveId, bucketId: null, blobId: null, text }]
 }
 
 /**
@@ -157,7 +216,7 @@ async function rowsStep(
 ): Promise<Step> {
   const { metadata } = options
   const [group] = await metadata.groups.onDrives([driveId], { after: done, limit: 1 })
-  if (group === undefined) return { looked: 0, findings: [], next: null }
+  if (group === undefined) return { looked: 0, counted: {}, findings: [], next: null }
   const from = after ?? (check.bucketId === null ? null : { bucketId: check.bucketId, blobId: NO_BLOB })
   const page = await metadata.blobs.ofGroup(group.id, from, ROWS)
   const wanted = page.filter(({ bucketId }) => check.bucketId === null || bucketId === check.bucketId)
@@ -175,6 +234,7 @@ async function rowsStep(
   const isGroupDone = page.length < ROWS || wanted.length < page.length
   return {
     looked: asked,
+    counted: { rowsLeft: -asked },
     findings: lacking.map((row) =>
       finding(
         'missing-shard',

@@ -14,7 +14,7 @@ import type { ClusterView } from '../../tasks/cluster-view.ts'
 import { eachDrive } from '../each-drive.ts'
 import { driveStep, type DriveCheckOptions } from './drive-check.ts'
 
-export interface RegionCheckOptions extends Pick<DriveCheckOptions, 'native' | 'isOwn'> {
+export interface RegionCheckOptions extends Pick<DriveCheckOptions, 'native' | 'isOwn' | 'doubt'> {
   metadata: DriveCheckOptions['metadata'] &
     MetadataPart<{
       groups: 'bytesOnDrives' | 'moving'
@@ -44,8 +44,8 @@ const REST = 1
 const LEASE_MS = 30_000
 
 export function regionCheck(options: RegionCheckOptions): BackgroundTask {
-  const { metadata, cluster, native, isOwn } = options
-  const driveOptions: DriveCheckOptions = { native, metadata, isOwn, uncommittedMs: options.uncommittedMs ?? 30_000 }
+  const { metadata, cluster, native, isOwn, doubt, uncommittedMs = 30_000 } = options
+  const driveOptions: DriveCheckOptions = { native, metadata, isOwn, doubt, uncommittedMs }
   let scrubbed = ''
   return {
     name: 'check',
@@ -126,11 +126,11 @@ async function checkRest(
     await metadata.checks.keep(piece.name, IDLE_MS)
     return false
   }
-  const { done, found, elapsedMs } = (await metadata.checks.progress())!
+  const { done, found, leftovers, elapsedMs } = (await metadata.checks.progress())!
   journal?.note({
     kind: 'check-ended',
-    text: `the check of the region has ended after ${formatAge(elapsedMs)}: ${formatCount(found, 'finding')}`,
-    details: { done, found, ms: elapsedMs },
+    text: `the check of the region has ended after ${formatAge(elapsedMs)}: ${formatCount(found - leftovers, 'finding')}`,
+    details: { done, found, leftovers, ms: elapsedMs },
   })
   return false
 }

@@ -72,13 +72,17 @@ export class RemovalGuard {
     if (!identity.readWrite) return this.#pause('the database is read-only')
     this.#notePause(this.standing)
     if (remembering.length === 0) return this.#pause('no drive of this node is online that remembers the database')
-    if (verdict.doubt !== '') return this.#pause(`the database may lack commits, because ${verdict.doubt}: ${ADVICE}`)
-    if (otherMarks.length > 0 && isSame(verdict, identity) && otherMarks.every((mark) => covers(verdict, mark)))
-      return this.#pause('a drive waits for its first stamp of this database')
-    if (otherMarks[0] !== undefined)
-      return this.#pause(`a drive knew database ${markText(otherMarks[0])}, this is ${markText(identity)}: ${ADVICE}`)
+    const doubt = doubtOf(this.standing)
+    if (doubt !== '') return this.#pause(doubt)
+    if (otherMarks.length > 0) return this.#pause('a drive waits for its first stamp of this database')
     this.reason = stamps?.own.warning || stamps?.global.warning || (this.#options.atRisk?.() ?? '')
     return this.reason === '' ? identity : null
+  }
+
+  /** Resolves with the reason why the database may lack commits, or with ''. Other pauses of removal do not count. */
+  async doubt(): Promise<string> {
+    await this.database()
+    return doubtOf(this.standing!) || (this.#options.stamps?.own.warning ?? '')
   }
 
   /** Call this between reading the rows and removing the shards, because the database may be restored at any time. */
@@ -153,6 +157,13 @@ export class RemovalGuard {
     this.reason = reason
     return null
   }
+}
+
+function doubtOf({ identity, verdict, otherMarks }: Standing): string {
+  if (verdict.doubt !== '') return `the database may lack commits, because ${verdict.doubt}: ${ADVICE}`
+  const isCovered = isSame(verdict, identity) && otherMarks.every((mark) => covers(verdict, mark))
+  if (otherMarks[0] === undefined || isCovered) return ''
+  return `a drive knew database ${markText(otherMarks[0])}, this is ${markText(identity)}: ${ADVICE}`
 }
 
 /** Whether a drive that remembers `mark` may adopt the identity that the verdict accepts. No drive goes back in time. */

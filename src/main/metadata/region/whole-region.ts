@@ -240,11 +240,15 @@ function checksOf({ first, known, change }: AllDatabases): RegionMetadata['check
                 done: all.done + one.done,
                 whole: all.whole + one.whole,
                 found: all.found + one.found,
+                leftovers: all.leftovers + one.leftovers,
               },
         null,
       ),
     findings: async (limit) =>
-      (await known('findings', (metadata) => metadata.checks.findings(limit))).flat().slice(0, limit),
+      (await known('findings', (metadata) => metadata.checks.findings(limit)))
+        .flat()
+        .toSorted((a, b) => Number(a.isLeftover) - Number(b.isLeftover))
+        .slice(0, limit),
   }
 }
 

@@ -1,5 +1,5 @@
 /** Types for the check of a whole region (`anvil admin fsck`), whose state is stored in the database. */
-import type { BlobId, BucketId, DriveId } from '../../../shared/ids.ts'
+import type { BlobId, BucketId, DriveId, VersionId } from '../../../shared/ids.ts'
 
 export interface CheckOptions {
   /**
@@ -24,6 +24,8 @@ export interface RegionCheck extends CheckOptions {
   done: number
   whole: number
   found: number
+  /** How many of the findings are leftovers. All others are problems. */
+  leftovers: number
 }
 
 /** One unit of work in a check, done by one node. It checks one drive, one bucket, or the placement groups. */
@@ -31,7 +33,10 @@ export interface CheckPiece {
   name: string
   driveId: DriveId | null
   bucketId: BucketId | null
-  /** The position at which the checking of this piece resumes. It is '' before the work has begun. */
+  /**
+   * The position at which the checking of this piece resumes. It is '' before the work has begun. For a drive, it is a
+   * JSON object, whose field `leftovers` says how many of the piece's findings are leftovers.
+   */
   place: string
   done: number
   whole: number
@@ -46,10 +51,12 @@ export type FindingKind =
   /** A blob has more damaged or missing shards than its code can spare. */
   | 'beyond-repair'
   /**
-   * A drive has a shard whose blob is not in the database, or is now in another placement group. The shard is not yet
-   * marked for removal.
+   * A drive has a shard whose blob is not in the database, and that is not yet marked for removal. This is the only
+   * kind of leftover: orphan collection removes the shard when it is old enough.
    */
   | 'orphan'
+  /** A drive has orphans, and the database may lack commits. So they may be the data of lost objects. */
+  | 'doubted-database'
   /**
    * `unknown-group`: a blob's placement group does not exist. `lost-drive`: a drive is gone, but groups still need it.
    * `absent-drive`: a drive did not answer, so it was not checked.
@@ -73,10 +80,21 @@ export interface Finding {
   text: string
 }
 
-/** A finding, with the key of one object that it affects. */
+/** A finding, with the objects that it affects. */
 export interface NamedFinding extends Finding {
   /** The key of an affected object. It is null if the finding is not about a blob, or if no object uses that blob. */
   key: string | null
+  /** The first 100 affected versions, by key. Copies of an object share its blob, so there may be several. */
+  versions: AffectedVersion[]
+  /** Whether it needs no action, because it goes away by itself. */
+  isLeftover: boolean
+}
+
+export interface AffectedVersion {
+  key: string
+  /** null is S3's `null` version, which is the only one in a bucket without versioning. */
+  versionId: VersionId | null
+  isCurrent: boolean
 }
 
 export interface BucketAccounts {
@@ -89,7 +107,7 @@ export interface CheckTable {
   /** Begins a check, and deletes the results of the previous one. Returns false if a check is already running. */
   begin(options: CheckOptions): Promise<boolean>
   /**
-   * Returns the latest check, or null if there is none. The counters `done`, `whole` and `found` are 0 here; `progress`
+   * Returns the latest check, or null if there is none. The counters are 0 here; `progress`
    * returns the same check with their real values.
    */
   current(): Promise<RegionCheck | null>
@@ -111,7 +129,7 @@ export interface CheckTable {
    * Ends the last piece and the check. Returns false if other pieces are unfinished, or the check has already ended.
    */
   finish(checkId: string): Promise<boolean>
-  /** The first findings, sorted by bucket and key. */
+  /** The first findings: the problems and then the leftovers, each sorted by bucket and key. */
   findings(limit: number): Promise<NamedFinding[]>
   /** Recounts a bucket, and compares the result with its counters. With `repairs`, it corrects the counters. */
   accounts(bucketId: BucketId, repairs: boolean): Promise<BucketAccounts>

@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto'
 import type { BlobId, BucketId, DriveId } from '../../../shared/ids.ts'
 import { bucketAccounts } from '../objects/accounts.ts'
 import type {
+  AffectedVersion,
   BucketAccounts,
   CheckOptions,
   CheckPiece,
@@ -16,8 +17,15 @@ import type { Pool } from '../../postgres/pool.ts'
 import { CLOCK_MS } from '../commit/references.ts'
 import type { Transactions } from '../commit/transaction.ts'
 
-/** At most about this many findings are stored. Further ones are only counted. */
+/** At most about this many findings are stored. Further ones are only counted. Leftovers never keep a problem out. */
 const FINDINGS_KEPT = 100_000
+/** How many affected versions a finding names. */
+const VERSIONS_NAMED = 100
+
+const LEFTOVER: FindingKind = 'orphan'
+const IS_BEGUN_DRIVE = `drive_id IS NOT NULL AND place <> ''`
+/** SQL for the number of leftovers that the rows of `check_pieces` have counted. */
+const LEFTOVERS = `coalesce(sum(CASE WHEN ${IS_BEGUN_DRIVE} THEN (place::json->>'leftovers')::int8 END), 0)`
 
 const PIECE = 'name, drive_id, bucket_id, place, done, whole, found, ended'
 type PieceRow = [
@@ -72,8 +80,9 @@ export class Checks implements CheckTable {
       await session.query(
         `INSERT INTO check_pieces (name, drive_id, bucket_id, whole)
          SELECT 'drive ' || drive_id, drive_id, NULL, 0 FROM drives WHERE state = 0
-         UNION ALL SELECT 'bucket ' || b.bucket_id, NULL, b.bucket_id, u.objects
+         UNION ALL SELECT 'bucket ' || b.bucket_id, NULL, b.bucket_id, u.objects + coalesce(c.objects, 0)
          FROM bucket_state AS b JOIN bucket_usage AS u USING (bucket_id)
+           LEFT JOIN (SELECT bucket_id, sum(objects) AS objects FROM usage_changes GROUP BY 1) AS c USING (bucket_id)
            WHERE NOT b.deleted AND ($1::int8 IS NULL OR b.bucket_id = $1)
          UNION ALL SELECT '${REST}', NULL, NULL, 0`,
         [bucketId],
@@ -100,18 +109,26 @@ export class Checks implements CheckTable {
       done: 0,
       whole: 0,
       found: 0,
+      leftovers: 0,
     }
   }
 
   async progress(): Promise<RegionCheck | null> {
     const check = await this.current()
-    const [row] = await this.#pool.query<[number, number, number]>(
-      `SELECT coalesce(sum(done), 0)::int8,
-         coalesce(sum(CASE WHEN ended THEN done ELSE greatest(done, whole) END), 0)::int8, coalesce(sum(found), 0)::int8
-       FROM check_pieces`,
+    // A drive whose check has not begun counts as much as the average of the others. Nodes of earlier releases do not
+    // count their leftovers, so the stored ones are counted too.
+    const [row] = await this.#pool.query<[number, number, number, number]>(
+      `WITH drive AS (SELECT coalesce(avg(greatest(done, whole)), 0) AS usual FROM check_pieces WHERE ${IS_BEGUN_DRIVE})
+       SELECT coalesce(sum(done), 0)::int8,
+         coalesce(sum(
+           CASE WHEN ended THEN done WHEN drive_id IS NOT NULL AND place = '' THEN usual ELSE greatest(done, whole) END
+         ), 0)::int8,
+         coalesce(sum(found), 0)::int8,
+         greatest(${LEFTOVERS}, (SELECT count(*) FROM check_findings WHERE kind = '${LEFTOVER}'))::int8
+       FROM check_pieces, drive`,
     )
-    const [done, whole, found] = row!
-    return check === null ? null : { ...check, done, whole, found }
+    const [done, whole, found, leftovers] = row!
+    return check === null ? null : { ...check, done, whole, found, leftovers }
   }
 
   async cancel(): Promise<void> {
@@ -163,7 +180,9 @@ export class Checks implements CheckTable {
          unnest(
            $8::text[], $9::text[], $10::int8[], $11::uuid[], $12::text[]
          ) AS f (kind, name, bucket_id, blob_id, text)
-       WHERE (SELECT sum(found) FROM check_pieces) < ${FINDINGS_KEPT} ON CONFLICT DO NOTHING`,
+       WHERE ${FINDINGS_KEPT} > CASE WHEN f.kind = '${LEFTOVER}' THEN (SELECT sum(found) FROM check_pieces)
+         ELSE (SELECT sum(found) - ${LEFTOVERS} FROM check_pieces) END
+       ON CONFLICT DO NOTHING`,
       [
         checkId,
         name,
@@ -199,29 +218,40 @@ export class Checks implements CheckTable {
   }
 
   /**
-   * To find the key for each finding, this reads all objects of its bucket: no index leads from a blob to an object.
+   * To find the keys for each finding, this reads all objects of its bucket: no index leads from a blob to an object.
    */
   async findings(limit: number): Promise<NamedFinding[]> {
-    const rows = await this.#wholeTables.query<
-      [FindingKind, string, BucketId | null, BlobId | null, string, string | null]
-    >(
-      `WITH contents AS MATERIALIZED (
-         SELECT bucket_id, blob_id, blob_id AS content_id FROM check_findings WHERE blob_id IS NOT NULL
-         UNION
-         SELECT p.bucket_id, p.blob_id, p.upload_id FROM check_findings AS f JOIN parts AS p USING (bucket_id, blob_id)
-       ), keys AS (
-         SELECT bucket_id, blob_id, min(key) AS key FROM (
-           SELECT c.bucket_id, c.blob_id, o.key FROM contents AS c JOIN objects AS o USING (bucket_id, content_id)
-           UNION ALL SELECT c.bucket_id, c.blob_id, o.key
+    const rows = await this.#wholeTables.query<[FindingKind, string, BucketId | null, BlobId | null, string, string]>(
+      `WITH blobs_found AS (
+         SELECT bucket_id, blob_id FROM check_findings WHERE blob_id IS NOT NULL AND kind <> '${LEFTOVER}'
+       ), contents AS MATERIALIZED (
+         SELECT bucket_id, blob_id, blob_id AS content_id FROM blobs_found
+         UNION SELECT p.bucket_id, p.blob_id, p.upload_id FROM blobs_found JOIN parts AS p USING (bucket_id, blob_id)
+       ), affected AS (
+         SELECT *, row_number() OVER (PARTITION BY bucket_id, blob_id ORDER BY key, sequence DESC NULLS FIRST) AS rank
+         FROM (
+           SELECT c.bucket_id, c.blob_id, o.key, o.version_id, NULL::int8 AS sequence
+           FROM contents AS c JOIN objects AS o USING (bucket_id, content_id)
+           UNION ALL SELECT c.bucket_id, c.blob_id, o.key, o.version_id, o.sequence
            FROM contents AS c JOIN object_versions AS o USING (bucket_id, content_id)
-         ) AS named GROUP BY 1, 2
+         ) AS named
+       ), keys AS (
+         SELECT bucket_id, blob_id, min(key) AS key, json_agg(
+           json_build_object('key', key, 'versionId', replace(version_id::text, '-', ''), 'isCurrent', sequence IS NULL)
+           ORDER BY rank
+         ) AS versions
+         FROM affected WHERE rank <= ${VERSIONS_NAMED} GROUP BY 1, 2
        )
-       SELECT f.kind, f.name, f.bucket_id, f.blob_id, f.text, k.key
+       SELECT f.kind, f.name, f.bucket_id, f.blob_id, f.text, coalesce(k.versions::text, '[]')
        FROM check_findings AS f LEFT JOIN keys AS k USING (bucket_id, blob_id)
-       ORDER BY f.bucket_id NULLS FIRST, k.key NULLS LAST, f.blob_id, f.kind, f.name LIMIT $1`,
+       ORDER BY f.kind = '${LEFTOVER}', f.bucket_id NULLS FIRST, k.key NULLS LAST, f.blob_id, f.kind, f.name LIMIT $1`,
       [limit],
     )
-    return rows.map(([kind, name, bucketId, blobId, text, key]) => ({ kind, name, bucketId, blobId, text, key }))
+    return rows.map(([kind, name, bucketId, blobId, text, json]) => {
+      const versions = JSON.parse(json) as AffectedVersion[]
+      const key = versions[0]?.key ?? null
+      return { kind, name, bucketId, blobId, text, key, versions, isLeftover: kind === LEFTOVER }
+    })
   }
 }
 
