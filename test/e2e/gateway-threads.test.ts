@@ -62,7 +62,11 @@ test('a question to a thread that is just ending gets an answer or an error', as
       gate: new DatabaseGate().memory,
       keyMemory: createNodeKeyring(config.encryptionKeys).memory,
     },
-    { onFailure: assert.ifError, onChange: () => {}, main: { status: notAsked, caller: notAsked, events: notAsked } },
+    {
+      onFailure: assert.ifError,
+      onChange: () => {},
+      main: { status: notAsked, takeTrace: notAsked, caller: notAsked, events: notAsked },
+    },
   )
   let isClosed = false
   const closed = gateways.close().then(() => (isClosed = true))

@@ -44,6 +44,8 @@ const FILES = [
 ]
 /** They write only to a bucket or a node of their own. */
 const MEASURING = ['bench', 'tune']
+/** It never ends. test/e2e/inquiries.test.ts runs it. */
+const ENDLESS = ['cluster trace']
 const CHANGING = [
   'admin app create',
   'admin app delete',
@@ -116,7 +118,10 @@ test('every command is in one of the lists', async () => {
     command.commands.length === 0
       ? [path.join(' ')]
       : command.commands.flatMap((one) => leaves(one, [...path, one.name()]))
-  assert.deepEqual(leaves(program, []).toSorted(), [...LOOKING, ...CHANGING, ...FILES, ...MEASURING].toSorted())
+  assert.deepEqual(
+    leaves(program, []).toSorted(),
+    [...LOOKING, ...CHANGING, ...FILES, ...MEASURING, ...ENDLESS].toSorted(),
+  )
 })
 
 test('without a deployment, commands that only look do not create one', async () => {

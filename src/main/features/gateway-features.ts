@@ -68,7 +68,7 @@ export function gatewayFeatures({
     drain: () => listeners.close(),
     websites: { visit: visitWebsite, errorPage },
     hub: createHub(),
-    minioAdmin: minioAdmin(figures ?? null),
+    minioAdmin: minioAdmin(figures ?? null, listeners),
     openAccessLog: (components) => new BufferedAccessLog({ ...accessLog, ...components, onLines: onLogLines }),
   }
 }

@@ -44,6 +44,7 @@ export class Admission {
   countForKey(request: ClientRequest, caller: Caller | null, service = 's3'): void {
     if (caller === null) return
     request.tenantId = caller.tenantId
+    request.user = caller
     this.#components.directory.used(caller, service)
     this.checkRate(request, caller)
   }

@@ -5,6 +5,7 @@
 import type { TenantId } from '../../shared/ids.ts'
 import type { Link } from '../../shared/linked-list.ts'
 import type { Caller } from '../directory/contract.ts'
+import type { RequestClock } from '../observability/request-clock.ts'
 import type { RequestFigures } from '../observability/thread-metrics.ts'
 import type { Span } from '../observability/tracing.ts'
 import type { S3Error } from '../s3/errors.ts'
@@ -62,6 +63,8 @@ export class ClientRequest implements ChannelObserver, ErrorContext, RequestFigu
   holder: Holder | null = null
   /** The tenant of the caller; null until the caller is known, and for anonymous requests. */
   tenantId: TenantId | null = null
+  /** Who calls, for the live trace; null until that is known, and for anonymous requests. */
+  user: Pick<Caller, 'tenant' | 'name'> | null = null
   /** Charges the request's bytes to the rate limit of its access key. It is null if the key has no limit for bytes. */
   spend: ((bytes: number) => void) | null = null
   error: S3Error | null = null
@@ -71,6 +74,8 @@ export class ClientRequest implements ChannelObserver, ErrorContext, RequestFigu
   answered: { atMs: number; objectBytes: number | null } | null = null
   /** The tracing span of the request, or null if the request is not traced. */
   span: Span | null = null
+  /** Measures where the request spends its time, or null if nobody read the live trace when it began. */
+  clock: RequestClock | null = null
   /** This request's node in the gateway's linked list of running requests. */
   link: Link<ClientRequest> | null = null
   readonly #owner: RequestOwner

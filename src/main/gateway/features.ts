@@ -91,6 +91,8 @@ export interface MinioAdminRequest {
   logger: Logger
   /** Reads the body, and checks that it is the one that was signed. */
   body(): Promise<Buffer>
+  /** Returns the caller and its permissions as they are now. @throws S3Error if the credentials no longer work */
+  callerNow(): Promise<Pick<MinioAdminRequest, 'caller' | 'permissions'>>
   /** @throws ClientGone if the client has disconnected. Long work calls it between its steps. */
   requireClient(): void
 }

@@ -13,7 +13,8 @@ import { Admission } from './admission.ts'
 import { ANONYMOUS } from './auth/authenticate.ts'
 import { SigningKeys } from '../s3/signing-key.ts'
 import type { RequestFigures } from '../observability/thread-metrics.ts'
-import type { Span, Tracer } from '../observability/tracing.ts'
+import { TraceTap } from '../observability/trace-tap.ts'
+import type { Tracer } from '../observability/tracing.ts'
 import type { Channel } from './channel.ts'
 import { ClientRequest, type RequestOwner } from './client-request.ts'
 import { DocumentMemory } from './document-memory.ts'
@@ -37,6 +38,7 @@ import { newHostId } from './request-id.ts'
 import { RequestShares } from './request-shares.ts'
 import { endRequestSpan } from './request-span.ts'
 import { Router } from './router.ts'
+import { startClock, traceLine } from './trace-line.ts'
 
 export interface Gateway {
   /**
@@ -94,6 +96,7 @@ class S3Gateway implements Gateway {
   readonly #onRequest: (figures: RequestFigures) => void
   readonly #onLimited: (limit: Limit) => void
   readonly #tracer: Tracer | null
+  readonly #tap: TraceTap
   #port = 0
   #ticker: NodeJS.Timeout | null = null
   #draining: Promise<void> | null = null
@@ -108,6 +111,7 @@ class S3Gateway implements Gateway {
     this.#onRequest = onRequest
     this.#onLimited = onLimited
     this.#tracer = tracer
+    this.#tap = options.tap ?? new TraceTap()
     const proxies = new Proxies(limits.trustedProxies)
     this.#connections = new Connections({
       max: limits.connections,
@@ -256,9 +260,7 @@ class S3Gateway implements Gateway {
     if (this.#draining === null) this.#startTicking()
     const channel = open(this.#owner)
     const request = this.#begin(channel, this.#now())
-    const handle = (): void => void this.#handler.handleWithToken(request, token)
-    if (request.span === null) handle()
-    else this.#tracer!.run(request.span, handle)
+    this.#observed(request, () => void this.#handler.handleWithToken(request, token))
     return channel
   }
 
@@ -301,8 +303,9 @@ class S3Gateway implements Gateway {
   #accept(res: HttpResponse, req: HttpRequest): void {
     const nowMs = this.#now()
     const request = this.#begin(new Exchange(res, req, this.#owner, nowMs), nowMs)
-    if (request.span === null) this.#handle(request)
-    else this.#handleTraced(request, request.span)
+    if (request.span === null && request.clock === null) return this.#handle(request)
+    request.keepAddress()
+    this.#observed(request, () => this.#handle(request))
   }
 
   #begin(channel: Channel, nowMs: number): ClientRequest {
@@ -310,12 +313,15 @@ class S3Gateway implements Gateway {
     request.link = this.#requests.add(request)
     if (this.#gate.closed) channel.hold()
     request.span = this.#tracer?.begin(channel.head.headers.get('traceparent')) ?? null
+    if (this.#tap.isOn) request.clock = startClock(request)
     return request
   }
 
-  #handleTraced(request: ClientRequest, span: Span): void {
-    request.keepAddress()
-    this.#tracer!.run(span, () => this.#handle(request))
+  /** Runs `work` so that its calls of the databases count for the request's span and clock, if it has them. */
+  #observed({ span, clock }: ClientRequest, work: () => void): void {
+    const timed = clock === null ? work : (): void => this.#tap.run(clock, work)
+    if (span === null) timed()
+    else this.#tracer!.run(span, timed)
   }
 
   #handle(request: ClientRequest): void {
@@ -343,6 +349,7 @@ class S3Gateway implements Gateway {
         request.operation = operation
       },
       admit: (caller) => {
+        request.user = caller
         admission.release(request)
         admission.take(request, caller)
         admission.checkShare(request)
@@ -399,6 +406,8 @@ class S3Gateway implements Gateway {
     if (request.logged !== null) this.#logAccess(request, request.logged)
     if (request.span !== null)
       endRequestSpan(request.span, request, this.#admission.clientAddress(request.channel.loggedHead))
+    if (this.#tap.isOn && request.operation !== 'Probe')
+      this.#tap.add(traceLine(request, this.#admission.clientAddress(request.channel.loggedHead)))
     if (this.#requests.size === 0) this.#idle?.()
   }
 

@@ -32,6 +32,7 @@ import { effectiveHeaders } from './request/effective-headers.ts'
 import { withoutEmptyHeaders } from './request/empty-headers.ts'
 import { Query } from './request/query.ts'
 import type { Router } from './router.ts'
+import { timedAnswer } from './trace-line.ts'
 
 /** The result of a health check. The status is 200 if `ok` is true, and otherwise 503. `body` is sent as JSON. */
 export interface GatewayHealth {
@@ -272,7 +273,7 @@ export class RequestHandler {
 
   #send(request: ClientRequest, answer: Answer): MaybePromise<void> {
     if (request.logged !== null) request.answered = { atMs: this.#components.now(), objectBytes: objectBytesOf(answer) }
-    request.served.answer(answer)
+    request.served.answer(request.clock === null ? answer : timedAnswer(answer, request.clock))
     return answer.body.kind === 'late' ? endWorkAfter(request, answer.body.rest) : request.endWork()
   }
 

@@ -6,6 +6,7 @@ import { hash } from 'node:crypto'
 import { MAX_IAM_BODY_BYTES } from '../../shared/limits.ts'
 import { IamError } from '../../shared/s3/iam-error.ts'
 import { S3Error, toS3Error } from '../s3/errors.ts'
+import { signaturesNow } from './auth/again.ts'
 import { authenticate } from './auth/authenticate.ts'
 import { RequestSignatures } from './auth/request-signatures.ts'
 import type { ClientRequest } from './client-request.ts'
@@ -53,7 +54,7 @@ export async function answerMinioAdmin(
 }
 
 async function admit(components: HandlerComponents, request: ClientRequest, path: string): Promise<Answer> {
-  const { admission, answers, directory, logger, region, minioAdmin } = components
+  const { admission, answers, directory, logger, region, minioAdmin, now } = components
   const { head, body } = request.served
   if (answers === 'S3 and STS')
     throw denied("This port does not answer MinIO's admin API. Use the address of IAM (PUBLIC_IAM_ADDR).")
@@ -81,6 +82,11 @@ async function admit(components: HandlerComponents, request: ClientRequest, path
       if (payload.kind !== 'signed' || payload.sha256 !== hash('sha256', bytes))
         throw new S3Error('XAmzContentSHA256Mismatch', 400, 'x-amz-content-sha256 must be the SHA-256 of the body.')
       return bytes
+    },
+    async callerNow() {
+      const again = await authenticate(head, query, signaturesNow({ signatures, query, directory, now }))
+      const permissions = iamCallerOf(again.caller, again, { head, region, signatures, clientAddress })
+      return { caller: again.caller!, permissions }
     },
     requireClient() {
       if (request.aborted) throw new ClientGone()

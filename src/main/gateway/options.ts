@@ -4,6 +4,7 @@ import type { Config } from '../config/contract.ts'
 import type { Directory } from '../directory/contract.ts'
 import type { ObjectStore } from '../objects/contract.ts'
 import type { RequestFigures } from '../observability/thread-metrics.ts'
+import type { TraceTap } from '../observability/trace-tap.ts'
 import type { Tracer } from '../observability/tracing.ts'
 import type { GatewayFeatures } from './features.ts'
 import type { Front } from './front.ts'
@@ -130,6 +131,8 @@ export interface GatewayOptions {
    * @default requests are not traced
    */
   tracer?: Tracer | null
+  /** Takes the lines of the live trace. @default there is no live trace */
+  tap?: TraceTap
   /**
    * After this time, copies and CompleteMultipartUpload send their 200 before the result is known. Milliseconds.
    * @default 10000

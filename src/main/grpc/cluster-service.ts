@@ -1,9 +1,10 @@
-/** ClusterService: the status of the cluster, once or as a stream, and its events. Only administrators may call it. */
-import type { ServerWritableStream } from '@grpc/grpc-js'
+/** ClusterService: the status of the cluster, once or as a stream, its events and its trace. It is for administrators. */
+import { type ServerWritableStream, status as code } from '@grpc/grpc-js'
 import type { Logger } from '../../shared/logger.ts'
+import type { TraceBatch, TraceRequest } from '../../shared/trace/lines.ts'
 import type { MetadataPart } from '../metadata/contract.ts'
 import { type Authority, authorize } from './caller.ts'
-import { toServiceError } from './errors.ts'
+import { RpcError, toServiceError } from './errors.ts'
 import { nextEvents } from './event-pages.ts'
 import type { ClusterServiceHandlers } from './generated/anvil/v1/ClusterService.ts'
 import type { ClusterStatus } from './generated/anvil/v1/ClusterStatus.ts'
@@ -16,14 +17,20 @@ export type StatusSource = () => Promise<ClusterStatus>
 export interface ClusterServiceOptions extends Authority {
   status: StatusSource
   metadata: MetadataPart<{ journal: 'list' }>
+  /** The questions that go to all nodes. */
+  inquiries: { takeTrace: (request: TraceRequest) => Promise<TraceBatch> }
   logger: Logger
   /** How often WatchStatus checks the status for changes. @default 1000 */
   everyMs?: number
 }
 
+const MAX_READER_ID = 100
+const NO_FILTER = { bucket: '', user: '', errors: false, slowerThanMs: 0 }
+
 export function clusterService({
   status,
   metadata,
+  inquiries,
   logger,
   everyMs = 1000,
   ...authority
@@ -36,6 +43,13 @@ export function clusterService({
     ListEvents: unary(logger, async (call) => {
       await authorize(call, authority)
       return { events: await nextEvents(metadata, call.request) }
+    }),
+    TakeTrace: unary(logger, async (call) => {
+      await authorize(call, authority)
+      const { readerId, filter } = call.request
+      if (readerId === '' || readerId.length > MAX_READER_ID)
+        throw new RpcError(code.INVALID_ARGUMENT, `reader_id must have 1 to ${MAX_READER_ID} characters`)
+      return inquiries.takeTrace({ readerId, filter: filter ?? NO_FILTER })
     }),
     // Report an error with `emit`, which sends it to the client as the gRPC status. Destroying the stream would send no
     // status.

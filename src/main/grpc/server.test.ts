@@ -37,6 +37,7 @@ const APP: Caller = {
 const NO_EVENTS = { journal: { list: () => Promise.resolve([]) } }
 
 const WITHOUT_OBJECTS = {
+  inquiries: { takeTrace: () => assert.fail('nobody traces') },
   gateway: () => Promise.reject(new AnvilError('ShuttingDown', 'no objects')),
   trustedProxies: [],
   plaintextTokens: false,

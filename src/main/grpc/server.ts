@@ -18,7 +18,10 @@ import { AuthService, BucketService, ClusterService, ObjectService } from './ser
 import { TlsFiles } from './tls-files.ts'
 import { adjustStreams, limitTransfers } from './transfers.ts'
 
-export interface GrpcServerOptions extends Pick<ClusterServiceOptions, 'status' | 'metadata' | 'jwtSecret' | 'logger'> {
+export interface GrpcServerOptions extends Pick<
+  ClusterServiceOptions,
+  'status' | 'metadata' | 'inquiries' | 'jwtSecret' | 'logger'
+> {
   listen: { host: string; port: number }
   /** The most open connections. @default MAX_GRPC_CONNECTIONS */
   connections?: number
@@ -43,7 +46,7 @@ const CLOSE_MS = 2000
 
 /** Starts the server. @throws Error if it cannot listen on the address, or the TLS files cannot be used */
 export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcServer> {
-  const { listen: address, directory, metadata, jwtSecret, status, logger } = options
+  const { listen: address, directory, metadata, jwtSecret, status, inquiries, logger } = options
   const proxies = new Proxies(options.trustedProxies)
   const server = new Server({
     'grpc.max_receive_message_length': MAX_GRPC_REQUEST_BYTES,
@@ -63,7 +66,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   server.addService(withFewFields(BucketService.service), bucketService(s3, logger))
   server.addService(withFewFields(ObjectService.service), objectService(s3, logger))
   server.addService(AuthService.service, authService({ directory, logger, mayCarryToken, ...authority }))
-  server.addService(ClusterService.service, clusterService({ status, metadata, logger, ...authority }))
+  server.addService(ClusterService.service, clusterService({ status, metadata, inquiries, logger, ...authority }))
   const setServing: GrpcServer['setServing'] = (services) => {
     for (const service of ['', 'anvil.v1.AuthService', 'anvil.v1.ClusterService'])
       health.setStatus(service, services === 'none' ? 'NOT_SERVING' : 'SERVING')

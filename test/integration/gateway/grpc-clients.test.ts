@@ -45,6 +45,7 @@ before(async () => {
     directory: harness.directory,
     status: () => assert.fail('nobody asks for the status'),
     metadata: { journal: { list: () => assert.fail('nobody asks for events') } },
+    inquiries: { takeTrace: () => assert.fail('nobody traces') },
     gateway: () => Promise.resolve(harness.gateway),
   })
   token = await signed({})

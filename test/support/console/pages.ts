@@ -52,6 +52,11 @@ export const UNRUN: readonly Unrun[] = [
     because: 'They never end. test/e2e/listening.test.ts runs both.',
   },
   {
+    page: 'docs/operate/trace-and-report.md',
+    commands: ['npx anvil cluster trace', 'mc admin trace'],
+    because: 'They never end. test/e2e/inquiries.test.ts runs both.',
+  },
+  {
     page: 'docs/reference/iam.md',
     commands: ['aws iam enable-mfa-device'],
     because: 'The codes come from a phone. test/integration/iam/passwords.test.ts computes them.',

@@ -69,6 +69,7 @@ export const SLOW_FILES: readonly string[] = [
   'test/e2e/hung-drive.test.ts',
   'test/e2e/import-faults.test.ts',
   'test/e2e/ingest.test.ts',
+  'test/e2e/inquiries.test.ts',
   'test/e2e/inventories.test.ts',
   'test/e2e/join.test.ts',
   'test/e2e/lifecycle.test.ts',

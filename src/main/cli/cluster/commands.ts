@@ -1,24 +1,16 @@
 /** The `anvil cluster` commands. They ask any node for the state of the cluster, its events, or an invitation. */
-import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import type { ClusterStatus__Output } from '../../grpc/generated/anvil/v1/ClusterStatus.ts'
 import type { Event__Output } from '../../grpc/generated/anvil/v1/Event.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
-import { adminSocketPath } from '../../node/admin-socket-path.ts'
-import { requireConfig } from '../admin/databases.ts'
 import { sinceOption } from '../admin/age.ts'
 import { clusterTable } from './table.ts'
-import type { ClusterClient } from './grpc-client.ts'
+import { connect, type ConnectOptions, ownNode } from './connect.ts'
 import { addInviteCommand } from './invite.ts'
+import { addTraceCommand } from './trace.ts'
 import { askNode } from '../node-status.ts'
 import { endWithReader, printJson, printLine } from '../output.ts'
-import { runningNode } from '../running-node.ts'
-
-interface ConnectOptions {
-  host?: string
-  tlsCa?: string
-}
 
 interface StatusOptions extends ConnectOptions {
   watch?: boolean
@@ -44,6 +36,7 @@ export function addClusterCommands(program: Command): void {
     .option('--host <url>', 'gRPC address of the node to ask (default: PUBLIC_GRPC_ADDR)')
     .option('--tls-ca <file>', "certificates to trust beside the system's")
     .action(events)
+  addTraceCommand(cluster)
   addInviteCommand(cluster)
 }
 
@@ -56,12 +49,6 @@ interface EventsOptions extends ConnectOptions {
 /** The timeout of one request to the node. */
 const TIMEOUT_MS = 10_000
 const POLL_MS = 1000
-
-async function connect({ host, tlsCa }: ConnectOptions): Promise<ClusterClient> {
-  const { config } = requireConfig({ mayGenerate: false })
-  const { clusterClient } = await import('./grpc-client.ts')
-  return clusterClient({ url: host ?? config.publicGrpcAddr, jwtSecret: config.jwtSecret, caFile: tlsCa })
-}
 
 /**
  * Each poll for new events starts this many ids before the last event that it has seen. Events that are written at the
@@ -135,15 +122,6 @@ async function pollForEver(look: () => Promise<void>): Promise<never> {
     }
     await sleep(POLL_MS)
   }
-}
-
-/**
- * Returns the node that runs on this host, or null if there is none or it has no admin socket (a local Unix socket).
- * Commands prefer that socket to gRPC, because the gRPC library is slow to load.
- */
-function ownNode(): { stateDir: string } | null {
-  const node = runningNode(process.env)
-  return node !== null && existsSync(adminSocketPath(node.stateDir)) ? node : null
 }
 
 async function status({ watch = false, json = false, ...where }: StatusOptions): Promise<void> {

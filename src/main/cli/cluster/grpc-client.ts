@@ -5,6 +5,7 @@ import { isLoopback } from '../../../shared/loopback.ts'
 import { tlsFailureText } from '../../../shared/tls/failures.ts'
 import { readCaFile } from '../../../shared/tls/pem-files.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
+import type { TraceBatch, TraceRequest } from '../../../shared/trace/lines.ts'
 import type { ClusterStatus__Output } from '../../grpc/generated/anvil/v1/ClusterStatus.ts'
 import type { GetChallengeResponse__Output } from '../../grpc/generated/anvil/v1/GetChallengeResponse.ts'
 import type { ListEventsResponse__Output } from '../../grpc/generated/anvil/v1/ListEventsResponse.ts'
@@ -23,6 +24,8 @@ export interface ClusterClient {
    * @throws AdminError if the node stops answering
    */
   watch(): AsyncIterable<ClusterStatus__Output>
+  /** @throws AdminError */
+  takeTrace(request: TraceRequest, timeoutMs: number): Promise<TraceBatch>
   close(): void
 }
 
@@ -89,6 +92,10 @@ export function clusterClient({
           client.listEvents(wanted, metadata, { deadline: Date.now() + timeoutMs }, done),
         )
       ).events
+    },
+    async takeTrace(request, timeoutMs) {
+      const metadata = await tokenFor(ClusterService.service.TakeTrace, timeoutMs)
+      return answered((done) => client.takeTrace(request, metadata, { deadline: Date.now() + timeoutMs }, done))
     },
     async *watch() {
       let last = ''

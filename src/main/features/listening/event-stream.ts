@@ -1,9 +1,14 @@
 /** The answer to one listening client: one line of JSON for each event, sent no faster than the client reads. */
 import { KIB } from '../../../shared/limits.ts'
+import type { Answer } from '../../gateway/http/answer.ts'
 import type { BodyOutput, OpenBody } from '../../gateway/http/open-body.ts'
 
-/** Clients skip this line. It keeps proxies from closing an idle connection. */
-const PING = '{"Records":null}\n'
+/** What keeps proxies from closing an idle connection. Clients must skip the text. */
+export interface Ping {
+  text: string
+  everyMs: number
+}
+
 const WRITE_BYTES = 32 * KIB
 /** How often a full socket is tried again. */
 const RETRY_MS = 50
@@ -11,7 +16,7 @@ const RETRY_MS = 50
 export class EventStream implements OpenBody {
   /** About how much memory the client's unread events take. */
   unreadBytes = 0
-  readonly #pingMs: number
+  readonly #ping: Ping
   readonly #onUnread: (change: number) => void
   readonly #closed = new AbortController()
   /** Lines that are not written yet, joined into pieces of about WRITE_BYTES. */
@@ -23,8 +28,8 @@ export class EventStream implements OpenBody {
   #retry: NodeJS.Timeout | undefined
 
   /** @param onUnread called with each change of `unreadBytes` */
-  constructor(pingMs: number, onUnread: (change: number) => void) {
-    this.#pingMs = pingMs
+  constructor(ping: Ping, onUnread: (change: number) => void) {
+    this.#ping = ping
     this.#onUnread = onUnread
   }
 
@@ -33,13 +38,24 @@ export class EventStream implements OpenBody {
     return this.#closed.signal
   }
 
+  /** The answer that has this stream as its body. */
+  answer(): Answer {
+    const headers: Answer['headers'] = [
+      ['Content-Type', 'text/event-stream'],
+      ['Cache-Control', 'no-cache'],
+      // This header makes nginx pass each line on at once.
+      ['X-Accel-Buffering', 'no'],
+    ]
+    return { status: 200, headers, body: { kind: 'open', source: this } }
+  }
+
   start(output: BodyOutput): void {
-    output.write(PING)
+    output.write(this.#ping.text)
     if (this.closed.aborted) return output.end()
     this.#output = output
     this.#pinger = setInterval(() => {
-      if (this.unreadBytes === 0) this.send([PING])
-    }, this.#pingMs)
+      if (this.unreadBytes === 0) this.send([this.#ping.text])
+    }, this.#ping.everyMs)
     this.#flush()
   }
 

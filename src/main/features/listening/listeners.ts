@@ -10,7 +10,7 @@ import {
 import type { Bucket } from '../../directory/contract.ts'
 import { groupOf, type Holder } from '../../gateway/holder.ts'
 import type { ObjectStore } from '../../objects/contract.ts'
-import { EventStream } from './event-stream.ts'
+import { EventStream, type Ping } from './event-stream.ts'
 import { Feed } from './feed.ts'
 
 /** How long a shutdown waits for the feeds to delete their subscriptions. task.ts deletes any others later. */
@@ -24,7 +24,7 @@ export class Listeners {
   #isClosed = false
 
   /** Makes the stream of a new client. @throws AnvilError SlowDown, ShuttingDown */
-  open(holder: Holder, pingMs: number): EventStream {
+  open(holder: Holder, ping: Ping): EventStream {
     if (this.#isClosed) throw new AnvilError('ShuttingDown', 'this node is shutting down')
     const holders = [...this.#streams.values()]
     if (
@@ -33,7 +33,7 @@ export class Listeners {
       holders.filter((other) => other === holder).length >= MAX_LISTENERS_PER_CLIENT
     )
       throw new AnvilError('SlowDown', 'too many clients are listening to events')
-    const stream = new EventStream(pingMs, (change) => {
+    const stream = new EventStream(ping, (change) => {
       this.#unreadBytes += change
       if (change > 0) this.#makeRoom()
     })

@@ -16,6 +16,7 @@ import { recheck } from './recheck.ts'
 
 /** How often the permission of a listening client is decided again. */
 const RECHECK_MS = 1000
+const PING = '{"Records":null}\n'
 
 /** Returns the buckets that a call listens to. @throws S3Error */
 type BucketsOf = (call: Call, filter: Filter) => Promise<Bucket[]>
@@ -70,10 +71,10 @@ async function listen(listeners: Listeners, call: Call, filter: Filter, bucketsO
   // A cookie is checked only when a request begins, so signing out would not end the stream.
   if (call.signatures.caller !== undefined) throw invalidRequest('Listen to events on the S3 port, not on the console.')
   const { caller } = call.authentication
-  const stream = listeners.open(
-    caller === null ? addressHolder(call.clientAddress()) : userHolder(caller),
-    filter.pingMs,
-  )
+  const stream = listeners.open(caller === null ? addressHolder(call.clientAddress()) : userHolder(caller), {
+    text: PING,
+    everyMs: filter.pingMs,
+  })
   const listening = new Listening(listeners, call, filter, stream)
   try {
     await listening.follow(await bucketsOf(call, filter))
@@ -82,13 +83,7 @@ async function listen(listeners: Listeners, call: Call, filter: Filter, bucketsO
     throw error
   }
   void listening.keepChecking(bucketsOf)
-  const headers: Answer['headers'] = [
-    ['Content-Type', 'text/event-stream'],
-    ['Cache-Control', 'no-cache'],
-    // This header makes nginx pass each line on at once.
-    ['X-Accel-Buffering', 'no'],
-  ]
-  return { status: 200, headers, body: { kind: 'open', source: stream } }
+  return stream.answer()
 }
 
 /** The subscriptions of one request. */

@@ -1,11 +1,13 @@
 /** One call of MinIO's admin API: its parameters, its body, its way to IAM, and its answer. */
 import type { BucketId } from '../../../shared/ids.ts'
 import type { Held } from '../../../shared/quota.ts'
+import type { TraceBatch, TraceRequest } from '../../../shared/trace/lines.ts'
 import type { Bucket, IamStep } from '../../directory/contract.ts'
 import type { MinioAdminRequest } from '../../gateway/features.ts'
 import type { Answer } from '../../gateway/http/answer.ts'
 import { bufferSource } from '../../gateway/http/source-stream.ts'
 import { S3Error } from '../../s3/errors.ts'
+import type { Listeners } from '../listening/listeners.ts'
 import type { Derivations } from './derivations.ts'
 import { type BodyKey, decrypt, deriveKey, encrypt, type KeyRecipe, newRecipe, recipeOf } from './encryption.ts'
 import { Fields, invalid } from './fields.ts'
@@ -27,6 +29,7 @@ export type AdminRoutes = Readonly<Record<string, AdminRoute>>
 export interface RegionFigures {
   region: string
   status(): Promise<RegionStatus>
+  takeTrace(request: TraceRequest): Promise<TraceBatch>
   /** Counts the objects and bytes in buckets of this region. */
   usage(buckets: readonly Bucket[]): Promise<ReadonlyMap<BucketId, Held>>
 }
@@ -47,11 +50,19 @@ export interface RegionStatus {
 
 export class AdminCall {
   readonly request: MinioAdminRequest
+  /** Makes the streams for answers without an end. */
+  readonly listeners: Listeners
   readonly #derivations: Derivations
   readonly #figures: RegionFigures | null
   #key: BodyKey | null = null
 
-  constructor(request: MinioAdminRequest, derivations: Derivations, figures: RegionFigures | null) {
+  constructor(
+    request: MinioAdminRequest,
+    derivations: Derivations,
+    figures: RegionFigures | null,
+    listeners: Listeners,
+  ) {
+    this.listeners = listeners
     this.request = request
     this.#derivations = derivations
     this.#figures = figures

@@ -3,29 +3,38 @@ import { identityOf } from '../../access/index.ts'
 import type { MinioAdmin, MinioAdminRequest } from '../../gateway/features.ts'
 import { emptyAnswer } from '../../gateway/http/answer.ts'
 import { S3Error } from '../../s3/errors.ts'
+import type { Listeners } from '../listening/listeners.ts'
 import { AdminCall, type AdminRoute, type RegionFigures } from './call.ts'
 import { Derivations } from './derivations.ts'
 import { figureRoutes } from './figures.ts'
 import { groupRoutes } from './groups.ts'
 import { policyRoutes } from './policies.ts'
 import { serviceAccountRoutes } from './service-accounts.ts'
+import { traceRoutes } from './trace.ts'
 import { userRoutes } from './users.ts'
 
 const VERSION = 'v3/'
 
 export const routes: ReadonlyMap<string, AdminRoute> = new Map(
-  Object.entries({ ...userRoutes, ...groupRoutes, ...policyRoutes, ...serviceAccountRoutes, ...figureRoutes }),
+  Object.entries({
+    ...userRoutes,
+    ...groupRoutes,
+    ...policyRoutes,
+    ...serviceAccountRoutes,
+    ...figureRoutes,
+    ...traceRoutes,
+  }),
 )
 
 /** All gateways of a thread share one queue. */
 const derivations = new Derivations()
 
 export const minioAdmin =
-  (figures: RegionFigures | null): MinioAdmin =>
+  (figures: RegionFigures | null, listeners: Listeners): MinioAdmin =>
   async (request) => {
     const route = routeOf(request)
     if (route.needs.length > 0) requireSomewhere(request, route.needs)
-    return (await route.run(new AdminCall(request, derivations, figures))) ?? emptyAnswer(200)
+    return (await route.run(new AdminCall(request, derivations, figures, listeners))) ?? emptyAnswer(200)
   }
 
 function routeOf({ method, path }: MinioAdminRequest): AdminRoute {

@@ -3,6 +3,7 @@ import { markOfSecret } from '../../../shared/secret-mark.ts'
 import type { Caller } from '../../directory/contract.ts'
 import { accessDenied } from '../../s3/errors.ts'
 import type { Call } from '../operations/operation.ts'
+import { isPresigned } from '../request/effective-headers.ts'
 import { authenticate, type AuthenticateContext, type Authentication } from './authenticate.ts'
 
 /**
@@ -18,6 +19,36 @@ export async function authenticateAgain(
   return context.caller == null
     ? authentication
     : { ...authentication, caller: await reloaded(context.caller, context) }
+}
+
+/**
+ * The context to check a request that runs for long. Presigned URLs and sessions must not have expired by now. But a
+ * signature in a header is still compared with the time at which the request began, or it would be too old after 15
+ * minutes.
+ */
+export function signaturesNow({
+  signatures,
+  query,
+  directory,
+  now,
+}: Pick<Call, 'signatures' | 'query' | 'directory' | 'now'>): AuthenticateContext {
+  const changed: Partial<AuthenticateContext> = {
+    nowMs: isPresigned(query) || query.has('Signature') ? now() : signatures.nowMs,
+    directory: {
+      caller: (id) => directory.caller(id),
+      cachedCaller: (id) => directory.cachedCaller(id),
+      async session(id, token) {
+        const session = await directory.session(id, token)
+        return session !== null && session.endsMs > now() ? session : null
+      },
+    },
+  }
+  return new Proxy(signatures, {
+    get(original, name) {
+      const value: unknown = Reflect.get(name in changed ? changed : original, name)
+      return typeof value === 'function' ? (value.bind(original) as unknown) : value
+    },
+  })
 }
 
 /** Looks up the caller of a cookie or a bearer token, which `authenticate` takes as it was. */

@@ -17,6 +17,12 @@ import type { RateWindow as _anvil_v1_RateWindow, RateWindow__Output as _anvil_v
 import type { Rebalancing as _anvil_v1_Rebalancing, Rebalancing__Output as _anvil_v1_Rebalancing__Output } from './anvil/v1/Rebalancing.ts';
 import type { Redundancy as _anvil_v1_Redundancy, Redundancy__Output as _anvil_v1_Redundancy__Output } from './anvil/v1/Redundancy.ts';
 import type { Repair as _anvil_v1_Repair, Repair__Output as _anvil_v1_Repair__Output } from './anvil/v1/Repair.ts';
+import type { TakeTraceRequest as _anvil_v1_TakeTraceRequest, TakeTraceRequest__Output as _anvil_v1_TakeTraceRequest__Output } from './anvil/v1/TakeTraceRequest.ts';
+import type { TakeTraceResponse as _anvil_v1_TakeTraceResponse, TakeTraceResponse__Output as _anvil_v1_TakeTraceResponse__Output } from './anvil/v1/TakeTraceResponse.ts';
+import type { TimeSpent as _anvil_v1_TimeSpent, TimeSpent__Output as _anvil_v1_TimeSpent__Output } from './anvil/v1/TimeSpent.ts';
+import type { TraceFilter as _anvil_v1_TraceFilter, TraceFilter__Output as _anvil_v1_TraceFilter__Output } from './anvil/v1/TraceFilter.ts';
+import type { TraceLine as _anvil_v1_TraceLine, TraceLine__Output as _anvil_v1_TraceLine__Output } from './anvil/v1/TraceLine.ts';
+import type { TracedNode as _anvil_v1_TracedNode, TracedNode__Output as _anvil_v1_TracedNode__Output } from './anvil/v1/TracedNode.ts';
 import type { WatchStatusRequest as _anvil_v1_WatchStatusRequest, WatchStatusRequest__Output as _anvil_v1_WatchStatusRequest__Output } from './anvil/v1/WatchStatusRequest.ts';
 
 type SubtypeConstructor<Constructor extends new (...args: any) => any, Subtype> = {
@@ -45,6 +51,12 @@ export interface ProtoGrpcType {
       Rebalancing: MessageTypeDefinition<_anvil_v1_Rebalancing, _anvil_v1_Rebalancing__Output>
       Redundancy: MessageTypeDefinition<_anvil_v1_Redundancy, _anvil_v1_Redundancy__Output>
       Repair: MessageTypeDefinition<_anvil_v1_Repair, _anvil_v1_Repair__Output>
+      TakeTraceRequest: MessageTypeDefinition<_anvil_v1_TakeTraceRequest, _anvil_v1_TakeTraceRequest__Output>
+      TakeTraceResponse: MessageTypeDefinition<_anvil_v1_TakeTraceResponse, _anvil_v1_TakeTraceResponse__Output>
+      TimeSpent: MessageTypeDefinition<_anvil_v1_TimeSpent, _anvil_v1_TimeSpent__Output>
+      TraceFilter: MessageTypeDefinition<_anvil_v1_TraceFilter, _anvil_v1_TraceFilter__Output>
+      TraceLine: MessageTypeDefinition<_anvil_v1_TraceLine, _anvil_v1_TraceLine__Output>
+      TracedNode: MessageTypeDefinition<_anvil_v1_TracedNode, _anvil_v1_TracedNode__Output>
       WatchStatusRequest: MessageTypeDefinition<_anvil_v1_WatchStatusRequest, _anvil_v1_WatchStatusRequest__Output>
     }
   }

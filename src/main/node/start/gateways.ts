@@ -41,7 +41,7 @@ export interface NodeGateways {
 
 export async function createGateways(
   { config, logger, signal, parts, native, gate, state, view, fail }: NodeProcess,
-  { databases, tracer, storage, changed }: NodeStorage,
+  { databases, tracer, tap, storage, changed }: NodeStorage,
   { drives, peers }: NodeCluster,
   { health }: NodeCondition,
 ): Promise<NodeGateways> {
@@ -50,6 +50,7 @@ export async function createGateways(
     native,
     logger,
     tracer,
+    tap,
     rates: rateLimitMemory(),
     gate,
     view,
@@ -59,6 +60,7 @@ export async function createGateways(
     // The status source exists before any port is open. Its answer has every field, although the generated gRPC type
     // marks them as optional.
     status: () => state.status!() as ReturnType<GatewayHost['status']>,
+    takeTrace: (request) => state.inquiries!.takeTrace(request),
   }
   const http =
     config.gatewayThreads > 0 && config.http.port === 0
@@ -75,6 +77,7 @@ export async function createGateways(
   }
   const main: MainThread = {
     status: () => host.status(),
+    takeTrace: (request) => host.takeTrace(request),
     caller: (accessKey) => storage.directory.caller(accessKey),
     events: (...args) => storage.metadata.journal.list(...args),
   }

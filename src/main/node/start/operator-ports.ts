@@ -1,4 +1,5 @@
 /** Step 8 of a node's start: opens gRPC and the metrics port, and completes the routes of the admin socket. */
+import type { TraceRequest } from '../../../shared/trace/lines.ts'
 import { nextEvents } from '../../grpc/event-pages.ts'
 import { Inviter } from '../../joining/inviter.ts'
 import { openGrpc, openMetrics } from '../addresses.ts'
@@ -11,6 +12,7 @@ import type { NodeBackground } from './background.ts'
 import type { NodeCluster } from './cluster.ts'
 import type { NodeGateways } from './gateways.ts'
 import type { NodeCondition } from './health.ts'
+import { offerInquiries } from './inquiries.ts'
 import type { NodeProcess } from './process.ts'
 import type { NodeStation } from './station.ts'
 import type { NodeStorage } from './storage.ts'
@@ -54,6 +56,7 @@ export async function openOperatorPorts(
   await traffic.start()
   const status = statusSource(node)
   node.state.status = status
+  node.state.inquiries = await offerInquiries(node)
   await openGrpc(config, node.grpc)
   parts.add('metrics', await openMetrics(config, metricsSource(node), logger), (part) => part.close())
   const inviter = new Inviter({
@@ -161,6 +164,7 @@ function adminRoutes(node: NodeParts, status: OperatorPorts['status'], inviter: 
     'POST /run-now': () => all((part) => part.runNow()),
     'POST /removal/confirm': () => all((part) => part.confirmRemoval()),
     'GET /cluster': status,
+    'POST /trace': (_: unknown, request: unknown) => node.state.inquiries!.takeTrace(request as TraceRequest),
     'GET /ready': () => ({ isReady: node.state.isServing && health.readiness().ok }),
     'POST /invitations': (_: unknown, wanted: unknown) => inviter.invite(wanted as Parameters<Inviter['invite']>[0]),
     'GET /events': (query: URLSearchParams) =>

@@ -21,6 +21,7 @@ import { mendStateModes } from '../state-modes.ts'
 import type { Gateways } from '../threads/gateways.ts'
 import type { StatusSource } from '../../grpc/cluster-service.ts'
 import type { GatewayHost } from '../threads/runtime.ts'
+import type { Inquiries } from './inquiries.ts'
 import type { StartedParts } from './started-parts.ts'
 
 /** The context that every later step of a node's start receives. */
@@ -64,6 +65,7 @@ export interface NodeState {
   further: FurtherDatabases | null
   keyWatch: KeyWatch | null
   status: StatusSource | null
+  inquiries: Inquiries | null
   /** True once the port for S3 is open. */
   isServing: boolean
   /** True once the node is stopping and takes no new requests. */
@@ -102,6 +104,7 @@ export async function prepareProcess(
     further: null,
     keyWatch: null,
     status: null,
+    inquiries: null,
     isServing: false,
     draining: false,
   }

@@ -4,6 +4,7 @@ import { untilTurn } from '../../cluster/turns.ts'
 import { prepareDatabases, type PreparedDatabases, type PrepareOptions } from '../../directory/index.ts'
 import { wholeRegion, type RegionMetadata } from '../../metadata/region/whole-region.ts'
 import { startSpanExporter } from '../../observability/span-exporter.ts'
+import { TraceTap } from '../../observability/trace-tap.ts'
 import { createTracer } from '../../observability/tracing.ts'
 import { RegionJournal } from '../journal.ts'
 import { requireNotRemoved } from '../removed-node.ts'
@@ -19,6 +20,7 @@ const DIRECTORY_POLL_MS = 1000
 export interface NodeStorage {
   databases: PreparedDatabases
   tracer: GatewayHost['tracer']
+  tap: TraceTap
   storage: StorageRuntime
   /** All databases of the region behind one interface. */
   region: RegionMetadata
@@ -50,6 +52,7 @@ export async function openStorage(
     parts.add('traces', startSpanExporter({ nodeId, version: VERSION, logFilter: config.rustLog }, logger), (part) =>
       part.stop(),
     )
+  const tap = new TraceTap()
   const hear = (event: ClusterEvent): void => {
     void storage.hear(event)
     state.gateways?.hear(event)
@@ -72,6 +75,7 @@ export async function openStorage(
         native,
         logger,
         tracer,
+        tap,
         view,
         changed,
         databaseAdded,
@@ -90,5 +94,5 @@ export async function openStorage(
   const journal = parts.add('journal', new RegionJournal({ metadata: storage.metadata, nodeId, logger }), (part) =>
     part.stop(),
   )
-  return { databases, tracer, storage, region, journal, hear, changed, retrying }
+  return { databases, tracer, tap, storage, region, journal, hear, changed, retrying }
 }

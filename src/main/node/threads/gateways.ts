@@ -2,6 +2,7 @@
 import { Worker } from 'node:worker_threads'
 import { AnvilError } from '../../../shared/errors.ts'
 import type { PgId } from '../../../shared/ids.ts'
+import type { TraceLines, TraceRequest } from '../../../shared/trace/lines.ts'
 import type { ClusterEvent } from '../../cluster/membership/contract.ts'
 import type { MetricValues } from '../../observability/thread-metrics.ts'
 import type { TrafficCounts } from '../../observability/traffic.ts'
@@ -26,6 +27,8 @@ export interface Gateways {
   metrics(): Promise<MetricValues[]>
   /** Returns the traffic counters of each gateway thread. They count from the start of the thread. */
   traffic(): Promise<TrafficCounts[]>
+  /** Returns the next lines of the live trace from each thread but the main thread. */
+  takeTrace(request: TraceRequest): Promise<TraceLines[]>
   /** Refuses new requests. Resolves when the running requests have ended, or after `ms`. Dead threads are skipped. */
   drain(ms: number): Promise<void>
   close(): Promise<void>
@@ -51,6 +54,7 @@ export const mainThreadGateways = (runtime: GatewayRuntime): Gateways => ({
   report: () => Promise.resolve(runtime.report()),
   metrics: async () => [await runtime.metrics()],
   traffic: () => Promise.resolve([runtime.traffic()]),
+  takeTrace: () => Promise.resolve([]),
   drain: (ms) => runtime.drain(ms),
   close: () => Promise.resolve(),
 })
@@ -117,6 +121,7 @@ const together = (parts: readonly Gateways[]): Gateways => ({
   report: async () => merge(await Promise.all(parts.map((part) => part.report()))),
   metrics: async () => (await Promise.all(parts.map((part) => part.metrics()))).flat(),
   traffic: async () => (await Promise.all(parts.map((part) => part.traffic()))).flat(),
+  takeTrace: async (request) => (await Promise.all(parts.map((part) => part.takeTrace(request)))).flat(),
   drain: async (ms) => void (await Promise.all(parts.map((part) => part.drain(ms)))),
   close: async () => void (await Promise.all(parts.map((part) => part.close()))),
 })
@@ -187,6 +192,10 @@ export class GatewayThread implements Gateways {
 
   async traffic(): Promise<TrafficCounts[]> {
     return (await this.ask('traffic', { type: 'traffic' })).counts
+  }
+
+  async takeTrace(request: TraceRequest): Promise<TraceLines[]> {
+    return [(await this.ask('trace', { type: 'trace', request })).taken]
   }
 
   post(message: ToThread): void {

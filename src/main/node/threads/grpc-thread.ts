@@ -46,6 +46,7 @@ answerMessages({
       connections: openFilesBudget(config).grpcConnections,
       logger: host.logger,
       status: onMainThread('status'),
+      inquiries: { takeTrace: onMainThread('takeTrace') },
       directory: { caller: onMainThread('caller') },
       metadata: { journal: { list: onMainThread('events') } },
       gateway: () =>

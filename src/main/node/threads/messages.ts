@@ -3,6 +3,7 @@ import type { MessagePort } from 'node:worker_threads'
 import type { ClientConfig } from 'pg'
 import type { AnvilErrorKind } from '../../../shared/errors.ts'
 import type { PgId } from '../../../shared/ids.ts'
+import type { TraceBatch, TraceLines, TraceRequest } from '../../../shared/trace/lines.ts'
 import type { Config } from '../../config/contract.ts'
 import type { Directory } from '../../directory/contract.ts'
 import type { ObjectMetadata } from '../../metadata/contract.ts'
@@ -45,6 +46,7 @@ export interface GatewayReport {
 /** The functions that the other threads can call on the main thread. */
 export interface MainThread {
   status: () => Promise<RegionStatus>
+  takeTrace: (request: TraceRequest) => Promise<TraceBatch>
   caller: Directory['caller']
   events: ObjectMetadata['journal']['list']
 }
@@ -67,6 +69,7 @@ export type ToThread =
   | { type: 'report' }
   | { type: 'metrics' }
   | { type: 'traffic' }
+  | { type: 'trace'; request: TraceRequest }
   | { type: 'drain'; ms: number }
   | { type: 'close' }
 
@@ -89,4 +92,5 @@ export type FromThread =
   | { type: 'report'; report: GatewayReport }
   | { type: 'metrics'; values: MetricValues[] }
   | { type: 'traffic'; counts: TrafficCounts[] }
+  | { type: 'trace'; taken: TraceLines }
   | { type: 'drain' }

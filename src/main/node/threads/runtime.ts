@@ -12,10 +12,11 @@ import { DIRECTORY_CONNECTIONS, MAX_ACCESS_LOG_BYTES, MAX_UNSENT_BYTES } from '.
 import type { Logger } from '../../../shared/logger.ts'
 import type { Native } from '../../../shared/native.ts'
 import { regionForClients } from '../../../shared/s3/region.ts'
+import type { TraceBatch, TraceRequest } from '../../../shared/trace/lines.ts'
 import { withMethods } from '../../../shared/with-methods.ts'
 import { GRPC_CONNECTIONS } from '../../config/connections.ts'
 import type { Config } from '../../config/contract.ts'
-import type { Bucket, DatabaseLink } from '../../directory/contract.ts'
+import type { Bucket, DatabaseLink, Directory } from '../../directory/contract.ts'
 import { connectionOf, openDirectory, type CachedDirectory } from '../../directory/index.ts'
 import { createGateway, type Gateway, type GatewayHealth, type GatewayOptions } from '../../gateway/index.ts'
 import { followingMoves } from '../../metadata/region/moved-buckets.ts'
@@ -27,6 +28,7 @@ import {
   type MetricValues,
   type ThreadMetrics,
 } from '../../observability/thread-metrics.ts'
+import type { TraceTap } from '../../observability/trace-tap.ts'
 import type { Tracer } from '../../observability/tracing.ts'
 import type { TrafficCounts } from '../../observability/traffic.ts'
 import type { ClusterEvent } from '../../cluster/membership/contract.ts'
@@ -77,6 +79,8 @@ export interface GatewayHost {
   logger: Logger
   /** The tracer, or null if requests are not traced. */
   tracer: Tracer | null
+  /** Takes this thread's lines of the live trace. */
+  tap: TraceTap
   /** Memory that all gateways of the process share, to limit the request rates of access keys. */
   rates: SharedArrayBuffer
   gate: DatabaseGate
@@ -85,6 +89,8 @@ export interface GatewayHost {
   ready(): GatewayHealth
   /** Returns the nodes and drives of the region. It may query the database. */
   status(): Promise<RegionStatus>
+  /** Returns the next lines of the live trace of the whole region. */
+  takeTrace(request: TraceRequest): Promise<TraceBatch>
   /** Call it when this thread has changed something that other threads and nodes may have cached. */
   changed(event: ClusterEvent): void
 }
@@ -118,7 +124,7 @@ export interface GatewayRuntime extends Pick<Gateway, 'serve' | 'listen' | 'drai
   traffic(): TrafficCounts
 }
 
-type StorageHost = Pick<GatewayHost, 'native' | 'logger' | 'tracer' | 'view' | 'thread' | 'changed'> & {
+type StorageHost = Pick<GatewayHost, 'native' | 'logger' | 'tracer' | 'tap' | 'view' | 'thread' | 'changed'> & {
   databaseAdded?(): void
   pollPauseMs?(): number
   nodes?(): number
@@ -224,7 +230,7 @@ function regionalStorages({ config, host, directory, keys, metadata, common, exp
     return own.get(number)!
   }
   const storageIn = (of: ObjectMetadata, number: number): RegionalStorage => {
-    const following = tracedMetadata(withCurrentKey(followingMoves(of, { number, metadataIn }), keys), host.tracer)
+    const following = tracedMetadata(withCurrentKey(followingMoves(of, { number, metadataIn }), keys), host)
     return {
       metadata: following,
       groups: new PlacementGroups({
@@ -252,21 +258,29 @@ function regionalStorages({ config, host, directory, keys, metadata, common, exp
   return { databases, further }
 }
 
-/**
- * Wraps the metadata so that calls to the tables for objects create trace spans. Without a tracer, returns it
- * unchanged.
- */
-function tracedMetadata(metadata: ObjectMetadata, tracer: Tracer | null): ObjectMetadata {
-  if (tracer === null) return metadata
-  const { objects, versions, uploads, parts, blobs } = metadata
+/** Wraps the tables for objects, so that their calls count in the live trace, and make spans if there is a tracer. */
+function tracedMetadata(metadata: ObjectMetadata, { tracer, tap }: StorageHost): ObjectMetadata {
+  const traced = <Name extends 'objects' | 'versions' | 'uploads' | 'parts' | 'blobs'>(
+    name: Name,
+  ): ObjectMetadata[Name] => tap.timed(tracer?.traced(name, metadata[name]) ?? metadata[name])
   return {
     ...metadata,
-    objects: tracer.traced('objects', objects),
-    versions: tracer.traced('versions', versions),
-    uploads: tracer.traced('uploads', uploads),
-    parts: tracer.traced('parts', parts),
-    blobs: tracer.traced('blobs', blobs),
+    objects: traced('objects'),
+    versions: traced('versions'),
+    uploads: traced('uploads'),
+    parts: traced('parts'),
+    blobs: traced('blobs'),
+    buckets: tap.timed(metadata.buckets),
   }
+}
+
+/** The same for the global database. */
+function tracedDirectory(directory: Directory, { tracer, tap }: GatewayHost): Directory {
+  const methods = ['caller', 'session', 'bucket']
+  return tap.timed(
+    tracer?.traced('directory', directory, { methods, leastMs: CACHED_MS, spanNames: { caller: 'app' } }) ?? directory,
+    [...methods, 'iam', 'iamSteps', 'audit', 'listBuckets', 'createBucket', 'removeBucket', 'configureBucket'],
+  )
 }
 
 /** A logger that adds the number of the database to each line. */
@@ -345,6 +359,7 @@ export function openStore(
 const regionFigures = ({ region }: Config, storage: StorageRuntime, host: GatewayHost): RegionFigures => ({
   region,
   status: () => host.status(),
+  takeTrace: (request) => host.takeTrace(request),
   async usage(buckets) {
     const counted = await Promise.all(
       [...Map.groupBy(buckets, (bucket) => storage.of(bucket))].map(([{ metadata }, some]) =>
@@ -369,8 +384,7 @@ export function createGatewayRuntime(
     connections = Math.ceil(openFilesBudget(config).s3Connections / Math.max(1, config.gatewayThreads)),
   }: Partial<Pick<GatewayOptions, 'front' | 'answers' | 'listen' | 'patienceMs'> & { connections: number }> = {},
 ): GatewayRuntime {
-  const { directory } = storage
-  const { native, logger, tracer } = host
+  const { native, logger, tracer, tap } = host
   const runningReads = new RunningReads()
   const { store } = openStore(config, storage, host, runningReads)
   const gateway = createGateway({
@@ -379,15 +393,9 @@ export function createGatewayRuntime(
     store,
     logger,
     tracer,
+    tap,
     region: config.region,
-    directory:
-      tracer === null
-        ? directory
-        : tracer.traced('directory', directory, {
-            methods: ['caller', 'session', 'bucket'],
-            leastMs: CACHED_MS,
-            spanNames: { caller: 'app' },
-          }),
+    directory: tracedDirectory(storage.directory, host),
     listen,
     patienceMs,
     tls: config.tls,

@@ -5,6 +5,7 @@ import { DatabaseGate } from '../../postgres/database-gate.ts'
 import { loadNative } from '../../../shared/load-native.ts'
 import { AnvilError, assert } from '../../../shared/errors.ts'
 import { createLogger } from '../../observability/logger.ts'
+import { TraceTap } from '../../observability/trace-tap.ts'
 import { createTracer } from '../../observability/tracing.ts'
 import { reportUnhandledRejections } from '../../observability/unhandled.ts'
 import type { FromThread, MainThread, NodeView, Reply, ThreadData, ToThread } from './messages.ts'
@@ -31,12 +32,14 @@ export const host: GatewayHost = {
   native,
   logger: createLogger(input.config.rustLog),
   tracer: createTracer(input.config.tracing, native),
+  tap: new TraceTap(),
   rates: data.rates,
   gate: new DatabaseGate(data.gate),
   view: () => view.drives,
   health: () => view.health,
   ready: () => view.ready,
   status: onMainThread('status'),
+  takeTrace: onMainThread('takeTrace'),
   changed: (event) => send({ type: 'event', event }),
 }
 
@@ -99,6 +102,8 @@ async function handle(work: ThreadWork, message: ToThread): Promise<void> {
       return send({ type: 'metrics', values: runtime === undefined ? [] : [await runtime.metrics()] })
     case 'traffic':
       return send({ type: 'traffic', counts: runtime === undefined ? [] : [runtime.traffic()] })
+    case 'trace':
+      return send({ type: 'trace', taken: host.tap.take(message.request) })
     case 'drain':
       await work.drain(message.ms)
       return send({ type: 'drain' })

@@ -6,6 +6,8 @@ import type { ClusterStatus as _anvil_v1_ClusterStatus, ClusterStatus__Output as
 import type { GetStatusRequest as _anvil_v1_GetStatusRequest, GetStatusRequest__Output as _anvil_v1_GetStatusRequest__Output } from '../../anvil/v1/GetStatusRequest.ts';
 import type { ListEventsRequest as _anvil_v1_ListEventsRequest, ListEventsRequest__Output as _anvil_v1_ListEventsRequest__Output } from '../../anvil/v1/ListEventsRequest.ts';
 import type { ListEventsResponse as _anvil_v1_ListEventsResponse, ListEventsResponse__Output as _anvil_v1_ListEventsResponse__Output } from '../../anvil/v1/ListEventsResponse.ts';
+import type { TakeTraceRequest as _anvil_v1_TakeTraceRequest, TakeTraceRequest__Output as _anvil_v1_TakeTraceRequest__Output } from '../../anvil/v1/TakeTraceRequest.ts';
+import type { TakeTraceResponse as _anvil_v1_TakeTraceResponse, TakeTraceResponse__Output as _anvil_v1_TakeTraceResponse__Output } from '../../anvil/v1/TakeTraceResponse.ts';
 import type { WatchStatusRequest as _anvil_v1_WatchStatusRequest, WatchStatusRequest__Output as _anvil_v1_WatchStatusRequest__Output } from '../../anvil/v1/WatchStatusRequest.ts';
 
 /**
@@ -37,6 +39,21 @@ export interface ClusterServiceClient extends grpc.Client {
   listEvents(argument: _anvil_v1_ListEventsRequest, callback: grpc.requestCallback<_anvil_v1_ListEventsResponse__Output>): grpc.ClientUnaryCall;
 
   /**
+   * The requests of all nodes that have ended since the reader's last call. The first call begins the trace. It ends 15 s after the last.
+   */
+  TakeTrace(argument: _anvil_v1_TakeTraceRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_anvil_v1_TakeTraceResponse__Output>): grpc.ClientUnaryCall;
+  TakeTrace(argument: _anvil_v1_TakeTraceRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_anvil_v1_TakeTraceResponse__Output>): grpc.ClientUnaryCall;
+  TakeTrace(argument: _anvil_v1_TakeTraceRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_anvil_v1_TakeTraceResponse__Output>): grpc.ClientUnaryCall;
+  TakeTrace(argument: _anvil_v1_TakeTraceRequest, callback: grpc.requestCallback<_anvil_v1_TakeTraceResponse__Output>): grpc.ClientUnaryCall;
+  /**
+   * The requests of all nodes that have ended since the reader's last call. The first call begins the trace. It ends 15 s after the last.
+   */
+  takeTrace(argument: _anvil_v1_TakeTraceRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_anvil_v1_TakeTraceResponse__Output>): grpc.ClientUnaryCall;
+  takeTrace(argument: _anvil_v1_TakeTraceRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_anvil_v1_TakeTraceResponse__Output>): grpc.ClientUnaryCall;
+  takeTrace(argument: _anvil_v1_TakeTraceRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_anvil_v1_TakeTraceResponse__Output>): grpc.ClientUnaryCall;
+  takeTrace(argument: _anvil_v1_TakeTraceRequest, callback: grpc.requestCallback<_anvil_v1_TakeTraceResponse__Output>): grpc.ClientUnaryCall;
+
+  /**
    * The state now, and again whenever it changed, at most once a second.
    */
   WatchStatus(argument: _anvil_v1_WatchStatusRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_anvil_v1_ClusterStatus__Output>;
@@ -61,6 +78,11 @@ export interface ClusterServiceHandlers extends grpc.UntypedServiceImplementatio
   ListEvents: grpc.handleUnaryCall<_anvil_v1_ListEventsRequest__Output, _anvil_v1_ListEventsResponse>;
 
   /**
+   * The requests of all nodes that have ended since the reader's last call. The first call begins the trace. It ends 15 s after the last.
+   */
+  TakeTrace: grpc.handleUnaryCall<_anvil_v1_TakeTraceRequest__Output, _anvil_v1_TakeTraceResponse>;
+
+  /**
    * The state now, and again whenever it changed, at most once a second.
    */
   WatchStatus: grpc.handleServerStreamingCall<_anvil_v1_WatchStatusRequest__Output, _anvil_v1_ClusterStatus>;
@@ -70,5 +92,6 @@ export interface ClusterServiceHandlers extends grpc.UntypedServiceImplementatio
 export interface ClusterServiceDefinition extends grpc.ServiceDefinition {
   GetStatus: MethodDefinition<_anvil_v1_GetStatusRequest, _anvil_v1_ClusterStatus, _anvil_v1_GetStatusRequest__Output, _anvil_v1_ClusterStatus__Output>
   ListEvents: MethodDefinition<_anvil_v1_ListEventsRequest, _anvil_v1_ListEventsResponse, _anvil_v1_ListEventsRequest__Output, _anvil_v1_ListEventsResponse__Output>
+  TakeTrace: MethodDefinition<_anvil_v1_TakeTraceRequest, _anvil_v1_TakeTraceResponse, _anvil_v1_TakeTraceRequest__Output, _anvil_v1_TakeTraceResponse__Output>
   WatchStatus: MethodDefinition<_anvil_v1_WatchStatusRequest, _anvil_v1_ClusterStatus, _anvil_v1_WatchStatusRequest__Output, _anvil_v1_ClusterStatus__Output>
 }

@@ -1,0 +1,4 @@
+/** The name under which this node shows its host to operators. */
+import { hostname } from 'node:os'
+
+export const hostName = (): string => hostname()

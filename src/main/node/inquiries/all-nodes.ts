@@ -1,0 +1,115 @@
+/** Asks every node of the region the same question, and says which nodes do not answer and why. It needs no database. */
+import type { NodeId } from '../../../shared/ids.ts'
+import type { Logger } from '../../../shared/logger.ts'
+import { within } from '../../../shared/within.ts'
+import type { Member } from '../../cluster/membership/contract.ts'
+import type { Transport } from '../../cluster/transport/contract.ts'
+import type { NodeRecord } from '../../metadata/contract.ts'
+import { hostName } from '../host-name.ts'
+
+export interface AllNodesOptions {
+  transport: Pick<Transport, 'nodeId' | 'handle' | 'request'>
+  /** The members that gossip knows, without those that an operator has removed. */
+  members: () => readonly Pick<Member, 'nodeId' | 'state' | 'grpcAddr'>[]
+  /** Reads the nodes from the database. Gossip does not know one that has been down since before this node started. */
+  registered: () => Promise<readonly Pick<NodeRecord, 'nodeId' | 'grpcAddr'>[]>
+  logger: Logger
+}
+
+export interface NamedNode {
+  nodeId: NodeId
+  /** The node's own name for its host. If it has not answered since this node started, its address. */
+  host: string
+}
+
+export interface Answers<Output> {
+  answered: (NamedNode & { output: Output })[]
+  silent: (NamedNode & { problem: string })[]
+}
+
+/** What crosses the network, as JSON. */
+interface Answer<Output> {
+  host: string
+  output: Output
+}
+
+const REGISTERED_TTL_MS = 10_000
+const REGISTERED_TIMEOUT_MS = 1000
+
+export class AllNodes {
+  readonly #options: AllNodesOptions
+  readonly #hosts = new Map<NodeId, string>()
+  #registered: Awaited<ReturnType<AllNodesOptions['registered']>> = []
+  #reading: { sinceMs: number; done: Promise<void> } | null = null
+
+  constructor(options: AllNodesOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Lets this node answer a question, and returns the function that asks all nodes, this one too.
+   * @param protocol the name of the question. Its input and output must stay readable for other versions.
+   */
+  async offer<Input, Output>(
+    protocol: string,
+    timeoutMs: number,
+    handler: (input: Input) => Output | Promise<Output>,
+  ): Promise<(input: Input) => Promise<Answers<Output>>> {
+    const { transport } = this.#options
+    const own = async (input: Input): Promise<Answer<Output>> => ({ host: hostName(), output: await handler(input) })
+    await transport.handle(protocol, async (_from, body) => encode(await own(decode(body) as Input)))
+    return (input) =>
+      this.#askAll(async (nodeId) =>
+        nodeId === transport.nodeId
+          ? within(timeoutMs, own(input))
+          : (decode(await transport.request(nodeId, protocol, encode(input), { timeoutMs })) as Answer<Output>),
+      )
+  }
+
+  async #askAll<Output>(ask: (nodeId: NodeId) => Promise<Answer<Output>>): Promise<Answers<Output>> {
+    const { members, transport } = this.#options
+    await this.#readRegistered()
+    const nodes = new Map<NodeId, { grpcAddr: string; state?: Member['state'] }>(
+      [...this.#registered, ...members()].map((node) => [node.nodeId, node]),
+    )
+    const { answered, silent }: Answers<Output> = { answered: [], silent: [] }
+    await Promise.all(
+      [...nodes].map(async ([nodeId, { grpcAddr, state }]) => {
+        const fail = (problem: string): void =>
+          void silent.push({ nodeId, host: this.#hosts.get(nodeId) ?? URL.parse(grpcAddr)?.hostname ?? '', problem })
+        if (nodeId !== transport.nodeId && state !== 'alive' && state !== 'suspect')
+          return fail(state === 'left' ? 'it has stopped' : 'it is down, or cut off')
+        try {
+          const { host, output } = await ask(nodeId)
+          this.#hosts.set(nodeId, host)
+          answered.push({ nodeId, host, output })
+        } catch (error) {
+          fail(problemOf(error as Error))
+        }
+      }),
+    )
+    return { answered: answered.sort(byHost), silent: silent.sort(byHost) }
+  }
+
+  /** If the database does not answer soon, its last list stays. */
+  #readRegistered(): Promise<void> {
+    const { registered, logger } = this.#options
+    if (this.#reading === null || performance.now() - this.#reading.sinceMs > REGISTERED_TTL_MS) {
+      const read = registered().then((nodes) => void (this.#registered = nodes))
+      const done = within(REGISTERED_TIMEOUT_MS, read).catch((error: unknown) =>
+        logger.debug({ err: error }, 'the registered nodes could not be read'),
+      )
+      this.#reading = { sinceMs: performance.now(), done }
+    }
+    return this.#reading.done
+  }
+}
+
+const problemOf = ({ name, message }: Error): string =>
+  name === 'UnsupportedProtocolError' ? 'it runs an older version, or is still starting' : message
+
+const byHost = (a: NamedNode, b: NamedNode): number =>
+  a.host.localeCompare(b.host, 'en', { numeric: true }) || a.nodeId.localeCompare(b.nodeId)
+
+const encode = (value: unknown): Buffer => Buffer.from(JSON.stringify(value))
+const decode = (bytes: Uint8Array): unknown => JSON.parse(Buffer.from(bytes).toString())

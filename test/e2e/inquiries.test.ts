@@ -1,0 +1,217 @@
+/** What operators ask of all nodes at once. The tests share one cluster, and the last ones break it. */
+import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
+import { hostname } from 'node:os'
+import { join } from 'node:path'
+import { after, before, test } from 'node:test'
+import type { TraceLine } from '../../src/shared/trace/lines.ts'
+import { bytes } from '../support/bytes.ts'
+import { TestCluster } from '../support/cluster.ts'
+import { ConsoleClient } from '../support/console/console-client.ts'
+import { GrpcClient } from '../support/grpc-client.ts'
+import { credentialsOf, iamClient } from '../support/iam-client.ts'
+import { mc, Program, withoutMc } from '../support/minio-clients.ts'
+import type { NodeProcess } from '../support/node-process.ts'
+import { type RawAnswer, rawRequest, type SignedRequest, signedRequest } from '../support/raw-http.ts'
+import { type Credentials, presign, s3Path, sha256Hex, sign } from '../support/sigv4.ts'
+import { until } from '../support/until.ts'
+
+const MAIN = join(import.meta.dirname, '../../src/main/cli/main.ts')
+const TRACE = '/minio/admin/v3/trace'
+const ESCAPING_KEY = 'red\x1b[31m\u009b\nline'
+
+let cluster: TestCluster
+let first: NodeProcess
+/** It has gateway threads. */
+let second: NodeProcess
+/** The administrator of another tenant. */
+let stranger: Credentials
+
+before(async () => {
+  cluster = await TestCluster.started({
+    nodes: 2,
+    envOf: (index) => (index === 1 ? { ANVIL_GATEWAY_THREADS: '2' } : {}),
+  })
+  ;[first, second] = cluster.nodes as [NodeProcess, NodeProcess]
+  for (const bucket of ['traced', 'other']) await send(first, 'PUT', `/${bucket}`)
+  await first.admin('tenant', 'create', '--name', 'shop')
+  const { accessKey, secretKey } = JSON.parse(
+    await first.admin('app', 'create', '--tenant', 'shop', '--name', 'boss', '--json'),
+  ) as Record<string, string>
+  stranger = { accessKeyId: accessKey!, secretAccessKey: secretKey! }
+  await first.admin('policy', 'grant', '--app', accessKey!, '--action', '*', '--resource', '*')
+})
+after(() => cluster?.dispose())
+
+const send = (
+  node: NodeProcess,
+  method: string,
+  path: string,
+  { as = node.credentials, ...more }: Partial<SignedRequest> & { as?: Credentials } = {},
+): Promise<RawAnswer> => signedRequest(node.port, as, { method, path, ...more })
+
+const untilPrinted = (program: Program, pattern: RegExp, meanwhile?: () => Promise<unknown>): Promise<unknown> =>
+  until(
+    `${pattern} is printed`,
+    async () => {
+      await meanwhile?.()
+      return pattern.test(program.printed)
+    },
+    { timeoutMs: 60_000, everyMs: 100, detail: () => program.printed },
+  )
+
+async function trace(...args: string[]): Promise<Program> {
+  const program = new Program(process.execPath, [MAIN, 'cluster', 'trace', ...args], first.env)
+  await untilPrinted(program, /tracing \d of 2 nodes/)
+  return program
+}
+
+const objectsIn = <T = TraceLine>({ printed }: Program): T[] =>
+  printed
+    .split('\n')
+    .slice(0, -1)
+    .filter((line) => line.startsWith('{'))
+    .map((line) => JSON.parse(line) as T)
+
+test('the trace has the requests of all nodes, threads and ports, with their times and without secrets', async () => {
+  const session = credentialsOf(await iamClient(first.endpoint, first.credentials)('GetSessionToken'))
+  const browser = new ConsoleClient(second)
+  const grpc = await new GrpcClient(second.env['GRPC_BIND_ADDR']!).signIn(second.credentials)
+  using json = await trace('--json')
+  using text = await trace('--host', second.env['GRPC_BIND_ADDR']!)
+
+  const key = bytes(32, 7)
+  const headers = {
+    'x-amz-server-side-encryption-customer-algorithm': 'AES256',
+    'x-amz-server-side-encryption-customer-key': key.toString('base64'),
+    'x-amz-server-side-encryption-customer-key-md5': createHash('md5').update(key).digest('base64'),
+  }
+  const query = { 'X-Amz-Security-Token': session.sessionToken!, versionId: 'null' }
+  const host = `127.0.0.1:${second.port}`
+  const url = presign({ method: 'GET', path: '/traced/large', query, headers: { host }, credentials: session }, 60)
+  await send(first, 'PUT', '/traced/large', { body: bytes(3_000_000) })
+  assert.ok((await rawRequest(second.port, { method: 'GET', path: url })).body.equals(bytes(3_000_000)))
+  await rawRequest(second.port, { method: 'GET', path: `/traced/${encodeURIComponent(url)}` })
+  await send(first, 'PUT', '/traced/encrypted', { headers, body: bytes(10) })
+  await browser.signIn()
+  await browser.s3('PUT', '/traced/by-console', { body: 'text' })
+  await grpc.put({ bucket: 'traced', key: 'by-grpc' }, bytes(10))
+  grpc.close()
+  await send(second, 'GET', s3Path('traced', ESCAPING_KEY))
+  await untilPrinted(json, /"key":"red/)
+  await untilPrinted(
+    text,
+    / 404 NoSuchKey {2}GetObject traced\/red\\x1b\[31m\\x9b\\x0aline {2}default\/first 127\.0\.0\.1 /,
+  )
+  await untilPrinted(json, /by-grpc/)
+
+  const lines = objectsIn(json)
+  const [put, get] = lines.filter((line) => line.key === 'large') as [TraceLine, TraceLine]
+  const common = { host: hostname(), tenant: 'default', user: 'first', status: 200, client: '127.0.0.1' }
+  assert.partialDeepStrictEqual(put, { ...common, operation: 'PutObject', receivedBytes: 3_000_000 })
+  assert.partialDeepStrictEqual(get, { ...common, operation: 'GetObject', query: 'versionId=null' })
+  assert.notEqual(put.nodeId, get.nodeId)
+  for (const { spent, durationMs } of [put, get]) {
+    const { metadataMs, receiveMs, storageMs, sendMs } = spent!
+    assert.ok(metadataMs > 0 && storageMs > 0, JSON.stringify(spent))
+    assert.ok(Math.abs(metadataMs + receiveMs + storageMs + sendMs - durationMs) < 0.01)
+  }
+  for (const name of ['by-console', 'by-grpc'])
+    assert.partialDeepStrictEqual(
+      lines.filter((line) => line.key === name),
+      [common],
+    )
+  assert.ok(lines.some((line) => line.key === ESCAPING_KEY))
+  const secrets = [
+    url.split('X-Amz-Signature=')[1]!,
+    session.sessionToken!.slice(0, 40),
+    session.sessionToken!.slice(-40),
+    key.toString('base64'),
+    browser.cookie.split('=')[1]!,
+    first.credentials.secretAccessKey,
+  ]
+  for (const { printed } of [json, text]) {
+    assert.doesNotMatch(printed, /[^\P{Cc}\n]/u)
+    for (const secret of secrets) assert.ok(![secret, encodeURIComponent(secret)].some((one) => printed.includes(one)))
+  }
+})
+
+test('each filter lets only its requests pass', async () => {
+  const [bucket, user, errors, slow] = await Promise.all([
+    trace('--json', '--bucket', 'other'),
+    trace('--json', '--user', 'shop/boss'),
+    trace('--json', '--errors', '--user', 'first'),
+    trace('--json', '--slower-than', '1h'),
+  ])
+  using programs = new DisposableStack()
+  for (const program of [bucket, user, errors, slow]) programs.use(program)
+  await send(second, 'PUT', '/traced/fine')
+  await send(second, 'GET', '/traced/absent')
+  await send(second, 'GET', '/traced/forbidden', { as: stranger })
+  await send(second, 'PUT', '/other/elsewhere')
+  for (const [program, key] of [
+    [bucket, 'elsewhere'],
+    [user, 'forbidden'],
+    [errors, 'absent'],
+  ] as const) {
+    await untilPrinted(program, new RegExp(`"key":"${key}".*\\n`))
+    assert.deepEqual(
+      objectsIn(program).map((line) => line.key),
+      [key],
+    )
+  }
+  assert.deepEqual(objectsIn(slow), [])
+})
+
+test('mc admin trace shows the requests of all nodes', { skip: withoutMc }, async () => {
+  using plain = mc(second, 'admin', 'trace', 'anvil')
+  using verbose = mc(first, 'admin', 'trace', '-v', '-e', 'anvil')
+  using json = mc(first, 'admin', 'trace', '--json', '--response-duration', '1.5us', 'anvil')
+  using slow = mc(first, 'admin', 'trace', '--response-duration', '1h30m', 'anvil')
+  const requests = async (): Promise<void> => {
+    await send(first, 'PUT', '/traced/fine')
+    await send(second, 'GET', s3Path('traced', ESCAPING_KEY))
+  }
+  await untilPrinted(plain, new RegExp(`\\[200 OK\\] s3.PutObject ${hostname()}/traced/fine +127.0.0.1 `), requests)
+  await untilPrinted(verbose, /\[REQUEST s3.GetObject\][^]*404 Not Found[^]*spent=metadata/, requests)
+  await untilPrinted(json, /"api":"s3.GetObject".*"statusCode":404.*"error":"NoSuchKey"/, requests)
+  assert.doesNotMatch(verbose.printed, /PutObject/)
+  assert.doesNotMatch(plain.printed + verbose.printed, /[^\P{Cc}\n]/u)
+  assert.equal(slow.printed, '')
+})
+
+test('only operators trace, and only as long as they are operators', async () => {
+  const refused = await send(first, 'GET', TRACE, { as: stranger })
+  assert.equal(refused.status, 403)
+  assert.match(refused.body.toString(), /Only operators may do this/)
+  assert.equal((await send(first, 'GET', TRACE, { query: { threshold: 'soon' } })).status, 400)
+
+  const iam = iamClient(first.endpoint, first.credentials)
+  const policy = { UserName: 'watcher', PolicyName: 'trace' }
+  const Statement = { Effect: 'Allow', Action: 'anvil:TakeTrace', Resource: '*' }
+  await iam('CreateUser', { UserName: 'watcher' })
+  await iam('PutUserPolicy', { ...policy, PolicyDocument: JSON.stringify({ Version: '2012-10-17', Statement }) })
+  const as = credentialsOf(await iam('CreateAccessKey', { UserName: 'watcher' }))
+  const { headers } = sign({
+    method: 'GET',
+    path: TRACE,
+    headers: { host: `127.0.0.1:${first.port}` },
+    payloadHash: sha256Hex(''),
+    credentials: as,
+  })
+  const stream = await fetch(`${first.endpoint}${TRACE}`, { headers, signal: AbortSignal.timeout(60_000) })
+  assert.equal(stream.status, 200)
+  await iam('DeleteUserPolicy', policy)
+  await send(first, 'PUT', '/traced/afterwards')
+  assert.doesNotMatch(await stream.text(), /afterwards/)
+})
+
+test('the trace says that a node is not heard, and hears it again after its restart', async () => {
+  using program = await trace()
+  await second.stop()
+  await untilPrinted(program, new RegExp(`${hostname()} \\(node \\w{8}\\) is not heard: `))
+  await second.start()
+  await untilPrinted(program, /is heard from now on/)
+  await send(second, 'GET', '/traced/restarted')
+  await untilPrinted(program, /GetObject traced\/restarted/)
+})
