@@ -65,7 +65,7 @@ test('a question to a thread that is just ending gets an answer or an error', as
     {
       onFailure: assert.ifError,
       onChange: () => {},
-      main: { status: notAsked, takeTrace: notAsked, caller: notAsked, events: notAsked },
+      main: { status: notAsked, takeTrace: notAsked, report: notAsked, caller: notAsked, events: notAsked },
     },
   )
   let isClosed = false

@@ -1,24 +1,42 @@
 /** What operators ask of all nodes at once. The tests share one cluster, and the last ones break it. */
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
+import { readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import type { TraceLine } from '../../src/shared/trace/lines.ts'
+import { VERSION } from '../../src/main/node/version.ts'
 import { bytes } from '../support/bytes.ts'
 import { TestCluster } from '../support/cluster.ts'
 import { ConsoleClient } from '../support/console/console-client.ts'
 import { GrpcClient } from '../support/grpc-client.ts'
 import { credentialsOf, iamClient } from '../support/iam-client.ts'
 import { mc, Program, withoutMc } from '../support/minio-clients.ts'
-import type { NodeProcess } from '../support/node-process.ts'
+import { NodeProcess } from '../support/node-process.ts'
 import { type RawAnswer, rawRequest, type SignedRequest, signedRequest } from '../support/raw-http.ts'
 import { type Credentials, presign, s3Path, sha256Hex, sign } from '../support/sigv4.ts'
 import { until } from '../support/until.ts'
+import { runNow, status } from './status.ts'
 
 const MAIN = join(import.meta.dirname, '../../src/main/cli/main.ts')
 const TRACE = '/minio/admin/v3/trace'
 const ESCAPING_KEY = 'red\x1b[31m\u009b\nline'
+
+/** Every secret setting but ANVIL_JOIN, and variables that Anvil passes on or does not know. */
+const SECRETS = {
+  JWT_SECRET: 'hidden-jwt-secret-00000',
+  ANVIL_CLUSTER_SECRET: 'hidden-cluster-secret-0',
+  ANVIL_SECRET_ENCRYPTION_KEY: 'c7'.repeat(32),
+  ANVIL_BOOTSTRAP_USER_ACCESS_KEY: 'application',
+  ANVIL_BOOTSTRAP_USER_SECRET_KEY: 'hidden-user-secret',
+  ANVIL_BOOTSTRAP_USER_POLICY: '{"Statement":{"Effect":"Deny","Action":"s3:*","Resource":"*"}}',
+  ANVIL_NOTIFY_TARGETS: 'hook=http://hidden-token@127.0.0.1:1/hidden-path?key=hidden-query',
+  ANVIL_OIDC_CLIENTS: 'https://client:hidden-client-secret@127.0.0.1:1/realm',
+  OTEL_EXPORTER_OTLP_ENDPOINT: 'http://127.0.0.1:1/hidden-collector-path',
+  OTEL_EXPORTER_OTLP_HEADERS: 'authorization=hidden-collector-token',
+  ANVIL_UNKNOWN: 'hidden-unknown',
+}
 
 let cluster: TestCluster
 let first: NodeProcess
@@ -28,11 +46,16 @@ let second: NodeProcess
 let stranger: Credentials
 
 before(async () => {
-  cluster = await TestCluster.started({
-    nodes: 2,
-    envOf: (index) => (index === 1 ? { ANVIL_GATEWAY_THREADS: '2' } : {}),
-  })
-  ;[first, second] = cluster.nodes as [NodeProcess, NodeProcess]
+  // With `failoverHost`, the URLs of the databases have a password.
+  cluster = await TestCluster.created({ nodes: 2, env: SECRETS, failoverHost: '127.0.0.1' })
+  first = await cluster.add(['--init-cluster'])
+  second = await cluster.prepare([], { ANVIL_GATEWAY_THREADS: '2', OTEL_SDK_DISABLED: 'true' })
+  for (const name of ['JWT_SECRET', 'REGIONAL_DATABASE_URL']) {
+    writeFileSync((second.env[`${name}_FILE`] = join(second.dir, name)), second.env[name]!)
+    delete second.env[name]
+  }
+  await second.start()
+  await cluster.untilWhole()
   for (const bucket of ['traced', 'other']) await send(first, 'PUT', `/${bucket}`)
   await first.admin('tenant', 'create', '--name', 'shop')
   const { accessKey, secretKey } = JSON.parse(
@@ -206,6 +229,66 @@ test('only operators trace, and only as long as they are operators', async () =>
   assert.doesNotMatch(await stream.text(), /afterwards/)
 })
 
+interface Report {
+  missing: string[]
+  status: { nodes: unknown[]; metadata: { regional: { state: string } } }
+  events: { kind: string }[] | null
+  nodes: { host: string; versions: { anvil: string }; settings: Record<string, string>; metrics: string[] }[]
+  silentNodes: { host: string }[]
+}
+
+/** Writes a report, and searches it for every secret of the deployment. */
+async function report(name: string, ...args: string[]): Promise<Report> {
+  const { code, stdout, stderr } = await first.anvil('cluster', 'report', name, ...args)
+  assert.equal(code, 0, stderr)
+  const file = join(first.dir, name)
+  assert.equal(statSync(file).mode & 0o777, 0o600)
+  const text = readFileSync(file, 'utf8')
+  const password = /:([^:/]+)@/.exec(first.env['GLOBAL_DATABASE_URL']!)![1]!
+  const keys = [SECRETS.ANVIL_SECRET_ENCRYPTION_KEY, first.credentials.secretAccessKey, stranger.secretAccessKey]
+  for (const secret of ['hidden-', password, ...keys]) {
+    const forms = [secret, Buffer.from(secret).toString('hex'), Buffer.from(secret).toString('base64').slice(0, 8)]
+    for (const form of forms) assert.ok(!(text + stdout + stderr).includes(form), `the report has ${form}`)
+  }
+  assert.doesNotMatch(text, /"type": "Buffer"/)
+  return JSON.parse(text) as Report
+}
+
+test('a report covers all nodes, has no secret, and replaces no file', async () => {
+  // The errors of a target that cannot be reached get into the report.
+  const queue = '<Queue>arn:aws:sqs:us-east-1::hook</Queue><Event>s3:ObjectCreated:*</Event>'
+  const body = Buffer.from(
+    `<NotificationConfiguration><QueueConfiguration>${queue}</QueueConfiguration></NotificationConfiguration>`,
+  )
+  const headers = { 'x-amz-skip-destination-validation': 'true' }
+  assert.equal((await send(first, 'PUT', '/other', { query: { notification: '' }, headers, body })).status, 200)
+  await send(first, 'PUT', '/other/announced')
+  await until(
+    'a notification has failed',
+    async () => {
+      await Promise.all(cluster.nodes.map(runNow))
+      return /did not answer/.test(JSON.stringify(await Promise.all(cluster.nodes.map(status))))
+    },
+    { timeoutMs: 60_000, everyMs: 250 },
+  )
+
+  const { missing, nodes, events, ...whole } = await report('whole.json', '--host', second.env['GRPC_BIND_ADDR']!)
+  assert.deepEqual([missing, nodes.length, whole.status.nodes.length], [[], 2, 2])
+  assert.ok(events!.some(({ kind }) => kind === 'node-started'))
+  for (const { host, versions, settings, metrics } of nodes) {
+    assert.deepEqual([host, versions.anvil], [hostname(), VERSION])
+    assert.partialDeepStrictEqual(settings, { REGION: 'us-east-1', JWT_SECRET: '(secret)' })
+    assert.ok(metrics.some((line) => line.startsWith('anvil_')))
+  }
+
+  symlinkSync('nowhere.json', join(first.dir, 'link.json'))
+  for (const name of ['whole.json', 'link.json']) {
+    const { code, stderr } = await first.anvil('cluster', 'report', name)
+    assert.equal(code, 1)
+    assert.match(stderr, /it exists already/)
+  }
+})
+
 test('the trace says that a node is not heard, and hears it again after its restart', async () => {
   using program = await trace()
   await second.stop()
@@ -214,4 +297,33 @@ test('the trace says that a node is not heard, and hears it again after its rest
   await untilPrinted(program, /is heard from now on/)
   await send(second, 'GET', '/traced/restarted')
   await untilPrinted(program, /GetObject traced\/restarted/)
+})
+
+test('in an incident, a report has what can be had, and names the rest', async () => {
+  await second.stop()
+  await cluster.postgres.kill9()
+  const { missing, nodes, events, silentNodes } = await report('incident.json')
+  assert.deepEqual([nodes.length, events, silentNodes.map(({ host }) => host)], [1, null, [hostname()]])
+  assert.ok(nodes[0]!.metrics.length > 0)
+  assert.match(missing.join('\n'), /^events: /m)
+
+  await first.kill()
+  const alone = await report('alone.json')
+  assert.partialDeepStrictEqual(alone, { settings: { REGION: 'us-east-1', GLOBAL_DATABASE_URL: '(secret)' } })
+  assert.match(alone.missing[0]!, /^the whole cluster: /)
+})
+
+test('a report has none of the secrets that a node has generated for itself', async (t) => {
+  const node = await NodeProcess.started({ drives: 3 })
+  t.after(() => node.dispose())
+  const { file } = JSON.parse((await node.anvil('cluster', 'report', '--json')).stdout) as { file: string }
+  const text = readFileSync(file, 'utf8')
+  const secrets = readdirSync(node.stateDir, { withFileTypes: true })
+    .filter((entry) => entry.isFile() && /secret|key|password/.test(entry.name))
+    .flatMap(({ name }) => readFileSync(join(node.stateDir, name), 'utf8').match(/[\w+/-]{32,}/g) ?? [])
+  assert.ok(secrets.length >= 3)
+  assert.deepEqual(
+    secrets.filter((secret) => text.includes(secret)),
+    [],
+  )
 })

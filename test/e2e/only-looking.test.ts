@@ -16,7 +16,12 @@ import { addModelCommands } from '../../src/main/cli/models/commands.ts'
 import { NodeProcess } from '../support/node-process.ts'
 import { beginImport, untilImported } from '../support/servers/other-stores.ts'
 
-const LOOKING = [...[...ONLY_LOOKING].map((command) => `admin ${command}`), 'cluster events', 'cluster status']
+const LOOKING = [
+  ...[...ONLY_LOOKING].map((command) => `admin ${command}`),
+  'cluster events',
+  'cluster report',
+  'cluster status',
+]
 /** Clients of S3: they open no database. */
 const FILES = [
   'copy',

@@ -89,6 +89,7 @@ const EXAMPLES: Record<string, string[]> = {
   tune: ['', '--workers 4,8,12 --gateway-threads 2,4 --sizes 1MiB', '--dir /mnt/scratch --json'],
   'cluster status': ['', '--watch', '--host http://10.0.0.2:50051'],
   'cluster trace': ['', '--bucket photos --errors', '--slower-than 200ms --json'],
+  'cluster report': ['', 'report.json --host http://10.0.0.2:50051'],
   'cluster events': ['--since 7d', '--follow --json'],
 }
 

@@ -27,7 +27,7 @@ export async function runNodeCommand({
   const token = join ?? planned.joinToken
   if (token !== null) await (await import('./join.ts')).joinUnlessMember(planned, token)
   requireNoLostDatabase(planned)
-  const { config, warnings, shared } = requireConfig({ mayGenerate: true })
+  const { config, warnings, shared, harmless } = requireConfig({ mayGenerate: true })
   // Import these modules only here, so that other commands do not have to load the Rust addon and the HTTP server.
   const [{ startNode, StartError }, { createLogger }, { reportUnhandledRejections }] = await Promise.all([
     import('../node/node.ts'),
@@ -50,6 +50,7 @@ export async function runNodeCommand({
       logger,
       signal: stopping,
       shared,
+      harmlessSettings: harmless,
       onWaiting: () => note(config.http.port),
     })
   } catch (error) {

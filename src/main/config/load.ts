@@ -14,10 +14,16 @@ export type Environment = Readonly<Record<string, string | undefined>>
 
 /**
  * `slips` are those of the warnings that a node's first start refuses (slips.ts). `shared` has the text of each setting
- * that is set and is the same on every node.
+ * that is set and is the same on every node. `harmless` has each setting that is set, without its secrets.
  */
 export type LoadedConfig =
-  | { config: Config; warnings: string[]; slips: string[]; shared: Record<string, string> }
+  | {
+      config: Config
+      warnings: string[]
+      slips: string[]
+      shared: Record<string, string>
+      harmless: Record<string, string>
+    }
   | { mistakes: ConfigMistake[] }
 
 const NOT_UTF8 =
@@ -35,6 +41,7 @@ export function loadConfig(env: Environment, facts: PlatformFacts, generated: Ge
   const slips: string[] = []
   const known = new Set<string>()
   const shared: Record<string, string> = {}
+  const harmless: Record<string, string> = {}
   const ownServers = namesServers(env)
 
   const read = <T>(variable: string, setting: Setting<T>): T => {
@@ -68,6 +75,7 @@ export function loadConfig(env: Environment, facts: PlatformFacts, generated: Ge
       return setting.unset
     }
     if (setting.shared) shared[variable] = text
+    harmless[variable] = setting.secret ? '(secret)' : withOriginsOnly(text)
     const result = setting.read(text)
     if ('value' in result && result.warning !== undefined) warnings.push(`${variable}: ${result.warning}`)
     const form = fromFile === null ? leftoverSyntax(env[variable]!, 'value' in result ? result.value : text) : null
@@ -85,7 +93,7 @@ export function loadConfig(env: Environment, facts: PlatformFacts, generated: Ge
   const config = readSettings(read, facts, generated)
   if (mistakes.length > 0) return { mistakes }
   for (const { line, isSlip } of unknownVariables(env, known)) (isSlip ? slips : warnings).push(line)
-  return { config, warnings: [...warnings, ...slips], slips, shared }
+  return { config, warnings: [...warnings, ...slips], slips, shared, harmless }
 }
 
 /**
@@ -101,6 +109,13 @@ export const mistakeLine = (mistake: ConfigMistake): string =>
 
 const slipLine = (variable: string, form: string, isSecret = false): string =>
   `${variable}: should be written ${form}${isSecret ? `. If the secret is meant so, use ${fileVariable(variable)}` : ''}`
+
+/** Cuts each URL in the text down to its scheme, host and port. Every other part may hold a token. */
+const withOriginsOnly = (text: string): string =>
+  text.replace(
+    /\b([a-z][a-z\d+]*:\/\/)(?:[^/\s]*@)?([^/?#,\s]*)([^,\s]*)/gi,
+    (_, scheme: string, host: string, rest: string) => `${scheme}${host}${rest.length > 1 ? '/…' : ''}`,
+  )
 
 function shown(text: string | null, secret = false): string {
   if (text === null) return 'not set'

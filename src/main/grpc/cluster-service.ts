@@ -18,7 +18,7 @@ export interface ClusterServiceOptions extends Authority {
   status: StatusSource
   metadata: MetadataPart<{ journal: 'list' }>
   /** The questions that go to all nodes. */
-  inquiries: { takeTrace: (request: TraceRequest) => Promise<TraceBatch> }
+  inquiries: { takeTrace: (request: TraceRequest) => Promise<TraceBatch>; report: () => Promise<object> }
   logger: Logger
   /** How often WatchStatus checks the status for changes. @default 1000 */
   everyMs?: number
@@ -50,6 +50,10 @@ export function clusterService({
       if (readerId === '' || readerId.length > MAX_READER_ID)
         throw new RpcError(code.INVALID_ARGUMENT, `reader_id must have 1 to ${MAX_READER_ID} characters`)
       return inquiries.takeTrace({ readerId, filter: filter ?? NO_FILTER })
+    }),
+    GetReport: unary(logger, async (call) => {
+      await authorize(call, authority)
+      return { json: JSON.stringify(await inquiries.report()) }
     }),
     // Report an error with `emit`, which sends it to the client as the gRPC status. Destroying the stream would send no
     // status.

@@ -37,7 +37,7 @@ const APP: Caller = {
 const NO_EVENTS = { journal: { list: () => Promise.resolve([]) } }
 
 const WITHOUT_OBJECTS = {
-  inquiries: { takeTrace: () => assert.fail('nobody traces') },
+  inquiries: { takeTrace: () => assert.fail('nobody traces'), report: () => assert.fail('nobody reports') },
   gateway: () => Promise.reject(new AnvilError('ShuttingDown', 'no objects')),
   trustedProxies: [],
   plaintextTokens: false,

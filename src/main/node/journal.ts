@@ -27,10 +27,13 @@ const BATCH_DELAY_MS = 200
  */
 const MAX_REMEMBERED_KEYS = 1000
 
+type Entry = Happening & { key: string; sinceMs: number }
+
 export class RegionJournal implements Journal {
   readonly #options: JournalOptions
   readonly #notedKeys = new Set<string>()
-  #waiting: (Happening & { key: string; sinceMs: number })[] = []
+  #waiting: Entry[] = []
+  #beingWritten: Entry[] = []
   #dropped = 0
   #timer: NodeJS.Timeout | null = null
   #writing: Promise<void> = Promise.resolve()
@@ -55,6 +58,16 @@ export class RegionJournal implements Journal {
     this.#schedule(BATCH_DELAY_MS)
   }
 
+  /** The entries that are not in the database yet. While it is down, these are the newest events. */
+  get unwritten(): (Happening & { timeMs: number })[] {
+    return [...this.#beingWritten, ...this.#waiting].map(({ kind, text, details, sinceMs }) => ({
+      timeMs: Math.round(Date.now() - (monotonicMs() - sinceMs)),
+      kind,
+      text,
+      details,
+    }))
+  }
+
   /** Writes the waiting entries, if the database is up. */
   async stop(): Promise<void> {
     this.#stopped = true
@@ -75,7 +88,7 @@ export class RegionJournal implements Journal {
 
   async #write(): Promise<void> {
     const { metadata, nodeId, logger } = this.#options
-    const entries = this.#waiting.splice(0)
+    const entries = (this.#beingWritten = this.#waiting.splice(0))
     if (entries.length === 0) return
     try {
       await metadata.journal.add(
@@ -88,6 +101,8 @@ export class RegionJournal implements Journal {
     } catch (error) {
       this.#waiting.unshift(...entries)
       logger.debug({ err: error, events: entries.length }, 'events could not be written, trying again')
+    } finally {
+      this.#beingWritten = []
     }
   }
 }

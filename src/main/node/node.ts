@@ -27,6 +27,8 @@ export interface NodeOptions {
   signal?: AbortSignal
   /** The settings that a host gets when it joins by a token of this node. */
   shared?: Readonly<Record<string, string>>
+  /** The settings that are set, without their secrets, for `anvil cluster report`. */
+  harmlessSettings?: Readonly<Record<string, string>>
   /** Called before the start waits for other nodes or their database. Commands can reach the node from then on. */
   onWaiting?(): void
 }

@@ -45,7 +45,7 @@ before(async () => {
     directory: harness.directory,
     status: () => assert.fail('nobody asks for the status'),
     metadata: { journal: { list: () => assert.fail('nobody asks for events') } },
-    inquiries: { takeTrace: () => assert.fail('nobody traces') },
+    inquiries: { takeTrace: () => assert.fail('nobody traces'), report: () => assert.fail('nobody reports') },
     gateway: () => Promise.resolve(harness.gateway),
   })
   token = await signed({})

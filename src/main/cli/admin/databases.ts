@@ -52,6 +52,7 @@ export function requireConfig({ isStopped = false, ...options }: ConfigRequest):
   warnings: string[]
   slips: string[]
   shared: Record<string, string>
+  harmless: Record<string, string>
   nodeRuns: boolean
 } {
   // Look for a running node to take settings from, unless this shell sets its own database URLs. Those URLs may belong

@@ -8,6 +8,7 @@ import { sinceOption } from '../admin/age.ts'
 import { clusterTable } from './table.ts'
 import { connect, type ConnectOptions, ownNode } from './connect.ts'
 import { addInviteCommand } from './invite.ts'
+import { addReportCommand } from './report.ts'
 import { addTraceCommand } from './trace.ts'
 import { askNode } from '../node-status.ts'
 import { endWithReader, printJson, printLine } from '../output.ts'
@@ -37,6 +38,7 @@ export function addClusterCommands(program: Command): void {
     .option('--tls-ca <file>', "certificates to trust beside the system's")
     .action(events)
   addTraceCommand(cluster)
+  addReportCommand(cluster)
   addInviteCommand(cluster)
 }
 

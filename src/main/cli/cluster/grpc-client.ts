@@ -8,6 +8,7 @@ import { AdminError } from '../../../shared/admin-error.ts'
 import type { TraceBatch, TraceRequest } from '../../../shared/trace/lines.ts'
 import type { ClusterStatus__Output } from '../../grpc/generated/anvil/v1/ClusterStatus.ts'
 import type { GetChallengeResponse__Output } from '../../grpc/generated/anvil/v1/GetChallengeResponse.ts'
+import type { GetReportResponse__Output } from '../../grpc/generated/anvil/v1/GetReportResponse.ts'
 import type { ListEventsResponse__Output } from '../../grpc/generated/anvil/v1/ListEventsResponse.ts'
 import type { Event__Output } from '../../grpc/generated/anvil/v1/Event.ts'
 import { AuthService, ClusterService } from '../../grpc/services.ts'
@@ -26,6 +27,8 @@ export interface ClusterClient {
   watch(): AsyncIterable<ClusterStatus__Output>
   /** @throws AdminError */
   takeTrace(request: TraceRequest, timeoutMs: number): Promise<TraceBatch>
+  /** @throws AdminError */
+  report(timeoutMs: number): Promise<unknown>
   close(): void
 }
 
@@ -54,6 +57,8 @@ export function clusterClient({
   const channelCredentials = secure ? credentials.createSsl(ca) : ChannelCredentials.createInsecure()
   const client = new ClusterService(target, channelCredentials, {
     'grpc.enable_http_proxy': isThisHost(target) ? 0 : 1,
+    // A report grows with the number of nodes.
+    'grpc.max_receive_message_length': -1,
   })
   // Make the two gRPC clients share one connection. Each token contains a random challenge from AuthService, and only
   // the node that issued the challenge accepts the token. So both clients must reach the same node.
@@ -96,6 +101,13 @@ export function clusterClient({
     async takeTrace(request, timeoutMs) {
       const metadata = await tokenFor(ClusterService.service.TakeTrace, timeoutMs)
       return answered((done) => client.takeTrace(request, metadata, { deadline: Date.now() + timeoutMs }, done))
+    },
+    async report(timeoutMs) {
+      const metadata = await tokenFor(ClusterService.service.GetReport, timeoutMs)
+      const { json } = await answered<GetReportResponse__Output>((done) =>
+        client.getReport({}, metadata, { deadline: Date.now() + timeoutMs }, done),
+      )
+      return JSON.parse(json) as unknown
     },
     async *watch() {
       let last = ''

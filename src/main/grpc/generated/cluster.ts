@@ -7,6 +7,8 @@ import type { Database as _anvil_v1_Database, Database__Output as _anvil_v1_Data
 import type { Drain as _anvil_v1_Drain, Drain__Output as _anvil_v1_Drain__Output } from './anvil/v1/Drain.ts';
 import type { Drive as _anvil_v1_Drive, Drive__Output as _anvil_v1_Drive__Output } from './anvil/v1/Drive.ts';
 import type { Event as _anvil_v1_Event, Event__Output as _anvil_v1_Event__Output } from './anvil/v1/Event.ts';
+import type { GetReportRequest as _anvil_v1_GetReportRequest, GetReportRequest__Output as _anvil_v1_GetReportRequest__Output } from './anvil/v1/GetReportRequest.ts';
+import type { GetReportResponse as _anvil_v1_GetReportResponse, GetReportResponse__Output as _anvil_v1_GetReportResponse__Output } from './anvil/v1/GetReportResponse.ts';
 import type { GetStatusRequest as _anvil_v1_GetStatusRequest, GetStatusRequest__Output as _anvil_v1_GetStatusRequest__Output } from './anvil/v1/GetStatusRequest.ts';
 import type { ListEventsRequest as _anvil_v1_ListEventsRequest, ListEventsRequest__Output as _anvil_v1_ListEventsRequest__Output } from './anvil/v1/ListEventsRequest.ts';
 import type { ListEventsResponse as _anvil_v1_ListEventsResponse, ListEventsResponse__Output as _anvil_v1_ListEventsResponse__Output } from './anvil/v1/ListEventsResponse.ts';
@@ -41,6 +43,8 @@ export interface ProtoGrpcType {
       Drain: MessageTypeDefinition<_anvil_v1_Drain, _anvil_v1_Drain__Output>
       Drive: MessageTypeDefinition<_anvil_v1_Drive, _anvil_v1_Drive__Output>
       Event: MessageTypeDefinition<_anvil_v1_Event, _anvil_v1_Event__Output>
+      GetReportRequest: MessageTypeDefinition<_anvil_v1_GetReportRequest, _anvil_v1_GetReportRequest__Output>
+      GetReportResponse: MessageTypeDefinition<_anvil_v1_GetReportResponse, _anvil_v1_GetReportResponse__Output>
       GetStatusRequest: MessageTypeDefinition<_anvil_v1_GetStatusRequest, _anvil_v1_GetStatusRequest__Output>
       ListEventsRequest: MessageTypeDefinition<_anvil_v1_ListEventsRequest, _anvil_v1_ListEventsRequest__Output>
       ListEventsResponse: MessageTypeDefinition<_anvil_v1_ListEventsResponse, _anvil_v1_ListEventsResponse__Output>

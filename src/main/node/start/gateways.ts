@@ -78,6 +78,7 @@ export async function createGateways(
   const main: MainThread = {
     status: () => host.status(),
     takeTrace: (request) => host.takeTrace(request),
+    report: () => state.inquiries!.report(),
     caller: (accessKey) => storage.directory.caller(accessKey),
     events: (...args) => storage.metadata.journal.list(...args),
   }

@@ -56,9 +56,10 @@ export async function openOperatorPorts(
   await traffic.start()
   const status = statusSource(node)
   node.state.status = status
-  node.state.inquiries = await offerInquiries(node)
+  const metrics = metricsSource(node)
+  node.state.inquiries = await offerInquiries(node, metrics)
   await openGrpc(config, node.grpc)
-  parts.add('metrics', await openMetrics(config, metricsSource(node), logger), (part) => part.close())
+  parts.add('metrics', await openMetrics(config, metrics, logger), (part) => part.close())
   const inviter = new Inviter({
     ...node.mirrorParts,
     deploymentId: node.databases.deploymentId,
@@ -165,6 +166,7 @@ function adminRoutes(node: NodeParts, status: OperatorPorts['status'], inviter: 
     'POST /removal/confirm': () => all((part) => part.confirmRemoval()),
     'GET /cluster': status,
     'POST /trace': (_: unknown, request: unknown) => node.state.inquiries!.takeTrace(request as TraceRequest),
+    'GET /report': () => node.state.inquiries!.report(),
     'GET /ready': () => ({ isReady: node.state.isServing && health.readiness().ok }),
     'POST /invitations': (_: unknown, wanted: unknown) => inviter.invite(wanted as Parameters<Inviter['invite']>[0]),
     'GET /events': (query: URLSearchParams) =>

@@ -27,6 +27,8 @@ import type { StartedParts } from './started-parts.ts'
 /** The context that every later step of a node's start receives. */
 export interface NodeProcess {
   config: Config
+  /** The settings that are set, without their secrets. */
+  harmlessSettings: Readonly<Record<string, string>>
   logger: Logger
   /** Aborting this signal cancels the start of the node while it is waiting for a database. */
   signal: AbortSignal | undefined
@@ -78,7 +80,11 @@ export interface NodeState {
  */
 export async function prepareProcess(
   config: Config,
-  { logger, signal }: { logger: Logger; signal?: AbortSignal },
+  {
+    logger,
+    signal,
+    harmlessSettings = {},
+  }: Pick<NodeProcess, 'logger'> & Partial<Pick<NodeProcess, 'signal' | 'harmlessSettings'>>,
   parts: StartedParts,
 ): Promise<NodeProcess> {
   mkdirSync(config.stateDir, { recursive: true })
@@ -110,6 +116,7 @@ export async function prepareProcess(
   }
   return {
     config,
+    harmlessSettings,
     logger,
     signal,
     parts,

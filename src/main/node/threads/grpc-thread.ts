@@ -46,7 +46,7 @@ answerMessages({
       connections: openFilesBudget(config).grpcConnections,
       logger: host.logger,
       status: onMainThread('status'),
-      inquiries: { takeTrace: onMainThread('takeTrace') },
+      inquiries: { takeTrace: onMainThread('takeTrace'), report: onMainThread('report') },
       directory: { caller: onMainThread('caller') },
       metadata: { journal: { list: onMainThread('events') } },
       gateway: () =>

@@ -47,6 +47,7 @@ export interface GatewayReport {
 export interface MainThread {
   status: () => Promise<RegionStatus>
   takeTrace: (request: TraceRequest) => Promise<TraceBatch>
+  report: () => Promise<object>
   caller: Directory['caller']
   events: ObjectMetadata['journal']['list']
 }

@@ -3,6 +3,8 @@
 import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
 import type { ClusterStatus as _anvil_v1_ClusterStatus, ClusterStatus__Output as _anvil_v1_ClusterStatus__Output } from '../../anvil/v1/ClusterStatus.ts';
+import type { GetReportRequest as _anvil_v1_GetReportRequest, GetReportRequest__Output as _anvil_v1_GetReportRequest__Output } from '../../anvil/v1/GetReportRequest.ts';
+import type { GetReportResponse as _anvil_v1_GetReportResponse, GetReportResponse__Output as _anvil_v1_GetReportResponse__Output } from '../../anvil/v1/GetReportResponse.ts';
 import type { GetStatusRequest as _anvil_v1_GetStatusRequest, GetStatusRequest__Output as _anvil_v1_GetStatusRequest__Output } from '../../anvil/v1/GetStatusRequest.ts';
 import type { ListEventsRequest as _anvil_v1_ListEventsRequest, ListEventsRequest__Output as _anvil_v1_ListEventsRequest__Output } from '../../anvil/v1/ListEventsRequest.ts';
 import type { ListEventsResponse as _anvil_v1_ListEventsResponse, ListEventsResponse__Output as _anvil_v1_ListEventsResponse__Output } from '../../anvil/v1/ListEventsResponse.ts';
@@ -14,6 +16,21 @@ import type { WatchStatusRequest as _anvil_v1_WatchStatusRequest, WatchStatusReq
  * The state of the cluster of one region. Administrators only.
  */
 export interface ClusterServiceClient extends grpc.Client {
+  /**
+   * What `anvil cluster report` writes. It may take ten seconds, and be larger than the 4 MB that gRPC clients accept by default.
+   */
+  GetReport(argument: _anvil_v1_GetReportRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_anvil_v1_GetReportResponse__Output>): grpc.ClientUnaryCall;
+  GetReport(argument: _anvil_v1_GetReportRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_anvil_v1_GetReportResponse__Output>): grpc.ClientUnaryCall;
+  GetReport(argument: _anvil_v1_GetReportRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_anvil_v1_GetReportResponse__Output>): grpc.ClientUnaryCall;
+  GetReport(argument: _anvil_v1_GetReportRequest, callback: grpc.requestCallback<_anvil_v1_GetReportResponse__Output>): grpc.ClientUnaryCall;
+  /**
+   * What `anvil cluster report` writes. It may take ten seconds, and be larger than the 4 MB that gRPC clients accept by default.
+   */
+  getReport(argument: _anvil_v1_GetReportRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_anvil_v1_GetReportResponse__Output>): grpc.ClientUnaryCall;
+  getReport(argument: _anvil_v1_GetReportRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_anvil_v1_GetReportResponse__Output>): grpc.ClientUnaryCall;
+  getReport(argument: _anvil_v1_GetReportRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_anvil_v1_GetReportResponse__Output>): grpc.ClientUnaryCall;
+  getReport(argument: _anvil_v1_GetReportRequest, callback: grpc.requestCallback<_anvil_v1_GetReportResponse__Output>): grpc.ClientUnaryCall;
+
   GetStatus(argument: _anvil_v1_GetStatusRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_anvil_v1_ClusterStatus__Output>): grpc.ClientUnaryCall;
   GetStatus(argument: _anvil_v1_GetStatusRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_anvil_v1_ClusterStatus__Output>): grpc.ClientUnaryCall;
   GetStatus(argument: _anvil_v1_GetStatusRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_anvil_v1_ClusterStatus__Output>): grpc.ClientUnaryCall;
@@ -70,6 +87,11 @@ export interface ClusterServiceClient extends grpc.Client {
  * The state of the cluster of one region. Administrators only.
  */
 export interface ClusterServiceHandlers extends grpc.UntypedServiceImplementation {
+  /**
+   * What `anvil cluster report` writes. It may take ten seconds, and be larger than the 4 MB that gRPC clients accept by default.
+   */
+  GetReport: grpc.handleUnaryCall<_anvil_v1_GetReportRequest__Output, _anvil_v1_GetReportResponse>;
+
   GetStatus: grpc.handleUnaryCall<_anvil_v1_GetStatusRequest__Output, _anvil_v1_ClusterStatus>;
 
   /**
@@ -90,6 +112,7 @@ export interface ClusterServiceHandlers extends grpc.UntypedServiceImplementatio
 }
 
 export interface ClusterServiceDefinition extends grpc.ServiceDefinition {
+  GetReport: MethodDefinition<_anvil_v1_GetReportRequest, _anvil_v1_GetReportResponse, _anvil_v1_GetReportRequest__Output, _anvil_v1_GetReportResponse__Output>
   GetStatus: MethodDefinition<_anvil_v1_GetStatusRequest, _anvil_v1_ClusterStatus, _anvil_v1_GetStatusRequest__Output, _anvil_v1_ClusterStatus__Output>
   ListEvents: MethodDefinition<_anvil_v1_ListEventsRequest, _anvil_v1_ListEventsResponse, _anvil_v1_ListEventsRequest__Output, _anvil_v1_ListEventsResponse__Output>
   TakeTrace: MethodDefinition<_anvil_v1_TakeTraceRequest, _anvil_v1_TakeTraceResponse, _anvil_v1_TakeTraceRequest__Output, _anvil_v1_TakeTraceResponse__Output>

@@ -1,0 +1,8 @@
+// Original file: proto/anvil/v1/cluster.proto
+
+
+export interface GetReportRequest {
+}
+
+export interface GetReportRequest__Output {
+}
