@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import type { TraceLine } from '../../src/shared/trace/lines.ts'
 import { VERSION } from '../../src/main/node/version.ts'
+import { accessibilityFaults, launch, openConsole, signIn, withoutBrowser } from '../support/browser.ts'
 import { bytes } from '../support/bytes.ts'
 import { TestCluster } from '../support/cluster.ts'
 import { ConsoleClient } from '../support/console/console-client.ts'
@@ -274,7 +275,7 @@ test('a report covers all nodes, has no secret, and replaces no file', async () 
 
   const { missing, nodes, events, ...whole } = await report('whole.json', '--host', second.env['GRPC_BIND_ADDR']!)
   assert.deepEqual([missing, nodes.length, whole.status.nodes.length], [[], 2, 2])
-  assert.ok(events!.some(({ kind }) => kind === 'node-started'))
+  assert.ok(events!.some(({ kind }) => kind === 'node-joined'))
   for (const { host, versions, settings, metrics } of nodes) {
     assert.deepEqual([host, versions.anvil], [hostname(), VERSION])
     assert.partialDeepStrictEqual(settings, { REGION: 'us-east-1', JWT_SECRET: '(secret)' })
@@ -289,18 +290,44 @@ test('a report covers all nodes, has no secret, and replaces no file', async () 
   }
 })
 
+test(
+  'the Background page leads with the repair and the scrubbing of all nodes',
+  { skip: withoutBrowser },
+  async (t) => {
+    const browser = await launch()
+    t.after(() => browser.close())
+    const page = await openConsole(browser, first)
+    await signIn(page, first.credentials)
+    await page.goto('/operations/background')
+    await page.getByText('Nothing waits for repair').waitFor()
+    await page.getByText(/^The last full pass ended \d+ (s|min) ago/).waitFor()
+    assert.deepEqual(await page.getByRole('heading', { level: 2 }).allTextContents(), ['Repair', 'Scrubbing', 'Tasks'])
+    await page.getByText('Each drive', { exact: true }).click()
+    for (const { drives } of cluster.nodes)
+      await page.getByRole('cell', { name: `${hostname()}:${drives[0]}` }).waitFor()
+    assert.deepEqual(await accessibilityFaults(page), [])
+
+    await second.stop()
+    await page.reload()
+    await page.getByText('1 drive is not counted').waitFor()
+    await page.getByText(`${hostname()} does not answer: it has stopped.`).waitFor()
+  },
+)
+
 test('the trace says that a node is not heard, and hears it again after its restart', async () => {
+  if (second.running) await second.stop()
   using program = await trace()
-  await second.stop()
   await untilPrinted(program, new RegExp(`${hostname()} \\(node \\w{8}\\) is not heard: `))
   await second.start()
   await untilPrinted(program, /is heard from now on/)
   await send(second, 'GET', '/traced/restarted')
   await untilPrinted(program, /GetObject traced\/restarted/)
+  await second.stop()
+  await untilPrinted(program, /restarted[^]* is not heard: /)
 })
 
 test('in an incident, a report has what can be had, and names the rest', async () => {
-  await second.stop()
+  if (second.running) await second.stop()
   await cluster.postgres.kill9()
   const { missing, nodes, events, silentNodes } = await report('incident.json')
   assert.deepEqual([nodes.length, events, silentNodes.map(({ host }) => host)], [1, null, [hostname()]])

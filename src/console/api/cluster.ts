@@ -2,7 +2,7 @@
 import type { auditEntry } from '../../main/api/routes/audit.ts'
 import type { quotaLimits, bucketUsage, regions } from '../../main/api/routes/buckets.ts'
 import type { clusterStatus, event, step } from '../../main/api/routes/cluster.ts'
-import type { background, check, plan, rates } from '../../main/api/routes/operations.ts'
+import type { background, check, plan, rates, scrubbing } from '../../main/api/routes/operations.ts'
 import type { TypeOf } from '../../main/api/routes/schema.ts'
 import type { credentials, session } from '../../main/api/routes/session.ts'
 import { send } from './http.ts'
@@ -84,4 +84,5 @@ export type Region = TypeOf<typeof regions>[number]
 export type RebalancingPlan = TypeOf<typeof plan>
 export type Rates = TypeOf<typeof rates>
 export type Check = TypeOf<typeof check>
+export type Scrubbing = TypeOf<typeof scrubbing>
 export type Background = TypeOf<typeof background>

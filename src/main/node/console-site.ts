@@ -15,7 +15,7 @@ import type { OperatedRegion } from '../admin/region.ts'
 const FILES = fileURLToPath(new URL('../../../dist/console', import.meta.url))
 
 /** The functions from which the console gets its data about the region. */
-export interface ConsoleSources extends Pick<ClusterSource, 'traffic' | 'background' | 'invite'> {
+export interface ConsoleSources extends Pick<ClusterSource, 'traffic' | 'background' | 'scrubbing' | 'invite'> {
   status: StatusSource
   s3Port(): number
 }

@@ -120,6 +120,7 @@ async function serve(
       traffic: (afterMs) => traffic.after(afterMs),
       invite: (wanted) => inviter.invite(wanted),
       background: () => statusOfAll(further.work),
+      scrubbing: node.state.inquiries!.scrubbing,
       s3Port: () => port,
     })) ?? null
   await node.grpc.ask('serve', { type: 'serve' })

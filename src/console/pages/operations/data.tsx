@@ -70,13 +70,13 @@ function Progress({
 }
 
 function repairText({ objectsBelowFull, groupsUnreadable, repairWaitsFor }: ClusterStatus['redundancy']): string {
-  if (objectsBelowFull === 0) return 'All objects are complete.'
+  if (objectsBelowFull === 0) return 'All objects are complete. Nothing waits for repair.'
   const reading = groupsUnreadable > 0 ? 'Some of them cannot be read.' : 'All can still be read.'
   const repair = repairWaitsFor === '' ? 'The repair runs by itself.' : `The repair waits for ${repairWaitsFor}.`
   return `${count(objectsBelowFull, 'object is', 'objects are')} below full redundancy. ${reading} ${repair}`
 }
 
-function Repair({ state: { repair, redundancy, nodes } }: { state: ClusterStatus }): VNode {
+export function Repair({ state: { repair, redundancy, nodes } }: { state: ClusterStatus }): VNode {
   const gone = nodes.some(({ drives }) => drives.some(({ state }) => state === 'offline'))
   const repairNow = async (): Promise<void> => {
     const { nodes: hosts, drives } = await api<{ nodes: string[]; drives: string[] }>('POST', '/cluster/repair')

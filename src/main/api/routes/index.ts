@@ -25,7 +25,7 @@ import { bucketRoutes } from './buckets.ts'
 import { clusterRoutes, type clusterStatus } from './cluster.ts'
 import { commandLineRoutes } from './command-line.ts'
 import { openIdRoutes } from './openid.ts'
-import { operationRoutes } from './operations.ts'
+import { operationRoutes, type scrubbing } from './operations.ts'
 import { ownAccessRoutes } from './own-access.ts'
 import { isText, type TypeOf } from './schema.ts'
 import { sessionRoutes } from './session.ts'
@@ -56,6 +56,8 @@ export interface ClusterSource {
   invite(wanted: { validMs?: number; uses?: number }): Promise<Invitation>
   region: Omit<OperatedRegion, 'by'>
   background(): Pick<ReturnType<Maintenance['status']>, 'tasks' | 'removalPaused'>
+  /** Asks all nodes how far they have scrubbed their drives. */
+  scrubbing: () => Promise<TypeOf<typeof scrubbing>>
 }
 
 export const routes: Routes = {

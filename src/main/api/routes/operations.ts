@@ -105,6 +105,23 @@ export const background = object({
   }),
 })
 
+export const scrubbing = object({
+  periodMs: number('How long one pass over a drive is meant to take.'),
+  drives: list(
+    object({
+      host: text(),
+      driveId: text(),
+      path: text({ max: 4096 }),
+      bytes: number('What the drive holds.'),
+      scrubbedBytes: nullable(
+        number('What the running pass has verified, up to a minute ago. null between two passes.'),
+      ),
+      lastPassEndedMs: nullable(number('When the last full pass ended. null if none is known.')),
+    }),
+  ),
+  silentNodes: list(object({ nodeId: text(), host: text(), problem: text({ max: 100_000 }) })),
+})
+
 export const check = object({
   ended: flag(),
   cancelled: flag('It was stopped before everything was checked.'),
@@ -268,6 +285,13 @@ export const operationRoutes: Routes = {
     summary: 'End the running check',
     ...OPERATORS,
     run: (call) => regionOf(call).metadata.checks.cancel(),
+  }),
+  GetScrubbing: route({
+    at: 'GET /cluster/scrubbing',
+    summary: 'How far scrubbing is on each drive that works, and when its last full pass ended',
+    ...OPERATORS,
+    result: scrubbing,
+    run: ({ cluster }) => cluster.scrubbing(),
   }),
   GetBackground: route({
     at: 'GET /node/background',

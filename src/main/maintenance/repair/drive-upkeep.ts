@@ -4,6 +4,7 @@ import { MIB } from '../../../shared/limits.ts'
 import type { Native } from '../../../shared/native.ts'
 import { count, type BackgroundTask } from '../../tasks/background.ts'
 import { eachDrive } from '../each-drive.ts'
+import { readScrubState, saveScrubState } from './scrub-state.ts'
 
 export interface DriveUpkeepOptions {
   native: Native
@@ -23,6 +24,8 @@ const MARK_EVERY_MS = 60_000
 
 interface Place {
   cursor: string | null
+  /** What this pass has verified before the cursor. */
+  bytes: number
   /** When the next step is due. The steps are spaced so that reading the whole drive takes `periodMs`. */
   dueMs: number
   markedMs: number
@@ -41,7 +44,7 @@ export function scrubbing({ native, drives, periodMs }: ScrubOptions): Scrubbing
     idleMs: SCRUB_LOOK_MS,
     hurry() {
       hurried = new Set(drives())
-      for (const driveId of hurried) places.set(driveId, { cursor: null, dueMs: 0, markedMs: Date.now() })
+      for (const driveId of hurried) places.set(driveId, { cursor: null, bytes: 0, dueMs: 0, markedMs: Date.now() })
     },
     async round(progress) {
       const live = new Map(native.driveStats().map((stats) => [stats.driveId, stats.liveBytes]))
@@ -54,11 +57,14 @@ export function scrubbing({ native, drives, periodMs }: ScrubOptions): Scrubbing
         let place = places.get(driveId)
         if (place === undefined) {
           const cursor = native.driveMark(driveId, CURSOR_MARK)
-          places.set(driveId, (place = { cursor: cursor === '' ? null : cursor, dueMs: now, markedMs: now }))
+          const bytes = readScrubState(native, driveId).scrubbedBytes ?? 0
+          places.set(driveId, (place = { cursor: cursor === '' ? null : cursor, bytes, dueMs: now, markedMs: now }))
         }
         if (place.dueMs > now && !hurried.has(driveId)) return
         progress.now = `drive ${driveId}`
         const step = await native.scrub(driveId, place.cursor, SCRUB_STEP_BYTES)
+        const isFirstStep = place.cursor === null
+        place.bytes = (isFirstStep ? 0 : place.bytes) + step.bytes
         place.cursor = step.cursor
         const steps = Math.max(1, (live.get(driveId) ?? 0) / SCRUB_STEP_BYTES)
         place.dueMs = now + periodMs / steps
@@ -69,9 +75,14 @@ export function scrubbing({ native, drives, periodMs }: ScrubOptions): Scrubbing
           count(progress, 'passes')
           hurried.delete(driveId)
         }
-        if (step.cursor === null || now - place.markedMs > MARK_EVERY_MS) {
+        if (isFirstStep || step.cursor === null || now - place.markedMs > MARK_EVERY_MS) {
           place.markedMs = now
           await native.setDriveMark(driveId, CURSOR_MARK, step.cursor ?? '')
+          const state =
+            step.cursor === null
+              ? { scrubbedBytes: null, lastPassEndedMs: Date.now() }
+              : { ...readScrubState(native, driveId), scrubbedBytes: place.bytes }
+          await saveScrubState(native, driveId, state)
         }
       })
       return hurried.size > 0

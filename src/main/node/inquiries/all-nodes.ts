@@ -1,7 +1,7 @@
 /** Asks every node of the region the same question, and says which nodes do not answer and why. It needs no database. */
 import type { NodeId } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import { within } from '../../../shared/within.ts'
+import { within } from './within.ts'
 import type { Member } from '../../cluster/membership/contract.ts'
 import type { Transport } from '../../cluster/transport/contract.ts'
 import type { NodeRecord } from '../../metadata/contract.ts'

@@ -1,7 +1,9 @@
 /** A part of step 8 of a node's start: lets the node answer and ask the questions that go to all nodes. */
+import type { ClusterSource } from '../../api/routes/index.ts'
 import { statusOfAll } from '../background-work.ts'
 import { AllNodes } from '../inquiries/all-nodes.ts'
 import { offerReport, recentEvents, type Report, type ReportParts } from '../inquiries/report.ts'
+import { offerScrubbing } from '../inquiries/scrubbing.ts'
 import { software } from '../inquiries/software.ts'
 import { offerTrace, type TraceSource } from '../inquiries/trace.ts'
 import type { NodeParts } from './operator-ports.ts'
@@ -9,6 +11,7 @@ import type { NodeParts } from './operator-ports.ts'
 export interface Inquiries {
   takeTrace: TraceSource
   report: () => Promise<Report>
+  scrubbing: ClusterSource['scrubbing']
 }
 
 /** @param metrics returns the node's metrics in Prometheus' text format */
@@ -22,6 +25,7 @@ export async function offerInquiries(node: NodeParts, metrics: () => Promise<str
   })
   return {
     takeTrace: await offerTrace(nodes, node.tap, node.gateways),
+    scrubbing: await offerScrubbing(nodes, node.native, node.config.scrubPeriodMs),
     report: await offerReport(nodes, {
       node: reportOfNode(node, metrics),
       region: { status: () => node.state.status!(), events: () => recentEvents(node.storage.metadata) },
