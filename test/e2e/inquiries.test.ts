@@ -127,7 +127,7 @@ test('the trace has the requests of all nodes, threads and ports, with their tim
     text,
     / 404 NoSuchKey {2}GetObject traced\/red\\x1b\[31m\\x9b\\x0aline {2}default\/first 127\.0\.0\.1 /,
   )
-  await untilPrinted(json, /by-grpc/)
+  for (const name of [/by-grpc/, /by-console/, /"key":"encrypted/]) await untilPrinted(json, name)
 
   const lines = objectsIn(json)
   const [put, get] = lines.filter((line) => line.key === 'large') as [TraceLine, TraceLine]

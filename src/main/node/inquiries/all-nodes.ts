@@ -27,6 +27,9 @@ export interface Answers<Output> {
   silent: (NamedNode & { problem: string })[]
 }
 
+/** Makes the call to one node and waits for it, in a way of the caller's own. */
+type Wait = <Result>(nodeId: NodeId, call: () => Promise<Result>) => Promise<Result>
+
 /** What crosses the network, as JSON. */
 interface Answer<Output> {
   host: string
@@ -54,16 +57,15 @@ export class AllNodes {
     protocol: string,
     timeoutMs: number,
     handler: (input: Input) => Output | Promise<Output>,
-  ): Promise<(input: Input) => Promise<Answers<Output>>> {
+  ): Promise<(input: Input, wait?: Wait) => Promise<Answers<Output>>> {
     const { transport } = this.#options
     const own = async (input: Input): Promise<Answer<Output>> => ({ host: hostName(), output: await handler(input) })
     await transport.handle(protocol, async (_from, body) => encode(await own(decode(body) as Input)))
-    return (input) =>
-      this.#askAll(async (nodeId) =>
-        nodeId === transport.nodeId
-          ? within(timeoutMs, own(input))
-          : (decode(await transport.request(nodeId, protocol, encode(input), { timeoutMs })) as Answer<Output>),
-      )
+    const ask = async (nodeId: NodeId, input: Input): Promise<Answer<Output>> =>
+      nodeId === transport.nodeId
+        ? within(timeoutMs, own(input))
+        : (decode(await transport.request(nodeId, protocol, encode(input), { timeoutMs })) as Answer<Output>)
+    return (input, wait = (_, call) => call()) => this.#askAll((nodeId) => wait(nodeId, () => ask(nodeId, input)))
   }
 
   async #askAll<Output>(ask: (nodeId: NodeId) => Promise<Answer<Output>>): Promise<Answers<Output>> {

@@ -1,11 +1,14 @@
-/** Gathers the live trace: the lines of all threads of a node, and of all nodes of the region. It keeps no state. */
+/** Gathers the live trace: the lines of all threads of a node, and of all nodes of the region. */
 import type { TraceBatch, TraceLines, TraceRequest } from '../../../shared/trace/lines.ts'
 import { joinLines, type TraceTap } from '../../observability/trace-tap.ts'
 import type { Gateways } from '../threads/gateways.ts'
 import type { AllNodes } from './all-nodes.ts'
+import { LateAnswers } from './late-answers.ts'
 
 /** A node that does not answer delays the lines of the others by this time. */
-const TIMEOUT_MS = 2000
+const PATIENCE_MS = 2000
+/** Until then, a late answer comes with a later batch. */
+const TIMEOUT_MS = 15_000
 
 export type TraceSource = (request: TraceRequest) => Promise<TraceBatch>
 
@@ -23,8 +26,9 @@ export async function offerTrace(
       return { ...joinLines([own, ...(await gateways.takeTrace(request))]), isNew: own.isNew }
     },
   )
+  const late = new LateAnswers(PATIENCE_MS, 2 * TIMEOUT_MS)
   return async (request) => {
-    const { answered, silent } = await ask(request)
+    const { answered, silent } = await ask(request, (nodeId, call) => late.wait(`${nodeId} ${request.readerId}`, call))
     return {
       ...joinLines(
         answered.map(({ nodeId, host, output: { lines, dropped } }) => ({
