@@ -109,6 +109,12 @@ test('after an upgrade, leftovers are no damage, the total is true, and damage i
     INSERT INTO usage_changes (bucket_id, objects, bytes) SELECT ${bucket}, -1, -size FROM gone;
     DELETE FROM blobs WHERE blob_id = '${deleted!.blob}'`)
 
+  await node.sql(`
+    CREATE TABLE estimates (name text, whole int8);
+    CREATE FUNCTION note_estimate() RETURNS trigger LANGUAGE plpgsql AS
+      'BEGIN INSERT INTO estimates VALUES (NEW.name, NEW.whole); RETURN NEW; END';
+    CREATE TRIGGER note_estimate BEFORE UPDATE ON check_pieces FOR EACH ROW EXECUTE FUNCTION note_estimate()`)
+
   await t.test('leftovers alone end with 0', async () => {
     const { problems, leftovers, found, findings } = await fsck(node)
     assert.ok(leftovers > 0)
@@ -120,8 +126,12 @@ test('after an upgrade, leftovers are no damage, the total is true, and damage i
   })
 
   await t.test('the total leaves out the log of the database', async () => {
-    for (const piece of await node.sql<{ done: string; whole: string }>('SELECT done, whole FROM check_pieces'))
-      assert.equal(piece.whole, piece.done)
+    const estimates = await node.sql<{ whole: number; done: number }>(
+      'SELECT e.whole::int4, done::int4 FROM estimates AS e JOIN check_pieces USING (name) WHERE drive_id IS NOT NULL',
+    )
+    assert.ok(estimates.length > node.drives.length)
+    // The node writes and drops backups of its database meanwhile.
+    for (const { whole, done } of estimates) assert.ok(Math.abs(whole - done) <= 2, `about ${whole} for ${done}`)
   })
 
   await t.test('damage comes first, with its version', async () => {
