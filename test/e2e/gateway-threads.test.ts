@@ -68,7 +68,15 @@ test('a question to a thread that is just ending gets an answer or an error', as
     {
       onFailure: assert.ifError,
       onChange: () => {},
-      main: { status: notAsked, stopProbe: notAsked, mayStop: notAsked, caller: notAsked, events: notAsked },
+      main: {
+        status: notAsked,
+        stopProbe: notAsked,
+        mayStop: notAsked,
+        takeTrace: notAsked,
+        report: notAsked,
+        caller: notAsked,
+        events: notAsked,
+      },
     },
   )
   let isClosed = false

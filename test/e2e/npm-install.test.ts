@@ -155,7 +155,7 @@ test('a global upgrade from git keeps the data and the addon, and drops old file
   await run('rm src/dropped-later.ts *.tgz && npm pkg set version=99.0.0', checkout)
   await commit()
   await run('npm install --global "git+file://$PWD"', checkout)
-  assert.equal(await run('anvil --version', dir, bare), '99.0.0\n')
+  assert.match(await run('anvil --version', dir, bare), /^99\.0\.0(\+[\da-f]{8})?\n$/)
   assert.equal(fs.existsSync(dropped), false)
   await start(node)
   assert.equal(await run('anvil cat anvil://photos/first'), 'kept\n')
@@ -181,7 +181,7 @@ test('npm installs from git into a project, where npx runs Anvil', async () => {
 
 test('in a checkout, too, only a node needs compilers', async () => {
   movePackages(copyIn(projectCache), checkout)
-  assert.equal(await run('bin/anvil --version', checkout, bare), '99.0.0\n')
+  assert.match(await run('bin/anvil --version', checkout, bare), /^99\.0\.0(\+[\da-f]{8})?\n$/)
   for (const command of ['bin/anvil --init-cluster', 'npm run build']) {
     const { code, stderr } = await shell(command, checkout, { ...bare, PATH: await toolsWithNpm() })
     assert.equal(code, 1)

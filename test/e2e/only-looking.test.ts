@@ -16,7 +16,12 @@ import { addModelCommands } from '../../src/main/cli/models/commands.ts'
 import { NodeProcess } from '../support/node-process.ts'
 import { beginImport, untilImported } from '../support/servers/other-stores.ts'
 
-const LOOKING = [...[...ONLY_LOOKING].map((command) => `admin ${command}`), 'cluster events', 'cluster status']
+const LOOKING = [
+  ...[...ONLY_LOOKING].map((command) => `admin ${command}`),
+  'cluster events',
+  'cluster report',
+  'cluster status',
+]
 /** Clients of S3: they open no database. */
 const FILES = [
   'copy',
@@ -44,6 +49,8 @@ const FILES = [
 ]
 /** They write only to a bucket or a node of their own. */
 const MEASURING = ['bench', 'tune']
+/** It never ends. test/e2e/inquiries.test.ts runs it. */
+const ENDLESS = ['cluster trace']
 const CHANGING = [
   'admin app create',
   'admin app delete',
@@ -116,7 +123,10 @@ test('every command is in one of the lists', async () => {
     command.commands.length === 0
       ? [path.join(' ')]
       : command.commands.flatMap((one) => leaves(one, [...path, one.name()]))
-  assert.deepEqual(leaves(program, []).toSorted(), [...LOOKING, ...CHANGING, ...FILES, ...MEASURING].toSorted())
+  assert.deepEqual(
+    leaves(program, []).toSorted(),
+    [...LOOKING, ...CHANGING, ...FILES, ...MEASURING, ...ENDLESS].toSorted(),
+  )
 })
 
 test('without a deployment, commands that only look do not create one', async () => {

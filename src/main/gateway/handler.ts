@@ -33,6 +33,7 @@ import { withoutEmptyHeaders } from './request/empty-headers.ts'
 import { Query } from './request/query.ts'
 import { answerProbe, isProbe, type Probe } from './probes.ts'
 import type { Router } from './router.ts'
+import { timedAnswer } from './trace-line.ts'
 
 export interface HandlerComponents extends CallComponents {
   router: Router
@@ -266,7 +267,7 @@ export class RequestHandler {
 
   #send(request: ClientRequest, answer: Answer): MaybePromise<void> {
     if (request.logged !== null) request.answered = { atMs: this.#components.now(), objectBytes: objectBytesOf(answer) }
-    request.served.answer(answer)
+    request.served.answer(request.clock === null ? answer : timedAnswer(answer, request.clock))
     return answer.body.kind === 'late' ? endWorkAfter(request, answer.body.rest) : request.endWork()
   }
 

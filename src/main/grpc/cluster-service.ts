@@ -1,9 +1,10 @@
-/** ClusterService: the status of the cluster, once or as a stream, and its events. Only administrators may call it. */
-import type { ServerWritableStream } from '@grpc/grpc-js'
+/** ClusterService: the status of the cluster, once or as a stream, its events and its trace. It is for administrators. */
+import { type ServerWritableStream, status as code } from '@grpc/grpc-js'
 import type { Logger } from '../../shared/logger.ts'
+import type { TraceBatch, TraceRequest } from '../../shared/trace/lines.ts'
 import type { MetadataPart } from '../metadata/contract.ts'
 import { type Authority, authorize } from './caller.ts'
-import { toServiceError } from './errors.ts'
+import { RpcError, toServiceError } from './errors.ts'
 import { nextEvents } from './event-pages.ts'
 import type { ClusterServiceHandlers } from './generated/anvil/v1/ClusterService.ts'
 import type { ClusterStatus } from './generated/anvil/v1/ClusterStatus.ts'
@@ -19,15 +20,21 @@ export interface ClusterServiceOptions extends Authority {
   /** Answers whether the node with this name or id may be stopped. '' means the node that answers. */
   mayStop(node: string): Promise<MayStopResponse>
   metadata: MetadataPart<{ journal: 'list' }>
+  /** The questions that go to all nodes. */
+  inquiries: { takeTrace: (request: TraceRequest) => Promise<TraceBatch>; report: () => Promise<object> }
   logger: Logger
   /** How often WatchStatus checks the status for changes. @default 1000 */
   everyMs?: number
 }
 
+const MAX_READER_ID = 100
+const NO_FILTER = { bucket: '', user: '', errors: false, slowerThanMs: 0 }
+
 export function clusterService({
   status,
   mayStop,
   metadata,
+  inquiries,
   logger,
   everyMs = 1000,
   ...authority
@@ -44,6 +51,17 @@ export function clusterService({
     ListEvents: unary(logger, async (call) => {
       await authorize(call, authority)
       return { events: await nextEvents(metadata, call.request) }
+    }),
+    TakeTrace: unary(logger, async (call) => {
+      await authorize(call, authority)
+      const { readerId, filter } = call.request
+      if (readerId === '' || readerId.length > MAX_READER_ID)
+        throw new RpcError(code.INVALID_ARGUMENT, `reader_id must have 1 to ${MAX_READER_ID} characters`)
+      return inquiries.takeTrace({ readerId, filter: filter ?? NO_FILTER })
+    }),
+    GetReport: unary(logger, async (call) => {
+      await authorize(call, authority)
+      return { json: JSON.stringify(await inquiries.report()) }
     }),
     // Report an error with `emit`, which sends it to the client as the gRPC status. Destroying the stream would send no
     // status.

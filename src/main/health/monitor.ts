@@ -83,6 +83,10 @@ export class HealthMonitor {
     this.#timer = undefined
   }
 
+  get names(): Names {
+    return new Names(this.#reader.facts.nodes, this.#reader.facts.drives)
+  }
+
   /** The answers to the probes, as of the last `look`. */
   get probes(): Probes {
     return this.#probes ?? this.look()
@@ -100,7 +104,7 @@ export class HealthMonitor {
   now(): HealthNow {
     const facts = this.#facts()
     const findings = findingsOf(facts)
-    const names = new Names(facts.nodes, facts.drives)
+    const { names } = this
     return { facts, findings, names, verdict: verdictOf(findings, names) }
   }
 

@@ -5,7 +5,6 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
-import { VERSION } from '../../../src/main/node/version.ts'
 import { withClient } from '../../../src/main/postgres/connection.ts'
 import { runSqlFiles } from '../../support/servers/compose-postgres.ts'
 import { until } from '../../support/until.ts'
@@ -21,9 +20,6 @@ import type { Runtime } from './runtime.ts'
 const PATIENCE_MS = 120_000
 const BUILD_MS = 3_600_000
 const SOME = 100
-
-const versionOf = (checkout: string): string =>
-  (JSON.parse(readFileSync(path.join(checkout, 'package.json'), 'utf8')) as { version: string }).version
 
 export const upgrade = (runtime: Runtime): Scenario => ({
   title: `An upgrade: four nodes under load, one after the other (${runtime.name})`,
@@ -79,12 +75,9 @@ export const upgrade = (runtime: Runtime): Scenario => ({
         if (i === 0) await migrate(stage, runtime, node)
         await restart(node)
       })
-      if (i === 0 && versionOf(checkout!) !== VERSION) {
+      if (i === 0) {
         await step('the status names the nodes that are behind', async () => {
-          assert.match(
-            await anvil(node, 'cluster', 'status'),
-            new RegExp(`^3 of 4 nodes run an older version than ${VERSION}:`, 'm'),
-          )
+          assert.match(await anvil(node, 'cluster', 'status'), /versions-differ: [^]*runs on 3 nodes/)
         })
       }
       if (i === 0)

@@ -46,6 +46,7 @@ before(async () => {
     status: () => assert.fail('nobody asks for the status'),
     mayStop: () => assert.fail('nobody asks whether a node may stop'),
     metadata: { journal: { list: () => assert.fail('nobody asks for events') } },
+    inquiries: { takeTrace: () => assert.fail('nobody traces'), report: () => assert.fail('nobody reports') },
     gateway: () => Promise.resolve(harness.gateway),
   })
   token = await signed({})

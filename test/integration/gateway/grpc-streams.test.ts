@@ -54,6 +54,7 @@ before(async () => {
     status: () => assert.fail('nobody asks for the status'),
     mayStop: () => assert.fail('nobody asks whether a node may stop'),
     metadata: { journal: { list: () => assert.fail('nobody asks for events') } },
+    inquiries: { takeTrace: () => assert.fail('nobody traces'), report: () => assert.fail('nobody reports') },
     gateway: () => Promise.resolve(harness.gateway),
   })
   token = await makeBearerToken({ accessKey: ACCESS_KEY, secretKey: SECRET_KEY }, { seconds: 86_400 })

@@ -2,13 +2,13 @@
 import type { VNode } from 'preact'
 import { formatBytes } from '../../../shared/amounts.ts'
 import { missingNodesText, spaceParts, spaceSummary } from '../../../shared/text/space-parts.ts'
-import { type ClusterStatus, nodeName } from '../../api/cluster.ts'
+import { type ClusterStatus, shortened } from '../../api/cluster.ts'
 
-export function SpaceCard({ state: { space, nodes } }: { state: ClusterStatus }): VNode | null {
+export function SpaceCard({ state: { space } }: { state: ClusterStatus }): VNode | null {
   if (space === null || space === undefined) return null
   const parts = spaceParts(space, Date.now())
   const used = parts.reduce((sum, { bytes }) => sum + bytes, 0)
-  const missing = space.missingNodes.map((id) => nodeName(nodes.find((node) => node.id === id) ?? { id, addrs: [] }))
+  const missing = space.missingNodes.map(shortened)
   return (
     <section class="card" aria-label="Space">
       <div class="card-head">

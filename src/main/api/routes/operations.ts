@@ -6,6 +6,7 @@ import { beginDrain, cancelDrain, driveToDrain, type DrainTarget, nodeToDrain } 
 import { removeNode, repairNow, replaceDrive, takeDriveBack } from '../../admin/losses.ts'
 import { removeRateWindow, setRate, setRateWindow } from '../../admin/rates.ts'
 import { beginRebalancing, endRebalancing, planRebalancing } from '../../admin/rebalancing.ts'
+import { versionText } from '../../gateway/request/version-id.ts'
 import { Problem } from './problem.ts'
 import { type ApiCall, type Route, route, type Routes } from './route.ts'
 import { flag, integer, list, nullable, number, object, oneOf, optional, record, text } from './schema.ts'
@@ -104,6 +105,23 @@ export const background = object({
   }),
 })
 
+export const scrubbing = object({
+  periodMs: number('How long one pass over a drive is meant to take.'),
+  drives: list(
+    object({
+      host: text(),
+      driveId: text(),
+      path: text({ max: 4096 }),
+      bytes: number('What the drive holds.'),
+      scrubbedBytes: nullable(
+        number('What the running pass has verified, up to a minute ago. null between two passes.'),
+      ),
+      lastPassEndedMs: nullable(number('When the last full pass ended. null if none is known.')),
+    }),
+  ),
+  silentNodes: list(object({ nodeId: text(), host: text(), problem: text({ max: 100_000 }) })),
+})
+
 export const check = object({
   ended: flag(),
   cancelled: flag('It was stopped before everything was checked.'),
@@ -112,12 +130,15 @@ export const check = object({
   elapsedMs: number(),
   done: number('Shards and rows that were looked at.'),
   whole: number('About how many there are.'),
-  found: number(),
+  found: number('Problems and leftovers.'),
+  leftovers: number('Shards that no object needs, and that wait for their removal. They are no damage.'),
   findings: list(
     object({
       kind: text(),
       bucket: nullable(text()),
+      leftover: flag(),
       key: nullable(text({ max: 1024 })),
+      versions: list(object({ key: text({ max: 1024 }), versionId: text(), current: flag() })),
       text: text({ max: 100_000 }),
     }),
   ),
@@ -220,16 +241,24 @@ export const operationRoutes: Routes = {
       const { checks } = regionOf(call).metadata
       const last = await checks.progress()
       if (last === null) return null
-      const { ended, cancelled, repairs, deep, elapsedMs, done, whole, found } = last
+      const { ended, cancelled, repairs, deep, elapsedMs, done, whole, found, leftovers } = last
       const findings = await Promise.all(
-        (await checks.findings(SHOWN_FINDINGS)).map(async ({ kind, bucketId, key, text: said }) => ({
-          kind,
-          bucket: bucketId === null ? null : ((await call.directory.bucketWithId(bucketId))?.name ?? null),
-          key,
-          text: said,
-        })),
+        (await checks.findings(SHOWN_FINDINGS)).map(
+          async ({ kind, bucketId, key, versions, isLeftover, text: said }) => ({
+            kind,
+            leftover: isLeftover,
+            bucket: bucketId === null ? null : ((await call.directory.bucketWithId(bucketId))?.name ?? null),
+            key,
+            versions: versions.map((one) => ({
+              key: one.key,
+              versionId: versionText(one.versionId),
+              current: one.isCurrent,
+            })),
+            text: said,
+          }),
+        ),
       )
-      return { ended, cancelled, repairs, deep, elapsedMs, done, whole, found, findings }
+      return { ended, cancelled, repairs, deep, elapsedMs, done, whole, found, leftovers, findings }
     },
   }),
   BeginCheck: route({
@@ -256,6 +285,13 @@ export const operationRoutes: Routes = {
     summary: 'End the running check',
     ...OPERATORS,
     run: (call) => regionOf(call).metadata.checks.cancel(),
+  }),
+  GetScrubbing: route({
+    at: 'GET /cluster/scrubbing',
+    summary: 'How far scrubbing is on each drive that works, and when its last full pass ended',
+    ...OPERATORS,
+    result: scrubbing,
+    run: ({ cluster }) => cluster.scrubbing(),
   }),
   GetBackground: route({
     at: 'GET /node/background',

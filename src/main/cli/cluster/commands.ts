@@ -6,9 +6,11 @@ import type { Event__Output } from '../../grpc/generated/anvil/v1/Event.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
 import { sinceOption } from '../admin/age.ts'
 import { clusterTable } from './table.ts'
-import { connect, ownNode, type ConnectOptions } from './connection.ts'
+import { connect, type ConnectOptions, ownNode } from './connect.ts'
 import { addInviteCommand } from './invite.ts'
 import { addMayStopCommand } from './may-stop.ts'
+import { addReportCommand } from './report.ts'
+import { addTraceCommand } from './trace.ts'
 import { askNode } from '../node-status.ts'
 import { endWithReader, printJson, printLine } from '../output.ts'
 
@@ -37,6 +39,8 @@ export function addClusterCommands(program: Command): void {
     .option('--tls-ca <file>', "certificates to trust beside the system's")
     .action(events)
   addMayStopCommand(cluster)
+  addTraceCommand(cluster)
+  addReportCommand(cluster)
   addInviteCommand(cluster)
 }
 

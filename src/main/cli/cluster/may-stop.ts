@@ -7,7 +7,7 @@ import { durationOption } from '../admin/age.ts'
 import { EXIT_FAILURE, ExitError } from '../failure.ts'
 import { askNode } from '../node-status.ts'
 import { printJson, printLine, printNotice } from '../output.ts'
-import { connect, ownNode, type ConnectOptions } from './connection.ts'
+import { connect, ownNode, type ConnectOptions } from './connect.ts'
 
 interface MayStopOptions extends ConnectOptions {
   /** In milliseconds, or true to wait without a limit. */

@@ -7,6 +7,8 @@ import type { Database as _anvil_v1_Database, Database__Output as _anvil_v1_Data
 import type { Drain as _anvil_v1_Drain, Drain__Output as _anvil_v1_Drain__Output } from './anvil/v1/Drain.ts';
 import type { Drive as _anvil_v1_Drive, Drive__Output as _anvil_v1_Drive__Output } from './anvil/v1/Drive.ts';
 import type { Event as _anvil_v1_Event, Event__Output as _anvil_v1_Event__Output } from './anvil/v1/Event.ts';
+import type { GetReportRequest as _anvil_v1_GetReportRequest, GetReportRequest__Output as _anvil_v1_GetReportRequest__Output } from './anvil/v1/GetReportRequest.ts';
+import type { GetReportResponse as _anvil_v1_GetReportResponse, GetReportResponse__Output as _anvil_v1_GetReportResponse__Output } from './anvil/v1/GetReportResponse.ts';
 import type { GetStatusRequest as _anvil_v1_GetStatusRequest, GetStatusRequest__Output as _anvil_v1_GetStatusRequest__Output } from './anvil/v1/GetStatusRequest.ts';
 import type { Health as _anvil_v1_Health, Health__Output as _anvil_v1_Health__Output } from './anvil/v1/Health.ts';
 import type { HealthCheck as _anvil_v1_HealthCheck, HealthCheck__Output as _anvil_v1_HealthCheck__Output } from './anvil/v1/HealthCheck.ts';
@@ -22,6 +24,12 @@ import type { Rebalancing as _anvil_v1_Rebalancing, Rebalancing__Output as _anvi
 import type { Redundancy as _anvil_v1_Redundancy, Redundancy__Output as _anvil_v1_Redundancy__Output } from './anvil/v1/Redundancy.ts';
 import type { Repair as _anvil_v1_Repair, Repair__Output as _anvil_v1_Repair__Output } from './anvil/v1/Repair.ts';
 import type { Space as _anvil_v1_Space, Space__Output as _anvil_v1_Space__Output } from './anvil/v1/Space.ts';
+import type { TakeTraceRequest as _anvil_v1_TakeTraceRequest, TakeTraceRequest__Output as _anvil_v1_TakeTraceRequest__Output } from './anvil/v1/TakeTraceRequest.ts';
+import type { TakeTraceResponse as _anvil_v1_TakeTraceResponse, TakeTraceResponse__Output as _anvil_v1_TakeTraceResponse__Output } from './anvil/v1/TakeTraceResponse.ts';
+import type { TimeSpent as _anvil_v1_TimeSpent, TimeSpent__Output as _anvil_v1_TimeSpent__Output } from './anvil/v1/TimeSpent.ts';
+import type { TraceFilter as _anvil_v1_TraceFilter, TraceFilter__Output as _anvil_v1_TraceFilter__Output } from './anvil/v1/TraceFilter.ts';
+import type { TraceLine as _anvil_v1_TraceLine, TraceLine__Output as _anvil_v1_TraceLine__Output } from './anvil/v1/TraceLine.ts';
+import type { TracedNode as _anvil_v1_TracedNode, TracedNode__Output as _anvil_v1_TracedNode__Output } from './anvil/v1/TracedNode.ts';
 import type { WatchStatusRequest as _anvil_v1_WatchStatusRequest, WatchStatusRequest__Output as _anvil_v1_WatchStatusRequest__Output } from './anvil/v1/WatchStatusRequest.ts';
 
 type SubtypeConstructor<Constructor extends new (...args: any) => any, Subtype> = {
@@ -40,6 +48,8 @@ export interface ProtoGrpcType {
       Drain: MessageTypeDefinition<_anvil_v1_Drain, _anvil_v1_Drain__Output>
       Drive: MessageTypeDefinition<_anvil_v1_Drive, _anvil_v1_Drive__Output>
       Event: MessageTypeDefinition<_anvil_v1_Event, _anvil_v1_Event__Output>
+      GetReportRequest: MessageTypeDefinition<_anvil_v1_GetReportRequest, _anvil_v1_GetReportRequest__Output>
+      GetReportResponse: MessageTypeDefinition<_anvil_v1_GetReportResponse, _anvil_v1_GetReportResponse__Output>
       GetStatusRequest: MessageTypeDefinition<_anvil_v1_GetStatusRequest, _anvil_v1_GetStatusRequest__Output>
       Health: MessageTypeDefinition<_anvil_v1_Health, _anvil_v1_Health__Output>
       HealthCheck: MessageTypeDefinition<_anvil_v1_HealthCheck, _anvil_v1_HealthCheck__Output>
@@ -55,6 +65,12 @@ export interface ProtoGrpcType {
       Redundancy: MessageTypeDefinition<_anvil_v1_Redundancy, _anvil_v1_Redundancy__Output>
       Repair: MessageTypeDefinition<_anvil_v1_Repair, _anvil_v1_Repair__Output>
       Space: MessageTypeDefinition<_anvil_v1_Space, _anvil_v1_Space__Output>
+      TakeTraceRequest: MessageTypeDefinition<_anvil_v1_TakeTraceRequest, _anvil_v1_TakeTraceRequest__Output>
+      TakeTraceResponse: MessageTypeDefinition<_anvil_v1_TakeTraceResponse, _anvil_v1_TakeTraceResponse__Output>
+      TimeSpent: MessageTypeDefinition<_anvil_v1_TimeSpent, _anvil_v1_TimeSpent__Output>
+      TraceFilter: MessageTypeDefinition<_anvil_v1_TraceFilter, _anvil_v1_TraceFilter__Output>
+      TraceLine: MessageTypeDefinition<_anvil_v1_TraceLine, _anvil_v1_TraceLine__Output>
+      TracedNode: MessageTypeDefinition<_anvil_v1_TracedNode, _anvil_v1_TracedNode__Output>
       WatchStatusRequest: MessageTypeDefinition<_anvil_v1_WatchStatusRequest, _anvil_v1_WatchStatusRequest__Output>
     }
   }

@@ -41,7 +41,7 @@ export interface NodeGateways {
 
 export async function createGateways(
   { config, logger, signal, parts, native, gate, state, view, fail }: NodeProcess,
-  { databases, tracer, storage, changed }: NodeStorage,
+  { databases, tracer, tap, storage, changed }: NodeStorage,
   { drives, peers }: NodeCluster,
   { health, stops }: NodeCondition,
 ): Promise<NodeGateways> {
@@ -50,6 +50,7 @@ export async function createGateways(
     native,
     logger,
     tracer,
+    tap,
     rates: rateLimitMemory(),
     gate,
     view,
@@ -58,6 +59,7 @@ export async function createGateways(
     // The status source exists before any port is open. Its answer has every field, although the generated gRPC type
     // marks them as optional.
     status: () => state.status!() as ReturnType<GatewayHost['status']>,
+    takeTrace: (request) => state.inquiries!.takeTrace(request),
   }
   const http =
     config.gatewayThreads > 0 && config.http.port === 0
@@ -76,6 +78,8 @@ export async function createGateways(
     status: () => host.status(),
     stopProbe: () => stops.probe(),
     mayStop: (name) => stops.ask(name),
+    takeTrace: (request) => host.takeTrace(request),
+    report: () => state.inquiries!.report(),
     caller: (accessKey) => storage.directory.caller(accessKey),
     events: (...args) => storage.metadata.journal.list(...args),
   }

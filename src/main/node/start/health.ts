@@ -104,7 +104,11 @@ function liveFacts(node: NodeProcess, storage: StorageRuntime, cluster: NodeClus
   }
 }
 
-function ownFacts({ native, state }: NodeProcess, { drives }: NodeCluster, lines: OwnFacts['lines']): Omit<OwnFacts, 'slowLinks'> {
+function ownFacts(
+  { native, state }: NodeProcess,
+  { drives }: NodeCluster,
+  lines: OwnFacts['lines'],
+): Omit<OwnFacts, 'slowLinks'> {
   const work = state.further?.work ?? new Map<number, never>()
   const problems = [...work.values()].map((part) => part.problems())
   return {

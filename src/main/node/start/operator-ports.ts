@@ -1,4 +1,5 @@
 /** Step 8 of a node's start: opens gRPC and the metrics port, and completes the routes of the admin socket. */
+import type { TraceRequest } from '../../../shared/trace/lines.ts'
 import { nextEvents } from '../../grpc/event-pages.ts'
 import { hasDatabase } from '../../health/probes.ts'
 import { Inviter } from '../../joining/inviter.ts'
@@ -16,6 +17,7 @@ import type { NodeBackground } from './background.ts'
 import type { NodeCluster } from './cluster.ts'
 import type { NodeGateways } from './gateways.ts'
 import type { NodeCondition } from './health.ts'
+import { offerInquiries } from './inquiries.ts'
 import type { NodeProcess } from './process.ts'
 import type { NodeStation } from './station.ts'
 import type { NodeStorage } from './storage.ts'
@@ -60,8 +62,10 @@ export async function openOperatorPorts(
   node.state.traffic = traffic
   const status = statusSource(node)
   node.state.status = status
+  const metrics = metricsSource(node)
+  node.state.inquiries = await offerInquiries(node, metrics)
   await openGrpc(config, node.grpc)
-  parts.add('metrics', await openMetrics(config, metricsSource(node), logger), (part) => part.close())
+  parts.add('metrics', await openMetrics(config, metrics, logger), (part) => part.close())
   const inviter = new Inviter({
     ...node.mirrorParts,
     deploymentId: node.databases.deploymentId,
@@ -96,7 +100,7 @@ function statusSource(node: NodeParts): OperatorPorts['status'] {
   })
   return async () => {
     const [rest, figures] = await Promise.all([status(), space.figures()])
-    const { names } = health.now()
+    const { names } = health
     return { ...rest, space: figures && { ...figures, missingNodes: figures.missingNodes.map((id) => names.node(id)) } }
   }
 }
@@ -180,6 +184,8 @@ function adminRoutes(node: NodeParts, status: OperatorPorts['status'], inviter: 
     'POST /run-now': () => all((part) => part.runNow()),
     'POST /removal/confirm': () => all((part) => part.confirmRemoval()),
     'GET /cluster': status,
+    'POST /trace': (_: unknown, request: unknown) => node.state.inquiries!.takeTrace(request as TraceRequest),
+    'GET /report': () => node.state.inquiries!.report(),
     'GET /ready': () => ({
       isReady: node.state.isServing && health.probes.ready.ok && hasDatabase(health.now().facts),
     }),

@@ -22,11 +22,14 @@ import { mendStateModes } from '../state-modes.ts'
 import type { Gateways } from '../threads/gateways.ts'
 import type { StatusSource } from '../../grpc/cluster-service.ts'
 import type { GatewayHost } from '../threads/runtime.ts'
+import type { Inquiries } from './inquiries.ts'
 import type { StartedParts } from './started-parts.ts'
 
 /** The context that every later step of a node's start receives. */
 export interface NodeProcess {
   config: Config
+  /** The settings that are set, without their secrets. */
+  harmlessSettings: Readonly<Record<string, string>>
   logger: Logger
   /** Aborting this signal cancels the start of the node while it is waiting for a database. */
   signal: AbortSignal | undefined
@@ -66,6 +69,7 @@ export interface NodeState {
   keyWatch: KeyWatch | null
   status: StatusSource | null
   traffic: RegionTraffic | null
+  inquiries: Inquiries | null
   /** True once the port for S3 is open. */
   isServing: boolean
   /** True once the node is stopping and takes no new requests. */
@@ -78,7 +82,11 @@ export interface NodeState {
  */
 export async function prepareProcess(
   config: Config,
-  { logger, signal }: { logger: Logger; signal?: AbortSignal },
+  {
+    logger,
+    signal,
+    harmlessSettings = {},
+  }: Pick<NodeProcess, 'logger'> & Partial<Pick<NodeProcess, 'signal' | 'harmlessSettings'>>,
   parts: StartedParts,
 ): Promise<NodeProcess> {
   mkdirSync(config.stateDir, { recursive: true })
@@ -105,11 +113,13 @@ export async function prepareProcess(
     keyWatch: null,
     status: null,
     traffic: null,
+    inquiries: null,
     isServing: false,
     draining: false,
   }
   return {
     config,
+    harmlessSettings,
     logger,
     signal,
     parts,

@@ -1,4 +1,4 @@
-/** Finds the node that an `anvil cluster` command asks. */
+/** How the `anvil cluster` commands reach a node: by its admin socket, or by gRPC. */
 import { existsSync } from 'node:fs'
 import { adminSocketPath } from '../../node/admin-socket-path.ts'
 import { requireConfig } from '../admin/databases.ts'
