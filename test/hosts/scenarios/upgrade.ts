@@ -3,8 +3,6 @@
  * serve each other's objects meanwhile, and an old one can still be started again. No request fails.
  */
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
-import path from 'node:path'
 import { withClient } from '../../../src/main/postgres/connection.ts'
 import { runSqlFiles } from '../../support/servers/compose-postgres.ts'
 import { until } from '../../support/until.ts'
