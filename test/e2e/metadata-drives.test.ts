@@ -58,6 +58,12 @@ const untilCopied = (without: readonly string[]) =>
     )
   })
 
+it('both status commands say how many drives hold the mirror', async () => {
+  await untilCopied([])
+  assert.match(await node.admin('status'), /in the embedded Postgres and on 3 drives/)
+  assert.match((await node.anvil('cluster', 'status')).stdout, /mirrored on 3 of this host's drives/)
+})
+
 it('a restart goes on with the backup that is there, also after a crash', async () => {
   const { backupMs } = (await status(node)).metadataCopies!
   node.killEverything()
