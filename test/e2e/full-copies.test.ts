@@ -90,7 +90,9 @@ it('they take three drives, are shown in the status, and survive the loss of two
     fullCopyStoredBytes: 3 * 64 * SMALL,
   })
   const line = /4(\.0)? MiB of small objects are full copies, which take 12(\.0)? MiB/
-  assert.match((await node.anvil('cluster', 'status')).stdout, line)
+  await until('the status has them', async () =>
+    /8(\.\d)? MiB +full copies/.test((await node.anvil('cluster', 'status')).stdout),
+  )
   assert.match(await node.admin('status'), line)
 
   const lose = async (paths: string[]): Promise<void> => {

@@ -106,7 +106,7 @@ function detailsOf(found: readonly Finding[], names: Names): string[] {
   const named = found.map(({ text, path, from }) =>
     path === undefined || from === undefined
       ? { text: names.inText(text), from }
-      : { text: text.replace(path, () => `${names.node(from)}:${path}`), from: undefined },
+      : { text: withHost(text, path, names.node(from)), from: undefined },
   )
   const lines = [...Map.groupBy(named, ({ text }) => text)].map(([text, same]) => {
     const hosts = same.flatMap(({ from }) => (from === undefined ? [] : [names.node(from)])).toSorted()
@@ -119,3 +119,9 @@ function detailsOf(found: readonly Finding[], names: Names): string[] {
 }
 
 const shellWord = (word: string): string => (/^[\w.:/#-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)
+
+/** Also in the commands that the text suggests, because they may be run on another host that has the same path. */
+const withHost = (text: string, path: string, host: string): string =>
+  text
+    .replace(`drive ${path}`, () => `drive ${host}:${path}`)
+    .replaceAll(`replace ${path}`, () => `replace ${host}:${path}`)

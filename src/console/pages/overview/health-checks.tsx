@@ -11,10 +11,12 @@ export function HealthChecks({ checks }: { checks: readonly HealthCheck[] }): VN
   return (
     <section class="card" aria-label="Health checks">
       {checks.map(({ name, severity, summary, details, atRisk, next }) => (
-        <div key={name} class={`setting health-check ${severity}`}>
+        <div key={name} class={`setting health-check is-${severity}`}>
           <Icon name={severity === 'notice' ? 'info' : 'warning'} />
           <div class="about">
-            <b>{summary}</b> <span class={`badge ${BADGES[severity] ?? ''}`}>{name}</span>
+            <div>
+              <b>{summary}</b> <span class={`badge ${BADGES[severity] ?? ''}`}>{name}</span>
+            </div>
             {details.map((line) => (
               <p key={line} class="found">
                 {withCode(shortened(line))}

@@ -17,15 +17,18 @@ interface PlotProps {
   times: readonly number[]
   lines: readonly [Line, Line]
   write: (value: number) => string
+  /** Whether the values are bytes, so that the axis has its marks at powers of two. */
+  isBinary?: boolean
 }
 
+const POWERS_OF_TWO = Array.from({ length: 50 }, (_, power) => 2 ** power)
 const HEIGHT_PX = 132
 const HOUR_SECONDS = 3600
 /** The shortest time that a plot shows. A new node would otherwise show an almost empty hour. */
 const LEAST_SECONDS = 600
 const sync = uPlot.sync('traffic')
 
-export function Plot({ title, times, lines, write }: PlotProps): VNode {
+export function Plot({ title, times, lines, write, isBinary = false }: PlotProps): VNode {
   const box = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot | null>(null)
   const [at, setAt] = useState<number | null>(null)
@@ -67,8 +70,9 @@ export function Plot({ title, times, lines, write }: PlotProps): VNode {
           },
           {
             ...axis,
-            size: 58,
+            size: 66,
             space: 34,
+            ...(isBinary ? { incrs: POWERS_OF_TWO } : {}),
             values: (_, splits) => splits.map((value) => (value === 0 ? '0' : write(value))),
           },
         ],

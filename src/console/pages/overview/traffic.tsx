@@ -66,6 +66,7 @@ export function Traffic(): VNode {
         title="Throughput"
         times={times}
         write={RATE}
+        isBinary
         lines={[
           { name: 'in', values: of(({ receivedBytes }) => receivedBytes / seconds) },
           { name: 'out', values: of(({ sentBytes }) => sentBytes / seconds) },

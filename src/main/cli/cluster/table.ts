@@ -61,10 +61,7 @@ export function clusterTable(status: ClusterStatus__Output, nowMs: number): stri
     ...(redundancy?.repairWaitsFor && redundancy.repairWaitsFor !== status.repair?.waitsFor
       ? [`            the repair waits for ${redundancy.repairWaitsFor}`]
       : []),
-    ...labelled('space', [
-      ...spaceLines(status.space, nowMs),
-      ...fullCopyLines(redundancy?.fullCopyBytes ?? 0, redundancy?.fullCopyStoredBytes ?? 0),
-    ]),
+    ...labelled('space', spaceLines(status.space, nowMs)),
     ...labelled('network', packetLines(status)),
     `databases   global ${database(metadata?.global)}, regional ${database(metadata?.regional)}`,
     ...protectionLines(metadata).map((line) => `            ${line}`),
