@@ -59,6 +59,7 @@ before(async () => {
     database: { archive_mode: 'on', archive_command: 'true' },
     envOf: (node) => ({ ANVIL_DATA_DIRS: [drive(node, 1), drive(node, 2)].join() }),
   })
+  await cluster.sql('SELECT pg_switch_wal()')
   address = `127.0.0.1:${await freePort()}`
   await startPrometheus(cluster.nodes.map(({ env }) => env['ANVIL_METRICS_BIND_ADDR']!))
 })
@@ -212,7 +213,8 @@ test(
       // these requests must fail, because the object cannot be read
       failing = setInterval(() => void get(1).catch(() => {}), 200)
     }).finally(() => clearInterval(failing))
-    await raises(['AnvilDatabaseAway', 'AnvilBackgroundFails'], () => cluster.postgres.kill9())
+    await raises(['AnvilBackgroundFails'], () => cluster.sql('ALTER TABLE database_verdict RENAME TO misplaced'))
+    await raises(['AnvilDatabaseAway'], () => cluster.postgres.kill9())
 
     assert.deepEqual(
       rules.filter((name) => !raised.has(name)),

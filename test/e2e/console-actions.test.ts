@@ -42,7 +42,7 @@ before(async () => {
   ;[node, browser] = await Promise.all([
     NodeProcess.started({
       drives: 4,
-      env: { ANVIL_ERASURE_CODE: '1+2', ANVIL_NOTIFY_TARGETS: 'orders=http://127.0.0.1:9' },
+      env: { ANVIL_HOST_NAME: 'vm1', ANVIL_ERASURE_CODE: '1+2', ANVIL_NOTIFY_TARGETS: 'orders=http://127.0.0.1:9' },
     }),
     launch(),
   ])
@@ -81,8 +81,8 @@ test('drives are emptied and used again', options, async () => {
 
   await page.reload() // shows the new state at once
   // No other drives can take the data of the whole host, so there is nothing to force.
-  await choose('Actions for 127.0.0.1', 'Empty all drives')
-  const dialog = await look('Empty 127.0.0.1?')
+  await choose('Actions for vm1', 'Empty all drives')
+  const dialog = await look('Empty vm1?')
   await click('Empty it', dialog)
   await dialog.getByRole('alert').getByText('at least two other drives must take new data').waitFor()
   await click('Cancel', dialog)
@@ -105,8 +105,8 @@ test('operators limit the speed, and even out the drives', options, async () => 
   await click('Add hours')
   await complete('Another limit for some hours', { From: '22:00', Until: '06:00' }, 'Save')
   assert.partialDeepStrictEqual(await root.get('/cluster/rates'), {
-    general: 1e6,
-    windows: [{ from: 1320, to: 360, rate: 1e8 }],
+    general: MIB,
+    windows: [{ from: 1320, to: 360, rate: 100 * MIB }],
   })
   await click('Remove 22:00 to 06:00')
   await until(
@@ -472,12 +472,12 @@ test(
     const away = node.drives.slice(1)
     await signIn(page, node.credentials)
     await page.goto('/overview')
-    await card('Warnings').getByText('are on one file system').waitFor()
+    await card('Health checks').getByText('are on one file system').waitFor()
     const { blocks, bsize } = fs.statfsSync(node.dir)
     const total = `of ${sizeText(blocks * bsize)}`
     await card('State').getByText(total).waitFor()
     for (const drive of away) fs.renameSync(drive, `${drive}.out`)
-    await card('State').getByRole('heading', { name: 'Some objects cannot be read' }).waitFor()
+    await card('State').getByRole('heading', { name: 'Objects cannot be read now' }).waitFor()
     await card('Redundancy')
       .getByText(/\d+ objects below full/)
       .waitFor()

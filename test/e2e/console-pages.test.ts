@@ -312,7 +312,7 @@ test('the page shows the first hundred buckets, and more on demand', options, as
     ),
   )
   await page.goto('/buckets')
-  await page.getByRole('row', { name: /docs.* kB/ }).waitFor()
+  await page.getByRole('row', { name: /docs.* (Ki)?B/ }).waitFor()
   assert.equal(await page.getByRole('row').count(), 101)
   await page.getByRole('button', { name: 'Show more' }).click()
   await page.getByRole('row', { name: /more-109/ }).waitFor()
@@ -334,7 +334,7 @@ async function tabTo(name: string): Promise<void> {
 test('the advice to start a second host offers an invitation', options, async () => {
   const { card, click, look } = consoleActions(() => page)
   await page.goto('/overview')
-  await click('Add a host', card('Warnings'))
+  await click('Add a host', card('Health checks'))
   const dialog = await look('Add a host')
   const [, token] = /^anvil --join (\S+)$/.exec((await dialog.getByLabel('Command', { exact: true }).textContent())!)!
   assert.ok((await dialog.getByLabel('Command for Docker').textContent())!.includes(`ANVIL_JOIN=${token} `))

@@ -281,7 +281,7 @@ test(
 
 test('operators see their hosts and drives', options, async () => {
   await page.goto('/overview')
-  await page.getByText('All drives are online').waitFor()
+  await page.getByText('All drives are on one host', { exact: true }).waitFor()
   assert.equal(
     await page
       .getByRole('region', { name: 'Hosts and drives' })

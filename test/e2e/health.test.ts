@@ -191,6 +191,8 @@ test('a node without its database leaves the balancer, but all nodes without it 
     for (const one of cluster.nodes) assert.equal(await statusOf(one.port, '/-/readyz'), 200)
   assert.match(await (await fetch(`${node.endpoint}/-/readyz`)).text(), /degraded.*the metadata database is away/)
   assert.equal(await statusOf(node.port, MAY_STOP), 412)
+  assert.equal((await clusterStatus(node)).redundancy!.singleNodeAtRisk, true, 'it claims nothing')
+  assert.match(await shown(node), /what may be lost is not known/)
 
   proxy.refusing = false
   await cluster.postgres.restart()

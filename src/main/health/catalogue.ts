@@ -143,9 +143,15 @@ export const CHECKS = {
   },
   'metadata-unprotected': {
     severity: 'warning',
-    summary: 'The metadata is protected less than it should be',
-    atRisk: 'without the metadata, no object can be read',
+    summary: 'The metadata has only one copy',
+    atRisk: 'if it is lost, no object can be read',
     next: 'give it a mirror or a standby (docs/operate/postgres.md). Until then: `anvil admin metadata export`',
+  },
+  'mirror-incomplete': {
+    severity: 'warning',
+    summary: 'The metadata mirror is incomplete',
+    atRisk: 'the metadata survives fewer losses than it should',
+    next: 'bring back the hosts and drives that are away. After a change, it mends itself: `anvil cluster status --watch`',
   },
   'drive-full': {
     severity: 'warning',

@@ -28,6 +28,8 @@ export interface Standing {
   canServe: boolean
   /** How many drives of the region it can read. */
   drives: number
+  /** How many databases it cannot reach, besides the region's first one. */
+  databasesAway: number
 }
 
 /** What a node tells the others through the database. Nodes of other versions read it, so fields are only added. */
@@ -55,6 +57,8 @@ export interface LiveFacts {
   databaseAway: string
   /** What protects the databases. null while the node starts. */
   protection: Verdicts | null
+  /** Whether the port for S3 is open. */
+  isServing: boolean
   isStopping: boolean
   addressFixedBy: string | null
   slowDrives: SlowParts['drives']
@@ -85,6 +89,9 @@ export interface HealthFacts extends LiveFacts, RegionFacts {
 }
 
 export const isInMaintenance = ({ maintenanceLeftMs }: NodeRecord): boolean => maintenanceLeftMs > 0
+
+/** Whether a drive may hold data. */
+export const isInUse = ({ state, drain }: DriveRecord): boolean => state === 'active' && drain?.state !== 'empty'
 
 export const refusesWrites = (code: PlacementPlan | null, refusesUnprotected: boolean): boolean =>
   code === null || (code.m === 0 && refusesUnprotected)

@@ -1,8 +1,8 @@
 /** Answers whether a host may be stopped now, without failed requests and without more risk than necessary. */
-import type { DriveId, NodeId } from '../../shared/ids.ts'
+import type { NodeId } from '../../shared/ids.ts'
 import type { MetadataPart } from '../metadata/contract.ts'
 import type { PlacementDrive, PlacementPlan } from '../placement/erasure-code.ts'
-import { isInMaintenance, refusesWrites, type HealthFacts } from './facts.ts'
+import { isInMaintenance, isInUse, refusesWrites, type HealthFacts } from './facts.ts'
 import { hasDatabase } from './probes.ts'
 
 export interface StopAnswer {
@@ -14,7 +14,12 @@ export interface StopAnswer {
 export interface StopOptions {
   metadata: MetadataPart<{ groups: 'withoutDrives'; nodes: 'databaseHost' }>
   codeOf(drives: readonly PlacementDrive[]): PlacementPlan | null
+  /** Returns those of these nodes that do not say that they serve. */
+  notServing(nodeIds: readonly NodeId[]): Promise<NodeId[]>
 }
+
+/** Nodes that have started within this time are asked whether they serve yet, but only so many of them. */
+const STARTING = { withinMs: 600_000, nodes: 32 }
 
 export const CANNOT_TELL: StopAnswer = {
   mayStop: false,
@@ -33,43 +38,57 @@ export async function mayStop(facts: HealthFacts, nodeId: NodeId, options: StopO
     return { mayStop: false, reasons: ['it is the only node: nothing is served while it is off'] }
 
   const unreached = new Set([...reports.values()].flatMap((report) => report.unreached))
-  const away = others
-    .filter((node) => isInMaintenance(node) || unreached.has(node.nodeId) || !facts.answers(node.nodeId))
-    .map((node) => node.nodeId)
-  const idsOf = (which: readonly NodeId[]): DriveId[] =>
-    drives.filter((drive) => which.includes(drive.nodeId)).map(({ driveId }) => driveId)
-  const absent = [...figure.absent.map(({ driveId }) => driveId), ...idsOf(away)]
-  const { leastSpare } = await metadata.groups.withoutDrives(idsOf([nodeId]), absent)
-  const left = facts.placeable.filter((drive) => drive.nodeId !== nodeId && !away.includes(drive.nodeId as NodeId))
+  const away = new Set(
+    others
+      .filter((node) => isInMaintenance(node) || unreached.has(node.nodeId) || !facts.answers(node.nodeId))
+      .map((node) => node.nodeId),
+  )
+  const awayDrives = drives.filter((drive) => away.has(drive.nodeId))
+  const { leastSpare } = await metadata.groups.withoutDrives(
+    drives.filter((drive) => drive.nodeId === nodeId).map(({ driveId }) => driveId),
+    [...figure.absent, ...awayDrives].map(({ driveId }) => driveId),
+  )
+  const left = facts.placeable.filter((drive) => drive.nodeId !== nodeId && !away.has(drive.nodeId as NodeId))
   const stopsWrites = left.length < facts.placeable.length && refusesWrites(codeOf(left), facts.refusesUnprotected)
   // Two shards on one host leave no spare in a healthy cluster, too. Waiting helps only if something is missing now.
-  const isWeakened = idsOf(away).some((id) => isNeeded(facts, id)) || figure.groups > 0 || figure.blobs > 0
+  const isWeakened = awayDrives.some(isInUse) || figure.groups > 0 || figure.blobs > 0
+  const starting = await options.notServing(recentlyStarted(facts).filter((one) => one !== nodeId && !away.has(one)))
 
   const obstacles = [
     leastSpare !== null && leastSpare < 0 ? 'objects could not be read without it' : '',
-    leastSpare === 0 && isWeakened ? 'objects lack shards already, and could spare none without it' : '',
+    leastSpare === 0 && isWeakened
+      ? 'objects could spare no shard without it and without what is away or not repaired yet'
+      : '',
     stopsWrites ? 'too few drives would be left for uploads' : '',
     metadataObstacle(facts, nodeId, await metadata.nodes.databaseHost(), away),
+    starting.length > 0 ? `still starting: ${starting.join(', ')}` : '',
   ].filter((text) => text !== '')
   if (obstacles.length === 0) return { mayStop: true, reasons: [costText(leastSpare)] }
-  const missing = away.length === 0 ? [] : [`away or in maintenance: ${away.join(', ')}`]
+  const missing = away.size === 0 ? [] : [`away or in maintenance: ${[...away].join(', ')}`]
   return { mayStop: false, reasons: [...obstacles, ...missing] }
 }
 
-const isNeeded = ({ drives }: HealthFacts, id: DriveId): boolean =>
-  drives.some(({ driveId, state, drain }) => driveId === id && state === 'active' && drain?.state !== 'empty')
+/** Nodes of earlier versions, which have no name, cannot be asked. */
+function recentlyStarted({ members, nodes }: HealthFacts): NodeId[] {
+  const named = new Set(nodes.filter(({ hostName }) => hostName !== '').map(({ nodeId }) => nodeId))
+  return members
+    .filter(({ nodeId, startedMs }) => named.has(nodeId) && Date.now() - startedMs < STARTING.withinMs)
+    .toSorted((a, b) => b.startedMs - a.startedMs)
+    .slice(0, STARTING.nodes)
+    .map(({ nodeId }) => nodeId)
+}
 
 function metadataObstacle(
   { protection }: HealthFacts,
   nodeId: NodeId,
   databaseHost: NodeId | null,
-  away: readonly NodeId[],
+  away: ReadonlySet<NodeId>,
 ): string {
   if (databaseHost === nodeId)
     return 'it runs the database, so all requests would wait. Run `anvil admin metadata hand-over` on another host first'
   const isNeededByMirror = Object.values(protection ?? {}).some(
     ({ receivers = [], hostsMayFail }) =>
-      receivers.includes(nodeId) && (hostsMayFail ?? 0) <= receivers.filter((one) => away.includes(one)).length,
+      receivers.includes(nodeId) && (hostsMayFail ?? 0) <= receivers.filter((one) => away.has(one)).length,
   )
   return isNeededByMirror ? 'the metadata mirror cannot spare it now' : ''
 }

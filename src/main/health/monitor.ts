@@ -7,10 +7,10 @@ import { callKind, type NodeCalls } from '../cluster/calls.ts'
 import { pauseAmong } from '../tasks/background.ts'
 import { kindOf, type CheckName } from './catalogue.ts'
 import { unreachedOf } from './checks/nodes.ts'
-import type { Finding, HealthFacts, LiveFacts, NodeReport } from './facts.ts'
+import type { Finding, HealthFacts, LiveFacts, NodeReport, Standing } from './facts.ts'
 import type { Redundancy } from './group-risks.ts'
 import { canServe, hasDatabase, probesOf, type Probes } from './probes.ts'
-import { Readiness, type DatabaseStanding } from './readiness.ts'
+import { Readiness, type PeerStanding } from './readiness.ts'
 import type { RegionRedundancy } from './redundancy-figure.ts'
 import { RegionReader, type RegionReaderOptions } from './region-reader.ts'
 import { findingsOf, verdictOf, type Verdict } from './verdict.ts'
@@ -33,7 +33,7 @@ export interface HealthNow {
   verdict: Verdict
 }
 
-const STANDING = callKind<null, DatabaseStanding>('health/standing', 1000)
+const STANDING = callKind<null, PeerStanding>('health/standing', 1000)
 /** How many peers a node without a database asks. */
 const ASKED_PEERS = 3
 
@@ -47,6 +47,8 @@ const FRESH_MS = 2000
 const REFRESH_TIMEOUT_MS = 5000
 /** A node that has just started, or is busy, may be silent for a moment. */
 const SILENT_MS = 3000
+/** Nodes notice the loss of the global or a further database at different times. All have noticed it after this time. */
+const NOTICED_BY_ALL_MS = 20_000
 const MAX_REPORTED = { findings: 40, unreached: 32 }
 
 export class HealthMonitor {
@@ -58,7 +60,8 @@ export class HealthMonitor {
   #exchanging: Promise<void> | null = null
   #readingData: Promise<void> | null = null
   #isAskingPeers = false
-  #exchanged = { ms: Number.NEGATIVE_INFINITY, spread: 0, report: '' }
+  #allDatabasesMs = monotonicMs()
+  #exchanged = { ms: Number.NEGATIVE_INFINITY, spread: 0, report: '', hasFailed: false }
   #dataReadMs = Number.NEGATIVE_INFINITY
   #probes: Probes | null = null
   #logged = new Set<CheckName>()
@@ -68,7 +71,9 @@ export class HealthMonitor {
     this.#reader = new RegionReader(options)
     options.calls.handle(STANDING, () => {
       if (this.#timer !== undefined) void this.#exchange()
-      return { answeredAgoMs: hasDatabase(this.#facts()) ? monotonicMs() - this.#reader.answeredMs : null }
+      const [facts, nowMs] = [this.#facts(), monotonicMs()]
+      const answeredAgoMs = hasDatabase(facts) ? nowMs - this.#reader.answeredMs : this.#readiness.heardAgoMs(nowMs)
+      return { answeredAgoMs, isServing: facts.isServing }
     })
   }
 
@@ -84,7 +89,7 @@ export class HealthMonitor {
   }
 
   get names(): Names {
-    return new Names(this.#reader.facts.nodes, this.#reader.facts.drives)
+    return new Names([...this.#reader.facts.nodes, ...this.#reader.removed], this.#reader.facts.drives)
   }
 
   /** The answers to the probes, as of the last `look`. */
@@ -97,7 +102,7 @@ export class HealthMonitor {
     const facts = this.#facts()
     const findings = findingsOf(facts)
     if (this.#timer !== undefined && !facts.isStopping) this.#log(findings)
-    return (this.#probes = probesOf(facts, findings, this.#readiness.givesWay && !canServe(facts)))
+    return (this.#probes = probesOf(facts, findings, this.#readiness.givesWay && !this.#standing(facts).canServe))
   }
 
   /** Runs the checks on what is known. It asks nobody. */
@@ -113,6 +118,12 @@ export class HealthMonitor {
     if (hasDatabase(this.#facts()))
       await Promise.race([this.#readAll(monotonicMs() - freshMs), sleep(REFRESH_TIMEOUT_MS, null, { ref: false })])
     return this.now()
+  }
+
+  /** Returns those of these nodes that do not say that they serve. */
+  async notServing(nodeIds: readonly NodeId[]): Promise<NodeId[]> {
+    const said = await this.#options.calls.callEach(nodeIds, STANDING, null)
+    return nodeIds.filter((nodeId) => said.get(nodeId)?.isServing !== true)
   }
 
   async #readAll(sinceMs: number): Promise<void> {
@@ -160,11 +171,12 @@ export class HealthMonitor {
     const facts = this.#facts()
     const nowMs = monotonicMs() + TICK_MS / 2
     const nodes = facts.nodes.length
-    this.#readiness.note(canServe(facts), monotonicMs())
+    if (standingOf(facts).databasesAway === 0) this.#allDatabasesMs = nowMs
+    this.#readiness.note(this.#standing(facts).canServe, monotonicMs())
     if (!hasDatabase(facts) && nodes > 1) void this.#askPeers(facts)
-    const { ms, spread, report } = this.#exchanged
+    const { ms, spread, report, hasFailed } = this.#exchanged
     const hasNews = summaryOf(reportOf(facts)) !== report
-    if (nowMs - ms >= Math.max(spread, hasNews ? 0 : exchangePauseMs(facts))) void this.#exchange()
+    if (hasFailed || nowMs - ms >= Math.max(spread, hasNews ? 0 : exchangePauseMs(facts))) void this.#exchange()
     const dataPauseMs = facts.isCurrent.figure ? DATA_MS[this.#options.isQuiet() ? 'quiet' : 'busy'] : 0
     if (hasDatabase(facts) && nowMs - this.#dataReadMs >= Math.max(spread, dataPauseMs)) void this.#readData()
   }
@@ -178,13 +190,18 @@ export class HealthMonitor {
     const own = reportOf(facts)
     // In a large cluster, each node asks less often, so that the load on the database stays the same.
     const spread = pauseAmong(facts.nodes.length, 0)
-    this.#exchanged = { ms: monotonicMs(), spread, report: summaryOf(own) }
-    if (!(await this.#reader.exchange(own, 2 * Math.max(spread, exchangePauseMs(facts)) + SILENT_MS))) return
+    this.#exchanged = { ms: monotonicMs(), spread, report: summaryOf(own), hasFailed: false }
+    const validMs = 2 * Math.max(spread, exchangePauseMs(facts)) + SILENT_MS
+    this.#exchanged.hasFailed = !(await this.#reader.exchange(own, validMs))
     const now = this.#facts()
-    if (hasDatabase(now))
-      this.#readiness.seeReports({ canServe: canServe(now), drives: now.reachable.length }, [
-        ...this.#reader.reports.values(),
-      ])
+    if (!this.#exchanged.hasFailed && hasDatabase(now))
+      this.#readiness.seeReports(this.#standing(now), [...this.#reader.reports.values()])
+  }
+
+  #standing(facts: HealthFacts): Standing {
+    const standing = standingOf(facts)
+    const isRecent = monotonicMs() - this.#allDatabasesMs < NOTICED_BY_ALL_MS
+    return isRecent ? { ...standing, canServe: canServe(facts) } : standing
   }
 
   #readData(): Promise<void> {
@@ -201,8 +218,9 @@ export class HealthMonitor {
     const peers = nodes.map(({ nodeId }) => nodeId).filter((nodeId) => nodeId !== self && answers(nodeId))
     // Each node asks those that follow it, so that no node is asked by all.
     const asked = [...peers.filter((one) => one > self), ...peers.filter((one) => one < self)].slice(0, ASKED_PEERS)
+    const askedMs = monotonicMs()
     const said = await this.#options.calls.callEach(asked, STANDING, null)
-    if (!hasDatabase(this.#facts())) this.#readiness.seePeers([...said.values()], monotonicMs())
+    if (!hasDatabase(this.#facts())) this.#readiness.seePeers([...said.values()], askedMs)
     this.#isAskingPeers = false
   }
 
@@ -219,19 +237,23 @@ export class HealthMonitor {
   }
 }
 
+function standingOf(facts: HealthFacts): Standing {
+  const databasesAway = facts.own.filter(({ check }) => /^(global|further)-database-away$/.test(check)).length
+  return { canServe: canServe(facts) && databasesAway === 0, drives: facts.reachable.length, databasesAway }
+}
+
 const isUrgent = ({ canServe: serves, unreached }: Pick<NodeReport, 'canServe' | 'unreached'>): boolean =>
   !serves || unreached.length > 0
 
 const exchangePauseMs = (facts: HealthFacts): number =>
-  [{ canServe: canServe(facts), unreached: unreachedOf(facts) }, ...facts.reports.values()].some(isUrgent)
+  [{ ...standingOf(facts), unreached: unreachedOf(facts) }, ...facts.reports.values()].some(isUrgent)
     ? EXCHANGE_MS.urgent
     : EXCHANGE_MS.usual
 
 /** A node without a problem reports only to show that it runs and serves, when another node needs to know that. */
 function reportOf(facts: HealthFacts): NodeReport | null {
   const report: NodeReport = {
-    canServe: canServe(facts) && !facts.isStopping,
-    drives: facts.isStopping ? 0 : facts.reachable.length,
+    ...standingOf(facts),
     findings: facts.own.slice(0, MAX_REPORTED.findings),
     unreached: unreachedOf(facts).slice(0, MAX_REPORTED.unreached),
     addressFixedBy: facts.addressFixedBy,

@@ -3,13 +3,18 @@ import { AnvilError } from '../../shared/errors.ts'
 import type { NodeId } from '../../shared/ids.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { monotonicMs } from '../../shared/monotonic.ts'
+import type { NamedNode } from '../../shared/text/names.ts'
 import type { MetadataPart } from '../metadata/contract.ts'
 import type { NodeReport, RegionFacts } from './facts.ts'
 import type { RegionRedundancy } from './redundancy-figure.ts'
 
 export interface RegionReaderOptions {
   self: NodeId
-  metadata: MetadataPart<{ healthTable: 'report' | 'reports' | 'removalHolds'; nodes: 'list'; drives: 'list' }>
+  metadata: MetadataPart<{
+    healthTable: 'report' | 'reports' | 'removalHolds'
+    nodes: 'list' | 'names'
+    drives: 'list'
+  }>
   redundancy: Pick<RegionRedundancy, 'refresh'>
   logger: Logger
 }
@@ -28,8 +33,10 @@ export class RegionReader {
   facts: RegionFacts = {
     nodes: [],
     drives: [],
-    holds: { slots: [], standbys: [], oldTransactionPid: null, exportLeftMs: 0 },
+    holds: { slots: [], standbys: [], oldTransaction: null, exportLeftMs: 0 },
   }
+  /** The removed nodes, if the status may have to name one. */
+  removed: readonly NamedNode[] = []
   /** When the last exchange began that has succeeded, by `monotonicMs`. */
   answeredMs = Number.NEGATIVE_INFINITY
   readonly #options: RegionReaderOptions
@@ -82,7 +89,9 @@ export class RegionReader {
   readData(): Promise<boolean> {
     const { metadata, redundancy } = this.#options
     return this.#attempt(async () => {
-      await redundancy.refresh()
+      const { lostDrives } = await redundancy.refresh()
+      const named = lostDrives.length === 0 ? [] : (await metadata.nodes.names()).nodes
+      this.removed = named.filter(({ isRemoved }) => isRemoved === true)
       const drives = await metadata.drives.list()
       const holds = await metadata.healthTable.removalHolds()
       this.facts = { ...this.facts, drives, holds }

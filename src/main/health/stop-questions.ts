@@ -53,9 +53,9 @@ export class StopQuestions {
     return this.#probe.answer
   }
 
-  /** Only the first reason is told, because later ones may name hosts. */
+  /** Anybody can read the answer, so it has no reasons. */
   async #askForProbe(): Promise<ProbeAnswer> {
-    const { mayStop: ok, reasons } = await this.ask('')
-    return { ok, body: { status: ok ? 'ok' : 'unavailable', reason: reasons[0]! } }
+    const { mayStop: ok } = await this.ask('')
+    return { ok, body: { status: ok ? 'ok' : 'unavailable', reason: ok ? '' : 'this host must not be stopped now' } }
   }
 }

@@ -7,6 +7,7 @@ import { driveFindings } from './checks/drives.ts'
 import { metadataFindings } from './checks/metadata.ts'
 import { nodeFindings } from './checks/nodes.ts'
 import { refusesWrites, type Finding, type HealthFacts } from './facts.ts'
+import { hasDatabase } from './probes.ts'
 
 /** A check that fails. proto/anvil/v1/cluster.proto explains the fields. */
 export interface FailedCheck {
@@ -79,7 +80,8 @@ export const warningsOf = (findings: readonly Finding[], self: string): string[]
 export function survivesLossOf(facts: HealthFacts): { drive: boolean; node: boolean; zone: boolean } {
   const { code, figure, isCurrent, protection, placeable, reachable } = facts
   const risk = sumOfRisks([facts.risk, figure.damage.risk])
-  if (refusesWrites(code, true) || !isCurrent.figure || risk.unreadable + risk.nextDrive + risk.unprotected > 0)
+  const isKnown = hasDatabase(facts) && isCurrent.figure
+  if (!isKnown || refusesWrites(code, true) || risk.unreadable + risk.nextDrive + risk.unprotected > 0)
     return { drive: false, node: false, zone: false }
   // The risks of nodes and zones take some seconds to follow a change of the drives.
   const leastSpare = isCurrent.risk ? Infinity : (figure.leastSpare ?? Infinity)

@@ -124,7 +124,8 @@ function assemble(
   const survives = survivesLossOf(facts)
   const verdicts = input.mirror.verdicts()
   const database = (health: ReturnType<ObjectMetadata['health']>, one: DatabaseVerdict): Database => ({
-    ...health,
+    state: health.state,
+    reason: names.inText(health.reason),
     embedded: input.embedded,
     protection: names.inText(one.protection),
     hostsMayFail: one.hostsMayFail ?? -1,

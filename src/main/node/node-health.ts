@@ -43,7 +43,7 @@ export async function nodeHealth(
     warnings: warningsOf(findings, facts.self),
     name: names.node(facts.self),
     version: FULL_VERSION,
-    metadata: { state: facts.databaseAway === '' ? 'ok' : 'away', reason: facts.databaseAway },
+    metadata: { state: facts.databaseAway === '' ? 'ok' : 'away', reason: names.inText(facts.databaseAway) },
     code: codeText(facts.code),
     drives: drives().map(({ path, state, reason }) => ({ path, state, reason })),
   }

@@ -22,12 +22,12 @@ const NODE_ID = /\b12D3Koo\w{45}\b/g
 const DRIVE_ID = /\b([\da-f]{32})\b(?: \((\/[^()]*)\))?/g
 
 export class Names {
-  readonly #nodes: readonly NamedNode[]
+  readonly nodes: readonly NamedNode[]
   readonly #drives: ReadonlyMap<string, NamedDrive>
   readonly #names = new Map<string, string>()
 
   constructor(nodes: readonly NamedNode[], drives: readonly NamedDrive[] = []) {
-    this.#nodes = nodes
+    this.nodes = nodes
     this.#drives = new Map(drives.map((drive) => [drive.driveId, drive]))
     for (const [hostName, same] of Map.groupBy(nodes, (node) => node.hostName)) {
       if (hostName === '') continue
@@ -95,7 +95,7 @@ export class Names {
 
   /** Host names are compared without their case, as in DNS. */
   #nodesCalled(name: string): NamedNode[] {
-    return this.#nodes.filter(
+    return this.nodes.filter(
       (node) =>
         node.nodeId === name ||
         (node.hostName !== '' && (node.hostName.toLowerCase() === name.toLowerCase() || suffixed(node) === name)),

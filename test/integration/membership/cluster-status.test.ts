@@ -70,6 +70,7 @@ async function node(
     refusesUnprotected: false,
     databaseAway: '',
     protection: verdicts,
+    isServing: true,
     isStopping: false,
     addressFixedBy: null,
     slowDrives: [],

@@ -2,6 +2,7 @@
 import type { VNode } from 'preact'
 import { type ClusterStatus, clusterState, shortened } from '../../api/cluster.ts'
 import { spaceOf } from '../../../shared/file-systems.ts'
+import { isLastKnown } from '../../../shared/text/last-known.ts'
 import { Icon } from '../../ui/icons.tsx'
 import { bytes, count, duration, number, percent } from '../../ui/format.ts'
 import { useLoad } from '../../ui/load.ts'
@@ -79,16 +80,20 @@ function Headline({ state: { nodes, redundancy, health: verdict, repair } }: { s
   )
 }
 
-function Redundancy({ state: { nodes, redundancy, repair, rebalancing } }: { state: ClusterStatus }): VNode {
+function Redundancy({ state }: { state: ClusterStatus }): VNode {
+  const { nodes, redundancy, repair, rebalancing, metadata } = state
+  const unknown = isLastKnown(state) ? <span class="badge">not known</span> : null
   const { code, objectsBelowFull, bytesBelowFull, singleDriveAtRisk, singleNodeAtRisk, singleZoneAtRisk } = redundancy
   const parity = Number(code.split('+')[1] ?? 0)
   const may = (risk: boolean): VNode =>
-    risk ? <span class="badge warn">no</span> : <span class="badge good">yes</span>
+    unknown ?? (risk ? <span class="badge warn">no</span> : <span class="badge good">yes</span>)
   return (
     <section class="card" aria-label="Redundancy">
       <div class="card-head">
         <h2 class="grow">Redundancy</h2>
-        {objectsBelowFull === 0 ? (
+        {unknown !== null ? (
+          unknown
+        ) : objectsBelowFull === 0 ? (
           <span class="badge good">full</span>
         ) : (
           <span class="badge warn">{count(objectsBelowFull, 'object')} below full</span>
@@ -101,6 +106,12 @@ function Redundancy({ state: { nodes, redundancy, repair, rebalancing } }: { sta
         <dd>{may(singleDriveAtRisk)}</dd>
         <dt>All data survives the loss of a host</dt>
         <dd>{may(singleNodeAtRisk)}</dd>
+        {(metadata.global.unprotected || metadata.regional.unprotected) && (
+          <>
+            <dt>All data survives the loss of a Postgres server</dt>
+            <dd>{may(true)}</dd>
+          </>
+        )}
         {nodes.some(({ zone }) => zone !== '') && (
           <>
             <dt>All data survives the loss of a zone</dt>

@@ -151,7 +151,9 @@ async function printReport(metadata: RegionMetadata, check: RegionCheck, buckets
   const findings =
     problems === 0 ? [] : (await metadata.checks.findings(MAX_FINDINGS_SHOWN)).filter(({ isLeftover }) => !isLeftover)
   if (problems > 0) {
-    for (const line of problemTable(findings, buckets)) printLine(line)
+    const names = await metadata.nodes.names()
+    const named = findings.map((one) => ({ ...one, text: names.inText(one.text) }))
+    for (const line of problemTable(named, buckets)) printLine(line)
     if (problems > findings.length)
       printLine(`and ${problems - findings.length} more: --report --json shows up to 100,000`)
     printAdvice(findings, repairs)
@@ -187,6 +189,7 @@ function printAdvice(findings: readonly NamedFinding[], repairs: boolean): void 
       'Repair cannot rebuild an object with too few good shards. If all drives are online and the object cannot be ' +
         'read, upload it again or delete it. In a bucket with versions, delete the damaged version.',
     )
+  if (findings.every(({ kind }) => kind === 'absent-drive')) return printLine('Check again when these drives are back.')
   printLine(
     repairs
       ? 'Missing shards are rebuilt, orphans are collected, and counters are right now. ' +

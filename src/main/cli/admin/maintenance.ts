@@ -41,7 +41,8 @@ function maintenance(name: string, { for: forMs, end, force = false, ...where }:
       const nodeId = names.findNode(name) as NodeId
       return beginMaintenance(region, nodeId, forMs, async () => {
         const answer = force ? null : await client.mayStop(nodeId, 2 * ANSWER_MS)
-        if (answer?.mayStop === false) throw new AdminError(`${stopText(answer)}. Wait, or use --force`, 'NeedsForce')
+        if (answer?.mayStop === false)
+          throw new AdminError(`${stopText(answer)}. --force begins the maintenance all the same`, 'NeedsForce')
       })
     }),
   )

@@ -6,6 +6,7 @@ import type { Database__Output } from '../../grpc/generated/anvil/v1/Database.ts
 import type { Rebalancing__Output } from '../../grpc/generated/anvil/v1/Rebalancing.ts'
 import type { Repair__Output } from '../../grpc/generated/anvil/v1/Repair.ts'
 import { formatAge, formatBytes, formatCount } from '../../../shared/amounts.ts'
+import { isLastKnown } from '../../../shared/text/last-known.ts'
 import { tableLines } from '../output.ts'
 import { healthLines, labelled } from './health-lines.ts'
 import { spaceLines } from './space-lines.ts'
@@ -43,6 +44,7 @@ export function clusterTable(status: ClusterStatus__Output, nowMs: number): stri
         free: drive.freeBytes < 0 ? '-' : formatBytes(drive.freeBytes),
       })),
   )
+  const stale = isLastKnown(status) ? 'as last known: ' : ''
   const asked = status.nodes.find(({ id }) => id === status.nodeId)
   return [
     `region ${status.region}, deployment ${status.deploymentId}, asked of ${nameOf(asked ?? { id: status.nodeId, name: '' })}`,
@@ -55,7 +57,7 @@ export function clusterTable(status: ClusterStatus__Output, nowMs: number): stri
     ...drainLines(status),
     '',
     `redundancy  new objects ${redundancy?.code || 'none: writes are refused'}; ${riskText(status)}`,
-    `            ${formatCount(redundancy?.objectsBelowFull ?? 0, 'object')} below full redundancy ` +
+    `            ${stale}${formatCount(redundancy?.objectsBelowFull ?? 0, 'object')} below full redundancy ` +
       `(${formatCount(redundancy?.shardsToRepair ?? 0, 'shard')} to repair), ` +
       `${formatCount(redundancy?.groupsBelowFull ?? 0, 'placement group')} with ${formatBytes(redundancy?.bytesBelowFull ?? 0)}`,
     ...(redundancy?.repairWaitsFor && redundancy.repairWaitsFor !== status.repair?.waitsFor
@@ -64,7 +66,7 @@ export function clusterTable(status: ClusterStatus__Output, nowMs: number): stri
     ...labelled('space', spaceLines(status.space, nowMs)),
     ...labelled('network', packetLines(status)),
     `databases   global ${database(metadata?.global)}, regional ${database(metadata?.regional)}`,
-    ...protectionLines(metadata).map((line) => `            ${line}`),
+    ...protectionLines(metadata).map((line) => `            ${stale}${line}`),
   ]
 }
 
@@ -138,10 +140,11 @@ export function drainText({ empty, totalBytes, leftBytes, bytesPerSecond, waitsF
   )
 }
 
-function riskText({ redundancy, nodes, metadata }: ClusterStatus__Output): string {
+function riskText(status: ClusterStatus__Output): string {
+  const { redundancy, nodes, metadata } = status
+  if (isLastKnown(status)) return 'what may be lost is not known without the database'
   const zoned = nodes.some(({ zone }) => zone !== '')
   if ((redundancy?.groupsUnreadable ?? 0) > 0) return 'some objects cannot be read now'
-  if (metadata?.regional?.state === 'away') return 'what may be lost is not known while the database is away'
   if (redundancy?.singleDriveAtRisk === true) return 'the loss of one drive can lose data'
   if (redundancy?.singleNodeAtRisk === true) return 'the loss of one node can lose data'
   const isUnprotected = metadata?.global?.unprotected === true || metadata?.regional?.unprotected === true

@@ -38,6 +38,7 @@ export interface RegionFigures {
 export interface RegionStatus {
   deploymentId: string
   redundancy: { code: string }
+  metadata: Record<'global' | 'regional', { state: string }>
   health: { checks: { name: string; subjects: string[] }[] }
   nodes: {
     id: string

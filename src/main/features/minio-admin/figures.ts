@@ -23,15 +23,11 @@ export const figureRoutes: AdminRoutes = {
     async run(call) {
       requireOperator(call, 'GetStatus')
       const status = await call.figures.status()
-      const usage = await usageByBucket(call)
-      const { objects, bytes } = sumOf(usage)
       const info = {
         mode: 'online',
         region: regionForClients(call.figures.region),
         deploymentID: status.deploymentId,
-        buckets: { count: usage.size },
-        objects: { count: objects },
-        usage: { size: bytes },
+        ...(await countsOf(call, status)),
         ...serversOf(status),
       }
       return jsonAnswer(info, 200)
@@ -81,6 +77,18 @@ export const figureRoutes: AdminRoutes = {
       await auditQuota(call, name, bytes)
     },
   },
+}
+
+/** Without a database, the answer still shows the servers. */
+async function countsOf(call: AdminCall, { metadata, health }: RegionStatus): Promise<object> {
+  const isAway = metadata.global.state !== 'ok' || metadata.regional.state !== 'ok'
+  if (isAway || health.checks.some(({ name }) => name === 'database-slow' || name === 'further-database-away')) {
+    const error = 'a database does not answer'
+    return { buckets: { count: 0, error }, objects: { count: 0, error }, usage: { size: 0, error } }
+  }
+  const usage = await usageByBucket(call)
+  const { objects, bytes } = sumOf(usage)
+  return { buckets: { count: usage.size }, objects: { count: objects }, usage: { size: bytes } }
 }
 
 function requireOperator({ request: { caller, permissions } }: AdminCall, operation: string): void {

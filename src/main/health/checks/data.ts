@@ -1,7 +1,7 @@
 /** The checks of the stored objects. */
 import { formatBytes, formatCount } from '../../../shared/amounts.ts'
 import { sumOfRisks } from '../../placement/loss-risk.ts'
-import { isInMaintenance, type Finding, type HealthFacts } from '../facts.ts'
+import { isInMaintenance, isInUse, type Finding, type HealthFacts } from '../facts.ts'
 import { lossFindings } from './losses.ts'
 import { nodeText } from './nodes.ts'
 
@@ -9,7 +9,9 @@ export function dataFindings(facts: HealthFacts): Finding[] {
   const { code, placeable, refusesUnprotected, figure } = facts
   const { destroyed, unreadable, withoutSpare, waiting, risk: ofBlobs } = figure.damage
   const risk = sumOfRisks([facts.risk, { nodes: ofBlobs.nodes, zones: ofBlobs.zones }])
-  const found = lossFindings({ plan: code, placeable, risk, refusesUnprotected, nameOf: (id) => nodeText(facts, id) })
+  const addrs = new Map<string, readonly string[]>(facts.nodes.map((node) => [node.nodeId, node.addrs]))
+  const nameOf = (nodeId: string): string => nodeText({ nodeId, addrs: addrs.get(nodeId) ?? [] })
+  const found = lossFindings({ plan: code, placeable, risk, refusesUnprotected, nameOf })
   const add = (check: Finding['check'], blobs: number, text: string): void => {
     if (blobs > 0) found.push({ check, text: `${formatCount(blobs, 'object or part', 'objects or parts')} ${text}` })
   }
@@ -30,6 +32,6 @@ export function dataFindings(facts: HealthFacts): Finding[] {
 /** Whether only hosts in maintenance are missing. */
 function isPlanned({ nodes, figure }: HealthFacts): boolean {
   const planned = new Set(nodes.filter(isInMaintenance).map(({ nodeId }) => nodeId))
-  const missed = figure.absent.filter(({ state, drain }) => state === 'active' && drain?.state !== 'empty')
+  const missed = figure.absent.filter(isInUse)
   return planned.size > 0 && figure.lostDrives.length === 0 && missed.every(({ nodeId }) => planned.has(nodeId))
 }

@@ -2,10 +2,13 @@
 import { formatAge } from '../../../shared/amounts.ts'
 import type { RemovalHolds } from '../../metadata/contract.ts'
 import type { DatabaseVerdict } from '../../mirror/verdicts.ts'
-import type { Finding, HealthFacts } from '../facts.ts'
+import { isInMaintenance, type Finding, type HealthFacts } from '../facts.ts'
 
-export function metadataFindings({ self, databaseAway, stalledMs, protection, holds }: HealthFacts): Finding[] {
-  const found = [...[protection?.regional, protection?.global].flatMap((one) => weakness(one)), ...heldRemoval(holds)]
+export function metadataFindings(facts: HealthFacts): Finding[] {
+  const { self, databaseAway, stalledMs, protection, holds, nodes, silent } = facts
+  const isPlanned = silent.size > 0 && nodes.every((node) => !silent.has(node.nodeId) || isInMaintenance(node))
+  const verdicts = protection === null ? [] : [protection.regional, protection.global]
+  const found = [...verdicts.flatMap((one) => weakness(one, isPlanned)), ...heldRemoval(holds)]
   if (databaseAway !== '') found.unshift({ check: 'database-away', subject: self, from: self, text: databaseAway })
   else if (stalledMs > 0)
     found.unshift({
@@ -17,17 +20,17 @@ export function metadataFindings({ self, databaseAway, stalledMs, protection, ho
   return found
 }
 
-function weakness(verdict: DatabaseVerdict | undefined): Finding[] {
-  const text = verdict?.warning || verdict?.weakness
-  if (text === undefined || text === '') return []
-  return [{ check: verdict!.isArchived === true ? 'metadata-asynchronous' : 'metadata-unprotected', text }]
+/** @param isPlanned whether hosts are away, and all of them are in maintenance */
+function weakness({ warning, weakness: text = '', isArchived }: DatabaseVerdict, isPlanned: boolean): Finding[] {
+  if (warning !== '') return [{ check: isPlanned ? 'node-maintenance' : 'mirror-incomplete', text: warning }]
+  return text === '' ? [] : [{ check: isArchived === true ? 'metadata-asynchronous' : 'metadata-unprotected', text }]
 }
 
-function heldRemoval({ slots, standbys, oldTransactionPid, exportLeftMs }: RemovalHolds): Finding[] {
+function heldRemoval({ slots, standbys, oldTransaction, exportLeftMs }: RemovalHolds): Finding[] {
   const held = [
     ...slots.map((name) => `nobody reads the replication slot ${name}`),
     ...standbys.map((name) => `standby ${name} is behind, or Anvil's role lacks pg_read_all_stats`),
-    ...(oldTransactionPid === null ? [] : [`process ${oldTransactionPid} of Postgres has an old open transaction`]),
+    ...(oldTransaction === null ? [] : [`Postgres has an old open transaction (${oldTransaction})`]),
   ].map((text): Finding => ({ check: 'removal-held', text: `removal is held back: ${text}` }))
   if (exportLeftMs === 0) return held
   return [...held, { check: 'removal-export', text: `deleted data is kept for ${formatAge(exportLeftMs)} more` }]

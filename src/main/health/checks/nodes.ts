@@ -2,8 +2,9 @@
 import { formatAge, formatCount } from '../../../shared/amounts.ts'
 import type { NodeId } from '../../../shared/ids.ts'
 import type { NodeRecord } from '../../metadata/contract.ts'
-import { isInMaintenance, type Finding, type HealthFacts } from '../facts.ts'
+import { isInMaintenance, isInUse, type Finding, type HealthFacts } from '../facts.ts'
 import { currentProblems, isAbout, isRefusal } from '../peer-problems.ts'
+import { hasDatabase } from '../probes.ts'
 
 /** A node that reaches the database renews its lease long before so little of it is left. */
 const LATE_LEASE_MS = 10_000
@@ -16,7 +17,7 @@ export function nodeFindings(facts: HealthFacts): Finding[] {
   const watched = facts.nodes.filter((node) => !isInMaintenance(node) && !refused.has(node.nodeId))
   return [
     ...ofPeers,
-    ...watched.flatMap((node) => absence(facts, node)),
+    ...absences(facts, watched),
     ...brokenLinks(facts, watched),
     ...facts.nodes.filter(isInMaintenance).map((node) => maintenance(facts, node)),
     ...versions(facts),
@@ -28,28 +29,31 @@ export const unreachedOf = ({ nodes, silent }: Pick<HealthFacts, 'nodes' | 'sile
   nodes.filter(({ nodeId, lease }) => lease === 'held' && silent.has(nodeId)).map(({ nodeId }) => nodeId)
 
 /** A node's id and address, for messages. */
-export function nodeText({ nodes }: Pick<HealthFacts, 'nodes'>, nodeId: string): string {
-  const [, , host] = nodes.find((node) => node.nodeId === nodeId)?.addrs[0]?.split('/') ?? []
+export function nodeText({ nodeId, addrs }: { nodeId: string; addrs: readonly string[] }): string {
+  const [, , host] = addrs[0]?.split('/') ?? []
   return host === undefined ? `node ${nodeId}` : `node ${nodeId} (${host})`
 }
 
-function absence(facts: HealthFacts, { nodeId, lease, leaseLeftMs }: NodeRecord): Finding[] {
+function absences(facts: HealthFacts, watched: readonly NodeRecord[]): Finding[] {
   const { self, silent, reports, members, drives } = facts
-  if (nodeId === self || reports.has(nodeId)) return []
-  const state = members.find((member) => member.nodeId === nodeId)?.state
-  if (!silent.has(nodeId)) {
-    // While this node's own queries fail, it does not see the leases being renewed.
-    const isLate = state === 'alive' && lease !== 'released' && leaseLeftMs < LATE_LEASE_MS
-    if (!isLate || facts.databaseAway !== '' || facts.stalledMs > 0) return []
-    return [{ check: 'database-away', subject: nodeId, text: `${nodeText(facts, nodeId)} does not renew its lease` }]
-  }
-  const isStopped = state === 'left' || lease === 'released'
-  const isNeeded = drives.some(
-    (drive) => drive.nodeId === nodeId && drive.state === 'active' && drive.drain?.state !== 'empty',
-  )
-  if (isStopped && !isNeeded) return []
-  const how = isStopped ? 'is stopped' : state === 'dead' ? 'is dead' : 'does not answer'
-  return [{ check: 'node-down', subject: nodeId, text: `${nodeText(facts, nodeId)} ${how}` }]
+  const states = new Map(members.map(({ nodeId, state }) => [nodeId, state]))
+  const needed = new Set(drives.filter(isInUse).map(({ nodeId }) => nodeId))
+  return watched.flatMap((node): Finding[] => {
+    const { nodeId, lease, leaseLeftMs } = node
+    if (nodeId === self || reports.has(nodeId)) return []
+    const state = states.get(nodeId)
+    if (!silent.has(nodeId)) {
+      // While this node's own queries fail, it does not see the leases being renewed.
+      const isLate = state === 'alive' && lease !== 'released' && leaseLeftMs < LATE_LEASE_MS && hasDatabase(facts)
+      return isLate
+        ? [{ check: 'database-away', subject: nodeId, text: `${nodeText(node)} does not renew its lease` }]
+        : []
+    }
+    const isStopped = state === 'left' || lease === 'released'
+    if (isStopped && !needed.has(nodeId)) return []
+    const how = isStopped ? 'is stopped' : state === 'dead' ? 'is dead' : 'does not answer'
+    return [{ check: 'node-down', subject: nodeId, text: `${nodeText(node)} ${how}` }]
+  })
 }
 
 /** Finds the nodes that are known to run, and that other nodes do not reach. */
@@ -57,14 +61,10 @@ function brokenLinks(facts: HealthFacts, watched: readonly NodeRecord[]): Findin
   const { self, silent, reports } = facts
   const running = watched.filter(({ nodeId }) => nodeId === self || reports.has(nodeId) || facts.answers(nodeId))
   const own = unreachedOf(facts)
-  const unreached = new Map([...reports].map(([nodeId, report]) => [nodeId, new Set(report.unreached)]))
-  if (own.length > 0) unreached.set(self, new Set(own))
-  if (unreached.size === 0) return []
-  const reporting = running.filter(({ nodeId }) => unreached.has(nodeId)).map(({ nodeId }) => nodeId)
-  const missedBy = running.map((node) => ({
-    node,
-    by: reporting.filter((one) => unreached.get(one)!.has(node.nodeId)),
-  }))
+  const reporters = new Map<NodeId, NodeId[]>(running.map(({ nodeId }) => [nodeId, []]))
+  for (const [from, { unreached }] of [[self, { unreached: own }] as const, ...reports])
+    if (reporters.has(from)) for (const nodeId of unreached) reporters.get(nodeId)?.push(from)
+  const missedBy = running.map((node) => ({ node, by: reporters.get(node.nodeId)! }))
   const isolated = new Set(missedBy.filter(({ by }) => by.length === running.length - 1).map(({ node }) => node.nodeId))
   const found = missedBy.flatMap(({ node: { nodeId, addrs }, by }): Finding[] => {
     const finding = { check: 'node-unreachable', subject: nodeId } as const
@@ -75,12 +75,11 @@ function brokenLinks(facts: HealthFacts, watched: readonly NodeRecord[]): Findin
     }
     const others = by.filter((one) => !isolated.has(one))
     if (others.length === 0) return []
-    return [{ ...finding, text: `${nodeText(facts, nodeId)} runs, but is not reached by ${listed(others)}` }]
+    return [{ ...finding, text: `${nodeText({ nodeId, addrs })} runs, but is not reached by ${listed(others)}` }]
   })
   // Without the database, this node cannot know whether the others run.
-  const isBlind = facts.databaseAway !== '' || facts.stalledMs > 0
-  if (isBlind && own.length > 0 && facts.nodes.every(({ nodeId }) => nodeId === self || silent.has(nodeId)))
-    found.push({ check: 'node-unreachable', subject: self, text: `${nodeText(facts, self)} reaches no other node` })
+  if (!hasDatabase(facts) && own.length > 0 && facts.nodes.every(({ nodeId }) => nodeId === self || silent.has(nodeId)))
+    found.push({ check: 'node-unreachable', subject: self, text: `node ${self} reaches no other node` })
   return found
 }
 
@@ -88,7 +87,7 @@ function peerFindings(facts: HealthFacts): Finding[] {
   return currentProblems(facts).flatMap((problem): Finding[] => {
     const node = facts.nodes.find((one) => isAbout(problem, one))
     if (node === undefined) return [{ check: 'peer-problem', text: `${problem.peer}: ${problem.text}` }]
-    const finding = { subject: node.nodeId, text: `${nodeText(facts, node.nodeId)} ${problem.text}` }
+    const finding = { subject: node.nodeId, text: `${nodeText(node)} ${problem.text}` }
     if (problem.kind === 'clock') return [{ ...finding, check: 'clock-skew' }]
     const isShutOut = node.lease === 'held' && (problem.kind === 'duplicate-node' || !facts.answers(node.nodeId))
     return isRefusal(problem) && isShutOut ? [{ ...finding, check: 'node-refused' }] : []

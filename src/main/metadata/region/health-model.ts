@@ -28,8 +28,8 @@ export interface RemovalHolds {
   slots: string[]
   /** Standbys that have not confirmed the log for a while. */
   standbys: string[]
-  /** The Postgres process with the oldest open write transaction, if that is old. */
-  oldTransactionPid: number | null
+  /** An open write transaction that is old, such as `process 123`. */
+  oldTransaction: string | null
   /** For how long exports still keep deleted data. 0 if none does. */
   exportLeftMs: number
 }

@@ -40,8 +40,10 @@ const REMOVAL_HOLDS = `
         AND NOT EXISTS (SELECT FROM pg_replication_slots WHERE active_pid = pid AND slot_type = 'logical')
     ),
     (
-      SELECT pid FROM pg_stat_activity
-      WHERE backend_xid IS NOT NULL AND xact_start < now() - interval '10 min' ORDER BY xact_start LIMIT 1
+      SELECT name FROM (
+        SELECT 'process ' || pid AS name, xact_start FROM pg_stat_activity WHERE backend_xid IS NOT NULL
+        UNION ALL SELECT 'prepared as ' || gid, prepared FROM pg_prepared_xacts
+      ) AS open WHERE xact_start < now() - interval '10 min' ORDER BY xact_start LIMIT 1
     ),
     (SELECT greatest(0, max(until_ms) - ${CLOCK_MS}) FROM export_holds)
   WHERE EXISTS (SELECT FROM gc_queue)`
@@ -80,8 +82,8 @@ export class HealthQueries implements HealthTable {
   }
 
   async removalHolds(): Promise<RemovalHolds> {
-    const [row] = await this.#background.query<[string[], string[], number | null, number]>(REMOVAL_HOLDS)
-    const [slots, standbys, oldTransactionPid, exportLeftMs] = row ?? [[], [], null, 0]
-    return { slots, standbys, oldTransactionPid, exportLeftMs }
+    const [row] = await this.#background.query<[string[], string[], string | null, number]>(REMOVAL_HOLDS)
+    const [slots, standbys, oldTransaction, exportLeftMs] = row ?? [[], [], null, 0]
+    return { slots, standbys, oldTransaction, exportLeftMs }
   }
 }

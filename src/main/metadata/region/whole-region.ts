@@ -238,7 +238,7 @@ function healthOf({ first, known }: AllDatabases): RegionMetadata['healthTable']
       (await known('holds', (metadata) => metadata.healthTable.removalHolds())).reduce((all, one) => ({
         slots: [...all.slots, ...one.slots],
         standbys: [...all.standbys, ...one.standbys],
-        oldTransactionPid: all.oldTransactionPid ?? one.oldTransactionPid,
+        oldTransaction: all.oldTransaction ?? one.oldTransaction,
         exportLeftMs: Math.max(all.exportLeftMs, one.exportLeftMs),
       })),
   }

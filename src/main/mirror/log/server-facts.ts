@@ -22,7 +22,7 @@ export interface ServerFacts {
   obstacle: string
   /** Whether commits wait for a standby of the operator. */
   hasStandby: boolean
-  /** Whether the log is archived, or streamed to anybody. */
+  /** Whether the last attempt to archive the log has succeeded, or the log is streamed to a standby or an archiver. */
   isArchived: boolean
   user: string
   database: string
@@ -45,7 +45,12 @@ const FACTS = `SELECT (SELECT system_identifier::text FROM pg_control_system()) 
   NOT current_setting('allow_alter_system')::bool OR EXISTS (
     SELECT FROM pg_settings WHERE name IN ('cluster_name', 'synchronous_standby_names') AND source = 'command line'
   ) AS "isManaged",
-  current_setting('archive_mode') <> 'off' OR EXISTS (SELECT FROM pg_stat_replication) AS "isArchived",
+  current_setting('archive_mode') <> 'off'
+    AND EXISTS (SELECT FROM pg_stat_archiver WHERE last_archived_time > coalesce(last_failed_time, '-infinity'))
+    OR EXISTS (
+      SELECT FROM pg_stat_replication WHERE state IS DISTINCT FROM 'backup'
+        AND NOT EXISTS (SELECT FROM pg_replication_slots WHERE active_pid = pid AND slot_type = 'logical')
+    ) AS "isArchived",
   ARRAY(SELECT DISTINCT unnest(ARRAY[datcollate, datctype]) FROM pg_database) AS locales,
   CASE
     WHEN NOT (SELECT rolreplication OR rolsuper FROM pg_roles WHERE rolname = session_user)

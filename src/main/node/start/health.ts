@@ -63,7 +63,11 @@ export function watchHealth(
     }),
     (part) => Promise.resolve(part.stop()),
   )
-  const stops = new StopQuestions(health, { metadata: region, codeOf: (drives) => storage.groups.codeOf(drives) })
+  const stops = new StopQuestions(health, {
+    metadata: region,
+    codeOf: (drives) => storage.groups.codeOf(drives),
+    notServing: (nodeIds) => health.notServing(nodeIds),
+  })
   return { health, stops, redundancy, risks }
 }
 
@@ -85,7 +89,7 @@ function liveFacts(node: NodeProcess, storage: StorageRuntime, cluster: NodeClus
           )
         : [],
     'global-database-away': global.state === 'away' && failure === '' ? [global.reason] : [],
-    [failure === '' ? 'metadata-blocked' : 'database-away']: [obstacle],
+    'metadata-blocked': failure === '' ? [obstacle] : [],
   }
   return {
     members: membership.members,
@@ -95,12 +99,18 @@ function liveFacts(node: NodeProcess, storage: StorageRuntime, cluster: NodeClus
     placeable: view().drives,
     code: storage.groups.code,
     refusesUnprotected: view().everTwoDrives && !config.allowUnprotectedWrites,
-    databaseAway: failure,
+    // The mirror's reason says more, and what to do.
+    databaseAway: failure && (obstacle || failure),
     protection: state.mirror?.verdicts() ?? null,
+    isServing: state.isServing,
     isStopping: state.draining,
     addressFixedBy: addressesFixedBy(config),
     slowDrives: slow.drives,
-    own: own.findings({ ...ownFacts(node, cluster, lines), slowLinks: slow.links }, monotonicMs()),
+    // Without the database, all background work fails for that one reason.
+    own: own.findings(
+      { ...ownFacts(node, cluster, lines), slowLinks: slow.links, ...(failure === '' ? {} : { tasks: [] }) },
+      monotonicMs(),
+    ),
   }
 }
 
