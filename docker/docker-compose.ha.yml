@@ -89,6 +89,8 @@ services:
       QUIC_BIND_ADDR: /ip4/0.0.0.0/udp/7443/quic-v1
       PUBLIC_ADDRS: /ip4/${HOST}/udp/7443/quic-v1
       PUBLIC_GRPC_ADDR: http://${HOST}:50051
+      # A container's own host name is random.
+      ANVIL_HOST_NAME: ${HOST}
       BOOTSTRAP_ADDRS: /ip4/${HOST_A}/udp/7443/quic-v1,/ip4/${HOST_B}/udp/7443/quic-v1,/ip4/${HOST_C}/udp/7443/quic-v1
       ENABLE_MDNS: "false"
       # The first buckets, and the keys of the first app. If the keys are empty, Anvil generates them and prints them once in the log.

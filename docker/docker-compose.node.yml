@@ -28,6 +28,8 @@ services:
       QUIC_BIND_ADDR: /ip4/0.0.0.0/udp/7443/quic-v1
       PUBLIC_ADDRS: /ip4/${HOST_B:-203.0.113.2}/udp/7443/quic-v1
       PUBLIC_GRPC_ADDR: http://${HOST_B:-203.0.113.2}:50051
+      # A container's own host name is random.
+      ANVIL_HOST_NAME: ${HOST_B:-203.0.113.2}
       ENABLE_MDNS: "false"
       BOOTSTRAP_ADDRS: /ip4/${BOOTSTRAP_HOST:-203.0.113.1}/udp/7443/quic-v1
       RUST_LOG: info

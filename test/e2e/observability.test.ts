@@ -1,6 +1,7 @@
 /** What an operator sees of a running node: `anvil cluster status`, `/metrics`. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
+import { hostname } from 'node:os'
 import { after, before, describe, test } from 'node:test'
 import { CreateBucketCommand, GetObjectCommand, ListBucketsCommand, PutObjectCommand } from '@aws-sdk/client-s3'
 import { parse } from 'yaml'
@@ -58,7 +59,8 @@ test('anvil cluster status: a table for people, one object for programs', async 
 
   const table = await node.anvil('cluster', 'status')
   assert.equal(table.code, 0, table.stderr)
-  assert.match(table.stdout, new RegExp(`${status.nodes[0]!.id} +alive`))
+  assert.match(table.stdout, new RegExp(`^${hostname()} +alive`, 'm'))
+  assert.match(table.stdout, /anvil admin drain drive HOST:\/PATH/, 'the host alone is no drive')
 })
 
 test("the operator's own secret is not in the log", () => {

@@ -19,6 +19,7 @@ import { beginImport, untilImported } from '../support/servers/other-stores.ts'
 const LOOKING = [
   ...[...ONLY_LOOKING].map((command) => `admin ${command}`),
   'cluster events',
+  'cluster may-stop',
   'cluster report',
   'cluster status',
 ]
@@ -86,6 +87,7 @@ const CHANGING = [
   'admin metadata set-database-url',
   'admin metadata store-export',
   'admin migrate',
+  'admin node maintenance',
   'admin node remove',
   'admin policy grant',
   'admin policy revoke',

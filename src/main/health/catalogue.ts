@@ -145,7 +145,9 @@ export const CHECKS = {
     severity: 'warning',
     summary: 'The metadata has only one copy',
     atRisk: 'if it is lost, no object can be read',
-    next: 'give it a mirror or a standby (docs/operate/postgres.md). Until then: `anvil admin metadata export`',
+    next:
+      'add a drive on another disk, or give your own server a mirror or a standby (docs/operate/postgres.md). ' +
+      'Until then: `anvil admin metadata export`',
   },
   'mirror-incomplete': {
     severity: 'warning',

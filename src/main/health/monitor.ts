@@ -38,8 +38,11 @@ const STANDING = callKind<null, PeerStanding>('health/standing', 1000)
 const ASKED_PEERS = 3
 
 const TICK_MS = 1000
-/** The pauses between two exchanges of reports. They are short while a node cannot serve, or is not reached. */
-const EXCHANGE_MS = { urgent: 1000, usual: 5000 }
+/**
+ * The pauses between two exchanges of reports. They are short while a node cannot serve, or is not reached. The first
+ * report of any node ends the quiet of the region (rule `quiet-region`).
+ */
+const EXCHANGE_MS = { urgent: 1000, usual: 5000, quiet: 30_000 }
 /** The pauses between two looks at the data, unless drives come or go. */
 const DATA_MS = { busy: 5000, quiet: 30_000 }
 /** An operator who asks gets figures that are at most this old, and waits at most that long for them. */
@@ -175,9 +178,12 @@ export class HealthMonitor {
     this.#readiness.note(this.#standing(facts).canServe, monotonicMs())
     if (!hasDatabase(facts) && nodes > 1) void this.#askPeers(facts)
     const { ms, spread, report, hasFailed } = this.#exchanged
-    const hasNews = summaryOf(reportOf(facts)) !== report
-    if (hasFailed || nowMs - ms >= Math.max(spread, hasNews ? 0 : exchangePauseMs(facts))) void this.#exchange()
-    const dataPauseMs = facts.isCurrent.figure ? DATA_MS[this.#options.isQuiet() ? 'quiet' : 'busy'] : 0
+    const own = reportOf(facts)
+    const hasNews = summaryOf(own) !== report
+    const isQuiet = this.#options.isQuiet()
+    const pauseMs = isQuiet && own === null && facts.reports.size === 0 ? EXCHANGE_MS.quiet : exchangePauseMs(facts)
+    if (hasFailed || nowMs - ms >= Math.max(spread, hasNews ? 0 : pauseMs)) void this.#exchange()
+    const dataPauseMs = facts.isCurrent.figure ? DATA_MS[isQuiet ? 'quiet' : 'busy'] : 0
     if (hasDatabase(facts) && nowMs - this.#dataReadMs >= Math.max(spread, dataPauseMs)) void this.#readData()
   }
 

@@ -59,7 +59,8 @@ export function verdictOf(findings: readonly Finding[], names: Names): Verdict {
       details: detailsOf(found, names),
       subjects,
       atRisk,
-      next: only === null ? next : next.replace(/HOST(:\/PATH)?/, () => shellWord(only)),
+      next:
+        only === null ? next : next.replace(only.includes(':/') ? 'HOST:/PATH' : /HOST(?!:)/, () => shellWord(only)),
     }
   })
   const has = (severity: Severity): boolean => checks.some((check) => check.severity === severity)

@@ -1,9 +1,10 @@
 /**
- * One cheap query that nodes poll. It tells whether background work is waiting, and whether groups, drains or nodes
- * changed.
+ * One cheap query that nodes poll. It tells whether background work is waiting, and whether groups, drains, nodes
+ * or the set of health reports changed.
  */
 import type { RegionState, WorkStateTable } from '../contract.ts'
 import type { Pool } from '../../postgres/pool.ts'
+import { CLOCK_MS } from '../commit/references.ts'
 
 const WORK_STATE = `SELECT
   EXISTS (SELECT FROM repair_queue)
@@ -16,7 +17,8 @@ const WORK_STATE = `SELECT
   md5(concat_ws('/',
     (SELECT changed_by FROM placement_groups ORDER BY changed_by DESC LIMIT 1),
     (SELECT max(removed_ms) FROM nodes),
-    (SELECT string_agg(drive_id::text || drain, ' ' ORDER BY drive_id) FROM drives WHERE drain > 0)))`
+    (SELECT string_agg(drive_id::text || drain, ' ' ORDER BY drive_id) FROM drives WHERE drain > 0),
+    (SELECT string_agg(node_id, ' ' ORDER BY node_id) FROM health_reports WHERE until_ms > ${CLOCK_MS})))`
 
 export class WorkState implements WorkStateTable {
   readonly #pool: Pool
