@@ -59,7 +59,7 @@ const untilRepaired = async (): Promise<void> => {
 test('databases without a standby, a mirror or an archive are a warning, in both status commands', async () => {
   for (const text of [await shown(cluster.first), await cluster.first.admin('status')]) {
     assert.match(text, /has no standby, no mirror and no archive/)
-    assert.match(text, /^health +WARNING\nwarning +metadata-unprotected: .*\n.*\n +at risk: .*\n +next: .*`anvil /m)
+    assert.match(text, /^health +WARNING\nwarning +metadata-unprotected: .*\n.*\n +risk: .*\n +next: .*`anvil /m)
   }
 })
 

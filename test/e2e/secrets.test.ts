@@ -214,8 +214,8 @@ it('a new encryption key is not used while a running node lacks it', async () =>
 
   const nodes = await cluster.sql<{ id: string }>('SELECT node_id AS id FROM nodes')
   const said = await follow(blockWith('docs/operate/secrets.md', 'admin status'), first)
-  const [warning = ''] = said.split('\n').filter((line) => /^warning.*encryption key/.test(line))
-  assert.equal(nodes.filter(({ id }) => warning.includes(id)).length, 1, said)
+  const [warning = ''] = said.split('\n').filter((line) => /the new encryption key/.test(line))
+  assert.equal(nodes.filter(({ id }) => warning.includes(`#${id.slice(-6)} (`)).length, 1, said)
   assert.match(warning, new RegExp(`of region ${FAR}`))
   await assert.rejects(rewrap(first), /is not used yet.*lacks it/)
   assert.match(await rewrap(far), /This host has no other key/)

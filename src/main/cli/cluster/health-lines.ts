@@ -19,5 +19,5 @@ const checkLines = ({ name, severity, summary, details, atRisk, next }: HealthCh
     ? labelled(severity, [`${name}: ${details[0]}`, ...details.slice(1).map((line) => `  ${line}`), `  next: ${next}`])
     : labelled(severity, [
         `${name}: ${summary}`,
-        ...[...details, `at risk: ${atRisk}`, `next: ${next}`].map((line) => `  ${line}`),
+        ...[...details, `risk: ${atRisk}`, `next: ${next}`].map((line) => `  ${line}`),
       ])
