@@ -92,21 +92,21 @@ test(
       await node.s3().send(new CreateBucketCommand({ Bucket: BUCKET }))
       const load = new Load({ bucket: BUCKET, nodes: () => [node], perSecond: PER_SECOND, sizes: SIZES }, new Map())
       await until('there is something to move', () => load.written.size > 30)
-      const { driveId, path } = (await status(node)).drives.find((drive) => drive.path === node.drives[2])!
+      const { path } = (await status(node)).drives.find((drive) => drive.path === node.drives[2])!
       const beganMs = performance.now()
       const [said] = await Promise.all([
         whileAwake([node], node.admin('drain', 'drive', path, '--rate', SLOW)),
         assertShown(
           node,
           'drain',
-          new RegExp(`^drive ${driveId} is emptied: [1-9].* of .* moved, .*/s, .* left$`, 'm'),
+          new RegExp(`^drive \\S+:${path} is emptied: [1-9].* of .* moved, .*/s, .* left$`, 'm'),
         ),
       ])
       t.diagnostic(`it was empty after ${Math.round(performance.now() - beganMs)} ms`)
-      assert.match(said, new RegExp(`^drive ${driveId} \\(.*\\) is empty and may be removed`, 'm'))
+      assert.match(said, new RegExp(`^drive \\S+:${path} is empty and may be removed`, 'm'))
       assert.match(
         (await node.anvil('cluster', 'status')).stdout,
-        new RegExp(`^drive ${driveId} is empty and may be removed$`, 'm'),
+        new RegExp(`^drive \\S+:${path} is empty and may be removed$`, 'm'),
       )
       await assertNoneFailed(load, () => node.logTail())
 
@@ -210,12 +210,12 @@ test('a node of a cluster is emptied, stopped and removed', { timeout: 300_000 }
     const beganMs = performance.now()
     assert.match(
       await whileAwake(cluster.nodes, play([blockWith('docs/operate/cluster.md', 'drain node')], operator)),
-      new RegExp(`node ${nodeId} is empty and may be removed`),
+      new RegExp(`node \\S+#${nodeId.slice(-6)} is empty and may be removed`),
     )
     t.diagnostic(`it was empty after ${Math.round(performance.now() - beganMs)} ms`)
     assert.match(
       (await first.anvil('cluster', 'status')).stdout,
-      new RegExp(`^node ${nodeId} is empty and may be removed$`, 'm'),
+      new RegExp(`^node \\S+#${nodeId.slice(-6)} is empty and may be removed$`, 'm'),
     )
     serving = rest
     await load.answered()

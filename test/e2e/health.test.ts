@@ -76,10 +76,10 @@ test('objects that have lost too many shards', async () => {
   const keys = [1, 2, 3, 4, 5].map((i) => `destroyed-${i}`)
   for (const key of keys) await put(key)
   await untilRepaired()
-  for (const node of cluster.nodes.slice(1)) {
-    assert.ok(flipBytes(node.drives[0]!) > 0)
-    await node.adminSocket('POST', '/scrub')
-  }
+  const rotting = cluster.nodes.slice(1)
+  // All are damaged before the first scrub, which would have its shards repaired from the others.
+  for (const node of rotting) assert.ok(flipBytes(node.drives[0]!) > 0)
+  for (const node of rotting) await node.adminSocket('POST', '/scrub')
   await untilMetric(cluster.first, /^anvil_groups_at_risk\{risk="unreadable"\} [1-9]/m)
   const check = await untilCheck(cluster.first, 'data-damaged', /^5 objects or parts cannot be read/)
   assert.match(check.next, /anvil admin fsck/)
