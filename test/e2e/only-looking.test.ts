@@ -166,7 +166,8 @@ test('with a running node, commands that only look write to no database', async 
   await Promise.all(
     LOOKING.map(async (command) => {
       const { code, stderr } = await node.anvil(...command.split(' '), ...(needed[command] ?? ['--json']))
-      assert.equal(code, 0, `${command}: ${stderr}`)
+      // the only node may not stop
+      assert.equal(code, command === 'cluster may-stop' ? 1 : 0, `${command}: ${stderr}`)
     }),
   )
   assert.deepEqual(written(), before)
