@@ -96,7 +96,7 @@ done
 node --input-type=module --eval "
   import { crossBuild, packagesFor } from './scripts/package/cross.mjs'
   const step = packagesFor(crossBuild(process.arch === 'x64' ? 'arm64' : 'x64'))
-  if (step.needed()) await step.run()" >/dev/null 2>&1 || echo "npm's packages for the other processor could not be installed"
+  if (step.needed()) await step.run()" >/dev/null || echo "npm's packages for the other processor could not be installed"
 # Helm and kubeconform, for the tests of the chart.
 if command -v micromamba >/dev/null && [ ! -x .cache/kubernetes/bin/helm ]; then
   micromamba create -y -q -p "$PWD/.cache/kubernetes" -c conda-forge kubernetes-helm >/dev/null 2>&1 || echo 'Helm could not be installed'

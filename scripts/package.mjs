@@ -12,6 +12,7 @@ import { createHash } from 'node:crypto'
 import fs from 'node:fs'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
+import { COMMIT_FILE, commitOf } from '../src/main/config/commit.ts'
 import { reportingFailure, setup } from './setup.mjs'
 import { root } from './setup/paths.mjs'
 import { say } from './setup/run.mjs'
@@ -38,6 +39,7 @@ await reportingFailure(async () => {
   )
   fs.rmSync(folder, { recursive: true, force: true })
   gatherFiles(folder, build)
+  fs.writeFileSync(path.join(folder, COMMIT_FILE), `${commitOf(root)}\n`)
   requirePortable(folder)
   const materials = `${name}.cdx.json`
   fs.writeFileSync(path.join(out, materials), billOfMaterials(version, seconds, build))

@@ -1,7 +1,6 @@
 /** Copies the files of a package: the checkout without the files that only build or test it. */
 import fs from 'node:fs'
 import path from 'node:path'
-import { COMMIT_FILE, commitOf } from '../../src/main/config/commit.ts'
 import { OLDEST_GLIBC, tooOldGlibc } from '../setup/glibc.mjs'
 import { root } from '../setup/paths.mjs'
 
@@ -47,7 +46,6 @@ export function gatherFiles(folder, build) {
   for (const name of BUILT) copy(path.join(build.folder, name), name)
   for (const name of topFolders(build)) copy(path.join(modules, name), path.join('node_modules', name))
   copy(path.join(modules, `node-linux-${build.arch}`, 'bin', 'node'), 'node')
-  fs.writeFileSync(path.join(folder, COMMIT_FILE), `${commitOf(root)}\n`)
   fs.writeFileSync(path.join(folder, 'anvil'), LAUNCHER, { mode: 0o755 })
 }
 

@@ -77,7 +77,7 @@ test(
       assert.equal(text.code, 1)
       assert.match(
         text.stdout,
-        /2 findings\nBUCKET +KEY +FINDING\nchecked +large +shard \d of 1\+2 is missing on drive \w+\nchecked +- +holds 3 objects with 12100100 bytes, but its counters say 8/,
+        /2 findings\nBUCKET +KEY +FINDING\nchecked +large +shard \d of 1\+2 is missing on drive \S+\/drive2\nchecked +- +holds 3 objects with 12100100 bytes, but its counters say 8/,
       )
 
       assert.equal((await fsck(node, '--repair')).found, 2)

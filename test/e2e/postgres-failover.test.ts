@@ -241,7 +241,7 @@ it('if the standby lacked commits, an operator learns what is missing, and nothi
     assert.match(found[0]!.text, /may belong to objects that the database has lost: the database may lack commits/)
     assert.equal((await node.anvil('admin', 'fsck', '--report')).code, 1)
     for (const { kind, text } of found.slice(1))
-      assert.match(`${kind}: ${text}`, /^orphan: shard 0 of blob \w+ on drive \w+ belongs to nothing/)
+      assert.match(`${kind}: ${text}`, /^orphan: shard 0 of blob \w+ on drive \S+ belongs to nothing/)
     assert.equal(await shards(), lost.length + 2, 'nothing was removed')
 
     await node.admin('removal', 'confirm')

@@ -1,5 +1,6 @@
 /** package.json and its lock. */
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import path from 'node:path'
 import { test } from 'node:test'
@@ -131,3 +132,10 @@ function isAllowed(expression: string): boolean {
 function read<T>(file: string): T {
   return JSON.parse(fs.readFileSync(path.join(root, file), 'utf8')) as T
 }
+
+test("the scripts that the system's Node runs import no TypeScript", () => {
+  for (const script of ['setup.mjs', 'package/cross.mjs']) {
+    const code = `await import(${JSON.stringify(path.join(root, 'scripts', script))})`
+    execFileSync(process.execPath, ['--no-strip-types', '--input-type=module', '--eval', code])
+  }
+})
