@@ -6,41 +6,13 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { addedFailures, loadName, objectsToRead, type Load, type Operation } from '../src/main/cli/bench/load.ts'
+import { addedFailures } from '../src/main/cli/bench/load.ts'
 import { inTurns } from '../src/main/cli/bench/turns.ts'
-import { GIB, KIB, MIB } from '../src/shared/limits.ts'
-import { createBucket, fill, measure, type Measurement } from './measure.ts'
+import { GIB } from '../src/shared/limits.ts'
+import type { NamedLoad } from './loads.ts'
+import { createBucket, type Measurement } from './measure.ts'
+import { scenarioOf, type Scenario } from './scenarios.ts'
 import type { Target } from './target.ts'
-
-export interface GoalLoad extends Load {
-  /** The least that Anvil's throughput, divided by that of the faster peer, should be. */
-  goal: number
-}
-
-/** Operation, size, connections, the goal on one host, and the goal on six hosts. */
-const TABLE: readonly [Operation, number, number, number, number?][] = [
-  ['PUT', 4 * KIB, 1, 0.9],
-  ['PUT', 4 * KIB, 64, 2.5, 18],
-  ['GET', 4 * KIB, 64, 4, 18],
-  ['HEAD', 4 * KIB, 16, 2.5],
-  ['PUT', 64 * KIB, 1, 0.8],
-  ['PUT', 64 * KIB, 16, 1.5, 6],
-  ['GET', 64 * KIB, 64, 3, 6],
-  ['PUT', MIB, 16, 2.5, 2],
-  ['GET', MIB, 16, 1.5, 1.4],
-  ['PUT', 64 * MIB, 4, 1.7, 0.8],
-  ['GET', 64 * MIB, 4, 1.2, 0.5],
-  ['LIST', 4 * KIB, 1, 3.5],
-]
-
-const loadsWith = (column: 0 | 1): GoalLoad[] =>
-  TABLE.flatMap(([operation, sizeBytes, connections, ...goals]) => {
-    const goal = goals[column]
-    return goal === undefined ? [] : { operation, sizeBytes, connections, signedPayload: operation === 'PUT', goal }
-  })
-
-export const ONE_HOST_LOADS: readonly GoalLoad[] = loadsWith(0)
-export const SIX_HOST_LOADS: readonly GoalLoad[] = loadsWith(1)
 
 /** The flags that both comparisons have, for `parseArgs`. */
 export const COMPARISON_FLAGS = {
@@ -50,33 +22,41 @@ export const COMPARISON_FLAGS = {
   rounds: { type: 'string' },
   seconds: { type: 'string' },
   'warm-up': { type: 'string' },
+  counts: { type: 'boolean', default: false },
 } as const
 
+/** The shortest round whose figures go into the documentation. */
+export const PUBLISHED_SECONDS = 3
+
 export interface ComparisonPlan {
-  loads: readonly GoalLoad[]
+  loads: readonly NamedLoad[]
   rounds: number
   measureMs: number
   warmUpMs: number
+  /** Whether each load ends with one more turn, in which the work of each server is counted. */
+  hasCounts: boolean
 }
 
 /** @throws Error if a flag is wrong */
 export function comparisonPlan(
-  all: readonly GoalLoad[],
-  flags: Partial<Record<'loads' | 'rounds' | 'seconds' | 'warm-up', string | undefined>>,
+  all: readonly NamedLoad[],
+  flags: Partial<Record<'loads' | 'rounds' | 'seconds' | 'warm-up', string | undefined>> & { counts?: boolean },
 ): ComparisonPlan {
   const parts = flags.loads?.split(',').map((part) => part.trim()) ?? ['']
-  const unknown = parts.find((part) => !all.some((load) => loadName(load).includes(part)))
-  if (unknown !== undefined) throw new Error(`no load has "${unknown}" in its name: ${all.map(loadName).join('; ')}`)
+  const unknown = parts.find((part) => !all.some((load) => load.name.includes(part)))
+  if (unknown !== undefined)
+    throw new Error(`no load has "${unknown}" in its name: ${all.map(({ name }) => name).join('; ')}`)
   const positive = (name: 'rounds' | 'seconds' | 'warm-up', unset: number): number => {
     const value = Number(flags[name] ?? unset)
     if (!(value > 0)) throw new Error(`--${name} must be a number above 0`)
     return value
   }
   return {
-    loads: all.filter((load) => parts.some((part) => loadName(load).includes(part))),
+    loads: all.filter((load) => parts.some((part) => load.name.includes(part))),
     rounds: Math.ceil(positive('rounds', 3)),
-    measureMs: positive('seconds', 1) * 1000,
+    measureMs: positive('seconds', PUBLISHED_SECONDS) * 1000,
     warmUpMs: positive('warm-up', 2) * 1000,
+    hasCounts: flags.counts === true,
   }
 }
 
@@ -91,16 +71,19 @@ export interface Contender {
 }
 
 export interface Comparison {
-  load: GoalLoad
+  load: NamedLoad
   /** For each round, one measurement of each contender. */
   rounds: Measurement[][]
+  /** The turn of each contender that was counted, if the plan has one. */
+  counted: Measurement[]
 }
 
 /**
- * Once the loads have written this much, all servers start again with empty drives before the next size. Deleting the
- * objects would not do: Anvil and MinIO free the space later, with CPU that the next load would lack.
+ * Once the loads have written this much, all servers start again with empty drives before a load that needs nothing of
+ * it. Deleting the objects would not do: Anvil and MinIO free the space later, with CPU that the next load would lack.
  */
-const MOST_WRITTEN_BYTES = 2 * GIB
+const MOST_WRITTEN_BYTES = 6 * GIB
+const COUNTED_MS = 1000
 
 /**
  * @param contenders the first is the Anvil that is judged
@@ -114,28 +97,34 @@ export async function compare(
   useOwnTemporaryFolder()
   const targets: Target[] = []
   const stopAll = async (): Promise<void> => void (await Promise.all(targets.splice(0).map((one) => one.stop())))
-  const comparisons = new Map<GoalLoad, Comparison>()
+  const comparisons: Comparison[] = []
+  const fixtures = new Set<string>()
   let writtenBytes = 0
   try {
-    for (const [sizeBytes, loads] of Map.groupBy(plan.loads, (load) => load.sizeBytes)) {
-      if (writtenBytes > MOST_WRITTEN_BYTES) await stopAll()
+    for (const load of plan.loads) {
+      const scenario = scenarioOf(load)
+      const { fixture } = scenario
+      if (writtenBytes > MOST_WRITTEN_BYTES && !fixtures.has(fixture?.name ?? '')) await stopAll()
       if (targets.length === 0) {
         await startAll(contenders, targets)
+        fixtures.clear()
         writtenBytes = 0
       }
-      const reads = loads.filter(({ operation }) => operation !== 'PUT')
-      for (const load of loads) {
-        if (load === reads[0]) for (const target of targets) await fill(target, sizeBytes, objectsToRead(load))
-        const { rounds, warmUp } = await measureLoad(targets, load, plan)
-        if (load.operation === 'PUT') for (const one of [...warmUp, ...rounds.flat()]) writtenBytes += one.bodyBytes
-        comparisons.set(load, { load, rounds })
-        report({ load, rounds })
+      if (fixture !== undefined && !fixtures.has(fixture.name)) {
+        for (const target of targets) await fixture.write(target)
+        fixtures.add(fixture.name)
+        writtenBytes += fixture.bytes * targets.length
       }
+      const { rounds, warmUp, counted } = await measureLoad(targets, scenario, plan)
+      if (load.operation === 'PUT' || load.operation === 'COPY')
+        for (const one of [...warmUp, ...rounds.flat(), ...counted]) writtenBytes += one.requests * one.sizeBytes
+      comparisons.push({ load, rounds, counted })
+      report({ load, rounds, counted })
     }
   } finally {
     await stopAll()
   }
-  return plan.loads.map((load) => comparisons.get(load)!)
+  return comparisons
 }
 
 /** Puts the folders of all servers into one that is removed at exit, so that an interrupted run leaves no gigabytes. */
@@ -157,17 +146,18 @@ async function startAll(contenders: readonly Contender[], into: Target[]): Promi
 
 async function measureLoad(
   targets: readonly Target[],
-  load: Load,
-  { rounds: count, measureMs, warmUpMs }: ComparisonPlan,
-): Promise<{ warmUp: Measurement[]; rounds: Measurement[][] }> {
-  const turn = (target: Target, durationMs: number): Promise<Measurement> => {
+  scenario: Scenario,
+  { rounds: count, measureMs, warmUpMs, hasCounts }: ComparisonPlan,
+): Promise<{ warmUp: Measurement[]; rounds: Measurement[][]; counted: Measurement[] }> {
+  const turn = (target: Target, durationMs: number, isCounted = false): Promise<Measurement> => {
     // SeaweedFS does not flush. Without this, the next server would wait for the disk to write SeaweedFS's data.
     execFileSync('sync', ['--file-system', tmpdir()])
-    return measure(target, load, objectsToRead(load), { durationMs })
+    return scenario.turn(target, { durationMs, isCounted })
   }
   const warmUp = (await inTurns(targets, 1, (target) => turn(target, warmUpMs)))[0]!
   const rounds = await inTurns(targets, count, (target) => turn(target, measureMs))
   // A request that failed during the warm-up is reported too.
   for (const [i, first] of rounds[0]!.entries()) first.failures = addedFailures([warmUp[i]!, first])
-  return { warmUp, rounds }
+  const counted = await inTurns(targets, hasCounts ? 1 : 0, (target) => turn(target, COUNTED_MS, true))
+  return { warmUp, rounds, counted: counted.flat() }
 }

@@ -4,7 +4,8 @@
 import type { NodeHost, NodeProcess } from '../test/support/node-process.ts'
 import { clusterState, TestCluster } from '../test/support/cluster.ts'
 import { until } from '../test/support/until.ts'
-import { cpuSeconds, cpuSecondsOfTree, networkOf, threadsOf } from './processes.ts'
+import { roundTripsOf } from './counts.ts'
+import { cpuSeconds, cpuSecondsOfTree, networkOf, processesOfTree, threadsOf } from './processes.ts'
 import type { Certificate, Target } from './target.ts'
 
 const START_MS = 120_000
@@ -41,6 +42,7 @@ export async function startCluster(
   try {
     const tls = certificate && { ANVIL_TLS_CERT_FILE: certificate.certFile, ANVIL_TLS_KEY_FILE: certificate.keyFile }
     const node = await cluster.prepare(['--init-cluster'], tls)
+    node.env['ANVIL_METRICS_BIND_ADDR'] = node.env['ANVIL_METRICS_BIND_ADDR']!.replace('127.0.0.1', node.host.address)
     node.launch()
     // `untilReady` cannot ask a node that uses TLS.
     await until('the first node runs', () => clusterState(node), { timeoutMs: START_MS, detail: () => node.logTail() })
@@ -60,6 +62,9 @@ export async function startCluster(
     credentials: first.credentials,
     certificate,
     pid: () => first.pid,
+    processes: () => [...nodes.map(({ pid }) => pid), ...processesOfTree(postgres.pid())],
+    folders: nodes.map(({ dir }) => dir),
+    roundTrips: () => roundTripsOf(first.env['ANVIL_METRICS_BIND_ADDR']!),
     cpu: () => ({
       server: nodes.reduce((sum, { pid }) => sum + cpuSeconds(pid), 0),
       database: cpuSecondsOfTree(postgres.pid()),

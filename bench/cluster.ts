@@ -9,25 +9,25 @@
  *                                        then use TLS, so those of Anvil do too
  *   --mirror                             instead: what the metadata mirror costs small PUTs, beside a standby of Postgres
  *   --mtu 9000                           packets of another size than 1500 bytes
+ *   --link 300                           links of so many Mbit/s, and the loads that fill them
+ *   --counts                             also count the work for each request (needs perf)
  *   --loads 'PUT 64 MiB,GET 4'           only loads whose name contains one of these
- *   --rounds 3 --seconds 1 --warm-up 2   the defaults: turns of each server, and seconds of a turn and of the warm-up
+ *   --rounds 3 --seconds 3 --warm-up 2   the defaults: turns of each server, and seconds of a turn and of the warm-up
  *   --threads                            also prints what each kind of thread needs
  */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { hasFailures } from '../src/main/cli/bench/load.ts'
 import { median } from '../src/main/cli/bench/turns.ts'
-import { run } from '../test/hosts/commands.ts'
-import { joinHost, nodeHost } from '../test/hosts/network.ts'
+import { joinHost, limitLink, nodeHost } from '../test/hosts/network.ts'
 import { owner, restartOnHostA } from '../test/hosts/own-network.ts'
 import { missing } from '../test/hosts/requirements.ts'
 import type { NodeHost } from '../test/support/node-process.ts'
-import { compare, COMPARISON_FLAGS, comparisonPlan, peerNames, SIX_HOST_LOADS, type Contender } from './against.ts'
+import { compare, COMPARISON_FLAGS, comparisonPlan, peerNames, PUBLISHED_SECONDS, type Contender } from './against.ts'
+import { certificateFor } from './certificate.ts'
 import { mirrorContenders, mirrorRows } from './cluster-mirror.ts'
 import { startCluster } from './cluster-target.ts'
-import { CPU_NOTE, detailText, methodOf, summaryRows } from './comparison-tables.ts'
+import { countRows, CPU_NOTE, detailText, methodOf, summaryRows } from './comparison-tables.ts'
+import { FULL_LINK_LOADS, SIX_HOST_LOADS } from './loads.ts'
 import type { Measurement } from './measure.ts'
 import { MINIO_NOTE, startMinio } from './minio.ts'
 import { installedBinary, startPeer } from './peers.ts'
@@ -43,12 +43,14 @@ const { values: options } = parseArgs({
   options: {
     ...COMPARISON_FLAGS,
     mtu: { type: 'string', default: USUAL_MTU },
+    link: { type: 'string' },
     tls: { type: 'boolean', default: false },
     mirror: { type: 'boolean', default: false },
     threads: { type: 'boolean', default: false },
   },
 })
-const plan = comparisonPlan(SIX_HOST_LOADS, options.mirror ? { ...MIRROR_PLAN, ...options } : options)
+const loads = options.link === undefined ? SIX_HOST_LOADS : FULL_LINK_LOADS
+const plan = comparisonPlan(loads, options.mirror ? { ...MIRROR_PLAN, ...options } : options)
 const peers = peerNames(options.against)
 
 if (owner !== null) await measureHere(owner)
@@ -69,8 +71,11 @@ async function measureHere(networkOwner: number): Promise<void> {
   const host = machine()
   const hosts: NodeHost[] = []
   // The load comes from host 1.
-  for (let i = 0; i < HOSTS; i++)
-    hosts.push(nodeHost(await joinHost(networkOwner, i + 2, ['ip4'], Number(options.mtu))))
+  for (let i = 0; i < HOSTS; i++) {
+    const joined = await joinHost(networkOwner, i + 2, ['ip4'], Number(options.mtu))
+    if (options.link !== undefined) await limitLink(networkOwner, joined, Number(options.link))
+    hosts.push(nodeHost(joined))
+  }
   const contenders = options.mirror
     ? mirrorContenders(hosts)
     : contendersOn(hosts, options.tls ? await certificateFor(hosts) : undefined)
@@ -78,17 +83,24 @@ async function measureHere(networkOwner: number): Promise<void> {
     process.stdout.write(`${detailText(one)}\n\n`)
     if (options.threads) process.stdout.write(`${aligned(threadRows(one.rounds.map((round) => round[0]!)))}\n\n`)
   })
-  const variant = [...(options.tls ? ['TLS'] : []), ...(options.mtu === USUAL_MTU ? [] : [`MTU ${options.mtu}`])]
-  const rows = options.mirror
-    ? mirrorRows(comparisons[0]!)
-    : summaryRows(comparisons, contenders, variant.length === 0 && peers.includes('minio'))
+  const variant = [
+    ...(options.tls ? ['TLS'] : []),
+    ...(options.mtu === USUAL_MTU ? [] : [`MTU ${options.mtu}`]),
+    ...(options.link === undefined ? [] : [`${options.link} Mbit/s`]),
+  ]
+  const hasGoals = !options.tls && options.mtu === USUAL_MTU && peers.includes('minio')
+  const rows = options.mirror ? mirrorRows(comparisons[0]!) : summaryRows(comparisons, contenders, hasGoals)
+  if (plan.hasCounts) process.stdout.write(`${aligned(countRows(comparisons))}\n\n`)
   process.stdout.write(`${aligned(rows)}
 
 MTU ${options.mtu}. ${methodOf(plan)} ${CPU_NOTE}
 sent: bytes between the hosts for each byte of a body. dropped: datagrams that found a receive buffer full, for each gigabyte.
 `)
-  if (plan.loads.length === SIX_HOST_LOADS.length && peers.join() === 'minio' && options.old === undefined)
-    writeTable(['six hosts', ...variant].join(', '), `${MINIO_NOTE}. ${methodOf(plan)}`, host, rows)
+  const isWholeTable = plan.loads.length === loads.length && plan.measureMs >= PUBLISHED_SECONDS * 1000
+  if (isWholeTable && peers.join() === 'minio' && options.old === undefined) {
+    const published = summaryRows(comparisons, contenders, false)
+    writeTable(['six hosts', ...variant].join(', '), `${MINIO_NOTE}. ${methodOf(plan)}`, host, published)
+  }
   if (options.mirror && variant.length === 0) writeTable('mirror on six hosts', methodOf(plan), host, rows)
   process.exit(comparisons.some(({ rounds }) => rounds.flat().some(hasFailures)) ? 1 : 0)
 }
@@ -108,19 +120,6 @@ function contendersOn(hosts: readonly NodeHost[], certificate: Certificate | und
         : { name, isPeer: false, start: () => startPeer(name, hosts[0]) },
     ),
   ]
-}
-
-/** One certificate for the addresses of all hosts. */
-async function certificateFor(hosts: readonly NodeHost[]): Promise<Certificate> {
-  const dir = mkdtempSync(join(tmpdir(), 'anvil-bench-tls-'))
-  process.once('exit', () => rmSync(dir, { recursive: true }))
-  const [certFile, keyFile] = [join(dir, 'cert.pem'), join(dir, 'key.pem')]
-  await run('openssl', [
-    ...'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj /CN=bench'.split(' '),
-    ...['-addext', `subjectAltName=${hosts.map(({ address }) => `IP:${address}`).join()}`],
-    ...['-keyout', keyFile, '-out', certFile],
-  ])
-  return { certFile, keyFile }
 }
 
 /**

@@ -1,10 +1,10 @@
 /** The results of against.ts as tables: for the terminal, and for docs/operate/performance.md. */
 import {
   addedFailures,
+  carriesBodies,
   failuresOf,
   figureText,
   hasFailures,
-  loadName,
   perSecond,
   throughput,
   type Load,
@@ -18,7 +18,7 @@ import { aligned, serverCpu } from './report.ts'
 type Figure = (one: Measurement) => number
 
 /** Large objects are counted in bytes, and all other loads in requests. */
-const isLarge = ({ sizeBytes }: Load): boolean => sizeBytes > 64 * KIB
+const isLarge = (load: Load): boolean => carriesBodies(load) && load.sizeBytes > 64 * KIB
 const speed: Figure = (one) => (isLarge(one) ? throughput(one) : perSecond(one))
 const speedUnit = (load: Load): string => (isLarge(load) ? 'MB/s' : 'req/s')
 const cpu: Figure = (one) => serverCpu(one) / (isLarge(one) ? one.bodyBytes / 1e9 : one.requests / 1000)
@@ -30,10 +30,10 @@ const medianOf = ({ rounds }: Comparison, index: number, figure: Figure): number
 const ratios = ({ rounds }: Comparison, index: number): number[] =>
   rounds.map((round) => perSecond(round[0]!) / perSecond(round[index]!))
 
-/** Anvil's throughput divided by that of the faster peer: the median of the rounds. NaN without peers. */
-export function ratioToFasterPeer(comparison: Comparison, contenders: readonly Pick<Contender, 'isPeer'>[]): number {
-  const all = contenders.flatMap(({ isPeer }, index) => (isPeer ? median(ratios(comparison, index)) : []))
-  return all.length === 0 ? NaN : Math.min(...all)
+/** For each round, Anvil's throughput divided by that of the peer with the best median. Empty without peers. */
+function ratiosToFasterPeer(comparison: Comparison, contenders: readonly Pick<Contender, 'isPeer'>[]): number[] {
+  const all = contenders.flatMap(({ isPeer }, index) => (isPeer ? [ratios(comparison, index)] : []))
+  return all.toSorted((a, b) => median(a) - median(b))[0] ?? []
 }
 
 export const CPU_NOTE =
@@ -50,16 +50,18 @@ export function summaryRows(
   hasGoals: boolean,
 ): string[][] {
   const names = contenders.map(({ name }) => name)
-  const head = ['load (connections)', 'ratio', ...(hasGoals ? ['goal', 'reached'] : []), 'unit', ...names]
+  const head = ['load (connections)', 'ratio', 'rounds', ...(hasGoals ? ['goal', 'reached'] : []), 'unit', ...names]
   const rows = comparisons.map((comparison) => {
     const { load, rounds } = comparison
-    const ratio = ratioToFasterPeer(comparison, contenders)
+    const all = ratiosToFasterPeer(comparison, contenders)
+    const ratio = median(all)
     const each = (figure: Figure): string[] => names.map((_, i) => figureText(medianOf(comparison, i, figure)))
     const isClean = !rounds.flat().some(hasFailures)
     return [
-      loadName(load),
+      load.name,
       figureText(ratio),
-      ...(hasGoals ? [String(load.goal), isClean && ratio >= load.goal ? 'yes' : 'no'] : []),
+      `${figureText(Math.min(...all))} to ${figureText(Math.max(...all))}`,
+      ...(hasGoals ? [String(load.goal ?? '-'), isClean && ratio >= (load.goal ?? 0) ? 'yes' : 'no'] : []),
       speedUnit(load),
       ...each(speed),
       ...each(cpu),
@@ -67,6 +69,19 @@ export function summaryRows(
     ]
   })
   return [[...head, ...names.map((name) => `CPU: ${name}`), 'failed'], ...rows]
+}
+
+/** What one request costs each server, for the loads that were counted. */
+export function countRows(comparisons: readonly Comparison[]): string[][] {
+  const rows = comparisons.flatMap(({ load, counted }) =>
+    counted.map(({ target, counts, network, requests }) => {
+      const { roundTrips, flushes, writes, reads, systemCalls } = counts!
+      const sums = [roundTrips, flushes, writes, reads, systemCalls, (network?.sentBytes ?? NaN) / KIB]
+      return [load.name, target, ...sums.map((sum) => figureText(sum / requests))]
+    }),
+  )
+  const head = ['round trips', 'flushes', 'disk writes', 'disk reads', 'system calls', 'KiB on the links']
+  return [['for one request', 'server', ...head], ...rows]
 }
 
 /** One row for each server. `sent` and `dropped` exist only for servers on several hosts. */
@@ -89,7 +104,7 @@ export function detailText(comparison: Comparison): string {
       failuresOf({ failures: addedFailures(rounds.map((round) => round[index]!)) }),
     ]
   })
-  const head = [loadName(load), speedUnit(load), 'p50 ms', 'p99 ms', 'CPU', 'Postgres %', 'load CPU %']
+  const head = [load.name, speedUnit(load), 'p50 ms', 'p99 ms', 'CPU', 'Postgres %', 'load CPU %']
   return aligned([[...head, ...(hasNetwork ? ['sent', 'dropped'] : []), 'Anvil/this, by round', 'failed'], ...rows])
 }
 

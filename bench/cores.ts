@@ -6,9 +6,9 @@
  */
 import { threadDefaults } from '../src/main/config/settings.ts'
 import { loadName } from '../src/main/cli/bench/load.ts'
-import { ONE_HOST_LOADS } from './against.ts'
 import { startAnvil } from './anvil-target.ts'
 import { KIB } from './cases.ts'
+import { PLAIN_LOADS } from './loads.ts'
 import { createBucket, fill, measure } from './measure.ts'
 import { threadsOf } from './processes.ts'
 import { aligned, failuresOf, median } from './report.ts'
@@ -64,7 +64,7 @@ try {
       ...CORES.map((cores) => `used of ${cores} cores`),
     ],
   ]
-  for (const load of ONE_HOST_LOADS) {
+  for (const load of PLAIN_LOADS) {
     if (load.operation === 'GET') await fill(target, load.sizeBytes, load.connections)
     const rounds: Fractions[] = []
     for (let round = 0; round < ROUNDS; round++) {

@@ -14,10 +14,14 @@
  *   npm run bench -- --json FILE           where the JSON goes (default: out/bench.json)
  *
  * `npm run bench -- --against seaweedfs,minio`: Anvil with six drives and other servers in turns. A run of all loads
- * against these two writes the table "one host" of performance.md.
+ * against the peers of its table (SETUPS) writes that table of performance.md.
  *
+ *   --tls                                  downloads over TLS (MinIO alone)
+ *   --slow-drives                          drives of 150 reads and 150 writes a second (MinIO alone; needs root)
+ *   --database-delay 1                     a Postgres that is so many milliseconds away (with --old)
+ *   --counts                               also count the work for each request (needs root and perf)
  *   --loads 'PUT 64 MiB,HEAD'              only loads whose name contains one of these
- *   --rounds 3 --seconds 1 --warm-up 2     the defaults: turns of each server, and seconds of a turn and of the warm-up
+ *   --rounds 3 --seconds 3 --warm-up 2     the defaults: turns of each server, and seconds of a turn and of the warm-up
  *   --old FOLDER                           also the Anvil of another checkout
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
@@ -26,11 +30,14 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { failuresOf, hasFailures, sizeName, throughput } from '../src/main/cli/bench/load.ts'
-import { compare, COMPARISON_FLAGS, comparisonPlan, ONE_HOST_LOADS, peerNames, type Contender } from './against.ts'
+import { LOOPBACK } from '../test/support/node-process.ts'
+import { compare, COMPARISON_FLAGS, comparisonPlan, peerNames, PUBLISHED_SECONDS, type Contender } from './against.ts'
 import { startAnvil } from './anvil-target.ts'
 import { casesOf, FULL, QUICK, type Plan } from './cases.ts'
-import { CPU_NOTE, detailText, methodOf, summaryRows } from './comparison-tables.ts'
+import { certificateFor } from './certificate.ts'
+import { countRows, CPU_NOTE, detailText, methodOf, summaryRows } from './comparison-tables.ts'
 import { measureCopies, type CopiesRound } from './copies.ts'
+import { DISTANT_DATABASE_LOADS, ONE_HOST_LOADS, SLOW_DRIVE_LOADS, TLS_LOADS } from './loads.ts'
 import { createBucket, fill, measure, type Measurement } from './measure.ts'
 import { MINIO_NOTE, startMinio } from './minio.ts'
 import { installedBinary, PEERS, startPeer } from './peers.ts'
@@ -45,6 +52,9 @@ const { values: options } = parseArgs({
     quick: { type: 'boolean', default: false },
     copies: { type: 'boolean', default: false },
     ...COMPARISON_FLAGS,
+    tls: { type: 'boolean', default: false },
+    'slow-drives': { type: 'boolean', default: false },
+    'database-delay': { type: 'string' },
     versioned: { type: 'boolean', default: false },
     peer: { type: 'string', multiple: true, default: [] },
     workers: { type: 'string' },
@@ -161,36 +171,63 @@ async function runVersions(): Promise<Measurement[]> {
   return []
 }
 
-async function runAgainst(): Promise<Measurement[]> {
-  const host = machine()
-  const sizes = options.sizes?.split(',').map(Number)
-  const loads = ONE_HOST_LOADS.filter(({ sizeBytes }) => sizes?.includes(sizeBytes) ?? true)
-  const chosen = comparisonPlan(loads, options.quick ? { rounds: '1', ...options } : options)
-  const drives = Number(options.drives ?? 6)
+/** The tables of performance.md, each with its loads and its peers. */
+const SETUPS = {
+  'one host': { loads: ONE_HOST_LOADS, peers: 'minio,seaweedfs' },
+  'one host, TLS': { loads: TLS_LOADS, peers: 'minio' },
+  'slow drives': { loads: SLOW_DRIVE_LOADS, peers: 'minio' },
+  'distant database': { loads: DISTANT_DATABASE_LOADS, peers: null },
+}
+
+function setupName(): keyof typeof SETUPS {
+  if (options['database-delay'] !== undefined) return 'distant database'
+  return options['slow-drives'] ? 'slow drives' : options.tls ? 'one host, TLS' : 'one host'
+}
+
+async function contendersOf(peers: readonly string[], drives: number): Promise<Contender[]> {
+  const { 'slow-drives': hasSlowDrives, 'database-delay': delay } = options
+  if ((hasSlowDrives || options.tls) && peers.some((name) => name !== 'minio'))
+    throw new Error('--tls and --slow-drives work only against minio')
+  for (const peer of peers) installedBinary(peer)
+  const certificate = options.tls ? await certificateFor([LOOPBACK]) : undefined
+  const databaseDelayMs = delay === undefined ? undefined : Number(delay)
+  const settings = { workers: null, gatewayThreads: null, drives, certificate, hasSlowDrives, databaseDelayMs }
   const anvil = (name: string, checkout?: string): Contender => ({
     name,
     isPeer: false,
-    start: () => startAnvil({ workers: null, gatewayThreads: null, drives, checkout }),
+    start: () => startAnvil({ ...settings, checkout }),
   })
+  const peer = (name: string): Contender => ({
+    name,
+    isPeer: true,
+    start: () => (name === 'minio' ? startMinio([LOOPBACK], certificate, hasSlowDrives) : startPeer(name)),
+  })
+  return [anvil('Anvil'), ...(options.old === undefined ? [] : [anvil('old', options.old)]), ...peers.map(peer)]
+}
+
+async function runAgainst(): Promise<Measurement[]> {
+  const host = machine()
+  const setup = SETUPS[setupName()]
+  const sizes = options.sizes?.split(',').map(Number)
+  const loads = setup.loads.filter(({ sizeBytes }) => sizes?.includes(sizeBytes) ?? true)
+  const chosen = comparisonPlan(loads, options.quick ? { rounds: '1', seconds: '1', ...options } : options)
+  const drives = Number(options.drives ?? 6)
   const peers = peerNames(options.against)
-  for (const peer of peers) installedBinary(peer)
-  const contenders = [
-    anvil('Anvil'),
-    ...(options.old === undefined ? [] : [anvil('old', options.old)]),
-    ...peers.map((name) => ({ name, isPeer: true, start: () => (name === 'minio' ? startMinio() : startPeer(name)) })),
-  ]
+  const contenders = await contendersOf(peers, drives)
   const comparisons = await compare(contenders, chosen, (one) => process.stdout.write(`${detailText(one)}\n\n`))
-  const rows = summaryRows(comparisons, contenders, drives === 6 && peers.length > 0)
-  process.stdout.write(`${aligned(rows)}\n\n${methodOf(chosen)} ${CPU_NOTE}\n`)
+  const summary = summaryRows(comparisons, contenders, drives === 6 && peers.length > 0)
+  process.stdout.write(`${aligned(summary)}\n\n${methodOf(chosen)} ${CPU_NOTE}\n`)
+  if (chosen.hasCounts) process.stdout.write(`\n${aligned(countRows(comparisons))}\n`)
   const isWholeTable =
-    chosen.loads.length === ONE_HOST_LOADS.length &&
+    chosen.loads.length === setup.loads.length &&
+    chosen.measureMs >= PUBLISHED_SECONDS * 1000 &&
     drives === 6 &&
-    contenders
-      .map(({ name }) => name)
-      .toSorted()
-      .join() === 'Anvil,minio,seaweedfs'
-  if (isWholeTable && !options.quick)
-    writeTable('one host', `${PEERS['seaweedfs']!.note}. ${MINIO_NOTE}. ${methodOf(chosen)}`, host, rows)
+    options.old === undefined &&
+    peers.toSorted().join() === setup.peers
+  if (isWholeTable) {
+    const notes = [...(peers.includes('seaweedfs') ? [PEERS['seaweedfs']!.note] : []), MINIO_NOTE, methodOf(chosen)]
+    writeTable(setupName(), notes.join('. '), host, summaryRows(comparisons, contenders, false))
+  }
   return comparisons.flatMap(({ rounds }) => rounds.flat())
 }
 

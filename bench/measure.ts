@@ -1,9 +1,11 @@
 /** Runs one load against one target, and measures what it costs the target. */
 import { addedFailures, type Load, type LoadResult, type RunLimit } from '../src/main/cli/bench/load.ts'
 import { LoadGenerator } from '../src/main/cli/bench/load-generator.ts'
-import { runLoad, writeObjects, type Workload } from '../src/main/cli/bench/workload.ts'
+import type { RequestPattern } from '../src/main/cli/bench/request-heads.ts'
+import { prefixOf, runLoad, writeObjects, type Workload } from '../src/main/cli/bench/workload.ts'
 import { S3Client } from '../src/main/s3/client.ts'
 import { timesOf, type Plan } from './cases.ts'
+import { combined, counting, type Counts } from './counts.ts'
 import { peakMemoryBytes, resetPeakMemory, usedSince, type NetworkCount, type ThreadUse } from './processes.ts'
 import { connectionTo, type Target } from './target.ts'
 
@@ -12,6 +14,7 @@ export interface Measurement extends Load, LoadResult {
   serverCpuSeconds: number
   databaseCpuSeconds: number
   network: NetworkCount | null
+  counts: Counts | null
   /** What the threads of each node used. */
   threads: ThreadUse[][]
   /** The peak memory of the server process during this load. */
@@ -42,9 +45,52 @@ export async function measure(
 ): Promise<Measurement> {
   const run = (limit: RunLimit): Promise<LoadResult> => runLoad(workloadOf(target, bucket), load, limit, objects)
   const warmUp = 'warmUpMs' in plan ? [await run({ durationMs: plan.warmUpMs })] : []
+  const limit = 'warmUpMs' in plan ? { durationMs: timesOf(plan, load).measureMs } : plan
+  const measured = await measureRun(target, load, () => run(limit))
+  return { ...measured, failures: addedFailures([...warmUp, measured]) }
+}
+
+/** Sends the requests of a pattern, or reads `objects` of those that `fill` has written. */
+export const send = (
+  target: Target,
+  load: Load,
+  limit: RunLimit,
+  { objects = 0, pattern }: { objects?: number; pattern?: RequestPattern },
+): Promise<LoadResult> =>
+  generator.run({
+    load,
+    nodes: [connectionTo(target)],
+    bucket: BUCKET,
+    prefix: prefixOf(load.sizeBytes),
+    objects,
+    pattern,
+    limit,
+  })
+
+/** Adds up two measurements of one load. Latencies, threads and memory are those of the first. */
+export const sumOf = (a: Measurement, b: Measurement): Measurement => ({
+  ...a,
+  elapsedMs: a.elapsedMs + b.elapsedMs,
+  requests: a.requests + b.requests,
+  bodyBytes: a.bodyBytes + b.bodyBytes,
+  failures: addedFailures([a, b]),
+  loadCpuSeconds: a.loadCpuSeconds + b.loadCpuSeconds,
+  serverCpuSeconds: a.serverCpuSeconds + b.serverCpuSeconds,
+  databaseCpuSeconds: a.databaseCpuSeconds + b.databaseCpuSeconds,
+  network: a.network && b.network && combined(a.network, b.network),
+  counts: a.counts && b.counts && combined(a.counts, b.counts),
+})
+
+/** Measures what `run` costs the target. */
+export async function measureRun(
+  target: Target,
+  load: Load,
+  run: () => Promise<LoadResult>,
+  isCounted = false,
+): Promise<Measurement> {
   resetPeakMemory(target.pid())
   const before = { cpu: target.cpu(), network: target.network?.(), threads: target.threads?.() ?? [] }
-  const result = await run('warmUpMs' in plan ? { durationMs: timesOf(plan, load).measureMs } : plan)
+  const [result, counts] = isCounted ? await counting(target, run) : [await run(), null]
   const after = { cpu: target.cpu(), network: target.network?.(), threads: target.threads?.() ?? [] }
   return {
     target: target.name,
@@ -53,17 +99,11 @@ export async function measure(
     connections: load.connections,
     signedPayload: load.signedPayload,
     ...result,
-    failures: addedFailures([...warmUp, result]),
+    counts,
     serverCpuSeconds: after.cpu.server - before.cpu.server,
     databaseCpuSeconds: after.cpu.database - before.cpu.database,
     peakMemoryBytes: peakMemoryBytes(target.pid()),
     threads: after.threads.map((uses, i) => usedSince(before.threads[i]!, uses)),
-    network:
-      after.network === undefined || before.network === undefined
-        ? null
-        : {
-            sentBytes: after.network.sentBytes - before.network.sentBytes,
-            droppedDatagrams: after.network.droppedDatagrams - before.network.droppedDatagrams,
-          },
+    network: after.network && before.network ? combined(after.network, before.network, -1) : null,
   }
 }

@@ -11,6 +11,7 @@ import { freePort } from '../test/support/ports.ts'
 import { until } from '../test/support/until.ts'
 import { installedBinary, minioEnvironment, PEER_CREDENTIALS, spawnPeer } from './peers.ts'
 import { cpuSeconds, networkOf } from './processes.ts'
+import { slowDrivesOn } from './slow-drive.ts'
 import { connectionTo, type Certificate, type Target } from './target.ts'
 
 export const MINIO_NOTE = 'MinIO 2025-01-20 with six drives and `EC:2`'
@@ -23,12 +24,17 @@ const PROBE = { bucket: 'probe', key: 'probe' }
  * @param hosts one host, or six. Clients talk to the first
  * @param certificate MinIO then uses TLS between its hosts and with clients, because both use the same port
  */
-export async function startMinio(hosts: readonly NodeHost[] = [LOOPBACK], certificate?: Certificate): Promise<Target> {
+export async function startMinio(
+  hosts: readonly NodeHost[] = [LOOPBACK],
+  certificate?: Certificate,
+  hasSlowDrives = false,
+): Promise<Target> {
   const binary = installedBinary('minio')
   const dir = mkdtempSync(join(tmpdir(), 'anvil-bench-peer-'))
   const port = await freePort()
   const drives = Array.from({ length: DRIVES }, (_, i) => join(dir, `drive${i + 1}`))
   for (const drive of drives) mkdirSync(drive)
+  const slowDrives = hasSlowDrives ? slowDrivesOn(drives) : []
   const certificates = join(dir, 'certificates')
   if (certificate !== undefined) install(certificate, certificates)
   const scheme = certificate === undefined ? 'http' : 'https'
@@ -57,10 +63,13 @@ export async function startMinio(hosts: readonly NodeHost[] = [LOOPBACK], certif
     credentials: PEER_CREDENTIALS,
     certificate,
     pid: () => pids[0]!,
+    processes: () => pids,
+    folders: drives,
     cpu: () => ({ server: pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0), database: 0 }),
     ...(hosts.length === 1 ? {} : { network: () => networkOf(pids) }),
     async stop() {
       await Promise.all(servers.map((server) => server.kill()))
+      for (const drive of slowDrives) drive.remove()
       rmSync(dir, { recursive: true, force: true })
     },
   }

@@ -253,6 +253,7 @@ export async function startPeer(name: string, host = LOOPBACK): Promise<Target> 
     port,
     credentials,
     pid: () => pid,
+    folders: [dataDir],
     cpu: () => ({ server: cpuSecondsOfTree(pid), database: 0 }),
     async stop() {
       await kill()

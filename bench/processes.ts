@@ -40,6 +40,8 @@ function treeOf(root: number): Map<number, Stat> {
   return new Map([...stats].filter((entry): entry is [number, Stat] => entry[1] !== null && isBelow(entry[0])))
 }
 
+export const processesOfTree = (root: number): number[] => [...treeOf(root).keys()]
+
 /** CPU seconds of a process and everything below it. */
 export const cpuSecondsOfTree = (root: number): number =>
   [...treeOf(root).values()].reduce((sum, { cpuSeconds: of }) => sum + of, 0)

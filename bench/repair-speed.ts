@@ -9,8 +9,7 @@
  *
  * Needs root, and the blkio controller of cgroup v1.
  */
-import { execFileSync } from 'node:child_process'
-import { mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { readdirSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { runNow, status } from '../test/e2e/status.ts'
@@ -18,63 +17,14 @@ import { NodeProcess } from '../test/support/node-process.ts'
 import { until } from '../test/support/until.ts'
 import { KIB, MIB } from './cases.ts'
 import { createBucket, fill } from './measure.ts'
+import { evictFromPageCache } from './page-cache.ts'
 import { aligned } from './report.ts'
+import { SlowDrive } from './slow-drive.ts'
 
 const [SPEED = 20, GIB_OF_OBJECTS = 3, MIB_OF_OBJECT = 1] = process.argv.slice(2).map(Number)
 /** One more than the code 4 + 2 needs. */
 const DRIVES = 7
 const MEASURE_MS = 20_000
-const SECTOR_BYTES = 512
-
-const run = (program: string, ...args: string[]): string => execFileSync(program, args, { encoding: 'utf8' }).trim()
-
-/** A drive of a known speed. */
-class SlowDrive {
-  readonly #folder: string
-  readonly #device: string
-
-  constructor(folder: string, bytes: number) {
-    this.#folder = folder
-    const image = `${folder}.image`
-    writeFileSync(image, '')
-    truncateSync(image, bytes)
-    this.#device = run('losetup', '--find', '--show', image)
-    run('mkfs.ext4', '-q', this.#device)
-    mkdirSync(folder)
-    run('mount', this.#device, folder)
-    rmdirSync(join(folder, 'lost+found'))
-  }
-
-  /** @param speed bytes a second; 0 for no limit */
-  limit(speed: number): void {
-    const number = readFileSync(`/sys/block/${basename(this.#device)}/dev`, 'utf8').trim()
-    for (const way of ['read', 'write'])
-      writeFileSync(`/sys/fs/cgroup/blkio/blkio.throttle.${way}_bps_device`, `${number} ${speed}`)
-  }
-
-  /** What the device itself has read and written. */
-  bytes(): { read: number; written: number } {
-    const fields = readFileSync(`/sys/block/${basename(this.#device)}/stat`, 'utf8')
-      .trim()
-      .split(/\s+/)
-      .map(Number)
-    return { read: fields[2]! * SECTOR_BYTES, written: fields[6]! * SECTOR_BYTES }
-  }
-
-  /** Removes its files from the page cache, so that they are read from the device. */
-  forget(): void {
-    run('sync', '--file-system', this.#folder)
-    for (const file of readdirSync(this.#folder, { recursive: true, withFileTypes: true })) {
-      if (file.isFile()) run('dd', `if=${join(file.parentPath, file.name)}`, 'iflag=nocache', 'count=0', 'status=none')
-    }
-  }
-
-  remove(): void {
-    this.limit(0)
-    run('umount', this.#folder)
-    run('losetup', '--detach', this.#device)
-  }
-}
 
 const moved = async (node: NodeProcess): Promise<number> =>
   (await status(node)).background.tasks.find(({ name }) => name === 'moves')?.counters['bytes'] ?? 0
@@ -83,7 +33,6 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(sign
 
 const node = await NodeProcess.create({ drives: DRIVES, env: { RUST_LOG: 'warn', ANVIL_REBALANCE_PERCENT: '0' } })
 const drives: SlowDrive[] = []
-process.once('exit', () => drives.forEach((drive) => drive.remove()))
 try {
   for (const folder of node.drives) drives.push(new SlowDrive(folder, GIB_OF_OBJECTS * KIB * MIB))
   await node.start()
@@ -97,10 +46,8 @@ try {
   }
   await createBucket(target)
   await fill(target, MIB_OF_OBJECT * MIB, Math.round((GIB_OF_OBJECTS * KIB) / MIB_OF_OBJECT))
-  for (const drive of drives) {
-    drive.forget()
-    drive.limit(SPEED * 1e6)
-  }
+  evictFromPageCache(node.drives)
+  for (const drive of drives) drive.limit('bps', SPEED * 1e6)
   const [lost, ...others] = node.drives
   for (const name of readdirSync(lost!)) rmSync(join(lost!, name), { recursive: true })
   await node.admin('drive', 'replace', lost!)
@@ -112,18 +59,18 @@ try {
     },
     { timeoutMs: 60_000, everyMs: 250 },
   )
-  const [before, startedMs] = [drives.map((drive) => drive.bytes()), performance.now()]
+  const [before, startedMs] = [drives.map((drive) => drive.counts()), performance.now()]
   await sleep(MEASURE_MS)
   const [after, seconds, done] = [
-    drives.map((drive) => drive.bytes()),
+    drives.map((drive) => drive.counts()),
     (performance.now() - startedMs) / 1000,
     await moved(node),
   ]
   await sleep(1000)
   if ((await moved(node)) === done) throw new Error('the rebuilding ended during the measurement: write more objects')
-  const speeds = after.map(({ read, written }, i) => ({
-    read: (read - before[i]!.read) / 1e6 / seconds,
-    written: (written - before[i]!.written) / 1e6 / seconds,
+  const speeds = after.map(({ readBytes, writtenBytes }, i) => ({
+    read: (readBytes - before[i]!.readBytes) / 1e6 / seconds,
+    written: (writtenBytes - before[i]!.writtenBytes) / 1e6 / seconds,
   }))
   process.stdout.write(
     `${aligned([

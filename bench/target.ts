@@ -20,6 +20,14 @@ export interface Target {
   certificate?: Certificate | undefined
   /** The server process itself. */
   pid(): number
+  /** All processes of the server, with its database. @default the server process */
+  processes?(): number[]
+  /** The folders in which it stores anything. */
+  folders?: readonly string[]
+  /** Those with the bytes of objects. @default all folders */
+  drives?: readonly string[]
+  /** The round trips to Postgres so far, of the node that clients talk to. */
+  roundTrips?(): Promise<number>
   /** CPU seconds so far: of the server, and of its database processes. */
   cpu(): { server: number; database: number }
   /** The threads of each node. */

@@ -81,6 +81,13 @@ export async function joinHost(
   return { label, namespace, address: families.includes('ip4') ? address4 : address6(number) }
 }
 
+/** Limits the host's link in both directions. Each end queues 256 KB, as a port of a switch does, and drops the rest. */
+export async function limitLink(owner: number, host: Host, megabits: number): Promise<void> {
+  const limit = ['root', 'tbf', 'rate', `${megabits}mbit`, 'burst', '32kb', 'limit', '256kb']
+  await hostA(owner).namespace.run('tc', ['qdisc', 'add', 'dev', `to-${host.label}`, ...limit])
+  await host.namespace.run('tc', ['qdisc', 'add', 'dev', 'eth0', ...limit])
+}
+
 /** Replaces the host's IPv4 address with `203.0.113.<number>`, as a new DHCP lease does. */
 export async function renumber(host: Host, number: number): Promise<void> {
   await host.namespace.ip('addr', 'del', `${host.address}/${PREFIX_BITS}`, 'dev', 'eth0')

@@ -45,4 +45,6 @@ export interface MetadataOptions {
    * and how the batch was sent. `way` is null if the whole batch failed.
    */
   onBatch?: (rows: number, durationMs: number, way: Way | null) => void
+  /** Called for each round trip to the database, for metrics. */
+  onRoundTrip?: () => void
 }

@@ -57,6 +57,7 @@ export function createPools(options: MetadataOptions): Pools {
     idleMs: options.idleMs ?? 30_000,
     onConnect: health.noteConnect,
     onAnswer: health.noteAnswer,
+    onRoundTrip: options.onRoundTrip,
     onMoved: (bucketIds) => bucketIds.forEach((bucketId) => moved.set(bucketId, Symbol())),
   }
   const requests = new Pool(common)

@@ -31,6 +31,8 @@ export interface ThreadMetrics {
    * Records a batch of metadata writes. `way` says how it was sent to Postgres, and is null if the whole batch failed.
    */
   batch(rows: number, durationMs: number, way: string | null): void
+  /** Counts one round trip to a regional database. */
+  roundTrip(): void
   /** Requests to S3 and IAM since the thread started. */
   traffic(): TrafficCounts
   /** Returns all metrics as plain data, which can be sent to another thread with `postMessage`. */
@@ -84,6 +86,11 @@ export function createThreadMetrics(thread: string, registry = new Registry()): 
     labelNames: ['way'],
     registers,
   })
+  const roundTrips = new Counter({
+    name: 'anvil_metadata_round_trips_total',
+    help: 'Round trips to the regional database',
+    registers,
+  })
   watchEventLoop(thread, registers)
   const traffic = noTraffic()
   return {
@@ -104,6 +111,9 @@ export function createThreadMetrics(thread: string, registry = new Registry()): 
       if (way !== null) rowsByWay.inc({ way }, rows)
       batchRows.observe(rows)
       batchSeconds.observe(durationMs / 1000)
+    },
+    roundTrip() {
+      roundTrips.inc()
     },
     traffic: () => traffic,
     values: () => registry.getMetricsAsJSON(),

@@ -37,6 +37,8 @@ export interface SessionOptions {
   setup: string
   /** Called for each new connection, with the ids of the buckets that have moved from this database to another one. */
   onMoved?(bucketIds: readonly BucketId[]): void
+  /** Called each time statements are sent, for metrics. */
+  onRoundTrip?: (() => void) | undefined
 }
 
 export class Session {
@@ -44,13 +46,13 @@ export class Session {
   /** True once the connection cannot be used any more. */
   broken = false
   readonly #client: pg.Client
-  readonly #answerTimeoutMs: number
+  readonly #options: SessionOptions
   #unreplicated = false
 
-  private constructor(client: pg.Client, backend: Backend, answerTimeoutMs: number) {
+  private constructor(client: pg.Client, backend: Backend, options: SessionOptions) {
     this.#client = client
     this.backend = backend
-    this.#answerTimeoutMs = answerTimeoutMs
+    this.#options = options
   }
 
   /** Connects, and prepares the session. @throws ConnectionLost, or AnvilError Internal if the server is unsuitable */
@@ -70,7 +72,7 @@ export class Session {
     try {
       await client.connect()
       const backend = await prepare(client, options)
-      const session = new Session(client, backend, options.answerTimeoutMs)
+      const session = new Session(client, backend, options)
       session.broken = lost
       client.on('error', () => (session.broken = true))
       client.on('end', () => (session.broken = true))
@@ -148,7 +150,8 @@ export class Session {
   }
 
   async #answer<T>(answer: Promise<T>): Promise<T> {
-    const timer = setTimeout(() => this.destroy(), this.#answerTimeoutMs)
+    this.#options.onRoundTrip?.()
+    const timer = setTimeout(() => this.destroy(), this.#options.answerTimeoutMs)
     try {
       return await answer
     } catch (error) {

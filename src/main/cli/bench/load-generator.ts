@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import type { Connection } from '../../s3/client.ts'
 import { addedFailures, carriesBodies, type Load, type LoadResult, type RunLimit } from './load.ts'
+import type { RequestPattern } from './request-heads.ts'
 
 export interface LoadOrder {
   load: Load
@@ -13,6 +14,8 @@ export interface LoadOrder {
   prefix: string
   /** How many different objects the GET and HEAD requests read. */
   objects: number
+  /** Takes the place of `prefix` and `objects`. */
+  pattern?: RequestPattern | undefined
   limit: RunLimit
 }
 

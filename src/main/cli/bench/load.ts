@@ -9,7 +9,8 @@ export const OPERATIONS = ['PUT', 'GET', 'HEAD', 'LIST'] as const
 export type Operation = (typeof OPERATIONS)[number]
 
 export interface Load {
-  operation: Operation
+  /** DELETE and COPY need a `RequestPattern`. */
+  operation: Operation | 'DELETE' | 'COPY'
   /** The size of each object. */
   sizeBytes: number
   connections: number
@@ -18,10 +19,10 @@ export interface Load {
 }
 
 /**
- * When a benchmark run stops sending requests: after a duration, or after a number of requests. The run still waits for
- * the requests that are in flight at that moment, and counts them.
+ * When a benchmark run stops sending requests: after a duration or after a number of requests, whichever comes first.
+ * The run still waits for the requests that are in flight at that moment, and counts them.
  */
-export type RunLimit = { durationMs: number } | { requests: number }
+export type RunLimit = { durationMs: number } | { requests: number } | { durationMs: number; requests: number }
 
 export interface LoadResult {
   /** The time from the first request to the last response. */

@@ -32,7 +32,7 @@ export function planOf(options: LoadOptions, scale = 1): Plan {
   const { operations = ['PUT', 'GET'], unsigned = false } = options
   const loadsOf = (names: readonly Load['operation'][], sizeBytes: number): Load[] =>
     names
-      .filter((name) => operations.includes(name))
+      .filter((name) => operations.some((one) => one === name))
       .map((operation) => ({
         operation,
         sizeBytes,

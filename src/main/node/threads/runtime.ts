@@ -146,6 +146,7 @@ export async function openStorageRuntime(
     logger,
     requestsOnly: host.thread !== 'main',
     onBatch: metrics.batch,
+    onRoundTrip: metrics.roundTrip,
     nodes: () => host.nodes?.() ?? 1,
     connections: connectionsOf(host.thread, config) - DIRECTORY_CONNECTIONS,
   }

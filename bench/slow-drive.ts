@@ -1,0 +1,62 @@
+/**
+ * A drive of a known speed: a file system on a loop device that the kernel throttles. Needs root, and the blkio
+ * controller of cgroup v1.
+ */
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, readFileSync, rmdirSync, truncateSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { GIB } from '../src/shared/limits.ts'
+import { deviceCounts, type DeviceCounts } from './counts.ts'
+
+/** What a spinning disk does in a second, of reads and of writes each. */
+export const SLOW_DRIVE_IOPS = 150
+const SLOW_DRIVE_BYTES = 4 * GIB
+
+const run = (program: string, ...args: string[]): string => execFileSync(program, args, { encoding: 'utf8' }).trim()
+
+export class SlowDrive {
+  readonly #folder: string
+  readonly #device: string
+  readonly #remove = (): void => this.remove()
+
+  constructor(folder: string, bytes: number) {
+    this.#folder = folder
+    const image = `${folder}.image`
+    writeFileSync(image, '')
+    truncateSync(image, bytes)
+    this.#device = run('losetup', '--find', '--show', image)
+    // The kernel would otherwise go on formatting in the background, within the drive's limit.
+    run('mkfs.ext4', '-q', '-E', 'lazy_itable_init=0,lazy_journal_init=0', this.#device)
+    mkdirSync(folder, { recursive: true })
+    run('mount', this.#device, folder)
+    rmdirSync(join(folder, 'lost+found'))
+    process.prependListener('exit', this.#remove)
+  }
+
+  /** @param most bytes (`bps`) or operations (`iops`) a second, for reads and for writes each; 0 for no limit */
+  limit(unit: 'bps' | 'iops', most: number): void {
+    const number = readFileSync(`/sys/block/${basename(this.#device)}/dev`, 'utf8').trim()
+    for (const way of ['read', 'write'])
+      writeFileSync(`/sys/fs/cgroup/blkio/blkio.throttle.${way}_${unit}_device`, `${number} ${most}`)
+  }
+
+  counts(): DeviceCounts {
+    return deviceCounts([this.#folder])
+  }
+
+  remove(): void {
+    process.off('exit', this.#remove)
+    this.limit('bps', 0)
+    this.limit('iops', 0)
+    run('umount', '--lazy', this.#folder)
+    run('losetup', '--detach', this.#device)
+  }
+}
+
+/** Mounts a drive of SLOW_DRIVE_IOPS on each folder. */
+export const slowDrivesOn = (folders: readonly string[]): SlowDrive[] =>
+  folders.map((folder) => {
+    const drive = new SlowDrive(folder, SLOW_DRIVE_BYTES)
+    drive.limit('iops', SLOW_DRIVE_IOPS)
+    return drive
+  })
