@@ -2,11 +2,13 @@
  * Opens the regional database: creates the connection pools, and the classes that access its tables. README.md has the
  * overview.
  */
+import type { BucketId } from '../../shared/ids.ts'
 import { Appends } from './objects/appends.ts'
 import { Blobs } from './storage/blobs.ts'
 import { BucketMoves } from './region/bucket-moves.ts'
 import { Buckets } from './objects/buckets.ts'
 import { Checks } from './storage/checks.ts'
+import { Completions } from './objects/completions.ts'
 import { Condemned } from './storage/condemned.ts'
 import type { ObjectMetadata, ObjectTable } from './contract.ts'
 import { Copies } from './objects/copies.ts'
@@ -18,7 +20,7 @@ import { Events } from './features/events.ts'
 import { ExportHolds } from './storage/export-holds.ts'
 import { GarbageQueue } from './storage/garbage.ts'
 import { StoredSpace } from './storage/space.ts'
-import { GroupCommit } from './commit/group-commit.ts'
+import { GroupCommit, type GroupCommitOptions } from './commit/group-commit.ts'
 import { HealthQueries } from './region/health.ts'
 import { Identity } from './region/identity.ts'
 import { Ledger } from './commit/ledger.ts'
@@ -29,17 +31,18 @@ import { Invitations } from './region/invitations.ts'
 import { Journals } from './region/journal.ts'
 import { Lifecycle } from './features/lifecycle.ts'
 import { Listing } from './objects/listing.ts'
+import { createLookups } from './objects/lookups.ts'
 import { Manifests } from './objects/manifests.ts'
 import { Nodes } from './region/nodes.ts'
 import { ObjectParts } from './objects/object-parts.ts'
 import { Objects } from './objects/objects.ts'
 import { PlacementGroups } from './storage/placement-groups.ts'
-import { BODIES, HEADS, Reader } from './objects/reader.ts'
 import { Renames } from './objects/renames.ts'
 import { Repairs } from './storage/repairs.ts'
 import { PartitionReports } from './region/partition-reports.ts'
 import { regionalStamps } from './region/restores.ts'
 import { counts } from './region/status.ts'
+import { Submitter } from './commit/submitter.ts'
 import { Transactions, type Lane } from './commit/transaction.ts'
 import { Uploads } from './objects/uploads.ts'
 import { foldUsage } from './commit/usage.ts'
@@ -47,7 +50,7 @@ import { Verdicts } from './region/verdicts.ts'
 import { Versions } from './objects/versions.ts'
 import { WorkState } from './region/work-state.ts'
 import type { MetadataOptions } from './options.ts'
-import { createPools, type Pools } from './pools.ts'
+import { createPools, LONG_TIMEOUT_MS, type Pools } from './pools.ts'
 import { startTidying, type TidySteps } from './tidying.ts'
 
 export type { MetadataOptions } from './options.ts'
@@ -133,7 +136,7 @@ export function objectMetadata(options: MetadataOptions): ObjectMetadata & { con
     waiting: () => pools.requests.waiting,
     async close() {
       tidying.stop()
-      await commits.close()
+      await Promise.all(commits.map((each) => each.close()))
       await tidying.ended()
       if (pools.health.health().state === 'ok') await groups.flushBytes()
       await pools.close()
@@ -152,8 +155,7 @@ interface Components {
 }
 
 function objectTables({ options, pools, ledger, forRequests, forBackground, groups }: Components) {
-  const versions = new Versions(forRequests)
-  const commits = new GroupCommit({
+  const ofWrites: GroupCommitOptions = {
     pool: pools.write,
     ledger,
     copyPolicy: new CopyPolicy(options.copy),
@@ -170,19 +172,29 @@ function objectTables({ options, pools, ledger, forRequests, forBackground, grou
       await forRequests.transactions.run(async () => {})
       return true
     },
+  }
+  const commits = new GroupCommit(ofWrites)
+  // To complete an upload with many parts takes seconds. So those batches have their own connections, and more time.
+  const longCommits = new GroupCommit({
+    ...ofWrites,
+    pool: pools.uploads,
+    lanes: pools.completers,
+    waitMs: LONG_TIMEOUT_MS,
   })
-  const heads = new Reader(pools.read, pools.readers, HEADS)
-  const bodies = new Reader(pools.read, pools.readers, BODIES)
-  const writer = new Objects(commits, pools.requests)
-  const copies = new Copies(forRequests.transactions, writer)
+  const versioned = new Set<BucketId>()
+  const submitter = new Submitter(commits, versioned)
+  const lookups = createLookups(pools.read, pools.readers)
+  const versions: Versions = new Versions(forRequests, submitter)
+  const writer = new Objects(submitter, pools.requests)
+  const copies = new Copies(submitter, lookups.revisions, pools.write.waitMs)
   const renames = new Renames(forRequests, forBackground)
   const listing = new Listing(pools.requests)
   const longTransactions = new Transactions(pools.uploads, ledger)
   const appends = new Appends(longTransactions, groups)
   const objects: ObjectTable = {
-    get: (bucketId, key) => bodies.get(bucketId, key),
-    head: (bucketId, key) => heads.get(bucketId, key),
-    getMany: (bucketId, keys) => bodies.getMany(bucketId, keys),
+    get: lookups.object,
+    head: (bucketId, key) => lookups.heads.get(bucketId, key),
+    getMany: (bucketId, keys) => Promise.all(keys.map((key) => lookups.object(bucketId, key))),
     put: (record, condition, missing, event, origin) => writer.put(record, condition, missing, event, origin),
     replicate: (name, record, missing, origin) => writer.replicate(name, record, missing, origin),
     putReference: (record, condition, origin) => copies.putReference(record, condition, origin),
@@ -195,12 +207,23 @@ function objectTables({ options, pools, ledger, forRequests, forBackground, grou
     list: (request) => listing.list(request),
   }
   return {
-    commits,
+    commits: [commits, longCommits],
     writer,
     renames,
     objects,
     versions,
-    uploads: new Uploads(forRequests, longTransactions, forBackground, groups),
+    uploads: new Uploads({
+      pool: pools.requests,
+      commits,
+      lookup: lookups.uploads,
+      completions: new Completions(
+        { pool: pools.uploads, transactions: longTransactions },
+        new Submitter(longCommits, versioned),
+        lookups.uploads,
+      ),
+      longTransactions,
+      background: forBackground,
+    }),
     parts: new ObjectParts(pools.read),
     buckets: new Buckets(forRequests, forBackground),
   }

@@ -3,7 +3,7 @@ import type { BucketId } from '../../shared/ids.ts'
 import { METADATA_WAIT_MS } from '../../shared/limits.ts'
 import { Pool, type PoolOptions } from '../postgres/pool.ts'
 import { WRITER_SETUP } from './commit/programs.ts'
-import { BODIES, HEADS, readerSetup } from './objects/reader.ts'
+import { LOOKUP_SETUP } from './objects/lookups.ts'
 import { divideConnections } from './region/purposes.ts'
 import { Health } from './region/status.ts'
 import type { MetadataOptions } from './options.ts'
@@ -14,7 +14,7 @@ const BACKGROUND_PATIENCE_MS = 2000
 /** The timeout of a statement that reads all rows of a bucket, as `anvil admin fsck` does. */
 const WHOLE_TABLE_TIMEOUT_MS = 4 * 3_600_000
 /** The timeout for completing or aborting an upload. */
-const LONG_TIMEOUT_MS = 30_000
+export const LONG_TIMEOUT_MS = 30_000
 
 export interface Pools {
   /** The pool for all queries of requests that do not use `read`, `write` or `uploads`. */
@@ -26,9 +26,10 @@ export interface Pools {
   /** The pool for checks (fsck). Its connection is open only while it is used. */
   wholeTables: Pool
   lease: Pool
-  /** How many reads and how many batches may run at once. */
+  /** How many reads and how many batches of writes and of completed uploads may run at once. */
   readers: number
   writers: number
+  completers: number
   health: Health
   /** The buckets that have moved to another database (see `ObjectMetadata.moved`). */
   moved: Map<BucketId, symbol>
@@ -61,11 +62,12 @@ export function createPools(options: MetadataOptions): Pools {
     onMoved: (bucketIds) => bucketIds.forEach((bucketId) => moved.set(bucketId, Symbol())),
   }
   const requests = new Pool(common)
-  const read = new Pool({ ...common, size: sizes.read, setup: readerSetup([HEADS, BODIES]) })
+  const read = new Pool({ ...common, size: sizes.read, setup: LOOKUP_SETUP })
   const write = new Pool({ ...common, size: writers, setup: WRITER_SETUP })
   const uploads = new Pool({
     ...common,
     size: sizes.uploads,
+    setup: WRITER_SETUP,
     answerTimeoutMs: LONG_TIMEOUT_MS,
     statementTimeoutMs: LONG_TIMEOUT_MS * 0.9,
   })
@@ -92,5 +94,5 @@ export function createPools(options: MetadataOptions): Pools {
   const close = async (): Promise<void> => {
     await Promise.all([...new Set(Object.values(pools))].map((pool) => pool.close()))
   }
-  return { ...pools, readers: sizes.read, writers, health, moved, close }
+  return { ...pools, readers: sizes.read, writers, completers: sizes.uploads, health, moved, close }
 }

@@ -205,7 +205,7 @@ export class PartsSource implements BodySource {
   readonly #dataKey: Buffer
   #offset: number
   readonly #end: number
-  #parts: ObjectPart[] = []
+  #parts: ObjectPart[]
   #current: BodySource | null = null
   #closed = false
 
@@ -216,7 +216,9 @@ export class PartsSource implements BodySource {
     dataKey: Buffer,
     start: number,
     end: number,
+    firstParts: ObjectPart[] = [],
   ) {
+    this.#parts = firstParts
     this.#reading = reading
     this.#bucketId = bucketId
     this.#uploadId = uploadId

@@ -24,6 +24,7 @@ import type {
   ObjectHead,
   ObjectMetadata,
   PartRecord,
+  ReadRange,
   Retention,
   StoredHeaders,
   UploadRecord,
@@ -182,14 +183,7 @@ export interface ReadConditions {
   ifRange?: { etag: string } | { modifiedMs: number }
 }
 
-/** What part of an object is asked for. */
-export type ReadRange =
-  | { kind: 'whole' }
-  /** The bytes from `first` to `last`, both inclusive. If `last` is null, the range goes to the end of the object. */
-  | { kind: 'bytes'; first: number; last: number | null }
-  /** The last `length` bytes of the object. */
-  | { kind: 'suffix'; length: number }
-  | { kind: 'part'; partNumber: number }
+export type { ReadRange }
 
 /**
  * Names an object. Without `versionId`, it names the current version. A `versionId` of null names S3's `null` version.

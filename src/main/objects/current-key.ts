@@ -2,8 +2,8 @@
  * Makes every commit of a data key use the node's current encryption key (rule `encryption-keys`). The record may have
  * an older one: an upload can take hours, and a copy has the wrapped key of its source.
  *
- * Renames, completed uploads and new versions need nothing here. They take a wrapped key from a row that they have
- * locked, so `anvil admin secrets rewrap` finds it in the one row or in the other.
+ * Renames, completed uploads and new versions need nothing here. They take a wrapped key from a row that is
+ * unchanged when they lock it, so `anvil admin secrets rewrap` finds it in the one row or in the other.
  */
 import { withMethods } from '../../shared/with-methods.ts'
 import type { ObjectMetadata, ObjectRecord } from '../metadata/contract.ts'

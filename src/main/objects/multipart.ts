@@ -108,7 +108,13 @@ export class MultipartUploads {
   ): Promise<{ part: PartRecord; result: UploadPartResult }> {
     return writer.commit(async (written) => {
       const part = partRecord(partNumber, written)
-      await this.#options.metadata.uploads.putPart(upload.bucketId, upload.uploadId, part, written.missing)
+      await this.#options.metadata.uploads.putPart(
+        upload.bucketId,
+        upload.uploadId,
+        part,
+        written.missing,
+        upload.encryption.kind !== 'none',
+      )
       return {
         part,
         result: { etag: written.etag, checksum: fullObject(written.checksum), encryption: upload.encryption },

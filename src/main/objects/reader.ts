@@ -4,7 +4,7 @@
  */
 import { AnvilError, isDeleteMarker, noSuchVersion } from '../../shared/errors.ts'
 import type { MaybePromise } from '../../shared/maybe-promise.ts'
-import type { DeleteMarker, ObjectHead, ObjectMetadata, ObjectRecord } from '../metadata/contract.ts'
+import type { DeleteMarker, ObjectHead, ObjectMetadata, ObjectPart, ObjectRecord } from '../metadata/contract.ts'
 import { BlobRangeSource, BufferSource, openInline, PartsSource, type BlobReading } from './body-source.ts'
 import { checkReadConditions, rangeToRead } from './conditions.ts'
 import type { BodySource, GetResult, HeadRequest, HeadResult, ObjectName, ReadRange } from './contract.ts'
@@ -40,7 +40,7 @@ export class ObjectReader {
   get(request: HeadRequest): Promise<GetResult> {
     // Register the read before the lookup, so that garbage collection cannot remove a blob that the row refers to.
     const running = this.#options.runningReads.start()
-    return lookUpRecord(this.#options.metadata, request).then(
+    return lookUpRecord(this.#options.metadata, request, request.range).then(
       (found) => {
         if (!isObject(found) || found.body.kind !== 'inline') return this.#getInSteps(found, request, running)
         const range = rangeToRead(request, found)
@@ -110,7 +110,7 @@ export class ObjectReader {
     const reading = { native, metadata, groups, requestId }
     return body.kind === 'blob'
       ? new BlobRangeSource(reading, bucketId, body.blob, dataKey, start, end)
-      : new PartsSource(reading, bucketId, body.uploadId, dataKey, start, end)
+      : new PartsSource(reading, bucketId, body.uploadId, dataKey, start, end, knownParts(body, start, end))
   }
 
   /** Checks the client's key and the conditions of the request. Returns the data key. */
@@ -120,7 +120,7 @@ export class ObjectReader {
     return dataKey
   }
 
-  /** Resolves the requested range to offsets. Only a part number or the checksum of a part needs a database query. */
+  /** Resolves the requested range to offsets. Only a part number or the checksum of a part may need a query. */
   #select(record: ObjectHead, request: HeadRequest): MaybePromise<HeadResult> {
     const range = rangeToRead(request, record)
     const wantsChecksum = request.wantsPartChecksum === true && record.checksum?.type === 'COMPOSITE'
@@ -134,10 +134,18 @@ export class ObjectReader {
     const result = resultOf(record, await resolveObjectRange(metadata, record, range))
     const { start, end, partial } = result
     if (!wantsChecksum || !partial || record.body.kind !== 'parts') return result
-    const parts = await metadata.parts.inRange(record.bucketId, record.body.uploadId, start, start + 1)
+    const known = knownParts(record.body, start, end)
+    const parts =
+      known.length > 0 ? known : await metadata.parts.inRange(record.bucketId, record.body.uploadId, start, start + 1)
     const checksum = parts.find(({ offset, size }) => offset === start && size === end - start)?.checksum
     return checksum == null ? result : { ...result, partChecksum: { ...checksum, type: 'COMPOSITE' } }
   }
+}
+
+/** The parts with the first of the bytes [start, end), if they came with the object's row. */
+function knownParts(body: { knownParts?: ObjectPart[] }, start: number, end: number): ObjectPart[] {
+  const parts = body.knownParts?.filter(({ offset, size }) => size > 0 && offset < end && offset + size > start) ?? []
+  return (parts[0]?.offset ?? 0) <= start ? parts : []
 }
 
 function resultOf(record: ObjectHead, { start, end, partial }: ResolvedRange): HeadResult {
@@ -193,7 +201,8 @@ export async function resolveObjectRange(
   const { body, size } = record
   const part =
     body.kind === 'parts'
-      ? await metadata.parts.get(record.bucketId, body.uploadId, range.partNumber)
+      ? (body.knownParts?.find(({ partNumber }) => partNumber === range.partNumber) ??
+        (await metadata.parts.get(record.bucketId, body.uploadId, range.partNumber)))
       : range.partNumber === 1
         ? { offset: 0, size }
         : null
@@ -225,8 +234,14 @@ type Found<Row> = Row | DeleteMarker | null
 const isObject = <Row extends ObjectHead>(found: Found<Row>): found is Row =>
   found !== null && !('deleteMarker' in found)
 
-const lookUpRecord = (metadata: ObjectMetadata, { bucket, key, versionId }: ObjectName): Promise<Found<ObjectRecord>> =>
-  versionId === undefined ? metadata.objects.get(bucket.id, key) : metadata.versions.get(bucket.id, key, versionId)
+const lookUpRecord = (
+  metadata: ObjectMetadata,
+  { bucket, key, versionId }: ObjectName,
+  range?: ReadRange,
+): Promise<Found<ObjectRecord>> =>
+  versionId === undefined
+    ? metadata.objects.get(bucket.id, key, range)
+    : metadata.versions.get(bucket.id, key, versionId)
 
 const lookUpHead = (metadata: ObjectMetadata, { bucket, key, versionId }: ObjectName): Promise<Found<ObjectHead>> =>
   versionId === undefined ? metadata.objects.head(bucket.id, key) : metadata.versions.head(bucket.id, key, versionId)

@@ -86,7 +86,8 @@ test('requests do not wait for background work, nor the lease for either', async
   const pgId = (await t.group()).id
   const metadata = await t.another({ connection: proxy.config, idleMs: 60_000 })
   await register(metadata)
-  await t.metadata.objects.put(inlineRecord(bucket, 'k'), {}, [])
+  // This opens the writer's connection, whose set-up has the texts that are held below.
+  await metadata.objects.put(inlineRecord(bucket, 'k'), {}, [])
   const held = (part: string) => {
     proxy.fault = ({ direction, chunk }) => (direction === 'to-server' && chunk.includes(part) ? 'hold' : 'pass')
   }

@@ -348,23 +348,48 @@ test('a refusal in the language of the server is a refusal, and no lost connecti
 
 test('a transaction whose COMMIT is answered by silence', async () => {
   const bucket = await t.bucket()
-  const pg = await t.group()
-  const source = blobRecord(bucket, 'source', pg.id)
-  await faulty.objects.put(source, {}, [])
+  await faulty.objects.put(blobRecord(bucket, 'name', (await t.group()).id), {}, [])
+  // A rename that ran twice would not find its source.
+  let name = 'name'
+  const rename = () =>
+    faulty.objects.rename({ bucketId: bucket, from: name, to: (name += '+'), parameters: '', check() {} })
   for (const verdict of ['swallow', { cutAfter: 0 }] as Verdict[]) {
     proxy.fault = once(
       ({ direction, connection, chunk }) =>
         direction === 'to-client' && connection.sent.includes('COMMIT') && chunk.includes('COMMIT'),
       verdict,
     )
-    assert.ok(await faulty.objects.putReference({ ...source, key: `copy ${JSON.stringify(verdict)}` }, {}))
+    await rename()
   }
-  for (const before of ['COMMIT', 'BEGIN']) {
+  for (const before of ['COMMIT', 'BEGIN;']) {
     proxy.fault = once(({ direction, chunk }) => direction === 'to-server' && chunk.includes(before), { cutAfter: 0 })
-    assert.ok(await faulty.objects.putReference({ ...source, key: `copy before ${before}` }, {}))
+    await rename()
   }
   assert.equal(fired, 4)
-  assert.equal((await t.metadata.blobs.get(bucket, contentOf(source) as never))?.references, 5)
+  assert.notEqual(await t.metadata.objects.head(bucket, 'name++++'), null)
+})
+
+test('a copy and a change of tags whose responses are lost happen once, and know their version', async () => {
+  const bucket = await t.bucket()
+  await t.metadata.buckets.setVersioning(bucket, 'Enabled')
+  const source = blobRecord(bucket, 'source', (await t.group()).id)
+  await faulty.objects.put(source, {}, [])
+  const loseResponse = () => {
+    let sender: unknown
+    proxy.fault = once(
+      ({ direction, connection, chunk }) => {
+        if (direction === 'to-server' && chunk.includes(BATCH_MARKS.array)) sender = connection
+        return direction === 'to-client' && connection === sender
+      },
+      { cutAfter: 0 },
+    )
+  }
+  loseResponse()
+  const { versionId } = (await faulty.objects.putReference({ ...source, key: 'copy' }, {}))!
+  loseResponse()
+  assert.equal(await faulty.versions.setTags(bucket, 'copy', undefined, { a: 'b' }), versionId)
+  assert.equal(fired, 2)
+  assert.equal((await t.metadata.blobs.get(bucket, contentOf(source) as never))?.references, 2)
 })
 
 testBothWays('Postgres is killed under load, again and again', async () => {

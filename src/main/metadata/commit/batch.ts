@@ -7,7 +7,7 @@ import { RowArray } from '../../postgres/wire/row-encoder.ts'
 import type { Session } from '../../postgres/session.ts'
 import { eventKind, originsText } from '../features/events.ts'
 import type { BatchOutcome } from './ledger.ts'
-import { encodeMutation, mutationBytes, originsOf, type Mutation } from './mutation.ts'
+import { encodeMutation, mutationBytes, newBlobOf, originsOf, type Mutation } from './mutation.ts'
 import { COMMIT_BATCH, hasVersions } from './programs.ts'
 
 /** One attempt to commit several mutations (writes or deletes of keys) in one transaction. */
@@ -19,8 +19,10 @@ export interface Batch {
    * needed, so this batch deletes them.
    */
   acknowledged: string[]
-  /** The changes to commit. All of them have the same `program` (kind of write) and the same kind of `event`. */
+  /** The changes to commit. All of them are of the same kind (`kindOf`). */
   mutations: readonly Mutation[]
+  /** For each mutation: 1 if it is the first of its key, 2 if it is the second, and so on. @default all are first */
+  turns?: readonly number[] | undefined
 }
 
 /**
@@ -43,14 +45,18 @@ export type BatchAnswer = BatchOutcome & Hints
  * @throws pg.DatabaseError, ConnectionLost
  */
 export async function sendArray(session: Session, batch: Batch): Promise<BatchAnswer> {
-  const { mutations } = batch
+  const { mutations, turns } = batch
+  const { event, bodyFrom = '' } = mutations[0]!
+  const byTurn = turns === undefined ? [mutations] : [...Map.groupBy(mutations, (_, ord) => turns[ord]).values()]
   const rows = new RowArray(batchBytes(mutations))
-  mutations.forEach((mutation, ord) => encodeMutation(rows, ord, mutation))
+  mutations.forEach((mutation, ord) => encodeMutation(rows, ord, turns?.[ord] ?? 1, mutation))
   const values = batchParameters(session, batch, new Set(mutations.map(({ bucketId }) => bucketId)))
   values.push(
-    String(eventKind(mutations[0]!.event)),
+    String(eventKind(event)),
     String(isIncomplete(mutations)),
-    originsText(originsOf(mutations)),
+    byTurn.map((turn) => originsText(originsOf(turn))).join('\n'),
+    bodyFrom,
+    String(byTurn.length),
   )
   const [row] = await session.call(COMMIT_BATCH, values, rows.end(), asText)
   return answerOf(row!)
@@ -64,10 +70,11 @@ export function batchParameters({ backend }: Session, batch: Batch, buckets: Ite
   const { program } = batch.mutations[0]!
   const groups = new Set<number>()
   const blobIds: string[] = []
-  for (const { record } of batch.mutations) {
-    if (record?.body.kind !== 'blob') continue
-    groups.add(record.body.blob.pgId)
-    blobIds.push(record.body.blob.blobId)
+  for (const mutation of batch.mutations) {
+    const blob = newBlobOf(mutation)
+    if (blob === null) continue
+    groups.add(blob.pgId)
+    blobIds.push(blob.blobId)
   }
   return [
     program,

@@ -1,6 +1,7 @@
 /**
- * Commits a batch of new keys with Postgres' COPY, straight into the tables `objects` and `blobs`. The resulting rows
- * must be the same as if batch.ts had committed the batch (rule `same-rows`). sql/copy-batch.sql lists the steps.
+ * Commits a batch of new keys or parts with Postgres' COPY, straight into the tables `objects` or `parts`, and `blobs`.
+ * The resulting rows must be the same as if batch.ts had committed the batch (rule `same-rows`). sql/copy-batch.sql
+ * lists the steps.
  */
 import type { BucketId } from '../../../shared/ids.ts'
 import { asText, type Copy, type Statement } from '../../postgres/wire/prepared-call.ts'
@@ -9,7 +10,7 @@ import type { Session } from '../../postgres/session.ts'
 import type { BucketUsage } from '../contract.ts'
 import { eventKind, originsText } from '../features/events.ts'
 import { compareKeys } from '../objects/keys.ts'
-import { bodyNumber, contentId, groupHint } from '../objects/records.ts'
+import { BODY_BLOB, BODY_INLINE, WRITTEN_PART_COLUMNS } from '../objects/records.ts'
 import {
   answerOf,
   arrayText,
@@ -19,8 +20,8 @@ import {
   type Batch,
   type BatchAnswer,
 } from './batch.ts'
-import { originsOf, type Mutation } from './mutation.ts'
-import { ENCODED, encodeObject, INSERTED, STAGE_FIELDS } from './object-row.ts'
+import { newBlobOf, originsOf, type Mutation } from './mutation.ts'
+import { ENCODED, encodeObject, INSERTED, STAGE_FIELDS, type Content } from './object-row.ts'
 import { AFTER_COPY, BATCH_COMMENT, BEFORE_COPY, hasVersions, type ProgramName } from './programs.ts'
 import { BLOB_COLUMNS } from './references.ts'
 
@@ -28,7 +29,11 @@ import { BLOB_COLUMNS } from './references.ts'
  * The programs (kinds of write) that may be sent with COPY. For a new key, each of them does what COPY does: it inserts
  * one row.
  */
-export const COPY_PROGRAMS: readonly ProgramName[] = ['put', 'create', 'adopt', 'putVersion']
+export const COPY_PROGRAMS: readonly ProgramName[] = ['put', 'create', 'adopt', 'putVersion', 'putPart']
+
+/** Whether a mutation of these programs only inserts rows. Delete markers, copies and completed uploads do more. */
+export const isInsert = ({ program, record, bodyFrom }: Mutation): boolean =>
+  program === 'putPart' || (record !== null && bodyFrom === undefined)
 
 const copyInto = (statement: string, table: string, columns: string): Omit<Copy, 'data'> => ({
   statement,
@@ -40,6 +45,8 @@ const copyInto = (statement: string, table: string, columns: string): Omit<Copy,
  */
 const COPY_OBJECTS = copyInto('copy-objects', 'objects', ENCODED)
 const COPY_IMPORTED_OBJECTS = copyInto('copy-imported-objects', 'objects', INSERTED)
+const COPY_PARTS = copyInto('copy-parts', 'parts', WRITTEN_PART_COLUMNS)
+const PART_FIELDS = 12
 const COPY_BLOBS = copyInto('copy-blobs', 'blobs', BLOB_COLUMNS)
 const BLOB_FIELDS = 7
 const BLOB_ROW_BYTES = 80
@@ -47,34 +54,36 @@ const NO_ROWS = new RowArray().end()
 
 /**
  * Commits the batch with COPY: either all rows or none. The batch's program must be in COPY_PROGRAMS, and each mutation
- * must have a record.
+ * must be an insert (`isInsert`).
  * @param expectsListeners whether to queue events for notifications and replication. If this is false but a bucket
  * needs such events, the batch fails
  * @throws pg.DatabaseError if a key exists or a check refuses a row; ConnectionLost
  */
 export async function sendByCopy(session: Session, batch: Batch, expectsListeners: boolean): Promise<BatchAnswer> {
-  const mutations = inLockOrder(batch.mutations)
-  const { program, event } = mutations[0]!
-  const isImport = program === 'adopt'
+  const { program, event } = batch.mutations[0]!
+  const [isImport, isOfParts] = [program === 'adopt', program === 'putPart']
+  const mutations = isOfParts ? batch.mutations.toSorted(compareParts) : inLockOrder(batch.mutations)
   // An import only copies objects that clients could already read, so it queues no events for notifications.
-  const addsEvents = expectsListeners && !isImport
+  const hasEvents = !isImport && !isOfParts
+  const addsEvents = expectsListeners && hasEvents
   const usage = usageOf(mutations)
+  const gained = isOfParts ? [] : [...usage.values()]
   const values = batchParameters(session, batch, usage.keys())
   values.push(
-    String(isImport || addsEvents),
-    arrayText(usage.values().map(({ objects }) => objects)),
-    arrayText(usage.values().map(({ bytes }) => bytes)),
+    String(addsEvents || !hasEvents),
+    arrayText(gained.map(({ objects }) => objects)),
+    arrayText(gained.map(({ bytes }) => bytes)),
   )
 
-  const following: Statement[] = [copyOfObjects(mutations, isImport)]
-  if (mutations.some(({ record }) => record!.body.kind === 'blob')) following.push(copyOfBlobs(mutations))
+  const following: Statement[] = [isOfParts ? copyOfParts(mutations) : copyOfObjects(mutations, isImport)]
+  if (mutations.some((mutation) => newBlobOf(mutation) !== null)) following.push(copyOfBlobs(mutations))
   const lacksShards = isIncomplete(mutations)
   if (addsEvents || lacksShards) {
     const origins = originsText(originsOf(mutations))
     const values = [eventKind(event), arrayText(usage.keys()), addsEvents, lacksShards, origins].map(String)
     following.push({ statement: AFTER_COPY, values, last: stageOf(mutations) })
   }
-  const stage = isImport || hasVersions(program) ? stageOf(mutations) : NO_ROWS
+  const stage = isImport || isOfParts || hasVersions(program) ? stageOf(mutations) : NO_ROWS
   const [row] = await session.call(BEFORE_COPY, values, stage, asText, following)
   return answerOf(row!)
 }
@@ -92,13 +101,19 @@ function inLockOrder(mutations: readonly Mutation[]): Mutation[] {
 const SURROGATE = /[\ud800-\udfff]/
 const compareUnits = (a: string, b: string): number => (a < b ? -1 : 1)
 
+const compareParts = ({ bucketId, upload }: Mutation, other: Mutation): number =>
+  bucketId - other.bucketId ||
+  (upload!.id === other.upload!.id
+    ? upload!.partNumber! - other.upload!.partNumber!
+    : compareUnits(upload!.id, other.upload!.id))
+
 function usageOf(mutations: readonly Mutation[]): Map<BucketId, BucketUsage> {
   const usage = new Map<BucketId, BucketUsage>()
   for (const { bucketId, record } of mutations) {
     let gained = usage.get(bucketId)
     if (gained === undefined) usage.set(bucketId, (gained = { objects: 0, bytes: 0 }))
     gained.objects++
-    gained.bytes += record!.size
+    gained.bytes += record?.size ?? 0
   }
   return usage
 }
@@ -113,19 +128,42 @@ function copyOfObjects(mutations: readonly Mutation[], isImport: boolean): Copy 
   return { ...(isImport ? COPY_IMPORTED_OBJECTS : COPY_OBJECTS), data: rows.end() }
 }
 
+/** Encodes the COPY into the table `parts`. The fields must be in the order of WRITTEN_PART_COLUMNS. */
+function copyOfParts(mutations: readonly Mutation[]): Copy {
+  const rows = new CopyRows(batchBytes(mutations))
+  for (const { bucketId, upload, columns } of mutations) {
+    const part = columns as Content
+    rows.row(PART_FIELDS)
+    rows.int8(bucketId)
+    rows.uuid(upload!.id)
+    rows.int4(upload!.partNumber!)
+    rows.int8(part.size)
+    rows.int2(part.body)
+    rows.uuid(part.content_id)
+    rows.int8(part.pg_id)
+    rows.int4(part.stripe_bytes)
+    rows.bool(part.encrypted)
+    rows.text(part.etag)
+    rows.text(part.checksum)
+    rows.bytea(part.data)
+  }
+  return { ...COPY_PARTS, data: rows.end() }
+}
+
 /** Encodes the COPY into the table `blobs`. The fields must be in the order of BLOB_COLUMNS. */
 function copyOfBlobs(mutations: readonly Mutation[]): Copy {
   const rows = new CopyRows(mutations.length * BLOB_ROW_BYTES)
-  for (const { record } of mutations) {
-    const { bucketId, size, body, encryption } = record!
-    if (body.kind !== 'blob') continue
+  for (const mutation of mutations) {
+    const blob = newBlobOf(mutation)
+    if (blob === null) continue
+    const { bucketId, record, columns } = mutation
     rows.row(BLOB_FIELDS)
     rows.int8(bucketId)
-    rows.uuid(body.blob.blobId)
-    rows.int8(body.blob.pgId)
-    rows.int8(size)
-    rows.int4(body.blob.stripeBytes)
-    rows.bool(encryption.kind !== 'none')
+    rows.uuid(blob.blobId)
+    rows.int8(blob.pgId)
+    rows.int8(record?.size ?? blob.size)
+    rows.int4(blob.stripeBytes)
+    rows.bool(record === null ? columns!.encrypted! : record.encryption.kind !== 'none')
     rows.int4(1)
   }
   return { ...COPY_BLOBS, data: rows.end() }
@@ -134,16 +172,17 @@ function copyOfBlobs(mutations: readonly Mutation[]): Copy {
 /** Encodes the mutations as a Postgres array of the row type `copied` (sql/copy-batch.sql). */
 function stageOf(mutations: readonly Mutation[]): Buffer {
   const rows = new RowArray()
-  mutations.forEach(({ missing, bucketId, key, record }, ord) => {
-    const { body } = record!
-    rows.row(7)
+  mutations.forEach((mutation, ord) => {
+    const blob = newBlobOf(mutation)
+    rows.row(8)
     rows.int4(ord)
-    rows.int8(missing)
-    rows.int8(bucketId)
-    rows.text(key)
-    rows.int2(bodyNumber(body))
-    rows.uuid(contentId(body))
-    rows.int8(groupHint(body))
+    rows.int8(mutation.missing)
+    rows.int8(mutation.bucketId)
+    rows.text(mutation.key)
+    rows.int2(blob === null ? BODY_INLINE : BODY_BLOB)
+    rows.uuid(blob?.blobId ?? null)
+    rows.int8(blob?.pgId ?? null)
+    rows.uuid(mutation.upload?.id ?? null)
   })
   return rows.end()
 }

@@ -5,7 +5,7 @@
  */
 import type { BucketId } from '../../../shared/ids.ts'
 import type { Hints } from './batch.ts'
-import { COPY_PROGRAMS } from './copy-batch.ts'
+import { COPY_PROGRAMS, isInsert } from './copy-batch.ts'
 import type { Mutation } from './mutation.ts'
 import type { ProgramName } from './programs.ts'
 
@@ -57,7 +57,7 @@ export class CopyPolicy {
   wantsCopy(mutations: readonly Mutation[], nowMs: number): boolean {
     if (mutations.length < this.#minRows) return false
     const pause = this.#pauses.get(mutations[0]!.program)
-    return pause !== undefined && nowMs >= pause.untilMs && mutations.every(({ record }) => record !== null)
+    return pause !== undefined && nowMs >= pause.untilMs && mutations.every(isInsert)
   }
 
   /**

@@ -1,7 +1,7 @@
 /**
  * The group commit: it writes many mutations (writes or deletes of keys) in one transaction. Mutations that arrive
- * while a batch commits form the next batch. A batch has at most one mutation of a key. The next mutation of that key
- * waits until the outcome is known.
+ * while a batch commits form the next batch. The mutations of one key take effect in order, also within a batch.
+ * While a batch has a key, no other batch of this writer has it (mutation-queue.ts).
  *
  * A batch of new keys is sent with COPY (copy-batch.ts). All other batches, and those whose COPY has failed, are sent
  * as an array (batch.ts).
@@ -9,16 +9,16 @@
 import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AnvilError } from '../../../shared/errors.ts'
-import { MAX_BATCH_BYTES, MAX_BATCH_ROWS, MAX_LOCKED_KEYS } from '../../../shared/limits.ts'
-import { sendArray } from './batch.ts'
+import { sendArray, type Batch } from './batch.ts'
+import { BatchTiming } from './batch-timing.ts'
 import { sendByCopy } from './copy-batch.ts'
 import type { CopyPolicy, Way } from './copy-policy.ts'
 import type { BatchOutcome, Ledger } from './ledger.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import { chainOf, mutationBytes, type Mutation, type MutationResult } from './mutation.ts'
+import { chainOf, kindOf, newBlobOf, type Mutation, type MutationResult } from './mutation.ts'
+import { firstOfKeys, MutationQueue, turnsOf, type Queued } from './mutation-queue.ts'
 import { unavailable, UNREPLICATED, type Pool } from '../../postgres/pool.ts'
-import { isRefused, OUTCOME } from './outcome.ts'
-import { hasVersions } from './programs.ts'
+import { isRefused, resultsOf } from './outcome.ts'
 import {
   ConnectionLost,
   isReadOnly,
@@ -37,27 +37,17 @@ const SETTLE_RETRY_MS = 500
  */
 const ACKNOWLEDGED_AT_ONCE = 50
 /**
- * While one batch runs, another starts only if OVERLAP_ROWS rows are waiting, or the oldest has waited OVERLAP_MS.
- * Waiting makes batches larger, and a larger batch costs less per row.
- */
-const OVERLAP_ROWS = 32
-const OVERLAP_MS = 15
-/**
  * A failed batch is split into this many smaller batches for the retry. One bad row holds up its whole batch, so
  * smaller batches delay fewer good rows.
  */
 const PIECES = 8
 
-interface Pending {
-  mutation: Mutation
-  chain: string
+interface Pending extends Queued {
   resolve(result: MutationResult): void
   reject(error: unknown): void
   timer: NodeJS.Timeout
   /** True once the caller has its answer: the outcome, or a timeout. */
   answered: boolean
-  /** When the mutation became ready to be sent, by the monotonic clock. */
-  readyMs: number
 }
 
 export interface GroupCommitOptions {
@@ -82,13 +72,8 @@ export interface GroupCommitOptions {
 
 export class GroupCommit {
   readonly #options: GroupCommitOptions
-  /**
-   * The mutations that are ready to be sent. There is one queue for each combination of `program` (kind of write) and
-   * `event` (kind of event), because all mutations of a batch must have the same combination.
-   */
-  readonly #ready = new Map<string, Pending[]>()
-  /** The pending mutations of each key, oldest first. Only the first one of a key is in `#ready` or being committed. */
-  readonly #chains = new Map<string, Pending[]>()
+  readonly #queue = new MutationQueue<Pending>()
+  readonly #timing = new BatchTiming()
   /**
    * The mutations whose attempt to commit has failed without any effect. When their batch ends, they are taken from
    * this set and retried.
@@ -102,8 +87,8 @@ export class GroupCommit {
   readonly #pieces: Pending[][] = []
   #pieceUnderWay = false
   #busy = 0
-  /** The timer that starts a second batch after OVERLAP_MS. */
-  #overlap: NodeJS.Timeout | null = null
+  /** The timer that starts a batch which waits for more rows. */
+  #delay: NodeJS.Timeout | null = null
   #scheduled = false
   #closed = false
   #onIdle: (() => void) | null = null
@@ -120,16 +105,11 @@ export class GroupCommit {
   submit(mutation: Mutation): Promise<MutationResult> {
     if (this.#closed) return Promise.reject(new AnvilError('ShuttingDown', 'the metadata is closed'))
     return new Promise((resolve, reject) => {
-      const chain = chainOf(mutation)
+      const [chain, kind] = [chainOf(mutation), kindOf(mutation)]
       const timer = setTimeout(() => this.#expire(pending), this.#options.waitMs)
-      const pending: Pending = { mutation, chain, resolve, reject, timer, answered: false, readyMs: 0 }
-      const waiting = this.#chains.get(chain)
-      if (waiting !== undefined) {
-        waiting.push(pending)
-        return
-      }
-      this.#chains.set(chain, [pending])
-      this.#enqueue(pending)
+      const pending: Pending = { mutation, chain, kind, resolve, reject, timer, answered: false, readyMs: 0 }
+      this.#queue.add(pending)
+      this.#schedule()
     })
   }
 
@@ -137,20 +117,7 @@ export class GroupCommit {
   async close(): Promise<void> {
     this.#closed = true
     // Wait for the mutations that were already submitted. They are still sent to the database.
-    if (this.#chains.size > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve))
-  }
-
-  #enqueue(pending: Pending): void {
-    pending.readyMs = performance.now()
-    this.#readyWith(pending).push(pending)
-    this.#schedule()
-  }
-
-  #readyWith({ mutation: { program, event } }: Pending): Pending[] {
-    const common = `${program} ${event}`
-    let ready = this.#ready.get(common)
-    if (ready === undefined) this.#ready.set(common, (ready = []))
-    return ready
+    if (this.#queue.size > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve))
   }
 
   #schedule(): void {
@@ -165,32 +132,33 @@ export class GroupCommit {
           void this.#run(this.#pieces.shift()!).finally(() => (this.#pieceUnderWay = false))
           continue
         }
-        const kind = this.#longestWaiting()
-        if (kind === null) return
-        const waitedMs = performance.now() - kind[0]!.readyMs
-        if (this.#busy > 0 && kind.length < OVERLAP_ROWS && waitedMs < OVERLAP_MS) {
-          if (this.#overlap === null)
-            this.#overlap = setTimeout(() => {
-              this.#overlap = null
-              this.#schedule()
-            }, OVERLAP_MS - waitedMs)
-          return
-        }
-        void this.#run(takeBatch(kind))
+        const ready = this.#queue.longestWaiting()
+        if (ready === null || this.#waitsForMore(ready)) return
+        void this.#run(this.#queue.takeBatch(ready))
       }
     })
   }
 
-  #longestWaiting(): Pending[] | null {
-    let longest: Pending[] | null = null
-    for (const ready of this.#ready.values()) {
-      if (ready.length > 0 && (longest === null || ready[0]!.readyMs < longest[0]!.readyMs)) longest = ready
-    }
-    return longest
+  #waitsForMore(ready: Pending[]): boolean {
+    const waiting = { rows: ready.length, sinceMs: ready[0]!.readyMs }
+    const delayMs = this.#timing.delayMs(waiting, this.#queue.size, this.#busy > 0, performance.now())
+    if (delayMs <= 0) return false
+    this.#delay ??= setTimeout(() => {
+      this.#delay = null
+      this.#schedule()
+    }, delayMs)
+    return true
+  }
+
+  /** Forgets the delay, which depends on the batches that run. */
+  #clearDelay(): void {
+    if (this.#delay !== null) clearTimeout(this.#delay)
+    this.#delay = null
   }
 
   async #run(batch: Pending[]): Promise<void> {
     this.#busy++
+    this.#clearDelay()
     const startedMs = performance.now()
     try {
       const way = await this.#commit(batch, 'copy')
@@ -200,15 +168,19 @@ export class GroupCommit {
       for (const pending of batch) this.#fail(pending, error)
     } finally {
       this.#busy--
-      const failed: Pending[] = []
-      for (const pending of batch) {
-        if (this.#failed.delete(pending)) failed.push(pending)
-        else this.#next(pending)
-      }
+      this.#clearDelay()
+      const endedMs = performance.now()
+      this.#timing.noteBatch(endedMs - startedMs, this.#queue.size, endedMs)
+      const failed = this.#queue.finish(batch, this.#failed)
+      for (const pending of batch) this.#failed.delete(pending)
       for (const size = Math.ceil(failed.length / PIECES); failed.length > 0;) this.#pieces.push(failed.splice(0, size))
-      if (this.#chains.size > 0) this.#schedule()
-      else this.#onIdle?.()
+      this.#goOn()
     }
+  }
+
+  #goOn(): void {
+    if (this.#queue.size > 0) this.#schedule()
+    else this.#onIdle?.()
   }
 
   /**
@@ -231,8 +203,10 @@ export class GroupCommit {
           break
         }
         const mutations = rows.map(({ mutation }) => mutation)
-        if (way === 'copy' && !copyPolicy.wantsCopy(mutations, performance.now())) way = 'array'
-        const outcome = await this.#attempt(session, rows, mutations, way)
+        const turns = turnsOf(rows)
+        if (way === 'copy' && (turns !== undefined || !copyPolicy.wantsCopy(mutations, performance.now())))
+          way = 'array'
+        const outcome = await this.#attempt(session, rows, { mutations, turns }, way)
         if (outcome !== null) {
           this.#answer(rows, outcome)
           return way
@@ -266,11 +240,16 @@ export class GroupCommit {
    * Sends the rows to Postgres once, releases the connection, and returns the outcome of the batch. Returns null if the
    * batch was not committed, or if its callers were already given an error.
    */
-  async #attempt(session: Session, rows: Pending[], mutations: Mutation[], way: Way): Promise<BatchOutcome | null> {
+  async #attempt(
+    session: Session,
+    rows: Pending[],
+    { mutations, turns }: Pick<Batch, 'mutations' | 'turns'>,
+    way: Way,
+  ): Promise<BatchOutcome | null> {
     const { pool, ledger, logger, copyPolicy } = this.#options
     const batchId = ledger.newId()
     const acknowledged = ledger.takeAcknowledged(ACKNOWLEDGED_AT_ONCE)
-    const batch = { id: batchId, acknowledged, mutations }
+    const batch = { id: batchId, acknowledged, mutations, turns }
     session.takeUnreplicated()
     try {
       const answer = await (way === 'copy'
@@ -323,6 +302,13 @@ export class GroupCommit {
 
   /** Finds the row that made Postgres refuse a batch, by committing each half separately. Only that row fails. */
   async #isolate(rows: Pending[], error: unknown): Promise<void> {
+    const firsts = firstOfKeys(rows)
+    if (firsts.length < rows.length) {
+      // The later mutations of a key wait for another batch. In different halves, they could overtake the first one.
+      for (const row of new Set(rows).difference(new Set(firsts))) this.#failed.add(row)
+      await this.#commit(firsts, 'array')
+      return
+    }
     if (rows.length > 1) {
       const middle = rows.length >> 1
       await this.#commit(rows.slice(0, middle), 'array')
@@ -345,18 +331,12 @@ export class GroupCommit {
     this.#fail(pending, new AnvilError('Internal', 'the metadata database refused the row', { cause: error }))
   }
 
-  #answer(rows: Pending[], { modifiedMs, ords, codes, values }: BatchOutcome): void {
-    const results = rows.map((): MutationResult => ({ modifiedMs, code: 0 }))
-    ords.forEach((ord, at) => {
-      if (codes[at] === OUTCOME.MODIFIED) results[ord]!.modifiedMs = values[at]!
-      else results[ord]!.code = codes[at]!
-    })
+  #answer(rows: Pending[], outcome: BatchOutcome): void {
+    const results = resultsOf(rows.length, outcome)
     rows.forEach((pending, ord) => {
       const result = results[ord]!
-      if (!isRefused(result.code) && pending.mutation.record?.body.kind === 'blob') {
-        const { pgId, size } = pending.mutation.record.body.blob
-        this.#options.onCommitted(pgId, size)
-      }
+      const blob = newBlobOf(pending.mutation)
+      if (!isRefused(result.code) && blob !== null) this.#options.onCommitted(blob.pgId, blob.size)
       if (this.#close(pending)) pending.resolve(result)
     })
   }
@@ -374,40 +354,7 @@ export class GroupCommit {
 
   #expire(pending: Pending): void {
     this.#fail(pending, unavailable(null, 'the metadata database did not commit in time'))
-    // If the mutation is still in a queue, take it out, so that it is never sent.
-    const ready = this.#readyWith(pending)
-    const at = ready.indexOf(pending)
-    if (at >= 0) {
-      ready.splice(at, 1)
-      this.#next(pending)
-      return
-    }
-    const chain = this.#chains.get(pending.chain)
-    const place = chain?.indexOf(pending) ?? -1
-    if (place > 0) chain!.splice(place, 1)
+    this.#queue.cancel(pending)
+    this.#goOn()
   }
-
-  /** Removes a finished mutation from its key's queue, and makes the key's next mutation ready to be sent. */
-  #next(pending: Pending): void {
-    const chain = this.#chains.get(pending.chain)
-    if (chain === undefined || chain[0] !== pending) return
-    chain.shift()
-    const head = chain[0]
-    if (head === undefined) {
-      this.#chains.delete(pending.chain)
-      if (this.#chains.size === 0) this.#onIdle?.()
-      return
-    }
-    this.#enqueue(head)
-  }
-}
-
-/** Takes as many rows from the front of a queue as one batch may hold. */
-function takeBatch(kind: Pending[]): Pending[] {
-  const most = kind.length > 0 && hasVersions(kind[0]!.mutation.program) ? MAX_LOCKED_KEYS : MAX_BATCH_ROWS
-  let count = 0
-  for (let bytes = 0; count < kind.length && count < most && bytes < MAX_BATCH_BYTES; count++) {
-    bytes += mutationBytes(kind[count]!.mutation)
-  }
-  return kind.splice(0, count)
 }

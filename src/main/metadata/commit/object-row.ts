@@ -5,7 +5,7 @@
  * A new column needs a migration, a field of ObjectRecord, and two lines here: one in CONTENT, which writes it, and one
  * in `headOf`, which reads it. COPY does not convert values, so the type in CONTENT must be the column's.
  */
-import type { BucketId, VersionId } from '../../../shared/ids.ts'
+import type { BucketId } from '../../../shared/ids.ts'
 import { DECODE, type DataRow } from '../../postgres/wire/binary-rows.ts'
 import type { ObjectHead, ObjectRecord, Retention } from '../contract.ts'
 import {
@@ -27,7 +27,6 @@ import {
   tagsOf,
   withData,
 } from '../objects/records.ts'
-import { NOW_MS } from './references.ts'
 import type { RowEncoder } from '../../postgres/wire/row-encoder.ts'
 
 /** Writes a value of a record as a field of a row. */
@@ -81,7 +80,7 @@ const CONTENT = {
   data: column('bytea', ({ body }) => inlineData(body)),
 }
 
-type Content = { [Name in keyof typeof CONTENT]: ReturnType<(typeof CONTENT)[Name]['of']> }
+export type Content = { [Name in keyof typeof CONTENT]: ReturnType<(typeof CONTENT)[Name]['of']> }
 /** A row of `objects` as queries return it. It has no bucket id, because the caller already knows the bucket. */
 export type ObjectRow = Content & { key: string; modified_ms: number }
 export type ObjectColumn = keyof ObjectRow
@@ -107,10 +106,6 @@ export const MOVED_COLUMNS: readonly string[] = [...NAMES, 'modified_ms']
 /** A SET list that copies the columns of CONTENT from the row `from`. */
 export const contentFrom = (from: string): string => NAMES.map((name) => `${name} = ${from}.${name}`).join(', ')
 
-/** Returns a SET list that overwrites the row `o` of `objects` with the row `from`. `modified_ms` never decreases. */
-export const overwrittenBy = (from: string): string =>
-  `${contentFrom(from)}, modified_ms = greatest(o.modified_ms, ${NOW_MS})`
-
 /**
  * SQL that declares the object's columns in a staged row. A staged row is one element of the array in which a batch is
  * sent to Postgres.
@@ -129,30 +124,16 @@ export function encodeObject(rows: RowEncoder, record: ObjectRecord): void {
   for (const { encode } of COLUMNS) encode(rows, record)
 }
 
-/** Encodes a delete as a row of a batch (STAGE_COLUMNS). All fields are null, except bucket, key and version id. */
-export function encodeName(rows: RowEncoder, bucketId: BucketId, key: string, versionId: VersionId | null): void {
+/** Encodes a row of a batch that is no whole object, such as a delete. Columns without a value are null. */
+export function encodeColumns(rows: RowEncoder, bucketId: BucketId, key: string, values: Partial<Content>): void {
   rows.int8(bucketId)
   rows.text(key)
   for (const name of NAMES) {
-    if (name === 'version_id') rows.uuid(versionId)
-    else rows.null(CONTENT[name].type)
+    const [{ type }, value = null] = [CONTENT[name], values[name]]
+    if (value === null) rows.null(type)
+    else rows[type](value as never)
   }
 }
-
-/** A VALUES list for the columns of INSERTED. `insertedValues` gives its parameters. */
-export const INSERTED_VALUES = [...Array.from({ length: STAGE_FIELDS }, (_, i) => `$${i + 1}`), NOW_MS].join(', ')
-export const insertedValues = (record: ObjectRecord): unknown[] => [
-  record.bucketId,
-  record.key,
-  ...COLUMNS.map(({ of }) => of(record)),
-]
-
-/** A SELECT list that turns the parameters from `insertedValues` into one row, with the column names of ENCODED. */
-export const INSERTED_ROW = [
-  '$1::int8 AS bucket_id',
-  '$2::text AS key',
-  ...NAMES.map((name, i) => `$${i + 3}::${CONTENT[name].type} AS ${name}`),
-].join(', ')
 
 const typeOf = (name: ObjectColumn): ColumnType =>
   name === 'key' ? 'text' : name === 'modified_ms' ? 'int8' : CONTENT[name].type

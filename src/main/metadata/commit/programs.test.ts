@@ -16,5 +16,5 @@ test('no comment is left that could hide the text after a placeholder', () => {
 })
 
 test('an unknown placeholder is an error', () => {
-  assert.throws(() => sql('add_versions', { INPUT: '{{typo}}' }), /no piece or value typo/)
+  assert.throws(() => sql('typo'), /no piece or value typo/)
 })

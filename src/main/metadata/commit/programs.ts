@@ -4,23 +4,37 @@
  */
 import { sql } from './sql.ts'
 
-const WITHOUT_VERSIONS = ['put', 'putUnless', 'create', 'replace', 'delete', 'expire', 'adopt'] as const
+const WITHOUT_VERSIONS = [
+  'put',
+  'putUnless',
+  'create',
+  'replace',
+  'rewrite',
+  'setTags',
+  'delete',
+  'expire',
+  'adopt',
+] as const
 const WITH_VERSIONS = [
   'putVersion',
   'putVersionIf',
   'putVersionUnless',
+  'rewriteVersion',
+  'setVersionTags',
   'markDeleted',
   'markDeletedIf',
   'removeVersion',
   'removeGovernedVersion',
   'adoptVersion',
+  'adoptOnlyVersion',
   'replicate',
   'markExpired',
   'removeExpired',
 ] as const
+const OF_UPLOADS = ['createUpload', 'putPart'] as const
 
-export type ProgramName = (typeof WITHOUT_VERSIONS | typeof WITH_VERSIONS)[number]
-export const PROGRAMS: readonly ProgramName[] = [...WITHOUT_VERSIONS, ...WITH_VERSIONS]
+export type ProgramName = (typeof WITHOUT_VERSIONS | typeof WITH_VERSIONS | typeof OF_UPLOADS)[number]
+export const PROGRAMS: readonly ProgramName[] = [...WITHOUT_VERSIONS, ...WITH_VERSIONS, ...OF_UPLOADS]
 export const hasVersions = (program: ProgramName): boolean => (WITH_VERSIONS as readonly string[]).includes(program)
 export const removesVersions = (program: ProgramName): boolean => program.startsWith('remove')
 
@@ -41,16 +55,10 @@ export const BATCH_COMMENT = '/* anvil batch */'
  */
 export const WRITER_SETUP = [
   sql('writer_setup'),
-  prepare(COMMIT_BATCH, 'commit_batch', 13),
+  prepare(COMMIT_BATCH, 'commit_batch', 15),
   prepare(BEFORE_COPY, 'before_copy', 13),
   prepare(AFTER_COPY, 'after_copy', 6),
 ].join('\n')
-
-/**
- * Returns SQL that writes each row of the table `input` as a new version. It is the piece `write_versions` of
- * sql/versions.sql, for transactions outside the group commit.
- */
-export const writeVersions = (input: string): string => sql('write_versions', { INPUT: input })
 
 /**
  * Returns SQL that prepares a call of `sqlFunction`. The PREPARE is wrapped in EXECUTE to keep its source text short.

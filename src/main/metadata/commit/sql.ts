@@ -9,7 +9,7 @@ import { readFileSync } from 'node:fs'
 import { replicationListener } from '../../../shared/s3/replication.ts'
 import { appendEventsOfListeners, ORIGINS } from '../features/events.ts'
 import { RUNNING } from '../features/import-phases.ts'
-import { BODY_BLOB, BODY_INLINE } from '../objects/records.ts'
+import { BODY_BLOB, BODY_INLINE, BODY_PARTS, WRITTEN_PART_COLUMNS } from '../objects/records.ts'
 import { contentFrom, contentWith, INSERTED, MOVED_COLUMNS, STAGE_COLUMNS } from './object-row.ts'
 import { OUTCOME } from './outcome.ts'
 import { BLOB_COLUMNS, dropReferences, NOW_MS, reportMissing } from './references.ts'
@@ -18,14 +18,11 @@ import { MUST_BE_ABSENT, VERSIONING } from './versioning.ts'
 
 type Values = Readonly<Record<string, string | number>>
 
-/**
- * Returns the SQL piece with this name, with all its placeholders replaced.
- * @param given extra values for placeholders. They take precedence over VALUES
- */
-export function sql(name: string, given: Values = {}): string {
-  const text = given[name] ?? VALUES[name] ?? PIECES.get(name)
+/** Returns the SQL piece with this name, with all its placeholders replaced. */
+export function sql(name: string): string {
+  const text = VALUES[name] ?? PIECES.get(name)
   if (text === undefined) throw new Error(`the SQL of the group commit has no piece or value ${name}`)
-  return String(text).replace(/\{\{(.*?)\}\}/g, (_, inner: string) => sql(inner, given))
+  return String(text).replace(/\{\{(.*?)\}\}/g, (_, inner: string) => sql(inner))
 }
 
 const VALUES: Values = {
@@ -35,13 +32,13 @@ const VALUES: Values = {
   BLOB_COLUMNS,
   BODY_BLOB,
   BODY_INLINE,
+  BODY_PARTS,
+  PART_COLUMNS: WRITTEN_PART_COLUMNS,
   MUST_BE_ABSENT,
   ORIGINS,
   NOW_MS,
   IMPORT_IS_RUNNING: RUNNING,
   REPLICATION_LISTENERS: replicationListener('%'),
-  /** The rows that the piece `add_versions` (sql/versions.sql) writes. By default, these are the rows of the batch. */
-  INPUT: 'unnest(stage)',
 
   // Lists of the columns of an object (object-row.ts). Some lists leave out `modified_ms`; the statement that uses such
   // a list appends that column itself.
@@ -69,13 +66,24 @@ const VALUES: Values = {
   // Statements that other transactions run, too.
   NOTE_USAGE,
   APPEND_EVENTS: appendEventsOfListeners('= ANY (buckets)', 'event'),
-  DROP_LOST_REFERENCES: dropReferences('SELECT * FROM unnest(lost)'),
+  DROP_LOST_REFERENCES: dropReferences('SELECT * FROM unnest(all_lost)'),
   REPORT_MISSING_SHARDS: reportMissing(
     'SELECT bucket_id, content_id, pg_id, missing FROM unnest(stage) WHERE body = {{BODY_BLOB}}',
   ),
 }
 
-const PIECES = readPieces(['commit-batch', 'copy-batch', 'objects', 'versions', 'imports', 'replicas', 'events'])
+const PIECES = readPieces([
+  'commit-batch',
+  'copy-batch',
+  'objects',
+  'versions',
+  'imports',
+  'replicas',
+  'events',
+  'uploads',
+  'copies',
+  'tags',
+])
 
 function readPieces(files: readonly string[]): Map<string, string> {
   const pieces = new Map<string, string>()

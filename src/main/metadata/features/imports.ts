@@ -2,7 +2,6 @@
  * Stores the state of imports from other S3 stores: the keys to copy, and the progress of each import. The copied
  * objects themselves are committed by objects/objects.ts.
  */
-import { AnvilError } from '../../../shared/errors.ts'
 import type { BucketId } from '../../../shared/ids.ts'
 import { writeBackListener } from '../../../shared/s3/replication.ts'
 import { lockBucket } from '../objects/buckets.ts'
@@ -29,7 +28,6 @@ import type { Objects } from '../objects/objects.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { storageClassColumn } from '../objects/records.ts'
 import { CLOCK_MS, NOW_MS } from '../commit/references.ts'
-import type { Session } from '../../postgres/session.ts'
 import type { Lane } from '../commit/transaction.ts'
 
 /**
@@ -326,18 +324,3 @@ const SETTLE_DELETED = `
   )} WHERE l.listener LIKE '${writeBackListener('%')}'`
 
 const IS_LISTED = 'coalesce((SELECT phase > 0 FROM bucket_imports WHERE bucket_id = $1), false)'
-
-/**
- * Marks a key as settled, so that the import copies nothing more to it. An import that copies an object in parts calls
- * this in the transaction that completes the upload.
- * @throws AnvilError PreconditionFailed if the key was settled before, or a client has written or deleted it
- */
-export async function claimKey(session: Session, bucketId: BucketId, key: string): Promise<void> {
-  const claimed = await session.query(
-    `INSERT INTO import_keys AS i (bucket_id, key, settled) SELECT $1, $2, true FROM bucket_imports
-     WHERE bucket_id = $1 AND ${RUNNING} AND NOT EXISTS (SELECT FROM object_versions WHERE bucket_id = $1 AND key = $2)
-     ON CONFLICT (bucket_id, key) DO UPDATE SET settled = true, failure = NULL WHERE NOT i.settled RETURNING 1`,
-    [bucketId, key],
-  )
-  if (claimed.length === 0) throw new AnvilError('PreconditionFailed', 'the key was written or deleted meanwhile')
-}

@@ -25,6 +25,7 @@ import type {
   ObjectRecord,
   PartRecord,
   PutOutcome,
+  ReadRange,
   RenameRequest,
   Retention,
   SelfCopyRequest,
@@ -38,7 +39,8 @@ import type {
 
 /** The current version of each key. */
 export interface ObjectTable {
-  get(bucketId: BucketId, key: string): Promise<ObjectRecord | null>
+  /** With a range, an object of parts comes with the first parts of that range (`knownParts`). */
+  get(bucketId: BucketId, key: string, range?: ReadRange): Promise<ObjectRecord | null>
   /** Like `get`, but without the bytes of an inline body, which are the most expensive part of the row to read. */
   head(bucketId: BucketId, key: string): Promise<ObjectHead | null>
   /** Reads several objects at once, and returns them in the order of `keys`. */
@@ -77,8 +79,9 @@ export interface ObjectTable {
    */
   putReference(record: ObjectRecord, condition: WriteCondition, origin?: EventOrigin): Promise<PutOutcome | null>
   /**
-   * Like `putReference`, but copies the current object onto its own key. The row is locked during the copy, so no other
-   * write is lost. Returns null if there is no such object, or if `copyOf` returns null.
+   * Like `putReference`, but copies the current object onto its own key. The copy is made again if the row
+   * changes meanwhile, so no other write is lost. Returns null if there is no such object, or if `copyOf` returns null.
+   * @throws AnvilError ConditionalRequestConflict if the row changes all the time
    */
   copyOntoItself(request: SelfCopyRequest): Promise<(PutOutcome & { copy: ObjectRecord }) | null>
   /**
@@ -180,9 +183,16 @@ export interface UploadTable {
   get(bucketId: BucketId, key: string, uploadId: UploadId): Promise<UploadRecord>
   /**
    * Adds a part, or replaces the part with the same number.
+   * @param isEncrypted whether the upload has a data key. @default false
    * @throws AnvilError NoSuchUpload, also if the upload was completed or aborted meanwhile
    */
-  putPart(bucketId: BucketId, uploadId: UploadId, part: PartRecord, missing: MissingShard[]): Promise<void>
+  putPart(
+    bucketId: BucketId,
+    uploadId: UploadId,
+    part: PartRecord,
+    missing: MissingShard[],
+    isEncrypted?: boolean,
+  ): Promise<void>
   listParts(
     bucketId: BucketId,
     uploadId: UploadId,
@@ -208,7 +218,7 @@ export interface UploadTable {
 
 /** Parts of completed objects. */
 export interface PartTable {
-  /** Returns the parts of a completed object that cover the bytes [from, to), in order and with their offsets. */
+  /** Returns the first parts of a completed object that cover the bytes [from, to), in order and with their offsets. */
   inRange(bucketId: BucketId, uploadId: UploadId, from: number, to: number): Promise<ObjectPart[]>
   /** Returns the part with this number (GET ?partNumber=), or null if there is none. */
   get(bucketId: BucketId, uploadId: UploadId, partNumber: number): Promise<ObjectPart | null>

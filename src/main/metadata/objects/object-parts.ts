@@ -2,9 +2,10 @@
 import type { BucketId, UploadId } from '../../../shared/ids.ts'
 import type { ObjectPart, PartTable } from '../contract.ts'
 import type { Pool } from '../../postgres/pool.ts'
-import { partOf, PART_COLUMNS, type PartRow } from './records.ts'
+import { objectPartOf, PART_COLUMNS, type PartRow } from './records.ts'
 
-const objectPartOf = (row: PartRow): ObjectPart => ({ ...partOf(row), offset: row[10] ?? 0 })
+/** The most parts of a range that one query returns. */
+const PAGE_PARTS = 256
 const OF_OBJECT = 'bucket_id = $1 AND upload_id = $2 AND start IS NOT NULL'
 
 export class ObjectParts implements PartTable {
@@ -18,7 +19,7 @@ export class ObjectParts implements PartTable {
     const rows = await this.#pool.query<PartRow>(
       `SELECT ${PART_COLUMNS} FROM parts WHERE ${OF_OBJECT} AND start < $4 AND start + size > $3
          AND start >= coalesce((SELECT max(start) FROM parts WHERE ${OF_OBJECT} AND start <= $3), 0)
-       ORDER BY start, part_number`,
+       ORDER BY start, part_number LIMIT ${PAGE_PARTS}`,
       [bucketId, uploadId, from, to],
       'parts-of-range',
     )

@@ -14,27 +14,20 @@ import type {
   VersionToRemove,
   WriteCondition,
 } from '../contract.ts'
-import type { GroupCommit } from '../commit/group-commit.ts'
 import { checkKey, checkText, isStorable } from './keys.ts'
-import type { Mutation, MutationResult } from '../commit/mutation.ts'
+import type { Mutation } from '../commit/mutation.ts'
 import { isRefused, OUTCOME } from '../commit/outcome.ts'
-import type { ProgramName } from '../commit/programs.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { missingMask } from '../commit/references.ts'
 import { bucketMoved } from '../../postgres/session.ts'
-import { MUST_BE_ABSENT } from '../commit/versioning.ts'
+import { putProgram, versionProgram, type Submitter } from '../commit/submitter.ts'
 
 export class Objects {
-  readonly #commits: GroupCommit
+  readonly #submitter: Submitter
   readonly #pool: Pool
-  /**
-   * The buckets that this process knows to have versions. This is only a cache: the commit checks it again. Versioning
-   * can never be removed from a bucket.
-   */
-  readonly #versioned = new Set<BucketId>()
 
-  constructor(commits: GroupCommit, pool: Pool) {
-    this.#commits = commits
+  constructor(submitter: Submitter, pool: Pool) {
+    this.#submitter = submitter
     this.#pool = pool
   }
 
@@ -47,24 +40,12 @@ export class Objects {
   ): Promise<PutOutcome> {
     assert(record.body.kind !== 'parts', 'a body of parts comes from completeUpload or putReference')
     checkRecord(record)
-    let versionId: VersionId | null = null
-    const { code, modifiedMs, hasVersions } = await this.#submit(record.bucketId, (hasVersions) => {
-      const chosen = hasVersions ? versionProgramOf(condition, 'putVersion') : programOf(condition)
-      if (hasVersions) versionId = newVersionId()
-      return {
-        program: chosen.program,
-        condition: chosen.condition,
-        event,
-        origin,
-        bucketId: record.bucketId,
-        key: record.key,
-        record: hasVersions ? { ...record, versionId } : record,
-        versionId: null,
-        missing: missingMask(missing),
-      }
-    })
+    const { code, modifiedMs, versionId } = await this.#submitter.write(
+      { record, event, origin, missing: missingMask(missing) },
+      (hasVersions) => putProgram(condition, hasVersions),
+    )
     if (isRefused(code)) throw refusal(code, condition)
-    return { modifiedMs, versionId: hasVersions && code !== OUTCOME.NULL_VERSION ? versionId : null }
+    return { modifiedMs, versionId }
   }
 
   /**
@@ -78,7 +59,7 @@ export class Objects {
   ): Promise<boolean> {
     checkKey(key)
     if (record !== null) checkRecord(record)
-    const { code } = await this.#submit(bucketId, (hasVersions) => ({
+    const { code } = await this.#submitter.submit(bucketId, (hasVersions) => ({
       program: hasVersions ? 'adoptVersion' : 'adopt',
       condition: String(modifiedMs),
       event: 'put',
@@ -101,7 +82,7 @@ export class Objects {
   ): Promise<void> {
     checkKey(key)
     if (record !== null) checkRecord(record)
-    const { code } = await this.#submit(
+    const { code } = await this.#submitter.submit(
       bucketId,
       (hasVersions) =>
         !hasVersions
@@ -141,7 +122,7 @@ export class Objects {
     // Whether the request names a version id other than `null`. In a bucket without versions, such a request deletes
     // nothing.
     const namesVersion = version !== undefined && version.id !== null
-    const { code, hasVersions } = await this.#submit(
+    const { code, hasVersions } = await this.#submitter.submit(
       bucketId,
       (hasVersions) =>
         namesVersion && !hasVersions
@@ -150,7 +131,7 @@ export class Objects {
               ...(!hasVersions
                 ? { program: 'delete', condition: condition.ifMatch ?? null }
                 : version === undefined
-                  ? versionProgramOf(condition, 'markDeleted')
+                  ? versionProgram(condition, 'markDeleted')
                   : {
                       program: version.bypassGovernance ? 'removeGovernedVersion' : 'removeVersion',
                       condition: condition.ifMatch ?? null,
@@ -206,7 +187,7 @@ export class Objects {
           details: { condition: failed },
         })
       const markerId = newVersionId()
-      const { code, hasVersions } = await this.#submit(bucketId, (hasVersions) => {
+      const { code, hasVersions } = await this.#submitter.submit(bucketId, (hasVersions) => {
         if (hasVersions && version !== undefined)
           throw new AnvilError('NotImplemented', 'conditions on the size or time of a version')
         return {
@@ -229,7 +210,7 @@ export class Objects {
   async expire(bucketId: BucketId, row: ExpiringObject): Promise<'expired' | 'changed' | 'locked'> {
     const markerId = newVersionId()
     const isCurrent = row.versionId === undefined
-    const { code } = await this.#submit(bucketId, (hasVersions) =>
+    const { code } = await this.#submitter.submit(bucketId, (hasVersions) =>
       isCurrent || hasVersions
         ? conditionalDelete(hasVersions, row, hasVersions && isCurrent ? 'expireMarker' : 'expire', bucketId, markerId)
         : null,
@@ -251,31 +232,6 @@ export class Objects {
         })),
       ),
     )
-  }
-
-  /**
-   * Submits a write or delete to the group commit. Its form depends on whether the bucket has versions, which this
-   * class guesses from a cache. If the commit refuses the guess, the other form is submitted.
-   * @param mutation builds the mutation for a bucket with or without versions; it returns null if there is nothing to
-   * do
-   */
-  async #submit(
-    bucketId: BucketId,
-    mutation: (hasVersions: boolean) => Mutation | null,
-    mustHaveVersions = false,
-  ): Promise<MutationResult & { hasVersions: boolean }> {
-    let hasVersions = mustHaveVersions || this.#versioned.has(bucketId)
-    for (;;) {
-      const wanted = mutation(hasVersions)
-      if (wanted === null) return { modifiedMs: 0, code: OUTCOME.ABSENT, hasVersions }
-      const { modifiedMs, code } = await this.#commits.submit(wanted)
-      if (code !== OUTCOME.OTHER_PROGRAM) return { modifiedMs, code, hasVersions }
-      hasVersions = !hasVersions
-      if (hasVersions) this.#versioned.add(bucketId)
-      // The cache said that the bucket has versions, but it has none. This can happen after the database was restored
-      // to a time before versioning was enabled.
-      else this.#versioned.delete(bucketId)
-    }
   }
 }
 
@@ -316,22 +272,6 @@ export function checkRecord(record: ObjectRecord): void {
   if (record.checksum !== null) checkText('checksum', record.checksum.value)
 }
 
-type Program = Pick<Mutation, 'program' | 'condition'>
-
-function programOf({ ifNoneMatch, ifMatch }: WriteCondition): Program {
-  if (ifNoneMatch === '*') return { program: 'create', condition: null }
-  if (ifNoneMatch !== undefined) return { program: 'putUnless', condition: ifNoneMatch.join(',') }
-  if (ifMatch !== undefined) return { program: 'replace', condition: ifMatch }
-  return { program: 'put', condition: null }
-}
-
-function versionProgramOf({ ifNoneMatch, ifMatch }: WriteCondition, program: 'putVersion' | 'markDeleted'): Program {
-  // Only a put can have a list of ETags: `delete` refuses If-None-Match.
-  if (typeof ifNoneMatch === 'object') return { program: 'putVersionUnless', condition: ifNoneMatch.join(',') }
-  const condition = ifNoneMatch === undefined ? (ifMatch ?? null) : MUST_BE_ABSENT
-  return { program: condition === null ? program : (`${program}If` satisfies ProgramName), condition }
-}
-
 /** Returns the error for a write that the commit refused with this outcome code. */
 export function refusal(code: number, condition: WriteCondition): AnvilError {
   switch (code) {
@@ -355,6 +295,8 @@ export function refusal(code: number, condition: WriteCondition): AnvilError {
       return bucketMoved()
     case OUTCOME.ABSENT:
       return new AnvilError('NoSuchKey', 'the key does not exist')
+    case OUTCOME.NO_SUCH_UPLOAD:
+      return new AnvilError('NoSuchUpload', 'the upload does not exist; it may have been completed or aborted')
     default:
       return new AnvilError('Internal', `unknown outcome ${code}`)
   }

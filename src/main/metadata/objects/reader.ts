@@ -1,20 +1,12 @@
 /**
- * Reads current objects. Concurrent reads of one bucket are combined into one query. A read never joins a query that
- * was already sent, because that query could return an object that has been overwritten since.
+ * Runs one kind of lookup (lookups.ts). Concurrent reads of one bucket are combined into one query. A read
+ * never joins a query that was already sent, because that query could return an object that has been overwritten since.
  */
 import type { BucketId } from '../../../shared/ids.ts'
 import type { DataRow } from '../../postgres/wire/binary-rows.ts'
 import { isStorable } from './keys.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { asBinary, type Results } from '../../postgres/wire/prepared-call.ts'
-import { HEAD, headOf, objectOf, WHOLE } from '../commit/object-row.ts'
-
-/**
- * The two kinds of reader. HEADS reads objects without the bytes of inline bodies, and BODIES reads them with the
- * bytes.
- */
-export const HEADS = { name: 'head', selection: HEAD, of: headOf }
-export const BODIES = { name: 'get', selection: WHOLE, of: objectOf }
 
 const MAX_KEYS = 500
 
@@ -32,29 +24,31 @@ interface Batch<Found> {
   deadlineMs: number
 }
 
-/** Describes a kind of read: the columns to select, and the function that turns a row into a result. */
-export interface Wanted<Row, Found> {
-  /** The name of the prepared statement that `readerSetup` creates. */
+/** Describes a kind of lookup. */
+export interface Lookup<Row extends { key: string }, Found> {
+  /** The name under which each connection has prepared `sql`. */
   name: string
-  selection: { columns: string; read(row: DataRow): Row }
-  of(bucketId: BucketId, row: Row): Found
+  /** $1 is the bucket, and $2 the keys. It returns at most one row for each key. */
+  sql: string
+  read: (row: DataRow) => Row
+  of: (bucketId: BucketId, row: Row) => Found
 }
 
 export class Reader<Row extends { key: string }, Found> {
   readonly #pool: Pool
   readonly #lanes: number
-  readonly #wanted: Wanted<Row, Found>
+  readonly #lookup: Lookup<Row, Found>
   readonly #results: Results<Row>
   readonly #next = new Map<BucketId, Batch<Found>>()
   #busy = 0
   #scheduled = false
 
   /** `lanes` is the number of queries that may run at the same time. */
-  constructor(pool: Pool, lanes: number, wanted: Wanted<Row, Found>) {
+  constructor(pool: Pool, lanes: number, lookup: Lookup<Row, Found>) {
     this.#pool = pool
     this.#lanes = lanes
-    this.#wanted = wanted
-    this.#results = asBinary(wanted.selection.read)
+    this.#lookup = lookup
+    this.#results = asBinary(lookup.read)
   }
 
   get(bucketId: BucketId, key: string): Promise<Found | null> {
@@ -65,10 +59,6 @@ export class Reader<Row extends { key: string }, Found> {
       setImmediate(this.#sendScheduled)
     }
     return new Promise((resolve, reject) => keys.set(key, { resolve, reject, next: keys.get(key) }))
-  }
-
-  getMany(bucketId: BucketId, keys: string[]): Promise<(Found | null)[]> {
-    return Promise.all(keys.map((key) => this.get(bucketId, key)))
   }
 
   #beginBatch(bucketId: BucketId): Batch<Found> {
@@ -97,7 +87,7 @@ export class Reader<Row extends { key: string }, Found> {
   }
 
   async #read(bucketId: BucketId, { keys, deadlineMs }: Batch<Found>): Promise<void> {
-    const { name, of } = this.#wanted
+    const { name, of } = this.#lookup
     try {
       const rows = await this.#pool.call(
         name,
@@ -123,16 +113,6 @@ function* allReads<Found>(keys: Batch<Found>['keys']): Iterable<Waiting<Found>> 
   for (const first of keys.values())
     for (let read: Waiting<Found> | undefined = first; read; read = read.next) yield read
 }
-
-/** Returns the SQL that prepares the readers' statements. Run it on each new connection that readers use. */
-export const readerSetup = (wanted: readonly Pick<Wanted<unknown, unknown>, 'name' | 'selection'>[]): string =>
-  wanted
-    .map(
-      ({ name, selection }) =>
-        `PREPARE "${name}" (int8, text[]) AS SELECT ${selection.columns} FROM objects
-         WHERE bucket_id = $1 AND key = ANY($2)`,
-    )
-    .join('; ')
 
 const TEXT = 25
 

@@ -7,6 +7,7 @@ import type {
   BodyHead,
   Checksum,
   Encryption,
+  ObjectPart,
   ObjectRecord,
   PartRecord,
   Retention,
@@ -117,6 +118,11 @@ export const withData = (body: BodyHead, data: Buffer | null): Body =>
 
 export const PART_COLUMNS =
   'part_number, size, etag, checksum, modified_ms, body, blob_id, pg_id, stripe_bytes, data, start'
+/** Like PART_COLUMNS, without the bytes of inline parts. */
+export const PART_HEAD_COLUMNS = PART_COLUMNS.replace('data', 'NULL::bytea')
+/** The columns of a new part. The database sets `modified_ms`. */
+export const WRITTEN_PART_COLUMNS =
+  'bucket_id, upload_id, part_number, size, body, blob_id, pg_id, stripe_bytes, encrypted, etag, checksum, data'
 export type PartRow = [
   partNumber: number,
   size: number,
@@ -147,6 +153,8 @@ export function partOf(row: PartRow): PartRecord {
     body: withData(bodyOf(body, blobId, size, pgId, stripe, null), data) as PartRecord['body'],
   }
 }
+
+export const objectPartOf = (row: PartRow): ObjectPart => ({ ...partOf(row), offset: row[10] ?? 0 })
 
 export const UPLOAD_COLUMNS = 'upload_id, key, initiator, started_ms, storage_class, attributes'
 export type UploadRow = [

@@ -41,7 +41,7 @@ export interface CompleteRequest {
   bucketId: BucketId
   uploadId: UploadId
   key: string
-  /** The parts that the client listed, in ascending order. The transaction checks them against the stored parts. */
+  /** The parts that the client listed, in ascending order. They are checked against the stored parts. */
   parts: { partNumber: number; etag: string; checksum?: string }[]
   condition: WriteCondition
   /**
@@ -51,9 +51,9 @@ export interface CompleteRequest {
   adoptedMs?: number
   origin?: EventOrigin
   /**
-   * Checks the sizes and checksums of the parts, and computes the object's size, ETag and checksum. It runs inside the
-   * transaction, and gets the stored records of the listed parts, in order. It may throw an AnvilError, which rolls the
-   * transaction back.
+   * Checks the sizes and checksums of the parts, and computes the object's size, ETag and checksum. It gets the stored
+   * records of the listed parts in order, without the bytes of inline parts. It may be called several times, and may
+   * throw an AnvilError.
    */
   assemble(upload: UploadRecord, parts: PartRecord[]): { size: number; etag: string; checksum: Checksum | null }
 }

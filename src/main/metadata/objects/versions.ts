@@ -10,7 +10,6 @@ import type { DataRow } from '../../postgres/wire/binary-rows.ts'
 import { lockBucket } from './buckets.ts'
 import type {
   DeleteMarker,
-  ObjectEvent,
   ObjectHead,
   ObjectRecord,
   Retention,
@@ -19,15 +18,15 @@ import type {
   VersionPage,
   VersionTable,
 } from '../contract.ts'
-import { appendEvents, eventKind } from '../features/events.ts'
 import { isStorable } from './keys.ts'
 import { HEAD, headOf, objectOf, RETENTION_MODES, WHOLE } from '../commit/object-row.ts'
 import { refusal } from './objects.ts'
-import { OUTCOME } from '../commit/outcome.ts'
+import { isRefused, OUTCOME } from '../commit/outcome.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { tagsColumn } from './records.ts'
 import { NOW_MS } from '../commit/references.ts'
 import type { Session } from '../../postgres/session.ts'
+import type { Submitter } from '../commit/submitter.ts'
 import type { Lane, Transactions } from '../commit/transaction.ts'
 import { listVersions } from './version-listing.ts'
 import { LOCK_KEY, LOCK_KEYS } from '../commit/versioning.ts'
@@ -37,8 +36,10 @@ type Name = [bucketId: BucketId, key: string, versionId: VersionId | null]
 export class Versions implements VersionTable {
   readonly #pool: Pool
   readonly #transactions: Transactions
+  readonly #submitter: Submitter
 
-  constructor({ pool, transactions }: Lane) {
+  constructor({ pool, transactions }: Lane, submitter: Submitter) {
+    this.#submitter = submitter
     this.#pool = pool
     this.#transactions = transactions
   }
@@ -97,18 +98,38 @@ export class Versions implements VersionTable {
     return listVersions(this.#pool, request)
   }
 
-  setTags(
+  async setTags(
     bucketId: BucketId,
     key: string,
     versionId: NamedVersion,
     tags: Record<string, string>,
   ): Promise<VersionId | null> {
-    return this.#change([bucketId, key, versionId], {
-      wanted: '$1::text AS new_tags',
-      values: [tagsColumn(tags)],
-      assignments: 'tags = new_tags',
-      event: 'tags',
-    })
+    if (!isStorable(key)) throw refusal(OUTCOME.ABSENT, {})
+    // A bucket without versions has only the `null` version.
+    const needsVersions = versionId !== undefined && versionId !== null
+    const result = await this.#submitter.submit(
+      bucketId,
+      (hasVersions) =>
+        needsVersions && !hasVersions
+          ? null
+          : {
+              program: hasVersions ? 'setVersionTags' : 'setTags',
+              condition: hasVersions && versionId === undefined ? 'current' : null,
+              event: 'tags',
+              bucketId,
+              key,
+              record: null,
+              columns: { tags: tagsColumn(tags) },
+              versionId: versionId ?? null,
+              missing: null,
+            },
+      needsVersions,
+    )
+    if (result.code === OUTCOME.ABSENT && versionId !== undefined && (needsVersions || result.hasVersions))
+      throw noSuchVersion(key, versionId)
+    if (result.code === OUTCOME.DELETE_MARKER) throw isDeleteMarker(versionId ?? null, result.modifiedMs)
+    if (isRefused(result.code)) throw refusal(result.code, {})
+    return versionId ?? result.versionId
   }
 
   setAcl(
@@ -176,11 +197,11 @@ export class Versions implements VersionTable {
   /** Changes a version's row, but not its content. Waits for writers that hold the row's lock. */
   #change(
     [bucketId, key, versionId]: [BucketId, string, NamedVersion],
-    { wanted, values, assignments, lock, event }: Change,
+    { wanted, values, assignments, lock }: Change,
   ): Promise<VersionId | null> {
     if (!isStorable(key)) return Promise.reject(refusal(OUTCOME.ABSENT, {}))
     return this.#transactions.run(async (session) => {
-      const { hasVersions, objectLock, hasListeners } = await lockBucket(session, bucketId)
+      const { hasVersions, objectLock } = await lockBucket(session, bucketId)
       if (lock !== undefined && !objectLock)
         throw new AnvilError('InvalidRequest', 'Bucket is missing Object Lock Configuration')
       if (hasVersions) await session.query(LOCK_KEY, [bucketId, key], 'lock-versions')
@@ -190,17 +211,13 @@ export class Versions implements VersionTable {
         : { sequence: null, versionId: null }
       const [table, ofSequence] =
         place.sequence === null ? ['objects', ''] : ['object_versions', `AND v.sequence = ${place.sequence}`]
-      const changed = await session.query<[boolean]>(
+      const changed = await session.query(
         `UPDATE ${table} AS v SET ${assignments} FROM (SELECT ${wanted}) AS wanted
          WHERE v.bucket_id = $${values.length + 1} AND v.key = $${values.length + 2} ${ofSequence} AND ${lock ?? 'true'}
-         RETURNING old.tags IS DISTINCT FROM new.tags`,
+         RETURNING true`,
         [...values, bucketId, key],
       )
       if (changed.length === 0) throw refusal(lock === undefined ? OUTCOME.ABSENT : OUTCOME.LOCKED, {})
-      // Queue an event only if the tags changed. Otherwise, two buckets that replicate to each other would loop for
-      // ever.
-      if (event !== undefined && hasListeners && changed[0]![0])
-        await session.query(APPEND_EVENT, [bucketId, key, place.versionId, eventKind(event)])
       return place.versionId
     })
   }
@@ -216,8 +233,6 @@ interface Change {
   assignments: string
   /** Set only for changes of Object Lock: an SQL condition that is true if the row allows the change. */
   lock?: string
-  /** If the change alters the tags, an event of this kind is queued for the bucket's listeners, such as replication. */
-  event?: ObjectEvent['kind']
 }
 
 /**
@@ -234,15 +249,6 @@ const noteOutcome = (table: string): string => `
   ))`
 const placeIn = (table: string, version: string): string =>
   `(SELECT v.ctid FROM ${table} AS v WHERE v.bucket_id = $1 AND v.version_id ${version} AND v.key = n.key)`
-
-const APPEND_EVENT = appendEvents(
-  `(
-     SELECT $1::int8 AS bucket_id, $2::text AS key, $3::uuid AS version_id, ${NOW_MS} AS modified_ms,
-       NULL::int8 AS size, NULL::text AS etag
-   )`,
-  '= $1',
-  '$4',
-)
 
 /**
  * An SQL condition that allows a change of retention. Anybody may extend an active retention. Any other change of it

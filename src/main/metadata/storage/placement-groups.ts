@@ -476,7 +476,7 @@ export async function lockGroupFor(session: Session, bucketId: BucketId, blobId:
  * Refuses the commit of a blob whose shards are marked for removal as orphans (condemned.ts).
  * @throws AnvilError MetadataUnavailable
  */
-export async function refuseCondemned(session: Session, bucketId: BucketId, blobId: BlobId, pgId: PgId): Promise<void> {
+async function refuseCondemned(session: Session, bucketId: BucketId, blobId: BlobId, pgId: PgId): Promise<void> {
   const [condemned] = await session.query(
     'SELECT 1 FROM condemned WHERE bucket_id = $1 AND blob_id = $2 AND pg_id = $3',
     [bucketId, blobId, pgId],

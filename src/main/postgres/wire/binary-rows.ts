@@ -43,6 +43,13 @@ export class DataRow {
   }
 }
 
+/** Returns the first field of a row as text, and the row without that field. Only a `Selection` can read that rest. */
+export function shiftText({ bytes, start }: DataRow): [string | null, DataRow] {
+  const length = bytes.readInt32BE(start)
+  const end = start + 4 + Math.max(length, 0)
+  return [length < 0 ? null : bytes.toString('utf8', start + 4, end), new DataRow(bytes, end)]
+}
+
 /**
  * The part of pg's connection that is patched here. pg calls `attachListeners` with the socket, and again if TLS
  * starts.

@@ -6,7 +6,7 @@
 /**
  * The ids of built-in types. https://github.com/postgres/postgres/blob/REL_18_STABLE/src/include/catalog/pg_type.dat
  */
-const TYPES = { bool: 16, bytea: 17, int8: 20, int2: 21, int4: 23, text: 25, uuid: 2950 } as const
+const TYPES = { bool: 16, bytea: 17, int8: 20, int2: 21, int4: 23, text: 25, uuid: 2950, jsonb: 3802 } as const
 /** The maximum size of a field's header: 4 bytes for the type and 4 for the length. */
 const FIELD_HEAD_BYTES = 8
 
@@ -61,13 +61,12 @@ export abstract class RowEncoder {
   }
 
   text(value: string | null): void {
-    // Reserve three bytes for each UTF-16 unit, the most that UTF-8 needs. The real length is written below.
-    this.#field(TYPES.text, value === null ? -1 : value.length * 3)
-    if (value === null) return
-    const written = this.bytes.write(value, this.at, 'utf8')
-    this.at -= 4
-    this.int32(written)
-    this.at += written
+    this.#string(TYPES.text, value)
+  }
+
+  /** The binary format of jsonb is the number of that format, 1, and then the text. */
+  jsonb(json: string | null): void {
+    this.#string(TYPES.jsonb, json === null ? null : `\x01${json}`)
   }
 
   bytea(value: Buffer | null): void {
@@ -92,6 +91,16 @@ export abstract class RowEncoder {
     const larger = Buffer.allocUnsafe(Math.max(this.bytes.length * 2, this.at + bytes))
     this.bytes.copy(larger, 0, 0, this.at)
     this.bytes = larger
+  }
+
+  #string(type: number, value: string | null): void {
+    // Reserve three bytes for each UTF-16 unit, the most that UTF-8 needs. The real length is written below.
+    this.#field(type, value === null ? -1 : value.length * 3)
+    if (value === null) return
+    const written = this.bytes.write(value, this.at, 'utf8')
+    this.at -= 4
+    this.int32(written)
+    this.at += written
   }
 
   /** Begins a field, and reserves room for its value. */

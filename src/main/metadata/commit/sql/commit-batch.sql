@@ -8,8 +8,10 @@
 -- The function is volatile, so each statement sees what was committed before it began. The order depends on that:
 --
 -- 1. The transaction gets its id before any later snapshot (rule `orphans`).
--- 2. `admit` locks the rows of the buckets and placement groups, and checks the locked rows (rule `group-lock`).
--- 3. The steps of the program lock the keys, in order.
+-- 2. The uploads of parts and completions are locked. `admit` then locks the rows of the buckets and placement groups,
+--    and checks the locked rows (rule `group-lock`).
+-- 3. The steps of the program lock the keys, in order. A statement can write a key only once, so the program runs in
+--    turns: the first mutation of each key, then the second, and so on. The first turn has all keys.
 -- 4. `finish` drops the references of replaced objects. It comes after the locks, so it sees their blobs
 --    (../references.ts).
 
@@ -30,8 +32,10 @@ SET tcp_user_timeout = 15000;
 -- (mallopt(3), M_MMAP_THRESHOLD).
 SELECT octet_length(repeat(' ', 2 * 1024 * 1024));
 
--- A row of the batch. `ord` is its position; ../mutation.ts explains `missing` and `condition`.
-CREATE TYPE pg_temp.staged AS (ord int4, missing int8, condition text, {{STAGE_COLUMNS}});
+-- A row of the batch. `ord` is its position; ../mutation.ts explains the fields that follow it.
+CREATE TYPE pg_temp.staged AS (
+  ord int4, turn int2, missing int8, condition text, upload_id uuid, part_number int4, details jsonb, {{STAGE_COLUMNS}}
+);
 -- The result for one row of the batch: its position, a code of ../outcome.ts, and a value whose meaning depends on the
 -- code.
 CREATE TYPE pg_temp.outcome AS (ord int4, code int2, val int8);
@@ -46,7 +50,11 @@ CREATE TYPE pg_temp.locked_bucket AS (
 
 CREATE FUNCTION pg_temp.commit_batch(
   {{batch_parameters}},
-  event int2, is_incomplete bool, origins text,
+  event int2, is_incomplete bool,
+  -- One line for each turn.
+  origins text,
+  -- `Mutation.bodyFrom`, or ''.
+  body_from text, turns int4,
   -- The rows that are still in the batch. Rows that a step refuses are taken out.
   stage pg_temp.staged[],
   {{batch_results}}
@@ -54,49 +62,87 @@ CREATE FUNCTION pg_temp.commit_batch(
 #variable_conflict use_column
 DECLARE
   {{batch_variables}}
-  -- Outcomes of rows that were written, but whose writer must be told more, such as a modification time that differs
-  -- from the batch's. The step `finish` adds them to `outcomes`.
+  -- Outcomes that a turn reports without taking their rows out, such as a modification time that differs from the
+  -- batch's.
   told pg_temp.outcome[] := '{}';
+  -- The references that a turn has lost, and those of all turns.
   lost pg_temp.lost[] := '{}';
+  all_lost pg_temp.lost[] := '{}';
+  -- If there are several turns: the rows of all of them, and the rows that they have written.
+  admitted pg_temp.staged[];
+  all_written pg_temp.staged[] := '{}';
   has_overwritten bool := false;
+  has_lost_source bool;
+  completed pg_temp.staged;
+  starts int8[];
 BEGIN
+  IF program = 'putPart' THEN {{share_uploads}} ELSIF body_from = 'upload' THEN {{lock_uploads}} END IF;
   {{admit}}
-  {{note_origins}}
-  CASE program
-    -- Buckets without versions (objects.sql).
-    WHEN 'put' THEN {{put}} {{save_blobs}} {{events_of_writes}}
-    WHEN 'putUnless' THEN {{put_unless}} {{save_blobs}} {{events_of_writes}}
-    WHEN 'create' THEN {{create}} {{save_blobs}} {{events_of_writes}}
-    WHEN 'replace' THEN {{lock_objects}} {{replace}} {{save_blobs}} {{events_of_writes}}
-    WHEN 'delete' THEN {{lock_objects}} {{delete}} {{events_of_deleted_keys}}
-    WHEN 'expire' THEN {{lock_objects}} {{refuse_changed_objects}} {{delete}} {{events_of_deleted_keys}}
-    -- Objects that an import copies from another store (imports.sql). No events are queued, because clients see no
-    -- change.
-    WHEN 'adopt' THEN {{claim_keys}} {{adopt}} {{save_blobs}}
-
-    -- Buckets with versions (versions.sql).
-    WHEN 'putVersion' THEN {{lock_keys}} {{put_versions}} {{save_blobs}} {{events_of_writes}}
-    WHEN 'putVersionIf' THEN {{lock_keys}} {{check_conditions}} {{put_versions}} {{save_blobs}} {{events_of_writes}}
-    WHEN 'putVersionUnless' THEN
-      {{lock_keys}} {{refuse_listed_etags}} {{put_versions}} {{save_blobs}} {{events_of_writes}}
-    WHEN 'markDeleted' THEN {{lock_keys}} {{mark_deleted}} {{events_of_markers}}
-    WHEN 'markDeletedIf' THEN {{lock_keys}} {{check_conditions}} {{mark_deleted}} {{events_of_markers}}
-    WHEN 'removeVersion' THEN {{lock_keys}} {{remove_versions}} {{events_of_removed_versions}} {{promote_versions}}
-    -- Like `removeVersion`, but it bypasses a retention in GOVERNANCE mode (see `is_locked` in versions.sql).
-    WHEN 'removeGovernedVersion' THEN
-      {{lock_keys}} {{remove_versions}} {{events_of_removed_versions}} {{promote_versions}}
-    -- An import (imports.sql), and replicas (replicas.sql).
-    WHEN 'adoptVersion' THEN {{lock_keys}} {{adopt_versions}} {{save_blobs}}
-    WHEN 'replicate' THEN {{lock_keys}} {{raise_imported}} {{add_replicas}} {{save_blobs}} {{events_of_replicas}}
-    -- Deletions by lifecycle rules, in buckets with versions.
-    WHEN 'markExpired' THEN {{lock_keys}} {{refuse_changed_objects}} {{mark_deleted}} {{events_of_markers}}
-    WHEN 'removeExpired' THEN
-      {{lock_keys}} {{refuse_changed_versions}} {{remove_versions}} {{events_of_removed_versions}} {{promote_versions}}
-  END CASE;
+  IF body_from = 'source' THEN {{refuse_lost_sources}} END IF;
+  IF turns > 1 THEN admitted := stage; END IF;
+  FOR this_turn IN 1 .. turns LOOP
+    IF turns > 1 THEN stage := ARRAY(SELECT s FROM unnest(admitted) AS s WHERE turn = this_turn); END IF;
+    {{note_origins}}
+    IF body_from = 'upload' THEN {{refuse_changed_uploads}} END IF;
+    {{run_program}}
+    IF body_from = 'upload' THEN {{end_uploads}} END IF;
+    IF turns > 1 THEN all_written := all_written || stage; END IF;
+    all_lost := all_lost || lost;
+    outcomes := outcomes || told;
+    lost := '{}';
+    told := '{}';
+  END LOOP;
+  IF turns > 1 THEN stage := all_written; END IF;
+  {{save_blobs}}
+  IF body_from = 'source' THEN {{add_references}} END IF;
   {{finish}}
 END $function$;
 
 {{copy_setup}}
+
+-- name: run_program
+CASE program
+  -- Buckets without versions (objects.sql).
+  WHEN 'put' THEN {{put}} {{events_of_writes}}
+  WHEN 'putUnless' THEN {{put_unless}} {{events_of_writes}}
+  WHEN 'create' THEN {{create}} {{events_of_writes}}
+  WHEN 'replace' THEN {{lock_objects}} {{replace}} {{events_of_writes}}
+  -- Copies an object onto itself, unless its row has changed.
+  WHEN 'rewrite' THEN {{lock_objects}} {{refuse_changed_objects}} {{replace}} {{events_of_writes}}
+  WHEN 'setTags' THEN {{lock_objects}} {{set_tags}}
+  WHEN 'delete' THEN {{lock_objects}} {{delete}} {{events_of_deleted_keys}}
+  WHEN 'expire' THEN {{lock_objects}} {{refuse_changed_objects}} {{delete}} {{events_of_deleted_keys}}
+  -- Objects that an import copies from another store (imports.sql). No events are queued, because clients see no
+  -- change.
+  WHEN 'adopt' THEN {{claim_keys}} {{adopt}}
+
+  -- Buckets with versions (versions.sql).
+  WHEN 'putVersion' THEN {{lock_keys}} {{put_versions}} {{events_of_writes}}
+  WHEN 'putVersionIf' THEN {{lock_keys}} {{check_conditions}} {{put_versions}} {{events_of_writes}}
+  WHEN 'putVersionUnless' THEN
+    {{lock_keys}} {{refuse_listed_etags}} {{put_versions}} {{events_of_writes}}
+  WHEN 'rewriteVersion' THEN {{lock_keys}} {{refuse_changed_objects}} {{put_versions}} {{events_of_writes}}
+  WHEN 'setVersionTags' THEN {{lock_keys}} {{set_version_tags}}
+  WHEN 'markDeleted' THEN {{lock_keys}} {{mark_deleted}} {{events_of_markers}}
+  WHEN 'markDeletedIf' THEN {{lock_keys}} {{check_conditions}} {{mark_deleted}} {{events_of_markers}}
+  WHEN 'removeVersion' THEN {{lock_keys}} {{remove_versions}} {{events_of_removed_versions}} {{promote_versions}}
+  -- Like `removeVersion`, but it bypasses a retention in GOVERNANCE mode (see `is_locked` in versions.sql).
+  WHEN 'removeGovernedVersion' THEN
+    {{lock_keys}} {{remove_versions}} {{events_of_removed_versions}} {{promote_versions}}
+  -- An import (imports.sql), and replicas (replicas.sql).
+  WHEN 'adoptVersion' THEN {{lock_keys}} {{adopt_versions}}
+  WHEN 'adoptOnlyVersion' THEN
+    {{lock_keys}} {{refuse_used_keys}} {{claim_keys}} {{put_versions}} {{keep_imported_times}}
+  WHEN 'replicate' THEN {{lock_keys}} {{raise_imported}} {{add_replicas}} {{events_of_replicas}}
+  -- Deletions by lifecycle rules, in buckets with versions.
+  WHEN 'markExpired' THEN {{lock_keys}} {{refuse_changed_objects}} {{mark_deleted}} {{events_of_markers}}
+  WHEN 'removeExpired' THEN
+    {{lock_keys}} {{refuse_changed_versions}} {{remove_versions}} {{events_of_removed_versions}} {{promote_versions}}
+
+  -- Multipart uploads, in all buckets (uploads.sql).
+  WHEN 'createUpload' THEN {{create_uploads}}
+  WHEN 'putPart' THEN {{put_parts}}
+END CASE;
 
 -- name: batch_parameters
 -- The arrays list each bucket, placement group and blob of the batch once.
@@ -119,6 +165,9 @@ open_buckets int8[] := '{}';
 open_groups int8[];
 is_suspended bool := false;
 may_refuse_blobs bool;
+-- The programs of uploads do not depend on the bucket's versioning.
+is_of_uploads bool := program IN ('createUpload', 'putPart');
+without_upload int4[];
 -- Outcomes of the rows that the last step has refused.
 refused pg_temp.outcome[];
 -- Outcomes of all steps so far.
@@ -163,11 +212,11 @@ locked_buckets := ARRAY(
     CASE
       WHEN moved_to IS NOT NULL THEN {{OUTCOME.MOVED}}
       WHEN deleting THEN {{OUTCOME.NO_SUCH_BUCKET}}
-      WHEN (versioning <> {{VERSIONING.NEVER}}) <> has_versions THEN {{OUTCOME.OTHER_PROGRAM}}
+      WHEN (versioning <> {{VERSIONING.NEVER}}) <> has_versions AND NOT is_of_uploads THEN {{OUTCOME.OTHER_PROGRAM}}
     END,
     listeners IS NOT NULL,
     versioning = {{VERSIONING.SUSPENDED}},
-    versioning = {{VERSIONING.NEVER}} OR {{keeps_new_versions}}
+    is_of_uploads OR versioning = {{VERSIONING.NEVER}} OR {{keeps_new_versions}}
   )::pg_temp.locked_bucket
   FROM bucket_state WHERE bucket_id = ANY (buckets) ORDER BY bucket_id FOR SHARE
 );
@@ -218,10 +267,9 @@ IF is_incomplete THEN
 END IF;
 
 -- name: finish
-IF cardinality(lost) > 0 THEN
+IF cardinality(all_lost) > 0 THEN
   {{DROP_LOST_REFERENCES}};
 END IF;
-outcomes := outcomes || told;
 IF cardinality(outcomes) > 0 THEN
   SELECT array_agg(ord), array_agg(code), array_agg(coalesce(val, 0)) INTO ords, codes, vals FROM unnest(outcomes);
 END IF;

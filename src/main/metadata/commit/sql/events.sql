@@ -5,7 +5,7 @@
 -- name: note_origins
 -- Saves which request caused each row in a setting of the transaction. The steps that add events read that setting.
 IF has_listeners AND origins <> '' THEN
-  PERFORM set_config('{{ORIGINS}}', origins, true);
+  PERFORM set_config('{{ORIGINS}}', split_part(origins, E'\n', this_turn), true);
 END IF;
 
 -- name: events_of_writes

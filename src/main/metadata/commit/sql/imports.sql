@@ -68,3 +68,16 @@ older_ones AS (
 {{NOTE_USAGE}}
 FROM (SELECT bucket_id, size, NULL::int8 AS old_size FROM placed WHERE content_id IS NOT NULL) AS added
 GROUP BY bucket_id;
+
+-- name: refuse_used_keys
+-- Refuses the rows whose key has any version.
+refused := ARRAY(
+  SELECT ROW(ord, {{OUTCOME.PRECONDITION_FAILED}}, NULL)::pg_temp.outcome FROM unnest(stage) AS s
+  WHERE EXISTS (SELECT FROM objects AS v WHERE v.bucket_id = s.bucket_id AND v.key = s.key)
+    OR EXISTS (SELECT FROM object_versions AS v WHERE v.bucket_id = s.bucket_id AND v.key = s.key)
+);
+{{take_out_refused}}
+
+-- name: keep_imported_times
+UPDATE objects AS o SET modified_ms = s.condition::int8
+FROM unnest(stage) AS s WHERE o.bucket_id = s.bucket_id AND o.key = s.key;

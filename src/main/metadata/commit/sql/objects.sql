@@ -31,7 +31,7 @@ SELECT {{STAGED}}, {{NOW_MS}} FROM unnest(stage) ORDER BY bucket_id, key
 ON CONFLICT (bucket_id, key) DO UPDATE SET {{SET_FROM_EXCLUDED}}, modified_ms = greatest(o.modified_ms, {{NOW_MS}})
 
 -- name: returning_of_put
-RETURNING new.bucket_id, new.key, new.size, new.modified_ms, new.content_id,
+RETURNING new.bucket_id, new.key, new.size, new.modified_ms,
   old.content_id AS old_content, old.body AS old_body, old.size AS old_size
 
 -- name: results_of_put
@@ -40,7 +40,7 @@ usage AS ({{NOTE_USAGE}} FROM put GROUP BY bucket_id)
 SELECT
   ARRAY(
     SELECT ROW(bucket_id, old_content, old_body)::pg_temp.lost
-    FROM put WHERE old_body <> {{BODY_INLINE}} AND old_content <> content_id
+    FROM put WHERE old_body <> {{BODY_INLINE}}
   ),
   -- An overwrite never lowers `modified_ms`, so a row can get a later time than its batch. Report such times.
   ARRAY(
@@ -81,14 +81,14 @@ refused := ARRAY(
 WITH won AS (
   UPDATE objects AS o SET {{SET_FROM_S}}, modified_ms = greatest(o.modified_ms, {{NOW_MS}})
   FROM unnest(stage) AS s WHERE {{object_matches}}
-  RETURNING s.ord, new.bucket_id, new.size, new.modified_ms, new.content_id,
+  RETURNING s.ord, new.bucket_id, new.size, new.modified_ms,
     old.content_id AS old_content, old.body AS old_body, old.size AS old_size
 ),
 usage AS ({{NOTE_USAGE}} FROM won GROUP BY bucket_id)
 SELECT
   ARRAY(
     SELECT ROW(bucket_id, old_content, old_body)::pg_temp.lost
-    FROM won WHERE old_body <> {{BODY_INLINE}} AND old_content <> content_id
+    FROM won WHERE old_body <> {{BODY_INLINE}}
   ),
   ARRAY(SELECT ROW(ord, {{OUTCOME.MODIFIED}}, modified_ms)::pg_temp.outcome FROM won WHERE modified_ms <> {{NOW_MS}}),
   ARRAY(
@@ -119,8 +119,8 @@ INTO lost, refused;
 o.bucket_id = s.bucket_id AND o.key = s.key AND (s.condition IS NULL OR s.condition = '*' OR s.condition = o.etag)
 
 -- name: refuse_changed_objects
--- Refuses objects that changed after a lifecycle rule read them. `condition` holds the xmin (the id of the writing
--- transaction) that the rule saw. Every write of a row changes its xmin.
+-- Refuses objects that changed after a lifecycle rule or a copy read them. `condition` holds the xmin (the id of the
+-- writing transaction) that was read. Every write of a row changes its xmin.
 refused := ARRAY(
   SELECT ROW(ord, {{OUTCOME.PRECONDITION_FAILED}}, NULL)::pg_temp.outcome FROM unnest(stage) AS s
   WHERE (SELECT o.xmin::text FROM objects AS o WHERE o.bucket_id = s.bucket_id AND o.key = s.key)

@@ -71,8 +71,7 @@ FROM (SELECT * FROM written WHERE modified_ms <> {{NOW_MS}}) AS w JOIN unnest(st
 
 -- name: write_versions
 -- A list of CTEs. It runs `add_versions`. If a new version has the id `null`, it also removes the key's old `null`
--- version. A later statement must drop the references listed in `dropped_content`. objects/live-object.ts uses this
--- piece too.
+-- version. A later statement must drop the references listed in `dropped_content`.
 {{add_versions}},
 overwritten AS (
   SELECT bucket_id, old_content_id AS content_id, old_body AS body, old_size AS size, false AS delete_marker
@@ -101,7 +100,7 @@ usage AS (
 written AS (
   INSERT INTO objects AS o ({{INSERTED}})
   SELECT {{NEW_VERSION}}, {{new_modified_ms}}
-  FROM {{INPUT}} AS s JOIN bucket_state USING (bucket_id) ORDER BY bucket_id, key
+  FROM unnest(stage) AS s JOIN bucket_state USING (bucket_id) ORDER BY bucket_id, key
   ON CONFLICT (bucket_id, key)
   DO UPDATE SET {{SET_FROM_EXCLUDED}}, modified_ms = greatest(o.modified_ms, excluded.modified_ms)
   RETURNING new.bucket_id, new.key, new.size, new.modified_ms, new.etag, new.version_id, {{OLD_COLUMNS}}
