@@ -19,6 +19,9 @@ export interface AwsChunked {
 /** Call this right before `HttpRequest.forEach`. Call nothing else of uWebSockets.js until `endHeaders`. */
 export declare function beginHeaders(): void
 
+/** What uWebSockets.js sends on this thread may wait in the kernel until `endSends`. Call that before the event loop goes on. */
+export declare function beginSends(): void
+
 export interface BlobSource {
   bucketId: number
   blobId: string
@@ -142,6 +145,8 @@ export interface EndedSpan {
 
 /** Returns the faults of the headers since `beginHeaders`, as bits. */
 export declare function endHeaders(): number
+
+export declare function endSends(): void
 
 export interface EngineStats {
   memoryUsedBytes: number

@@ -270,6 +270,12 @@ export interface Native extends NativePlane, NativeWal {
    */
   correctUws(): void
   /**
+   * Lets the kernel join what uWebSockets.js sends on this thread into full TCP segments. Call `endSends` before the
+   * event loop goes on. It sends the rest.
+   */
+  beginSends(): void
+  endSends(): void
+  /**
    * Makes `HttpRequest.forEach` of uWebSockets.js keep the bytes above 0x7f at the ends of header values. Call nothing
    * but `forEach` on uWebSockets.js until `endHeaders`.
    */

@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AnvilError } from '../../shared/errors.ts'
 import type { BlobId, PgId } from '../../shared/ids.ts'
-import { DRIVES_RETRY_MS, DRIVES_WAIT_MS, PLACEMENT_SLOTS } from '../../shared/limits.ts'
+import { DRIVES_RETRY_MS, DRIVES_WAIT_MS, MIB, PLACEMENT_SLOTS } from '../../shared/limits.ts'
 import { monotonicMs } from '../../shared/monotonic.ts'
 import type { Native } from '../../shared/native.ts'
 import type { MetadataPart, PlacementGroup } from '../metadata/contract.ts'
@@ -73,6 +73,9 @@ interface Lane {
   id: PgId | null
 }
 
+/** After this many small blobs or bytes, the next ones share another lane. So a steady load still uses all drives. */
+const SHARED_LANE = { blobs: 64, bytes: 2 * MIB }
+
 /** For how many re-encoded blobs the new placement group is cached (see `noteRelocation`). */
 const MAX_RELOCATED = 100_000
 /**
@@ -117,6 +120,8 @@ export class PlacementGroups {
   readonly #known = new Map<PgId, PlacementGroup>()
   readonly #loading = new Map<PgId, Promise<PlacementGroup>>()
   readonly #inUse = new Map<PgId, number>()
+  /** The lane that the small blobs of this moment share, and how much it has taken. */
+  #shared = { lane: 0, blobs: Infinity, bytes: 0 }
   readonly #relocated = new Map<BlobId, PgId>()
 
   constructor(options: PlacementOptions) {
@@ -181,7 +186,7 @@ export class PlacementGroups {
     // erasure code is as large as full copies, so there is nothing to shrink.
     if (this.space.isNearlyFull && (this.#plan?.k ?? 1) > 1) await this.#reserve?.admitUpload()
     const isSmall = bytes >= 0 && bytes <= (this.#options.fullCopies?.maxBytes ?? 0)
-    const group = isSmall && this.usesFullCopies ? await this.#fullCopiesOf(laneOf(blobId)) : null
+    const group = isSmall && this.usesFullCopies ? await this.#fullCopiesOf(this.#sharedLane(blobId, bytes)) : null
     return group === null ? this.take(blobId) : this.#lease(group)
   }
 
@@ -359,6 +364,22 @@ export class PlacementGroups {
         else this.#inUse.set(group.id, left)
       },
     }
+  }
+
+  /**
+   * Returns the lane for a small blob. While other small blobs are being written, it is theirs. One flush of a drive
+   * then serves them all, and the other drives need none.
+   */
+  #sharedLane(blobId: BlobId, bytes: number): number {
+    const shared = this.#shared
+    const id = this.#lanes[PLACEMENT_SLOTS + shared.lane]?.id
+    // The id is null while the group is looked up for an upload.
+    const isUsed = id === null || (id !== undefined && this.#inUse.has(id))
+    if (!isUsed || shared.blobs >= SHARED_LANE.blobs || shared.bytes >= SHARED_LANE.bytes)
+      this.#shared = { lane: laneOf(blobId), blobs: 0, bytes: 0 }
+    this.#shared.blobs++
+    this.#shared.bytes += bytes
+    return this.#shared.lane
   }
 
   /**

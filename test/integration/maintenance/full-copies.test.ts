@@ -109,6 +109,22 @@ test('blobs up to the limit are full copies, and count as fully protected', asyn
   assert.equal(unknown.group.k, 4, 'a body of unknown length may be large')
 })
 
+test('small blobs of one moment share a group, and a steady load or a lone client goes through many', async () => {
+  const take = () => rig.groups.takeForUpload(newBlobId(), 16 * 1024)
+  const groupsOf = (leases: Awaited<ReturnType<typeof take>>[]): number => {
+    for (const lease of leases) lease.release()
+    return new Set(leases.map(({ group }) => group.id)).size
+  }
+  assert.equal(groupsOf(await Promise.all(Array.from({ length: 16 }, take))), 1)
+  assert.ok(groupsOf(await Promise.all(Array.from({ length: 1000 }, take))) > 4)
+  const inTurn = []
+  for (let i = 0; i < 20; i++) {
+    inTurn.push(await take())
+    inTurn.at(-1)!.release()
+  }
+  assert.ok(groupsOf(inTurn) > 4)
+})
+
 test('while there is space, their groups stay open, and closed ones are not re-encoded', async () => {
   await putSmall(5)
   await upkeep()

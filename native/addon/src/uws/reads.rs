@@ -47,6 +47,7 @@ unsafe extern "C" fn accept4(
 
 unsafe extern "C" fn close(descriptor: c_int) -> c_int {
     take(descriptor);
+    super::sends::closing(descriptor);
     // SAFETY: this is the caller's argument.
     unsafe { libc::close(descriptor) }
 }

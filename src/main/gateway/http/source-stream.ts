@@ -4,6 +4,7 @@
  * frees that memory and reads the bytes again later. So a slow client costs a socket and a few KiB, not a whole stripe.
  */
 import { KIB, SLOW_READER_MS } from '../../../shared/limits.ts'
+import { loadNative } from '../../../shared/load-native.ts'
 import type { BodySource } from '../../objects/contract.ts'
 import type { HttpResponse } from './load-uws.ts'
 import type { Pace } from './pace.ts'
@@ -91,9 +92,16 @@ export class SourceStream {
   /** Sends as many bytes as the source has ready and the socket accepts. */
   pump(): void {
     if (this.#over || this.#waiting) return
-    this.#res.cork(() => {
-      this.#send()
-    })
+    // TLS sends each record by itself. In a long body, the kernel joins them.
+    const joiner = this.#options.secure && this.#length - this.#sent > TLS_CHUNK_BYTES / 2 ? loadNative() : null
+    joiner?.beginSends()
+    try {
+      this.#res.cork(() => {
+        this.#send()
+      })
+    } finally {
+      joiner?.endSends()
+    }
   }
 
   #await(): void {
@@ -151,12 +159,21 @@ export class SourceStream {
    * possible. The caller must then use `writeCopy`.
    */
   #writeLent(): Written | null {
-    if (this.#options.secure || this.#kept.length > 0 || this.#length - this.#sent < LEAST_LENT_BYTES) return null
+    if (this.#kept.length > 0 || this.#length - this.#sent < LEAST_LENT_BYTES) return null
     let written: Written | null = null
     this.#source.lend?.(LEAST_LENT_BYTES, (bytes) => {
-      written = this.#write(bytes)
+      written = this.#options.secure ? this.#writeChunks(bytes) : this.#write(bytes)
     })
     return written
+  }
+
+  /** Writes whole chunks of TLS_CHUNK_BYTES while the socket takes them. A rest is left for the next write. */
+  #writeChunks(bytes: ArrayBuffer): Written {
+    for (let at = 0; ; at += TLS_CHUNK_BYTES) {
+      const written = this.#write(new Uint8Array(bytes, at, TLS_CHUNK_BYTES))
+      const [ok, done] = written
+      if (!ok || done || at + 2 * TLS_CHUNK_BYTES > bytes.byteLength) return written
+    }
   }
 
   /** Writes a copy of the next bytes to the socket. Returns null if the source has no bytes ready. */
