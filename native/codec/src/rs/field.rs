@@ -33,7 +33,7 @@ pub(super) const fn inverse(a: u8) -> u8 {
 }
 
 /// Products of one coefficient with all low and all high nibbles: c·x = `low[x & 15]` ^ `high[x >> 4]`.
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 #[derive(Clone, Copy)]
 #[repr(C, align(32))]
 pub(super) struct NibbleTable {
@@ -41,7 +41,7 @@ pub(super) struct NibbleTable {
     pub(super) high: [u8; 16],
 }
 
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 impl NibbleTable {
     pub(super) fn of(coefficient: u8) -> NibbleTable {
         NibbleTable {

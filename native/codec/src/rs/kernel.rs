@@ -2,9 +2,13 @@
 
 use std::sync::OnceLock;
 
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
+use super::field::NibbleTable;
 #[cfg(target_arch = "x86_64")]
-use super::field::{NibbleTable, affine_matrix};
+use super::field::affine_matrix;
 use super::matrix::Matrix;
+#[cfg(target_arch = "aarch64")]
+use super::neon;
 use super::scalar;
 #[cfg(target_arch = "x86_64")]
 use super::{avx2, gfni};
@@ -23,6 +27,9 @@ pub enum Kernel {
     /// 64 bytes at a time, by one instruction.
     #[cfg(target_arch = "x86_64")]
     GfniAvx512,
+    /// 16 bytes at a time, by table lookups in registers.
+    #[cfg(target_arch = "aarch64")]
+    Neon,
 }
 
 impl Kernel {
@@ -32,6 +39,8 @@ impl Kernel {
         Kernel::Avx2,
         #[cfg(target_arch = "x86_64")]
         Kernel::GfniAvx512,
+        #[cfg(target_arch = "aarch64")]
+        Kernel::Neon,
     ];
 
     pub fn name(self) -> &'static str {
@@ -41,6 +50,8 @@ impl Kernel {
             Kernel::Avx2 => "avx2",
             #[cfg(target_arch = "x86_64")]
             Kernel::GfniAvx512 => "gfni-avx512",
+            #[cfg(target_arch = "aarch64")]
+            Kernel::Neon => "neon",
         }
     }
 
@@ -51,6 +62,8 @@ impl Kernel {
             Kernel::Avx2 => avx2::is_available(),
             #[cfg(target_arch = "x86_64")]
             Kernel::GfniAvx512 => gfni::is_available(),
+            #[cfg(target_arch = "aarch64")]
+            Kernel::Neon => neon::is_available(),
         }
     }
 
@@ -78,7 +91,7 @@ pub(super) struct Coefficients {
     pub(super) rows: usize,
     pub(super) columns: usize,
     pub(super) bytes: Vec<u8>,
-    #[cfg(target_arch = "x86_64")]
+    #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
     pub(super) nibbles: Vec<NibbleTable>,
     #[cfg(target_arch = "x86_64")]
     pub(super) affine: Vec<u64>,
@@ -91,7 +104,7 @@ impl Coefficients {
             rows: matrix.rows(),
             columns: matrix.columns(),
             bytes: cells().collect(),
-            #[cfg(target_arch = "x86_64")]
+            #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
             nibbles: cells().map(NibbleTable::of).collect(),
             #[cfg(target_arch = "x86_64")]
             affine: cells().map(affine_matrix).collect(),
@@ -124,6 +137,12 @@ impl Coefficients {
                 assert!(gfni::is_available());
                 // SAFETY: the processor has GFNI, AVX-512F and AVX-512BW, by the assertion.
                 unsafe { gfni::multiply(self, sources, out) }
+            }
+            #[cfg(target_arch = "aarch64")]
+            Kernel::Neon => {
+                assert!(neon::is_available());
+                // SAFETY: the processor has NEON, by the assertion.
+                unsafe { neon::multiply(self, sources, out) }
             }
         }
     }

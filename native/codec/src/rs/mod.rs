@@ -10,6 +10,8 @@ mod field;
 mod gfni;
 mod kernel;
 mod matrix;
+#[cfg(target_arch = "aarch64")]
+mod neon;
 mod scalar;
 
 use std::collections::HashMap;
@@ -203,7 +205,7 @@ impl fmt::Debug for Code {
     }
 }
 
-/// The kernel in use: `gfni-avx512`, `avx2` or `scalar`.
+/// The kernel in use: `gfni-avx512`, `avx2`, `neon` or `scalar`.
 pub fn kernel_name() -> &'static str {
     Kernel::detected().name()
 }

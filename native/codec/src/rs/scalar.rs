@@ -1,5 +1,5 @@
-//! The portable kernel, which also processes the ends of blocks for AVX2. Handles a coefficient bit by bit, with plain byte
-//! operations on short arrays. The compiler turns these into the vectors of the target (SSE2, NEON).
+//! The portable kernel, which also processes the ends of blocks for AVX2 and NEON. Handles a coefficient bit by bit, with
+//! plain byte operations on short arrays. The compiler turns these into the vectors of the target (SSE2, NEON).
 
 use super::field::double;
 use super::kernel::{Coefficients, ROWS_AT_ONCE};
