@@ -299,8 +299,10 @@ fn feed(mode: Mode, work: &mut [(&mut Hasher, &[u8])]) {
 /// Every kernel with every number of streams it takes, and a few more.
 #[test]
 fn every_kernel_equals_the_reference() {
-    let data: Vec<Vec<u8>> = (0..40u8)
-        .map(|i| vec![i; 64 * (1 + usize::from(i) % 5) + usize::from(i)])
+    // The words of a block differ, so that a kernel fails if it mixes them up.
+    let byte = |stream: usize, at: usize| ((stream * 7 + at) % 251) as u8;
+    let data: Vec<Vec<u8>> = (0..40)
+        .map(|i| (0..64 * (1 + i % 5) + i).map(|at| byte(i, at)).collect())
         .collect();
     for (algorithm, name, lanes) in lane_kernels() {
         for streams in 1..=lanes + 3 {
