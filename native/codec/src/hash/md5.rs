@@ -5,6 +5,8 @@ use std::hint::black_box;
 use std::sync::OnceLock;
 
 use super::lanes::{LaneKernel, RunLanes, blocks_at, gather};
+#[cfg(target_arch = "aarch64")]
+use super::md5_neon;
 use super::stream::{Block, BlockHash};
 #[cfg(target_arch = "x86_64")]
 use super::{md5_avx2, md5_avx512};
@@ -27,7 +29,7 @@ impl BlockHash<4> for Md5 {
     }
 }
 
-/// The kernels of this CPU. `from` was measured on Zen 5.
+/// The kernels of this CPU. `from` was measured on Zen 5, except for NEON.
 fn detect_kernels() -> Vec<LaneKernel<4>> {
     let x2: RunLanes<4> = |jobs, blocks| gather(jobs, blocks, compress_lanes::<2>);
     let x3: RunLanes<4> = |jobs, blocks| gather(jobs, blocks, compress_lanes::<3>);
@@ -90,7 +92,48 @@ fn detect_kernels() -> Vec<LaneKernel<4>> {
             },
         ]);
     }
+    #[cfg(target_arch = "aarch64")]
+    if md5_neon::is_available() {
+        kernels.extend(neon_kernels());
+    }
     kernels
+}
+
+/// `from` is an estimate from latencies and pipelines, not a measurement. It is set for the core that gains least.
+///
+/// - A step of 8 lanes takes about 10 cycles, the latency of its chain. `scalar-x3` takes at least 1.5 cycles per stream,
+///   on a core with six integer units. So 7 streams are a tie, and 8 gain.
+/// - A step of 16 lanes takes about 18 cycles on a core with only two vector pipelines. If they take turns in 8 lanes,
+///   14 streams are a tie with that, and 15 need more.
+#[cfg(target_arch = "aarch64")]
+fn neon_kernels() -> [LaneKernel<4>; 2] {
+    assert!(md5_neon::is_available());
+    // SAFETY: the processor has NEON, by the assertion.
+    let x8: RunLanes<4> = |jobs, blocks| {
+        gather(jobs, blocks, |state, lanes| unsafe {
+            md5_neon::compress::<2, 8>(state, lanes)
+        })
+    };
+    // SAFETY: as above.
+    let x16: RunLanes<4> = |jobs, blocks| {
+        gather(jobs, blocks, |state, lanes| unsafe {
+            md5_neon::compress::<4, 16>(state, lanes)
+        })
+    };
+    [
+        LaneKernel {
+            name: "neon-2x4",
+            lanes: 8,
+            from: 8,
+            run: x8,
+        },
+        LaneKernel {
+            name: "neon-4x4",
+            lanes: 16,
+            from: 15,
+            run: x16,
+        },
+    ]
 }
 
 /// T[i] = floor(2^32 * |sin(i + 1)|) (RFC 1321, section 3.4).
@@ -125,7 +168,7 @@ macro_rules! md5_rounds {
     };
     (@round $step:ident, $f:ident, $a:ident, $b:ident, $c:ident, $d:ident, $t:expr, [], $($s:literal),*) => {};
 }
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 pub(super) use md5_rounds;
 
 /// One step of one stream. It waits for `b`, the result of the step before. So everything else is added first. (In G the two

@@ -1,7 +1,7 @@
 //! Computes hashes, MD5 and SHA-256 also of many streams side by side.
 //!
 //! In MD5 each step depends on the one before, so one stream cannot use the whole core. But a vector register can hold the
-//! same word of 8 or 16 streams. [`update_many`] schedules that. A [`Hasher`] keeps the plain chaining value between calls,
+//! same word of 4, 8 or 16 streams. [`update_many`] schedules that. A [`Hasher`] keeps the plain chaining value between calls,
 //! so a stream can be hashed alone now and in a lane the next time.
 
 mod digest;
@@ -12,6 +12,8 @@ mod md5;
 mod md5_avx2;
 #[cfg(target_arch = "x86_64")]
 mod md5_avx512;
+#[cfg(target_arch = "aarch64")]
+mod md5_neon;
 #[cfg(target_arch = "x86_64")]
 mod md5_sha256;
 #[cfg(target_arch = "x86_64")]
