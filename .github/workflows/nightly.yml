@@ -25,6 +25,15 @@ jobs:
       - uses: actions/checkout@v7
       - run: cargo run --release --manifest-path test/model/Cargo.toml
 
+  codec-arm64:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - run: sudo apt-get update && sudo apt-get install -y qemu-user gcc-aarch64-linux-gnu
+      - run: rustup target add aarch64-unknown-linux-gnu
+      - run: npm run test:codec-arm64
+
   campaign:
     strategy:
       fail-fast: false

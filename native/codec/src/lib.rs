@@ -13,6 +13,7 @@
 //! - The generator matrix and the key derivation are part of the stored format: `four_plus_two_is_pinned`.
 //! - Kernels are chosen at run time, so that one binary runs on every CPU. Test all of them ([`rs::Kernel::available`],
 //!   [`hash::lane_kernels`]) and measure with `cargo run --release --example throughput -p anvil-codec`.
+//! - On x64, `npm run test:codec-arm64` tests the NEON kernels in QEMU.
 
 pub mod aead;
 pub mod crc;
@@ -46,6 +47,13 @@ mod tests {
         is_send_and_sync::<rs::Code>();
         is_send_and_sync::<aead::DataKey>();
         is_send_and_sync::<aead::BlobKey>();
+    }
+
+    /// The tests force only the kernels that are detected. They would pass without NEON if it were not.
+    #[cfg(target_arch = "aarch64")]
+    #[test]
+    fn arm64_uses_neon() {
+        assert_eq!(features()[..2], ["reed-solomon:neon", "md5:neon-4x4"]);
     }
 
     #[test]
