@@ -58,6 +58,11 @@ impl<T> Queue<T> {
         (!all.is_empty()).then_some(all)
     }
 
+    /// Takes the entries that are there now.
+    pub fn take_waiting(&self) -> Vec<T> {
+        self.state.lock().entries.drain(..).collect()
+    }
+
     /// Waits for the next entry. `None` once the queue is closed and empty.
     pub fn take(&self) -> Option<T> {
         let mut state = self.state.lock();

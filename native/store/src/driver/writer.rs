@@ -1,10 +1,13 @@
 //! The commit thread: takes all waiting requests, commits them together and answers them.
 
+use std::time::{Duration, Instant};
+
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::Shared;
 use super::pool::guarded;
 use crate::core::{Core, Op};
+use crate::limits::METADATA_GROUP;
 use crate::types::Result;
 
 pub struct Request {
@@ -17,9 +20,49 @@ pub struct Request {
 
 pub fn run(shared: &Shared) {
     crate::scheduling::run_at_once();
-    while let Some(requests) = shared.log.take_all() {
+    let mut timing = Timing::default();
+    while let Some(mut requests) = shared.log.take_all() {
+        if let Some(delay) = timing.delay(&requests) {
+            shared.log.sleep(delay);
+            requests.extend(shared.log.take_waiting());
+        }
+        let (shards, started) = (small_shards(&requests), Instant::now());
         commit(&shared.core, requests);
+        timing.note(shards, started.elapsed());
     }
+}
+
+/// The longest wait for more small shards.
+const MAX_DELAY: Duration = Duration::from_millis(2);
+
+/// Small shards of several writers arrive in bursts. The first of a burst waits for the others, about as long as a commit
+/// takes, so that they share its flush. A lone writer's commits have one shard each, so it does not wait.
+#[derive(Default)]
+struct Timing {
+    mean_commit: Duration,
+    /// The number of small shards in the last commit that had any.
+    last_shards: usize,
+}
+
+impl Timing {
+    fn note(&mut self, shards: usize, took: Duration) {
+        if shards > 0 {
+            self.mean_commit = (self.mean_commit * 7 + took) / 8;
+            self.last_shards = shards;
+        }
+    }
+
+    fn delay(&self, requests: &[Request]) -> Option<Duration> {
+        static X: std::sync::LazyLock<f64> = std::sync::LazyLock::new(|| std::env::var("X_DRIVE").map_or(1.0, |x| x.parse().unwrap()));
+        let shards = small_shards(requests);
+        (*X > 0.0 && shards == requests.len() && shards < self.last_shards).then(|| self.mean_commit.mul_f64(*X).min(MAX_DELAY))
+    }
+}
+
+/// Postgres' log does not count: all writers wait for it, and nothing more comes before it is flushed.
+fn small_shards(requests: &[Request]) -> usize {
+    let is_small_shard = |request: &&Request| matches!(&request.op, Op::Put { key, block, .. } if key.pg != METADATA_GROUP && block.data.len() < crate::limits::DIRECT_BYTES);
+    requests.iter().filter(is_small_shard).count()
 }
 
 fn commit(core: &Core, requests: Vec<Request>) {
