@@ -13,6 +13,10 @@ pub const METADATA_GROUP: u64 = 0;
 /// acknowledged bytes.
 pub const PAGE_BYTES: u64 = 4096;
 
+/// The largest unit (folio) of Linux's page cache. If a folio lies in two separate extents, ext4 reads it in requests of 4 KiB,
+/// which takes a slow drive seconds. Each allocation may begin a new extent, so files grow by multiples of this.
+pub const FOLIO_BYTES: u64 = 2 << 20;
+
 /// Records within a batch start at multiples of this.
 pub const RECORD_ALIGN_BYTES: u64 = 64;
 

@@ -8,6 +8,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use anvil_store::DriveStore;
+use anvil_store::limits::FOLIO_BYTES;
 use support::{block, key, new_drive, open};
 
 const BLOCK_BYTES: usize = 256 * 1024;
@@ -115,5 +116,31 @@ async fn small_and_large_shards_share_the_log_and_are_found_without_the_index() 
     let (store, _) = open(folder.path());
     for number in 0..40 {
         assert!(is_whole(&store, number).await, "shard {number}");
+    }
+}
+
+/// See `FOLIO_BYTES`. The length of the file shows how far it is allocated.
+#[tokio::test]
+async fn a_large_shard_grows_by_whole_folios_and_ends_at_its_own_length() {
+    const BLOCKS: u64 = 12;
+    const MIB: u64 = 1 << 20;
+    for announced in [Some(BLOCKS as u32), None] {
+        let (folder, store) = new_drive();
+        let whole = 4096 + BLOCKS * (MIB + 4096);
+        let length = || {
+            let file = fs::metadata(dedicated_file(folder.path()));
+            file.expect("found").len()
+        };
+        let begun = store.begin(key(1), 1, announced, MIB as usize);
+        let mut writer = begun.expect("begun");
+        for seed in 0..BLOCKS {
+            let appended = writer.append(block(seed, MIB as usize));
+            appended.await.expect("appended");
+            let now = length();
+            let may_be_all = now == whole || (announced.is_none() && seed == 0);
+            assert!(now.is_multiple_of(FOLIO_BYTES) || may_be_all, "{now}");
+        }
+        writer.seal().await.expect("sealed");
+        assert_eq!(length(), whole);
     }
 }

@@ -252,7 +252,12 @@ impl Core {
 
         let data_at = site.data_offset as usize;
         let (head, data) = if from as u64 <= READ_THROUGH_BYTES {
-            let buffer = fill(data_at + to, site.offset)?;
+            // Linux reads ahead at once only if a read begins at the start of a file. So a read of the whole first block
+            // includes the file's header.
+            let begins_download = block == 0 && entry.blocks > 1 && len as usize == block_len;
+            let before = if begins_download { site.offset } else { 0 };
+            let buffer = fill(before as usize + data_at + to, site.offset - before)?;
+            let buffer = buffer.slice(before as usize..);
             (buffer.slice(..head_len), buffer.slice(data_at + from..))
         } else {
             let at = site.offset + site.data_offset + from as u64;

@@ -15,7 +15,7 @@ use crate::disk::File;
 use crate::format::checksum::{Masks, SegmentUse};
 use crate::format::record::{Header, Kind, block_stride, checksums_len};
 use crate::format::segment::{DEDICATED_START, SegmentHeader, SegmentKind};
-use crate::limits::{MAX_BLOCK_BYTES, MAX_SHARD_BLOCKS, PAGE_BYTES, UNIT_BYTES};
+use crate::limits::{FOLIO_BYTES, MAX_BLOCK_BYTES, MAX_SHARD_BLOCKS, PAGE_BYTES, UNIT_BYTES};
 use crate::stats::add;
 use crate::types::{Block, Result, ShardKey, StoreError};
 
@@ -43,8 +43,8 @@ pub struct Stream {
     place: SegmentUse,
     written_ms: u64,
     blocks_hint: u32,
-    /// The number of blocks for which disk space has been reserved.
-    reserved: Mutex<u32>,
+    /// The length of the file for which disk space has been reserved.
+    reserved_bytes: Mutex<u64>,
     file: Mutex<StreamFile>,
 }
 
@@ -109,7 +109,7 @@ impl Core {
             place,
             written_ms,
             blocks_hint,
-            reserved: Mutex::default(),
+            reserved_bytes: Mutex::default(),
             file: Mutex::default(),
         })
     }
@@ -134,28 +134,22 @@ impl Core {
         Ok(())
     }
 
-    /// Reserves disk space up to block `number`. If more blocks were announced, reserves space for them too, but at most
-    /// twice as much in total. So a client that announces much and sends little cannot take much space from others.
+    /// Reserves disk space up to block `number`, and some more ([`Stream::room_for`]).
     ///
     /// The lock is held during the allocation, so that no write extends the file meanwhile. On ZFS, fallocate would cut such
     /// a write off again.
     fn make_room(&self, stream: &Stream, number: u32) -> Result<()> {
-        let mut reserved = stream.reserved.lock();
-        if number < *reserved {
+        let mut reserved = stream.reserved_bytes.lock();
+        let needed = stream.offset_of(number + 1);
+        if needed <= *reserved {
             return Ok(());
         }
-        let least = number + 1;
-        let blocks = least.max(stream.blocks_hint.min(least * 2));
-        self.admit(
-            &stream.key,
-            block_stride(stream.block_bytes) * u64::from(blocks - *reserved),
-        )?;
-        if blocks > least {
-            self.change_file(stream, "writing a block", |file| {
-                allocate(file, stream, blocks)
-            })?;
+        let room = stream.room_for(needed);
+        self.admit(&stream.key, room - *reserved)?;
+        if room > needed {
+            self.change_file(stream, "writing a block", |file| allocate(file, room))?;
         }
-        *reserved = blocks;
+        *reserved = room;
         Ok(())
     }
 
@@ -163,6 +157,11 @@ impl Core {
     /// value. `blocks` and `bytes` are the totals of the shard.
     pub fn sync_stream(&self, stream: &Stream, blocks: u32, bytes: u64) -> Result<SealedStream> {
         self.check_working()?;
+        if blocks == 0 {
+            self.change_file(stream, "writing a header", |file| {
+                file.write_at(&[IoSlice::new(&stream.file_header())], 0)
+            })?;
+        }
         self.free_unused_space(stream, blocks, bytes)?;
         let synced = self.stream_file(stream).and_then(|(file, _)| {
             self.timed_sync(file.as_ref())?;
@@ -192,8 +191,7 @@ impl Core {
         let end = stream.offset_of(last)
             + block_data_offset(stream.block_bytes)
             + last_bytes.next_multiple_of(PAGE_BYTES);
-        let allocated = stream.offset_of(*stream.reserved.lock());
-        if end >= allocated {
+        if end >= *stream.reserved_bytes.lock() {
             return Ok(());
         }
         self.change_file(stream, "truncating a shard", |file| file.set_len(end))
@@ -293,13 +291,6 @@ impl Core {
             .map(|permit| (file.clone(), permit));
         if slot.created.is_none() {
             slot.created = Some(self.dir.created());
-            let header = SegmentHeader {
-                kind: SegmentKind::Dedicated,
-                place: stream.place,
-                size: 0,
-                created_ms: stream.written_ms,
-            };
-            file.write_at(&[IoSlice::new(&header.encode())], 0)?;
         }
         Ok((file, slot.kept.is_some()))
     }
@@ -314,16 +305,43 @@ impl Core {
 }
 
 impl Stream {
+    /// The page before the first block.
+    fn file_header(&self) -> Vec<u8> {
+        let header = SegmentHeader {
+            kind: SegmentKind::Dedicated,
+            place: self.place,
+            size: 0,
+            created_ms: self.written_ms,
+        };
+        header.encode()
+    }
+
     /// Where the record of a block begins in the file.
     fn offset_of(&self, block: u32) -> u64 {
         DEDICATED_START + block_stride(self.block_bytes) * u64::from(block)
     }
+
+    /// How long to make the file when it needs `needed` bytes. The result is at most twice that, so a client that announces
+    /// much and sends little cannot take much space from others. Within the file, allocations end at multiples of
+    /// [`FOLIO_BYTES`].
+    fn room_for(&self, needed: u64) -> u64 {
+        let (announced, most) = (self.offset_of(self.blocks_hint), needed * 2);
+        if (needed..=most).contains(&announced) {
+            announced
+        } else if most < FOLIO_BYTES {
+            announced.clamp(needed, most)
+        } else if announced > most {
+            most / FOLIO_BYTES * FOLIO_BYTES
+        } else {
+            needed.next_multiple_of(FOLIO_BYTES)
+        }
+    }
 }
 
-/// Allocates the space for `blocks` blocks in advance, and ignores file systems that cannot do that. Direct writes into
+/// Allocates the first `bytes` of a file in advance, and ignores file systems that cannot do that. Direct writes into
 /// allocated space can run in parallel, while writes that extend the file run one at a time.
-fn allocate(file: &dyn File, stream: &Stream, blocks: u32) -> std::io::Result<()> {
-    match file.allocate(stream.offset_of(blocks)) {
+fn allocate(file: &dyn File, bytes: u64) -> std::io::Result<()> {
+    match file.allocate(bytes) {
         Err(error) if crate::disk::is_no_space(&error) => Err(error),
         _ => Ok(()),
     }
@@ -354,13 +372,19 @@ fn write_block(
         (block.data.len() as u64).next_multiple_of(PAGE_BYTES) as usize
             - block.data.len()
     ];
+    // The file's header goes with the first block. That saves a write, and the header gets no extent of its own.
+    let file_header = match number {
+        0 => stream.file_header(),
+        _ => Vec::new(),
+    };
     file.write_at(
         &[
+            IoSlice::new(&file_header),
             IoSlice::new(&head),
             IoSlice::new(&block.data),
             IoSlice::new(&padding),
         ],
-        offset,
+        offset - file_header.len() as u64,
     )?;
     Ok(data_offset + (block.data.len() + padding.len()) as u64)
 }
