@@ -11,8 +11,8 @@ import { slowDrivesOn } from './slow-drive.ts'
 import type { Certificate, Target } from './target.ts'
 
 const START_MS = 120_000
-/** What the log of a node on slow drives must not say: the drives are only busy. */
-const DRIVE_TROUBLE = /^.*(drive failed|drive hangs).*$/m
+/** What the log of a node on slow drives must not say: no drive has failed, and no shard is left to repair. */
+const DRIVE_TROUBLE = /^.*(drive failed|drive hangs|members have no shard|continues without a member).*$/m
 
 export interface AnvilSettings {
   /** null: what the node chooses by itself. */

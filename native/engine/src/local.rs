@@ -1,5 +1,7 @@
 //! A drive of this process as a [`ShardTarget`].
 
+use std::time::Instant;
+
 use anvil_store::{DriveStore, ShardWriter, StoreError};
 use bytes::Bytes;
 
@@ -45,6 +47,10 @@ impl ShardTarget for LocalTarget {
     fn has(&self, shards: Vec<ShardKey>) -> Operation<Vec<bool>> {
         let looking = self.0.has_sealed(shards);
         Box::pin(async move { Ok(looking.await?) })
+    }
+
+    fn last_progress(&self) -> Option<Instant> {
+        self.0.last_progress()
     }
 }
 

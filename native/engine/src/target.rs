@@ -4,6 +4,7 @@ use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::time::Instant;
 
 use bytes::Bytes;
 
@@ -87,6 +88,12 @@ pub trait ShardTarget: Send + Sync {
     /// For each shard, whether the drive holds it completely. Checks the index, and the file of a large shard, but does not
     /// read the data.
     fn has(&self, shards: Vec<ShardKey>) -> Operation<Vec<bool>>;
+
+    /// The last time at which the drive is known to have worked, for anybody. It tells a busy drive from one that hangs.
+    /// `None` if that is unknown, as for a drive of another node.
+    fn last_progress(&self) -> Option<Instant> {
+        None
+    }
 
     /// Returns a handle of this drive that sends the request's id with each operation, so that a remote node can log the id.
     /// Returns `None` if the drive has no use for the id; the caller then keeps using `self`.

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::time::Instant;
 
 use bytes::Bytes;
 
@@ -124,6 +125,10 @@ impl ShardTarget for TracedTarget {
 
     fn node(&self) -> Option<String> {
         self.target.node()
+    }
+
+    fn last_progress(&self) -> Option<Instant> {
+        self.target.last_progress()
     }
 
     fn is_local(&self) -> bool {

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anvil_engine::{Engine, Kind, ReadOptions, UploadOptions};
+use anvil_engine::{Engine, Kind, Limits, ReadOptions, UploadOptions};
 use anvil_store::{Calls, DriveState, OpenOptions};
 use support::{blob_id, body, drive_id, engine, group, limits, source};
 
@@ -144,4 +144,38 @@ fn a_disk_that_hangs_while_it_is_opened_is_asked_once() {
         })
         .await;
     });
+}
+
+/// The drive's commit thread prepares a segment with many slow writes, and the shards wait behind them.
+#[test]
+fn a_drive_that_is_only_busy_gets_its_shards() {
+    for bytes in [90_000, 1_500_000] {
+        let base = tempfile::tempdir().unwrap();
+        let engine = engine(24 << 20, Limits::default());
+        engine.handle().block_on(async {
+            for index in 0..6 {
+                let options = OpenOptions {
+                    segment_bytes: if index == HUNG { 64 << 20 } else { 1 << 20 },
+                    ..OpenOptions::new(base.path().join(index.to_string()), DEPLOYMENT)
+                };
+                let path = options.path.clone();
+                let created = engine.drives.create(path, DEPLOYMENT, drive_id(index));
+                created.await.unwrap();
+                if index == HUNG {
+                    options.calls.faults.inject(|call, path| {
+                        if call == "write" && path.contains("/s-") {
+                            std::thread::sleep(Duration::from_millis(80));
+                        }
+                        Ok(())
+                    });
+                }
+                engine.drives.open(options).await.unwrap();
+            }
+            engine.registry.set_pg(group(4, 2)).unwrap();
+            let mut options = UploadOptions::new(1, blob_id(1), 1);
+            options.content_length = Some(bytes as u64);
+            let put = support::put(&engine, options, &body(bytes, 1), 100_000).await;
+            assert_eq!(put.unwrap().missing, [0usize; 0], "{bytes} bytes");
+        });
+    }
 }

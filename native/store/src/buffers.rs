@@ -17,7 +17,7 @@ const MIN_KEPT_BYTES: usize = 8 * 1024;
 /// Buffers of at least this size are memory mappings.
 pub const MIN_MAPPED_BYTES: usize = 32 * 1024;
 /// Mappings of at least this size ask for huge pages. The kernel pins those faster for a direct write.
-const HUGE_PAGE_BYTES: usize = 2 << 20;
+pub const HUGE_PAGE_BYTES: usize = 2 << 20;
 /// Buffer sizes are rounded up, so that bodies of similar sizes can reuse the same buffers. There are this many sizes
 /// between one power of two and the next, so rounding adds at most an eighth. Pooled sizes are also whole pages, which can
 /// add more below 32 KiB.

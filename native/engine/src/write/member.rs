@@ -9,7 +9,7 @@ use futures_util::stream::FuturesUnordered;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
 
-use super::quorum::GIVE_UP_AFTER_STALLS;
+use super::quorum::{GIVE_UP_AFTER_STALLS, stalled_since};
 use crate::context::Context;
 use crate::id::hex;
 use crate::request::RequestId;
@@ -39,6 +39,8 @@ pub(crate) struct Member {
 pub(super) struct Progress {
     inner: Mutex<Inner>,
     cancel: watch::Sender<bool>,
+    /// `None` if the drive is unreachable.
+    target: Option<Arc<dyn ShardTarget>>,
 }
 
 struct Inner {
@@ -49,7 +51,7 @@ struct Inner {
 }
 
 impl Progress {
-    pub(super) fn new() -> Arc<Progress> {
+    fn new(target: Option<Arc<dyn ShardTarget>>) -> Arc<Progress> {
         Arc::new(Progress {
             inner: Mutex::new(Inner {
                 pending: 0,
@@ -57,6 +59,7 @@ impl Progress {
                 failed: None,
             }),
             cancel: watch::Sender::new(false),
+            target,
         })
     }
 
@@ -67,9 +70,17 @@ impl Progress {
     }
 
     /// Whether the drive is stalled: it has blocks to write and has not failed, but has made no progress for `limit`.
-    pub(super) fn stalled(&self, limit: Duration) -> bool {
-        let inner = self.inner.lock();
-        inner.pending > 0 && inner.failed.is_none() && inner.last_progress.elapsed() >= limit
+    fn stalled(&self, stall: Duration, limit: Duration) -> bool {
+        let is_writing = {
+            let inner = self.inner.lock();
+            inner.pending > 0 && inner.failed.is_none()
+        };
+        is_writing && self.stalled_since(stall).elapsed() >= limit
+    }
+
+    fn stalled_since(&self, stall: Duration) -> Instant {
+        let own = self.inner.lock().last_progress;
+        stalled_since(self.target.as_deref(), own, stall)
     }
 
     /// Stops writing to this member and drops its queued blocks.
@@ -98,8 +109,8 @@ impl Member {
         self.progress.clone()
     }
 
-    pub(super) fn last_progress(&self) -> Instant {
-        self.progress.inner.lock().last_progress
+    pub(super) fn stalled_since(&self, stall: Duration) -> Instant {
+        self.progress.stalled_since(stall)
     }
 
     pub(super) fn error(&self) -> Option<ShardError> {
@@ -156,7 +167,9 @@ pub(super) struct Writer {
 type Ending = Option<(Box<dyn ShardSink>, Report)>;
 
 impl Writer {
+    /// If `target` is `None`, the drive is unreachable, and the write fails at once.
     pub(super) fn new(
+        target: Option<Arc<dyn ShardTarget>>,
         key: ShardKey,
         generation: u64,
         request: Option<RequestId>,
@@ -166,22 +179,21 @@ impl Writer {
             key,
             generation,
             request,
-            progress: Progress::new(),
+            progress: Progress::new(target),
             verdict,
         }
     }
 
-    /// Starts the task that writes the shard. If `target` is `None`, the drive is unreachable, and the write fails at once.
+    /// Starts the task that writes the shard.
     pub(super) fn start(
         self,
         context: &Context,
-        target: Option<Arc<dyn ShardTarget>>,
         blocks: Option<u32>,
         block_bytes: usize,
     ) -> Member {
         let (queue, messages) = mpsc::unbounded_channel();
         let progress = self.progress.clone();
-        match target {
+        match progress.target.clone() {
             None => progress.exclude(ShardError::Closed),
             Some(target) => context.spawn(self.run(target, blocks, block_bytes, messages)),
         }
@@ -313,7 +325,7 @@ pub(super) async fn exclude_stalled(
         let enough = members.iter().filter(|member| member.idle()).count() >= quorum;
         let limit = stall * if enough { 1 } else { GIVE_UP_AFTER_STALLS };
         for member in &members {
-            if member.stalled(limit) {
+            if member.stalled(stall, limit) {
                 member.exclude(ShardError::Stalled);
             }
         }

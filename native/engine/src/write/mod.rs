@@ -13,6 +13,7 @@ use futures_util::stream::FuturesUnordered;
 use tokio::sync::{mpsc, watch};
 
 pub(crate) use member::{Member, Message};
+pub(crate) use quorum::stalled_since;
 pub(crate) use stripe::{Lease, Stripe, StripePool};
 
 use crate::context::Context;
@@ -96,12 +97,13 @@ impl BlobWriter {
             .zip(targets)
             .map(|(index, target)| {
                 let writer = member::Writer::new(
+                    target,
                     self.shard_key(index),
                     self.pg.generation,
                     self.request.clone(),
                     self.verdict_for_late_writes(),
                 );
-                writer.start(&self.context, target, blocks, block_bytes)
+                writer.start(&self.context, blocks, block_bytes)
             })
             .collect();
         let progress: Vec<Arc<Progress>> = members.iter().map(Member::progress).collect();
@@ -189,7 +191,7 @@ impl BlobWriter {
             context: self.context.clone(),
             running: FuturesUnordered::new(),
         };
-        for ((index, target), block) in (0u8..).zip(targets).zip(blocks) {
+        for ((index, target), block) in (0u8..).zip(targets.iter().cloned()).zip(blocks) {
             let report = report.clone();
             let Some(target) = target else {
                 // This send cannot fail: the receiver exists until `await_members` returns.
@@ -208,7 +210,9 @@ impl BlobWriter {
             }));
         }
         drop(report);
-        let settling = self.await_members(min, reports, |_| started, |_| None);
+        let stall = self.context.limits.stall;
+        let last_progress = |index: usize| stalled_since(targets[index].as_deref(), started, stall);
+        let settling = self.await_members(min, reports, last_progress, |_| None);
         tokio::pin!(settling);
         loop {
             tokio::select! {
@@ -234,7 +238,7 @@ impl BlobWriter {
             .await_members(
                 min,
                 reports,
-                |index| members[index].last_progress(),
+                |index| members[index].stalled_since(self.context.limits.stall),
                 |index| members[index].error(),
             )
             .await;

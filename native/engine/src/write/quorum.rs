@@ -7,11 +7,29 @@ use tokio::sync::mpsc;
 
 use super::member::MemberResult;
 use crate::error::{Error, Kind};
-use crate::target::{ShardError, ShardResult};
+use crate::target::{ShardError, ShardResult, ShardTarget};
 
 /// If a write needs a stalled drive to reach the quorum, or to reach k shards, it waits for that drive this many times as
 /// long as usual.
 pub(super) const GIVE_UP_AFTER_STALLS: u32 = 30;
+
+/// A write waits at most this many times as long as usual for a drive that is busy with other work.
+const BUSY_STALLS: u32 = 10;
+
+/// The time from which a drive's stall is counted, for a write that itself last made progress at `own`. The write may be
+/// queued behind other work, so the drive's progress with that work counts too, for up to [`BUSY_STALLS`] times `stall`.
+pub(crate) fn stalled_since(
+    target: Option<&dyn ShardTarget>,
+    own: Instant,
+    stall: Duration,
+) -> Instant {
+    if own.elapsed() < stall {
+        return own;
+    }
+    let latest = own + stall * (BUSY_STALLS - 1);
+    let of_drive = target.and_then(ShardTarget::last_progress);
+    of_drive.map_or(own, |at| at.clamp(own, latest))
+}
 
 /// Which drives of the placement group have stored their shard of a blob, and which have not.
 #[derive(Debug, Default)]

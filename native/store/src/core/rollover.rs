@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use super::Core;
 use super::files::FileId;
+use crate::buffers::HUGE_PAGE_BYTES;
 use crate::disk::{File, is_no_space};
 use crate::format::checksum::SegmentUse;
 use crate::format::segment::{SHARED_START, SegmentHeader, SegmentKind};
@@ -207,8 +208,8 @@ impl Core {
             }
         }
         // Take the zeros from the buffer pool, whose buffers are page-aligned. A direct write would have to copy other
-        // memory.
-        let mut zeros = self.options.buffers.take(1 << 20);
+        // memory. A huge page is contiguous, so the kernel need not split a write of it into small requests.
+        let mut zeros = self.options.buffers.take(HUGE_PAGE_BYTES);
         zeros.fill(0);
         let direct =
             (len < size && len.is_multiple_of(PAGE_BYTES) && size.is_multiple_of(PAGE_BYTES))

@@ -63,6 +63,14 @@ impl Calls {
         (self.running.lock().busy, self.accesses.load(Relaxed))
     }
 
+    /// The last time at which the drive is known to have worked: the start of the oldest running call, or else the end of the
+    /// last call. So it stands still while one call hangs, even if others return. `None` before the first call.
+    pub fn last_progress(&self) -> Option<Instant> {
+        let running = self.running.lock();
+        let oldest = running.calls.first_key_value();
+        oldest.map(|(_, call)| call.since).or(running.counted_until)
+    }
+
     /// Describes the oldest running call if it has taken longer than `limit`.
     pub fn hanging(&self, limit: Duration) -> Option<String> {
         let running = self.running.lock();
@@ -224,6 +232,18 @@ impl File for WatchedFile {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn calls_that_return_are_no_progress_while_an_older_one_runs() {
+        let (calls, path) = (Calls::default(), Arc::from("file"));
+        let before = calls.watch("hangs", &path, || {
+            let before = calls.last_progress();
+            calls.watch("returns", &path, || io::Result::Ok(()))?;
+            assert_eq!(calls.last_progress(), before);
+            io::Result::Ok(before)
+        });
+        assert!(calls.last_progress() > before.expect("no error"));
+    }
 
     #[test]
     fn calls_that_overlap_count_once_and_idle_time_not_at_all() {

@@ -14,6 +14,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread::{Builder, JoinHandle};
+use std::time::Instant;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -373,6 +374,11 @@ impl DriveStore {
     /// drive.
     pub fn can_reopen(&self) -> bool {
         self.0.shared.core.can_reopen()
+    }
+
+    /// See [`Calls::last_progress`].
+    pub fn last_progress(&self) -> Option<Instant> {
+        self.0.shared.calls.last_progress()
     }
 
     pub fn stats(&self) -> Stats {
