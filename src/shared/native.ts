@@ -362,6 +362,11 @@ export interface Native extends NativePlane, NativeWal {
 
   // reads
   openRead(options: ReadOpen): ReadHandle
+  /**
+   * Starts to fetch from the drives before the first `readReady`.
+   * @returns false if memory is too short for reading ahead. Close the read then, and open it again when it is needed.
+   */
+  readAhead(handle: ReadHandle): boolean
   /** Waits until verified bytes are ready in the addon's memory. Resolves with their number, or 0 at the end. */
   readReady(handle: ReadHandle): Promise<number>
   /** Copies ready bytes into `target`, and returns how many. The addon keeps them until `readConsume` is called. */

@@ -91,6 +91,12 @@ pub fn open_read(options: ReadOpen) -> napi::Result<f64> {
     })
 }
 
+/// Starts to fetch before the first readReady. Returns false if memory is too short for that.
+#[napi]
+pub fn read_ahead(handle: f64) -> napi::Result<bool> {
+    guard::sync(|| Ok(engine()?.read(handle as u64)?.start_ahead()))
+}
+
 /// Resolves with the number of verified bytes that wait in native memory, 0 at the end.
 #[napi]
 pub fn read_ready<'env>(env: &'env Env, handle: f64) -> napi::Result<PromiseRaw<'env, f64>> {

@@ -213,3 +213,18 @@ fn a_read_of_an_admitted_request_goes_on_when_new_ones_are_refused() {
         assert!(got == sent);
     });
 }
+
+#[test]
+fn a_read_starts_ahead_only_with_memory_for_reading_ahead() {
+    let (cluster, sent, blob) = cluster_with_blob(false);
+    let node = small_node(&cluster, 64 << 20);
+    let start = |_| {
+        let read = open(&node, &blob).unwrap();
+        (read.start_ahead(), read)
+    };
+    let (started, reads): (Vec<bool>, Vec<Arc<Read>>) = (0..10).map(start).unzip();
+    assert!(started[0] && !started[9], "{started:?}");
+    assert!(node.stats().memory_used_bytes <= 24 << 20);
+    let first = node.handle().block_on(take(&reads[0], 100 * KIB));
+    assert!(first == sent[..100 * KIB]);
+}

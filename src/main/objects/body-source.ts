@@ -3,6 +3,7 @@
  */
 import { AnvilError } from '../../shared/errors.ts'
 import type { BucketId, UploadId } from '../../shared/ids.ts'
+import { MIB } from '../../shared/limits.ts'
 import { nativeError, nativeErrorKind, type Native, type ReadHandle } from '../../shared/native.ts'
 import type { BlobLayout, ObjectMetadata, ObjectPart } from '../metadata/contract.ts'
 import type { PlacementGroups } from '../placement/groups.ts'
@@ -73,6 +74,8 @@ export class BlobRangeSource implements BodySource {
   readonly #end: number
   #handle: ReadHandle | null = null
   #relocations = 0
+  /** True from `readAhead` until the first `ready`. */
+  #mayReadAhead = false
   #closed = false
 
   constructor(reading: BlobReading, bucketId: BucketId, blob: BlobLayout, dataKey: Buffer, start: number, end: number) {
@@ -84,7 +87,22 @@ export class BlobRangeSource implements BodySource {
     this.#end = end
   }
 
+  /** Starts to fetch the first bytes before `ready` is called, if memory allows. Never rejects. */
+  async readAhead(): Promise<void> {
+    const { native, groups } = this.#reading
+    this.#mayReadAhead = true
+    try {
+      await groups.ensure(this.#blob.pgId)
+      if (this.#closed || !this.#mayReadAhead) return
+      this.#handle = this.#openHandle(true)
+      if (!native.readAhead(this.#handle)) this.#closeHandle()
+    } catch {
+      // `ready` tries again, and reports the error if it lasts.
+    }
+  }
+
   async ready(): Promise<number> {
+    this.#mayReadAhead = false
     for (;;) {
       if (this.#closed || this.#offset === this.#end) return 0
       try {
@@ -150,11 +168,17 @@ export class BlobRangeSource implements BodySource {
   }
 
   async #open(admitted: boolean): Promise<ReadHandle> {
-    const { native, groups, requestId } = this.#reading
-    await groups.ensure(this.#blob.pgId)
+    await this.#reading.groups.ensure(this.#blob.pgId)
     try {
-      return await whenMemoryIsFree(() =>
-        native.openRead({
+      return await whenMemoryIsFree(() => this.#openHandle(admitted))
+    } catch (error) {
+      throw nativeError(error)
+    }
+  }
+
+  #openHandle(admitted: boolean): ReadHandle {
+    const { native, requestId } = this.#reading
+    return native.openRead({
           bucketId: this.#bucketId,
           blobId: this.#blob.blobId,
           pgId: this.#blob.pgId,
@@ -166,11 +190,7 @@ export class BlobRangeSource implements BodySource {
           length: this.#end - this.#offset,
           requestId,
           admitted,
-        }),
-      )
-    } catch (error) {
-      throw nativeError(error)
-    }
+    })
   }
 
   #closeHandle(): void {
@@ -194,6 +214,11 @@ export class BlobRangeSource implements BodySource {
   }
 }
 
+/** The drives begin to read the next part when at most this much of the current one has not arrived yet. */
+const NEXT_PART_WITHIN_BYTES = 4 * MIB
+/** After a pause, a client must consume this much before a part is read ahead again. So little is read twice. */
+const CONSUMED_AFTER_RELEASE_BYTES = 8 * MIB
+
 /**
  * Reads a byte range of a multipart object, one part after the other. It loads the rows of the parts page by page,
  * because an object may have ten thousand parts.
@@ -206,7 +231,11 @@ export class PartsSource implements BodySource {
   #offset: number
   readonly #end: number
   #parts: ObjectPart[]
-  #current: BodySource | null = null
+  #current: BufferSource | BlobRangeSource | null = null
+  /** The source of the part after the current one, if it is being read ahead. */
+  #following: BlobRangeSource | null = null
+  /** Before this offset, no part is read ahead. */
+  #readAheadFrom = 0
   #closed = false
 
   constructor(
@@ -239,11 +268,25 @@ export class PartsSource implements BodySource {
       }
       const current = this.#current
       const waiting = await current.ready()
-      if (waiting > 0) return waiting
+      if (waiting > 0) {
+        this.#readAhead(waiting)
+        return waiting
+      }
       current.close()
       if (this.#current === current) this.#current = null
     }
     return 0
+  }
+
+  /** Starts the next part if the current one has nearly arrived, so that the drives do not rest between parts. */
+  #readAhead(waitingBytes: number): void {
+    const part = this.#parts[0]
+    if (this.#closed || this.#following !== null || this.#offset < this.#readAheadFrom) return
+    if (part?.body.kind !== 'blob' || part.offset >= this.#end) return
+    if (part.offset - this.#offset - waitingBytes > NEXT_PART_WITHIN_BYTES) return
+    const end = Math.min(part.size, this.#end - part.offset)
+    this.#following = new BlobRangeSource(this.#reading, this.#bucketId, part.body.blob, this.#dataKey, 0, end)
+    void this.#following.readAhead()
   }
 
   copy(target: Uint8Array): number {
@@ -261,12 +304,20 @@ export class PartsSource implements BodySource {
 
   release(): void {
     this.#current?.release()
+    this.#closeFollowing()
+    this.#readAheadFrom = this.#offset + CONSUMED_AFTER_RELEASE_BYTES
   }
 
   close(): void {
     this.#closed = true
     this.#current?.close()
     this.#current = null
+    this.#closeFollowing()
+  }
+
+  #closeFollowing(): void {
+    this.#following?.close()
+    this.#following = null
   }
 
   /**
@@ -284,7 +335,8 @@ export class PartsSource implements BodySource {
     }
     const start = this.#offset - part.offset
     const end = Math.min(part.size, this.#end - part.offset)
-    const source = partSource(this.#reading, this.#bucketId, part, this.#dataKey, start, end)
+    const source = this.#following ?? partSource(this.#reading, this.#bucketId, part, this.#dataKey, start, end)
+    this.#following = null
     this.#reading = { ...this.#reading, admitted: true }
     return source
   }

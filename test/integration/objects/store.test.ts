@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { after, before, test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import type { CopyObjectRequest } from '../../../src/main/objects/contract.ts'
 import type { Bucket } from '../../../src/main/directory/contract.ts'
 import { unspecifiedBody } from '../../../src/main/objects/body-writer.ts'
-import { MIB } from '../../../src/shared/limits.ts'
+import { KIB, MIB } from '../../../src/shared/limits.ts'
 import { monotonicMs } from '../../../src/shared/monotonic.ts'
 import { bytes, md5, md5Base64 } from '../../support/bytes.ts'
 import { metadataWith } from '../../support/metadata.ts'
@@ -179,4 +180,31 @@ test('a reader that goes away while a part is looked up leaves nothing open', as
   assert.equal(await body.ready(), 0)
   body.close()
   assert.equal(rig.native.stats().reads, 0)
+})
+
+test('the next part is read ahead, and a client that pauses or leaves keeps no read of it', async () => {
+  const bucket = await rig.bucket()
+  const bodies = [bytes(5 * MIB, 1), bytes(5 * MIB, 2), bytes(MIB, 3)]
+  await parts(bucket, 'key', bodies)
+  const openReads = (): number => rig.native.stats().reads
+  const before = openReads()
+  for (const pauses of [false, true]) {
+    const whole = { bucket, key: 'key', conditions: {}, range: { kind: 'whole' }, readKey: null } as const
+    const { body } = await rig.store.getObject(whole)
+    for (let at = 0; at < 4 * MIB; at += 64 * KIB) {
+      await body.ready()
+      body.consume(64 * KIB)
+    }
+    await setImmediate()
+    assert.equal(openReads(), before + 2)
+    if (pauses) {
+      body.release()
+      await body.ready()
+      await setImmediate()
+      assert.equal(openReads(), before + 1)
+    }
+    body.close()
+    assert.equal(openReads(), before)
+  }
+  assert.equal(md5(await rig.get(bucket, 'key')), md5(Buffer.concat(bodies)))
 })

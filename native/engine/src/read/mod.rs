@@ -209,6 +209,15 @@ impl Read {
         Ok(state.waiting_bytes)
     }
 
+    /// Starts to fetch before the reader has come to this read. Uses only memory for reading ahead, and returns false if
+    /// there is none. The caller should then close the read, because it has given up its guarantee.
+    pub fn start_ahead(&self) -> bool {
+        let mut state = self.state.lock();
+        state.guarantee = None;
+        self.fetch_ahead(&mut state, false);
+        !state.fetching.is_empty()
+    }
+
     /// Waits for enough memory to fetch the smallest piece. The download is already running, so it waits up to the read
     /// timeout instead of failing at once.
     async fn reserve_again(&self) -> Result<Reservation> {
