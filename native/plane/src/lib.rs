@@ -9,6 +9,7 @@
 //! | `client` | connections to peers. Their drives become [`ShardTarget`](anvil_engine::target::ShardTarget)s of the engine |
 //! | `serve` | serves the drives of this process to peers |
 //! | `socket` | the UDP socket, large sends, and the relay to the libp2p listener |
+//! | `congestion` | how many bytes a connection may have in flight |
 //! | `proof`, `tls`, `identity` | authentication of both sides |
 //! | `wire`, `stream` | frames, and their transport over QUIC streams |
 //! | [`limits`] | all limits |
@@ -114,6 +115,7 @@
 extern crate self as anvil_plane;
 
 mod client;
+mod congestion;
 mod identity;
 mod known_addresses;
 pub mod limits;

@@ -77,6 +77,16 @@ pub const ACCEPT_TIMEOUT: Duration = Duration::from_millis(1500);
 /// Wait between two attempts to reach a peer. It doubles from the first value to the second.
 pub const BACK_OFF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(2));
 
+/// The highest floor under a connection's congestion window (congestion.rs). Five connections with this window fill a link
+/// of 300 Mbit/s. With twice as much, they overflow a switch's queue of 256 KB all the time.
+pub const FLOOR_BYTES: u64 = 64 * 1024;
+
+/// The floor grows by [`FLOOR_STEP_BYTES`] when this much was acknowledged. It shrinks if [`FLOOR_LOST_BYTES`] are lost
+/// before that, which is about 6 %.
+pub const FLOOR_SAMPLE_BYTES: u64 = 512 * 1024;
+pub const FLOOR_LOST_BYTES: u64 = 32 * 1024;
+pub const FLOOR_STEP_BYTES: u64 = 16 * 1024;
+
 /// Most addresses tried for one peer.
 pub const ADDRESSES_PER_PEER: usize = 8;
 
@@ -142,6 +152,10 @@ pub const FRAME_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Time limit for an answer.
 pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Answers to reads are sent in the order of their requests, but an answer is put back by one millisecond for each this many
+/// bytes. So small answers overtake large ones, and none waits for ever.
+pub const ANSWER_BYTES_PER_MS: u32 = 4096;
 
 /// Requests that take a drive longer than this are logged by its node.
 pub const SLOW_ACCESS: Duration = Duration::from_secs(1);

@@ -8,6 +8,7 @@ use parking_lot::RwLock;
 use quinn::{Endpoint, MtuDiscoveryConfig, TransportConfig, VarInt};
 use tokio::runtime::Handle;
 
+use crate::congestion::FlooredCubicFactory;
 use crate::identity::NodeId;
 use crate::known_addresses::KnownAddresses;
 use crate::limits::{
@@ -100,6 +101,7 @@ fn common() -> TransportConfig {
         .black_hole_cooldown(SMALL_PACKETS_FOR)
         .interval(MTU_SEARCH_INTERVAL);
     config
+        .congestion_controller_factory(Arc::new(FlooredCubicFactory))
         .mtu_discovery_config(Some(mtu))
         .receive_window(VarInt::from_u32(CONNECTION_WINDOW_BYTES))
         // Assume the short round trips of one site. A lost handshake packet is then resent well within the connect timeout.

@@ -197,7 +197,8 @@ impl Upload {
                 if !self.drain_spill(state)? {
                     return Ok(None);
                 }
-                Ok((self.in_flight(state) <= self.max_in_flight() / 2).then_some(()))
+                // Go on early. On a slow link, the next stripe takes as long to arrive as the last one takes to leave.
+                Ok((self.in_flight(state) <= self.max_in_flight() * 3 / 4).then_some(()))
             })
             .await;
         // Fail the whole upload on any error. Some bytes may have been lost, so later bytes must not be accepted.

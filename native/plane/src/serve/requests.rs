@@ -1,6 +1,7 @@
 //! Handles the streams of an authenticated peer: reads the first frame and runs the request.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
+use std::time::{Duration, Instant};
 
 use anvil_codec::crc;
 use anvil_engine::RequestId;
@@ -10,7 +11,7 @@ use quinn::{RecvStream, SendStream};
 use super::accept::Context;
 use super::access::ShardAccess;
 use super::{direct, puts, shard};
-use crate::limits::{ANSWER_TIMEOUT, FRAME_TIMEOUT};
+use crate::limits::{ANSWER_BYTES_PER_MS, ANSWER_TIMEOUT, FRAME_TIMEOUT};
 use crate::stream::{Outgoing, StreamError, read_frame, within, write_frame};
 use crate::wire::Frame;
 
@@ -149,6 +150,8 @@ async fn read(
         Ok(target) => target,
         Err(error) => return write_frame(send, &Frame::Done(Err(error))).await,
     };
+    // This fails only if the stream is closed, which the write below reports.
+    let _ = send.set_priority(priority(STARTED.elapsed(), range.len));
     let _held = context.memory.take(access.drive, range.len as usize).await;
     let timer = access.timer();
     let reading = target.read(
@@ -183,4 +186,33 @@ async fn read(
     });
     out.data(bytes);
     within(ANSWER_TIMEOUT, out.write(send)).await?
+}
+
+/// The time from which [`priority`] counts.
+static STARTED: LazyLock<Instant> = LazyLock::new(Instant::now);
+
+/// The priority of the answer to a read of `bytes` that arrived at `time`. The highest is sent first. With equal priorities,
+/// all answers would share a full link and arrive together, and their node would have nothing for its clients until then.
+///
+/// The result is negative, so acknowledgements of writes go first. It wraps around every 37 hours, which puts the answers of
+/// that moment out of order.
+fn priority(time: Duration, bytes: u32) -> i32 {
+    const TICKS_PER_MS: u128 = 16;
+    let arrived = time.as_micros() * TICKS_PER_MS / 1000;
+    let delay = u128::from(bytes) * TICKS_PER_MS / u128::from(ANSWER_BYTES_PER_MS);
+    -1 - ((arrived + delay) % (1 << 31)) as i32
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn small_answers_overtake_large_ones_only_for_a_while() {
+        let at = |ms, bytes| priority(Duration::from_millis(ms), bytes);
+        assert!(at(0, 1 << 20) > at(1, 1 << 20));
+        assert!(at(100, 4096) > at(0, 1 << 20));
+        assert!(at(0, 1 << 20) > at(300, 4096));
+        assert!(at(0, 0) < 0 && at(u64::MAX, u32::MAX) < 0);
+    }
 }
