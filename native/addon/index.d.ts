@@ -300,6 +300,9 @@ export declare function planeStats(): Array<PlanePeerStats>
 /** Says what lies at a path. Does not lock or change it. */
 export declare function probeDrive(path: string): Promise<import('../../src/shared/native.ts').DriveProbe>
 
+/** Starts to fetch before the first readReady. Returns false if memory is too short for that. */
+export declare function readAhead(handle: number): boolean
+
 /** Reads a small range with one call. */
 export declare function readAll(options: ReadOpen): Promise<Buffer>
 

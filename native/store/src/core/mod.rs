@@ -36,6 +36,7 @@ use crate::types::{DriveState, Result, Stats};
 pub use failure::FAILED_FILE;
 pub use files::SEGMENTS_DIR;
 pub use plan::{Op, SealedStream};
+pub use read::Cached;
 pub use stream::{EndedStream, Stream};
 
 /// Settings of the core.

@@ -8,7 +8,8 @@ use bytes::Bytes;
 use super::Core;
 use super::files::FileId;
 use super::stream::block_data_offset;
-use crate::buffers;
+use crate::buffers::{self, Buffer};
+use crate::disk::{File, read_exact_at};
 use crate::format::checksum::{Masks, SegmentUse};
 use crate::format::record::{HEADER_BYTES, Header, Kind, block_stride, checksums_len};
 use crate::format::segment::DEDICATED_START;
@@ -29,11 +30,33 @@ struct BlockLocation {
     kind: Kind,
 }
 
+/// The first bytes of a read, which the page cache had. With them, the read from the disk need not copy them again. Only
+/// the files of large shards have this, because their bytes never change.
+pub struct CachedPrefix {
+    file: FileId,
+    /// The offset and the length of the whole read.
+    range: (u64, usize),
+    buffer: Buffer,
+    filled: usize,
+}
+
+/// The result of [`Core::read_cached`].
+pub enum Cached {
+    All(Bytes),
+    Missed(Option<CachedPrefix>),
+}
+
+/// Where a read may take its bytes from.
+enum Access {
+    CacheOnly,
+    Disk(Option<CachedPrefix>),
+}
+
 /// Why a read failed.
 enum ReadFailure {
     Damaged(DamageReason),
     /// The caller wanted only cached data, and the bytes are not in the page cache.
-    NotCached,
+    NotCached(Option<CachedPrefix>),
     /// The position holds a valid record of another shard.
     OtherRecord,
     /// Too many files are open. The shard may be intact.
@@ -60,11 +83,26 @@ impl Core {
         offset: u32,
         len: u32,
     ) -> Result<Bytes> {
-        let read = self.try_read(key, generation, block, offset, len, false)?;
-        Ok(read.expect("a read that waits gives all or an error"))
+        self.read_rest(key, generation, block, offset, len, None)
     }
 
-    /// Like `read`, but returns `None` if the shard's bytes are not in the page cache. Looking the shard up in the index,
+    /// Like `read`, after `read_cached` has missed.
+    pub fn read_rest(
+        &self,
+        key: &ShardKey,
+        generation: u64,
+        block: u32,
+        offset: u32,
+        len: u32,
+        prefix: Option<CachedPrefix>,
+    ) -> Result<Bytes> {
+        match self.try_read(key, generation, block, offset, len, Access::Disk(prefix))? {
+            Cached::All(bytes) => Ok(bytes),
+            Cached::Missed(_) => unreachable!("a read that waits gives all or an error"),
+        }
+    }
+
+    /// Like `read`, but gives up if the shard's bytes are not all in the page cache. Looking the shard up in the index,
     /// and opening its file, may still wait for the disk.
     pub fn read_cached(
         &self,
@@ -73,8 +111,8 @@ impl Core {
         block: u32,
         offset: u32,
         len: u32,
-    ) -> Result<Option<Bytes>> {
-        self.try_read(key, generation, block, offset, len, true)
+    ) -> Result<Cached> {
+        self.try_read(key, generation, block, offset, len, Access::CacheOnly)
     }
 
     fn try_read(
@@ -84,8 +122,8 @@ impl Core {
         block: u32,
         offset: u32,
         len: u32,
-        cached: bool,
-    ) -> Result<Option<Bytes>> {
+        mut access: Access,
+    ) -> Result<Cached> {
         loop {
             let current = self.generation(key.pg);
             if generation < current {
@@ -114,7 +152,7 @@ impl Core {
             }
             let result = match site {
                 Some(site) => {
-                    self.read_site(key, &entry, block, &site, offset..offset + len, cached)
+                    self.read_site(key, &entry, block, &site, offset..offset + len, &mut access)
                 }
                 None => Err(ReadFailure::Damaged(DamageReason::Missing)),
             };
@@ -122,9 +160,9 @@ impl Core {
                 Ok(bytes) => {
                     add(&self.stats.reads, 1);
                     add(&self.stats.read_bytes, u64::from(len));
-                    return Ok(Some(bytes));
+                    return Ok(Cached::All(bytes));
                 }
-                Err(ReadFailure::NotCached) => return Ok(None),
+                Err(ReadFailure::NotCached(prefix)) => return Ok(Cached::Missed(prefix)),
                 Err(ReadFailure::OutOfFiles(error)) => return Err(error.into()),
                 // The shard was moved, replaced or removed meanwhile, so this is no damage.
                 Err(_) if self.lookup(key)? != Some(entry) => {}
@@ -218,7 +256,7 @@ impl Core {
         block: u32,
         site: &BlockLocation,
         range: std::ops::Range<u32>,
-        cached: bool,
+        access: &mut Access,
     ) -> Result<Bytes, ReadFailure> {
         let (offset, len) = (range.start, range.end - range.start);
         let file =
@@ -236,19 +274,8 @@ impl Core {
             .next_multiple_of(UNIT_BYTES)
             .min(block_len)
             .max(from);
-        let fill = |bytes: usize, at: u64| {
-            let mut buffer = self.options.buffers.take(buffers::size(bytes));
-            let read = match cached {
-                true => file.read_cached_at(&mut buffer[..bytes], at),
-                false => crate::disk::read_exact_at(file.as_ref(), &mut buffer[..bytes], at)
-                    .map(|()| true),
-            };
-            match read {
-                Ok(true) => Ok(buffer.into_bytes(bytes)),
-                Ok(false) => Err(ReadFailure::NotCached),
-                Err(error) => Err(ReadFailure::Damaged(damage_of(&error))),
-            }
-        };
+        let mut fill =
+            |bytes: usize, at: u64| self.fill(file.as_ref(), site.file, (at, bytes), access);
 
         let data_at = site.data_offset as usize;
         let (head, data) = if from as u64 <= READ_THROUGH_BYTES {
@@ -279,6 +306,43 @@ impl Core {
         }
         let start = offset as usize - from;
         Ok(data.slice(start..start + len as usize))
+    }
+
+    /// Reads a range of a file, which is given as offset and length.
+    fn fill(
+        &self,
+        file: &dyn File,
+        id: FileId,
+        range: (u64, usize),
+        access: &mut Access,
+    ) -> Result<Bytes, ReadFailure> {
+        let (at, bytes) = range;
+        let damaged = |error| ReadFailure::Damaged(damage_of(&error));
+        let new_buffer = || self.options.buffers.take(buffers::size(bytes));
+        let Access::Disk(prefix) = access else {
+            let mut buffer = new_buffer();
+            let filled = file
+                .read_cached_at(&mut buffer[..bytes], at)
+                .map_err(damaged)?;
+            if filled == bytes {
+                return Ok(buffer.into_bytes(bytes));
+            }
+            let prefix = CachedPrefix {
+                file: id,
+                range,
+                buffer,
+                filled,
+            };
+            let is_kept = filled > 0 && matches!(id, FileId::Dedicated(_));
+            return Err(ReadFailure::NotCached(is_kept.then_some(prefix)));
+        };
+        let prefix = prefix.take_if(|prefix| (prefix.file, prefix.range) == (id, range));
+        let (mut buffer, filled) = prefix.map_or_else(
+            || (new_buffer(), 0),
+            |prefix| (prefix.buffer, prefix.filled),
+        );
+        read_exact_at(file, &mut buffer[filled..bytes], at + filled as u64).map_err(damaged)?;
+        Ok(buffer.into_bytes(bytes))
     }
 }
 

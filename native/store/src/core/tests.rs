@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 
-use super::{Core, CoreOptions, FAILED_FILE, Op};
+use super::{Cached, Core, CoreOptions, FAILED_FILE, Op};
 use crate::buffers::Buffers;
 use crate::disk::sim::SimDisk;
 use crate::disk::{Calls, Disk, Watched};
@@ -160,6 +160,39 @@ fn announced_blocks_that_never_come_take_no_space_from_others() {
         .collect();
     let more = core.append(&streams[0], 1, &block);
     more.expect("the room that there was is still there");
+}
+
+#[test]
+fn a_read_from_the_disk_goes_on_after_the_bytes_that_were_cached() {
+    const LEN: u32 = 200_000;
+    let core = new_core();
+    let stream = core
+        .begin_stream(key(1), 1, Some(2), LEN as usize)
+        .expect("begun");
+    let blocks = [0, 1].map(|seed| block(seed, LEN as usize));
+    for (number, block) in (0..).zip(&blocks) {
+        core.append(&stream, number, block).expect("written");
+    }
+    let stream = core
+        .sync_stream(&stream, 2, 2 * u64::from(LEN))
+        .expect("synced");
+    commit(
+        &core,
+        &[Op::Seal {
+            generation: 1,
+            stream,
+        }],
+    );
+    for (number, offset) in [(0, 0), (1, 0), (1, 100_000)] {
+        let len = LEN - offset;
+        let Ok(Cached::Missed(prefix @ Some(_))) =
+            core.read_cached(&key(1), 1, number, offset, len)
+        else {
+            panic!("no prefix of block {number} at {offset}");
+        };
+        let read = core.read_rest(&key(1), 1, number, offset, len, prefix);
+        assert!(read.expect("read") == blocks[number as usize].data[offset as usize..]);
+    }
 }
 
 /// Another attempt would find bytes in the page cache that the drive has lost.

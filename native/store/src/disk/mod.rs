@@ -52,8 +52,8 @@ pub struct Space {
 pub trait File: Send + Sync + 'static {
     /// Reads at `offset` until `buffer` is full or the file ends.
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize>;
-    /// Fills `buffer` from the page cache. False if not all bytes are there.
-    fn read_cached_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<bool>;
+    /// Fills `buffer` from the page cache, up to the first byte that is not there. Returns how many bytes that are.
+    fn read_cached_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize>;
     /// Writes all `parts`, one after the other, at `offset`.
     fn write_at(&self, parts: &[IoSlice<'_>], offset: u64) -> io::Result<()>;
     /// Makes all earlier writes durable, and the file's length.

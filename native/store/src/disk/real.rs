@@ -310,7 +310,7 @@ impl File for RealFile {
         Ok(done)
     }
 
-    fn read_cached_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<bool> {
+    fn read_cached_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         let part = libc::iovec {
             iov_base: buffer.as_mut_ptr().cast(),
             iov_len: buffer.len(),
@@ -326,7 +326,7 @@ impl File for RealFile {
             )
         };
         // Ignores the error, which is mostly EAGAIN. The caller then reads normally, and that read reports real errors.
-        Ok(read == buffer.len() as isize)
+        Ok(usize::try_from(read).unwrap_or(0))
     }
 
     fn write_at(&self, parts: &[IoSlice<'_>], offset: u64) -> io::Result<()> {

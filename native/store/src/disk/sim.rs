@@ -417,8 +417,10 @@ impl File for SimFile {
         })
     }
 
-    fn read_cached_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<bool> {
-        Ok(self.read_at(buffer, offset)? == buffer.len())
+    fn read_cached_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+        // The simulated cache has the first page of each read.
+        let cached = buffer.len().min(4096);
+        self.read_at(&mut buffer[..cached], offset)
     }
 
     fn write_at(&self, parts: &[IoSlice<'_>], offset: u64) -> io::Result<()> {

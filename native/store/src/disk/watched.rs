@@ -198,7 +198,7 @@ impl File for WatchedFile {
         self.access("read", buffer.len(), || self.file.read_at(buffer, offset))
     }
     /// This call is not recorded, because it reads only the page cache and cannot hang.
-    fn read_cached_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<bool> {
+    fn read_cached_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         self.file.read_cached_at(buffer, offset)
     }
     fn write_at(&self, parts: &[IoSlice<'_>], offset: u64) -> io::Result<()> {

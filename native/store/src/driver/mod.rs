@@ -20,7 +20,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot, watch};
 
-use crate::core::{Core, CoreOptions, Op};
+use crate::core::{Cached, Core, CoreOptions, Op};
 use crate::disk::{Calls, Watched};
 use crate::folder::{self, Lock};
 use crate::limits::{DIRECT_BYTES, MAX_DELETE_KEYS, QUEUE_BYTES, QUEUE_OPS, WRITE_DEPTH};
@@ -223,11 +223,11 @@ impl DriveStore {
                 })
                 .await?;
             match cached {
-                Some(bytes) => Ok(bytes),
-                None => {
+                Cached::All(bytes) => Ok(bytes),
+                Cached::Missed(prefix) => {
                     shared
                         .on(&shared.cold, 0, move |core| {
-                            core.read(&key, generation, block, offset, len)
+                            core.read_rest(&key, generation, block, offset, len, prefix)
                         })
                         .await
                 }
