@@ -179,17 +179,17 @@ export class BlobRangeSource implements BodySource {
   #openHandle(admitted: boolean): ReadHandle {
     const { native, requestId } = this.#reading
     return native.openRead({
-          bucketId: this.#bucketId,
-          blobId: this.#blob.blobId,
-          pgId: this.#blob.pgId,
-          size: this.#blob.size,
-          stripeBytes: this.#blob.stripeBytes,
-          encrypted: this.#dataKey.length > 0,
-          dataKey: this.#dataKey,
-          offset: this.#offset,
-          length: this.#end - this.#offset,
-          requestId,
-          admitted,
+      bucketId: this.#bucketId,
+      blobId: this.#blob.blobId,
+      pgId: this.#blob.pgId,
+      size: this.#blob.size,
+      stripeBytes: this.#blob.stripeBytes,
+      encrypted: this.#dataKey.length > 0,
+      dataKey: this.#dataKey,
+      offset: this.#offset,
+      length: this.#end - this.#offset,
+      requestId,
+      admitted,
     })
   }
 
@@ -231,7 +231,7 @@ export class PartsSource implements BodySource {
   #offset: number
   readonly #end: number
   #parts: ObjectPart[]
-  #current: BufferSource | BlobRangeSource | null = null
+  #current: BodySource | null = null
   /** The source of the part after the current one, if it is being read ahead. */
   #following: BlobRangeSource | null = null
   /** Before this offset, no part is read ahead. */
