@@ -46,7 +46,7 @@ export async function counting<Result>(target: Target, work: () => Promise<Resul
     roundTrips: (await target.roundTrips?.()) ?? NaN,
   })
   const before = await now()
-  const stopPerf = await countSystemCalls(target.processes?.() ?? [target.pid()])
+  const stopPerf = await countSystemCalls(() => target.processes?.() ?? [target.pid()])
   const result = await work()
   const systemCalls = await stopPerf()
   return [result, { ...combined(await now(), before, -1), systemCalls }]
@@ -63,11 +63,24 @@ export const combined = <Figures extends { [Name in keyof Figures]: number }>(
   ) as unknown as Figures
 
 /** Resolves when the counting has begun, with a function that ends it. */
-async function countSystemCalls(pids: readonly number[]): Promise<() => Promise<number>> {
+async function countSystemCalls(pids: () => number[], attempts = 3): Promise<() => Promise<number>> {
   const event = 'raw_syscalls:sys_enter'
-  const perf = spawn('perf', ['stat', '-x,', '-e', event, '-p', pids.join(), '--', 'sh', '-c', 'echo; read -r _; true'])
+  const perf = spawn('perf', [
+    'stat',
+    '-x,',
+    '-e',
+    event,
+    '-p',
+    pids().join(),
+    '--',
+    'sh',
+    '-c',
+    'echo; read -r _; true',
+  ])
   const report = text(perf.stderr)
   await Promise.race([once(perf.stdout, 'data'), once(perf, 'exit')])
+  // perf fails if one of the processes has just ended.
+  if (perf.exitCode !== null && attempts > 1) return countSystemCalls(pids, attempts - 1)
   return async () => {
     perf.stdin.destroy()
     const count = new RegExp(`^(\\d+),,${event}`, 'm').exec(await report)?.[1]

@@ -61,12 +61,17 @@ function perform(source: ObjectRecord, { kind, key, etag, other }: Step, number:
   )
 }
 
-async function play(versioning: 'Enabled' | 'Suspended' | null, list: Step[], isAtOnce: boolean): Promise<unknown> {
+async function play(
+  versioning: 'Enabled' | 'Suspended' | null,
+  hasListener: boolean,
+  list: Step[],
+  isAtOnce: boolean,
+): Promise<unknown> {
   const bucket = await t.bucket()
   if (versioning !== null) await t.metadata.buckets.setVersioning(bucket, versioning)
   const source = blobRecord(bucket, 'source', pgId, { etag: 'a' })
   await t.metadata.objects.put(source, {}, [])
-  await t.metadata.events.listen(bucket, 'listener')
+  if (hasListener) await t.metadata.events.listen(bucket, 'listener')
   const results: Promise<string>[] = []
   for (const [number, step] of list.entries()) {
     results.push(perform(source, step, number))
@@ -96,10 +101,13 @@ async function contentsOf(bucket: BucketId): Promise<object> {
 for (const versioning of [null, 'Enabled', 'Suspended'] as const) {
   test(`at once or in turn, the same answers, versions, events and garbage: versioning ${versioning}`, () =>
     fc.assert(
-      fc.asyncProperty(steps, async (list) =>
-        assert.deepEqual(await play(versioning, list, true), await play(versioning, list, false)),
+      fc.asyncProperty(steps, fc.boolean(), async (list, hasListener) =>
+        assert.deepEqual(
+          await play(versioning, hasListener, list, true),
+          await play(versioning, hasListener, list, false),
+        ),
       ),
-      { numRuns: 20 },
+      { numRuns: versioning === null ? 60 : 20 },
     ))
 }
 

@@ -7,7 +7,7 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use super::Shared;
 use super::pool::guarded;
 use crate::core::{Core, Op};
-use crate::limits::METADATA_GROUP;
+use crate::limits::{DIRECT_BYTES, METADATA_GROUP};
 use crate::types::Result;
 
 pub struct Request {
@@ -22,7 +22,7 @@ pub fn run(shared: &Shared) {
     crate::scheduling::run_at_once();
     let mut timing = Timing::default();
     while let Some(mut requests) = shared.log.take_all() {
-        if let Some(delay) = timing.delay(&requests) {
+        if let Some(delay) = timing.delay(small_shards(&requests), requests.len()) {
             shared.log.sleep(delay);
             requests.extend(shared.log.take_waiting());
         }
@@ -35,7 +35,7 @@ pub fn run(shared: &Shared) {
 /// The longest wait for more small shards.
 const MAX_DELAY: Duration = Duration::from_millis(2);
 
-/// Small shards of several writers arrive in bursts. The first of a burst waits for the others, about as long as a commit
+/// Small shards of several writers arrive in bursts. The first of a burst waits for the others, twice as long as a commit
 /// takes, so that they share its flush. A lone writer's commits have one shard each, so it does not wait.
 #[derive(Default)]
 struct Timing {
@@ -52,16 +52,18 @@ impl Timing {
         }
     }
 
-    fn delay(&self, requests: &[Request]) -> Option<Duration> {
-        static X: std::sync::LazyLock<f64> = std::sync::LazyLock::new(|| std::env::var("X_DRIVE").map_or(1.0, |x| x.parse().unwrap()));
-        let shards = small_shards(requests);
-        (*X > 0.0 && shards == requests.len() && shards < self.last_shards).then(|| self.mean_commit.mul_f64(*X).min(MAX_DELAY))
+    fn delay(&self, shards: usize, requests: usize) -> Option<Duration> {
+        (shards == requests && shards < self.last_shards)
+            .then(|| (self.mean_commit * 2).min(MAX_DELAY))
     }
 }
 
 /// Postgres' log does not count: all writers wait for it, and nothing more comes before it is flushed.
 fn small_shards(requests: &[Request]) -> usize {
-    let is_small_shard = |request: &&Request| matches!(&request.op, Op::Put { key, block, .. } if key.pg != METADATA_GROUP && block.data.len() < crate::limits::DIRECT_BYTES);
+    let is_small_shard = |request: &&Request| match &request.op {
+        Op::Put { key, block, .. } => key.pg != METADATA_GROUP && block.data.len() < DIRECT_BYTES,
+        _ => false,
+    };
     requests.iter().filter(is_small_shard).count()
 }
 
@@ -78,5 +80,22 @@ fn commit(core: &Core, requests: Vec<Request>) {
     for ((done, _held), answer) in waiting.into_iter().zip(answers) {
         // Ignore a failed send. It only means that the caller has stopped waiting.
         let _ = done.send(answer);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_beginning_of_a_burst_of_small_shards_waits() {
+        let mut timing = Timing::default();
+        timing.note(1, Duration::from_millis(1));
+        assert_eq!(timing.delay(1, 1), None, "a lone writer");
+        timing.note(8, Duration::from_secs(1));
+        timing.note(0, Duration::ZERO);
+        assert_eq!(timing.delay(1, 1), Some(MAX_DELAY));
+        assert_eq!(timing.delay(8, 8), None, "all are there");
+        assert_eq!(timing.delay(1, 2), None, "other work is waiting");
     }
 }

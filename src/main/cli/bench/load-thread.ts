@@ -8,6 +8,7 @@ import autocannon, { type Client } from 'autocannon'
 import { hash, randomBytes } from 'node:crypto'
 import { createRequire } from 'node:module'
 import net from 'node:net'
+import tls from 'node:tls'
 import { parentPort } from 'node:worker_threads'
 import type { ThreadOrder, ThreadResult } from './load-generator.ts'
 import { requestHeads } from './request-heads.ts'
@@ -168,16 +169,23 @@ function skipBodies({ parser }: Client, isHead: boolean): void {
 }
 
 /**
- * Makes all non-TLS sockets of this thread read into one shared buffer. By default, Node.js allocates a new buffer for
+ * Makes all sockets of this thread read into one shared buffer. By default, Node.js allocates a new buffer for
  * each 64 KiB. Garbage-collecting these buffers takes more CPU than the server needs to send the data. autocannon has
- * no socket options, so this function replaces `net.connect`.
+ * no socket options, so this function replaces `net.connect` and `tls.connect`.
  */
 function readIntoOneBuffer(): void {
   const buffer = Buffer.allocUnsafe(READ_BYTES)
-  const connect = (port: number, host: string): net.Socket => {
+  const reading = <Options>(connect: (options: Options) => net.Socket, options: Options): net.Socket => {
     const callback = (bytes: number): boolean => socket.emit('data', buffer.subarray(0, bytes))
-    const socket = net.createConnection({ port, host, onread: { buffer, callback } })
+    const socket = connect({ ...options, onread: { buffer, callback } })
     return socket
   }
-  Object.assign(net, { connect })
+  const connectSecurely = tls.connect
+  Object.assign(net, {
+    connect: (port: number, host: string) => reading<net.NetConnectOpts>(net.createConnection, { port, host }),
+  })
+  Object.assign(tls, {
+    connect: (port: number, host: string, options: tls.ConnectionOptions) =>
+      reading<tls.ConnectionOptions>(connectSecurely, { ...options, port, host }),
+  })
 }

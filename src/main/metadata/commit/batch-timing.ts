@@ -10,8 +10,8 @@ const OVERLAP_MS = 15
 const LEAST_WRITERS = 4
 /** The weight of the newest commit in the average duration. */
 const SMOOTHING = 1 / 8
-const SHARE = Number(process.env['X_SHARE'] ?? 0.75)
-const TIMES = Number(process.env['X_TIMES'] ?? 1)
+/** How many commit times a batch waits for the writers of the last one. They need about that long to come back. */
+const RETURN_COMMITS = 2
 
 export class BatchTiming {
   /** The average duration of a commit. Most of it is the time of its flushes. */
@@ -34,9 +34,9 @@ export class BatchTiming {
   delayMs(ready: { rows: number; sinceMs: number }, queued: number, isBusy: boolean, nowMs: number): number {
     if (ready.rows >= OVERLAP_ROWS) return 0
     if (isBusy) return ready.sinceMs + OVERLAP_MS - nowMs
-    // The writers of the last batch have just got their responses, and many will write again at once. Wait for most of
-    // them, but no longer than a commit takes. A lone client is the only writer, so it never waits.
-    if (this.#writers < LEAST_WRITERS || queued >= Math.min(this.#writers * SHARE, OVERLAP_ROWS)) return 0
-    return this.#endedMs + this.#commitMs * TIMES - nowMs
+    // The writers of the last batch have just got their responses, and many will write again at once. Wait for them. A
+    // lone client is the only writer, so it never waits.
+    if (this.#writers < LEAST_WRITERS || queued >= Math.min(this.#writers, OVERLAP_ROWS)) return 0
+    return this.#endedMs + Math.min(this.#commitMs * RETURN_COMMITS, OVERLAP_MS) - nowMs
   }
 }

@@ -79,6 +79,7 @@ BEGIN
   IF program = 'putPart' THEN {{share_uploads}} ELSIF body_from = 'upload' THEN {{lock_uploads}} END IF;
   {{admit}}
   IF body_from = 'source' THEN {{refuse_lost_sources}} END IF;
+  IF turns > 1 AND program = 'put' AND body_from <> 'upload' AND NOT has_listeners THEN {{skip_overwritten}} END IF;
   IF turns > 1 THEN admitted := stage; END IF;
   FOR this_turn IN 1 .. turns LOOP
     IF turns > 1 THEN stage := ARRAY(SELECT s FROM unnest(admitted) AS s WHERE turn = this_turn); END IF;
@@ -92,7 +93,7 @@ BEGIN
     lost := '{}';
     told := '{}';
   END LOOP;
-  IF turns > 1 THEN stage := all_written; END IF;
+  IF cardinality(all_written) > 0 THEN stage := all_written; END IF;
   {{save_blobs}}
   IF body_from = 'source' THEN {{add_references}} END IF;
   {{finish}}

@@ -6,6 +6,20 @@ WITH put AS ({{upsert}} {{returning_of_put}}),
 {{results_of_put}}
 INTO lost, told, has_overwritten;
 
+-- name: skip_overwritten
+-- Without conditions, versions and events, only the last `put` of a key leaves a row. So one turn is enough. The blobs
+-- of the earlier ones are saved, and lose their reference at once.
+all_written := stage;
+WITH ranked AS MATERIALIZED (
+  SELECT ord, bucket_id, content_id, body, turn = max(turn) OVER (PARTITION BY bucket_id, key) AS is_last
+  FROM unnest(stage)
+)
+SELECT
+  ARRAY(SELECT s FROM unnest(stage) AS s WHERE ord NOT IN (SELECT ord FROM ranked WHERE NOT is_last)),
+  ARRAY(SELECT ROW(bucket_id, content_id, body)::pg_temp.lost FROM ranked WHERE NOT is_last AND body <> {{BODY_INLINE}})
+INTO stage, all_lost;
+turns := 1;
+
 -- name: put_unless
 -- Like `put`, but keeps an object whose ETag the client has listed in If-None-Match. ON CONFLICT waits for other writers
 -- of the key and checks the newest row, also if that row was created after this statement began.
