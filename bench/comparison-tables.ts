@@ -37,8 +37,8 @@ function ratiosToFasterPeer(comparison: Comparison, contenders: readonly Pick<Co
 }
 
 export const CPU_NOTE =
-  'CPU is the seconds of all processes of a server, with Postgres: for 1000 requests up to 64 KiB, and for a ' +
-  'gigabyte of larger objects.'
+  'CPU is the seconds of all processes of a server, with Postgres: for 1000 requests, or for a gigabyte where ' +
+  'the unit is MB/s.'
 
 export const methodOf = ({ rounds, measureMs, warmUpMs }: ComparisonPlan): string =>
   `Medians of ${rounds} ${rounds === 1 ? 'round' : 'rounds'} of ${measureMs / 1000} s, after a warm-up of ${warmUpMs / 1000} s.`

@@ -154,7 +154,7 @@ pub const FRAME_TIMEOUT: Duration = Duration::from_secs(10);
 pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Answers to reads are sent in the order of their requests, but an answer is put back by one millisecond for each this many
-/// bytes. So small answers overtake large ones, and none waits for ever.
+/// bytes. So small answers overtake large ones, but only for that long.
 pub const ANSWER_BYTES_PER_MS: u32 = 4096;
 
 /// Requests that take a drive longer than this are logged by its node.

@@ -186,10 +186,10 @@ function objectTables({ options, pools, ledger, forRequests, forBackground, grou
   const lookups = createLookups(pools.read, pools.readers)
   const versions: Versions = new Versions(forRequests, submitter)
   const writer = new Objects(submitter, pools.requests)
-  const copies = new Copies(submitter, lookups.revisions, pools.write.waitMs)
   const renames = new Renames(forRequests, forBackground)
   const listing = new Listing(pools.requests)
   const longTransactions = new Transactions(pools.uploads, ledger)
+  const copies = new Copies({ submitter, revisions: lookups.revisions, transactions: longTransactions, ledger })
   const appends = new Appends(longTransactions, groups)
   const objects: ObjectTable = {
     get: lookups.object,

@@ -2,8 +2,8 @@
  * The records of the regional database: objects, uploads, placement groups and pending work. This file has only types.
  * Other folders import them from contract.ts.
  */
-import type { ObjectPart } from './objects/upload-model.ts'
-import type { BlobId, BucketId, DriveId, NodeId, PgId, UploadId, VersionId } from '../../shared/ids.ts'
+import type { PartsBody } from './objects/upload-model.ts'
+import type { BlobId, BucketId, DriveId, NodeId, PgId, VersionId } from '../../shared/ids.ts'
 import type { ObjectAcl } from '../../shared/s3/acl.ts'
 import type { LifecycleFilter } from '../../shared/s3/lifecycle.ts'
 import type { ChecksumAlgorithm, ChecksumType } from '../../shared/s3/checksums.ts'
@@ -54,19 +54,7 @@ export interface BlobLayout {
 
 export type Body =
   /** The bytes are stored in the row. If they are encrypted, `blobId` is an input of the encryption. */
-  | { kind: 'inline'; blobId: BlobId; data: Buffer }
-  | { kind: 'blob'; blob: BlobLayout }
-  /** A completed multipart upload: its parts are in `parts`. A lookup of a range also brings some consecutive ones. */
-  | { kind: 'parts'; uploadId: UploadId; partCount: number; knownParts?: ObjectPart[] }
-
-/** What part of an object is asked for. */
-export type ReadRange =
-  | { kind: 'whole' }
-  /** The bytes from `first` to `last`, both inclusive. If `last` is null, the range goes to the end of the object. */
-  | { kind: 'bytes'; first: number; last: number | null }
-  /** The last `length` bytes of the object. */
-  | { kind: 'suffix'; length: number }
-  | { kind: 'part'; partNumber: number }
+  { kind: 'inline'; blobId: BlobId; data: Buffer } | { kind: 'blob'; blob: BlobLayout } | PartsBody
 
 /** A `Body` without the bytes of an inline body. */
 export type BodyHead = Exclude<Body, { kind: 'inline' }> | { kind: 'inline'; blobId: BlobId }

@@ -369,29 +369,6 @@ test('a transaction whose COMMIT is answered by silence', async () => {
   assert.notEqual(await t.metadata.objects.head(bucket, 'name++++'), null)
 })
 
-test('a copy and a change of tags whose responses are lost happen once, and know their version', async () => {
-  const bucket = await t.bucket()
-  await t.metadata.buckets.setVersioning(bucket, 'Enabled')
-  const source = blobRecord(bucket, 'source', (await t.group()).id)
-  await faulty.objects.put(source, {}, [])
-  const loseResponse = () => {
-    let sender: unknown
-    proxy.fault = once(
-      ({ direction, connection, chunk }) => {
-        if (direction === 'to-server' && chunk.includes(BATCH_MARKS.array)) sender = connection
-        return direction === 'to-client' && connection === sender
-      },
-      { cutAfter: 0 },
-    )
-  }
-  loseResponse()
-  const { versionId } = (await faulty.objects.putReference({ ...source, key: 'copy' }, {}))!
-  loseResponse()
-  assert.equal(await faulty.versions.setTags(bucket, 'copy', undefined, { a: 'b' }), versionId)
-  assert.equal(fired, 2)
-  assert.equal((await t.metadata.blobs.get(bucket, contentOf(source) as never))?.references, 2)
-})
-
 testBothWays('Postgres is killed under load, again and again', async () => {
   const bucket = await t.bucket()
   const pg = await t.group()

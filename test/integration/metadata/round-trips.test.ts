@@ -12,6 +12,7 @@ import {
   uploadRecord,
   type TestMetadata,
 } from '../../support/metadata.ts'
+import { BATCH_MARKS, startFaultProxy } from '../../support/servers/fault-proxy.ts'
 import { until } from '../../support/until.ts'
 import { checkReferences, checkUsage } from './accounts.ts'
 
@@ -218,5 +219,66 @@ test('copies of an object onto itself at the same time lose no change', async ()
     }),
   )
   assert.equal(Object.keys((await t.metadata.objects.head(bucket, 'k'))!.tags).length, 8)
+  await checkReferences(t, bucket)
+})
+
+test('a copy and a change of tags whose responses are lost happen once, and know their version', async (context) => {
+  const proxy = await startFaultProxy(t.postgres.config)
+  context.after(() => proxy.close())
+  const faulty = await t.another({ connection: proxy.config })
+  const bucket = await t.bucket()
+  await t.metadata.buckets.setVersioning(bucket, 'Enabled')
+  const source = blobRecord(bucket, 'source', pgId)
+  await faulty.objects.put(source, {}, [])
+  let [lost, sender] = [0, null as unknown]
+  proxy.fault = ({ direction, connection, chunk }) => {
+    if (direction === 'to-server' && chunk.includes(BATCH_MARKS.array)) sender = connection
+    if (direction === 'to-server' || connection !== sender) return 'pass'
+    lost++
+    return { cutAfter: 0 }
+  }
+  const { versionId } = (await faulty.objects.putReference({ ...source, key: 'copy' }, {}))!
+  assert.equal(await faulty.versions.setTags(bucket, 'copy', undefined, { a: 'b' }), versionId)
+  assert.equal(lost, 2)
+  await faulty.close()
+  await checkReferences(t, bucket)
+})
+
+test('a copy of an object onto itself gets its turn among steady writers of the key', async () => {
+  for (const hasVersions of [false, true]) {
+    const bucket = await t.bucket()
+    if (hasVersions) await t.metadata.buckets.setVersioning(bucket, 'Enabled')
+    const put = () => t.metadata.objects.put(blobRecord(bucket, 'k', pgId), {}, [])
+    await put()
+    const puts: Promise<unknown>[] = []
+    const copied = await t.metadata.objects.copyOntoItself({
+      bucketId: bucket,
+      key: 'k',
+      condition: {},
+      copyOf(record) {
+        // After each read, another writer is ahead of the copy.
+        puts.push(put())
+        return record
+      },
+    })
+    assert.equal(copied?.versionId !== null, hasVersions)
+    assert.equal((await Promise.all(puts)).length, 2)
+    await checkReferences(t, bucket)
+    await checkUsage(t, bucket)
+  }
+})
+
+test('parts of a locked upload hold up no other write, and are written when the lock is gone', async () => {
+  const bucket = await t.bucket()
+  const [locked, free] = [await uploadOf(bucket, 'locked', []), await uploadOf(bucket, 'free', [])]
+  const other = await openTransaction(t, `SELECT FROM uploads WHERE upload_id = '${locked.uploadId}' FOR UPDATE`)
+  const putPart = ({ uploadId }: UploadRecord) => t.metadata.uploads.putPart(bucket, uploadId, partOf(bucket, 1), [])
+  const waiting = putPart(locked)
+  ways.length = 0
+  await putPart(free)
+  assert.ok(!ways.includes(null), 'no batch has failed')
+  assert.deepEqual((await t.metadata.uploads.listParts(bucket, locked.uploadId, 0, 10)).parts, [])
+  await other.end('COMMIT')
+  await waiting
   await checkReferences(t, bucket)
 })

@@ -23,12 +23,22 @@ pub fn run(shared: &Shared) {
     let mut timing = Timing::default();
     while let Some(mut requests) = shared.log.take_all() {
         if let Some(delay) = timing.delay(small_shards(&requests), requests.len()) {
-            shared.log.sleep(delay);
-            requests.extend(shared.log.take_waiting());
+            gather(shared, &mut requests, Instant::now() + delay);
         }
         let (shards, started) = (small_shards(&requests), Instant::now());
         commit(&shared.core, requests);
         timing.note(shards, started.elapsed());
+    }
+}
+
+/// Adds the requests that arrive before `deadline`. Ends early for anything but a small shard.
+fn gather(shared: &Shared, requests: &mut Vec<Request>, deadline: Instant) {
+    loop {
+        requests.extend(shared.log.take_waiting());
+        let left = deadline.saturating_duration_since(Instant::now());
+        if left.is_zero() || small_shards(requests) < requests.len() || !shared.log.rest(left) {
+            return;
+        }
     }
 }
 

@@ -35,7 +35,7 @@ export class BatchTiming {
     if (ready.rows >= OVERLAP_ROWS) return 0
     if (isBusy) return ready.sinceMs + OVERLAP_MS - nowMs
     // The writers of the last batch have just got their responses, and many will write again at once. Wait for them. A
-    // lone client is the only writer, so it never waits.
+    // client that stays alone is the only writer, so it does not wait.
     if (this.#writers < LEAST_WRITERS || queued >= Math.min(this.#writers, OVERLAP_ROWS)) return 0
     return this.#endedMs + Math.min(this.#commitMs * RETURN_COMMITS, OVERLAP_MS) - nowMs
   }

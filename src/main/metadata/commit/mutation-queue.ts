@@ -1,6 +1,6 @@
 /**
  * The mutations that wait for the group commit. This file decides which of them form the next batch, and keeps the
- * mutations of each key in order.
+ * mutations of each key in order (rule `same-key`).
  */
 import { performance } from 'node:perf_hooks'
 import { MAX_BATCH_BYTES, MAX_BATCH_ROWS, MAX_LOCKED_KEYS } from '../../../shared/limits.ts'

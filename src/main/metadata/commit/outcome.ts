@@ -27,6 +27,8 @@ export const OUTCOME = {
   TOO_MANY_UPLOADS: 12,
   /** The version is a delete marker. The result array `vals` has its time. */
   DELETE_MARKER: 13,
+  /** The part's upload is being completed or aborted. The caller must submit it again later. */
+  UPLOAD_BUSY: 14,
   // The codes below are negative. They mean that the row was committed, and give the writer extra information.
   /** The row got a later `modified_ms` than its batch. The result array `vals` has that time. */
   MODIFIED: -1,

@@ -1,5 +1,4 @@
 /** Submits writes to the group commit, with the program that fits their bucket and their condition. */
-import { AnvilError } from '../../../shared/errors.ts'
 import { newVersionId, type BucketId, type VersionId } from '../../../shared/ids.ts'
 import type { PutOutcome, WriteCondition } from '../contract.ts'
 import type { GroupCommit } from './group-commit.ts'
@@ -16,14 +15,14 @@ export type ObjectWrite = Omit<Mutation, keyof Program | 'bucketId' | 'key' | 'r
 }
 
 export class Submitter {
-  readonly #commits: GroupCommit
+  readonly #commits: Pick<GroupCommit, 'submit'>
   readonly #versioned: Set<BucketId>
 
   /**
    * @param versioned the buckets that this process knows to have versions. This is only a cache: the commit checks it
    * again. Versioning can never be removed from a bucket
    */
-  constructor(commits: GroupCommit, versioned: Set<BucketId>) {
+  constructor(commits: Pick<GroupCommit, 'submit'>, versioned: Set<BucketId>) {
     this.#commits = commits
     this.#versioned = versioned
   }
@@ -101,23 +100,3 @@ export function versionProgram(
   const condition = ifNoneMatch === undefined ? (ifMatch ?? null) : MUST_BE_ABSENT
   return { program: condition === null ? program : (`${program}If` satisfies ProgramName), condition }
 }
-
-/**
- * Repeats a write that depends on rows that it has read, while other writers change these rows first.
- * @param attempt returns `AGAIN` if the commit has found other rows
- * @throws AnvilError ConditionalRequestConflict after `waitMs`
- */
-export async function untilUnchanged<Result>(
-  waitMs: number,
-  attempt: () => Promise<Result | typeof AGAIN>,
-): Promise<Result> {
-  const deadlineMs = performance.now() + waitMs
-  for (;;) {
-    const result = await attempt()
-    if (result !== AGAIN) return result
-    if (performance.now() > deadlineMs)
-      throw new AnvilError('ConditionalRequestConflict', 'other requests change the same object all the time')
-  }
-}
-
-export const AGAIN = Symbol('again')

@@ -1,5 +1,5 @@
 /**
- * Runs transactions that need JavaScript between their statements, such as copies, multipart uploads and moves.
+ * Runs transactions that need JavaScript between their statements, such as renames, appends and moves.
  *
  * Each transaction first inserts a row into `commit_batches`, for two reasons. Postgres then assigns the transaction id
  * before the other statements run, and orphan collection relies on that (rule `orphans`). And if the answer to COMMIT

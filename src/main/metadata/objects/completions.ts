@@ -7,7 +7,7 @@ import { AnvilError } from '../../../shared/errors.ts'
 import type { VersionId } from '../../../shared/ids.ts'
 import type { Session } from '../../postgres/session.ts'
 import { isRefused, OUTCOME } from '../commit/outcome.ts'
-import { AGAIN, putProgram, untilUnchanged, type Program, type Submitter } from '../commit/submitter.ts'
+import { putProgram, type Program, type Submitter } from '../commit/submitter.ts'
 import type { Lane } from '../commit/transaction.ts'
 import type { CompleteOutcome, CompleteRequest, ObjectRecord, PartRecord, UploadRecord } from '../contract.ts'
 import { lockPresentBucket } from './buckets.ts'
@@ -35,11 +35,17 @@ export class Completions {
     this.#uploads = uploads
   }
 
-  complete(request: CompleteRequest): Promise<CompleteOutcome> {
-    return untilUnchanged(this.#lane.pool.waitMs, () => this.#attempt(request))
+  async complete(request: CompleteRequest): Promise<CompleteOutcome> {
+    const deadlineMs = performance.now() + this.#lane.pool.waitMs
+    do {
+      const outcome = await this.#attempt(request)
+      if (outcome !== null) return outcome
+    } while (performance.now() < deadlineMs)
+    throw new AnvilError('ConditionalRequestConflict', 'the listed parts are replaced all the time')
   }
 
-  async #attempt(request: CompleteRequest): Promise<CompleteOutcome | typeof AGAIN> {
+  /** Returns null if the commit has found other rows than those that were read. */
+  async #attempt(request: CompleteRequest): Promise<CompleteOutcome | null> {
     const { bucketId, uploadId, key, origin } = request
     // Read the upload after its parts. If it is still there, no Complete or Abort has removed any of them.
     const stored = await this.#lane.pool.query<PartRow>(
@@ -61,7 +67,7 @@ export class Completions {
       { record, event: 'complete', origin, missing: null, bodyFrom: 'upload', upload: { id: uploadId, details } },
       (hasVersions) => programOf(request, hasVersions),
     )
-    if (code === OUTCOME.CHANGED) return AGAIN
+    if (code === OUTCOME.CHANGED) return null
     if (isRefused(code)) throw refusal(code, request.condition)
     const { etag, checksum, size, encryption, tags } = record
     return { etag, checksum, size, versionId, encryption, tags, repeated: false }

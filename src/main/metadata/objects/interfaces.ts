@@ -81,7 +81,6 @@ export interface ObjectTable {
   /**
    * Like `putReference`, but copies the current object onto its own key. The copy is made again if the row
    * changes meanwhile, so no other write is lost. Returns null if there is no such object, or if `copyOf` returns null.
-   * @throws AnvilError ConditionalRequestConflict if the row changes all the time
    */
   copyOntoItself(request: SelfCopyRequest): Promise<(PutOutcome & { copy: ObjectRecord }) | null>
   /**

@@ -22,7 +22,7 @@ const HEADS = { name: 'head', sql: ofKeys(HEAD.columns), read: HEAD.read, of: he
 const BODIES = { name: 'get', sql: ofKeys(WHOLE.columns), read: WHOLE.read, of: objectOf }
 
 /** A row's revision is the id of the transaction that has written it. */
-const REVISIONS: Lookup<ObjectRow & { revision: string }, { record: ObjectRecord; revision: string }> = {
+export const REVISIONS: Lookup<ObjectRow & { revision: string }, { record: ObjectRecord; revision: string }> = {
   name: 'get-revision',
   sql: ofKeys(`xmin::text, ${WHOLE.columns}`),
   read(row) {
@@ -46,7 +46,7 @@ const UPLOADS: Lookup<{ key: string; fields: DataRow['fields'] }, { upload: Uplo
 
 /** The most parts that come with an object's row. A read of more parts is long enough to pay for a query of its own. */
 const MAX_KNOWN_PARTS = 4
-const OWN_PARTS = 'FROM parts WHERE bucket_id = $1 AND upload_id = o.content_id AND start IS NOT NULL'
+const OWN_PARTS = 'FROM parts WHERE bucket_id = $1 AND upload_id = o.content_id'
 
 /**
  * An object with the parts at the beginning of a range. Its keys come from `rangeKey`. The parts are found in an index,
@@ -110,6 +110,8 @@ function rangeKey(key: string, range: Exclude<ReadRange, { kind: 'whole' }>): st
 export const LOOKUP_SETUP = [
   // A plan for each batch would cost more than the lookups.
   'SET plan_cache_mode = force_generic_plan',
+  // Only an index scan finds the first parts of a range without reading all that follow.
+  'SET enable_bitmapscan = off',
   "SET bytea_output = 'hex'",
   ...[HEADS, BODIES, REVISIONS, UPLOADS, RANGES].map(({ name, sql }) => `PREPARE "${name}" (int8, text[]) AS ${sql}`),
 ].join('; ')

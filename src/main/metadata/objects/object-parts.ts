@@ -28,7 +28,7 @@ export class ObjectParts implements PartTable {
 
   async get(bucketId: BucketId, uploadId: UploadId, partNumber: number): Promise<ObjectPart | null> {
     const [row] = await this.#pool.query<PartRow>(
-      `SELECT ${PART_COLUMNS} FROM parts WHERE ${OF_OBJECT} AND part_number = $3`,
+      `SELECT ${PART_COLUMNS} FROM parts WHERE bucket_id = $1 AND upload_id = $2 AND part_number = $3`,
       [bucketId, uploadId, partNumber],
       'object-part',
     )

@@ -37,6 +37,24 @@ export interface ObjectPart extends PartRecord {
   offset: number
 }
 
+/** The body of a completed multipart upload. Its parts are in the table `parts`. */
+export interface PartsBody {
+  kind: 'parts'
+  uploadId: UploadId
+  partCount: number
+  /** Some consecutive parts, if the object was looked up with a range. */
+  knownParts?: ObjectPart[]
+}
+
+/** What part of an object is asked for. */
+export type ReadRange =
+  | { kind: 'whole' }
+  /** The bytes from `first` to `last`, both inclusive. If `last` is null, the range goes to the end of the object. */
+  | { kind: 'bytes'; first: number; last: number | null }
+  /** The last `length` bytes of the object. */
+  | { kind: 'suffix'; length: number }
+  | { kind: 'part'; partNumber: number }
+
 export interface CompleteRequest {
   bucketId: BucketId
   uploadId: UploadId

@@ -4,6 +4,7 @@
  *
  * New uploads and parts go to the group commit (../commit/sql/uploads.sql). completions.ts completes uploads.
  */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { AnvilError } from '../../../shared/errors.ts'
 import type { BucketId, UploadId } from '../../../shared/ids.ts'
 import { lockPresentBucket, MOVED_BUCKETS } from './buckets.ts'
@@ -22,7 +23,7 @@ import type { Completions } from './completions.ts'
 import { checkKey, checkText } from './keys.ts'
 import type { Lookups } from './lookups.ts'
 import { refusal } from './objects.ts'
-import type { Pool } from '../../postgres/pool.ts'
+import { unavailable, type Pool } from '../../postgres/pool.ts'
 import {
   bodyNumber,
   contentId,
@@ -43,6 +44,9 @@ import { listUploads, type ListUploadsRequest } from './upload-listing.ts'
 
 /** How long the response of CompleteMultipartUpload is kept for retries. */
 const RESPONSE_KEPT_MS = 24 * 3_600_000
+
+/** How often a part is sent again while its upload is locked. */
+const BUSY_RETRY_MS = 50
 
 /** The fields that all mutations of uploads have in common. They queue no event. */
 const OF_UPLOAD = { event: 'put', record: null, versionId: null, condition: null } satisfies Partial<Mutation>
@@ -113,7 +117,7 @@ export class Uploads implements UploadTable {
   ): Promise<void> {
     checkText('etag', etag)
     if (checksum !== null) checkText('checksum', checksum.value)
-    const { code } = await this.#commits.submit({
+    const mutation: Mutation = {
       ...OF_UPLOAD,
       program: 'putPart',
       bucketId,
@@ -131,8 +135,15 @@ export class Uploads implements UploadTable {
         data: inlineData(body),
       },
       missing: missingMask(missing),
-    })
-    if (isRefused(code)) throw refusal(code, {})
+    }
+    const deadlineMs = performance.now() + this.#pool.waitMs
+    for (;;) {
+      const { code } = await this.#commits.submit(mutation)
+      if (!isRefused(code)) return
+      if (code !== OUTCOME.UPLOAD_BUSY) throw refusal(code, {})
+      if (performance.now() > deadlineMs) throw unavailable(null, 'the upload is being completed or aborted')
+      await sleep(BUSY_RETRY_MS)
+    }
   }
 
   async listParts(

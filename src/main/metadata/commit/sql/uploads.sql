@@ -1,10 +1,11 @@
 -- The steps of commit-batch.sql for multipart uploads (rule `multipart`). ../../objects/uploads.ts makes their rows.
 
 -- name: share_uploads
--- Takes the shared lock on the upload of each part. `without_upload` lists the rows whose upload is gone.
+-- Takes the shared lock on the upload of each part. `without_upload` lists the rows whose upload is gone or
+-- locked. A Complete or an Abort may hold its lock for seconds, and all other writes would wait behind this batch.
 without_upload := ARRAY(
   WITH sorted AS MATERIALIZED (SELECT ord, bucket_id, upload_id FROM unnest(stage) ORDER BY bucket_id, upload_id)
-  SELECT ord FROM sorted AS s WHERE ({{own_upload}} FOR KEY SHARE) IS NULL
+  SELECT ord FROM sorted AS s WHERE ({{own_upload}} FOR KEY SHARE SKIP LOCKED) IS NULL
 );
 
 -- name: lock_uploads
@@ -39,8 +40,10 @@ SELECT bucket_id, upload_id, {{NOW_MS}}, key, details ->> 'initiator', storage_c
 -- Writes the parts, and replaces those with the same numbers.
 IF cardinality(without_upload) > 0 THEN
   refused := ARRAY(
-    SELECT ROW(ord, {{OUTCOME.NO_SUCH_UPLOAD}}, NULL)::pg_temp.outcome
-    FROM unnest(stage) WHERE ord = ANY (without_upload)
+    SELECT ROW(
+      ord, CASE WHEN ({{own_upload}}) IS NULL THEN {{OUTCOME.NO_SUCH_UPLOAD}} ELSE {{OUTCOME.UPLOAD_BUSY}} END, NULL
+    )::pg_temp.outcome
+    FROM unnest(stage) AS s WHERE ord = ANY (without_upload)
   );
   {{take_out_refused}}
 END IF;
