@@ -1,5 +1,5 @@
-//! Chooses the drives that hold copies of Postgres's write-ahead log (WAL), and writes to them. A drive that fails or
-//! stalls is replaced by another one, so it delays a Postgres commit by about a second. A drive that is only busy stays.
+//! Chooses the drives that hold copies of Postgres's write-ahead log (WAL), and writes to them. A drive that fails or is
+//! slow is replaced by another one, so it delays a Postgres commit by at most a second.
 
 use std::time::{Duration, Instant};
 
@@ -10,8 +10,7 @@ use futures_util::future::join_all;
 use super::WalReceiver;
 use super::records::{WalPosition, key};
 use crate::id::{Id128, hex};
-use crate::target::{Operation, ShardError, ShardTarget};
-use crate::write::stalled_since;
+use crate::target::ShardError;
 
 /// A drive that failed is not used again for this long.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
@@ -105,79 +104,14 @@ async fn put(
         .local_target(&drive)
         .ok_or(ShardError::Closed)?;
     let writing = target.put(key(at), 0, block.clone());
-    unless_stalled(&*target, wal.context.limits.stall, writing).await
-}
-
-/// Waits for a write until its drive has made no progress for `stall`.
-async fn unless_stalled(
-    target: &dyn ShardTarget,
-    stall: Duration,
-    mut writing: Operation<()>,
-) -> Result<(), ShardError> {
-    let started = Instant::now();
-    let mut deadline = started + stall;
-    loop {
-        if let Ok(written) = tokio::time::timeout_at(deadline.into(), &mut writing).await {
-            return written;
-        }
-        deadline = stalled_since(Some(target), started, stall) + stall;
-        if deadline <= Instant::now() {
-            return Err(ShardError::Stalled);
-        }
-    }
+    tokio::time::timeout(wal.context.limits.stall, writing)
+        .await
+        .unwrap_or(Err(ShardError::Stalled))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::target::{ShardKey, ShardResult, ShardSink};
-
-    /// A drive that only tells when it last made progress.
-    struct Drive(fn() -> Option<Instant>);
-
-    impl ShardTarget for Drive {
-        fn last_progress(&self) -> Option<Instant> {
-            self.0()
-        }
-        fn begin(
-            &self,
-            _: ShardKey,
-            _: u64,
-            _: Option<u32>,
-            _: usize,
-        ) -> ShardResult<Box<dyn ShardSink>> {
-            unreachable!()
-        }
-        fn put(&self, _: ShardKey, _: u64, _: Block) -> Operation<()> {
-            unreachable!()
-        }
-        fn read(&self, _: ShardKey, _: u64, _: u32, _: u32, _: u32) -> Operation<Bytes> {
-            unreachable!()
-        }
-        fn delete(&self, _: Vec<(ShardKey, u64)>) -> Operation<()> {
-            unreachable!()
-        }
-        fn has(&self, _: Vec<ShardKey>) -> Operation<Vec<bool>> {
-            unreachable!()
-        }
-    }
-
-    #[tokio::test]
-    async fn a_write_waits_for_a_busy_drive_but_not_for_ever() {
-        const STALL: Duration = Duration::from_millis(100);
-        let slow = || -> Operation<()> {
-            Box::pin(async {
-                tokio::time::sleep(STALL * 4).await;
-                Ok(())
-            })
-        };
-        let (busy, silent) = (Drive(|| Some(Instant::now())), Drive(|| None));
-        let stalled = Err(ShardError::Stalled);
-        assert_eq!(unless_stalled(&busy, STALL, slow()).await, Ok(()));
-        assert_eq!(unless_stalled(&silent, STALL, slow()).await, stalled);
-        let endless = Box::pin(std::future::pending());
-        assert_eq!(unless_stalled(&busy, STALL, endless).await, stalled);
-    }
 
     #[test]
     fn a_drive_that_is_left_out_is_replaced_by_the_next_best() {
