@@ -3,13 +3,16 @@ import { createSocket } from 'node:dgram'
 import { createServer } from 'node:net'
 import { randomInt } from 'node:crypto'
 
+/** Browsers and `fetch` refuse some ports (https://fetch.spec.whatwg.org/#port-blocking). This is the highest of them. */
+const HIGHEST_BLOCKED_PORT = 10_080
+
 /**
  * A port of the loopback address that nobody listens on, for TCP and UDP. No other test process gets it while this one
  * lives. It lies below the range of outgoing connections, so it is still free when a node restarts.
  */
 export async function freePort(): Promise<number> {
   for (;;) {
-    const port = randomInt(10_000, 32_000)
+    const port = randomInt(HIGHEST_BLOCKED_PORT + 1, 32_000)
     if (await reservePort(port)) return port
   }
 }
