@@ -3,11 +3,13 @@
  * whatever else slows the machine down slows all of them. comparison-tables.ts prints the results.
  */
 import { execFileSync } from 'node:child_process'
-import { chmodSync, mkdtempSync, rmSync } from 'node:fs'
+import { chmodSync, mkdtempSync, rmSync, statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { addedFailures } from '../src/main/cli/bench/load.ts'
 import { inTurns } from '../src/main/cli/bench/turns.ts'
+import { NO_NEW_COPIES_BELOW } from '../src/main/placement/full-copies.ts'
+import { bytesOf } from '../src/shared/file-systems.ts'
 import { GIB } from '../src/shared/limits.ts'
 import type { NamedLoad } from './loads.ts'
 import { createBucket, type Measurement } from './measure.ts'
@@ -25,8 +27,12 @@ export const COMPARISON_FLAGS = {
   counts: { type: 'boolean', default: false },
 } as const
 
-/** The shortest round whose figures go into the documentation. */
-export const PUBLISHED_SECONDS = 3
+/** Figures go into the documentation only with at least so many rounds, of at least so many seconds. */
+const PUBLISHED_ROUNDS = 3
+const PUBLISHED_SECONDS = 3
+
+export const isLongEnough = ({ rounds, measureMs }: ComparisonPlan): boolean =>
+  rounds >= PUBLISHED_ROUNDS && measureMs >= PUBLISHED_SECONDS * 1000
 
 export interface ComparisonPlan {
   loads: readonly NamedLoad[]
@@ -53,7 +59,7 @@ export function comparisonPlan(
   }
   return {
     loads: all.filter((load) => parts.some((part) => load.name.includes(part))),
-    rounds: Math.ceil(positive('rounds', 3)),
+    rounds: Math.ceil(positive('rounds', PUBLISHED_ROUNDS)),
     measureMs: positive('seconds', PUBLISHED_SECONDS) * 1000,
     warmUpMs: positive('warm-up', 2) * 1000,
     hasCounts: flags.counts === true,
@@ -104,8 +110,9 @@ export async function compare(
     for (const load of plan.loads) {
       const scenario = scenarioOf(load)
       const { fixture } = scenario
-      if (writtenBytes > MOST_WRITTEN_BYTES && !fixtures.has(fixture?.name ?? '')) await stopAll()
+      if ((writtenBytes > MOST_WRITTEN_BYTES || !hasRoom()) && !fixtures.has(fixture?.name ?? '')) await stopAll()
       if (targets.length === 0) {
+        if (!hasRoom()) throw new Error(`${tmpdir()} is so full that Anvil would store no full copies. Free some space.`)
         await startAll(contenders, targets)
         fixtures.clear()
         writtenBytes = 0
@@ -125,6 +132,12 @@ export async function compare(
     await stopAll()
   }
   return comparisons
+}
+
+/** Whether Anvil goes on storing small objects as full copies during a load. Without them, it is much slower. */
+function hasRoom(): boolean {
+  const { totalBytes, freeBytes } = bytesOf(statfsSync(tmpdir()))
+  return freeBytes > totalBytes * NO_NEW_COPIES_BELOW + 3 * GIB
 }
 
 /** Puts the folders of all servers into one that is removed at exit, so that an interrupted run leaves no gigabytes. */

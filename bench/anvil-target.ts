@@ -7,12 +7,10 @@ import { until } from '../test/support/until.ts'
 import { roundTripsOf } from './counts.ts'
 import { startDistantDatabase } from './distant-database.ts'
 import { cpuSeconds, cpuSecondsOfTree, processesOfTree } from './processes.ts'
-import { slowDrivesOn } from './slow-drive.ts'
+import { checkNoDriveWasGivenUp, slowDrivesOn } from './slow-drive.ts'
 import type { Certificate, Target } from './target.ts'
 
 const START_MS = 120_000
-/** What the log of a node on slow drives must not say: no drive has failed, and no shard is left to repair. */
-const DRIVE_TROUBLE = /^.*(drive failed|drive hangs|members have no shard|continues without a member).*$/m
 
 export interface AnvilSettings {
   /** null: what the node chooses by itself. */
@@ -77,11 +75,11 @@ export async function startAnvil(settings: AnvilSettings, env: Record<string, st
     async stop() {
       const exit = await node.stop()
       const tail = node.logTail()
-      const trouble = DRIVE_TROUBLE.exec(readFileSync(node.logFile, 'utf8'))
+      const log = readFileSync(node.logFile, 'utf8')
       for (const drive of slowDrives) drive.remove()
       await node.dispose()
       await database?.stop()
-      if (trouble !== null && hasSlowDrives === true) throw new Error(`a busy drive was given up: ${trouble[0]}`)
+      if (hasSlowDrives === true) checkNoDriveWasGivenUp(log)
       if (exit.code !== 0) throw new Error(`the node ended with ${exit.code ?? exit.signal}\n${tail}`)
     },
   }

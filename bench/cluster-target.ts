@@ -1,11 +1,13 @@
 /**
  * Six nodes on hosts of their own, with one drive each, and a Postgres that they share. Clients talk to the first node.
  */
+import { readFileSync } from 'node:fs'
 import type { NodeHost, NodeProcess } from '../test/support/node-process.ts'
 import { clusterState, TestCluster } from '../test/support/cluster.ts'
 import { until } from '../test/support/until.ts'
 import { roundTripsOf } from './counts.ts'
 import { cpuSeconds, cpuSecondsOfTree, networkOf, processesOfTree, threadsOf } from './processes.ts'
+import { checkNoDriveWasGivenUp, slowDrivesOn, type SlowDrive } from './slow-drive.ts'
 import type { Certificate, Target } from './target.ts'
 
 const START_MS = 120_000
@@ -15,6 +17,7 @@ export interface ClusterVariant {
   checkout?: string | undefined
   /** With this, the first node serves its clients with TLS. */
   certificate?: Certificate | undefined
+  hasSlowDrives?: boolean
   env?: Record<string, string>
   /** What the first node must say before the load begins. */
   isReady?(first: NodeProcess): Promise<boolean>
@@ -22,7 +25,7 @@ export interface ClusterVariant {
 
 export async function startCluster(
   hosts: readonly NodeHost[],
-  { checkout, certificate, env, isReady }: ClusterVariant,
+  { checkout, certificate, hasSlowDrives = false, env, isReady }: ClusterVariant,
 ): Promise<Target> {
   const freeHosts = [...hosts]
   const cluster = await TestCluster.created({
@@ -39,19 +42,29 @@ export async function startCluster(
       ...env,
     },
   })
+  const slowDrives: SlowDrive[] = []
+  const prepare = async (args: string[], more?: Record<string, string>): Promise<NodeProcess> => {
+    const node = await cluster.prepare(args, more)
+    if (hasSlowDrives) slowDrives.push(...slowDrivesOn(node.drives))
+    return node
+  }
+  const dispose = (): Promise<void> => {
+    for (const drive of slowDrives) drive.remove()
+    return cluster.dispose()
+  }
   try {
     const tls = certificate && { ANVIL_TLS_CERT_FILE: certificate.certFile, ANVIL_TLS_KEY_FILE: certificate.keyFile }
-    const node = await cluster.prepare(['--init-cluster'], tls)
+    const node = await prepare(['--init-cluster'], tls)
     node.env['ANVIL_METRICS_BIND_ADDR'] = node.env['ANVIL_METRICS_BIND_ADDR']!.replace('127.0.0.1', node.host.address)
     node.launch()
     // `untilReady` cannot ask a node that uses TLS.
     await until('the first node runs', () => clusterState(node), { timeoutMs: START_MS, detail: () => node.logTail() })
-    await Promise.all(hosts.slice(1).map(() => cluster.add()))
+    await Promise.all(hosts.slice(1).map(async () => (await prepare([])).start()))
     await cluster.untilWhole(cluster.nodes, START_MS)
     if (isReady !== undefined)
       await until('the cluster is ready', () => isReady(node), { timeoutMs: START_MS, everyMs: 1000 })
   } catch (error) {
-    await cluster.dispose()
+    await dispose()
     throw error
   }
   const { nodes, postgres, first } = cluster
@@ -71,6 +84,11 @@ export async function startCluster(
     }),
     threads: () => nodes.map(({ pid }) => threadsOf(pid)),
     network: () => networkOf(nodes.map(({ pid }) => pid)),
-    stop: () => cluster.dispose(),
+    drives: nodes.flatMap(({ drives }) => drives),
+    async stop() {
+      const logs = nodes.map(({ logFile }) => readFileSync(logFile, 'utf8'))
+      await dispose()
+      if (hasSlowDrives) logs.forEach(checkNoDriveWasGivenUp)
+    },
   }
 }

@@ -10,6 +10,7 @@
  *   --mirror                             instead: what the metadata mirror costs small PUTs, beside a standby of Postgres
  *   --mtu 9000                           packets of another size than 1500 bytes
  *   --link 300                           links of so many Mbit/s, and the loads that fill them
+ *   --slow-drives                        drives of 150 reads and 150 writes a second; writes no table
  *   --counts                             also count the work for each request (needs perf)
  *   --loads 'PUT 64 MiB,GET 4'           only loads whose name contains one of these
  *   --rounds 3 --seconds 3 --warm-up 2   the defaults: turns of each server, and seconds of a turn and of the warm-up
@@ -22,12 +23,12 @@ import { joinHost, limitLink, nodeHost } from '../test/hosts/network.ts'
 import { owner, restartOnHostA } from '../test/hosts/own-network.ts'
 import { missing } from '../test/hosts/requirements.ts'
 import type { NodeHost } from '../test/support/node-process.ts'
-import { compare, COMPARISON_FLAGS, comparisonPlan, peerNames, PUBLISHED_SECONDS, type Contender } from './against.ts'
+import { compare, COMPARISON_FLAGS, comparisonPlan, isLongEnough, peerNames, type Contender } from './against.ts'
 import { certificateFor } from './certificate.ts'
 import { mirrorContenders, mirrorRows } from './cluster-mirror.ts'
 import { startCluster } from './cluster-target.ts'
 import { countRows, CPU_NOTE, detailText, methodOf, summaryRows } from './comparison-tables.ts'
-import { FULL_LINK_LOADS, SIX_HOST_LOADS } from './loads.ts'
+import { FULL_LINK_LOADS, SIX_HOST_LOADS, SLOW_DRIVE_LOADS } from './loads.ts'
 import type { Measurement } from './measure.ts'
 import { MINIO_NOTE, startMinio } from './minio.ts'
 import { installedBinary, startPeer } from './peers.ts'
@@ -45,11 +46,13 @@ const { values: options } = parseArgs({
     mtu: { type: 'string', default: USUAL_MTU },
     link: { type: 'string' },
     tls: { type: 'boolean', default: false },
+    'slow-drives': { type: 'boolean', default: false },
     mirror: { type: 'boolean', default: false },
     threads: { type: 'boolean', default: false },
   },
 })
-const loads = options.link === undefined ? SIX_HOST_LOADS : FULL_LINK_LOADS
+const hasSlowDrives = options['slow-drives']
+const loads = hasSlowDrives ? SLOW_DRIVE_LOADS : options.link === undefined ? SIX_HOST_LOADS : FULL_LINK_LOADS
 const plan = comparisonPlan(loads, options.mirror ? { ...MIRROR_PLAN, ...options } : options)
 const peers = peerNames(options.against)
 
@@ -88,7 +91,7 @@ async function measureHere(networkOwner: number): Promise<void> {
     ...(options.mtu === USUAL_MTU ? [] : [`MTU ${options.mtu}`]),
     ...(options.link === undefined ? [] : [`${options.link} Mbit/s`]),
   ]
-  const hasGoals = !options.tls && options.mtu === USUAL_MTU && peers.includes('minio')
+  const hasGoals = !options.tls && !hasSlowDrives && options.mtu === USUAL_MTU && peers.includes('minio')
   const rows = options.mirror ? mirrorRows(comparisons[0]!) : summaryRows(comparisons, contenders, hasGoals)
   if (plan.hasCounts) process.stdout.write(`${aligned(countRows(comparisons))}\n\n`)
   process.stdout.write(`${aligned(rows)}
@@ -96,8 +99,8 @@ async function measureHere(networkOwner: number): Promise<void> {
 MTU ${options.mtu}. ${methodOf(plan)} ${CPU_NOTE}
 sent: bytes between the hosts for each byte of a body. dropped: datagrams that found a receive buffer full, for each gigabyte.
 `)
-  const isWholeTable = plan.loads.length === loads.length && plan.measureMs >= PUBLISHED_SECONDS * 1000
-  if (isWholeTable && peers.join() === 'minio' && options.old === undefined) {
+  const isWholeTable = plan.loads.length === loads.length && isLongEnough(plan)
+  if (isWholeTable && !hasSlowDrives && peers.join() === 'minio' && options.old === undefined) {
     const published = summaryRows(comparisons, contenders, false)
     writeTable(['six hosts', ...variant].join(', '), `${MINIO_NOTE}. ${methodOf(plan)}`, host, published)
   }
@@ -109,14 +112,14 @@ function contendersOn(hosts: readonly NodeHost[], certificate: Certificate | und
   const anvil = (name: string, checkout?: string): Contender => ({
     name,
     isPeer: false,
-    start: () => startCluster(hosts, { checkout, certificate }),
+    start: () => startCluster(hosts, { checkout, certificate, hasSlowDrives }),
   })
   return [
     anvil('Anvil'),
     ...(options.old === undefined ? [] : [anvil('old', options.old)]),
     ...peers.map((name) =>
       name === 'minio'
-        ? { name, isPeer: true, start: () => startMinio(hosts, certificate) }
+        ? { name, isPeer: true, start: () => startMinio(hosts, certificate, hasSlowDrives) }
         : { name, isPeer: false, start: () => startPeer(name, hosts[0]) },
     ),
   ]

@@ -31,7 +31,7 @@ import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { failuresOf, hasFailures, sizeName, throughput } from '../src/main/cli/bench/load.ts'
 import { LOOPBACK } from '../test/support/node-process.ts'
-import { compare, COMPARISON_FLAGS, comparisonPlan, peerNames, PUBLISHED_SECONDS, type Contender } from './against.ts'
+import { compare, COMPARISON_FLAGS, comparisonPlan, isLongEnough, peerNames, type Contender } from './against.ts'
 import { startAnvil } from './anvil-target.ts'
 import { casesOf, FULL, QUICK, type Plan } from './cases.ts'
 import { certificateFor } from './certificate.ts'
@@ -220,7 +220,7 @@ async function runAgainst(): Promise<Measurement[]> {
   if (chosen.hasCounts) process.stdout.write(`\n${aligned(countRows(comparisons))}\n`)
   const isWholeTable =
     chosen.loads.length === setup.loads.length &&
-    chosen.measureMs >= PUBLISHED_SECONDS * 1000 &&
+    isLongEnough(chosen) &&
     drives === 6 &&
     options.old === undefined &&
     peers.toSorted().join() === setup.peers

@@ -14,10 +14,15 @@ const SLOW_DRIVE_BYTES = 4 * GIB
 
 const run = (program: string, ...args: string[]): string => execFileSync(program, args, { encoding: 'utf8' }).trim()
 
+/** What the log of a node on slow drives must not say: no drive has failed, and no shard is left to repair. */
+const DRIVE_TROUBLE = /^.*(drive failed|drive hangs|members have no shard|continues without a member).*$/m
+
+const mounted = new Set<SlowDrive>()
+process.prependListener('exit', () => mounted.forEach((drive) => drive.remove()))
+
 export class SlowDrive {
   readonly #folder: string
   readonly #device: string
-  readonly #remove = (): void => this.remove()
 
   constructor(folder: string, bytes: number) {
     this.#folder = folder
@@ -30,7 +35,7 @@ export class SlowDrive {
     mkdirSync(folder, { recursive: true })
     run('mount', this.#device, folder)
     rmdirSync(join(folder, 'lost+found'))
-    process.prependListener('exit', this.#remove)
+    mounted.add(this)
   }
 
   /** @param most bytes (`bps`) or operations (`iops`) a second, for reads and for writes each; 0 for no limit */
@@ -45,7 +50,7 @@ export class SlowDrive {
   }
 
   remove(): void {
-    process.off('exit', this.#remove)
+    mounted.delete(this)
     this.limit('bps', 0)
     this.limit('iops', 0)
     run('umount', '--lazy', this.#folder)
@@ -60,3 +65,9 @@ export const slowDrivesOn = (folders: readonly string[]): SlowDrive[] =>
     drive.limit('iops', SLOW_DRIVE_IOPS)
     return drive
   })
+
+/** @throws Error if the log of a node says that it took a drive for failed, or left a shard to repair */
+export function checkNoDriveWasGivenUp(log: string): void {
+  const trouble = DRIVE_TROUBLE.exec(log)
+  if (trouble !== null) throw new Error(`a busy drive was given up: ${trouble[0]}`)
+}

@@ -89,8 +89,8 @@ pub trait ShardTarget: Send + Sync {
     /// read the data.
     fn has(&self, shards: Vec<ShardKey>) -> Operation<Vec<bool>>;
 
-    /// The last time at which the drive is known to have worked, for anybody. It tells a busy drive from one that hangs.
-    /// `None` if that is unknown, as for a drive of another node.
+    /// The last time at which the drive is known to have worked, for any write. It tells a busy drive from one that hangs.
+    /// `None` if that is unknown.
     fn last_progress(&self) -> Option<Instant> {
         None
     }

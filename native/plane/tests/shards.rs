@@ -105,6 +105,25 @@ fn blocks_come_back_whole_and_in_part() {
 }
 
 #[test]
+fn a_drive_makes_progress_with_each_shard_that_it_stores() {
+    let pair = Pair::new();
+    let progress = |number| pair.target(number).last_progress();
+    let mut sink = pair.begin(1);
+    pair.run(sink.append(block(0))).expect("written");
+    assert_eq!(progress(0), None, "nothing is durable yet");
+    pair.run(sink.seal()).expect("sealed");
+    assert!(until(|| progress(0).is_some()));
+    let sealed = progress(0);
+    let put = || pair.run(pair.target(0).put(key(2, 0), GENERATION, block(1)));
+    pair.drive(0).fail(Some(ShardError::Full));
+    assert_eq!((put(), progress(0)), (Err(ShardError::Full), sealed));
+    pair.drive(0).fail(None);
+    put().expect("written");
+    assert!(progress(0) > sealed);
+    assert_eq!(progress(1), None, "another drive of the same node");
+}
+
+#[test]
 fn errors_of_the_drive_arrive_as_they_are() {
     let pair = Pair::new();
     let target = pair.target(0);

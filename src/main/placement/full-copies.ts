@@ -7,7 +7,7 @@ import { GIB } from '../../shared/limits.ts'
 import { zoneOf, type PlacementDrive } from './failure-domains.ts'
 
 /** A drive with less than this fraction free gets no new full copies. */
-const NO_NEW_COPIES_BELOW = 0.2
+export const NO_NEW_COPIES_BELOW = 0.2
 /**
  * Drives smaller than this get no full copies. Full copies must be re-encoded when a drive gets full, and that needs
  * free space. A drive manages its space in segments of 64 MiB, and a small drive would have too few of them left.

@@ -1,19 +1,26 @@
-//! Chooses the drives that hold copies of Postgres's write-ahead log (WAL), and writes to them. A drive that fails or is
-//! slow is replaced by another one, so it delays a Postgres commit by at most a second.
+//! Chooses the drives that hold copies of Postgres's write-ahead log (WAL), and writes to them. A drive that fails or
+//! hangs is replaced by another one. So is one that is often slower than the others, because all commits wait for it.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anvil_store::Block;
 use bytes::Bytes;
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 
-use super::WalReceiver;
 use super::records::{WalPosition, key};
 use crate::id::{Id128, hex};
-use crate::target::ShardError;
+use crate::target::{ShardError, ShardResult, ShardTarget};
+use crate::write::stalled_since;
 
 /// A drive that failed is not used again for this long.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
+
+/// A busy drive may be late this often within [`LATE_PERIOD`] while another drive is in time. After that, commits do not
+/// wait for it longer than for a drive that hangs.
+const MAX_LATE_WRITES: usize = 3;
+const LATE_PERIOD: Duration = Duration::from_secs(60);
 
 /// A drive that holds a copy of Postgres's write-ahead log (WAL).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,6 +40,8 @@ pub struct Copies {
     /// Whether WAL that no drive takes is confirmed all the same.
     pub confirms_unstored: bool,
     excluded: Vec<(Id128, Instant)>,
+    /// The late writes of the last [`LATE_PERIOD`].
+    late: Vec<(Id128, Instant)>,
 }
 
 impl Copies {
@@ -62,16 +71,34 @@ impl Copies {
         self.active.retain(|copy| copy.drive != drive);
         self.excluded.push((drive, Instant::now()));
     }
+
+    fn may_be_late(&mut self, drive: Id128) -> bool {
+        self.late.retain(|(_, at)| at.elapsed() < LATE_PERIOD);
+        self.late.iter().filter(|(late, _)| *late == drive).count() < MAX_LATE_WRITES
+    }
+}
+
+/// Whether a write ended within the time after which a drive without progress counts as stalled.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Pace {
+    InTime,
+    Late,
 }
 
 /// Writes a piece of the WAL durably to every drive that holds a copy. A drive that fails is replaced by another one.
 /// Returns false if no drive could take the bytes.
-pub async fn write(wal: &WalReceiver, at: WalPosition, data: Bytes) -> bool {
+pub async fn write(
+    copies: &Mutex<Copies>,
+    target_of: impl Fn(&Id128) -> Option<Arc<dyn ShardTarget>>,
+    stall: Duration,
+    at: WalPosition,
+    data: Bytes,
+) -> bool {
     let block = Block::new(data);
     let mut holders: Vec<Id128> = Vec::new();
     loop {
         let missing: Vec<Id128> = {
-            let mut copies = wal.copies.lock();
+            let mut copies = copies.lock();
             copies.fill(at.position);
             let drives = copies.active.iter().map(|copy| copy.drive);
             drives.filter(|drive| !holders.contains(drive)).collect()
@@ -79,13 +106,23 @@ pub async fn write(wal: &WalReceiver, at: WalPosition, data: Bytes) -> bool {
         if missing.is_empty() {
             return !holders.is_empty();
         }
-        let written = join_all(missing.iter().map(|drive| put(wal, *drive, at, &block))).await;
+        let writes = missing.iter().map(|drive| {
+            let may_be_late = copies.lock().may_be_late(*drive);
+            put(target_of(drive), at, block.clone(), stall, may_be_late)
+        });
+        let written = join_all(writes).await;
+        // If all drives are late, the host is busy, and other drives would be no faster.
+        let is_any_in_time = written.contains(&Ok(Pace::InTime));
+        let mut copies = copies.lock();
         for (drive, result) in missing.into_iter().zip(written) {
+            if is_any_in_time && matches!(result, Ok(Pace::Late) | Err(ShardError::Stalled)) {
+                copies.late.push((drive, Instant::now()));
+            }
             match result {
-                Ok(()) => holders.push(drive),
+                Ok(_) => holders.push(drive),
                 Err(error) => {
-                    tracing::warn!(drive = hex(&drive), %error, "a drive failed and no longer holds a copy of the metadata's log");
-                    wal.copies.lock().exclude(drive);
+                    tracing::warn!(drive = hex(&drive), %error, "a drive failed or is too slow, and no longer holds a copy of the metadata's log");
+                    copies.exclude(drive);
                 }
             }
         }
@@ -93,25 +130,118 @@ pub async fn write(wal: &WalReceiver, at: WalPosition, data: Bytes) -> bool {
 }
 
 async fn put(
-    wal: &WalReceiver,
-    drive: Id128,
+    target: Option<Arc<dyn ShardTarget>>,
     at: WalPosition,
-    block: &Block,
-) -> Result<(), ShardError> {
-    let target = wal
-        .context
-        .registry
-        .local_target(&drive)
-        .ok_or(ShardError::Closed)?;
-    let writing = target.put(key(at), 0, block.clone());
-    tokio::time::timeout(wal.context.limits.stall, writing)
-        .await
-        .unwrap_or(Err(ShardError::Stalled))
+    block: Block,
+    stall: Duration,
+    may_be_late: bool,
+) -> ShardResult<Pace> {
+    let target = target.ok_or(ShardError::Closed)?;
+    let mut writing = target.put(key(at), 0, block);
+    let started = Instant::now();
+    let (mut deadline, mut pace) = (started + stall, Pace::InTime);
+    loop {
+        if let Ok(written) = tokio::time::timeout_at(deadline.into(), &mut writing).await {
+            return written.map(|()| pace);
+        }
+        deadline = stalled_since(Some(&*target), started, stall) + stall;
+        if !may_be_late || deadline <= Instant::now() {
+            return Err(ShardError::Stalled);
+        }
+        pace = Pace::Late;
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::target::{Operation, ShardKey, ShardSink};
+
+    const STALL: Duration = Duration::from_millis(100);
+
+    #[derive(Clone, Copy, PartialEq)]
+    enum Drive {
+        Fast,
+        /// Works on other writes meanwhile.
+        Busy,
+        Hung,
+        /// Works on other writes, and never ends this one.
+        Starving,
+    }
+
+    impl ShardTarget for Drive {
+        fn put(&self, _: ShardKey, _: u64, _: Block) -> Operation<()> {
+            let drive = *self;
+            Box::pin(async move {
+                match drive {
+                    Drive::Fast => {}
+                    Drive::Busy => tokio::time::sleep(STALL * 3).await,
+                    Drive::Hung | Drive::Starving => std::future::pending().await,
+                }
+                Ok(())
+            })
+        }
+        fn last_progress(&self) -> Option<Instant> {
+            (*self != Drive::Hung).then(Instant::now)
+        }
+        fn begin(
+            &self,
+            _: ShardKey,
+            _: u64,
+            _: Option<u32>,
+            _: usize,
+        ) -> ShardResult<Box<dyn ShardSink>> {
+            unreachable!()
+        }
+        fn read(&self, _: ShardKey, _: u64, _: u32, _: u32, _: u32) -> Operation<Bytes> {
+            unreachable!()
+        }
+        fn delete(&self, _: Vec<(ShardKey, u64)>) -> Operation<()> {
+            unreachable!()
+        }
+        fn has(&self, _: Vec<ShardKey>) -> Operation<Vec<bool>> {
+            unreachable!()
+        }
+    }
+
+    /// Writes two copies `count` times, and returns the numbers of the drives that hold them in the end.
+    async fn holders_after(count: usize, drives: [Drive; 3]) -> Vec<u8> {
+        let copies = Mutex::new(Copies {
+            wanted: 2,
+            candidates: vec![[0; 16], [1; 16], [2; 16]],
+            ..Copies::default()
+        });
+        let target_of = |id: &Id128| Some(Arc::new(drives[id[0] as usize]) as Arc<dyn ShardTarget>);
+        let at = WalPosition {
+            log: 1,
+            timeline: 1,
+            position: 0,
+        };
+        for _ in 0..count {
+            assert!(write(&copies, target_of, STALL, at, Bytes::from_static(b"log")).await);
+        }
+        let active = copies.into_inner().active;
+        active.iter().map(|copy| copy.drive[0]).collect()
+    }
+
+    #[tokio::test]
+    async fn a_busy_drive_keeps_its_copy_unless_it_is_often_the_slow_one() {
+        use Drive::{Busy, Fast};
+        let often = MAX_LATE_WRITES + 3;
+        assert_eq!(
+            holders_after(MAX_LATE_WRITES, [Busy, Fast, Fast]).await,
+            [0, 1]
+        );
+        assert_eq!(holders_after(often, [Busy, Fast, Fast]).await, [1, 2]);
+        assert_eq!(holders_after(often, [Busy, Busy, Busy]).await, [0, 1]);
+    }
+
+    #[tokio::test]
+    async fn a_write_that_never_ends_costs_the_drive_its_copy() {
+        use Drive::{Fast, Hung, Starving};
+        assert_eq!(holders_after(1, [Hung, Fast, Fast]).await, [1, 2]);
+        assert_eq!(holders_after(1, [Starving, Fast, Fast]).await, [1, 2]);
+    }
 
     #[test]
     fn a_drive_that_is_left_out_is_replaced_by_the_next_best() {

@@ -281,7 +281,9 @@ impl WalReceiver {
     }
 
     async fn store(&self, record: StoredWal, data: Bytes) -> Result<()> {
-        let is_stored = copies::write(self, record.at, data).await;
+        let target_of = |drive: &Id128| self.context.registry.local_target(drive);
+        let stall = self.context.limits.stall;
+        let is_stored = copies::write(&self.copies, target_of, stall, record.at, data).await;
         if !is_stored && !self.copies.lock().confirms_unstored {
             return Err(Error::internal("no drive of this node takes the log"));
         }

@@ -13,9 +13,9 @@ use futures_util::stream::FuturesUnordered;
 use tokio::sync::{mpsc, watch};
 
 pub(crate) use member::{Member, Message};
+pub(crate) use quorum::stalled_since;
 pub(crate) use stripe::{Lease, Stripe, StripePool};
 
-use self::quorum::stalled_since;
 use crate::context::Context;
 use crate::error::{Error, Kind, Result};
 use crate::id::{Id128, hex};

@@ -1,9 +1,11 @@
 //! A peer and its connection. The connection is opened when the peer becomes known, and again with back-off when it is lost.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
+use anvil_engine::id::Id128;
 use anvil_engine::target::{ShardError, ShardResult};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -33,6 +35,8 @@ pub(crate) struct Peer {
     changed: Notify,
     reach: watch::Sender<LinkState>,
     pub(super) counters: Counters,
+    /// For each of the peer's drives, when it last answered that a shard is durable.
+    pub(super) last_durable: Mutex<HashMap<Id128, Instant>>,
     listener: Listener,
     connector: Mutex<Option<JoinHandle<()>>>,
 }
@@ -65,6 +69,7 @@ impl Peer {
             changed: Notify::new(),
             reach: watch::Sender::new(LinkState::Connecting),
             counters: Counters::default(),
+            last_durable: Mutex::default(),
             listener,
             connector: Mutex::new(None),
         });
@@ -156,6 +161,10 @@ impl Peer {
             self.counters.failure();
         }
         result
+    }
+
+    pub(super) fn note_durable(&self, drive: Id128) {
+        self.last_durable.lock().insert(drive, Instant::now());
     }
 
     pub(crate) fn stats(&self) -> PeerStats {

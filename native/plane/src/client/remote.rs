@@ -1,6 +1,7 @@
 //! A drive of another node as a [`ShardTarget`].
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use anvil_engine::RequestId;
 use anvil_engine::id::Id128;
@@ -71,6 +72,7 @@ impl ShardTarget for RemoteDrive {
                 }
             })
             .await
+            .inspect(|()| peer.note_durable(drive))
         })
     }
 
@@ -111,6 +113,11 @@ impl ShardTarget for RemoteDrive {
             peer.request(async |link| link.has(drive, shards).await)
                 .await
         })
+    }
+
+    /// Only durable shards count. A drive whose flushes hang still answers reads, and still takes blocks.
+    fn last_progress(&self) -> Option<Instant> {
+        self.peer.last_durable.lock().get(&self.drive).copied()
     }
 
     fn for_request(&self, request: &RequestId) -> Option<Arc<dyn ShardTarget>> {

@@ -103,7 +103,7 @@ async fn run(
     if ended.is_err() {
         let _ = send.reset(code::ABORTED);
     }
-    ended.map(|_| ())
+    ended.map(|_| peer.note_durable(shard.drive))
 }
 
 /// The callers whose blocks were sent but not yet acknowledged, oldest first. Each entry holds the block's share of the
