@@ -5,12 +5,15 @@
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmdirSync, truncateSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { GIB } from '../src/shared/limits.ts'
+import { GIB, KIB } from '../src/shared/limits.ts'
 import { deviceCounts, type DeviceCounts } from './counts.ts'
 
 /** What a spinning disk does in a second, of reads and of writes each. */
 export const SLOW_DRIVE_IOPS = 150
-const SLOW_DRIVE_BYTES = 4 * GIB
+/** Large enough for full copies. The image is sparse. */
+const SLOW_DRIVE_BYTES = 20 * GIB
+/** Formatting writes every inode. */
+const MAX_INODES = 2 ** 18
 
 const run = (program: string, ...args: string[]): string => execFileSync(program, args, { encoding: 'utf8' }).trim()
 
@@ -30,8 +33,9 @@ export class SlowDrive {
     writeFileSync(image, '')
     truncateSync(image, bytes)
     this.#device = run('losetup', '--find', '--show', image)
+    const inodes = String(Math.min(MAX_INODES, Math.ceil(bytes / (16 * KIB))))
     // The kernel would otherwise go on formatting in the background, within the drive's limit.
-    run('mkfs.ext4', '-q', '-E', 'lazy_itable_init=0,lazy_journal_init=0', this.#device)
+    run('mkfs.ext4', '-q', '-N', inodes, '-E', 'lazy_itable_init=0,lazy_journal_init=0', this.#device)
     mkdirSync(folder, { recursive: true })
     run('mount', this.#device, folder)
     rmdirSync(join(folder, 'lost+found'))
