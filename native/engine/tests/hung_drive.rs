@@ -4,6 +4,7 @@ mod support;
 
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use anvil_engine::{Engine, Kind, Limits, ReadOptions, UploadOptions};
@@ -146,12 +147,13 @@ fn a_disk_that_hangs_while_it_is_opened_is_asked_once() {
     });
 }
 
-/// The drive's commit thread prepares a segment with many slow writes, and the shards wait behind them.
+/// The drive's commit thread prepares a segment with many slow calls, and the shards wait behind them.
 #[test]
 fn a_drive_that_is_only_busy_gets_its_shards() {
     for bytes in [90_000, 1_500_000] {
         let base = tempfile::tempdir().unwrap();
         let engine = engine(24 << 20, Limits::default());
+        let commit_writes = Arc::new(AtomicUsize::new(0));
         engine.handle().block_on(async {
             for index in 0..6 {
                 let options = OpenOptions {
@@ -162,9 +164,13 @@ fn a_drive_that_is_only_busy_gets_its_shards() {
                 let created = engine.drives.create(path, DEPLOYMENT, drive_id(index));
                 created.await.unwrap();
                 if index == HUNG {
-                    options.calls.faults.inject(|call, path| {
-                        if call == "write" && path.contains("/s-") {
-                            std::thread::sleep(Duration::from_millis(80));
+                    let commit_writes = commit_writes.clone();
+                    options.calls.faults.inject(move |call, path| {
+                        if path.contains("/s-") {
+                            std::thread::sleep(Duration::from_millis(200));
+                        }
+                        if call == "write" && std::thread::current().name() == Some("anvil-log") {
+                            commit_writes.fetch_add(1, Relaxed);
                         }
                         Ok(())
                     });
@@ -176,6 +182,11 @@ fn a_drive_that_is_only_busy_gets_its_shards() {
             options.content_length = Some(bytes as u64);
             let put = support::put(&engine, options, &body(bytes, 1), 100_000).await;
             assert_eq!(put.unwrap().missing, [0usize; 0], "{bytes} bytes");
+            let writes = commit_writes.load(Relaxed);
+            assert!(
+                (1..10).contains(&writes),
+                "{writes} writes; the zeros of a whole segment take 32"
+            );
         });
     }
 }

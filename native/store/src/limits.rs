@@ -62,6 +62,9 @@ pub const MAX_MARK_VALUE_BYTES: usize = 16 * 1024;
 /// of 1 MiB are a third faster (zeroing included), but batches of 64 KiB take twice as long.
 pub const ZEROED_BELOW_BYTES: u64 = 256 * 1024;
 
+/// A commit that finds no prepared segment fills its own with zeros for at most this long. All writes wait meanwhile.
+pub const COMMIT_ZEROING_MS: u64 = 250;
+
 /// Most bytes of one group commit. The rest waits for the next.
 pub const MAX_BATCH_BYTES: usize = 16 * 1024 * 1024;
 

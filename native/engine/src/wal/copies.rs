@@ -1,5 +1,5 @@
 //! Chooses the drives that hold copies of Postgres's write-ahead log (WAL), and writes to them. A drive that fails or
-//! hangs is replaced by another one. So is one that is often slower than the others, because all commits wait for it.
+//! hangs is replaced by another one. So is one that is often slow, because all commits wait for it.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -8,17 +8,20 @@ use anvil_store::Block;
 use bytes::Bytes;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
+use tokio::time::{timeout, timeout_at};
 
 use super::records::{WalPosition, key};
 use crate::id::{Id128, hex};
 use crate::target::{ShardError, ShardResult, ShardTarget};
-use crate::write::stalled_since;
 
 /// A drive that failed is not used again for this long.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 
-/// A busy drive may be late this often within [`LATE_PERIOD`] while another drive is in time. After that, commits do not
-/// wait for it longer than for a drive that hangs.
+/// A write is late if it takes longer than the time after which a drive without progress counts as stalled. A busy drive
+/// gets this many times as long. With the time for a replacement, that must stay below the 5 s for which a node waits for a
+/// commit, and the 6 s for which Postgres waits for the receiver.
+const LATE_STALLS: u32 = 2;
+/// A drive may be late this often within [`LATE_PERIOD`], unless all others are late too.
 const MAX_LATE_WRITES: usize = 3;
 const LATE_PERIOD: Duration = Duration::from_secs(60);
 
@@ -72,13 +75,18 @@ impl Copies {
         self.excluded.push((drive, Instant::now()));
     }
 
-    fn may_be_late(&mut self, drive: Id128) -> bool {
+    /// A drive that was late too often, and must now be in time to keep its copy. Only one at a time, because its
+    /// replacement may be no faster.
+    fn on_probation(&mut self) -> Option<Id128> {
         self.late.retain(|(_, at)| at.elapsed() < LATE_PERIOD);
-        self.late.iter().filter(|(late, _)| *late == drive).count() < MAX_LATE_WRITES
+        let late_writes =
+            |drive: &Id128| self.late.iter().filter(|(late, _)| late == drive).count();
+        let mut drives = self.active.iter().map(|copy| copy.drive);
+        let often_late = drives.find(|drive| late_writes(drive) >= MAX_LATE_WRITES);
+        often_late.filter(|_| self.candidates.iter().any(|other| late_writes(other) == 0))
     }
 }
 
-/// Whether a write ended within the time after which a drive without progress counts as stalled.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Pace {
     InTime,
@@ -96,6 +104,7 @@ pub async fn write(
 ) -> bool {
     let block = Block::new(data);
     let mut holders: Vec<Id128> = Vec::new();
+    let started = Instant::now();
     loop {
         let missing: Vec<Id128> = {
             let mut copies = copies.lock();
@@ -106,16 +115,16 @@ pub async fn write(
         if missing.is_empty() {
             return !holders.is_empty();
         }
+        let on_probation = copies.lock().on_probation();
+        let has_time = started.elapsed() < stall * LATE_STALLS;
         let writes = missing.iter().map(|drive| {
-            let may_be_late = copies.lock().may_be_late(*drive);
+            let may_be_late = has_time && on_probation != Some(*drive);
             put(target_of(drive), at, block.clone(), stall, may_be_late)
         });
         let written = join_all(writes).await;
-        // If all drives are late, the host is busy, and other drives would be no faster.
-        let is_any_in_time = written.contains(&Ok(Pace::InTime));
         let mut copies = copies.lock();
         for (drive, result) in missing.into_iter().zip(written) {
-            if is_any_in_time && matches!(result, Ok(Pace::Late) | Err(ShardError::Stalled)) {
+            if matches!(result, Ok(Pace::Late) | Err(ShardError::Stalled)) {
                 copies.late.push((drive, Instant::now()));
             }
             match result {
@@ -138,51 +147,59 @@ async fn put(
 ) -> ShardResult<Pace> {
     let target = target.ok_or(ShardError::Closed)?;
     let mut writing = target.put(key(at), 0, block);
-    let started = Instant::now();
-    let (mut deadline, mut pace) = (started + stall, Pace::InTime);
+    if let Ok(written) = timeout(stall, &mut writing).await {
+        return written.map(|()| Pace::InTime);
+    }
+    let latest = Instant::now() + stall * (LATE_STALLS - 1);
     loop {
-        if let Ok(written) = tokio::time::timeout_at(deadline.into(), &mut writing).await {
-            return written.map(|()| pace);
+        let deadline = target.last_progress().map(|at| latest.min(at + stall));
+        let deadline = deadline.filter(|deadline| may_be_late && *deadline > Instant::now());
+        let deadline = deadline.ok_or(ShardError::Stalled)?;
+        if let Ok(written) = timeout_at(deadline.into(), &mut writing).await {
+            return written.map(|()| Pace::Late);
         }
-        deadline = stalled_since(Some(&*target), started, stall) + stall;
-        if !may_be_late || deadline <= Instant::now() {
-            return Err(ShardError::Stalled);
-        }
-        pace = Pace::Late;
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use tokio::sync::Notify;
+
     use super::*;
     use crate::target::{Operation, ShardKey, ShardSink};
 
-    const STALL: Duration = Duration::from_millis(100);
+    const STALL: Duration = Duration::from_millis(200);
 
     #[derive(Clone, Copy, PartialEq)]
     enum Drive {
         Fast,
-        /// Works on other writes meanwhile.
+        /// Works on other writes, and ends this one once it was asked for its progress.
         Busy,
         Hung,
         /// Works on other writes, and never ends this one.
         Starving,
     }
 
-    impl ShardTarget for Drive {
+    struct Target {
+        drive: Drive,
+        asked: Arc<Notify>,
+    }
+
+    impl ShardTarget for Target {
         fn put(&self, _: ShardKey, _: u64, _: Block) -> Operation<()> {
-            let drive = *self;
+            let (drive, asked) = (self.drive, self.asked.clone());
             Box::pin(async move {
                 match drive {
                     Drive::Fast => {}
-                    Drive::Busy => tokio::time::sleep(STALL * 3).await,
+                    Drive::Busy => asked.notified().await,
                     Drive::Hung | Drive::Starving => std::future::pending().await,
                 }
                 Ok(())
             })
         }
         fn last_progress(&self) -> Option<Instant> {
-            (*self != Drive::Hung).then(Instant::now)
+            self.asked.notify_one();
+            (self.drive != Drive::Hung).then(|| Instant::now() + LATE_PERIOD)
         }
         fn begin(
             &self,
@@ -211,7 +228,10 @@ mod tests {
             candidates: vec![[0; 16], [1; 16], [2; 16]],
             ..Copies::default()
         });
-        let target_of = |id: &Id128| Some(Arc::new(drives[id[0] as usize]) as Arc<dyn ShardTarget>);
+        let target_of = |id: &Id128| {
+            let (drive, asked) = (drives[id[0] as usize], Arc::default());
+            Some(Arc::new(Target { drive, asked }) as Arc<dyn ShardTarget>)
+        };
         let at = WalPosition {
             log: 1,
             timeline: 1,
@@ -225,7 +245,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_busy_drive_keeps_its_copy_unless_it_is_often_the_slow_one() {
+    async fn a_busy_drive_keeps_its_copy_unless_it_is_often_late() {
         use Drive::{Busy, Fast};
         let often = MAX_LATE_WRITES + 3;
         assert_eq!(
@@ -233,7 +253,8 @@ mod tests {
             [0, 1]
         );
         assert_eq!(holders_after(often, [Busy, Fast, Fast]).await, [1, 2]);
-        assert_eq!(holders_after(often, [Busy, Busy, Busy]).await, [0, 1]);
+        assert_eq!(holders_after(often, [Busy, Busy, Fast]).await, [2]);
+        assert!(holders_after(often, [Busy, Busy, Busy]).await.contains(&1));
     }
 
     #[tokio::test]

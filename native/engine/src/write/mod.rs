@@ -13,7 +13,6 @@ use futures_util::stream::FuturesUnordered;
 use tokio::sync::{mpsc, watch};
 
 pub(crate) use member::{Member, Message};
-pub(crate) use quorum::stalled_since;
 pub(crate) use stripe::{Lease, Stripe, StripePool};
 
 use crate::context::Context;
@@ -23,7 +22,7 @@ use crate::registry::Pg;
 use crate::request::RequestId;
 use crate::target::{Block, ShardError, ShardKey, ShardTarget};
 use member::{Progress, Verdict, VerdictReceiver, exclude_stalled, remove, remove_if_failed};
-use quorum::{Outcome, Thresholds, await_members};
+use quorum::{Outcome, Thresholds, await_members, stalled_since};
 
 /// Writes one blob. Dropping it before [`BlobWriter::durable`] has succeeded aborts the blob. Then what was written is
 /// removed in the background, depending on [`OnFailure`].

@@ -18,7 +18,7 @@ const BUSY_STALLS: u32 = 10;
 
 /// The time from which a drive's stall is counted, for a write that itself last made progress at `own`. The write may be
 /// queued behind other work, so the drive's progress with that work counts too, for up to [`BUSY_STALLS`] times `stall`.
-pub(crate) fn stalled_since(
+pub(super) fn stalled_since(
     target: Option<&dyn ShardTarget>,
     own: Instant,
     stall: Duration,

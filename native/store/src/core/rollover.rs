@@ -12,7 +12,7 @@ use crate::disk::{File, is_no_space};
 use crate::format::checksum::SegmentUse;
 use crate::format::segment::{SHARED_START, SegmentHeader, SegmentKind};
 use crate::index::SharedSegment;
-use crate::limits::{CACHED_BYTES_PER_SECOND, PAGE_BYTES, ZEROED_BELOW_BYTES};
+use crate::limits::{CACHED_BYTES_PER_SECOND, COMMIT_ZEROING_MS, PAGE_BYTES, ZEROED_BELOW_BYTES};
 use crate::types::{Result, ShardKey, StoreError};
 
 /// The state that commits need to write to the log.
@@ -92,11 +92,11 @@ impl Core {
         }
         // Prepare the file without the log's lock, because filling it with zeros takes long. If a commit needs a new segment
         // meanwhile, it creates its own, and this one goes to the list of free segments.
-        let ((slot, known), zeroed) = {
+        let ((slot, known), zeroing_ms) = {
             let mut log = self.log.lock();
-            (self.take_slot(&mut log), self.wants_zeros(&log))
+            (self.take_slot(&mut log), self.zeroing_ms(&log, u64::MAX))
         };
-        match self.format_segment(slot, known, zeroed) {
+        match self.format_segment(slot, known, zeroing_ms) {
             Ok(spare) => {
                 let mut log = self.log.lock();
                 let newest = log.active.as_ref().map_or(0, |active| active.place.epoch);
@@ -129,8 +129,8 @@ impl Core {
             Some(spare) => spare,
             None => {
                 let (slot, known) = self.take_slot(log);
-                let zeroed = self.wants_zeros(log);
-                self.format_segment(slot, known, zeroed)
+                let zeroing_ms = self.zeroing_ms(log, COMMIT_ZEROING_MS);
+                self.format_segment(slot, known, zeroing_ms)
                     .inspect_err(|_| log.free.extend(known.then_some(slot)))?
             }
         };
@@ -158,18 +158,23 @@ impl Core {
         (log.next_slot - 1, false)
     }
 
-    /// Whether to fill a new file with zeros. With small batches an fdatasync then takes half the time. With large batches
-    /// zeroing costs more than it saves.
-    fn wants_zeros(&self, log: &Log) -> bool {
-        log.mean_batch_bytes < ZEROED_BELOW_BYTES.min(self.options.segment_bytes / 16)
+    /// How long to fill a new file with zeros: `most_ms`, or not at all. With small batches an fdatasync then takes half the
+    /// time. With large batches zeroing costs more than it saves.
+    fn zeroing_ms(&self, log: &Log, most_ms: u64) -> u64 {
+        let small_bytes = ZEROED_BELOW_BYTES.min(self.options.segment_bytes / 16);
+        if log.mean_batch_bytes < small_bytes {
+            most_ms
+        } else {
+            0
+        }
     }
 
     /// Prepares a file as a new segment of the log, by durably writing a header with a new id (epoch). `known` is true if
-    /// the file already exists. Otherwise it is first created, its space is allocated, and it is filled with zeros if
-    /// `zeroed` is true.
-    fn format_segment(&self, slot: u64, known: bool, zeroed: bool) -> Result<Active> {
+    /// the file already exists. Otherwise it is first created, its space is allocated, and it is filled with zeros for up
+    /// to `zeroing_ms`.
+    fn format_segment(&self, slot: u64, known: bool, zeroing_ms: u64) -> Result<Active> {
         let id = FileId::Shared(slot);
-        let made = self.try_format_segment(id, known, zeroed);
+        let made = self.try_format_segment(id, known, zeroing_ms);
         made.map(|(place, file)| Active {
             place,
             slot,
@@ -191,7 +196,7 @@ impl Core {
         &self,
         id: FileId,
         known: bool,
-        zeroed: bool,
+        mut zeroing_ms: u64,
     ) -> std::io::Result<(SegmentUse, Arc<dyn File>)> {
         let size = self.options.segment_bytes;
         let file = if known {
@@ -202,9 +207,11 @@ impl Core {
         let mut len = file.len()?;
         if len < size {
             match file.allocate(size) {
-                Ok(()) if !zeroed => len = size,
+                Ok(()) if zeroing_ms == 0 => len = size,
+                Ok(()) => {}
                 Err(error) if is_no_space(&error) => return Err(error),
-                _ => {}
+                // On this file system, only the zeros give the file its size.
+                Err(_) => zeroing_ms = u64::MAX,
             }
         }
         // Take the zeros from the buffer pool, whose buffers are page-aligned. A direct write would have to copy other
@@ -216,7 +223,8 @@ impl Core {
                 .then(|| file.direct())
                 .flatten();
         let zeroing = direct.as_ref().unwrap_or(&file);
-        while len < size {
+        let started_ms = self.disk.now_ms();
+        while len < size && self.disk.now_ms().abs_diff(started_ms) < zeroing_ms {
             let part = (size - len).min(zeros.len() as u64);
             zeroing.write_at(&[IoSlice::new(&zeros[..part as usize])], len)?;
             len += part;

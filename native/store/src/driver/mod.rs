@@ -225,8 +225,13 @@ impl DriveStore {
             match cached {
                 Cached::All(bytes) => Ok(bytes),
                 Cached::Missed(prefix) => {
+                    // The buffer counts against the caller's memory budget. So it is freed when the caller gives up, even
+                    // if the job still waits in the queue.
+                    let prefix = Arc::new(Mutex::new(prefix));
+                    let lent = Arc::downgrade(&prefix);
                     shared
                         .on(&shared.cold, 0, move |core| {
+                            let prefix = lent.upgrade().and_then(|prefix| prefix.lock().take());
                             core.read_rest(&key, generation, block, offset, len, prefix)
                         })
                         .await

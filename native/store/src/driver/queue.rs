@@ -1,7 +1,7 @@
 //! A queue between threads. It has no limit of its own: its length is limited by semaphore permits that the entries hold.
 
 use std::collections::VecDeque;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex};
 
@@ -58,9 +58,12 @@ impl<T> Queue<T> {
         (!all.is_empty()).then_some(all)
     }
 
-    /// Takes the entries that are there now.
-    pub fn take_waiting(&self) -> Vec<T> {
-        self.state.lock().entries.drain(..).collect()
+    /// Waits for entries and takes all of them. Returns none at the deadline, or if the queue is closed.
+    pub fn take_all_before(&self, deadline: Instant) -> Vec<T> {
+        let mut state = self.state.lock();
+        let is_idle = |state: &mut State<T>| state.entries.is_empty() && !state.closed;
+        self.filled.wait_while_until(&mut state, is_idle, deadline);
+        state.entries.drain(..).collect()
     }
 
     /// Waits for the next entry. `None` once the queue is closed and empty.

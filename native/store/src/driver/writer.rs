@@ -33,12 +33,12 @@ pub fn run(shared: &Shared) {
 
 /// Adds the requests that arrive before `deadline`. Ends early for anything but a small shard.
 fn gather(shared: &Shared, requests: &mut Vec<Request>, deadline: Instant) {
-    loop {
-        requests.extend(shared.log.take_waiting());
-        let left = deadline.saturating_duration_since(Instant::now());
-        if left.is_zero() || small_shards(requests) < requests.len() || !shared.log.rest(left) {
+    while small_shards(requests) == requests.len() && Instant::now() < deadline {
+        let more = shared.log.take_all_before(deadline);
+        if more.is_empty() {
             return;
         }
+        requests.extend(more);
     }
 }
 
