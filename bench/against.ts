@@ -112,7 +112,8 @@ export async function compare(
       const { fixture } = scenario
       if ((writtenBytes > MOST_WRITTEN_BYTES || !hasRoom()) && !fixtures.has(fixture?.name ?? '')) await stopAll()
       if (targets.length === 0) {
-        if (!hasRoom()) throw new Error(`${tmpdir()} is so full that Anvil would store no full copies. Free some space.`)
+        if (!hasRoom())
+          throw new Error(`${tmpdir()} is so full that Anvil would store no full copies. Free some space.`)
         await startAll(contenders, targets)
         fixtures.clear()
         writtenBytes = 0

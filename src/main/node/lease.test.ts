@@ -20,6 +20,7 @@ async function withLease(
   oldestReadMs: () => Promise<number | null>,
   work: (lease: NodeLease) => Promise<void> = async () => {},
   nodes = 1,
+  onLapsed?: () => void,
 ): Promise<void> {
   const stateDir = mkdtempSync(join(tmpdir(), 'anvil-lease-'))
   const lease = new NodeLease({
@@ -40,6 +41,7 @@ async function withLease(
     stateDir,
     logger: pino({ level: 'silent' }),
     onLost: () => {},
+    onLapsed,
     wanted: () => new Set(),
     nodes: () => nodes,
     report: async () => ({ oldestReadMs: await oldestReadMs(), inUse: new Set<PgId>() }),
@@ -119,3 +121,29 @@ for (const [nodes, everyMs] of [
     assert.deepEqual(leases, [6 * everyMs, 6 * everyMs])
   })
 }
+
+test('a renewal after the end of the lease says that it had lapsed, and no other does', async (t) => {
+  const { hrtime } = process
+  let [pausedMs, lapses] = [0, 0]
+  t.mock.method(process, 'hrtime', () => {
+    const [seconds, nanoseconds] = hrtime()
+    return [seconds + pausedMs / 1000, nanoseconds]
+  })
+  const seen: number[] = []
+  const work = async (lease: NodeLease) => {
+    for (const pauseMs of [10_000, 31_000, 10_000]) {
+      pausedMs += pauseMs
+      lease.renewNow()
+      await sleep(0)
+      seen.push(lapses)
+    }
+  }
+  await withLease(
+    () => {},
+    () => Promise.resolve(null),
+    work,
+    1,
+    () => lapses++,
+  )
+  assert.deepEqual(seen, [0, 1, 1])
+})

@@ -58,6 +58,8 @@ export interface NodeLeaseOptions {
   onLost(why: Error): void
   /** Called after each renewal, with the time that is left of the lease. */
   onRenewed?(leftMs: number): void
+  /** Called after a renewal that came too late. Other nodes have not waited for this one meanwhile. */
+  onLapsed?(): void
 }
 
 export class NodeLease {
@@ -76,6 +78,8 @@ export class NodeLease {
   #wanted: ReadonlySet<number> | null = null
   /** The registration that the database has, as JSON. */
   #registered = ''
+  /** The earliest time at which the lease may end, by `monotonicMs`. */
+  #endsMs = Infinity
 
   constructor(options: NodeLeaseOptions) {
     this.#options = options
@@ -143,7 +147,9 @@ export class NodeLease {
     )
     if (!held) return false
     this.#wanted = wanted
-    this.#options.onRenewed?.(askedMs + this.#pauseMs * LEASE_PERIODS - monotonicMs())
+    if (monotonicMs() > this.#endsMs) this.#options.onLapsed?.()
+    this.#endsMs = askedMs + this.#pauseMs * LEASE_PERIODS
+    this.#options.onRenewed?.(this.#endsMs - monotonicMs())
     return JSON.stringify(node) === this.#registered || this.#register()
   }
 

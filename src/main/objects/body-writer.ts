@@ -9,6 +9,7 @@ import { newBlobId, type BlobId, type BucketId } from '../../shared/ids.ts'
 import { INLINE_BYTES, MAX_BLOB_BYTES } from '../../shared/limits.ts'
 import {
   nativeError,
+  nativeErrorKind,
   UPLOAD_CONTINUE,
   type Native,
   type ReadHandle,
@@ -148,7 +149,7 @@ export class BodyWriter {
     try {
       return this.#native.uploadWrite(this.#handle, chunk) === UPLOAD_CONTINUE
     } catch (error) {
-      throw nativeError(error)
+      throw this.#failure(error)
     }
   }
 
@@ -156,7 +157,7 @@ export class BodyWriter {
     try {
       await this.#native.uploadDrained(this.#handle)
     } catch (error) {
-      throw nativeError(error)
+      throw this.#failure(error)
     }
   }
 
@@ -165,7 +166,7 @@ export class BodyWriter {
     try {
       await this.#native.uploadFrom(this.#handle, read)
     } catch (error) {
-      throw nativeError(error)
+      throw this.#failure(error)
     }
   }
 
@@ -192,7 +193,7 @@ export class BodyWriter {
       result = this.#native.uploadFinishInline(this.#handle) ?? (await this.#native.uploadFinish(this.#handle))
     } catch (error) {
       this.#release()
-      throw nativeError(error)
+      throw this.#failure(error)
     }
     const checksum = this.#algorithm === null ? null : { algorithm: this.#algorithm, value: result.checksums[0]! }
     const etag = this.#md5 ? result.md5 : `${result.fastDigest}-1`
@@ -216,6 +217,13 @@ export class BodyWriter {
       missing: result.missing.map((index) => ({ blobId: this.#blobId, pgId, index })),
       belowQuorum: result.belowQuorum,
     }
+  }
+
+  /** If a drive knows a newer generation of the group, the group is not open any more. Later uploads must not use it. */
+  #failure(error: unknown): AnvilError {
+    if (this.#lease !== null && nativeErrorKind(error) === 'StaleGeneration')
+      this.#options.groups.leave(new Set([this.#lease.group.id]))
+    return nativeError(error)
   }
 
   /** Releases the lease on the placement group. This upload then no longer prevents the group from being closed. */

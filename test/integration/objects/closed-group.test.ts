@@ -172,3 +172,25 @@ test('shards that the collector has removed already fail the upload, and nothing
   await assert.rejects(rig.get(bucket, 'key'), { kind: 'NoSuchKey' })
   assert.deepEqual(groups.inUse, [])
 })
+
+for (const size of [100_000, 5 * MIB])
+  test(`a node that has missed that its group was closed and changed fails one upload of ${size} bytes, not all`, async () => {
+    const bucket = await rig.bucket()
+    const { store, groups } = rig.thread()
+    const data = bytes(size, 4)
+    const put = async () => feed(await store.putObject(putting(bucket, size)), data)
+    // Every upload takes the same lane.
+    const take = groups.take.bind(groups)
+    groups.take = (_blobId, drives) => take('0'.repeat(32) as BlobId, drives)
+    const lease = await groups.takeForUpload('0'.repeat(32) as BlobId, size)
+    lease.release()
+    const { id } = lease.group
+    await close({ pgId: id } as Blob)
+    await rig.database.sql(`UPDATE placement_groups SET generation = generation + 1 WHERE id = ${id}`)
+    const group = (await rig.metadata.groups.get(id))!
+    for (const driveId of group.members) await tellGeneration(rig.native, driveId, group)
+
+    await assert.rejects(put(), { kind: 'ShardsUnavailable' })
+    await put()
+    assert.deepEqual(await rig.get(bucket, 'key'), data)
+  })

@@ -172,7 +172,7 @@ function watchRegion({ logger, parts, nodeId, state, nodes }: NodeProcess, { sto
 }
 
 function leaseFactory(
-  { config, nodeId, processId, gate, nodes, fail }: NodeProcess,
+  { config, nodeId, processId, gate, nodes, state, fail }: NodeProcess,
   { journal }: NodeStorage,
   { addresses }: PeerPort,
   watch: RegionWatch,
@@ -207,6 +207,11 @@ function leaseFactory(
       nodes: () => nodes().length,
       quiet: () => watch.quiet,
       onRenewed: database === 0 ? (leftMs) => gate.leaseRenewed(leftMs) : undefined,
+      // Any group may have been closed without this node hearing of it.
+      onLapsed: () => {
+        groups.leave()
+        state.gateways?.sealed()
+      },
       onLost: (why) => {
         journal.note({ kind: 'node-stopped', text: `node ${nodeId} has lost its lease: ${why.message}` })
         fail(why)

@@ -19,8 +19,11 @@ export interface Gateways {
    * their caches.
    */
   hear(event: ClusterEvent): void
-  /** Tells the gateways that these placement groups are sealed, which means that new uploads must use other groups. */
-  sealed(ids: ReadonlySet<PgId>): void
+  /**
+   * Tells the gateways that these placement groups are sealed, which means that new uploads must use other groups.
+   * Without `ids`, any group may be sealed.
+   */
+  sealed(ids?: ReadonlySet<PgId>): void
   /** Reports the running uploads and reads of all gateways. */
   report(): Promise<GatewayReport>
   /** Returns the Prometheus metrics of each gateway thread. */
@@ -178,7 +181,7 @@ export class GatewayThread implements Gateways {
     this.post({ type: 'event', event })
   }
 
-  sealed(ids: ReadonlySet<PgId>): void {
+  sealed(ids?: ReadonlySet<PgId>): void {
     this.post({ type: 'sealed', ids })
   }
 

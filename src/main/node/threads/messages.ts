@@ -63,9 +63,9 @@ export type ToThread =
   | { type: 'event'; event: ClusterEvent }
   /**
    * These placement groups were sealed, which means that they take no new objects. The thread must start no more
-   * uploads in them.
+   * uploads in them. Without `ids`, any group may be sealed.
    */
-  | { type: 'sealed'; ids: ReadonlySet<PgId> }
+  | { type: 'sealed'; ids: ReadonlySet<PgId> | undefined }
   | { type: 'listen' }
   /** The node is ready to serve objects. Until this message, the gRPC thread serves only its other services. */
   | { type: 'serve' }
