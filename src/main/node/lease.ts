@@ -78,8 +78,8 @@ export class NodeLease {
   #wanted: ReadonlySet<number> | null = null
   /** The registration that the database has, as JSON. */
   #registered = ''
-  /** The earliest time at which the lease may end, by `monotonicMs`. */
-  #endsMs = Infinity
+  /** The earliest time at which the lease may end, by both clocks. The monotonic one stops while a host is suspended. */
+  #ends = { monotonicMs: Infinity, wallMs: Infinity }
 
   constructor(options: NodeLeaseOptions) {
     this.#options = options
@@ -147,9 +147,10 @@ export class NodeLease {
     )
     if (!held) return false
     this.#wanted = wanted
-    if (monotonicMs() > this.#endsMs) this.#options.onLapsed?.()
-    this.#endsMs = askedMs + this.#pauseMs * LEASE_PERIODS
-    this.#options.onRenewed?.(this.#endsMs - monotonicMs())
+    if (monotonicMs() > this.#ends.monotonicMs || Date.now() > this.#ends.wallMs) this.#options.onLapsed?.()
+    const endsMs = askedMs + this.#pauseMs * LEASE_PERIODS
+    this.#ends = { monotonicMs: endsMs, wallMs: wallMs(endsMs) }
+    this.#options.onRenewed?.(endsMs - monotonicMs())
     return JSON.stringify(node) === this.#registered || this.#register()
   }
 

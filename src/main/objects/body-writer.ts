@@ -9,7 +9,6 @@ import { newBlobId, type BlobId, type BucketId } from '../../shared/ids.ts'
 import { INLINE_BYTES, MAX_BLOB_BYTES } from '../../shared/limits.ts'
 import {
   nativeError,
-  nativeErrorKind,
   UPLOAD_CONTINUE,
   type Native,
   type ReadHandle,
@@ -219,10 +218,8 @@ export class BodyWriter {
     }
   }
 
-  /** If a drive knows a newer generation of the group, the group is not open any more. Later uploads must not use it. */
   #failure(error: unknown): AnvilError {
-    if (this.#lease !== null && nativeErrorKind(error) === 'StaleGeneration')
-      this.#options.groups.leave(new Set([this.#lease.group.id]))
+    if (this.#lease !== null) this.#options.groups.noteWriteError(this.#lease.group.id, error)
     return nativeError(error)
   }
 

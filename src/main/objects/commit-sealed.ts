@@ -119,6 +119,7 @@ async function intoAnotherGroup(
       return { body, lease }
     } catch (cause) {
       lease.release()
+      into.noteWriteError(pgId, cause)
       const error = nativeError(cause)
       if (
         performance.now() > tryUntil ||

@@ -101,8 +101,13 @@ class SystemBlob {
 
   async write(piece: Buffer): Promise<void> {
     this.bytes += piece.length
-    if (this.#options.native.uploadWrite(this.#handle, piece) !== UPLOAD_CONTINUE)
-      await this.#options.native.uploadDrained(this.#handle)
+    try {
+      if (this.#options.native.uploadWrite(this.#handle, piece) !== UPLOAD_CONTINUE)
+        await this.#options.native.uploadDrained(this.#handle)
+    } catch (error) {
+      this.#options.groups.noteWriteError(this.#lease.group.id, error)
+      throw error
+    }
   }
 
   async commit(): Promise<BlobLayout> {
@@ -124,6 +129,9 @@ class SystemBlob {
         await metadata.blobs.keep(SYSTEM_BUCKET, now.body.blob, now.missing)
         return now.body.blob
       })
+    } catch (error) {
+      this.#options.groups.noteWriteError(this.#lease.group.id, error)
+      throw error
     } finally {
       this.#lease.release()
     }

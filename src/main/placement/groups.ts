@@ -11,7 +11,7 @@ import { AnvilError } from '../../shared/errors.ts'
 import type { BlobId, PgId } from '../../shared/ids.ts'
 import { DRIVES_RETRY_MS, DRIVES_WAIT_MS, MIB, PLACEMENT_SLOTS } from '../../shared/limits.ts'
 import { monotonicMs } from '../../shared/monotonic.ts'
-import type { Native } from '../../shared/native.ts'
+import { nativeErrorKind, type Native } from '../../shared/native.ts'
 import type { MetadataPart, PlacementGroup } from '../metadata/contract.ts'
 import { chooseErasureCode, type ErasureCode, type PlacementDrive, type PlacementPlan } from './erasure-code.ts'
 import type { DriveSpace } from './full-copies.ts'
@@ -292,6 +292,11 @@ export class PlacementGroups {
       // Also drop lookups that still run (`id` is null): they may return a group that has just been sealed.
       if (open !== undefined && (open.id === null || ids?.has(open.id) !== false)) this.#lanes[lane] = undefined
     }
+  }
+
+  /** Call it when a write to a group has failed. If a drive knows a newer generation, the group is not open any more. */
+  noteWriteError(id: PgId, error: unknown): void {
+    if (nativeErrorKind(error) === 'StaleGeneration') this.leave(new Set([id]))
   }
 
   /** Reads a group's row again, because another node has sealed, closed, moved or deleted it. */

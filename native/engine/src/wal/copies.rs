@@ -21,7 +21,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(10);
 /// gets this many times as long. With the time for a replacement, that must stay below the 5 s for which a node waits for a
 /// commit, and the 6 s for which Postgres waits for the receiver.
 const LATE_STALLS: u32 = 2;
-/// A drive may be late this often within [`LATE_PERIOD`], unless all others are late too.
+/// A drive may be late this often within [`LATE_PERIOD`], and more often if no better drive can replace it.
 const MAX_LATE_WRITES: usize = 3;
 const LATE_PERIOD: Duration = Duration::from_secs(60);
 
@@ -81,9 +81,14 @@ impl Copies {
         self.late.retain(|(_, at)| at.elapsed() < LATE_PERIOD);
         let late_writes =
             |drive: &Id128| self.late.iter().filter(|(late, _)| late == drive).count();
-        let mut drives = self.active.iter().map(|copy| copy.drive);
-        let often_late = drives.find(|drive| late_writes(drive) >= MAX_LATE_WRITES);
-        often_late.filter(|_| self.candidates.iter().any(|other| late_writes(other) == 0))
+        let is_active = |drive: &Id128| self.active.iter().any(|copy| copy.drive == *drive);
+        let is_excluded = |drive: &Id128| self.excluded.iter().any(|(other, _)| other == drive);
+        let can_replace =
+            |drive: &Id128| !is_active(drive) && !is_excluded(drive) && late_writes(drive) == 0;
+        let mut latest_first = self.late.iter().rev().map(|(drive, _)| *drive);
+        let often_late =
+            latest_first.find(|drive| is_active(drive) && late_writes(drive) >= MAX_LATE_WRITES);
+        often_late.filter(|_| self.candidates.iter().any(can_replace))
     }
 }
 
@@ -253,8 +258,8 @@ mod tests {
             [0, 1]
         );
         assert_eq!(holders_after(often, [Busy, Fast, Fast]).await, [1, 2]);
-        assert_eq!(holders_after(often, [Busy, Busy, Fast]).await, [2]);
-        assert!(holders_after(often, [Busy, Busy, Busy]).await.contains(&1));
+        assert_eq!(holders_after(often, [Busy, Busy, Fast]).await, [0, 2]);
+        assert!(holders_after(often, [Busy, Busy, Busy]).await.contains(&0));
     }
 
     #[tokio::test]

@@ -384,6 +384,7 @@ class BucketMove {
         }
       } catch (error) {
         release()
+        this.#target.groups.noteWriteError(group.id, error)
         // Read the blob's row again and retry. The blob may have been deleted or moved to another group, or some drives
         // may be unreachable for a moment.
         const [present] = await this.#source.metadata.blobs.getMany(this.#bucketId, [row.blobId])

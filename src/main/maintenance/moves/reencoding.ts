@@ -10,7 +10,7 @@ import { formatCount } from '../../../shared/amounts.ts'
 import { filterInSlices } from '../../../shared/time-slices.ts'
 import type { BlobId, BucketId, DriveId, NodeId, PgId } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import type { Native } from '../../../shared/native.ts'
+import { nativeErrorKind, type Native } from '../../../shared/native.ts'
 import type { BlobRow, DatabaseIdentity, MetadataPart, PlacementGroup } from '../../metadata/contract.ts'
 import type { PlacementGroups } from '../../placement/groups.ts'
 import { NEARLY_FULL } from '../../placement/reencoding-reserve.ts'
@@ -344,6 +344,11 @@ class Batch {
       const now = await metadata.blobs.get(bucketId, blobId)
       if (now !== null && now.references > 0 && now.pgId === pgId) await groups.retire(group.id)
       return false
+    } catch (error) {
+      // This node may have missed a change of either group.
+      groups.noteWriteError(group.id, error)
+      if (nativeErrorKind(error) === 'Moved') await groups.refresh(pgId)
+      throw error
     } finally {
       release()
     }
