@@ -24,6 +24,8 @@ export type HappeningKind =
   | 'drive-replaced'
   | 'drive-taken-back'
   | 'drive-restored'
+  | 'drive-kind'
+  | 'class-changed'
   | 'groups-sealed'
   | 'drain-begun'
   | 'drain-cancelled'

@@ -83,7 +83,10 @@ async function statements(t: TestContext, count: number): Promise<Record<Kind, n
       releaseLease: () => Promise.resolve(),
       registrations: counting('removals', { registered: [], removed: [] }),
     },
-    drives: { list: () => Promise.resolve([]), outOfUse: counting('drives', { drained: [], lost: [] }) },
+    drives: {
+      list: () => Promise.resolve([]),
+      outOfUse: counting('drives', { drained: [], lost: [], kinds: new Map() }),
+    },
   } as unknown as ObjectMetadata
   const ofRedundancy = {
     groups: { ofPartition: counting('redundancy', []) },

@@ -60,6 +60,7 @@ const EXAMPLES: Record<string, string[]> = {
   'cluster invite': ['', '--uses 3 --valid 30m'],
   'admin drive list': ['', '--json'],
   'admin drive replace': ['/mnt/c'],
+  'admin drive set-kind': ['ssd /mnt/a host2:/mnt/a'],
   'admin drain drive': ['/mnt/c', '/mnt/c --cancel'],
   'admin drain node': ['host3 --no-wait'],
   'admin rebalance': ['', '--rate 100MiB --no-wait'],

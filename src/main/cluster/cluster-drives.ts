@@ -51,9 +51,9 @@ const SPACE_CHECK_MS = 10_000
 const SPACE_CHANGE_FRACTION = 0.01
 
 export const announcementOf = (drives: LocalDrives['all']): MemberDrive[] =>
-  drives.flatMap(({ driveId, state, drained, totalBytes, freeBytes }) =>
+  drives.flatMap(({ driveId, state, drained, totalBytes, freeBytes, kind }) =>
     driveId !== null && (state === 'online' || state === 'full')
-      ? [{ driveId, state: drained ? 'drained' : state, totalBytes, freeBytes }]
+      ? [{ driveId, state: drained ? 'drained' : state, totalBytes, freeBytes, ...(kind && { kind }) }]
       : [],
   )
 
@@ -225,7 +225,13 @@ export class ClusterDrives extends EventEmitter<{ change: [] }> {
   #refreshView(): void {
     const drives: PlacementDrive[] = this.#reachable
       .filter((drive) => drive.placeable)
-      .map(({ driveId, nodeId, zone, totalBytes }) => ({ driveId, nodeId, zone, totalBytes }))
+      .map(({ driveId, nodeId, zone, totalBytes, kind }) => ({
+        driveId,
+        nodeId,
+        zone,
+        totalBytes,
+        ...(kind && { kind }),
+      }))
     // The drive of a new node counts only when it can be used. Otherwise writes would be refused until then.
     const everTwoDrives = this.#view.everTwoDrives || this.#options.local.everTwoDrives || this.#reachable.length > 1
     const { version, ...before } = this.#view
@@ -268,6 +274,7 @@ function differs(before: readonly MemberDrive[], now: readonly MemberDrive[]): b
       return (
         old.driveId !== drive.driveId ||
         old.state !== drive.state ||
+        old.kind !== drive.kind ||
         old.totalBytes !== drive.totalBytes ||
         Math.abs(old.freeBytes - drive.freeBytes) > drive.totalBytes * SPACE_CHANGE_FRACTION
       )

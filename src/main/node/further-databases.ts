@@ -206,10 +206,10 @@ export class FurtherDatabases {
    * a database before it can store that database's objects.
    */
   async #registerDrives(metadata: ObjectMetadata, registered: Map<DriveId, string>): Promise<void> {
-    for (const { driveId, path, totalBytes, fileSystem, state } of this.#options.drives.all) {
-      if (driveId === null || state === 'offline' || registered.get(driveId) === path) continue
-      await metadata.drives.register({ driveId, nodeId: this.#options.nodeId, path, totalBytes, fileSystem })
-      registered.set(driveId, path)
+    for (const { driveId, path, totalBytes, fileSystem, kind, state } of this.#options.drives.all) {
+      if (driveId === null || state === 'offline' || registered.get(driveId) === `${kind} ${path}`) continue
+      await metadata.drives.register({ driveId, nodeId: this.#options.nodeId, path, totalBytes, fileSystem, kind })
+      registered.set(driveId, `${kind} ${path}`)
     }
   }
 

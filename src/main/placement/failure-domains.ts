@@ -2,6 +2,8 @@
  * Failure domains: a drive belongs to a node, and a node to a zone. Computes how many shards of a placement group each
  * node and zone may hold, and how much of the drives can be filled within these limits. Pure.
  */
+import type { DriveKind } from '../../shared/storage-classes.ts'
+
 export interface PlacementDrive {
   driveId: string
   nodeId: string
@@ -9,6 +11,8 @@ export interface PlacementDrive {
   zone: string
   /** The drive's size. Larger drives are chosen for new data more often, in proportion to their size. */
   totalBytes: number
+  /** It is not known while the drive's node runs an earlier version. */
+  kind?: DriveKind | undefined
 }
 
 export type FailureDomain = 'drive' | 'node' | 'zone'

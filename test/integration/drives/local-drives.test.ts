@@ -42,12 +42,13 @@ beforeEach(() => {
         register: (drive) => {
           if (away) return Promise.reject(new Error('the database is away'))
           registered.set(drive.driveId, { ...drive, state: 'active', drain: null, awayMs: null, fileSystem: '' })
-          return Promise.resolve()
+          return Promise.resolve(null)
         },
         list: () => Promise.resolve([...registered.values()]),
         outOfUse: () =>
           Promise.resolve({
             drained: [...drained],
+            kinds: new Map(),
             lost: [...registered.values()].filter(({ state }) => state === 'lost').map(({ driveId }) => driveId),
           }),
       },

@@ -80,7 +80,11 @@ export async function addAdminCommands(program: Command, wanted?: string): Promi
 
 /** Returns the positional arguments of a command, by name. */
 const argumentsOf = ({ registeredArguments, args }: Command): Record<string, string> =>
-  Object.fromEntries(args.map((value, i) => [registeredArguments[i]!.name(), value]))
+  Object.fromEntries(
+    registeredArguments
+      .slice(0, args.length)
+      .map((argument, i) => [argument.name(), argument.variadic ? args.slice(i).join(' ') : args[i]!]),
+  )
 
 /** Returns the words of a command after `admin`, such as `tenant list`. */
 const pathOf = (command: Command): string =>

@@ -7,6 +7,7 @@ import { type DriveId, isId128 } from '../../../shared/ids.ts'
 import { replaceDrive, takeDriveBack } from '../../admin/losses.ts'
 import { driveIn, drivesOfHost, knownDriveAt } from '../../admin/host-drives.ts'
 import { operatorName } from '../operator.ts'
+import { addDriveKindCommand } from './drive-kind.ts'
 import { withNames } from './named.ts'
 import { withMetadata } from './region-metadata.ts'
 import { printJson, printLine, printRows } from '../output.ts'
@@ -15,7 +16,7 @@ export function addDriveCommands(admin: Command): void {
   const drive = admin.command('drive').description('drives of the deployment')
   drive
     .command('list')
-    .description('show all drives of the region with their ids, states and sizes')
+    .description('show all drives of the region with their ids, states, kinds and sizes')
     .option('--json', 'print JSON')
     .action(async ({ json }: { json?: boolean }) => {
       const rows = await withMetadata(async (metadata) => {
@@ -25,7 +26,7 @@ export function addDriveCommands(admin: Command): void {
       if (json) return printJson(rows)
       printRows(
         rows.map((one) => ({ ...one, size: formatBytes(one.totalBytes) })),
-        ['driveId', 'name', 'state', 'size'],
+        ['driveId', 'name', 'state', 'kind', 'size'],
       )
     })
   drive
@@ -39,6 +40,7 @@ export function addDriveCommands(admin: Command): void {
     .action((name: string, { force = false, undo = false }: { force?: boolean; undo?: boolean }) =>
       undo ? takeBack(name) : replace(name, force),
     )
+  addDriveKindCommand(drive)
 }
 
 async function replace(name: string, force: boolean): Promise<void> {

@@ -17,7 +17,9 @@ import { BACKGROUND_END_MS, GIB, MIB } from '../../../shared/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { nativeErrorKind, type DriveStats, type Native } from '../../../shared/native.ts'
 import { lookOnNews, type RegionNews } from '../../../shared/region-news.ts'
+import type { DriveKind } from '../../../shared/storage-classes.ts'
 import type { MetadataPart } from '../../metadata/contract.ts'
+import { detectKind } from './drive-kind.ts'
 import type { EarlyDrives } from './early-drives.ts'
 import { KnownDrives } from './known-drives.ts'
 
@@ -36,6 +38,8 @@ export interface LocalDrive {
   freeBytes: number
   /** The device number of the drive's file system. It is '' until the drive is opened. */
   fileSystem: string
+  /** What an operator has set, or else what the kernel says. It is not known until the drive is opened. */
+  kind?: DriveKind
 }
 
 export interface LocalDrivesOptions {
@@ -152,11 +156,14 @@ export class LocalDrives extends EventEmitter<{
 
   async #readOutOfUse(): Promise<void> {
     const { metadata, nodeId, stateDir } = this.#options
-    const { drained, lost } = await metadata.drives.outOfUse(nodeId)
+    const { drained, lost, kinds } = await metadata.drives.outOfUse(nodeId)
     // When a drained drive is declared lost, it stays open for a moment. Keep it marked as drained, so that it gets no
     // new shards in that moment.
     this.#drained = new Set([...drained, ...lost.filter((driveId) => this.#drained.has(driveId))])
-    for (const drive of this.all) this.#noteDrained(drive)
+    for (const drive of this.all) {
+      this.#noteDrained(drive)
+      this.#noteKind(drive, kinds)
+    }
     const fresh = lost.filter((driveId) => !this.#lost.has(driveId))
     if (fresh.length > 0) {
       // Remove the lost drives from drives.json, so that new drives can be created in their folders.
@@ -174,6 +181,13 @@ export class LocalDrives extends EventEmitter<{
       { drive: drive.driveId, path: drive.path },
       drained ? 'drive is drained: it takes no new shards' : 'drive takes new shards again',
     )
+    this.emit('change')
+  }
+
+  #noteKind(drive: LocalDrive, kinds: ReadonlyMap<DriveId, DriveKind>): void {
+    const kind = drive.driveId === null ? undefined : kinds.get(drive.driveId)
+    if (kind === undefined || drive.kind === kind) return
+    drive.kind = kind
     this.emit('change')
   }
 
@@ -313,10 +327,12 @@ export class LocalDrives extends EventEmitter<{
   }
 
   /** Records a drive in drives.json and in the database. This must happen before the drive takes its first shard. */
-  async #register({ path, fileSystem }: LocalDrive, driveId: DriveId, totalBytes: number): Promise<void> {
+  async #register(drive: LocalDrive, driveId: DriveId, totalBytes: number): Promise<void> {
+    const { path, fileSystem } = drive
     const { metadata, nodeId, stateDir } = this.#options
     KnownDrives.load(stateDir).remember(path, driveId)
-    await metadata.drives.register({ driveId, nodeId, path, totalBytes, fileSystem })
+    const kind = await detectKind(path)
+    drive.kind = (await metadata.drives.register({ driveId, nodeId, path, totalBytes, fileSystem, kind })) ?? kind
     if (!this.#everTwoDrives) await this.#countDrives()
   }
 

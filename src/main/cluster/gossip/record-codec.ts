@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import { MAX_GOSSIP_RECORD_BYTES } from '../../../shared/limits.ts'
 import type { DriveId, NodeId } from '../../../shared/ids.ts'
+import { DRIVE_KINDS } from '../../../shared/storage-classes.ts'
 import type { MemberDrive, MemberRecord } from '../membership/contract.ts'
 import type { SignedRecord, SwimOptions } from './contract.ts'
 import { Reader, WireError, Writer } from './wire.ts'
@@ -82,6 +83,7 @@ function encodeRecord(record: MemberRecord, leaving: boolean): Uint8Array {
         .byte(DRIVE_STATES.indexOf(drive.state))
         .number(drive.totalBytes)
         .number(drive.freeBytes)
+        .byte(drive.kind === undefined ? 0 : DRIVE_KINDS.indexOf(drive.kind) + 1)
         .end(),
     )
   }
@@ -112,5 +114,8 @@ function decodeDrive(bytes: Uint8Array): MemberDrive {
   const driveId = Buffer.from(input.raw(16)).toString('hex') as DriveId
   // Treat a state that only a newer version knows as `full`, so that the drive gets no new shards.
   const state = DRIVE_STATES[input.byte()] ?? 'full'
-  return { driveId, state, totalBytes: input.number(), freeBytes: input.number() }
+  const drive = { driveId, state, totalBytes: input.number(), freeBytes: input.number() }
+  // The entries of earlier versions end here.
+  const kind = input.left === 0 ? undefined : DRIVE_KINDS[input.byte() - 1]
+  return kind === undefined ? drive : { ...drive, kind }
 }

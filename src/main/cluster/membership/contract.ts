@@ -3,6 +3,7 @@
  * ask for shards, and where new shards may go. The database decides which data exists.
  */
 import type { DriveId, NodeId, PgId } from '../../../shared/ids.ts'
+import type { DriveKind } from '../../../shared/storage-classes.ts'
 import type { RefusalKind } from '../transport/contract.ts'
 
 /**
@@ -18,6 +19,8 @@ export interface MemberDrive {
   state: 'online' | 'full' | 'drained'
   totalBytes: number
   freeBytes: number
+  /** Nodes of earlier versions announce none. */
+  kind?: DriveKind
 }
 
 /**

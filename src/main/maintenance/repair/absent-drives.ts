@@ -55,11 +55,12 @@ export async function readDriveStates({ metadata, cluster, delayMs }: AbsenceOpt
     drained: new Map(
       drives.flatMap(({ driveId, state, drain }) => (drain === null || state === 'lost' ? [] : [[driveId, drain]])),
     ),
-    known: drives.map(({ driveId, nodeId, totalBytes }) => ({
+    known: drives.map(({ driveId, nodeId, totalBytes, kind }) => ({
       driveId,
       nodeId,
       zone: nodes.get(nodeId)?.zone ?? '',
       totalBytes,
+      ...(kind && { kind }),
     })),
   }
 }

@@ -141,6 +141,7 @@ export class Buckets implements BucketTable {
          DELETE FROM events AS e USING gone AS g WHERE e.bucket_id = g.bucket_id AND e.listener = ANY (g.listeners)
        ),
        forgotten AS (DELETE FROM lifecycle_passes WHERE bucket_id IN (SELECT bucket_id FROM gone)),
+       transitions AS (DELETE FROM transition_passes WHERE bucket_id IN (SELECT bucket_id FROM gone)),
        unlisted AS (DELETE FROM inventories WHERE bucket_id IN (SELECT bucket_id FROM gone))
        DELETE FROM bucket_usage WHERE bucket_id IN (SELECT bucket_id FROM gone)`,
       [bucketId],

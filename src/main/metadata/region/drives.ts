@@ -3,6 +3,7 @@
  * removed.
  */
 import type { DriveId, NodeId, PgId } from '../../../shared/ids.ts'
+import type { DriveKind } from '../../../shared/storage-classes.ts'
 import type { DriveRecord, DriveRegistration, DriveTable, PgState } from '../contract.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { CLOCK_MS } from '../commit/references.ts'
@@ -16,6 +17,8 @@ const NOT_DRAINED = 0
 const EMPTYING = 1
 const EMPTYING_WEAKER = 2
 export const EMPTY = 3
+/** SQL for the kind of a drive. */
+export const KIND = 'coalesce(set_kind, detected_kind)'
 
 type Row = [
   driveId: DriveId,
@@ -30,6 +33,7 @@ type Row = [
   waitsFor: string,
   awayMs: number | null,
   fileSystem: string,
+  kind: DriveKind | null,
 ]
 
 function driveOf([
@@ -45,6 +49,7 @@ function driveOf([
   waitsFor,
   awayMs,
   fileSystem,
+  kind,
 ]: Row): DriveRecord {
   const isEmpty = drain === EMPTY
   return {
@@ -55,6 +60,7 @@ function driveOf([
     state: STATES[state]!,
     awayMs,
     fileSystem,
+    ...(kind !== null && { kind }),
     drain:
       drain === NOT_DRAINED
         ? null
@@ -95,15 +101,25 @@ export class Drives implements DriveTable {
     this.#transactions = transactions
   }
 
-  async register({ driveId, nodeId, path, totalBytes, fileSystem = '' }: DriveRegistration): Promise<void> {
-    await this.#pool.query(
-      `INSERT INTO drives (drive_id, node_id, path, total_bytes, file_system, drain, drain_since_ms)
-       VALUES ($1, $2, $3, $4, $5, coalesce((SELECT drain FROM nodes WHERE node_id = $2), 0), ${CLOCK_MS})
+  async register(drive: DriveRegistration): Promise<DriveKind | null> {
+    const { driveId, nodeId, path, totalBytes, fileSystem = '', kind = null } = drive
+    const [row] = await this.#pool.query<[DriveKind | null]>(
+      `INSERT INTO drives (drive_id, node_id, path, total_bytes, file_system, drain, drain_since_ms, detected_kind, set_kind)
+       VALUES (
+         $1, $2, $3, $4, $5, coalesce((SELECT drain FROM nodes WHERE node_id = $2), 0), ${CLOCK_MS}, $6,
+         (SELECT set_kind FROM drives WHERE node_id = $2 AND path = $3 ORDER BY drain_since_ms DESC LIMIT 1)
+       )
        ON CONFLICT (drive_id)
        DO UPDATE SET node_id = excluded.node_id, path = excluded.path, total_bytes = excluded.total_bytes,
-         file_system = excluded.file_system, away_since_ms = NULL`,
-      [driveId, nodeId, path, totalBytes, fileSystem],
+         file_system = excluded.file_system, away_since_ms = NULL, detected_kind = excluded.detected_kind
+       RETURNING set_kind`,
+      [driveId, nodeId, path, totalBytes, fileSystem, kind],
     )
+    return row![0]
+  }
+
+  async setKind(driveIds: readonly DriveId[], kind: DriveKind | null): Promise<void> {
+    await this.#pool.query('UPDATE drives SET set_kind = $2 WHERE drive_id = ANY($1::uuid[])', [driveIds, kind])
   }
 
   async noteUsable(nodeId: NodeId, usable: readonly DriveId[]): Promise<DriveId[]> {
@@ -138,7 +154,7 @@ export class Drives implements DriveTable {
     const rows = await this.#pool.query<Row>(
       `SELECT drive_id, node_id, path, total_bytes, state, drain, ${CLOCK_MS} - drain_since_ms, drain_bytes, drain_left,
          drain_waits,
-         ${CLOCK_MS} - away_since_ms, file_system
+         ${CLOCK_MS} - away_since_ms, file_system, ${KIND}
        FROM drives ORDER BY drive_id`,
     )
     return rows.map(driveOf)
@@ -169,14 +185,17 @@ export class Drives implements DriveTable {
     })
   }
 
-  async outOfUse(nodeId: NodeId): Promise<{ drained: DriveId[]; lost: DriveId[] }> {
-    const rows = await this.#pool.query<[DriveId, number]>(
-      `SELECT drive_id, state FROM drives WHERE node_id = $1 AND (drain > ${NOT_DRAINED} OR state > 0)`,
+  async outOfUse(nodeId: NodeId): ReturnType<DriveTable['outOfUse']> {
+    const rows = await this.#pool.query<[DriveId, state: number, drain: number, DriveKind | null]>(
+      `SELECT drive_id, state, drain, ${KIND} FROM drives WHERE node_id = $1`,
       [nodeId],
     )
-    const inState = (wanted: DriveRecord['state']): DriveId[] =>
-      rows.filter(([, state]) => STATES[state] === wanted).map(([driveId]) => driveId)
-    return { drained: inState('active'), lost: inState('lost') }
+    const inState = (wanted: DriveRecord['state']): typeof rows => rows.filter(([, state]) => STATES[state] === wanted)
+    return {
+      drained: inState('active').flatMap(([driveId, , drain]) => (drain === NOT_DRAINED ? [] : driveId)),
+      lost: inState('lost').map(([driveId]) => driveId),
+      kinds: new Map(rows.flatMap(([driveId, , , kind]) => (kind === null ? [] : [[driveId, kind]]))),
+    }
   }
 
   async groupsOn(driveId: DriveId): Promise<{ id: PgId; state: PgState; shardBytes: number }[]> {

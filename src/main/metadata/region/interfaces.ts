@@ -1,5 +1,6 @@
 /** The part of ../contract.ts for nodes, drives, leases, the journal, and the database itself. */
 import type { DeploymentId, DriveId, NodeId, PgId } from '../../../shared/ids.ts'
+import type { DriveKind } from '../../../shared/storage-classes.ts'
 import type { Names } from '../../../shared/text/names.ts'
 import type {
   DatabaseIdentity,
@@ -86,7 +87,13 @@ export interface NodeTable {
 
 /** Drives of all nodes. */
 export interface DriveTable {
-  register(drive: DriveRegistration): Promise<void>
+  /**
+   * Returns the kind that an operator has set for the drive, or null. A new drive inherits it from the drive that had
+   * its path before.
+   */
+  register(drive: DriveRegistration): Promise<DriveKind | null>
+  /** @param kind null lets the kernel's flag decide again */
+  setKind(driveIds: readonly DriveId[], kind: DriveKind | null): Promise<void>
   /**
    * Records that the node can use exactly the drives in `usable`. Returns the node's other drives, except those that
    * were declared lost.
@@ -109,9 +116,9 @@ export interface DriveTable {
   cancelDrain(what: DriveId | { nodeId: NodeId }): Promise<void>
   /**
    * Drives of a node that operators have taken out of use. Drained drives get no new shards. Lost drives do not come
-   * back.
+   * back. `kinds` has the kinds of all its drives.
    */
-  outOfUse(nodeId: NodeId): Promise<{ drained: DriveId[]; lost: DriveId[] }>
+  outOfUse(nodeId: NodeId): Promise<{ drained: DriveId[]; lost: DriveId[]; kinds: Map<DriveId, DriveKind> }>
   /**
    * Returns the placement groups that still need the drive. These are its groups that hold blobs or may still get some,
    * and the groups that are moving a shard to it.

@@ -23,7 +23,13 @@ export const BLOBS = { blob_id: 'uuid' }
  * Tables with few rows for each bucket. They are copied while the writers wait. A bucket moves only after its import
  * has ended, so `import_keys` is not copied. `import_differences` is not copied either, because it can be too large.
  */
-export const WHOLE_TABLES = ['events', 'lifecycle_passes', 'inventories', 'bucket_imports'] as const
+export const WHOLE_TABLES = [
+  'events',
+  'lifecycle_passes',
+  'transition_passes',
+  'inventories',
+  'bucket_imports',
+] as const
 /** Columns of `bucket_state` that move with the bucket. */
 export const STATE = [
   'created_ms',

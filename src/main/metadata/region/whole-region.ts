@@ -18,7 +18,7 @@ import type {
 
 export type RegionMetadata = MetadataPart<{
   nodes: 'list' | 'names' | 'setMaintenance' | 'databaseHost' | 'remove' | 'readmit' | 'repairWithoutDelay'
-  drives: 'list' | 'setState' | 'drain' | 'cancelDrain' | 'repairWithoutDelay'
+  drives: 'list' | 'setState' | 'setKind' | 'drain' | 'cancelDrain' | 'repairWithoutDelay'
   dataMoves: 'rate' | 'rates' | 'setRate' | 'setWindow' | 'removeWindow' | 'rebalancing' | 'endRebalancing' | 'repair'
   groups: 'ofPartition' | 'onDrives' | 'bytesOnDrives' | 'belowFull' | 'withoutDrives' | 'fullCopyBytes'
   partitionReports: 'exchange'
@@ -66,6 +66,7 @@ export function wholeRegion(
         )
       },
       setState: (...request) => change((metadata) => metadata.drives.setState(...request)),
+      setKind: (...request) => change((metadata) => metadata.drives.setKind(...request)),
       repairWithoutDelay: (only) => change((metadata) => metadata.drives.repairWithoutDelay(only)),
       drain: (...request) => change((metadata) => metadata.drives.drain(...request)),
       cancelDrain: (...request) => change((metadata) => metadata.drives.cancelDrain(...request)),

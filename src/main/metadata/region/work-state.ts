@@ -1,6 +1,6 @@
 /**
- * One cheap query that nodes poll. It tells whether background work is waiting, and whether groups, drains, nodes
- * or the set of health reports changed.
+ * One cheap query that nodes poll. It tells whether background work is waiting, and whether groups, drains, nodes,
+ * kinds of drives, storage classes or the set of health reports changed.
  */
 import type { RegionState, WorkStateTable } from '../contract.ts'
 import type { Pool } from '../../postgres/pool.ts'
@@ -18,6 +18,8 @@ const WORK_STATE = `SELECT
     (SELECT changed_by FROM placement_groups ORDER BY changed_by DESC LIMIT 1),
     (SELECT max(removed_ms) FROM nodes),
     (SELECT string_agg(drive_id::text || drain, ' ' ORDER BY drive_id) FROM drives WHERE drain > 0),
+    (SELECT string_agg(drive_id::text || set_kind, ' ' ORDER BY drive_id) FROM drives WHERE set_kind IS NOT NULL),
+    (SELECT string_agg(c::text, ' ' ORDER BY name) FROM storage_classes AS c),
     (SELECT string_agg(node_id, ' ' ORDER BY node_id) FROM health_reports WHERE until_ms > ${CLOCK_MS})))`
 
 export class WorkState implements WorkStateTable {

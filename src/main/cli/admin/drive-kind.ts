@@ -1,0 +1,30 @@
+/** The `anvil admin drive set-kind` command. */
+import { resolve } from 'node:path'
+import { Argument, type Command } from 'commander'
+import { type DriveId, isId128 } from '../../../shared/ids.ts'
+import { DRIVE_KINDS, type DriveKind } from '../../../shared/storage-classes.ts'
+import { setDriveKind } from '../../admin/drive-kinds.ts'
+import { knownDriveAt } from '../../admin/host-drives.ts'
+import { operatorName } from '../operator.ts'
+import { withNames } from './named.ts'
+import { withMetadata } from './region-metadata.ts'
+
+export function addDriveKindCommand(drive: Command): void {
+  drive
+    .command('set-kind')
+    .description('say whether drives are SSDs or spinning disks, if the kernel has it wrong')
+    .addArgument(new Argument('<kind>', 'auto lets the kernel decide again').choices([...DRIVE_KINDS, 'auto']))
+    .argument('<drives...>', 'each as HOST:/PATH, as a path of this host, or by its id')
+    .action((kind: DriveKind | 'auto', given: string[]) =>
+      withMetadata((metadata, stateDir) =>
+        withNames(metadata, async (names) => {
+          const driveIds = given.map(
+            (name) =>
+              (isId128(name) ? name : (names.findDrive(name) ?? knownDriveAt(stateDir, resolve(name)))) as DriveId,
+          )
+          const drives = await setDriveKind({ metadata, by: operatorName() }, driveIds, kind === 'auto' ? null : kind)
+          return drives.map((one) => `drive ${one.driveId} is ${one.kind ?? 'of no known kind'}`)
+        }),
+      ),
+    )
+}
