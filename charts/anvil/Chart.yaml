@@ -7,6 +7,4 @@ kubeVersion: ">=1.35.0-0"
 # Both are the version in package.json; a test compares them.
 version: 0.1.0
 appVersion: 0.1.0
-home: https://github.com/worka-ai/anvil
-sources: [https://github.com/worka-ai/anvil]
 keywords: [s3, object-storage, erasure-coding]
