@@ -14,36 +14,27 @@ export interface Result {
 }
 
 export function printTable(results: Result[]): void {
-  const timed = ({ outcome, seconds }: Result): string => `${outcome} (${seconds.toFixed(1)} s)`
-  for (const line of table(results, timed)) console.log(line)
+  for (const line of table(results)) console.log(line)
 }
 
 const FILE = path.resolve(import.meta.dirname, '../../docs/use/clients.md')
 const INTRODUCTION =
-  '`npm run test:clients` writes this page. It installs the clients, starts Anvil with one and with six drives, and ' +
-  'checks every byte. `npm run test:clients -- rclone nginx` runs some clients, and renews only their rows. With ENDPOINT, AWS_ACCESS_KEY_ID and ' +
-  'AWS_SECRET_ACCESS_KEY, it tests a server that runs already, and leaves this page as it is.'
+  '`npm run test:clients` writes this page. It runs each scenario against Anvil with one and with six drives, and ' +
+  'checks every byte. `npm run test:clients -- rclone nginx` renews only the rows of these clients. With ENDPOINT, ' +
+  'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, it tests a server that runs already, and writes nothing.'
 const CONDITIONS =
   "Anvil runs with `ANVIL_SIGNATURE_V2=true`, which only s3cmd's scenario for that signature needs. Guzzle's requests are " +
   'signed by AsyncAws; the AWS SDK for PHP itself is not tested, because Debian has no package of it.'
 
 /** Puts the results into docs/use/clients.md. Clients that did not run keep theirs: a run of all takes long. */
 export function writeReport(results: Result[], versions: Record<string, string>): void {
-  const failures = results
-    .filter(({ outcome }) => outcome !== 'pass')
-    .map(
-      ({ client, scenario, server, outcome, detail }) =>
-        `| ${client} | ${scenario} | ${server}: ${outcome}, ${detail.trim().split('\n').at(-1)} |`,
-    )
-  const ran = new Set(results.map(({ client }) => client))
-  const [, oldVersions = [], oldResults = [], oldFailures = []] = fs
+  const byClient = Map.groupBy(results, ({ client }) => client)
+  const [oldClients = [], oldFailures = []] = fs
     .readFileSync(FILE, 'utf8')
     .split('\n## ')
-    .map((section) => rows(section).filter((row) => !ran.has(clientOf(row))))
-  const inOrder = (lines: string[]): string[] =>
-    lines.toSorted((a, b) => clientOf(a).localeCompare(clientOf(b), 'en', { sensitivity: 'base' }))
-  const [head, line, ...fresh] = table(results, ({ outcome }) => outcome)
-  const allFailures = [...oldFailures, ...failures]
+    .map((section) => rows(section).filter((row) => !byClient.has(clientOf(row))))
+  const clients = [...byClient].map(([client, own]) => `| ${client} | ${versions[client] ?? '-'} | ${passed(own)} |`)
+  const failures = [...oldFailures, ...results.filter(({ outcome }) => outcome !== 'pass').map(failureRow)]
   fs.writeFileSync(
     FILE,
     [
@@ -53,27 +44,29 @@ export function writeReport(results: Result[], versions: Record<string, string>)
       '',
       CONDITIONS,
       '',
-      '## Versions',
-      '',
-      '| client | version |',
-      '|---|---|',
-      ...inOrder([
-        ...oldVersions,
-        ...Object.entries(versions).map(([client, version]) => `| ${client} | ${version} |`),
-      ]),
-      '',
-      '## Results',
-      '',
-      head!,
-      line!,
-      ...inOrder([...oldResults, ...fresh]),
-      ...(allFailures.length === 0
+      '| client | version | scenarios that pass |',
+      '|---|---|---|',
+      ...inOrder([...oldClients, ...clients]),
+      ...(failures.length === 0
         ? []
-        : ['', '## What did not pass', '', '| client | scenario | why |', '|---|---|---|', ...inOrder(allFailures)]),
+        : ['', '## What did not pass', '', '| client | scenario | why |', '|---|---|---|', ...inOrder(failures)]),
       '',
     ].join('\n'),
   )
 }
+
+/** The scenarios of one client that have passed on every server. */
+const passed = (results: Result[]): string =>
+  [...Map.groupBy(results, ({ scenario }) => scenario)]
+    .filter(([, runs]) => runs.every(({ outcome }) => outcome === 'pass'))
+    .map(([scenario]) => scenario)
+    .join('; ') || 'none'
+
+const failureRow = ({ client, scenario, server, outcome, detail }: Result): string =>
+  `| ${client} | ${scenario} | ${server}: ${outcome}, ${detail.trim().split('\n').at(-1)} |`
+
+const inOrder = (lines: string[]): string[] =>
+  lines.toSorted((a, b) => clientOf(a).localeCompare(clientOf(b), 'en', { sensitivity: 'base' }))
 
 /** The rows of a section's table, without its head. */
 const rows = (section: string): string[] =>
@@ -83,7 +76,7 @@ const rows = (section: string): string[] =>
     .slice(1)
 const clientOf = (row: string): string => row.split('|')[1]!.trim()
 
-function table(results: Result[], textOf: (result: Result) => string): string[] {
+function table(results: Result[]): string[] {
   const servers = [...new Set(results.map(({ server }) => server))]
   const rows = [
     ...new Map(results.map(({ client, scenario }) => [`${client}\0${scenario}`, { client, scenario }])).values(),
@@ -92,7 +85,7 @@ function table(results: Result[], textOf: (result: Result) => string): string[] 
     const found = results.find(
       (result) => result.client === client && result.scenario === scenario && result.server === server,
     )
-    return found === undefined ? '' : textOf(found)
+    return found === undefined ? '' : `${found.outcome} (${found.seconds.toFixed(1)} s)`
   }
   return [
     `| client | scenario | ${servers.join(' | ')} |`,
