@@ -228,6 +228,7 @@ export interface Native extends NativePlane, NativeWal {
   /**
    * Sets the function through which the addon asks for worker threads. `listener(n)` is called on this thread, and must
    * start n more `runJobs` tasks in the worker pool. `setWorkerCount` limits how many run at a time.
+   * Without a listener, or when its thread has ended, jobs run on the engine's own threads.
    */
   setJobListener(listener: (tasks: number) => void): void
   setWorkerCount(workers: number): void
@@ -319,9 +320,15 @@ export interface Native extends NativePlane, NativeWal {
   forgetPg(pgId: number): void
 
   // uploads
-  /** Starts an upload, and reserves memory for its first stripe. Throws SlowDown if no memory is free. */
+  /**
+   * Starts an upload, and reserves memory for its first stripe. Throws SlowDown if no memory is free.
+   * For an unknown placement group, it throws Moved: look the group's row up, call `setPg`, and try again.
+   */
   openUpload(options: UploadOpen): UploadHandle
-  /** Adds a chunk of the body to the upload, by copying it. Returns UPLOAD_CONTINUE or UPLOAD_PAUSE. */
+  /**
+   * Adds a chunk of the body to the upload, by copying it. Returns UPLOAD_CONTINUE or UPLOAD_PAUSE.
+   * After this or `uploadDrained` has thrown, the handle stays until `uploadAbort`.
+   */
   uploadWrite(handle: UploadHandle, chunk: Uint8Array): number
   /** Resolves when the upload accepts more bytes. Rejects if it has failed. */
   uploadDrained(handle: UploadHandle): Promise<void>
@@ -367,7 +374,11 @@ export interface Native extends NativePlane, NativeWal {
    * @returns false if memory is too short for reading ahead. Close the read then, and open it again when it is needed.
    */
   readAhead(handle: ReadHandle): boolean
-  /** Waits until verified bytes are ready in the addon's memory. Resolves with their number, or 0 at the end. */
+  /**
+   * Waits until verified bytes are ready in the addon's memory. Resolves with their number, or 0 at the end.
+   * Make only one call at a time for a handle. It runs on the calling thread until it has to wait, because waking
+   * another thread costs more than the rest of a small read.
+   */
   readReady(handle: ReadHandle): Promise<number>
   /** Copies ready bytes into `target`, and returns how many. The addon keeps them until `readConsume` is called. */
   readCopy(handle: ReadHandle, target: Uint8Array): number
